@@ -21,8 +21,8 @@
 #define WIRE_MAJOR_NO_SITES 4
 #define WIRE_MINOR	    3
 /*
- * The first minor version in which the later datagrams of a heartbeat may omit the per-peer
- * entries.
+ * The first minor version in which a heartbeat that spans several datagrams needs the per-peer
+ * entries only in its first datagram.
  */
 #define WIRE_MINOR_CONTINUATION 2
 #define WIRE_HEADER_BYTES	25
@@ -158,8 +158,8 @@ enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
 /* ---- hb/wire/wire_body.c ---- */
 
 /*
- * Returns whether a successfully decoded body is a continuation, that is, a later datagram of a
- * heartbeat that omits the per-peer entries which the first datagram carries.
+ * Returns whether a successfully decoded body is a continuation. When a heartbeat spans several
+ * datagrams, a continuation is one that follows the first and does not repeat the per-peer entries.
  */
 bool wire_is_continuation(const uint8_t *body, size_t n);
 /*

@@ -3,10 +3,10 @@
 #define HF_CLONE_H
 
 /*
- * Clones: services that run on all nodes of their group and are promoted where the group runs (G40
- * to G47). Each node starts and stops its own instance. The core treats the promotion as the
- * resource, so starting it means promoting and stopping it means demoting. This state machine only
- * decides the next step; the daemon or the simulator performs it.
+ * The state machine for clones (rules G40 to G47). A clone is a service with an instance on every
+ * node of its group; the instance on the group's owner is promoted. Each node starts and stops its
+ * own instance. When the core starts or stops the resource, the instance is promoted or demoted.
+ * The state machine only decides the next step, which the daemon or the simulator then performs.
  */
 
 #include "lib/util/time.h"
@@ -29,35 +29,42 @@ enum clone_step {
 };
 
 struct clone_instance {
-	uint8_t in_progress; /* enum clone_step: the operation in progress */
-	uint8_t command; /* CLONE_PROMOTE or CLONE_DEMOTE, while the core waits for the result */
-	bool up;	 /* The instance started successfully and is not known to have exited. */
-	bool dirty;    /* Processes of the instance may be left over, and must be stopped first. */
+	uint8_t in_progress; /* The operation in progress (enum clone_step). */
+	uint8_t command;     /* The core's pending command: CLONE_PROMOTE or CLONE_DEMOTE. */
+	bool up; /* The instance started successfully and is not known to have exited. */
+	/* The instance may have left processes behind, so it needs a stop before the next start. */
+	bool dirty;
 	bool promoted; /* The instance is or may be promoted. */
 	bool command_done;
 	bool command_failed;
-	bool cancelled;		 /* The core no longer waits for the command. */
-	bool stop_failed;	 /* The last stop has failed. */
-	uint8_t failures;	 /* consecutive failures */
-	ha_time since, retry_at; /* when it came up or last failed, and when it is retried */
+	bool cancelled;	  /* The core no longer waits for the command. */
+	bool stop_failed; /* The last stop has failed. */
+	uint8_t failures; /* The number of consecutive failures. */
+	/* When the instance started or last failed, and when to retry after a failure. */
+	ha_time since, retry_at;
 };
 
 struct clone_input {
-	/* This node is a member with a lease and current records, and not in maintenance mode. */
+	/*
+	 * This node may start and stop instances: it is a cluster member, has a lease and
+	 * up-to-date records, and is not in maintenance mode.
+	 */
 	bool may_act;
 	bool should_run; /* According to the desired state, the instance should run on this node. */
 	bool node_leaving; /* This node is stopping its cluster service. */
 	/*
-	 * The instance is needed urgently: its group should run but has no owner, or has no
-	 * redundancy without it.
+	 * The instance is needed urgently, either because its group should run but has no owner, or
+	 * because the group has no redundancy until this instance is up.
 	 */
 	bool urgent;
-	bool dependency_down; /* A dependency is not up, so the instance must not start. */
-	bool dependent_up;    /* A dependent is up, so the instance must not stop. */
-	bool lease_valid;     /* Set by the caller: the lease is valid at this moment. */
+	/* A resource that the clone depends on is down, so the instance must not start. */
+	bool dependency_down;
+	/* A resource that depends on the clone is up, so the instance must not stop. */
+	bool dependent_up;
+	bool lease_valid; /* Set by the caller: the lease is valid at this moment. */
 };
 
-/* Fills in all fields except `lease_valid`. */
+/* Fills in the input for the clone's state machine. The caller must set `lease_valid` itself. */
 void core_get_clone_input(const struct core *core, uint16_t resource, struct clone_input *ret);
 
 /*
@@ -73,16 +80,19 @@ bool clone_cancel_command(struct clone_instance *i);
 /* Records the result of the operation in progress. */
 void clone_on_operation_done(struct clone_instance *i, bool ok, ha_time now);
 /*
- * Records that the instance has exited unexpectedly. Returns true if it was promoted, in which case
- * the caller must tell the core.
+ * Records that the instance has exited unexpectedly. Returns true if the instance was promoted; the
+ * caller must then report the exit to the core.
  */
 bool clone_on_instance_exit(struct clone_instance *i, ha_time now);
-/* Whether the instance is down after repeated failures, so that the group would fail here. */
+/*
+ * Returns whether the instance is down after repeated failures. Its group is then unlikely to start
+ * on this node.
+ */
 bool clone_keeps_failing(const struct clone_instance *i);
 
 /*
- * Encodes the state that the next daemon needs if this one dies now. clone_restore_state() decodes
- * it.
+ * Encodes the instance's state, so that a new daemon can recover it with clone_restore_state()
+ * after a crash.
  */
 uint8_t clone_encode_state(const struct clone_instance *i);
 void clone_restore_state(struct clone_instance *i, uint8_t mark);

@@ -3,10 +3,10 @@
 #define HF_CLUSTER_H
 
 /*
- * Types that all modules share: limits, the heartbeat that each node broadcasts, and the records in
- * it. A desired record is written by the coordinator and says what should be; an observed record is
- * written by each node and says what is. Fields that end in _us are microseconds. Rule numbers
- * refer to docs/design/protocol.md and the other design documents.
+ * Types that all modules share: limits, the heartbeat that each node broadcasts, and its records.
+ * The coordinator writes the records of desired state, and each node writes the records of its own
+ * observed state. Fields that end in _us are microseconds. Rule numbers refer to
+ * docs/design/protocol.md and the other design documents.
  */
 
 #include "include/log_position.h"
@@ -43,8 +43,8 @@ enum node_mode {
 	NODE_MODE_ONLINE,
 	NODE_MODE_STOPPING, /* The node is giving up its groups, but is still a member. */
 	/*
-	 * The node runs nothing until its daemon's next incarnation. This confirms it as down
-	 * (DOWN_LEFT).
+	 * The node will run no resources until its daemon restarts, so peers treat the node as
+	 * safely down (DOWN_LEFT).
 	 */
 	NODE_MODE_STOPPED,
 	NODE_MODE_COUNT_
@@ -58,8 +58,8 @@ struct view {
 };
 
 /*
- * The version of a desired record, ordered by epoch and then by counter. Only the coordinator of
- * `epoch` creates versions in it.
+ * The version of a desired-state record, ordered by epoch and then by counter. Within one epoch,
+ * only that epoch's coordinator creates versions.
  */
 struct record_version {
 	uint64_t epoch;
@@ -96,13 +96,13 @@ enum placement_cause {
 	CAUSE_LINK,
 	CAUSE_SITE,	      /* Another site is active (docs/design/sites.md). */
 	CAUSE_CONFIG_CHANGE,  /* The group's configuration has changed (C7). */
-	CAUSE_FOLLOW_STANDBY, /* The group follows a usable standby of a database (U34). */
+	CAUSE_FOLLOW_STANDBY, /* The group moves to a usable database standby (U34). */
 	CAUSE_COUNT_
 };
 
 /*
- * The desired state of one group. A node may start the group only if the record is from the epoch
- * of its installed view and names it as owner, and its lease is valid (G1).
+ * The desired state of one group. A node may start the group only if the node has a valid lease,
+ * the record names it as owner, and the record was written in the node's current view (G1).
  */
 struct group_desired {
 	struct record_version version;
@@ -119,7 +119,10 @@ struct group_desired {
 	 * clears the record of the nodes on which the group has failed.
 	 */
 	uint8_t attempt;
-	/* Failovers caused by failures since this attempt began or the count last expired (G10). */
+	/*
+	 * The number of failovers caused by failures. It is reset by a new start attempt, and also
+	 * expires after some time (G10).
+	 */
 	uint8_t failovers;
 	/* Bit i is set if resource i of the group must stay stopped while the group runs (G12). */
 	uint8_t stopped[RESOURCES_MAX / 8];
@@ -140,7 +143,7 @@ enum site_role {
 	SITE_PASSIVE,
 	SITE_TAKING, /* The site is becoming active without a handover from the other site. */
 	SITE_ACTIVE, /* The site runs the groups that may run at only one site. */
-	/* The site stops those groups, and then hands the active role to the other site. */
+	/* The site is stopping its single-site groups to hand the active role to the other site. */
 	SITE_LEAVING,
 	SITE_ROLE_COUNT_
 };
@@ -190,9 +193,7 @@ enum monitor_status {
 /* The observed state of one monitor on one node. Only that node writes it. */
 struct monitor_observed {
 	uint8_t status; /* enum monitor_status */
-	/*
-	 * Restarts since the monitor was last healthy for long enough to reset the counters (M4).
-	 */
+	/* The number of recovery restarts. It is reset after a long enough healthy period (M4). */
 	uint8_t restarts;
 	uint8_t failovers; /* failovers since the counters were last reset */
 	bool final;	   /* The monitor's final action has been taken or suppressed. */
@@ -206,26 +207,29 @@ struct volume_desired {
 	struct record_version version;
 	/* the REQUEST_VOLUME_PROMOTE that wrote the record, if any (U12) */
 	struct request_id request;
-	/* Nodes whose replicas have every acknowledged write, provided that they are consistent. */
+	/*
+	 * The nodes whose replicas have every acknowledged write. A replica counts only if its own
+	 * metadata also marks it as consistent.
+	 */
 	node_mask up_to_date;
 	/*
-	 * The node to which the volume was last assigned, or NODE_NONE. Only that node's reports of
-	 * which replicas are in sync are used.
+	 * The node to which the volume was last assigned, or NODE_NONE. Only that node is trusted
+	 * to report which replicas are in sync.
 	 */
 	uint8_t last_owner;
-	/*
-	 * sequence number of the newest report from `last_owner` that the record includes; 0: none
-	 * yet
-	 */
+	/* The sequence number of the last report from `last_owner` that was applied, or 0. */
 	uint64_t report_seq;
 	uint64_t lost_s; /* Unix time at which a replica was last dropped, for display; 0: never */
 	bool force; /* An administrator has allowed the use of an inconsistent replica (U12). */
-	/* Databases only: changes when an administrator chooses a replica (U30). */
+	/*
+	 * Identifies a database's history. It changes when an administrator forces the choice of a
+	 * replica (U30).
+	 */
 	uint64_t history;
 	/*
- * Databases only: a recent position that a write quorum has stored (U30). It advances without a new
- * `version`; nodes keep the highest value that they have seen for this `history`.
- */
+	 * For a database, a recent WAL position that a write quorum has stored (U30). The position
+	 * advances without a new `version`; each node keeps the highest value for this `history`.
+	 */
 	struct log_position acknowledged;
 };
 
@@ -250,15 +254,16 @@ enum record_staleness {
 	MAYBE_STALE_COUNT_
 };
 
-/* The state of a database's replica, beyond that of a volume's (docs/design/postgres.md). */
+/* The additional state that a database replica reports (docs/design/postgres.md). */
 struct database_observed {
-	/* The end of its WAL while it follows no primary (U28); otherwise zeros. */
+	/* The end of the replica's WAL. It is zero while the replica follows a primary (U28). */
 	struct log_position position;
-	bool verified; /* Its server has been running since it last caught up with a primary. */
+	bool verified; /* The server has kept running since it caught up with a primary. */
 	bool primary;
-	bool diverged;	    /* It must be rewound or copied before it can follow the primary. */
-	bool readable;	    /* Its server answers queries, and its replay is not paused. */
-	bool lacks_standby; /* It is the primary, and strict mode blocks its commits (U33). */
+	bool diverged; /* The replica needs a rewind or a fresh copy to follow the primary. */
+	bool readable; /* The server answers queries, and WAL replay is not paused. */
+	/* Strict mode blocks this primary's commits until it has a standby (U33). */
+	bool lacks_standby;
 };
 
 static inline unsigned int database_observed_flags(const struct database_observed *d)
@@ -300,7 +305,7 @@ struct node_desired {
 	uint64_t incarnation;
 	uint8_t target_state; /* enum target_state; TARGET_OFFLINE: leave gracefully */
 	uint8_t power;	      /* enum power_action, taken after the node has left */
-	/* The node is in standby (O7) or in maintenance mode (O8), in all of its incarnations. */
+	/* The node is in standby (O7) or in maintenance mode (O8). Both survive restarts. */
 	bool standby, maintenance;
 };
 
@@ -335,8 +340,8 @@ enum group_state {
 enum unmet_prereq {
 	PREREQ_OK,
 	/*
-	 * The group can run, but nothing other than the daemon would stop it when the lease
-	 * expires, so a hung daemon is a risk.
+	 * The group can run, but only the daemon can stop it when the lease expires. If the daemon
+	 * hung, the group would keep running.
 	 */
 	PREREQ_LEASE_UNENFORCED,
 	PREREQ_NO_ROUTE,  /* A route or rule of an assigned floating IP cannot be added (G25). */
@@ -359,12 +364,12 @@ enum unmanaged_state {
 	UNMANAGED_PROBING,
 	UNMANAGED_RUNNING,
 	/*
-	 * The resource's disk is in use, but not in the way that the group would use it. Only an
-	 * administrator can end that use (G30).
+	 * The resource's disk is in use outside the cluster, in a way that does not match the
+	 * group's configuration. An administrator must release the disk (G30).
 	 */
 	UNMANAGED_DISK_IN_USE,
 	UNMANAGED_COUNT_,
-	/* Input to the core only: the clone instance is up (G47). */
+	/* An unpromoted clone instance is running (G47). Used only as input to the core. */
 	UNMANAGED_STANDBY = UNMANAGED_COUNT_
 };
 
@@ -378,7 +383,7 @@ struct group_observed {
 	 */
 	uint8_t failed_attempt;
 	bool by_monitor; /* A monitor detected the group's last failure here (CAUSE_MONITOR). */
-	/* A final action stopped the group here, and no other node may take it (G14). */
+	/* A final recovery action stopped the group here and forbids a failover (G14). */
 	bool halted;
 	uint8_t unmet_prereq; /* enum unmet_prereq */
 	uint8_t unmanaged;    /* enum unmanaged_state */
@@ -386,7 +391,7 @@ struct group_observed {
 
 struct resource_observed {
 	uint8_t state;	  /* enum resource_state */
-	uint8_t failures; /* failures since the group's start attempt began; saturates */
+	uint8_t failures; /* failures in the group's current start attempt, at most 255 */
 };
 
 /* A node's progress in fencing another node, the target (docs/design/fencing.md). */
@@ -414,7 +419,7 @@ enum fence_check {
  * is all zeros, with `executor` set to NODE_NONE.
  */
 struct fence_target_record {
-	/* epoch of the view in which `executor` is valid; 0: no fencing requested */
+	/* The epoch of the view in which `executor` was chosen, or 0 without a fencing request. */
 	uint64_t executor_epoch;
 	/* the target's newest incarnation that is known to be off; 0: none */
 	uint64_t off_incarnation;
@@ -504,27 +509,27 @@ struct request {
 	union {
 		uint16_t ratio; /* for REQUEST_RATIO_SET */
 		/*
-		 * For NODE_STOP, NODE_SHUTDOWN and NODE_REBOOT: 1 proceeds even if the other nodes
-		 * lose quorum.
+		 * For NODE_STOP, NODE_SHUTDOWN and NODE_REBOOT: if set to 1, the node stops even if
+		 * the other nodes then lose quorum.
 		 */
 		uint16_t force;
 	};
 	/*
-	 * Unless the kind of request gives it another meaning, the object's revision as the sender
-	 * saw it (core_get_request_revision()), or 0. For NODE_STOP and NODE_START it may also be
-	 * VALUE_REBOOT_LOCK (O6).
+	 * For most kinds of request, the revision of the object that the sender last saw
+	 * (core_get_request_revision()), or 0. NODE_STOP and NODE_START may pass VALUE_REBOOT_LOCK
+	 * instead (O6). Other uses are described in enum request_kind.
 	 */
 	uint64_t value;
 };
 /*
- * In request.value, asks to take or release the reboot lock. It is never a valid revision, so older
- * daemons reply REPLY_BUSY.
+ * A value of request.value that asks to take or release the reboot lock. Older daemons take it for
+ * an outdated revision and reply REPLY_BUSY.
  */
 #define VALUE_REBOOT_LOCK UINT64_MAX
 
 enum reply_code {
 	REPLY_NONE,
-	/* Every member has the request's effect on disk, so it cannot be lost (I5). */
+	/* Every member has saved the requested change to disk, so it cannot be lost (I5). */
 	REPLY_ACCEPTED,
 	REPLY_NOTHING_TO_DO, /* The requested state already holds. */
 	REPLY_NO_QUORUM,     /* This node has no installed view. */
@@ -583,22 +588,23 @@ struct heartbeat_header {
 	node_mask quarantined; /* peers that the sender keeps out of views */
 	node_mask released; /* peers that have reported to the sender that they run nothing (Q5) */
 	/*
-	 * How many epochs before `accepted` the sender last accepted a view that contained a node
-	 * which `accepted` excludes. UINT16_MAX means that many or more (Q5).
+	 * The epoch distance from `accepted` back to the sender's last accepted view that still
+	 * contained one of the nodes now excluded. It is capped at UINT16_MAX (Q5).
 	 */
 	uint16_t left_out_epochs;
 	uint64_t lease_us; /* duration of the lease grants in the entries of `peer` */
 	/*
-	 * The epoch of the view from which the sender's valid lease dates, or 0 if it has no lease
-	 * and runs nothing.
+	 * The epoch of the view in which the sender's current lease began, or 0 if the sender has
+	 * no lease and runs no resources.
 	 */
 	uint64_t lease_epoch;
 	uint64_t timeout_us;	/* the sender's failure detection timeout (R4) */
 	uint64_t ratio_left_us; /* remaining duration of the timeout multiplier in `cluster` (R2) */
 	/*
-	 * How long no other site can become active, according to the sender's own renewal of the
-	 * site lease (docs/design/sites.md, Z3), in multiples of SITE_LEASE_UNIT_US. A node of the
-	 * passive site reports here how long it promises to stay passive (Z12).
+	 * The remaining time of the site lease as last renewed by the sender, in units of
+	 * SITE_LEASE_UNIT_US. No other site can become active during this time
+	 * (docs/design/sites.md, Z3). A node at the passive site instead reports how long it
+	 * promises to stay passive (Z12).
 	 */
 	uint16_t site_lease_left;
 	struct cluster_desired cluster;
@@ -633,15 +639,18 @@ struct heartbeat_header {
 #define OFFLOAD_NODES_MAX 8 /* Larger clusters do not use heartbeat offload. */
 
 /*
- * Returns the nodes that are to send probes in the heartbeat offload that the sender proposes, or 0
- * if it proposes none (docs/design/kernel.md, K19).
+ * Returns the nodes that would send probes if the sender's proposal for heartbeat offload is
+ * accepted. Returns 0 if the sender does not propose offload (docs/design/kernel.md, K19).
  */
 static inline node_mask heartbeat_offload_probers(const struct heartbeat_header *header)
 {
 	return header->node < header->n_peers ? header->peer[header->node].paths : 0;
 }
 
-/* How well the arbiter answers a node (rule A22). The values are part of the wire format. */
+/*
+ * The quality of a node's connection to the arbiter (rule A22). The values are part of the wire
+ * format.
+ */
 enum arbiter_reach {
 	/* no arbiter, no result yet, or a Holdfast version that does not report this */
 	ARBITER_REACH_UNKNOWN,
@@ -656,16 +665,17 @@ struct connectivity {
 	uint8_t arbiter; /* enum arbiter_reach */
 	/* share of the node's recent pings to the best arbiter that were lost */
 	uint8_t loss_percent;
-	bool starved; /* lease grants arrive too late to sustain a lease, or did recently (L21) */
+	bool starved; /* Lease grants have recently arrived too late to renew the lease (L21). */
 	/* While `starved` is set: the excessive round-trip time, capped at UINT16_MAX. */
 	uint16_t delay_ms;
-	bool checks_paths;  /* the node's Holdfast version reports lost paths to disks (E22) */
-	bool knows_standby; /* the node's Holdfast version implements O7 and O8 */
+	bool checks_paths; /* the node's Holdfast version reports lost paths to disks (E22) */
+	/* The node's version supports node standby and per-object maintenance mode (O7, O8). */
+	bool knows_standby;
 };
 
 /*
- * Packs a connectivity report into 32 bits. It travels in `age_us` of the sender's own heartbeat
- * entry, where older versions send 0 and which they never read (docs/design/wire.md). Bits 5 to 7
+ * Packs a connectivity report into 32 bits. The result is sent in `age_us` of the sender's own peer
+ * entry. Older versions set that field to 0 and never read it (docs/design/wire.md). Bits 5 to 7
  * and 15 are reserved, and ignored on receipt.
  */
 static inline uint32_t connectivity_pack(struct connectivity report)
@@ -760,8 +770,8 @@ struct bpf_probe_reply {
 	uint64_t progress; /* sequence number of the last heartbeat that the peer's daemon sent */
 	uint64_t age_us;   /* age of the peer's last heartbeat when the reply was made */
 	/*
-	 * The peer's kernel promises that no lease from a view up to this epoch will become valid
-	 * there, so its floating IPs stay blocked. 0 means no promise (K5).
+	 * If nonzero, the peer's kernel keeps its floating IPs blocked until the peer gets a lease
+	 * from a view newer than this epoch (K5).
 	 */
 	uint64_t fips_blocked_epoch;
 	uint8_t from;
@@ -777,7 +787,7 @@ struct delegation {
 	uint64_t lease_us; /* duration of the leases that the kernel grants */
 	/* For each node, the incarnation to which the kernel may grant a lease, or 0 for none. */
 	uint64_t incarnation[NODES_MAX];
-	/* For each node, the lowest epoch from which its lease may date and still be extended. */
+	/* For each node, the kernel extends only a lease that began in this epoch or later. */
 	uint64_t excluded[NODES_MAX];
 };
 
@@ -792,16 +802,16 @@ struct stored_volume_record {
 };
 
 /*
- * The state that must survive a restart (P1 to P3). It is written as a whole, before any peer is
- * told of a promise that it records.
+ * The state that must survive a restart (P1 to P3). It is always written as a whole. A node must
+ * save an epoch promise here before it sends the promise to any peer.
  */
 struct durable_state {
 	uint64_t generation;  /* increases with each write */
 	uint64_t incarnation; /* incarnation of the daemon that wrote the state */
 	uint64_t
 		/*
-		 * Epochs up to this one can be promised without a write. After a restart, all of
-		 * them count as promised.
+		 * The node may promise epochs up to this one without writing to disk again. After a
+		 * restart, it assumes that it has promised all of them.
 		 */
 		epoch_reserve;
 	/* the longest lease that was granted and is not yet known to have expired */
@@ -810,8 +820,8 @@ struct durable_state {
 	uint16_t n_nodes;
 	uint16_t n_monitors;
 	/*
-	 * The names of the objects that the records belong to, and of the nodes that they refer to
-	 * by number (P5). Padded with zeros.
+	 * Records refer to objects and nodes by index. These zero-padded names give the meaning of
+	 * each index (P5).
 	 */
 	char group_names[GROUPS_MAX][NAME_SIZE];
 	char node_names[NODES_MAX][NAME_SIZE];
@@ -828,8 +838,8 @@ struct durable_state {
 	struct node_desired desired_nodes[NODES_MAX];
 	struct monitor_desired desired_monitors[MONITORS_MAX];
 	/*
-	 * The number of volume records. They include volumes that are no longer configured, but no
-	 * record that may be stale (U11).
+	 * The number of volume records. Records of volumes that are no longer configured are kept.
+	 * Records that may be stale are not saved (U11).
 	 */
 	uint16_t n_volumes;
 	struct stored_volume_record volumes[VOLUMES_MAX];
@@ -840,9 +850,9 @@ struct durable_state {
 	 */
 	ha_time last_seen_stamp[NODES_MAX];
 	/*
-	 * For each node, whether its incarnation in `last_seen` had never been in a view. This
-	 * node's own entry has another meaning: that this node has stopped cleanly (A12). Older
-	 * versions ignore and preserve that entry.
+	 * For each peer, whether the incarnation in `last_seen` had never been in a view. The local
+	 * node's entry is instead set after a clean stop (A12); older versions ignore and preserve
+	 * that entry.
 	 */
 	bool last_seen_never_joined[NODES_MAX];
 	bool lost_state;

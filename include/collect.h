@@ -4,13 +4,17 @@
 
 /*
  * Collects one node's part of a report or a backup (docs/design/backup.md). These functions block.
- * They end the process if memory runs out, so that a secret is never overlooked for that reason.
+ * If memory runs out, they terminate the process, because continuing could leave a secret
+ * unredacted.
  */
 
 #include "include/config.h"
 
 #define CONFIG_DIRECTORY "/etc/holdfast"
-/* The largest file in a backup, in bytes. Encoded, it still fits into one Varlink reply. */
+/*
+ * The maximum size of a file in a backup, in bytes. The limit ensures that the encoded file fits
+ * into one Varlink reply.
+ */
 #define BACKUP_FILE_MAX (1024 * 1024)
 
 /* ---- removing secrets (BK2) ---- */
@@ -33,10 +37,13 @@ void redactor_filter_json(const struct redactor *redactor, json_t *json);
 /* ---- collecting ---- */
 
 struct collector {
-	/* Takes ownership of one reply of GetReport or GetBackup (io.holdfast.Agent.varlink). */
+	/*
+	 * Called for each collected item, which is one reply of GetReport or GetBackup
+	 * (io.holdfast.Agent.varlink). The callback takes ownership of `item`.
+	 */
 	void (*emit)(json_t *item, void *userdata);
 	void *userdata;
-	struct redactor redactor; /* for reports only */
+	struct redactor redactor; /* Removes secrets from reports; backups keep them. */
 };
 
 enum diagnostics {
@@ -45,11 +52,14 @@ enum diagnostics {
 	DIAGNOSTICS_FIREWALL = 4, /* needs CAP_NET_ADMIN, which the manager does not have */
 };
 
-/* Emits `text`, without its secrets, as a part of the report's file `name`. */
+/* Removes the secrets from `text` and adds the result to the file `name` in the report. */
 void collect_text(const struct collector *c, const char *name, const char *text);
 /* Emits the configuration without comments, command arguments and agent parameters. */
 void collect_public_config(const struct collector *c, const struct config *config);
-/* Runs the system commands in `which`, a mask of enum diagnostics, each for at most 10 s. */
+/*
+ * Runs the diagnostic commands selected by `which`, a mask of enum diagnostics. Each command has a
+ * timeout of 10 s.
+ */
 void collect_diagnostics(const struct collector *c, unsigned int which);
 /* Emits the files that a backup needs besides the configuration itself, including secrets. */
 void collect_backup_files(const struct collector *c, const struct config *config);

@@ -50,18 +50,20 @@ enum config_section {
 };
 
 /*
- * Every object in a list starts with its name, and most embed the struct that the core uses.
- * config_to_core() fills in the members of that struct that no key sets. Strings and
- * NULL-terminated string vectors are allocated and owned by the configuration.
+ * The configuration of one resource. Like every object in a list, it starts with its name. Most
+ * objects embed the corresponding struct of the core, and config_to_core() fills in the members
+ * that do not come from the file. The configuration owns all strings and NULL-terminated string
+ * vectors.
  */
 struct resource_config {
 	struct core_resource_config;
 	unsigned int line; /* Line number in the file. */
 	char comment[128];
 	const struct resource_type *type;
-	uint8_t volume;	  /* For a volume resource, the index of the volume; otherwise UINT8_MAX. */
-	void *priv;	  /* Type-specific settings, described by the keys of the resource type. */
-	bool verify_stop; /* a stop counts only if the kernel confirms it (rule G33) */
+	uint8_t volume; /* For a volume resource, the index of the volume; otherwise UINT8_MAX. */
+	void *priv;	/* Type-specific settings, described by the keys of the resource type. */
+	/* After a stop, verify from the kernel's state that the resource has stopped (rule G33). */
+	bool verify_stop;
 	/* Points into `priv` for a floating IP; otherwise NULL. */
 	const struct net_fip_config *fip;
 };
@@ -74,7 +76,8 @@ struct group_config {
 	bool accept_split_brain_risk;
 	char **notify; /* Command to run when the group's role on this node changes, or NULL. */
 	uint64_t notify_timeout_us;
-	char standby_of_name[NAME_SIZE]; /* the database that `standby_of` refers to; "": none */
+	/* The name of the database whose standby this group follows, or "". */
+	char standby_of_name[NAME_SIZE];
 };
 
 enum kernel_support { KERNEL_SUPPORT_AUTO, KERNEL_SUPPORT_OFF };
@@ -183,7 +186,10 @@ struct fence_outlet {
 };
 
 struct fencing_config {
-	/* The key `action`: 0 is "reboot" (power on again once confirmed off), 1 is "off". */
+	/*
+	 * The value of the setting `action`: 0 for "reboot", 1 for "off". With "reboot", the node
+	 * is powered on again after it is confirmed off.
+	 */
 	uint8_t off;
 	uint8_t retries;
 	uint64_t retry_wait_us, priority_us, check_interval_us;
@@ -271,8 +277,8 @@ struct local_site_config {
 	uint32_t buffer_mib;
 	uint64_t start_wait_us;
 	/*
-	 * Whether the administrator accepts that a user with operator permissions can gain root
-	 * access, by pairing a site that this user controls.
+	 * Whether operators may pair sites. This is a security trade-off: an operator can gain root
+	 * access by pairing a site under their own control.
 	 */
 	bool operators_pair;
 	/*
@@ -314,20 +320,23 @@ struct pair_config {
 	uint8_t mode; /* enum pair_mode */
 	bool wait_when_cut;
 	/*
-	 * Counts changes of `mode` and `wait_when_cut` at either site. The settings with the higher
-	 * count win.
+	 * The version of `mode` and `wait_when_cut`, incremented with each change at either site.
+	 * If the sites disagree, the higher version wins.
 	 */
 	uint64_t changes;
 	bool paused;
 	uint64_t term; /* Increases each time the source site changes. */
 	bool source;   /* this site is the source */
 	bool over;     /* The source's data may overwrite the data of the other site. */
-	/* This site became the source without the other site, which may not know yet (Y7). */
+	/*
+	 * This site became the replication source without the consent of the other site, which may
+	 * still consider itself the source (Y7).
+	 */
 	bool taken;
 	/* After a split brain, this site gives up its data in favour of the other site's. */
 	bool resigns;
 	char *refresh; /* In SnapshotsOnly mode: the snapshot that is being transferred, or NULL. */
-	/* In SnapshotsOnly mode: the newest transferred snapshot that the other site has. */
+	/* In SnapshotsOnly mode: the last snapshot that was transferred to the other site. */
 	char *kept;
 	/* Deadline of a switchover to the other site (rule Y6); 0 if none is in progress. */
 	uint64_t until_s;
@@ -357,9 +366,9 @@ struct node_config {
 	uint32_t votes;
 	bool witness;
 	/*
-	 * The node was removed from the cluster. Only its name and its position, which determines
-	 * the node ID, remain (docs/design/protocol.md, J8). It is treated like a witness without a
-	 * vote or an address.
+	 * The node was removed from the cluster. Its entry remains in the list so that node IDs do
+	 * not shift (docs/design/protocol.md, J8). A removed node is treated like a witness that
+	 * has no vote and no address.
 	 */
 	bool removed;
 	uint8_t n_links;
@@ -383,7 +392,7 @@ struct config {
 	char cluster_name[NAME_SIZE];
 	uint16_t port;
 	enum takeover takeover;
-	/* Arbiter addresses, any one of which is sufficient; NULL if there are none. */
+	/* The arbiter addresses, or NULL. A reply from any one of them is enough. */
 	char **arbiters;
 	uint8_t kernel_support; /* enum kernel_support */
 	uint8_t quorum_loss; /* enum final_action; FINAL_STOP_GROUP only stops the groups (W5). */
@@ -418,7 +427,7 @@ struct config {
 	 */
 	char *power_command;
 	char *key_file, *state_directory, *socket_path, *run_directory;
-	/* For each permission level, the system group that has it. */
+	/* The name of the system group that is granted each permission level. */
 	char *access_group[VARLINK_ACCESS_COUNT_];
 	bool realtime; /* Request real-time scheduling. */
 	uint32_t event_records;
@@ -508,8 +517,9 @@ struct config *config_free(struct config *config);
  */
 void config_validate(const struct config *config, struct config_report *report);
 /*
- * Warns about conditions on this machine, which may differ on other nodes or be fixed before they
- * matter. `mode` is the mode of the configuration file. Accesses files, so it may block.
+ * Checks the configuration against this machine. Problems are only warnings, because they may not
+ * apply to other nodes or may be fixed in time. `mode` is the file mode of the configuration file.
+ * The function accesses files, so it may block.
  */
 void config_check_local_machine(const struct config *config, mode_t mode,
 				struct config_report *report);
@@ -519,8 +529,8 @@ void config_check_local_machine(const struct config *config, mode_t mode,
  */
 void config_check_quorum_device(const struct config *config, struct config_report *report);
 /*
- * Checks that this node's watchdog is fast enough for the timing in `config` (W3). The watchdog is
- * taken from `local`, because the node keeps that setting when it receives `config`.
+ * Checks that this node's watchdog is fast enough for the timing in `config` (W3). Watchdog
+ * settings are node-local, so they are read from this node's own configuration, `local`.
  */
 void config_check_local_watchdog(const struct config *config, const struct config *local,
 				 struct config_report *report);
@@ -528,18 +538,19 @@ void config_check_local_watchdog(const struct config *config, const struct confi
 /* ---- queries, without side effects or I/O ---- */
 
 /*
- * Returns true if failover of this group relies on leases that only the daemon enforces. This is
- * the risk that accept_split_brain_risk accepts, and it is reported for as long as it exists.
+ * Returns true if this group fails over on lease expiry, but nothing would stop it on the old node
+ * if the daemon there hung. Such a group needs accept_split_brain_risk, and the risk continues to
+ * be reported.
  */
 bool config_is_group_unenforced(const struct config *config, uint16_t group);
 /*
- * Returns true if this node's watchdog enforces the lease for this group (rule W3), and is
- * therefore required.
+ * Returns true if this group needs the node's watchdog to guarantee that the group stops when the
+ * lease expires (rule W3).
  */
 bool config_group_needs_watchdog(const struct config *config, uint16_t group);
 /*
- * Returns true if the group has floating IPs whose lease the BPF filter enforces. Without BPF, only
- * the daemon enforces it.
+ * Returns true if the group relies on the BPF filter to block its floating IPs when the lease
+ * expires. Without BPF, that depends on a working daemon.
  */
 bool config_group_needs_bpf(const struct config *config, uint16_t group);
 /*
@@ -549,13 +560,14 @@ bool config_group_needs_bpf(const struct config *config, uint16_t group);
 uint16_t config_get_monitor_group(const struct config *config,
 				  const struct monitor_config *monitor);
 /*
- * Returns a bit for each fencing level of the node that only cuts off storage. With such a level,
- * the node's leases must expire as well (rule X13).
+ * Returns a bit mask of the node's fencing levels that only cut off storage. After such a level has
+ * succeeded, a takeover must still wait for the node's lease to expire (rule X13).
  */
 uint8_t config_storage_fence_levels(const struct config *config, uint8_t node);
 /*
- * The first function returns whether a failover may rely on the expiry of a lease. The second
- * returns whether such a failover also allows time for a watchdog reset (W3, K18).
+ * config_relies_on_leases() returns whether a failover may rely on the expiry of a lease.
+ * config_waits_for_watchdogs() returns whether such a failover also allows time for a watchdog
+ * reset (W3, K18).
  */
 bool config_relies_on_leases(const struct config *config);
 bool config_waits_for_watchdogs(const struct config *config);
@@ -648,7 +660,7 @@ char *config_format_failover_times(const struct config *config);
 const struct site_config *config_get_paired_site(const struct config *config);
 /* Returns true if the group must stop when the site lease expires. */
 bool config_group_needs_site_lease(const struct config *config, uint16_t group);
-/* Returns how long after etcd's last reply to one site the other site can become active. */
+/* Returns the time from etcd's last reply to the active site until the other site may take over. */
 uint64_t config_site_takeover_wait_us(const struct config *config);
 
 /* ---- volumes ---- */
@@ -677,10 +689,9 @@ _must_check_ int config_find_volume(const struct config *config, const char *nam
 bool config_group_is_implicit(const struct group_config *group);
 
 /*
- * ---- the managed part of the file: CONFIG_MANAGED and later sections ----
- *
- * The Holdfast daemons write this part. Nodes agree on it as on the rest of the configuration, but
- * each appends it to its own copy of the file, which preserves the comments there.
+ * The managed part of the file consists of CONFIG_MANAGED and the later sections. The Holdfast
+ * daemons write this part, and it is identical on all nodes. Each node appends it to the local
+ * file, so that the administrator's comments in that file are preserved.
  */
 
 /* Prints the managed part. The caller frees the result; NULL if out of memory. */
@@ -719,9 +730,9 @@ _must_check_ int config_find_object(const struct config *config, enum config_sec
 /* Returns the index of a node, even if it was removed, or -ENOENT. */
 _must_check_ int config_find_node_slot(const struct config *config, const char *name);
 /*
- * Returns the index of this machine among the configured nodes, or a negative number. The node name
- * is normally the host name. Because the daemon can be started with another name, the local
- * addresses are otherwise compared with the nodes' link addresses.
+ * Returns the index of this machine among the configured nodes, or a negative number. The host name
+ * is tried first. If no node has that name, the local addresses are compared with the nodes' link
+ * addresses.
  */
 int config_find_local_node(const struct config *config);
 /* If this machine is a node, warns about each configured network interface that it lacks. */
@@ -732,7 +743,10 @@ const struct node_config *config_get_present_node(const struct config *config, s
 uint8_t config_count_nodes(const struct config *config);
 /* Returns the name of a node, or NULL if there is no such node. */
 const char *config_node_name(const struct config *config, uint8_t node);
-/* Returns the name lookup for event_format_message(). It is valid as long as `config` is. */
+/*
+ * Returns the callback that event_format_message() uses to look up object names. The result is
+ * valid for the lifetime of `config`.
+ */
 struct event_names config_event_names(const struct config *config);
 
 /* ---- editing the text of a file, preserving everything else ---- */

@@ -22,7 +22,8 @@ struct txn_participant {
 	char name[64];
 	bool self; /* This is the node that the client contacts first. */
 	/*
-	 * The first node contacted reports this node as present, so the transaction must reach it.
+	 * The cluster status lists this node as present, so the node must take part in the
+	 * transaction.
 	 */
 	bool in_cluster;
 	/* NULL if the node is unreachable; `error` has the reason. */
@@ -84,8 +85,8 @@ struct transaction {
 /* On failure, these functions return -errno and fill in the failure fields. */
 
 /*
- * Makes every reachable node validate and store the new configuration. The nodes accept no other
- * one until config_txn_cleanup().
+ * Makes every reachable node validate and store the new configuration. The nodes then reject other
+ * configuration changes until config_txn_cleanup().
  */
 _must_check_ int config_txn_prepare(struct transaction *t);
 /* Returns true if all nodes already use this configuration. */
@@ -98,8 +99,8 @@ _must_check_ int config_txn_commit(struct transaction *t);
 void config_txn_cleanup(struct transaction *t);
 
 /*
- * Returns how many bytes of `text` fit in one message, given that JSON escaping expands a byte to
- * as many as six.
+ * Returns how many bytes of `text` fit in one message after JSON escaping, which can turn one byte
+ * into six.
  */
 size_t config_txn_chunk_length(const char *text, size_t n);
 

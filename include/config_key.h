@@ -57,7 +57,9 @@ struct config_type {
 	bool hidden;	    /* The value may be a secret, so error messages omit it. */
 	/* For references by name: the section of the referenced object. */
 	enum config_section section;
-	/* NULL-terminated keywords; the field holds the index of one. */
+	/*
+	 * The allowed keywords, NULL-terminated. The field stores the index of the chosen keyword.
+	 */
 	const char *const *choices;
 	/*
 	 * Parses one string, number or list element. Returns 0, -EINVAL with `errmsg` set, or
@@ -80,7 +82,10 @@ struct config_type {
 struct config_key {
 	const char *name;  /* the key's name; NULL terminates the table */
 	const char *alias; /* a former name that is still accepted, or NULL */
-	/* NULL if the key introduces objects of `section`, which have their own keys. */
+	/*
+	 * The type of the value. It is NULL if the key holds nested objects, whose kind is given by
+	 * `section`.
+	 */
 	const struct config_type *type;
 	enum config_section section;
 	size_t offset; /* Offset of the field in its struct. */
@@ -102,8 +107,8 @@ struct config_key {
 	/* The default value in the syntax of the file, without quotes; NULL if there is none. */
 	const char *default_value;
 	/*
-	 * Description for the error message about a missing required key. holdfast.conf(5)
-	 * documents all keys except those that the daemons write.
+	 * Describes the key in the error message that appears if a required key is missing. The
+	 * full documentation is in holdfast.conf(5).
 	 */
 	const char *help;
 };
@@ -129,7 +134,10 @@ extern const struct config_type config_type_command, config_type_interfaces, con
 extern const struct config_type config_type_number8, config_type_number16, config_type_number32,
 	config_type_number64, config_type_percent, config_type_percent8, config_type_bool,
 	config_type_duration, config_type_duration_ms, config_type_duration_s;
-/* Stores the index of a volume that is not deleted in resource_config.volume (uint8_t). */
+/*
+ * The value type for a volume name. It stores the volume's index in resource_config.volume
+ * (uint8_t), and rejects deleted volumes.
+ */
 extern const struct config_type config_type_volume;
 /* An interface name, stored in a char[NET_IFNAME_MAX]. */
 extern const struct config_type config_type_interface_name;
@@ -142,8 +150,8 @@ extern const struct config_type config_type_interface_name;
 void *config_get_aux_field(const struct config_slot *slot);
 
 /*
- * The first function sets a char * field, and the second appends to a string vector. Both return 0
- * or -ENOMEM.
+ * config_set_text() sets a char * field, and the function after it appends to a string vector. Both
+ * return 0 or -ENOMEM.
  */
 _must_check_ int config_set_text(const struct config_slot *slot, const char *text);
 _must_check_ int config_append_string(const struct config_slot *slot, const char *text);
@@ -151,8 +159,8 @@ void config_free_text(void *field);
 void config_free_string_list(void *field);
 
 /*
- * Print a quoted string (nothing if it is NULL or empty), unquoted text, or the next element of a
- * list, respectively.
+ * These functions print a quoted string, unquoted text and a list element, in that order.
+ * config_put_text() prints nothing for a NULL or empty string.
  */
 void config_put_text(struct config_slot *slot, const char *text);
 void config_put_unquoted(struct config_slot *slot, const char *format, ...)
@@ -164,7 +172,7 @@ void config_print_string_list(struct config_slot *slot);
 
 /*
  * config_address_parse() parses an address without prefix or zone, and returns its family or
- * -EINVAL. *ret_problem explains why the address cannot belong to a host, or is NULL.
+ * -EINVAL. *ret_problem is NULL for a valid host address, and otherwise describes the problem.
  */
 union config_address {
 	struct in_addr v4;

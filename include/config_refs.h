@@ -14,7 +14,10 @@ enum config_ref {
 	CONFIG_REF_PARAMETER,	/* the value of an agent's parameter, or the query of a URL */
 };
 
-/* `value` is never NULL, and belongs to the configuration. It may be reported more than once. */
+/*
+ * The callback of config_visit_refs(). `value` is never NULL, and belongs to the configuration. The
+ * same value may be passed more than once.
+ */
 typedef void config_ref_fn(enum config_ref kind, const char *value, void *userdata);
 void config_visit_refs(const struct config *config, config_ref_fn *visit, void *userdata);
 

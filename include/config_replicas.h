@@ -4,8 +4,8 @@
 
 /*
  * Queries about a volume replica that is moving from the node volume_config.from to the node
- * volume_config.to (docs/design/volumes.md, U17). volume_config.moved_s is the start time of the
- * latest move, and also identifies it.
+ * volume_config.to (docs/design/volumes.md, U17). A move is identified by its start time,
+ * volume_config.moved_s.
  */
 
 #include "include/config.h"
@@ -14,7 +14,9 @@ enum config_replica_role {
 	CONFIG_REPLICA_NONE,
 	CONFIG_REPLICA_ACTIVE,
 	CONFIG_REPLICA_INCOMING, /* Being created; not yet part of the replication. */
-	/* No longer part of the replication, but kept until the new replica is in sync. */
+	/*
+	 * The old replica no longer receives writes, but is kept until the new replica is in sync.
+	 */
 	CONFIG_REPLICA_OUTGOING,
 };
 enum config_replica_role config_get_replica_role(const struct config *config,

@@ -11,9 +11,9 @@
 #include "include/config.h"
 
 /*
- * The shortest time between two periodic pings from holdfastd to one arbiter, in any state and with
- * any setting (A20). That is 25 pings a second. The extra pings that accompany address probes (A5)
- * can raise the rate to 34.
+ * The minimum interval between periodic pings to one arbiter, regardless of state and settings
+ * (A20). It allows 25 pings per second. Address probes (A5) add further pings, up to a total of 34
+ * per second.
  */
 #define ARBITER_PING_GAP_US (40 * USEC_PER_MSEC)
 
@@ -21,9 +21,9 @@ enum config_tiebreaker { TIEBREAKER_ARBITER = 1, TIEBREAKER_ETCD = 2, TIEBREAKER
 /* Returns a mask of enum config_tiebreaker: the tiebreakers that `to` adds or changes. */
 unsigned int config_changed_tiebreakers(const struct config *from, const struct config *to);
 /*
- * In a cluster with an arbiter, reports an error for each group whose floating IPs cannot be
- * probed, because they are all on interfaces of this machine that have no neighbours (A5). A daemon
- * still starts with such a configuration.
+ * In a cluster with an arbiter, checks that each group's floating IPs can be probed with ARP or
+ * neighbour discovery (A5). Reports an error if all floating IPs of a group are on local interfaces
+ * that support neither. This error does not keep the daemon from starting.
  */
 void config_check_fips_probeable(const struct config *config, struct config_report *report);
 /*
@@ -33,8 +33,8 @@ void config_ping_arbiters(const struct config *config, bool must_answer,
 			  struct config_report *report);
 
 /*
- * Reports an error if `to` changes the LVM volume group so that existing replicas on `node`
- * (NODE_NONE: on any node) would no longer be found.
+ * Reports an error if `to` changes the LVM volume group while `node` has replicas in the old group,
+ * because those replicas would no longer be found. NODE_NONE checks all nodes.
  */
 void config_check_storage_change(const struct config *from, const struct config *to, uint8_t node,
 				 struct config_report *report);

@@ -10,8 +10,8 @@
 #include "include/config.h"
 
 /*
- * Like config_load_text(), for text which that function has already accepted. Only individual
- * values are checked.
+ * Loads a configuration that has already passed config_load_text(). Individual values are checked
+ * again, but the cross-checks are skipped.
  */
 _must_check_ int config_load_validated_text(const char *text, struct config **ret,
 					    struct config_report *report);

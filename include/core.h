@@ -32,7 +32,8 @@ enum core_event_type {
 	CORE_EVENT_FENCED,	  /* A node was confirmed off. */
 	CORE_EVENT_LEAVE,	  /* This daemon must stop gracefully (SIGTERM). */
 	/*
-	 * The result of a monitor's check. An error is reported again after each series of retries.
+	 * The result of a monitor's check. A lasting error is reported again each time that the
+	 * retries are used up.
 	 */
 	CORE_EVENT_MONITOR,
 	CORE_EVENT_SCRIPT_DONE,	 /* result of CORE_ACTION_SCRIPT */
@@ -49,7 +50,7 @@ enum core_event_type {
 	CORE_EVENT_FENCE_DONE,
 	CORE_EVENT_FENCE_CHECK, /* A target's fence devices were checked. */
 	CORE_EVENT_PREREQ,	/* A group's prerequisites on this node have changed. */
-	/* Reports whether a resource that is OFFLINE here is running anyway (G22). */
+	/* Reports whether a resource runs here although the cluster has not started it (G22). */
 	CORE_EVENT_UNMANAGED,
 	CORE_EVENT_ARBITER,	   /* An arbiter has replied to a ping. */
 	CORE_EVENT_ADDRESS_PROBED, /* result of CORE_ACTION_PROBE_ADDRESS */
@@ -59,8 +60,8 @@ enum core_event_type {
 	CORE_EVENT_SITE_REPORT, /* the other site's report of its role */
 	CORE_EVENT_SITE_RECORD, /* result of CORE_ACTION_SITE */
 	/*
-	 * The node must stay stopped, as it was when the previous daemon was killed (O4). This must
-	 * be the first event.
+	 * The cluster service was stopped on this node when the previous daemon was killed, and
+	 * must stay stopped (O4). This must be the first event.
 	 */
 	CORE_EVENT_STAY_STOPPED,
 	/* Passed at a cold start if the previous daemon was running without its peer (K16a). */
@@ -84,11 +85,11 @@ enum resource_result {
 	RESOURCE_RESULT_UNCONFIRMED,
 	RESOURCE_RESULT_OK,
 	/*
-	 * The operation failed. After a start the resource is stopped or partly running; after a
-	 * stop it may still be running.
+	 * The operation failed. A failed start may leave the resource partly running, and a failed
+	 * stop may leave it running.
 	 */
 	RESOURCE_RESULT_FAILED,
-	/* The time limit has passed. The consequences are those of RESOURCE_RESULT_FAILED. */
+	/* The operation timed out. This is handled like RESOURCE_RESULT_FAILED. */
 	RESOURCE_RESULT_TIMEOUT,
 };
 
@@ -118,8 +119,8 @@ struct replica_report {
 	uint8_t percent; /* resync progress */
 	bool frozen;	 /* Writes are suspended. */
 	/*
-	 * DRBD's generation identifiers show that this replica was written without another one
-	 * (U8).
+	 * DRBD's generation identifiers show that this replica has accepted writes while another
+	 * replica was disconnected (U8).
 	 */
 	bool ahead;
 	/* With site replication: programs at this site may use the volume (Y5). */
@@ -133,30 +134,31 @@ struct replica_report {
 	node_mask promoted;
 	uint64_t wall_s; /* Unix time, for display */
 	/*
- * Databases only. A primary includes itself in `in_sync`, which is 0 until it has evidence of its
- * standbys' positions (U22).
- */
+	 * For databases only. On a primary, `in_sync` is 0 until the standbys' WAL positions are
+	 * known, and then includes the primary itself (U22).
+	 */
 	struct database_observed database;
-	struct log_position acknowledged; /* from a primary (U30) */
+	/* The WAL position that a write quorum has stored, as reported by a primary (U30). */
+	struct log_position acknowledged;
 };
 
 /*
- * The core's instruction on what DRBD may do with a volume, valid until the next one for that
- * volume (U4, U8, U16). The first instruction follows the first report; until then DRBD connects to
- * no peer. The receiver applies and acknowledges each instruction, even one that needs no action,
- * unless a newer one has arrived.
+ * Tells the daemon what DRBD may do with a volume (U4, U8, U16). A directive stays in force until
+ * the next one for that volume. The core sends the first directive after the first replica_report;
+ * until then, DRBD connects to no peer. The daemon acknowledges every directive that has not been
+ * superseded, even if there is nothing to change.
  */
 struct replica_directive {
 	uint8_t volume;
 	/*
-	 * Writes need not wait for the other replicas. Ignored if there is a report newer than
-	 * `report_seq`. For a database: the cluster has stored the report, so its commit rule may
-	 * be relaxed.
+	 * Writes may continue without waiting for the other replicas. The flag is ignored if a
+	 * report newer than `report_seq` exists. For a database, it means that the cluster has
+	 * stored the report, so commits may wait for fewer standbys.
 	 */
 	bool resume_io;
 	/* This node is leaving, so disconnect peers gracefully instead of by force. */
 	bool leaving;
-	/* No node remembers any use of the volume, so two empty replicas count as up to date. */
+	/* No node has a record of the volume being used, so two empty replicas count as in sync. */
 	bool never_used;
 	uint32_t number;
 	uint32_t report_seq;   /* `seq` of the replica_report to which this instruction refers */
@@ -208,9 +210,9 @@ struct core_event {
 			/* hash of the staged configuration, or 0 if none is staged any more */
 			uint64_t hash;
 			/*
-			 * Whether the staged configuration was abandoned by its client (C7),
-			 * changes nodes or votes (see core_check_member_change()), and changes
-			 * `takeover` (J9).
+			 * Properties of the staged configuration. `abandoned`: its client has given
+			 * up (C7). `changes_members`: it changes nodes or votes.
+			 * `changes_takeover`: it changes the setting `takeover` (J9).
 			 */
 			bool abandoned, changes_members, changes_takeover;
 			node_mask removes; /* the nodes that the configuration removes (J8) */
@@ -227,7 +229,8 @@ struct core_event {
 			 * An administrator requested the fencing, so the node must stay off (X12).
 			 */
 			bool by_admin;
-			uint8_t level; /* the fencing level that read "off", counted from 0 (X16) */
+			/* The fencing level that confirmed the node off, counted from 0 (X16). */
+			uint8_t level;
 		} fenced;
 		struct {
 			uint32_t operation;
@@ -242,8 +245,8 @@ struct core_event {
 			uint8_t target, check; /* a node index and an enum fence_check */
 			const char *text;
 			/*
-			 * one bit for each fencing level that is unverified and cannot confirm
-			 * anything (X16)
+			 * A bit mask of the unverified fencing levels, whose results are not
+			 * trusted (X16).
 			 */
 			uint8_t unverified;
 		} fence_check;
@@ -316,8 +319,8 @@ struct core_event {
 			uint64_t refused_epoch;
 			uint8_t refused_by;
 			/*
-			 * For each probing node, the time of its newest probe that armed the wakeup
-			 * timer (K21); ZERO: none.
+			 * For each peer, when one of its probes last restarted the wakeup timer
+			 * (K21), or HA_TIME_ZERO.
 			 */
 			ha_time probed_at[OFFLOAD_NODES_MAX];
 		} kernel;
@@ -337,8 +340,8 @@ struct core_event {
 #define OPERATION_MAX 0x0fffffffu
 
 /*
- * FENCE_COMMAND_ON_IF_OFF powers on a node that reads "off" and reports that with
- * CORE_EVENT_FENCED. For any other node it produces no event (X15).
+ * FENCE_COMMAND_ON_IF_OFF first reads the node's power state. If the node is off, the command
+ * reports CORE_EVENT_FENCED and powers the node on. Otherwise it produces no event (X15).
  */
 enum core_fence_command { FENCE_COMMAND_OFF, FENCE_COMMAND_ON, FENCE_COMMAND_ON_IF_OFF };
 
@@ -374,8 +377,8 @@ enum core_action_type {
 	/* Probe a group's floating IPs, and report with CORE_EVENT_ADDRESS_PROBED. */
 	CORE_ACTION_PROBE_ADDRESS,
 	/*
-	 * Run one I/O cycle on the quorum disk, and report with CORE_EVENT_DISK however long it
-	 * takes.
+	 * Run one I/O cycle on the quorum disk. Always report the result with CORE_EVENT_DISK, even
+	 * if it is late.
 	 */
 	CORE_ACTION_DISK,
 	/* Apply a struct replica_directive, which holds until the next one for that volume. */
@@ -383,9 +386,9 @@ enum core_action_type {
 	/* Read or write the site record in etcd, and report with CORE_EVENT_SITE_RECORD. */
 	CORE_ACTION_SITE,
 	/*
-	 * Send core_build_probe() to the peers for which it is due, but no heartbeat. With
-	 * `send.beat`, the local BPF responder tells peers that the daemon has sent a heartbeat
-	 * (K20).
+	 * Send the probes that are due (core_build_probe()), without a heartbeat. If `send.beat` is
+	 * set, the local BPF responder reports progress to peers as if the daemon had sent a
+	 * heartbeat (K20).
 	 */
 	CORE_ACTION_PROBE,
 	/* Send one ping to one arbiter now. Report a reply with CORE_EVENT_ARBITER. */
@@ -407,8 +410,8 @@ struct core_action {
 			uint16_t resource;
 			uint8_t cause; /* enum placement_cause */
 			/*
-			 * For a start: no other node can be running the resource, so a duplicate
-			 * address check need not delay it.
+			 * For a start: no other node can be running the resource, so the start need
+			 * not wait for a duplicate address check.
 			 */
 			bool exclusive;
 			/*
@@ -427,15 +430,15 @@ struct core_action {
 			/* when the lease expires; HA_TIME_ZERO if there is no lease */
 			ha_time until;
 			uint64_t number;    /* increases whenever a lease begins or ends (K1) */
-			uint64_t epoch;	    /* epoch of the view from which the lease dates */
+			uint64_t epoch;	    /* epoch of the view in which the lease began */
 			uint64_t installed; /* epoch of the installed view */
 		} lease;
 		struct event event;
 		struct {
 			uint16_t monitor;
 			/*
-			 * Whether the monitor must run its checks. When this becomes true, it
-			 * begins with its initial wait.
+			 * Whether the monitor must run its checks. The first check follows the
+			 * monitor's initial delay.
 			 */
 			bool run;
 			bool failing; /* dummy failure: every check counts as failed */
@@ -469,10 +472,10 @@ struct core_action {
 			bool claim;
 			uint64_t wait_us; /* longest wait for replies */
 			/*
-			 * Normally one of the group's addresses is probed. Among those that can be
-			 * probed, a claim uses the first, and any other probe uses `address_index`
-			 * modulo their count. With `listen` no address is probed, and with `all`
-			 * every address is. A reply for any of the addresses counts.
+			 * `listen` sends no probe, and `all` probes every address of the group.
+			 * Otherwise one address is chosen from those that can be probed: the first
+			 * for a claim, or else number `address_index` modulo their count. In every
+			 * mode, a reply for any address of the group counts.
 			 */
 			bool listen, all;
 			/* Also probe the other addresses, but only by unicast to `peer`. */
@@ -517,8 +520,8 @@ struct core_action {
 };
 
 /*
- * The maximum number of actions from one core_step(). In one step, each resource can complete an
- * operation, be killed and begin another, each with a log event.
+ * The maximum number of actions from one core_step(). In the worst case, each resource completes an
+ * operation, aborts one and begins one, and all of these are logged.
  */
 #define CORE_ACTIONS_MAX (8 * RESOURCES_MAX + 8 * MONITORS_MAX)
 struct core_actions {
@@ -564,9 +567,9 @@ struct core *core_move_to_memory(struct core *core, void *memory);
 _must_check_ int core_resume_after_restart(struct core *core, const struct core_config *config,
 					   const struct durable_state *durable);
 /*
- * Returns whether this node of a two-node cluster runs resources under a lease that only its daemon
- * can renew, by pinging the arbiter. A hot restart may then interrupt them (K16a). The result
- * refers to the last core_step().
+ * Returns whether this node of a two-node cluster runs resources on a lease from the arbiter, as of
+ * the last core_step(). Only the daemon can renew such a lease, so a hot restart may interrupt the
+ * resources (K16a).
  */
 bool core_lease_needs_daemon(const struct core *core);
 
@@ -597,16 +600,17 @@ bool core_probe_is_due(const struct core *core, uint8_t node);
 void core_build_probe(struct core *core, uint8_t node, ha_time now, struct bpf_probe_request *ret);
 
 /*
- * Heartbeat offload (K21). While core_offload_probers() returns nodes, the caller must report their
- * probes with CORE_EVENT_BPF_STATE before every other event. While core_is_offload_idle() is true,
- * the caller must call core_step() when the BPF datapath wakes the daemon, and before any query.
+ * Queries for heartbeat offload (K21). If core_offload_probers() returns any nodes, the caller must
+ * precede each event with a CORE_EVENT_BPF_STATE that reports those nodes' probes. If
+ * core_is_offload_idle() returns true, the caller must call core_step() before any query and
+ * whenever the BPF datapath wakes the daemon.
  */
 node_mask core_offload_probers(const struct core *core);
 bool core_is_offload_idle(const struct core *core);
 
 /*
- * Whether the cluster is large and quiescent, so that incoming heartbeats may stay unread until
- * `*ret_read_at`.
+ * Returns whether the cluster is large and idle. If so, the caller may postpone reading heartbeats
+ * until `*ret_read_at`.
  */
 bool core_is_quiescent(const struct core *core, ha_time now, ha_time *ret_read_at);
 /* Copies the delegation that CORE_ACTION_DELEGATE refers to. */
@@ -637,10 +641,10 @@ _must_check_ int core_new_from_sim_state(const struct core_config *config,
 					 struct core **ret);
 
 /*
- * Checks whether `config` changes nodes or votes. Returns 0 if it does not, and 1 if it does; the
- * caller passes that on in CORE_EVENT_CONFIG_READY. The errors are -EINVAL (impossible while the
- * cluster runs, J1 and J2), -EBUSY (not now, because the members would not be a majority) and
- * -EADDRINUSE (a node to be removed may still run something, J8).
+ * Returns 1 if `config` changes nodes or votes, and 0 if it does not. The caller passes the result
+ * on in CORE_EVENT_CONFIG_READY. Returns -EINVAL if the change is impossible in a running cluster
+ * (J1, J2), -EBUSY if the current members would lose their majority, or -EADDRINUSE if a node to be
+ * removed may still run resources (J8).
  */
 _must_check_ int core_check_member_change(const struct core *core,
 					  const struct core_config *config);
@@ -665,7 +669,9 @@ struct core_self_info {
 	uint8_t mode;
 	struct view view; /* the installed view; epoch 0: none */
 	ha_time lease_until;
-	/* The time until which the resources on this node may run; ZERO: they must stop. */
+	/*
+	 * The time until which resources may run on this node, or HA_TIME_ZERO if they must stop.
+	 */
 	ha_time may_run_until;
 	bool lease_valid, quorate, startup_done, store_failed;
 	/*
@@ -677,7 +683,7 @@ struct core_self_info {
 	/* votes of all configured nodes, and of the members of the installed view */
 	uint32_t votes_total, votes_view;
 	bool holds_nothing; /* Every group is OFFLINE here. */
-	/* The lease rests on grants from exactly half of the votes (L9). */
+	/* The nodes that support the lease have exactly half of the votes (L9). */
 	bool lease_by_even_split;
 	/* The reachable members have exactly half of the votes, so the others are being fenced. */
 	bool even_split;
@@ -752,8 +758,8 @@ struct core_peer_info {
 	bool quarantines_us;
 	bool config_differs;
 	/*
-	 * Whether the peer grants this node a lease, whether this node grants it one, and whether
-	 * the peer holds the reboot lock (O6).
+	 * `grants_us`: the peer grants this node a lease. `we_grant`: this node grants the peer a
+	 * lease. `has_reboot_lock`: the peer holds the reboot lock (O6).
 	 */
 	bool grants_us, we_grant, has_reboot_lock;
 	bool standby, maintenance; /* as in struct node_desired */
@@ -763,14 +769,15 @@ struct core_peer_info {
 	/* the nodes that the peer reaches, according to its newest heartbeat */
 	node_mask reachable_peers;
 	/*
-	 * `mode` as shown to a client that waits for a request to complete: STARTING or STOPPING as
-	 * soon as the request is agreed, and STARTING until the node is in a view.
+	 * The node mode that is shown to a client waiting for a request. Unlike `mode`, it becomes
+	 * STARTING or STOPPING as soon as the request is accepted, and stays STARTING until the
+	 * node joins a view.
 	 */
 	uint8_t phase;
 	/* the peer's report about its own network, from its newest heartbeat */
 	struct connectivity connectivity;
 	bool lacks_lease; /* The peer has no lease now, because grants reach it too late (L21). */
-	/* the round trip to the peer if it is too long to sustain a lease (L20), otherwise 0 */
+	/* The round-trip time to the peer if it is too long for lease renewal (L20), or else 0. */
 	uint64_t delay_us;
 };
 /*
@@ -805,20 +812,16 @@ enum group_block {
 	/* The group's disk is in use outside the cluster on another node (G30). */
 	GROUP_BLOCK_IN_USE,
 	GROUP_BLOCK_CONFIG_CHANGE, /* The group is paused for a configuration change (C7). */
-	GROUP_BLOCK_STANDBY,	   /* Its nodes are in standby or in maintenance mode (O7, O8). */
+	/* The group's nodes are in standby or in maintenance mode (O7, O8). */
+	GROUP_BLOCK_STANDBY,
 	GROUP_BLOCK_COUNT_
 };
 const char *group_block_to_string(enum group_block block);
 /* Returns a static text that completes "group web is not started: ", or "" for GROUP_BLOCK_NONE. */
 const char *group_block_description(enum group_block block);
-/*
- * Returns whether a group that is blocked for this reason stays so until a start or move request.
- */
+/* Returns whether only a start or move request can clear this reason for blocking a group. */
 bool group_block_needs_start(enum group_block block);
-/*
- * Returns whether this reason for blocking a group is a failure, so that the group's status is
- * Error.
- */
+/* Returns whether a group that is blocked for this reason is shown with the status Error. */
 bool group_block_is_error(enum group_block block);
 
 /* Whether a planned action may move a group without endangering its data (G80). */
@@ -832,7 +835,10 @@ const char *switchover_state_to_string(enum switchover_state state);
 
 struct core_group_info {
 	struct group_desired desired;
-	/* Maintenance mode of the cluster, a group or the owner covers this group (O1, O8). */
+	/*
+	 * Maintenance mode applies to this group, whether it was set for the cluster, a group or
+	 * the owning node (O1, O8).
+	 */
 	bool in_maintenance;
 	uint8_t state;	 /* enum group_state, combined from the reports of all members */
 	uint8_t current; /* the node where the group runs or is starting, or NODE_NONE */
@@ -854,7 +860,8 @@ struct core_group_info {
 	uint64_t online_us; /* how long the group has been online */
 	uint64_t retry_us;  /* time until the next retry after a failure; 0: none, or unknown */
 	uint8_t switchover; /* enum switchover_state, for a move to any other node */
-	node_mask standbys_in_sync;   /* 0 for a group without replicated data */
+	/* The nodes with an in-sync standby, or 0 for a group without replicated data. */
+	node_mask standbys_in_sync;
 	node_mask needed_for_commits; /* the last two in-sync replicas of a strict database */
 	node_mask failed_on;
 	node_mask banned_on; /* nodes that the group's location constraints exclude (M8) */
@@ -875,10 +882,10 @@ struct core_cluster_info {
 void core_get_cluster_info(const struct core *core, ha_time now, struct core_cluster_info *ret);
 
 /*
- * Returns a revision number that identifies the newest known request about the object of `r`: a
- * group, a resource, a node or all nodes. The next request changes it. A request that carries this
- * number in request.value is rejected as busy if another request came first. Returns 0 for kinds of
- * request that have no revision.
+ * Returns the revision of the object that `r` refers to: a group, a resource, a node or all nodes.
+ * Each request about the object changes its revision. A client can pass the revision in
+ * request.value; its request is then rejected as busy if another request came first. Returns 0 for
+ * kinds of request that have no revision.
  */
 uint64_t core_get_request_revision(const struct core *core, const struct request *r);
 
@@ -928,11 +935,14 @@ struct core_volume_info {
 	bool never_used;
 	bool frozen;	    /* Writes are suspended on this node. */
 	bool at_other_site; /* Another site uses the volume, or may do so (Y5). */
-	/* `at_other_site` is set, and only the volumes of its group still run on this node. */
+	/*
+	 * The volume is at another site, and all resources of its group except the volumes have
+	 * stopped on this node.
+	 */
 	bool quiesced;
-	/* The volume's state on each member and on this node. Other entries are zero. */
 	bool lacks_standby; /* Strict mode blocks the commits of this database (U33). */
-	struct replica_directive directive; /* the newest one for the local replica */
+	struct replica_directive directive; /* The newest directive for the local replica. */
+	/* The volume's state on each member and on this node. Other entries are zero. */
 	struct volume_observed on[NODES_MAX];
 };
 void core_get_volume_info(const struct core *core, uint8_t volume, struct core_volume_info *ret);

@@ -3,9 +3,9 @@
 #define HF_CORE_CONFIG_H
 
 /*
- * The part of the configuration that the core needs; it is passed in when the core is created. An
- * unnamed struct member contributes its fields directly, here and in include/config.h. Fields that
- * end in _us are microseconds.
+ * The part of the configuration that the core needs; it is passed in when the core is created. This
+ * file and include/config.h embed structs as unnamed members, whose fields are accessed as fields
+ * of the outer struct. Fields that end in _us are microseconds.
  */
 
 #include "include/cluster.h"
@@ -22,8 +22,8 @@ struct core_node_config {
 	/* one bit for each fencing level that cuts off storage instead of power (X13) */
 	uint8_t storage_levels;
 	/*
-	 * One bit per fence level that is unverified (X16), until CORE_EVENT_FENCE_CHECK reports
-	 * otherwise.
+	 * A bit mask of the fencing levels that are initially unverified (X16).
+	 * CORE_EVENT_FENCE_CHECK updates it.
 	 */
 	uint8_t unverified_levels;
 	/* time limit for one attempt at each fencing level */
@@ -33,10 +33,13 @@ struct core_node_config {
 
 #define GROUP_WAITS_MAX 8
 #define EXCLUSIONS_MAX	32
-/* As a failover limit, this value stands for the number of nodes in the group's list. */
+/* A special failover limit that allows as many failovers as the group has nodes. */
 #define FAILOVERS_NODES UINT8_MAX
 
-/* The kinds of stop in which a group waits for other groups to stop first. */
+/*
+ * Selects when stop ordering between groups applies: when the cluster, a node or a single group is
+ * stopped.
+ */
 enum stop_wait { STOP_WAIT_CLUSTER = 1, STOP_WAIT_NODE = 2, STOP_WAIT_GROUP = 4 };
 
 struct core_group_config {
@@ -65,7 +68,10 @@ struct core_group_config {
 	bool start_wait_continue;
 	uint8_t stop_wait_when; /* bit mask of enum stop_wait */
 	uint64_t start_wait_us, stop_wait_us;
-	/* 1 + the volume index of the database whose standby the group follows (U34); 0: none */
+	/*
+	 * If the group follows a database's standby, the volume index of that database plus 1;
+	 * otherwise 0 (U34).
+	 */
 	uint8_t standby_of;
 };
 
@@ -102,7 +108,8 @@ const char *final_action_to_string(enum final_action action);
 
 /* Whether the instances of a promotable clone hold replicas, and how these are verified (G80). */
 enum clone_replication {
-	REPLICATION_NONE, /* This includes databases, which the core treats as volumes. */
+	/* The clone holds no replicas, or is a database that the core handles as a volume. */
+	REPLICATION_NONE,
 	REPLICATION_CHECKED,
 	REPLICATION_UNVERIFIED /* There is no replication check for the clone's agent. */
 };
@@ -127,7 +134,10 @@ struct core_resource_config {
 	 * retried every 30 s.
 	 */
 	uint8_t stop_retries;
-	/* number of failovers of the group after a failed start, before start_final is taken */
+	/*
+	 * How often a failed start may cause a failover before the final action `start_final` is
+	 * taken.
+	 */
 	uint8_t failovers;
 	uint8_t start_final; /* enum final_action */
 	uint8_t stop_final;
@@ -147,14 +157,14 @@ struct core_resource_config {
 enum recovery_target { RECOVER_NOTHING, RECOVER_RESOURCE, RECOVER_GROUP, RECOVER_NODE };
 
 /*
- * The steps of a monitor's recovery. Each is also a bit in `scripts`, which selects the steps that
- * have a pre-recovery hook (M5).
+ * The steps of a monitor's recovery. The values are also bit positions in the monitor's `scripts`
+ * mask, which selects the steps that have a pre-recovery hook (M5).
  */
 enum recovery_step { RECOVERY_RESTART, RECOVERY_FAILOVER, RECOVERY_FINAL, RECOVERY_STEP_COUNT_ };
 
 /*
- * How a monitor constrains its group: the group must not run where the monitor fails (M8), or
- * preferably runs elsewhere (M9).
+ * How a monitor affects the placement of its group. With LOCATION_REQUIRED, the group must not run
+ * on a node where the monitor fails (M8). With LOCATION_PREFERRED, other nodes are preferred (M9).
  */
 enum location_constraint { LOCATION_NONE, LOCATION_REQUIRED, LOCATION_PREFERRED };
 
@@ -183,8 +193,8 @@ struct core_monitor_config {
 	/* the group that the monitor constrains, or UINT16_MAX for all groups */
 	uint16_t gated_group;
 	/*
-	 * If one fault affects several nodes, the longest time by which another node's monitor may
-	 * report it later.
+	 * The maximum difference between the times at which two nodes' monitors detect the same
+	 * fault.
 	 */
 	uint64_t lag_us;
 	uint8_t scripts; /* one bit per enum recovery_step that has a pre-recovery hook */
@@ -197,7 +207,7 @@ struct core_volume_config {
 	node_mask replica_nodes; /* the nodes that have a replica */
 	/* the resource that promotes the volume, or UINT16_MAX if there is none */
 	uint16_t resource;
-	/* The volume is replicated to another site, which may be the one that uses it (Y5). */
+	/* The volume is replicated between two sites, and may be in use at the other site (Y5). */
 	bool paired;
 	/*
 	 * The volume is a database, whose replicas connect only after one has been promoted (U23).
@@ -231,8 +241,8 @@ struct core_timing {
 };
 
 /*
- * The minimum time without a ping reply before an arbiter that is not a tie-breaker counts as lost
- * (A22).
+ * An arbiter that is not used as a tie-breaker counts as lost only after it has not answered pings
+ * for at least this long (A22).
  */
 #define ARBITER_NO_VOTE_TIMEOUT_US USEC_PER_SEC
 
@@ -262,7 +272,10 @@ struct core_config {
 	uint64_t site_lease_us; /* duration of the site lease in etcd; 0: etcd is not used */
 	/* time allowed for groups to stop after the site lease has expired */
 	uint64_t site_margin_us;
-	/* The other site may be replaced automatically once it has been lost for this long. */
+	/*
+	 * This site may take over automatically once the other site has been unreachable for this
+	 * long.
+	 */
 	uint64_t site_failover_us;
 	uint64_t site_wait_us; /* how long a cold start waits for the other site */
 	uint64_t config_hash;
@@ -272,8 +285,8 @@ struct core_config {
 	uint64_t offload_interval_us; /* heartbeat interval during offload (K19); 0: no offload */
 	bool kernel;		      /* This node has the BPF datapath (K1 to K12). */
 	/*
-	 * Set if the caller calls core_build_probe() with each CORE_ACTION_SEND. It is recorded so
-	 * that the replay of a trace can do the same.
+	 * Set if the caller sends a probe with each heartbeat. The flag lets a trace replay make
+	 * the same calls to core_build_probe().
 	 */
 	bool probes;
 	/* Fencing (docs/design/fencing.md). */

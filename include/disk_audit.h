@@ -16,9 +16,9 @@ void disk_audit_all(const struct config *config, bool needs_disks, struct config
 #define DISK_AUDIT_LIST_SIZE (RESOURCES_MAX * 6 + 3)
 
 /*
- * Lists the disks that `node` would use differently under `to`: "", or entries such as ",q,0,7" for
- * the quorum disk and for indexes of resources. Unchanged disks are left out, so that a node with
- * broken storage does not block unrelated changes. Does no I/O.
+ * Lists the disks of `node` that the configuration `to` adds or changes. The result is "" or a list
+ * such as ",q,0,7", where q is the quorum disk and the numbers are resource indexes. Unchanged
+ * disks are omitted, so that broken storage does not block unrelated changes. Does no I/O.
  */
 void disk_audit_list_changes(const struct config *from, const struct config *to, const char *node,
 			     char ret[static DISK_AUDIT_LIST_SIZE]);

@@ -86,7 +86,7 @@ enum event_id {
 	EVENT_NODE_STALL_EXPIRED = 216,
 	EVENT_RESPONDER_UP = 217, /* A node's BPF responder replies on a link. */
 	EVENT_RESPONDER_DOWN = 218,
-	/* A node was told to start before it had finished leaving. */
+	/* A node's stop was cancelled by a start request. */
 	EVENT_NODE_STOP_CANCELLED = 219,
 	/* 3xx: views, leases and down confirmations */
 	EVENT_VIEW_PROPOSED = 300,
@@ -100,11 +100,9 @@ enum event_id {
 	EVENT_TAKEOVER_WAITING = 308,
 	EVENT_STARTUP_WAIT = 309,
 	EVENT_STARTUP_DONE = 310,
-	/* Grants to the BPF datapath kept the lease valid while the daemon did not run. */
+	/* The BPF datapath kept renewing the lease while the daemon was not running. */
 	EVENT_LEASE_KEPT = 311,
-	/*
-	 * Another machine answers for a floating IP while this node is without its peer (A5, A8).
-	 */
+	/* The peer is absent, but another machine answers for a floating IP (A5, A8). */
 	EVENT_ADDRESS_ANSWERED = 312,
 	EVENT_AWAITING_PEER = 320, /* After a clean stop, this node waits for its peer (A12). */
 	/* Address probes went unanswered, which allows a takeover (A5). */
@@ -125,7 +123,10 @@ enum event_id {
 	EVENT_FENCE_MANUAL_CONFIRM = 358,
 	EVENT_FENCE_CHECK = 359, /* The state of a target's fence devices has changed. */
 	EVENT_VOTES_WAIVED = 360,
-	/* The lease begins or ceases to rest on only half of the votes (L9). */
+	/*
+	 * The lease has started or stopped depending on the tie-breaker, which is needed with
+	 * exactly half of the votes (L9).
+	 */
 	EVENT_QUORUM_BY_TIE_BREAKER = 361,
 	/* The result of an administrator's command to power a node off or on, reset or cycle it. */
 	EVENT_FENCE_COMMAND = 362,
@@ -134,7 +135,9 @@ enum event_id {
 	EVENT_WATCHDOG_UNAVAILABLE = 365,
 	EVENT_WATCHDOG_EXPIRING = 366, /* The watchdog is no longer fed. */
 	EVENT_WATCHDOG_CLOSED = 367,
-	/* A group cannot run without this node, so the node is powered on if it is off (X15). */
+	/*
+	 * A group cannot run without an absent node, so that node is powered on if it is off (X15).
+	 */
 	EVENT_NODE_NEEDED = 368,
 	EVENT_FENCE_VERIFICATION = 369, /* The verification state of a fence level has changed. */
 	/* 4xx: groups and resources */
@@ -187,7 +190,10 @@ enum event_id {
 	EVENT_INSTANCE_STOPPED = 443,
 	/* A clone instance failed to start or stop, or has exited unexpectedly. */
 	EVENT_INSTANCE_FAILED = 444,
-	/* I/O queueing was turned off on a multipath map without paths, to allow a stop (E14). */
+	/*
+	 * A multipath map has lost all paths, and its I/O queueing was turned off so that the
+	 * resource can stop (E14).
+	 */
 	EVENT_QUEUEING_DISABLED = 445,
 	EVENT_QUEUEING_RESTORED = 446,
 	EVENT_QUEUEING_FAILED = 447, /* Queueing could not be turned off or restored. */
@@ -240,7 +246,7 @@ enum event_id {
 	EVENT_VOLUME_LINK = 725,	  /* Replication has moved to another link. */
 	EVENT_VOLUME_ROLLED_BACK = 726,	  /* The volume was restored from a snapshot. */
 	EVENT_VOLUME_HELPER_EXITED = 740, /* The volume helper has ended and is restarted. */
-	/* Jobs, which continue after their requester has disconnected. */
+	/* Events of background jobs, which continue after the client has disconnected. */
 	EVENT_JOB_STARTED = 750,
 	EVENT_JOB_DONE = 751,
 	EVENT_JOB_FAILED = 752,
@@ -272,11 +278,13 @@ enum event_id {
 	EVENT_ETCD_LOST = 796,
 	EVENT_ETCD_RECOVERED = 797,
 	EVENT_ETCD_HELPER_EXITED = 798, /* The etcd helper has ended and is restarted. */
-	/* This site stays active without etcd, on a lease from the other site. */
+	/*
+	 * etcd is unavailable, but this site stays active because the other site grants it a lease.
+	 */
 	EVENT_SITE_PEER_LEASE = 799,
 	/*
-	 * 85x: databases, identified by their resource. The first four events correspond to those
-	 * of volumes.
+	 * 85x: databases. The event's resource identifies the database. The first four events
+	 * mirror the volume events.
 	 */
 	EVENT_DATABASE_DEGRADED = 850,
 	EVENT_DATABASE_IN_SYNC = 851,
@@ -306,7 +314,9 @@ struct disk_paths {
 	char name[DISK_PATHS_NAME_SIZE];
 };
 
-/* What a node can find wrong with its own network. The numbers are stored in events. */
+/*
+ * The problems that a node can detect in its own network. The numeric values are stored in events.
+ */
 enum network_problem {
 	NETWORK_INTERFACE_DOWN, /* a heartbeat interface was deconfigured on the node itself */
 	NETWORK_GATEWAY_SILENT, /* the gateway has not answered since floating IPs were announced */
@@ -367,8 +377,8 @@ enum down_confirmation {
 };
 
 /*
- * Whether the confirmation shows that the node runs nothing at all, and not only that its lease has
- * expired (Q4, J9).
+ * Returns whether this evidence proves that all resources on the node have stopped. An expired
+ * lease alone does not prove that (Q4, J9).
  */
 static inline bool down_implies_stopped(enum down_confirmation confirmation)
 {
@@ -390,8 +400,8 @@ enum monitor_skip {
 };
 
 /*
- * Jobs, which continue after their requester has disconnected (docs/design/volumes.md, H1). This is
- * the first argument of the EVENT_JOB_* events.
+ * The kinds of background job (docs/design/volumes.md, H1). The kind is the first argument of the
+ * EVENT_JOB_* events.
  */
 enum job_kind {
 	JOB_NONE,
@@ -490,7 +500,10 @@ const char *event_resolve_object_name(const struct event_names *names, enum even
 char *event_format_message(const struct event *event, const struct event_names *names, char *buf,
 			   size_t size);
 
-/* Returns the severity from the catalogue, unless an argument of this event raises or lowers it. */
+/*
+ * Returns the event's severity. The default comes from the catalogue, but for some events the
+ * severity depends on the arguments.
+ */
 enum event_severity event_get_severity(const struct event *event);
 /* Returns the command line for an enum request_kind, such as "group move", as a static string. */
 const char *event_request_command_name(uint64_t kind);

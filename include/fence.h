@@ -13,7 +13,10 @@
 
 #include <stdbool.h>
 
-/* Size of the text about one device or result. Longer texts are truncated. */
+/*
+ * The buffer size for a message about a fence device or a fencing result. Longer messages are
+ * truncated.
+ */
 #define FENCE_TEXT 256
 
 enum fence_op {
@@ -32,8 +35,8 @@ const char *fence_op_to_string(enum fence_op op);
 /* Returns an enum fence_op, or -EINVAL. */
 _must_check_ int fence_op_from_string(const char *name);
 /*
- * A device test waits for this multiple of the device's timeout, so that it can measure a slow
- * device.
+ * A device test multiplies the configured timeout by this factor, so that it can still measure the
+ * response time of a device that is too slow.
  */
 #define FENCE_TEST_TIMEOUT_FACTOR 3
 /* Returns how long the fence process may take for one fencing level, in microseconds. */
@@ -44,7 +47,7 @@ uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_
 
 #define FENCE_UUID_SIZE 16
 
-/* What identifies a machine. A field of zeros is unknown. */
+/* The hardware identifiers of a machine. An unknown identifier is all zeros. */
 struct fence_identity {
 	/* the machine's UUID, in the byte order in which it was reported */
 	uint8_t uuid[FENCE_UUID_SIZE];

@@ -39,8 +39,8 @@ static inline bool fence_verification_is_trusted(enum fence_verification verific
 }
 
 /*
- * Returns whether the device or fencing level was seen to be wrong, as opposed to not yet seen to
- * be right.
+ * Returns whether a check has shown the device or fencing level to be faulty. A device that is
+ * merely unverified does not count.
  */
 static inline bool fence_verification_is_faulty(enum fence_verification verification)
 {
@@ -54,7 +54,10 @@ enum fence_match {
 	FENCE_MATCH_NO,
 };
 
-/* What one fence device reported in a check in which all devices of its fencing level answered. */
+/*
+ * The reading from one fence device. Readings are used only if all devices of the fencing level
+ * answered the check.
+ */
 struct fence_reading {
 	uint8_t power; /* enum fence_power_reading; FENCE_READ_UNKNOWN: the device is a script */
 	uint8_t match; /* enum fence_match */
@@ -63,27 +66,30 @@ struct fence_reading {
 enum fence_test_result { FENCE_UNTESTED, FENCE_TEST_PASSED, FENCE_TEST_NOT_PASSED };
 
 /*
- * What one node knows about one fencing level. If all fields but `n_devices` are zero, nothing is
- * known.
+ * The evidence that this node has collected about one fencing level. Initially all fields except
+ * `n_devices` are zero.
  */
 struct fence_evidence {
 	uint8_t n_devices;
 	uint8_t device[FENCE_LEVEL_DEVICES_MAX]; /* enum fence_verification */
 	uint8_t test;				 /* enum fence_test_result */
-	/* Increases with each change of `test`. The result with the highest number wins. */
+	/*
+	 * The version of `test`, incremented with each change. A higher version replaces a lower
+	 * one.
+	 */
 	uint32_t test_number;
 };
 
 /*
- * Adds one check of the fencing level. `readings` has `n_devices` entries. `alive` says that the
- * node ran throughout the check: one of its incarnations was heard before the check began, and has
- * sent a heartbeat since it ended.
+ * Records the result of one check of the fencing level. `readings` has `n_devices` entries. `alive`
+ * means that the target node ran throughout the check: it sent heartbeats with the same incarnation
+ * both before and after the check.
  */
 void fence_evidence_add_check(struct fence_evidence *evidence, const struct fence_reading *readings,
 			      bool alive);
 /*
- * Records the result of a power-cycle test if it is newer than the known one, and then returns
- * true.
+ * Records the result of a power-cycle test and returns true. Returns false if the result is not
+ * newer than the stored one.
  */
 bool fence_evidence_add_test(struct fence_evidence *evidence, uint32_t number,
 			     enum fence_test_result result);

@@ -5,10 +5,11 @@
 #include "lib/util/cleanup.h"
 
 /*
- * varlink_find_member() chooses the node to query about the cluster. It returns 0 if the daemon at
- * `path` is a member or knows that the whole cluster was stopped. Otherwise it returns 1 with a
- * member in `name`, or -EHOSTUNREACH if none was found within 2 s. Any other -errno comes from the
- * call to the local daemon.
+ * varlink_find_member() chooses the node to query about the cluster. It returns 0 if the local
+ * daemon at `path` can answer, because that daemon is a cluster member or knows that the whole
+ * cluster was stopped. Otherwise the function returns 1 with a member's name in `name`, or
+ * -EHOSTUNREACH if no member was found within 2 s. Any other -errno comes from the call to the
+ * local daemon.
  */
 struct varlink_member {
 	/* Names of the local node and of the member found; empty if unknown. */

@@ -93,7 +93,10 @@ struct hb_limits {
 	uint16_t n_resources;
 	uint16_t n_monitors;
 	uint16_t n_volumes;
-	/* Hash of the objects' names. If it differs, indexes refer to different objects. */
+	/*
+	 * Hash of the names of the configured objects. Two nodes with different hashes cannot
+	 * interpret each other's object indexes.
+	 */
 	uint64_t objects_hash;
 };
 
@@ -120,20 +123,21 @@ struct hb_cursor {
 
 /* Maximum number of request replies per datagram. Further replies are sent in rotation. */
 #define HB_REPLIES_PER_PART 8
-/* Upper bound on the datagrams of one heartbeat; more than the largest one needs. */
+/* The maximum number of datagrams in one heartbeat. Even the largest heartbeat needs fewer. */
 #define HB_PARTS_MAX 512
 /* Maximum size of a datagram's body, without its header and HMAC. */
 #define HB_BODY_MAX (HB_DATAGRAM_MAX - 25 - 16)
 
 /*
- * Encodes the body of one heartbeat datagram, without datagram header or HMAC: the heartbeat header
- * and as many records from `cursor` on as fit into `size` bytes. Advances the cursor, and resets it
- * to part 0 after the last record. Replies beyond HB_REPLIES_PER_PART (fewer from 29 nodes on)
- * rotate across parts and heartbeats, so the caller must preserve cursor->reply. The header of `v`
- * must contain only values that a decoder accepts.
+ * Encodes the body of one heartbeat datagram, without the datagram header or HMAC. The body holds
+ * the heartbeat header and as many records as fit into `size` bytes, starting at `cursor`. The
+ * cursor advances, and returns to part 0 after the last record. The header of `v` must contain only
+ * values that a decoder accepts.
  *
- * Returns the length, or 0 if the header does not fit, which cannot happen if `size` is at least
- * HB_BODY_MAX.
+ * A datagram carries at most HB_REPLIES_PER_PART replies, or fewer with 29 or more nodes. The rest
+ * follow in later datagrams and heartbeats, so the caller must preserve cursor->reply.
+ *
+ * Returns the length, or 0 if the header does not fit. HB_BODY_MAX bytes are always enough.
  */
 size_t hb_wire_body_encode(const struct heartbeat *v, const struct hb_limits *limits,
 			   struct hb_cursor *cursor, uint8_t *out, size_t size);
@@ -176,7 +180,10 @@ struct hb_tx_state {
 	bool use_continuation;
 	node_mask to[3]; /* Recipients of each sending stage. */
 	uint64_t digest; /* Digest of the records in `last_sent`. */
-	/* For each record as last sent, a hash of the fields that originate on this node. */
+	/*
+	 * For each record, a hash of this node's own fields at the time when the record was last
+	 * sent.
+	 */
 	uint32_t last_sent[HB_RECORD_SECTIONS][RESOURCES_MAX];
 	/* The records that changed in each recent heartbeat period, and the union of those sets. */
 	struct hb_record_set changed[HB_TX_REPEAT_COUNT], recent;
@@ -273,9 +280,9 @@ struct hb_link_stats {
 	uint64_t duplicate;	 /* Heartbeats that had already arrived, on this link or another. */
 	ha_time last_received;
 	/*
-	 * When the latest datagram from the peer's address was dropped and why, and when the peer's
-	 * latest heartbeat arrived that did not echo our incarnation. Both can be forged, so they
-	 * are used only for diagnostics.
+	 * These fields record the last dropped datagram from the peer's address, and the peer's
+	 * last heartbeat that did not echo our incarnation. An attacker can cause both, so the
+	 * fields are used only for diagnostics.
 	 */
 	enum hb_drop_reason drop_reason; /* HB_OK: no datagram was dropped */
 	ha_time dropped_at, no_echo_at;
@@ -346,9 +353,9 @@ void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, s
 			   ha_time now);
 
 /*
- * A received message. `repeated` means that this link delivered only a heartbeat that was already
- * returned. The peer's newest heartbeat is then returned again, so that the core learns that the
- * link works.
+ * A received message. `repeated` is set if the heartbeat is a duplicate of one from another link.
+ * The message then holds the peer's newest heartbeat once more, so that the core learns that this
+ * link works too.
  */
 struct hb_udp_message {
 	struct hb_decoded decoded;
@@ -356,10 +363,10 @@ struct hb_udp_message {
 	bool repeated;
 };
 /*
- * Reads and validates a bounded number of pending datagrams. It keeps the parts of each peer's
- * newest heartbeat, event messages, and the newest probe reply per link, and returns them one per
- * call. Returns 1 with *ret, whose pointers are valid until the next call, or 0 when none is left.
- * A flood cannot keep it busy: at the bound it stops reading, and the socket stays readable.
+ * Returns the next received message: a part of a peer's newest heartbeat, an event message, or the
+ * newest probe reply on a link. The result is 1 with the message in *ret, or 0 if none is left.
+ * Pointers in *ret are valid until the next call. Only a bounded number of datagrams is read at a
+ * time, so a flood cannot stall the caller; the rest stay in the socket.
  */
 _must_check_ int hb_udp_receive(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret);
 

@@ -22,26 +22,26 @@ struct hb_bpf_config {
 	struct sockaddr_storage address[NODES_MAX][LINKS_MAX]; /* as in struct hb_udp_config */
 	const struct hb_keys *keys;			       /* Used only during the call. */
 	/*
-	 * For a hot restart: the incarnation whose lease continues, and that lease's number; 0 for
-	 * none (rule K16).
+	 * For a hot restart, the incarnation and the number of the lease to continue (rule K16).
+	 * Both are 0 otherwise.
 	 */
 	uint64_t resume_incarnation, resume_number;
 };
 
 /*
- * Loads the programs. The maps of programs that a previous agent left attached are adopted and
- * first reset: no lease, no delegations, no replies (rule K10). The core's first `now` must be
- * taken after this call. It attaches to no new interface, but immediately replaces programs that
- * use other maps, such as those of another layout. Needs CAP_NET_ADMIN, CAP_BPF and CAP_PERFMON,
- * and CAP_SYS_ADMIN to adopt maps.
+ * Loads the BPF programs. If a previous daemon has left programs attached, their maps are reset and
+ * reused. The reset ends the lease, revokes all delegations and stops the replies to probes (rule
+ * K10). Attached programs that use other maps are replaced immediately, but no new interface gets a
+ * program. The caller must read the core's start time after this call. Needs CAP_NET_ADMIN, CAP_BPF
+ * and CAP_PERFMON, and CAP_SYS_ADMIN to reuse maps.
  *
  * On failure, `error` names the failed step and its likely cause, and our programs are detached if
  * possible. Errors include -EPERM (no CAP_BPF, or lockdown), -ENOSYS or -EOPNOTSUPP (no BPF or
  * clsact), -EINVAL (rejected by the verifier) and -ENOMEM.
  *
- * With resume_incarnation, maps in which that incarnation has a valid lease are adopted unchanged.
- * -ESTALE means that there are none, and that all other maps were reset. After that or any other
- * failure, call it again without resume_incarnation.
+ * If resume_incarnation is set, maps that hold a valid lease of that incarnation are reused without
+ * a reset. If there are no such maps, all maps are reset and the result is -ESTALE. After any
+ * failure, retry without resume_incarnation.
  */
 _must_check_ int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret,
 			    char error[HB_ERROR_SIZE]);
@@ -76,8 +76,8 @@ bool hb_bpf_read_iface_changes(struct hb_bpf *kernel);
 void hb_bpf_mark_iface_changed(struct hb_bpf *kernel, int index);
 
 /*
- * With hb_bpf_defer_container_ports(), hb_bpf_recheck_interfaces() waits for `us` before it
- * attaches the programs to a container's new network port (K13a).
+ * The settings for hb_bpf_defer_container_ports(). The BPF programs are attached to a container's
+ * new network interface only after a delay of `us` microseconds (K13a).
  */
 struct hb_bpf_deferral {
 	uint64_t us;
@@ -120,10 +120,10 @@ _must_check_ int hb_bpf_get_attach_problem(const struct hb_bpf *kernel, unsigned
  */
 _must_check_ int hb_bpf_next_attach_change(struct hb_bpf *kernel, struct hb_bpf_problem *ret);
 /*
- * Detaches the programs of all clusters from the interfaces of this namespace. This is done on
- * uninstall, and when a daemon starts without BPF, to revoke its predecessor's delegations (K10);
- * the core's first `now` must be taken afterwards. Returns the number of interfaces checked, or
- * -errno. Needs no struct hb_bpf.
+ * Detaches Holdfast's BPF programs, of any cluster, from all interfaces in this namespace. This is
+ * used on uninstall. A daemon that starts without BPF also calls it, so that the kernel stops
+ * granting leases for the previous daemon (K10); the core's start time must be read afterwards.
+ * Returns the number of interfaces checked, or -errno. Needs no struct hb_bpf.
  */
 _must_check_ int hb_bpf_detach_all(char error[HB_ERROR_SIZE]);
 
@@ -153,8 +153,8 @@ void hb_bpf_record_heartbeat(struct hb_bpf *kernel, uint64_t sequence, ha_time n
 void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uint64_t epoch,
 		      uint64_t installed);
 /*
- * Implements CORE_ACTION_DELEGATE (rules K8, K9). For each node without a delegation,
- * `ret_granted_at` is the time of the kernel's last grant to it.
+ * Sets the peers to which the kernel may grant leases (CORE_ACTION_DELEGATE, rules K8, K9). For
+ * each of the other nodes, `ret_granted_at` receives the time of the kernel's last grant.
  */
 void hb_bpf_delegate_grants(struct hb_bpf *kernel, const struct delegation *delegation,
 			    ha_time ret_granted_at[NODES_MAX]);
@@ -171,14 +171,14 @@ struct hb_bpf_lease {
  * These two functions read the kernel's state of the lease (K7) from shared memory, without a
  * system call.
  */
-/* Returns true if hb_bpf_read_lease() would set refused_epoch. */
+/* Returns true if the kernel has ended the lease because a newer view excludes this node. */
 bool hb_bpf_is_lease_refused(const struct hb_bpf *kernel);
 void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_lease *ret);
 
 /*
- * Returns a descriptor that wakes a daemon which sleeps under heartbeat offload. It is readable
- * from the moment that a peer's probe is overdue (K21) until hb_bpf_ack_wakeup() is called. Returns
- * -1 if this kernel has no BPF timers.
+ * Returns the descriptor that wakes the daemon during heartbeat offload, or -1 if this kernel has
+ * no BPF timers. The descriptor becomes readable when a peer's probe is overdue (K21), and stays
+ * readable until hb_bpf_ack_wakeup().
  */
 int hb_bpf_wakeup_fd(const struct hb_bpf *kernel);
 void hb_bpf_ack_wakeup(struct hb_bpf *kernel);
@@ -207,9 +207,9 @@ void hb_bpf_unmute_address(struct hb_bpf *kernel, int family, const void *ip);
  */
 void hb_bpf_retire_address(struct hb_bpf *kernel, int family, const void *ip);
 /*
- * Removes from the lease filter the retired addresses, and those that only a previous daemon
- * protected. Call it after these addresses have been removed from their interfaces. Returns their
- * number.
+ * Removes obsolete addresses from the lease filter, and returns their number. An address is
+ * obsolete if it was passed to hb_bpf_retire_address(), or was inherited from a previous daemon and
+ * not added again. The addresses must already have been removed from their interfaces.
  */
 unsigned int hb_bpf_prune_addresses(struct hb_bpf *kernel);
 /*

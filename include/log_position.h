@@ -26,13 +26,19 @@ static inline bool log_position_equal(struct log_position a, struct log_position
 	return a.timeline == b.timeline && a.lsn == b.lsn;
 }
 
-/* Returns how many of `replicas` store a commit before it is acknowledged: a majority (U21). */
+/*
+ * Returns the number of replicas that must store a commit before it is acknowledged, which is a
+ * majority of `replicas` (U21).
+ */
 static inline unsigned int database_write_quorum(unsigned int replicas)
 {
 	return replicas / 2 + 1;
 }
 
-/* Returns how many of `replicas` are certain to overlap with every write quorum (U29). */
+/*
+ * Returns the number of replicas that must be consulted to be sure that at least one of them
+ * belongs to any given write quorum (U29).
+ */
 static inline unsigned int database_read_quorum(unsigned int replicas)
 {
 	return replicas + 1 - database_write_quorum(replicas);

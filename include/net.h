@@ -42,8 +42,8 @@ struct net_prefix {
 };
 
 /*
- * A route or a policy routing rule, as in ip-route(8) and ip-rule(8). It is installed for as long
- * as its floating IP is.
+ * A route or a policy routing rule, as in ip-route(8) and ip-rule(8). It is added and removed
+ * together with its floating IP.
  */
 struct net_route {
 	bool rule;
@@ -76,9 +76,9 @@ struct net_fip_config {
 	uint32_t check_ms;  /* How long the duplicate check waits for replies; 0 disables it. */
 	uint32_t refresh_s; /* Interval for repeating announcements; 0 for never. */
 	/*
-	 * The kernel removes the address this long after the last net_renew_lifetimes(); 0 for
-	 * never. No lifetime is set if the guard callback (net_guard_fn) reports that the kernel
-	 * enforces the lease.
+	 * The address lifetime: the kernel removes the address this many seconds after the last
+	 * net_renew_lifetimes(). 0 disables this. An address that the BPF lease filter protects
+	 * needs no lifetime (see net_guard_fn).
 	 */
 	uint32_t lifetime_s;
 	/* Interfaces through which clients reach the floating IP, or NULL for its own interface. */
@@ -116,7 +116,10 @@ enum net_event_type {
 	NET_EVENT_LINKS_CHANGED, /* An interface was added or removed, or its carrier changed. */
 };
 
-/* Whether another host has an address. Only NET_QUERY_FREE means that it is free. */
+/*
+ * The result of probing whether another host has an address. Treat the address as free only with
+ * NET_QUERY_FREE.
+ */
 enum net_query_result {
 	NET_QUERY_UNCONFIRMED, /* Not all probes could be sent. */
 	NET_QUERY_FREE,
@@ -144,20 +147,20 @@ struct net_guard_request {
 	const struct net_fip_config *config;
 	int link;
 	/*
-	 * Set by the guard callback. 1: the kernel enforces the lease even if the daemon does not;
-	 * 0: the address needs a lifetime; -errno: it must not be added.
+	 * Set by the guard callback: 1 if the lease filter protects the address, 0 if the address
+	 * needs a kernel lifetime instead, or -errno if the address must not be added.
 	 */
 	int result;
 };
 /*
- * The guard callback, which is called with all floating IPs that are about to be added, so that it
- * can put them under the lease filter.
+ * The guard callback registers floating IPs with the lease filter just before they are added to
+ * their interfaces.
  */
 typedef void net_guard_fn(struct net_guard_request *list, size_t n, void *userdata);
 void net_set_guard(struct net *net, net_guard_fn *guard, void *userdata);
 /*
- * A callback that returns whether this node has a lease. Address announcements are dropped unless
- * it returns true. Without this callback they are always sent.
+ * A callback that returns whether this node has a lease. Addresses are announced only while it has
+ * one. If no callback is set, announcements are always sent.
  */
 typedef bool net_lease_fn(void *userdata);
 void net_set_lease_check(struct net *net, net_lease_fn *has_lease, void *userdata);
@@ -175,14 +178,15 @@ _must_check_ int net_next_event(struct net *net, struct net_event *ret);
  * Starts floating IP `fip`, a number from 0 to NET_FIPS_MAX - 1 that the caller chooses. Exactly
  * one STARTED or FAILED event follows, after a call of net_add_pending_fips().
  *
- * The address is then kept on its interface, or on the interface of its subnet. While there is no
- * such interface, it is absent (net_fip_locate() gives the reason); it is added and announced as
- * soon as there is one. With `known_free`, no other host can have the address, so the next
- * net_add_pending_fips() adds it and the duplicate check only runs afterwards. IPv6 addresses skip
- * the kernel's DAD (IFA_F_NODAD) in favour of our own check.
+ * The address is then kept on the configured interface, or on the interface of its subnet. If that
+ * interface disappears, the address is added and announced again as soon as a suitable interface
+ * exists; until then, net_fip_locate() reports the problem. `known_free` asserts that no other host
+ * has the address, so the address is added first and checked for duplicates afterwards. IPv6
+ * addresses skip the kernel's DAD (IFA_F_NODAD) in favour of our own check.
  *
- * Returns -EALREADY if it is already started, -EADDRINUSE if another number has the same address,
- * -EAFNOSUPPORT or -EINVAL for an invalid configuration, and -EBUSY if the event queue is full.
+ * Returns -EALREADY if `fip` is already started, -EADDRINUSE if another floating IP has the same
+ * address, -EAFNOSUPPORT or -EINVAL for an invalid configuration, and -EBUSY if the event queue is
+ * full.
  */
 _must_check_ int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *config,
 			       bool known_free, ha_time now);
@@ -192,10 +196,11 @@ _must_check_ int net_fip_start(struct net *net, uint16_t fip, const struct net_f
  */
 _must_check_ bool net_add_pending_fips(struct net *net, ha_time now);
 /*
- * Parameters of net_fip_start_query(), which checks whether another host has an address, whether or
- * not we hold it too. One NET_EVENT_QUERY_DONE follows, immediately if a host replies. Starting or
- * stopping the same number ends the query with NET_QUERY_UNCONFIRMED. Errors are those of
- * net_fip_start(), plus -EALREADY while a query is running; no event follows an error.
+ * Parameters of net_fip_start_query(), which checks whether another host has an address. This node
+ * may hold the address too. The query ends with one NET_EVENT_QUERY_DONE, as soon as a host replies
+ * or the wait is over. Starting or stopping the floating IP aborts the query with
+ * NET_QUERY_UNCONFIRMED. Errors are those of net_fip_start(), plus -EALREADY while a query is
+ * running; no event follows an error.
  */
 struct net_query {
 	/*
@@ -207,9 +212,9 @@ struct net_query {
 	bool listen;  /* send no broadcast, but count replies to earlier probes and announcements */
 	bool unicast; /* with `listen`: one probe is sent to each entry of `peer` */
 	/*
-	 * The host whose reply matters; may be empty. Each probe is also sent by unicast to entry
-	 * `peer_index` (modulo their count), which bypasses limits on broadcasts. A reply from
-	 * another host does not end the query early, and results in NET_QUERY_FOREIGN.
+	 * The MAC addresses of the peer node, if known. Each probe is also sent by unicast to one
+	 * of them, chosen by `peer_index` modulo their count, in case a switch limits broadcasts. A
+	 * reply from any other host results in NET_QUERY_FOREIGN, but does not end the query early.
 	 */
 	struct mac_list peer;
 	uint16_t peer_index;
@@ -233,9 +238,9 @@ struct net_fip_location {
 };
 /*
  * Determines the interface of a floating IP without changing anything. On error only `ret->text` is
- * set. Returns -ENODEV, -ENETDOWN or -EINVAL if there is no suitable interface, -EADDRNOTAVAIL if
- * we hold it but another program keeps removing it, and another -errno if we hold it but the kernel
- * refuses it.
+ * set. Returns -ENODEV, -ENETDOWN or -EINVAL if there is no suitable interface. For a started
+ * floating IP, returns -EADDRNOTAVAIL if another program keeps removing the address, or another
+ * -errno if the kernel rejects the address.
  */
 _must_check_ int net_fip_locate(const struct net *net, const struct net_fip_config *config,
 				struct net_fip_location *ret);
@@ -255,8 +260,8 @@ int net_interface_by_address(const struct net *net, const struct sockaddr_storag
 bool net_interface_is_up(const struct net *net, int interface,
 			 char ret_name[static NET_DEVICE_SIZE]);
 /*
- * Returns whether both interfaces are, or are stacked on, the same device. If so, `ret` is the name
- * of the topmost shared device.
+ * Returns whether two interfaces depend on the same device, as two VLANs on one NIC do. If so,
+ * `ret` is the name of the topmost shared device.
  */
 bool net_find_shared_device(const struct net *net, int a, int b, char ret[static NET_DEVICE_SIZE]);
 
@@ -267,7 +272,10 @@ struct net_bond {
 	unsigned int ports, working;
 };
 bool net_has_bonds(const struct net *net);
-/* Finds a bond at or below `interface` that has a failed port, or else fewer than two ports. */
+/*
+ * Searches `interface` and its underlying devices for a degraded bond. A bond with a failed port is
+ * reported in preference to a bond with fewer than two ports.
+ */
 bool net_find_degraded_bond(const struct net *net, int interface, struct net_bond *ret);
 
 /*
@@ -290,7 +298,10 @@ bool net_is_fip_assigned(const struct net *net, const struct net_fip_config *con
  */
 enum net_local_dup {
 	NET_LOCAL_DUP_NONE,
-	NET_LOCAL_DUP_NOARP, /* On loopback or another interface without ARP, where it may stay. */
+	/*
+	 * The duplicate is on an interface without ARP, such as loopback, and need not be removed.
+	 */
+	NET_LOCAL_DUP_NOARP,
 	/* The duplicate is the only address of its interface, so it may be the node's own. */
 	NET_LOCAL_DUP_SOLE_ADDRESS,
 	NET_LOCAL_DUP_REMOVABLE, /* The duplicate should be removed. */
@@ -300,22 +311,23 @@ enum net_local_dup net_find_local_dup(const struct net *net, const struct net_fi
 				      ha_time now, char ret_interface[NET_IFNAME_MAX]);
 /*
  * Removes a local duplicate that is NET_LOCAL_DUP_REMOVABLE or NET_LOCAL_DUP_RECURRING. Returns
- * -errno if it may remain.
+ * -errno if the removal could not be confirmed.
  */
 _must_check_ int net_remove_local_dup(struct net *net, const struct net_fip_config *config,
 				      ha_time now);
 
 /*
- * Returns true if a local duplicate was removed recently, so that another program may add it again
- * at any moment. Returns false if the address is also on an interface without ARP, where it may
- * stay.
+ * Returns true if a local duplicate of the address was removed recently, which suggests that
+ * another program may add it again. Always returns false if the address is also on an interface
+ * without ARP, where a duplicate is allowed.
  */
 bool net_is_address_contended(const struct net *net, const struct net_fip_config *config,
 			      ha_time now);
 
 /*
- * Another host that, within the last few seconds, answered for a floating IP that we hold. A host
- * that never announces the address is found within a second, provided that we hold few addresses.
+ * A remote duplicate: another host that has answered for one of this node's floating IPs within the
+ * last few seconds. Even a host that sends no announcements is detected within a second, unless
+ * this node has many floating IPs.
  */
 struct net_remote_dup {
 	char mac[18]; /* the other host's MAC address */
@@ -324,8 +336,9 @@ bool net_find_remote_dup(const struct net *net, const struct net_fip_config *con
 			 struct net_remote_dup *ret);
 typedef bool (*net_host_fn)(const struct sockaddr_storage *address, void *userdata);
 /*
- * Identifies the host behind a remote duplicate. Calls `match` for each address that the kernel's
- * neighbour table has for its MAC, until it returns true.
+ * Identifies the host that uses one of our floating IPs. The function looks up the host's MAC
+ * address in the kernel's neighbour table, and passes each IP address found to `match`. The search
+ * stops when `match` returns true.
  */
 void net_identify_remote_dup(struct net *net, const struct net_remote_dup *dup, net_host_fn match,
 			     void *userdata);
@@ -349,9 +362,9 @@ const char *net_fip_get_missing_route(const struct net *net, uint16_t fip);
 _must_check_ int net_fip_stop(struct net *net, uint16_t fip);
 
 /*
- * Begins a new series of announcements for all addresses, because clients may have missed the
- * previous one. No NET_EVENT_ANNOUNCED follows. Returns the number of addresses, not counting those
- * whose series has only just begun.
+ * Restarts the announcements for all floating IPs, because clients may have missed the earlier
+ * ones. No NET_EVENT_ANNOUNCED follows. Returns the number of addresses affected, which excludes
+ * those whose announcements have only just started.
  */
 size_t net_reannounce_all(struct net *net, ha_time now);
 
@@ -359,8 +372,8 @@ size_t net_reannounce_all(struct net *net, ha_time now);
 #define NET_GATEWAYS_MAX 16
 
 /*
- * With each series of announcements, the default gateway of the interface is probed until it
- * answers. A late answer shows that the announcements were lost, and begins a new series.
+ * While floating IPs are announced, the interface's default gateway is probed until it answers. A
+ * late answer suggests that the announcements were lost too, so they are repeated.
  */
 struct net_gateway {
 	char address[INET6_ADDRSTRLEN];
@@ -372,8 +385,8 @@ struct net_gateway {
  */
 bool net_find_unresponsive_gateway(const struct net *net, ha_time now, struct net_gateway *ret);
 /*
- * Returns a gateway that has answered late, once for each such answer. Returns false if there is
- * none.
+ * Gets the next gateway that has answered after a delay. Each such recovery is reported once.
+ * Returns false if there is none.
  */
 bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret);
 
@@ -386,9 +399,10 @@ bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret);
 _must_check_ int net_resolve_next_hop(struct net *net, const struct net_fip_config *destination);
 
 /*
- * Renews the kernel lifetime of each held address once a third of it has passed. Call it while the
- * node may keep its addresses. A frozen or killed daemon stops calling it, so the addresses expire
- * by themselves. That takes seconds, so it is only a backstop, not a lease.
+ * Renews each floating IP's kernel lifetime once a third of the lifetime has passed. Call this
+ * function only while the node may keep its addresses. If the daemon hangs or dies, the renewals
+ * stop and the kernel removes the addresses. That takes seconds, so it is only a fallback and does
+ * not replace the lease.
  */
 void net_renew_lifetimes(struct net *net, ha_time now);
 
@@ -408,10 +422,11 @@ int net_route_family(const struct net_route *route);
 char *net_route_format(char buf[static NET_ROUTE_STRLEN], const struct net_route *route);
 
 /*
- * Removes what a previous daemon left behind: all addresses marked with NET_ADDRESS_PROTO, the
- * addresses in `list`, and all our routes and rules that no held floating IP uses. Addresses of
- * `list` stay on loopback and similar interfaces, where servers behind a load balancer need them.
- * Returns the number of addresses removed, or -errno if any may remain.
+ * Cleans up after a previous daemon. Removes all addresses marked with NET_ADDRESS_PROTO, the
+ * addresses in `list`, and those of our routes and rules that no active floating IP uses. Addresses
+ * in `list` are not removed from loopback and similar interfaces, because servers behind a load
+ * balancer need them there. Returns the number of addresses removed, or -errno if a removal could
+ * not be confirmed.
  */
 _must_check_ int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_t n);
 /* An address on an interface of this node. */

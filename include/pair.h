@@ -3,20 +3,21 @@
 #define HF_PAIR_H
 
 /*
- * How much evidence a node of a two-node cluster with an arbiter needs before it takes over a
- * group, and how fast it may collect it (docs/design/protocol.md, A5). The evidence consists of
- * rounds of ARP or ND probes, each with a ping to the arbiter. The core enforces these figures, and
- * `config check` derives its predictions from them.
+ * Takeover parameters for a two-node cluster with an arbiter (docs/design/protocol.md, A5). Before
+ * a node takes over a group, it checks in several rounds that the group's floating IPs are free.
+ * Each round consists of an ARP or ND probe and a ping to the arbiter. This file defines the number
+ * and rate of the rounds, for the core and for the predictions of `config check`.
  */
 
 #include <stdint.h>
 
-#define PAIR_ROUNDS_CLEAN    9U	 /* valid probe rounds needed if no ping was lost */
-#define PAIR_ROUNDS_PER_LOSS 4U	 /* additional rounds needed for each lost ping */
-#define PAIR_RECENT_PINGS    50U /* number of recent periodic pings whose losses count as well */
+#define PAIR_ROUNDS_CLEAN    9U /* valid probe rounds needed if no ping was lost */
+#define PAIR_ROUNDS_PER_LOSS 4U /* additional rounds needed for each lost ping */
+/* Losses among this many recent periodic pings also add probe rounds. */
+#define PAIR_RECENT_PINGS 50U
 /*
- * Upper limit on the number of probe rounds required. This many are also required if the peer has
- * just replied.
+ * The maximum number of probe rounds. The maximum always applies if the peer has just replied to a
+ * probe.
  */
 #define PAIR_ROUNDS_MAX 32U
 /* minimum number of probe rounds for each group that the peer is not known to run */
@@ -25,7 +26,8 @@
 #define PAIR_CLAIM_ROUNDS 3U
 #define PAIR_ROUND_MIN_US UINT64_C(40000)
 /*
- * A node counts as lossy if its ping loss is at least twice its peer's plus this percentage (A8).
+ * A node's network counts as lossy if its ping loss, in percent, is at least 2 * (the peer's loss)
+ * + this value (A8).
  */
 #define PAIR_LOSSY_PERCENT 10U
 

@@ -35,9 +35,8 @@ struct proc_program {
 	char *const *argv; /* argv[0] is an absolute path, or PROC_SELF */
 	/*
 	 * If set, the new process calls this function instead of executing a program, and exits
-	 * with its return value. The process is a fork of this one (for a job, as of
-	 * proc_jobs_new()) and is reset in the same way as for a program. Fork servers ignore this
-	 * field.
+	 * with its return value. Process attributes are reset as for a program. A job sees the
+	 * caller's memory as it was at the time of proc_jobs_new(). Fork servers ignore this field.
 	 */
 	int (*entry)(int argc, char **argv);
 	char *const *env; /* If NULL, the environment contains only PATH. */
@@ -48,9 +47,9 @@ struct proc_program {
 	char *const *secrets;
 	const char *user; /* The user to run as; NULL for root. */
 	/*
-	 * Descriptors for standard input and output; the caller keeps ownership. 0 selects
-	 * /dev/null and the journal, respectively. A watched program gets its output from
-	 * proc_watch_start().
+	 * Descriptors for standard input and output; the caller keeps ownership. An `input` of 0
+	 * means /dev/null, and an `output` of 0 means the journal. proc_watch_start() takes the
+	 * destination of the output as an argument instead.
 	 */
 	int input, output;
 	/*
@@ -65,9 +64,8 @@ struct proc_program {
 	 */
 	bool kill_remaining;
 	/*
-	 * Descendants of the program count as members of `cgroup` even if they move to another one,
-	 * as su(1) does under systemd-logind. This tracking needs one extra process for as long as
-	 * they run.
+	 * Keep track of the program's descendants even if they leave `cgroup`, as su(1) does under
+	 * systemd-logind. This costs one extra process until all descendants have exited.
 	 */
 	bool tracked;
 	/*
@@ -132,9 +130,9 @@ _must_check_ int proc_jobs_new(sd_event *event, int64_t priority, const char *ru
 			       struct proc_jobs **ret);
 
 /*
- * A fork server: one of our executables that is started once and stays in memory. Each job is a
- * fork of it, with argv[0] selecting the task. Jobs can therefore start even if the disk with the
- * executables has failed, and an upgrade does not affect them. Their output goes to our log.
+ * A fork server is a Holdfast program that is started once and then forks a process for each job;
+ * argv[0] selects the task. Because it stays in memory, jobs can start even after the system disk
+ * has failed or the package was upgraded. The jobs' output goes to the daemon's log.
  */
 struct proc_fork_server {
 	/* argv[0] is a name for program_find_executable(). The strings must remain valid. */
@@ -291,9 +289,9 @@ struct proc_users {
 bool proc_evict_device_users(struct proc_users *users);
 
 /*
- * The cgroup of a systemd unit. `path` is relative to the root of the hierarchy, as in
- * "/system.slice/nginx.service". These functions include the cgroups below it, and treat a cgroup
- * that does not exist, or that contains the caller, as empty.
+ * The following functions operate on the cgroup of a systemd unit, including its child cgroups.
+ * `path` is relative to the root of the hierarchy, as in "/system.slice/nginx.service". A cgroup
+ * that does not exist, or that contains the caller, is treated as empty.
  */
 #define PROC_NAME_SIZE 40
 /*
@@ -310,8 +308,8 @@ bool proc_cgroup_has_untracked(const char *path);
 void proc_cgroup_terminate(const char *path, uint64_t grace_us);
 
 /*
- * Kills all descendants of a process, in any process group, and the process itself unless it is the
- * caller.
+ * Kills process `pid` and all its descendants, in any process group. If `pid` is the caller, only
+ * the descendants are killed.
  */
 void proc_kill_tree(pid_t pid);
 

@@ -80,8 +80,8 @@ static inline uint8_t stopped_bitmap_length(const struct group_desired *record)
 }
 
 /*
- * Encodes `stopped` without trailing zero bytes, so that each state has exactly one encoding.
- * Returns the minimum number of resources that the bitmap implies.
+ * Encodes or decodes the bitmap `stopped`. Trailing zero bytes are omitted, so that each state has
+ * exactly one encoding. Returns the index of the highest set bit plus 1, or 0 if no bit is set.
  */
 static inline unsigned int codec_stopped_bitmap(struct codec *c, struct group_desired *record)
 {
@@ -101,8 +101,8 @@ static inline unsigned int codec_stopped_bitmap(struct codec *c, struct group_de
 }
 
 /*
- * Encodes or decodes a group's record. Returns the minimum number of resources that its bitmap of
- * stopped resources implies.
+ * Encodes or decodes a group's record. Returns the number of resources that the group must at least
+ * have for its bitmap of stopped resources to be valid.
  */
 static inline unsigned int codec_group_record(struct codec *c, struct group_desired *record)
 {

@@ -67,8 +67,8 @@ enum resource_probe_result {
 	RESOURCE_PROBE_RUNNING,
 	RESOURCE_PROBE_STOPPED,
 	/*
-	 * The resource is used outside the cluster, in a way that start and stop cannot change
-	 * (G30).
+	 * The resource is in use outside the cluster, and neither a start nor a stop can resolve
+	 * that (G30).
 	 */
 	RESOURCE_PROBE_IN_USE
 };
@@ -146,8 +146,8 @@ struct resource_type {
 			 char ret[static RESOURCE_DESCRIPTION_SIZE]);
 	/*
 	 * Writes prerequisite `i` of the resource to `ret`: "program PATH", "device PATH" or "unit
-	 * NAME". Returns false if there are no more. NULL if the type has no prerequisites, or if
-	 * they are checked elsewhere, as the network is for floating IPs.
+	 * NAME". Returns false if there are no more. The callback is NULL if the type has no
+	 * prerequisites or, as for floating IPs, other code checks them.
 	 */
 	bool (*get_prerequisite)(const struct resource_config *resource, unsigned int i,
 				 char ret[static RESOURCE_PREREQ_SIZE]);
@@ -159,40 +159,42 @@ struct resource_type {
 	bool (*shared_disk)(const struct resource_config *resource, struct shared_disk *ret);
 
 	/*
-	 * Returns whether the resource cannot harm its next owner even if it is left running on a
-	 * node that has lost the group (E5, U10). NULL means false.
+	 * Returns whether another node can safely take the resource over even if it is still
+	 * running on the old node (E5, U10). A NULL callback means false.
 	 */
 	bool (*is_self_fencing)(const struct resource_config *resource);
 	/*
-	 * Whether is_self_fencing() relies on a reservation, which the storage may lose. In that
-	 * case a failed stop does not count as done, and the node is reset (E13). NULL means false.
+	 * Returns whether the resource is self-fencing only through a SCSI reservation. The storage
+	 * may lose a reservation, so a failed stop cannot be ignored and the node is reset (E13). A
+	 * NULL callback means false.
 	 */
 	bool (*uses_reservation)(const struct resource_config *resource);
 	/*
-	 * Whether the resource is harmless while its node has no lease. Such a resource must stop
-	 * before the node acquires its next lease (K18). NULL means false.
+	 * Returns whether the resource is isolated, and thus harmless, while its node has no lease.
+	 * A new lease would end the isolation, so the resource must stop before the node gets one
+	 * (K18). A NULL callback means false.
 	 */
 	bool (*is_isolated)(const struct resource_config *resource);
 
 	/*
-	 * For a clone: whether one of its instances is promoted, by start_stop() with
-	 * `role_change`. NULL means that all instances are equal (G42).
+	 * Returns whether a clone is promotable (G42). Promotion and demotion call start_stop()
+	 * with `role_change` set. A NULL callback means false.
 	 */
 	bool (*is_promotable)(const struct resource_config *resource);
 	/* For a clone: how its replicas are verified (G80). NULL means REPLICATION_NONE. */
 	enum clone_replication (*get_replication)(const struct resource_config *resource);
 
 	/*
-	 * For a database, which runs on both nodes of its group with a replica on each: returns its
-	 * settings, with all fields but `resource` filled in. NULL for other types.
+	 * Returns the settings of a database resource, with all fields except `resource` filled in.
+	 * The callback is NULL for other resource types.
 	 */
 	struct database_config (*database)(const struct resource_config *resource);
 
 	/* ---- Operations; none of them may block ---- */
 	/*
-	 * For a clone: starts a program that periodically checks and repairs the local instance,
-	 * which may or may not be `up`. The program exits with an enum reconcile_result (G48). May
-	 * be NULL.
+	 * For a clone: starts the program that checks and repairs the local instance. This is
+	 * called periodically, and `up` says whether the instance is running. The program exits
+	 * with an enum reconcile_result (G48). May be NULL.
 	 */
 	int (*reconcile)(const struct resource_command *order, bool up);
 	/* Create and free the state shared by all resources of the type. May be NULL. */
@@ -211,8 +213,9 @@ struct resource_type {
 	int (*start_stop)(const struct resource_command *order);
 	const char *error_prefix[2];
 	/*
-	 * Aborts an operation, whose result is still reported later. If it returns RESOURCE_DONE,
-	 * the operation has ended now and `timeout_text` is the text of its result.
+	 * Aborts an operation. Normally the driver still reports a result later. A return value of
+	 * RESOURCE_DONE means that the operation has already ended, and `timeout_text` is then used
+	 * as the result message.
 	 */
 	int (*kill)(const struct resource_command *order);
 	const char *timeout_text;
@@ -223,9 +226,9 @@ struct resource_type {
 	 */
 	int (*probe)(const struct resource_command *order);
 	/*
-	 * Set for types whose driver is not notified when a resource is started outside Holdfast.
-	 * On nodes where it should not run, probe() is then called periodically (`needs_polling`),
-	 * or whenever the node's mounts change (`probe_on_mount_change`).
+	 * These flags are for types whose driver cannot see when a resource is started outside
+	 * Holdfast. On nodes where the resource should be stopped, probe() is called periodically
+	 * (`needs_polling`) or whenever the mount table changes (`probe_on_mount_change`).
 	 */
 	bool needs_polling, probe_on_mount_change;
 	/*
@@ -243,18 +246,21 @@ struct resource_type {
 	 * resource_get_monitor_ops().
 	 */
 	bool has_monitor;
-	/* probe() runs a third-party program, which may report "running" in any state (G22a). */
+	/*
+	 * probe() runs a third-party program, which may wrongly report a stopped resource as
+	 * running (G22a).
+	 */
 	bool untrusted_probe;
 	/*
-	 * Whether the resource counts as running for as long as the processes left by its start
-	 * exist, if there were any. NULL means false.
+	 * Returns whether to watch the processes that the start program leaves behind. If there are
+	 * any, the resource counts as running until they exit. A NULL callback means false.
 	 */
 	bool (*watches_processes)(const struct resource_config *resource);
 	/*
-	 * For types whose results are verified against the kernel (G33 to G35): adds the options of
-	 * agent/resource/footprint.h that describe the resource. `state` is the per-type state
-	 * while the driver is reporting a result, and NULL otherwise. NULL if the driver queries
-	 * the kernel itself.
+	 * Describes the resource with the options of agent/resource/footprint.h, so that its starts
+	 * and stops can be verified against the kernel's state (G33 to G35). `state` is the
+	 * per-type state while the driver is reporting a result, and NULL otherwise. Drivers that
+	 * query the kernel themselves leave this callback NULL.
 	 */
 	void (*footprint)(const struct resource_config *resource, const void *state,
 			  struct env_builder *options);
@@ -265,8 +271,9 @@ struct resource_type {
 	const char *(*describe_exit)(const struct proc_result *end,
 				     char buf[static EVENT_TEXT_SIZE]);
 	/*
-	 * Called after a reload, when the resource may be running and its live keys
-	 * (config_key.live) may have changed. NULL if the driver reads them on demand.
+	 * Called after a configuration reload to apply the settings that may change while the
+	 * resource runs (config_key.live). Drivers that read these settings on demand leave the
+	 * callback NULL.
 	 */
 	void (*reload)(const struct resource_command *order);
 	/*
@@ -277,8 +284,8 @@ struct resource_type {
 };
 
 /*
- * Whether the resource is a clone without promotion. Nothing about it changes on a node when its
- * group starts or stops there.
+ * Returns whether the resource is a clone without promotion. Its instances keep running unchanged
+ * when the group moves between nodes.
  */
 static inline bool resource_is_plain_clone(const struct resource_config *resource)
 {
@@ -300,9 +307,8 @@ static inline bool resource_uses_reservation(const struct resource_config *resou
 }
 
 /*
- * Returns whether the resource starts without running a program, which takes seconds, so that
- * resources that start together with it need not wait. Its type is NULL if the configuration file
- * names none.
+ * Returns whether the resource starts within milliseconds because it runs no external program. The
+ * type may be NULL, if the configuration file does not give one.
  */
 static inline bool resource_starts_quickly(const struct resource_config *resource)
 {
@@ -403,7 +409,10 @@ struct resource_context {
 	void (*describe)(uint16_t resource, struct exec_context *context, void *userdata);
 	/* Fills `ret` with the cluster state that concerns the local instance of a clone. */
 	void (*instance)(uint16_t resource, struct clone_input *ret, void *userdata);
-	/* Removes the lease filter's protection of a floating IP that has been removed (K12). */
+	/*
+	 * Removes a floating IP from the lease filter after the address has left its interface
+	 * (K12).
+	 */
 	void (*unprotect)(const struct net_fip_config *fip, void *userdata);
 	/*
 	 * Returns the path of the BPF program that systemd attaches to a unit to block its traffic
@@ -421,8 +430,9 @@ struct resource_context {
 };
 
 /*
- * Creates the resource layer; the context is copied. Run markers are kept below `run_directory`,
- * for the next daemon in case this one dies. Returns 0 or -errno.
+ * Creates the resource layer; the context is copied. Marker files below `run_directory` record
+ * which resources are running, so that a new daemon can find them after a crash. Returns 0 or
+ * -errno.
  */
 _must_check_ int resources_new(const struct resource_context *ctx, const char *run_directory,
 			       struct resources **ret);
@@ -431,8 +441,8 @@ struct resources *resources_free(struct resources *resources);
 void resources_reload(struct resources *resources, const struct config *config);
 
 /*
- * Returns an array, by resource index and owned by `resources`, of the resources that a previous
- * daemon may have left running. Such an orphan is stopped first, and that is logged.
+ * Returns one flag per resource, set if a previous daemon may have left the resource running. Such
+ * orphans are logged and stopped at startup. `resources` owns the array.
  */
 bool *resources_get_orphans(struct resources *resources);
 /* Flags as orphans the resources for which a previous daemon left a run marker. */
@@ -456,9 +466,9 @@ void resources_report_result(struct resources *resources, uint32_t operation, ui
 /* Converts the exit of a program to an enum resource_result. */
 uint8_t resource_result_from_exit(const struct proc_result *end);
 /*
- * Checks whether a resource is running. This is done when the daemon starts (K16, G22), and when
- * something has happened to the resource. CORE_EVENT_UNMANAGED follows, and
- * CORE_EVENT_RESOURCE_LOST if the resource is not running.
+ * Checks whether a resource is running. This is done when the daemon starts (K16, G22), and
+ * whenever the resource's state may have changed. The result is posted as CORE_EVENT_UNMANAGED,
+ * plus CORE_EVENT_RESOURCE_LOST if the resource is not running.
  */
 void resources_probe(struct resources *resources, uint16_t index);
 /* Whether the resource's own monitor reported "running" right after a successful stop (G22a). */
@@ -479,24 +489,27 @@ const char *resources_clone_storage_warning(const struct resources *resources, u
 /* Whether any clone instance may be running on this node. */
 bool resources_have_active_clones(const struct resources *resources);
 /*
- * Returns why the local clone instance would make its group fail here, or NULL if no problem is
- * known.
+ * Returns the problem with the local clone instance that would make the group fail on this node, or
+ * NULL if none is known.
  */
 const char *resources_clone_failure_reason(const struct resources *resources, uint16_t index);
 /* Returns why the local clone instance must not be promoted now, or NULL if it may be (G48). */
 const char *resources_clone_wait_reason(const struct resources *resources, uint16_t index);
 /*
- * Whether `ip` (4 or 16 bytes in network order) is a floating IP of a group in which another
- * resource may still be running here. Such a service can reply without the address, through DNAT
- * (K12).
+ * Returns whether `ip` (4 or 16 bytes in network order) is a floating IP whose group may still have
+ * a resource running here. Through DNAT, that resource could answer clients even after the address
+ * has been removed (K12).
  */
 bool resources_fip_group_may_run(const struct resources *resources, int family, const void *ip);
 /*
- * Like resources_fip_group_may_run(), but for any floating IP and while holdfastd is not running.
- * Uses the run markers.
+ * Returns whether any group with a floating IP may still have a resource running here. The function
+ * reads the run marker files, so it works while holdfastd is not running.
  */
 bool resources_fip_group_has_orphans(const struct config *config);
-/* Removes every floating IP at shutdown, because the daemon can no longer guard them. */
+/*
+ * Removes every floating IP at shutdown, because no daemon will be left to remove them when the
+ * lease expires.
+ */
 void resources_stop_all_fips(struct resources *resources);
 
 #endif

@@ -81,8 +81,9 @@ _must_check_ enum scsi_pr_result scsi_pr_check_held(const struct disk_list *disk
 						    const struct scsi_pr_node *node,
 						    char errmsg[static DISK_ERRMSG_SIZE]);
 /*
- * Reserves the disk `name` with the key under which this node holds one of `held` (E34). Returns
- * SCSI_PR_TAKEN if it holds none of them, or if another node has a key on the new disk.
+ * Extends this node's reservation from the disks in `held` to the disk `name`, using the same key
+ * (E34). Returns SCSI_PR_TAKEN if this node has reserved none of the disks in `held`, or if another
+ * node has a key on the new disk.
  */
 _must_check_ enum scsi_pr_result scsi_pr_extend_to_disk(const struct disk_list *held,
 							const char *name,

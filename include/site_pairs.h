@@ -84,12 +84,13 @@ struct remote_site_state {
 	ha_time pairs_at; /* Time of the site's last report about our volume pairs, or zero. */
 	uint8_t n_pairs;
 	/*
-	 * The site's unanswered request that this site confirm it will stay passive; empty if there
-	 * is none (Z12).
+	 * The other site's pending request for a promise that this site will stay passive, or "" if
+	 * there is none (Z12).
 	 */
 	char pending_request[SITE_REQUEST_SIZE];
 	/*
-	 * The site's report about a volume pair could not be parsed, so it may run another version.
+	 * The site's report about a volume pair could not be parsed, perhaps because the site runs
+	 * another Holdfast version.
 	 */
 	bool has_invalid_pair;
 	struct pair_report pairs[VOLUMES_MAX];
@@ -98,7 +99,10 @@ struct remote_site_state {
 /* Returns the index of the site with this ID, or -ENOENT. */
 _must_check_ int site_find_by_id(const struct config *config, uint32_t id);
 bool site_is_connected(const struct remote_site_state *remote, ha_time now);
-/* Returns false if the site's pairing key expired unused, so that its entry may be reused. */
+/*
+ * Returns whether the site is paired or its pairing key is still valid. If not, the site's entry
+ * may be reused.
+ */
 bool site_is_paired_or_pending(const struct site_config *site, uint64_t wall_us);
 /* Rebuilds, from its seed, the pairing key of a site that is not paired yet. */
 void site_build_pairing_key(const struct config *config, const struct site_config *site,
@@ -116,13 +120,14 @@ const char *pair_mode_name(uint8_t mode);
 /* Returns the pair's term and `leaving` flag as stored in the configuration. */
 struct pair_local_state pair_state_from_config(const struct pair_config *pair);
 /*
- * Returns true if the other site's counters for a volume pair are implausibly far ahead. They must
- * then be ignored, because a counter that was adopted can never decrease again.
+ * Returns true if the other site's counters for a volume pair are implausibly far ahead of ours.
+ * Such a report must be ignored: counters never decrease, so a wrong value could not be corrected
+ * later.
  */
 bool pair_report_is_too_far_ahead(const struct pair_config *pair, const struct pair_report *report);
 /*
- * Computes the ID under which a pair with an unused key is reported to other sites. The real UUID
- * would reveal the key.
+ * Computes the ID under which a volume pair is reported to other sites until its pairing key has
+ * been used. The pair's real UUID is the secret in that key, and must not be revealed.
  */
 void pair_hash_offered_uuid(const char *uuid, char ret[SITE_UUID_SIZE]);
 

@@ -3,20 +3,20 @@
 #define HF_SITE_ROLE_H
 
 /*
- * Two sites, of which one is active (docs/design/sites.md): the core's inputs from the other site
- * and from etcd, and its status query. Fields that end in _us are microseconds.
+ * The core's interface for active/passive operation of two sites (docs/design/sites.md): the inputs
+ * from the other site and from etcd, and the status query. Fields that end in _us are microseconds.
  */
 
 #include "include/cluster.h"
 
 /*
- * What the other site reports periodically about itself while it has quorum. It reports only a role
- * that is on the disks of its members (docs/design/sites.md).
+ * The status report that the other site sends periodically while it has quorum. A new role is
+ * reported only after that site's members have saved it to disk (docs/design/sites.md).
  */
 struct peer_site_report {
 	uint32_t term;
 	uint8_t role; /* enum site_role */
-	/* The other site has all data of the groups that only the active site runs. */
+	/* The other site has all the data that it needs to take over the active site's groups. */
 	bool has_all_data;
 	bool needs_peer_lease; /* The other site is active, and etcd does not answer it (Z12). */
 	/* The other site is active, and holds the site lease from etcd (Z8). */
@@ -43,20 +43,21 @@ struct site_record {
 
 struct site_record_reply {
 	uint32_t round;
-	/* 0, or -errno if it is unknown whether the operation has taken or will take effect */
+	/* 0 on success. After -errno, the operation may or may not take effect. */
 	int result;
 	/* The requested write succeeded. Otherwise `record` is the current record in etcd. */
 	bool written;
-	/* A lost site may now be replaced without an administrator's request. */
+	/* Automatic failover from an unreachable site is currently allowed. */
 	bool auto_failover;
 	struct site_record record;
 	const char *text; /* a description of the error, or NULL */
 };
 
 /*
- * The maximum by which the other site's term may be ahead of ours; it is more switchovers than that
- * site can have made alone. Terms only increase, and the other site may be faulty or malicious, so
- * a term further ahead is rejected. The same limit applies to the terms of replicated volumes.
+ * A term from the other site is rejected if it exceeds ours by more than this. No site makes that
+ * many switchovers on its own, so the sender must be faulty or malicious. Accepting the term could
+ * not be undone, because terms never decrease. The same limit applies to the terms of replicated
+ * volumes.
  */
 #define SITE_TERMS_AHEAD 1000
 

@@ -27,7 +27,8 @@ enum status_type {
 	STATUS_BYTES,
 	STATUS_LEFT, /* Microseconds remaining; 0 if nothing is pending. */
 	STATUS_WALL, /* microseconds since 1970 */
-	STATUS_JSON, /* An array or object whose ownership is taken; NULL means out of memory. */
+	/* A JSON array or object. The encoder takes ownership, and treats NULL as out of memory. */
+	STATUS_JSON,
 };
 #define STATUS_NONE UINT64_MAX
 
@@ -111,9 +112,9 @@ bool string_array_contains(const json_t *names, const char *name);
 	     row##_i++)
 
 /*
- * Two snapshots with the same name are distinct if their `created_wall_us` differ by more than
- * this. That happens when a node was absent while the first was removed (docs/design/volumes.md,
- * U14b).
+ * Two snapshots with the same name count as different snapshots if their creation times differ by
+ * more than this. Names can clash if a snapshot was deleted and recreated while a node was absent
+ * (docs/design/volumes.md, U14b).
  */
 #define VOLUME_SNAPSHOT_APART_US (10 * INT64_C(1000000))
 

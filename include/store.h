@@ -3,10 +3,10 @@
 #define HF_INCLUDE_STORE_H
 
 /*
- * Persistent storage: the state file (promises and desired state) and the event ring. The daemon
- * never writes to disk itself, so that a hung disk delays promises but not heartbeats. The writes
- * are done by the child process "holdfast-store", which is started before the daemon becomes
- * real-time. docs/design/disk-formats.md describes both files.
+ * Persistent storage: the state file, which holds promised epochs and the desired state, and the
+ * event ring. A child process, holdfast-store, does all writes, so that a hung disk cannot delay
+ * heartbeats. The child is started before the daemon switches to real-time scheduling.
+ * docs/design/disk-formats.md describes both files.
  */
 
 #include "include/cluster.h"
@@ -39,8 +39,8 @@
 void codec_durable_state(struct codec *c, struct durable_state *state);
 
 /*
- * Encodes `state` as one slot of exactly STATE_SLOT_BYTES. `base` is the generation in the other
- * slot that was confirmed when this write began, or 0 for none.
+ * Encodes `state` as one slot of exactly STATE_SLOT_BYTES. `base` is the generation of the last
+ * confirmed write, which is in the other slot, or 0 if there is none.
  */
 void state_encode_slot(const struct durable_state *state, uint64_t base,
 		       uint8_t out[STATE_SLOT_BYTES]);
@@ -48,13 +48,14 @@ void state_encode_slot(const struct durable_state *state, uint64_t base,
 _must_check_ int state_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct durable_state *ret);
 
 /*
- * Input for recovering a damaged or lost state file, supplied by an administrator from the state of
- * the other nodes (docs/design/disk-formats.md, Recovery). No value in the new file is lower than
- * these or than what can still be read from the damaged file, which is kept as "state.damaged-N".
+ * The values needed to recover a damaged or lost state file (docs/design/disk-formats.md,
+ * Recovery). An administrator takes them from the status of the other nodes. They are lower bounds
+ * for the new file, as are any values still readable in the damaged file. The damaged file is kept
+ * as "state.damaged-N".
  */
 struct state_reset_options {
 	uint64_t epoch; /* The highest epoch in the status of any other node; must not be 0. */
-	/* The highest incarnation of this node that the others show; must not be 0. */
+	/* This node's highest incarnation in the status of any other node; must not be 0. */
 	uint64_t incarnation;
 	uint64_t lease_max_us; /* The longest lease that was ever configured; must not be 0. */
 };
@@ -70,7 +71,8 @@ _must_check_ int state_reset(const char *directory, const char *lock_name,
 			     char error[STORE_ERROR_SIZE]);
 /*
  * Like state_reset(), but also replaces an intact file, and keeps the records that the caller has
- * put in *state (BK7). Returns -errno, or a descriptor that locks the directory until it is closed.
+ * put in *state (BK7). Returns a descriptor or -errno. The state directory stays locked until the
+ * caller closes the descriptor.
  */
 _must_check_ int state_replace(const char *directory, const struct state_reset_options *options,
 			       struct durable_state *state, char error[STORE_ERROR_SIZE]);
@@ -102,8 +104,8 @@ struct event_record {
 	uint64_t origin_incarnation;
 	uint64_t wall_us; /* Wall-clock time on the originating node, for display. */
 	/*
-	 * The time of the event on the clocks of the node that stores this record. This makes
-	 * events from all nodes comparable, however wrong their own clocks are.
+	 * The time of the event, converted to the clocks of the node that stores this record.
+	 * Events from different nodes can thus be ordered even if the nodes' clocks disagree.
 	 */
 	uint64_t local_wall_us;
 	int64_t local_us; /* On the boot-time clock; negative if it was before this node booted. */
@@ -114,9 +116,9 @@ struct event_record {
 };
 
 /*
- * Encodes or decodes EVENT_RECORD_BYTES bytes. A record to encode must be valid, as those from the
- * store or from a decoder are. Decoding fails on a wrong checksum, or if an index, epoch, time or
- * number is out of range.
+ * Encodes or decodes an event record of EVENT_RECORD_BYTES bytes. Encoding does not validate, so
+ * the record should come from the store or from a decoder. Decoding fails on a wrong checksum, or
+ * if an index, epoch, time or number is out of range.
  */
 void codec_event_record(struct codec *c, struct event_record *record);
 
@@ -143,18 +145,19 @@ struct store_config {
 #define STORE_BATCH	32 /* Number of event records that are written together. */
 
 /*
- * After a start, event numbers resume at least STORE_NUMBER_GAP above the last one on disk, because
- * records that peers have seen may be lost. They also resume at no less than STORE_NUMBERS_PER_RUN
- * times the new incarnation, because the whole ring may be lost.
+ * These constants keep event numbers from being reused after a restart. Numbering skips
+ * STORE_NUMBER_GAP, in case the last records reached peers but not the disk. It also starts no
+ * lower than STORE_NUMBERS_PER_RUN times the new incarnation, in case the whole ring was lost.
  */
 #define STORE_NUMBER_GAP      1000
 #define STORE_NUMBERS_PER_RUN 10000
 
 /*
- * Locks the directory, starts the child and reads both files. Returns -EBUSY if another daemon
- * holds the lock, and -EBADMSG if a file is damaged, with details in `error`. Records of the last
- * batch that a power cut has torn are dropped with a warning. Any other damage is an error, as is a
- * ring with records but no state file, which means that the promises were deleted.
+ * Locks the state directory, starts the child process, and reads the state file and the event ring.
+ * Returns -EBUSY if another daemon holds the lock, and -EBADMSG if a file is damaged, with details
+ * in `error`. If a power cut tore the last batch of events, those records are dropped with a
+ * warning. Any other damage is an error. A missing state file is also an error if the ring has
+ * records, because the file must then have been deleted.
  *
  * On the first start, *ret_state has generation 0, and events stay in memory until the first state
  * is on disk.
@@ -172,10 +175,9 @@ struct store *store_free(struct store *store, uint64_t wait_us);
  */
 int store_fd(const struct store *store);
 /*
- * Sends `state` to the child without blocking. Returns -EBUSY while the previous write is pending,
- * and -EINVAL if the generation has not increased or a value is out of range and could not be read
- * back. Any other -errno means that no child could be started; -EAGAIN if it has died too often
- * recently.
+ * Sends `state` to the child process without blocking. Returns -EBUSY while the previous write is
+ * pending, and -EINVAL if the generation has not increased or a value is out of range. Returns
+ * -EAGAIN if the child has died too often recently, and another -errno if starting a child failed.
  */
 _must_check_ int store_write_state(struct store *store, const struct durable_state *state);
 /*
@@ -193,9 +195,10 @@ struct store_result {
 	int result; /* 0 or -errno. -EPIPE means that the child died and the outcome is unknown. */
 };
 /*
- * Reads one result. Returns 1, 0 if there is none, or -EPIPE if the child has died; the next write
- * restarts it. A pending state write is first completed with the result -EPIPE. Also sends queued
- * records to the child; after a failed write they wait for the next append.
+ * Reads one write result from the child process. Returns 1, or 0 if there is none. If the child has
+ * died, a pending state write is first reported with the result -EPIPE, and then the function
+ * returns -EPIPE; the next write starts a new child. The function also sends queued events to the
+ * child, except that a failed write is retried only after the next append.
  */
 _must_check_ int store_dispatch(struct store *store, struct store_result *ret);
 

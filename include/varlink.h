@@ -141,11 +141,11 @@ pid_t varlink_call_pid(const struct varlink_call *call);
 char *varlink_call_format_requester(const struct varlink_call *call,
 				    char requester[VARLINK_REQUESTER_SIZE]);
 /*
- * Returns the access level of the call, which the proxy lowers to that of its own client. Base
- * authorization on this level, never on the UID.
+ * Returns the access level of the call. For a call forwarded by the node proxy, this is the level
+ * of the original client. Base authorization on this level, never on the UID.
  */
 enum varlink_access varlink_call_access(const struct varlink_call *call);
-/* Returns the node from which the proxy forwards this client, or NULL for a local client. */
+/* Returns the name of the node on which a forwarded call originated, or NULL for a local client. */
 const char *varlink_call_origin(const struct varlink_call *call);
 /*
  * Returns the client's socket so that another process can send the reply (docs/design/manager.md).
@@ -205,10 +205,10 @@ struct varlink_listener {
 };
 
 /*
- * A client can attach file descriptors to its messages. The process that reads the message or
- * closes the connection may hold their last reference, and the client can then make it block in the
- * kernel indefinitely. Since Linux 6.16 a listener can refuse descriptors. On older kernels, this
- * timer sends SIGURG every millisecond to interrupt such a wait. If `needed` is false, no timer is
+ * Protects against clients that attach file descriptors to their messages. The server may end up
+ * closing the last reference to such a descriptor, and a malicious client can make that close block
+ * indefinitely. Since Linux 6.16 a listener can refuse descriptors. On older kernels, this timer
+ * sends SIGURG every millisecond to interrupt the blocked call. If `needed` is false, no timer is
  * started.
  */
 struct varlink_close_timer {

@@ -31,9 +31,9 @@ PACKET_INLINE __u64 filter_now_us(void)
 }
 
 /*
- * Returns whether packets of an address must be dropped because it is a floating IP and this node
- * has no valid lease. `a` to `d` are the four 32-bit words of the address. The function is not
- * inlined, because most packets never reach it.
+ * Returns whether packets to or from an address must be dropped, which is the case for a floating
+ * IP while this node has no valid lease. `a` to `d` are the four 32-bit words of the address. The
+ * function is not inlined, because most packets never reach it.
  */
 PACKET_GLOBAL int filter_is_address_blocked(const struct kernel_state *s, __u32 a, __u32 b, __u32 c,
 					    __u32 d);

@@ -76,8 +76,8 @@ int hf_unit(struct __sk_buff *skb)
 
 	(void)skb;
 	/*
-	 * Without this barrier, clang 19 removes the mask that proves to the verifier that the
-	 * result is 0 or 1.
+	 * The BPF verifier needs the mask below to prove that the result is 0 or 1. This barrier
+	 * keeps clang 19 from optimising the mask away.
 	 */
 	__asm__ volatile("" : "+r"(passes));
 	return passes & 1;

@@ -35,8 +35,8 @@ enum kernel_probe_flag {
 	KERNEL_FLAG_GONE = 0x04,   /* In a reply: the responding node has no running daemon. */
 	KERNEL_FLAG_LEASED = 0x08, /* In a reply: the responding node's lease is valid. */
 	/*
-	 * In a reply: the responding node's floating IPs are blocked, and no lease from the
-	 * prober's view or an earlier one can become valid again.
+	 * In a reply: the responding node has blocked its floating IPs. Only a lease from a
+	 * membership view newer than the prober's can unblock them.
 	 */
 	KERNEL_FLAG_FIPS_BLOCKED = 0x10,
 };
@@ -51,7 +51,10 @@ struct kernel_probe {
 	__u64 incarnation; /* The prober's incarnation. */
 	/* The time on the prober's clock, in microseconds, at which it sent the probe. */
 	__u64 stamp;
-	/* The epoch of the view from which the prober's lease dates, or 0 if it has no lease. */
+	/*
+	 * The epoch of the membership view in which the prober's lease began, or 0 if the prober
+	 * has no lease.
+	 */
 	__u64 lease_epoch;
 	/* The epoch of the prober's installed membership view, or 0 if it has none. */
 	__u64 installed;
@@ -117,8 +120,8 @@ struct kernel_peer {
 	 */
 	__u64 grant_incarnation;
 	/*
-	 * The epoch of the newest view that this node has accepted and that excludes the peer (rule
-	 * L8).
+	 * The epoch of the newest membership view without this peer that the local node has
+	 * accepted (rule L8).
 	 */
 	__u64 grant_excluded;
 	__u32 votes;
@@ -131,8 +134,7 @@ struct kernel_peer {
 	__u8 address[KERNEL_LINKS_MAX][16];
 	/* Fields that the BPF programs write. */
 	/*
-	 * The arrival time, in microseconds, of the peer's newest probe that the kernel answered
-	 * with a grant.
+	 * When the kernel last answered a probe from this peer with a lease grant, in microseconds.
 	 */
 	__u64 granted_at;
 	/* The peer's newest lease grant to this node, packed as generation << 52 | expiry time. */

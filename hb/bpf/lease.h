@@ -50,8 +50,8 @@ LEASE_INLINE __u64 lease_unpack_time(__u64 packed)
 }
 
 /*
- * Returns whether this node and the peers whose grants to it have not expired together have a
- * majority of the votes (rule K3, second half).
+ * Returns whether the unexpired lease grants form a quorum: the votes of the granting peers plus
+ * this node's own votes must be a majority (rule K3, second half).
  */
 LEASE_INLINE int lease_has_grant_quorum(const struct kernel_state *s, __u64 generation, __u64 now)
 {
@@ -121,9 +121,9 @@ LEASE_INLINE int lease_atomic_max(__u64 *number, __u64 minimum)
 
 /*
  * Ends this node's lease if the probe reports that a quorum has installed a newer view without this
- * node (rule K5). That works even if the daemon is not running, and also voids any lease from an
- * older view that the daemon publishes later. Returns 1 if no such lease can become valid again
- * (rule Q6).
+ * node (rule K5). This works even if the daemon is not running. If the daemon later publishes a
+ * lease from an older view, that lease is void too. Returns 1 if no lease from an older view can
+ * become valid again (rule Q6).
  */
 LEASE_INLINE int lease_end_if_excluded_by_view(struct kernel_state *s, const struct kernel_probe *p)
 {
@@ -144,8 +144,8 @@ LEASE_INLINE int lease_end_if_excluded_by_view(struct kernel_state *s, const str
 }
 
 /*
- * Records the lease grant in a probe, if it has one. A grant is accepted only while the lease is
- * still valid, because other nodes may have taken over during a gap (rule K4).
+ * Records the lease grant that a probe may carry. A grant can only extend a valid lease: once the
+ * lease has expired, other nodes may have taken over this node's groups (rule K4).
  */
 LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *peer,
 				    const struct kernel_probe *p, __u64 now)
@@ -174,8 +174,8 @@ LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *
 }
 
 /*
- * Returns whether the prober's lease epoch permits a grant. It does not if the lease is older than
- * a view that excluded the prober (rule L8).
+ * Returns whether the prober's lease may be extended. A lease must not be extended if the prober
+ * has been excluded from a membership view since the lease began (rule L8).
  */
 LEASE_INLINE int lease_epoch_allows_grant(const struct kernel_peer *peer,
 					  const struct kernel_probe *p)

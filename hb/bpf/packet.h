@@ -32,9 +32,9 @@
 
 #define PACKET_INLINE static inline __attribute__((always_inline))
 /*
- * Marks a global function. The verifier checks it once instead of once per call path, which would
- * take ten times as long. It assumes nothing about the arguments: a pointer must point to a whole
- * struct and may be NULL.
+ * Marks a global BPF function. The verifier checks such a function only once; checking it for each
+ * call path would take ten times as long. The verifier knows nothing about the callers, so each
+ * pointer argument must point to a whole struct and be checked for NULL.
  */
 #define PACKET_GLOBAL __attribute__((noinline))
 

@@ -274,8 +274,8 @@ PACKET_INLINE void probe_encode_reply_fields(const struct kernel_probe *p, struc
 }
 
 /*
- * Addresses the packet back to its sender. Swapping addresses changes no checksum, and both ports
- * are equal.
+ * Swaps the source and destination addresses, so that the packet returns to its sender. The swap
+ * does not affect any checksum. The two ports are equal and need no swapping.
  */
 PROBE_NOINLINE int probe_swap_addresses(struct __sk_buff *skb, const struct probe_headers *h)
 {

@@ -43,9 +43,9 @@ static int on_wakeup_timer(void *map, __u32 *node, struct kernel_wakeup_timer *e
 
 /*
  * Restarts a peer's wake-up timer, so that it expires after `us` microseconds. `set_at` is updated
- * only if the timer has really started, because the daemon relies on it when it goes idle. The
- * clock is read before the timer starts, so that the daemon, which is woken only once, is certain
- * to find the probe overdue.
+ * only if the timer has started, because the daemon checks that field before it goes idle. The
+ * clock is read before the timer starts. Otherwise the daemon, which is woken only once, could wake
+ * up just before the probe counts as overdue.
  */
 static __attribute__((noinline)) void arm_wakeup_timer(__u32 node, __u64 us)
 {

@@ -96,8 +96,8 @@ __u32 loader_get_state_map_id(__u32 program)
 
 /*
  * Returns whether the lease in an inherited state map can stay in force across a hot restart (rule
- * K16). It must still be valid and belong to the incarnation being continued. Only the first state
- * map found qualifies, because the others are discarded.
+ * K16). The lease must still be valid and belong to the incarnation that this daemon resumes. Only
+ * the first state map found qualifies, because the others are discarded.
  */
 static bool can_keep_lease(const struct search *search, const struct kernel_state *s)
 {
@@ -162,8 +162,8 @@ static void adopt_or_merge_maps(struct search *search, struct maps *maps)
 	if (reset && search->adopted_id == 0) {
 		search->adopted_id = maps->state_id;
 		/*
-		 * Carry over the addresses found earlier in programs whose state map could not be
-		 * reused.
+		 * The search may already have found programs whose state map could not be reused.
+		 * Copy their addresses into this address map.
 		 */
 		if (inherited->addresses_fd >= 0)
 			copy_address_map_entries(inherited->addresses_fd, maps->addresses_fd);

@@ -66,8 +66,8 @@ static void record_move_to_front(struct kernel_interface *i, ha_time now)
 }
 
 /*
- * Attaches the BPF programs to an interface, or detaches them if it is a port of a bridge or bond.
- * Returns true if a program had to be attached.
+ * Attaches the BPF programs to an interface. A port of a bridge or bond needs no programs, so they
+ * are detached from such an interface instead. Returns true if a program had to be attached.
  */
 static bool attach_or_detach_on_interface(struct hb_bpf *kernel, const struct kernel_link *link,
 					  struct kernel_interface *i)
@@ -128,9 +128,10 @@ void hb_bpf_defer_container_ports(struct hb_bpf *kernel, const struct hb_bpf_def
 }
 
 /*
- * Returns whether the interface is a container's veth that appeared so recently that attaching to
- * it must wait. The container runtime may still move it to another namespace, or add an ingress
- * qdisc to it, which our clsact qdisc would prevent (rule K13a).
+ * Returns whether the interface is a newly created veth of a container, to which the BPF programs
+ * must not be attached yet. The container runtime may still move the interface to another
+ * namespace. It may also add an ingress qdisc, which would conflict with our clsact qdisc (rule
+ * K13a).
  */
 static bool is_new_container_port(const struct hb_bpf *kernel, const struct kernel_link *link,
 				  const struct kernel_interface *i)

@@ -78,7 +78,9 @@ static bool has_capability(unsigned int capability)
 	struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {};
 
 	if (syscall(SYS_capget, &header, data) < 0)
-		/* If the capabilities cannot be read, assume that this one is present. */
+		/*
+		 * If the capabilities cannot be read, assume that the process has this capability.
+		 */
 		return true;
 	return data[capability / 32].effective >> capability % 32 & 1;
 }

@@ -151,9 +151,10 @@ static int query_tc_hook(const struct iface_hook *hook, struct hook_state *ret)
 /* ---- attaching and removing tc filters ---- */
 
 /*
- * Returns -ENOTUNIQ if the interface has no separate egress hook, and otherwise 0 or another
- * -errno. That happens if another program has installed an `ingress` qdisc in place of clsact. It
- * has a single filter list, so an egress filter added there would see incoming packets.
+ * Checks that the interface has a separate egress hook. Returns 0 if it does, -ENOTUNIQ if it does
+ * not, or another -errno. The hook is missing if other software has installed an `ingress` qdisc in
+ * place of clsact. That qdisc has only one filter list, so an egress filter added to it would see
+ * incoming packets.
  */
 static int check_separate_egress_hook(const struct iface_hook *hook)
 {
@@ -249,7 +250,10 @@ static int detach_tc_filter_and_qdisc(const struct iface_hook *hook, __u32 handl
 #define TCX_INGRESS 46 /* This and the next value are from the kernel's enum bpf_attach_type. */
 #define TCX_EGRESS  47
 #define TCX_REPLACE (1U << 2) /* The kernel's flag BPF_F_REPLACE. */
-/* The kernel's flag BPF_F_BEFORE. Without a reference program, it means before all others. */
+/*
+ * The kernel's flag BPF_F_BEFORE. If no reference program is given, the flag places the new program
+ * before all others.
+ */
 #define TCX_BEFORE (1U << 3)
 #define TCX_MAX	   64 /* The maximum number of programs attached to one tcx hook. */
 
@@ -364,10 +368,10 @@ int loader_attach_tcx(const struct iface_hook *hook, const struct hook_state *st
 }
 
 /*
- * Moves our program ahead of all others on a tcx hook without leaving the hook unfiltered. The same
- * program cannot be attached to a hook twice, so a placeholder covers the gap. The placeholder is
- * our other program for that direction: the one for devices without a link-layer header, or vice
- * versa.
+ * Moves our program ahead of all others on a tcx hook. The program must be detached first, because
+ * it cannot be attached to one hook twice. Meanwhile, a placeholder filters the traffic. Each
+ * direction has two programs, for devices with and without a link-layer header, and the unused one
+ * serves as the placeholder.
  */
 static int move_tcx_program_first(const struct iface_hook *hook, const struct hook_state *state,
 				  int program_fd, int placeholder_fd)
@@ -540,10 +544,10 @@ static int ensure_attached_first(const struct iface_hook *hook, const struct hoo
 }
 
 /*
- * Attaches our program on a kernel that supports tcx. tcx is normally used, but it is slow for a
- * container's veth: attaching there, and later deleting the interface, each wait for an RCU grace
- * period under the RTNL lock. Such an interface therefore gets a tc filter instead, provided that
- * no other program would run earlier at tcx and the tc filter can be attached (rule K13a).
+ * Attaches our program on a kernel that supports tcx. tcx is the default, but it slows down
+ * containers: both attaching to a veth and deleting it later wait for an RCU grace period under the
+ * RTNL lock. A container's veth therefore gets a tc filter instead. tcx is still used if another
+ * tcx program would run before that filter, or if the filter cannot be attached (rule K13a).
  */
 static int attach_choosing_tc_or_tcx(const struct iface_hook *hook, const struct hook_state *tcx,
 				     const struct hook_programs *programs)

@@ -50,7 +50,7 @@ int hb_bpf_wakeup_fd(const struct hb_bpf *kernel)
 
 void hb_bpf_ack_wakeup(struct hb_bpf *kernel)
 {
-	/* This could fail only if discard_wakeup_record() did, which it never does. */
+	/* The result is ignored, because the callback discard_wakeup_record() never fails. */
 	(void)ring_buffer__consume(kernel->wakeup_ring);
 }
 
@@ -101,9 +101,9 @@ static int reuse_map_fd(struct bpf_object *object, const char *name, int fd)
 }
 
 /*
- * Tells libbpf to load either only the program that filters systemd units, or all the other
- * programs. The former is loaded on demand, because verifying it takes a sixth of the total time
- * and would slow down every start of the daemon.
+ * Selects the programs that libbpf loads: only the filter for systemd units if `unit` is set, and
+ * otherwise all the rest. The unit filter is loaded on demand, because it accounts for a sixth of
+ * the verification time and would slow down every start of the daemon.
  */
 static void select_programs_to_load(struct bpf_object *object, bool unit)
 {
@@ -196,10 +196,9 @@ static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd
 }
 
 /*
- * Loads the BPF programs with timer support if possible, and otherwise without. It reuses the given
- * maps, or creates new ones where a descriptor is -1. The outcome determines whether the daemon can
- * sleep during heartbeat offload: without timers, no probe ever arms a wake-up, and so the core
- * stays awake (rule K21).
+ * Loads the BPF programs with timer support, or without it if that fails. The given maps are
+ * reused; a descriptor of -1 requests a new map. Without timers, the kernel cannot wake the daemon
+ * when a peer's probes stop, so the daemon does not sleep during heartbeat offload (rule K21).
  */
 static int load_with_timer_fallback(struct hb_bpf *kernel, int state_fd, int addresses_fd,
 				    char error[HB_ERROR_SIZE])
@@ -239,8 +238,8 @@ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path, char error[H
 			return r;
 	}
 	/*
-	 * Replace the pinned program. A systemd unit that starts between these two calls gets no
-	 * filter, which is detected after it has started.
+	 * Replace the pinned program. A systemd unit that starts between the unlink and the new pin
+	 * gets no filter. The daemon detects the missing filter once the unit has started.
 	 */
 	if (unlink(path) < 0 && errno != ENOENT)
 		return loader_format_error(error, -errno, "cannot replace its BPF program");
@@ -251,8 +250,9 @@ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path, char error[H
 
 /*
  * Returns 1 if the lease filter is in effect on the cgroup in this direction, 0 if not, or -errno.
- * The filter is recognized by its state map, not by its program ID, because a systemd unit that has
- * outlived a previous daemon still has that daemon's program, which uses the same maps.
+ * The filter is recognized by its state map, not by its program ID. A systemd unit that was started
+ * by a previous daemon still runs that daemon's program, which has a different ID but the same
+ * maps.
  */
 static int has_unit_filter_at(int cgroup_fd, enum bpf_attach_type direction, __u32 state)
 {

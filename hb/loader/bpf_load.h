@@ -45,7 +45,10 @@ enum kernel_program {
 
 struct kernel_address {
 	uint8_t key[16]; /* The key in hf_addresses. */
-	/* This process has added the address to the lease filter, as opposed to inheriting it. */
+	/*
+	 * Set if this daemon added the address to the lease filter, and clear if the address was
+	 * inherited from a previous daemon.
+	 */
 	bool ours;
 	bool muted;
 };
@@ -99,8 +102,7 @@ struct hb_bpf {
 	unsigned int rotation;
 	/*
 	 * The netlink socket for interface notifications, and the indexes of the interfaces that
-	 * have changed since the last scan. `touched_more` means that further interfaces have
-	 * changed that are not in the list.
+	 * have changed since the last scan. `touched_more` is set if that list is incomplete.
 	 */
 	int notify_fd;
 	int touched[KERNEL_TOUCHED_MAX];
@@ -272,11 +274,11 @@ struct inherited_maps {
 };
 
 /*
- * Finds the maps of the programs that previous daemons have left attached, and resets each state
- * map, which ends its lease (rule K10). This must be done before loading new programs, even if that
- * then fails. If there are several sets of maps, their filtered addresses are merged into the first
- * set. As an exception, a state map in which the incarnation `keep` has a valid lease is not reset
- * (rule K16).
+ * Finds the maps of the BPF programs that previous daemons have left attached. Each state map is
+ * reset, which ends the lease stored in it (rule K10), unless it holds a valid lease of the
+ * incarnation `keep` (rule K16). If there are several sets of maps, their filtered addresses are
+ * merged into the first set. Call this before loading new programs, so that the old leases end even
+ * if loading fails.
  */
 _must_check_ int loader_adopt_maps(uint64_t keep, struct inherited_maps *ret,
 				   char error[HB_ERROR_SIZE]);

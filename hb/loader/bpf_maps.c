@@ -212,8 +212,8 @@ void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_l
 	if (!lease_is_ended_by_newer_view(s, generation))
 		return;
 	/*
-	 * The BPF program writes the next two fields before it marks the lease as ended, so read
-	 * them afterwards.
+	 * The BPF program writes the next two fields before it marks the lease as ended. The
+	 * barrier ensures that we read them only after seeing that mark.
 	 */
 	LEASE_BARRIER();
 	ret->refused_epoch = LEASE_READ(s->refused_epoch);
@@ -238,7 +238,7 @@ static __u32 address_hint_class(const uint8_t key[16])
 
 /*
  * Recomputes the bitmap of address hashes that tells the lease filter which addresses to look up.
- * The cached list of addresses is sufficient for that, because only the daemon changes the address
+ * It uses the cached address list, which is accurate because only the daemon changes the address
  * map.
  */
 static void write_hint_bitmap(struct hb_bpf *kernel)
@@ -341,8 +341,8 @@ static void delete_address_entry(struct hb_bpf *kernel, struct kernel_address *a
 	int r = bpf_map_delete_elem(kernel->addresses_fd, a->key);
 
 	/*
-	 * If the deletion fails for another reason, the filter still covers the address, so keep it
-	 * in the cached list and the hint bitmap.
+	 * If the deletion failed with an error other than ENOENT, the filter still covers the
+	 * address, so keep the address in the cached list and the hint bitmap.
 	 */
 	if (r >= 0 || r == -ENOENT)
 		remove_cached_address(kernel, a);

@@ -91,8 +91,8 @@ enum rx_order event_window_record_message(struct event_msg_window *w, const stru
  */
 struct probe_loss {
 	/*
-	 * The results of the eight probes before the newest one, the latest in bit 0. A set bit
-	 * means that there was no reply.
+	 * A bit mask of the eight probes that preceded the current probe, with the most recent in
+	 * bit 0. A set bit means that the probe was not answered.
 	 */
 	uint8_t missed;
 	bool pending; /* The newest probe has no reply yet. */
@@ -109,9 +109,7 @@ void probe_loss_record_send(struct probe_loss *loss);
 #define RTT_SAMPLES 128
 
 struct rtt {
-	/*
-	 * The newest of our timestamps that a peer has echoed and that has been used for a sample.
-	 */
+	/* The echoed timestamp from which the last round-trip time was computed. */
 	ha_time echoed;
 	uint16_t n, next;
 	uint32_t us[RTT_SAMPLES];

@@ -62,8 +62,8 @@ static bool is_loopback_address(const union udp_address *a)
 }
 
 /*
- * Returns whether the address fails to identify a single host, as unspecified, multicast and
- * broadcast addresses do. Binding to such an address could listen on all interfaces.
+ * Returns whether the address is unspecified, multicast or broadcast, and so does not identify a
+ * single host. A socket bound to such an address could listen on all interfaces.
  */
 static bool is_not_host_address(const union udp_address *a)
 {
@@ -249,9 +249,8 @@ static int try_open_link(struct hb_udp *udp, uint8_t link, char error[HB_ERROR_S
 /* ---- closed ports ---- */
 
 /*
- * A running host that does not accept heartbeats reports by ICMP that the port is closed or that a
- * firewall rejects them. These messages serve only for diagnostics, so they are read only
- * occasionally.
+ * When a peer's heartbeat port is closed or rejected by its firewall, the peer's kernel sends ICMP
+ * errors. They are used only for diagnostics, so they are read only occasionally.
  */
 
 #define MESSAGES_MAX 64 /* The maximum number of ICMP messages read from one socket in one call. */
@@ -284,9 +283,9 @@ static bool is_icmp_prohibited(bool v6, uint8_t code)
 }
 
 /*
- * Returns whether an ICMP packet says that a peer rejects our datagrams. Routers send such errors
- * too, but only one from the destination host itself counts, because only that shows that the host
- * is running.
+ * Returns whether an ICMP packet reports that a peer rejects our datagrams. The error must come
+ * from the peer itself. Errors from routers are ignored, because they do not show that the peer is
+ * running.
  */
 bool udp_parse_icmp_rejection(const uint8_t *data, size_t n, const union udp_address *from,
 			      struct udp_port_rejection *ret)
@@ -302,7 +301,8 @@ bool udp_parse_icmp_rejection(const uint8_t *data, size_t n, const union udp_add
 	type = codec_get_u8(&c);
 	code = codec_get_u8(&c);
 	(void)codec_advance(&c, 6);
-	parse_ip_header(&c, v6, &ip); /* The quoted header of our own datagram. */
+	/* The ICMP error includes the IP header of the datagram that caused it. */
+	parse_ip_header(&c, v6, &ip);
 	(void)codec_advance(&c, 2);
 	ret->port = codec_get_u16(&c);
 	ret->firewall = is_icmp_prohibited(v6, code);
@@ -378,8 +378,8 @@ static void read_icmp_rejections(struct hb_udp *udp, ha_time now)
  */
 #define KEY_INFO_TIMEOUTS 4
 /*
- * The extra time before a peer is ignored in the choice of the signing key, if it has offered
- * heartbeat offload and so sends heartbeats less often.
+ * The time added to KEY_INFO_TIMEOUTS for a peer that has offered heartbeat offload, because such a
+ * peer sends heartbeats less often.
  */
 #define KEY_INFO_OFFLOAD_US USEC_PER_SEC
 
@@ -461,8 +461,8 @@ int hb_udp_new(const struct hb_udp_config *config, struct hb_udp **ret, char err
 	udp->keys = config->keys;
 	hb_probe_keys_derive(&udp->keys, &udp->probe_keys);
 	/*
-	 * Start the sequence numbers of event messages at the current time. They are then above
-	 * those that the previous daemon used before a hot restart, which keeps the incarnation
+	 * A hot restart keeps the incarnation, so event messages need higher sequence numbers than
+	 * the previous daemon used. Starting at the current time ensures this
 	 * (docs/design/kernel.md, K16).
 	 */
 	udp->event_sequence = clock_boottime().us;
@@ -569,8 +569,8 @@ void udp_choose_signing_key(struct hb_udp *udp, ha_time now)
 }
 
 /*
- * The datagrams for one sendmmsg() call. `path` points to the peer and link in whose statistics
- * each one is counted.
+ * The datagrams for one sendmmsg() call. For each datagram, `path` identifies the peer and link
+ * whose statistics are updated.
  */
 struct outgoing {
 	struct mmsghdr messages[2 * NODES_MAX];

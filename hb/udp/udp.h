@@ -45,8 +45,8 @@ struct udp_path {
 	struct link_window window;
 	ha_time arrived; /* Arrival time of the newest heartbeat on this link. */
 	/*
-	 * The newest heartbeat offered heartbeat offload, so a long gap before the next one does
-	 * not count as late (rule K20).
+	 * Set if the peer's newest heartbeat offered heartbeat offload. The peer may then send less
+	 * often, so its next heartbeat is not counted as late (rule K20).
 	 */
 	bool offload;
 	struct rtt rtt;
@@ -95,24 +95,26 @@ struct udp_peer {
 	 */
 	struct udp_slot *last;
 	/*
-	 * A bit for each link on which a heartbeat arrived that had already come over another link.
-	 * `last` is returned to the caller again for each, to show that the link works.
+	 * A bit mask of the links that delivered a duplicate of a heartbeat from another link. For
+	 * each such link, the caller receives `last` again and thereby learns that the link works.
 	 */
 	uint8_t repeated;
 	/* A bit for each link with a probe reply that has yet to be returned to the caller. */
 	uint8_t reply_links;
 
 	/*
-	 * The peer's newest heartbeat that does not echo this node's incarnation, with its ID and
-	 * arrival time. Such heartbeats are rate-limited: the next may be returned to the caller at
-	 * `unverified_from`.
+	 * The peer's newest unverified heartbeat, with its ID and arrival time. A heartbeat is
+	 * unverified if it does not echo this node's incarnation. Such heartbeats are rate-limited:
+	 * none is returned to the caller before `unverified_from`.
 	 */
 	struct udp_slot *unverified;
 	struct datagram_id unverified_id;
 	ha_time unverified_arrived, unverified_from;
 
 	uint8_t minor; /* The peer's minor protocol version, or 0 if it is not known yet. */
-	/* The peer has shown that it accepts our first, that is newest, cluster key. */
+	/*
+	 * The peer is known to accept the newest cluster key, which is the first in our key file.
+	 */
 	bool knows_newest_key;
 	/*
 	 * The peer's newest heartbeat offers heartbeat offload, so it may send heartbeats less
@@ -162,8 +164,8 @@ struct hb_udp {
 	struct hb_probe_keys probe_keys; /* Derived from `keys`. */
 	uint64_t dropped[HB_DROP_REASON_COUNT_];
 	/*
-	 * The earliest time at which another datagram from an unknown address is authenticated for
-	 * diagnostics.
+	 * Datagrams from unknown addresses are authenticated only for diagnostics, at a limited
+	 * rate. This is the earliest time for the next such check.
 	 */
 	ha_time unknown_peer_at;
 	/* Raw sockets that receive ICMP errors, for IPv4 and IPv6. Each is -1 if it is not open. */

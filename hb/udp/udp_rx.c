@@ -31,8 +31,8 @@
  */
 #define EVENT_MSGS_MAX 32
 /*
- * The maximum number of a peer's heartbeats that do not echo this node's incarnation and are still
- * returned to the caller within one heartbeat timeout.
+ * The rate limit for unverified heartbeats, which are those that do not echo this node's
+ * incarnation. At most this many per peer are returned to the caller within one heartbeat timeout.
  */
 #define UNVERIFIED_PER_TIMEOUT 32
 
@@ -117,8 +117,8 @@ static bool is_datagram_newer(const struct datagram_id *a, const struct datagram
 }
 
 /*
- * Discards a queued heartbeat that does not echo this node's incarnation, once a heartbeat has
- * arrived that does echo it and is at least as new.
+ * Discards the peer's queued unverified heartbeat once a verified heartbeat that is at least as new
+ * has arrived. A heartbeat is verified if it echoes this node's incarnation.
  */
 static void drop_outdated_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
 					       const struct datagram_id *newest)
@@ -239,8 +239,8 @@ static void accept_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer,
 }
 
 /*
- * Counts a heartbeat that was dropped as outdated. It is either a replay, or comes from a peer that
- * was started with an old copy of its state and hears from no node that could tell it so (rule P6).
+ * Counts a heartbeat that was dropped as outdated. The heartbeat is either a replay, or comes from
+ * a peer that was started with an old copy of its state and has not detected that yet (rule P6).
  */
 static void count_replay_drop(struct hb_udp *udp, struct udp_peer *peer,
 			      const struct udp_arrival *a)
@@ -251,11 +251,11 @@ static void count_replay_drop(struct hb_udp *udp, struct udp_peer *peer,
 }
 
 /*
- * Returns whether the heartbeat shows that the peer is reusing an incarnation number, as it does
- * after a restart from an old state directory. Within one incarnation, the sequence number and the
- * timestamp rise together, so reuse is detected when one rises and the other falls. The peer's
- * heartbeats must then be dropped. Our heartbeats keep echoing its previous run, from which it
- * learns that it has lost its state (rule P6).
+ * Returns whether the peer is reusing an incarnation number, which happens after a restart from an
+ * old state directory. Normally the sequence number and the timestamp rise together, so one rising
+ * while the other falls reveals the reuse. The peer's heartbeats must then be dropped. Our
+ * heartbeats keep echoing the peer's previous run, which tells the peer that it has lost its state
+ * (rule P6).
  */
 static bool peer_reuses_incarnation(const struct udp_peer *peer, const struct datagram_id *id,
 				    ha_time stamp)
@@ -311,8 +311,8 @@ static void record_missing_echo(const struct hb_udp *udp, struct hb_link_stats *
 
 /*
  * Handles a heartbeat that does not echo this node's incarnation and might therefore be a replay.
- * Only the peer's newest such heartbeat is kept, because a replayed one is never newer than the
- * peer's current ones.
+ * Only the newest such heartbeat from each peer is kept, so that a replay cannot displace a current
+ * heartbeat.
  */
 static void receive_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
 					 const struct udp_arrival *a, const struct datagram_id *id)
@@ -430,9 +430,9 @@ static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node
 }
 
 /*
- * Handles a datagram from an unknown address, which is always dropped. For diagnostics, it checks
- * whether the sender is a node that uses an address other than its configured one. At most one HMAC
- * per second is computed for that.
+ * Drops a datagram from an unknown address. For diagnostics, the function checks whether the sender
+ * is a cluster node that is not using its configured address. That check computes an HMAC, so it
+ * runs at most once per second.
  */
 static enum hb_drop_reason receive_from_unknown_address(struct hb_udp *udp,
 							const struct udp_arrival *a,
@@ -575,8 +575,9 @@ static void drain_all_sockets(struct hb_udp *udp, ha_time now)
 }
 
 /*
- * Takes the queued heartbeat of this peer that does not echo this node's incarnation. Returns NULL
- * if there is none, if it is stale, or if the rate limit for such heartbeats has been reached.
+ * Dequeues the peer's unverified heartbeat, which is one that does not echo this node's
+ * incarnation. Returns NULL if none is queued, if the heartbeat is stale, or if the rate limit has
+ * been reached.
  */
 static struct udp_slot *dequeue_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
 						     ha_time now)

@@ -105,9 +105,9 @@ static inline void codec_heartbeat_header(struct codec *c, const struct hb_limit
 }
 
 /*
- * Encodes or decodes what the sender reports about each of its peers. If `continuation` is set, the
- * per-peer entries are omitted, because the first datagram of the heartbeat has them and, with many
- * nodes, they would leave little space for records.
+ * Encodes or decodes the sender's entries about its peers. If `continuation` is set, the entries
+ * are omitted, because the first datagram of the heartbeat already has them. In a large cluster,
+ * repeating them would leave little space for records.
  */
 static inline void codec_peer_entries(struct codec *c, const struct hb_limits *limits,
 				      struct heartbeat_header *header, bool continuation)
@@ -215,8 +215,8 @@ static void codec_request_reply(struct codec *c, const struct hb_limits *limits,
 }
 
 /*
- * Returns how many replies to requests one datagram may carry. With very many nodes the limit is
- * lower, so that the largest record still fits.
+ * Returns the maximum number of request replies in one datagram. The limit is lower in very large
+ * clusters, to leave space for the largest record.
  */
 static unsigned int max_replies_per_part(const struct heartbeat_header *header)
 {
@@ -232,8 +232,8 @@ static unsigned int max_replies_per_part(const struct heartbeat_header *header)
 }
 
 /*
- * Encodes as many of the replies to requests as one datagram may carry. The rest are sent in later
- * datagrams, in rotation.
+ * Encodes as many request replies as fit into one datagram. Later datagrams continue with the
+ * remaining replies, in round-robin order.
  */
 static void encode_replies(struct codec *c, const struct heartbeat_header *header,
 			   const struct hb_limits *limits, struct hb_cursor *cursor)
@@ -462,8 +462,8 @@ static inline void codec_monitor_entry(struct codec *c, const struct hb_limits *
 
 /*
  * Returns whether the record contains a request to fence the node. A valid request has both an
- * executor and an epoch. A record with only one of them also counts, so that it is encoded and the
- * receiver rejects it.
+ * executor and an epoch. A malformed request with only one of the two also returns true, so that
+ * the receiver gets to see and reject the record.
  */
 static bool has_fence_request(const struct fence_target_record *record)
 {
@@ -596,8 +596,8 @@ static inline void codec_record_by_type(struct codec *c, enum wire_section type,
 }
 
 /*
- * Returns whether any fencing record of the heartbeat is not empty. Only then is the fence section
- * sent.
+ * Returns whether the heartbeat has a non-empty fencing record. The fence section is omitted
+ * otherwise.
  */
 static bool has_fence_information(const struct heartbeat *v)
 {
@@ -724,8 +724,7 @@ static uint32_t hash_locally_written_state(enum wire_section type, const struct 
 					   const struct heartbeat *v, unsigned int i)
 {
 	/*
-	 * The encoded size of the observed state, for the record types in which it follows the
-	 * desired state.
+	 * The size in bytes of the observed state at the end of an encoded record, by record type.
 	 */
 	static const size_t own[SECTION_END_] = {[SECTION_GROUPS] = 11};
 	const struct record_version *version = get_record_version(type, v, i);
@@ -823,9 +822,8 @@ static void codec_sender_and_sequence(struct codec *c, struct heartbeat_header *
 }
 
 /*
- * Returns the encoded size of the section with the sender's MAC addresses, or 0 if it is omitted.
- * It is omitted in clusters with very many nodes, where it would not fit together with the largest
- * record.
+ * Returns the encoded size of the section with the sender's MAC addresses. Returns 0 in very large
+ * clusters, which omit the section to leave space for the largest record.
  */
 static size_t mac_section_size(const struct heartbeat_header *header)
 {
@@ -899,9 +897,9 @@ static bool decode_section(const uint8_t *data, size_t n, unsigned int type,
 	if (type == SECTION_MACS)
 		return decode_mac_section(data, n, &ret->header);
 	/*
-	 * Skip a section that a newer minor version has added, or that refers to nodes or objects
-	 * while the sender's configuration lists different ones. If the header section has not come
-	 * first, decode_all_sections() rejects the heartbeat.
+	 * Skip sections that cannot be interpreted: those added by a newer minor version, and those
+	 * that refer to nodes or objects that the sender has configured differently. This relies on
+	 * the header section coming first, which decode_all_sections() checks.
 	 */
 	if (type >= SECTION_END_ ||
 	    (type > SECTION_PEERS && ret->header.n_peers != limits->n_nodes) ||
@@ -1015,9 +1013,9 @@ static void track_changed_records(struct hb_tx_state *t, const struct heartbeat 
 
 	for (unsigned int type = SECTION_GROUPS; type < SECTION_END_; type++)
 		/*
- * Skip the comparison if the digests show that no record has changed. No digest covers
- * the fencing records or the acknowledged position in a volume record.
- */
+		 * Skip the comparison if the digest shows that no record has changed. Fencing and
+		 * volume records are always compared, because the digest does not fully cover them.
+		 */
 		if (type == SECTION_FENCES || type == SECTION_VOLUMES || digest != t->digest ||
 		    !t->initialized)
 			mark_changed_records_in_section(t, type, v, limits);

@@ -13,8 +13,8 @@
 /* Path of the mount record, formatted from the run directory and the resource name. */
 #define DISK_MOUNT_RECORD_FORMAT "%s/mounted-%s"
 /*
- * Suffix to the mount record's path. That file lists the multipath maps whose queueing is turned
- * off (E15).
+ * Appended to the mount record's path to name the file that lists the multipath maps with I/O
+ * queueing turned off (E15).
  */
 #define DISK_QUEUEING_SUFFIX ":queueing"
 /* Exit statuses. */
@@ -27,7 +27,7 @@
  * a space, and the text.
  */
 enum disk_finding {
-	/* the disk works, but its settings cope badly with some kind of failure */
+	/* The disk works, but has a setting that would cause trouble during a failure. */
 	DISK_FINDING_ADVICE = 'a',
 	DISK_FINDING_UNKNOWN = '?',   /* a tool did not respond */
 	DISK_FINDING_NOT_READY = 'n', /* a start would fail until the node is repaired */

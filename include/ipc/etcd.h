@@ -24,7 +24,7 @@ enum etcd_kind { ETCD_SETTINGS, ETCD_ROUND, ETCD_FAILOVER };
  */
 struct etcd_settings {
 	uint32_t kind;
-	uint64_t timeout_us; /* Time limit for one request to the helper, however etcd behaves. */
+	uint64_t timeout_us; /* Time limit for one request to the helper, even if etcd hangs. */
 	char url[ETCD_MEMBERS_MAX][ETCD_URL_SIZE];
 	char ca[ETCD_PATH_SIZE], certificate[ETCD_PATH_SIZE], key[ETCD_PATH_SIZE];
 	char user[ETCD_USER_SIZE], password_file[ETCD_PATH_SIZE];
@@ -96,9 +96,9 @@ bool etcd_may_fail_over(const struct etcd_settings *settings, const struct etcd_
 			uint64_t now_s);
 
 /*
- * etcd keeps every renewal of the record, about 10 MB a day, until it is full and rejects writes.
- * The node that renews the record therefore compacts history older than an hour, unless another
- * client already does.
+ * etcd keeps every revision of the site record, which adds about 10 MB a day. A full etcd rejects
+ * writes, so the node that renews the record compacts all history older than an hour, unless
+ * another client already does so.
  */
 struct etcd_history {
 	uint64_t revision; /* The etcd revision that was written at the time `since`, or 0. */

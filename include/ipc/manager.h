@@ -20,8 +20,8 @@
 enum manager_notification {
 	MANAGER_READY = 'r',
 	/*
-	 * Asks holdfastd to refresh the status snapshot, for the manager's cached status.
-	 * `refreshes` in struct shm_seqlock signals completion.
+	 * Asks holdfastd to refresh the status snapshot, so that the manager can update its cached
+	 * status. The counter `refreshes` in struct shm_seqlock changes when the snapshot is ready.
 	 */
 	MANAGER_WANTS_REFRESH = 'b',
 };
@@ -36,14 +36,14 @@ enum manager_memory {
 
 /* Requests wait in separate queues, so that one class cannot delay the others. */
 enum request_queue {
-	QUEUE_ADMIN,	     /* short queries of administrators, which `config apply` needs */
+	QUEUE_ADMIN,	     /* short queries from administrators; `config apply` depends on them */
 	QUEUE_SHORT,	     /* short queries of other users */
 	QUEUE_LONG,	     /* long queries: events, timelines and settings */
 	QUEUE_JOB,	     /* jobs and commands, until they move to another queue */
 	QUEUE_CONFIG_CHANGE, /* configuration changes, one at a time */
 	QUEUE_VOLUME_STEPS,  /* operations on the replicas of a volume, one job at a time */
 	QUEUE_CYCLE,	     /* the periodic cycle for automatic work */
-	QUEUE_PEER_CHECK,    /* the check that commands reach the peers */
+	QUEUE_PEER_CHECK,    /* checks that commands can be forwarded to each peer */
 	QUEUE_WAITING,	     /* waiting for the cluster or the client, without a time limit */
 	QUEUE_COUNT_
 };
@@ -73,8 +73,8 @@ struct manager_request {
 };
 
 /*
- * Messages that the process which serves a request sends on its control socket. The process exits
- * when the socket closes, and the socket closes when the process exits.
+ * The messages that a request process sends to holdfastd on its control socket. holdfastd can end
+ * the process by closing the socket, and sees the socket close when the process exits.
  */
 enum manager_msg_kind {
 	MANAGER_MSG_ACCEPTED,	  /* the process is working on the request */
@@ -99,8 +99,8 @@ enum manager_msg_kind {
 	MANAGER_MSG_REFRESH,
 	MANAGER_MSG_ENTER_QUEUE, /* the reply comes when the request may run in queue `number` */
 	/*
-	 * A job of kind `job` begins, for the object with the name `text` and the ID `id`, and with
-	 * the target value `number`. The reply is the job's number.
+	 * Announces the start of a job. `job` is its kind, `text` and `id` are the name and ID of
+	 * its object, and `number` is its target value. holdfastd replies with the job number.
 	 */
 	MANAGER_MSG_JOB_BEGINS,
 	MANAGER_MSG_JOB_ENDS, /* job `number` has ended; `text` says why it failed, or is "" */

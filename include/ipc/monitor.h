@@ -3,9 +3,10 @@
 #define HF_IPC_MONITOR_H
 
 /*
- * The daemon's interface to the monitors. Commands go to a separate process ("holdfast-monitor", a
- * job of holdfast-work), which returns results and statistics. Nothing here waits for that process.
- * If it dies, it is restarted with the same commands, and the last results stay in force meanwhile.
+ * The daemon's interface to the monitors. The checks run in a separate process, holdfast-monitor,
+ * which receives commands and returns results and statistics. These functions never wait for that
+ * process. If the process dies, the daemon restarts it and repeats the commands; until then, the
+ * last results remain in effect.
  */
 
 #include "include/config.h"
@@ -15,8 +16,8 @@
 #include <systemd/sd-event.h>
 
 /*
- * The number of checks. They are numbered with the configured monitors first, followed by one for
- * each resource, which is the built-in check of a type with `has_monitor`.
+ * The maximum number of checks. The configured monitors are numbered first. Each resource then gets
+ * one number for its built-in check, which exists if the resource type sets `has_monitor`.
  */
 #define MONITOR_CHECKS_MAX (MONITORS_MAX + RESOURCES_MAX)
 static inline uint16_t monitor_count_checks(const struct config *config)
@@ -48,7 +49,10 @@ struct monitors;
 struct monitors_config {
 	sd_event *event;
 	int64_t priority; /* priority of the sd-event sources */
-	/* the jobs of a fork server that maps "monitor" to monitor_process_main() */
+	/*
+	 * Starts the monitor process. The fork server must map the job "monitor" to
+	 * monitor_process_main().
+	 */
 	struct proc_jobs *jobs;
 	/*
 	 * The configuration, and the text from which the process parses it. Both are borrowed and
@@ -64,8 +68,8 @@ struct monitors_config {
 	void (*on_result)(uint16_t monitor, uint8_t status, const char *text, void *userdata);
 	void (*on_batch_end)(void *userdata);
 	/*
-	 * Called when the process has died or hung, so that the daemon can log it. The next one
-	 * starts after `again_us`. No checks run meanwhile.
+	 * Called when the monitor process has died or hung, so that the daemon can log the failure.
+	 * A new process starts after `again_us`, and no checks run until then.
 	 */
 	void (*on_process_died)(const char *text, uint64_t again_us, void *userdata);
 	void *userdata;
@@ -76,14 +80,14 @@ struct monitors_config {
 /* Starts the monitor process. If that fails, on_process_died() reports it. Returns 0 or -ENOMEM. */
 _must_check_ int monitor_new(const struct monitors_config *config, struct monitors **ret);
 /*
- * Stops the process gracefully, which may take a moment longer. No result follows. The event loop
- * must not run again until `jobs` is freed.
+ * Asks the monitor process to exit, without waiting for it. No further results are reported. The
+ * event loop must not run again until `jobs` is freed.
  */
 struct monitors *monitor_free(struct monitors *monitors);
 /*
- * Replaces the monitor process with one for a new configuration. Monitors of the same name keep
- * their commands. Both configurations must be valid during the call. On -ENOMEM nothing has
- * changed.
+ * Restarts the monitor process with a new configuration. A monitor that keeps its name also keeps
+ * the state set by monitor_set_running(). Both configurations must be valid during the call. On
+ * -ENOMEM nothing has changed.
  */
 _must_check_ int monitor_reconfigure(struct monitors *monitors, const struct config *config,
 				     const char *text);

@@ -33,7 +33,10 @@
 /* Prefix of the line on standard error that gives the reason for a failure. */
 #define OCF_REASON "ocf-exit-reason:"
 
-/* Maximum bytes of attributes for each resource. They fit into one RPC after quoting. */
+/*
+ * The maximum size of one resource's attributes, in bytes. The limit ensures that they fit into one
+ * RPC after quoting.
+ */
 #define OCF_VALUES_MAX (30U * 1024)
 
 /*

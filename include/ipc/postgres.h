@@ -4,12 +4,12 @@
 
 /*
  * The interface between holdfastd, the postgres resource driver and `holdfast-postgres`, which runs
- * PostgreSQL with synchronous standbys (docs/design/postgres.md). The core treats the database
- * like a volume: it decides which replica is used, and when writes may continue without the others.
+ * PostgreSQL with synchronous standbys (docs/design/postgres.md). The core treats the database like
+ * a volume: it decides which replica is used, and when writes may continue without the others.
  *
- * On each node of the group a supervisor process runs the server. It outlives holdfastd, which may
- * come back as another version. Each message on its SOCK_SEQPACKET socket is therefore a JSON
- * object, with the contents of one of the structs below.
+ * On each node of the group, a supervisor process runs the server. The supervisor keeps running
+ * while holdfastd is restarted or upgraded, so their versions may differ. The structs below are
+ * therefore sent as JSON objects, over a SOCK_SEQPACKET socket.
  */
 
 #include "include/cluster.h"
@@ -36,8 +36,9 @@ struct postgres_peer {
 	char name[NAME_SIZE];
 	char addresses[LINKS_MAX][INET6_ADDRSTRLEN]; /* Unused entries are "". */
 	bool member;				     /* The node is a member of the cluster. */
-	bool in_record;				     /* The volume record names its replica. */
-	bool unusable; /* Its replica cannot stream until it has been repaired. */
+	/* The cluster's record lists this peer's replica as in sync. */
+	bool in_record;
+	bool unusable; /* The peer's replica must be repaired before it can stream. */
 };
 
 /*
@@ -61,12 +62,12 @@ struct postgres_directive {
 	bool follow; /* The peer is the primary, and the replica may stream from it (U28). */
 	bool stale;  /* the replica record does not list this replica as current (U3) */
 	/*
-	 * The number of the request by which an administrator chose which replica's data to use
-	 * (U12), or 0.
+	 * If an administrator has forced the choice of a replica, the number of that request (U12);
+	 * otherwise 0.
 	 */
 	uint32_t chosen;
 	bool newest_unknown; /* the cluster does not know which replica is the newest (U11) */
-	uint32_t number;     /* of the core's directive; the report echoes it */
+	uint32_t number;     /* The number of the core's directive, which the report echoes. */
 	/* The cluster has stored the report with the number `change` (U4). */
 	bool recorded;
 	uint32_t change;
@@ -101,9 +102,13 @@ struct postgres_report {
 	uint8_t percent;       /* progress of a resync; otherwise 0 */
 	uint32_t applied;      /* `number` of the directive in force */
 	struct database_observed database;
-	struct log_position acknowledged; /* from a primary (U30) */
+	/* The WAL position that a write quorum has stored. Only a primary reports it (U30). */
+	struct log_position acknowledged;
 	uint32_t change; /* Changes whenever the role or one of the next three fields does. */
-	/* The nodes for the volume record, separated by spaces (U22, U26); "": no report. */
+	/*
+	 * The nodes whose replicas the cluster should record as in sync, separated by spaces (U22,
+	 * U26). It is "" if there is nothing to report.
+	 */
 	char in_sync[DATABASE_REPLICAS_MAX * NAME_SIZE];
 	bool frozen;  /* commits are blocked */
 	bool ahead;   /* this replica may have acknowledged commits that the other lacks */
@@ -125,8 +130,8 @@ int postgres_report_from_json(const json_t *json, struct postgres_report *ret);
 /* Sends a message without blocking, and takes ownership of `json`. Returns -errno on failure. */
 int postgres_send_message(int fd, json_t *json);
 /*
- * Receives one message, which the caller owns. Returns -EAGAIN if none is available yet, or another
- * -errno if none will come.
+ * Receives one message, which the caller owns. Returns -EAGAIN if no message is available yet, or
+ * another -errno if the connection has failed.
  */
 int postgres_receive_message(int fd, json_t **ret);
 /* Connects to the supervisor of this database. Returns a non-blocking descriptor or -errno. */

@@ -21,8 +21,8 @@
 #define PROXY_GROUP_SIZE   64
 
 /*
- * A secret derived from a cluster key. The proxy gets only this, and cannot recover the key from
- * it.
+ * A secret derived from a cluster key. The proxy never gets the cluster key itself, and cannot
+ * compute it from this secret.
  */
 struct proxy_secret {
 	uint32_t id; /* ID of the cluster key. */

@@ -21,8 +21,8 @@ struct qdisk_heartbeat {
 	uint64_t lock_us; /* duration of the lock that this write acquires or renews; 0: none */
 	uint64_t renewal; /* increases with each write that acquires or renews the lock */
 	/*
-	 * An upper bound on the epochs of the views and records that the node creates in an even
-	 * split (B12).
+	 * During an even split, the node creates no view or record with an epoch above this limit
+	 * (B12).
 	 */
 	uint64_t epoch;
 	/* The remaining fields repeat the state in the node's network heartbeat (B4). */
@@ -33,7 +33,10 @@ struct qdisk_heartbeat {
 	bool eligible;	     /* nothing prevents the node from running the groups */
 };
 
-/* A request to one node to end a given incarnation (B13). All zeros: none. */
+/*
+ * A poison pill, which tells one incarnation of a node to fence itself (B13). All zeros means that
+ * there is no request.
+ */
 struct qdisk_poison_pill {
 	uint64_t incarnation; /* the incarnation that must end */
 	uint8_t by;	      /* the requesting node */

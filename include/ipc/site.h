@@ -3,9 +3,9 @@
 #define HF_IPC_SITE_H
 
 /*
- * Sites are other clusters. This header covers the keys that pair two sites, the choice of the
- * source site for a replicated volume, and `holdfast-site`, the proxy that connects sites. See
- * rules Y in docs/design/volumes.md.
+ * A site is another cluster that is paired with this one. This header covers the pairing keys, the
+ * choice of the source site for a replicated volume, and `holdfast-site`, the proxy that connects
+ * sites. See the Y rules in docs/design/volumes.md.
  */
 
 #include "include/ipc/proxy.h"
@@ -62,8 +62,8 @@ char *site_key_format(const struct site_key *key);
 _must_check_ int site_key_parse(const char *text, struct site_key *ret);
 
 /*
- * The key that pairs two volumes. Its UUID is the secret: another site learns about the pair only
- * after presenting it.
+ * The key that pairs two volumes. Its UUID acts as a secret: another site must present the UUID
+ * before it gets any information about the pair.
  */
 struct pair_key {
 	char address[SITE_ENDPOINT_SIZE];
@@ -77,8 +77,9 @@ _must_check_ int pair_key_parse(const char *text, struct pair_key *ret);
 /* Derives the bootstrap secret, which both sites share once the pairing key has been entered. */
 void site_derive_bootstrap_secret(const struct site_key *key, uint8_t ret[SITE_SECRET_BYTES]);
 /*
- * The permanent secret replaces the bootstrap secret. It starts with `tag`, a public random number,
- * so any other party that has used the same pairing key has a different secret.
+ * After pairing, a permanent secret replaces the bootstrap secret. The permanent secret depends on
+ * `tag`, a public random number that also forms its first bytes. A third party that uses the same
+ * pairing key therefore gets a different secret.
  */
 #define SITE_TAG_BYTES 8
 void site_derive_secret(const uint8_t seed[SITE_SECRET_BYTES], const uint8_t tag[SITE_TAG_BYTES],
@@ -100,8 +101,8 @@ _must_check_ int site_decrypt_secret(const struct hb_keys *keys, const char *tex
  */
 
 /*
- * The term number increases whenever a site is made the source. The highest term wins, whichever
- * site has it.
+ * The term number increases whenever a site becomes the replication source. If the sites disagree,
+ * the higher term wins.
  */
 struct pair_term {
 	uint64_t number;
@@ -125,7 +126,8 @@ struct pair_remote_state {
 	bool eligible;	   /* The site could use the volume. */
 	bool wants_source; /* The site was told to become the source by a graceful switchover. */
 	bool diverged;
-	bool resigns; /* The other site was told that our data wins the split brain. */
+	/* An administrator has told the other site to discard its data after a split brain. */
+	bool resigns;
 };
 
 /* The next state change to store. Each step is written atomically to the cluster's disks. */
@@ -149,9 +151,9 @@ enum pair_step pair_next_step(const struct pair_local_state *local,
 void pair_apply_step(struct pair_local_state *local, const struct pair_remote_state *remote,
 		     enum pair_step step);
 /*
- * Makes this site the source on an administrator's command, either without the other site (Y7) or,
- * with `overrides`, to end a split brain by discarding the other site's data. `remote` is the last
- * state received, or NULL.
+ * Forces this site to become the replication source, at an administrator's request and without the
+ * other site's consent (Y7). With `overrides`, the other site's data may be discarded to resolve a
+ * split brain. `remote` is the other site's last known state, or NULL.
  */
 void pair_force_source(struct pair_local_state *local, const struct pair_remote_state *remote,
 		       bool overrides);
@@ -169,8 +171,8 @@ static inline bool pair_may_serve(const struct pair_local_state *own, bool peer_
 /* ---- The site proxy ---- */
 
 /*
- * The origin name, as passed to the Lower method, of the proxy processes that poll the daemon for
- * messages to send.
+ * The name with which the proxy processes that poll the daemon for outgoing messages identify
+ * themselves in the Varlink method Lower.
  */
 #define SITE_SYNC_ORIGIN "talk"
 
@@ -190,7 +192,8 @@ struct site_link {
 	struct sockaddr_storage address[SITE_ADDRESSES_MAX];
 	uint8_t secret[SITE_SECRET_BYTES];
 	/*
-	 * The initial shared secret, derived from the pairing key while that is offered or in use.
+	 * The bootstrap secret, which is derived from the pairing key and used until pairing is
+	 * complete.
 	 */
 	uint8_t bootstrap_secret[SITE_SECRET_BYTES];
 };
@@ -237,7 +240,8 @@ struct site_transfer_stats {
 	bool full;
 	uint64_t written; /* Bytes received from the local DRBD. */
 	uint64_t queued;  /* The part of `written` that has not been sent yet. */
-	uint64_t behind;  /* Lower bound on bytes written remotely that have not arrived. */
+	/* At least this many bytes written at the other site have not arrived yet. */
+	uint64_t behind;
 	/* All remote writes up to this wall-clock time have arrived (Y8); 0 if unknown. */
 	uint64_t complete_us;
 };

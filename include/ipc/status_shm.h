@@ -76,7 +76,7 @@ struct network_problems {
 	char text[NETWORK_PROBLEM_COUNT_][EVENT_TEXT_SIZE];
 };
 
-/* How far the fencing of a node is verified, according to all reachable nodes. */
+/* The verification state of a node's fencing, combined from the reports of all reachable nodes. */
 struct fence_summary {
 	uint8_t verification;	/* enum fence_verification */
 	char fault[FENCE_TEXT]; /* why a fencing level is not trusted; "": no fault was observed */
@@ -124,12 +124,15 @@ struct fence_device {
 
 /* ---- data from events ---- */
 
-/* Maximum number of messages kept. Beyond it, only the kind of problem is shown. */
+/*
+ * The maximum number of stored messages about unmet prerequisites. For further problems, the status
+ * shows only their kind.
+ */
 #define PREREQ_MESSAGES_MAX 64
 
 /*
- * Holds a node's last message about an unmet prerequisite of a group. With
- * node NODE_NONE, it holds why the group last failed to start or stop on any node.
+ * A node's last message about an unmet prerequisite of a group. If `node` is NODE_NONE, the message
+ * instead gives the reason for the group's last failed start or stop.
  */
 struct prereq_message {
 	uint16_t group;
@@ -140,7 +143,10 @@ struct prereq_message {
 
 #define REPLICA_PROBLEMS_MAX (VOLUMES_MAX * DATABASE_REPLICAS_MAX)
 
-/* Holds why a replica of a volume or database does not work, as reported by its node. */
+/*
+ * The reason why a replica of a volume or database does not work, as reported by the replica's
+ * node.
+ */
 struct replica_problem {
 	uint32_t id; /* ID of the volume; 0: none */
 	uint8_t node;
@@ -171,8 +177,8 @@ struct shm_monitor {
 enum job_state { JOB_RUNNING, JOB_SUCCEEDED, JOB_FAILED, JOB_STATE_COUNT_ };
 struct job {
 	/*
-	 * The job's number: that of its first event times NODES_MAX, plus the index of the node
-	 * that started it.
+	 * The job's cluster-wide number: (number of its first event) * NODES_MAX + (index of the
+	 * node that started the job).
 	 */
 	uint64_t number;
 	uint8_t kind;	/* enum job_kind */
@@ -195,7 +201,7 @@ struct shm_pair {
 	uint8_t state; /* enum pair_state */
 	/* the local data is consistent, or can be restored to a consistent state */
 	bool consistent;
-	/* replication is paused, according to the node that has the volume at the other site */
+	/* The other site reports that replication is paused. */
 	bool paused_remotely;
 	uint64_t newest_term;		  /* newest known term of the other site */
 	uint64_t since_us, complete_us;	  /* wall-clock times, or 0 if unknown */
@@ -206,7 +212,10 @@ struct shm_volume {
 	/* the report of the local replica; its id is 0 if there is none */
 	struct volume_report report;
 	uint64_t deleted_us; /* how long this daemon has seen the volume as deleted */
-	/* How long the creation of a replica that is moving to this node has been failing. */
+	/*
+	 * While a replica is being moved to this node: how long the attempts to create it have been
+	 * failing.
+	 */
 	uint64_t create_failed_us;
 	struct shm_pair pair;
 	uint8_t n_snapshots;
@@ -241,8 +250,9 @@ struct status_shm {
 	struct varlink_groups groups;
 
 	/*
-	 * When the following fields and the link statistics were written. The next line holds the
-	 * wall-clock time and the seqlock's counters at `at`.
+	 * `at` is when the following fields were written, and `links_at` is when the link
+	 * statistics were. `wall_us`, `config_number` and `event_count` hold their values as of
+	 * `at`.
 	 */
 	ha_time at, links_at;
 	uint64_t wall_us, config_number, event_count;

@@ -18,16 +18,16 @@
 /* On the node that uses a volume, its device is this directory plus the volume's name. */
 #define VOLUME_DEVICES "/dev/holdfast/volume/"
 /*
- * The directory, below the run directory, for the files that `holdfast-volume watch` writes for the
- * other invocations.
+ * The subdirectory of the run directory in which `holdfast-volume watch` writes files for the other
+ * holdfast-volume commands.
  */
 #define VOLUME_RUN_SUBDIR "volumes"
 /* In VOLUME_RUN_SUBDIR, the settings file of a volume is named by its ID plus this suffix. */
 #define VOLUME_SETTINGS_SUFFIX ".volume"
 
 /*
- * `holdfast-volume start, stop, find, look` use the exit statuses and the reason prefix of
- * include/ipc/disk.h.
+ * The holdfast-volume commands start, stop, find and look report their results like holdfast-disk
+ * (include/ipc/disk.h).
  */
 
 /*
@@ -38,9 +38,9 @@
 #define VOLUME_PORTS 256
 
 /*
- * The DRBD resource between sites uses the loopback address VOLUME_LOOPBACK plus the volume ID
- * modulo VOLUME_PORTS (Y3). DRBD listens there, and connects there to `holdfast-site`, which
- * proxies its connections. The ports are below 1024, so that only root can get between the two.
+ * For replication between sites, DRBD talks to the local proxy `holdfast-site` on the loopback
+ * address VOLUME_LOOPBACK + (volume ID % VOLUME_PORTS) (Y3). Both use ports below 1024, so that an
+ * unprivileged user cannot impersonate either of them.
  */
 #define VOLUME_LOOPBACK	  0x7f484600U /* 127.72.70.0 */
 #define VOLUME_SITE_PORT  290
@@ -100,9 +100,9 @@ struct volume_settings {
 	} replica[2]; /* element 0 is this node's replica, and element 1 the peer's */
 	char secret[VOLUME_LVM_SIZE]; /* secret of the replication link; letters and digits */
 	/*
-	 * Nonzero if the replica was moved to this node; the value identifies the move. The replica
-	 * gets new metadata once for each move, regardless of what an earlier replica has left
-	 * (U17).
+	 * If the replica was moved to this node, the ID of that move; otherwise 0. Each move
+	 * recreates the DRBD metadata once, so that metadata left by an earlier replica is never
+	 * used (U17).
 	 */
 	uint64_t moved;
 	bool first; /* set on exactly one of the two nodes, to give them different DRBD node IDs */
@@ -114,15 +114,16 @@ struct volume_settings {
 };
 
 /*
- * The replication of a volume to another site (Y3 to Y9). One message is sent for each local
- * replica, paired or not, after the settings and again after each change. Until the first one it is
- * unknown whether the volume may be used here, so its start waits.
+ * The settings for replicating a volume to another site (Y3 to Y9). This message follows struct
+ * volume_settings for every local replica, even an unpaired one, and is repeated after each change.
+ * A volume cannot start until the first such message has said whether this site may use it.
  */
 struct volume_pair {
 	uint8_t kind;
 	/*
-	 * The volume is in use at this site, and has its device here. When this becomes false, the
-	 * remaining users of the device are terminated, and the other site receives all writes.
+	 * This site uses the volume, so the volume's device exists here. When the flag is cleared,
+	 * processes that still use the device are terminated, and outstanding writes are sent to
+	 * the other site.
 	 */
 	bool serves;
 	uint32_t id;
@@ -131,32 +132,32 @@ struct volume_pair {
 	 * the site where the volume is in use.
 	 */
 	char uuid[VOLUME_PAIR_SIZE];
-	bool first; /* set only at the site that issued the key that paired the two sites */
+	bool first; /* Set only at the site that issued the pairing key. */
 	bool link;  /* connect to the other site */
 	bool sync;  /* each write waits for the other site (protocol C) */
 	bool wait;  /* writes wait while the link is down (Y9) */
 	/*
-	 * An administrator has allowed overwriting the local data, although they were written
-	 * without the other site. They are kept as a snapshot if possible.
+	 * An administrator has allowed the local data to be overwritten, although it contains
+	 * writes that the other site lacks. The data is first saved as a snapshot if possible.
 	 */
 	bool discard;
 	char secret[VOLUME_LVM_SIZE]; /* the secret shared by both sites; letters and digits */
 	/*
-	 * For an unpaired volume: the snapshot to roll back to on the node where it is promoted, or
-	 * "" (U14a). The device is not available meanwhile.
+	 * The snapshot to which an unpaired volume must be rolled back, or "" (U14a). The primary
+	 * node performs the rollback, during which the device is unavailable.
 	 */
 	char rollback[NAME_SIZE];
 };
 
 /*
- * A special value of volume_pair.rollback that rolls nothing back. It only makes the volume's
- * services wait until its device exists, as is needed after a site replication has ended.
+ * A special value of volume_pair.rollback, used after site replication has ended. No rollback takes
+ * place, but the volume's services wait until its device exists.
  */
 #define VOLUME_ROLLBACK_NONE "+now"
 
 /*
- * The state of the replication between the sites. The node where the volume is promoted sends it
- * once everything is known, and again after each change.
+ * The state of the replication between the sites. The volume's primary node sends this report once
+ * it has read the complete state, and again after each change.
  */
 struct volume_pair_report {
 	uint8_t kind;
@@ -190,9 +191,9 @@ struct volume_pair_report {
 };
 
 /*
- * An instruction on what DRBD may do until the next one, from CORE_ACTION_VOLUME (struct
- * replica_directive). DRBD does not connect before the first one. Every instruction is acknowledged
- * in a report, even if it requires no action, unless a newer one has arrived.
+ * Tells holdfast-volume what DRBD may do (see struct replica_directive). A directive stays in force
+ * until the next one, and DRBD does not connect before the first. holdfast-volume acknowledges each
+ * directive that has not been superseded, even if there is nothing to change.
  */
 struct volume_directive {
 	uint8_t kind;
@@ -209,7 +210,8 @@ struct volume_directive {
 	bool leaving; /* disconnect gracefully, because this node is leaving (U16) */
 	/*
 	 * The cluster has no record that the volume was ever used (U11b). Two empty replicas then
-	 * count as consistent. Without this flag, they mean that the data is lost.
+	 * count as consistent. For a volume that has been used, two empty replicas indicate data
+	 * loss.
 	 */
 	bool never_used;
 };
@@ -252,10 +254,10 @@ struct volume_report {
 
 enum volume_command_type {
 	/*
-	 * To snapshot all replicas at the same moment, send VOLUME_SUSPEND_IO to the node that uses
-	 * the volume, if any; then VOLUME_SNAPSHOT to all nodes; then VOLUME_RESUME_IO to the first
-	 * one (U14). A suspension ends by itself after 2 s. VOLUME_RESUME_IO then fails, because
-	 * the snapshots may differ.
+	 * A consistent snapshot of all replicas takes three steps (U14): VOLUME_SUSPEND_IO on the
+	 * primary, if there is one, VOLUME_SNAPSHOT on all nodes, and VOLUME_RESUME_IO on the
+	 * primary. If I/O stays suspended for 2 s, it resumes automatically. VOLUME_RESUME_IO then
+	 * fails, because the snapshots may differ.
 	 */
 	VOLUME_SUSPEND_IO,
 	VOLUME_SNAPSHOT,
@@ -268,14 +270,13 @@ enum volume_command_type {
 	VOLUME_DISCARD,
 	VOLUME_KEEP,
 	/*
-	 * Fails writes that are blocked and will never be allowed to continue, because this node
-	 * has lost the group or its lease. The users of the volume cannot be stopped before that
-	 * (U7).
+	 * Makes blocked writes fail after this node has lost the group or its lease. Those writes
+	 * can never complete, and processes cannot be stopped while they wait for them (U7).
 	 */
 	VOLUME_ABORT_IO,
 	/*
-	 * Checks that the local replica has space for the number of bytes in `name`. Changes
-	 * nothing.
+	 * Checks that the local replica has enough space. `name` holds the required size in bytes,
+	 * as text.
 	 */
 	VOLUME_CHECK_SPACE,
 	/* Mounts a snapshot read-only on the local directory `path`. */

@@ -20,7 +20,7 @@
 struct selection {
 	const struct collector *collector;
 	const struct config *config;
-	json_t *seen; /* its keys are the paths that have been handled */
+	json_t *seen; /* The set of paths already handled, stored as JSON object keys. */
 };
 
 bool collect_path_is_within(const char *path, const char *directory)
@@ -56,7 +56,10 @@ static void emit_omission(struct selection *s, const char *path, const char *rea
 		s->collector->userdata);
 }
 
-/* Restored directories are public, so a file inherits the protection of its directories. */
+/*
+ * Returns the mode with which to restore a file. A restore creates world-readable directories, so
+ * any restriction that the parent directories impose now is applied to the file itself.
+ */
 static mode_t restrict_mode_by_parents(const char *path, const struct stat *file)
 {
 	_cleanup_free_ char *resolved = realpath(path, NULL);
@@ -89,7 +92,10 @@ static void emit_file(struct selection *s, const char *path, const struct stat *
 			   s->collector->userdata);
 }
 
-/* Such a file is application data. Restored, it would be hidden below the mount point. */
+/*
+ * Returns whether the path is on a file system that the cluster mounts. Such files are application
+ * data and are not backed up; a restored copy would be hidden by the next mount.
+ */
 static bool is_on_cluster_disk(const struct config *config, const char *path)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {
@@ -128,7 +134,10 @@ static void add_directory(struct selection *s, const char *path)
 		fts_open((char *[]){root, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL));
 
 	for (const FTSENT *entry; (entry = fts_read(tree));)
-		/* The active configuration is saved instead of the file and its older versions. */
+		/*
+		 * Skip the configuration file and its older versions, because the backup contains
+		 * the active configuration instead.
+		 */
 		if (entry->fts_level > 0 && entry->fts_info != FTS_D && entry->fts_info != FTS_DP &&
 		    strncmp(entry->fts_path, CONFIG_PATH, strlen(CONFIG_PATH)) != 0)
 			add_file(s, entry->fts_path);

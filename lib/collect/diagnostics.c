@@ -11,13 +11,18 @@
 
 #define COMMAND_TIMEOUT_US (10 * USEC_PER_SEC)
 #define OUTPUT_MAX	   (4 * 1024 * 1024)
-#define PART_MAX	   (256 * 1024) /* fits into one reply even if every byte must be escaped */
-#define WORDS_MAX	   16
-#define JOURNAL		   "journalctl --no-pager --output=short-iso-precise "
+/*
+ * The maximum size of one chunk of output. A chunk fits into one reply even if every byte must be
+ * escaped.
+ */
+#define PART_MAX  (256 * 1024)
+#define WORDS_MAX 16
+#define JOURNAL	  "journalctl --no-pager --output=short-iso-precise "
 
 /*
- * No command may show the arguments or the environment of processes, which often contain passwords,
- * or read a shared disk, which may hang.
+ * The diagnostic commands. Do not add commands that show the arguments or environment of processes,
+ * because these often contain passwords. Do not add commands that read a shared disk, because they
+ * may hang.
  */
 static const struct {
 	enum diagnostics kind;
@@ -78,7 +83,10 @@ static void collect_command(const struct collector *c, const char *file, const c
 		if (!data[i])
 			data[i] = ' ';
 	data[output.n] = '\0';
-	/* A partial first line could begin in the middle of a secret. */
+	/*
+	 * If the output was truncated, drop the partial first line. It could begin in the middle of
+	 * a secret, which would then not be recognized.
+	 */
 	if (output.total > output.n)
 		start = strchrnul(data, '\n');
 	if (asprintf(&text, "$ %s\n%s%s\n", command, start,

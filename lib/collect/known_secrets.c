@@ -9,7 +9,10 @@
 #include <string.h>
 
 #define SECRET_FILE_MAX (16 * 1024)
-/* Shorter arguments, such as "start", are too common to be removed from a journal. */
+/*
+ * The minimum length of a command argument that is treated as a secret. Shorter arguments, such as
+ * "start", are too common to redact.
+ */
 #define ARGUMENT_MIN 8
 
 struct search {
@@ -38,7 +41,10 @@ static void add_lines_of_file(struct redactor *redactor, const char *path)
 	explicit_bzero(text, n);
 }
 
-/* Covers the passwords of removed devices, and a node whose configuration cannot be parsed. */
+/*
+ * Treats the contents of private files in the configuration directory as secrets. This finds
+ * passwords even if their device was removed or the configuration cannot be parsed.
+ */
 static void add_private_files(struct redactor *redactor)
 {
 	glob_t found;
@@ -53,7 +59,10 @@ static void add_private_files(struct redactor *redactor)
 	globfree(&found);
 }
 
-/* Any word of a hidden value may be a password, unless it is a path or is published anyway. */
+/*
+ * Treats each word of a hidden configuration value as a possible password, except for paths and for
+ * words that also appear in the public configuration.
+ */
 static void add_private_words(struct search *s, const char *value)
 {
 	static const char separators[] = " \t\n=&;:@'\"";
@@ -64,7 +73,11 @@ static void add_private_words(struct search *s, const char *value)
 			config_is_secret_name(word, n) && (*word == '-' || word[n] == '=');
 
 		if (strncmp(word, "-p", 2) == 0 && n >= ARGUMENT_MIN && !names_secret)
-			redactor_add_secret(s->redactor, word + 2, n - 2); /* mysql -pPASSWORD */
+			/*
+			 * The password may follow an option letter directly, as in mysql
+			 * -pPASSWORD.
+			 */
+			redactor_add_secret(s->redactor, word + 2, n - 2);
 		else if (s->expects_secret ||
 			 (n >= ARGUMENT_MIN && !names_secret && !strchr("/-", *word) &&
 			  !memmem(s->public_config, strlen(s->public_config), word, n)))

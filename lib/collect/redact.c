@@ -11,11 +11,15 @@
 #define NAME_CHARS    ALNUM "_-"
 #define WORD_END      " \t\r\n"
 #define SUBSTRING_MIN 4 /* Shorter secrets are removed only where they are a whole word. */
-#define TRUNCATED_MIN 8 /* the shortest beginning of a secret that is recognized */
+/* A truncated secret is recognized if at least this many bytes of it remain. */
+#define TRUNCATED_MIN 8
 #define HEX_KEY_MIN   32
 #define URL_TOKEN_MIN 20
 
-/* Every rule marks bytes of the original text, so that overlapping secrets are removed fully. */
+/*
+ * The state of one redaction pass. The rules only mark bytes, and the text is replaced afterwards,
+ * so that overlapping secrets are removed completely.
+ */
 struct scan {
 	const char *text;
 	bool *hidden;
@@ -38,7 +42,10 @@ static void hide_known_secret(const struct scan *s, const char *secret)
 
 		while (secret[n] && secret[n] == at[n])
 			n++;
-		/* Events have a fixed size, and may end in the middle of a secret. */
+		/*
+		 * Also match the start of a secret, because a truncated event text may end in the
+		 * middle of one.
+		 */
 		if (secret[n] ? n >= TRUNCATED_MIN && !isalnum((unsigned char)at[n])
 			      : n >= SUBSTRING_MIN || (!follows_one_of(s, at, ALNUM) &&
 						       !isalnum((unsigned char)at[n])))
@@ -73,7 +80,10 @@ static void hide_value(const struct scan *s, const char *value, const char *end)
 	hide(s, value + 1, (size_t)(at - value - 1));
 }
 
-/* Handles NAME=VALUE, "NAME": VALUE, --NAME VALUE and SQL's NAME 'VALUE'. */
+/*
+ * Hides the value that follows a secret's name, in the forms NAME=VALUE, "NAME": VALUE, --NAME
+ * VALUE and SQL's NAME 'VALUE'.
+ */
 static void hide_named_value(const struct scan *s, const char *name, size_t n)
 {
 	const char *next = name + n + strspn(name + n, "\\\"'"), *value;
@@ -86,7 +96,10 @@ static void hide_named_value(const struct scan *s, const char *name, size_t n)
 		return;
 	}
 	value = next + 1 + strspn(next + 1, " \t");
-	/* Keep "secrets = { ... }", and the error message after a file name. */
+	/*
+	 * Do not hide the block in "secrets = { ... }", or an error message that follows a file
+	 * name and a colon.
+	 */
 	if (strncmp(value, "{ ", 2) == 0 || (*next == ':' && follows_one_of(s, name, "./")))
 		return;
 	if (names_secret(name, n))
@@ -99,14 +112,17 @@ static void hide_in_words(const struct scan *s)
 		size_t n = strspn(at, NAME_CHARS);
 
 		if (n >= HEX_KEY_MIN && strspn(at, "0123456789abcdefABCDEF") == n &&
-		    !follows_one_of(s, at, "/")) /* a device's WWID in a path */
+		    !follows_one_of(s, at, "/")) /* In a path, this is probably a WWID. */
 			hide(s, at, n);
 		hide_named_value(s, at, n);
 		at += n;
 	}
 }
 
-/* Hides the login, the query, and long path components such as the token of a webhook. */
+/*
+ * Hides the parts of URLs that may be secret: credentials, the query string, and long path
+ * components such as a webhook token.
+ */
 static void hide_in_urls(const struct scan *s)
 {
 	for (const char *at = s->text; (at = strstr(at, "://"));) {
@@ -167,7 +183,10 @@ void redactor_filter_json(const struct redactor *redactor, json_t *json)
 	if (json_is_string(json)) {
 		_cleanup_free_ char *text = redactor_filter_text(redactor, json_string_value(json));
 
-		/* A binary secret can match a part of a character, which leaves invalid UTF-8. */
+		/*
+		 * Removing a binary secret can split a multibyte character. If the result is
+		 * invalid UTF-8, hide the whole string.
+		 */
 		if (json_string_set(json, text) < 0 && json_string_set(json, CONFIG_HIDDEN) < 0)
 			(void)require_memory(NULL);
 	}

@@ -244,9 +244,9 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 			"fencing as the tie-breaker: a node gained or lost its fencing devices\n",
 			out);
 	/*
-	 * A change in whether failover waits for watchdogs, or in how long it waits, requires a
-	 * restart. In a takeover mode in which lease expiry does not confirm that a node is down,
-	 * no node waits for a watchdog (docs/design/protocol.md, J9).
+	 * A restart is required if the change affects whether or how long a failover waits for
+	 * watchdogs. This matters only in takeover modes that rely on lease expiry, because the
+	 * other modes never wait for a watchdog (docs/design/protocol.md, J9).
 	 */
 	if (!takeover && (config_relies_on_watchdogs(from) != config_relies_on_watchdogs(to) ||
 			  (config_relies_on_watchdogs(to) &&
@@ -272,8 +272,8 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 /* ---- location of volume replicas ---- */
 
 /*
- * Returns whether the logical volume behind `volume` exists in the LVM volume group `group`. It
- * does if the volume group has merely been renamed.
+ * Returns whether the logical volume behind `volume` exists in the LVM volume group `group`. This
+ * detects a volume group that was only renamed.
  */
 static bool volume_exists_in_lvm_group(const struct volume_config *volume, const char *group)
 {

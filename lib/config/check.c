@@ -414,8 +414,8 @@ static void check_unique_names(const struct config *config, enum config_section 
 /* ---- nodes ---- */
 
 /*
- * Returns the node that already uses the address of this link, or NULL if there is none. The result
- * is either an earlier node or, if one of its earlier links has the address, `node` itself.
+ * Returns the node that already uses the address of this link, or NULL if there is none. The search
+ * covers the preceding nodes, and the preceding links of `node` itself.
  */
 static const struct node_config *find_duplicate_link(const struct config *config,
 						     const struct node_config *node, uint8_t link)
@@ -607,7 +607,10 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 
 	if (!found.addresses && !found.programs)
 		return;
-	/* The other nodes do not wait for programs to stop on a node that has lost its lease. */
+	/*
+	 * When a node loses its lease, the other nodes take over without waiting for its programs
+	 * to stop.
+	 */
 	if (found.programs)
 		when = "a node loses its network and they stop slowly, or if holdfastd hangs";
 	if (found.programs && config_has_arbiter(config)) {
@@ -638,8 +641,9 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 }
 
 /*
- * Checks that admin_group differs from the Unix groups with fewer permissions. The network-facing
- * process of the API server has the operate permission, which must not give it root access.
+ * Checks that admin_group differs from the Unix groups with fewer permissions. Otherwise the API
+ * server's network-facing process, which is in the operator group, would get admin permission and
+ * thereby root access.
  */
 static void check_admin_group_is_separate(const struct config *config, struct config_report *report)
 {

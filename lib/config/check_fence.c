@@ -20,8 +20,9 @@ static bool node_has_failover_groups(const struct config *config, uint8_t node)
 /* ---- devices ---- */
 
 /*
- * Rejects fence agents that only cut off the network, which their metadata does not reveal. For
- * fence_azure_arm, any value of network_fencing, even "0", selects that mode.
+ * Rejects fence agents that cut off only the network and leave the node running. Agent metadata
+ * does not reveal this, so such agents are recognized by name. fence_azure_arm works this way
+ * whenever network_fencing is set, even to "0".
  */
 static void check_device_cuts_power(const struct fence_device_config *device,
 				    struct config_report *report)
@@ -39,8 +40,8 @@ static void check_device_cuts_power(const struct fence_device_config *device,
 }
 
 /*
- * With the wrong cluster name, SCSI fencing would not find the node's reservation key and would cut
- * off nothing.
+ * Checks the cluster name of a SCSI fence device. With a wrong name, fencing would not find the
+ * node's reservation key, and the node could still write to the disk.
  */
 static void check_scsi_cluster_name(const struct config *config,
 				    const struct fence_device_config *device,
@@ -137,9 +138,9 @@ static bool paths_equal(const char *a, const char *b)
 }
 
 /*
- * Returns whether both fence devices have a parameter that selects one of several machines behind
- * their address, and the two values differ. If only one device has the parameter, the default of
- * the other could be the same machine, so the result is false.
+ * Returns whether two fence devices at the same address explicitly select different machines. Both
+ * devices must set the selecting parameter. If only one does, the result is false, because the
+ * other device's default could be the same machine.
  */
 static bool selects_different_machines(const struct target *a, const struct target *b)
 {

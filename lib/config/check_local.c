@@ -43,8 +43,8 @@ static int try_load_bpf_program(void)
 
 	if (geteuid() != 0)
 		/*
-		 * The kernel always refuses unprivileged users, so the test would not show whether
-		 * the daemon can load programs.
+		 * Skip the test for an unprivileged user. It would always fail, even if the daemon
+		 * is able to load BPF programs.
 		 */
 		return 0;
 	fd = syscall(SYS_bpf, BPF_PROG_LOAD, &attr, sizeof attr);
@@ -146,8 +146,8 @@ void config_ping_arbiters(const struct config *config, bool must_answer,
 }
 
 /*
- * Returns whether the interface of the floating IP supports ARP or neighbour discovery. If this
- * machine lacks the interface, assume that the interface on the nodes does.
+ * Returns whether the floating IP's interface supports ARP or neighbour discovery. Returns true if
+ * the interface does not exist on this machine, which may not be a cluster node.
  */
 static bool fip_interface_has_arp_or_nd(const struct ifaddrs *all, const struct net_fip_config *fip)
 {
@@ -327,8 +327,8 @@ static void check_field_on_machine(const struct config_slot *slot, struct config
 }
 
 /*
- * Warns if the script directory has unsafe permissions. This is not an error, because no service
- * depends on the scripts, and an attempt to run one of them is rejected anyway.
+ * Warns if the script directory has unsafe permissions. A warning is enough, because no service
+ * depends on these scripts and the daemon refuses to run them from an unsafe directory.
  */
 static void check_script_dir_perms(const struct config *config, struct config_report *report)
 {
@@ -373,7 +373,7 @@ static void report_host_name(bool failed, unsigned int line, const char *message
 	config_report_add(report, !failed, line, "%s", message);
 }
 
-/* Like config_load_text(), but first replaces the host names in *text. */
+/* Like config_load_text(), but first replaces the host names in *text with their addresses. */
 static int load_with_host_names(const char *path, char **text, struct config **ret,
 				struct config_report *report)
 {

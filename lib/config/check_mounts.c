@@ -15,7 +15,10 @@ static bool groups_can_share_node(const struct config *config, uint16_t a, uint1
 	return group_node_mask(&config->groups[a]) & group_node_mask(&config->groups[b]);
 }
 
-/* Returns true if `group` runs only where `other` runs, and stops before it (rule G21). */
+/*
+ * Returns true if `group` is colocated with `other` and always stops before `other` does (rule
+ * G21).
+ */
 static bool group_runs_only_with_group(const struct config *config, uint16_t group, uint16_t other)
 {
 	bool colocated[GROUPS_MAX] = {false}, again = true;

@@ -67,11 +67,13 @@ static void set_default_u32(uint32_t *field, uint32_t v)
 }
 
 /*
- * Returns the default detection time. It is 250 ms for a small cluster that runs only floating IPs
- * and has quorum by majority, because a needless failover is cheap there and only the BPF programs
- * have to respond in time. Otherwise it is 1 s, because starting services or fencing takes seconds
- * anyway, and a large cluster would send too many heartbeats. It is also 1 s if the file sets the
- * interval, timeout or lease explicitly.
+ * Returns the default failure detection time, which is normally 1 s. A shorter time would gain
+ * little where fencing or starting services takes seconds, and would cause too many heartbeats in a
+ * large cluster.
+ *
+ * A small cluster with majority quorum that runs only floating IPs gets 250 ms, unless the file
+ * sets the interval, timeout or lease. A needless failover is cheap in such a cluster, and only the
+ * BPF programs have to respond in time.
  */
 static uint64_t default_detection_us(const struct config *config)
 {

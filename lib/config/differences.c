@@ -105,9 +105,7 @@ char *config_format_differences(const struct config *from, const struct config *
 		return NULL;
 	for (enum config_section s = CONFIG_CLUSTER; r >= 0 && s < CONFIG_SECTION_COUNT_; s++)
 		r = print_section_differences(from, to, s, &report);
-	/*
-	 * The same objects in a different order have different indexes, and thus a different hash.
-	 */
+	/* If no value differs but the hashes do, objects must have been reordered. */
 	if (report.n == 0 && from->hash != to->hash)
 		for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
 			if (!config_has_same_order(from, to, s))

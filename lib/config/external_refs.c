@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Finds references by the types of the keys, so that new keys are covered automatically. */
+/*
+ * Lists the files, programs and possible secrets that a configuration refers to. Keys are selected
+ * by their value type, so that new keys are covered automatically.
+ */
 #include "include/config_refs.h"
 #include "lib/config/internal.h"
 
@@ -42,7 +45,10 @@ static void visit_key(const struct visitor *v, const struct config_type *type, v
 	}
 }
 
-/* Fence agents name their own files in parameters such as "ca_file" and "password_script". */
+/*
+ * Visits the references of a fence device, including files named in agent parameters such as
+ * "ca_file" and "password_script".
+ */
 static void visit_fence_device(const struct visitor *v, const struct fence_device_config *device)
 {
 	visit_value(v, CONFIG_REF_PROGRAM, device->agent);

@@ -140,8 +140,8 @@ static bool all_groups_have_fip(const struct config *config)
 
 /*
  * Returns how long a node probes for a floating IP before it takes the address over (rules A5, A6).
- * Probing lasts for `rounds` rounds, of which the last one claims the address, and for at least the
- * length of a lease.
+ * Probing takes `rounds` rounds, but never less than one lease duration. The last round claims the
+ * address.
  */
 static uint64_t fip_probing_duration_us(const struct timing_config *t, uint64_t lease,
 					uint64_t rounds)

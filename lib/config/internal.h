@@ -124,8 +124,8 @@ void config_print_key(const struct config_printer *printer, const struct config_
 /* ---- loading stages ---- */
 
 /*
- * Callbacks that validate a configuration while it is loaded. They are not used for text that has
- * already been validated.
+ * Callbacks that validate a configuration while it is loaded. They are omitted when loading text
+ * that has already been validated.
  */
 struct config_checker {
 	config_key_guess *guess_key;
@@ -234,14 +234,11 @@ bool config_is_even_split_possible(const struct config *config);
  */
 uint64_t config_watchdog_margin_us(const struct config *config,
 				   const struct watchdog_config *watchdog);
-/*
- * Returns the extra time after the end of the site lease that a site allows its nodes for stopping
- * their groups.
- */
+/* Returns how long the nodes may take to stop their groups after the site lease has expired. */
 uint64_t config_site_margin_us(const struct config *config);
 /*
- * The kinds of resources in a group whose stop at lease expiry depends on the daemon alone, so that
- * they would keep running if the daemon hung.
+ * The kinds of resources in a group that only the daemon can stop when the lease expires. They
+ * would keep running if the daemon hung.
  */
 struct config_unenforced {
 	bool addresses, programs;

@@ -296,8 +296,8 @@ static node_mask default_monitor_nodes(const struct config *config, uint16_t gro
 }
 
 /*
- * Derives the defaults of a monitor that depend on its other keys. A monitor checks either all the
- * time or only while its target is online, and by default its recovery acts on that same target.
+ * Derives the defaults of a monitor that depend on its other keys. For example, a monitor that
+ * checks only while a group or resource is online recovers that group or resource by default.
  */
 static void derive_monitor_defaults(struct parser *parser, const struct object *object)
 {
@@ -425,7 +425,10 @@ static unsigned int parse_all_sections(struct parser *parser, const config_setti
 			config_collect_databases(parser->config, report);
 		if (report->errors == before)
 			good |= parts[i].check;
-		/* Monitors refer to groups, so errors in the groups also count for the monitors. */
+		/*
+		 * Monitors refer to groups, so do not validate the monitors if the groups have
+		 * errors.
+		 */
 		if (parts[i].check != CHECK_GROUPS)
 			before = report->errors;
 	}

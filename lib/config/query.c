@@ -111,9 +111,10 @@ uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node
 /* ---- resources that only the daemon or a watchdog can stop ---- */
 
 /*
- * Returns whether it is enough that the kernel cuts this resource off when the node's lease expires
- * (rule K18). It is not enough with an arbiter, where two nodes can hold a lease at once (rule A5),
- * or if the group must stop with the site lease while the node's own lease continues (rule Z3).
+ * Returns whether the kernel's lease filter alone makes a takeover of this resource safe (rule
+ * K18). The filter acts only when the node's own lease expires. That is insufficient with an
+ * arbiter, where two nodes can hold a lease at once (rule A5), and for groups that must stop when
+ * the site lease expires (rule Z3).
  */
 static bool is_cut_off_at_lease_expiry(const struct config *config,
 				       const struct resource_config *resource)
@@ -124,8 +125,8 @@ static bool is_cut_off_at_lease_expiry(const struct config *config,
 }
 
 /*
- * Returns which kinds of resources in a group would keep running after the lease has expired if the
- * daemon hung and no node had a watchdog.
+ * Returns the kinds of resources in a group that need a watchdog: without one, they would keep
+ * running after lease expiry if the daemon hung.
  */
 static struct config_unenforced find_resources_needing_watchdog(const struct config *config,
 								uint16_t group)
@@ -173,16 +174,16 @@ bool config_waits_for_watchdogs(const struct config *config)
 			return true;
 	}
 	/*
-	 * The watchdog's reset removes floating IPs where the BPF lease filter cannot block them
-	 * (rule K15).
+	 * If the BPF lease filter cannot block the floating IPs, only a watchdog reset removes them
+	 * from a hung node (rule K15).
 	 */
 	return !isolated;
 }
 
 /*
- * Returns the smallest safe lease_margin for this watchdog, or 0 if none is needed. A node that
- * held a lease when it last fed its watchdog must be reset before the other nodes stop waiting for
- * that lease (rule W3). The result allows for drift of the watchdog's clock.
+ * Returns the smallest safe lease_margin for this watchdog, or 0 if none is needed. A node may feed
+ * its watchdog just before its lease expires. The other nodes must then wait until the watchdog has
+ * reset that node (rule W3). The result allows for drift of the watchdog's clock.
  */
 uint64_t config_watchdog_margin_us(const struct config *config,
 				   const struct watchdog_config *watchdog)
@@ -211,9 +212,9 @@ struct config_unenforced config_find_unenforced(const struct config *config, uin
 	struct config_unenforced found = find_resources_needing_watchdog(config, group);
 
 	/*
-	 * The watchdog resets the node before any takeover (rule W3), which also removes its
-	 * floating IPs. With an arbiter, however, each node may continue without the other, so
-	 * services can run on both although neither node hangs (rule A1).
+	 * The watchdog resets a hung node before any takeover (rule W3), which also removes its
+	 * floating IPs. With an arbiter, however, two healthy nodes can lose contact and both run
+	 * the services. A watchdog does not prevent that (rule A1).
 	 */
 	if (config_watchdog_enforces(config))
 		found = (struct config_unenforced){.programs = found.programs &&

@@ -28,8 +28,9 @@ void config_read_default(const struct config_slot *slot, struct config_report *r
 int config_check_list_length(const struct config_key *key, const char *label,
 			     const config_setting_t *list, struct config_report *report);
 /*
- * Adds to the parsed tree a group named after each volume that no resource represents. Such a group
- * is never written to the file, so it appears and disappears with its volume.
+ * Adds an implicit group to the parsed tree for each volume that has no resource in the file. The
+ * group has the volume's name. It is never written to the file, and exists only as long as the
+ * volume does.
  */
 void config_add_implicit_groups(config_setting_t *root);
 

@@ -136,8 +136,8 @@ static unsigned int common_prefix_bits(const struct sockaddr_storage *link,
 }
 
 /*
- * Returns a mask with bit k set if, judging by the addresses, clients reach a floating IP through
- * link k.
+ * Returns a bit mask of the links that appear to carry client traffic, because their address is in
+ * the same network as a floating IP.
  */
 static uint8_t find_links_shared_with_clients(const struct config *config, uint8_t node)
 {

@@ -65,8 +65,8 @@ bool config_check_cycle(const struct config *config, enum config_section section
 		start++;
 	while (left-- > 0)
 		/*
-		 * A walk with as many steps as there are remaining objects is certain to end inside
-		 * the cycle.
+		 * Following one dependency for each remaining object is guaranteed to lead into the
+		 * cycle.
 		 */
 		start = first_remaining_dependency(&graph, start);
 	at = start;
@@ -163,10 +163,10 @@ void config_sort_resources(struct config *config, struct config_report *report)
 /* ---- nested mounts ---- */
 
 /*
- * A file system must be mounted before, and unmounted after, the mounts and programs inside it.
- * Otherwise the inner mount is hidden and data goes to the wrong disk. Within a group, the
- * functions below derive this order from the paths. Between groups, the administrator must
- * configure it (lib/config/check_mounts.c, rule G31).
+ * A file system must be mounted before any mounts and programs inside it are started, and unmounted
+ * after they have stopped. In the wrong order, the outer mount hides the inner one and data goes to
+ * the wrong disk. Within a group, the functions below derive the order from the paths. Between
+ * groups, the administrator must configure it (lib/config/check_mounts.c, rule G31).
  */
 
 void config_free_mounts(struct config_mounts **m)

@@ -39,8 +39,8 @@ static uint64_t compute_safety_hash(const struct config *config)
 	 */
 	hash = hash_text(hash, config->quorum_disk.id);
 	/*
-	 * The lease margin is included because, before a takeover, each node must wait longer than
-	 * the watchdog of any other node takes to reset it (rule W3).
+	 * Nodes must agree on the lease margin, because it is the time that a takeover allows for
+	 * the failed node's watchdog reset (rule W3).
 	 */
 	hash = hash64_u64(hash,
 			  config_relies_on_watchdogs(config) ? config->timing.lease_margin_us : 0);

@@ -194,8 +194,8 @@ static void warn_about_command_or_final_action(const struct config_slot *slot,
 /* ---- groups ---- */
 
 /*
- * Warns if this group is colocated with another group that can move to a node on which this group
- * cannot run (rule G21).
+ * Warns if a colocated group may run on a node that is missing from this group's node list (rule
+ * G21).
  */
 static void warn_colocated_group_lacks_node(const struct config *config,
 					    const struct group_config *group,
@@ -349,8 +349,8 @@ static uint64_t abs_difference(uint64_t a, uint64_t b)
 }
 
 /*
- * Returns the smallest gap between the times at which two nodes fence each other, whichever of them
- * gets the priority delay.
+ * Returns the smallest possible difference between the fencing delays of nodes `a` and `b`. Either
+ * node may get the additional priority delay.
  */
 static uint64_t min_fence_delay_gap(const struct config *config, uint8_t a, uint8_t b)
 {
@@ -399,8 +399,8 @@ static void warn_about_fencing(const struct config *config, struct config_report
 }
 
 /*
- * Warns if lease_margin is longer than the lease although this node's watchdog does not require
- * that. It is not an error, because the watchdogs of other nodes may need the margin.
+ * Warns if lease_margin is longer than the lease, unless this node's watchdog needs such a long
+ * margin. This is only a warning, because other nodes may have slower watchdogs.
  */
 static void warn_long_lease_margin(const struct config *config, struct config_report *report)
 {

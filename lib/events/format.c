@@ -13,7 +13,7 @@
 #define TOKEN_SIZE    256
 
 /*
- * The output buffer of event_format_message(). Once a piece of text has not fitted, nothing more is
+ * The output buffer of event_format_message(). After the first truncation, nothing more is
  * appended.
  */
 struct message_buffer {
@@ -297,7 +297,10 @@ static void append_command_line(struct message_buffer *out, uint64_t operand)
 		append_string(out, " --force");
 }
 
-/* Appends alternative number `value` from "a|b|c", or the last one if there are too few. */
+/*
+ * Appends alternative number `value` from a list such as "a|b|c". A value beyond the end of the
+ * list selects the last alternative.
+ */
 static void append_selected_alternative(struct message_buffer *out, uint64_t value,
 					const char *words)
 {
@@ -400,8 +403,8 @@ DEFINE_TABLE_APPENDER(
 	[JOB_VOLUME_MOVE] = "moving a replica of volume")
 
 /*
- * Appends a whole sentence about an unmet prerequisite, because its wording depends on whether the
- * group runs on the node or merely could not run there.
+ * Appends a sentence about an unmet prerequisite. The wording depends on whether the problem
+ * affects a running group or prevents a start on the node.
  */
 static void append_unmet_prereq(struct message_buffer *out, uint64_t value)
 {
@@ -424,8 +427,8 @@ static void append_unmet_prereq(struct message_buffer *out, uint64_t value)
 }
 
 /*
- * Appends why a group is not started. Adds the command that starts it if only a request can, or the
- * command that shows details.
+ * Appends the reason why a group is not started, and suggests a command: the start command if the
+ * group needs a manual start, or a command that shows details.
  */
 static void append_block_reason(struct message_buffer *out, uint64_t value)
 {

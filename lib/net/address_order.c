@@ -12,8 +12,8 @@
 #include <linux/if_addr.h>
 
 /*
- * The maximum number of addresses to reorder before pausing. The event loop has other work, and
- * another program may be competing to put its own address last.
+ * The maximum number of addresses to reorder before pausing. The pause keeps the event loop
+ * responsive even if another program keeps changing the order back.
  */
 #define MOVES_MAX 16
 #define PAUSE_US  (20 * USEC_PER_MSEC)
@@ -33,9 +33,9 @@ static void mark_our_addresses(const struct net *net, struct net_table *t)
 }
 
 /*
- * Returns whether `entry` is listed before the node's first own address. If `in_subnet` is set,
- * only own addresses in the same subnet count; otherwise all own primary addresses on the interface
- * count.
+ * Returns whether `entry` precedes the node's own addresses in the interface's address list. With
+ * `in_subnet`, it is compared with the addresses in the same subnet, and otherwise with all primary
+ * addresses.
  */
 static bool precedes_node_address(const struct net_table *t, const struct net_address *entry,
 				  bool in_subnet)
@@ -132,8 +132,9 @@ void net_fix_address_order(struct net *net, ha_time now)
 	}
 	mark_our_addresses(net, &t);
 	/*
-	 * Move the secondary addresses first. Removing a primary address promotes the next address
-	 * of its subnet, and after the first pass that next address is no longer a floating IP.
+	 * Move the secondary addresses in the first pass, and the primary ones in the second. When
+	 * a primary address is removed, the kernel promotes the next address of its subnet, which
+	 * must not be another floating IP.
 	 */
 	for (int pass = 0; pass < 2; pass++)
 		for (size_t i = 0; i < net->fips_used && left > 0; i++)

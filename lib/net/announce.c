@@ -23,20 +23,20 @@ static const uint16_t series_ms[] = {
 /* clang-format on */
 #define SERIES_STEPS (sizeof(series_ms) / sizeof(series_ms[0]))
 #define EARLY_STEPS  5 /* The number of announcements that make up the first 3 s of a series. */
-/*
- * The interval between further attempts if the whole series has ended without any announcement
- * being sent.
- */
+/* The retry interval that applies if no announcement of the whole series could be sent. */
 #define ANNOUNCE_RETRY_US USEC_PER_SEC
 
-/* One rate limit for all addresses: 500 packets a second, after a burst that is large enough to
- * announce each address once. The first announcement of a newly added address is exempt. */
+/*
+ * All addresses share a rate limit of 500 packets per second. The allowed burst is large enough to
+ * announce each address once. The first announcement of a newly added address is exempt from the
+ * limit.
+ */
 #define PACKET_US 2000ULL
 #define BURST_US  (PACKET_US * 2 * NET_FIPS_MAX)
 
 /*
- * The maximum number of unicast copies in one round of announcements, shared among all addresses on
- * an interface. Each address may send at least UNICAST_MIN copies.
+ * The maximum number of unicast announcements per interface and round. The interface's addresses
+ * share this budget, but each may send at least UNICAST_MIN.
  */
 #define UNICAST_MAX	 32
 #define UNICAST_MIN	 2
@@ -239,8 +239,8 @@ static size_t build_non_gratuitous_arp_reply(const struct net *net, const struct
 
 /*
  * Queues the packets of the next announcement in the series, and returns their number. The first
- * announcement is split in two, so that when many addresses start together, each gets its
- * gratuitous ARP request before any gets its gratuitous ARP reply.
+ * announcement sends its gratuitous ARP request and reply in separate steps. When many addresses
+ * start together, all the requests thus go out before any reply.
  */
 static size_t queue_announcement_packets(struct net *net, struct fip *f,
 					 const struct net_link *link)
@@ -277,10 +277,10 @@ static void charge_rate_limit(struct net *net, size_t packets, ha_time now)
 }
 
 /*
- * Reserves a send time under the rate limit for the next announcement, so that addresses are served
- * in the order in which they became due. It reserves as many packets as the previous announcement
- * had. Returns true if the announcement may be sent now; otherwise sets f->announce_at to the
- * reserved time and returns false.
+ * Reserves a send time for the next announcement, so that rate-limited addresses are announced
+ * first come, first served. The number of packets is estimated from the previous announcement.
+ * Returns true if the announcement may be sent now; otherwise sets f->announce_at to the reserved
+ * time and returns false.
  */
 static bool reserve_rate_limit_slot(struct net *net, struct fip *f, ha_time now)
 {
@@ -298,8 +298,8 @@ static bool reserve_rate_limit_slot(struct net *net, struct fip *f, ha_time now)
 }
 
 /*
- * Counts against the rate limit those packets of an announcement that exceed the number reserved
- * for it.
+ * If an announcement had more packets than were reserved for it, counts the extra packets against
+ * the rate limit.
  */
 static void charge_unreserved_packets(struct net *net, struct fip *f, size_t packets, ha_time now)
 {
@@ -432,8 +432,9 @@ int dad_send_probe_to(struct net *net, const struct fip *f, const struct net_lin
 	}
 	local = claims ? NULL : table_find_link_local(&net->table, link->index);
 	/*
-	 * Without a link-local source address, do not probe for an address that this node holds. A
-	 * probe from :: would make another holder reply to all nodes and so attract our clients.
+	 * Probing for an address that this node holds requires a link-local source address. With
+	 * the source ::, another host with the same address would multicast its reply, and our
+	 * clients would switch to that host.
 	 */
 	if (!local && f->state == FIP_HELD)
 		return -EADDRNOTAVAIL;

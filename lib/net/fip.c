@@ -369,9 +369,9 @@ static bool can_probe_on_link(const struct net *net, const struct fip *f)
 }
 
 /*
- * Reads pending netlink notifications, unless another floating IP was started just before. When
- * many addresses start together, only the first needs to read them, because later notifications
- * concern only the other addresses of the batch.
+ * Reads pending netlink notifications before a floating IP starts. When many addresses start
+ * together, this is done only for the first, because later notifications just report the other
+ * addresses being added.
  */
 static void drain_netlink_once_per_batch(struct net *net, ha_time now)
 {
@@ -615,8 +615,8 @@ static int add_routes_or_roll_back(struct net *net, struct fip *f, int r)
 }
 
 /*
- * Queues the event that reports the result `r` of starting a floating IP. Unless `r` is negative,
- * the node now holds the floating IP, even if the address is temporarily absent from its interface.
+ * Queues the event that reports the result `r` of starting a floating IP. On success, the floating
+ * IP counts as held by this node even if the address is temporarily missing from its interface.
  */
 static void report_start_result(struct net *net, struct fip *f, int r, ha_time now)
 {
@@ -677,9 +677,8 @@ bool net_add_pending_fips(struct net *net, ha_time now)
 /* ---- 5. maintenance ---- */
 
 /*
- * If another program removes the address within this time after it was added, the removal probably
- * comes from the same command or from a loop. The address is then restored with exponential
- * backoff.
+ * If another program removes the address within this time after we added it, that program will
+ * probably remove it again. The address is then restored with exponential backoff.
  */
 #define REPEAT_REMOVAL_US (100 * USEC_PER_MSEC)
 #define BACKOFF_MIN_US	  (10 * USEC_PER_MSEC)
@@ -691,8 +690,8 @@ bool net_add_pending_fips(struct net *net, ha_time now)
  */
 #define REFUSED_BACKOFF_MAX_US USEC_PER_SEC
 /*
- * The number of consecutive removals by other programs that are reported as events. The count is
- * reset once the address has stayed in place for QUIET_US.
+ * The maximum number of events about other programs removing the address. The count is reset once
+ * the address has stayed in place for QUIET_US.
  */
 #define REMOVALS_REPORTED 5
 #define QUIET_US	  (60 * USEC_PER_SEC)
@@ -718,8 +717,8 @@ static int add_address_with_lease_filter(struct net *net, struct fip *f, const s
 }
 
 /*
- * Records that another program has removed the address, and decides when to restore it and whether
- * to emit an event for that.
+ * Records that another program has removed the address. Schedules the restore, and decides whether
+ * the restore is reported as an event.
  */
 static void record_external_removal(struct fip *f, ha_time now)
 {
@@ -854,7 +853,10 @@ static void maintain_held_fip(struct net *net, struct fip *f, ha_time now)
 	link = table_find_link(&net->table, f->address.link);
 	running = net_link_is_running(link);
 	if (running && (!f->running || memcmp(f->mac, link->mac, sizeof(f->mac)) != 0)) {
-		/* While the link was down, anything may have changed on the network. */
+		/*
+		 * Announce the address again, because the neighbours' caches may have changed while
+		 * the link was down.
+		 */
 		memcpy(f->mac, link->mac, sizeof(f->mac));
 		announce_restart_series(f, now);
 		dad_restart_probes(f, now);
@@ -901,8 +903,8 @@ static bool is_guarded_by_lease_filter(const struct net *net, const struct fip *
 }
 
 /*
- * Renews the kernel lifetime of the address once a third of it has passed. A failure is not
- * reported here; it is noticed when the lifetime ends and the address disappears.
+ * Renews the kernel lifetime of the address once a third of the lifetime has passed. A failed
+ * renewal is not reported here; it is detected later, when the address expires.
  */
 void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now)
 {
@@ -934,8 +936,8 @@ static ha_time fip_state_deadline(const struct fip *f)
 	if (f->state == FIP_CHECKING)
 		return ha_time_min(at, f->check_end);
 	/*
-	 * Only the retry needs a timer: any other change that could restore the address sets
-	 * `dirty`.
+	 * For a missing address, the only deadline is the next retry. Interface changes trigger a
+	 * check through `dirty` instead.
 	 */
 	if (f->absent_error)
 		return f->readd_at.us ? f->readd_at : HA_TIME_NEVER;

@@ -13,9 +13,8 @@
 #include <string.h>
 
 /*
- * The result of scanning the routing table stays valid for this many times the duration of the
- * scan. This keeps a router with a large table from scanning it once for each of hundreds of
- * removed addresses.
+ * A scan of the routing table is cached for REUSE_FACTOR times as long as the scan took. Otherwise
+ * a router with a large table would repeat the scan for each of hundreds of removed addresses.
  */
 #define REUSE_FACTOR 10
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Probes the default gateway to learn whether the announcements of floating IPs have reached the
- * network. Announcements are not acknowledged, and a carrier does not prove that the switch
- * forwards packets. The gateway's reply to an ARP request or neighbour solicitation does prove it,
- * however long the network was down (docs/networks.md). The reply affects only when addresses are
- * announced, never which node owns them.
+ * Probes the default gateway to find out whether the announcements of floating IPs have reached the
+ * network. Announcements are not acknowledged, and a switch port can have a carrier without
+ * forwarding packets. An ARP or ND reply from the gateway proves that the port forwards
+ * (docs/networks.md). The result affects only when addresses are announced, never which node owns
+ * them.
  */
 #include "lib/net/internal.h"
 
@@ -108,9 +108,9 @@ static const struct fip *find_fip_on_gateway_link(const struct net *net, const s
 }
 
 /*
- * Returns the sender address for a probe of the gateway. It should be in the gateway's subnet,
- * because a router ignores ARP requests from outside it. The floating IP is preferred, because even
- * a router that ignores gratuitous ARP learns the sender of a request for its own address.
+ * Returns the source address for probing the gateway. The address should be in the gateway's
+ * subnet, because routers ignore ARP requests from other subnets. The floating IP is preferred: the
+ * probe then updates the router's ARP entry for it, even if the router ignores gratuitous ARP.
  */
 static const struct net_ip *choose_probe_source(const struct net *net, const struct gateway *g,
 						const struct fip *f)
@@ -151,7 +151,8 @@ static void probe_gateway(struct net *net, struct gateway *g, ha_time now)
 
 	if (!f || !link || !net_link_is_running(link)) {
 		/*
-		 * Probing resumes with the announcements that are sent when the interface is back.
+		 * Probing resumes when the interface comes back and its addresses are announced
+		 * again.
 		 */
 		stop_probing_gateway(net, g);
 		return;
@@ -187,9 +188,7 @@ ha_time gateway_deadline(const struct net *net)
 {
 	ha_time at = HA_TIME_NEVER;
 
-	/*
-	 * No probe is sent until the socket filters have been updated, which has its own deadline.
-	 */
+	/* Probing waits for the update of the socket filters, which is scheduled separately. */
 	if (net->filters_stale)
 		return at;
 	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)

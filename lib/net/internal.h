@@ -7,8 +7,8 @@
 #include "lib/net/sock.h"
 
 /*
- * The minimum time between two reactions to an address conflict, each of which is a conflict event
- * and a defending announcement. This is DEFEND_INTERVAL of RFC 5227.
+ * The minimum interval at which an address conflict is reported and the address is defended with an
+ * announcement. This is DEFEND_INTERVAL of RFC 5227.
  */
 #define DEFEND_INTERVAL_US (10 * USEC_PER_SEC)
 #define PROBES		   3
@@ -51,8 +51,8 @@ enum fip_state {
 #define FIP_NAME_SIZE 32
 
 /*
- * The state of a query, started by net_fip_start_query(), of whether another host has a floating
- * IP. It is independent of that floating IP's `enum fip_state`.
+ * The state of a check for another host that has a floating IP (net_fip_start_query()). Such a
+ * query can run in any `enum fip_state`.
  */
 struct query_state {
 	bool active;
@@ -82,8 +82,8 @@ struct remote_dup_state {
 	ha_time at;
 	bool probed, replied;
 	/*
-	 * Limits the rate of the announcements that defend the address: each one moves this time
-	 * further into the future.
+	 * The rate limiter for the announcements that defend the address. Each announcement
+	 * advances this time.
 	 */
 	ha_time rate_limit_until;
 	ha_time last_seen; /* When the duplicate was last seen, or HA_TIME_ZERO if it never was. */
@@ -130,7 +130,9 @@ struct fip {
 	bool check_gateway;
 	/* The number of packets that the previous announcement consisted of. */
 	uint8_t announce_packets;
-	/* The number of packets of the next announcement already counted against the rate limit. */
+	/*
+	 * The number of packets that are reserved under the rate limit for the next announcement.
+	 */
 	uint8_t announce_reserved;
 	/* The index of the neighbour that gets the next unicast copy of an announcement. */
 	unsigned int next_neighbour;
@@ -152,8 +154,8 @@ struct fip {
 	 */
 	uint64_t backoff_us;
 	/*
-	 * How often other programs have removed the address since it last stayed in place for
-	 * QUIET_US.
+	 * How often other programs have removed the address. The count is reset after QUIET_US
+	 * without a removal.
 	 */
 	unsigned int removals;
 	struct query_state query;
@@ -164,8 +166,8 @@ struct fip {
 	char routes_errmsg[NET_TEXT_SIZE]; /* Describes a missing route, or is "". */
 	ha_time routes_at;
 	/*
-	 * When the routes that make this address the source address (key `source`) are next
-	 * recomputed.
+	 * When to recompute the routes for the setting `source`, which make this address the source
+	 * of outgoing connections.
 	 */
 	ha_time source_at;
 };
@@ -209,8 +211,8 @@ struct gateway {
 	unsigned int probes; /* The number of probes sent since the time `since`. */
 	ha_time since, probe_at;
 	/*
-	 * How long the gateway was unresponsive before it replied, or 0 if no such recovery remains
-	 * to be reported.
+	 * After the gateway has recovered, the duration of its outage. The field is reset to 0 once
+	 * the recovery has been reported.
 	 */
 	uint64_t recovered_us;
 	bool has_mac;
@@ -250,7 +252,10 @@ struct net {
 	struct removal removals[REMOVALS_MAX]; /* A ring buffer; `n_removals` is the total count. */
 	size_t n_removals;
 
-	/* The time until which the announcements sent so far have used up the rate limit. */
+	/*
+	 * The state of the rate limiter for announcements. Each packet advances this time by a
+	 * fixed amount.
+	 */
 	ha_time announce_budget_at;
 	struct neighbour neighbours[NEIGHBOURS_MAX];
 	size_t n_neighbours;
@@ -391,7 +396,7 @@ bool remote_dup_is_watched(const struct fip *f);
 void remote_dup_probe_round(struct net *net, ha_time now);
 
 /*
- * Starts a query of whether another host has the floating IP, on behalf of net_fip_start_query()
+ * Starts checking whether another host has the floating IP. This implements net_fip_start_query()
  * (lib/net/remote_dup.c).
  */
 void fip_query_start(struct net *net, struct fip *f, const struct net_query *query, ha_time now);
@@ -430,8 +435,8 @@ void routes_repair_if_due(struct net *net, struct fip *f, ha_time now);
 _must_check_ int routes_remove_orphans(struct net *net);
 
 /*
- * Copies of routes that other programs added with a floating IP as their source address, saved
- * while that address is removed (foreign_routes.c).
+ * The routes of other programs that use a floating IP as their source address. They are saved
+ * before the address is removed, and restored afterwards (foreign_routes.c).
  */
 struct saved_routes {
 	struct net_ip address;
@@ -445,8 +450,8 @@ struct saved_routes {
  */
 void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_routes *ret);
 /*
- * Restores the saved routes that the kernel deleted together with the address, now without that
- * source address, and frees the list. Call this after the address has been removed.
+ * Restores the saved routes and frees the list. Call this after removing the address, which makes
+ * the kernel delete these routes. The restored routes no longer use the address as their source.
  */
 void foreign_routes_restore(struct net *net, struct saved_routes *saved);
 /*
@@ -464,9 +469,9 @@ int foreign_routes_derive_source(const struct fip *f, struct net_route ret[stati
 _must_check_ int fip_choose_link(const struct net *net, struct fip *f,
 				 char ret_text[NET_TEXT_SIZE]);
 /*
- * Returns whether a copy of the floating IP on `link` can be ignored as a harmless address of
- * another program. That is the case if the interface does not use ARP (net_link_is_noarp()) and
- * Holdfast would not choose it for this address. `link` may be NULL.
+ * Returns whether it is harmless for another program to have added the floating IP to `link`. That
+ * is the case if the interface does not use ARP (net_link_is_noarp()) and Holdfast would not choose
+ * that interface for the address. `link` may be NULL.
  */
 bool fip_is_ignored_on_link(const struct net *net, const struct net_fip_config *config,
 			    const struct net_link *link);

@@ -12,9 +12,9 @@
 /* ---- addresses left by a previous daemon ---- */
 
 /*
- * Returns whether an address that equals a configured floating IP may be removed as a leftover. It
- * is kept if it is the only address of an interface that the configuration does not name, because
- * it may be the node's own address that was configured as a floating IP by mistake (rule G24).
+ * Returns whether an address that matches a configured floating IP may be removed as a leftover.
+ * The only address of an interface is kept, unless the configuration names that interface. Such an
+ * address may be the node's own, entered as a floating IP by mistake (rule G24).
  */
 static bool may_be_leftover_fip(const struct net *net, const struct net_table *now,
 				const struct net_address *entry,
@@ -97,8 +97,8 @@ int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_
 /* ---- addresses added by other programs ---- */
 
 /*
- * If Holdfast has removed a duplicate address REMOVAL_LIMIT times within this window, it stops
- * removing it, to avoid an endless conflict with the program that keeps adding it.
+ * Holdfast gives up after removing a duplicate address REMOVAL_LIMIT times within this window, to
+ * avoid an endless conflict with the program that keeps adding the address.
  */
 #define REMOVAL_WINDOW_US (3600 * USEC_PER_SEC)
 #define REMOVAL_LIMIT	  5

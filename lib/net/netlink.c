@@ -83,8 +83,8 @@ static int open_notification_socket(struct nl_sock **ret)
 	if (r < 0)
 		return r;
 	/*
-	 * Try to enlarge the receive buffer. If that fails, it merely overflows sooner, which is
-	 * handled by a full dump.
+	 * Try to enlarge the receive buffer. A failure is harmless, because after an overflow the
+	 * state is read again with a full dump.
 	 */
 	(void)setsockopt(nl_socket_get_fd(*ret), SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size));
 	if (nl_socket_set_nonblocking(*ret) < 0)
@@ -376,8 +376,8 @@ void netlink_address_add_batch(struct netlink *n, const struct net_address *cons
 	if (size >= 0 && send_batch_request(n, (size_t)size, count, ret) >= 0)
 		return;
 	/*
-	 * Fall back to single requests. If replies were lost, addresses that were added yield
-	 * -EEXIST.
+	 * Fall back to one request per address. Addresses that the failed batch has already added
+	 * then return -EEXIST.
 	 */
 	for (size_t i = 0; i < count; i++)
 		ret[i] = netlink_address_add(n, addresses[i], false);

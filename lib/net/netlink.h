@@ -25,9 +25,9 @@ struct netlink {
 };
 
 /*
- * The callback that receives each message of a reply. At the start of a dump, and again whenever
- * the dump restarts, it is called with NULL and must discard its earlier results. If it returns a
- * negative value, the rest of the reply is skipped and the request returns that value.
+ * The callback that receives each message of a reply. A NULL message marks the start or restart of
+ * a dump, and tells the callback to discard its earlier results. A negative return value skips the
+ * rest of the reply and becomes the result of the request.
  */
 typedef int (*netlink_fn)(const struct nlmsghdr *message, void *arg);
 
@@ -60,7 +60,10 @@ _must_check_ int netlink_address_delete(struct netlink *n, const struct net_addr
 _must_check_ int netlink_dump_addresses(struct netlink *n, int family, int link, netlink_fn fn,
 					void *arg);
 _must_check_ int netlink_dump_links(struct netlink *n, netlink_fn fn, void *arg);
-/* These two functions delete an entry from, and dump, the kernel's neighbour (ARP and ND) table. */
+/*
+ * These two functions access the kernel's neighbour (ARP and ND) table. The first deletes an entry,
+ * and the second lists all entries.
+ */
 _must_check_ int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *ip);
 _must_check_ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void *arg);
 /*
@@ -68,7 +71,7 @@ _must_check_ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void 
  * interface.
  */
 _must_check_ int netlink_link_get(struct netlink *n, int index, struct net_link *ret);
-/* Sets promote_secondaries of IPv4 on one link. */
+/* Sets the IPv4 option promote_secondaries on one interface. */
 _must_check_ int netlink_link_set_promote(struct netlink *n, int index, bool on);
 
 /*
@@ -108,9 +111,9 @@ struct net_kernel_route {
 	bool on_link; /* The route's scope is link or host, so it needs no gateway. */
 };
 /*
- * Calls `fn` for the unicast routes of `family` in `table` (0: all tables), never with NULL. A
- * router may have a million routes, so the scan ends after about NETLINK_SCAN_MAX of them. Returns
- * how many were read, or -errno.
+ * Calls `fn` for each unicast route of `family` in `table` (0: all tables). Unlike a dump, a scan
+ * does not begin with a NULL message. A router may have a million routes, so the scan stops after
+ * about NETLINK_SCAN_MAX. Returns the number of routes read, or -errno.
  */
 #define NETLINK_SCAN_MAX 10000
 /* A scan of fewer routes than this is as cheap as any other netlink request. */

@@ -14,7 +14,7 @@
 
 /*
  * Schedules a re-evaluation of the floating IPs that are on this interface or could now be added to
- * it. `named` says that the interface has gained a name.
+ * it. `named` is set if the interface has a new name or alternative name.
  */
 static void mark_fips_dirty_on_link(struct net *net, int link, bool named)
 {
@@ -62,7 +62,7 @@ static int store_link_aliases(struct net_table *table, const struct nlmsghdr *me
 static int apply_link_message(struct net *net, const struct nlmsghdr *message)
 {
 	struct net_link link, *was;
-	bool named = false; /* The link has gained a name. */
+	bool named = false; /* The interface has a new name or alternative name. */
 	int r = netlink_parse_link(message, &link);
 
 	if (r < 0)
@@ -202,9 +202,9 @@ int net_resync_table(struct net *net)
 
 	/*
 	 * Process the pending notifications first, because they are older than the dump.
-	 * Notifications that arrive during the dump are applied afterwards. That is harmless: an
-	 * unnecessary repair finds the address already present, and the last notification always
-	 * describes the current state.
+	 * Notifications that arrive during the dump are applied afterwards, although the dump may
+	 * be newer. At worst this triggers a needless repair, and the last notification always
+	 * restores the current state.
 	 */
 	(void)net_drain_notifications(net);
 	r = netlink_dump_links(&net->netlink, collect_dumped_link, &dumped);

@@ -93,8 +93,8 @@ int netlink_parse_address(const struct nlmsghdr *message, struct net_address *re
 }
 
 /*
- * Returns one per-interface setting: element `index` of the array of 32-bit values in the nested
- * attribute IFLA_AF_SPEC, `family`, `conf`. Returns 0 if it is missing.
+ * Returns one per-interface setting, or 0 if it is missing. The setting is element `index` of the
+ * 32-bit array at the attribute path IFLA_AF_SPEC / `family` / `conf`.
  */
 static uint32_t read_devconf_value(struct nlattr *spec, int family, int conf, size_t index)
 {

@@ -39,9 +39,9 @@ static const uint8_t ip6_all_nodes[16] = {0xff, 0x02, [15] = 1};
 static const uint8_t ip6_solicited[13] = {0xff, 0x02, [11] = 1, 0xff};
 
 /*
- * Builds an ARP packet. PACKET_ARP_QUERY is encoded as an ARP probe whose target hardware address
- * equals the sender's. Other hosts ignore that field and reply as usual, while Holdfast nodes can
- * tell from it that the sender does not intend to take the address.
+ * Builds an ARP packet. PACKET_ARP_QUERY is an ARP probe with the sender's MAC address in the
+ * target hardware address field. This marker tells other Holdfast nodes that the sender does not
+ * intend to take the IP address. Ordinary hosts ignore the field and reply as usual.
  */
 void packet_build_arp(uint8_t ret[PACKET_ARP_SIZE], enum packet_arp_form form,
 		      const struct net_ip *ip, const uint8_t mac[NET_MAC_SIZE])

@@ -31,7 +31,11 @@ enum packet_arp_form {
  */
 struct packet_claim {
 	struct net_ip ip;
-	bool probe; /* True if the host asks whether the address is free, false if it holds it. */
+	/*
+	 * True if the sender is probing for the address, false if the sender already has the
+	 * address.
+	 */
+	bool probe;
 	/*
 	 * Whether the message contained a MAC address. If not, use the source address of the frame.
 	 */

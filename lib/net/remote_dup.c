@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Remote duplicates: other hosts that have a floating IP which we hold (rule G24). A host that
- * never announces the address can only be found by probing, so the held addresses are probed in
- * rotation. A known duplicate is probed more often, so that we can win clients back as soon as it
- * releases the address. This file also implements net_fip_start_query().
+ * Detects remote duplicates, which are other hosts that use one of this node's floating IPs (rule
+ * G24). Such a host may never announce the address, so all floating IPs are probed in rotation. A
+ * known duplicate is probed more often, so that we can announce the address again as soon as the
+ * other host releases it. This file also implements net_fip_start_query().
  */
 #include "lib/net/internal.h"
 
@@ -16,8 +16,9 @@
 #define WATCH_US  (500 * USEC_PER_MSEC)
 #define WATCH_MAX 10
 /*
- * Any host can claim the address endlessly, so our defending announcements are rate-limited. An
- * initial burst is allowed, because each claim diverts clients until we respond.
+ * The announcements that defend an address are rate-limited, because another host could keep
+ * claiming the address forever. An initial burst is allowed, because each claim diverts clients
+ * until we respond.
  */
 #define DEFEND_GAP_US	(250 * USEC_PER_MSEC)
 #define DEFEND_BURST_US (8 * DEFEND_GAP_US)
@@ -174,7 +175,10 @@ void fip_query_finish(struct net *net, struct fip *f, enum net_query_result resu
 	net_queue_query_result(net, f, result, text);
 	f->query = (struct query_state){.active = false};
 	if (f->state == FIP_IDLE)
-		/* The address was never added, so leave a later stop nothing to remove. */
+		/*
+		 * The address was never added, so clear the link to keep a later stop from trying
+		 * to remove it.
+		 */
 		f->address.link = 0;
 	net->filters_stale = true;
 }

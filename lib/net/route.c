@@ -251,9 +251,9 @@ int routes_copy_from_config(struct net *net, const struct fip *f,
 }
 
 /*
- * Derives from the node's own routes the routes that make the floating IP the source address
- * (configuration key `source`, rule G36), and removes previously derived routes that no longer
- * apply. Returns whether there is a new route to install.
+ * Recomputes the routes that make the floating IP the source address (setting `source`, rule G36).
+ * They are derived from the node's own routes. Obsolete derived routes are removed. Returns whether
+ * there is a new route to install.
  */
 static bool update_source_routes(struct net *net, struct fip *f)
 {
@@ -347,8 +347,8 @@ void routes_repair_if_due(struct net *net, struct fip *f, ha_time now)
 	if (!f->routes_due || !ha_time_reached(f->routes_at, now))
 		return;
 	/*
-	 * Routes that are reinstalled because their address was restored get no event of their own;
-	 * the event for the address covers them.
+	 * When an address is restored, only the address gets an event. The routes that are
+	 * reinstalled with it are not reported separately.
 	 */
 	known = f->routes_renew && !f->routes_errmsg[0];
 	for_each_route(r, net, f)

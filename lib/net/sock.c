@@ -145,9 +145,9 @@ int sock_receive_claim(struct sock *s, struct packet_claim *ret_claim, int *ret_
 	if (got < 0)
 		return 1;
 	/*
-	 * Ignore our own packets and those addressed to other hosts. The latter are seen only in
-	 * promiscuous mode, and include frames of VLANs that are not configured on this node, where
-	 * another host may legitimately use the same address.
+	 * Ignore our own packets, and packets addressed to other hosts. In promiscuous mode the
+	 * socket also sees frames from VLANs that this node is not part of, and a host there may
+	 * legitimately use the same address.
 	 */
 	if (from.sll_pkttype == PACKET_OUTGOING || from.sll_pkttype == PACKET_OTHERHOST)
 		return 1;

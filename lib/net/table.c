@@ -21,8 +21,8 @@ void table_free_entries(struct net_table *t)
 }
 
 /*
- * Ensures space for one more item. Returns the possibly moved array, or NULL with the array
- * unchanged.
+ * Makes room for one more item. Returns the array, which may have been reallocated. If memory runs
+ * out, returns NULL and leaves the array unchanged.
  */
 static void *grow_array(void *array, size_t n, size_t *size, size_t item)
 {

@@ -15,7 +15,7 @@
 
 #define TABLE_NAME_SIZE	 16
 #define TABLE_ALIAS_SIZE 128
-/* IFF_LOWER_UP. <net/if.h> lacks it, and <linux/if.h> cannot be included together with it. */
+/* A copy of IFF_LOWER_UP from <linux/if.h>, which conflicts with <net/if.h>. */
 #define LOWER_UP (1U << 16)
 
 enum link_kind {
@@ -31,7 +31,10 @@ struct net_link {
 	char name[TABLE_NAME_SIZE];
 	uint8_t mac[NET_MAC_SIZE];
 	bool has_mac;
-	/* The interface is a port of a bridge or bond, so its addresses belong on that device. */
+	/*
+	 * The interface is a port of a bridge or bond, so addresses must be added to the master
+	 * device instead.
+	 */
 	bool port;
 	bool router; /* IPv6 forwarding is enabled on the interface. */
 	/*

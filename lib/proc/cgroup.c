@@ -484,9 +484,9 @@ static void migrate_all_cgroups(int home, DIR *old_dir)
 }
 
 /*
- * Moves the processes that a previous daemon has left into this daemon's base directory. That is
- * needed if the previous daemon was started differently, for example by hand instead of by systemd,
- * and thus had its base directory below another cgroup.
+ * Moves a previous daemon's remaining processes into this daemon's cgroups. The two daemons use
+ * different base directories if they were started differently, for example one by hand and one by
+ * systemd.
  */
 static void adopt_previous_cgroups(int home, const char *run_directory)
 {

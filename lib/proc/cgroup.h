@@ -50,8 +50,8 @@ unsigned int cgroup_list_pids(int home, const char *name, pid_t *ret, unsigned i
 void cgroup_for_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
 			     void *userdata);
 /*
- * Opens the cgroup with this path, in the form that proc_cgroup_is_populated() takes. Returns a
- * directory descriptor, or -errno.
+ * Opens a cgroup by its path, such as "/system.slice/nginx.service". Returns a directory
+ * descriptor, or -errno.
  */
 _must_check_ int cgroup_open_by_path(const char *path);
 /* Moves a process into the cgroup. Returns false if the kernel refuses. */
@@ -62,8 +62,8 @@ bool cgroup_move_process(int home, const char *name, pid_t pid);
  */
 bool cgroup_get_process_path(pid_t pid, char ret[static PATH_MAX]);
 /*
- * Returns whether the process is no longer in the cgroup `name` but in another one. A process that
- * is exiting does not count as having left.
+ * Returns whether the process has moved from the cgroup `name` to another cgroup. Returns false for
+ * a process that is exiting.
  */
 bool cgroup_process_has_left(const char *name, pid_t pid);
 /*

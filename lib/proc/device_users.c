@@ -87,7 +87,8 @@ static bool has_open_file_on_device(const char *path, const struct proc_users *u
 }
 
 /*
- * Returns true if a line of the file contains `number`, the device number in that file's notation.
+ * Returns true if a line of the /proc file `path` contains `number`. The caller formats the device
+ * number in the way that this file prints it.
  */
 static bool file_mentions_device(const char *path, const char *number)
 {
@@ -134,8 +135,8 @@ static void append_process_name(pid_t pid, const char *number, char names[static
 }
 
 /*
- * Signals a process that was found to use the device. It may have exited since, and its PID may
- * have been reused, so the check is repeated after a pidfd has been opened.
+ * Signals a process that uses the device. The process may have exited since the scan and its PID
+ * may have been reused, so the function opens a pidfd and then checks the process again.
  */
 static void signal_device_user(pid_t pid, const struct proc_users *users, int signal)
 {

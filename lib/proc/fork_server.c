@@ -45,9 +45,8 @@ static int exec_fork_server(const struct start_args *start)
 }
 
 /*
- * The main function of the child that becomes a fork server. If the executable cannot be run, the
- * child stays alive, tries again for each job that arrives, and reports the error as that job's
- * result.
+ * The main function of the child that becomes a fork server. If exec fails, the child keeps running
+ * and retries whenever a job arrives. If the retry fails too, the job fails with that error.
  */
 static _Noreturn void fork_server_child_main(int socket, void *userdata)
 {

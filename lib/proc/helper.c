@@ -44,9 +44,7 @@ struct process {
 	uint32_t job;
 	pid_t pid; /* The program's PID and process group ID, or 0 once the program has exited. */
 	int failure_fd;
-	/*
-	 * The helper has signalled the program, so its whole process group is killed when it exits.
-	 */
+	/* The job was aborted. When the program exits, the rest of its process group is killed. */
 	bool aborted;
 	bool dies_with_agent, kill_remaining, reason_on_success;
 	char cgroup[CGROUP_NAME_SIZE]; /* The name of the job's cgroup, or "" if it has none. */
@@ -88,9 +86,9 @@ static void report_job_result(const struct helper *h, const struct process *p, b
 
 /*
  * Sets up a memfd to capture the program's standard error. A pipe is not used, because a background
- * process that the program leaves behind could block on it or get SIGPIPE. The memfd cannot be
- * given its maximum size in advance, because gawk sets O_APPEND, which affects all processes that
- * share the file. If memory runs out, standard error goes to the journal instead.
+ * process that the program leaves behind could block on it or get SIGPIPE. The memfd must start
+ * empty: gawk sets O_APPEND on the shared file, so output would land after any preallocated space.
+ * If memory runs out, standard error goes to the journal instead.
  */
 static void capture_stderr(struct process *p, const struct proc_program *program)
 {
@@ -264,9 +262,9 @@ static void record_cgroup_members(const struct helper *h, struct process *p)
 }
 
 /*
- * Returns whether a process that was in the job's cgroup is still alive in another cgroup. That can
- * happen if no holdfast-reaper process tracks it, because the reaper was killed or because an older
- * version of Holdfast started the process.
+ * Returns whether a process has left the job's cgroup and is still running. Normally
+ * holdfast-reaper tracks such processes, but the reaper may have been killed, or an older Holdfast
+ * version may have started the process without one.
  */
 static bool has_process_escaped_from_cgroup(const struct process *p)
 {
@@ -494,9 +492,9 @@ static void reap_finished_jobs(struct helper *h)
 /* ---- main loop ---- */
 
 /*
- * Kills the running programs that must not outlive the daemon, once the daemon is gone. The next
- * daemon cleans up after interrupted resource starts and stops. A start or stop program that kept
- * running could undo that cleanup, and a service could then run on two nodes.
+ * Called after the daemon has died, to kill the programs that must not outlive it. The next daemon
+ * cleans up after interrupted resource starts and stops. A start or stop program that kept running
+ * could undo that cleanup, and a service could then run on two nodes.
  */
 static void kill_jobs_that_die_with_daemon(const struct helper *h)
 {

@@ -36,8 +36,8 @@ struct proc_command {
 	bool has_input, has_output;
 	bool dies_with_agent, kill_remaining, tracked, reason_on_success;
 	/*
-	 * A function to call instead of a program. The pointer is valid in the helper because that
-	 * is a fork of the daemon.
+	 * A function to call instead of a program. The helper is a fork of the daemon, so the
+	 * function has the same address in both.
 	 */
 	int (*entry)(int argc, char **argv);
 };

@@ -91,7 +91,8 @@ static void send_signal_command(struct proc_jobs *jobs, const struct job *job, i
 						      (struct passed_fds){0});
 
 	/*
-	 * Only warn: the job still ends, through its next timeout or because the helper has died.
+	 * A warning is enough. Even without the signal, the job ends at its next timeout, or when
+	 * the helper's death is detected.
 	 */
 	if (r < 0)
 		log_warning("cannot signal a program: %s", strerror(-r));
@@ -278,15 +279,15 @@ static void stop_helper(struct proc_jobs *jobs)
 	jobs->socket = -1;
 	if (jobs->helper > 0 && waitpid(jobs->helper, NULL, WNOHANG) != 0)
 		/*
-		 * If the helper has not exited yet, its PID is kept so that it is reaped when the
-		 * next helper starts. If this process exits first, init reaps it.
+		 * Forget the PID only if the helper has been reaped. Otherwise reaping is tried
+		 * again when the next helper starts.
 		 */
 		jobs->helper = 0;
 }
 
 /*
- * Handles the unexpected exit of the helper by failing all jobs. Their programs may still be
- * running, but reporting a failure causes the affected resources to be stopped.
+ * Fails all jobs after the helper has exited unexpectedly. Their programs may still be running.
+ * That is safe, because the failures make the daemon stop the affected resources.
  */
 static void on_helper_died(struct proc_jobs *jobs)
 {

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Builds the device filter for LVM commands. LVM has two filter settings, `filter` and
- * `global_filter`, and reads a device only if it passes both. A filter on the command line replaces
- * the one in lvm.conf, so Holdfast uses the setting that the administrator has left unset. If both
- * are set, it prepends its patterns to the administrator's. Its patterns never end with the
- * catch-all "a|.*|", because LVM uses a device if any one of its names, such as /dev/dm-3, is
- * accepted.
+ * Builds the device filter for LVM commands. LVM reads a device only if the device passes both
+ * `filter` and `global_filter`. A filter on the command line replaces the one in lvm.conf, so
+ * Holdfast uses whichever setting the administrator has left unset. If both are set, Holdfast's
+ * patterns are put before the administrator's.
+ *
+ * The patterns must not end with the catch-all "a|.*|". It would accept a hidden device under
+ * another name, such as /dev/dm-3.
  */
 #include "include/lvm.h"
 

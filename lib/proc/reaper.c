@@ -39,7 +39,8 @@ static _Noreturn void exit_with_fork_error(int failure_fd)
 }
 
 /*
- * Leaves only `fd` open, as descriptor 0, so that no process waits for EOF on a pipe that we hold.
+ * Moves `fd` to descriptor 0 and closes all others. An inherited pipe that stayed open here would
+ * keep its reader from seeing EOF.
  */
 static void close_fds_except_one(int fd)
 {
@@ -258,9 +259,9 @@ static void mark_cgroup_member(pid_t pid, void *userdata)
 }
 
 /*
- * Returns whether the process is a Podman helper that all containers of the machine or of a user
- * share. Podman starts these with the first container and moves them to systemd scopes of their
- * own, so they do not count as part of the resource.
+ * Returns whether the process is a Podman helper that several containers share. Podman starts such
+ * helpers with the first container and moves them to their own systemd scopes. They are not part of
+ * any one resource.
  */
 static bool is_shared_podman_helper(const struct task *task)
 {
@@ -356,8 +357,8 @@ unsigned int reaper_reclaim_escaped(int home, const char *name, int signal)
 	while (counts.moved > 0 && ++rounds < RECLAIM_ROUNDS);
 	if (counts.owned == 0 && counts.shared > 0)
 		/*
-		 * Only reapers remain. Kill them, or they would keep waiting for the shared Podman
-		 * helpers.
+		 * Only reaper processes remain in the cgroup. Kill them, because they would
+		 * otherwise wait indefinitely for Podman's shared helpers to exit.
 		 */
 		cgroup_kill(home, name);
 	return counts.owned;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Runs a system command found through PATH and waits for it. Tests of the callers replace this
- * file.
+ * Runs a system command found through PATH and waits for it. This is a separate file so that unit
+ * tests can link a fake instead.
  */
 #include "include/proc.h"
 

@@ -112,8 +112,8 @@ static pid_t spawn_program(const struct proc_watch *watch, const struct proc_pro
 
 	/*
 	 * vfork() avoids copying the address space, which dominates the cost of starting a small
-	 * program. It cannot be used if the child needs more of the C library, as it does to look
-	 * up a user.
+	 * program. It is unsafe if the child must call library functions before exec, for example
+	 * to look up a user.
 	 */
 	if (program->shares_process_group && !program->user && !program->secrets && !program->entry)
 		pid = vfork(); /* NOLINT(clang-analyzer-security.insecureAPI.vfork) */
@@ -200,10 +200,7 @@ static void describe_kill_reason(struct proc_watch *watch)
 			       (double)watch->timeout_us / USEC_PER_SEC);
 }
 
-/*
- * Collects the program's result and releases its resources if it has exited. Returns whether it
- * has.
- */
+/* If the program has exited, collects its result, releases its descriptors and returns true. */
 static bool reap_program(struct proc_watch *watch)
 {
 	siginfo_t si = {0}, reaped;

@@ -10,12 +10,11 @@
 #include <sys/syscall.h>
 
 /*
- * The newest event records are kept in a ring, in order of arrival. Each record carries a number
- * assigned by its origin, the node on which the event occurred. The numbers of one origin increase
- * along the ring, but are interleaved with those of other origins. To allow a binary search, an
- * index stores, for each block of records, the newest number of every origin so far. All memory is
- * allocated once. The records are in a memfd, which other processes can read at any time; see
- * event_ring_open().
+ * The newest event records are kept in a ring, in order of arrival. Each record has a number that
+ * was assigned by its origin, the node on which the event occurred. Records from different origins
+ * are interleaved, so these numbers cannot be searched directly. An index therefore stores each
+ * origin's highest number at the end of every block of records. All memory is allocated once. The
+ * records are in a memfd, which other processes can read at any time; see event_ring_open().
  */
 
 #define BLOCK_RECORDS 32 /* The number of event records covered by one index block. */

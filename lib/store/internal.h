@@ -93,8 +93,8 @@ struct slot_info {
 	unsigned int sector; /* For SLOT_DAMAGED, the index of the first corrupt sector. */
 	uint32_t version;    /* For SLOT_UNSUPPORTED, the format version that was found. */
 	/*
-	 * The highest generation, which is the number of a write, among the valid sectors, or 0 if
-	 * no sector is valid.
+	 * The highest generation (write counter) found in a valid sector, or 0 if no sector is
+	 * valid.
 	 */
 	uint64_t generation;
 	/* The last generation known to be on disk when the write of `generation` began. */
@@ -103,8 +103,8 @@ struct slot_info {
 void state_slot_inspect(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *ret);
 
 /*
- * The values that can be recovered from a single sector of a damaged file. Values stored in other
- * sectors are 0.
+ * The values recovered from one sector of a damaged state file. A field is 0 if this sector does
+ * not contain it.
  */
 struct salvaged_values {
 	uint64_t generation, incarnation, epoch_reserve, lease_max_us;
@@ -140,11 +140,11 @@ void state_record_write_result(struct state_position *position, const struct sta
 
 /*
  * Loads the state from the newer valid slot of the state file, and returns 1. If there is no file,
- * as on the first start, zeroes *ret and returns 0. If any sector is corrupt, the node may have
- * forgotten an epoch that it promised, so the function returns -EBADMSG with recovery instructions
- * in `error`. One torn slot is normal after a power cut, because that write was never confirmed. It
- * is accepted if the other slot holds the state that was confirmed before that write.
- * `ret_position` may be NULL.
+ * as on the first start, zeroes *ret and returns 0. `ret_position` may be NULL.
+ *
+ * If any sector is corrupt, the node may have forgotten an epoch that it promised, so the function
+ * returns -EBADMSG with recovery instructions in `error`. A partly written slot is normal after a
+ * power cut, and is ignored as long as the other slot holds the last confirmed state.
  */
 _must_check_ int state_file_load(const struct store_io *io, struct durable_state *ret,
 				 struct state_position *ret_position, char error[STORE_ERROR_SIZE]);
@@ -235,8 +235,8 @@ struct event_ring {
 	uint64_t record_size;
 	uint64_t capacity;
 	/*
-	 * The index of the next record to be written. Once the ring is full, it overwrites the
-	 * oldest one.
+	 * The index of the next record to be written. Once the ring is full, each new record
+	 * overwrites the oldest.
 	 */
 	uint64_t next;
 	uint32_t wakeups; /* A futex on which readers wait for records. */
@@ -301,8 +301,8 @@ enum store_message_kind { STORE_MESSAGE_STATE = 1, STORE_MESSAGE_EVENTS };
 
 /*
  * A write request from the daemon to the store process. Both run the same executable, so the
- * message is a plain struct. At most one message of each kind is in flight, so sending never blocks
- * if the socket buffer holds two.
+ * message is a plain struct. At most one state message and one event message are in flight. The
+ * socket buffer has room for both, so sending never blocks.
  */
 struct store_message {
 	uint32_t kind; /* enum store_message_kind */
@@ -316,8 +316,8 @@ struct store_message {
 };
 
 /*
- * Returns the number of bytes to send for a message. A batch of events is cut off after its last
- * record, because the union is as large as the whole durable state.
+ * Returns the number of bytes to send for a message. For a batch of events, only the used records
+ * are sent, because the full struct is as large as the whole durable state.
  */
 static inline size_t store_message_size(const struct store_message *m)
 {

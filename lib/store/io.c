@@ -156,9 +156,9 @@ int store_io_commit_rename(const struct store_io *io, int fd, const char *from, 
 /* ---- the lock ---- */
 
 /*
- * The lock prevents two daemons from using the same state directory. The daemon and its store
- * process share the lock, so if the daemon is killed, it stays held until the last write has
- * finished. Only the flock() matters; the text in the file is informational.
+ * The lock prevents two daemons from using the same state directory. The store process shares the
+ * daemon's lock, so even after the daemon is killed, the directory stays locked until the last
+ * write has finished. Only the flock() matters; the text in the file is informational.
  */
 
 #define WAIT_STEP_NS (20 * 1000 * 1000)
@@ -227,8 +227,8 @@ int store_lock_directory(int directory_fd, const char *name, int *ret_fd,
 		if (r != -EWOULDBLOCK && r != -EINTR)
 			return store_error(error, r, "cannot lock '%s': %s", name, strerror(-r));
 		/*
-		 * Keep waiting only if the lock holder's daemon is dead. Its store process then
-		 * exits by itself after its last write.
+		 * Wait only if the previous daemon is dead and its store process still holds the
+		 * lock. That process exits after its last write.
 		 */
 		holder = read_lock_holder(fd);
 		if (step == WAIT_STEPS || is_process_alive(holder.agent))

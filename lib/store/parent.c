@@ -211,8 +211,8 @@ static void send_event_batch(struct store *store)
 void store_send_events(struct store *store)
 {
 	/*
-	 * Send no events while the child's death is unreported. The caller may have a state to
-	 * write, which must come first.
+	 * Hold events back until the caller has learned that the child died. The caller may need to
+	 * write the state again, and that write has priority.
 	 */
 	if (!store->death_unreported)
 		send_event_batch(store);

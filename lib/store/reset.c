@@ -95,7 +95,10 @@ static int back_up_damaged_state_file(const struct store_io *io)
 	return -EEXIST;
 }
 
-/* Sets the counters of `state`, and writes it in place of the current file. */
+/*
+ * Sets the generation, incarnation and epoch of `state`, and replaces the current state file with
+ * it.
+ */
 static int replace_state_file(const struct store_io *io, const struct state_reset_options *options,
 			      struct durable_state *state, char error[STORE_ERROR_SIZE])
 {

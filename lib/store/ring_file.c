@@ -238,8 +238,8 @@ static void load_last_batch(const struct scan *scan, struct ring_image *image)
 }
 
 /*
- * Checks that the slots that no write can have reached yet are empty, and that no record has a
- * sequence number beyond the last batch.
+ * Checks that all slots beyond the last possible write are empty, and that no record has a sequence
+ * number beyond the last batch.
  */
 static int check_unwritten_slots(const struct scan *scan, char error[STORE_ERROR_SIZE])
 {

@@ -66,7 +66,10 @@ static void codec_volume_records(struct codec *c, struct durable_state *state)
 		codec_u32(c, &state->volumes[i].id);
 		codec_volume_record(c, &state->volumes[i].desired);
 	}
-	/* These fields come last, because older state files have zeros here. */
+	/*
+	 * The database fields were added later. They come last, where older state files have zero
+	 * padding.
+	 */
 	for (unsigned int i = 0; i < volumes; i++)
 		codec_database_record(c, &state->volumes[i].desired);
 }

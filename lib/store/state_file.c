@@ -87,8 +87,8 @@ int state_file_write(const struct store_io *io, const struct state_target *targe
 		return r;
 	if (size != STATE_FILE_BYTES)
 		/*
-		 * Another program has changed the file's size, so the file cannot be trusted to
-		 * store this node's promised epoch.
+		 * Another program has changed the file's size, so it is not safe to write the
+		 * node's state to it.
 		 */
 		return -EBADMSG;
 	state_encode_slot(state, target->base, slot);

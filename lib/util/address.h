@@ -27,8 +27,9 @@ void address_set_port(struct sockaddr_storage *address, uint16_t port);
 /* Compares two addresses, ignoring their ports. An unset IPv6 scope ID matches any scope. */
 bool address_equal(const void *a, const void *b);
 /*
- * Returns true if a master device of this kind (IFLA_INFO_SLAVE_KIND) takes over all incoming
- * traffic of its ports, so that addresses belong on the master. A VRF, for example, does not.
+ * Returns true if the ports of this kind of master device (IFLA_INFO_SLAVE_KIND) pass all incoming
+ * traffic to the master, so that addresses must be added to the master. This holds for bonds and
+ * bridges, but not for a VRF.
  */
 bool interface_is_port(const char *kind);
 

@@ -4,8 +4,8 @@
 
 /*
  * Exponential backoff without jitter: the delay starts at `first_us` and doubles after each
- * failure, but never exceeds `max_us`. The caller keeps either the number of doublings or the
- * previous delay. Neither function has side effects, and neither can overflow.
+ * failure, up to `max_us`. The caller tracks either the number of failures or the previous delay,
+ * and uses the matching function. The arithmetic cannot overflow.
  */
 
 #include <stdint.h>

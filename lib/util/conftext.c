@@ -60,8 +60,8 @@ static unsigned int line_number_at(const char *text, const char *at)
 	 set_errmsg((scan)->problem->errmsg, sizeof(scan)->problem->errmsg, -EINVAL, __VA_ARGS__))
 
 /*
- * Rejects any line that starts with @include. libconfig recognizes the directive only at the start
- * of a line, but does so regardless of the context.
+ * Rejects any line that starts with @include, whatever surrounds it. The start of a line is the
+ * only place where libconfig recognizes the directive.
  */
 static int reject_includes(struct scan *scan)
 {

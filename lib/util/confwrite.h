@@ -3,18 +3,22 @@
 #define HF_LIB_UTIL_CONFWRITE_H
 
 /*
- * The writer for all generated configuration text. Root applies that text, but other parties choose
- * some of its strings: the name of a directory, the reply of a BMC, or the label of a disk.
+ * Writes generated configuration text safely. The configuration is applied as root, but may contain
+ * untrusted strings, such as a directory name, a BMC's reply or a disk label.
  *
- * Syntax can come only from the format, which supports %u and %s. Each %s must be inside quotation
- * marks, and its argument is escaped. Any other format is a programming error and aborts.
+ * Arguments are escaped, so that they cannot inject configuration syntax. The format string
+ * supports only %u and %s, and each %s must be inside quotation marks. Any other format is a
+ * programming error and aborts.
  */
 
 #include <stdio.h>
 
-/* Write errors are left in the stream's error indicator. */
+/* Writes formatted configuration text to `out`. Use ferror() to detect write errors. */
 void confwrite_print(FILE *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Returns the text, which the caller frees, or NULL if out of memory. */
+/*
+ * Like confwrite_print(), but returns the text as a string that the caller frees, or NULL if out of
+ * memory.
+ */
 char *confwrite_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #endif

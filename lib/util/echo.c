@@ -161,6 +161,9 @@ int echo_receive_reply(const struct echo_socket *s, struct sockaddr_storage *ret
 
 	if (n < 0 && errno == EAGAIN)
 		return -EAGAIN;
-	/* Any other error refers to an earlier request, which simply remains unanswered. */
+	/*
+	 * Other receive errors are caused by an earlier ping. They are ignored, so that ping counts
+	 * as unanswered.
+	 */
 	return n >= 0 && echo_parse_reply(data, (size_t)n, s->v6, s->raw && !s->v6, ret) >= 0;
 }

@@ -250,8 +250,8 @@ ssize_t file_receive_with_fds(int socket, void *data, size_t size, int flags,
 		size_t bytes = cmsg->cmsg_len - CMSG_LEN(0);
 
 		/*
-		 * This cannot overflow ret->fd, because the control buffer has room for no more
-		 * descriptors than that array.
+		 * This cannot overflow ret->fd, because the control buffer is sized for the same
+		 * number of descriptors.
 		 */
 		ret->n = (unsigned int)(bytes / sizeof *ret->fd);
 		memcpy(ret->fd, CMSG_DATA(cmsg), bytes);

@@ -35,7 +35,10 @@ _must_check_ int file_load_input(const char *path, size_t max, char **ret_text, 
  * false and leaves `ret` unchanged if nothing can be read.
  */
 bool file_read_line(const char *path, char *ret, size_t size);
-/* Writes all `n` bytes. Returns 0, or -errno after writing an unknown part of the data. */
+/*
+ * Writes all `n` bytes. Returns 0 or -errno. After an error, some of the data may have been
+ * written.
+ */
 _must_check_ int file_write_all(int fd, const void *data, size_t n);
 /*
  * Creates a memfd with the given content, positioned at its start, for passing to another process.
@@ -76,8 +79,8 @@ _must_check_ ssize_t file_receive_with_fds(int socket, void *data, size_t size, 
 					   struct passed_fds *ret);
 
 /*
- * Opens /dev/null on any of the descriptors 0 to 2 that is closed, so that no socket gets such a
- * number. Call it at program start. Returns 0 or -errno.
+ * Opens /dev/null in place of any closed standard descriptor (0 to 2), so that a socket opened
+ * later cannot be mistaken for one. Call it at program start. Returns 0 or -errno.
  */
 _must_check_ int file_ensure_stdio_open(void);
 

@@ -44,7 +44,10 @@ int hostname_get_node_name(char ret[HOSTNAME_SIZE])
 	return 0;
 }
 
-/* Finds the only address of a host, preferring IPv4. Returns NULL, or the reason for a failure. */
+/*
+ * Resolves a host name that must have exactly one address, preferring IPv4 to IPv6. Returns NULL on
+ * success, or an error message.
+ */
 static const char *resolve_link(const char *name, char ret[HOSTNAME_SIZE])
 {
 	struct addrinfo hints = {.ai_socktype = SOCK_DGRAM}, *all = NULL;
@@ -60,7 +63,10 @@ static const char *resolve_link(const char *name, char ret[HOSTNAME_SIZE])
 	for (const struct addrinfo *a = all; a; a = a->ai_next) {
 		char address[HOSTNAME_SIZE] = "";
 
-		/* Debian maps the machine's own name to 127.0.1.1, which no peer can reach. */
+		/*
+		 * Skip loopback addresses: Debian maps the machine's own name to 127.0.1.1, which
+		 * no peer can reach.
+		 */
 		if (a->ai_family != family ||
 		    getnameinfo(a->ai_addr, a->ai_addrlen, address, sizeof address, NULL, 0,
 				NI_NUMERICHOST) != 0 ||
@@ -77,7 +83,10 @@ static const char *resolve_link(const char *name, char ret[HOSTNAME_SIZE])
 
 struct rewrite {
 	FILE *out;
-	const char *section, *key; /* The latest top-level key, and the latest key at any level. */
+	/*
+	 * The most recently scanned top-level key, and the most recently scanned key at any level.
+	 */
+	const char *section, *key;
 	unsigned int line;
 	int depth;
 	bool failed;
@@ -109,7 +118,10 @@ static void write_link(struct rewrite *w, const char *name)
 	(void)fprintf(w->out, "\"%s\" /* %s */", address, name);
 }
 
-/* Writes the replacement for a string of `n` bytes. Returns false if it needs none. */
+/*
+ * If the string `value` (`n` bytes) is a host name that must be resolved or shortened, writes its
+ * replacement and returns true.
+ */
 static bool replace_string(struct rewrite *w, const char *value, size_t n)
 {
 	bool in_nodes = is_key(w->section, "nodes"), defines = in_nodes && is_key(w->key, "name");
@@ -158,7 +170,8 @@ int hostname_replace_in_config(char **text, hostname_report_fn *report, void *us
 		for (; at < end; at++)
 			w.line += *at == '\n';
 	}
-	(void)fputs(at, w.out); /* An unclosed string or comment, which the parser reports. */
+	/* Copy an unclosed string or comment unchanged; the parser reports the error later. */
+	(void)fputs(at, w.out);
 	if (fclose(w.out) != 0 || !result)
 		return -ENOMEM;
 	if (w.failed)

@@ -14,7 +14,10 @@
 
 #define HOSTNAME_SIZE 256
 
-/* Returns whether `text` has the form of a host name, rather than of a mistyped address. */
+/*
+ * Returns whether `text` is a syntactically valid host name. A mistyped IP address does not
+ * qualify.
+ */
 bool hostname_is_valid(const char *text);
 /*
  * Shortens a host name in place if it is too long for a node name. The domain is dropped; if that
@@ -25,13 +28,13 @@ void hostname_to_node_name(char *name);
 /* Gets the default node name of this machine. Returns 0 or -errno. */
 _must_check_ int hostname_get_node_name(char ret[HOSTNAME_SIZE]);
 
-/* Receives the description of a replacement, or of the reason why it failed. */
+/* Called for each host name that is replaced or cannot be resolved, with a message for the user. */
 typedef void hostname_report_fn(bool failed, unsigned int line, const char *message,
 				void *userdata);
 /*
- * Replaces, in the allocated configuration text *text, the host names in `links` with their
- * addresses, and node names that are too long with their short forms. Line numbers are preserved.
- * Blocks on the resolver. Returns 0, -ENOMEM, or -EINVAL if a failure was reported.
+ * Rewrites the configuration in *text, which must be an allocated string. Host names in `links` are
+ * replaced with their addresses, and overlong node names are shortened. Line numbers are preserved.
+ * Name resolution may block. Returns 0, -ENOMEM, or -EINVAL if a failure was reported.
  */
 _must_check_ int hostname_replace_in_config(char **text, hostname_report_fn *report,
 					    void *userdata);

@@ -36,8 +36,8 @@ void log_set_output(FILE *out)
 }
 
 /*
- * Returns whether a write to standard error would proceed without blocking. Log lines are dropped
- * while it would not, so that a stuck reader cannot stall this process.
+ * Returns whether standard error can be written without blocking. If not, log lines are dropped, so
+ * that a stuck reader cannot stall this process.
  */
 static _Bool is_stderr_writable(void)
 {

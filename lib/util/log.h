@@ -40,8 +40,8 @@ void log_set_name(const char *name);
 void log_set_output(FILE *out);
 
 /*
- * Logs how many lines were dropped, if any were and standard error is writable again.
- * log_at_level() does this before each line; a daemon also calls it periodically.
+ * Logs the number of dropped lines, once standard error is writable again. Does nothing if no line
+ * was dropped. log_at_level() calls this before each line, and daemons also call it periodically.
  */
 void log_report_dropped(void);
 

@@ -135,8 +135,8 @@ char *format_time_span(char buf[DURATION_STRLEN], uint64_t us)
 {
 	static const struct {
 		/*
-		 * `us` is the length of a time unit in microseconds. A duration is printed in this
-		 * unit if it is less than `tenths` / 10 units.
+		 * `us` is the length of a time unit in microseconds. `tenths` is the upper limit
+		 * for durations printed in this unit, in tenths of the unit.
 		 */
 		uint64_t us, tenths;
 		const char *name;

@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 /*
- * Parses a string that consists of a decimal number only. Returns -EINVAL if it does not, and
- * -ERANGE if the number is outside min..max.
+ * Parses a decimal number. Returns -EINVAL if the string contains anything else, and -ERANGE if the
+ * number is outside min..max.
  */
 _must_check_ int parse_u64(const char *s, uint64_t min, uint64_t max, uint64_t *ret_value);
 

@@ -18,9 +18,9 @@
 void secret_harden_process(void)
 {
 	/*
-	 * Use a core size limit of 1, which, unlike 0, also suppresses core dumps to a pipe (a
-	 * core_pattern that starts with "|"). The limit is needed because children inherit it,
-	 * whereas execve() resets PR_SET_DUMPABLE.
+	 * Set the core size limit to 1 byte. A limit of 0 would not stop core dumps to a pipe (a
+	 * core_pattern that starts with "|"). PR_SET_DUMPABLE alone would not protect child
+	 * programs, because execve() resets it.
 	 */
 	struct rlimit none = {1, 1};
 
@@ -86,8 +86,8 @@ static int check_component_perms(const char *path, const struct stat *st, bool l
 }
 
 /*
- * Checks the owner and mode of `path` and of each parent directory that its text names. Symbolic
- * links are followed. That is safe because each link is itself in one of the checked directories.
+ * Checks the owner and mode of `path` and of every directory in the path. Following symbolic links
+ * is safe, because each link is itself in one of the checked directories.
  */
 static int check_ancestor_perms(const char *path, enum path_kind kind,
 				char errmsg[SECRET_ERRMSG_SIZE])

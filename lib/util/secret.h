@@ -46,8 +46,9 @@ _must_check_ int secret_check_dir_perms(const char *path, char errmsg[SECRET_ERR
 #define SECRET_SIZE 514 /* Room for a secret of 512 bytes, a newline and a NUL. */
 
 /*
- * Reads the first line of a file that only root can read and modify. Nothing else from the file
- * remains in `value`, which is wiped on failure. The errors are those of secret_check_path_perms().
+ * Reads a secret from the first line of a file that only root may read or modify. The rest of
+ * `value` is wiped, as is the whole buffer on failure. The errors are those of
+ * secret_check_path_perms().
  */
 _must_check_ int secret_read_file(const char *path, char value[SECRET_SIZE],
 				  char errmsg[SECRET_ERRMSG_SIZE]);

@@ -38,13 +38,13 @@ struct watchdog {
 
 /*
  * The timeout to request from a watchdog, and the range of acceptable timeouts, in seconds. A
- * `max_s` of 0 means no upper limit.
+ * `max_s` of 0 means no upper limit. A timeout below `min_s` could reset the node between two
+ * successful checks.
  *
- * watchdog_open() opens the device, which starts it, then sets the timeout and reads it back. A
- * timeout that is already correct is not set again, because setting it feeds the watchdog. The
- * device is closed again if its effective timeout is above `max_s`, or below `min_s`, in which case
- * it could reset the node between two successful checks. On failure, the function returns -EBUSY if
- * another process has the device open, or another -errno, with a message in `error`.
+ * watchdog_open() opens and thereby starts the device. It sets the timeout only if the value
+ * differs, because setting the timeout also feeds the watchdog. If the effective timeout is out of
+ * range, the device is closed again. On failure, the function returns -EBUSY if another process has
+ * the device open, or another -errno, with a message in `error`.
  */
 struct watchdog_times {
 	unsigned int timeout_s, min_s, max_s;
@@ -57,7 +57,7 @@ _must_check_ int watchdog_open(const struct watchdog_io *io, const char *path,
  * If `fd` is not a watchdog, returns -ENOTTY and leaves `fd` open.
  */
 _must_check_ int watchdog_adopt(const struct watchdog_io *io, int fd, struct watchdog *ret);
-/* Sets the timeout unless it is the one last requested. Returns 0 or -errno. */
+/* Sets the watchdog's timeout, unless the same value was already requested. Returns 0 or -errno. */
 _must_check_ int watchdog_set_timeout(struct watchdog *watchdog, unsigned int timeout_s);
 _must_check_ int watchdog_feed(struct watchdog *watchdog);
 /*

@@ -132,9 +132,9 @@ static bool is_permanent_error(const struct varlink_client *client, int r)
 }
 
 /*
- * Calls a method on the node through which the client entered the cluster. It uses a new
- * connection, because the existing one may hold the transaction's reservation, or may have been
- * closed by a restart of the daemon.
+ * Calls a method on the node that the client contacted first. The call uses a new connection,
+ * because the existing one may hold the transaction's reservation, or may have been closed by a
+ * restart of the daemon.
  */
 static int call_entry_node(struct transaction *t, const char *method, json_t *parameters,
 			   uint64_t timeout_us, json_t **ret)
@@ -202,9 +202,9 @@ static void for_each_node_parallel(struct transaction *t, participant_fn *fn)
 }
 
 /*
- * Returns whether the transaction must reach this node. That is the case for the node that the
- * client contacted and for every node from which that one receives heartbeats, because such a node
- * is running and would otherwise miss the change.
+ * Returns whether this node must take part in the transaction. Every running node must, or it would
+ * miss the change. A node counts as running if it is the entry node (the one that the client
+ * contacted), or if the entry node receives its heartbeats.
  */
 static bool must_node_take_part_in_txn(const json_t *server)
 {
@@ -311,10 +311,7 @@ static void prepare_node(const struct transaction *t, struct txn_participant *no
 					 PREPARE_TIMEOUT_US, &node->prepared);
 }
 
-/*
- * Appends to the JSON array `into` each string of the array field `name` of `from`, unless `into`
- * already contains it.
- */
+/* Merges the string array `from[name]` into the JSON array `into`, skipping duplicates. */
 static void merge_string_array(json_t *into, const json_t *from, const char *name)
 {
 	json_t *text;
@@ -392,8 +389,8 @@ static void find_affected_running_groups(struct transaction *t)
 }
 
 /*
- * Reserves the first reachable node for this transaction, before any other node. This serializes
- * concurrent transactions: one that fails to get this reservation reserves no other node (rule C1).
+ * Reserves the first reachable node for this transaction. That reservation acts as a cluster-wide
+ * lock, because a transaction must obtain it before reserving any other node (rule C1).
  */
 static int reserve_first_node(struct transaction *t)
 {
@@ -408,8 +405,8 @@ static int reserve_first_node(struct transaction *t)
 	if (first->result == -EREMOTEIO && strcmp(varlink_client_error(first->client),
 						  VARLINK_INTERFACE "PermissionDenied") == 0) {
 		/*
-		 * Hand the connection with the permission error to the caller. No other node is
-		 * tried, because permissions are the same on all nodes.
+		 * Pass this connection to the caller, which reads the permission error from it.
+		 * Trying other nodes is pointless, because permissions are the same on all nodes.
 		 */
 		t->client = TAKE_PTR(first->client);
 		return set_txn_error(t, -EREMOTEIO, NULL, "%s", first->error);
@@ -495,9 +492,8 @@ static bool is_rejected_with(const struct transaction *t, int r, const char *ans
 }
 
 /*
- * Calls a method, and repeats the call for up to 5 s while the answer is "not-ready". That answer
- * is possible even after all nodes have told the client that they are prepared, because the
- * coordinator learns this from heartbeats, which can be lost.
+ * Calls a method, and retries for up to 5 s while the answer is "not-ready". The coordinator learns
+ * from heartbeats that the nodes are prepared, so it may find that out later than the client does.
  */
 static int call_retrying_while_not_ready(struct transaction *t, const char *method,
 					 json_t *parameters)

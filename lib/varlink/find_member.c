@@ -17,8 +17,8 @@
 /* The total time allowed for querying the other nodes. */
 #define SEARCH_US (2 * USEC_PER_SEC)
 /*
- * How long to keep searching if no node has quorum, because that is briefly the case during a
- * membership change.
+ * How long to keep searching if no node has quorum. Quorum can be lost briefly during a membership
+ * change.
  */
 #define CHANGE_US USEC_PER_SEC
 #define RETRY_MS  100

@@ -9,8 +9,8 @@
 #include <stddef.h>
 
 /*
- * The number of the VARLINK_CLIENTS_MAX client slots that are reserved for root. The proxy that
- * forwards connections from other nodes counts as root.
+ * Of the VARLINK_CLIENTS_MAX client slots, this many are reserved for root. The proxy that forwards
+ * connections from other nodes counts as root.
  */
 #define VARLINK_CLIENTS_ROOT 72
 /*
@@ -74,8 +74,8 @@ struct varlink_session {
 	const struct varlink_service *service;
 	struct varlink_peer peer;
 	/*
-	 * The node from which a remote user is connected, as given in a call of the method Lower.
-	 * Empty for a local user.
+	 * For a forwarded connection, the node that the user is on, as passed to the Varlink method
+	 * Lower. Empty for a local user.
 	 */
 	char origin[VARLINK_ORIGIN_SIZE];
 	uid_t origin_uid;

@@ -12,8 +12,8 @@
 #include <sys/socket.h>
 
 /*
- * A listener never replaces the socket file of another live listener, and on closing it removes the
- * file only if that is still the one that it created.
+ * A listener never replaces the socket file of another running listener. On closing, it removes its
+ * own socket file, unless another process has replaced that file.
  */
 
 #define BACKLOG	       64

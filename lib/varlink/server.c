@@ -380,9 +380,9 @@ static unsigned int count_user_connections(const struct varlink_server *server, 
 }
 
 /*
- * Frees a connection slot for `peer` by closing a connection of the user who has the most, so that
- * one user cannot lock out the others. That user's oldest idle connection is closed, or the oldest
- * one if none is idle.
+ * Frees a connection slot for `peer`, so that one user cannot lock out the others. The slot is
+ * taken from the user with the most connections, by closing that user's oldest idle connection, or
+ * the oldest connection if none is idle.
  */
 static void evict_connection(struct varlink_server *server, const struct varlink_peer *peer)
 {

@@ -93,8 +93,8 @@ bool varlink_reply_more(struct varlink_call *call, json_t *parameters)
 	struct varlink_session *session = call->session;
 
 	/*
-	 * Drop this intermediate reply if the client has not set the "more" flag, which a handler
-	 * cannot take for granted.
+	 * Drop this intermediate reply if the client did not ask for multiple replies, or if its
+	 * queue has overflowed.
 	 */
 	if (!call->more || session->overrun) {
 		json_decref(parameters);
@@ -199,8 +199,8 @@ void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, 
 	json_int_t id = json_is_integer(uid) ? json_integer_value(uid) : -1;
 
 	/*
-	 * Only root may act for another user, and only once, so a forwarded client cannot change
-	 * its identity.
+	 * Only root may switch a connection to another user's identity. This is allowed only once,
+	 * so that a forwarded client cannot change its identity again.
 	 */
 	if (session->peer.uid != 0 || session->origin[0]) {
 		varlink_reply_error(call, "io.holdfast.Agent.PermissionDenied",
@@ -419,7 +419,10 @@ void varlink_session_cleanup(struct varlink_session *session)
 		session->on_change = NULL;
 		if (session->service->on_call_aborted)
 			session->service->on_call_aborted(call, session->service->userdata);
-		/* The on_call_aborted callback must forget the call without replying to it. */
+		/*
+		 * The on_call_aborted callback must drop its references to the call without sending
+		 * a reply.
+		 */
 		assert(session->call == call);
 		session->call = NULL;
 		free(call);
