@@ -49,8 +49,8 @@ json_t *call_get_status(struct cli *cli);
 json_t *call_get_display_status(struct cli *cli, FILE *notice);
 
 /*
- * Size of the buffer for a site or volume pairing key, in bytes. Such keys are read from a file or
- * standard input, because every local user can see command lines.
+ * Size of the buffer for a site or volume pairing key, in bytes. Pairing keys are read from a file
+ * or standard input and not from an argument, because every local user can see command lines.
  */
 
 #define KEY_SIZE 4096
@@ -58,8 +58,8 @@ json_t *call_get_display_status(struct cli *cli, FILE *notice);
 /* Reads the first line of the file named by --key, or of standard input. */
 void cli_read_pairing_key(struct cli *cli, const struct cli_args *args, char ret[KEY_SIZE]);
 /*
- * Exits with a usage error which says that a secret given on the command line is now exposed.
- * `option` names the option that passes the secret safely.
+ * Exits with a usage error, warning that the secret has been exposed by passing it on the command
+ * line. `option` is the option that the user should use instead.
  */
 _Noreturn void cli_reject_key_argument(struct cli *cli, const char *option);
 

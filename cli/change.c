@@ -283,8 +283,9 @@ static json_t *build_call_parameters(const struct change_request *req, const str
 
 /*
  * Returns whether the command must be sent to a cluster member. Start commands and fence
- * confirmations go to the local agent even if its node is not a member: a start may be what makes
- * this node rejoin, and a fence confirmation applies to the node on which it is entered.
+ * confirmations go to the local agent even if its node is not a member: a start command may be
+ * needed to make this node rejoin, and a fence confirmation applies to the node on which it is
+ * entered.
  */
 static bool must_send_to_cluster_member(const struct change *change)
 {

@@ -23,7 +23,7 @@ struct change {
 	 */
 	const char *verb;
 	/*
-	 * What the command does to the machines: "powered off" or "rebooted"; NULL if they keep
+	 * The command's effect on the machines: "powered off" or "rebooted"; NULL if they keep
 	 * running.
 	 */
 	const char *power;

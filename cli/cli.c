@@ -150,8 +150,8 @@ void cli_usage_error(struct cli *cli, const char *format, ...)
 /* ---- Running a command in a child process ---- */
 
 /*
- * Waits for the child and forwards the `blocked` signals to it, except those from the terminal,
- * which it receives directly. Returns the last signal received, or 0.
+ * Waits for the child and forwards the `blocked` signals to it. Signals from the terminal are not
+ * forwarded, because the child receives them directly. Returns the last signal received, or 0.
  */
 static int wait_for_child(pid_t pid, const sigset_t *blocked, int *ret_status)
 {

@@ -94,10 +94,11 @@ _Noreturn void cli_main(char **argv, FILE *in, FILE *out, FILE *err);
 enum cli_exit cli_run_command_line_in_child(char **argv, FILE *in, FILE *out, FILE *err);
 /*
  * Runs a command function in a child process and returns its exit code. SIGINT, SIGTERM and SIGHUP
- * are forwarded to the child. If a signal kills the child, or if one was forwarded, the parent
- * raises it too after the child has ended. The exception is a child that exits with an error while
- * `return_on_failure` is set: then this function returns, so that the caller can report the state
- * that was left behind.
+ * are forwarded to the child.
+ *
+ * If a signal was forwarded or has killed the child, the parent raises the same signal once the
+ * child has ended. However, if `return_on_failure` is set and the child exits with an error, this
+ * function returns instead, so that the caller can report the state that was left behind.
  */
 enum cli_exit cli_run_function_in_child(struct cli *cli, cli_function *run,
 					const struct cli_args *args, bool return_on_failure);
@@ -215,7 +216,7 @@ cli_function cli_volume_create, cli_volume_resize, cli_volume_snapshot, cli_volu
 cli_function cli_config_check, cli_config_apply, cli_config_export, cli_config_diff,
 	cli_config_show;
 cli_function cli_postgres_create, cli_postgres_promote, cli_postgres_set, cli_postgres_reset;
-/* These describe databases and nodes to cli_list_objects(). */
+/* Descriptors with which cli_list_objects() lists databases and nodes. */
 extern const struct render_kind cli_databases, cli_nodes;
 cli_function cli_disk_init, cli_disk_show, cli_disk_wipe;
 cli_function cli_import_config, cli_observe_other_cluster, cli_cutover_cluster_manager,

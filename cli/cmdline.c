@@ -152,7 +152,10 @@ static bool supports_escape_sequences(FILE *out)
 	return is_terminal(out) && term && *term && strcmp(term, "dumb") != 0;
 }
 
-/* On a terminal, a command that offers --no-wait waits for its result unless that is given. */
+/*
+ * Makes waiting for the result the default on a terminal. This applies to commands that have the
+ * option --no-wait, which turns waiting off.
+ */
 static void apply_wait_default(struct cli *cli, struct cli_args *args)
 {
 	const struct cli_option *wait = cli_find_option(args->options, "--wait");

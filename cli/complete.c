@@ -9,8 +9,9 @@
 
 #include <string.h>
 
-#define WORD_SIZE	 64
-#define QUERY_TIMEOUT_US 2000000 /* The shell is blocked while the daemon is queried. */
+#define WORD_SIZE 64
+/* Kept short, because the user's shell is blocked while the daemon is queried. */
+#define QUERY_TIMEOUT_US 2000000
 
 static void offer(struct cli *cli, const char *prefix, const char *word, const char *description)
 {
@@ -60,7 +61,10 @@ static void offer_objects(struct cli *cli, const char *prefix, const char *list)
 /* Offers the values for a placeholder of the help, such as "[NODE]", "FILE..." or "on|off". */
 static void offer_values(struct cli *cli, const char *prefix, const char *placeholder)
 {
-	/* The list in the status that has the names, or NULL for a file name. */
+	/*
+	 * Maps each placeholder to the status list that provides its candidates. NULL stands for a
+	 * file name.
+	 */
 	static const char *const kinds[][2] = {
 		{"GROUP", "groups"},
 		{"GROUPS", "groups"},
@@ -96,7 +100,10 @@ static void offer_values(struct cli *cli, const char *prefix, const char *placeh
 		offer(cli, prefix, strsep(&rest, "|"), NULL);
 }
 
-/* Returns the placeholders that remain after one argument. One that ends in "..." repeats. */
+/*
+ * Skips the first placeholder in `arguments` and returns the rest. A placeholder that ends in "..."
+ * can repeat, so it is not skipped.
+ */
 static const char *skip_placeholder(const char *arguments)
 {
 	const char *space = strchr(arguments, ' ');

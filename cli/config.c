@@ -66,8 +66,8 @@ void config_suggest_detection_time(FILE *out, const json_t *status)
 }
 
 /*
- * Suggests a shorter detection_time if the heartbeat gaps measured by this node would allow a much
- * shorter one.
+ * Suggests lowering detection_time if it is far above the longest heartbeat gap that this node has
+ * measured.
  */
 static void show_detection_time_hint(const struct cli *cli)
 {

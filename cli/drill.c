@@ -44,7 +44,9 @@ struct drill {
 	const struct cli_args *args;
 	const char *group;
 	enum drill_method method;
-	/* Names of the nodes on which the group ran before, runs now and is expected to run. */
+	/*
+	 * Names of the group's original node, its current node, and the predicted failover target.
+	 */
 	char from[64], to[64], expected[64];
 	char monitor[64];
 	/*
@@ -58,7 +60,10 @@ struct drill {
 	json_t *steps;
 	unsigned int n;
 	bool failed;
-	/* The replication is not verified. The cluster is then degraded, so --force was given. */
+	/*
+	 * The group's replication has not been verified. That makes the cluster degraded, so it
+	 * occurs only with --force.
+	 */
 	bool unverified;
 };
 
@@ -140,7 +145,10 @@ static bool check_group_can_move(struct drill *d)
 			  count_failover_targets(d, group)
 				  ? ""
 				  : "no other node in the group's node list is available");
-	/* An injected fault bypasses the coordinator's check of planned actions (G80). */
+	/*
+	 * Check here that a replica is in sync. The coordinator checks that before a planned move,
+	 * but not before an injected fault (G80).
+	 */
 	if (field_equals(group, "switchover", "not-in-sync"))
 		report_drill_step(d, false, "another replica is in sync",
 				  "for details: holdfast status");
@@ -461,7 +469,10 @@ static void remove_injected_fault(struct drill *d)
 		(void)wait_for_node_online(d);
 }
 
-/* Waits until the former primary has caught up. After the timeout, the move back is refused. */
+/*
+ * Waits until the former primary has caught up. If it is still behind at the timeout, the cluster
+ * will refuse to move the group back.
+ */
 static void wait_for_replica_in_sync(struct drill *d)
 {
 	const json_t *before = field_find_by_name(d->before, "groups", d->group);

@@ -15,7 +15,10 @@
 
 #define SUFFIX ".conf"
 
-/* The file gets mode 0600, because the configuration may contain secrets. */
+/*
+ * Writes the configuration to a temporary file for editing. The file gets mode 0600, because the
+ * configuration may contain secrets.
+ */
 static void write_draft(struct cli *cli, const char *text, char ret[static PATH_MAX])
 {
 	_cleanup_close_ int fd = -1;
@@ -29,7 +32,10 @@ static void write_draft(struct cli *cli, const char *text, char ret[static PATH_
 			      strerror(-r));
 }
 
-/* Returns whether the editor has succeeded. A shell starts it, because $EDITOR may have options. */
+/*
+ * Runs the editor and returns whether it exited successfully. The editor is started through a
+ * shell, because $EDITOR may contain options.
+ */
 static bool run_editor(const char *path)
 {
 	static const char script[] =
@@ -44,7 +50,7 @@ static bool run_editor(const char *path)
 		(void)execl("/bin/sh", "sh", "-c", script, "sh", path, (char *)NULL);
 		_exit(CLI_FAILED);
 	}
-	handler = signal(SIGINT, SIG_IGN); /* Ctrl-C is meant for the editor. */
+	handler = signal(SIGINT, SIG_IGN); /* Leave Ctrl-C to the editor. */
 	if (pid > 0)
 		(void)waitpid(pid, &status, 0);
 	(void)signal(SIGINT, handler);
@@ -60,7 +66,10 @@ static bool file_has_text(const char *path, const char *text)
 	       n == strlen(text) && memcmp(found, text, n) == 0;
 }
 
-/* Applying the draft would silently undo a change that was made while the editor was open. */
+/*
+ * Exits with an error if the active configuration changed while the editor was open, because
+ * applying the draft would silently undo that change.
+ */
 static void fail_if_config_changed(struct cli *cli, const char *original, const char *path)
 {
 	struct cli quiet = cli_copy_quiet(cli);

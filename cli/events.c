@@ -18,7 +18,8 @@
 #define TIMEOUT_US   (30 * USEC_PER_SEC)
 #define RECONNECT_MS 100 /* Delay before reconnecting with --follow. */
 #define TRIES_MAX    50	 /* Maximum number of reconnection attempts. */
-#define ORIGINS_MAX  64	 /* Nodes whose clock skew is tracked, including former nodes. */
+/* Maximum number of nodes, including former ones, whose clock skew is tracked. */
+#define ORIGINS_MAX 64
 /* A warning is printed if a node's clock differs from the local one by at least this much. */
 #define CLOCK_SKEW_US ((int64_t)(2 * USEC_PER_SEC))
 
@@ -242,8 +243,8 @@ static void fetch_newest_events(struct cli *cli, const struct filter *filter,
 				struct event_backlog *past)
 {
 	/*
-	 * With a filter, all matching events are shown. The search cannot end at the first
-	 * old event, because a node that returns delivers old events late.
+	 * With a filter, all matching events are shown. The search cannot end at the first old
+	 * event, because a node that rejoins adds its old events after newer ones.
 	 */
 	bool filtered = filter->severity || filter->from_wall_us;
 	uint64_t wanted = filter->has_lines ? filter->lines : filtered ? UINT64_MAX : PAGE;

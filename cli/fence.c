@@ -328,8 +328,8 @@ enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args 
 	if (!cli_has_option(args, CONFIRM_OPTION))
 		print_power_off_checklist_and_exit(cli, server);
 	/*
-	 * The node's reply on the network could be forged, so it does not prevent the confirmation.
-	 * It only causes an additional prompt.
+	 * If the node still answers on the network, ask once more but do not refuse the
+	 * confirmation, because the answer could be forged.
 	 */
 	if (alive && cli->interactive)
 		confirm_prompt(cli, "--" CONFIRM_OPTION, "Confirm anyway that it is off");

@@ -44,7 +44,7 @@ const struct cli_command *cli_find_command(const char *first, const char *second
 	return NULL;
 }
 
-/* Returns true if `word` is the first of the two words of some command. */
+/* Returns true if `word` has subcommands, as "group" has in "group start". */
 static bool has_subcommands(const char *word)
 {
 	for (const struct cli_command *c = cli_commands; c->name; c++)
@@ -188,8 +188,9 @@ enum cli_exit cli_print_help(struct cli *cli, const struct cli_args *args)
 /* ---- The terms of Pacemaker, keepalived and other tools ---- */
 
 /*
- * These words are answered with advice and are never executed, because the other tool's command
- * rarely has exactly the same effect. The first match wins.
+ * Hints for users who type a command of another cluster tool. The equivalent Holdfast command is
+ * only suggested and never run, because it rarely has exactly the same effect. The first matching
+ * entry is used.
  */
 static const struct {
 	const char *words, *advice;
@@ -255,7 +256,10 @@ static bool is_in_word_list(const char *list, const char *word)
 	return false;
 }
 
-/* `typed` is the unknown command, and `last` is its last word. Returns NULL if nothing matches. */
+/*
+ * Returns the hint for the unknown command `typed`, whose last word is `last`, or NULL if there is
+ * no hint.
+ */
 static const char *find_advice(const char *typed, const char *last)
 {
 	for (size_t i = 0; i < sizeof foreign_terms / sizeof *foreign_terms; i++)
@@ -321,7 +325,10 @@ void cli_fail_unknown_command(struct cli *cli, const char *first, const char *se
 				join_subcommands(first, list));
 	snprintf(both, sizeof both, "%.60s %.60s", first, second ?: "");
 	snprintf(text, sizeof text, "%s", noun ? both : first);
-	/* A verb such as "start" has another meaning after the other nouns. */
+	/*
+	 * Look up a hint for the subcommand alone only under these commands. Under other commands,
+	 * a verb such as "start" means something else.
+	 */
 	advice = find_advice(
 		text, noun && is_in_word_list("group|resource|node|cluster|config", cli->command)
 			      ? second

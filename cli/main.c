@@ -6,7 +6,10 @@
 
 int main(int, char **argv)
 {
-	/* An inherited SIG_IGN would make the kernel discard the exit statuses of children. */
+	/*
+	 * Reset SIGCHLD, because an inherited SIG_IGN would make the kernel discard the exit
+	 * statuses of children.
+	 */
 	(void)signal(SIGCHLD, SIG_DFL);
 	cli_main(argv, stdin, stdout, stderr);
 }

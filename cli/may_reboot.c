@@ -106,7 +106,10 @@ static void check_target_reaches_arbiter(struct reboot_check *m, const json_t *s
 			field_get_string(group, "name"), name);
 }
 
-/* Blocks the reboot while the node has a group whose data no standby is known to have (G80). */
+/*
+ * Blocks the reboot if the node runs a replicated group for which no standby is known to be in sync
+ * (G80).
+ */
 static void check_replicas_in_sync(struct reboot_check *m, const json_t *status)
 {
 	const json_t *group;
@@ -233,7 +236,8 @@ static size_t count_groups_not_back_online(const json_t *before, const json_t *n
 
 /*
  * Acquires the reboot lock, stops the cluster service on the node, and waits until the node's
- * groups run elsewhere. If they do not, the cluster service on the node is started again.
+ * groups run elsewhere. If the groups do not come up elsewhere, the cluster service on the node is
+ * started again.
  */
 static void take_reboot_lock_and_move_groups(struct reboot_check *m)
 {

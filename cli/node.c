@@ -135,9 +135,9 @@ static void wait_until_confirmed_down(struct cli *cli, const char *name)
 }
 
 /*
- * Drops the configuration entries of purged volumes that still wait for the node being removed,
- * because those entries refer to it. The volumes are identified by number because their names can
- * be reused.
+ * Drops the configuration entries of volumes whose purge is still waiting for the departing node.
+ * Those entries would otherwise refer to a node that no longer exists. The volumes are identified
+ * by number because their names can be reused.
  */
 static void drop_purged_volumes(struct cli *cli, const json_t *reply)
 {

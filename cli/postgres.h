@@ -15,13 +15,16 @@ struct postgres_command {
 	struct cli *cli;
 	const char *name;	      /* Name of the database. */
 	const char *self;	      /* The node whose agent `cli` calls. */
-	const char *nodes[NODES_MAX]; /* The primary is first. */
+	const char *nodes[NODES_MAX]; /* The database's nodes, primary first. */
 	size_t n_nodes;
 	json_t *input;	  /* The part of the input that all steps receive. */
-	json_t *problems; /* Array of strings, each of which names its node. */
+	json_t *problems; /* Array of error messages, each of which includes a node name. */
 };
 
-/* `name` and `status` must outlive the result. */
+/*
+ * Initializes a command for the database `name`. `name` and `status` must outlive the returned
+ * struct.
+ */
 struct postgres_command postgres_begin_command(struct cli *cli, const char *name,
 					       const json_t *status);
 void postgres_add_node(struct postgres_command *command, const char *node);
@@ -33,8 +36,8 @@ static inline size_t postgres_count_problems(const struct postgres_command *comm
 }
 /*
  * Runs a step on command->nodes[node], collects its problems and prints its notes. Takes ownership
- * of `input`, which may be NULL. Returns the output, or NULL if the step did not run. The server's
- * user controls that output.
+ * of `input`, which may be NULL. Returns the output, or NULL if the step did not run. The output is
+ * untrusted, because the step runs as the PostgreSQL user.
  */
 json_t *postgres_run_step(struct postgres_command *command, size_t node, const char *step,
 			  json_t *input);

@@ -22,7 +22,7 @@ struct creation {
 	const char *user, *read_address;
 	char address[128];
 	bool strict;
-	uint64_t timeout_us; /* How long a failure may last. */
+	uint64_t timeout_us; /* How long a failure may persist before the command gives up. */
 	/* For each node, the outputs of its check and of the step save-state. */
 	json_t *checked[NODES_MAX], *saved[NODES_MAX];
 	const char *old_config, *new_config;
@@ -88,7 +88,10 @@ static void read_options(struct creation *c, const struct cli_args *args)
 	if (c->read_address)
 		check_address_syntax(cli, "read-only-address", c->read_address);
 	c->strict = cli_has_option(args, "strict");
-	/* The owner of a directory is no guide: the server's user can redirect its path (U50). */
+	/*
+	 * Do not derive the user from the owner of the data directory. The PostgreSQL user could
+	 * redirect that path to another user's directory (U50).
+	 */
 	c->user = cli_has_option(args, "user") ? cli_option_value(args, "user") : "postgres";
 	if (json_object_update_new(c->command.input,
 				   json_pack("{s:s, s:[s, s*]}", "user", c->user, "floating_ips",
@@ -160,7 +163,10 @@ static void build_new_config(struct creation *c)
 
 /* ---- Checks and confirmation (U51) ---- */
 
-/* Copies the named fields, so that the output of a step cannot supply any other input. */
+/*
+ * Copies only the named fields, so that one step's untrusted output cannot inject other fields into
+ * the next step's input.
+ */
 static json_t *copy_fields(json_t *to, const json_t *from, const char *const names[])
 {
 	for (; *names; names++)
@@ -260,7 +266,10 @@ static bool is_config_active(struct cli *cli, const char *expected)
 	return text && expected && strcmp(text, expected) == 0;
 }
 
-/* A promoted standby has begun a later timeline, and may have the only copy of a commit. */
+/*
+ * Checks that no standby has been promoted, which would show as a later timeline. Such a standby
+ * may have the only copy of some commits.
+ */
 static void check_primary_is_newest(struct postgres_command *command)
 {
 	json_int_t timeline =
@@ -363,7 +372,10 @@ static void print_replica_progress(const struct postgres_command *command, const
 	}
 }
 
-/* A refusal is not final. If it persists, the group does not start, which counts as a failure. */
+/*
+ * Asks the cluster to use the local replica as the primary. A refusal may be temporary and is
+ * ignored here. If it persists, the group does not start, and that is detected as a failure.
+ */
 static void choose_local_replica(const struct postgres_command *command, const json_t *database)
 {
 	struct cli quiet = cli_copy_quiet(command->cli);
@@ -380,9 +392,9 @@ static void choose_local_replica(const struct postgres_command *command, const j
 }
 
 /*
- * Returns the status of the complete database, or NULL after a lasting failure. Time alone is no
- * failure, because a checkpoint, a base backup and a recovery can each take hours. Failures need
- * not be continuous: the cluster's retries interrupt them.
+ * Waits until all replicas are in sync, and returns the database's status. Returns NULL after a
+ * persistent failure, even one that the cluster's retries briefly interrupt. There is no overall
+ * timeout, because a checkpoint, a base backup and a recovery can each take hours.
  */
 static json_t *wait_for_database(struct creation *c)
 {
@@ -479,7 +491,10 @@ static enum cli_exit print_result(struct cli *cli, const json_t *database)
 	return CLI_OK;
 }
 
-/* An administrator who repeats the command may be on the wrong node. */
+/*
+ * Asks for confirmation that this node's data are to be used, because an administrator who repeats
+ * the command may be on the wrong node.
+ */
 static void confirm_local_data(const struct postgres_command *command)
 {
 	text_printf(

@@ -9,14 +9,17 @@
 #include <string.h>
 
 #define SYNC_TIMEOUT_US (600 * USEC_PER_SEC)
-/* A standby can lower a limit only after it has replayed the primary's change. */
+/*
+ * Lowering a limit such as max_connections on a standby may take several attempts, because the
+ * standby must first replay the primary's change.
+ */
 #define LOWERING_ATTEMPTS 3
 
 struct setting_change {
 	struct postgres_command command;
 	json_t *settings; /* Maps each name to its value, or to null for a reset. */
 	json_t *previous[NODES_MAX];
-	json_t *restarted; /* Names of the nodes, in order. */
+	json_t *restarted; /* Names of the restarted nodes, in order. */
 	uint64_t timeout_us;
 };
 
@@ -59,7 +62,7 @@ static json_t *run_settings_step(struct setting_change *change, size_t node, con
 					   "verify", true, "primary", node == 0));
 }
 
-/* Returns true if a setting takes effect only at a restart. */
+/* Validates the settings on all nodes. Returns true if any of the settings needs a restart. */
 static bool check_all_nodes(struct setting_change *change)
 {
 	bool restart = false;
@@ -98,7 +101,7 @@ static void revert_and_exit_on_problem(struct setting_change *change)
 			: "the change was reverted on all nodes");
 }
 
-/* Waits until all replicas are in sync. Adds a problem if it returns false. */
+/* Waits until all replicas are in sync. On failure, records a problem and returns false. */
 static bool wait_until_in_sync(struct setting_change *change)
 {
 	struct postgres_command *command = &change->command;
@@ -145,9 +148,9 @@ static void restart_server(struct setting_change *change, size_t node)
 }
 
 /*
- * The standbys restart first, so that they raise their limits before the primary does, and so that
- * a value with which no server starts causes no outage. They cannot lower a limit yet (U55); that
- * takes a second restart, after the primary's.
+ * Restarts all servers, standbys first. In this order, the standbys raise limits such as
+ * max_connections before the primary does, and a value that prevents startup causes no outage. To
+ * lower a limit, the standbys need a second restart after the primary's (U55).
  */
 static void restart_all_servers(struct setting_change *change)
 {

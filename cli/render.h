@@ -63,7 +63,7 @@ void render_overview(const struct render *render, const json_t *status);
  * mount point of a resource. Returns NULL if nothing matches. The caller owns the result.
  */
 json_t *render_select_related(const json_t *status, const char *name);
-/* Prints the block of clpstat. */
+/* Prints the status summary in the format of clpstat. */
 void render_status_summary(const struct render *render, const json_t *status);
 void render_group_map(const struct render *render, const json_t *status);
 void render_heartbeat_map(const struct render *render, const json_t *status);

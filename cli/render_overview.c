@@ -97,7 +97,9 @@ static void append_list_item(json_t *rows, const char *item)
 					  json_sprintf("%s%s%s", list, *list ? ", " : "", item));
 }
 
-/* Returns the display text for a word of the socket API. `texts` ends with a NULL entry. */
+/*
+ * Returns the display text for an enum value from the socket API. `texts` ends with a NULL entry.
+ */
 static const char *translate_word(const char *const texts[][2], const char *word)
 {
 	for (; (*texts)[0]; texts++)
@@ -211,7 +213,10 @@ static void add_replica_row(json_t *rows, const json_t *object, const char *wher
 								 where, state, detail)));
 }
 
-/* Adds the replicas of the group's volumes or databases, except a good one that is in use. */
+/*
+ * Adds a row for each replica of the group's volumes or databases. The active replica is omitted if
+ * it is healthy.
+ */
 static void add_replica_rows(json_t *rows, const json_t *status, const char *list,
 			     const char *group)
 {

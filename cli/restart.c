@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `holdfast group restart` and `holdfast resource restart`: a stop followed by a start. Unlike the
- * restart by a monitor, this also restarts the instances of a clone on all nodes.
+ * `holdfast group restart` and `holdfast resource restart`: a stop followed by a start. Unlike a
+ * restart that a monitor triggers, these commands also restart the instances of a clone on all
+ * nodes.
  */
 #include "cli/call.h"
 #include "cli/change.h"
@@ -37,7 +38,10 @@ static void run_step(const struct restart *r, struct cli *cli, const char *metho
 	else if (reply)
 		text_printf(out, "%s\n", field_get_string(reply, "progress"));
 	(void)fflush(out);
-	/* Standard output must hold a single JSON object, so only the first error goes there. */
+	/*
+	 * Standard output must hold a single JSON object, so only the first error is printed as
+	 * JSON.
+	 */
 	r->cli->json &= r->cli->failure == CLI_OK;
 }
 
@@ -45,14 +49,17 @@ static void start_group_again(const struct restart *r, const char *node)
 {
 	struct cli quiet = cli_copy_quiet(r->cli);
 
-	/* The cluster may refuse the old node, for example until a clone has started there. */
+	/*
+	 * Try the group's previous node first. The cluster may refuse that node, for example if a
+	 * clone instance has not started there yet.
+	 */
 	if (*node)
 		run_step(r, &quiet, "GroupStart", r->name, node);
 	if (!*node || quiet.failure)
 		run_step(r, r->cli, "GroupStart", r->name, NULL);
 }
 
-/* Starts the resource, and the dependents that its stop has taken down. */
+/* Starts the resource again, together with the dependent resources that were stopped with it. */
 static void start_resources_again(const struct restart *r, const json_t *before, const json_t *now)
 {
 	const char *group =
@@ -131,7 +138,10 @@ enum cli_exit cli_restart(struct cli *cli, const struct cli_args *args)
 	(void)signal(SIGPIPE, SIG_IGN);
 	cli->keep_going = true;
 	run_step(&r, cli, stop->method, r.name, NULL);
-	/* Even if the stop has failed, the object must not stay marked as stopped. */
+	/*
+	 * Issue the start even if the stop has failed, so that the desired state does not remain
+	 * "stopped".
+	 */
 	now = call_get_status(cli);
 	if (!whole)
 		start_resources_again(&r, before, now);

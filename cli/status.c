@@ -90,8 +90,9 @@ struct view_option {
 };
 
 /*
- * The views of `holdfast status`, by option name. The first is the default. The verdict precedes
- * the overview and the summary; the maps start with their title, as scripts expect.
+ * The views of `holdfast status`, by option name. The first is the default. The overview and the
+ * summary begin with the cluster health line. The map views omit that line, because scripts expect
+ * their title first.
  */
 static const struct view_option views[] = {
 	{NULL, render_overview, 0},
@@ -174,7 +175,7 @@ static void add_object_settings_to_status(struct cli *cli, json_t *status,
 	}
 }
 
-/* Suggests how a healthy cluster could be protected better. */
+/* Prints suggestions for making a healthy cluster more fault-tolerant. */
 static void print_protection_advice(FILE *out, const json_t *status)
 {
 	const char *watchdog = field_get_string(field_get_object(status, "watchdog"), "state");

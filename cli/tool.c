@@ -148,8 +148,8 @@ static json_t *load_simulation_input(struct cli *cli, const char *path)
 static enum cli_exit save_simulation_input(struct cli *cli, const char *path, const json_t *state)
 {
 	/*
-	 * Mode 0600, because the state contains the whole configuration, including parts that only
-	 * root may see.
+	 * Create the file with mode 0600, because the state contains the whole configuration,
+	 * including parts that only root may see.
 	 */
 	_cleanup_close_ int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 

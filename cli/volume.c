@@ -15,11 +15,16 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Timeout for the cluster to accept a command, for which every node validates the configuration. */
+/*
+ * Timeout for the cluster to accept a command. It includes the time in which every node validates
+ * the configuration.
+ */
 #define ACCEPT_TIMEOUT_US (120 * USEC_PER_SEC)
 #define WAIT_TIMEOUT_US	  (24 * 3600 * USEC_PER_SEC)
 #define POLL_US		  (USEC_PER_SEC)
-/* Timeout for listing snapshots, for which the agent queries the other nodes. */
+/*
+ * Timeout for listing snapshots. It includes the time in which the agent queries the other nodes.
+ */
 #define SNAPSHOTS_TIMEOUT_US (30 * USEC_PER_SEC)
 /* The volume's problem, if it has one, is printed after this many polls without progress. */
 #define IDLE_POLLS   5
@@ -77,7 +82,10 @@ static enum cli_exit report_job_result(const struct volume_job *ctx, const json_
 	return CLI_OK;
 }
 
-/* Prints the volume's problem and the advice for it, unless that repeats `last_shown`. */
+/*
+ * Prints the volume's problem with advice on fixing it. Prints nothing if the message is the same
+ * as `last_shown`.
+ */
 static void print_volume_problem(const struct volume_job *ctx, char last_shown[static MESSAGE_SIZE])
 {
 	struct cli nonfatal = cli_copy_nonfatal(ctx->cli);
@@ -324,9 +332,9 @@ enum prune_mode {
 };
 
 /*
- * Counts the snapshots that are named after a timestamp earlier than `oldest`, removes them if
- * `mode` says so, and returns their number. The agent completes a removal in the background after
- * it has replied.
+ * Returns the number of snapshots whose name is a timestamp earlier than `oldest`. Depending on
+ * `mode`, these snapshots are also removed. The agent replies at once and completes each removal in
+ * the background.
  */
 static size_t prune_old_snapshots(struct cli *cli, const char *volume, const char *oldest,
 				  enum prune_mode mode)
@@ -359,7 +367,7 @@ static size_t prune_old_snapshots(struct cli *cli, const char *volume, const cha
 }
 
 /*
- * Creates a snapshot named after the current UTC time, and removes the snapshots with such names
+ * Creates a snapshot named after the current UTC time, and removes the timestamp-named snapshots
  * that are older than `keep_us`. Old snapshots are removed first, because their number is limited
  * and the thin pool may be full. The newest one is kept until the new snapshot exists.
  */

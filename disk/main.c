@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * holdfast-disk does all I/O on shared disks for holdfastd, because such I/O may hang forever. The
- * daemon runs it once, with a timeout, for each file system operation, and keeps one instance
- * running for the quorum disk.
+ * daemon starts a new instance, with a timeout, for each file system operation. It also keeps one
+ * instance running for the quorum disk.
  */
 #include "disk/scsi/audit.h"
 #include "disk/quorum/quorum.h"

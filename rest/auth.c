@@ -202,10 +202,10 @@ static void free_pending_login(struct authenticator *auth, struct pending_login 
 }
 
 /*
- * Returns whether a password check may be sent to the parent now. No more checks are sent than the
- * parent runs at once, and one of these slots is reserved for users that have logged in before.
- * Other users get one check at a time per client address, with a delay after each failure. This
- * slows down password guessing without delaying other clients.
+ * Returns whether a password check may be sent to the parent now. The parent has a fixed number of
+ * slots for concurrent checks, and one slot is reserved for users that have logged in before. Other
+ * users get one check at a time per client address, with a delay after each failure. This slows
+ * down password guessing without delaying other clients.
  */
 static bool may_start_login_check(const struct authenticator *auth,
 				  const struct pending_login *pending, ha_time now)
@@ -417,8 +417,9 @@ static struct pending_login *add_pending_login(struct authenticator *auth, const
 }
 
 /*
- * Returns whether the logins that wait from one client address exceed half of the connection limit.
- * They are checked one at a time, and each one occupies a connection that other clients could use.
+ * Returns whether one client address has so many pending logins that they occupy more than half of
+ * the allowed connections. Logins from one address are checked one at a time, so they could keep
+ * other clients from connecting.
  */
 static bool source_has_too_many_pending_logins(const struct authenticator *auth,
 					       const struct client_source *source)

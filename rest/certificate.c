@@ -281,8 +281,8 @@ static time_t get_build_time(void)
 
 /*
  * Sets the certificate's serial number, validity, key, extensions and names. Key usage is left
- * unrestricted, because a client that trusts this self-signed certificate directly requires that
- * its key may sign certificates.
+ * unrestricted, because a client that trusts this self-signed certificate directly requires the key
+ * to be valid for certificate signing.
  */
 static int set_certificate_fields(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key)
 {

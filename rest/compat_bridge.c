@@ -162,8 +162,8 @@ static json_t *create_session_token(struct request *r, uint64_t until_s)
 
 /*
  * Makes the call to the agent that the helper has asked for, and returns the reply. The HTTP
- * client's permissions are checked here, so that they hold even if the helper is compromised.
- * Returns NULL and sets r->failure on error.
+ * client's permissions are checked here, so that they are enforced even if the helper is
+ * compromised. Returns NULL and sets r->failure on error.
  */
 static json_t *call_agent_for_helper(struct request *r, const json_t *call)
 {
@@ -316,7 +316,7 @@ static void route_compat_request(struct request *r)
 	if (json_object_get(head, "login"))
 		auth_use_session_token(r, field_get_string(head, "login"),
 				       field_get_string(head, "user"));
-	/* r->challenge points into `head`, which must therefore live as long as the request. */
+	/* Keep `head` until the request ends, because r->challenge points into it. */
 	r->result = head;
 }
 

@@ -22,7 +22,7 @@ struct config_report; /* Defined in include/config.h. */
 enum rest_role { ROLE_NONE, ROLE_INFO, ROLE_TOGGLE, ROLE_ADMIN };
 
 struct rest_config {
-	/* Numeric IPv4 or IPv6 address; the default "::" means all addresses of both. */
+	/* Numeric IPv4 or IPv6 address; the default "::" means all IPv4 and IPv6 addresses. */
 	char *address;
 	uint32_t port;	      /* TCP port; default 29009. */
 	uint32_t second_port; /* An additional port that serves the same API, or 0. */
@@ -49,8 +49,8 @@ struct rest_config {
 	/* Directory for the generated certificate; default /var/lib/holdfast-rest. */
 	char *state_directory;
 	/*
-	 * Path of the cluster key, from which the key for web UI login tokens is derived so that
-	 * they are valid on all nodes; default /etc/holdfast/key.
+	 * Path of the cluster key; default /etc/holdfast/key. The key for web UI login tokens is
+	 * derived from it, so that a token is valid on all nodes.
 	 */
 	char *cluster_key;
 	/*

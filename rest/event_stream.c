@@ -40,9 +40,8 @@ struct stream {
 
 /*
  * Writes one event in SSE format. No event type is set, so that all events reach a client's default
- * listener. If `only_new` is set, only the ID is written. The client does not treat that as an
- * event, but sends the ID back when it reconnects, and so misses nothing even if it has seen no
- * event yet.
+ * listener. If `only_new` is set, only the ID is written. An ID alone raises no event in the
+ * client, but gives it a position from which to resume after a reconnect.
  */
 static void write_sse_event(struct stream *s, const json_t *event, FILE *out)
 {
@@ -98,9 +97,9 @@ static int subscribe_to_events(struct stream *s, struct failure *f)
 
 /*
  * Returns whether the hangup flags of the client's socket have changed since the last call. A
- * client that has closed its sending side may still be reading, so the caller then sends it an SSE
- * comment. If the client is really gone, this resets the connection, and libmicrohttpd notices that
- * on the next write.
+ * client that has closed its sending side may still be reading, so the caller tests the connection
+ * by sending an SSE comment. If the client is gone, the comment provokes a TCP reset, which
+ * libmicrohttpd detects on its next write.
  */
 static bool has_client_hangup_state_changed(struct stream *s)
 {
@@ -273,7 +272,10 @@ static void parse_query_parameters(struct request *r, const char *last, json_t *
 {
 	const char *group = request_query(r, "group");
 
-	/* Invalid UTF-8 must fail, because omitting the name would select all groups. */
+	/*
+	 * Reject a group name that is not valid UTF-8. Silently dropping the name would select all
+	 * groups.
+	 */
 	if (group && json_object_set_new(parameters, "group", json_string(group)) < 0)
 		(void)failure_set(&r->failure, FAILURE_URL, "there is no group \"%s\"", group);
 	parse_number_parameter(r, "since", last ? last : request_query(r, "since"), parameters);

@@ -37,8 +37,8 @@
 /* ---- Cache of the site roles ---- */
 
 /*
- * Returns whether the cached site roles may still be used. They may not if they have expired, or if
- * they were requested before the latest accepted command.
+ * Returns whether the cached site roles may still be used. The cache is invalid if it has expired,
+ * or if a command was accepted after the roles were requested.
  */
 static bool is_role_cache_valid(const struct gateway *g)
 {
@@ -49,8 +49,8 @@ static bool is_role_cache_valid(const struct gateway *g)
 }
 
 /*
- * Asks the local agent which site is active. If it does not know because its node is not a cluster
- * member, a member is asked instead.
+ * Asks the local agent which site is active. If the local node is not a cluster member and
+ * therefore cannot tell, a member is asked instead.
  */
 static json_t *fetch_site_roles(struct gateway *g, struct failure *f)
 {
@@ -91,7 +91,10 @@ static void refresh_role_cache(struct gateway *g)
 	gateway_cond_broadcast();
 }
 
-/* Returns the roles, borrowed until the caller next blocks, or NULL with r->failure set. */
+/*
+ * Returns the site roles, or NULL with r->failure set. The result belongs to the cache, and is
+ * valid only until the caller releases the gateway lock.
+ */
 static const json_t *get_site_roles(struct request *r)
 {
 	struct gateway *g = r->gateway;

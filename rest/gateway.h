@@ -41,8 +41,8 @@
 /* Minimum number of connection slots for clients that have not logged in yet. */
 #define CONNECTIONS_SPARE 16
 /*
- * Hard limit on connections beyond the configured number. It covers both those that have not logged
- * in and those being closed.
+ * Maximum number of connections that are accepted in addition to the configured limit. These extra
+ * slots are for connections that have not logged in yet or are being closed.
  */
 #define CONNECTIONS_MORE 32
 #define HEAD_MAX	 (8 * 1024) /* Maximum size of the request headers, in bytes. */
@@ -116,8 +116,8 @@ void http_stop_daemons(struct gateway *g); /* All connections must have been clo
 struct MHD_Response *http_text_response(char *text, size_t n, const char *type);
 struct MHD_Response *http_json_response(json_t *json, const char *type);
 /*
- * Builds a streamed response for server-sent events. `done` frees `cls`, even if this fails for
- * lack of memory and returns NULL.
+ * Builds a streamed response for server-sent events. Returns NULL if out of memory. `done` is
+ * called to free `cls` in either case.
  */
 struct MHD_Response *http_events(MHD_ContentReaderCallback read, void *cls,
 				 MHD_ContentReaderFreeCallback done);
@@ -213,7 +213,7 @@ struct request {
 	struct route route;
 	struct failure route_failure;
 	const char *allowed;	/* Value of the Allow header. */
-	struct failure failure; /* Its kind is FAILURE_NONE until an error occurs. */
+	struct failure failure; /* The request's error; FAILURE_NONE until one occurs. */
 	uint32_t login;		/* A mask of enum login_result_bits; 0 if not authenticated. */
 	/*
 	 * The request is waiting for a password check, which requests with the same credentials
@@ -222,7 +222,10 @@ struct request {
 	bool login_pending;
 	struct request *next; /* Next request that waits for the same check. */
 	char *body;
-	size_t received; /* Body bytes received; all are in `body` unless the request has failed. */
+	/*
+	 * Number of body bytes received. They are stored in `body` unless the request has failed.
+	 */
+	size_t received;
 	struct stream_slot *stream; /* The slot of an event stream, or NULL. */
 	json_t *result;		    /* Fields added to the reply next to "result"; may be NULL. */
 	const struct compat_api *compat_api; /* NULL for the native API. */
@@ -296,8 +299,8 @@ _must_check_ int rest_connect_agent(const struct gateway *g, const char *node,
 json_t *rest_call_agent(const struct gateway *g, const struct operate_call *call,
 			struct failure *f);
 /*
- * Like rest_call_agent(), but for read-only calls. If QUERIES_MAX of them are in progress, it
- * waits, so that queries do not use up the agent connections reserved for operations.
+ * Like rest_call_agent(), but for read-only calls. Waits while QUERIES_MAX such calls are in
+ * progress, so that queries do not use up the agent connections reserved for operations.
  */
 json_t *rest_query_agent_throttled(struct gateway *g, const struct operate_call *call,
 				   struct failure *f);
@@ -327,8 +330,8 @@ struct status_cache {
 
 /*
  * Returns the current cluster status, or NULL with *f set. The object is valid until the caller
- * next blocks. If `local` is set, the status comes from this node even if it is not a cluster
- * member.
+ * next releases the gateway lock. If `local` is set, the status comes from this node even if it is
+ * not a cluster member.
  */
 const json_t *status_cache_get(struct gateway *g, bool local, struct failure *f);
 /*
@@ -337,8 +340,9 @@ const json_t *status_cache_get(struct gateway *g, bool local, struct failure *f)
  */
 const json_t *status_cache_get_with_short_timeout(struct gateway *g, struct failure *f);
 /*
- * Returns a member's status if one is available without a long search, and otherwise this node's
- * own view. Stores that node in `ret_node`, where "" means the local one.
+ * Returns the status from a cluster member if a member can be found quickly, and otherwise the
+ * local node's status. `ret_node` receives the name of the node that was queried, or "" for the
+ * local node.
  */
 const json_t *status_cache_get_for_display(struct gateway *g, char ret_node[OPERATE_SERVER_SIZE],
 					   struct failure *f);
@@ -404,7 +408,10 @@ struct live {
 	 * it.
 	 */
 	json_t *snapshot, *sites;
-	/* `snapshot` as JSON text, as of the polling round whose number is in `written`. */
+	/*
+	 * `snapshot` serialized as JSON. `written` is the polling round in which this text was
+	 * generated.
+	 */
 	char *text;
 	uint64_t written;
 	/*
@@ -416,7 +423,7 @@ struct live {
 	bool polling;
 	struct failover_cache {
 		struct agent_reply;
-		/* Number of the newest event at the time when the failovers were queried. */
+		/* Number of the newest event at the time of the last query for failovers. */
 		json_int_t event;
 		ha_time requested_at, next_at;
 		bool in_progress;

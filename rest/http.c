@@ -56,8 +56,8 @@ void gateway_arm_timer(struct gateway *g)
 /* ---- libmicrohttpd ---- */
 
 /*
- * Decodes the percent escapes in a URL. A URL that contains %00 is left encoded and then matches
- * nothing, because a NUL would truncate it.
+ * Decodes the percent escapes in a URL. A URL that contains %00 is left encoded, because a NUL
+ * would truncate the string. Such a URL matches no route.
  */
 static size_t unescape_url(void *, struct MHD_Connection *, char *text)
 {

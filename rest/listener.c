@@ -104,8 +104,8 @@ static unsigned int count_connections(const struct gateway *g, bool authenticate
 }
 
 /*
- * Number of hash buckets for counting anonymous connections per client address. If two addresses
- * share a bucket, one with few connections may be evicted as well.
+ * Number of hash buckets for counting anonymous connections per client address. After a hash
+ * collision with a busy address, an address with few connections may have one evicted too.
  */
 #define SOURCE_BUCKETS 1024
 struct source_counts {
@@ -121,9 +121,9 @@ static uint16_t *get_client_connection_counter(struct source_counts *counts,
 }
 
 /*
- * Chooses the anonymous connection to evict: the oldest one from the client address that has the
- * most. A connection that is waiting for its login result is chosen only if none is idle, and never
- * in favor of a new connection from the same address.
+ * Chooses the anonymous connection to evict: the oldest one from the client address with the most
+ * connections. A connection that is waiting for its login result is chosen only if none is idle,
+ * and never in favor of a new connection from the same address.
  */
 static struct connection *find_anonymous_to_evict(const struct gateway *g,
 						  const struct sockaddr_storage *newcomer)
@@ -152,8 +152,8 @@ static struct connection *find_anonymous_to_evict(const struct gateway *g,
 }
 
 /*
- * Closes one anonymous connection if such connections occupy all slots that authenticated clients
- * leave free. This keeps anonymous clients from locking out others.
+ * Closes one anonymous connection if no slot is free for a new connection. This keeps anonymous
+ * clients from locking out other clients.
  */
 static void evict_anonymous_if_full(struct gateway *g, const struct sockaddr_storage *newcomer)
 {
@@ -199,8 +199,8 @@ static bool find_client_holding_most_slots(const struct gateway *g, struct clien
 }
 
 /*
- * Returns an idle connection from the client address that holds more than half of the slots, or
- * NULL if there is none or if `newcomer` comes from that address.
+ * Returns an idle connection from the client address that holds more than half of the slots.
+ * Returns NULL if there is no such connection, or if `newcomer` comes from the same address.
  */
 static struct connection *find_idle_connection_to_evict(const struct gateway *g,
 							const struct connection *newcomer)
@@ -313,8 +313,8 @@ static void register_connection(struct gateway *g, int fd, const struct sockaddr
 
 /*
  * Returns whether there is room for another connection, after waiting briefly for connections that
- * are already closing. It does not wait for other connections, because the event loop that they
- * depend on is blocked meanwhile.
+ * are already closing. Waiting for any other connection would be pointless, because this wait
+ * blocks the event loop that serves it.
  */
 static bool wait_for_free_slot(const struct gateway *g)
 {
@@ -362,8 +362,8 @@ void connection_set_idle_deadline(struct connection *c)
 	uint64_t us = c->authenticated ? IDLE_US : HEAD_US;
 
 	/*
-	 * During shutdown, allow a short time, so that a request that is already on its way is
-	 * still served (with "Connection: close").
+	 * During shutdown, keep an idle connection open briefly, so that a request that is already
+	 * on its way is still served (with "Connection: close").
 	 */
 	if (c->gateway->draining)
 		us = DRAIN_IDLE_US;

@@ -63,8 +63,9 @@ bool live_status_equal(const json_t *a, const json_t *b)
  */
 #define POLL_FACTOR 100
 /* Time to wait for past events in the first polling round. */
-#define FIRST_US      (50 * USEC_PER_MSEC)
-#define GATHER_US     (25 * USEC_PER_MSEC) /* Events this close together are sent as one update. */
+#define FIRST_US (50 * USEC_PER_MSEC)
+/* Events that arrive within this time are sent as one update. */
+#define GATHER_US     (25 * USEC_PER_MSEC)
 #define GATHER_ROUNDS 8
 #define FRESH_US      (3 * USEC_PER_SEC)
 #define SITES_ROUNDS  10
@@ -243,7 +244,10 @@ static void poll_for_all_viewers(struct gateway *g)
 	snapshot = build_ui_status_snapshot(g, any);
 	l->round++;
 	l->at = clock_boottime();
-	/* Replication lag is displayed, so it is sent regularly even if nothing else changes. */
+	/*
+	 * The web UI shows the replication lag, so send an update regularly even if nothing else
+	 * has changed.
+	 */
 	if (!live_status_equal(snapshot, l->snapshot) ||
 	    (l->round % LAG_ROUNDS == 0 && has_replicas(field_get_object(snapshot, "status"))))
 		l->changed = l->round;

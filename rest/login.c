@@ -83,8 +83,8 @@ static int on_pam_conversation(int n, const struct pam_message **messages,
 }
 
 /*
- * Replaces PAM's delay after a failed login with nothing. The gateway applies the delay itself,
- * without keeping a process asleep.
+ * Disables PAM's delay after a failed login. The gateway process applies its own delay, which does
+ * not tie up a process.
  */
 static void skip_pam_fail_delay(int, unsigned int, void *)
 {

@@ -5,8 +5,8 @@
 #include <string.h>
 
 /*
- * Compares in constant time as a precaution, although the digests are keyed and their timing would
- * reveal nothing useful.
+ * Compares two digests in constant time. This is only a precaution: the digests are keyed, so a
+ * timing leak would not help an attacker.
  */
 static bool login_digest_equal(const struct login_digest *a, const struct login_digest *b)
 {

@@ -46,8 +46,8 @@ struct login_cache_entry *login_cache_find(struct login_cache *cache,
 /* Adds or updates an entry. If the cache is full, the entry that expires first is replaced. */
 void login_cache_add(struct login_cache *cache, const struct login_cache_entry *entry);
 /*
- * Returns whether the cache has a login, even an expired one, for `user`, which is a hash of the
- * client address and user name.
+ * Returns whether the cache has an entry for `user`, including an expired one. `user` is a hash of
+ * the client address and the user name.
  */
 bool login_cache_has_user(const struct login_cache *cache, uint64_t user);
 void login_cache_remove_user(struct login_cache *cache, uint64_t user);

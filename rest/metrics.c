@@ -124,8 +124,8 @@ static void collect_info_labels(struct metric_rows *rows, const json_t *status,
 }
 
 /*
- * Adds one row for each heartbeat link to each peer, except for links that one of the two nodes
- * does not have.
+ * Adds one row for each heartbeat link to each peer. A link that is not configured on both nodes is
+ * skipped.
  */
 static void collect_link_rows(struct metric_rows *rows, const json_t *status,
 			      const struct section *)

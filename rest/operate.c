@@ -184,8 +184,8 @@ struct operation {
 };
 
 /*
- * Appends a call to the plan. Takes ownership of `parameters`; NULL means that their allocation
- * failed and gives -ENOMEM.
+ * Appends a call to the plan. Takes ownership of `parameters`. Returns -ENOMEM if `parameters` is
+ * NULL, which indicates a failed allocation.
  */
 static int add_call_to_plan(struct operate_plan *plan, const char *method, json_t *parameters)
 {
@@ -400,8 +400,8 @@ static int find_script_node(const struct plan_input *a, char ret[OPERATE_SERVER_
 		else if (json_array_size(field_get_array(a->status, "servers")) > 1)
 			name = find_node_by_address(a->status, &address);
 		/*
-		 * Otherwise the address is passed on unchanged. The status of a single-node cluster
-		 * lists no addresses, but the proxy knows them.
+		 * An address that matches no node is passed on unchanged. The status of a
+		 * single-node cluster lists no addresses, but the proxy knows them.
 		 */
 	}
 	if (!name || strlen(name) >= OPERATE_SERVER_SIZE)

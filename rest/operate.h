@@ -49,9 +49,9 @@ struct operate_plan {
 };
 
 /*
- * Returns the parameters for a GetStatus call that fetches the parts of the status which
- * operate_build_plan() needs for this route, or NULL if it needs no status. The caller owns the
- * result.
+ * Returns the parameters for the GetStatus call that must precede operate_build_plan() for this
+ * route. They select only the parts of the status that are needed. Returns NULL if no status is
+ * needed. The caller owns the result.
  */
 json_t *operate_build_status_query(const struct route *route);
 /*

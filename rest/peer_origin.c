@@ -38,8 +38,8 @@ static bool equals_ignoring_case(const char *text, const char *part, size_t n)
 }
 
 /*
- * Finds the link on which the local address is `name` (`n` bytes long), and returns the address of
- * `node` on that link, or "".
+ * Returns the address of `node` on the link whose local address is `name`, or "" if there is no
+ * such link. `n` is the length of `name`.
  */
 static const char *find_peer_address(const json_t *status, const char *node, const char *name,
 				     size_t n)

@@ -114,9 +114,9 @@ static int drop_privileges(pid_t parent, const struct settings *s)
  */
 #define LOGIN_NICENESS 0
 /*
- * Memory limit for a login check. It applies to data (RLIMIT_DATA) rather than address space, of
- * which some runtimes reserve a lot. A PAM module that needs more is broken and would endanger the
- * agent on this machine.
+ * Memory limit for a login check. It applies to data (RLIMIT_DATA) rather than address space,
+ * because some runtimes reserve large address ranges that they never use. A PAM module that needs
+ * more is broken and would endanger the agent on this machine.
  */
 #define MEMORY_MAX (512UL * 1024 * 1024)
 

@@ -56,8 +56,8 @@ struct login {
 	pid_t pid;	/* PID of the process that checks the login, or 0 if the slot is free. */
 	bool timed_out; /* The process was killed because it timed out. */
 	/*
-	 * Client address, user hash and password hash, with which a wrong password is counted
-	 * towards a lockout.
+	 * The client address and the hashes of the user name and password. They are needed to count
+	 * a failed login towards a lockout.
 	 */
 	struct client_source source;
 	uint64_t user;
@@ -74,8 +74,9 @@ struct privsep {
 	struct gateway_process *gateways;
 	struct login logins[PRIVSEP_LOGINS_MAX];
 	/*
-	 * Counts of failed logins. The parent keeps them for all gateways, so that they survive a
-	 * gateway restart and a successful login by another user from the same address.
+	 * Counts of failed logins. They are kept in the parent so that they survive a restart of
+	 * the gateway process. A successful login by another user from the same address does not
+	 * reset them.
 	 */
 	struct lockout lockout;
 	uint8_t lockout_key[LOCKOUT_KEY_SIZE];
@@ -84,9 +85,7 @@ struct privsep {
 	sd_event_source *certificate_timer; /* Checks the certificate's expiry daily. */
 	uint64_t backoff_us;
 	bool ready; /* At least one gateway has become ready. */
-	/*
-	 * A reload was requested at a time when it could not be started, and is still to be done.
-	 */
+	/* A reload is pending, because it could not be started when it was requested. */
 	bool reload;
 	bool stopping;
 };

@@ -77,8 +77,8 @@ static const struct endpoint_row {
 };
 
 /*
- * One trailing slash in `path` is accepted, because the products that the clients were written for
- * accept it too.
+ * One trailing slash in `path` is accepted, for compatibility with the products whose APIs are
+ * emulated.
  */
 bool route_path_matches(const char *pattern, const char *path, struct route_part *ret_name)
 {

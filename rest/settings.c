@@ -51,8 +51,8 @@ static int try_bind(int fd, const struct sockaddr_storage *endpoint)
 }
 
 /*
- * Binds the socket, using IP_FREEBIND if no local interface has the address. It may be a floating
- * IP that is currently on another node.
+ * Binds the socket, using IP_FREEBIND if no local interface has the address. The address may be a
+ * floating IP that is currently on another node.
  */
 static int bind_with_freebind(int fd, const struct sockaddr_storage *endpoint, const char *name)
 {

@@ -26,7 +26,10 @@
  * time out after a few seconds.
  */
 #define SOON_US (700 * USEC_PER_MSEC)
-/* The web UI shows this node's own view rather than an older status from a member. */
+/*
+ * If the status from a cluster member is older than this, the web UI shows the local node's status
+ * instead.
+ */
 #define DISPLAY_AGE_MAX_US (3 * USEC_PER_SEC)
 
 json_t *status_fetch_from_agent(const struct gateway *g, const struct operate_call *call,
@@ -143,9 +146,9 @@ static void refresh_if_stale(struct gateway *g, struct snapshot *s, status_fetch
 }
 
 /*
- * Returns the snapshot to use. This is the remote one only if this node reports that it has no
- * quorum and `local` is false, so a request for the local status never waits while a member is
- * searched for.
+ * Chooses between the local node's status snapshot and a cluster member's. The member's is used
+ * only if this node has no quorum and `local` is false. A request for the local status therefore
+ * never waits for the search for a member.
  */
 static struct snapshot *choose_local_or_member_snapshot(struct status_cache *s, bool local)
 {
@@ -239,7 +242,10 @@ const json_t *status_cache_get_for_display(struct gateway *g, char ret_node[OPER
 	*ret_node = '\0';
 	if (!local || field_get_bool(local, "quorate"))
 		return local;
-	/* Searching for a member takes seconds if there is none, and must not stall the web UI. */
+	/*
+	 * Search for a cluster member in the background. If none is reachable, the search takes
+	 * seconds and would stall the web UI.
+	 */
 	if (!remote->in_progress &&
 	    pthread_create(&thread, NULL, run_member_refresh_thread, g) == 0) {
 		(void)pthread_detach(thread);

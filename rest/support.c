@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The configuration and `holdfast report` for API clients. Neither needs quorum. */
+/*
+ * Serves the configuration and the output of `holdfast report` to API clients. Both are available
+ * without quorum.
+ */
 #include "include/status.h"
 #include "rest/gateway.h"
 #include "lib/util/file.h"
@@ -26,7 +29,10 @@ void rest_handle_config(struct request *r)
 	json_decref(reply);
 }
 
-/* Returns the tool's exit status or -errno. Must be called without the gateway lock. */
+/*
+ * Runs holdfast-tool to create the report. Returns the tool's exit status or -errno. Must be called
+ * without the gateway lock.
+ */
 static int create_report(const char *socket, char **ret_data, size_t *ret_n)
 {
 	_cleanup_close_ int fd = memfd_create("holdfast-report", MFD_CLOEXEC);

@@ -179,8 +179,8 @@ void web_ui_check_origin(struct request *r)
 	struct failure ignored;
 
 	/*
-	 * A request for an image embedded in another web site has no Origin header, but would still
-	 * put load on the server.
+	 * Also reject cross-site requests without an Origin header, such as those for an image
+	 * embedded in another web site, because they would put load on the server.
 	 */
 	if (!*origin && is_requested_by_other_web_site(r))
 		kind = ORIGIN_FOREIGN;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Periodic checks of the fence devices of all other nodes, one fencing level at a time and never
- * during a fence request. The checks do not change any power state. The only thing that they change
- * is that this node restores its own storage access.
+ * during a fence request. The checks do not change any power state. Their only side effect is to
+ * restore this node's own storage access.
  */
 #include "agent/fence/internal.h"
 
@@ -198,8 +198,8 @@ void fencing_on_lease_regained(struct fencing *fencing)
 }
 
 /*
- * Logs the result of restoring this node's storage access, but only for the first failure and for
- * the recovery (X14).
+ * Logs the result of restoring this node's storage access. Only the first failure and the next
+ * success are logged (X14).
  */
 static void log_storage_access_change(struct fencing *fencing, const struct fence_job *job)
 {

@@ -11,9 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/*
- * offset between the times at which different nodes check the devices of a newly reachable target
- */
+/* delay between one node's device check and the next node's, after a target has become reachable */
 #define NODE_STAGGER_US (200 * USEC_PER_MSEC)
 
 /* ---- the table ---- */
@@ -178,8 +176,8 @@ static enum fence_device_state level_device_state(const struct fencing *fencing,
 
 /*
  * Returns whether `target` can be fenced, and with which fencing level. A level is usable if its
- * devices respond and it is trusted. A level that may still become trusted makes the result
- * unknown, not an error.
+ * devices respond and it is trusted. While a level still awaits verification, the result is
+ * "unknown" rather than "error".
  */
 enum fence_check fence_check_result(const struct fencing *fencing, uint8_t target)
 {

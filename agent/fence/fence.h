@@ -38,8 +38,8 @@ void fencing_execute_action(struct fencing *fencing, const struct core_action *a
  */
 void fencing_on_peer_late(struct fencing *fencing, uint8_t target);
 /*
- * Call this when the core delays fencing so that two nodes do not fence each other. Checks whether
- * the target is off already.
+ * Checks whether the target is already off. Call this when the core delays fencing, which it does
+ * to keep two nodes from fencing each other.
  */
 void fencing_on_fence_delayed(struct fencing *fencing, uint8_t target);
 /* Returns when fencing_run_timers() must run next. */
@@ -84,8 +84,8 @@ _must_check_ int fencing_start_manual_request(struct fencing *fencing,
 					      const struct fence_manual_request *request,
 					      char errmsg[FENCE_ERRMSG_SIZE]);
 /*
- * Removes the callbacks with `userdata`; the request continues without them. Returns true if there
- * were any.
+ * Detaches the callbacks that were registered with `userdata`. The request itself continues.
+ * Returns true if any callback was detached.
  */
 bool fencing_detach_client(struct fencing *fencing, const void *userdata);
 

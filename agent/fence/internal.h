@@ -117,7 +117,10 @@ struct fence_target {
 	char on_failure[FENCE_TEXT];
 	/* for each fencing level, when the first unconfirmed power-off began, or zero */
 	ha_time first_off[FENCE_LEVELS_MAX];
-	ha_time drained_at; /* by this time, no power-off command can still be queued in a device */
+	/*
+	 * time by which the devices are assumed to have no power-off command left in their queues
+	 */
+	ha_time drained_at;
 };
 
 struct fence_peer {
@@ -167,7 +170,7 @@ struct fencing {
 	 */
 	ha_time probe_at[NODES_MAX];
 	uint32_t jitter;
-	/* this node failed to regain its storage, and has logged that (X14) */
+	/* this node's failure to restore its storage access has been logged (X14) */
 	bool storage_cut_off;
 
 	struct fence_target targets[NODES_MAX];
@@ -185,9 +188,9 @@ struct fencing {
 };
 
 /*
- * agent/fence/job.c. Starts a fencing process for a copy of `job`, in which the caller has set
- * `kind`, `action`, `target` and `level`. The copy is freed after fence_dispatch_job_result().
- * Returns -errno on failure.
+ * Starts a fencing process for a copy of `job`, in which the caller has set `kind`, `action`,
+ * `target` and `level`. The copy is freed after fence_dispatch_job_result(). Returns -errno on
+ * failure.
  */
 _must_check_ int fence_job_start(struct fencing *fencing, const struct fence_job *job);
 void fence_job_free(struct fencing *fencing, struct fence_job *job);
@@ -197,14 +200,14 @@ void fence_job_complete_finished(struct fencing *fencing, ha_time now);
 /* Returns true if any job other than a periodic check is running. */
 bool fence_job_any_non_check(const struct fencing *fencing);
 
-/*
- * agent/fence/requests.c. Handles the result of a job whose process has exited. job->end is always
- * filled in.
- */
+/* Handles the result of a job whose process has exited. job->end is always filled in. */
 void fence_dispatch_job_result(struct fencing *fencing, struct fence_job *job, uint8_t result);
 void fence_post_result_to_core(struct daemon_context *ctx, uint32_t operation, uint8_t result,
 			       const char *text);
-/* Records for the status why powering on failed, and schedules another attempt. */
+/*
+ * Records the reason for a failed power-on, which the status displays, and schedules another
+ * attempt.
+ */
 void fence_record_power_on_failure(struct fencing *fencing, uint8_t node, uint8_t level,
 				   const char *text);
 void fence_power_on_target(struct fencing *fencing, uint8_t target);
@@ -276,13 +279,16 @@ void fence_verify_evaluate_job(struct fencing *fencing, struct fence_job *job);
 void fence_share_send_reports(struct fencing *fencing, ha_time now);
 void fence_share_apply_peer_tests(struct fencing *fencing, uint8_t from);
 
-/* agent/fence/power_test.c. Returns the same errors as fencing_start_manual_request(). */
+/* Starts a power-cycle test. Returns the same errors as fencing_start_manual_request(). */
 _must_check_ int fence_power_test_begin(struct fencing *fencing,
 					const struct fence_manual_request *request,
 					char errmsg[FENCE_ERRMSG_SIZE]);
 void fence_power_test_advance(struct fencing *fencing, ha_time now);
 void fence_power_test_job_ended(struct fencing *fencing, const struct fence_job *job);
-/* Returns whether the power-cycle test is powering `target` off or watching the effect of that. */
+/*
+ * Returns whether the power-cycle test is powering `target` off or is watching which nodes go down
+ * as a result.
+ */
 bool fence_power_test_is_cutting(const struct fencing *fencing, uint8_t target);
 /*
  * Returns true if the power-cycle test takes over this fence action of the core and will answer it

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Runs `holdfastd --fence` for one job. The process gets the active configuration in a memory file
- * on its standard input, and its output is parsed line by line. It is the daemon's own executable,
- * which is in memory, so neither a broken disk nor an upgrade can prevent fencing.
+ * on its standard input, and its output is parsed line by line. The process runs the daemon's own
+ * executable, which is already in memory, so neither a broken disk nor an upgrade can prevent
+ * fencing.
  */
 #include "agent/fence/internal.h"
 

@@ -151,8 +151,8 @@ static void spawn_power_program(struct power *power)
 }
 
 /*
- * Executes a final action with the daemon's watchdog (W5). Returns true if that has handled the
- * action completely, and false if a program must be run as well.
+ * Executes a final action with the daemon's watchdog (W5). Returns true if the watchdog has handled
+ * the action completely, and false if a program must be run as well.
  */
 static bool execute_by_watchdog(struct power *power, const struct core_action *action)
 {

@@ -20,12 +20,15 @@ struct power {
 	struct core_action device_action;
 	/* The last action that needed a program. It is retried until it succeeds. */
 	struct core_action program_action;
-	uint64_t incarnation; /* the node's incarnation that `program_action` is meant to end */
+	uint64_t incarnation; /* this node's incarnation when `program_action` was requested */
 	ha_time retry_at;     /* time of the next attempt; zero: none is scheduled */
 	uint64_t pause_us;
 };
 
-/* Executes CORE_ACTION_POWER. Logs an event for the action, or for why it is impossible. */
+/*
+ * Executes CORE_ACTION_POWER. Logs an event that announces the action or explains why it cannot be
+ * executed.
+ */
 void power_execute_action(struct power *power, const struct core_action *action);
 
 /*

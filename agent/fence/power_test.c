@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The power-cycle test (docs/design/fencing.md, rule X19): switches a standby node off with one
- * level of its devices, checks that this node and no other went away, and switches it on again.
+ * The power-cycle test (docs/design/fencing.md, rule X19). The test powers a standby node off with
+ * one of its fencing levels, checks that only that node went down, and powers it on again. The
+ * phases are:
  *
  *   SAVING --> OFF --> WATCHING --> ON --> RETURNING
  *
- * ON follows also after a failure, because the devices may have switched off some other machine.
+ * The ON phase runs even after a failure, because the devices may have powered off another machine.
  */
 #include "agent/fence/internal.h"
 
@@ -108,8 +109,8 @@ static void record_test_result(struct fencing *fencing, enum fence_test_result r
 }
 
 /*
- * Records why the test failed; only the first problem is kept. `disproved` means that the problem
- * shows that the fencing level does not fence the node.
+ * Records why the test failed; only the first problem is kept. `disproved` is true if the fencing
+ * level has been shown not to fence the target.
  */
 __attribute__((format(printf, 3, 4))) static void record_test_failure(struct fencing *fencing,
 								      bool disproved,
@@ -247,7 +248,10 @@ static bool node_survived_power_off(const struct fencing *fencing, uint8_t node)
 	       ha_time_before(test->since, info.alive_at);
 }
 
-/* Returns a node other than the target that has not yet shown that it survived, or NODE_NONE. */
+/*
+ * Returns a node, other than the target, that is not yet known to have survived the power-off.
+ * Returns NODE_NONE if there is none.
+ */
 static uint8_t find_unconfirmed_bystander(const struct fencing *fencing)
 {
 	const struct daemon_context *ctx = fencing->ctx;

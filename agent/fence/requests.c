@@ -640,8 +640,8 @@ static void log_power_on_event(struct fencing *fencing, uint8_t target, uint8_t 
 }
 
 /*
- * Returns whether the target may be powered on now. It may not in maintenance mode, after an
- * administrator has confirmed that it is off, or while it is being fenced again.
+ * Returns whether the target may be powered on now. Powering on is not allowed in maintenance mode,
+ * after an administrator has confirmed that it is off, or while it is being fenced again.
  */
 static bool may_power_on(const struct fencing *fencing, uint8_t target, uint8_t level)
 {

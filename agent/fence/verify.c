@@ -25,8 +25,8 @@
 #define SAVE_LIMIT_US	 (30 * USEC_PER_SEC)
 #define SAVE_RETRY_US	 (10 * USEC_PER_SEC)
 /*
- * How long, beyond the failure detection time, a node may keep running after its device has
- * reported "off". A BMC may report "off" before the power is gone.
+ * How long a node may keep running after its fence device has reported "off". The failure detection
+ * time is added to this value. The allowance is needed because a BMC may report "off" early.
  */
 #define SURVIVAL_US	 (2 * USEC_PER_SEC)
 #define SURVIVAL_POLL_US (500 * USEC_PER_MSEC)
@@ -94,8 +94,8 @@ static void import_level(const struct config *config, const struct fence_ledger 
 }
 
 /*
- * Loads the verification state from `ledger`. A fencing level or node that the ledger does not list
- * with exactly its current settings starts as unverified (X20).
+ * Loads the verification state from `ledger`. A fencing level or node starts as unverified if it is
+ * missing from the ledger or its settings have changed (X20).
  */
 static void import_ledger(struct fencing *fencing, const struct fence_ledger *ledger)
 {
@@ -371,8 +371,8 @@ bool fence_verify_must_wait(const struct fencing *fencing, const struct fence_jo
 }
 
 /*
- * Returns whether a device reads "off" for a running node and that can be correct. This is the case
- * for storage fencing, because a node that runs no group may really be cut off from its storage
+ * Returns whether a device legitimately reads "off" although the node is running. That is possible
+ * with storage fencing, because a node that runs no group may really be cut off from its storage
  * (X17).
  */
 static bool is_off_reading_plausible(const struct fencing *fencing, const struct fence_job *job)
@@ -400,8 +400,8 @@ static bool node_runs_disk_resource(const struct fencing *fencing, uint8_t node)
 }
 
 /*
- * Corrects the readings of storage fence devices that would be misleading if they were evaluated
- * like power readings (X17).
+ * Adjusts the readings of storage fence devices before verification. Treated like power readings,
+ * they would be misleading (X17).
  */
 static void adjust_storage_readings(const struct fencing *fencing, struct fence_job *job)
 {
@@ -437,7 +437,10 @@ static void adjust_storage_readings(const struct fencing *fencing, struct fence_
 			job->observed[i].power = FENCE_READ_UNKNOWN;
 }
 
-/* Formats why a device is not trusted, or another remark about it; "" if there is none. */
+/*
+ * Formats a note on the device's verification, such as the reason why the device is not trusted.
+ * The note is "" if there is nothing to report.
+ */
 static void describe_device_verification(const struct fencing *fencing, const struct fence_job *job,
 					 uint8_t i, uint8_t controls, char ret[FENCE_TEXT])
 {

@@ -76,7 +76,7 @@ static bool adopt_inherited_watchdog(struct watchdog *ret)
 
 static struct watchdog_times get_configured_timeouts(const struct config *config)
 {
-	/* the timeout may be at most half of the lease margin (W3, W4) */
+	/* the watchdog timeout must not exceed half of the lease margin (W3, W4) */
 	uint64_t margin_us = config->timing.lease_margin_us / 2;
 
 	return (struct watchdog_times){

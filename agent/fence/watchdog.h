@@ -44,7 +44,7 @@ void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now,
 _must_check_ int watchdog_start(struct daemon_watchdog *watchdog);
 /*
  * Feeds the watchdog if that is allowed (W2). Call this at the end of each loop iteration.
- * `progress` says that the core has run since the last call and has no overdue deadline.
+ * `progress` is true if the core has run since the last call and has no overdue deadline.
  */
 void watchdog_feed_if_allowed(struct daemon_watchdog *watchdog, bool progress);
 ha_time watchdog_deadline(const struct daemon_watchdog *watchdog);
@@ -59,8 +59,8 @@ void watchdog_keep_across_exec(struct daemon_watchdog *watchdog);
 /* Executes the final action watchdog-reset (W5). Returns false if no watchdog is armed. */
 _must_check_ bool watchdog_trigger_reset(struct daemon_watchdog *watchdog);
 /*
- * Permanently stops feeding the watchdog, so that it resets the node in case the kernel panic that
- * the caller triggers fails.
+ * Permanently stops feeding the watchdog. The caller then triggers a kernel panic; if the panic
+ * fails, the watchdog resets the node.
  */
 void watchdog_trigger_panic(struct daemon_watchdog *watchdog);
 

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 /*
- * To speed up a forced reset, watchdog timeouts of up to this many seconds are tried. A device that
- * accepts none of them keeps its current timeout.
+ * Longest timeout, in seconds, that is tried when the watchdog's timeout is shortened for a forced
+ * reset. If the device rejects every value up to this limit, it keeps its current timeout.
  */
 #define SHORTEST_MAX_S 8
 /*
@@ -61,8 +61,8 @@ uint64_t watchdog_policy_time_left_us(const struct watchdog_policy *policy, ha_t
 
 /*
  * Feeds the device, and sets the configured timeout if an inherited device has a different one.
- * Setting the timeout also feeds the device, so it must not be done anywhere else. Returns -ERANGE
- * if the resulting timeout is too long.
+ * Setting the timeout also feeds the device, so it has to wait until feeding is allowed. Returns
+ * -ERANGE if the resulting timeout is too long.
  */
 static int feed_device(struct watchdog_policy *g)
 {
@@ -76,8 +76,8 @@ static int feed_device(struct watchdog_policy *g)
 }
 
 /*
- * Sets the shortest timeout between `min_s` and `max_s` that the device accepts, unless that would
- * delay the reset, which is due in `left_us`.
+ * Sets the shortest timeout between `min_s` and `max_s` that the device accepts. The reset is
+ * currently due in `left_us`, and a timeout that would delay it is not set.
  */
 static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s,
 				   unsigned int max_s, uint64_t left_us)
@@ -188,8 +188,8 @@ enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
 		return WATCHDOG_EXPIRING;
 	}
 	/*
-	 * A valid lease is enough to resume feeding. A new lease begins only when all groups are
-	 * OFFLINE (L8), but the groups may have started again before this function runs.
+	 * Resume feeding whenever the lease is valid, even if groups are running. All groups were
+	 * OFFLINE when the new lease began (L8), but they may have been started again since then.
 	 */
 	if (!input->progress)
 		return WATCHDOG_UNCHANGED;

@@ -66,7 +66,7 @@ uint64_t watchdog_policy_time_left_us(const struct watchdog_policy *policy, ha_t
  */
 void watchdog_policy_force_reset(struct watchdog_policy *policy);
 /*
- * Like watchdog_policy_force_reset(), and makes the kernel panic one second before the reset.
+ * Like watchdog_policy_force_reset(), but also makes the kernel panic one second before the reset.
  * Returns false if the device cannot do that.
  */
 bool watchdog_policy_force_panic(struct watchdog_policy *policy);

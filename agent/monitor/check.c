@@ -16,8 +16,8 @@
 #include <sys/socket.h>
 
 /*
- * Maximum number of output lines that are logged for all check programs together per
- * LOG_RATELIMIT_INTERVAL_US. The journal rate-limits the whole service, and this output must not
+ * Maximum number of lines of check program output that are logged per LOG_RATELIMIT_INTERVAL_US,
+ * across all monitors. The journal rate-limits the service as a whole, so too much output would
  * make it drop the daemon's events.
  */
 #define LINES_MAX 200

@@ -29,8 +29,9 @@
  */
 #define DESCRIPTORS_NEEDED (3 * MONITORS_MAX)
 /*
- * Limits forking: while this many children have each been busy for less than SLOW_US, more would
- * not be faster. A new check then waits until a child becomes free or exceeds SLOW_US.
+ * Maximum number of children that have been busy for less than SLOW_US. At this limit, forking more
+ * children would not speed up the checks. A new check therefore waits until a child becomes idle or
+ * has been busy for longer than SLOW_US.
  */
 #define QUICK_MAX     8
 #define SLOW_US	      (100 * USEC_PER_MSEC)
@@ -92,8 +93,8 @@ static void dispatch_queued_jobs(struct worker *w);
 /* ---- termination ---- */
 
 /*
- * Detaches a child that has exited or become idle from its monitor. Returns whether the child
- * belonged to the running check, which the caller must then finish.
+ * Detaches the monitor's child process, which has exited or become idle. Returns true if the child
+ * was running the current check; the caller must then finish that check.
  */
 static bool detach_child_from_monitor(struct monitor *m)
 {
@@ -117,7 +118,10 @@ static void free_child(struct child *child)
 	free(child);
 }
 
-/* Frees a child whose process group is empty, and fails its check if that is still running. */
+/*
+ * Frees a child whose process group is empty. If the child's check is still in progress, the check
+ * fails.
+ */
 static void on_child_group_gone(struct child *child)
 {
 	struct monitor *m = child->m;
@@ -294,8 +298,8 @@ static void reap_child(struct worker *w, const siginfo_t *si)
 	while (child && (child->remains || child->pid != si->si_pid))
 		child = LIST_NEXT(child, link);
 	/*
-	 * Kill the process group, because no process may outlive a check. Do it while the leader is
-	 * still a zombie, so that its ID cannot have been reused.
+	 * Kill the process group, because processes must not outlive their check. Do it while the
+	 * leader is still a zombie, so that its ID cannot have been reused.
 	 */
 	if (child)
 		(void)child_signal_group(child->pid, SIGKILL);

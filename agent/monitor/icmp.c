@@ -21,9 +21,9 @@ static struct icmp_socket {
 } v4, v6;
 
 /*
- * The most recent echo request. The upper bits of its cookie count the checks, from a random start.
- * The lowest 16 bits are the index of the monitor, which keeps the cookie of its current check in
- * `priv`.
+ * The most recent echo request. The upper bits of the cookie are a check counter that starts at a
+ * random value, and the lowest 16 bits are the monitor's index. Each monitor stores the cookie of
+ * its current check in `priv`.
  */
 static struct echo last_request;
 

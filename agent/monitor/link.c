@@ -3,8 +3,8 @@
  * The link monitor checks that an interface has carrier. The fip monitor checks that a floating IP
  * is assigned and that its link is up.
  *
- * The cached interface state is refreshed before each check, and a change between checks triggers
- * one at once.
+ * The cached interface state is refreshed before each check. A change of that state triggers an
+ * immediate check.
  */
 #include "agent/monitor/worker.h"
 

@@ -14,7 +14,10 @@
 #include <sys/prctl.h>
 #include <sysexits.h>
 
-/* Ends the transfer after the header of the final response, because the body may never end. */
+/*
+ * Stops the transfer once the header of the final response has arrived, because the body could be
+ * an endless stream.
+ */
 static size_t on_header_line(const char *line, size_t, size_t n, void *curl)
 {
 	long status = 0;
@@ -26,8 +29,8 @@ static size_t on_header_line(const char *line, size_t, size_t n, void *curl)
 static CURLcode request_header(CURL *curl, const char *url, struct curl_slist *connect_to)
 {
 	/*
-	 * The certificate is not verified: an expired one is the same on every node, and must not
-	 * take the service down.
+	 * The certificate is not verified. An expired certificate would fail the check on every
+	 * node, and recovery would then take the service down.
 	 */
 	if (curl_easy_setopt(curl, CURLOPT_URL, url) ||
 	    curl_easy_setopt(curl, CURLOPT_CONNECT_TO, connect_to) ||

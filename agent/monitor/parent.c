@@ -376,7 +376,10 @@ static void stop_monitor_process(struct monitors *m)
 	bool unsent = m->unsent;
 
 	m->full = false;
-	/* If the socket is full, the process still exits at EOF, but not gracefully. */
+	/*
+	 * If the socket is full, the shutdown message is lost. The monitor process then exits when
+	 * it reads EOF, without a graceful shutdown.
+	 */
 	send_commands(m, true);
 	m->unsent = unsent; /* the shutdown message did not deliver the monitors' commands */
 	disconnect_monitor_process(m);

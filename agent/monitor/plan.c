@@ -131,7 +131,7 @@ static bool update_status(struct monitor_plan *plan, enum monitor_status status,
 
 /*
  * Returns whether the monitor is in its initial grace period, in which the service may still be
- * starting. A failed check then does not count and is repeated soon (M3).
+ * starting. During that period, a failed check is ignored and repeated soon (M3).
  */
 static bool is_in_grace_period(const struct monitor_plan *plan, ha_time now)
 {

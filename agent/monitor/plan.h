@@ -11,7 +11,9 @@
 #include "include/ipc/monitor.h"
 #include "lib/util/time.h"
 
-/* The first checks of monitors that start together are spread over at most this time. */
+/*
+ * When several monitors start together, their first checks are staggered over at most this period.
+ */
 #define MONITOR_SPREAD_US USEC_PER_SEC
 /* Minimum time between two checks when a kernel event triggers an early check. */
 #define MONITOR_EXPEDITE_US (100 * USEC_PER_MSEC)
@@ -80,8 +82,8 @@ uint64_t monitor_plan_timeout_us(const struct monitor_plan *plan);
 /* Records the start of a check. Returns how late it is, in microseconds. */
 uint64_t monitor_plan_begin_check(struct monitor_plan *plan, ha_time now);
 /*
- * Records the end of a check. Returns true if `plan->status` must be reported, with the reason from
- * this check.
+ * Records the end of a check. Returns true if the caller must report `plan->status`, together with
+ * the reason that this check gave.
  */
 bool monitor_plan_end_check(struct monitor_plan *plan, enum monitor_outcome outcome, ha_time now);
 
@@ -95,7 +97,7 @@ struct monitor_durations {
 
 void monitor_stats_add_check(struct monitor_durations *d, enum monitor_outcome outcome,
 			     uint64_t us);
-/* Records that a check with this interval began `late_us` late. */
+/* Records that a check started `late_us` behind schedule. */
 void monitor_stats_add_lateness(struct monitor_durations *d, uint64_t late_us,
 				uint64_t interval_us);
 void monitor_stats_summarize(const struct monitor_durations *d, struct monitor_stats *ret);

@@ -21,8 +21,8 @@
 #define PROCESSES_MAX (1U << 20)
 #define PID_FILE_SIZE 64
 /*
- * Maximum age of the cached process list. It is also limited to the monitor's interval divided by
- * SCAN_AGE_DIVISOR.
+ * Maximum age of the cached process list. A monitor with a short interval uses a lower limit: its
+ * interval divided by SCAN_AGE_DIVISOR.
  */
 #define SCAN_MAX_AGE_US	 USEC_PER_SEC
 #define SCAN_AGE_DIVISOR 4
@@ -187,7 +187,7 @@ static bool process_runs_program(int32_t pid, const struct program *program)
 	(void)snprintf(path, sizeof path, "/proc/%d/exe", pid);
 	n = readlink(path, file, sizeof file - 1);
 	file[n > 0 ? n : 0] = '\0';
-	/* A program that an update has replaced on disk still counts. */
+	/* A process still matches if an update has replaced its executable on disk. */
 	if (n >= (ssize_t)sizeof deleted && strcmp(file + n - (sizeof deleted - 1), deleted) == 0)
 		file[n - (ssize_t)(sizeof deleted - 1)] = '\0';
 	if (file[0] &&
@@ -251,8 +251,8 @@ struct pid_file {
 };
 
 /*
- * The process that the PID file refers to. A pidfd reports its exit at once. PID reuse is detected
- * by the start time, which must stay the same as long as the file is unchanged.
+ * The process that the PID file refers to. A pidfd reports its exit at once. If the start time of
+ * the process changes while the PID file does not, the PID has been reused.
  */
 struct watched_process {
 	struct pid_file file;
@@ -307,8 +307,8 @@ static const char *watch_pid_file_process(struct monitor *m, const struct pid_fi
 		return errno == ESRCH || errno == EINVAL ? "is not running"
 							 : lowercase_strerror(errno);
 	/*
-	 * Test the pidfd after reading /proc. If the process has not exited by then, the data are
-	 * its own, and not those of a process that has reused the PID.
+	 * Test the pidfd after reading /proc. If the process is still running at that point, the
+	 * data cannot have come from another process that reused the PID.
 	 */
 	if (!read_proc_stat(file->pid, &stat) || has_process_exited(pidfd))
 		return "is not running";

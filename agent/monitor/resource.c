@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The built-in health check of a resource whose driver is not notified of failures. It runs a
- * program, such as an OCF agent, at the intervals that the program recommends. These are queried
- * each time the monitor starts.
+ * The built-in health check for resources whose drivers are not notified of failures. The check
+ * runs a program, such as an OCF agent, at the intervals that the program recommends. The intervals
+ * are queried each time the monitor starts.
  *
- * A check of greater depth (as in OCF_CHECK_LEVEL) that has never succeeded is meaningless, and is
- * skipped until the next start. The result "not running" counts as a failure at once, and a timeout
- * does when it occurs a second time. An inconclusive check, or one for which no child process was
- * free, changes nothing.
+ * If a deeper check (see OCF_CHECK_LEVEL) fails without ever having succeeded, it is skipped until
+ * the next start. The result "not running" is a failure at once, whereas a timeout is a failure
+ * only the second time. The status does not change if a check is inconclusive or no child process
+ * is available.
  */
 #include "include/resource.h"
 #include "agent/monitor/worker.h"
@@ -61,7 +61,7 @@ static void query_recommended_checks(const struct monitor *m, struct job_result 
 
 static void begin_resource_check(struct monitor *m);
 
-/* Makes the current check unable to trigger a recovery. Its failure is still reported. */
+/* Prevents the current check from triggering a recovery. A failure is still reported. */
 static void disable_recovery_for_this_check(struct monitor *m)
 {
 	struct check_schedule *schedule = m->priv;
@@ -106,10 +106,10 @@ static void on_check_job_done(struct monitor *m, const struct job_result *result
 }
 
 /*
- * Returns a start time that shortens this monitor's first interval by a fraction that differs for
- * each monitor. Groups start together, and running all their agents at the same moment in every
- * interval would cause load peaks. The fractions are multiples of the golden ratio, which keeps
- * them apart.
+ * Returns an adjusted start time that shortens the monitor's first interval. Groups start together,
+ * so their agents would otherwise all run at the same moment and cause load peaks. Each monitor's
+ * offset is derived from a different multiple of the golden ratio, which spreads the offsets
+ * evenly.
  */
 static ha_time stagger_first_interval(const struct monitor *m, ha_time now)
 {
@@ -151,10 +151,7 @@ static const struct check_job check_job = {.run = run_resource_check,
 					   .begun = on_check_job_started,
 					   .timeout_text = "no answer"};
 
-/*
- * Runs the most thorough check (the one of greatest depth) that is due. It also counts for all
- * checks of lesser depth.
- */
+/* Runs the deepest check that is due. This run also replaces the checks of lesser depth. */
 static void begin_resource_check(struct monitor *m)
 {
 	struct check_schedule *schedule = m->priv;

@@ -18,8 +18,8 @@
 #define PATH_VARIABLE "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 /*
- * Maximum number of output lines that are logged for one run of a program. Of any further lines,
- * only the last is used, as the reason for a failure.
+ * Maximum number of output lines that are logged for one run of a program. Further lines are not
+ * logged, but the last line still serves as the failure reason.
  */
 #define LINES_OF_RUN 10
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The userspace monitor checks that the node can still run programs. A child forks, uses memory,
- * and writes and reads a file; only then is a watchdog fed. If that does not happen within the
- * timeout, the watchdog resets the machine, regardless of the state of the monitor process.
+ * The userspace monitor checks that the node can still run programs. A child process forks,
+ * allocates memory, and writes and reads a file. The monitor feeds a watchdog only after these
+ * tests have passed. If they do not pass within the timeout, the watchdog resets the machine, even
+ * if the monitor process itself hangs.
  */
 #include "lib/util/watchdog.h"
 #include "agent/monitor/worker.h"
@@ -18,8 +19,8 @@
 #define MEMORY_BYTES (1024 * 1024)
 #define MARK_SIZE    64
 /*
- * How long, and at what interval, opening a busy watchdog device is retried. The device may still
- * be held by the monitor process of the previous configuration, which is exiting.
+ * Time limit and retry interval for opening a busy watchdog device. The device may still be held by
+ * the monitor process of the previous configuration, which is exiting.
  */
 #define BUSY_WAIT_US  (2 * USEC_PER_SEC)
 #define BUSY_PAUSE_US (100 * USEC_PER_MSEC)

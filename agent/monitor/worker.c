@@ -21,7 +21,10 @@
 
 #define TIMER_ACCURACY_US USEC_PER_MSEC
 #define COMMAND_PRIORITY  (-10)
-/* Interval and timeout of a resource's built-in check, until its agent has recommended others. */
+/*
+ * Default interval and timeout of a resource's built-in check. They apply until the resource
+ * agent's recommended values are known.
+ */
 #define BUILTIN_CHECK_US (60 * USEC_PER_SEC)
 
 /* The driver of each monitor type. */
@@ -267,8 +270,8 @@ int monitor_run_event_loop(const struct config *config)
 
 /*
  * Entry point of the monitor process. It reads the configuration from standard input. argv[1] is
- * the daemon's objects_hash; the process exits if its own differs, because the two would then
- * disagree about the indexes of the monitors.
+ * the daemon's objects_hash. The monitor process exits if it computes a different hash, because its
+ * monitor indexes would not match the daemon's.
  */
 int monitor_process_main(int argc, char **argv)
 {

@@ -110,7 +110,7 @@ struct monitor {
 	struct monitor_update update;	    /* holds a result that is waiting to be sent, if any */
 	bool stats_dirty;		    /* the statistics have changed since the last report */
 	char timeout_text[EVENT_TEXT_SIZE]; /* reported if the check times out */
-	/* the child process of the running check, or of an earlier one that has not exited */
+	/* the child process of the running check, or a child left over from an earlier check */
 	struct child *child;
 	bool child_is_current; /* `child` belongs to the running check */
 	/* the running check's job starts when the earlier check's child has exited */
@@ -142,8 +142,8 @@ struct check_job {
 	void (*begun)(struct monitor *m);
 	const char *timeout_text; /* reason to report on a timeout; see check_set_timeout_text() */
 	/*
-	 * Offset in struct monitor_config of a string, such as a unit name, that is put before
-	 * `timeout_text`; 0: none.
+	 * Optional prefix for `timeout_text`, such as a unit name, given as the offset of a string
+	 * field in struct monitor_config. 0 means no prefix.
 	 */
 	size_t subject_offset;
 };
@@ -171,8 +171,7 @@ extern const struct monitor_driver monitor_driver_fip, monitor_driver_ping, moni
 
 /*
  * Ends the running check. Unless the check succeeded, `format` gives the reason. The outcome
- * MONITOR_TIMED_OUT is also used for an inconclusive check, which counts like one that took too
- * long.
+ * MONITOR_TIMED_OUT is also used for an inconclusive check, which is treated like a timeout.
  */
 void check_finish(struct monitor *m, enum monitor_outcome outcome, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
@@ -191,8 +190,8 @@ bool check_is_running(const struct monitor *m);
 
 /*
  * check_update_timer() sets the monitor's timer to the next deadline of its schedule.
- * check_clean_up() releases what a check holds: its child process is terminated, and the next check
- * waits for it to exit. Both are for agent/monitor/worker.c.
+ * check_clean_up() releases a check's resources and terminates its child process; the next check
+ * waits until that child has exited. Both functions are meant for agent/monitor/worker.c.
  */
 void check_update_timer(struct monitor *m);
 void check_clean_up(struct monitor *m);
@@ -214,8 +213,8 @@ void child_pool_kill_all(struct worker *w);
 /* Terminates the child and its whole process group. */
 void child_pool_terminate(struct child *child);
 /*
- * Calls kill(-pid, number). It has its own file, so that a test can replace it to simulate
- * unkillable children.
+ * Calls kill(-pid, number). This function is in a separate source file so that a test can replace
+ * it to simulate unkillable children.
  */
 int child_signal_group(pid_t pid, int number);
 /* Sends a line to the monitor's log. Call this only from a job, in the child process. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Detects duplicates of configured floating IPs: assigned on this node by another program, or used
- * by another host on the network (G24).
+ * Detects conflicts with the configured floating IPs (G24). There is a conflict if another program
+ * has assigned such an address on this node, or another host on the network uses it.
  */
 #include "agent/node/address_conflict.h"
 
@@ -52,8 +52,9 @@ static bool group_runs_on_other_node(const struct address_conflicts *c, uint16_t
 }
 
 /*
- * Blocks a floating IP that another program keeps assigning here while its group runs elsewhere,
- * because each assignment would be announced to the whole network (K17).
+ * Blocks the traffic of a floating IP if another program keeps assigning the address on this node
+ * while the group runs elsewhere. Each assignment would otherwise be announced to the whole network
+ * (K17).
  */
 static void update_fip_muting(struct address_conflicts *c, uint16_t i, ha_time now)
 {
@@ -120,8 +121,8 @@ static bool is_arp_ignore_off(const char *interface)
 }
 
 /*
- * Returns whether the floating IP, if it is assigned to the loopback interface, would still be
- * answered by ARP on the interface where it normally belongs (IPv4 only).
+ * Returns whether the kernel would still answer ARP requests for the floating IP on its usual
+ * interface if the address were assigned to the loopback interface (IPv4 only).
  */
 static bool answers_arp_for_loopback_fip(const struct address_conflicts *c,
 					 const struct net_fip_config *fip)
@@ -162,8 +163,9 @@ bool conflicts_has_duplicate(const struct address_conflicts *c, uint16_t resourc
 #define PROBE_OPERATION_BIT 0x40000000u
 #define PROBE_WAIT_US	    (200 * USEC_PER_MSEC)
 /*
- * Minimum interval between two reports that a group's address has become free. A duplicate that
- * comes and goes more often is left to the core, which retries with backoff (G20).
+ * Minimum interval between two reports that a group's address has become free. If an address
+ * conflict comes and goes more often than this, the group is restarted only by the core's regular
+ * retries with backoff (G20).
  */
 #define FREED_HOLDOFF_US (300 * USEC_PER_SEC)
 
@@ -197,8 +199,8 @@ bool conflicts_on_probe_result(struct address_conflicts *c, const struct core_ev
 		return true;
 	core_get_group_info(c->ctx->core, group, now, &info);
 	/*
-	 * Leave a missing prerequisite in force. The event below would clear it, although it has
-	 * nothing to do with the address.
+	 * Do not post the event while a prerequisite is missing. The event would clear that
+	 * condition, which is unrelated to the address conflict.
 	 */
 	if (info.local_unmet_prereq == PREREQ_MISSING)
 		return true;

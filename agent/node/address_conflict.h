@@ -3,8 +3,8 @@
 #define HF_AGENT_NODE_ADDRESS_CONFLICT_H
 
 /*
- * Detects duplicates of configured floating IPs: assigned on this node by another program, or used
- * by another host on the network (G24).
+ * Detects conflicts with the configured floating IPs (G24). There is a conflict if another program
+ * has assigned such an address on this node, or another host on the network uses it.
  */
 
 #include "agent/daemon/context.h"
@@ -28,8 +28,8 @@ struct address_conflicts {
 /* Tells the core which floating IPs are assigned on this node by a program other than Holdfast. */
 void conflicts_scan_local(struct address_conflicts *conflicts);
 /*
- * Returns true if the floating IP has a duplicate. If `group_stopped` is true, another program may
- * assign the address on this node without that counting as a duplicate.
+ * Returns true if the floating IP has a duplicate. If `group_stopped` is true, an assignment of the
+ * address on this node by another program is ignored.
  */
 bool conflicts_has_duplicate(const struct address_conflicts *conflicts, uint16_t resource,
 			     bool group_stopped);
@@ -37,8 +37,9 @@ bool conflicts_has_duplicate(const struct address_conflicts *conflicts, uint16_t
 void conflicts_describe_group(struct address_conflicts *conflicts, uint16_t group,
 			      char ret[static EVENT_TEXT_SIZE]);
 /*
- * If `failed` is true, meaning that the group is down after failing on this node, probes for other
- * hosts that use the group's floating IPs. Tells the core when the last such host has gone.
+ * Probes for other hosts that use the group's floating IPs, and notifies the core once no host
+ * does. Probes are sent only if `failed` is true, which means that the group is down after a
+ * failure on this node.
  */
 void conflicts_probe_failed_group(struct address_conflicts *conflicts, uint16_t group, bool failed);
 /*

@@ -65,9 +65,9 @@ static int load_bpf_programs(struct bpf_datapath *k, uint64_t incarnation, uint6
 }
 
 /*
- * Returns whether the daemon can use the datapath after an attach with result `r`. The tolerated
- * errors mean that other BPF programs occupy the hook of the only interface, where Holdfast's
- * programs still work as far as they can.
+ * Returns whether the datapath is usable although attaching it returned `r`. An error is tolerated
+ * if it means that third-party BPF programs occupy the hook of the only interface. Holdfast's
+ * programs then run on a best-effort basis.
  */
 static bool is_tolerable_attach_error(int r)
 {
@@ -271,9 +271,9 @@ void datapath_on_heartbeat_sent(struct bpf_datapath *k, const struct heartbeat *
 	if (!k->programs)
 		return;
 	/*
-	 * Pass a new incarnation to the kernel only with its first heartbeat. For the peers, that
-	 * is when the incarnation begins, and it has been saved to disk by then (P1). A new
-	 * incarnation begins at start-up, and after `node stop` followed by `node start`.
+	 * Tell the kernel about a new incarnation only when its first heartbeat is sent. The peers
+	 * do not know the incarnation before then, and by then it has been saved to disk (P1). A
+	 * new incarnation begins at start-up, and after `node stop` followed by `node start`.
 	 */
 	if (k->incarnation != v->header.incarnation) {
 		k->incarnation = v->header.incarnation;

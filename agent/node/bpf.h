@@ -4,9 +4,9 @@
 
 /*
  * This node's BPF datapath (docs/design/kernel.md). This module loads the BPF programs at start-up
- * and passes the core's decisions to them. It also reads the lease from the kernel, which may have
- * renewed it, before the core would treat it as expired. If the programs cannot be loaded, the
- * daemon runs without them and these functions do nothing.
+ * and passes the core's decisions to them. Before the core treats the lease as expired, this module
+ * checks whether the kernel has renewed the lease. If the programs cannot be loaded, the daemon
+ * runs without them and these functions do nothing.
  */
 
 #include "agent/daemon/context.h"
@@ -111,8 +111,9 @@ bool datapath_mute_fip(struct bpf_datapath *kernel, const struct net_fip_config 
 /* Unblocks `fip`, or all blocked addresses if it is NULL. */
 void datapath_unmute_fip(struct bpf_datapath *kernel, const struct net_fip_config *fip);
 /*
- * Stops filtering the addresses that were retired or that a previous daemon protected, unless
- * services of their group may still run. None of these addresses may be on an interface.
+ * Removes from the lease filter the floating IPs that were retired or inherited from a previous
+ * daemon. An address stays filtered while services of its group may still run. The caller must
+ * ensure that these addresses are no longer assigned to an interface.
  */
 void datapath_prune_retired_fips(struct bpf_datapath *kernel, struct resources *resources);
 /*

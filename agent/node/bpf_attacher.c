@@ -22,8 +22,8 @@
 #define DEFER_US  (2 * USEC_PER_SEC) /* delay before attaching to a new container port (K13a) */
 #define AWAIT_US  (50 * USEC_PER_MSEC)
 /*
- * The child is restarted after this many checks without a report. This is a count and not a time,
- * because a frozen node stops both processes.
+ * The child is restarted after this many checks without a report. A time limit would be wrong here,
+ * because it would also expire when the whole node is paused.
  */
 #define MISSED_REPORTS_MAX 60
 #define MESSAGES_MAX	   64

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Decides when floating IPs are announced again, and uses events to report problems with this
- * node's interfaces to all nodes (docs/networks.md).
+ * Decides when to announce floating IPs again. This module also reports problems with the local
+ * network interfaces, as events that all nodes receive (docs/networks.md).
  */
 #include "agent/node/network.h"
 

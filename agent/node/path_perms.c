@@ -50,7 +50,8 @@ static int check_file_permissions(const char *label, const char *path)
 	char real[PATH_MAX], errmsg[SECRET_ERRMSG_SIZE];
 
 	/*
-	 * A relative path is not checked, because it means that an administrator is experimenting.
+	 * Relative paths are not checked, because they occur only when an administrator runs the
+	 * daemon by hand for testing.
 	 */
 	return path[0] == '/'
 		       ? fail_if_path_unsafe(secret_check_path_perms(path, false, real, errmsg),

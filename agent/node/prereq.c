@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Detects unmet prerequisites of groups on this node before the groups need to run here (G16). */
+/*
+ * Checks in advance whether this node meets the prerequisites of each group, so that problems are
+ * known before a failover (G16).
+ */
 #include "agent/node/prereq.h"
 
 #include "agent/node/bpf.h"
@@ -15,9 +18,9 @@
 /* delay before a check, because interface notifications come in bursts */
 #define SETTLE_US (20 * USEC_PER_MSEC)
 /*
- * How long a link must be up again before a group may move here. The delay gives the link of the
- * group's current node a chance to return too. It doubles whenever the link is lost again within
- * FLAP_WINDOW_US, up to LINK_HOLD_MAX_US.
+ * How long a restored link must stay up before a group may move to this node. The delay gives the
+ * link of the group's current node time to recover as well. The delay doubles, up to
+ * LINK_HOLD_MAX_US, each time the link fails again within FLAP_WINDOW_US.
  */
 #define LINK_HOLD_MIN_US (300 * USEC_PER_MSEC)
 #define FLAP_WINDOW_US	 (60 * USEC_PER_SEC)
@@ -32,8 +35,8 @@ struct finding {
 	uint64_t lost_us, outage_us;
 	char text[EVENT_TEXT_SIZE];
 	/*
-	 * While a clone instance waits, the checksum of `text`. It is used to report a changed
-	 * reason again.
+	 * The checksum of `text` while a clone instance is waiting. A different checksum means that
+	 * the reason has changed and must be reported again.
 	 */
 	uint32_t wait_checksum;
 };
@@ -91,9 +94,10 @@ static uint64_t link_loss_grace_us(const struct net_fip_config *fip)
 }
 
 /*
- * Returns whether floating IP `i` counts as unreachable on this node; `here` says that its group
- * runs here. A change that would move the group counts only after a delay: a loss on the group's
- * current node, or a recovery on another node. A change that lets the group stay counts at once.
+ * Returns whether floating IP `i` is considered unreachable on this node. `here` is true if its
+ * group runs on this node. Two changes could make the group move, and therefore take effect only
+ * after a delay: a loss of reachability on the group's current node, and a recovery on another
+ * node. Other changes take effect at once.
  */
 static bool is_fip_unreachable(struct prereqs *o, uint16_t i, bool here, ha_time now)
 {
@@ -123,9 +127,9 @@ static void record_reachability_change(struct fip_reachability *reach, bool lost
 }
 
 /*
- * Updates the reachability state of a floating IP. If other programs keep removing the address, or
- * the kernel rejects it, for so long that its group must move, the address counts as unreachable on
- * this node for LINK_HOLD_MAX_US afterwards.
+ * Updates the reachability state of a floating IP. Other programs may keep removing the address, or
+ * the kernel may reject it. If that lasts long enough to move the group, the address is considered
+ * unreachable on this node for a further LINK_HOLD_MAX_US.
  */
 static void update_fip_reachability(struct fip_reachability *reach,
 				    const struct net_fip_config *fip, bool linked, int error,
@@ -140,8 +144,8 @@ static void update_fip_reachability(struct fip_reachability *reach,
 }
 
 /*
- * Records the outage that clients saw on the group's node, even if it was too short to move the
- * group.
+ * Records how long clients could not reach the floating IP on the group's node. Outages that are
+ * too short to cause a failover are recorded too.
  */
 static void record_outage_duration(struct fip_reachability *reach, bool here, ha_time now,
 				   struct finding *finding)
@@ -167,7 +171,7 @@ static bool group_relies_on_lease_filter(const struct config *config, uint16_t g
 }
 
 /*
- * Checks the prerequisites of floating IP `i` and adds the result to `finding`. `here` says that
+ * Checks the prerequisites of floating IP `i` and adds the result to `finding`. `here` is true if
  * the resource's group runs on this node, or is about to.
  */
 static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time now,
@@ -180,7 +184,7 @@ static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time 
 	int error = net_fip_locate(o->net, r->fip, &place);
 
 	/*
-	 * Do not report a missing interface yet, because a resource that this one depends on may
+	 * Do not report a missing interface yet, because one of the floating IP's dependencies may
 	 * create it.
 	 */
 	if (error < 0 && r->n_deps > 0 &&
@@ -210,7 +214,7 @@ static bool may_run_here(const struct daemon_context *ctx, const struct group_co
 	return false;
 }
 
-/* Records as an unmet prerequisite that the local instance of clone `i` is not running (G44). */
+/* Records an unmet prerequisite: the local instance of clone `i` is not running (G44). */
 static void record_instance_not_running(const struct prereqs *o, uint16_t i,
 					struct finding *finding)
 {
@@ -222,10 +226,7 @@ static void record_instance_not_running(const struct prereqs *o, uint16_t i,
 	record_finding(finding, PREREQ_MISSING, text);
 }
 
-/*
- * Records as an unmet prerequisite that the local instance of clone `i` must not be promoted yet
- * (G48).
- */
+/* Records an unmet prerequisite: the local instance of clone `i` must not be promoted yet (G48). */
 static void record_instance_waiting(const struct prereqs *o, uint16_t i, struct finding *finding)
 {
 	char text[2 * EVENT_TEXT_SIZE];
@@ -236,8 +237,9 @@ static void record_instance_waiting(const struct prereqs *o, uint16_t i, struct 
 }
 
 /*
- * Records a failing watchdog as an unmet prerequisite of a group that needs one. The other nodes
- * would take over on the assumption that the watchdog has reset this node (W6).
+ * Records an unmet prerequisite if the group needs a watchdog and the watchdog is failing. Running
+ * the group here would be unsafe, because the other nodes take over on the assumption that the
+ * watchdog has reset this node (W6).
  */
 static void check_watchdog_prereq(const struct prereqs *o, uint16_t g, struct finding *finding)
 {
@@ -301,7 +303,7 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 		return;
 	if (info.unmet_prereq[o->ctx->self] == PREREQ_DISK_IN_USE)
 		/*
-		 * a disk in use outranks all other findings, and the core detects it itself (G30)
+		 * a disk that is in use takes precedence, and the core already knows about it (G30)
 		 */
 		return;
 	o->wait_checksum[g] = finding.wait_checksum;

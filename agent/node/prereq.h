@@ -2,7 +2,10 @@
 #ifndef HF_AGENT_NODE_PREREQ_H
 #define HF_AGENT_NODE_PREREQ_H
 
-/* Detects unmet prerequisites of groups on this node before the groups need to run here (G16). */
+/*
+ * Checks in advance whether this node meets the prerequisites of each group, so that problems are
+ * known before a failover (G16).
+ */
 
 #include "agent/node/address_conflict.h"
 #include "agent/node/bpf.h"
@@ -11,7 +14,10 @@
 #include "include/ipc/status_shm.h"
 #include "include/store.h"
 
-/* Tracks whether clients can reach a floating IP on this node, or could if it were here. */
+/*
+ * Tracks whether clients can reach a floating IP on this node. If the address is not assigned here,
+ * tracks whether it would be reachable after a failover.
+ */
 struct fip_reachability {
 	bool lost;
 	ha_time since;	    /* time of the last change; zero: before this daemon first checked */
@@ -42,7 +48,7 @@ void prereq_check_all(struct prereqs *obstacles);
 void prereq_schedule_check(struct prereqs *obstacles, ha_time now);
 
 /*
- * Stores the message from an event, of any node, that reports an unmet prerequisite. At start-up,
+ * Stores the event's message if the event reports an unmet prerequisite on any node. At start-up,
  * prereq_replay_events() does the same for the stored events.
  */
 void prereq_apply_event(struct prereqs *obstacles, const struct event *event);

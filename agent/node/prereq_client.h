@@ -28,8 +28,8 @@ struct prereq_scan {
 /* Starts a scan if one is due. */
 void prereq_scan_start_if_due(struct prereq_scan *missing, ha_time now);
 /*
- * Returns a message about a missing prerequisite of a stopped resource, or about missing space for
- * a running one. Returns NULL if none is known.
+ * Returns a message that describes what the resource lacks: a prerequisite if the resource is
+ * stopped, or free space if it is running. Returns NULL if no problem is known.
  */
 const char *prereq_scan_get_message(const struct prereq_scan *missing, uint16_t resource,
 				    bool runs);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Stores each node's messages about unmet prerequisites and failed groups. They appear in the
- * status, and in the reply to a command that such a problem blocks.
+ * Stores each node's messages about unmet prerequisites and failed groups. The messages appear in
+ * the status, and in the reply when a command is refused because of such a problem.
  */
 #include "agent/node/prereq.h"
 

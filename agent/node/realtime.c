@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Protects the event loop from a busy machine, with real-time scheduling and locked memory. */
+/*
+ * Keeps the event loop responsive on an overloaded machine by using real-time scheduling and locked
+ * memory.
+ */
 #include "agent/node/realtime.h"
 
 #include <errno.h>
@@ -38,7 +41,7 @@ static __attribute__((noinline)) void prefault_stack(void)
 		page[i] = 0;
 }
 
-/* Returns whether this line of /proc/self/maps is code that a failover executes. */
+/* Returns whether this line of /proc/self/maps describes code that runs during a failover. */
 static int is_failover_code_mapping(const char *line, uintptr_t *ret_start, uintptr_t *ret_end)
 {
 	static const char *const names[] = {"/holdfastd", "/libnl-", "/libc.so", "/libnettle"};

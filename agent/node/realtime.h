@@ -2,7 +2,10 @@
 #ifndef HF_AGENT_NODE_REALTIME_H
 #define HF_AGENT_NODE_REALTIME_H
 
-/* Protects the event loop from a busy machine, with real-time scheduling and locked memory. */
+/*
+ * Keeps the event loop responsive on an overloaded machine by using real-time scheduling and locked
+ * memory.
+ */
 
 #include "lib/util/cleanup.h"
 

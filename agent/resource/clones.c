@@ -60,7 +60,10 @@ uint64_t resources_instance_timeout_us(const struct resource_command *cmd)
 {
 	if (!cmd->stop)
 		return cmd->config->start_timeout_us;
-	/* A demotion that hangs must leave time to stop the instance instead (G43). */
+	/*
+	 * A demotion gets only part of the stop timeout, so that there is still time to stop the
+	 * instance if the demotion hangs (G43).
+	 */
 	return cmd->config->stop_timeout_us / (cmd->role_change ? 2 : 1);
 }
 
@@ -275,8 +278,8 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 			       timed_out ? "the resource agent does not respond" : text);
 	}
 	/*
-	 * Log the reason, because for a promoted instance it is not reported as an unmet
-	 * prerequisite.
+	 * Log the reason here. It is normally reported as an unmet prerequisite, but not for a
+	 * promoted instance.
 	 */
 	if (code == RECONCILE_NO_START && s->instance.promoted)
 		r->ctx.log_event(EVENT_RESOURCE_CHECK, index, s->wait_reason, r->ctx.userdata);

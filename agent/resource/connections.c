@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Driver for the tracked connections of a firewall or NAT router. The connections of the previous
- * owner are loaded into the kernel before the floating IPs come up. conntrackd replicates them, and
- * a helper program talks to it.
+ * owner are loaded into the kernel before the floating IPs come up. conntrackd replicates the
+ * connections, and this driver controls conntrackd through a helper program.
  */
 #include "include/ipc/disk.h"
 #include "agent/resource/env.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Driver for file systems on shared disks, which one node at a time may mount. Disk I/O can hang,
- * so holdfast-disk does the work.
+ * Driver for file systems on shared disks. Only one node at a time may mount such a file system.
+ * Disk I/O can hang, so holdfast-disk does the work.
  */
 #include "include/ipc/disk.h"
 #include "include/scsi_pr.h"
@@ -218,7 +218,7 @@ static void escape_udev_label(const char *label, char *ret, size_t size)
 }
 
 /*
- * Returns whether a former owner is certain to be unable to write to the disk. That is so if the
+ * Returns whether the storage itself prevents writes by a former owner. This is the case if the
  * disk uses a SCSI reservation or is a replicated volume (E5, U10).
  */
 static bool is_self_fencing(const struct resource_config *r)

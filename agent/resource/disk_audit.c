@@ -73,8 +73,9 @@ static struct env_builder begin_audit_argv(const char *program, const char *devi
 }
 
 /*
- * Returns whether `r` depends, directly or indirectly, on a resource of this type. If `type` is
- * NULL, any type that can create a device matches (by an iSCSI login or cryptsetup, for example).
+ * Returns whether `r` depends, directly or indirectly, on a resource of this type. A NULL `type`
+ * matches every resource type that could create a device, for example by logging in to an iSCSI
+ * target or running cryptsetup.
  */
 static bool depends_on_type(const struct config *config, const struct resource_config *r,
 			    const struct resource_type *type)

@@ -51,8 +51,8 @@ static void record_longest_timeout(struct disk_io_timeout *ret, const char *path
 }
 
 /*
- * Takes the session recovery timeout of an iSCSI disk into account, because I/O also waits for
- * that. The session name is taken from the device's sysfs path.
+ * Takes the session recovery timeout of an iSCSI disk into account, because I/O also blocks during
+ * session recovery. The session name is taken from the device's sysfs path.
  */
 static void scan_iscsi_timeout(const char *sys, const char *disk, struct disk_io_timeout *ret)
 {

@@ -454,8 +454,9 @@ static int stop_fip(const struct resource_command *cmd)
 }
 
 /*
- * Fails the start, and returns true, if the resources on which the floating IP depends have not
- * created its interface. A floating IP without dependencies waits for the interface instead (G16).
+ * Checks that the floating IP's dependencies have created its interface. If the interface is
+ * missing, fails the start and returns true. A floating IP without dependencies waits for its
+ * interface instead (G16).
  */
 static bool fail_if_interface_missing(const struct resource_command *cmd)
 {

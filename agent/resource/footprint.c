@@ -2,8 +2,9 @@
 /*
  * Determines the footprint of a resource: the mounts, addresses and login sessions (items) that
  * belong to it. The kernel does not say which process created a mount or an address. An item
- * therefore belongs to a resource if the resource declares it, or if it appeared during the start
- * and nothing else explains it. This file only reads mounts and addresses, and never removes one.
+ * therefore belongs to a resource if the resource declares it, or if it appeared during the
+ * resource's start and has no other known origin. This file only reads mounts and addresses, and
+ * never removes one.
  */
 #include "agent/resource/footprint.h"
 
@@ -34,13 +35,13 @@
 #define SCRIPT_MAX    ((size_t)256 << 10)
 #define LOOPBACK      1 /* index of the loopback interface in every network namespace */
 /*
- * How often, and at what interval, the check after a stop is repeated. The kernel may release a
- * device only shortly after the last process that used it has exited.
+ * Number of retries, and the interval between them, for the check that a stopped resource has left
+ * nothing behind. The kernel may need a moment to release a device after its last user has exited.
  */
 #define SETTLE_TRIES 10
 #define SETTLE_US    50000
 /*
- * How often the check after a stop is repeated if the resource has a login session. An init script
+ * Number of retries of the check after a stop if the resource has a login session. An init script
  * often returns as soon as it has signalled its server, before the server has exited.
  */
 #define SESSION_TRIES ((int)(PROC_REMAINING_GRACE_US / SETTLE_US))
@@ -180,8 +181,9 @@ bool footprint_parse_mount(char *line, struct footprint_item *ret)
 }
 
 /*
- * Lists the login sessions opened by su, runuser or sudo. If a script enters such a session, its
- * reaper process still tracks it. If a systemd unit does, nothing tracks its processes.
+ * Lists the login sessions opened by su, runuser or sudo. Processes that a script starts in such a
+ * session are still tracked by the script's reaper. Processes that a systemd unit starts there
+ * leave the unit's cgroup and are no longer tracked.
  */
 static int read_login_sessions(struct items *ret)
 {
@@ -428,8 +430,8 @@ static bool is_system_mount(const struct items *record, const struct footprint_i
 }
 
 /*
- * Returns whether, before the resource started, this file system was already mounted somewhere, or
- * this interface already had an address of this family.
+ * Returns whether the snapshot taken before the resource started contains a related item: a mount
+ * of the same file system, or an address of the same family on the same interface.
  */
 static bool baseline_has_related_item(const struct items *record, const struct footprint_item *item)
 {
@@ -487,11 +489,12 @@ static bool assign_new_item_to_footprint(const struct query *query, const struct
 }
 
 /*
- * Computes the footprint of the resource: the items in its footprint file, plus those that have
- * appeared since the snapshot taken before its start (the baseline), if that has not been evaluated
- * yet. A baseline remains unevaluated if the start fails or holdfastd dies. It expires, because
- * changes long after the start are more likely to be an administrator's. The strings of *ret point
- * into `record` and `kernel`.
+ * Computes the footprint of the resource, which normally consists of the items in its footprint
+ * file. The strings in *ret point into `record` and `kernel`.
+ *
+ * If the start failed or holdfastd died, the file still holds the snapshot taken before the start
+ * (the baseline). Items that have appeared since the baseline are then included too. The baseline
+ * expires after a while, because later changes were probably made by an administrator.
  */
 static int compute_footprint(const struct query *query, const struct items *record,
 			     const struct items *kernel, struct items *ret)
@@ -543,8 +546,9 @@ static bool other_resource_claims_item(const struct query *query, const char *re
 
 /*
  * Returns whether another resource is responsible for this mount, address or session. Resources
- * that start at the same time record each other's items. Such an item is checked when the last of
- * them stops, unless only one of them names it.
+ * that start at the same time record each other's items. If only one of those resources names the
+ * item, the item belongs to that resource. Otherwise the item is checked when the last of the
+ * resources stops.
  */
 static bool belongs_to_other_resource(const struct query *query, const struct footprint_item *item)
 {
@@ -615,8 +619,8 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 }
 
 /*
- * Returns the number of the block device that the parameter `device` of the Filesystem agent names,
- * or 0 if it is unknown or there is none.
+ * Resolves the `device` parameter of the Filesystem agent to a block device number. Returns 0 if
+ * the parameter does not name a known block device.
  */
 static uint64_t resolve_device(const char *spec)
 {

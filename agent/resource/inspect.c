@@ -40,7 +40,10 @@ static bool disk_helper_reports_failure(char **argv, char ret_errmsg[static PROC
 	return watch.result.outcome == PROC_EXITED && watch.result.code == DISK_FAILED;
 }
 
-/* Tests whether the disks can be reserved, before a failover needs that. */
+/*
+ * Tests in advance that the disks support SCSI reservations, so that a failover does not run into
+ * the problem first.
+ */
 static void test_reservation(const struct config *config, const struct resource_config *r,
 			     struct config_report *report)
 {

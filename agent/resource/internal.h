@@ -49,7 +49,7 @@ struct clone_state {
 	char errmsg[EVENT_TEXT_SIZE];
 	/* Results of the driver's last periodic check of the instance (reconciliation, G48). */
 	bool may_start, ready;
-	bool reported_ready; /* the value of `ready` of which the daemon has been told */
+	bool reported_ready; /* the value of `ready` that was last reported to the daemon */
 	bool storage_full;   /* `wait_reason` is only a warning about a state directory */
 	bool timed_out;	     /* the last reconciliation timed out */
 	ha_time reconcile_at;
@@ -57,8 +57,8 @@ struct clone_state {
 };
 
 /*
- * Whether the monitor action of a resource can be believed. It becomes suspect when it reports
- * "running" on a node where the resource was not started (G22a).
+ * Whether the results of a resource's monitor action are reliable. The monitor becomes suspect if
+ * it reports "running" on a node where the resource was not started (G22a).
  */
 enum monitor_trust {
 	MONITOR_TRUSTED,
@@ -133,7 +133,10 @@ void resources_post_found(struct resources *r, uint16_t index, enum unmanaged_st
 void resources_post_lost(struct resources *r, uint16_t index, const char *text);
 
 /* ---- verify.c (G33 to G35). A function returns true if verify.c handles the request. ---- */
-/* Starts the job that records the node's mounts and addresses. The driver is called after it. */
+/*
+ * Starts the job that records the node's mounts and addresses. The driver starts the resource once
+ * the job has finished.
+ */
 bool verify_before_start(struct resources *r, uint16_t index, const struct resource_command *cmd);
 /*
  * Starts a job that verifies the driver's result, if one is needed. Returns 1 if a job was started,
@@ -149,8 +152,8 @@ struct verification *verify_collect_job(struct resources *r, uint32_t job,
 /* Aborts the verification job of this operation. The operation still reports a result. */
 bool verify_abort_job(struct resources *r, uint16_t index, uint32_t operation);
 /*
- * Defers the report that the resource has failed until the pending result of its start has been
- * reported.
+ * If the result of the resource's start has not been reported yet, holds back the report of its
+ * failure until then.
  */
 bool verify_defer_failure_report(struct resources *r, uint16_t index, const char *text);
 /* Ends the verification job of the resource with this number, without reporting a result. */
@@ -160,7 +163,7 @@ void verify_cancel_job(struct resources *r, uint16_t number);
 void clones_execute_action(struct resources *r, const struct core_action *action);
 /* Handles the result of a start, stop, promotion or demotion of the clone instance. */
 void clones_on_step_done(struct resources *r, uint16_t index, uint8_t result, const char *text);
-/* Continues with the clone instance after a probe that did not find it stopped. */
+/* Resumes managing the clone instance after a probe with any result other than "stopped". */
 void clones_on_probe_done(struct resources *r, uint16_t index);
 void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct proc_result *end,
 			      const char *text);

@@ -29,8 +29,9 @@ static bool is_type_in_list(const char *type, const char *const *types, size_t n
 }
 
 /*
- * Returns whether mount options such as "rw,noatime" allow writing. The options of the mount count,
- * not those of the file system, which may be read-only at one mount point only.
+ * Returns whether mount options such as "rw,noatime" allow writing. Pass the per-mount options
+ * rather than the superblock options, because a file system can be read-only at one mount point and
+ * writable at another.
  */
 static bool has_rw_option(const char *options)
 {

@@ -219,7 +219,10 @@ static enum clone_replication get_replication(const struct resource_config *reso
 								  : REPLICATION_UNVERIFIED;
 }
 
-/* Fills `argv`, which may point into `path` afterwards, with the resource's replication check. */
+/*
+ * Fills `argv` with the command line of the resource's replication check. `path` is a buffer for
+ * the program's path, and `argv` may point into it.
+ */
 static void get_check_command(const struct ocf_priv *priv, char *argv[static CONFIG_ARGV_MAX],
 			      char path[static PATH_MAX])
 {
@@ -229,7 +232,10 @@ static void get_check_command(const struct ocf_priv *priv, char *argv[static CON
 		argv[i] = priv->replication_check[i];
 	if (priv->replication_check || !shipped)
 		return;
-	/* A missing check must fail when it is run, and must not prevent a stop or a demotion. */
+	/*
+	 * A missing check program is not an error here, because that would prevent a stop or a
+	 * demotion. The check fails later, when it is run.
+	 */
 	if (program_find_executable(shipped, path) < 0)
 		(void)snprintf(path, PATH_MAX, "/usr/libexec/holdfast/%s", shipped);
 	argv[0] = path;
@@ -331,7 +337,10 @@ const char *ocf_exit_to_string(int code)
 	return code >= 0 && code <= OCF_NOT_RUNNING ? texts[code] : NULL;
 }
 
-/* Adds the meaning to an exit code that the standard defines. */
+/*
+ * Describes how the agent exited, including the meaning of the exit code if the OCF standard
+ * defines one.
+ */
 const char *ocf_describe_exit(const struct proc_result *end, char buf[static EVENT_TEXT_SIZE])
 {
 	const char *meaning = end->outcome == PROC_EXITED ? ocf_exit_to_string(end->code) : NULL;

@@ -97,7 +97,8 @@ static bool shares_squid_port(const struct config *config, const struct resource
 
 /*
  * Returns whether the resource is the default Postfix instance. The bug also needs a second
- * instance on the node, but that need not be a resource, so it cannot be checked here.
+ * instance on the node, which is not checked here because that instance may run outside the
+ * cluster.
  */
 static bool is_default_postfix(const struct config *, const struct resource_config *resource)
 {

@@ -43,8 +43,8 @@ static const struct config_key keys[] = {
 /* clang-format on */
 
 /*
- * The ID depends on the name and the data directory. If either changes, the cluster no longer knows
- * which replica is the newest.
+ * Returns the configuration of the database. The database ID is derived from the name and the data
+ * directory. If either changes, the cluster no longer knows which replica is the newest.
  */
 static struct database_config get_database_config(const struct resource_config *r)
 {
@@ -160,7 +160,7 @@ const struct resource_type resource_postgres = {
 	.priv_size = sizeof(struct postgres_priv),
 	.check = check_postgres_config,
 	.database = get_database_config,
-	.is_self_fencing = always_true, /* a node that has lost it acknowledges no commit (U21) */
+	.is_self_fencing = always_true, /* a former primary cannot acknowledge commits (U21) */
 	.is_promotable = always_true,
 	.start_stop = run_postgres_helper,
 	.error_prefix = {"cannot run " POSTGRES_PROGRAM, "cannot run " POSTGRES_PROGRAM},

@@ -133,9 +133,9 @@ static void test_monitor_after_stop(struct resources *r, uint16_t index)
 }
 
 /*
- * Reports the result of a probe to the core. A resource that is not running is reported twice: as
- * failed, and as not running unmanaged. Only the core knows which of the two reports changes its
- * state.
+ * Reports the result of a probe to the core. If the resource is not running, two events are posted:
+ * one says that the resource has failed, and the other that no unmanaged instance is running. Only
+ * the core knows whether the resource should be running, and so which event applies.
  */
 static void handle_probe_result(struct resources *r, uint16_t index, uint8_t result,
 				const char *text)
@@ -199,8 +199,8 @@ static uint16_t find_index_by_operation(const struct resources *r, uint32_t oper
 }
 
 /*
- * Returns whether this is a failed stop that may count as successful, because whatever remains of
- * the resource can never harm the next owner (U10, E13).
+ * Returns whether a failed stop can be treated as successful. That is allowed if the remains of the
+ * resource cannot harm the next owner (U10, E13).
  */
 static bool is_failed_stop_harmless(const struct resources *r, uint16_t index, uint8_t result)
 {
@@ -369,8 +369,8 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 				    .urgent = cmd->context.urgent,
 				    .number = cmd->number};
 	/*
-	 * Floating IPs run no program and need no context. Skipping it saves time if there are
-	 * many.
+	 * Floating IPs run no program, so they need no context. Not building it saves time in a
+	 * group with many addresses.
 	 */
 	if (!type->is_address)
 		r->ctx.describe(index, &cmd->context, r->ctx.userdata);

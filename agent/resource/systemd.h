@@ -83,7 +83,8 @@ _must_check_ int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t o
 					     const char *unit, const char *program);
 /*
  * Watches `unit`, and calls the callback `lost` whenever the unit stops and is not restarted at
- * once, except during an operation by Holdfast. `number` is the caller's key for the watch.
+ * once. Stops during Holdfast's own operations are ignored. `number` is the caller's key for the
+ * watch.
  */
 void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *unit);
 /*

@@ -96,8 +96,8 @@ void systemd_fail_operation(struct unit_operation *op, const char *format, ...)
  */
 const char *systemd_read_string_reply(sd_bus_message *m);
 /*
- * Return whether the ActiveState of a unit means stopped, or running. In any other state, the unit
- * is starting or stopping.
+ * systemd_is_stopped() and systemd_is_running() classify a unit's ActiveState. If both return
+ * false, the unit is starting or stopping.
  */
 bool systemd_is_stopped(const char *state);
 bool systemd_is_running(const char *state);

@@ -30,8 +30,8 @@ struct unit_watch {
 	sd_bus_slot *main_pid_call;
 	bool isolation_lost; /* the previous check found the unit no longer isolated */
 	/*
-	 * the times since which the unit has been active and has been restarting; HA_TIME_NEVER if
-	 * it is not in that state
+	 * When the unit became active, and when it began restarting. Each is HA_TIME_NEVER while
+	 * the unit is not in that state.
 	 */
 	ha_time active_since, restarts_since;
 };
@@ -42,8 +42,8 @@ struct unit_watch {
  */
 #define RESTART_US (500 * USEC_PER_MSEC)
 /*
- * A unit counts as failed if systemd keeps restarting it for this long, and it never stays active
- * for this long. Without this limit, systemd would restart some units forever.
+ * A unit is considered failed after this long in a restart loop. The loop ends only when the unit
+ * stays active for the same period. Without this limit, systemd would restart some units forever.
  */
 #define RESTART_LOOP_US	   (20 * USEC_PER_SEC)
 #define ISOLATION_CHECK_US (20 * USEC_PER_SEC)

@@ -30,8 +30,8 @@ void resources_report_driver_outcome(struct resources *resources, uint16_t numbe
 				     const char *text);
 void resources_report_lost(struct resources *resources, uint16_t number, const char *text);
 /*
- * Call this when a resource was started or stopped outside Holdfast. It is ignored for a resource
- * that the daemon has started, which is watched by other means.
+ * Call this when a resource was started or stopped outside Holdfast. The call is ignored for
+ * resources that the daemon has started, because those are already being watched.
  */
 void resources_on_external_change(struct resources *resources, uint16_t index);
 /*
@@ -43,10 +43,10 @@ void resources_log_event(struct resources *resources, uint16_t number, enum even
 			 const char *text);
 
 /*
- * Ready-made parts of the driver callbacks `start_stop` and `evaluate_probe`, for helper programs
- * with the exit codes of include/ipc/disk.h. The first function runs the program and frees `argv`,
- * which is NULL if the program is missing. The second translates the program's exit into a probe
- * result.
+ * Shared implementations of the driver callbacks `start_stop` and `evaluate_probe`, for helper
+ * programs with the exit codes of include/ipc/disk.h. The first function runs the program and frees
+ * `argv`, which is NULL if the program is missing. The second translates the program's exit into a
+ * probe result.
  */
 _must_check_ int resources_run_storage_helper(const struct resource_command *cmd, char **argv);
 enum resource_probe_result resources_parse_storage_exit(const struct proc_result *end);
@@ -66,8 +66,8 @@ void resource_check_drbd_config(const struct config *config, const char *directo
 				struct config_report *report);
 
 /*
- * Ready-made parts of the driver callbacks `start_stop` and `kill`, for resource types that run
- * programs. The caller fills in the fields argv, env, user and secrets of `program`. If env is
+ * Shared implementations of the driver callbacks `start_stop` and `kill`, for resource types that
+ * run programs. The caller fills in the fields argv, env, user and secrets of `program`. If env is
  * NULL, the result is -ENOMEM.
  */
 _must_check_ int resources_run_program(const struct resource_command *cmd,

@@ -107,8 +107,8 @@ static bool must_restore_multipath_queueing(const struct config *config,
 
 /*
  * Returns whether a resource of the group is being stopped or demoted. The periodic check must
- * continue during that time: the disk can become due to stop while a service already hangs in its
- * own stop, and no new operation would then call unblock_schedule_check().
+ * continue during that time. The core may decide to stop the disk while the stop of a service is
+ * already hanging, and in that case nothing else would call unblock_schedule_check().
  */
 static bool has_stop_in_progress(const struct resources *r, uint16_t group)
 {
@@ -120,8 +120,8 @@ static bool has_stop_in_progress(const struct resources *r, uint16_t group)
 }
 
 /*
- * Disables or restores multipath queueing for one disk, depending on whether the disk is due to
- * stop. Returns whether the disk must be checked again.
+ * Disables multipath queueing for a disk that the core wants stopped, and restores it otherwise.
+ * Returns whether the disk must be checked again.
  */
 static bool update_multipath_queueing(struct unblock *u, uint16_t index)
 {

@@ -5,8 +5,8 @@
 /*
  * Keeps the stop of a group from hanging on a multipath device that has lost all its paths
  * (docs/disk-stop.md, E14 and E15). The services that use a disk stop before it, and cannot exit
- * while their I/O is queued. Queued I/O is therefore made to fail as soon as the disk is due to
- * stop, and not only when its own stop begins.
+ * while their I/O is queued. Queued I/O is therefore made to fail as soon as the core decides to
+ * stop the disk, before the disk's own stop operation begins.
  *
  * A periodic check compares the core's target state with the journal that holdfast-disk keeps in
  * the run directory. There is no other state, so a daemon that was killed or restarted continues

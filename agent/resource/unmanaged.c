@@ -117,9 +117,9 @@ static bool has_mount_resources(const struct unmanaged_scan *o)
 }
 
 /*
- * Starts a process that waits for the mount table to change. The daemon cannot wait for that
- * itself: the kernel signals a change only to the first poll, and in the daemon that would be the
- * event loop's own, which cannot identify the source.
+ * Starts a process that waits for the mount table to change. The daemon cannot watch the table
+ * itself, because the kernel reports each change to only one poll call. The event loop's outer poll
+ * would consume the notification without identifying its source.
  */
 static void start_mount_watcher(struct unmanaged_scan *o)
 {

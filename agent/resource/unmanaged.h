@@ -3,8 +3,9 @@
 #define HF_AGENT_RESOURCE_UNMANAGED_H
 
 /*
- * Detects resources that were started or mounted on this node outside Holdfast (G22, G30). Drivers
- * that are notified of that call resources_on_external_change(); this module polls the others.
+ * Detects resources that were started or mounted on this node outside Holdfast (G22, G30). A driver
+ * that receives notifications of such changes calls resources_on_external_change(). This module
+ * polls the resources of all other drivers.
  */
 
 #include "include/resource.h"

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The jobs that compare what a driver reports with the kernel (rules G33 to G35). Each is a stage
- * of the operation that it belongs to, and falls within the time limit of that operation:
+ * Jobs that verify a driver's result against the kernel's mounts, addresses and processes (rules
+ * G33 to G35). Each job is one stage of an operation, and counts towards that operation's timeout.
  *
- *   start:  before, driver, after (if the driver succeeded)
- *   stop:   driver, verify (if the driver succeeded)
- *   probe:  driver, probe (unless the driver found the resource running)
+ * A start runs the stage "before", then the driver, and after a success the stage "after". A stop
+ * runs the driver, and after a success the stage "verify". A probe runs the driver, and then the
+ * stage "probe" unless the driver found the resource running.
  */
 #include "agent/resource/env.h"
 #include "agent/resource/footprint.h"
@@ -22,8 +22,8 @@
 #define OBSERVE_US (5 * USEC_PER_SEC)
 #define VERIFY_US  (20 * USEC_PER_SEC)
 /*
- * A new mount or address is attributed to a resource's start until this long after its timeouts.
- * The margin allows for a daemon restart.
+ * A new mount or address is attributed to a resource's start if it appears within the resource's
+ * timeouts plus this margin. The margin allows for a daemon restart.
  */
 #define WINDOW_US (60 * USEC_PER_SEC)
 

@@ -4,9 +4,9 @@
 
 /*
  * Selects the network link that connects the two replicas of a volume (docs/design/volumes.md,
- * U9b). Each node chooses independently, so a disagreement only delays the connection. Both nodes
- * see the same heartbeats; if they still disagree, one stays on its link while the other tries all
- * links in turn. This module does no I/O.
+ * U9b). Each node chooses independently from the heartbeats that it sees, so the nodes normally
+ * agree. A disagreement only delays the connection: one node stays on its link while the other
+ * tries all links in turn. This module does no I/O.
  */
 
 #include "include/cluster.h"
@@ -31,8 +31,12 @@ struct link_select_input {
 	uint8_t working;     /* bit k: heartbeats pass in both directions on link k */
 	uint8_t receiving;   /* bit k: this node receives heartbeats on link k */
 	uint64_t silence_us; /* time since the peer's last heartbeat */
-	bool late;	     /* heartbeats are late on all links, so no single link has failed */
-	uint8_t previous;    /* the previous daemon's link, 1-based; 0: unknown */
+	/*
+	 * heartbeats are late on all links, which does not indicate the failure of a particular
+	 * link
+	 */
+	bool late;
+	uint8_t previous; /* the previous daemon's link, 1-based; 0: unknown */
 	bool connected;
 	bool disconnected;   /* the replicas are known not to be connected */
 	bool should_connect; /* connecting is allowed, and the other replica is present */

@@ -145,8 +145,8 @@ static void reconfigure_helper(struct path_monitor *s, ha_time now)
 }
 
 /*
- * Starts the helper if that is due, and terminates it if it has stopped reporting. Returns true if
- * there has been no report for too long, so that the state of the paths is unknown.
+ * Starts the helper when its start is due, and terminates it if it has stopped reporting. Returns
+ * true if there has been no report for too long, so that the state of the paths is unknown.
  */
 static bool supervise_helper(struct path_monitor *s, ha_time now)
 {

@@ -4,8 +4,8 @@
 
 /*
  * Monitors the paths from this node to its shared disks (docs/storage-paths.md). `holdfast-disk
- * paths` checks them. This module turns its reports into unmet prerequisites, input for the core,
- * and events that tell all nodes the path counts. Nothing here blocks.
+ * paths` checks the paths. From its reports, this module derives unmet prerequisites and input for
+ * the core. It also publishes the path counts to all nodes as events. Nothing here blocks.
  */
 
 #include "agent/storage/path_report.h"
@@ -47,9 +47,9 @@ void path_monitor_reload(struct path_monitor *storage);
 /* Call this at least once per second. Supervises the process and reports changes. */
 void path_monitor_update(struct path_monitor *storage, ha_time now);
 /*
- * Returns the storage problem that keeps the resource from starting on this node or, if `here` says
- * that its group runs here, from continuing to run. Returns NULL if there is none. The text is
- * valid until the next report.
+ * Returns the storage problem that prevents the resource from starting on this node, or NULL if
+ * there is none. If `here` is true, the group already runs on this node, and only a problem that
+ * prevents it from continuing is returned. The text is valid until the next report.
  */
 const char *path_monitor_resource_blocker(const struct path_monitor *storage, uint16_t resource,
 					  bool here);

@@ -21,7 +21,7 @@ struct directive_state {
 	uint32_t chosen, change, number;
 	node_mask members, in_record, unusable;
 	uint8_t peer;
-	uint8_t working_links; /* to `peer`, one bit per link */
+	uint8_t working_links; /* the working links to `peer`, one bit per link */
 	bool follow, stale, maybe_stale, recorded, stays_online;
 	uint8_t padding[1];
 };
@@ -32,7 +32,10 @@ struct pg_replica {
 	int fd;	     /* socket to the replica's supervisor; -1: not connected */
 	sd_event_source *source;
 	ha_time connect_at;
-	/* its replica_state is REPLICA_UNKNOWN until the first report */
+	/*
+	 * the supervisor's last report; replica_state is REPLICA_UNKNOWN until the first one
+	 * arrives
+	 */
 	struct postgres_report report;
 	struct directive_state last_sent;
 	bool needs_resend;	  /* the whole directive must be sent again */
@@ -166,7 +169,10 @@ static void log_changed_warnings(const struct pg_replica *replica,
 	}
 }
 
-/* Other nodes learn of warnings through events, so a new member needs them repeated. */
+/*
+ * Logs the replica's warnings again when a node has joined, because other nodes learn of warnings
+ * only through events.
+ */
 static void repeat_warnings_for_new_members(struct pg_replica *replica, ha_time now)
 {
 	struct core_self_info self;
@@ -285,7 +291,10 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 	state.members = self.view.epoch ? self.view.members & peers : peers;
 	state.in_record = info.desired.up_to_date;
 	state.unusable = find_unusable_replicas(&info, peers);
-	/* Without a current record, a stream may continue, but no data may be overwritten. */
+	/*
+	 * Until the volume record has been updated for the current view, streaming may continue,
+	 * but no replica may be overwritten.
+	 */
 	if (!self.view.epoch || info.desired.version.epoch != self.view.epoch || info.maybe_stale) {
 		state.follow &= !info.maybe_stale && replica->report.behind_bytes >= 0;
 		state.maybe_stale = self.view.epoch && info.maybe_stale && state.members &&

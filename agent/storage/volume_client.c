@@ -30,7 +30,8 @@
 #define PENDING_COMMANDS_MAX	32
 #define LINK_CHECK_INTERVAL_US	(100 * USEC_PER_MSEC)
 /*
- * how long a stopping group waits for permission to resume suspended writes before they are aborted
+ * how long a stopping group waits for its suspended writes to be resumed; after this time, the
+ * writes are aborted
  */
 #define RELEASE_GRACE_US (5 * USEC_PER_SEC)
 
@@ -198,7 +199,10 @@ static void reset_endpoints(struct volumes *v)
 	}
 }
 
-/* Returns whether services at this site may use the volume, as it is reported to the core (Y5). */
+/*
+ * Returns whether services at this site may use the volume. The result is reported to the core
+ * (Y5).
+ */
 static bool site_may_use_volume(struct volumes *v, uint8_t volume)
 {
 	const struct volume_config *config = &v->ctx->config->volumes[volume];
@@ -686,7 +690,7 @@ static void refresh_replica_after_reload(struct volumes *v, uint8_t index, struc
 
 	if (config_get_replica_role(v->ctx->config, volume, v->ctx->self) ==
 	    CONFIG_REPLICA_OUTGOING)
-		r->replica_state = REPLICA_UNKNOWN; /* only a new report can confirm its removal */
+		r->replica_state = REPLICA_UNKNOWN; /* unknown until the next report */
 	else if (r->replica_state != REPLICA_UNKNOWN && (volume->purged_s || volume->to))
 		/*
 		 * post the state again, because the core treats a renamed volume, or one with a new
@@ -745,7 +749,8 @@ static void on_writes_released(void *, bool ok, const char *problem)
 }
 
 /*
- * Returns true if the volume's group must stop here, and no directive to resume writes will come.
+ * Returns true if the volume's group must stop here, and the core is not going to allow its
+ * suspended writes to resume.
  */
 static bool must_release_suspended_writes(const struct volumes *v,
 					  const struct volume_replica *replica, ha_time now)

@@ -17,8 +17,9 @@ struct volumes;
 _must_check_ int volumes_new(struct daemon_context *ctx, const struct hb_keys *keys,
 			     struct volumes **ret);
 /*
- * Frees `volumes` and returns NULL. If `left` says that the node has left the cluster gracefully,
- * it first waits briefly until the other replicas know that the local ones are disconnecting.
+ * Frees `volumes` and returns NULL. `left` is true if the node has left the cluster gracefully. In
+ * that case, this function first waits briefly for the local replicas to disconnect cleanly from
+ * their peers.
  */
 struct volumes *volumes_free(struct volumes *volumes, bool left);
 /* Call this after the key file was reloaded. */

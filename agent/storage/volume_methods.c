@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The method VolumeStep: the local replica's part in a job that several nodes execute together
- * (agent/manager/volume_steps.c).
+ * Implements the method VolumeStep, which executes one step of a multi-node volume job on the local
+ * replica (agent/manager/volume_steps.c).
  */
 #include "agent/api/internal.h"
 

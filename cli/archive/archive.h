@@ -33,8 +33,8 @@ char *archive_format(const char *format, ...) __attribute__((format(printf, 1, 2
 /* Keeps `json` until the process ends, and returns it. */
 json_t *archive_keep(json_t *json);
 /*
- * Writes the archive to the option "file" or to a new file named after `kind`, and returns the
- * path. Fails if it has more than `max` bytes before compression.
+ * Writes the archive and returns its path. The path is taken from the option "file", or else
+ * generated from `kind`. Fails if the uncompressed archive exceeds `max` bytes.
  */
 const char *archive_save(const char *kind, json_t *files, ssize_t max);
 

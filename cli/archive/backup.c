@@ -11,10 +11,10 @@
 
 struct backup {
 	json_t *files, *manifest;
-	const char *hash; /* of the local node's configuration */
+	const char *hash; /* hash of the local node's configuration */
 };
 
-/* The last reply of GetBackup describes the configuration. */
+/* Returns the summary of a node's configuration, which is the last of its replies to GetBackup. */
 static const json_t *get_summary(const json_t *result)
 {
 	const json_t *replies = field_get_array(result, "replies");
@@ -63,7 +63,10 @@ static void raise_counter(json_t *manifest, const json_t *summary, const char *n
 		(void)json_object_set(manifest, name, json_object_get(summary, name));
 }
 
-/* Returns why a node could not be restored from its replies, or NULL. */
+/*
+ * Checks that a node's replies are sufficient to restore the node. Returns NULL if they are, and
+ * otherwise a description of the problem.
+ */
 static const char *find_problem(const struct backup *b, const json_t *result)
 {
 	const json_t *summary = get_summary(result), *reply;

@@ -27,7 +27,8 @@ void archive_init(char **argv)
 	arguments = argv;
 	warnings = check_alloc(json_array());
 	kept = check_alloc(json_array());
-	(void)setrlimit(RLIMIT_CORE, &(struct rlimit){0}); /* This process handles secrets. */
+	/* Disable core dumps, because this process handles secrets. */
+	(void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
 	if (is_output_piped() && (isatty(STDOUT_FILENO) || archive_get_option("json", NULL)))
 		archive_fail(
@@ -62,7 +63,10 @@ char *archive_format(const char *format, ...)
 	return (char *)json_string_value(archive_keep(n < 0 ? NULL : json_string_nocheck(text)));
 }
 
-/* Messages quote archives and other nodes, so control characters are removed. */
+/*
+ * Formats a message without control characters, because it may quote untrusted text from an archive
+ * or another node.
+ */
 __attribute__((format(printf, 1, 0))) static const char *format_message(const char *format,
 									va_list ap)
 {
@@ -132,7 +136,10 @@ static int write_archive(int fd, const char *name, json_t *files, ssize_t max)
 	return n < 0 ? (int)n : n > max ? -EFBIG : 0;
 }
 
-/* The file has mode 0600 from the beginning, and gets its name only when it is complete. */
+/*
+ * Writes the archive to a file. The file is created with mode 0600, and gets its final name only
+ * when it is complete.
+ */
 static int write_archive_file(const char *path, const char *name, json_t *files, ssize_t max)
 {
 	char *temporary = archive_format("%s.XXXXXX", path);

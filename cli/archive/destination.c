@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Decides where a restore may write, and writes there (BK5). Only root can modify these
- * directories, so no other user can replace a path between its check and its use.
+ * Validates the destination paths of a restore and writes the files (BK5). Only root can modify the
+ * permitted directories, so no other user can replace a path between its check and its use.
  */
 #include "cli/archive/archive.h"
 
@@ -42,7 +42,8 @@ char *destination_resolve(const char *path)
 	if (errno != ENOENT)
 		fail_on_path(path, errno);
 	name = basename(archive_format("%s", path));
-	if (exists(path) || strcmp(name, "..") == 0) /* The final location would be unknown. */
+	/* Reject a path whose real location cannot be determined. */
+	if (exists(path) || strcmp(name, "..") == 0)
 		fail_on_path(path, ENOENT);
 	parent = destination_resolve(get_parent(path));
 	if (strcmp(name, ".") == 0)

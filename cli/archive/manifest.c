@@ -7,9 +7,13 @@
 
 #include <string.h>
 
-#define MANIFEST_MAX	(8 * 1024 * 1024)
-#define NODE_FILES_MAX	4096
-#define COUNTER_MAX	(1LL << 36) /* Event numbers are multiples of the incarnation. */
+#define MANIFEST_MAX   (8 * 1024 * 1024)
+#define NODE_FILES_MAX 4096
+/*
+ * Upper limit for counters. It prevents an overflow in event numbers, which are multiples of the
+ * incarnation.
+ */
+#define COUNTER_MAX	(1LL << 36)
 #define PATH_LENGTH_MAX 1024
 
 bool manifest_is_valid_path(const char *path)

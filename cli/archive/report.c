@@ -20,14 +20,20 @@ static void add_item(json_t *item, void *userdata)
 	const struct node_files *target = userdata;
 	const char *name = field_get_string(item, "name");
 
-	/* Another node must not be able to choose where the report is extracted. */
+	/*
+	 * Accept only plain file names, so that another node cannot choose where its files are
+	 * extracted.
+	 */
 	if (*name && *name != '.' && !strchr(name, '/'))
 		append_to_file(target->files, archive_format("%s/%.40s", target->node, name),
 			       field_get_string(item, "text"));
 	json_decref(item);
 }
 
-/* Collects what the daemon could not. Only root can read the secrets that must be removed. */
+/*
+ * Collects this node's diagnostics directly if the daemon could not provide them. Only root can
+ * read the secrets that must be redacted from the report.
+ */
 static void collect_locally(struct node_files *target, bool without_daemon)
 {
 	static struct config_report problems;

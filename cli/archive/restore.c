@@ -14,11 +14,17 @@
 #include <string.h>
 
 #define PROBE_US (3 * USEC_PER_SEC)
-/* Margins for what the cluster did after the backup (BK7). */
+/*
+ * Margins that are added to the restored counters, because the cluster kept advancing them after
+ * the backup (BK7).
+ */
 #define EPOCH_MARGIN	   (16 * STATE_RESET_EPOCHS)
 #define EPOCHS_PER_SECOND  16
 #define INCARNATION_MARGIN 100000
-/* Reservation keys are compared as 32-bit serial numbers, so the step must stay below 2^31. */
+/*
+ * Upper limit for the backup age from which the epoch increase is computed. Reservation keys are
+ * compared as 32-bit serial numbers, so the increase must stay below 2^31.
+ */
 #define AGE_MAX_S ((1LL << 30) / EPOCHS_PER_SECOND)
 
 struct restore {
@@ -27,7 +33,7 @@ struct restore {
 	const char *node, *state_directory;
 	struct config *config;
 	json_t *plan;	   /* maps each resolved path that must be written to its manifest entry */
-	json_t *forbidden; /* its keys are the directories that need --allow */
+	json_t *forbidden; /* set of directories (as object keys) that need --allow */
 	const char *replaced; /* an existing file that needs --force, or NULL */
 };
 
@@ -105,7 +111,7 @@ static int start_probe(struct sockaddr_storage address, uint16_t port)
 		((struct sockaddr_in *)&address)->sin_port = htons(port);
 	else
 		((struct sockaddr_in6 *)&address)->sin6_port = htons(port);
-	if (fd >= 0) /* finish_probe() sees any error. */
+	if (fd >= 0) /* Errors are detected later, by finish_probe(). */
 		(void)!connect(fd, (struct sockaddr *)&address, sizeof address);
 	return fd;
 }
@@ -126,7 +132,10 @@ static bool finish_probe(int fd, ha_time deadline)
 	return probe.revents == POLLOUT;
 }
 
-/* This node's addresses are probed too, because the original machine may still have them. */
+/*
+ * Refuses the restore if a daemon answers at any configured address. This node's addresses are
+ * probed too, because the original machine may still have them.
+ */
 static void refuse_remote_daemons(const struct config *config)
 {
 	ha_time deadline = ha_time_add(clock_boottime(), PROBE_US);
@@ -209,7 +218,8 @@ static void plan_file(struct restore *r, const char *name, const json_t *entry, 
 	if (exists)
 		r->replaced = path;
 	archive_print("  %-9s  %s", exists ? "replace" : "create", path);
-	(void)json_object_del(r->plan, path); /* A repeated path moves to the end. */
+	/* If the path is already in the plan, move it to the end. */
+	(void)json_object_del(r->plan, path);
 	(void)json_object_set_new_nocheck(r->plan, path, check_alloc(json_deep_copy(entry)));
 }
 
@@ -230,7 +240,7 @@ static void plan_restore(struct restore *r)
 	archive_print("  %-9s  %s", r->replaced ? "replace" : "create", state_file);
 	field_each (entry, r->source, "files")
 		plan_file(r, field_get_string(entry, "path"), entry, false);
-	/* The configuration comes last, so that holdfastd cannot start after a partial restore. */
+	/* Write the configuration last, so that holdfastd cannot start after a partial restore. */
 	entry = archive_keep(json_pack("{s:s, s:i, s:s, s:s}", "member",
 				       field_get_string(r->source, "config"), "mode", 0600, "user",
 				       "root", "group", "root"));
@@ -299,7 +309,10 @@ static void mark_replicas_unverified(const struct config *config, struct durable
 
 static void write_node(const struct restore *r)
 {
-	/* These files would override the restored configuration, or describe other hardware. */
+	/*
+	 * Files that must not remain in place, because they would override the restored
+	 * configuration, or describe other hardware.
+	 */
 	static const char *const outdated[] = {"config.applied", "config.managed", "config.pending",
 					       "fence-verification"};
 	_cleanup_free_ struct durable_state *state = check_alloc(calloc(1, sizeof *state));

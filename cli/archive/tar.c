@@ -136,7 +136,7 @@ json_t *tar_read(int fd, const char **ret_problem)
 {
 	_cleanup_free_ char *data = malloc(TAR_READ_MAX + 1);
 	gzFile in = gzdopen(fd, "r");
-	/* Without compression there would be no checksum of the contents. */
+	/* Reject uncompressed input, because only gzip provides a checksum of the contents. */
 	int n = data && in && !gzdirect(in) ? gzread(in, data, TAR_READ_MAX + 1) : -1;
 	int error = Z_OK;
 

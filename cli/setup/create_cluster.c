@@ -108,8 +108,8 @@ static int parse_and_test_arbiter(struct cluster_plan *plan, const char *answer,
 }
 
 /*
- * Returns the local address that the join command shows: the one on the default gateway's
- * interface, or else the first one.
+ * Returns the local address to show in the join command. This is the address of the interface that
+ * leads to the default gateway, or otherwise the machine's first address.
  */
 static const struct machine_address *get_address_for_join_command(const struct setup_state *setup)
 {
@@ -438,8 +438,8 @@ static void add_bmc_password_files(const struct cluster_plan *plan, json_t *file
 
 /*
  * Generates the key, the configuration and the password files, and writes them on all machines. The
- * other machines write first, because they remove the files again if the connection closes before
- * they are told to start.
+ * local machine writes last, because the other machines roll back automatically: they remove the
+ * files if the connection closes before they are told to start.
  */
 static int write_files_on_all_nodes(struct setup_state *setup)
 {

@@ -87,8 +87,8 @@ struct machine_address {
 	uint8_t prefix;
 	char interface[IF_NAMESIZE];
 	/*
-	 * Bit i is set if the machine's address number i uses the same network device as this one,
-	 * as a bond and its VLAN do.
+	 * Bit i is set if this address and the machine's address i share a network device, for
+	 * example a bond and a VLAN on that bond.
 	 */
 	uint16_t shares;
 };
@@ -139,9 +139,9 @@ _must_check_ int machine_from_json(const json_t *json, struct machine *ret);
 _must_check_ int bmc_prompt_settings(const struct setup_options *options, struct bmc *ret,
 				     char errmsg[SETUP_ERRMSG_SIZE]);
 /*
- * Detects the BMC's protocol unless the user gave it: Redfish if the BMC offers it, and otherwise
- * IPMI. For Redfish, also fetches the public key to pin, unless the user gave it. Sends no
- * credentials. Returns 0, or -EIO with a message.
+ * Detects the BMC's protocol, unless the user has specified one. Redfish is preferred to IPMI. For
+ * Redfish, this function also fetches the BMC's public key for pinning, unless the user has
+ * supplied a key. No credentials are sent. Returns 0, or -EIO with a message.
  */
 _must_check_ int bmc_detect_protocol(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE]);
 /*

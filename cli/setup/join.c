@@ -207,8 +207,8 @@ static int parse_setup_address(const char *text, struct sockaddr_storage *ret)
 }
 
 /*
- * Reads the join code from the terminal or from a file. It is never an argument, because every
- * local user can see command lines.
+ * Reads the join code from the terminal or from a file. The code is not accepted as a command-line
+ * argument, because every local user can see command lines.
  */
 static int read_join_code(struct joiner *joiner, char ret[CODE_SIZE])
 {
@@ -265,7 +265,7 @@ static int connect_to_first_machine(struct joiner *joiner, const char *address)
 
 /*
  * Closes the connection and waits until the tunnel process has forwarded our last reply and exited.
- * It would otherwise be killed when this process exits.
+ * The tunnel would otherwise be killed when this process exits.
  */
 static void close_tunnel(struct joiner *joiner)
 {

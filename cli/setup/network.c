@@ -28,7 +28,10 @@
 
 #define PACKET_BYTES	  1232 /* Size of the largest heartbeat. */
 #define PROBE_INTERVAL_US (100 * USEC_PER_MSEC)
-/* Probes sent after all links work, so that the peer also learns that they do. */
+/*
+ * Number of additional probes that are sent once all links are known to work, so that the peer can
+ * finish its own test.
+ */
 #define EXTRA_PROBES 3
 
 struct probe_packet {

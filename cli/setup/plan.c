@@ -106,7 +106,9 @@ int plan_choose_links(struct cluster_plan *plan)
 
 	plan->n_links = 0;
 	plan->skipped[0] = '\0';
-	/* Start with the address through which the others joined, since it is known to work. */
+	/*
+	 * Start with the address that the other machines used to join, because it is known to work.
+	 */
 	for (int pass = 0; pass < 2; pass++)
 		for (uint8_t i = 0; i < first->n_addresses && plan->n_links < LINKS_MAX; i++)
 			if (pass ||

@@ -39,8 +39,8 @@ struct tunnel {
 };
 
 /*
- * Builds the TLS pre-shared key and its identity string. The identity is derived from the key, so
- * it lets the peer recognize a wrong key but reveals nothing about the key.
+ * Builds the TLS pre-shared key and its identity string. The identity is derived from the key by a
+ * one-way function. The peer can thus detect a key mismatch without the key being revealed.
  */
 static void make_tunnel_psk(const uint8_t key[PROXY_SECRET_BYTES], struct tls_key *ret)
 {

@@ -226,7 +226,7 @@ static void describe_group_stop(const struct simulation *p, uint16_t group,
 
 /*
  * Describes how long the group is expected to be out of service. The time that its services need to
- * start and stop is unknown, so the text mentions it without a number.
+ * start and stop is unknown, so the text only says that this time must be added.
  */
 static void describe_group_outage(const struct simulation *p, uint16_t group, char *text,
 				  size_t size)

@@ -460,7 +460,9 @@ static void advance_clock_until(struct simulator *w, ha_time until)
 	w->now = ha_time_max(w->now, until);
 }
 
-/* Returns the node that reports the group as online on itself, or NODE_NONE. */
+/*
+ * Returns the node on which the group is online, according to that node's own state, or NODE_NONE.
+ */
 static uint8_t find_node_where_group_is_online(const struct simulator *w, uint16_t group)
 {
 	for (uint8_t n = 0; n < w->config->n_nodes; n++)
@@ -502,8 +504,8 @@ static void mark_unreachable_groups(struct simulator *w)
 }
 
 /*
- * Submits the scenario's group commands to the first running node. Any node accepts them and
- * forwards them.
+ * Submits the scenario's group commands to the first running node. Any node will do, because
+ * commands are forwarded to the coordinator.
  */
 static void submit_group_commands(struct simulator *w)
 {

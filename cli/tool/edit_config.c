@@ -54,7 +54,8 @@ static const struct volume_config *find_volume_on_node(const struct config *conf
 }
 
 /*
- * Tells the user how to move the node's replica elsewhere, or how to get a node that can hold it.
+ * Tells the user how to move the node's replica elsewhere, or how to add a node that can hold the
+ * replica.
  */
 static void format_move_replica_first_error(const struct config *config,
 					    const struct volume_config *volume, const char *name,
@@ -82,8 +83,8 @@ static void format_move_replica_first_error(const struct config *config,
 }
 
 /*
- * Returns the configuration text without the purged volumes that have a replica on node `name`, as
- * it will be once the agents have dropped them. Appends the IDs of these volumes to `ids`.
+ * Returns the configuration text without the purged volumes that have a replica on node `name`.
+ * This anticipates the removal of those volumes by the agents. Their IDs are appended to `ids`.
  */
 static char *drop_purged_volumes(const char *text, const struct config *config, const char *name,
 				 json_t *ids)

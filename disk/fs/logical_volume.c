@@ -33,9 +33,9 @@ static int run_command(const char *const argv[])
 }
 
 /*
- * Runs lvchange, at first with Holdfast's replicated volumes hidden from LVM, because I/O to them
- * may block. If that fails, the volume group may be on such a volume, so the command is repeated
- * without hiding them.
+ * Runs lvchange. The first attempt hides Holdfast's replicated volumes from LVM, because I/O to
+ * them may block. If that attempt fails, the command is repeated with all devices visible, in case
+ * the volume group is on a replicated volume.
  */
 bool lv_run_lvchange(const char *volume, const char *option)
 {
@@ -181,7 +181,10 @@ bool lv_group_has_thin_pool_or_pvmove(const char *volume)
 	return pools.n + moves.n > 0;
 }
 
-/* Removes a mapping and all mappings above it. Adds the LVM mappings below them to `rest`. */
+/*
+ * Removes a device-mapper mapping and all mappings stacked on top of it. The underlying LVM
+ * mappings are added to `rest`.
+ */
 static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
 				      char errmsg[static DISK_ERRMSG_SIZE])
 {
@@ -375,9 +378,9 @@ static int reload_lvs_recursively(const char *name, char errmsg[static DISK_ERRM
 	if (sysfs_dm_uuid_has_prefix(name, "LVM-")) {
 		(void)snprintf(volume, sizeof volume, "/dev/mapper/%s", mapping);
 		/*
-		 * Only refresh a plain logical volume, without removing its mapping. If the
-		 * activation failed after a removal, the resource would lack its device, and
-		 * nothing would activate it again.
+		 * Only refresh a plain logical volume, without removing its mapping. Removing it
+		 * would be risky: if the reactivation failed, the device would stay missing,
+		 * because Holdfast does not activate it at the next start.
 		 */
 		r = has_lvm_layer_below(name) ? lv_activate(volume, errmsg)
 					      : lvchange_with_rescan(volume, "--refresh", errmsg);

@@ -23,8 +23,8 @@ _must_check_ int lv_find_disks(const char *volume, struct disk_list *ret,
 /*
  * Locks the LVM volume group on this node, so that no other start or stop calls
  * lv_remove_mappings() between the activation of a volume and its mount. The lock file is in the
- * same directory as the file `beside`. Returns a descriptor whose closing releases the lock, or -1
- * if no lock can be created.
+ * same directory as the file `beside`. Returns a descriptor, or -1 if no lock can be created.
+ * Closing the descriptor releases the lock.
  */
 int lv_lock_volume_group(const char *volume, const char *beside);
 /*
@@ -42,8 +42,8 @@ bool lv_group_has_thin_pool_or_pvmove(const char *volume);
 _must_check_ int lv_remove_mappings(const char *volume, char errmsg[static DISK_ERRMSG_SIZE]);
 
 /*
- * Removes the mappings of every unused thin pool and pvmove in the volume's LVM volume group. This
- * replaces lv_remove_mappings() on a node that cannot read the LVM metadata.
+ * Removes the mappings of every unused thin pool and pvmove in the volume's LVM volume group. Use
+ * this instead of lv_remove_mappings() on a node that cannot read the LVM metadata.
  */
 _must_check_ int lv_remove_thin_pools_and_pvmoves(const char *volume,
 						  char errmsg[static DISK_ERRMSG_SIZE]);

@@ -47,7 +47,10 @@ static int try_exclusive_open_and_flush(const char *device)
 
 	if (fd < 0)
 		return -errno;
-	/* This node's cache may be older than what another node has written. */
+	/*
+	 * Drop the cached data, because another node may have written to the device since they were
+	 * read.
+	 */
 	return ioctl(fd, BLKFLSBUF, 0) < 0 ? -errno : 0;
 }
 
@@ -275,9 +278,9 @@ static bool save_mount_record(struct mount_op *w)
 }
 
 /*
- * Returns whether the device that was recorded at the mount is still in use. If so, it takes
- * precedence over the configured link or tag, which may now resolve to another device or to none,
- * because udev removes links when a path fails.
+ * Returns whether the device that was recorded at mount time is still in use. If so, that device
+ * takes precedence over the configured link or tag. The link or tag may now resolve to another
+ * device or to none, because udev removes links when a path fails.
  */
 static bool is_recorded_device_in_use(const struct mount_op *w)
 {
@@ -425,8 +428,8 @@ static enum scsi_pr_result check_reservations_readonly(struct mount_op *w)
 }
 
 /*
- * Releases the SCSI reservations of the disks. They are kept as long as a previous owner may have
- * writes queued, which the disks would otherwise accept (E8).
+ * Releases the SCSI reservations of the disks. The release is skipped while a previous owner may
+ * still have queued writes, because unreserved disks would accept those writes (E8).
  */
 static void release_backing_disks(struct mount_op *w)
 {
@@ -500,9 +503,10 @@ static bool prepare_logical_volume(struct mount_op *w)
 }
 
 /*
- * Reserves the disks of a device that Holdfast does not activate. The device may still be a logical
- * volume. Its table is then reloaded before the reservation, to learn which disks to reserve, and
- * again after it, because the previous owner can change the volume until then (E31).
+ * Reserves the disks of a device that Holdfast does not activate. If the device is a logical
+ * volume, its device-mapper table is reloaded twice. The first reload shows which disks to reserve.
+ * The second follows the reservation, because the previous owner can change the volume until the
+ * disks are reserved (E31).
  */
 static bool prepare_device(struct mount_op *w)
 {
@@ -595,8 +599,8 @@ static enum mount_result mount_filesystem(struct mount_op *w, const char *filesy
 	    mnt_context_set_fstype(context, filesystem) == 0 &&
 	    mnt_context_set_options(context, *v->options ? v->options : NULL) == 0 &&
 	    /*
-	     * Forbid libmount's fallback of mounting a write-protected disk read-only, after which
-	     * the service would start.
+	     * Disable libmount's fallback to a read-only mount for a write-protected disk. The
+	     * service would otherwise start on a file system that it cannot write to.
 	     */
 	    mnt_context_enable_rwonly_mount(context, !has_mount_option(v->options, "ro")) == 0) {
 		r = mnt_context_mount(context);
@@ -609,8 +613,8 @@ static enum mount_result mount_filesystem(struct mount_op *w, const char *filesy
 }
 
 /*
- * Updates the mount record if the mount table names another device than the one that was mounted.
- * The kernel may list a btrfs with several devices under any one of them.
+ * Updates the mount record if the mount table names a different device from the one that was
+ * mounted. The kernel may list a btrfs with several devices under any one of them.
  */
 static bool record_device_from_mount_table(struct mount_op *w)
 {
@@ -753,9 +757,9 @@ static void report_killed_users(struct mount_op *w, const struct proc_users *use
 }
 
 /*
- * Returns whether `fs` is not our file system and is also mounted elsewhere, such as /dev or /proc
- * in a chroot, or a directory from another disk. The processes that use it have nothing to do with
- * our file system.
+ * Returns whether `fs` is a bind mount of an unrelated file system, such as /dev or /proc in a
+ * chroot, or a directory from another disk. Processes that use such a file system are not users of
+ * the resource's disk.
  */
 static bool is_foreign_bind_mount(const struct mount_op *w, struct libmnt_fs *fs)
 {
@@ -786,8 +790,8 @@ static const char *find_path_to_mount(const struct mount_op *w, struct libmnt_fs
 }
 
 /*
- * Unmounts `fs`, terminating the processes that use it, because a file system that stays mounted
- * past the stop timeout is worse. Returns true once it is no longer mounted there.
+ * Unmounts `fs`, and terminates the processes that use it. Losing those processes does less harm
+ * than exceeding the stop timeout. Returns true once the file system is unmounted.
  */
 static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
 {
@@ -901,8 +905,8 @@ static bool unmount_all_of_device(struct mount_op *w)
 		}
 		fs = find_next_mount_to_remove(w, top);
 		/*
-		 * If the same mount is still listed after the unmount, its path leads to another
-		 * mount.
+		 * If the same mount is still listed after the unmount, its path must have resolved
+		 * to a different mount.
 		 */
 		if (mnt_fs_get_id(fs) == last) {
 			set_errmsg(w, "another mount hides %.64s", mnt_fs_get_target(fs));
@@ -971,8 +975,9 @@ static bool is_blocked_by_pathless_map(const struct mount_op *w)
 }
 
 /*
- * Makes the I/O fail that multipath has queued for the resource's disks (rule E14). That is needed
- * even after the unmount, which does not wait for the writes of an LVM command or of a thin pool.
+ * Fails all I/O that multipath has queued for the resource's disks (rule E14). This is needed even
+ * after the unmount, because an unmount does not wait for the writes of an LVM command or of a thin
+ * pool.
  */
 static bool fail_queued_io(struct mount_op *w)
 {
@@ -986,8 +991,8 @@ static bool fail_queued_io(struct mount_op *w)
 }
 
 /*
- * Unmounts the file system and releases its disks. MOUNT_DONE means that this node has no write
- * left for the disks in any cache or queue (rule E13). That holds because the kernel releases the
+ * Unmounts the file system and releases its disks. MOUNT_DONE means that this node has no pending
+ * write to the disks in any cache or queue (rule E13). That holds because the kernel releases the
  * device only when all I/O of the file system has completed or failed.
  */
 static enum mount_result unmount_and_release(struct mount_op *w)
@@ -997,8 +1002,9 @@ static enum mount_result unmount_and_release(struct mount_op *w)
 	if (!load_mounts_and_device(w))
 		return MOUNT_FAILED;
 	/*
-	 * If another node has taken the disk's reservation, the processes that use the file system
-	 * read stale data from memory and their writes are lost, so kill them at once.
+	 * If another node has taken the disk's reservation, kill the processes that use the file
+	 * system at once. They would read stale data from the cache, and their writes would be
+	 * lost.
 	 */
 	w->urgent = w->spec->urgent || (w->mounted_by_us && !is_blocked_by_pathless_map(w) &&
 					check_reservations_readonly(w) == SCSI_PR_TAKEN);
@@ -1011,7 +1017,7 @@ static enum mount_result unmount_and_release(struct mount_op *w)
 	release_backing_disks(w);
 	/*
 	 * Restore multipath queueing now, because the daemon may exit right after this stop. If
-	 * this fails and the daemon keeps running, it tries again.
+	 * this fails and the daemon keeps running, the daemon retries later.
 	 */
 	(void)queueing_restore(w->spec->record_path, true, ignored);
 	return MOUNT_DONE;
@@ -1067,7 +1073,7 @@ enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static 
 
 /*
  * Returns whether the file system has become read-only or has shut down, as ext4 and others do
- * after a disk error. Since Linux 6.15 they still show the option "rw" in that state.
+ * after a disk error. Since Linux 6.15 these file systems still show the option "rw" in that state.
  */
 static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *fs)
 {

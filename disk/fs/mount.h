@@ -58,9 +58,9 @@ enum mount_result {
 enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
 enum mount_result mount_stop(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
 /*
- * Makes the I/O fail that multipath has queued for the disks because they have no path (E14).
- * `errmsg` names a multipath map whose queueing this call turned off, or is "". This function never
- * waits for a disk.
+ * Fails all I/O that multipath has queued for disks without a working path (E14). If this call has
+ * turned off queueing for a multipath map, `errmsg` names that map; otherwise `errmsg` is "". This
+ * function never waits for a disk.
  */
 enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 				       char errmsg[static MOUNT_ERRMSG_SIZE]);
@@ -94,9 +94,9 @@ _must_check_ int mount_wait_for_change(const char *old_hash);
 bool ext_needs_fsck(const char *device);
 /*
  * Clears the multi-mount protection (MMP) of ext4, which delays the takeover from a node that died
- * with the file system mounted. It is cleared only if the last writer is in the list `fenced`, or
- * if `fenced` is NULL, which means that no other node can write. Returns 0 if the protection was
- * cleared or is not in use, or -errno if the mount may be slow.
+ * with the file system mounted. MMP is cleared only if the last writer is in the list `fenced`.
+ * Pass NULL for `fenced` to clear it unconditionally, when no other node can write to the disk.
+ * Returns 0 if the protection was cleared or is not in use, or -errno if the mount may be slow.
  */
 int ext_clear_mmp_if_safe(const char *device, const char *fenced);
 

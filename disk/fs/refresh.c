@@ -63,7 +63,10 @@ static int refresh_disk_size(const char *disk, char errmsg[static DISK_ERRMSG_SI
 
 	sysfs_list_running_paths(disk, &paths);
 	if (paths.n == 0)
-		/* The disk is not SCSI, or is unreachable, which the mount will report. */
+		/*
+		 * Skip a disk that is not SCSI or is unreachable. The mount will report an
+		 * unreachable disk.
+		 */
 		return 0;
 	(void)sysfs_display_name(disk, label);
 	actual = scsi_read_capacity(disk);
@@ -106,8 +109,8 @@ static void drop_page_cache(const char *device)
 
 /*
  * Rereads the partition table of a multipath map, whose partitions are device-mapper mappings.
- * kpartx reloads only the partitions that have changed. It must be given the delimiter with which
- * they were created, or it would rename them.
+ * kpartx reloads only the partitions that have changed. kpartx must be given the delimiter used in
+ * the existing partition names, or it would rename the partitions.
  */
 static int refresh_multipath_partitions(const char *disk, char errmsg[static DISK_ERRMSG_SIZE])
 {

@@ -14,8 +14,8 @@
 #include <sys/sysmacros.h>
 
 /*
- * How often a record is read if one of its two copies (banks) appears damaged. The damage may only
- * be a write in progress.
+ * Maximum number of attempts to read a record if one of its two copies (banks) appears damaged. A
+ * write in progress can look like damage.
  */
 #define READ_ATTEMPTS 3
 
@@ -109,7 +109,7 @@ static uint8_t *get_bank_address_in_buffer(struct qdisk_device *m, enum qdisk_re
 
 /*
  * Reads both copies (banks) of the records of `n` nodes, starting at `node`. A bank with an
- * unreadable sector is made to look damaged.
+ * unreadable sector is treated as damaged.
  */
 static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int node,
 			   unsigned int n)

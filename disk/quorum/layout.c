@@ -96,7 +96,8 @@ int qdisk_parse_id(const char *text, uint64_t *ret)
 
 static const struct {
 	const char *magic;
-	uint64_t at, apart; /* offset of the first bank; distance between banks */
+	/* `at` is the offset of the first bank, and `apart` the distance between banks. */
+	uint64_t at, apart;
 	size_t bytes;
 } kinds[] = {
 	[QDISK_KIND_SLOT] = {"HFqs", 16ULL * QDISK_BLOCK, QDISK_BLOCK, QDISK_BLOCK},

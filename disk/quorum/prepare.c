@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Formats and wipes a quorum disk (docs/design/disk.md, B14 and B15). All checks are done before
- * the first write, because the previous contents are lost.
+ * the first write, because formatting destroys the previous contents.
  */
 #include "disk/quorum/quorum.h"
 
@@ -26,8 +26,8 @@
 #define POLL_NS	   200000000L
 #define TIMEOUT_US (5 * USEC_PER_SEC) /* assumed if the writer has not recorded its timeout */
 /*
- * Upper limit of the time for which the disk is watched for writes by a node. It is exceeded only
- * for a node whose timeout is so long that it may write less often.
+ * Normal upper limit on how long the disk is watched for heartbeat writes. The watch lasts longer
+ * only if a node's timeout is so long that the node might not write within this limit.
  */
 #define WATCH_US	(60 * USEC_PER_SEC)
 #define ANNOUNCE_WAIT_S 10
@@ -153,8 +153,8 @@ static const char *get_blkid_value(blkid_probe probe, const char *name)
 }
 
 /*
- * Returns an error if a file system or partition signature that libblkid has found forbids
- * formatting the device.
+ * Checks a file system or partition signature that libblkid has found. Returns an error if a device
+ * with this signature must not be formatted.
  */
 static int reject_found_signature(struct qdisk_device *m, blkid_probe probe, bool force)
 {

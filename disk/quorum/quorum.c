@@ -120,8 +120,8 @@ static int verify_label(struct qdisk_worker *w)
 	int r = qdisk_read_label(&w->disk);
 
 	/*
-	 * Replace the usual advice to run `disk init`: the device used to be the quorum disk, and
-	 * may now hold other data.
+	 * Do not give the usual advice to run `disk init`. The device used to be the quorum disk,
+	 * and may now hold other data.
 	 */
 	if (r == -ENOENT)
 		return qdisk_fail(&w->disk, r,
@@ -203,8 +203,8 @@ static int write_task_records(struct qdisk_worker *w, const struct qdisk_task *t
 /* ---- reads ---- */
 
 /*
- * Fails the I/O cycle because of a damaged record, which may hide a write that can no longer be
- * read (B2a).
+ * Fails the I/O cycle because of a damaged record. The damaged copy may have held the newest write
+ * (B2a).
  */
 static int fail_damaged_record(struct qdisk_worker *w, const char *what, unsigned int node)
 {
@@ -250,8 +250,8 @@ static int read_heartbeats(struct qdisk_worker *w, struct qdisk_heartbeat heartb
 }
 
 /*
- * Reads the poison pill addressed to this node. A damaged one counts as none, because it does not
- * show whether a pill was written (B13).
+ * Reads the poison pill addressed to this node. A damaged pill record is ignored, because it does
+ * not prove that a pill was written (B13).
  */
 static int read_poison_pill(struct qdisk_worker *w, struct qdisk_poison_pill *ret)
 {

@@ -45,7 +45,8 @@ _must_check_ int qdisk_read(struct qdisk_device *disk, uint64_t at, void *data, 
 _must_check_ int qdisk_write(struct qdisk_device *disk, uint64_t at, const void *data, size_t n);
 
 /*
- * The result of reading both copies (banks) of a record: the one that was last written completely.
+ * The result of reading a record: the newer of its two copies (banks), not counting an incompletely
+ * written one.
  */
 struct qdisk_newest {
 	enum qdisk_record_status status; /* EMPTY: never written; DAMAGED: both banks are damaged */

@@ -67,9 +67,9 @@ static int capture_command_output(const struct audit *a, const char *const argv[
 
 /*
  * Returns the shortest quorum disk timeout that tolerates an I/O stall of `stall_s` seconds. A node
- * that runs alone keeps its quorum while half of its disk lock remains (docs/design/disk.md, B10),
- * and an I/O cycle begins when a fifth of the lock has passed (B4). A cycle may therefore stall for
- * three tenths of the timeout.
+ * that runs alone starts renewing its disk lock after a fifth of the timeout (docs/design/disk.md,
+ * B4), and loses quorum if the renewal has not completed by half of the timeout (B10). A cycle may
+ * therefore stall for three tenths of the timeout.
  */
 static uint64_t min_quorum_timeout_s(uint64_t stall_s)
 {
@@ -475,8 +475,8 @@ unsigned int audit_storage_stack(const struct audit *a)
 	struct stack stack = {0};
 	const char *first_map = NULL;
 	/*
-	 * multipathd and LVM answer only root, so for other users a failure would say nothing about
-	 * the node.
+	 * Querying multipathd and LVM needs root. For other users the queries would fail even on a
+	 * correctly configured node.
 	 */
 	bool may_query = geteuid() == 0 || *sysfs_root;
 

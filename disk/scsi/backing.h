@@ -21,9 +21,9 @@ int disk_list_add(struct disk_list *disks, const char *name);
 /* Extracts the name of the volume group from the path of a logical volume. */
 void lvm_volume_group_name(const char *volume, char ret[static LVM_GROUP_SIZE]);
 /*
- * Returns the value for the option --config of LVM commands, in static memory. It hides Holdfast's
- * replicated volumes from LVM. It also turns off LVM's hints, which cache which disks are physical
- * volumes, because another node may have changed that.
+ * Returns the value for the option --config of LVM commands, in static memory. The value hides
+ * Holdfast's replicated volumes from LVM. It also disables LVM's cached list of physical volumes
+ * (the hints), because another node may have added or removed one.
  */
 const char *lvm_config_argument(void);
 /* Like disk_list_add_volume_group(), with a timeout in microseconds; 0 means none. */

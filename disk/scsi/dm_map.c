@@ -113,8 +113,9 @@ static bool is_unused_internal_volume(const char *name, const char *uuid)
 }
 
 /*
- * Removes a device-mapper mapping and the unused internal volumes below it. Those must go too,
- * because the mirror of a pvmove and the legs of a RAID volume write on their own.
+ * Removes a device-mapper mapping and the unused internal volumes below it. The internal volumes
+ * must be removed too, because the mirror of a pvmove and the legs of a RAID volume write on their
+ * own.
  */
 static int remove_mapping_tree(const char *device, unsigned int depth)
 {

@@ -16,8 +16,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define KEYS	   "/etc/multipath/prkeys"
-#define BAD_CONFIG 1 /* exit status of mpathpersist: multipath.conf has another key, or none */
+#define KEYS "/etc/multipath/prkeys"
+/* exit status of mpathpersist if reservation_key in multipath.conf is wrong or missing */
+#define BAD_CONFIG 1
 
 /*
  * Replaces NUL bytes in multipathd's file of reservation keys with newlines. Returns 1 if the file
@@ -140,8 +141,8 @@ int multipath_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr
 	if (r == 0)
 		return 0;
 	/*
-	 * mpathpersist may have chosen a path that has just returned without a key. Register again,
-	 * so that the next attempt works.
+	 * mpathpersist may have chosen a path that has just recovered and is not registered yet.
+	 * Register again, so that the next attempt works.
 	 */
 	if (register_on_all_paths(disk, &reregister, ignored) < 0) {
 		reregister.aptpl = false;

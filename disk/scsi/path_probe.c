@@ -120,7 +120,8 @@ static void start_probe(struct path *path, ha_time now)
 	atomic_store(&path->probe, PROBE_RUNNING);
 	if (pthread_create(&thread, &attributes, run_probe_thread, path) != 0) {
 		atomic_store(&path->probe, PROBE_IDLE);
-		path->answered = now; /* a lack of memory says nothing about the path */
+		/* out of memory; do not count this as a failure of the path */
+		path->answered = now;
 	}
 	(void)pthread_attr_destroy(&attributes);
 }
@@ -180,8 +181,8 @@ static void add_path_to_count(const char *name, ha_time now, struct path_count *
 	if (path->seen.us != now.us)
 		collect_and_restart_probe(path, now);
 	/*
-	 * Judge the path's response time only by a probe that was already running. Otherwise a
-	 * delay of this process would be blamed on the path.
+	 * Measure the path's response time only with a probe that was started in an earlier pass.
+	 * Otherwise a scheduling delay of this process would make the path look slow.
 	 */
 	probing = path->probe_started.us != now.us;
 	count->total++;

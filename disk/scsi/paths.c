@@ -24,7 +24,7 @@
 
 #define REPORT_MS  1000
 #define INSPECT_US (30 * USEC_PER_SEC)
-/* interval of the check of takeover prerequisites while there is a problem */
+/* interval at which the takeover prerequisites are checked again while one is unmet */
 #define INSPECT_SOON_US	 (5 * USEC_PER_SEC)
 #define INSPECT_LIMIT_US (120 * USEC_PER_SEC)
 /* How long multipathd may be absent, as during a restart, before it is reported as stopped. */
@@ -52,8 +52,8 @@ struct target {
 /* The combined path state of a set of disks. */
 struct summary {
 	/*
-	 * The number of disks that are watched (`n`), that have no working path (`lost`), and that
-	 * have no working path that answered recently (`silent`).
+	 * `n` is the number of watched disks. `lost` counts those without a working path, and
+	 * `silent` those on which no working path has answered recently.
 	 */
 	unsigned int n, lost, silent;
 	bool multipath;
@@ -141,9 +141,9 @@ static void collect_takeover_check(struct target *t)
 }
 
 /*
- * Starts a child process that checks the prerequisites of a takeover, if a check is due, and
- * returns whether it was. A hung check is not killed and replaced, because its LVM command could
- * not exit, and such commands would pile up.
+ * Starts a child process that checks the prerequisites of a takeover. Returns false, and does
+ * nothing, if no check is due. A hung check is left running: its LVM command cannot be killed, so
+ * replacing it would only pile up hung processes.
  */
 static bool start_takeover_check(struct target *t, ha_time now, int fd)
 {
@@ -208,8 +208,8 @@ static bool update_backing_disks(struct target *t)
 static void report_lost_disk(struct report *report, const struct target *t, const struct summary *s)
 {
 	/*
-	 * Find when the outage began. It does not end when a path answers that multipath is not
-	 * using.
+	 * Find when the outage began. A reply on a path that multipath is not using does not end
+	 * the outage.
 	 */
 	ha_time since = s->answered.us ? ha_time_min(s->answered, t->answered) : t->answered;
 
@@ -232,7 +232,8 @@ static bool report_takeover_problem(struct report *report, const struct target *
 	} else if (*t->takeover.problem) {
 		text = t->takeover.problem;
 	} else if (*t->takeover.lvm_problem && (t->reservation || !exists)) {
-		kind = "warning"; /* a start scans for missing disks (rule E32), and may succeed */
+		/* only a warning, because a start rescans for missing disks (rule E32) */
+		kind = "warning";
 		text = t->takeover.lvm_problem;
 	} else if (t->inspector && ha_time_since(report->now, t->inspected) >= INSPECT_LIMIT_US) {
 		kind = "warning";

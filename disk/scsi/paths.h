@@ -34,7 +34,7 @@ struct path_count {
  * virtio disk, and for one that does not exist.
  */
 bool paths_probe_and_count(const char *disk, ha_time now, struct path_count *ret);
-/* Forgets the paths that paths_probe_and_count() has not seen at `now`. */
+/* Drops the paths that paths_probe_and_count() did not see in the pass with the timestamp `now`. */
 void paths_prune_unseen(ha_time now);
 /* Returns whether the reply to TEST UNIT READY shows that the path leads to a usable disk. */
 bool path_reply_is_good(unsigned int status, const uint8_t *sense, size_t n);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Makes the I/O fail that dm-multipath queues on a map without a working path, and restores the
+ * Fails all I/O that dm-multipath has queued on a map without a working path, and restores the
  * administrator's queueing setting afterwards (docs/disk-stop.md, E14 and E15).
  */
 #include "disk/scsi/queueing.h"

@@ -3,7 +3,7 @@
 #define HF_DISK_SCSI_QUEUEING_H
 
 /*
- * Makes the I/O fail that dm-multipath queues on a map without a working path, and restores the
+ * Fails all I/O that dm-multipath has queued on a map without a working path, and restores the
  * administrator's queueing setting afterwards (docs/disk-stop.md, E14 and E15).
  *
  * A journal in the run directory lists the maps whose queueing is off, one kernel name per line.
@@ -34,8 +34,9 @@ _must_check_ int queueing_disable(const char *record_path, const struct disk_lis
 int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE]);
 
 /*
- * Returns whether an LVM command would fail or hang. That is so if a map in `disks` has no working
- * path, or if any map on this node is queueing I/O for lack of one, because LVM reads all maps.
+ * Returns whether an LVM command would fail or hang. This is the case if a multipath map in `disks`
+ * has no working path. Because LVM scans all devices, it is also the case if any other map on this
+ * node has lost its paths and is queueing I/O.
  */
 bool queueing_would_block_lvm(const struct disk_list *disks);
 
@@ -61,8 +62,8 @@ int dm_map_for_each(int (*each)(const char *name));
 unsigned int dm_map_count_working_paths(const char *status);
 
 /*
- * Removes the logical volume `device` from the device mapper without reading LVM metadata, with
- * the internal volumes below it that nothing else uses. Returns -errno if one of them remains.
+ * Removes the logical volume `device` from the device mapper without reading LVM metadata. Its
+ * unused internal volumes are removed too. Returns -errno if any of these mappings remains.
  */
 _must_check_ int dm_volume_remove(const char *device);
 

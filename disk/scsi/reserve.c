@@ -225,8 +225,9 @@ static enum scsi_pr_result fail_as_reserved_by_other(struct pr_operation *op, ui
 }
 
 /*
- * Returns whether this node has lost its registration while the disk is still in use here. It must
- * then not register again, because its rejected writes would reach the disk after all (E6).
+ * Returns whether this node has lost its registration while the disk is still in use here. The node
+ * must then not register again, because writes that the disk has rejected could be retried and
+ * succeed (E6).
  */
 static bool is_preempted_but_in_use(const struct pr_operation *op)
 {
@@ -318,7 +319,10 @@ static enum scsi_pr_result reserve_disk(struct pr_operation *op)
 		return SCSI_PR_FAILED;
 	was_registered = count_local_registrations(op) > 0;
 	result = acquire_reservation(op);
-	/* A stop cannot unregister the sessions from before a reboot, so they are removed now. */
+	/*
+	 * Remove registrations that are left over from before a reboot. This must be done now,
+	 * because a stop can unregister only the current sessions.
+	 */
 	if (result == SCSI_PR_OK && was_registered &&
 	    count_local_registrations(op) > (paths ? paths : 1))
 		result = purge_keys_and_reacquire(op);

@@ -45,9 +45,9 @@ static const char *format_disk_line(const char *name, char buf[static LINE_SIZE]
 }
 
 /*
- * Builds a stamp that changes whenever this node modifies the volume group. It is taken from LVM's
- * backup file, which LVM replaces at each change, because running LVM every second would cost too
- * much.
+ * Builds a stamp that changes whenever this node modifies the volume group. The stamp comes from
+ * LVM's metadata backup file, which LVM replaces at each change. Running an LVM command every
+ * second would be too expensive.
  */
 static void read_vg_change_stamp(const char *volume, char ret[static STAMP_SIZE])
 {
@@ -133,8 +133,8 @@ static struct disk_list make_single_disk_list(const char *name)
 
 /*
  * Reserves a disk that has joined the volume group, using the key of a disk that is already
- * reserved. If this node still holds that disk, no other node can have had the volume group since
- * the resource started.
+ * reserved. If this node still holds the existing reservation, no other node can have taken over
+ * the volume group since the resource started.
  */
 static enum scsi_pr_result reserve_new_disk(const struct reserved_set *set, struct record *record,
 					    const char *name, char errmsg[static DISK_ERRMSG_SIZE])
@@ -153,7 +153,7 @@ static enum scsi_pr_result reserve_new_disk(const struct reserved_set *set, stru
 
 /*
  * Reserves the disks that have joined the volume group, and releases those that have left it. The
- * file system does not depend on either kind, so a failure is only logged and does not fail the
+ * file system does not use any of these disks, so a failure is only logged and does not fail the
  * health check.
  */
 static void sync_with_volume_group(const struct reserved_set *set, struct record *record,

@@ -157,8 +157,8 @@ static int send_pr_in_with_retries(const struct scsi_disk *disk, int service_act
 }
 
 /*
- * Reads the registered keys, and then the reservation. In this order, the result shows no
- * reservation if the disk loses its state between the two reads.
+ * Reads the registered keys, and then the reservation. The order matters: if the disk loses its
+ * state between the two reads, the result correctly shows that the reservation is gone.
  */
 int scsi_read_pr_state(const struct scsi_disk *disk, bool keys, struct scsi_pr_state *ret,
 		       char errmsg[static DISK_ERRMSG_SIZE])
@@ -284,9 +284,9 @@ uint64_t scsi_read_capacity(const char *name)
 
 /*
  * Tests whether each path accepts writes by sending WRITE(10) with a transfer length of 0 and no
- * data buffer. The SCSI Block Commands standard defines that to write nothing and to be no error,
- * yet it is subject to reservations. No other write command may be used here: a length of 0 means
- * 256 blocks for WRITE(6), and the whole disk for WRITE SAME.
+ * data buffer. According to the SCSI Block Commands standard, such a command is valid and writes
+ * nothing, but is still checked against reservations. No other write command may be used here: a
+ * length of 0 means 256 blocks for WRITE(6), and the whole disk for WRITE SAME.
  *
  * Only a reservation conflict or write protection fails the test. A path that does not answer, or
  * is in ALUA standby, is left to multipath, and a disk may reject the empty write as an illegal

@@ -54,8 +54,8 @@ struct scsi_pr_command {
 int scsi_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
 			 char errmsg[static DISK_ERRMSG_SIZE]);
 /*
- * multipath_send_pr_command() is like scsi_send_pr_command(), for a multipath device. It runs this
- * program.
+ * multipath_send_pr_command() is like scsi_send_pr_command(), for a multipath device. It runs
+ * MULTIPATH_PROGRAM.
  */
 #define MULTIPATH_PROGRAM "mpathpersist"
 int multipath_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,

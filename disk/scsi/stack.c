@@ -127,8 +127,10 @@ static void read_multipath_identity(struct stack_lun *lun)
 	}
 }
 
-/* Counts the SAN disks that have the WWID of this one. Local disks are left out, because cheap
- * enclosures and hypervisors give several disks one WWID. */
+/*
+ * Counts the SAN disks that have the same WWID as this disk. Local disks are left out, because
+ * cheap enclosures and hypervisors give several disks one WWID.
+ */
 static unsigned int count_disks_with_same_wwid(const struct stack_lun *lun)
 {
 	_cleanup_list_ struct sysfs_list all = sysfs_list_directory("", "");

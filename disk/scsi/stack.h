@@ -20,11 +20,11 @@
 
 enum stack_transport { STACK_OTHER, STACK_ISCSI, STACK_FIBRE_CHANNEL };
 
-/* How long I/O waits on a path that has failed before the kernel returns it to multipath. */
+/* How long I/O stalls on a failed path before the kernel hands the I/O back to multipath. */
 struct stack_stall {
 	/* total time that I/O waits; 0 if unknown, because the path is not a SCSI device */
 	unsigned int seconds;
-	unsigned int detect_s; /* the part of `seconds` that passes until the failure is detected */
+	unsigned int detect_s; /* time until the failure is detected; included in `seconds` */
 	enum stack_transport transport;
 	char path[STACK_NAME_SIZE];
 };

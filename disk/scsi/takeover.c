@@ -48,9 +48,9 @@ static char *capture_command_output(const char *const argv[])
 }
 
 /*
- * Returns whether the multipath configuration that the command `argv` prints lacks "reservation_key
- * file" for one of the disks. If the configuration cannot be read, returns false, so that the group
- * is not banned from this node without evidence.
+ * Runs the command `argv`, which prints a multipath configuration, and returns whether
+ * "reservation_key file" is missing for one of the disks. Returns false if the configuration cannot
+ * be read, so that the group is not banned from this node without evidence.
  */
 static bool lacks_reservation_key_file(const char *const argv[], const struct disk_list *disks)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Manages the public device of a volume, which is the device that services use. It is a
- * device-mapper device on top of DRBD (U1), so it keeps its name, and can be taken away from a
- * process that does not close it.
+ * device-mapper device on top of DRBD (U1). This extra layer gives the volume a stable name, and
+ * makes it possible to revoke access from a process that keeps the device open.
  */
 #include "disk/volume/volume.h"
 
@@ -23,8 +23,8 @@
 #define SYS_BLOCK "/sys/class/block/"
 #define SECTOR	  512
 /*
- * Pause and number of attempts before the processes that hold a busy device are terminated. udev
- * briefly opens each new device.
+ * Retry interval and number of attempts for a busy device, after which the processes that hold it
+ * are terminated. Retries are needed because udev briefly opens each new device.
  */
 #define BUSY_PAUSE_NS  20000000L
 #define BUSY_TRIES     10
@@ -70,7 +70,10 @@ static bool create_public_link(struct volume_op *w)
 	for (char *slash = strchr(link + strlen("/dev/"), '/'); slash;
 	     slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
-		/* Ignore errors. Any other than EEXIST will make the creation of the link fail. */
+		/*
+		 * Errors are ignored here. Any error except EEXIST is reported later, when the link
+		 * cannot be created.
+		 */
 		(void)mkdir(link, 0755);
 		*slash = '/';
 	}
@@ -237,9 +240,8 @@ void dm_device_resume_if_left_suspended(struct volume_op *w)
 }
 
 /*
- * Suspends writes to the volume while snapshots are taken. It prints "held" once they are
- * suspended, and resumes them when the parent process closes standard input, or after
- * SUSPEND_MAX_MS.
+ * Suspends writes to the volume while snapshots are taken. Prints "held" once writes are suspended.
+ * Writes resume when the parent process closes standard input, or after SUSPEND_MAX_MS.
  */
 int dm_device_suspend_for_snapshot(struct volume_op *w)
 {

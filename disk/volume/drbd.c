@@ -90,7 +90,7 @@ static const char *protocol_option(const struct volume *v, bool force_sync)
 
 /*
  * Returns DRBD's fencing option. Within the cluster, DRBD suspends writes when it loses its peer.
- * Between sites it does not, because DRBD does not decide which site may continue.
+ * Between sites, DRBD's fencing is off, because Holdfast decides which site may continue.
  */
 static const char *fencing_option(const struct volume *v)
 {
@@ -151,7 +151,7 @@ static uint64_t read_device_size_kib(const struct volume *v)
 
 /*
  * Reads the resource's state from /proc/drbd if possible, which saves running a program during a
- * start. Only DRBD 8.4 shows it there.
+ * start. Only DRBD 8.4 lists resources in that file.
  */
 bool drbd_query_state_fast(struct volume_op *w, struct drbd_state *ret)
 {
@@ -167,8 +167,8 @@ bool drbd_query_state_fast(struct volume_op *w, struct drbd_state *ret)
 }
 
 /*
- * Returns DRBD's data generation UUIDs as "CURRENT:BITMAP:HISTORY:...", or "" if the query fails. A
- * UUID of zeros is not set.
+ * Returns DRBD's data generation UUIDs as "CURRENT:BITMAP:HISTORY:...", or "" if the query fails.
+ * An all-zero UUID means "not set".
  */
 static const char *read_generation_uuids(struct volume_op *w)
 {
@@ -299,7 +299,7 @@ static bool attach_backing_disk(struct volume_op *w)
 	const char *format = is_drbd_9() ? "v09" : "v08";
 
 	/*
-	 * Ignore a failure of check-resize without output, which occurs when a reinstalled system
+	 * Ignore the failure if check-resize prints nothing. That happens when a reinstalled system
 	 * does not know the previous size of the disk. If the metadata are really in the wrong
 	 * place, the next command fails.
 	 */
@@ -512,8 +512,9 @@ static bool wait_for_drbd_state(struct volume_op *w, bool (*condition)(const str
 
 /*
  * Detaches the local disk and then resumes the suspended writes. The disk must be idle first,
- * because I/O that completes after the detach crashes the kernel. It must be detached before writes
- * resume, or DRBD would record on it that it has continued without its peer.
+ * because I/O that completes after the detach crashes the kernel. The detach must come before the
+ * resume. Otherwise DRBD would record in the disk's metadata that this replica has continued
+ * without its peer.
  */
 bool drbd_detach_and_resume_io(struct volume_op *w)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Parses the output of `drbdsetup events2` for DRBD 8.4 and 9, which is the full state followed by
- * each change.
+ * Parses the output of `drbdsetup events2` for DRBD 8.4 and 9. The output begins with the full
+ * state and continues with one line for each change.
  */
 #include "disk/volume/drbd_events.h"
 

@@ -3,8 +3,9 @@
 #define HF_DISK_VOLUME_DRBD_EVENTS_H
 
 /*
- * Parses the output of `drbdsetup events2` for DRBD 8.4 and 9, which is the full state followed by
- * each change. DRBD resources that are not Holdfast's are ignored. This module does no I/O.
+ * Parses the output of `drbdsetup events2` for DRBD 8.4 and 9. The output begins with the full
+ * state and continues with one line for each change. DRBD resources that are not Holdfast's are
+ * ignored. This module does no I/O.
  */
 
 #include <stdbool.h>
@@ -42,7 +43,7 @@ struct drbd_state {
 	/* whether this node is Primary, and whether the peer is known to be Primary */
 	bool promoted, peer_promoted;
 	bool frozen; /* I/O is suspended because the peer was lost and may still be running */
-	bool split;  /* split brain: both sides were written, and will not connect */
+	bool split;  /* split brain: the replicas have diverged and refuse to connect */
 	bool idle;   /* no requests are pending on the disk; needs --statistics */
 	enum drbd_disk_state disk, peer_disk;
 	enum drbd_link_state link;

@@ -94,8 +94,8 @@ static uint32_t find_volume_by_minor(const char *directory, const char *object, 
 }
 
 /*
- * Returns whether another process holds the lock of drbd_helper_lock_standalone(). That is so only
- * while it promotes the replica without its peer.
+ * Returns whether another process holds the lock of drbd_helper_lock_standalone(). The lock is held
+ * only while that process promotes the replica without its peer.
  */
 static bool is_standalone_lock_held(const char *directory, uint32_t id)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Implements `drbdsetup connect` for DRBD 8.4 and `net-options` for DRBD 9 directly over netlink
- * (linux/drbd_genl.h). drbdsetup takes the shared secret as an argument, where every user of the
- * node could read it.
+ * (linux/drbd_genl.h). drbdsetup itself is not used, because it takes the shared secret on the
+ * command line, where every user of the node could read it.
  */
 #include "disk/volume/volume.h"
 

@@ -19,8 +19,9 @@
  */
 #define TAG_MOVED "holdfast_moved_"
 /*
- * Prefix of the LVM tags that record each size in bytes that the volume has had. The metadata of
- * the inter-site DRBD resource may lie at the position for any of these sizes.
+ * Prefix of the LVM tags that record each size in bytes that the volume has had. The offset of the
+ * inter-site DRBD metadata depends on the volume's size, so the metadata may have to be searched
+ * for at each earlier size.
  */
 #define TAG_SIZE "holdfast_size_"
 /* LVM's exit status for a missing volume, and also for any other failure */
@@ -155,9 +156,9 @@ static bool create_replica_lv(struct volume_op *w, const char *size)
 }
 
 /*
- * Marks a logical volume that is left from an earlier replica on this node as unfinished, so that
- * it gets new metadata. With the old metadata, DRBD would misjudge which blocks it lacks, because
- * the owner's bitmap has meanwhile tracked another replica (U17).
+ * Tags the logical volume of an earlier replica on this node as unfinished, so that it gets new
+ * DRBD metadata. With the old metadata, DRBD would resynchronize the wrong blocks, because the
+ * owner's bitmap has since been tracking a different replica (U17).
  */
 bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
 {

@@ -70,8 +70,8 @@ static bool print_space_and_snapshots(struct volume_op *w)
 }
 
 /*
- * If a replica is moved to this node and an older one still exists here, takes DRBD down on the old
- * one, so that it can get new metadata.
+ * Takes down the DRBD resource of an earlier replica that is still on this node when a replica is
+ * moved here. The metadata cannot be recreated while the resource is up.
  */
 static bool release_obsolete_replica(struct volume_op *w)
 {
@@ -118,10 +118,10 @@ static bool has_unreplicated_writes(const struct drbd_state *d)
 }
 
 /*
- * Makes DRBD 8.4 replicate writes for which it has not begun a resync (U11c). If connected, it
- * copies everything to the peer. Otherwise it starts a new data generation, so that DRBD copies the
- * marked blocks at the next connection. The function queries DRBD's state itself, because DRBD's
- * events report the local disk and the peer's separately.
+ * Forces a resync of writes that DRBD 8.4 has failed to replicate (U11c). If the peer is connected,
+ * a full resync is started. Otherwise a new data generation is created, so that DRBD copies the
+ * out-of-sync blocks at the next connection. DRBD's state is queried afresh, because its events
+ * report the local and the remote disk at different times.
  */
 static bool resync_writes_that_drbd_missed(struct volume_op *w)
 {
@@ -320,7 +320,7 @@ static bool parse_argument(const char *arg, struct arguments *a)
 
 /*
  * Runs the action given on the command line. Returns the exit status, or -1 for an unknown action.
- * Actions that take no lock here never wait for another process.
+ * Some actions deliberately run without a lock, because they must not wait for another process.
  */
 static int dispatch_action(struct volume_op *w, const char *action, const struct arguments *a)
 {
@@ -341,8 +341,9 @@ static int dispatch_action(struct volume_op *w, const char *action, const struct
 	if (strcmp(action, "hold") == 0)
 		return dm_device_suspend_for_snapshot(w);
 	/*
-	 * If the snapshot already exists, this fails and keeps it. That is intended, because an
-	 * interrupted resync may have overwritten part of the replica since.
+	 * If the snapshot already exists, creating it fails and the existing one is kept. That is
+	 * intended: an interrupted resync may have overwritten part of the replica since that
+	 * snapshot was taken.
 	 */
 	if (strcmp(action, "keep") == 0)
 		return lvm_create_snapshot(w, CONSISTENT_SNAPSHOT) ? 0 : DISK_FAILED;

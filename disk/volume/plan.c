@@ -43,8 +43,8 @@ const char *replica_step_to_string(enum replica_step step)
 /* ---- choosing the next step ---- */
 
 /*
- * Returns the step that completes a failed stop of the volume, if there was one. Other nodes have
- * not waited for that stop (U10), and nothing else retries it.
+ * Returns the step that completes a failed stop of the volume, if there was one. The stop must be
+ * retried here, because the cluster has continued without waiting for it (U10).
  */
 static enum replica_step plan_retry_of_failed_stop(const struct replica *c)
 {
@@ -70,7 +70,7 @@ static enum replica_step plan_teardown(const struct replica *c)
 
 /*
  * Returns whether the core allows the blocked writes to continue without the peer. The permission
- * counts only if it responds to the replica's current state, and not to an older one (U4).
+ * is valid only if the core gave it after seeing the replica's current state (U4).
  */
 static bool may_resume_writes_without_peer(const struct replica *c)
 {
@@ -80,8 +80,8 @@ static bool may_resume_writes_without_peer(const struct replica *c)
 
 /*
  * Returns the next step towards resuming writes without the peer. DRBD is disconnected first.
- * Otherwise the peer could return and be lost again before the kernel gets the command to continue
- * without it.
+ * Otherwise the peer could reconnect and be lost again before the resume command reaches the
+ * kernel.
  */
 static enum replica_step plan_resume_io(const struct replica *c)
 {
@@ -89,14 +89,17 @@ static enum replica_step plan_resume_io(const struct replica *c)
 }
 
 /*
- * Returns the step that closes the connection to the peer if the core does not allow one. A
- * promotion may be waiting for that.
+ * Returns the step that disconnects from the peer, if the core forbids the connection. A promotion
+ * may be waiting for the disconnect.
  */
 static enum replica_step plan_disconnect(const struct replica *c)
 {
 	if (!c->directive.number || c->directive.link || c->drbd.link == DRBD_STANDALONE)
 		return STEP_NONE;
-	/* In a graceful disconnect, a promoted replica would mark its peer as outdated. */
+	/*
+	 * Do not disconnect gracefully while promoted, because that would mark the peer as
+	 * outdated.
+	 */
 	return c->directive.leaving && !c->drbd.promoted ? STEP_DISCONNECT : STEP_FORCE_DISCONNECT;
 }
 
@@ -221,9 +224,9 @@ static bool is_peer_in_sync(const struct drbd_state *d)
 }
 
 /*
- * Returns the next step for the connection between the sites. They try to connect even after a
- * split brain, until one of them discards its data. DRBD accepts the option to discard only when it
- * begins to connect, and not while promoted, so an earlier connection attempt is ended first.
+ * Returns the next step for the connection between the sites. After a split brain, the sites keep
+ * trying to connect until one site discards its data. DRBD accepts --discard-my-data only on a
+ * secondary and only for a new connection attempt, so any attempt in progress is ended first.
  */
 static enum replica_step plan_site_link_step(const struct site_replication *p)
 {

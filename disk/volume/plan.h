@@ -13,10 +13,7 @@
 /* The operations on a replica. Each step runs in its own process; see disk/volume/main.c. */
 enum replica_step {
 	STEP_NONE,
-	/*
-	 * wait for earlier commands to end, then ask DRBD which replica has newer data, and how
-	 * much
-	 */
+	/* wait for earlier commands to end, then ask DRBD which replica is ahead and by how much */
 	STEP_QUERY,
 	STEP_LIST,		/* list the snapshots and the free space */
 	STEP_UP,		/* create the replica if it is missing, and attach it to DRBD */
@@ -55,10 +52,11 @@ const char *replica_step_to_string(enum replica_step step);
 
 /*
  * Name of the snapshot that keeps the last consistent state while the peer overwrites the replica
- * in a resync. It cannot collide with a user's snapshot, whose name cannot begin with '+'.
+ * in a resync. The leading '+' prevents collisions, because users' snapshot names must not begin
+ * with that character.
  */
 #define CONSISTENT_SNAPSHOT "+whole"
-/* the same kind of snapshot, for a resync from the other site */
+/* like CONSISTENT_SNAPSHOT, but for a resync from the other site */
 #define SITE_SNAPSHOT "+site"
 
 /* The state of the replication to another site. */
@@ -97,8 +95,8 @@ struct replica {
 	bool snapshots_listed; /* the result of STEP_LIST is current */
 	bool ahead; /* the replica has writes that its peer lacks, according to STEP_QUERY */
 	/*
-	 * The replica may have been written without its peer. Only STEP_QUERY can show whether it
-	 * was.
+	 * The replica may have been written while its peer was disconnected. A STEP_QUERY is needed
+	 * to find out.
 	 */
 	bool ahead_unknown;
 	bool was_in_sync; /* both replicas were up to date when they were last connected */
@@ -118,8 +116,8 @@ struct replica {
 	uint64_t capacity;	      /* volume size in bytes that the replica has space for */
 	uint64_t resync_total_kib;    /* amount to copy when the resync began */
 	/*
-	 * The core's newest instructions on what the replica may do. Its `number` is 0 until the
-	 * first ones arrive.
+	 * The core's latest directive, which says what the replica may do. Its `number` is 0 until
+	 * the first directive arrives.
 	 */
 	struct volume_directive directive;
 	/* `number` of the newest `directive` that has been carried out */
@@ -150,9 +148,9 @@ bool plan_build_site_report(const struct replica *replica, struct volume_pair_re
  */
 void plan_build_replica_report(const struct replica *replica, struct volume_report *ret);
 /*
- * How a report differs from the previous one. REPORT_PROGRESS means that only `directive`, a size
- * or percentage, or the problem text differs. REPORT_STATE_CHANGED means that the state of the
- * replicas differs.
+ * How a report differs from the previous one. REPORT_PROGRESS means that the changes are limited to
+ * `directive`, sizes, percentages and the problem text. REPORT_STATE_CHANGED means that the state
+ * of the replicas differs.
  */
 enum report_change { REPORT_UNCHANGED, REPORT_PROGRESS, REPORT_STATE_CHANGED };
 enum report_change plan_compare_reports(const struct volume_report *a,

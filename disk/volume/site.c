@@ -231,8 +231,8 @@ static bool flush_and_demote(struct volume_op *w)
 }
 
 /*
- * Demotes the inter-site resource without waiting for the other site. The writes that it lacks are
- * copied when the volume is next in use.
+ * Demotes the inter-site resource without waiting for the other site. Any writes that the other
+ * site lacks are sent the next time that the volume is started.
  */
 static bool demote_without_flush(struct volume_op *w)
 {
@@ -243,8 +243,9 @@ static bool demote_without_flush(struct volume_op *w)
 }
 
 /*
- * Ends the replication to another site by removing the inter-site resource. The device that
- * services use is first remapped directly onto the replicas, so that they are not disturbed.
+ * Ends the replication to another site by removing the inter-site resource. The volume's public
+ * device is first remapped onto the DRBD device within the cluster, so that running services are
+ * not interrupted.
  */
 static bool end_site_replication(struct volume_op *w, const struct drbd_state *lower, bool serves)
 {
@@ -362,8 +363,8 @@ bool site_connect_resource(struct volume_op *w)
 }
 
 /*
- * Disconnects from the other site and resumes blocked writes, which must not wait for a site that
- * is deliberately disconnected.
+ * Disconnects from the other site and resumes any blocked writes. Writes must not wait for a site
+ * that was disconnected on purpose.
  */
 static bool disconnect_and_resume_io(struct volume_op *w)
 {
@@ -412,10 +413,12 @@ bool site_abort_blocked_writes(struct volume_op *w)
 }
 
 /*
- * Takes snapshots before a resync from the other site overwrites the volume: of the last consistent
- * state, and of any writes that the other site never received. Such writes can exist although DRBD
- * detects no split brain, if this site was the source of a resync, was disconnected before it
- * learned that the resync had ended, and kept writing.
+ * Takes snapshots before a resync from the other site overwrites the volume. They preserve the last
+ * consistent state, and any writes that the other site never received.
+ *
+ * Such writes can exist even if DRBD detects no split brain. This happens if this site was the
+ * source of a resync, lost the connection before it learned that the resync had ended, and kept
+ * writing.
  */
 bool site_snapshot_before_resync(struct volume_op *w)
 {

@@ -28,7 +28,8 @@ static bool check_promotion_preconditions(struct volume_op *w, const struct drbd
 
 /*
  * Starts a full resync if the peer is connected and inconsistent but DRBD 8.4 has not begun one.
- * Otherwise writes would be withheld from a peer that believes that it is up to date (U11c).
+ * Otherwise DRBD would not replicate new writes, although the peer considers itself up to date
+ * (U11c).
  */
 static bool restart_stuck_resync(struct volume_op *w, const struct drbd_state *d)
 {
@@ -59,9 +60,10 @@ int volume_start_resource(struct volume_op *w, const struct start_stop_options *
 			    !restart_stuck_resync(w, &d) || !promote_replica(w, options)))
 		return DISK_FAILED;
 	/*
-	 * The start fails even if only the volume's device cannot be created; the volume is then
-	 * stopped before another node may use it. The exception is a volume with inconsistent data
-	 * from another site, which gets its device once the data are consistent again.
+	 * If the volume's device cannot be created, the whole start fails, and the volume is
+	 * stopped before another node may use it. The exception is a volume that is inconsistent
+	 * because a resync from another site is incomplete. Its device is created once the data are
+	 * consistent.
 	 */
 	return site_apply_replication_settings(w, &d) || site_is_inconsistent(w) ? 0 : DISK_FAILED;
 }
@@ -148,8 +150,8 @@ int volume_probe_in_use(struct volume_op *w)
 }
 
 /*
- * Returns whether the device that services use is missing although it should exist. A volume needs
- * none while another site uses it, or during a rollback.
+ * Returns whether the volume's public device is missing although it should exist. The device is not
+ * expected while another site uses the volume, or during a rollback.
  */
 static bool is_public_device_missing(const struct volume *v)
 {

@@ -10,8 +10,8 @@
 #include <sys/sysmacros.h>
 
 /*
- * Number of rounds of killing, which is enough to find all processes. The rounds must be limited,
- * because a process that is blocked in a write exits only when the write ends.
+ * Maximum number of passes that search for processes and kill them. The loop cannot wait until none
+ * is left, because a killed process that is blocked in a write exits only when the write ends.
  */
 #define KILL_ROUNDS 12
 

@@ -77,8 +77,8 @@ _must_check_ int volume_read_settings(const char *directory, const char *id, con
 				      struct volume *ret);
 void volume_remove_run_files(const struct volume *volume);
 /*
- * Set and test the stop marker, a file that exists if a stop of the volume has begun, has not
- * succeeded, and no start has followed.
+ * These functions set and test the stop marker. This file is created when a stop of the volume
+ * begins, and removed when the stop succeeds or the volume is started again.
  */
 void volume_set_stop_marker(const struct volume *volume, bool stopping);
 bool volume_has_stop_marker(const struct volume *volume);
@@ -90,7 +90,7 @@ bool volume_is_stop_abandoned(const char *directory, uint32_t id);
  */
 _must_check_ int volume_save_replication_uuid(const struct volume *volume);
 /*
- * Returns false if the inter-site DRBD resource was created for another site replication than the
+ * Returns false if the inter-site DRBD resource was created for a site replication other than the
  * configured one.
  */
 bool volume_replication_uuid_matches(const struct volume *volume);
@@ -100,9 +100,9 @@ bool volume_replication_uuid_matches(const struct volume *volume);
 struct volume_op {
 	const struct volume *v;
 	/*
-	 * Descriptor of the volume's lock. Each tool inherits it as its standard input, so the next
-	 * holder knows that no tool of an earlier, possibly killed, process is still running in the
-	 * kernel.
+	 * Descriptor of the volume's lock. Each tool inherits the descriptor as its standard input,
+	 * so the lock stays held until the tool exits, even if this process is killed. The next
+	 * holder can thus be sure that no earlier tool is still running.
 	 */
 	int lock;
 	/*
@@ -113,9 +113,9 @@ struct volume_op {
 	int io_lock;
 	bool unfreezes;
 	/*
-	 * Set if the step unblocks writes that wait for the other site (Y9). Its tools may still
-	 * hang on the replicas within the cluster, so they get `io_lock` as usual, but they run
-	 * without it if another process holds it.
+	 * Set if the step unblocks writes that wait for the other site (Y9). The step's tools can
+	 * still block on the replicas within the cluster, so the step takes `io_lock` if that lock
+	 * is free. If another process holds the lock, the step proceeds without it.
 	 */
 	bool unfreezes_site;
 	bool timed_out;		     /* the last tool was killed by its timeout */
@@ -182,7 +182,7 @@ bool drbd_was_written_without_peer(struct volume_op *work, const struct drbd_sta
 bool drbd_create_metadata(struct volume_op *work);
 /*
  * Checks whether the metadata of the inter-site resource belong to the configured site replication.
- * If they do not, all data must be copied again. Returns 1 if they do, 0 if not, or -1 on error.
+ * Returns 1 for a match, 0 for a mismatch (which requires a full resync), or -1 on error.
  */
 int drbd_check_site_metadata_uuid(struct volume_op *work);
 bool drbd_write_site_metadata_uuid(struct volume_op *work);
@@ -199,7 +199,7 @@ bool drbd_connect(struct volume_op *work, bool discard);
  * continue standalone, and this replica becomes outdated.
  */
 bool drbd_disconnect(struct volume_op *work, bool force);
-/* Disconnects if the connection uses other addresses than the configured ones. */
+/* Disconnects if the connection uses addresses other than the configured ones. */
 bool drbd_disconnect_if_readdressed(struct volume_op *w);
 bool drbd_promote(struct volume_op *work, bool force);
 bool drbd_demote(struct volume_op *work);
@@ -222,8 +222,8 @@ bool drbd_wait_connected(struct volume_op *work);
  */
 bool drbd_flush_to_remote_site(struct volume_op *work);
 /*
- * Waits until the connection to the other site has been closed by another process, because
- * disconnecting from this one may hang (Y3c).
+ * Waits until another process has closed the connection to the other site. The calling process does
+ * not disconnect by itself, because that could hang (Y3c).
  */
 bool drbd_wait_disconnected(struct volume_op *work);
 /* Resumes I/O, so that the writes that DRBD has suspended complete. */
@@ -361,8 +361,9 @@ bool site_is_inconsistent(struct volume_op *work);
  */
 bool site_restore_snapshot(struct volume_op *work);
 /*
- * Takes the lock that prevents a second restore of a snapshot, and a start of the inter-site
- * resource during a restore. Returns a lock descriptor, or -1 if another process holds the lock.
+ * Takes the lock for restoring a snapshot. While it is held, no other restore can run and the
+ * inter-site resource cannot be started. Returns a lock descriptor, or -1 if another process holds
+ * the lock.
  */
 int site_lock_for_restore(struct volume_op *work);
 /* Enlarges all devices that are stacked on the replica to the volume's configured size. */
@@ -409,7 +410,7 @@ int volume_probe_in_use(struct volume_op *work);
 int volume_check_health(struct volume_op *work);
 /*
  * Kills the processes whose writes DRBD has suspended, and ends those writes. This is used when the
- * core will not allow them to continue without the peer (U7).
+ * core will not allow the writes to complete without the peer (U7).
  */
 bool volume_abort_blocked_writes(struct volume_op *work);
 

@@ -112,7 +112,7 @@ void volume_make_site_resource(const struct volume *v, struct volume *ret)
 	(void)snprintf(ret->minor, sizeof ret->minor, "%" PRIu64,
 		       VOLUME_MINOR_BASE + VOLUME_PORTS + id % VOLUME_PORTS);
 	(void)snprintf(ret->device, sizeof ret->device, "/dev/drbd%s", ret->minor);
-	/* This name cannot collide with that of a volume, which cannot begin with '+'. */
+	/* The '+' prevents collisions, because volume names must not begin with that character. */
 	(void)snprintf(ret->backing, sizeof ret->backing, "/dev/mapper/holdfast-+%" PRIu64, id);
 	loopback.sin_addr.s_addr = htonl(VOLUME_LOOPBACK + (uint32_t)(id % VOLUME_PORTS));
 	format_drbd_address((const struct sockaddr_storage *)&loopback, VOLUME_SITE_PORT,
@@ -378,9 +378,8 @@ static int select_lock_for_tool(const struct volume_op *w, const char *program)
 }
 
 /*
- * Returns the program to run for a tool. With the DRBD 8.4 module, drbdsetup is replaced by
- * drbdsetup-84, because the drbdsetup of drbd-utils 9 would merely run that program, which doubles
- * the time.
+ * Returns the program to run for a tool. With the DRBD 8.4 module, drbdsetup-84 is called directly.
+ * Going through the drbdsetup wrapper of drbd-utils 9 would take twice as long.
  */
 static const char *resolve_tool_name(const char *name)
 {
@@ -417,8 +416,8 @@ int volume_op_run_tool(struct volume_op *w, uint64_t limit_us, const char *const
 					     .input = select_lock_for_tool(w, argv[0]),
 					     .timeout_us = limit_us};
 	/*
-	 * Discard the standard error of LVM queries. LVM prints many warnings, for example about
-	 * our filter if it has a devices file, and they must not be parsed as output.
+	 * Discard the standard error of LVM queries. It carries warnings that must not be parsed as
+	 * results, such as the one about using a filter together with a devices file.
 	 */
 	struct proc_output output = {.discard_stderr = is_read_only_tool(argv[0]),
 				     .data = w->output,

@@ -76,10 +76,7 @@ struct volume_state {
 
 	struct volume_report last_report;
 	enum replica_step running_step;
-	/*
-	 * The running step was killed, because it was delaying a step that blocked writes or a
-	 * takeover wait for.
-	 */
+	/* The running step was killed to make way for an urgent step; see is_urgent_step(). */
 	bool preempted;
 	/*
 	 * Whether DRBD has reported a change of the connection to the peer, or to the other site,
@@ -206,7 +203,7 @@ static bool is_withholding_writes(const struct drbd_state *d)
 
 static void send_to_daemon(int daemon_fd, const void *message, size_t n)
 {
-	/* holdfastd reads promptly. If it has exited, the main loop notices that. */
+	/* Ignore EPIPE: it means that holdfastd has exited, which the main loop detects. */
 	if (send(daemon_fd, message, n, MSG_NOSIGNAL) < 0 && errno != EPIPE)
 		log_err("cannot report the volume state to holdfastd: %m");
 }
@@ -369,8 +366,8 @@ static enum replica_step step_unless_backed_off(struct volume_state *v, enum rep
 }
 
 /*
- * Records that STEP_UP has just attached the disk. Returns true if it already did so less than
- * DISK_STABLE_US ago, which suggests that the disk keeps failing.
+ * Records that STEP_UP has just attached the disk. Returns true if the previous attach was less
+ * than DISK_STABLE_US ago, which suggests that the disk keeps failing.
  */
 static bool record_attach_and_check_flapping(struct volume_state *v)
 {
@@ -380,7 +377,10 @@ static bool record_attach_and_check_flapping(struct volume_state *v)
 	return ha_time_since(v->up_at, before) < DISK_STABLE_US;
 }
 
-/* Briefly delays the repetition of a successful step, because DRBD has yet to report its effect. */
+/*
+ * Keeps a successful step from being repeated for a short time, because DRBD's event for the step's
+ * effect has not arrived yet.
+ */
 static void delay_step_repeat(struct volume_state *v, enum replica_step step)
 {
 	*get_retry_for_step(v, step) =
@@ -495,8 +495,8 @@ static void save_volume_settings(const struct volume_state *v)
 static void apply_volume_settings(struct volume_state *v, const struct volume_settings *settings)
 {
 	/*
-	 * The first settings that this process receives also count as a change of addresses,
-	 * because an earlier process may have connected with other ones.
+	 * Treat the first settings after start-up as an address change too, because the previous
+	 * watcher process may have connected DRBD with different addresses.
 	 */
 	for (size_t i = 0; i < 2; i++)
 		v->replica.addresses_changed |= memcmp(&v->replica.settings.replica[i].address,
@@ -557,7 +557,8 @@ static void on_site_replication_message(struct volume_state *v, const struct vol
 		p->last_report.kind = 0; /* the last report was about another site replication */
 	if (pair->link && !p->desired.link)
 		/*
-		 * Clear the split-brain flag: holdfastd knows of it, and wants to connect anyway.
+		 * Clear the split-brain flag: holdfastd has seen the split brain and requests a
+		 * connection anyway.
 		 */
 		p->drbd.split = false;
 	if (!*pair->rollback)
@@ -581,7 +582,8 @@ static void queue_volume_command(struct volume_state *v, const struct volume_com
 		reply_to_command(v->daemon_fd, cmd->number, "");
 	} else if (cmd->type == VOLUME_ABORT_IO && v->command.number && !v->pending_abort.number) {
 		/*
-		 * Queue an abort behind the pending command, because holdfastd does not repeat it.
+		 * If the new command is an abort, queue it instead of rejecting it, because
+		 * holdfastd sends an abort only once.
 		 */
 		v->pending_abort = *cmd;
 	} else if (v->command.number) {
@@ -614,8 +616,8 @@ static void on_command_message(struct volume_watcher *w, const struct volume_com
 	} else if (cmd->type == VOLUME_SUSPEND_IO &&
 		   (v->replica.drbd.frozen || v->replica.pair.drbd.frozen)) {
 		/*
-		 * dmsetup would hang in the blocked writes, and leave the device suspended
-		 * afterwards.
+		 * Reject the command, because dmsetup would hang on the blocked writes and later
+		 * leave the device suspended.
 		 */
 		reply_to_command(w->daemon_fd, cmd->number, WRITES_WAIT);
 	} else if (cmd->type == VOLUME_SUSPEND_IO) {
@@ -662,8 +664,8 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 		v->link_changed = true;
 	c->peer_removed &= d->link != DRBD_STANDALONE;
 	/*
-	 * If writes are reaching only this replica, remember to resync, because no DRBD state will
-	 * show that after the next connection (U11c).
+	 * If writes are reaching only this replica, remember that a resync is needed. After the
+	 * next reconnection, DRBD's state will no longer show the missing writes (U11c).
 	 */
 	c->needs_resync |= is_withholding_writes(d) && drbd_is_version_84();
 	c->needs_resync &= d->up && !is_resyncing(d);
@@ -920,8 +922,8 @@ static void begin_step(struct volume_state *v, enum replica_step step)
 		v->replica.queried = v->replica.pair.queried = true;
 	if (step == STEP_READDRESS || step == STEP_CONNECT)
 		/*
-		 * Clear the flag before the step runs, so that addresses that arrive meanwhile set
-		 * it again.
+		 * Clear the flag before the step runs, so that an address change during the step is
+		 * not lost.
 		 */
 		v->replica.addresses_changed = false;
 	if (step == STEP_SITE_CONNECT)
@@ -1177,7 +1179,10 @@ static void on_step_exit(struct volume_state *v)
 	v->replica.busy = false;
 	if (step == STEP_QUERY && (v->preempted || !ok))
 		v->replica.queried = v->replica.pair.queried = false;
-	/* a step that preempt_blocking_query() killed has not failed, and is planned again */
+	/*
+	 * A step that preempt_blocking_query() has killed does not count as failed. It will be
+	 * scheduled again.
+	 */
 	if (v->preempted)
 		return;
 	if (ok)
@@ -1195,8 +1200,9 @@ static void on_step_exit(struct volume_state *v)
 	if (!ok || (step != STEP_QUERY && step != STEP_LIST))
 		(void)snprintf(problem, sizeof v->problem, "%s", ok ? "" : errmsg);
 	/*
-	 * Delay the repetition of a failed step, and also of the successful steps below. Their
-	 * failure shows only later, when the peer rejects the connection or the disk fails again.
+	 * Apply the retry delay after a failure. The steps listed below get the delay even after a
+	 * success, because they can still fail later, when the peer rejects the connection or the
+	 * disk fails again.
 	 */
 	if (!ok || step == STEP_CONNECT || step == STEP_SITE_CONNECT || step == STEP_RESYNC ||
 	    (step == STEP_UP && record_attach_and_check_flapping(v)))

@@ -256,7 +256,7 @@ void fence_print_help(const struct fence_args *args, FILE *out)
 }
 
 #define ARENA_SIZE (FENCE_INPUT_MAX + 4096)
-/* a power-on command without effect is repeated after this time */
+/* the power-on command is repeated if the node is still off after this time */
 #define REPEAT_ON_US (5 * USEC_PER_SEC)
 /* pause after an error, so as not to flood a failing BMC with sessions */
 #define FAIL_US USEC_PER_SEC

@@ -5,8 +5,8 @@
 /*
  * The framework of our fence agents, which implements the ClusterLabs fence agent interface
  * (FenceAgentAPI.md). A driver consists of a parameter table and two functions, each of which opens
- * a session, does one thing and closes it. The framework does the rest: input, validation,
- * metadata, the sequence of commands and readings, the deadline and the exit code.
+ * a session, performs one operation and closes the session. The framework does the rest: input,
+ * validation, metadata, the sequence of commands and readings, the deadline and the exit code.
  */
 
 #include "lib/util/cleanup.h"
@@ -155,8 +155,8 @@ struct fence_driver {
 	int (*read)(void *device, ha_time until, enum fence_power *ret_power,
 		    struct fence_error *error);
 	/*
-	 * Sends a power command. Returns 0 if it was accepted, -errno on failure, or 1 if it is
-	 * unnecessary to power the node on, whatever its state reads.
+	 * Sends a power command. Returns 0 if it was accepted, -errno on failure, or 1 if a
+	 * power-on is unnecessary regardless of the state that the device reports.
 	 */
 	int (*send_command)(void *device, enum fence_power_command order, ha_time until,
 			    struct fence_error *error);
@@ -185,9 +185,9 @@ struct fence_driver {
 	 */
 	enum fence_confirmation (*off)(void *device, ha_time until, struct fence_error *error);
 	/*
-	 * Returns whether the device reported "powering off" before its present "off". Such a
-	 * device does not report "off" prematurely, so by default no pause is needed before the
-	 * second, confirming reading. May be NULL.
+	 * Returns whether the device went through the state "powering off" before it reported
+	 * "off". Such a device does not report "off" prematurely, so by default no pause is needed
+	 * before the second, confirming reading. May be NULL.
 	 */
 	bool (*saw_transition)(const void *device);
 	/*

@@ -51,7 +51,7 @@ _must_check_ int fence_args_parse_argv(struct fence_args *args, int argc, char *
 _must_check_ int fence_secrets_load(struct fence_args *args, struct secret_arena *arena,
 				    struct fence_error *error);
 /*
- * Size of the path that fence_check_path_permissions() returns. That function is a wrapper for
+ * Buffer size for the path returned by fence_check_path_permissions(), which is a wrapper around
  * secret_check_path_perms().
  */
 #define FENCE_PATH_SIZE PATH_MAX

@@ -287,8 +287,8 @@ int fence_args_validate(struct fence_args *args, struct fence_error *error)
 	unsigned int a = FENCE_ACTION_NONE + 1;
 
 	/*
-	 * The action has no default. In the package fence-agents it defaults to reboot, but an
-	 * omission must not power a node off.
+	 * The action has no default. In the package fence-agents it defaults to reboot, but
+	 * forgetting the parameter must not power a node off.
 	 */
 	if (!text)
 		return fence_set_error(error, true,

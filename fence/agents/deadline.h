@@ -6,7 +6,7 @@
 
 #include "include/proc.h"
 
-/* Runs a program and waits for it. It is killed if this process exits. */
+/* Runs a program and waits for it. The program is killed if this process exits. */
 void fence_run_program(const struct proc_program *program, struct proc_output *output,
 		       struct proc_result *ret);
 

@@ -114,8 +114,8 @@ static void close_session(ipmi_ctx_t *ctx)
 }
 
 /*
- * Returns whether an error may be due to a cipher suite that the BMC does not know. BMCs react to
- * that with all kinds of errors, or not at all.
+ * Returns whether an error may be due to a cipher suite that the BMC does not know. BMCs report an
+ * unsupported suite with many different errors, and some do not reply at all.
  */
 static bool may_be_cipher_suite_error(int number)
 {

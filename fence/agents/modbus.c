@@ -155,7 +155,10 @@ static int modbus_read_power_state(void *device, ha_time until, enum fence_power
 	return 0;
 }
 
-/* Writes every outlet, even after a failure with one, and reports the first failure. */
+/*
+ * Switches all of the node's outlets, and continues if one of them fails. The first failure is
+ * reported.
+ */
 static int modbus_switch_outlets(void *device, enum fence_power_command command, ha_time until,
 				 struct fence_error *error)
 {
@@ -207,7 +210,10 @@ static int modbus_list_outlets(void *device, ha_time, FILE *out, struct fence_er
 	return 0;
 }
 
-/* Reads the requested outlets. Without any, checks that a Modbus device responds at all. */
+/*
+ * Checks that the device is reachable by reading the configured outlets. If no outlets are
+ * configured, any Modbus response counts as success.
+ */
 static int modbus_check_reachable(void *device, ha_time until, struct fence_error *error)
 {
 	struct modbus *m = device;

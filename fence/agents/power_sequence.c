@@ -123,7 +123,7 @@ static int send_off_if_due(struct off_attempt *off, struct fence_error *error)
 		return 0;
 	}
 	/*
-	 * Do not repeat an accepted command. A slow device queues every copy, and the extra ones
+	 * Do not repeat an accepted command. A slow device queues each command, and the duplicates
 	 * would cut the node's power while it boots. A second soft-off or power cycle would undo
 	 * the first.
 	 */
@@ -243,7 +243,10 @@ static int attempt_power_on(struct fence_sequence *seq, struct fence_error *erro
 		enum fence_power power;
 		int r = 0;
 
-		/* Some BMCs accept and ignore "on" for a while after "off". */
+		/*
+		 * Repeat the command if it has had no effect. Shortly after a power-off, some BMCs
+		 * accept a power-on command but ignore it.
+		 */
 		if (!accepted || ha_time_reached(again, get_current_time(seq))) {
 			again = ha_time_add(get_current_time(seq), seq->timing.repeat_on_us);
 			r = send_power_command(seq, FENCE_CMD_ON, until, error);

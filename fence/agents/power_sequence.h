@@ -15,7 +15,8 @@ struct fence_timing {
 	uint64_t poll_us;	   /* pause between readings that do not show the target state */
 	uint64_t fail_us;	   /* pause after a command or a reading has failed */
 	uint64_t confirm_us; /* pause between the two readings that confirm that the power is off */
-	uint64_t repeat_on_us; /* a power-on command without effect is repeated after this time */
+	/* the power-on command is repeated if the node is still off after this time */
+	uint64_t repeat_on_us;
 	unsigned int retry_on; /* number of further attempts to power on */
 	/* pause for `confirm_us` even if the driver's saw_transition() returns true */
 	bool always_confirm_wait;

@@ -14,8 +14,8 @@
 
 #define TASK_POLL_US USEC_PER_SEC
 /*
- * Maximum number of attempts of a command that reported an error, but that the BMC may have
- * executed nevertheless.
+ * Maximum number of attempts for a command whose outcome is unknown, meaning that the request
+ * failed but the BMC may have executed it.
  */
 #define MAYBE_DELIVERED_MAX 2
 #define PAGES_MAX	    64 /* maximum number of pages that are read from a collection */
@@ -42,7 +42,7 @@ struct redfish {
 	struct redfish_system system; /* the computer system as it was last read */
 	bool has_system;
 	struct command command;
-	/* The BMC has reported PoweringOff, and since then only PoweringOff or Off. */
+	/* The BMC has reported PoweringOff, and every later reading was PoweringOff or Off. */
 	bool saw_powering_off;
 };
 
@@ -58,7 +58,10 @@ static int redfish_init_settings(const struct fence_args *args, void *device,
 	memcpy(rf->path, s->system, sizeof rf->path);
 	if (!s->ca_file)
 		return 0;
-	/* A user who could replace this file could impersonate the BMC. */
+	/*
+	 * Check the permissions of the CA file. A user who could replace the file could impersonate
+	 * the BMC.
+	 */
 	r = fence_check_path_permissions(s->ca_file, false, rf->ca_file, error);
 	s->ca_file = rf->ca_file;
 	if (r < 0) {
@@ -79,7 +82,7 @@ static void redfish_close(void *device)
 
 /*
  * Returns the deadline of one query. It is earlier than the deadline of the whole program, so that
- * a timeout can be reported with the name of the BMC.
+ * a timeout can be reported in a message that names the BMC.
  */
 static ha_time query_deadline(const struct redfish *rf, ha_time until)
 {
@@ -218,8 +221,8 @@ static int redfish_read_power_state(void *device, ha_time until, enum fence_powe
 	if (r < 0)
 		return r;
 	/*
-	 * A transitional state counts as on, because the system has power. But it does not complete
-	 * a command to power on.
+	 * Report a transitional state as "on", because the system has power. However, such a state
+	 * does not confirm that a power-on command has completed.
 	 */
 	if (state == REDFISH_STATE_UNKNOWN ||
 	    (wants_on && state != REDFISH_STATE_ON && state != REDFISH_STATE_OFF))
@@ -329,9 +332,9 @@ static int post_reset_action(struct redfish *rf, ha_time until, struct fence_err
 }
 
 /*
- * Sends a power command, unless the BMC has already received it and its effect has not been read
- * yet. A slow BMC queues commands, and a leftover ForceOff would cut the power of the node while it
- * boots.
+ * Sends a power command. A command that the BMC has already received is not sent again while its
+ * effect is still pending. A slow BMC queues commands, and a duplicate ForceOff would cut the
+ * node's power while the node boots.
  */
 static int redfish_send_power_command(void *device, enum fence_power_command type, ha_time until,
 				      struct fence_error *error)
@@ -341,8 +344,8 @@ static int redfish_send_power_command(void *device, enum fence_power_command typ
 	int r;
 
 	/*
-	 * Power-on may always be repeated: that does no harm, and some BMCs ignore it just after
-	 * ForceOff.
+	 * A power-on command may always be repeated. A duplicate is harmless, and some BMCs ignore
+	 * a power-on right after ForceOff.
 	 */
 	if (command->type != type || type == FENCE_CMD_ON)
 		*command = (struct command){.type = type};
@@ -369,7 +372,7 @@ static int redfish_send_power_command(void *device, enum fence_power_command typ
 
 /*
  * Implements the action `monitor`. Besides reading the power state, it checks that the BMC offers
- * ForceOff, so that its absence is noticed before a failover depends on it.
+ * ForceOff, so that a BMC without ForceOff is detected before a failover.
  */
 static int redfish_check_can_power_off(void *device, ha_time until, struct fence_error *error)
 {

@@ -52,9 +52,9 @@ _must_check_ int redfish_parse_settings(const struct fence_args *args, struct re
 /* ---- redfish_reply.c ---- */
 
 /*
- * Extracts the path that a link or a Location header names on `host`. Returns -EXDEV if it names
- * another host or scheme, which must never get the credentials, or -EINVAL if it is NULL, malformed
- * or too long.
+ * Converts a Redfish link or a Location header to a path on `host`. Returns -EXDEV if the link
+ * points to another host or scheme, to which the credentials must never be sent. Returns -EINVAL if
+ * the link is NULL, malformed or too long.
  */
 _must_check_ int redfish_link_to_path(const char *host, const char *link,
 				      char ret[REDFISH_PATH_SIZE]);
@@ -62,9 +62,9 @@ _must_check_ int redfish_link_to_path(const char *host, const char *link,
 bool redfish_is_other_system(const char *system, const char *path);
 
 /*
- * Parses the body of a reply, which it may modify. Returns a JSON object that the caller owns, or
- * NULL if the body is not a JSON object or has an ambiguous power state. The functions below accept
- * NULL.
+ * Parses the body of a reply. The buffer may be modified. Returns a JSON object that the caller
+ * owns, or NULL if the body is not a JSON object or has an ambiguous power state. The functions
+ * below accept NULL.
  */
 json_t *redfish_parse_body(char *body, size_t n);
 /*

@@ -25,7 +25,7 @@ struct transfer {
 	size_t n;
 	bool too_long;
 	bool is_command;
-	unsigned int attempts; /* how many times libcurl has been about to send the request */
+	unsigned int attempts; /* number of times that libcurl has tried to send the request */
 	char error[CURL_ERROR_SIZE];
 };
 
@@ -48,7 +48,7 @@ static size_t on_body_data(char *data, size_t size, size_t count, void *userdata
 /*
  * Called by libcurl before it sends a request; aborts any second attempt to send a command. libcurl
  * silently repeats a request when a reused connection closes, but the BMC may already have executed
- * the command, so the caller must decide.
+ * the command, so only the caller may decide to retry.
  */
 static int on_before_request(void *userdata, char *, char *, int, int)
 {
@@ -307,8 +307,8 @@ void redfish_reply_message(const struct redfish_client *client, const struct red
 	_cleanup_free_ char *full_text = reply->json ? json_dumps(reply->json, JSON_COMPACT) : NULL;
 
 	/*
-	 * Search the whole reply for the password, because the extracted message may be truncated
-	 * in the middle of it.
+	 * Search the whole reply for the password, not only the extracted message. Truncation could
+	 * leave a partial password in the message, which the search would miss.
 	 */
 	redfish_extract_message(reply->json, ret);
 	if (password && password[0] &&

@@ -34,7 +34,10 @@ int redfish_link_to_path(const char *host, const char *link, char ret[REDFISH_PA
 			return -EXDEV;
 		link += 2 + n;
 	}
-	/* Empty and dot segments would defeat the comparison of paths. */
+	/*
+	 * Reject empty, "." and ".." segments, which would let two different paths name the same
+	 * resource.
+	 */
 	if (link[0] != '/' || strlen(link) >= REDFISH_PATH_SIZE || strstr(link, "//") ||
 	    strstr(link, "/.") || strcasestr(link, "/%2e"))
 		return -EINVAL;
@@ -53,8 +56,8 @@ static size_t length_without_slash(const char *path)
 }
 
 /*
- * Returns whether two paths name the same resource. A trailing slash and case are ignored, because
- * BMCs differ in the former, and HPE's iLO ignores the latter.
+ * Returns whether two paths name the same resource. A trailing slash is ignored, because only some
+ * BMCs add one. Case is ignored, because paths on HPE's iLO are case-insensitive.
  */
 static bool is_same_path(const char *a, const char *b)
 {
@@ -173,7 +176,7 @@ static void parse_power_state(const json_t *json, struct redfish_system *system)
 			system->state = (enum redfish_state)i;
 	if (redfish_get_string(json, "PowerState"))
 		copy_printable_member(system->state_text, json, "PowerState");
-	/* An enclosure manager that has no contact with a blade cannot know that it is off. */
+	/* Do not trust "Off" from an enclosure manager that has lost contact with the blade. */
 	if (system->state == REDFISH_STATE_OFF &&
 	    (member_equals(status, "State", "Absent") ||
 	     member_equals(status, "State", "UnavailableOffline"))) {
@@ -217,7 +220,10 @@ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 			"check systems_uri",
 			host, path, text[0] ? text : "missing");
 	}
-	/* Some BMCs answer for their first system, whichever was requested. */
+	/*
+	 * Check that the reply describes the requested system. Some BMCs always return their first
+	 * system.
+	 */
 	if (json_object_get(json, "@odata.id") &&
 	    (redfish_link_to_path(host, redfish_get_string(json, "@odata.id"), id) < 0 ||
 	     !is_same_path(id, path))) {

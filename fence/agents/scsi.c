@@ -118,7 +118,10 @@ static int scsi_register_or_preempt(void *device, enum fence_power_command comma
 		return r;
 	done = command == FENCE_CMD_ON ? scsi_pr_register_node(&disks, &s->node, errmsg)
 				       : scsi_pr_preempt_node(&disks, &s->node, s->target, errmsg);
-	/* a resource holds the disk exclusively; Holdfast resources reserve it when they start */
+	/*
+	 * A disk resource holds the disk exclusively. Such a resource takes its own reservation
+	 * when it starts.
+	 */
 	if (done == SCSI_PR_TAKEN)
 		(void)fprintf(stderr, "%s\n", errmsg);
 	return done == SCSI_PR_FAILED ? fence_set_error(error, false, "%s", errmsg)

@@ -182,9 +182,9 @@ static node_mask find_nodes_with_serial(const struct fence_identity *nodes, uint
 
 /*
  * Decides from one kind of identifier whether a fence device controls the node `target`. `same` is
- * the set of nodes that have the identifier that the device reports. `unique` says that the target
- * has an identifier of this kind that no other node has; containers and cloned virtual machines
- * share theirs.
+ * the set of nodes that have the identifier that the device reports. `unique` is true if the target
+ * has an identifier of this kind and no other node has the same value. Containers and cloned
+ * virtual machines often have identical values.
  */
 static enum fence_match evaluate_identifier_match(node_mask same, bool unique, uint8_t target,
 						  uint8_t *ret_node)

@@ -23,8 +23,8 @@ static void report_problem(const char *problem, void *userdata)
 }
 
 /*
- * Returns 0 if no fencing level names a plug of the device, 1 if some of those that use the device
- * do, and 2 if all do.
+ * Examines the fencing levels that use the device. Returns 0 if none of them specifies a plug, 1 if
+ * some do, and 2 if all do.
  */
 static unsigned int classify_plug_usage(const struct config *config, uint8_t device)
 {

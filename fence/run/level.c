@@ -181,9 +181,9 @@ static size_t first_unit_with_same_agent(const struct fence_runner *runner, size
 }
 
 /*
- * Returns whether the agent metadata must be read for device `i`. They are read once for each
- * agent. Holdfast's own agents are known to switch power, so theirs are read only in the periodic
- * check, and do not delay fencing.
+ * Returns whether the agent metadata must be read for device `i`. Metadata are read only once per
+ * agent. Holdfast's own agents are known to switch power, so their metadata are read only during
+ * the periodic check, where that cannot delay fencing.
  */
 static bool needs_metadata(const struct level_run *level, size_t i)
 {
@@ -245,8 +245,8 @@ static bool check_units_against_metadata(struct level_run *level, size_t i)
 
 /*
  * Collects the agents' metadata. Returns true only if the action has `succeeded` and the metadata
- * show that every third-party agent cuts off what its device is configured to cut off (power or
- * storage).
+ * show that every third-party agent performs the kind of fencing (power or storage) for which its
+ * device is configured.
  */
 static bool verify_agents_by_metadata(struct level_run *level, bool succeeded)
 {
@@ -279,8 +279,9 @@ static bool send_off_and_confirm(struct level_run *level)
 	if (!run_action_on_units(level, "off", all_units_mask(runner)))
 		return false;
 	/*
-	 * Holdfast's own agents have already read "off" twice, so a single such device needs no
-	 * polling. Several devices are polled together, because one of them may be on again.
+	 * Skip polling if the level has a single device with one of Holdfast's own agents, which
+	 * has already read "off" twice. With several devices, poll them all, because one may have
+	 * been switched on again in the meantime.
 	 */
 	if (runner->n == 1 && runner->unit[0].kind != FENCE_UNIT_THIRD_PARTY) {
 		level->end.power = FENCE_READ_OFF;
@@ -333,9 +334,9 @@ static bool query_level_status(struct level_run *level)
 }
 
 /*
- * Runs the actions "monitor" and "status" on the devices. "monitor" is skipped for Holdfast's own
- * agents, where it is the same as "status", except for the Redfish agent, which also checks that
- * ForceOff is offered.
+ * Runs the actions "monitor" and "status" on the devices. For most of Holdfast's own agents, the
+ * two actions are equivalent, so "monitor" is skipped. The exception is the Redfish agent, whose
+ * "monitor" also checks that the BMC offers ForceOff.
  */
 static bool monitor_level_devices(struct level_run *level)
 {
@@ -367,9 +368,9 @@ static bool identify_level_devices(struct level_run *level)
 
 /*
  * Reports a failed check named "timing" for each device whose timeout is too short to confirm a
- * power-off. That takes up to four sessions, each as long as the action "status": the agents of the
- * package fence-agents read the state, switch, and read it again, and then Holdfast reads it once
- * more. Holdfast's own agents need three sessions.
+ * power-off. A confirmed power-off takes up to four device sessions, and each is assumed to last as
+ * long as the action "status". The agents of the package fence-agents read the state, switch, and
+ * read it again, and then Holdfast reads it once more. Holdfast's own agents need three sessions.
  */
 static bool check_timeouts_sufficient(struct level_run *level)
 {
@@ -399,8 +400,8 @@ static bool check_timeouts_sufficient(struct level_run *level)
 }
 
 /*
- * Runs the periodic check of the devices, which detects in advance a device that could not confirm
- * a power-off.
+ * Runs the periodic check of the devices. Its purpose is to find a device that cannot confirm a
+ * power-off before fencing is needed.
  */
 static bool run_periodic_check(struct level_run *level)
 {
@@ -494,8 +495,8 @@ static bool choose_single_agent_action(struct level_run *level, enum fence_meta_
 		return true;
 	/*
 	 * Do not use method=cycle to power-cycle another node, because agents report a rejected
-	 * cycle as a success. The caller powers it off and on instead, and confirms each by a
-	 * reading.
+	 * cycle as a success. The caller powers the node off and on instead, and confirms both
+	 * steps by reading the power state.
 	 */
 	if (wanted == FENCE_META_CYCLE && level->task->self != level->task->target)
 		return false;

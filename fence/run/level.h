@@ -40,9 +40,10 @@ struct fence_runner {
 	struct secret_arena arena;
 	struct fence_secrets secrets;
 	ha_time until;
-	unsigned int timeout_factor; /* an agent may take this multiple of its device's timeout */
-	int signals;		     /* a signalfd for the signals that abort the run */
-	int out;		     /* file descriptor to which the result lines are written */
+	/* each agent's time limit is its device's timeout multiplied by this factor */
+	unsigned int timeout_factor;
+	int signals;  /* a signalfd for the signals that abort the run */
+	int out;      /* file descriptor to which the result lines are written */
 	bool aborted; /* the run was aborted by a signal, or because the caller has gone */
 };
 
@@ -73,7 +74,7 @@ struct fence_task {
 	uint8_t self, target, level;
 	enum fence_op op;
 	int out;
-	/* checks the device parameters for FENCE_OP_TEST, which fails if this is NULL */
+	/* callback that checks the device parameters; FENCE_OP_TEST fails if it is NULL */
 	fence_metadata_check_fn *check;
 };
 /*

@@ -70,8 +70,8 @@ bool fence_metadata_has_option(const struct fence_metadata *meta,
 typedef void (*fence_metadata_report_fn)(const char *problem, void *userdata);
 /*
  * Reports every problem with the parameters of a device: unknown names, invalid values, and missing
- * required parameters. `plugs` is 0 if no fencing level names a plug of the device, 1 if some of
- * those that use the device do, and 2 if all do.
+ * required parameters. `plugs` describes the fencing levels that use the device: 0 if none of them
+ * specifies a plug, 1 if some do, and 2 if all do.
  */
 typedef void fence_metadata_check_fn(const struct fence_metadata *meta,
 				     const struct fence_device_config *device, unsigned int plugs,

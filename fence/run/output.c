@@ -12,7 +12,7 @@ static const char blank[] = "***";
 
 /*
  * Returns the length of a secret without trailing white space, such as the CR of a Windows file.
- * Agents strip that white space before they might print the secret.
+ * Agents strip that white space, so a secret would appear in their output without it.
  */
 static size_t trimmed_secret_length(const char *secret)
 {

@@ -16,8 +16,8 @@ struct fence_secrets {
 
 /*
  * Copies the last non-empty line of an agent's output to `text`, in printable form and with every
- * secret masked. The result is "" if there is no such line. A line whose beginning was lost is not
- * shown, because it may begin within a secret.
+ * secret masked. The result is "" if there is no such line. A line that was truncated at the front
+ * is not shown, because it may start with part of a secret that cannot be recognized.
  */
 void fence_output_last_line(const struct proc_output *output, const struct fence_secrets *secrets,
 			    char *text, size_t size);

@@ -103,9 +103,9 @@ static bool pair_has_name(const char *pair, const char *name)
 }
 
 /*
- * Returns whether a configured parameter must not be passed to the agent. That applies to the
- * action, to a plug that the fencing level overrides, and, for in-band access, to the BMC's
- * address.
+ * Returns whether a configured parameter must not be passed to the agent. The action is always
+ * omitted. The plug is omitted if the fencing level overrides it, and the BMC's address is omitted
+ * for in-band access.
  */
 static bool is_parameter_omitted(const struct fence_unit *unit,
 				 const struct fence_unit_target *target, const char *pair)
@@ -122,7 +122,10 @@ static void append_agent_parameters(const struct fence_unit *unit,
 				    const struct fence_unit_target *target,
 				    struct input_builder *lines)
 {
-	/* To fence_pve, `nodename` is the Proxmox host and not the target. */
+	/*
+	 * Do not pass `nodename` to fence_pve, which takes it to mean the Proxmox host rather than
+	 * the node to fence.
+	 */
 	if (!config_fence_agent_is(unit->device, "fence_pve")) {
 		append_input_bytes(lines, "nodename=", 9);
 		append_input_line(lines, target->nodename);

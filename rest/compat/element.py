@@ -282,9 +282,9 @@ def add_account(r, p):
 
 
 def modify_account(r, p):
-    """Returns the account unchanged, because only its name is stored and that cannot be changed. A
-    request that repeats the current name is accepted, as clients send it routinely.
-    """
+    """Returns the account unchanged. Holdfast stores only the account's name, which cannot be
+    changed. A request to set the name to its current value is accepted, because clients routinely
+    send one."""
     found = get_account_by_id(r, p)
     if p.given.get('username', found['account']['username']) != found['account']['username']:
         raise Failure('refused', 'an account cannot be renamed')
@@ -477,9 +477,8 @@ def update_notes_from_params(notes, p):
 
 
 def create_thin_or_thick_volume(r, **parameters):
-    """Prefers a thin volume, because clients expect snapshots. Without a thin pool, creates a thick
-    one.
-    """
+    """Creates a thin volume if possible, because clients expect snapshots. Without a thin pool,
+    creates a thick volume."""
     try:
         return r.run_job('VolumeCreate', WAIT_S, thin=True, **parameters)
     except Failure as f:
@@ -645,10 +644,9 @@ def list_snapshots(r, p):
 
 
 def store_snapshot_name(r, volume, name, given):
-    """Stores the client's name for a snapshot in the volume's notes. This is needed if the daemon
-    does not accept that name, because clients search by it. If the notes are full, the snapshot is
-    known only by its converted name.
-    """
+    """Stores the client's name for a snapshot in the volume's notes. Clients look snapshots up by
+    that name, even if it had to be converted to a name that the daemon accepts. If the notes are
+    full, the snapshot is known only by its converted name."""
     notes = decode_notes(volume)
     known = {s['name']: get_str(notes.get('snapshots'), s['name']) for s in volume['snapshots']}
     notes['snapshots'] = {k: v for k, v in {**known, name: given}.items() if v}
@@ -756,9 +754,9 @@ def store_pairing_key(r, volume, key):
 
 def complete_volume_pairing(r, p):
     """Completes the pairing if the volume's access mode is replicationTarget, which is the client's
-    consent to overwrite its data. Many clients set that mode only after this call, so in that case
-    a valid key is stored with the volume and used later.
-    """
+    consent to overwrite its data. Many clients set that mode only after this call. For them, the
+    pairing key is validated and stored with the volume, and the pairing is completed when the mode
+    is set."""
     key, about = p.require_string('volumePairingKey'), str(p.require_id('volumeID'))
     try:
         volume = r.get_volume(about)
@@ -864,9 +862,9 @@ COMMAND_METHODS = {
 
 
 def get_auth_requirements(r):
-    """Returns the permission to check when the headers arrive. This is only read permission,
-    because the method is named in the request body and is checked later.
-    """
+    """Returns the permission that is checked when the request headers arrive. Only read permission
+    is required at that point. The JSON-RPC method is in the request body, so its own permission is
+    checked later."""
     return {'right': 'read'}
 
 

@@ -81,8 +81,8 @@ def refusal_error(reason, message):
 
 # ---- jobs ----
 
-# A job that has already finished when the response is sent is not stored anywhere. Its number has
-# the bit DONE set and encodes the type and id of the object that it created.
+# A job that has already finished when the response is sent is not stored anywhere. Instead, its job
+# number has the DONE bit set, and encodes the type and id of the created object.
 DONE, DONE_SHIFT = 1 << 40, 32  # Job numbers from the daemon are always below DONE.
 DONE_NOTHING, DONE_REMOTE, DONE_PAIR = 0, 1, 2
 JOB_KINDS = (
@@ -165,7 +165,8 @@ def find_created_resource_link(c, job):
 
 
 def synthesize_job(c, job):
-    """Builds a job record when it is only known that the job was accepted or has finished."""
+    """Builds a minimal job record for a job about which nothing is known except whether it has
+    finished."""
     finished = bool(job & DONE)
     return {
         'number': job,
@@ -333,8 +334,8 @@ def remove_site(r, uuid):
 
 def delete_remote_storage(c):
     """Unregisters a remote storage system. If the client asks for deletion at both sites, the
-    remote site goes first, so that the client can repeat the request here if that step fails.
-    """
+    remote site is handled first. If that step fails, the local entry still exists and the client
+    can repeat the request."""
     site = find_site(c, c.object)
     if c.body.get('isMutualDeletion') is True:
         remote.call_remote_site(c.r, site_endpoint(site), 'SiteRemove', uuid=site['uuid'])
@@ -374,9 +375,8 @@ def register_remote_storage(c):
 
 
 def serve_remote_site_call(c):
-    """Executes a call that another site's API server makes on behalf of this user. Only the steps
-    of operations that involve both sites are allowed.
-    """
+    """Executes a call that another site's API server makes on behalf of this user. Only calls that
+    are part of a two-site operation, such as pairing, are allowed."""
     method, given, own = (
         get_str(c.body, 'method'),
         c.body.get('parameters') or {},
@@ -400,9 +400,8 @@ def serve_remote_site_call(c):
 
 
 def format_ldev(volume):
-    """Describes a volume as a logical device (LDEV). It is reported with one port, which stands for
-    its block device on a node, because clients only pair LDEVs that have a port.
-    """
+    """Describes a volume as a logical device (LDEV). Clients pair only LDEVs that have a port, so
+    one port is reported. That port represents the volume's block device."""
     size = get_int(volume, 'bytes')
     return {
         'ldevId': volume['id'],
@@ -452,9 +451,8 @@ def get_ldev(c):
 
 
 def parse_capacity(given, size, blocks):
-    """Reads a size that is given as a string or as a block count. One client sends the count as a
-    float, such as 2097152.0.
-    """
+    """Reads a size that is given as a string or as a block count. At least one known client sends
+    the count as a float, such as 2097152.0."""
     n = given.get(blocks) if isinstance(given, dict) else 0
     value = parse_size(get_str(given, size)) or (
         int(n) * BLOCK if type(n) in (int, float) and 1 <= n < 2**54 else 0

@@ -24,9 +24,8 @@ def hmac_with_token(token, use):
 
 
 def derive_session_name(token):
-    """Returns a name that identifies the session to a holder of the token and reveals nothing to
-    others.
-    """
+    """Derives a public session identifier from the token. The token cannot be recovered from the
+    identifier."""
     return hmac_with_token(token, b'holdfast name 2')
 
 

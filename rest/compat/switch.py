@@ -13,7 +13,7 @@ SWITCHING_MESSAGE = 'the volume is still changing to the other site'
 
 
 def retry_later_error(why):
-    # Clients repeat their request after a "busy" error.
+    # Use the reason "busy", which makes clients retry the request.
     return Failure('refused', f'{why}: try again', 'busy')
 
 
@@ -41,9 +41,8 @@ def wait_for_handover(r, volume):
 
 
 def switch_pair_source(r, volume, there):
-    """Makes the remote site the replication source of `volume` if `there` is true, and otherwise
-    this site.
-    """
+    """Changes the replication source of `volume`: to the remote site if `there` is true, and
+    otherwise to this site."""
     site = next(
         (
             s

@@ -8,7 +8,7 @@ import {kinds} from './commands.js';
 import {dot, predictFailure, stateOf} from './view.js';
 
 const SHOWN_MS = 6000;      // how long a completed command is shown
-// An unfinished command is shown for this long. By then the health status explains the problem.
+// How long an unfinished command is shown. After that, the health status shows any problem.
 const FOLLOWED_MS = 120000;
 
 let open = null;  // {kind, name} of the object whose dialog is open
@@ -36,7 +36,7 @@ function onClosed({target}) {
 function close() {
 	const box = document.querySelector('dialog');
 	box?.close(); // restores the focus
-	// The close event arrives later. Until then a redraw would reopen the dialog.
+	// Do not wait for the close event, because a redraw before it would reopen the dialog.
 	onClosed({target: box});
 }
 

@@ -54,7 +54,7 @@ const WELL = ['Online', 'Normal'];
 export const statusClass = word => WELL.includes(word) ? 'good' : /Pending|Caution|Suspend/.test(word) ? 'warn'
 	: /Offline|Unknown|Unused/.test(word) && word !== 'Offline Failure' ? 'off' : 'bad';
 
-// The API uses the status words of CLUSTERPRO. These are the ones that need a translation.
+// Display texts for those CLUSTERPRO status names in the API that the UI words differently.
 const LABELS = {'Online Pending': 'Starting', 'Offline Pending': 'Stopping', 'Online Failure': 'Failed to start', 'Offline Failure': 'Failed to stop',
 	Normal: 'OK', Caution: 'Warning', Suspend: 'Paused', Unused: 'Not configured'};
 export const statusLabel = word => LABELS[word] ?? word;
@@ -156,8 +156,8 @@ const together = (a, b, link) => hears(a, b, link) && hears(b, a, link);
 
 /*
  * Returns the state of each node on each link: 'good'; 'cut' if the node reaches no peer on it;
- * 'part' if some connections are missing and no single cut cable explains that; 'off' if the node
- * is absent.
+ * 'part' if it reaches only some peers, in a pattern that one disconnected cable cannot explain;
+ * 'off' if the node is absent.
  */
 export function cables(status) {
 	const count = Math.max(0, ...status.servers.flatMap(n => [n.links?.length ?? 0, ...Object.values(n.paths ?? {}).flat().map(k => k + 1)]));

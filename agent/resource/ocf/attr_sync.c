@@ -58,14 +58,20 @@ static bool merge_attr_file(struct ocf *o, enum ocf_file file)
 
 	if (!part)
 		return false;
-	/* An outdated file does not make this node count towards current attributes (G87). */
+	/*
+	 * An outdated file may lack recent writes, so it is no evidence that this node has the
+	 * current attributes (G87).
+	 */
 	if (file == OCF_FILE_OUTDATED)
 		(void)json_object_del(part, "known");
 	attrs_merge(o->values, part);
 	return true;
 }
 
-/* Returns whether some permanent attributes are only in memory. */
+/*
+ * Loads the attribute files. Returns true if some permanent attributes could not be saved on disk
+ * and exist only in memory.
+ */
 static bool load_attr_files(struct ocf *o)
 {
 	bool unsaved;
@@ -191,7 +197,10 @@ char *attr_sync_receive(struct ocf *o, const char *text, size_t n)
 	return attrs_to_string(o->values);
 }
 
-/* Returns the allocated reply of attr_sync_receive() on `node`, or NULL. */
+/*
+ * Sends attributes to `node` in a remote call, which attr_sync_receive() handles on that node.
+ * Returns the reply, which the caller frees, or NULL on failure.
+ */
 static char *send_attrs(const struct ocf *o, const char *node, const char *text)
 {
 	_cleanup_(ocf_cleanup) struct ocf local = {.resource = o->resource,
@@ -262,7 +271,10 @@ static void fetch_qdisk_epoch(struct ocf *o, const json_t *empty)
 	(void)json_object_set(o->status, "disk_epoch", json_object_get(reply, "disk_epoch"));
 }
 
-/* Merges the attributes of all members. `copies` receives those of each member, by node name. */
+/*
+ * Fetches and merges the attributes of all members. Each member's own set is stored in `copies`
+ * under its node name.
+ */
 static int gather_member_attrs(struct ocf *o, json_t *copies)
 {
 	_cleanup_json_ json_t *empty = attrs_new(), *informed = json_array();
@@ -333,8 +345,9 @@ static void push_attrs_to_node(struct ocf *o, const char *node, const json_t *co
 }
 
 /*
- * Checks that the nodes which have stored the attributes are all members or have a majority of the
- * votes, and that one of them has the attributes on disk (G71). Returns 0 or -EIO.
+ * Checks that enough nodes have stored the attributes: either every member, or nodes with a
+ * majority of the votes. At least one of these nodes must have written the attributes to disk
+ * (G71). Returns 0 or -EIO.
  */
 static int check_write_quorum(struct ocf *o)
 {
@@ -363,8 +376,8 @@ static int check_write_quorum(struct ocf *o)
 
 /*
  * Sends the attributes to every member that has answered. The local copy is written last, and only
- * if the view is unchanged, because a later view may have gathered the attributes before the
- * members had received the change.
+ * if the view is unchanged. After a view change, another node may already have collected the
+ * members' attributes without this update.
  */
 static int push_attrs_to_members(struct ocf *o, json_t *copies)
 {

@@ -87,7 +87,7 @@ static json_int_t get_entry_number(const json_t *entry, size_t at)
 
 /*
  * Returns whether `entry` is newer than the entry `than`, by epoch and then by counter. Ties are
- * broken by the text, so that all nodes keep the same one of two concurrent writes.
+ * broken by the text, so that all nodes pick the same winner among concurrent writes.
  */
 static bool is_entry_newer(const json_t *entry, const json_t *than)
 {

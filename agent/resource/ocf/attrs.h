@@ -78,7 +78,10 @@ const char *attrs_get(const json_t *values, const struct attr_name *name);
  * 0 if there is none.
  */
 void attrs_set(json_t *values, const struct attr_name *name, const char *text, json_int_t epoch);
-/* Rewrites the value or absence of an attribute, so that it supersedes all earlier writes. */
+/*
+ * Writes an attribute again with its current value, or deletes it again if it is unset. The new
+ * entry supersedes all earlier writes.
+ */
 void attrs_renew(json_t *values, const struct attr_name *name, json_int_t epoch);
 /* Deletes the attributes of a node that are valid only while its instance runs (G74). */
 void attrs_clear_transient(json_t *values, const char *node, json_int_t epoch);

@@ -20,7 +20,7 @@
 #define TOOLS_DIRECTORY "pacemaker"
 /* The redis agent pauses all clients for 2 s during a demotion. */
 #define CHECK_TIMEOUT_US (5 * USEC_PER_SEC)
-/* How often a wait for another node checks that it can still succeed. */
+/* While waiting for another node, check at this interval that the wait can still succeed. */
 #define RECHECK_MS 500
 
 /* ---- files ---- */
@@ -79,7 +79,10 @@ bool ocf_io_has_space(const struct ocf *o)
 {
 	struct statvfs fs;
 
-	/* Some file systems report no totals. Root may use the reserved blocks. */
+	/*
+	 * Some file systems report a total size of 0. Reserved blocks count as free, because root
+	 * may use them.
+	 */
 	return access(o->state_directory, W_OK) == 0 && statvfs(o->state_directory, &fs) == 0 &&
 	       (!fs.f_blocks || fs.f_bfree * fs.f_frsize > (uint64_t)OCF_VALUES_MAX) &&
 	       (!fs.f_files || fs.f_ffree);
@@ -114,7 +117,7 @@ static json_t *call_local_daemon(const struct ocf *o, const char *method, json_t
 	return reply;
 }
 
-/* Returns the present status without replacing o->status, or NULL. */
+/* Queries and returns the current cluster status, or NULL on failure. o->status is not changed. */
 static json_t *peek_status(const struct ocf *o)
 {
 	_cleanup_json_ json_t *reply = call_local_daemon(
@@ -130,7 +133,10 @@ static bool has_left_view(const struct ocf *o, const char *node)
 	return status && !ocf_is_member(&(struct ocf_context){.status = status}, node);
 }
 
-/* The wait ends when the node leaves the view, because a failover may depend on this process. */
+/*
+ * Waits for a node's reply. Gives up when that node leaves the view, because a failover may be
+ * waiting for this process.
+ */
 static json_t *await_reply(const struct ocf *o, struct varlink_client *client, const char *node,
 			   uint64_t timeout_us)
 {
@@ -201,8 +207,9 @@ static bool has_primary_changed(const struct ocf *o)
 }
 
 /*
- * Waits for a notification on a replica, and aborts it if the primary goes away. The redis agent
- * would wait for its connection to that primary without end, and so prevent its restart (G79).
+ * Waits for the agent's notify action to finish on a replica, and aborts the action if the primary
+ * disappears. The redis agent would otherwise wait forever for a connection to that primary, which
+ * would prevent the primary's restart (G79).
  */
 static void await_notification(const struct ocf *o, struct proc_watch *watch)
 {

@@ -3,8 +3,8 @@
 #define HF_AGENT_RESOURCE_OCF_IO_H
 
 /*
- * All access of holdfast-ocf to programs, files, holdfastd and the clock. The simulator in
- * tests/sim/ocf/ replaces these functions and runs the remaining code unchanged.
+ * The I/O layer through which holdfast-ocf accesses programs, files, holdfastd and the clock. The
+ * simulator in tests/sim/ocf/ replaces these functions and runs the remaining code unchanged.
  */
 
 #include "agent/resource/ocf/ocf.h"
@@ -14,7 +14,8 @@ enum ocf_file {
 	/* In the run directory, which a reboot empties: */
 	OCF_FILE_STEP_STATE,
 	OCF_FILE_TRANSIENT,
-	OCF_FILE_UNSAVED, /* permanent attributes that the state directory did not accept */
+	/* permanent attributes that could not be written to the state directory */
+	OCF_FILE_UNSAVED,
 	/* In the state directory: */
 	OCF_FILE_PERMANENT,
 	OCF_FILE_OUTDATED, /* a former OCF_FILE_PERMANENT that has missed a write (G87) */

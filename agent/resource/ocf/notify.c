@@ -55,7 +55,10 @@ int ocf_prepare_agent(struct ocf *o)
 
 int ocf_run_agent(struct ocf *o, const char *action)
 {
-	/* Without an interval, the agent would take a monitor for a probe and reset its score. */
+	/*
+	 * Set an interval for the monitor action. Without an interval, the agent would treat the
+	 * call as a probe and reset its promotion score.
+	 */
 	const char *interval = strcmp(action, "monitor") == 0 ? getenv(OCF_ENV_MONITOR) : NULL;
 
 	set_meta_variable("interval", interval ? interval : "0");

@@ -12,9 +12,12 @@
 /* How a node has stored the permanent attributes (G87). The values are sent between nodes. */
 enum attr_storage {
 	STORAGE_DURABLE,
-	STORAGE_DURABLE_FULL, /* They are on disk, but the next write is likely to fail. */
-	STORAGE_VOLATILE,     /* They are in memory, and the file on disk is marked as outdated. */
-	STORAGE_FAILED /* After a reboot, the node would take an outdated file for current. */
+	STORAGE_DURABLE_FULL, /* on disk, but the next write is likely to fail */
+	STORAGE_VOLATILE,     /* in memory only; the file on disk is marked as outdated */
+	/*
+	 * not saved, and after a reboot the node would mistake its outdated file for a current one
+	 */
+	STORAGE_FAILED
 };
 
 struct ocf {
@@ -86,8 +89,9 @@ _must_check_ int attr_sync_force_replicate(struct ocf *o, change_fn *change, con
 _must_check_ int attr_sync_gather(struct ocf *o);
 
 /*
- * Merges the attributes of another node into the local ones. Returns the allocated reply, which has
- * all local attributes and their enum attr_storage as "storage", or NULL with o->errmsg set.
+ * Merges attributes received from another node into the local ones. Returns the reply for that
+ * node, which the caller frees. The reply contains all local attributes, and their enum
+ * attr_storage in the field "storage". On failure, returns NULL and sets o->errmsg.
  */
 char *attr_sync_receive(struct ocf *o, const char *text, size_t n);
 
@@ -119,7 +123,7 @@ void ocf_notify_local_action(struct ocf *o, const char *type, const char *action
  * Pacemaker uses. Returns true if there were any changes.
  */
 bool ocf_send_missed_notifications(struct ocf *o);
-/* Records the present roles of all instances as the state that the agent knows. */
+/* Saves the current roles of all instances as already notified to the agent. */
 void ocf_record_notified_state(struct ocf *o);
 /* Records from which node the instance replicates, or "" for none (G79). Returns 0 or -errno. */
 int ocf_record_followed_node(struct ocf *o, const char *node);
@@ -130,7 +134,10 @@ int ocf_record_followed_node(struct ocf *o, const char *node);
 bool replication_read_position(struct ocf *o);
 /* Callbacks that write o->position into the position record (G83, G86). */
 change_fn replication_record_promotion, replication_record_position, replication_record_demotion;
-/* Whether the primary has lost writes that it has recorded, as after a restart by systemd. */
+/*
+ * Returns whether the primary's position is now behind the position that it recorded earlier. This
+ * means that writes were lost, for example in a restart by systemd.
+ */
 bool replication_primary_went_back(const struct ocf *o);
 /* Whether the primary must record its position now instead of at the next monitor action. */
 bool replication_record_is_urgent(const struct ocf *o);
@@ -139,8 +146,9 @@ _must_check_ int replication_verify_replica(struct ocf *o, const char *primary);
 /* Callbacks that publish the result of replication_verify_replica(), and o->position. */
 change_fn replication_publish_sync_state, replication_publish_position;
 /*
- * Whether the last primary is absent, and this replica has not been in sync since its node booted.
- * The primary may then have continued while no other node could store the record (G85).
+ * Returns whether this replica's position record may be out of date (G85). That is the case if the
+ * last primary is absent and the replica has not been in sync since its node booted. The primary
+ * may have accepted further writes while no other node could store the record.
  */
 bool replication_may_have_missed_record(const struct ocf *o);
 /* Whether the instance is still receiving the last writes of a demoted primary (G86). */

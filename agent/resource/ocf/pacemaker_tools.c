@@ -183,8 +183,8 @@ static bool is_node_promoted(const struct ocf *o, const char *node)
 
 /*
  * Prints the cluster status as XML, like crm_mon. Agents search this output line by line, and
- * expect the XML attributes in this order. A supported call never fails, because agents would retry
- * it forever, even during a demotion.
+ * expect the XML attributes in this order. Supported invocations must always succeed, because
+ * agents retry a failed call forever, even during a demotion.
  */
 static int emulate_crm_mon(struct ocf *o, const struct tool_call *invocation)
 {

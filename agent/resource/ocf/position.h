@@ -18,8 +18,8 @@
 #define POSITION_NONE	     "position=none"
 
 enum point_kind {
-	POINT_CURRENT, /* The data end here. */
-	POINT_HISTORY, /* The data include this point of an earlier stream. */
+	POINT_CURRENT, /* the position of the instance's last write */
+	POINT_HISTORY, /* a position in an earlier stream that the instance's data include */
 	POINT_ALIAS    /* Like POINT_HISTORY, and nothing was written since. */
 };
 
@@ -41,9 +41,15 @@ struct position {
 
 /* Parses the output of a check. Returns false if `text` is NULL or malformed; *ret is then zero. */
 bool position_parse(const char *text, struct position *ret);
-/* Whether `a` demonstrably has every write of `b`. This is false if either has no points. */
+/*
+ * Returns whether position `a` provably includes every write of position `b`. Returns false if
+ * either position has no stream offsets.
+ */
 bool position_contains(const struct position *a, const struct position *b);
-/* Whether `now` ends before `earlier` in one of the streams of `earlier`. */
+/*
+ * Returns whether the position has moved backwards, that is, whether `now` has a lower offset than
+ * `earlier` in any stream of `earlier`.
+ */
 bool position_went_back(const struct position *now, const struct position *earlier);
 
 #endif

@@ -67,10 +67,10 @@ bool ocf_is_instance_active(const struct ocf_context *s, const char *node)
 /* ---- are the attributes current? (G72) ---- */
 
 /*
- * Returns whether the node has not restarted since the last view in which the attributes were
- * current, and no other view can have existed between that one and the present one. Consecutive
- * epochs do not prove the latter if an arbiter is the tie-breaker, because both nodes can then form
- * a view with the same epoch.
+ * Returns true if both of these conditions hold for the last view in which the attributes were
+ * current: the node has not restarted since that view, and the present view is its direct
+ * successor. With an arbiter as the tie-breaker, consecutive epochs do not prove direct succession,
+ * because each of the two nodes can form its own view with the same epoch.
  */
 static bool has_no_intervening_view(const struct ocf_context *s, const json_t *server)
 {
@@ -161,7 +161,10 @@ static bool get_position(const struct ocf_context *s, const char *node, struct p
 	return position_parse(attrs_get(s->values, TRANSIENT_ATTR(node, ATTR_POSITION)), ret);
 }
 
-/* Whether no instance has any data left, as after the restart of a cache without persistence. */
+/*
+ * Returns whether all instances are empty, for example after a cache without persistence has
+ * restarted.
+ */
 static bool are_all_instances_empty(const struct ocf_context *s)
 {
 	struct position position;
@@ -301,8 +304,8 @@ static bool has_unmet_prerequisite(const struct ocf_context *s, const char *node
 }
 
 /*
- * Returns whether the node could be promoted and the coordinator could assign the group to it.
- * Waiting for any other node to be promoted would never end.
+ * Returns whether the node could be promoted and the coordinator could assign the group to it. A
+ * node that fails this test will not be promoted, so callers must not wait for it.
  */
 static bool is_promotion_candidate(const struct ocf_context *s, const char *node,
 				   bool include_blocked)

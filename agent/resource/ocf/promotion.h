@@ -32,23 +32,30 @@ const char *ocf_promoting_node(const struct ocf_context *s);
 bool ocf_is_instance_active(const struct ocf_context *s, const char *node);
 
 /*
- * Returns whether the merged attributes of all members are current: no other view can have changed
- * them without a present member knowing of it (G72). `informed` names the members whose own
- * attributes were current at some time. `all_answered` says that the attributes of every member
- * were merged. The status may contain "disk_epoch", the epoch on the quorum disk, from the method
- * OcfExchange.
+ * Returns whether the merged attributes of the members are current (G72). They are current if every
+ * change made in another view must be known to at least one present member.
+ *
+ * `informed` lists the members whose own attributes have been current at some point. `all_answered`
+ * is true if the attributes of every member were merged. The status may contain the field
+ * "disk_epoch", the epoch on the quorum disk, which the method OcfExchange returns.
  */
 bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed, bool all_answered);
 /* Returns whether the attributes were already found to be current in the present view. */
 bool ocf_attrs_still_current(const struct ocf_context *s);
 
-/* A recent position of the last primary, which every later primary must contain (G83). */
+/*
+ * A recent replication position of the last primary. Every later primary must have all writes up to
+ * this position (G83).
+ */
 struct position_record {
 	char node[ATTR_NAME_MAX];
 	bool final; /* The position was read after the demotion, so no write has followed it. */
 	struct position position;
 };
-/* Returns false if there is no record. A malformed record has a position that no node contains. */
+/*
+ * Reads the position record, or returns false if there is none. A malformed record yields a
+ * position that no node can have reached.
+ */
 bool ocf_get_position_record(const struct ocf_context *s, struct position_record *ret);
 void ocf_set_position_record(json_t *values, const char *node, bool final, const char *position,
 			     json_int_t epoch);
@@ -59,8 +66,8 @@ enum data_evidence {
 	DATA_STALE,
 	DATA_UNRECORDED, /* There is no record to compare with. */
 	DATA_PRESUMED,	 /* The positions cannot be compared, but the node was the last primary. */
-	DATA_VERIFIED,	 /* The node contains the recorded position. */
-	DATA_COMPLETE	 /* The node contains the recorded position, which is final. */
+	DATA_VERIFIED,	 /* The node has reached the recorded position. */
+	DATA_COMPLETE	 /* The node has reached the last primary's final position. */
 };
 enum data_evidence ocf_get_data_evidence(const struct ocf_context *s, const char *node);
 /* Returns a member that may have the newest data but has not published its position, or NULL. */
@@ -73,7 +80,7 @@ enum promotability {
 	UNPROMOTABLE_BANNED,
 	UNPROMOTABLE_STOPPED,
 	UNPROMOTABLE_BEHIND,
-	UNPROMOTABLE_POSITION, /* The node has not shown that it contains the recorded position. */
+	UNPROMOTABLE_POSITION, /* The node is not known to have reached the recorded position. */
 	UNPROMOTABLE_NO_SCORE,
 	UNPROMOTABLE_LOW_SCORE
 };
@@ -86,7 +93,7 @@ bool ocf_has_admin_override(const struct ocf_context *s, const char *node);
 /*
  * Returns a node that should be promoted instead of `node`, or NULL (G77). `failed` means that
  * `node` was promoted and has failed. If `include_blocked` is set, nodes with an unmet prerequisite
- * count too, because it may be met soon.
+ * count too, because the prerequisite may be met soon.
  */
 const char *ocf_find_better_candidate(const struct ocf_context *s, const char *node, bool failed,
 				      bool include_blocked);

@@ -9,7 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
-/* A connected replica stays in sync for this long while it works towards the recorded position. */
+/* How long a connected replica may lag behind the recorded position and still count as in sync. */
 #define LAG_TOLERANCE_US (3 * USEC_PER_SEC)
 
 static void set_attr(struct ocf *o, const struct attr_name *name, const char *text)
@@ -34,7 +34,10 @@ bool replication_read_position(struct ocf *o)
 
 static void write_record(struct ocf *o, bool final)
 {
-	/* No replica contains an unknown position, so a failing check makes them all stale. */
+	/*
+	 * If the replication check has failed, record the position as unknown. No replica can match
+	 * that position, so all replicas become stale.
+	 */
 	const char *position = *o->check_error ? POSITION_UNKNOWN : o->position.text;
 
 	ocf_set_position_record(o->values, o->self, final, position,
@@ -53,7 +56,10 @@ int replication_record_promotion(struct ocf *o, const void *)
 	size_t i;
 
 	if (!o->check) {
-		/* A record must not outlive its check, which may be configured again. */
+		/*
+		 * No replication check is configured, so delete the position record. It would be
+		 * out of date if a check were configured again later.
+		 */
 		set_attr(o, PERMANENT_ATTR("", ATTR_RECORD), NULL);
 		return 0;
 	}
@@ -73,7 +79,7 @@ int replication_record_demotion(struct ocf *o, const void *)
 {
 	struct position_record record;
 
-	/* A late demotion must not replace the record of the next primary. */
+	/* If the next primary has already written its position record, do not overwrite it. */
 	if (ocf_get_position_record(OCF_CONTEXT(o), &record) && strcmp(record.node, o->self) == 0 &&
 	    !position_went_back(&o->position, &record.position))
 		write_record(o, !field_get_bool(o->step_state, "promoted"));
@@ -109,7 +115,10 @@ bool replication_record_is_urgent(const struct ocf *o)
 int replication_verify_replica(struct ocf *o, const char *primary)
 {
 	struct position_record record;
-	/* The record is read first, so that the replica has had time to receive its writes. */
+	/*
+	 * Read the position record before running the check. In the opposite order, the record
+	 * could include writes that the replica has had no time to receive.
+	 */
 	bool recorded = ocf_get_position_record(OCF_CONTEXT(o), &record) &&
 			strcmp(record.node, primary) == 0 && record.position.n_points;
 	uint64_t verified_us = (uint64_t)field_get_int(o->step_state, "verified_us");
@@ -141,7 +150,10 @@ int replication_publish_sync_state(struct ocf *o, const void *)
 
 	set_attr(o, TRANSIENT_ATTR(o->self, ATTR_POSITION), NULL);
 	set_attr(o, TRANSIENT_ATTR(o->self, ATTR_LAGGING), o->verified ? NULL : "1");
-	/* The evidence is void if the primary has changed, or has again run without this node. */
+	/*
+	 * Clear ATTR_BEHIND only if the check's result is still valid: the primary is unchanged,
+	 * and has not marked this instance as down in the meantime.
+	 */
 	if (o->verified && *primary && field_equals(o->step_state, "promoted_one", primary) &&
 	    attrs_get(o->values, PERMANENT_ATTR(o->self, ATTR_UP)))
 		set_attr(o, PERMANENT_ATTR(o->self, ATTR_BEHIND), NULL);

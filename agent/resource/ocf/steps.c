@@ -33,7 +33,7 @@
 #define OUTRANKED_US (5 * USEC_PER_SEC)
 /* How long a replica stays ready while neither the primary nor its node answers. */
 #define PRIMARY_SILENT_US (30 * USEC_PER_SEC)
-/* How long a replica trusts its copy of the position record without contact to a quorum. */
+/* How long a replica that cannot reach a quorum keeps trusting its copy of the position record. */
 #define RECORD_MAX_AGE_US (30 * USEC_PER_SEC)
 
 enum {
@@ -149,9 +149,10 @@ static int replicate_attrs_if_changed(struct ocf *o, change_fn *change)
 }
 
 /*
- * Like replicate_attrs_if_changed(), for a change by the primary that only restricts promotions.
- * Such a change is safe without a quorum, so it is stored locally first. Every node that reaches
- * this one then learns of it, even if the replication fails or is aborted.
+ * Like replicate_attrs_if_changed(), but stores the change locally before replicating it. The
+ * primary uses this for changes that can only prevent promotions, which are safe without a quorum.
+ * Even if the replication fails or is aborted, other nodes see the change when they next contact
+ * this node.
  */
 static int replicate_restriction(struct ocf *o, change_fn *change)
 {
@@ -169,8 +170,8 @@ static int record_instance_stopped(struct ocf *o, const void *)
 
 /*
  * Records in the attributes that the local instance is being started. Fails with -EAGAIN while
- * another instance still replicates from this one, because it could copy incomplete data from the
- * restarting instance (G79).
+ * another instance still replicates from the local one, because that replica could copy incomplete
+ * data from the restarting instance (G79).
  */
 static int record_instance_started(struct ocf *o, const void *)
 {
@@ -221,7 +222,10 @@ static int record_promotion(struct ocf *o, const void *)
 
 	(void)mark_absent_instances(o, NULL);
 	(void)replication_record_promotion(o, NULL);
-	/* An absent node may return with earlier writes that never reached a quorum. */
+	/*
+	 * Write these attributes again, so that they supersede any earlier updates that never
+	 * reached a quorum and that an absent node may bring back.
+	 */
 	json_array_foreach (o->nodes, i, name) {
 		const char *node = json_string_value(name);
 
@@ -232,8 +236,9 @@ static int record_promotion(struct ocf *o, const void *)
 }
 
 /*
- * Removes this node's mark ATTR_BEHIND, for a clone without a replication check. The mark stays if
- * the node that this instance follows is no longer promoted, or has again run without it.
+ * Clears this node's ATTR_BEHIND attribute, for a clone without a replication check. The attribute
+ * is kept if the node that this instance replicates from is no longer promoted, or has marked this
+ * instance as down in the meantime.
  */
 static int clear_stale_data_attribute(struct ocf *o, const void *)
 {
@@ -322,8 +327,9 @@ static enum promotability check_local_promotability(struct ocf *o)
 }
 
 /*
- * Publishes the local position while no node is promoted (G85). The notification of a demotion
- * makes agents stop replicating, so it is held back until the last writes have arrived (G86).
+ * Publishes the local position while no node is promoted (G85). Agents stop replicating when they
+ * are notified of a demotion, so that notification is delayed until the former primary's last
+ * writes have arrived (G86).
  */
 static int publish_position(struct ocf *o)
 {
@@ -350,7 +356,10 @@ static int collect_positions(struct ocf *o)
 				     "has not received the last writes of the former primary");
 	if (evidence == DATA_STALE)
 		return 0;
-	/* The final position of a demoted primary may be stored only on its own node. */
+	/*
+	 * Wait for the demoted primary's node, which may be the only one that knows the primary's
+	 * final position.
+	 */
 	if (ocf_get_position_record(OCF_CONTEXT(o), &record) &&
 	    ocf_is_member(OCF_CONTEXT(o), record.node) && !json_object_get(o->answers, record.node))
 		return ocf_set_error(o, -EAGAIN, "cannot query the position of node %s",
@@ -412,8 +421,8 @@ static int retry_while_eagain(struct ocf *o, int (*attempt)(struct ocf *o))
 
 /*
  * Demotes the local instance. Some agents stop the service to demote it; the next reconciliation
- * detects that. With `records`, the position is recorded before the demotion, which may fail, and
- * again when no more writes can follow (G86).
+ * detects that. If `records` is true, the position is recorded twice: before the demotion, in case
+ * the demotion fails, and afterwards, when the position is final (G86).
  */
 static int demote_and_record(struct ocf *o, bool records)
 {
@@ -444,7 +453,10 @@ static int demote_and_record(struct ocf *o, bool records)
 	return AGENT_OK;
 }
 
-/* A node without a lease records nothing, because it must demote before its watchdog expires. */
+/*
+ * Demotes the local instance. A node that has lost its lease skips recording the position, because
+ * the demotion must finish before the watchdog expires.
+ */
 static int demote_instance(struct ocf *o)
 {
 	return demote_and_record(o, o->check && field_get_bool(o->step_state, "promoted") &&
@@ -492,7 +504,10 @@ static int stop_instance(struct ocf *o)
 
 static int try_record_promotion(struct ocf *o)
 {
-	/* A server that has just died must not make its replicas stale. */
+	/*
+	 * Do not record the promotion if the server has just died. Its position would be recorded
+	 * as unknown, which would make all replicas stale.
+	 */
 	if (o->check && !replication_read_position(o) && run_monitor_action(o) != AGENT_PROMOTED)
 		return -EIO;
 	return replicate_attrs(o, record_promotion) < 0 ? -EAGAIN : 0;
@@ -607,8 +622,9 @@ static int check_ready_for_promotion(struct ocf *o)
 }
 
 /*
- * Monitors the promoted instance and records its position (G83). After a failed check, the monitor
- * decides whether the server has died, which leaves the record as it is, or only the check fails.
+ * Monitors the promoted instance and records its position (G83). If the replication check fails,
+ * the agent's monitor action is run to tell a dead server from a broken check. The position record
+ * of a dead server is left unchanged.
  */
 static int reconcile_primary(struct ocf *o)
 {
@@ -642,7 +658,10 @@ static int reconcile_primary(struct ocf *o)
 					      field_get_string(o->step_state, "storage_full")));
 }
 
-/* Reconciles a replica with a replication check while another node is promoted (G84). */
+/*
+ * Runs the periodic check of a replica while another node is promoted. Used for clones that have a
+ * replication check (G84).
+ */
 static int reconcile_replica(struct ocf *o)
 {
 	const char *waits = getenv(OCF_ENV_WAIT_REASON);
@@ -650,7 +669,10 @@ static int reconcile_replica(struct ocf *o)
 	bool was_ready = !waits || !*waits;
 	int r;
 
-	/* Withdraw the readiness first, because a notification can take as long as a resync. */
+	/*
+	 * Report the replica as not ready before notifying the agent, because a notification can
+	 * take as long as a resync.
+	 */
 	if (was_ready && check_local_promotability(o) == UNPROMOTABLE_BEHIND)
 		return report_result(o, RECONCILE_NO_PROMOTION);
 	(void)snprintf(primary, sizeof primary, "%s", ocf_promoted_node(OCF_CONTEXT(o)));
@@ -664,19 +686,28 @@ static int reconcile_replica(struct ocf *o)
 	if (replicate_attrs_if_changed(o, replication_publish_sync_state) == -EIO &&
 	    elapsed_since_saved_us(o, "replicated_us") > RECORD_MAX_AGE_US)
 		return report_result(o, RECONCILE_NO_PROMOTION);
-	/* A switchover may have begun meanwhile, and must not lose its target. */
+	/*
+	 * Discard the result if the primary has changed meanwhile. A switchover may be in progress,
+	 * and this node must remain eligible as its target.
+	 */
 	if (strcmp(primary, ocf_promoted_node(OCF_CONTEXT(o))) != 0)
 		return RECONCILE_UNKNOWN;
 	if (r >= 0)
 		return check_ready_for_promotion(o);
-	/* The link also breaks when the primary's node dies, which must not delay the failover. */
+	/*
+	 * Tolerate a broken replication link for a while if the primary's node does not answer
+	 * either. That node may have died, and this replica must stay ready for the failover.
+	 */
 	if (r == -ENOLINK && o->answers && !json_object_get(o->answers, primary) &&
 	    elapsed_since_saved_us(o, "verified_us") < PRIMARY_SILENT_US)
 		return RECONCILE_UNKNOWN;
 	return report_result(o, ocf_set_error(o, RECONCILE_NO_PROMOTION, "%s", reason));
 }
 
-/* Reconciles an instance with a replication check while no node is promoted (G85). */
+/*
+ * Runs the periodic check of an instance while no node is promoted. Used for clones that have a
+ * replication check (G85).
+ */
 static int reconcile_candidate(struct ocf *o)
 {
 	struct position_record record;

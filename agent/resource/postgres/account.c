@@ -38,7 +38,10 @@ int pg_account_create_socket_directory(const char *run_directory)
 	return (mkdir(path, 0711) < 0 && errno != EEXIST) || chmod(path, 0711) < 0 ? -errno : 0;
 }
 
-/* A database called NAME.sock must not be given the socket of the database NAME. */
+/*
+ * Creates a directory that belongs to `user`. Fails if the path exists and is not a directory: for
+ * a database called NAME.sock, the path could be the socket of the database NAME.
+ */
 static int create_owned_directory(const char *path, const struct passwd *user)
 {
 	_cleanup_close_ int fd = -1;

@@ -2,7 +2,10 @@
 #ifndef HF_AGENT_RESOURCE_POSTGRES_ACCOUNT_H
 #define HF_AGENT_RESOURCE_POSTGRES_ACCOUNT_H
 
-/* The change from root to the server's user. Root itself opens none of that user's files (U50). */
+/*
+ * Drops privileges from root to the PostgreSQL server's user. None of that user's files are opened
+ * as root (U50).
+ */
 
 #include "agent/resource/postgres/server.h"
 

@@ -25,10 +25,11 @@
 	PG_PATH("%s/pg_wal/archive_status/%s.%s", (data)->path, name, status)
 #define SPOOL_FILE(data, name) PG_PATH("%s.archive/%s", (data)->path, name)
 
-#define NAME_CHARACTERS	   "0123456789ABCDEF.abcdefghijklmnopqrstuvwxyz"
-#define FILE_NAME_SIZE	   48
-#define TEXT_MAX	   (16 << 20)
-#define COPIES_PER_PASS	   16 /* so that a large backlog does not delay the other maintenance */
+#define NAME_CHARACTERS "0123456789ABCDEF.abcdefghijklmnopqrstuvwxyz"
+#define FILE_NAME_SIZE	48
+#define TEXT_MAX	(16 << 20)
+/* limits each pass, so that a large backlog does not delay other maintenance tasks */
+#define COPIES_PER_PASS	   16
 #define RETRY_PASSES	   10
 #define HANDOVER_PASSES	   30 /* how long a former primary waits for its successor's backlog */
 #define FAILURES_MAX	   30
@@ -54,7 +55,10 @@ bool pg_archive_parse_backlog(const char *text, struct archive_backlog *ret)
 	return true;
 }
 
-/* Returns the text into which `ret` points, for the caller to free. Timeline 0 means "unknown". */
+/*
+ * Loads the saved archive backlog into *ret. Returns the buffer that *ret points into, which the
+ * caller frees. The timeline is 0 if the backlog is unknown.
+ */
 static char *load_backlog(const struct pgdata *data, struct archive_backlog *ret)
 {
 	char *text = NULL;
@@ -127,7 +131,10 @@ bool pg_archive_has_backlog(const struct pgdata *data)
 	return files.gl_pathc;
 }
 
-/* Removes the matching files, except those whose name, after any "offer-", is in `names`. */
+/*
+ * Removes the matching files unless they are listed in `names`. The prefix "offer-" is ignored when
+ * names are compared.
+ */
 static void remove_unlisted(const struct pgdata *data, const char *pattern, const char *names)
 {
 	_cleanup_glob_ glob_t files = {0};
@@ -167,7 +174,10 @@ static int store_remote_file(const PGresult *rows, const char *path)
 	return pg_files_store(path, PQgetvalue(rows, 0, 0), (size_t)PQgetlength(rows, 0, 0));
 }
 
-/* With archive_mode = always, each standby archives for itself. */
+/*
+ * Returns whether Holdfast can ignore WAL archiving. That is the case if archive_mode is "off", or
+ * if it is "always", where each standby archives its own WAL.
+ */
 static bool is_archiving_unmanaged(PGconn *conn)
 {
 	return pg_query_number(conn, "SELECT 1 WHERE current_setting('archive_mode') <> 'on'",
@@ -211,7 +221,10 @@ static PGresult *query_backlog(PGconn *primary)
 			     PQgetvalue(position, 0, 0));
 }
 
-/* A failing archive fills the primary's disk. The copies must not fill the standby's as well. */
+/*
+ * Returns whether there is enough free space to copy a WAL file. When archiving fails, WAL fills
+ * the primary's disk, and the copies must not fill the standby's disk as well.
+ */
 static bool has_room_for_copy(const struct pgdata *data)
 {
 	struct statvfs fs;
@@ -219,7 +232,10 @@ static bool has_room_for_copy(const struct pgdata *data)
 	return statvfs(SPOOL_FILE(data, ""), &fs) == 0 && fs.f_bavail > fs.f_blocks / 20;
 }
 
-/* Saves what a former primary knows about a file that its successor considers unarchived. */
+/*
+ * On a former primary, preserves a WAL file that the new primary lists as unarchived. If this node
+ * has already archived the file, an empty marker is saved instead of a copy.
+ */
 static int save_own_file(const struct pgdata *data, const char *name)
 {
 	if (pg_files_exist(SPOOL_FILE(data, name)))
@@ -243,7 +259,10 @@ static int hand_over_own_files(const struct pgdata *data, uint32_t timeline, con
 	return r;
 }
 
-/* A former primary has outdated status files, and pg_rewind copies those of the primary. */
+/*
+ * Discards a standby's archive status files. They are either left over from its time as the
+ * primary, or were copied from the current primary by pg_rewind.
+ */
 static void discard_status_files(const struct pgdata *data)
 {
 	_cleanup_glob_ glob_t files = {0};
@@ -259,7 +278,10 @@ static void discard_status_files(const struct pgdata *data)
 	}
 }
 
-/* Offers the copy of a file if it is empty, or if the primary lacks the file. */
+/*
+ * Makes the standby's copy of a WAL file available to the primary. This is done if the primary
+ * lacks the file, or if the copy is empty, which marks the file as already archived.
+ */
 static void offer_copy(const struct maintenance_pass *pass, const char *name, bool empty)
 {
 	const struct pgdata *data = &pass->instance->data;
@@ -273,8 +295,9 @@ static void offer_copy(const struct maintenance_pass *pass, const char *name, bo
 }
 
 /*
- * A standby recycles its WAL regardless of the archive, and has none from before its base backup.
- * It therefore copies each file that it lacks or that was already waiting in the previous pass.
+ * Copies WAL files that the primary has not archived yet. A file is copied if the standby lacks it,
+ * or if it was already unarchived in the previous pass. Copies are needed because a standby
+ * recycles WAL without waiting for the archiver, and has no WAL from before its base backup.
  */
 static int copy_waiting_files(const struct maintenance_pass *pass,
 			      const struct archive_backlog *now, const char *previous)
@@ -322,7 +345,10 @@ static int track_backlog(const struct maintenance_pass *pass, const char *text)
 		r = save_backlog(data, text);
 	if (r < 0)
 		return r;
-	/* While the server is down, the data directory may be foreign or being overwritten. */
+	/*
+	 * While the server is down, the data directory may hold unrelated data, or a resync may be
+	 * overwriting it.
+	 */
 	if (pass->local)
 		discard_status_files(data);
 	pass->flags->hold_wal = false;
@@ -360,7 +386,9 @@ struct wal_history {
 	uint64_t start_lsn, segment_size;
 };
 
-/* Returns the timeline on which the segment at `lsn` was completed; it is not before `first`. */
+/*
+ * Returns the timeline on which the segment at `lsn` was completed. The result is at least `first`.
+ */
 static uint32_t find_segment_timeline(const struct wal_history *h, uint32_t first, uint64_t lsn)
 {
 	while (first < h->timeline &&
@@ -379,7 +407,7 @@ static int adopt_file(const struct pgdata *data, const char *name)
 
 	if (has_copy && st.st_size == 0)
 		return 0;
-	/* Recovery does not need these two kinds of files. */
+	/* Ignore missing .partial and .backup files, because recovery does not need them. */
 	if (!has_copy && !pg_files_exist(wal) &&
 	    (strstr(name, ".partial") || strstr(name, ".backup")))
 		return 0;
@@ -391,7 +419,10 @@ static int adopt_file(const struct pgdata *data, const char *name)
 	return rename(copy, wal) == 0 ? file_sync_parent_dir(wal) : pg_files_copy(copy, wal);
 }
 
-/* PostgreSQL does not sync its .ready files, so a power cut can remove the newest ones. */
+/*
+ * Recreates missing .ready files. PostgreSQL does not sync these files, so a power failure can lose
+ * the newest ones.
+ */
 static int restore_lost_status_files(const struct pgdata *data, struct wal_segment end,
 				     uint64_t size)
 {
@@ -409,7 +440,10 @@ static int restore_lost_status_files(const struct pgdata *data, struct wal_segme
 	return r;
 }
 
-/* Adopts the files that were waiting at the recorded position, and those completed since. */
+/*
+ * Takes over the archiving of the WAL files that were unarchived at the previous primary's recorded
+ * position, and of all files completed since then.
+ */
 static int adopt_files(const struct pgdata *data, const struct archive_backlog *b,
 		       const struct wal_history *h)
 {
@@ -423,7 +457,11 @@ static int adopt_files(const struct pgdata *data, const struct archive_backlog *
 		    (!pg_files_parse_segment(name, size, &s) ||
 		     find_segment_timeline(h, s.timeline, s.lsn) == s.timeline))
 			r = adopt_file(data, name);
-	if (!end) /* Older data were restored, so the position is not in their history. */
+	/*
+	 * The recorded position is not in the timeline history, because an older backup was
+	 * restored.
+	 */
+	if (!end)
 		return r;
 	for (uint32_t t = b->timeline + 1; r >= 0 && t < h->timeline; t++)
 		if (pgdata_find_timeline_end(h->text, t))
@@ -478,7 +516,10 @@ static int adopt_backlog(const struct maintenance_pass *pass, uint32_t timeline)
 
 /* ---- primary ---- */
 
-/* Asks one standby for missing files, and for proof that inherited files are archived. */
+/*
+ * Fetches from one standby the WAL files that this primary lacks, and the markers for files that
+ * the previous primary has already archived.
+ */
 static void accept_offers(const struct maintenance_pass *pass, const struct postgres_peer *peer)
 {
 	const struct pgdata *data = &pass->instance->data;
@@ -515,9 +556,10 @@ static void accept_offers(const struct maintenance_pass *pass, const struct post
 }
 
 /*
- * The previous primary may have archived an inherited file at the last moment. An archive_command
- * that rejects duplicates would then block the archiver for ever, so the file is set aside (U41).
- * That is preferably done while the archiver sleeps, because a success would go unrecorded.
+ * Keeps the archiver from getting stuck on a WAL file inherited from the previous primary (U41).
+ * That primary may have archived the file just before it stopped, and an archive_command that
+ * rejects duplicates would then fail forever. Such a file is set aside. If possible, this is done
+ * while the archiver sleeps, because it could not record the success of an attempt in progress.
  */
 static void check_archiver(const struct maintenance_pass *pass, uint32_t timeline)
 {
@@ -548,7 +590,10 @@ static void check_archiver(const struct maintenance_pass *pass, uint32_t timelin
 		handled_failures = failures;
 }
 
-/* Warns of held files that are missing. With `retry`, passes the others to the archiver. */
+/*
+ * Examines the WAL files that are held back from the archiver, and warns about those that are
+ * missing. If `retry` is true, queues the others for archiving.
+ */
 static void review_held_files(const struct maintenance_pass *pass, bool retry)
 {
 	const struct pgdata *data = &pass->instance->data;
@@ -610,10 +655,13 @@ void pg_archive_maintain_primary(const struct maintenance_pass *pass)
 		if (directive->peers[i].member)
 			accept_offers(pass, &directive->peers[i]);
 	review_held_files(pass, retry);
-	/* Each rejected file occupies the archiver for a few seconds, so retries become rarer. */
+	/* Retry with backoff, because each rejected file blocks the archiver for a few seconds. */
 	if (retry)
 		retry_at = pass->number + RETRY_PASSES * ++retries;
-	/* The archiver does not notice our changes, and sleeps for a minute after a failure. */
+	/*
+	 * Wake the archiver for inherited files. It is not notified when Holdfast changes the
+	 * status files, and it sleeps for a minute after a failure.
+	 */
 	was_inherited |= inherited;
 	wake = was_inherited &&
 	       pg_query_number(pass->local,

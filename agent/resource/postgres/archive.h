@@ -21,8 +21,9 @@ struct archive_backlog {
 	/* The primary's position. All earlier files are archived, except those in `names`. */
 	uint32_t timeline;
 	uint64_t lsn;
-	bool own; /* This node was that primary, so its status files are right for `timeline`. */
-	const char *names; /* each preceded by a space */
+	/* This node was the primary on `timeline`, so its archive status files are accurate. */
+	bool own;
+	const char *names; /* names of the unarchived files, each preceded by a space */
 };
 /* Returns false if `text` is malformed. `ret->names` points into `text`. */
 bool pg_archive_parse_backlog(const char *text, struct archive_backlog *ret);

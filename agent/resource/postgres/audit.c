@@ -8,7 +8,10 @@
 
 #define INTERVAL_PASSES 5
 
-/* `f` is the last entry of each setting in the administrator's files. */
+/*
+ * In this query, the alias `f` is each setting's last entry in the administrator's configuration
+ * files.
+ */
 #define SQL_SETTINGS_WITH_FILES                                                         \
 	"pg_settings s LEFT JOIN (SELECT DISTINCT ON (1) lower(name) AS key, setting, " \
 	"sourcefile FROM pg_show_all_file_settings() "                                  \
@@ -28,10 +31,13 @@ static const char settings_query[] =
 	"transaction_(isolation|read_only|deferrable)|primary_.*|recovery_(target.*|end_command)|"
 	"synchronous_standby_names|synchronized_standby_slots|tcp_.*|max_stack_depth)$' "
 	"ORDER BY s.name COLLATE \"C\"";
-/* USE_FILE: the active value comes from the session or from Holdfast, or is about to change. */
+/*
+ * The columns of settings_query. USE_FILE is true if the value in the file must be used, because
+ * the active value was set by the session or by Holdfast, or is about to change.
+ */
 enum { NAME, ACTIVE, ACTIVE_WITH_UNIT, IN_FILE, USE_FILE, IS_STRING };
 
-/* Comments, spacing and Holdfast's own rules do not count. */
+/* Reads the pg_hba.conf rules for comparison, without comments, spacing or Holdfast's own rules. */
 static const char hba_query[] =
 	"SELECT line_number, ROW(type, database, user_name, address, netmask, auth_method, "
 	"options) FROM pg_hba_file_rules() WHERE user_name IS DISTINCT FROM '{" SERVER_ROLE "}'";
@@ -68,7 +74,10 @@ static void warn_with_first_row(enum postgres_warning topic, PGconn *conn, const
 		pg_warning_set(topic, "%s", PQntuples(rows) ? PQgetvalue(rows, 0, 0) : "");
 }
 
-/* Every viewer can read a warning, and a free-form value such as a command may hold a password. */
+/*
+ * Describes a setting that differs from the primary's. Free-form values such as commands are left
+ * out, because they may contain a password and every user with read access can see warnings.
+ */
 static void describe_difference(const char *name, const char *ours, const char *theirs,
 				bool is_string, char ret[static POSTGRES_TEXT_SIZE])
 {
@@ -79,7 +88,10 @@ static void describe_difference(const char *name, const char *ours, const char *
 			       ours, theirs);
 }
 
-/* A setting that only one side knows belongs to another minor version or to a preloaded library. */
+/*
+ * Compares the local settings with the primary's. A setting that exists on only one server is
+ * ignored, because it comes from another minor version or from a preloaded library.
+ */
 static void compare_settings(PGconn *local, PGconn *primary)
 {
 	_cleanup_rows_ PGresult *ours = pg_query_rows(local, settings_query, NULL);
@@ -128,7 +140,11 @@ static bool compare_rules(PGconn *local, PGconn *primary, const char *file, cons
 	return i == PQntuples(ours) && i == PQntuples(theirs);
 }
 
-/* PostgreSQL reports this kind of pause in the same way as one that an administrator requested. */
+/*
+ * Returns whether the standby has paused recovery because a limit such as max_connections is lower
+ * than the primary's. PostgreSQL reports this in the same way as a pause requested by an
+ * administrator.
+ */
 static bool is_limit_too_low(const struct maintenance_pass *pass)
 {
 	struct pg_limits required;

@@ -32,7 +32,10 @@ void pg_fallback_check_config(const struct maintenance_pass *pass)
 	pgdata_load_state(&data);
 	if ((current && sum == validated) || data.record.state < DATA_REWOUND)
 		return;
-	/* The view also lists an error for a valid change that only needs a restart. */
+	/*
+	 * pg_file_settings also reports an error for a valid change that needs a restart, so
+	 * confirm any error with a separate check.
+	 */
 	if ((current && !*errors) || pg_server_is_admin_config_valid(pass->instance)) {
 		if (current && pg_files_store(snapshot, settings, strlen(settings)) >= 0)
 			validated = sum;

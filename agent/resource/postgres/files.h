@@ -27,7 +27,7 @@ bool pg_files_exist(const char *path);
 void pg_files_list(glob_t *list, const char *prefix, const char *pattern);
 /* Creates a private directory durably, unless it exists. */
 int pg_files_make_directory(const char *path);
-/* Replaces a file atomically and durably. The group may read it if it may read the directory. */
+/* Replaces a file atomically and durably. The file is group-readable if its directory is. */
 int pg_files_store(const char *path, const char *data, size_t n);
 /* Copies a file through memory, with the guarantees of pg_files_store(). */
 int pg_files_copy(const char *from, const char *to);
@@ -42,7 +42,7 @@ int pg_files_empty_directory(const char *path);
 /* The position of a WAL segment. */
 struct wal_segment {
 	uint32_t timeline;
-	uint64_t lsn; /* of its first byte */
+	uint64_t lsn; /* LSN of the segment's first byte */
 };
 #define WAL_NAME_SIZE 25
 /* Parses the name of a segment of `size` bytes. Returns false for the name of any other file. */

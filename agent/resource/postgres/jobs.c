@@ -22,7 +22,8 @@
 #define VERSION_MIN   15 /* needed for pg_rewind --config-file and the role pg_checkpoint */
 #define ARGUMENTS_MAX 14
 #define COMPARE_US    (30 * USEC_PER_SEC)
-#define UNIT_US	      (10 * USEC_PER_SEC) /* for systemd to finish with a server that has exited */
+/* time allowed for systemd to stop the unit of a server that has exited */
+#define UNIT_US (10 * USEC_PER_SEC)
 
 /* The arguments of the job. Each child process has its own copy. */
 static struct {
@@ -36,8 +37,8 @@ static struct {
 } task;
 
 /*
- * Sets the error message and returns EXIT_FAILURE. Of a message from libpq it keeps the end of the
- * first line, where the reason is.
+ * Sets the error message and returns EXIT_FAILURE. A libpq message is cut down to the end of its
+ * first line, which contains the reason.
  */
 __attribute__((format(printf, 2, 3))) static int fail_job(const char *reason, const char *format,
 							  ...)
@@ -78,7 +79,8 @@ static uint64_t get_u64_column(const PGresult *result, int column)
 /* ---- jobs on the local server ---- */
 
 /*
- * If a systemd unit ran the previous server, its stop command would hit the one that we start next.
+ * Waits until the systemd unit that ran the previous server has stopped. The unit's stop command
+ * would otherwise stop the server that is started next.
  */
 static void wait_for_old_unit(const char *cgroup)
 {
@@ -125,8 +127,8 @@ static int promote_local_server(PGconn *conn)
 }
 
 /*
- * The role may read all data files, like any standby. The server only sees a verifier of the
- * secret.
+ * Creates the replication role. The role may read all data files, as any standby can. Only a
+ * verifier of the password is sent to the server.
  */
 static int create_replication_role(PGconn *conn)
 {
@@ -155,10 +157,10 @@ static int create_replication_role(PGconn *conn)
 }
 
 /*
- * Whether commits wait depends on a flag that only the checkpointer sets, when it reloads the
- * settings. pg_stat_replication may show "sync" long before that. Once a new session has the
- * setting, all processes have been signalled, and the checkpointer reads it before its second
- * checkpoint.
+ * Waits until synchronous commit is really in effect. Commits wait for standbys only after the
+ * checkpointer has reloaded the settings, and pg_stat_replication may show "sync" long before that.
+ * Once a new session sees the setting, all processes have been signalled. The checkpointer is then
+ * certain to reload before the second of two checkpoints.
  */
 static int confirm_sync_commit_active(PGconn *conn)
 {
@@ -173,8 +175,9 @@ static int confirm_sync_commit_active(PGconn *conn)
 }
 
 /*
- * PostgreSQL applies a relaxed rule to waiting commits only when a standby next replies. This
- * writes some WAL, so that the standbys reply at once.
+ * Releases waiting commits after synchronous_standby_names has been relaxed. PostgreSQL
+ * re-evaluates them only when a standby next replies, so this function writes some WAL to trigger a
+ * reply.
  */
 static int wake_waiting_commits(PGconn *conn)
 {
@@ -228,7 +231,10 @@ enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 		return SYNC_RENAME_AND_BASEBACKUP;
 	if (!same && c->probe.local_lsn > c->fork)
 		return c->was_only_standby ? SYNC_REFUSE : SYNC_REWIND;
-	/* A primary that lacks WAL of its own may have data pages that no WAL describes (U31). */
+	/*
+	 * A former primary that has lost some of its own WAL may have changes in its data pages
+	 * that no WAL record describes (U31).
+	 */
 	if (!same && c->was_primary && c->probe.local_lsn < c->fork)
 		return SYNC_RENAME_AND_BASEBACKUP;
 	return c->probe.local_lsn < c->primary_oldest_lsn ? SYNC_BASEBACKUP : SYNC_STREAM;
@@ -411,7 +417,7 @@ static int exec_pg_program(const char *name, const char *const args[], size_t n)
 	return fail_job(strerror(errno), "cannot run %s", name);
 }
 
-/* pg_rewind takes the primary's timeline from its newest checkpoint. */
+/* Runs pg_rewind. Note that it takes the primary's timeline from its newest checkpoint. */
 static int run_pg_rewind(void)
 {
 	char source[PATH_MAX], file[PATH_MAX];
@@ -431,8 +437,8 @@ static int run_pg_rewind(void)
 }
 
 /*
- * pg_basebackup streams under another application name, so that commits do not count it as the
- * standby.
+ * Runs pg_basebackup. It uses a different application_name from the standby, so that its WAL stream
+ * cannot acknowledge synchronous commits.
  */
 static int run_pg_basebackup(void)
 {
@@ -561,7 +567,7 @@ void pg_job_cancel(struct pg_job *job)
 	job->kind = JOB_NONE;
 }
 
-/* Both programs print "1234/5678 kB (21%)". */
+/* Parses the progress output of pg_basebackup or pg_rewind, such as "1234/5678 kB (21%)". */
 uint8_t pg_job_percent_done(const struct pg_job *job)
 {
 	const char *at = job->kind == JOB_BASEBACKUP || job->kind == JOB_REWIND

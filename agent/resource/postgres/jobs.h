@@ -11,12 +11,14 @@
 
 enum pg_job_kind {
 	JOB_NONE,
-	JOB_STOP_UNMANAGED,   /* stops a server that was started on these data outside Holdfast */
-	JOB_PROMOTE,	      /* promotes the local standby */
-	JOB_CREATE_ROLE,      /* creates the role with which the peer connects to this primary */
-	JOB_CONFIRM_SYNC,     /* ends once an asynchronous server applies the commit rule (U22) */
-	JOB_CONFIRM_RULE,     /* the same for a server whose commits were synchronous before */
-	JOB_WAKE_COMMITS,     /* releases the commits that a relaxed rule allows */
+	JOB_STOP_UNMANAGED, /* stops a server that was started on these data outside Holdfast */
+	JOB_PROMOTE,	    /* promotes the local standby */
+	JOB_CREATE_ROLE,    /* creates the role with which the peer connects to this primary */
+	/* waits until a formerly asynchronous server commits synchronously (U22) */
+	JOB_CONFIRM_SYNC,
+	/* waits until an already synchronous server applies a changed commit rule */
+	JOB_CONFIRM_RULE,
+	JOB_WAKE_COMMITS,     /* releases waiting commits after the commit rule was relaxed */
 	JOB_READ_POSITION,    /* determines the final position of a standby (U28) */
 	JOB_CHECK_WAL,	      /* succeeds if damaged WAL keeps the server from starting (U32) */
 	JOB_COMPARE,	      /* compares this replica with the peer's (U24) */
@@ -29,23 +31,24 @@ enum pg_job_kind {
 enum sync_action {
 	SYNC_UNDECIDED,
 	SYNC_EQUAL,		    /* both are standbys, and neither is ahead */
-	SYNC_REFUSE,		    /* it has commits that the primary has lost (U31) */
+	SYNC_REFUSE,		    /* this replica has commits that the primary has lost (U31) */
 	SYNC_STREAM,		    /* only stream the primary's WAL */
 	SYNC_ADOPT,		    /* take over an existing standby with its data (U53) */
-	SYNC_REWIND,		    /* first discard the writes that it never acknowledged */
+	SYNC_REWIND,		    /* discard this replica's unacknowledged writes, then stream */
 	SYNC_BASEBACKUP,	    /* copy everything again */
-	SYNC_RENAME_AND_BASEBACKUP, /* likewise, but keep the old data under another name */
+	SYNC_RENAME_AND_BASEBACKUP, /* rename the old data directory, then copy everything */
 };
 
 struct pg_job_result {
 	enum sync_action action;
-	/* JOB_COMPARE: of the primary. JOB_READ_POSITION: of this replica. */
+	/* The primary's position after JOB_COMPARE, or this replica's after JOB_READ_POSITION. */
 	struct log_position position;
-	bool complete;			 /* JOB_READ_POSITION: all received WAL was replayed */
-	bool has_slot;			 /* The primary has a replication slot for this node. */
-	char address[INET6_ADDRSTRLEN];	 /* at which the peer replied */
-	unsigned int version;		 /* the peer's major version */
-	uint32_t chosen;		 /* from the directive in force at the comparison */
+	bool complete;			/* JOB_READ_POSITION: all received WAL was replayed */
+	bool has_slot;			/* The primary has a replication slot for this node. */
+	char address[INET6_ADDRSTRLEN]; /* the address at which the peer replied */
+	unsigned int version;		/* the peer's major version */
+	/* postgres_directive.chosen at the time of the comparison */
+	uint32_t chosen;
 	char errmsg[POSTGRES_TEXT_SIZE]; /* set if the job failed */
 };
 
@@ -53,14 +56,19 @@ struct pg_job_result {
 struct replica_comparison {
 	enum pgdata_state state;
 	bool empty, newly_chosen;
-	bool adoptable;	       /* `postgres create` has seen this server stream from the primary. */
-	bool damaged;	       /* Its WAL is unreadable, or belongs to a rival timeline. */
-	bool was_primary;      /* It was the primary on `timeline`. */
+	bool adoptable; /* `postgres create` has seen this server stream from the primary. */
+	/* The replica's WAL is unreadable, or belongs to a diverged timeline. */
+	bool damaged;
+	bool was_primary;      /* The local replica was the primary on `timeline`. */
 	bool was_only_standby; /* The present primary was also the primary on `timeline`. */
 	uint32_t timeline, primary_timeline;
 	uint64_t primary_oldest_lsn;	 /* the oldest WAL that the primary still has */
 	uint64_t primary_timeline_start; /* where the primary's timeline began */
-	uint64_t fork; /* where the primary left our timeline; 0: it never was on it */
+	/*
+	 * LSN at which the primary forked from the replica's timeline; 0: that timeline is not in
+	 * the primary's history
+	 */
+	uint64_t fork;
 	struct pg_probe probe;
 };
 enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c);
@@ -73,7 +81,7 @@ struct pg_job {
 	bool damaged; /* input for JOB_COMPARE: JOB_CHECK_WAL has found damage */
 	struct log_position
 		position; /* input for JOB_COMPARE: the final position, if it is known */
-	/* private */
+	/* The remaining fields are private. */
 	struct proc_output output;
 	char printed[512];
 };

@@ -25,7 +25,8 @@ struct pg_limits pg_limits_parse_control_data(const char *text);
 struct pg_limits pg_limits_read_required(const struct pg_instance *instance);
 /*
  * Sets `overrides` to the required values that exceed the configured ones. Returns true if one of
- * them has increased. It runs six short programs, so an ordinary start does not call it.
+ * them has increased. This function spawns six short-lived processes, so it is skipped during an
+ * ordinary start.
  */
 bool pg_limits_update_overrides(struct pg_limits *overrides, const struct pg_instance *instance);
 

@@ -85,7 +85,8 @@ static int spawn_supervisor(char **argv, const char *run_directory, const char *
 	(void)setsid();
 	(void)prctl(PR_SET_NAME, "holdfast-keeper");
 	(void)signal(SIGPIPE, SIG_IGN);
-	(void)dup2(STDOUT_FILENO, STDERR_FILENO); /* the journal; the server inherits it */
+	/* send stderr to the journal; the server inherits this */
+	(void)dup2(STDOUT_FILENO, STDERR_FILENO);
 	return pg_supervisor_main(&instance, listener);
 }
 

@@ -16,7 +16,10 @@
 #include <sys/mman.h>
 #include <sys/wait.h>
 
-/* After a change of roles, the first passes follow quickly, but not during the switchover. */
+/*
+ * Number of passes that run at EARLY_INTERVAL_MS after a role change. That interval is short, but
+ * long enough not to slow down the switchover.
+ */
 #define EARLY_PASSES	  3
 #define EARLY_INTERVAL_MS 300
 #define INTERVAL_MS	  1000
@@ -47,7 +50,10 @@ PGconn *pg_maintenance_connect(const struct pg_instance *instance,
 	return NULL;
 }
 
-/* Closes the connection and returns NULL, unless it works and the server has the given role. */
+/*
+ * Returns `conn` if the connection works and the server has the expected role. Otherwise closes the
+ * connection and returns NULL.
+ */
 static PGconn *require_role(PGconn *conn, bool primary)
 {
 	if (pg_query_number(conn, "SELECT 1 WHERE pg_is_in_recovery() <> $1", primary ? "t" : "f"))
@@ -58,7 +64,7 @@ static PGconn *require_role(PGconn *conn, bool primary)
 
 static void refresh_connections(void)
 {
-	/* A server that runs on foreign data is not ours. */
+	/* Do not connect to a server whose data directory is not managed by Holdfast. */
 	if (!pass.local && pass.instance->data.record.state != DATA_FOREIGN)
 		pass.local = prober_connect(pass.instance, PQconnectdbParams);
 	pass.local = require_role(pass.local, is_primary);
@@ -73,7 +79,10 @@ static void check_replay_lag(void)
 {
 	static uint64_t history[LAGGING_PASSES];
 	uint64_t *received = &history[pass.number % LAGGING_PASSES];
-	/* A startup process that waits for more WAL has only part of the next record. */
+	/*
+	 * If the startup process is waiting for more WAL, replay is not lagging: the unreplayed
+	 * bytes are only an incomplete record.
+	 */
 	uint64_t replayed =
 		pg_query_number(pass.local,
 				"SELECT pg_last_wal_replay_lsn() - '0/0' FROM pg_stat_activity "

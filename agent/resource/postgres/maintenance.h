@@ -22,7 +22,7 @@ struct maintenance_flags {
 
 struct pg_maintenance {
 	struct maintenance_flags *flags;
-	/* private */
+	/* The remaining fields are private. */
 	struct proc_watch process;
 	uint32_t arguments; /* checksum of the arguments of the running process */
 };

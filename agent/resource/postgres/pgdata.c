@@ -31,7 +31,9 @@ static char *format_data_path(const struct pgdata *data, const char *name,
 	return ret;
 }
 
-/* The result is NUL-terminated, and empty if the file cannot be read. */
+/*
+ * Reads the beginning of a file into `ret` as a string, which is empty if the file cannot be read.
+ */
 static void read_file_prefix(const char *path, char *ret, size_t size)
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -85,7 +87,8 @@ static void mark_ahead_if_peer_changed(struct pgdata *data)
 }
 
 /*
- * pg_basebackup writes the label first and the control file last. pg_rewind keeps the control file.
+ * Returns whether the data come from a base backup that Holdfast has started. pg_basebackup writes
+ * the backup label first and the control file last, whereas pg_rewind keeps the control file.
  */
 static bool has_our_backup_label(const struct pgdata *data)
 {
@@ -109,13 +112,13 @@ void pgdata_load_state(struct pgdata *data)
 		return;
 	if (record->inode != real.inode || record->birth_time_s != real.birth_time_s)
 		record->state = DATA_FOREIGN;
-	/* It was promoted outside Holdfast. */
+	/* Detect a standby that was promoted outside Holdfast. */
 	if (record->state == DATA_CONSISTENT &&
 	    access(format_data_path(data, STANDBY_SIGNAL, path), F_OK) < 0)
 		record->state = DATA_FOREIGN;
 	/*
-	 * A backup was restored over it, file by file. Data that an administrator has chosen are in
-	 * state DATA_AHEAD, and exempt.
+	 * Detect a backup that was restored over the data directory file by file. Data that an
+	 * administrator has chosen are exempt; they are in state DATA_AHEAD.
 	 */
 	if ((record->state == DATA_CONSISTENT || record->state == DATA_FORKED) &&
 	    access(format_data_path(data, BACKUP_LABEL, path), F_OK) == 0)

@@ -17,10 +17,11 @@
 #define DATA_LABEL "a new copy by Holdfast"
 
 enum pgdata_state {
-	DATA_FOREIGN, /* no state file, or one for other data; never removed */
-	DATA_COPYING, /* incomplete */
-	DATA_REWOUND, /* by pg_rewind; the server must still make it consistent */
-	DATA_COPIED,  /* by pg_basebackup; likewise */
+	/* the state file is missing or describes other data; Holdfast never deletes such data */
+	DATA_FOREIGN,
+	DATA_COPYING, /* a resync has begun, so the data are incomplete */
+	DATA_REWOUND, /* rewound by pg_rewind; not consistent until WAL is replayed */
+	DATA_COPIED,  /* copied by pg_basebackup; not consistent until WAL is replayed */
 	DATA_CONSISTENT,
 	DATA_FORKED, /* consistent, with its own timeline that the peer may not know */
 	DATA_AHEAD,  /* consistent, and may have acknowledged commits that the peer lacks */
@@ -31,10 +32,11 @@ struct pgdata_record {
 	enum pgdata_state state;
 	uint32_t id;	 /* database ID */
 	uint32_t peer;	 /* checksum of the name of the node with the other replica */
-	uint32_t chosen; /* the postgres_directive.chosen in force when it was copied */
+	uint32_t chosen; /* postgres_directive.chosen at the time when the data were copied */
 	/* the last timeline on which these data were the primary; 0: none; UINT32_MAX: unknown */
 	uint32_t primary_timeline;
-	uint64_t inode, birth_time_s; /* of the control file; they change if a backup is restored */
+	/* identity of the control file, which changes if a backup is restored */
+	uint64_t inode, birth_time_s;
 };
 
 struct pgdata {
@@ -77,7 +79,8 @@ uint32_t pgdata_newest_timeline(const struct pgdata *data);
  * timeline, or 0 if it is not an ancestor.
  */
 uint64_t pgdata_find_timeline_end(const char *history, uint32_t timeline);
-#define DATA_PARENT 0 /* as `timeline`: the last one in the history file */
+/* special value for `timeline` that selects the last entry of the history file */
+#define DATA_PARENT 0
 
 /* Creates standby.signal, so that any server started on these data is read-only. */
 _must_check_ int pgdata_create_standby_signal(const struct pgdata *data);

@@ -28,7 +28,10 @@ static uint64_t get_number(const PGresult *result, int column)
 
 /* ---- the final position (U28) ---- */
 
-/* The positions are read after the test for the end of replay, so that they are final. */
+/*
+ * The query first tests whether replay has ended and only then reads the positions, so that the
+ * positions are final.
+ */
 static const char replay_query[] =
 	"SELECT (current_setting('primary_conninfo') = '' "
 	"AND NOT EXISTS (SELECT FROM pg_stat_wal_receiver) "
@@ -59,7 +62,10 @@ bool pg_position_read_final(PGconn *conn, struct log_position *ret, bool *ret_co
 			return false;
 		if (get_number(result, BLOCKED)) {
 			PQclear(PQexec(conn, end_sessions));
-			/* The startup process would recheck the conflict only after up to 1 s. */
+			/*
+			 * Wake the startup process, which would otherwise take up to 1 s to recheck
+			 * the recovery conflict.
+			 */
 			pg_query_wake_process(conn, "startup");
 		}
 		if (get_number(result, PAUSED))
@@ -109,7 +115,10 @@ static bool wal_file_differs(PGconn *primary, const struct pgdata *data, const c
 	return differs;
 }
 
-/* The last page is enough, because its records carry timestamps, checksums and back links. */
+/*
+ * Comparing the last WAL page is enough, because its records carry timestamps, checksums and back
+ * links.
+ */
 bool pg_position_is_on_other_branch(PGconn *primary, const struct pgdata *data,
 				    struct log_position position)
 {

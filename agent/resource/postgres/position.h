@@ -10,14 +10,15 @@
 #include "agent/resource/postgres/prober.h"
 
 /*
- * Waits until the local standby receives no WAL and has replayed all that it has, and returns its
- * position. Ends sessions that delay the replay. `conn` must be a replication connection.
- * *ret_complete says whether all received WAL could be replayed. Returns false if a query fails.
+ * Waits until the local standby has stopped receiving WAL and has replayed everything received, and
+ * then returns its position. Ends sessions that delay the replay. `conn` must be a replication
+ * connection. *ret_complete says whether all received WAL could be replayed. Returns false if a
+ * query fails.
  */
 bool pg_position_read_final(PGconn *conn, struct log_position *ret, bool *ret_complete);
 /*
  * Returns whether the local WAL, which ends at `position`, is known to differ from the primary's
- * although both give their timeline the same number.
+ * WAL although both have the same timeline ID.
  */
 bool pg_position_is_on_other_branch(PGconn *primary, const struct pgdata *data,
 				    struct log_position position);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/postgres/primary.h"
 
-/* How long a new primary waits for the replicas in the record to begin streaming. */
+/* How long a new primary waits for the standbys that are recorded as in sync to begin streaming. */
 #define FOLLOW_US USEC_PER_SEC
 /*
- * A crashing server loses its standbys just before it exits. This grace period keeps it from
- * reporting them as stale, which would prevent a failover.
+ * Grace period before a disconnected standby is reported as stale. A crashing primary loses its
+ * standbys just before it exits, and reporting them as stale would prevent the failover.
  */
 #define GAP_US	     (250 * USEC_PER_MSEC)
 #define WAL_PAGE_MIN 1024 /* the smallest page size with which PostgreSQL can be built */
@@ -34,7 +34,10 @@ bool commit_rule_equal(struct commit_rule a, struct commit_rule b)
 	return a.standbys == b.standbys && a.acks == b.acks;
 }
 
-/* The primary is one member of the majority. */
+/*
+ * Returns the commit rule that requires a majority of the replicas, counting the primary and the
+ * standbys in `set`.
+ */
 static struct commit_rule get_majority_rule(unsigned int set)
 {
 	return (struct commit_rule){.standbys = set,
@@ -123,7 +126,10 @@ static unsigned int observe_standbys(struct primary_state *p, const struct prima
 	return near & p->alive;
 }
 
-/* Lost standbys are dropped together. Adding more than one at a time would block commits. */
+/*
+ * Chooses the next set of in-sync standbys. All lost standbys are removed in one step. Standbys are
+ * added one at a time, because adding several would block commits.
+ */
 static void choose_next_set(struct primary_state *p, const struct primary_input *in,
 			    unsigned int near)
 {
@@ -167,12 +173,17 @@ static bool is_change_pending(const struct primary_state *p)
 static bool may_report_next_set(struct primary_state *p, const struct primary_input *in)
 {
 	/*
-	 * In strict mode the last standbys miss no commit while they are away, so they stay in the
-	 * record, unless a repair has to overwrite one of them (U25, U33).
+	 * In strict mode, commits block when all standbys are lost, so the last standbys miss
+	 * nothing. They stay recorded as in sync, unless a resync has to overwrite one of them
+	 * (U25, U33).
 	 */
 	if (!p->wanted)
 		return !in->strict || in->overridden || !p->in_sync || (p->in_sync & in->unusable);
-	/* Each commit that a weaker rule let through was on disk before the confirmation. */
+	/*
+	 * Take the position that the standbys must reach from a probe sent after the new commit
+	 * rule was confirmed. That position includes every commit acknowledged under the previous,
+	 * weaker rule.
+	 */
 	if (!p->barrier_lsn && ha_time_reached(p->confirmed_at, in->probed_at))
 		p->barrier_lsn = in->local_lsn;
 	return p->barrier_lsn && !(p->wanted & ~get_standbys_at(in, p->barrier_lsn));

@@ -21,7 +21,10 @@
 
 #define STANDBYS_MAX (DATABASE_REPLICAS_MAX - 1)
 
-/* A commit waits for any `acks` of `standbys`. If there are fewer standbys, commits are blocked. */
+/*
+ * A commit waits until at least `acks` of the `standbys` have acknowledged it. If the set has fewer
+ * than `acks` members, commits block.
+ */
 struct commit_rule {
 	unsigned int standbys, acks;
 };
@@ -29,7 +32,7 @@ struct commit_rule {
 /* The result of one probe of the server. Positions are WAL offsets in bytes. */
 struct primary_input {
 	ha_time probed_at;
-	uint64_t local_lsn;		    /* flushed by the primary */
+	uint64_t local_lsn;		    /* position flushed by the primary */
 	uint64_t standby_lsn[STANDBYS_MAX]; /* flushed by each standby; 0: it is not streaming */
 	bool overridden;       /* An administrator's setting overrides the commit rule. */
 	bool strict;	       /* Commits always need a standby. */
@@ -39,7 +42,7 @@ struct primary_input {
 };
 
 struct standby_progress {
-	uint64_t lsn; /* the highest position that it has flushed */
+	uint64_t lsn; /* the highest position that the standby has flushed */
 	ha_time progress_at, grace_until;
 };
 
@@ -49,11 +52,16 @@ struct primary_state {
 	unsigned int in_sync;	   /* the standbys to report */
 	uint64_t acknowledged_lsn; /* a position that a write quorum has stored; 0: none yet */
 	bool was_asynchronous; /* The confirmation of the rule must wait for the checkpointer. */
-	/* private */
-	bool recorded;			/* The cluster has stored `in_sync`. */
-	struct commit_rule record_rule; /* covers every set that may be on record */
-	unsigned int wanted, alive;	/* the next set to report; the standbys that are not lost */
-	ha_time confirmed_at;		/* since when the server applies `rule`; NEVER: unknown */
+	/* The remaining fields are private. */
+	bool recorded; /* The cluster has stored `in_sync`. */
+	/* a rule that is safe for every in-sync set that the cluster may have stored */
+	struct commit_rule record_rule;
+	/*
+	 * `wanted` is the next in-sync set to report. `alive` has the standbys that are not lost.
+	 */
+	unsigned int wanted, alive;
+	/* when the server was confirmed to apply `rule`; HA_TIME_NEVER: not confirmed */
+	ha_time confirmed_at;
 	uint64_t local_lsn, first_lsn, barrier_lsn;
 	struct standby_progress standby[STANDBYS_MAX];
 };
@@ -67,10 +75,16 @@ bool commit_rule_equal(struct commit_rule a, struct commit_rule b);
  */
 bool wal_is_record_end(uint64_t lsn);
 
-/* Initializes the state after a promotion. `in_record`: the standbys in the volume record. */
+/*
+ * Initializes the state after a promotion. `in_record` is the set of standbys that the volume
+ * record lists as in sync.
+ */
 void primary_init(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
 		  ha_time now);
-/* Gives the standbys that are not lost time to connect to a server that has just started. */
+/*
+ * Starts a grace period in which the standbys can connect to a newly started server. Standbys that
+ * are already lost get no grace period.
+ */
 void primary_await_standbys(struct primary_state *p, ha_time now);
 /* Like primary_init(), but for a running primary whose list of peers has changed. */
 void primary_reset_standbys(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
@@ -80,7 +94,10 @@ void primary_update_sync_state(struct primary_state *p, const struct primary_inp
 /* Call this when the cluster has stored the newest report (step 5). */
 void primary_set_recorded(struct primary_state *p);
 
-/* Returns whether the next report waits for step 2. */
+/*
+ * Returns whether the next report must wait for confirmation that the server applies the commit
+ * rule (step 2 above).
+ */
 bool primary_needs_sync_confirmation(const struct primary_state *p);
 void primary_set_sync_confirmed(struct primary_state *p, ha_time now);
 /* Returns whether commits wait for standbys that are lost. */

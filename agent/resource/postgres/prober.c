@@ -8,8 +8,8 @@
 #define REFUSED_US USEC_PER_SEC
 
 /*
- * The standby has requested the rest of a record and received nothing. Newer servers then wait in
- * the state "streaming".
+ * SQL condition that is true if the standby has requested the rest of a record and received
+ * nothing. Newer servers then wait in the state "streaming".
  */
 #define SQL_RECEIVER_STARVED \
 	"(receive_start_lsn > pg_last_wal_replay_lsn() AND flushed_lsn <= receive_start_lsn)"
@@ -49,7 +49,7 @@ enum {
 	COLUMNS
 };
 
-/* These override any defaults that the administrator has set for all sessions. */
+/* These session options override any defaults that the administrator has set for all sessions. */
 static const char options[] =
 	"-c search_path=pg_catalog -c log_statement=none -c log_min_duration_statement=-1 "
 	"-c plan_cache_mode=force_generic_plan -c jit=off "
@@ -147,7 +147,10 @@ static bool send_probe_query(struct prober *prober, const struct postgres_direct
 	set_poll_events(prober, POLLIN);
 	if (prober->prepared)
 		return PQsendQueryPrepared(prober->conn, "probe", 1, values, NULL, NULL, 0);
-	/* Planning costs more than running the query, but must not delay the first answer. */
+	/*
+	 * Prepare the query, because planning it costs more than running it. Do so only after the
+	 * first reply, so as not to delay that reply.
+	 */
 	if (prober->answered)
 		return PQsendPrepare(prober->conn, "probe", probe_query, 1, NULL);
 	return PQsendQueryParams(prober->conn, probe_query, 1, NULL, values, NULL, NULL, 0);

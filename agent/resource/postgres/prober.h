@@ -11,7 +11,8 @@
 
 /* The result of one probe. Positions are WAL offsets in bytes. */
 struct pg_probe {
-	ha_time sent_at; /* ZERO: no probe has succeeded since the server started */
+	/* when the last successful probe was sent; zero: none since the server started */
+	ha_time sent_at;
 	bool standby;
 	bool at_end;	    /* a standby has replayed all its WAL and receives no more */
 	bool paused;	    /* WAL replay is paused */
@@ -32,11 +33,14 @@ struct prober {
 	struct pollfd wait;    /* the descriptor and events to poll for */
 	/* Why a ready server has been rejecting all connections for a while; "" if it has not. */
 	char refusal[POSTGRES_TEXT_SIZE];
-	/* private */
-	ha_time refused_since; /* the first rejection; ZERO: none */
+	/* The remaining fields are private. */
+	ha_time refused_since; /* time of the first rejected connection; zero: none */
 	PGconn *conn;
 	bool connecting;
-	bool answered, prepared; /* The query has run, and has been prepared, on this connection. */
+	/*
+	 * whether the query has been answered, and whether it has been prepared, on this connection
+	 */
+	bool answered, prepared;
 };
 
 /* Call this when the server starts or has exited. */

@@ -23,7 +23,8 @@ static json_t *addresses_to_json(const char addresses[LINKS_MAX][INET6_ADDRSTRLE
 }
 
 /*
- * These strings end up in the server's configuration, so only the allowed characters are accepted.
+ * Copies a string if it contains only allowed characters. The check is needed because the string is
+ * written to the server's configuration.
  */
 static bool copy_validated_string(const char *text, const char *allowed, char *ret, size_t size)
 {

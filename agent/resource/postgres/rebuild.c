@@ -19,8 +19,8 @@
  */
 #define WAL_LINK(data)	    PG_PATH("%s.waldir", (data)->path)
 #define CLAIMS(data)	    PG_PATH("%s.rebuild", (data)->path)
-#define DIVERGED_KEPT	    8 /* directories with diverged WAL */
-#define PAGE_ADDRESS_OFFSET 8 /* in the header of a WAL page */
+#define DIVERGED_KEPT	    8 /* number of directories with diverged WAL that are kept */
+#define PAGE_ADDRESS_OFFSET 8 /* offset of the page's own LSN in the header of a WAL page */
 
 /* ---- external directories ---- */
 
@@ -60,7 +60,10 @@ bool pg_rebuild_find_wal_directory(const struct pgdata *data, char ret[static PA
 	return read_link(WAL_LINK(data), ret);
 }
 
-/* Lists the external directories that a base backup will fill, each with its OID; 0 for the WAL. */
+/*
+ * Lists the external directories that a base backup will fill, each with its tablespace OID. The
+ * OID is 0 for the WAL directory.
+ */
 static PGresult *list_external_directories(const struct pgdata *data, PGconn *primary)
 {
 	_cleanup_free_ char *sql = NULL;
@@ -218,8 +221,9 @@ static int copy_over_link(const char *link)
 }
 
 /*
- * A data directory that was set aside still links to its external directories. This gives it their
- * contents: by renaming the directory if possible, and otherwise by copying it.
+ * Moves the contents of an external directory (a tablespace or the WAL directory) to the old data
+ * directory that was set aside and still links to it. The external directory is renamed if
+ * possible, and otherwise copied.
  */
 static int detach_kept_data(const struct pgdata *data, const char *directory)
 {
@@ -270,7 +274,10 @@ void pg_rebuild_finish(const struct pgdata *data)
 
 /* ---- diverged WAL ---- */
 
-/* A segment that was recycled for future use still has its previous address in its first page. */
+/*
+ * Returns whether the segment file contains WAL beyond `lsn`. The file name alone does not show
+ * this: a recycled segment has a future name, but its first page still has the old LSN.
+ */
 static bool has_wal_after(const char *path, uint64_t lsn)
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);

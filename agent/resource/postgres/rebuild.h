@@ -15,8 +15,8 @@ void pg_rebuild_remember_wal_directory(const struct pgdata *data);
 /* Returns whether the WAL has a separate directory, and its path in `ret`. */
 bool pg_rebuild_find_wal_directory(const struct pgdata *data, char ret[static PATH_MAX]);
 /*
- * Checks that a base backup, or else a rewind, can succeed without touching unrelated files.
- * Otherwise returns false with the reason in `errmsg`.
+ * Checks that the planned base backup or rewind can succeed without touching unrelated files. If it
+ * cannot, returns false with the reason in `errmsg`.
  */
 bool pg_rebuild_check(const struct pgdata *data, PGconn *primary, bool base_backup,
 		      char errmsg[static POSTGRES_TEXT_SIZE]);

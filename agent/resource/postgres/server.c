@@ -15,10 +15,11 @@
 
 #define FILE_MAX	  (16 << 20)
 #define HELPER_TIMEOUT_US (20 * USEC_PER_SEC)
-#define EDIT_S		  2 /* an in-place edit is assumed to be complete by then */
+/* seconds after its last change at which a file is assumed to be completely written */
+#define EDIT_S 2
 /*
- * Delay from a fast shutdown to an immediate one, which loses no acknowledged commit, and from that
- * to SIGKILL.
+ * Time before a shutdown is escalated, first from fast to immediate and then to SIGKILL. An
+ * immediate shutdown loses no acknowledged commit.
  */
 #define ESCALATE_US (5 * USEC_PER_SEC)
 #define BLOCK_BEGIN "# Holdfast writes the next lines\n"
@@ -92,7 +93,10 @@ bool pg_server_is_ready(const struct pg_instance *instance)
 
 /* ---- our settings ---- */
 
-/* With ANY, commits do not wait for a stale connection that has died unnoticed. */
+/*
+ * The ANY form is used so that commits do not wait for a dead connection that the server has not
+ * detected yet.
+ */
 void pg_server_format_standby_names(const struct postgres_directive *directive,
 				    struct commit_rule rule, char ret[static STANDBY_NAMES_SIZE])
 {
@@ -107,15 +111,17 @@ void pg_server_format_standby_names(const struct postgres_directive *directive,
 			n += (size_t)snprintf(ret + n, STANDBY_NAMES_SIZE - n, "%s\"holdfast-%s\"",
 					      ret[n - 1] == '(' ? "" : ", ",
 					      directive->peers[i].name);
-	/* The list must not be empty, so a name that no standby has blocks the commits. */
+	/*
+	 * To block all commits, use a name that matches no standby. An empty list is not allowed.
+	 */
 	(void)snprintf(ret + n, STANDBY_NAMES_SIZE - n, "%s)",
 		       rule.standbys ? "" : "holdfast_no_standby");
 }
 
 /*
- * Any local user can listen on the port while the server is down. Without channel binding, libpq
- * would accept such an impostor as the primary if it asked for no password, or reveal the password
- * if it did.
+ * Channel binding is required because any local user can listen on the port while the server is
+ * down. Without it, libpq would accept such an impostor as the primary, or would send it the
+ * password on request.
  */
 void pg_server_format_conninfo(const struct pg_instance *instance, const char *address, char *ret,
 			       size_t size)
@@ -128,7 +134,10 @@ void pg_server_format_conninfo(const struct pg_instance *instance, const char *a
 		address, instance->port, instance->runtime_dir, instance->node);
 }
 
-/* A consumer must not receive changes that a failover could undo, so it waits for the standbys. */
+/*
+ * Prints the setting that makes logical replication wait for the standbys, so that consumers never
+ * receive changes that a failover could undo.
+ */
 static void print_synchronized_slots(FILE *out, const struct postgres_directive *directive,
 				     struct commit_rule rule)
 {
@@ -165,7 +174,10 @@ static char *append_operational_settings(const char *base, const struct pg_insta
 		(void)fputs("sync_replication_slots = on\nhot_standby_feedback = on\n", out);
 	if (settings->failover_slots && settings->promoted)
 		print_synchronized_slots(out, directive, settings->rule);
-	/* Zeroing the first segment of the new timeline would delay the first acknowledgement. */
+	/*
+	 * Do not zero-fill new WAL segments right after a demotion, because that would delay the
+	 * first acknowledgement.
+	 */
 	if (settings->just_demoted)
 		(void)fputs("wal_init_zero = off\n", out);
 	if (settings->hold_wal)
@@ -179,8 +191,8 @@ static char *append_operational_settings(const char *base, const struct pg_insta
 }
 
 /*
- * The administrator's file is included in the middle: it can override the settings before it, but
- * not those after it.
+ * Builds the generated postgresql.conf, which includes the administrator's file in the middle. The
+ * administrator can override the settings before the include, but not those after it.
  */
 static char *build_postgresql_conf(const struct pg_server *server,
 				   const struct pg_instance *instance,
@@ -273,8 +285,8 @@ struct command {
 };
 
 /*
- * Neither a file nor ALTER SYSTEM can override options on the command line. With `query_setting`,
- * the command only prints that setting.
+ * Builds the server's command line. Neither a configuration file nor ALTER SYSTEM can override
+ * options on the command line. With `query_setting`, the command only prints that setting.
  */
 static void build_postgres_command(const struct pg_instance *instance, const char *query_setting,
 				   struct command *ret)
@@ -384,7 +396,9 @@ int pg_server_ensure_certificate(struct pg_server *server, const struct pg_insta
 		       : -ENOPKG;
 }
 
-/* The server must not run unsupervised, so it gets SIGQUIT when the supervisor exits. */
+/*
+ * Executes the server. It must not run unsupervised, so it gets SIGQUIT when the supervisor exits.
+ */
 static int exec_postmaster(int, char **argv)
 {
 	(void)prctl(PR_SET_PDEATHSIG, SIGQUIT);
@@ -395,7 +409,10 @@ static int exec_postmaster(int, char **argv)
 	return EXIT_FAILURE;
 }
 
-/* Overrides from an earlier start are checked again, because the primary may have lowered them. */
+/*
+ * Adds the overrides for limits such as max_connections to the command line. Overrides from an
+ * earlier start are recomputed, because the primary may have lowered its limits.
+ */
 static void append_limit_overrides(struct pg_limits *overrides, const struct pg_instance *instance,
 				   struct command *command)
 {
@@ -484,7 +501,10 @@ static void print_hba_host_lines(FILE *out, const char addresses[LINKS_MAX][INET
 			      addresses[i], strchr(addresses[i], ':') ? 128 : 32);
 }
 
-/* Adds entries for this node too, because pg_hba.conf may be copied with the data. */
+/*
+ * Adds the replication entries to pg_hba.conf. This node gets entries too, because the file may be
+ * copied to another node with the data.
+ */
 static char *add_hba_entries(const struct pg_instance *instance,
 			     const struct postgres_directive *directive, const char *text)
 {
@@ -501,7 +521,10 @@ static char *add_hba_entries(const struct pg_instance *instance,
 	return fclose(out) == 0 ? pg_server_replace_hba_block(text, lines) : NULL;
 }
 
-/* ALTER SYSTEM writes the name of a setting at the start of each line. */
+/*
+ * Removes the settings that Holdfast manages from postgresql.auto.conf. ALTER SYSTEM writes the
+ * name of a setting at the start of each line.
+ */
 static char *drop_managed_settings(const struct pg_instance *, const struct postgres_directive *,
 				   const char *text)
 {
@@ -583,7 +606,9 @@ int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_insta
 	pg_server_query_setting(instance, "hba_file", server->hba);
 	hba = rewrite_config_file(server->hba, instance, directive, add_hba_entries);
 	server->hba_at = get_file_ctime(server->hba);
-	/* Another edit within the same second would have the same time, so check again later. */
+	/*
+	 * Another edit within the same second would have the same timestamp, so check again later.
+	 */
 	server->hba_at -= server->hba_at >= time(NULL);
 	auto_conf = pg_server_clean_auto_conf(server, instance);
 	pg_server_find_config_file(instance, path);

@@ -12,7 +12,10 @@
 
 #define SERVER_ROLE	   "holdfast" /* the role with which one replica connects to the other */
 #define STANDBY_NAMES_SIZE (16 + POSTGRES_PEERS_MAX * (NAME_SIZE + 16))
-/* If this file exists in the runtime directory, it replaces the administrator's (U44). */
+/*
+ * If this file exists in the runtime directory, it replaces the administrator's postgresql.conf
+ * (U44).
+ */
 #define SERVER_FALLBACK_FILE "fallback.conf"
 
 /* The configuration of the local instance. The strings are valid for the life of the process. */
@@ -47,7 +50,7 @@ struct pg_server {
 	struct pg_limits overrides; /* values that exceed the configured ones (U55) */
 	char *settings;		    /* the configuration text last written */
 	char hba[PATH_MAX];	    /* path of pg_hba.conf */
-	time_t hba_at;		    /* its last change time */
+	time_t hba_at;		    /* change time of pg_hba.conf */
 };
 
 /* Returns the path of the administrator's postgresql.conf. */

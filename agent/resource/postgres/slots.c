@@ -14,7 +14,10 @@
 #define SLOT_PREFIX	       "holdfast_"
 #define FAILOVER_SLOTS_VERSION 170000
 
-/* to_jsonb() gives access to the columns that only newer versions have. */
+/*
+ * Lists the replication slots. to_jsonb() lets the query read columns that older PostgreSQL
+ * versions lack.
+ */
 static const char slots_query[] =
 	"SELECT slot_name, slot_type = 'logical', active, j->>'failover', j->>'synced', "
 	"wal_status = 'lost' OR j->>'invalidation_reason' IS NOT NULL, "
@@ -34,7 +37,10 @@ static bool is_ours(const char *name)
 	return strncmp(name, SLOT_PREFIX, strlen(SLOT_PREFIX)) == 0;
 }
 
-/* Slot names allow fewer characters than node names. A checksum keeps altered names distinct. */
+/*
+ * Slot names allow fewer characters than node names. If a name has to be altered, a checksum is
+ * added to keep it unique.
+ */
 void pg_slots_format_name(const char *node, char ret[static SLOT_NAME_SIZE])
 {
 	int n = snprintf(ret, SLOT_NAME_SIZE, SLOT_PREFIX "%.*s", NAME_SIZE, node);
@@ -46,7 +52,10 @@ void pg_slots_format_name(const char *node, char ret[static SLOT_NAME_SIZE])
 			       crc32c(0, node, strlen(node)));
 }
 
-/* After a crash of the standby, its old WAL sender still occupies the slot. */
+/*
+ * Any WAL sender that uses the slot is terminated first, because it is left over from a crash of
+ * the standby.
+ */
 bool pg_slots_reserve(PGconn *primary, const char *node)
 {
 	char name[SLOT_NAME_SIZE], sql[1024];
@@ -76,9 +85,11 @@ static void drop_slot(PGconn *conn, const char *name, const char *reason)
 }
 
 /*
- * Unless the administrator has set a limit, a slot may retain a quarter of the WAL file system, and
- * no more than is still free. Setting max_slot_wal_keep_size instead would also invalidate the
- * slots of applications. Up to max_wal_size, dropping a slot would free no space.
+ * Returns whether a slot retains so much WAL that it should be dropped. Unless the administrator
+ * has set a limit, the limit is a quarter of the WAL file system or its free space, whichever is
+ * less. Up to max_wal_size is always allowed, because dropping the slot would free no space.
+ * max_slot_wal_keep_size is not used for this, because it would also invalidate applications'
+ * slots.
  */
 static bool retains_too_much(const struct maintenance_pass *pass, const PGresult *slots, int row)
 {
@@ -152,7 +163,10 @@ void pg_slots_maintain_primary(const struct maintenance_pass *pass)
 	pg_warning_clear(PG_WARNING_SLOTS);
 }
 
-/* Keeps a slot for another node, so that its WAL is still there if this standby is promoted. */
+/*
+ * Maintains a replication slot for another node on this standby, so that the WAL that the other
+ * node needs is available if this standby is promoted.
+ */
 static void mirror_peer_slot(PGconn *conn, const char *node, const PGresult *local,
 			     const PGresult *remote)
 {
@@ -164,7 +178,10 @@ static void mirror_peer_slot(PGconn *conn, const char *node, const PGresult *loc
 	there = pg_query_find_row(remote, name);
 	if (is_set(local, here, ACTIVE))
 		return;
-	/* An xmin from this node's time as the primary would hold back vacuum for ever. */
+	/*
+	 * Recreate a slot that is invalid or has an xmin. An xmin left over from this node's time
+	 * as the primary would hold back vacuum forever.
+	 */
 	if (is_set(local, here, INVALID) || is_set(local, here, HAS_XMIN)) {
 		drop_slot(conn, name, NULL);
 		here = -1;
@@ -209,7 +226,10 @@ static const char *drop_leftover_slots(const struct maintenance_pass *pass, cons
 	return remaining;
 }
 
-/* Returns the name of a failover slot that has no usable copy here, or NULL. */
+/*
+ * Checks the synchronization of logical failover slots. Returns the name of a failover slot that
+ * has no usable copy here, or NULL.
+ */
 static const char *synchronize_failover_slots(const struct maintenance_pass *pass,
 					      const PGresult *local, const PGresult *remote)
 {
@@ -229,11 +249,14 @@ static const char *synchronize_failover_slots(const struct maintenance_pass *pas
 			behind |= strcmp(PQgetvalue(local, here, CONFIRMED),
 					 PQgetvalue(remote, i, CONFIRMED)) != 0;
 	}
-	/* Only PostgreSQL's worker can drop the copy of a slot that the primary has dropped. */
+	/*
+	 * Only PostgreSQL's slot sync worker can drop the copy of a slot that the primary has
+	 * dropped.
+	 */
 	for (int i = 0; i < PQntuples(local); i++)
 		needed |= is_set(local, i, SYNCED);
 	pass->flags->failover_slots = needed && !blocked;
-	/* After an idle period, that worker sleeps for up to 30 s. */
+	/* Wake the slot sync worker, which sleeps for up to 30 s after an idle period. */
 	if (missing || behind)
 		pg_query_wake_process(pass->local, "slotsync worker");
 	return missing;

@@ -55,7 +55,10 @@ static struct probe_file *find_probe_file(dev_t device)
 	return NULL;
 }
 
-/* An error also ends the probe: PostgreSQL itself exits if it cannot write its WAL. */
+/*
+ * Probes whether the directory's file system completes a write. An I/O error does not count as a
+ * stall, because PostgreSQL exits by itself if it cannot write its WAL.
+ */
 static void probe_directory(const char *directory)
 {
 	char *path = PG_PATH("%s/pgsql_tmp.holdfast", directory);

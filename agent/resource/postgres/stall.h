@@ -11,14 +11,14 @@
 
 /* What the block device below a probed directory has done since the probe began. */
 enum device_activity {
-	DEVICE_IDLE,	/* It has no requests, so they are blocked above it. */
-	DEVICE_WAITING, /* It has requests but has completed none. */
-	DEVICE_WORKING, /* It has completed writes, or has no statistics. */
+	DEVICE_IDLE,	/* no requests in flight, so I/O is blocked in a higher layer */
+	DEVICE_WAITING, /* requests are in flight, but none has completed */
+	DEVICE_WORKING, /* writes have completed, or the device has no statistics */
 };
 
 struct pg_stall {
 	uint64_t waited_us; /* how long the current probe has taken, without other progress */
-	/* private */
+	/* The remaining fields are private. */
 	struct proc_watch process;
 	struct stall_probe *probe; /* shared with the child */
 	unsigned int sequence;

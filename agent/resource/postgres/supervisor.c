@@ -33,19 +33,24 @@
 /* how long the fast poll interval is used after a change */
 #define FAST_POLL_WINDOW_US (3 * USEC_PER_SEC)
 /* a server that does not reply for this long is hung */
-#define HUNG_SERVER_US	(30 * USEC_PER_SEC)
-#define STREAM_US	(3 * USEC_PER_SEC)    /* time allowed for a standby to begin streaming */
-#define STEADY_US	(300 * USEC_PER_MSEC) /* even a rejected stream exists for a moment */
-#define REPORT_AFTER_US (5 * USEC_PER_SEC)    /* shorter failures are not reported as a problem */
+#define HUNG_SERVER_US (30 * USEC_PER_SEC)
+#define STREAM_US      (3 * USEC_PER_SEC) /* time allowed for a standby to begin streaming */
+/* how long a stream must last to count as established; a rejected one also appears briefly */
+#define STEADY_US	(300 * USEC_PER_MSEC)
+#define REPORT_AFTER_US (5 * USEC_PER_SEC) /* shorter failures are not reported as a problem */
 #define PAUSE_MAX_US	(60 * USEC_PER_SEC)
-#define CHECK_WAL_US	(2 * USEC_PER_SEC) /* a longer start may be stuck on damaged WAL */
+/* check for damaged WAL if a start takes longer than this */
+#define CHECK_WAL_US (2 * USEC_PER_SEC)
 
 enum supervisor_command { COMMAND_NONE, COMMAND_PROMOTE, COMMAND_DEMOTE, COMMAND_STOP };
 enum role { ROLE_STANDBY, ROLE_PROMOTING, ROLE_PRIMARY };
 
 /* Backoff state of an action that is being retried. */
 struct retry {
-	ha_time at, since; /* the next attempt; the first failure, or ZERO */
+	/*
+	 * `at` is the time of the next attempt, and `since` that of the first failure (zero: none).
+	 */
+	ha_time at, since;
 	char errmsg[POSTGRES_TEXT_SIZE];
 };
 
@@ -56,14 +61,19 @@ struct supervisor {
 	bool restarting; /* the server is shutting down in order to apply settings */
 	struct prober prober;
 	struct pg_job job;
-	struct pg_job sync_job; /* for positions and commit rules, which must not wait for `job` */
+	/*
+	 * a second job, so that reading positions and confirming commit rules need not wait for
+	 * `job`
+	 */
+	struct pg_job sync_job;
 	struct pg_maintenance maintenance;
 	struct pg_stall stall;
-	const char *stalled; /* why the primary was killed, until its probe returns (U45) */
-	bool has_unlogged;   /* The files of unlogged tables were saved (U47). */
+	/* why the stalled primary was killed; set until the blocked probe returns (U45) */
+	const char *stalled;
+	bool has_unlogged; /* The files of unlogged tables were saved (U47). */
 	enum role role;
 	bool exiting;
-	ha_time changed_at; /* when its role, or that of the peer, last changed */
+	ha_time changed_at; /* when the role of this server or its peer last changed */
 
 	int listener, clients[CLIENTS_MAX];
 	int daemon_client, command_client; /* indexes into `clients`; -1: none */
@@ -78,25 +88,29 @@ struct supervisor {
 	bool certificate_checked;    /* The next start need not check the TLS settings again. */
 	/* Standby only. */
 	ha_time demoted_at;
-	char source[INET6_ADDRSTRLEN]; /* address that it streams from; "": none */
-	ha_time streamed_at;	       /* when it was last told to stream, or seen streaming */
-	ha_time no_stream_at;	       /* when it was last seen without a stream */
-	enum sync_action repair;       /* to be done once the server has exited */
-	bool replicas_equal;	       /* the last comparison yielded SYNC_EQUAL */
-	bool diverged;		       /* the last comparison called for a repair */
-	bool start_failed; /* the server has exited by itself, and has not answered since */
-	bool following;	   /* it has streamed from the present primary since the server started */
+	char source[INET6_ADDRSTRLEN]; /* address that the standby streams from; "": none */
+	/* when the standby was last told to stream, or seen streaming */
+	ha_time streamed_at;
+	ha_time no_stream_at;	 /* when the standby was last seen not streaming */
+	enum sync_action repair; /* the resync to perform once the server has exited */
+	bool replicas_equal;	 /* the last comparison yielded SYNC_EQUAL */
+	bool diverged;		 /* the last comparison called for a repair */
+	bool start_failed;	 /* the server has exited by itself, and has not answered since */
+	/* the standby has streamed from the present primary since the server started */
+	bool following;
 	ha_time check_wal_at; /* when to look for damaged WAL if the server has not answered */
-	struct log_position position; /* the end of its WAL while it has no source (U28) */
+	/* the end of the standby's WAL while it follows no primary (U28) */
+	struct log_position position;
 	struct log_position
 		caught_up_at; /* the primary's position when this server first streamed */
-	struct log_position promoted_at; /* its position before its last promotion */
+	struct log_position promoted_at; /* this replica's position before its last promotion */
 	bool verified; /* `position` includes all WAL that this replica has ever confirmed */
 	/* Primary only. */
 	struct primary_state primary;
 	uint32_t timeline;
 	bool has_role;
-	ha_time shutdown_at; /* when the preparation of a shutdown is cut short; ZERO: none began */
+	/* deadline for preparing a planned shutdown; zero: no preparation has begun */
+	ha_time shutdown_at;
 	bool wake_commits; /* the commit rule has changed, and commits may wait under the old one */
 };
 
@@ -179,8 +193,8 @@ static void start_sync_job_if_idle(struct supervisor *k, enum pg_job_kind kind)
 }
 
 /*
- * A standby is also configured for synchronous commit, so that it acknowledges nothing alone even
- * if it is promoted outside Holdfast.
+ * Writes the server's configuration. Synchronous commit is configured on a standby too, so that the
+ * server cannot acknowledge commits on its own if it is promoted outside Holdfast.
  */
 static bool write_server_config(struct supervisor *k)
 {
@@ -254,7 +268,7 @@ static void start_server_if_due(struct supervisor *k)
 		schedule_retry(&k->starts, k->server.process.result.text);
 }
 
-/* Orphaned backends would keep the next server from starting. */
+/* Kills orphaned backends, which would prevent the next server from starting. */
 static void kill_remaining_children(struct supervisor *k)
 {
 	pg_job_cancel(&k->job);
@@ -263,7 +277,10 @@ static void kill_remaining_children(struct supervisor *k)
 	pg_maintenance_kill_other_children(&k->maintenance);
 }
 
-/* The request names the role, so that it is void if a failover has overtaken it. */
+/*
+ * Begins a restart of the server. `primary` is the role that the requester expects, so that no
+ * restart happens if a failover has changed the role in the meantime.
+ */
 static void begin_restart(struct supervisor *k, bool primary, const char *reason)
 {
 	if (k->role != (primary ? ROLE_PRIMARY : ROLE_STANDBY) || k->command ||
@@ -275,9 +292,9 @@ static void begin_restart(struct supervisor *k, bool primary, const char *reason
 }
 
 /*
- * After a clean shutdown that begin_restart() has requested, a primary starts again without
- * becoming a standby, which is the only way to lower a limit (U56). Returns false in all other
- * cases.
+ * Restarts a primary directly as a primary, after a clean shutdown that begin_restart() requested.
+ * This is the only way to lower a limit such as max_connections (U56). Returns false if no such
+ * restart is due.
  */
 static bool restart_primary_in_place(struct supervisor *k)
 {
@@ -304,7 +321,10 @@ static void on_server_exit(struct supervisor *k)
 	char errmsg[POSTGRES_TEXT_SIZE];
 
 	kill_remaining_children(k);
-	/* An exit because of a low limit is no failure: the next start corrects it (U55). */
+	/*
+	 * A standby exits if a limit such as max_connections is lower than the primary's. That is
+	 * not a failure, because the next start raises the limit (U55).
+	 */
 	if (!requested && k->role == ROLE_STANDBY)
 		requested = pg_limits_update_overrides(&k->server.overrides, k->instance);
 	prober_reset(&k->prober);
@@ -351,7 +371,10 @@ static void poll_server(struct supervisor *k)
 	}
 	if (atomic_exchange(&k->maintenance.flags->limit_too_low, false) && k->prober.last.paused)
 		begin_restart(k, false, "because the primary has raised a limit");
-	/* The server would acknowledge writes to files that have been deleted. */
+	/*
+	 * If the data directory was replaced, the server must not keep running: it would
+	 * acknowledge writes to deleted files.
+	 */
 	if (pgdata_is_replaced(k->data)) {
 		log_err("stopping PostgreSQL, because its data was removed or replaced");
 		pgdata_load_state(k->data);
@@ -495,8 +518,8 @@ static void start_resync(struct supervisor *k)
 }
 
 /*
- * When the stream ends, the replicas are compared again before it resumes, because the primary may
- * have other data by then.
+ * Checks that the standby is still streaming. When the stream ends, the replicas are compared again
+ * before it resumes, because the primary may have other data by then.
  */
 static void check_wal_stream(struct supervisor *k)
 {
@@ -533,7 +556,7 @@ static void advance_standby(struct supervisor *k)
 	}
 	if (k->job.kind == JOB_REWIND || k->job.kind == JOB_BASEBACKUP) {
 		if (!k->directive.peer_is_member)
-			pg_job_cancel(&k->job); /* The job would wait for a dead node. */
+			pg_job_cancel(&k->job); /* may be waiting for a dead node */
 		return;
 	}
 	if (probe->sent_at.us && !probe->standby) {
@@ -560,7 +583,10 @@ static void advance_standby(struct supervisor *k)
 
 /* ---- primary (U21, U22) ---- */
 
-/* With the administrator's confirmation (`force`), data of unknown origin become the database. */
+/*
+ * Accepts data of unknown origin as the database. This needs the administrator's confirmation
+ * (`force`).
+ */
 static void adopt_foreign_data(struct supervisor *k)
 {
 	if (k->data->record.state != DATA_FOREIGN || !k->force || !pgdata_major_version(k->data))
@@ -570,8 +596,8 @@ static void adopt_foreign_data(struct supervisor *k)
 }
 
 /*
- * Returns the final position to report. A timeline that never came into use does not count, or a
- * failed promotion would rule out all other replicas (U28).
+ * Returns the final position to report. A new timeline that was never used is ignored. Otherwise,
+ * after a failed promotion, this replica would appear newer than all others (U28).
  */
 static struct log_position get_reported_position(const struct supervisor *k)
 {
@@ -610,7 +636,7 @@ static void advance_promotion(struct supervisor *k)
 	}
 	start_server_if_due(k);
 	if (!probe->sent_at.us) {
-		if (k->prober.refusal[0]) /* it is ready but rejects connections (U23a) */
+		if (k->prober.refusal[0]) /* the server is ready but rejects connections (U23a) */
 			reply_to_command(k, k->prober.refusal);
 		return;
 	}
@@ -631,7 +657,10 @@ static void advance_promotion(struct supervisor *k)
 	k->has_role = false;
 	k->position = (struct log_position){0};
 	pg_job_cancel(&k->sync_job);
-	/* Both are written when the state next changes, before any standby is reported. */
+	/*
+	 * These fields are saved with the next change of the state file, which happens before any
+	 * standby is reported as in sync.
+	 */
 	k->data->record.primary_timeline = k->timeline = pgdata_newest_timeline(k->data);
 	k->data->record.chosen = k->directive.chosen;
 	primary_init(&k->primary, k->directive.n_peers, get_peers_in_record(&k->directive),
@@ -682,7 +711,7 @@ static void advance_primary(struct supervisor *k)
 	}
 	update_commit_rule(k);
 	if (p->has_report)
-		k->promoted_at = (struct log_position){0}; /* Its timeline is in use now (U28). */
+		k->promoted_at = (struct log_position){0}; /* The new timeline is in use (U28). */
 	if (!is_commit_rule_loaded(k) &&
 	    ha_time_since(clock_boottime(), k->changed_at) >= REPORT_AFTER_US) {
 		k->prepared = false; /* ALTER SYSTEM may have overridden our setting */
@@ -691,7 +720,10 @@ static void advance_primary(struct supervisor *k)
 	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
 	    p->has_report && p->in_sync)
 		(void)save_data_state(k, DATA_CONSISTENT);
-	/* A server that has streamed already has the role, so the standbys get the CPU first. */
+	/*
+	 * A former standby already has the replication role, so creating the role can wait. That
+	 * leaves the CPU to the standbys that are connecting.
+	 */
 	if (!k->has_role &&
 	    (!k->verified || ha_time_since(clock_boottime(), k->changed_at) >= STEADY_US))
 		start_job_if_idle(k, JOB_CREATE_ROLE);
@@ -706,7 +738,10 @@ static void advance_primary(struct supervisor *k)
 
 static void on_job_ended(struct supervisor *k, enum pg_job_kind kind, bool ok)
 {
-	/* Otherwise a past error would be reported throughout a long base backup or recovery. */
+	/*
+	 * Clear the job's earlier error, which would otherwise be reported throughout a long base
+	 * backup or recovery.
+	 */
 	if (ok && kind == k->failed_job) {
 		k->jobs.errmsg[0] = '\0';
 		k->failed_job = JOB_NONE;
@@ -768,7 +803,10 @@ static bool prepare_shutdown(struct supervisor *k)
 	       ha_time_before(clock_boottime(), k->shutdown_at);
 }
 
-/* During shutdown, a primary keeps reporting the last state of its standby, which remains true. */
+/*
+ * Takes the next step of a demotion or stop. While a primary shuts down, it keeps reporting the
+ * last known state of its standbys, which remains valid.
+ */
 static void advance_demote_or_stop(struct supervisor *k)
 {
 	bool stays = k->command == COMMAND_DEMOTE && k->role == ROLE_STANDBY;
@@ -859,7 +897,10 @@ static uint8_t get_replica_state(const struct supervisor *k)
 		return REPLICA_FAILED;
 	if (k->role != ROLE_STANDBY || k->position.timeline)
 		return REPLICA_CONSISTENT;
-	/* The other replicas must not wait for a position that this one cannot report. */
+	/*
+	 * Report a failure if this replica cannot determine its position, so that the other
+	 * replicas stop waiting for that position.
+	 */
 	if (k->prober.last.sent_at.us
 		    ? is_failure_persistent(&k->sync_jobs)
 		    : k->start_failed || k->job.damaged || k->prober.refusal[0] ||
@@ -886,7 +927,10 @@ static const char *get_problem_text(const struct supervisor *k)
 	return probe->paused ? "WAL replay is paused" : "";
 }
 
-/* Fills in the nodes for the volume record. The state file must already say the same (U20). */
+/*
+ * Adds the list of in-sync nodes to the report, for the cluster's volume record. The list is
+ * reported only once the local state file agrees with it (U20).
+ */
 static void report_in_sync_replicas(const struct supervisor *k, struct postgres_report *r)
 {
 	const struct primary_state *p = &k->primary;
@@ -979,7 +1023,7 @@ static void apply_peer_list(struct supervisor *k, const struct postgres_directiv
 	pgdata_set_peer(k->data, d->n_peers == 1 ? d->peers[0].name : NULL);
 	if (k->role == ROLE_STANDBY)
 		return;
-	/* The probe's positions are in the order of the old list. */
+	/* Discard the last probe, because its positions are indexed by the old peer list. */
 	prober_reset(&k->prober);
 	k->changed_at = clock_boottime(); /* The time for the next answer counts from here. */
 	pg_job_cancel(&k->sync_job);
@@ -1075,8 +1119,8 @@ static void accept_command(struct supervisor *k, int client, const json_t *json)
 }
 
 /*
- * Without holdfastd the supervisor continues in its current state, but begins nothing that needs a
- * directive.
+ * Closes a client's connection. If the client was holdfastd, the supervisor keeps its current
+ * state, but starts no action that needs a directive.
  */
 static void drop_client(struct supervisor *k, int client)
 {
@@ -1155,7 +1199,10 @@ int pg_supervisor_main(struct pg_instance *instance, int listener)
 			       .clients = {-1, -1, -1, -1},
 			       .daemon_client = -1,
 			       .command_client = -1,
-			       /* so that no directive for a previous supervisor matches */
+			       /*
+			        * Start from the clock, so that a directive meant for a previous
+			        * supervisor cannot match this counter.
+			        */
 			       .report.change = (uint32_t)(clock_boottime().us / USEC_PER_MSEC)};
 
 	if (pg_job_init(&k.job) < 0 || pg_job_init(&k.sync_job) < 0 || pg_warnings_init() < 0 ||

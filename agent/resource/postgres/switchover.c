@@ -8,7 +8,7 @@
 
 #include <poll.h>
 
-/* The standbys recognize the preparation by this application name. */
+/* The application_name by which the standbys detect that the primary is preparing a switchover. */
 #define APPLICATION "holdfast switchover"
 #define CATCH_UP_US (3 * USEC_PER_SEC)
 #define POLL_MS	    10
@@ -39,7 +39,10 @@ int pg_switchover_prepare_primary(PGconn *conn)
 	(void)pg_query_run(conn, "SET application_name = '" APPLICATION "'", NULL);
 	(void)pg_query_run(conn, "CHECKPOINT", NULL);
 	wait_for_replay_and_archiver(conn);
-	/* After the promotion, each standby streams the current segment from its beginning. */
+	/*
+	 * Switch to an empty WAL segment, because each standby streams the current segment again
+	 * from its beginning after the promotion.
+	 */
 	(void)pg_query_run(conn, "SELECT pg_switch_wal()", NULL);
 	/* The second checkpoint writes the pages that were changed in the meantime. */
 	(void)pg_query_run(conn, "CHECKPOINT", NULL);

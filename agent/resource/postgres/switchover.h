@@ -3,8 +3,8 @@
 #define HF_AGENT_RESOURCE_POSTGRES_SWITCHOVER_H
 
 /*
- * Prepares a planned shutdown of the primary while clients are still being served, so that little
- * work is left for the time in which they wait (U46). Every step is optional.
+ * Prepares a planned shutdown of the primary while clients are still being served. This shortens
+ * the downtime that clients see (U46). Every step is optional.
  */
 
 #include "lib/util/time.h"
@@ -16,7 +16,10 @@
 
 /* Runs on the primary, as a job. Returns the job's exit status. */
 int pg_switchover_prepare_primary(PGconn *conn);
-/* Ends the queries that block replay if the primary is preparing. The connections may be NULL. */
+/*
+ * If the primary is preparing a switchover, terminates the standby's queries that block WAL replay.
+ * The connections may be NULL.
+ */
 void pg_switchover_prepare_standby(PGconn *local, PGconn *primary);
 
 #endif

@@ -13,9 +13,12 @@
 
 /* PostgreSQL's backup and checksum tools skip files whose names begin with "pgsql_tmp". */
 #define SAVED_PREFIX "pgsql_tmp.unlogged."
-/* Holds the position of the shutdown checkpoint. It exists only while all links are complete. */
+/*
+ * A marker file that contains the position of the shutdown checkpoint. It exists only while the
+ * files of all unlogged tables are saved as hard links.
+ */
 #define MARKER		      "pgsql_tmp.unlogged"
-#define CHECKPOINT_RECORD_MAX 168 /* including a page header */
+#define CHECKPOINT_RECORD_MAX 168 /* maximum size of a checkpoint record, including a page header */
 #define SHUT_DOWN_AS_PRIMARY  1
 
 /* The beginning of global/pg_control, which is the same in all supported versions. */
@@ -116,8 +119,8 @@ void pg_unlogged_discard(const struct pg_instance *instance)
 }
 
 /*
- * An exit status above 125 stops the server. Its next start then empties all unlogged tables, so
- * that no table is used with only some of its files.
+ * The script that restores the saved files. An exit status above 125 stops the server. Its next
+ * start then empties all unlogged tables, so that no table is used with only some of its files.
  */
 static const char script[] =
 	"rm " MARKER " && sync . || exit 126\n"
@@ -143,7 +146,7 @@ bool pg_unlogged_prepare_restore(const struct pg_instance *instance, PGconn *con
 	return false;
 }
 
-/* The pages of an unlogged GiST index refer to a counter that recovery resets. */
+/* Rebuilds unlogged GiST indexes, because their pages refer to a counter that recovery resets. */
 static bool rebuild_gist_indexes(PGconn *server, const char *database)
 {
 	static const char *const keys[] = {"host", "port", "user", "options", "dbname", NULL};

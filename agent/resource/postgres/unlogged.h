@@ -10,7 +10,7 @@
 
 #include "agent/resource/postgres/prober.h"
 
-#define UNLOGGED_SCRIPT "restore-unlogged" /* in the runtime directory */
+#define UNLOGGED_SCRIPT "restore-unlogged" /* name of the script in the runtime directory */
 
 /* Call this before each start of the server. Returns whether there are saved files. */
 bool pg_unlogged_save(const struct pg_instance *instance);

@@ -7,7 +7,10 @@
 #include <string.h>
 #include <sys/mman.h>
 
-/* A writer fills the unused text and then switches, because a job can be killed at any moment. */
+/*
+ * A warning in shared memory. It is double-buffered, because its writer can be killed at any
+ * moment: the writer fills the unused buffer and then makes that buffer current.
+ */
 static struct shared_warning {
 	char texts[2][POSTGRES_TEXT_SIZE];
 	atomic_bool current;

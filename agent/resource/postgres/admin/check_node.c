@@ -16,8 +16,9 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#define PEER_TIMEOUT_MS	     3000
-#define DUPLICATE_TIMEOUT_MS 200 /* an unused address costs this long */
+#define PEER_TIMEOUT_MS 3000
+/* time to wait for a reply before an address is considered unused */
+#define DUPLICATE_TIMEOUT_MS 200
 
 /* ---- network ---- */
 
@@ -73,7 +74,10 @@ static bool is_local_address(const char *address, bool subnet)
 	return found;
 }
 
-/* A refused connection is no problem, because the server may not listen on that address yet. */
+/*
+ * Checks that the peer's PostgreSQL port is not blocked. A refused connection counts as success,
+ * because the server may not listen on that address yet.
+ */
 static void check_peer(struct pg_step *step, const json_t *peer)
 {
 	const json_t *address;
@@ -148,7 +152,10 @@ void step_check_directories(struct pg_step *step)
 		step_add_problem(step, "PostgreSQL requires mode 0700 or 0750 for %s", path);
 }
 
-/* The supervisor replaces such a file with a new one that has the same owner and group. */
+/*
+ * Checks that the supervisor can edit this file. It does so by replacing the file with a new one
+ * that has the same owner and group.
+ */
 static void check_replaceable(struct pg_step *step, const char *path)
 {
 	char real[PATH_MAX];
@@ -203,7 +210,7 @@ json_t *step_find_processes(const char *name)
 		const char *process = all.gl_pathv[i];
 		char command[32];
 
-		/* The kernel shows a namespace only to the user of the process. */
+		/* Only the owner of a process can inspect its namespaces. */
 		if (stat(step_format("%s/ns/net", process), &theirs) == 0 &&
 		    theirs.st_ino == ours.st_ino &&
 		    file_read_line(step_format("%s/comm", process), command, sizeof command) &&
@@ -213,7 +220,10 @@ json_t *step_find_processes(const char *name)
 	return found;
 }
 
-/* Two cluster managers would promote different servers. */
+/*
+ * Checks that no other cluster manager controls the database, because two managers could promote
+ * different servers.
+ */
 static void check_other_managers(struct pg_step *step)
 {
 	static const char *const others[] = {"repmgrd", "pg_autoctl"};
@@ -257,7 +267,11 @@ void step_check_node(struct pg_step *step, unsigned int version)
 
 /* ---- a standby ---- */
 
-/* An equal system identifier is not enough: a promoted clone of the primary has it too (U53). */
+/*
+ * Returns whether the local server is already streaming from the primary, so that it can be adopted
+ * as a standby. Comparing system identifiers is not enough, because a promoted copy of the primary
+ * has the same identifier (U53).
+ */
 static bool check_adoptable(struct pg_step *step, const json_t *primary)
 {
 	const json_t *client;

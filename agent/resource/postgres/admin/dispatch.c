@@ -21,8 +21,9 @@ static const struct {
 };
 
 /*
- * The server's user has reported the name, so root accepts only the units of PostgreSQL's packages.
- * If no server is running afterwards, the step uses pg_ctl.
+ * Starts the server's systemd unit. This runs as root, and the unit name comes from an unprivileged
+ * user, so only the names of PostgreSQL's packaged units are accepted. If no server is running
+ * afterwards, the step falls back to pg_ctl.
  */
 static void start_packaged_unit(struct pg_step *step, const char *unit)
 {

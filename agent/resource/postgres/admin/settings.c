@@ -120,7 +120,10 @@ static int remove_entry(const char *path, const struct stat *, int, struct FTW *
 	return remove(path);
 }
 
-/* Links everything except the lock file, so that the trial can run next to the real server. */
+/*
+ * Links the files of the data directory into the directory for the trial start. The lock file is
+ * left out, so that the trial can run while the real server is running.
+ */
 static bool link_data_files(const struct pg_step *step, const char *directory)
 {
 	DIR *dir = opendir(step->instance.data.path);
@@ -199,8 +202,9 @@ static void check_ssl_setting(struct pg_step *step, struct step_config config)
 }
 
 /*
- * To compute shared_memory_size, the server checks combinations of settings and loads its libraries
- * and certificates. It exits before it opens any data file for writing.
+ * Validates the settings by asking PostgreSQL for shared_memory_size. To compute that value, the
+ * server checks combinations of settings and loads its libraries and certificates. It exits before
+ * it opens any data file for writing.
  */
 void step_try_settings(struct pg_step *step, json_t *changes)
 {
@@ -271,7 +275,10 @@ void step_check_settings(struct pg_step *step)
 	PQfinish(conn);
 }
 
-/* A new session inherits the postmaster's settings, and shows that clients can still log in. */
+/*
+ * Waits until the server has reloaded its configuration. Each poll opens a new session, which
+ * inherits the postmaster's settings and also proves that clients can still log in.
+ */
 static void wait_for_reload(struct pg_step *step, uint64_t since_wall_us)
 {
 	ha_time end = ha_time_add(clock_boottime(), RELOAD_US);
@@ -312,7 +319,10 @@ void step_write_settings(struct pg_step *step)
 		wait_for_reload(step, written_us);
 }
 
-/* A limit on the command line is a value that the supervisor has kept high (U55). */
+/*
+ * Lists the changed settings that need a restart. These include limits such as max_connections that
+ * the supervisor has overridden with a higher value on the command line (U55).
+ */
 void step_get_pending(struct pg_step *step)
 {
 	PGconn *conn = step_connect(step);
@@ -343,7 +353,10 @@ static bool is_server_in_role(struct pg_step *step, bool primary)
 	return ready;
 }
 
-/* Recovery may take long, so a new server is waited for as long as its process lives. */
+/*
+ * Waits for the server to restart. Recovery can take a long time, so the wait continues as long as
+ * the new server process is alive.
+ */
 static void wait_for_restart(struct pg_step *step, pid_t old, bool primary)
 {
 	ha_time started_at = clock_boottime(), alive_at = started_at, changed_at = started_at;
@@ -376,7 +389,7 @@ void step_restart_server(struct pg_step *step)
 
 	if (!conn)
 		return;
-	/* This leaves little work for the shutdown checkpoint, during which clients wait. */
+	/* Run a checkpoint now to shorten the shutdown checkpoint, during which clients wait. */
 	(void)step_query(step, conn, "SET statement_timeout = 0", NULL);
 	(void)step_query(step, conn, "CHECKPOINT", NULL);
 	PQfinish(conn);

@@ -99,7 +99,10 @@ uint16_t step_get_server_port(const struct pg_step *step)
 	return line && step_find_server(step) ? (uint16_t)strtoul(line, NULL, 10) : 0;
 }
 
-/* The owner of a database can set its search_path and role, and this session is a superuser's. */
+/*
+ * The connection overrides search_path and role. The owner of a database can set defaults for both,
+ * and could otherwise hijack this superuser session.
+ */
 PGconn *step_try_connect(const struct pg_step *step, const char *database)
 {
 	static const char *const keys[] = {"host",    "port", "dbname", "user", "connect_timeout",
@@ -161,7 +164,10 @@ void step_append_rows(struct pg_step *step, const char *list, const PGresult *ro
 
 /* ---- programs ---- */
 
-/* PostgreSQL puts two spaces after the severity of a message. */
+/*
+ * Joins PostgreSQL's log messages into one line. Each message's prefix is removed up to the
+ * severity, which is followed by a colon and two spaces.
+ */
 static char *join_log_lines(char *lines)
 {
 	char *text = step_format("%s", "");

@@ -53,7 +53,10 @@ uint16_t step_get_server_port(const struct pg_step *step);
 PGconn *step_try_connect(const struct pg_step *step, const char *database);
 /* Connects to the database "postgres", or adds a problem and returns NULL. */
 PGconn *step_connect(struct pg_step *step);
-/* Runs a statement, with `parameter` (or NULL) as $1. A failure adds a problem and has no rows. */
+/*
+ * Runs a statement, with `parameter` (or NULL) as $1. On failure, adds a problem to the output and
+ * returns a result without rows.
+ */
 PGresult *step_query(struct pg_step *step, PGconn *conn, const char *sql, const char *parameter);
 /* Appends the first column of each row to the output array `list`. */
 void step_append_rows(struct pg_step *step, const char *list, const PGresult *rows);
@@ -90,7 +93,10 @@ bool step_is_managed_setting(const char *name);
  * caller frees it. `changes` maps names to strings, or to null for removal.
  */
 char *step_edit_auto_conf(const char *text, json_t *changes);
-/* Adds a problem if, with `changes` (or NULL), the server could not start or replicate (U54). */
+/*
+ * Checks that the server could start and replicate with `changes` applied, and adds a problem to
+ * the output if not (U54). `changes` may be NULL.
+ */
 void step_try_settings(struct pg_step *step, json_t *changes);
 
 #endif

@@ -34,7 +34,7 @@ static void remove_file(struct pg_step *step, const char *path)
 		step_add_problem(step, "cannot remove %s: %s", path, strerror(errno));
 }
 
-/* If `from` does not exist, `to` is removed. */
+/* Copies the file `from` to `to`. If `from` does not exist, removes `to`. */
 static void mirror_file(struct pg_step *step, const char *from, const char *to)
 {
 	const char *present = step_read_file(to), *text = step_read_file(from);
@@ -91,7 +91,10 @@ void step_save_state(struct pg_step *step)
 
 /* ---- after a success ---- */
 
-/* The slots through which the adopted standbys used to stream would retain WAL forever. */
+/*
+ * Drops the replication slots that the adopted standbys used before, which would otherwise retain
+ * WAL forever.
+ */
 void step_finish_creation(struct pg_step *step)
 {
 	PGconn *conn =
@@ -157,7 +160,10 @@ static char *find_renamed_directory(const struct pgdata *data, json_int_t inode)
 	return found;
 }
 
-/* Exchanges the base backup with the original data, so that an undo deletes nothing. */
+/*
+ * Puts the original data directory back. It is swapped with the base backup, so that no data are
+ * deleted.
+ */
 static bool restore_data_directory(struct pg_step *step, json_int_t inode)
 {
 	const struct pgdata *data = &step->instance.data;
@@ -204,7 +210,10 @@ void step_restore_files(struct pg_step *step)
 	if (!inode && !pgdata_is_empty(data))
 		step_add_note(step, "the base backup remains in %s, and can be removed",
 			      data->path);
-	/* A remaining base backup keeps standby.signal, so it cannot become a second primary. */
+	/*
+	 * If the base backup stays in place, keep its standby.signal, so that it cannot start as a
+	 * second primary.
+	 */
 	for (size_t i = 0; inode && i < SAVED_FILES; i++)
 		mirror_file(step, get_backup_path(step, saved_files[i]),
 			    get_original_path(step, saved_files[i]));
