@@ -232,8 +232,7 @@ enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *cl
 	case EBADMSG:
 		return cli_report_error(
 			cli, CLI_NO_AGENT, "BadMessage",
-			"the program at %s is not holdfastd: it does not speak Varlink",
-			cli->socket);
+			"the program at %s is not holdfastd: it does not use Varlink", cli->socket);
 	case EMSGSIZE:
 		return cli_report_error(cli, CLI_USAGE, "TooLong", "the request is too long");
 	default:

@@ -20,7 +20,7 @@
 #define KEY_OPTION \
 	{"key", 0, "=FILE", "read the other site's pairing key from FILE or standard input"}
 #define BMC_OPTIONS \
-	{"bmc", 0, "ADDRESS", "enable fencing, with this address of the local machine's BMC"}, \
+	{"bmc", 0, "ADDRESS", "address of the local machine's BMC; enables fencing"}, \
 	{"bmc-user", 0, "NAME", "user name for the BMC"}, \
 	{"bmc-password", 0, "FILE", "file with the BMC password, readable only by root"}, \
 	{"bmc-protocol", 0, "redfish|ipmi", "protocol of the BMC (default: detect it)"}, \
@@ -112,7 +112,7 @@ static const struct cli_option maintenance_options[] = {
 };
 
 static const struct cli_option restart_options[] = {
-	{"wait", 0, NULL, "wait for the result; a restart always does"},
+	{"wait", 0, NULL, "wait for the result (always enabled for a restart)"},
 	{"timeout", 0, "TIME", "time limit for the stop and for the start (default 5m each)"},
 	{0},
 };
@@ -141,13 +141,13 @@ static const struct cli_option explain_options[] = {
 };
 
 static const struct cli_option simulate_options[] = {
-	{"down", 0, "NODES", "these nodes lose power (example: n1,n2)"},
-	{"cut", 0, "A[,B]", "node A loses its connection to B, or to all nodes"},
-	{"leave", 0, "NODES", "these nodes are stopped cleanly"},
-	{"fail", 0, "MONITORS", "these monitors fail (example: web1@n1,db1)"},
-	{"move", 0, "GROUPS", "these groups are moved (example: web@n2,db)"},
-	{"start", 0, "GROUPS", "these groups are started (example: web@n2,db)"},
-	{"stop", 0, "GROUPS", "these groups are stopped"},
+	{"down", 0, "NODES", "simulate a power failure of these nodes (example: n1,n2)"},
+	{"cut", 0, "A[,B]", "simulate a lost connection between node A and B, or all other nodes"},
+	{"leave", 0, "NODES", "simulate a clean stop of these nodes"},
+	{"fail", 0, "MONITORS", "simulate a failure of these monitors (example: web1@n1,db1)"},
+	{"move", 0, "GROUPS", "simulate moving these groups (example: web@n2,db)"},
+	{"start", 0, "GROUPS", "simulate starting these groups (example: web@n2,db)"},
+	{"stop", 0, "GROUPS", "simulate stopping these groups"},
 	{"config", 0, "FILE", "use this configuration instead of the active one"},
 	{"program-time", 0, "TIME",
 	 "assume that each service takes this long to start or stop (default 0)"},
@@ -159,7 +159,7 @@ static const struct cli_option simulate_options[] = {
 
 static const struct cli_option drill_options[] = {
 	{"by", 0, "move|monitor|node|hand",
-	 "how to cause the failover (default: move); with hand, you cause it yourself"},
+	 "how to cause the failover (default: move); 'hand' waits for you to cause a failure"},
 	{"monitor", 0, "MONITOR", "the monitor to fail, for --by monitor"},
 	{"back", 0, NULL, "move the group back afterwards"},
 	{"force", 0, NULL, "run even if the cluster is not healthy"},
@@ -203,14 +203,14 @@ static const struct cli_option postgres_options[] = {
 	{"data-directory", 0, "DIR", "data directory, if it cannot be detected"},
 	{"user", 0, "USER", "system user that owns the data (default: postgres)"},
 	{"dry-run", 0, NULL, "only check all nodes and show the plan"},
-	{"timeout", 0, "TIME", "undo after errors for TIME (default: 30s)"},
+	{"timeout", 0, "TIME", "undo the creation if errors persist for TIME (default: 30s)"},
 	YES_OPTION,
 	{0},
 };
 
 static const struct cli_option postgres_set_options[] = {
 	{"database", 0, "DATABASE", "the database, if there are several"},
-	{"no-restart", 0, NULL, "store and reload the change, but restart no server"},
+	{"no-restart", 0, NULL, "store and reload the change without restarting any server"},
 	{"timeout", 0, "TIME", "how long a standby may take to catch up (default: 10m)"},
 	YES_OPTION,
 	{0},
@@ -263,7 +263,7 @@ static const struct cli_option fence_history_options[] = {
 
 static const struct cli_option fence_confirm_options[] = {
 	{"i-checked-that-it-is-off", 0, NULL,
-	 "state that you have verified that the machine is powered off"},
+	 "confirm that you have verified that the machine is powered off"},
 	{0},
 };
 
@@ -333,7 +333,7 @@ static const struct cli_option pair_options[] = {
 	{"mode", 0, "Sync|Async|SnapshotsOnly",
 	 "replication mode (default: Async); also changes an existing pair"},
 	{"when-cut", 0, "continue|wait",
-	 "what writes do in Sync mode while the other site is unreachable (default: continue)"},
+	 "behavior of writes in Sync mode while the other site is unreachable (default: continue)"},
 	{"overwrite", 0, NULL, "allow --key to overwrite all data on this volume"},
 	{0},
 };
@@ -382,7 +382,7 @@ static const struct cli_option restore_options[] = {
 	{"allow", 0, "DIR,...", "also write to these directories outside /etc/holdfast"},
 	{"force", 0, NULL, "replace existing files, and keep a copy of each"},
 	{"partial", 0, NULL, "let the cluster start with a quorum instead of all nodes"},
-	{"epoch", 0, "N", "continue above this epoch, if a disk has a newer key"},
+	{"epoch", 0, "N", "start above this epoch; needed if a disk has a newer reservation key"},
 	{"config", 0, "FILE", "write the configuration to this file"},
 	{0},
 };
@@ -529,8 +529,8 @@ const struct cli_command cli_commands[] = {
 	{"fence history", "[NODE]", 0, 1, "list the fence operations that this node has run", NULL,
 	 fence_history_options, cli_fence_history, NULL},
 	{"fence confirm", "NODE", 1, 1, "confirm manually that a node is powered off",
-	 "Use this if no fence device can. Without the option, the command explains what to check "
-	 "first. It is refused while the node is reachable.",
+	 "Use this command if no fence device can confirm the power state. Without the option, "
+	 "the command explains what to check first. It is refused while the node is reachable.",
 	 fence_confirm_options, cli_fence_confirm_node_off, NULL},
 	{"may reboot", "[NODE]", 0, 1, "check whether a node can safely reboot now",
 	 "The cluster has one reboot lock, so only one node at a time succeeds with --take.\n"
@@ -675,8 +675,8 @@ const struct cli_command cli_commands[] = {
 	 "Exit status: 0 the configurations are equal, 1 they differ.", NULL, cli_config_diff,
 	 NULL},
 	{"disk init", "DEVICE", 1, 1, "initialize a shared disk as a quorum disk",
-	 "The disk or partition must have 16 MiB, and must be empty and unused. The command prints "
-	 "the line to add to holdfast.conf.",
+	 "The disk or partition must be at least 16 MiB in size, and must be empty and unused. "
+	 "The command prints the line to add to holdfast.conf.",
 	 disk_options, cli_disk_init, NULL},
 	{"disk status", "[DEVICE]", 0, 1, "show each node's latest record on the quorum disk",
 	 "This command works without holdfastd.", NULL, cli_disk_show, "status"},

@@ -76,8 +76,8 @@ enum cli_exit cli_disk_init(struct cli *cli, const struct cli_args *args)
 	field_each (warning, made, "warnings")
 		text_printf(stderr, "warning: %s\n", json_string_value(warning));
 	text_printf(cli->out,
-		    "%s is the quorum disk of cluster %s now. Its line for holdfast.conf, on all "
-		    "nodes:\n\n",
+		    "%s is now the quorum disk of cluster %s. Add this line to holdfast.conf on "
+		    "all nodes:\n\n",
 		    device, field_get_string(made, "cluster"));
 	confwrite_print(cli->out,
 			"quorum_disk = { device = \"" LINKS

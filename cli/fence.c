@@ -332,7 +332,7 @@ enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args 
 	 * confirmation, because the answer could be forged.
 	 */
 	if (alive && cli->interactive)
-		confirm_prompt(cli, "--" CONFIRM_OPTION, "Confirm anyway that it is off");
+		confirm_prompt(cli, "--" CONFIRM_OPTION, "Confirm that it is off anyway");
 	reply = call_agent(cli, "FenceConfirm", json_pack("{s:s}", "server", server),
 			   60 * USEC_PER_SEC);
 	text_printf(cli->err,

@@ -105,7 +105,7 @@ static void check_node_removable(struct cli *cli, const json_t *status, const ch
 	if (has_too_many_votes_to_remove(status, server))
 		cli_fail_exit(cli, CLI_FAILED, "TooManyVotes",
 			      "%s has %lld votes, too many to be removed in one step. First "
-			      "apply a configuration in which it has one vote less: holdfast "
+			      "apply a configuration that gives it one fewer vote: holdfast "
 			      "config apply",
 			      name, (long long)field_get_int(server, "votes"));
 }
@@ -122,16 +122,15 @@ static void wait_until_confirmed_down(struct cli *cli, const char *name)
 
 		if (!field_find_by_name(status, "servers", name))
 			cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
-				      "%s was removed by another command meanwhile", name);
+				      "%s was already removed by another command", name);
 		if (is_node_confirmed_down(field_find_by_name(status, "servers", name)))
 			return;
 		(void)poll(NULL, 0, POLL_MS);
 	} while (ha_time_before(clock_boottime(), end));
-	cli_fail_exit(
-		cli, CLI_TIMEOUT, "NotConfirmedOff",
-		"%s has stopped, but the cluster could not confirm that its groups have. Check: "
-		"holdfast status",
-		name);
+	cli_fail_exit(cli, CLI_TIMEOUT, "NotConfirmedOff",
+		      "%s has stopped, but its groups could not be confirmed as stopped. Check: "
+		      "holdfast status",
+		      name);
 }
 
 /*

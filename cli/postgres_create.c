@@ -309,7 +309,7 @@ static _Noreturn void undo_creation(struct creation *c)
 			command, "Incomplete",
 			"the database is not ready yet. Holdfast keeps trying; repeat this "
 			"command to watch the progress");
-	postgres_print_progress(command, "the creation has failed; restoring the previous state\n");
+	postgres_print_progress(command, "creation failed; restoring the previous state\n");
 	if (config_try_apply_text(command->cli, c->old_config, true) != CLI_OK)
 		postgres_fail_exit(command, "Incomplete",
 				   "the database is not ready, and could not be removed from the "
@@ -515,7 +515,7 @@ enum cli_exit cli_postgres_create(struct cli *cli, const struct cli_args *args)
 	if (cli->host)
 		cli_usage_error(cli, "run this on the node that has the data, without --host");
 	if (parse_object_name(name) < 0)
-		cli_usage_error(cli, "'%s' cannot be the name of a group", name);
+		cli_usage_error(cli, "'%s' is not a valid group name", name);
 	status = call_get_status(cli);
 	c.command = postgres_begin_command(cli, name, status);
 	database = field_find_by_name(status, "databases", name);

@@ -91,8 +91,8 @@ static void revert_and_exit_on_problem(struct setting_change *change)
 	if (postgres_count_problems(command) > problems)
 		postgres_fail_exit(
 			command, "Incomplete",
-			"the change has failed, and could not be reverted on all nodes. Repeat "
-			"it when they are available");
+			"the change failed and could not be reverted on all nodes. Repeat it "
+			"when they are available");
 	postgres_fail_exit(
 		command, "Reverted",
 		json_array_size(change->restarted)

@@ -113,7 +113,7 @@ enum cli_exit cli_site_remove(struct cli *cli, const struct cli_args *args)
 			   ACCEPT_TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, reply);
-	text_printf(cli->out, "site %s: removed here. Remove it at the other cluster, too\n",
+	text_printf(cli->out, "site %s: removed here. Also remove it on the other cluster\n",
 		    args->arg[0]);
 	return CLI_OK;
 }
@@ -157,6 +157,6 @@ enum cli_exit cli_site_set_auto_failover(struct cli *cli, const struct cli_args 
 	if (cli->json)
 		return cli_print_json(cli, reply);
 	text_printf(cli->out, "automatic site failover is %s\n",
-		    on ? "enabled, as far as the setting site.failover allows it" : "disabled");
+		    on ? "enabled, provided that site.failover allows it" : "disabled");
 	return CLI_OK;
 }

@@ -306,7 +306,7 @@ FIELD(volume, JSON, copies, .column = "REPLICAS")
 FIELD(volume, FLAG, thin, .label = "Thin", .rare = true, .words = "yes")
 FIELD(volume, FLAG, target, .label = "Replication Target", .rare = true, .words = "yes")
 FIELD(volume, JSON, snapshots,
-      METRIC("volume_snapshots", "Snapshots of a volume that this node has."))
+      METRIC("volume_snapshots", "Number of snapshots of a volume on this node."))
 FIELD(volume, WALL, created_wall_us, .label = "Created")
 FIELD(volume, WALL, deleted_wall_us, .label = "Deleted", .rare = true)
 FIELD(volume, WALL, purged_wall_us, .rare = true)
@@ -318,12 +318,12 @@ END
 OBJECT(database)
 FIELD(database, TEXT, name, .column = "NAME")
 FIELD(database, STATE, status, .column = "STATUS", .words = "Normal|Caution|Error|Offline|Unknown",
-      METRIC("database_status", "State of a PostgreSQL and its standby."))
+      METRIC("database_status", "State of a replicated PostgreSQL database."))
 FIELD(database, TEXT, current, .column = "PRIMARY", .none = "None")
 FIELD(database, TEXT, group)
 FIELD(database, JSON, copies, .column = "REPLICAS")
 FIELD(database, NUMBER, behind_bytes, .column = "LAG_BYTES", .none = "-", .rare = true,
-      METRIC("database_lag_bytes", "How much of the log the standby lacks, as this node knows it."))
+      METRIC("database_lag_bytes", "Replication lag of the standby, as seen by this node."))
 FIELD(database, FLAG, created)
 FIELD(database, TEXT, message)
 END

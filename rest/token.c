@@ -29,8 +29,8 @@ int token_derive_key(const char *path, uint8_t ret[TOKEN_KEY_SIZE])
 	int r = *path ? file_load(path, FILE_MAX, &text, &n, &mode) : -ENOENT;
 
 	if (r < 0 && *path && r != -ENOENT)
-		log_warning("cluster_key: cannot read %s: %s. Web UI users have to log in at "
-			    "each node",
+		log_warning("cluster_key: cannot read %s: %s. Web UI users must log in on each "
+			    "node",
 			    path, strerror(-r));
 	if (r >= 0 && n > 0)
 		r = gnutls_hmac_fast(GNUTLS_MAC_SHA256, text, n, PURPOSE, strlen(PURPOSE), ret);

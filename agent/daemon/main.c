@@ -168,9 +168,8 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
 	if (optind < argc)
 		return report_usage_error("unexpected argument \"%s\"", argv[optind]);
 	if (a->action == ACTION_RESET && (!a->epoch || !a->incarnation || !a->lease))
-		return report_usage_error("%s",
-					  "--reset-state needs --epoch, --incarnation and --lease: "
-					  "holdfastd(8) says where to find them");
+		return report_usage_error("%s", "--reset-state needs --epoch, --incarnation and "
+						"--lease: see RECOVERY in holdfastd(8)");
 	return 0;
 }
 

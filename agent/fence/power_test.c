@@ -216,8 +216,7 @@ static void power_off_once_ledger_saved(struct fencing *fencing, ha_time now)
 {
 	struct fence_power_test *test = &fencing->power_test;
 	struct core_peer_info info;
-	char errmsg[FENCE_ERRMSG_SIZE] =
-		"cannot write to the state directory; nothing was switched";
+	char errmsg[FENCE_ERRMSG_SIZE] = "cannot write to the state directory; no power was cut";
 	bool saved = fence_verify_is_saved(fencing);
 
 	if (!saved && ha_time_since(now, test->since) < SAVE_US)
@@ -383,7 +382,7 @@ void fence_power_test_job_ended(struct fencing *fencing, const struct fence_job 
 		enter_test_phase(test, POWER_TEST_RETURNING);
 	} else if (!test->problem[0] && level_has_script_device(fencing, job)) {
 		report_test_step(fencing, "wait",
-				 "a script cannot switch the node on; do that by hand now");
+				 "a script cannot switch the node on; power it on by hand");
 		enter_test_phase(test, POWER_TEST_RETURNING);
 	} else {
 		if (!job->end.ok && !job->stale)

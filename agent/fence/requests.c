@@ -216,7 +216,7 @@ static void finish_core_request(struct fencing *fencing, const struct fence_job 
 static void start_core_request(struct fencing *fencing, const struct core_action *action)
 {
 	static const char postponed[] =
-		"postponed, because the device may still have a repeated \"off\" in its queue";
+		"postponed, because the device may still have a power-off command queued";
 	const struct fence_job job = {
 		.kind = FENCE_JOB_CORE,
 		.core_operation = action->fence.operation,

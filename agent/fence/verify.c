@@ -176,7 +176,7 @@ void fence_verify_load(struct fencing *fencing)
 
 static void schedule_save_retry(struct fencing *fencing, const char *errmsg)
 {
-	log_warning("cannot save the verification of the fence devices: %s", errmsg);
+	log_warning("cannot save the fence device verification results: %s", errmsg);
 	fencing->save_at = ha_time_add(clock_boottime(), SAVE_RETRY_US);
 }
 

@@ -148,7 +148,7 @@ static void check_pairing_permission(const struct request_context *q)
 			  "only an administrator may pair sites, because a paired site can gain "
 			  "root access here. As root: holdfast site pair. To let operators and "
 			  "storage clients do it, set accept_pairing_by_operators = true in the "
-			  "section site of holdfast.conf");
+			  "site section of holdfast.conf");
 }
 
 /*

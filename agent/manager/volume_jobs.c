@@ -249,8 +249,8 @@ static void check_volume_unused(const struct config *config, const struct volume
 
 	if (resource && !config_group_is_implicit(&config->groups[resource->group]))
 		fail_exit("in-use",
-			  "volume %s is used by resource %s of group %s. Remove that from "
-			  "holdfast.conf first",
+			  "volume %s is used by resource %s of group %s. Remove that resource "
+			  "first",
 			  volume->name, resource->name, config->groups[resource->group].name);
 }
 

@@ -725,7 +725,7 @@ static const struct {
 					  "gateway and the switch port"},
 	[NETWORK_BOND_PORT_FAILED] = {true, "Check the cable and the switch port"},
 	[NETWORK_BOND_SINGLE_PORT] = {false, "It provides no redundancy"},
-	[NETWORK_SHARED_DEVICE] = {false, "They fail together. Move one of them to another device"},
+	[NETWORK_SHARED_DEVICE] = {false, "Move one of the links to another device for redundancy"},
 };
 
 /*

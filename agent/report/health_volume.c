@@ -390,7 +390,7 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 		health_add_problem(
 			v, HEALTH_DOWN,
 			"writes to %s %s are blocked: a replica has just been lost, and the "
-			"cluster has not agreed yet to continue without it",
+			"cluster has not yet agreed to continue without it",
 			health_volume_type_name(volume), volume->name);
 	if (split) {
 		health_add_problem(

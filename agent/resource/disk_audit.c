@@ -145,8 +145,8 @@ static void collect_audit_findings(const struct config *config, struct audit_job
 	if (proc_succeeded(&job->watch.result))
 		return;
 	(void)snprintf(job->text, sizeof job->text,
-		       "the check of its storage did not finish (%s). Look for a disk without a "
-		       "working path (multipath -ll), and try again",
+		       "the storage check did not finish (%s). Look for a disk without a working "
+		       "path (multipath -ll), and try again",
 		       job->watch.result.text);
 	add_finding(config, job, DISK_FINDING_UNKNOWN, job->text, report);
 }

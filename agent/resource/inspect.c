@@ -216,7 +216,7 @@ void resource_check_drbd_config(const struct config *config, const char *directo
 		if (r->start_retries < RETRIES)
 			config_report_warning(
 				report, r->line,
-				"resource \"%s\": DRBD may notice only after 10 s that the other "
+				"resource \"%s\": DRBD may take 10 s to notice that the other "
 				"node has failed, and refuses to start until then. Add "
 				"start_retries = %d",
 				r->name, RETRIES);

@@ -119,16 +119,16 @@ const struct ocf_fault ocf_faults[] = {
 	 "unmount it. Holdfast then fails the stop, and the group cannot move",
 	 USE_DISK},
 	{"Filesystem", TESTED_VERSIONS, is_prefix_of_other_device,
-	 "its stop also unmounts every device whose name begins with the name of this one, such as "
+	 "stopping it also unmounts every device whose name has this device as a prefix, such as "
 	 "sdb10 for sdb1",
 	 USE_DISK},
 	{"Filesystem", TESTED_VERSIONS, is_read_only_bind,
-	 "with the options bind and ro, it makes the whole source file system read-only, and that "
-	 "remains after the stop",
+	 "with the options bind and ro, it makes the whole source file system read-only, even "
+	 "after the resource stops",
 	 "Use a systemd mount unit"},
 	{"IPsrcaddr", TESTED_VERSIONS, NULL,
-	 "it rewrites the routes of the node, which are lost if the address expires. In 4.12.0 its "
-	 "start also fails if the gateway has the flag onlink",
+	 "it rewrites the routes of the node, which are lost if the address expires. In 4.12.0 "
+	 "its start also fails if the gateway has the onlink flag",
 	 "Set source = true in the floating IP instead"},
 	{"iface-vlan", TESTED_VERSIONS, NULL,
 	 "its stop fails whenever its monitor does, for example without carrier, so no other node "
@@ -145,8 +145,8 @@ const struct ocf_fault ocf_faults[] = {
 	 "with the defaults of Debian 13, its monitor fails although the server is healthy",
 	 "Use type = \"systemd\" with unit = \"named.service\""},
 	{"postfix", TESTED_VERSIONS, is_default_postfix,
-	 "for the default instance, its commands apply to all instances of the node, so its stop "
-	 "can stop another instance or leave its own running",
+	 "for the default instance, its commands apply to all instances on the node, so it can "
+	 "stop the wrong instance or leave its own running",
 	 "Use type = \"systemd\" with the unit of the instance"},
 	{"rsyncd", TESTED_VERSIONS, NULL,
 	 "after a crash of the server or the node, the stale PID file makes every start fail",

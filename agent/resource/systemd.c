@@ -85,7 +85,7 @@ static int handle_connection_lost(sd_event_source *source, void *userdata)
 	struct systemd *systemd = userdata;
 
 	(void)source;
-	log_warning("the connection to systemd is lost");
+	log_warning("lost the connection to systemd");
 	close_bus(systemd);
 	/*
 	 * Fail only the operations that exist now, because their callbacks may start new operations
@@ -406,7 +406,7 @@ static int on_job_queued(sd_bus_message *m, void *userdata, sd_bus_error *error)
 	op->call = sd_bus_slot_unref(op->call);
 	if (e && op->stop && sd_bus_error_has_name(e, NO_SUCH_UNIT)) {
 		complete_operation(op, RESOURCE_RESULT_OK,
-				   "systemd does not know the unit, so it is not running");
+				   "the unit is unknown to systemd, so it is not running");
 		return 0;
 	}
 	if (e) {

@@ -68,13 +68,12 @@ static int prompt_bmc_password(const struct setup_options *options, struct bmc *
 	else
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"the password of the BMC is missing. Write it to a file that only "
-			"root can read: --bmc-password FILE");
+			"the BMC password is missing. Write it to a file that only root can "
+			"read: --bmc-password FILE");
 	if (r >= 0)
 		r = copy_setting_if_safe(line, "password", bmc->password, sizeof bmc->password);
 	if (r == -EINVAL && !*errmsg)
-		(void)snprintf(errmsg, SETUP_ERRMSG_SIZE,
-			       "the password of the BMC is empty or too long");
+		(void)snprintf(errmsg, SETUP_ERRMSG_SIZE, "the BMC password is empty or too long");
 	explicit_bzero(line, sizeof line);
 	return r;
 }
@@ -113,13 +112,12 @@ int bmc_prompt_settings(const struct setup_options *options, struct bmc *ret,
 		return -EINVAL;
 	if (prompt_bmc_field(options, "bmc", "BMC address of this machine", ret->ip,
 			     sizeof ret->ip) < 0)
-		return set_errmsg(
-			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"the address of the BMC of this machine is missing: --bmc ADDRESS");
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "this machine's BMC address is missing: --bmc ADDRESS");
 	if (prompt_bmc_field(options, "bmc-user", "BMC user", ret->username, sizeof ret->username) <
 	    0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "the user of the BMC is missing: --bmc-user NAME");
+				  "the BMC user name is missing: --bmc-user NAME");
 	return prompt_bmc_password(options, ret, errmsg);
 }
 

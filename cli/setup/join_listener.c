@@ -179,8 +179,8 @@ static int wait_for_joiner(uint16_t port, const uint8_t key[PROXY_SECRET_BYTES],
 	if (r == 0)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -ETIMEDOUT,
-			"no node has joined within 10 minutes. Nothing was changed. For a new "
-			"code run this again");
+			"no node has joined within 10 minutes. Nothing was changed. Run this "
+			"again for a new code");
 	return r < 0 ? r : 0;
 }
 

@@ -304,8 +304,9 @@ static void print_result_text(const struct simulation *p, const char *budget)
 			(void)printf("%.3f s\n", (double)a->outage_us[g] / 1e6);
 	}
 	if (!a->settled)
-		(void)printf("\nStill changing after %.0f s. To simulate more: --for\n",
-			     (double)a->end_us / 1e6);
+		(void)printf(
+			"\nStill changing after %.0f s. Use --for to simulate a longer period\n",
+			(double)a->end_us / 1e6);
 	(void)printf("\n%s", budget);
 }
 

@@ -133,8 +133,8 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 	else if (!next || !are_other_nodes_unchanged(from, to, name))
 		(void)snprintf(
 			errmsg, ERRMSG_SIZE,
-			"the entry of %s is not found in the configuration. In a copy of it, "
-			"replace that entry by { name = \"%s\"; removed = true; } and apply it: "
+			"cannot find the entry for %s in the configuration. Copy the file, "
+			"replace the entry with { name = \"%s\"; removed = true; } and apply it: "
 			"holdfast config apply COPY",
 			name, name);
 	else

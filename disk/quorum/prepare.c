@@ -69,7 +69,7 @@ static int report_device_user(struct qdisk_device *m, dev_t device)
 		(void)qdisk_fail(m, 0, "%s is only one path of a multipath map. Use /dev/mapper/%s",
 				 m->device, stack.lun[0].claimed_by);
 	else if (find_holder_device(device, holder))
-		(void)qdisk_fail(m, 0, "%s is a part of /dev/%s", m->device, holder);
+		(void)qdisk_fail(m, 0, "%s is part of /dev/%s", m->device, holder);
 	else
 		(void)qdisk_fail(m, 0,
 				 "%s or one of its partitions is in use by another program, such "

@@ -121,8 +121,8 @@ static void check_path_stall(const struct audit *a, const struct stack_lun *lun)
 	    stall->seconds - stall->detect_s > STALL_ADVISED_S / 2)
 		report_finding(
 			a, DISK_FINDING_ADVICE,
-			"if %s path %s of map %s fails, I/O stalls %s. Set \"fast_io_fail_tmo 5\" "
-			"in the section overrides of " RECONFIGURE,
+			"if %s path %s of map %s fails, I/O stalls %s. Set \"fast_io_fail_tmo "
+			"5\" in the overrides section of " RECONFIGURE,
 			stall->transport == STACK_ISCSI ? "iSCSI" : "Fibre Channel", stall->path,
 			lun->map, time);
 }
@@ -258,19 +258,19 @@ static void check_map_queueing(const struct audit *a, const struct stack_lun *lu
 			a, DISK_FINDING_ADVICE,
 			"map %s queues I/O without limit when it has no path (no_path_retry "
 			"queue), so services hang until a path returns or Holdfast fails their "
-			"I/O. Set \"no_path_retry %u\" in the section overrides of " RECONFIGURE,
+			"I/O. Set \"no_path_retry %u\" in the overrides section of " RECONFIGURE,
 			lun->map, advised);
 	else if (queueing == MULTIPATH_QUEUE_NEVER)
 		report_finding(
 			a, DISK_FINDING_ADVICE,
 			"map %s fails I/O as soon as it has no path, so a restart of the array "
-			"restarts the group. Set \"no_path_retry %u\" in the section overrides "
+			"restarts the group. Set \"no_path_retry %u\" in the overrides section "
 			"of " RECONFIGURE,
 			lun->map, advised);
 	else if (must_stop && queue_s > limit_s)
 		report_finding(a, DISK_FINDING_ADVICE,
 			       "map %s queues I/O for %llu s when it has no path, longer than "
-			       "stop_timeout. Set \"no_path_retry %u\" in the section overrides "
+			       "stop_timeout. Set \"no_path_retry %u\" in the overrides section "
 			       "of " RECONFIGURE,
 			       lun->map, (unsigned long long)queue_s, advised);
 }
@@ -294,8 +294,8 @@ static void check_reservation_key(const struct audit *a, const struct stack_lun 
 			lun->map);
 	else if (files.key != MULTIPATH_KEY_FILE)
 		report_finding(a, DISK_FINDING_NOT_READY,
-			       "map %s cannot be reserved, because it has %s reservation_key. Set "
-			       "\"reservation_key file\" in the section %s of " RECONFIGURE,
+			       "map %s cannot be reserved, because it has %s reservation_key. "
+			       "Set \"reservation_key file\" in the %s section of " RECONFIGURE,
 			       lun->map, files.key == MULTIPATH_KEY_FIXED ? "a fixed" : "no",
 			       files.key_is_per_map ? "multipaths" : "defaults");
 	else if (has_daemon && daemon.key != MULTIPATH_KEY_FILE)

@@ -300,7 +300,7 @@ static bool acquire_lock_file(struct volume_op *w, const char *kind, ha_time unt
 		return volume_op_fail(w, "cannot open %.48s: %.32s", path, strerror(errno));
 	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
 		if (ha_time_reached(until, clock_boottime()))
-			return volume_op_fail(w, "an earlier command for it hangs in the kernel");
+			return volume_op_fail(w, "an earlier command is hung in the kernel");
 		(void)nanosleep(&pause, NULL);
 	}
 	*ret = TAKE_FD(fd);

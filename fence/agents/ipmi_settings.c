@@ -36,10 +36,10 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 	{.name = "hexadecimal_kg_file",
 	 .text = "File, readable by root only, that holds the K_g key"},
 	{.name = "workaround_flags", .letter = 'W',
-	 .text = "Workarounds for this BMC, as freeipmi names them, comma-separated "
+	 .text = "Workarounds for this BMC, using the FreeIPMI names, comma-separated "
 		 "(opensesspriv, supermicro20, intel20, sun20, authcap, ...)"},
 	{.name = "inband", .kind = FENCE_KIND_BOOLEAN, .default_value = "0",
-	 .text = "Use the BMC of the node on which this runs, through its kernel driver"},
+	 .text = "Use the local BMC through its kernel driver"},
 	{.name = "device", .default_value = "/dev/ipmi0", .text = "Device file for inband"},
 	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .default_value = "onoff",
 	 .options = "onoff|cycle",
@@ -232,8 +232,8 @@ static int check_settings_consistent(const struct fence_args *args,
 	    strcmp(fence_args_get_string(args, "method"), "cycle") != 0)
 		return fence_set_error(
 			error, true,
-			"a node cannot power itself on again: use method=cycle or the action "
-			"reset");
+			"a node cannot power itself on again: use method=cycle or the reset "
+			"action");
 	if (s->username && strlen(s->username) > 16)
 		return fence_set_error(error, true, "username is longer than 16 bytes");
 	if (s->password && strlen(s->password) > max)

@@ -238,7 +238,7 @@ const struct fence_driver fence_modbus_driver = {
 	.short_text = "Fence agent for Modbus PDUs and relays",
 	.long_text = "Switches outlets of a PDU or relay board through Modbus TCP or RTU. off "
 		     "succeeds only after the device has reported all outlets of the node as off "
-		     "twice; reboot switches no outlet on before that.",
+		     "twice; reboot waits for this confirmation before it restores power.",
 	.params = fence_modbus_params,
 	.n_params = FENCE_MODBUS_PARAMS,
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_STATUS) | FENCE_ACTION_BIT(FENCE_ACTION_LIST) |

@@ -148,9 +148,8 @@ static int fail_transfer(const struct redfish_client *client, CURLcode code,
 	if (code == CURLE_SSL_PINNEDPUBKEYNOTMATCH)
 		return fence_set_error(
 			error, true,
-			"the certificate of BMC %.80s does not match ssl_pin: it was "
-			"replaced, or another device has this address; the action "
-			"certificate shows it",
+			"the certificate of BMC %.80s does not match ssl_pin: it was replaced, "
+			"or another device has this address; the certificate action shows it",
 			s->host);
 	if (code == CURLE_PEER_FAILED_VERIFICATION)
 		return fence_set_error(error, true,

@@ -263,8 +263,8 @@ int redfish_get_only_system(const json_t *json, const char *host, char ret[REDFI
 	    redfish_get_string(json, "Members@odata.nextLink"))
 		return fence_set_error(
 			error, true,
-			"BMC %.80s has several systems (%.80s, %.80s%s); set systems_uri "
-			"to the one of this node",
+			"BMC %.80s has several systems (%.80s, %.80s%s); set systems_uri to this "
+			"node's system",
 			host, first, second,
 			n > 2	 ? ", ..."
 			: n == 1 ? "..."

@@ -24,7 +24,7 @@ const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS] = {
 		 "has several"},
 	{.name = "redfish_uri", .default_value = "/redfish/v1", .text = "Path of the service root"},
 	{.name = "ssl_pin",
-	 .text = "Public key of the BMC as the action certificate prints it (sha256//BASE64); "
+	 .text = "Public key of the BMC, as printed by the certificate action (sha256//BASE64); "
 		 "separate several with semicolons"},
 	{.name = "ssl_ca_file",
 	 .text = "PEM file of the CA that signed the certificate of the BMC"},
@@ -142,8 +142,8 @@ static int check_settings_consistent(const struct fence_args *args,
 	if (s->pin && !is_pin_list(s->pin))
 		return fence_set_error(
 			error, true,
-			"ssl_pin=%.64s is not of the form sha256//BASE64; the action "
-			"certificate prints the pin of a BMC",
+			"ssl_pin=%.64s is not of the form sha256//BASE64; the certificate action "
+			"prints the pin of a BMC",
 			s->pin);
 	if (s->insecure && (s->pin || s->ca_file))
 		return fence_set_error(error, true,

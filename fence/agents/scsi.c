@@ -133,9 +133,9 @@ const struct fence_driver fence_scsi_driver = {
 	.short_text = "Fence agent for shared disks with SCSI-3 persistent reservations",
 	.long_text =
 		"Cuts a node off from shared disks: only nodes with a registered key can write "
-		"to them, and off removes that of the node. The node keeps running, so its other "
-		"services may still be active. Each node must be unfenced (action on) when it "
-		"starts.",
+		"to them, and the off action removes the node's key. The node keeps running, so "
+		"its other services may still be active. Each node must be unfenced (action on) "
+		"when it starts.",
 	.params = params,
 	.n_params = FENCE_LENGTH(params),
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_OFF) | FENCE_ACTION_BIT(FENCE_ACTION_ON) |

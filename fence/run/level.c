@@ -516,7 +516,7 @@ static bool power_off_then_on(struct level_run *level)
 		return fail_with_text(
 			level, 0,
 			"a node cannot switch itself on again: this needs a single device whose "
-			"agent has the action reset, or a reboot with method=cycle");
+			"agent has the reset action, or a reboot with method=cycle");
 	return power_off_level(level) && power_on_level(level);
 }
 

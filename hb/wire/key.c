@@ -140,7 +140,7 @@ static int check_key_file_perms(int fd, const char *path, char error[HB_ERROR_SI
 	if (st.st_uid != geteuid())
 		return set_errmsg(
 			error, HB_ERROR_SIZE, -EPERM,
-			"%s: the key file belongs to user %u, not to user %u, who is reading it",
+			"%s: the key file belongs to user %u, not to user %u, the current user",
 			path, st.st_uid, geteuid());
 	if (st.st_mode & 077)
 		return set_errmsg(error, HB_ERROR_SIZE, -EPERM,

@@ -124,8 +124,8 @@ static void check_site_failover(const struct config *config, struct config_repor
 	if (!site->etcd)
 		config_report_error(
 			report, site->line,
-			"site: failover = \"auto\" needs etcd: without it no site can "
-			"know that the other one is down. Set etcd, or remove failover");
+			"site: failover = \"auto\" needs etcd: otherwise a site cannot tell if "
+			"the other site is down. Set etcd, or remove failover");
 	else if (site->failover_after_us < wait)
 		config_report_error(report, site->line,
 				    "site: failover_after = \"%s\" must be at least \"%s\", "

@@ -361,7 +361,7 @@ static void check_standby_config(struct pg_step *step, const json_t *primary, bo
 		step_add_problem(
 			step,
 			"%s does not exist. Copy its directory from the primary, or run the same "
-			"pg_createcluster as there",
+			"pg_createcluster command",
 			config.file);
 	else if (step_check_config_files(step, &config) &&
 		 pgdata_major_version(data) == config.version)

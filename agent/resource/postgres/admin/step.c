@@ -151,8 +151,7 @@ PGresult *step_query(struct pg_step *step, PGconn *conn, const char *sql, const 
 		PQexecParams(conn, sql, parameter != NULL, NULL, &parameter, NULL, NULL, 0);
 
 	if (PQresultStatus(rows) != PGRES_TUPLES_OK && PQresultStatus(rows) != PGRES_COMMAND_OK)
-		step_add_problem(step, "a query has failed: %s",
-				 get_first_line(PQerrorMessage(conn)));
+		step_add_problem(step, "a query failed: %s", get_first_line(PQerrorMessage(conn)));
 	return rows;
 }
 

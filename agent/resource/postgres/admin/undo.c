@@ -232,7 +232,7 @@ void step_start_server(struct pg_step *step)
 	     !step_run_program((const char *[]){program, "restart", "-D", data->path, "-l", log,
 						"--timeout=600", NULL},
 			       &error)))
-		step_add_problem(step, "PostgreSQL has not started again. Its log is %s", log);
+		step_add_problem(step, "PostgreSQL did not restart. Its log is %s", log);
 }
 
 void step_drop_objects(struct pg_step *step)
