@@ -141,8 +141,8 @@ static inline bool is_request_valid(const struct hb_limits *limits, const struct
 }
 
 /*
- * Returns whether the quorum disk slots in the event are within the limits that the code which
- * reads the disk enforces.
+ * Returns whether the quorum disk slots in the event are valid. The limits are the same as when the
+ * slots are read from the disk.
  */
 static inline bool are_qdisk_slots_valid(const struct hb_limits *limits, const struct core_event *e)
 {
@@ -293,8 +293,8 @@ static inline struct trace_reader *trace_close(struct trace_reader *reader)
 }
 
 /*
- * Returns 1 and the next entry, 0 at the end, or -EBADMSG. A truncated last entry counts as the
- * end.
+ * Reads the next entry. Returns 1 on success, 0 at the end of the trace, or -EBADMSG. A truncated
+ * last entry counts as the end.
  */
 static inline int trace_read_entry(struct trace_reader *reader, struct trace_entry *ret)
 {

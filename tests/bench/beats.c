@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Baseline for the CPU cost of a lease. This program pings its peers as often as the daemon of an
- * active node probes them during heartbeat offload, and discards the replies. It has no other
- * logic, so all of its cost is kernel overhead. Without peers it only sleeps, like an idle standby
- * node.
+ * Baseline for the CPU cost of a lease. This program pings its peers and discards the replies. The
+ * rate equals the probe rate of an active node during heartbeat offload. It has no other logic, so
+ * all of its cost is kernel overhead. Without peers it only sleeps, like an idle standby node.
  *
  * Usage: beats [PEER...]    pings every 10 ms until it is killed
  */

@@ -65,7 +65,7 @@ def wrap_prose(text):
 
 
 def publish(titles, title, text, plot, versions=''):
-    """Replaces the section `title` of docs/benchmarks.md, or inserts it if it is new.\\n\\n`titles`
+    """Replaces the section `title` of docs/benchmarks.md, or inserts it if it is new. `titles`
     lists all sections in order. `plot` is (name, SVG text).
     """
     with open(PAGE, encoding='utf-8') as f:

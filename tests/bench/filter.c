@@ -156,9 +156,9 @@ static uint32_t address_hint_class(const uint8_t ip[4])
 }
 
 /*
- * Adds `n` addresses to the lease filter whose hint class (see address_hint_class()) differs from
- * that of both ends of the veth pair. With `same_class`, the last address has the same class as one
- * end.
+ * Adds `n` addresses to the lease filter. Their hint class (see address_hint_class()) differs from
+ * the classes of both veth addresses. If `same_class` is set, the last address instead shares its
+ * class with one of the veth addresses.
  */
 static void protect_addresses(struct hb_bpf *kernel, unsigned int n, bool same_class)
 {

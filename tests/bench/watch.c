@@ -50,7 +50,8 @@ const struct resource_monitor_ops *resource_get_monitor_ops(const struct resourc
 }
 
 struct cpu_usage {
-	double monitor_s, agents_s; /* CPU seconds; agents_s is that of the reaped children */
+	/* CPU seconds of the monitor process, and of its reaped children */
+	double monitor_s, agents_s;
 };
 
 static void add_tree_cpu_usage(pid_t pid, struct cpu_usage *spent)

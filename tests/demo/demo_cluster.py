@@ -28,8 +28,8 @@ class DemoCluster(lib.Cluster):
     url = None
 
     def __init__(self, directory, detection):
-        # A visitor causes failures in quick succession. These settings keep a node from being
-        # excluded for a long time as a result.
+        # Users of the demo cause failures in quick succession. These settings keep the cluster from
+        # quarantining the affected node for a long time.
         super().__init__(
             detection=detection,
             extra='flap_limit = 8; flap_window = "20s"; failure_expiry = "10s";',
@@ -138,14 +138,14 @@ class NamespaceCluster(DemoCluster):
 class LoopbackCluster(DemoCluster):
     """Each node has its own loopback address. The HTTP server runs on one node at a time.
 
-    The server listens on the service's address and on that of its node, so that the client would
-    notice two servers.
+    The server listens on the service's address and on its node's address, so that the client can
+    detect two servers running at once.
     """
 
     def __init__(self, directory, detection):
         super().__init__(directory, detection)
-        # Choose a random network. One derived from the PID would not be unique, because demos in
-        # different PID namespaces can share a network namespace.
+        # Choose a random network. A network derived from the PID would not be unique, because demos
+        # in different PID namespaces can share a network namespace.
         self.network = f'127.{1 + os.urandom(1)[0] % 254}.{os.urandom(1)[0]}'
         self.url = f'http://{self.network}.200:{HTTP_PORT}/'
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""make demo KEEP=1: lets a visitor use the demo's cluster from another terminal.
+"""make demo KEEP=1: lets the user operate the demo's cluster from another terminal.
 
 That terminal is outside the demo's namespaces. It reaches the cluster through Unix sockets in the
 session's directory: those of holdfastd, and one on which the demo executes `democtl` commands.
@@ -87,7 +87,7 @@ class ControlHandler(http.server.BaseHTTPRequestHandler):
             status, reply = 200, self.server.execute(words)
         except (Refused, lib.Failure) as error:
             status, reply = 409, f'democtl: {error}'
-        with contextlib.suppress(ConnectionError):  # the visitor has interrupted democtl
+        with contextlib.suppress(ConnectionError):  # the user has interrupted democtl
             self.send_response(status)
             self.end_headers()
             self.wfile.write(reply.encode())

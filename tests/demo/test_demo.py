@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The demo shows a failover and hands over a cluster in which the documented commands work."""
+"""Tests that the demo shows a failover, and that the documented commands work in the cluster that
+it leaves running."""
 import contextlib
 import json
 import os
@@ -133,8 +134,8 @@ def check_break_and_repair(visitor):
 
 
 def check_web_ui(visitor, command):
-    """Runs the demo's equivalent of a web UI command from the README. The demo prints that
-    equivalent, because the README names another host and user.
+    """Runs a web UI command from the README in the form that the demo prints. The README's own form
+    cannot be used, because it names a different host and user.
     """
     if command.startswith('xdg-open'):
         url = visitor.printed('xdg-open').split()[1]

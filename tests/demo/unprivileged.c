@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
-/* Preloaded into holdfastd when an ordinary user runs the demo without a user namespace. holdfastd
- * refuses files that do not belong to root, so the user and the user's files appear as root's. */
+/*
+ * Preloaded into holdfastd when an ordinary user runs the demo without a user namespace. holdfastd
+ * refuses files that do not belong to root, so this library makes the user appear as root and the
+ * user's files as owned by root.
+ */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>

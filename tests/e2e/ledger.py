@@ -102,8 +102,8 @@ class Ledger:
         self.threads = []
 
     def add_writer(self, name, namespace, address, patience=0.2, pause=0.01):
-        """Starts a writer thread. After `patience` seconds without a reply it abandons the row,
-        which may or may not be committed, and reconnects.
+        """Starts a writer thread. If an insert gets no reply for `patience` seconds, the writer
+        reconnects and does not retry that row. The row may or may not have been committed.
         """
         self.threads.append(
             threading.Thread(

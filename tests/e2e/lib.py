@@ -42,8 +42,8 @@ EXIT_HOT_RESTART = 79
 STATE_LOCK_OFFSET = 113
 SETTLE_TIME = 0.5  # The observation time, in seconds, for tests that assert that nothing happens.
 WAIT_TIMEOUT = 60  # seconds; the generous default timeout of wait()
-# The maximum random delay, in seconds, before each poll in wait(). It exposes tests that wait for a
-# transient state.
+# The maximum random delay, in seconds, before each poll in wait(). Setting a delay exposes flaky
+# tests that rely on seeing a short-lived state.
 POLL_LAG = float(os.environ.get('E2E_LAG', '0'))
 
 
@@ -239,7 +239,8 @@ class Watch:
             return records[bisect.bisect_left(records, (since,)) : end]
 
     def replies(self, since=0, until=None):
-        """Returns (time, node) for each reply; '=NODE' is a reply to a request sent to its MAC."""
+        """Returns (time, node) for each reply. The node has the form '=NODE' if the request was
+        sent directly to that node's MAC address."""
         return self.read('reply', since, until)
 
     def questions(self, since):
@@ -286,7 +287,7 @@ class Watch:
         """
         times = sorted(t for t, sender in self.replies(since, until) if sender[0] != '=')
         first, last = max(zip([since] + times, times + [until]), key=lambda pair: pair[1] - pair[0])
-        near = 2500  # microseconds within which the client sends its next request and gets a reply
+        near = 2500  # the time in microseconds that the client needs for its next request and reply
         unseen = sum(
             us
             for t, us in self.client_stalls()
@@ -549,7 +550,7 @@ groups = {self.groups or self.default_groups()};
     @staticmethod
     def cgroups():
         """Returns the mount point and the mount options of cgroup2. A new mount must repeat these
-        options, because it changes them for the whole machine.
+        options, because the options of any cgroup2 mount apply to the whole machine.
         """
         with open('/proc/mounts', encoding='utf-8') as f:
             return next(
@@ -567,10 +568,9 @@ groups = {self.groups or self.default_groups()};
                     os.rmdir(directory)
 
     def for_all(self, *programs):
-        """Copies programs to where every user can run them, and returns the path of the first one.
-
-        The build tree may be in root's home directory. The sockets also become reachable for all
-        users.
+        """Copies programs to a directory that every user can access, because the build tree may be
+        in root's home directory. Also makes the sockets accessible to all users. Returns the path
+        of the first program.
         """
         os.chmod(self.dir, 0o711)
         for name in programs:
@@ -811,9 +811,9 @@ groups = {self.groups or self.default_groups()};
         return [f for f in os.listdir(self.dir) if f.endswith('.double')]
 
     def order(self, name, verb, node=None):
-        """Makes the action `verb` of the fake service fail from now on, on one node or on
-        all.\\n\\n'hang-start' makes the start hang indefinitely, and 'slow-start' delays it until
-        repair().
+        """Makes the action `verb` of the fake service fail from now on, on one node or on all. The
+        verb 'hang-start' makes the start hang indefinitely, and 'slow-start' delays it until
+        repair() is called.
         """
         with open(
             f'{self.dir}/{name}.bad-{verb}' + (f'.{node}' if node else ''), 'w', encoding='ascii'
@@ -849,8 +849,8 @@ groups = {self.groups or self.default_groups()};
             m = s and next((m for m in s['monitors'] if m['name'] == name), None)
             if not m:
                 return None
-            # The status of a monitor lists only the nodes on which its state differs from the
-            # default in the field `elsewhere`.
+            # The field `elsewhere` holds a monitor's default state. The status lists only the nodes
+            # on which the monitor has a different state.
             seen = (
                 m['status']
                 if not server
@@ -890,7 +890,8 @@ groups = {self.groups or self.default_groups()};
         return [e for e in events if name is None or e['name'] == name]
 
     def has_address(self, node):
-        """Returns whether the node has the floating IP, if possible without starting a process."""
+        """Returns whether the node has the floating IP. Avoids starting a process where possible.
+        """
         responder = self.responders.get(node)
         if responder and responder.poll() is None:
             with contextlib.suppress(OSError), open(
@@ -910,7 +911,7 @@ groups = {self.groups or self.default_groups()};
     def wait(self, what, condition, limit=WAIT_TIMEOUT):
         start = time.monotonic()
         while True:
-            # The last attempt begins after the deadline, in case this process was descheduled.
+            # Always make one last attempt after the deadline, in case this process was descheduled.
             expired = time.monotonic() >= start + limit
             if POLL_LAG:
                 time.sleep(random.choice((0, 0, POLL_LAG * random.random())))
@@ -967,7 +968,7 @@ groups = {self.groups or self.default_groups()};
         return self.wait(f'{node} to be in a view of {members}', same)
 
     def wait_owner(self, among=None):
-        # `among` limits the search to some nodes, because a node whose daemon is dead can keep the
+        # `among` limits the search to some nodes. A node whose daemon is dead may still have the
         # address configured, although its eBPF lease filter blocks the traffic.
         def one():
             h = [n for n in self.address_owners() if among is None or n in among]
@@ -1031,7 +1032,8 @@ groups = {self.groups or self.default_groups()};
         has stopped a daemon with SIGSTOP.
 
         This time can reach a second when the hypervisor reclaims memory. The stall detector of
-        harness/stalls.py misses such stalls, because its few pages stay resident.
+        harness/stalls.py misses such stalls, because the detector uses little memory and is not
+        paged out.
         """
         longest = 0
         for n in [] if self.frozen else self.names:
@@ -1149,7 +1151,8 @@ def check_lost_requests(c, w, since, most):
 def realtime_priority():
     """Lets this thread and the commands that it starts preempt other tests, where permitted.
 
-    This is for short sequences of commands that must fit into a time window of the product.
+    Use this for short sequences of commands that must finish before one of Holdfast's timeouts
+    expires.
     """
     policy, parameters = os.sched_getscheduler(0), os.sched_getparam(0)
     with contextlib.suppress(PermissionError):

@@ -73,7 +73,8 @@ class Machines(PoweredCluster):
         self.cgroup = f'{self.cgroups()[0]}/{self.prefix}machines'
 
     def add_disk(self, *paths):
-        """Gives all nodes an empty shared disk that has these names. Call it before up()."""
+        """Gives all nodes an empty shared disk that appears under the given paths. Call this before
+        up()."""
         image = f'{self.dir}/{os.path.basename(paths[0])}.disk'
         sh('truncate', '-s', '64M', image)
         # Each node needs its own device, because exclusive opens are kernel-wide.
@@ -98,7 +99,7 @@ class Machines(PoweredCluster):
             self.ip(name, 'route add default via 10.0.0.254')
 
     def start_responder(self, node):
-        """Only the services that a guide installs answer the client."""
+        """Does nothing, because only the services that a guide installs may answer the client."""
 
     def start(self, node, programs=None):
         cgroup = f'{self.cgroup}/{node}-{len(self.processes)}'

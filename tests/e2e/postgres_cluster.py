@@ -150,7 +150,8 @@ class Databases(Cluster):
         return output
 
     def write(self):
-        """Starts one writer on the floating IP, and one on each node to detect a second primary."""
+        """Starts one writer that connects to the floating IP. Also starts a writer for each node,
+        which would detect a second primary."""
         self.ledger.add_writer('client', self.ns('c'), VIP)
         for node in self.PAIR:
             self.ledger.add_writer(node, self.ns(node), '127.0.0.1', patience=2, pause=0.1)
@@ -273,7 +274,8 @@ class Databases(Cluster):
         self.kill_all_processes()
         for path in self.disks:
             sh('umount', '--lazy', path)
-            # This also removes the copies of the mount in the namespaces of concurrent tests.
+            # Removing the mount point also removes the copies of the mount in the namespaces of
+            # concurrent tests.
             with contextlib.suppress(OSError):
                 os.rmdir(path)
         super().close()

@@ -372,8 +372,8 @@ class PoweredCluster(Cluster):
         return [t for t, action in self.power_log(node) if action == 'off']
 
     def power_cuts(self, node):
-        """Returns the times at which the node was powered off. Unlike offs(), it omits the
-        repetitions of a command that a slow device did not answer.
+        """Returns the times at which the node was powered off. Unlike offs(), this counts a
+        power-off only once if the command was repeated because of a slow device.
         """
         runs = itertools.groupby(self.power_log(node), key=lambda entry: entry[1])
         return [next(entries)[0] for action, entries in runs if action == 'off']

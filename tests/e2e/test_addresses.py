@@ -109,7 +109,8 @@ def find_status_reason(c, node, *words):
 
 
 def test_manually_added_duplicate_is_removed(use_cluster):
-    """An address that is added manually on another node, which announces it, is removed at once."""
+    """An administrator adds the floating IP to a standby node, and that node announces it. Holdfast
+    must remove the duplicate at once."""
     c = use_cluster(Eth0Cluster(groups=GROUPS).up())
     owner, since = start_stable_watch(c)
     for n in [n for n in c.names if n != owner]:

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.netns
 
 # seconds; a generous limit, but shorter than the interval of periodic announcements
 RECOVERY_S = 20
-EARLY_SERIES_S = 1.5  # seconds by which the first four announcements of a series have been sent
+EARLY_SERIES_S = 1.5  # the first four announcements of a series are sent within this many seconds
 
 
 def wait_for_direct_reply(c, node):
@@ -63,8 +63,8 @@ def end_early_announcements(c, node):
 
 
 def drop_all_but_new_series(c):
-    """Makes the switch drop announcements except the initial burst of a series, so that a periodic
-    repetition cannot make the test pass.
+    """Makes the switch pass only the initial burst of a series of announcements. Otherwise a
+    periodic announcement could make the test pass by accident.
     """
     c.run_in(
         'sw',
@@ -139,10 +139,8 @@ def test_client_is_served_after_partition_heals(use_cluster, kind):
 
 @pytest.mark.slow
 def test_switch_forwards_long_after_carrier(use_cluster):
-    """The switch ports start to forward long after they have carrier.
-
-    Heartbeats use another network, so only a reply from the gateway (the client) reveals the
-    change.
+    """The switch ports begin to forward traffic long after their carrier has come up. Heartbeats
+    use another network, so a node notices the change only when the gateway (the client) replies.
     """
     c = Cluster(links=2)
     c.heartbeat = [1]

@@ -389,9 +389,9 @@ def test_pair_reports_unreachable_arbiter(use_cluster):
 
 
 def irregular_loss():
-    """Returns an nftables match for 65 of every 100 packets, at most 13 in a row.
-
-    The pattern is fixed, because truly random loss occasionally lasts for a whole lease.
+    """Returns an nftables expression that matches 65 of every 100 packets, at most 13 in a row. The
+    pattern is fixed, because with truly random loss all packets would occasionally be lost for a
+    whole lease.
     """
     lost = sorted(random.Random(4).sample(range(100), 65))
     return f'numgen inc mod 100 {{ {", ".join(map(str, lost))} }}'
@@ -423,8 +423,8 @@ def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
         'nft',
         f'table ip busy {{ chain input {{ type filter hook input priority 0; {rules} }}; }}',
     )
-    # `config check` sends only a few pings. In one run, all of them may be lost or most of them
-    # answered, so repeat the check until it warns.
+    # `config check` sends only a few pings. A single run may therefore misjudge the loss rate, so
+    # repeat the check until it warns.
     c.wait(
         'config check to warn',
         lambda: f'arbiter = "{GATEWAY}" answers only'
@@ -496,7 +496,8 @@ def manual_examples():
 
 @pytest.mark.root
 def test_pair_setup_from_manual(use_cluster):
-    """Follows holdfast-two-nodes(7) exactly, except for the package, scp and systemd."""
+    """Follows the instructions in holdfast-two-nodes(7) exactly, except for the steps that install
+    the package or use scp or systemd."""
     page = manual_examples()
     config = next(e for e in page if e.startswith('cluster'))
     check(len(config.splitlines()) <= 12, 'too long')
@@ -563,7 +564,7 @@ def test_pair_completes_interrupted_config_apply():
 def test_pair_arbiter_replaced(use_cluster):
     """Replaces the arbiter while the other node is off.
 
-    An unreachable arbiter is never accepted, and a permanently failed one can still be replaced.
+    The new arbiter is accepted only if it is reachable. The old arbiter need not be reachable.
     """
     other = '10.90.0.252'
     c = use_cluster(Pair())
@@ -606,8 +607,9 @@ def test_pair_arbiter_replaced(use_cluster):
 
 
 def deliver_delayed_heartbeat(c):
-    """The owner forms a view of itself and then loses its link. Its kernel queues a heartbeat for
-    ARP, and sends it when the link returns, after the other node has taken over."""
+    """The owner forms a single-node view and then loses its link. One heartbeat stays queued in its
+    kernel, waiting for ARP resolution. The kernel sends that heartbeat when the link returns, after
+    the other node has taken over."""
     owner = c.wait('both nodes to agree', c.whole)['web']
     new_owner = other_node(c, owner)
     # keeps packets queued while ARP is unanswered

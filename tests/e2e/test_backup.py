@@ -72,7 +72,8 @@ def lose_all_nodes(c):
             c.power_off(node)
         shutil.rmtree(f'{c.dir}/{node}/state')
         Path(c.dir, node, 'conf').unlink()
-        c.ip(node, 'link set eth0 down')  # lets the search for running nodes fail at once
+        # Take the link down, so that the search for running nodes fails at once.
+        c.ip(node, 'link set eth0 down')
     for path in [Path(c.dir, 'key'), *Path(c.dir).glob('*.on.*')]:
         path.unlink()
 
@@ -144,8 +145,8 @@ fencing = {{ devices = ( {{ name = "bmc"; agent = "/bin/false";
 
 
 def test_backup_and_restore(use_cluster):
-    """Each node gets its own files back (BK3), only while no daemon runs (BK6), and continues above
-    the counters that the cluster used after the backup (BK7).
+    """A restore gives each node its own files back (BK3), and is refused while a daemon runs (BK6).
+    The restored counters are higher than any that the cluster used after the backup (BK7).
     """
     c = use_cluster(PrivateEtcCluster())
     script = Path(c.dir, 'scripts/check')
@@ -251,8 +252,9 @@ def test_restore_rejects_hostile_archives(tmp_path):
 
 
 def test_restore_does_not_trust_stale_volume(use_cluster):
-    """n1 was in sync at the time of the backup, but is stale when it is restored (BK8). The volume
-    was deleted at that time, and must not be purged (BK4).
+    """The replica on n1 was in sync when the backup was made, but is stale at the time of the
+    restore (BK8). The backup also lists the volume as deleted, and the restore must not purge it
+    (BK4).
     """
     c = use_cluster(VolumeCluster())
     start_cluster(c)
@@ -320,7 +322,8 @@ def test_restore_waits_for_choice_of_primary():
 
 @pytest.mark.slow
 def test_restore_preempts_newer_reservation(use_cluster):
-    """The disk still has a key from after the backup (BK7)."""
+    """The restored cluster preempts a SCSI reservation key that was registered after the backup
+    (BK7)."""
     c = use_cluster(ReservedDiskCluster())
     start_cluster(c)
     back_up(c)
@@ -338,7 +341,8 @@ def test_restore_preempts_newer_reservation(use_cluster):
 
 @pytest.mark.slow
 def test_restore_with_newer_quorum_disk(use_cluster):
-    """The quorum disk still has the records of a configuration that was applied later."""
+    """A restore works although the quorum disk holds records of a configuration that is newer than
+    the backup."""
     c = use_cluster(QdiskWatchdogPair().up())
     c.whole()
     back_up(c)

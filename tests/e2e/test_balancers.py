@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the site role that the API servers of two sites with etcd report to load balancers.
-
-They must never report two active sites, nor report a site as active when its role is unknown.
+"""Tests which site role the API servers report to load balancers, with two sites that share etcd.
+The servers must never report two active sites, nor report a site as active when its role is
+unknown.
 """
 import json
 import signal
@@ -92,8 +92,8 @@ def test_is_active_follows_site_role(use_cluster):
     """HTTP commands change the active site, and is_active follows the change, even without etcd or
     with a hung daemon.
     """
-    # Use a long site lease, because etcd must reply within a tenth of it, even while other tests
-    # load the CPUs.
+    # Use a long site lease, because etcd must reply within a tenth of the lease duration, even
+    # while other tests load the CPUs.
     w = use_cluster(SitesWithApi('lease = "8s";'))
     check(200 not in w.heard().values(), 'a site is active that nobody has promoted')
     check(w.ask('n1', 'promote', 'POST')[1] == 401, 'anybody may promote')
@@ -126,7 +126,8 @@ def test_is_active_follows_site_role(use_cluster):
     )
     w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
     w.freeze_etcd(['here', 'third'], False)
-    # The replies to is_active do not show that etcd is back, and the examples need etcd.
+    # The examples need etcd. Wait for it explicitly, because the replies to is_active do not show
+    # whether etcd is back.
     w.here.wait(
         'the site to hold its lease in etcd again',
         lambda: 'without etcd' not in w.here.cli('n1', 'status', check=False).stdout,

@@ -174,8 +174,8 @@ def test_long_daemon_stall_causes_failover(use_cluster):
 
 
 def test_killed_daemon_fails_over_after_timeout(use_cluster):
-    """After SIGKILL, the kernel serves until stall_timeout and then blocks the floating IP. A new
-    daemon can rejoin.
+    """After the daemon is killed with SIGKILL, the kernel keeps serving the floating IP until
+    stall_timeout and then blocks it. A restarted daemon can rejoin the cluster.
     """
     c = use_cluster(make_bpf_cluster(stall='1s').up())
     owner, w = wait_datapath_ready(c)
@@ -188,7 +188,8 @@ def test_killed_daemon_fails_over_after_timeout(use_cluster):
         last - since >= 800000,
         f'it answered for {(last - since) / 1000} ms only: peers did not wait',
     )
-    # The takeover does not wait for the lease. tests/stories/stall.story checks its duration.
+    # The takeover does not wait for the lease to expire. tests/stories/stall.story checks how long
+    # the takeover takes.
     proof = c.wait('the proof', lambda: c.events(heir, 'takeover-safe'))[0]['message']
     check('its eBPF lease filter has blocked its floating IPs' in proof, proof)
     check(owner in c.address_owners(), 'the address is still there: only the kernel hides it')
@@ -269,8 +270,8 @@ def test_isolated_hung_owner_blocks_its_address(use_cluster):
 
 @pytest.mark.slow
 def test_kernel_grants_lease_for_hung_daemon(use_cluster):
-    """One node is down and the daemon of another is stopped. The kernel under the stopped daemon
-    keeps granting the owner's lease.
+    """One node is down and the daemon of another is stopped. The kernel of the node with the
+    stopped daemon keeps granting the owner's lease.
     """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
@@ -358,7 +359,7 @@ def overload_run(c, seconds):
 @pytest.mark.serial
 def test_overload_causes_no_failover(use_cluster):
     """64 busy loops and a memory hog cause no failover. tests/bench/overload is a longer version of
-    this test that makes comparisons.
+    this test that compares different settings.
     """
     c = make_bpf_cluster(stall='5s', extra=OVERLOAD)
     use_cluster(c.up())
@@ -488,7 +489,8 @@ def start_without_bpf(c, node):
 
 @pytest.mark.slow
 def test_node_without_bpf_permission(use_cluster):
-    """One of three nodes may not use BPF. It reports the reason, and the cluster works normally."""
+    """One of three nodes lacks the permission to use BPF. That node reports the reason, and the
+    cluster works normally."""
     c = use_cluster(make_bpf_cluster().up(start=False))
     start_without_bpf(c, 'n1')
     for n in ('n2', 'n3'):
@@ -759,8 +761,8 @@ def test_ingress_qdisc(use_cluster):
 
 @pytest.mark.slow
 def test_missing_interface(use_cluster):
-    """A standby lacks the interface of a group. This is reported before any failover, until the
-    interface is created.
+    """A standby node lacks the network interface that a group needs. The status reports the problem
+    without waiting for a failover, and clears it once the interface exists.
     """
     c = make_bpf_cluster()
     c.groups = (
@@ -807,8 +809,8 @@ def test_missing_interface(use_cluster):
 
 @pytest.mark.slow
 def test_missing_program(use_cluster):
-    """A group whose program is missing on all nodes waits without counting a failure, and starts
-    once the program exists.
+    """A group's program is missing on all nodes. The group waits, no failure is counted, and the
+    group starts once the program exists.
     """
     c = make_bpf_cluster()
     program = os.path.join(c.dir, 'app')

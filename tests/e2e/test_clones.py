@@ -98,8 +98,8 @@ def clone_group_resources(c, depends='db'):
 
 
 def test_promotable_clone_lifecycle(use_cluster):
-    """One instance runs on each node and one is promoted, across failures, commands, a
-    configuration change and killed daemons.
+    """Each node runs one instance, and exactly one instance is promoted. This must hold through
+    failures, commands, a configuration change and killed daemons.
     """
     c = use_cluster(
         ServiceCluster(

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a configuration with the usual spellings works, and that mistakes are named."""
+"""Tests that the configuration accepts common alternative spellings, and that error messages
+identify each mistake."""
 import re
 
 import pytest

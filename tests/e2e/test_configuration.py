@@ -265,8 +265,8 @@ def test_apply_waits_for_restarting_proxy(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_apply_with_read_only_config_file(use_cluster):
-    """A node that cannot write its configuration file reports that, but uses the new configuration,
-    also after a restart.
+    """A node that cannot write its configuration file reports the error. It uses the new
+    configuration anyway, even after a restart.
     """
     c = use_cluster(ConfigCluster().up())
     home = f'{c.dir}/n2'
@@ -353,7 +353,7 @@ def test_killed_apply_restarts_groups():
 
 
 def kill_during_apply(c):
-    """Kills the applying command, or powers off its node, while a group is stopping for the change.
+    """Kills `config apply`, or powers off its node, while a group is stopping for the change.
 
     That group must restart on the same node. A group that an administrator stopped must stay
     stopped.
@@ -393,8 +393,8 @@ def kill_during_apply(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_concurrent_apply_is_rejected():
-    """Of two concurrent `config apply` commands, one is rejected before any group is stopped for
-    it.
+    """When two `config apply` commands run concurrently, one is rejected before it has stopped any
+    group.
     """
     c = ConfigCluster()
     c.make_service()
@@ -546,8 +546,8 @@ def test_manual_edit_causes_warning(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_config_warnings_appear_in_status(use_cluster):
-    """Suspicious settings and missing programs cause a warning from `config apply`, and one in the
-    status for as long as they persist.
+    """`config apply` warns about suspicious settings and missing programs. The status shows a
+    warning too, until the problem is fixed.
     """
     c = use_cluster(ConfigCluster().up())
 
@@ -577,8 +577,8 @@ def test_config_warnings_appear_in_status(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_returning_node_fetches_config(use_cluster):
-    """A returning node fetches the configuration that it missed. A manually edited file is only
-    reported.
+    """A node that rejoins fetches the configuration change that it has missed. If its file was
+    edited by hand, the node reports that and keeps the file.
     """
     c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
@@ -623,7 +623,7 @@ def test_returning_node_fetches_config(use_cluster):
         r.returncode == 1 and 'n2: group' in r.stdout and 'failback' in r.stdout,
         r.stdout + r.stderr,
     )
-    time.sleep(3)  # allow time for the file to be replaced by mistake
+    time.sleep(3)  # Wait, so that the test would notice if the daemon wrongly replaced the file.
     check(len(c.hashes()) == 2, 'a file that was changed by hand must not be replaced')
     c.apply(base, 'n1', '--stop-groups')
     c.wait_config_applied(3)
@@ -669,8 +669,8 @@ def test_returning_node_rejects_invalid_config(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_node_dies_between_prepare_and_commit(use_cluster):
-    """A node that dies between prepare and commit applies the configuration when it returns, and
-    the changes of two administrators cannot be mixed.
+    """A node that dies between prepare and commit applies the configuration when it returns. The
+    test also checks that concurrent changes by two administrators are never mixed.
     """
     c = use_cluster(ConfigCluster().up())
     base = c.config_text('n1')
@@ -780,8 +780,8 @@ def test_vote_change_requires_stopped_cluster(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_commands_are_forwarded_between_nodes(use_cluster):
-    """With -h, every node reaches every other node. A dead proxy is restarted, and a cut link costs
-    only one failed connection attempt.
+    """With the option -h, commands can be sent from every node to every other node. A dead proxy is
+    restarted. After a link is cut, only one connection attempt fails.
     """
     c = use_cluster(ConfigCluster(links=2).up())
     for a in c.names:
@@ -821,8 +821,8 @@ def test_commands_are_forwarded_between_nodes(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_forwarding_with_mtu_mismatch_and_firewall(use_cluster):
-    """Commands work when the nodes use jumbo frames and the switch does not. A blocked command port
-    is reported before it is needed.
+    """Commands are forwarded correctly even if the nodes use jumbo frames and the switch does not
+    support them. A firewall that blocks the command port is reported before any command fails.
     """
     c = use_cluster(ConfigCluster().up())
     for n in c.names:  # gso_max_segs also prevents the kernel from splitting long segments later.

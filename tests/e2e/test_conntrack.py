@@ -244,7 +244,8 @@ def test_connections_survive_failover(use_cluster):
     check_single_owner(w, 0, w.now())
 
     c.wait_group(owner, 'wall')
-    # Without conntrackd the group still moves, and the loss of the connections is reported.
+    # The group still moves if conntrackd is not running, and Holdfast reports that the connections
+    # were lost.
     c.conntrackd_processes[standby].kill()
     c.conntrackd_processes[standby].wait()
     result = sh(
@@ -290,8 +291,8 @@ def test_conntrackd_is_cut_off_or_hangs(use_cluster):
     standby = other_node(c, owner)
     c.wait('the check to pass', lambda: run_check(c, standby).returncode == 0)
 
-    # The kernel of the new owner tracks the connections of its own heartbeats, but no connection
-    # was replicated to it.
+    # The new owner's kernel has conntrack entries for its own heartbeats, but none that were
+    # replicated from the old owner.
     c.run_in(
         standby,
         'nft',

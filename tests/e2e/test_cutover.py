@@ -615,7 +615,7 @@ def test_cutover_from_pacemaker(use_cluster):
         f'the program runs on {c.owners()}',
     )
     outages.append(watch.outage_ms(since, watch.now()))
-    # Without assistance, Pacemaker needs 5 s for the rollback.
+    # Pacemaker would need 5 s for the rollback if Holdfast did not speed it up.
     check(
         outages[0] <= MAX_OUTAGE_MS and outages[1] <= 4 * MAX_OUTAGE_MS,
         f'without service for {outages} ms',
@@ -632,7 +632,8 @@ def test_cutover_from_pacemaker(use_cluster):
             )
             outages[1] = watch.outage_ms(since, watch.now())
     check(outages[1] <= MAX_OUTAGE_MS, f'back: without service for {outages[1]} ms')
-    # Pacemaker must not have taken the group back as the result of a failed monitor.
+    # Pacemaker must have taken the group back cleanly, and not as recovery from a failed monitor
+    # operation.
     seen = c.ask('n1', 'crm_mon', '-1').stdout
     check('Failed' not in seen, f'Pacemaker took the way back for a failure: {seen}')
     check(

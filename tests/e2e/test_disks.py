@@ -101,7 +101,7 @@ def test_file_system_moves_with_group(use_cluster):
 
 @pytest.mark.slow
 def test_full_disk_is_reported(use_cluster):
-    """Every node reports a full file system in the first status line for as long as it is full."""
+    """As long as a file system is full, every node reports that in the first line of its status."""
     c = use_cluster(DiskCluster())
     c.up()
     c.ready('db')
@@ -128,7 +128,8 @@ def test_full_disk_is_reported(use_cluster):
 
 @pytest.mark.slow
 def test_mount_on_standby_blocks_takeover(use_cluster):
-    """A mount on a standby is reported at once, and blocks a takeover until it is removed."""
+    """If the shared disk is mounted by hand on a standby node, that is reported at once. Takeovers
+    are blocked until the disk is unmounted there."""
     c = use_cluster(DiskCluster())
     c.up()
     c.ready('db')
@@ -167,8 +168,8 @@ def test_mount_on_standby_blocks_takeover(use_cluster):
         lambda: any(e['node'] == borrower for e in c.events(owner, 'resource-found')),
     )
     c.wait('it to be unmounted', lambda: c.mounted() == [owner])
-    # Power the node off. All test nodes share one kernel, so it would otherwise consider its disk
-    # in use indefinitely.
+    # Power the node off. All test nodes share one kernel, so this node would otherwise consider the
+    # disk in use indefinitely.
     c.power_off(borrower)
 
 
@@ -210,8 +211,8 @@ class NestedDiskCluster(DiskCluster):
 
 
 def test_nested_mounts(use_cluster):
-    """The outer file system is mounted first, and the inner one is unmounted even if it is
-    hidden."""
+    """The outer file system is mounted first, and the inner one is unmounted even if another mount
+    hides it."""
     c = use_cluster(NestedDiskCluster())
     c.up()
     c.ready('db')
@@ -334,23 +335,24 @@ class SlowToStop(ReservedDiskCluster):
 
 
 def test_incomplete_stop(use_cluster):
-    """A node can still write to the disk until it has released it (docs/disk-stop.md)."""
+    """Tests stops that do not complete. Until a node has released the disk, the cluster must assume
+    that the node can still write to it (docs/disk-stop.md)."""
     c = use_cluster(SlowToStop())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
     target = other_node(c, owner)
 
-    # Queued I/O must be made to fail while the service's stop still hangs, before the disk resource
-    # is stopped (E14). The test stops the service first, so that its stop already hangs when `group
-    # stop` arrives.
+    # While the stop of the service hangs, the daemon must fail the queued I/O, without waiting for
+    # the disk resource to stop (E14). The test stops the service first, so that its stop already
+    # hangs when `group stop` arrives.
     hold = pathlib.Path(c.dir, 'hold')
     hold.touch()
     stops = len(c.calls(owner, 'stop'))
     c.cli(owner, 'resource', 'stop', 'sdb')
     c.wait('the stop of the service', lambda: c.events(owner, 'resource-stopping'))
-    # Allow time for the daemon to fail the queued I/O by mistake. A scheduling delay here cannot
-    # make the test fail.
+    # Wait, so that the test would notice if the daemon wrongly failed the queued I/O. A scheduling
+    # delay here cannot make the test fail.
     time.sleep(1)
     check(not c.calls(owner, 'unblock'), 'I/O was failed although the disk is to stay')
     c.cli(owner, 'group', 'stop', 'db')
@@ -367,7 +369,8 @@ def test_incomplete_stop(use_cluster):
     hold.unlink()
     c.ready('db')
 
-    # A file system that the kernel uses cannot be unmounted, so the group must stay (E13).
+    # A file system that the kernel itself is using cannot be unmounted, so the group must not move
+    # (E13).
     image = f'{c.dir}/data/inner'
     check(c.within(owner, f'truncate -s 1M {image}').wait() == 0, 'no file')
     inner = loop_device.attach(f'/proc/{c.daemon_pid(owner)}/root{image}')
@@ -420,14 +423,15 @@ class StorageFencedCluster(ReservedDiskCluster):
 
 @pytest.mark.slow
 def test_takeover_after_storage_fencing(use_cluster):
-    """After storage fencing and lease expiry, the group is taken over without a power cut."""
+    """After the owner's storage access is fenced and its lease has expired, another node takes over
+    the group. The owner is not powered off."""
     c = use_cluster(StorageFencedCluster())
     c.up()
     c.ready('db')
     owner = c.group('n1', 'db')['current']
     left = other_node(c, owner)
-    # The fencing of every node must become verified, including the standby nodes, which the
-    # reservation already keeps from writing.
+    # Fencing must be verified for every node. That includes the standby nodes, although the
+    # reservation already blocks their writes.
     for n in c.names:
         c.wait(
             f'{n} to verify the fencing of the other nodes',

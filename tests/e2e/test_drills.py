@@ -42,9 +42,7 @@ def start_drill(c, at, way):
 
 
 def goes_on(c, drill):
-    """Returns True unless the drill has failed, in which case the test fails with the drill's
-    output.
-    """
+    """Fails the test with the drill's output if the drill has failed. Otherwise returns True."""
     if drill.poll():
         with open(f'{c.dir}/drill.log', encoding='utf-8') as log:
             check(False, f'the drill has failed: {log.read()}')
@@ -155,7 +153,8 @@ def test_killed_drill_leaves_no_fault(use_cluster):
     c.cli(at, 'node', 'stop', owner, '--yes', '--wait')
     p.kill()
     p.wait()
-    # This move takes longer than the node would need to rejoin if it were wrongly started.
+    # The move also serves as a delay: if the node had wrongly been started, it would rejoin before
+    # the move completes.
     c.cli(at, 'group', 'move', 'app', '--wait')
     check(stopped(owner), 'a node that a person has stopped was started')
     check(not c.double_starts(), f'{c.double_starts()}')
@@ -182,8 +181,8 @@ def run_scheduled_drill(c, *names):
 
 
 def test_scheduled_drill_reports_regressions(use_cluster):
-    """In a scheduled drill, one node moves each group away and back. A notification is sent only if
-    the result is worse than before.
+    """A scheduled drill runs on only one node, and moves each group to another node and back. A
+    notification is sent only if the result is worse than that of earlier drills.
     """
     c = use_cluster(
         ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')

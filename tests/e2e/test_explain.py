@@ -18,15 +18,15 @@ pytestmark = pytest.mark.netns
 
 # The tolerated difference between the reported and the observed outage: absolute and relative.
 TOLERANCE_MS, TOLERANCE_RATIO = 50, 0.1
-# The number of faults per cluster. A link that fails repeatedly takes longer to be trusted each
-# time.
+# The number of faults to inject into one cluster. It is limited because the nodes wait longer after
+# each failure of a link before they trust that link again.
 FAULTS_PER_CLUSTER = 12
 
 # A fault: the functions that inject and repair it, and the text that the title of its failover
 # report must contain.
 Fault = collections.namedtuple('Fault', 'begin end words')
 QUORUM_LOSS_S = 1.5  # seconds without quorum
-LINK_BLINK_S = 0.2  # seconds without a link; less than link_timeout
+LINK_BLINK_S = 0.2  # duration of a brief link outage, in seconds; less than link_timeout
 
 
 def other_nodes(c, node):

@@ -71,7 +71,8 @@ def apply_config(c):
 
 
 def test_device_reads_off(use_cluster):
-    """The owner's BMC starts to report "off" wrongly. This is reported, and causes no takeover."""
+    """The owner's BMC wrongly begins to report that the node is off. The cluster reports the faulty
+    device and does not fail over."""
     c = use_cluster(PoweredCluster().up())
     owner = c.wait_stable()
     standby = other_node(c, owner)
@@ -90,7 +91,7 @@ def test_device_reads_off(use_cluster):
         'fence off succeeds',
     )
 
-    # Keep the standby from being powered off, so that it has a chance to take over wrongly.
+    # Keep the standby from being powered off, so that the test would notice a wrong takeover.
     c.bmc[standby].set_behaviour('lie')
     c.cut_interconnect()
     wait_fencing_failed(c, standby, owner)
@@ -128,8 +129,8 @@ def test_swapped_bmcs(use_cluster):
 
 @pytest.mark.slow
 def test_node_survives_its_fencing(use_cluster):
-    """A fence script that reports success without any effect is not trusted until it passes the
-    fence test.
+    """A fence script reports success but does not power the node off. The cluster must not trust
+    the script until it has passed the fence test.
     """
     c = PoweredCluster()
     for n in c.names:
@@ -167,7 +168,8 @@ def test_node_survives_its_fencing(use_cluster):
 
 @pytest.mark.slow
 def test_swapped_outlets_and_cold_start(use_cluster):
-    """Only the power-cycle test detects swapped outlets. Its result survives a cold start."""
+    """Swapped PDU outlets can be detected only by the power-cycle test. The result of that test
+    survives a cold start of the cluster."""
     c = PoweredCluster(nodes=3, extra='startup_wait = "1s";')
     c.devices['pdu'] = c.strip()
     c.levels.update(n2=[['pdu:4,5'], ['bmc-n2']], n3=[['pdu:2,3'], ['bmc-n3']])

@@ -151,9 +151,10 @@ def run_fence_race(c):
 @pytest.mark.root
 @pytest.mark.slow
 def test_fence_race():
-    """With two nodes and only fencing, exactly one node survives a split and owns the group."""
-    # The owner fences without delay. Its fence agent must finish within the delay of the other
-    # node.
+    """In a two-node cluster that has fencing but no tie-breaker, exactly one node survives a
+    network split and owns the group."""
+    # The owner fences without delay. Its fence agent must finish before the other node's fencing
+    # delay has expired.
     with PoweredCluster(fencing=f'priority_delay = "{2 if BENCHMARK_REPS else 30}s";').up() as c:
         wait_fencing_ready(c)
         rows = []
@@ -246,8 +247,8 @@ def test_crashed_owner_is_fenced(use_cluster):
 
 
 def check_power_loss_takeover(fail):
-    """Checks that the takeover skips the fence race delay after `fail` has cut the power of the
-    owner in a two-node cluster.
+    """Calls `fail` to cut the power of the owner in a two-node cluster. Checks that the other node
+    takes over without waiting for the fencing delay.
     """
     with PoweredCluster(fencing='priority_delay = "20s";').up() as c:
         owner = wait_fencing_ready(c)
@@ -390,8 +391,8 @@ def test_failed_fencing_needs_confirmation(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_false_bmc_success_prevents_takeover(use_cluster):
-    """A BMC that reports success while its node stays on permits no takeover. Fencing is retried
-    until it works.
+    """The BMC reports a successful power-off, but its node stays on. No takeover may happen, and
+    fencing is retried until it works.
     """
     c = PoweredCluster(fencing='retries = 0; retry_wait = "1s";')
     # Shorten only the wait for "off". The other timeouts stay long, because the BMC may reply
@@ -439,8 +440,8 @@ def test_fencing_with_fence_ipmilan(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_graceful_shutdown_is_not_fenced(use_cluster):
-    """First the standby and later the owner shut down gracefully. The standby's shutdown loses no
-    reply, and no node is fenced.
+    """First the standby and later the owner shut down gracefully. The client loses no reply during
+    the standby's shutdown, and no node is fenced.
     """
     c = use_cluster(PoweredCluster().up())
     owner = wait_fencing_ready(c)
@@ -449,7 +450,7 @@ def test_graceful_shutdown_is_not_fenced(use_cluster):
     c.agents[heir].send_signal(signal.SIGTERM)
     c.agents[heir].wait(30)
     c.wait_members(owner, [owner])
-    time.sleep(1)  # allow time for unwanted fencing
+    time.sleep(1)  # wait, so that the test would notice unwanted fencing
     lost, asked = w.lost(since, w.now())
     # Requests in flight at both ends of the period may be counted as lost.
     check(lost <= 2, f'{lost} of {asked} answers were lost')
@@ -472,7 +473,8 @@ def test_graceful_shutdown_is_not_fenced(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_node_booting_alone_does_not_fence(use_cluster):
-    """A node that boots while its peer is off does not fence it, and waits for a confirmation."""
+    """A node that boots while its peer is off does not fence the peer. It waits until an
+    administrator confirms that the peer is off."""
     c = use_cluster(PoweredCluster().up())
     wait_fencing_ready(c)
     start_served_watch(c)

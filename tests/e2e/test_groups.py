@@ -120,8 +120,8 @@ def check_rejected(c, node, *args, code=None, says=''):
 
 
 def test_exclusion_rules(use_cluster):
-    """An absolute exclusion blocks a group whose only node is occupied; a normal one is
-    overridden."""
+    """If a group can run only on a node that hosts a conflicting group, an absolute exclusion rule
+    keeps it from starting. A normal exclusion rule is overridden in that case."""
     rules = [
         '{ name = "apart"; kind = "absolute"; groups = [ "a", "b" ]; }',
         '{ name = "rather"; kind = "normal"; groups = [ "a", "d" ]; }',
@@ -537,8 +537,8 @@ def test_real_ocf_agents(use_cluster, request, tmp_path):
 @pytest.mark.root
 @pytest.mark.slow
 def test_failed_ocf_resource_is_recovered(use_cluster):
-    """A failed OCF resource is restarted in place and then fails over, without a configured
-    monitor.
+    """A failed OCF resource is first restarted in place and then fails over, even if no monitor is
+    configured for it.
     """
 
     def make(c):
@@ -573,8 +573,8 @@ def test_failed_ocf_resource_is_recovered(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_blind_ocf_monitor(use_cluster):
-    """The OCF agents of two services report them as running on every node, but only one agent's
-    monitor action notices a stop.
+    """The monitor actions of two OCF agents initially report their services as running on every
+    node. After a stop, only one of the two reports its service as stopped.
     """
 
     class OwnAgents(ServiceCluster):

@@ -161,7 +161,8 @@ def test_service_and_container(packages, use_cluster):
         c.wait_for('client', request)
         assert c.run(owner, identify) != container
 
-        # Without the monitor the port stays dead, although it accepts connections.
+        # Without the monitor, the failure is never repaired: the port accepts connections but does
+        # not answer.
         owner = c.wait_group('n1', 'shop')['current']
         c.run(owner, 'holdfast monitor suspend shop-check; nft -f /etc/nftables.conf')
         c.run('client', f': </dev/tcp/10.0.0.101/80; {request}', status=28)
@@ -182,7 +183,9 @@ def test_promotable_clones(packages, use_cluster):
     c = use_cluster(Machines(3)).up().create_cluster(TRIO)
     with Guide(c, 'service.md') as guide:
         enable_watchdogs(c, guide)
-    for node in 'n1', 'n2':  # redis-tools may come from this machine, but /var does not.
+    # The node may inherit the redis-tools package from the host, but not the package's files in
+    # /var.
+    for node in 'n1', 'n2':
         c.run(node, '! id redis || install -d -o redis -g redis /var/{lib,log}/redis')
     redis = 'timeout 5 redis-cli -h 10.0.0.101 -a CHANGE-ME'
     with Guide(c, 'promotable-clones.md') as guide:
@@ -210,7 +213,7 @@ def test_shared_disk(use_cluster):
 
 
 def test_firewall(use_cluster):
-    """The third machine is a server on the external network."""
+    """Follows the firewall guide. The third machine acts as a server on the external network."""
     c = use_cluster(Machines(3)).up().create_cluster(PAIR, ['n1', 'n2'])
     c.ip('n3', 'addr add 192.0.2.1/24 dev eth1')
     c.ip('c', 'route add 192.0.2.0/24 via 10.0.0.100')
@@ -220,7 +223,8 @@ def test_firewall(use_cluster):
         swapped = re.sub(r'(?<=10\.0\.0\.)[12]', lambda m: str(3 - int(m[0])), config)
         for node, text in ('n1', config), ('n2', swapped):
             c.write(node, '/etc/conntrackd/conntrackd.conf', text)
-            # Otherwise the kernel would adopt the connection even without conntrackd.
+            # Disable the pickup of unknown connections. Otherwise the connection would survive even
+            # without conntrackd.
             c.run(node, 'sysctl net.netfilter.nf_conntrack_tcp_loose=0')
         guide.through('Configure the cluster')
         place(c, 'gateway', 'n1')
@@ -290,7 +294,8 @@ def test_second_link_and_network_changes(pair):
 
 
 def test_ups(packages, pair):
-    # NUT shuts n2 down first, so a missing cluster stop would move the group to n1.
+    # NUT shuts n2 down first. If the cluster were not stopped beforehand, the group would move to
+    # n1.
     place(pair, 'web', 'n2')
     pair.write('n1', '/etc/nut/ups.seq', 'ups.status: OL\nTIMER 1\n')
     with Guide(pair, 'ups.md') as guide:
@@ -423,7 +428,8 @@ def test_postgresql(packages, use_cluster):
     query = 'cd /; runuser -u postgres -- psql -At -c'
     with Guide(c, 'postgresql.md') as guide:
         guide.substitute('apt upgrade', 'apt upgrade --simulate')
-        # The package comes from this machine, so it does not create its default cluster again.
+        # The node inherits the installed package from the host, so installing it does not create
+        # PostgreSQL's default cluster.
         guide.substitute(
             'apt install postgresql',
             'install -d -o postgres -g postgres /{etc,var/lib,var/log}/postgresql\n'

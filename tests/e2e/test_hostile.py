@@ -539,8 +539,8 @@ def test_ports_in_use(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_unsafe_path_permissions(use_cluster):
-    """Write access to files that the daemon trusts would grant root, so the daemon refuses to start
-    and prints the command that fixes the permissions.
+    """A user who can write to files that the daemon trusts could become root. The daemon therefore
+    refuses to start, and prints the command that fixes the permissions.
     """
     c = Cluster()
     use_cluster(c.up(start=False))
@@ -1145,7 +1145,7 @@ def test_membership_flaps_do_not_leak():
 
 def flap_repeatedly(times):
     """Makes a node leave and rejoin `times` times, and checks for leaks. A few flaps run before the
-    measurement begins, because they fill the bounded buffers.
+    measurement begins, so that the fixed-size buffers are already full.
     """
     with use_small_event_ring(Cluster(detection='60ms', extra=NO_QUARANTINE)).up() as c:
         flap_member(c, 8)

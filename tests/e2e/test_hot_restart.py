@@ -141,10 +141,9 @@ def test_services_survive_daemon_restart(use_cluster):
 
 @pytest.mark.slow
 def test_start_program_dies_with_daemon(use_cluster):
-    """The daemon is killed without its children, as happens under systemd, while a start program
-    runs.
-
-    That program must end too, so that it cannot continue after the group has moved.
+    """The daemon is killed while a start program is running. Only the daemon gets the signal, as
+    under systemd. The start program must end too, so that it cannot continue after the group has
+    moved.
     """
     c = make_bpf_cluster()
     c.make_service()
@@ -243,8 +242,8 @@ def test_crash_loop_forces_cold_start(use_cluster):
 
 @pytest.mark.slow
 def test_stopped_node_stays_stopped_on_restart(use_cluster):
-    """A node stopped for maintenance stays stopped when its daemon is killed or upgraded, until it
-    is started by command or holdfastd is restarted normally.
+    """A node stopped for maintenance stays stopped when its daemon is killed or upgraded. It
+    rejoins only after a start command or an ordinary restart of holdfastd.
     """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
@@ -304,8 +303,8 @@ def test_stopped_node_stays_stopped_on_restart(use_cluster):
 
 
 def test_hot_upgrade_without_outage(use_cluster):
-    """Another build takes over while a client is being served. The environment variable NEXT names
-    its program directory; the default is the same build.
+    """The daemon is upgraded to another build while a client is being served. The environment
+    variable NEXT names the program directory of that build. By default the current build is used.
     """
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
@@ -313,8 +312,8 @@ def test_hot_upgrade_without_outage(use_cluster):
     programs, conf = os.environ.get('NEXT', lib.BIN), f'{c.dir}/{owner}/conf'
     with open(conf, encoding='utf-8') as f:
         text = f.read()
-    # The configuration file is edited but not applied. A new daemon that read it would have to
-    # start cold.
+    # Edit the configuration file without applying it. If the new daemon read this file, it would
+    # have to do a cold start.
     with open(conf, 'w', encoding='utf-8') as f:
         f.write(text.replace('10.90.0.200/24', '10.90.0.201/24'))
     edited = c.run_in(owner, f'{programs}/holdfastd', '--hand-over', '--config', conf, check=False)
@@ -365,7 +364,7 @@ def test_hot_upgrade_without_outage(use_cluster):
 
 
 def rename_saved_field(c, node, old, new):
-    """Makes the saved state look as if the running build had another name for a field."""
+    """Renames a field in the saved state, as if a different build had written that state."""
     with open(f'{c.dir}/{node}/run/memory', 'r+b') as f:
         # Read the sizes of the core's state and of the type description from the file header.
         core_size, types_size = struct.unpack('QQ', os.pread(f.fileno(), 16, 24))
@@ -408,7 +407,8 @@ def test_unmappable_state_is_not_resumed(use_cluster):
 
 
 def test_other_state_version(use_cluster):
-    """The saved state has the same fields, but another STATE_VERSION: it is never resumed."""
+    """A saved state with a different STATE_VERSION is never resumed, even if its fields are the
+    same."""
     c = use_cluster(make_bpf_cluster().up())
     owner, w = wait_datapath_ready(c)
     since, reason = w.now(), 'this version of holdfastd cannot resume'

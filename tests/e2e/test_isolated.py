@@ -99,16 +99,16 @@ class IsolatedUnitCluster(VolumeCluster):
 
 
 def test_unit_is_isolated_when_daemon_hangs(use_cluster):
-    """The owner's daemon hangs, so its service cannot be stopped, but the takeover does not wait.
-
-    The old instance is isolated from the network, and is stopped as soon as its daemon resumes.
+    """The owner's daemon hangs and cannot stop its service. The takeover does not wait for that
+    stop, because the old instance is isolated from the network. The old instance is stopped as soon
+    as its daemon resumes.
     """
     group = (
         '( { name = "app"; nodes = [ "n1", "n2" ]; resources = ( %s { type = "systemd"; name = '
         '"service"; unit = "app.service"; isolate_on_quorum_loss = true; } ); } )'
     )
-    # Configure isolation from the start. If a lease was granted before a configuration change, a
-    # takeover waits for it as long as the old configuration requires.
+    # Configure isolation from the start, because the takeover delay of the old configuration would
+    # still apply to leases that were granted before a change.
     c = use_cluster(IsolatedUnitCluster(extra='stall_timeout = "1s";', groups=group % ''))
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')

@@ -68,8 +68,8 @@ def check_no_failure(c, w, since):
 
 @pytest.mark.serial
 def test_switch_outage(use_cluster):
-    """All nodes lose the client link. The group stays, and then serves on the first node whose link
-    returns.
+    """All nodes lose their link to the clients. The group does not move during the outage, and
+    afterwards runs on the first node whose link returns.
     """
     c = use_cluster(make_link_cluster().up())
     owner, w = wait_served(c)
@@ -98,7 +98,8 @@ def test_switch_outage(use_cluster):
 
 @pytest.mark.serial
 def test_flapping_port(use_cluster):
-    """Brief link losses do not move the group. A long one does, without counting as a failure."""
+    """A brief link loss does not move the group. A long link loss moves it, but is not counted as a
+    failure of the group."""
     c = use_cluster(make_link_cluster().up())
     owner, w = wait_served(c)
     since = w.now()
@@ -222,8 +223,8 @@ def test_addresses_flushed(use_cluster):
         run_realtime_shell(c, owner, f'ip addr flush dev eth0; {own_address_commands(c, owner)}')
         wait_reply_ms(c, w, w.now(), 'the address to be restored')
         gaps.append(w.outage_ms(start, w.now()))
-        # Pause, because the daemon attributes removals within 100 ms to the same command
-        # (lib/net/fip.c).
+        # Pause between the flushes, because the daemon treats removals that are less than 100 ms
+        # apart as one (lib/net/fip.c).
         time.sleep(0.25)
     check(
         c.address_owners() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved'
@@ -281,8 +282,8 @@ def test_zero_link_timeout_ignores_link_state(use_cluster):
 
 
 def test_lossy_link_is_reported(use_cluster):
-    """A lossy link passes enough heartbeats to stay up. Neither node at its ends may report
-    "healthy".
+    """A lossy link passes enough heartbeats to stay up. Even so, the nodes at both ends of the link
+    must not report "healthy".
     """
     c = use_cluster(Cluster(links=2, detection='1s').up())
     c.wait_stable()

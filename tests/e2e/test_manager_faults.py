@@ -208,8 +208,8 @@ def make_private_program_dir(c):
 
 
 def test_incompatible_manager_binary(use_cluster):
-    """The daemon keeps using its original manager after the file is replaced with an incompatible
-    one. Without a working manager, commands still take effect.
+    """The manager's executable is replaced with an incompatible version, but the daemon keeps using
+    the original. Commands must also take effect on a node that has no working manager.
     """
     c = use_cluster(Cluster().up(start=False))
     programs = make_private_program_dir(c)

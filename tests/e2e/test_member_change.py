@@ -231,8 +231,8 @@ def test_owner_removed(use_cluster):
 
 
 def test_node_with_two_votes_is_removed_in_steps(use_cluster):
-    """A node has too many votes to be removed in a single step. The command is rejected and does
-    not stop the node.
+    """A node has so many votes that it cannot be removed in a single step. The command is rejected
+    and does not stop the node.
     """
     c = use_cluster(make_supervised_cluster(4))
     old = c.more_of_node

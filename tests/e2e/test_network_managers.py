@@ -30,10 +30,11 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 DAEMONS = '/var/cache/holdfast-test/daemons'  # unpacked by packaging/install-deps
 # The tolerated number of lost pings (one every 10 ms) while the interface has a link.
 MAX_LOST_PINGS = 5
-# If no address changes for this many seconds, no two programs are competing for an address.
+# The test assumes that no programs are competing for an address once the addresses have not changed
+# for this many seconds.
 QUIET_PERIOD_S = 0.3
-# The tolerated number of removals of a floating IP per test step. It includes the removals by which
-# Holdfast reorders the floating IP behind the node's own address.
+# The tolerated number of removals of a floating IP per test step. This includes the removals that
+# Holdfast itself causes when it reorders the floating IP after the node's own address.
 MAX_REMOVALS = 8
 OWN_ADDRESSES = ('10.90.0.1', 'fd90::1')
 ROUTES = (
@@ -102,9 +103,9 @@ class InterfaceLog:
     def taken(self, since, address):
         """Returns whether another program removed the address.
 
-        The kernel also reports a deletion in two cases that are excluded: when it promotes the
-        address to primary, and when Holdfast reorders it behind the node's own address using a
-        temporary /32.
+        The kernel also reports a deletion when it promotes the address to primary, and when
+        Holdfast reorders the addresses with the help of a temporary /32. These two cases are
+        ignored.
         """
         rows = [text for _, text in self.lines(since) if f' {address}/' in text]
         return any(

@@ -42,8 +42,8 @@ class NotifyingCluster(ServiceCluster):
                 told = [json.loads(line) for line in f if line.endswith('\n')]
         except FileNotFoundError:
             return []
-        # The message that ends an incident has the latest wording of its reason, such as "node n1:
-        # ...".
+        # The reason for an incident can change while it lasts. The final message uses the latest
+        # text, such as "node n1: ...".
         ends = {'problem': ' ', 'over': r'\b'}
         return [
             (m['state'], m['node'])
@@ -143,7 +143,8 @@ def test_incident_is_notified_once(use_cluster):
 
 @pytest.mark.parametrize('fault', ['program fails', 'notifier is not running'])
 def test_another_node_sends_the_alert(use_cluster, fault):
-    """The coordinator cannot send alerts, and the disk of the only other node is full."""
+    """An alert is still sent if the coordinator cannot send it and the only other node has a full
+    disk."""
     c = use_cluster(
         NotifyingCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')
     )

@@ -199,7 +199,7 @@ class RedisPair(Redis, PoweredCluster):
 @pytest.mark.slow
 def test_ocf_redis(use_cluster):
     """A cluster of two Redis servers and a witness goes through a move, a partition and a power
-    loss. A stale replica waits for the newer one.
+    loss. A stale replica is not promoted, but waits until the node with the newer data returns.
     """
     c = use_cluster(RedisCluster(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     c.up()
@@ -515,8 +515,8 @@ class Mariadb(DatabaseMixin, Cluster):
 
 @pytest.mark.slow
 def test_ocf_mariadb(use_cluster):
-    """The mariadb agent elects a primary only when none is promoted, and makes a node read-only
-    when it receives an OCF notification.
+    """The mariadb agent elects a primary only when no instance is promoted, and makes a node
+    read-only when it receives an OCF notification.
     """
     c = use_cluster(Mariadb(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     c.up()
@@ -653,7 +653,8 @@ class Postgres(DatabaseMixin, Cluster):
         self.wait_eligible_standby(node)
 
     def reinitialize_replica(self, node):
-        """Reinitializes a previous primary, which the pgsql agent leaves to the administrator."""
+        """Reinitializes a former primary as a standby. The pgsql agent leaves this task to the
+        administrator."""
         shutil.rmtree(f'{self.home(node)}/data')
         self.run_as_postgres(
             'pg_basebackup',
@@ -681,7 +682,7 @@ def test_ocf_pgsql(use_cluster):
     c.in_sync(b)
     c.put('first')
     # On the isolated node, the agent must demote the primary although it cannot reach the cluster,
-    # and must not treat it as the only instance.
+    # and must not treat that primary as the only instance.
     c.block(a)
     c.serving('n3', [b])
     c.until(

@@ -59,7 +59,8 @@ class Writer(threading.Thread):
 
 
 class LoadMixin:
-    """Two database nodes with a writing client, and a witness whose state directory can be filled.
+    """A cluster mixin with two database nodes, a client that keeps writing, and a witness. Tests
+    can make the witness's state directory run out of space.
     """
 
     writer = None
@@ -91,7 +92,8 @@ class LoadMixin:
 
     @contextlib.contextmanager
     def idle(self, standby):
-        """Pauses the client, because a crash may lose the last writes of asynchronous replication.
+        """Pauses the client before a crash, because asynchronous replication may legitimately lose
+        the last writes.
         """
         with self.writer.paused:
             self.until(f'{standby} to have every write', lambda: not self.missing_on(standby))
@@ -106,7 +108,8 @@ class LoadMixin:
         self.until('the client to write', lambda: len(self.writer.acknowledged) > count + 5)
 
     def wait_recorded(self):
-        """Waits for a record of a position that the primary has read after this call."""
+        """Waits until the cluster has recorded a replication position that the primary read after
+        this function was called."""
         seen = set()
         self.until(
             'two new records',
@@ -161,7 +164,8 @@ class LoadedRedis(LoadMixin, RedisCluster):
 
 class LoadedMariadb(LoadMixin, Mariadb):
     CLIENT = ['mariadb', '--no-defaults', '--skip-ssl', '-nsN', '-u', 'app', '-papp', '-h', VIP]
-    WRITE = 'insert into d.numbers values ({}); select 1;\n'  # An error ends the client.
+    # The database client exits on the first error.
+    WRITE = 'insert into d.numbers values ({}); select 1;\n'
     PID_FILE = 'pid'
 
     def initialize(self):
@@ -211,7 +215,8 @@ def switch_and_return_at_once(c, primary, standby):
 
 
 def switch_as_replication_breaks(c, primary, standby):
-    """The move is usually accepted before the fault is known, and the group must then return."""
+    """Moves the group just as replication breaks. The move is usually accepted before the fault is
+    detected, and the group must then return to the old primary."""
     c.break_replication(standby)
     c.until('a write that the standby lacks', lambda: c.missing_on(standby))
     c.try_command('group', 'move', 'app', standby, '--wait')
@@ -347,7 +352,7 @@ def test_redis_snapshot_goes_back_in_time(use_cluster):
     c.wait_recorded()
     crash_primary(c, primary, standby)
     check(c.settle() == (standby, primary), 'the intact replica must take over')
-    # The only intact replica is absent, so the one that went back in time must not be promoted.
+    # The only intact replica is down. The replica that has lost recent writes must not be promoted.
     c.ask(standby, 'save')
     c.lose(primary)
     c.wait_written()
@@ -435,6 +440,6 @@ def test_custom_replication_check(use_cluster):
     c.says(WITNESS, 'printed no valid position')
     set_output('n1', 'position=log:7 link=up')
     c.until('n1 to be in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'])
-    # The primary goes back in time while it runs.
+    # The replication position of the running primary moves backwards.
     set_output('n2', 'position=log:6 link=up')
     c.serving(WITNESS, ['n1'])

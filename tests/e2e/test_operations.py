@@ -684,8 +684,8 @@ def test_concurrent_commands():
 @pytest.mark.root
 @pytest.mark.slow
 def test_commands_outside_cluster(use_cluster):
-    """A node outside the cluster forwards queries and commands to a member. If it reaches none, it
-    reports its local view.
+    """A node that is not a cluster member forwards queries and commands to a member. If no member
+    is reachable, the node reports its local view.
     """
     c = use_cluster(FlagFileCluster(one_group).up())
     owner = c.current('n1', 'web')
@@ -790,7 +790,7 @@ def test_sigterm_on_all_nodes(use_cluster):
     for n in c.names:
         c.signal(n, signal.SIGTERM, tree=False)
     # Wait for longer than an idle daemon would normally take to exit. One node may exit early,
-    # because the others still have quorum without it and it does not yet know that they are exiting
+    # because its vote is not needed for quorum until it learns that the other nodes are exiting
     # too.
 
     def ended():

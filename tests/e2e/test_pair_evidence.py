@@ -192,9 +192,9 @@ add rule bridge faults ingress meta pkttype != { host, other } limit rate over 1
 
 @pytest.mark.slow
 def test_takeover_probes_every_address(use_cluster):
-    """The standby can reach only one address of the owner, as if that were on another VLAN.
-
-    Nine probe cycles do not reach that address, so the takeover itself must probe it (A6).
+    """The standby can reach only one of the owner's addresses, as if that address were on a
+    separate VLAN. The nine regular probe cycles never get to that address, so the takeover itself
+    must probe it (A6).
     """
     groups = [[f'10.90.0.{100 + i}'] for i in range(16)]
     groups[-1].append(VIP6)
@@ -214,8 +214,9 @@ add rule bridge faults egress iifname "pn1-0" oifname "pn2-0" ether type arp dro
 @pytest.mark.slow
 @pytest.mark.parametrize('address', [VIP, VIP6], ids=['ipv4', 'ipv6'])
 def test_replies_are_distinguished_by_mac(use_cluster, address):
-    """Host s first answers with the MAC of the dead owner, as a switch with ARP suppression does,
-    and later with its own. The address on lo cannot be probed, and must not block anything."""
+    """Host s first answers ARP probes with the MAC address of the dead owner, as a switch with ARP
+    suppression does. Later it answers with its own MAC address. The address on lo cannot be probed,
+    and must not block the takeover."""
     c = use_cluster(MultiGroupPair('n1', [address, '192.0.2.1']).up())
     c.wait_ready()
     c.make_host('s')

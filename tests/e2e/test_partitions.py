@@ -39,18 +39,22 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 LINKS = tuple(itertools.permutations((1, 2, 3), 2))  # (1, 2) is the direction from n1 to n2
 MODES = ('lease', 'fence')
-# The shortest outage that a typical client notices, because it is that client's shortest timeout.
-# The test client has real-time priority, so machine load adds little to a measured outage.
+# A typical client does not notice a shorter outage, because none of its timeouts expires. The test
+# client has real-time priority, so machine load adds little to a measured outage.
 NOTICEABLE_OUTAGE_MS = 200
 # Allowance beyond the takeover time that `config check` prints. It is large because dozens of
 # daemons, fence agents and shells share two cores.
 SLACK_MS = 2000
-GIVE_UP_S = 5  # After this additional time, the service counts as down rather than late.
+# If the service is still unavailable after this many more seconds, the test reports it as down
+# instead of late.
+GIVE_UP_S = 5
 # The time within which all nodes must rejoin. One node may still be booting, and then waits for the
 # others.
 REJOIN_TIMEOUT_S = 20
 STEP_S = 0.1
-QUIET_S = 0.8  # More than two detection times, so that a delayed wrong decision would be seen.
+# The observation period. It exceeds two detection times, so that the test also sees a wrong
+# decision that is made late.
+QUIET_S = 0.8
 
 
 class CuttableLinks:
@@ -465,8 +469,8 @@ def flap_until_quarantined(c, node, witness, times=5):
 
 @pytest.mark.parametrize('mode', MODES)
 def test_quarantined_node_is_admitted_when_needed(mode):
-    """The quarantined n2 is admitted when it is needed, and the group fails over. A returning node
-    does not move the group.
+    """The quarantined node n2 is readmitted when its vote is needed, and the group then fails over.
+    The group does not move when another node returns.
     """
     with make_cluster(mode, quarantine=True).up() as c:
         place_group(c, 'n1')

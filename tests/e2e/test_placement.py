@@ -70,8 +70,8 @@ def test_health_check_controls_placement(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 def test_preferred_health_check_never_stops_group(use_cluster):
-    """With "prefer", the group runs where the fewest checks fail, and runs even if all
-    fail."""
+    """With "prefer", the group runs on the node with the fewest failing health checks. It keeps
+    running even if the checks fail on all nodes."""
 
     def monitors(c):
         return [

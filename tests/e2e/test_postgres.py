@@ -29,7 +29,8 @@ def test_postgres_create_and_switchover(use_cluster):
     for node in c.PAIR:
         c.start_unmanaged(node)
     c.ask("CREATE TABLE before AS SELECT 'from before' AS word", 'n1')
-    # A restore leaves this setting behind. WAL replay must not stop at that target.
+    # A point-in-time restore leaves recovery_target_time behind. A standby's WAL replay must not
+    # stop at that time.
     c.ask("ALTER SYSTEM SET recovery_target_time = '2020-01-01'", 'n1')
     refused = c.holdfast(
         'n1', 'postgres', 'create', '--address', f'{VIP}/24', '--standby', 'n2', check=False
@@ -206,8 +207,8 @@ def test_postgres_no_connections(use_cluster):
 
 @pytest.mark.slow
 def test_postgres_partial_wal_record(use_cluster):
-    """The WAL of the previous primary ends in the middle of a record, one segment beyond the end of
-    the WAL of the idle new primary.
+    """The previous primary's WAL ends with a partial record. That record lies one segment beyond
+    the end of the WAL on the new primary, which is idle.
     """
     c = use_cluster(Databases())
     c.set_up()
@@ -361,7 +362,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     # All state directories are lost while both replicas are in sync.
     c.cli('n3', 'group', 'stop', 'db', '--wait')
     with open(f'{c.data("n1")}.holdfast', encoding='ascii') as f:
-        # If the mark is missing, n2 stopped first and is stale.
+        # If the state file does not say "whole", n2 stopped first and is stale.
         same = f.read().startswith('whole')
     for node in c.names:
         c.power_off(node)

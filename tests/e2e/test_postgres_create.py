@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the checks, the undo and the adoption of `holdfast postgres create`
-(docs/design/postgres-admin.md).
+"""Tests `holdfast postgres create`: its preflight checks, its rollback after a failure, and the
+adoption of existing servers (docs/design/postgres-admin.md).
 """
 import contextlib
 import json
@@ -101,7 +101,8 @@ def test_postgres_refuses_privileged_users(use_cluster):
 @pytest.mark.slow
 @pytest.mark.parametrize('running', [False, True])
 def test_postgres_create_finds_custom_directory(use_cluster, running):
-    """The layout is that of `pg_createcluster -d`, with a name that needs escaping."""
+    """The command finds a custom data directory, as `pg_createcluster -d` creates it, even if the
+    directory's name needs escaping."""
     c = use_cluster(Databases()).set_up()
     name = '19" rack'
     for node in c.PAIR:
@@ -116,7 +117,8 @@ def test_postgres_create_finds_custom_directory(use_cluster, running):
 
 @pytest.mark.parametrize('fault', ['start', pytest.param('firewall', marks=pytest.mark.slow)])
 def test_postgres_create_undoes_failure(use_cluster, fault):
-    """The checks cannot predict these failures, which occur after and before the base backup."""
+    """The command rolls back after failures that its preflight checks cannot predict. One failure
+    occurs after the base backup, and one before it."""
     c = use_cluster(Databases()).set_up()
     for node in c.PAIR:
         c.start_unmanaged(node)
@@ -125,7 +127,7 @@ def test_postgres_create_undoes_failure(use_cluster, fault):
     if fault == 'firewall':
         c.run_in('n1', 'nft', BLOCK_PORT + 'reject with tcp reset')
     else:
-        # The base backup brings this setting to n2, which lacks the directory.
+        # The base backup copies this setting to n2, where the directory does not exist.
         c.on('n1', *AS_POSTGRES, 'mkdir', '/run/postgresql/extra')
         c.ask("ALTER SYSTEM SET unix_socket_directories = '/run/postgresql/extra'", 'n1')
 
@@ -169,7 +171,8 @@ def test_postgres_undo_returns_server_to_systemd(use_cluster):
 
 @pytest.mark.slow
 def test_postgres_slow_base_backup_is_no_error(use_cluster):
-    """A past connection error must not count towards the undo while a base backup is running."""
+    """While a slow base backup is running, an earlier connection error must not make the command
+    give up and roll back."""
 
     def standby():
         return next((r for r in c.database('n1')['copies'] if r['server'] == 'n2'), {})

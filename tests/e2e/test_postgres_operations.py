@@ -59,7 +59,7 @@ def wait_no_reason(c, words):
 
 
 def complete_segments(c, count):
-    """Completes WAL segments, and returns their names."""
+    """Makes the server finish `count` WAL segments, and returns their names."""
     names = []
     for _ in range(count):
         c.wait_written()
@@ -75,7 +75,7 @@ def write_wal(c, megabytes):
 
 
 def rebuild_standby(c, node, state):
-    """Makes a standby take a base backup, by changing the state in its state file."""
+    """Forces a standby to take a new base backup, by writing `state` to its state file."""
     c.cli('n3', 'server', 'stop', node, '--wait', '--yes')
     c.wait('its supervisor to exit', lambda: not c.find_processes(node, 'holdfast-keeper'))
     sh('sed', '-i', f's/^[a-z]* /{state} /', f'{c.data(node)}.holdfast')
@@ -175,7 +175,8 @@ def test_postgres_archive_backlog(use_cluster):
     c.boot('n1')
     wait_archived(c, c.settle())
     wait_no_reason(c, 'archiv')
-    # The backlog is older than the standby's base backup, and one of its copies gets lost.
+    # The unarchived segments are older than the standby's base backup, and one copy of a segment is
+    # lost.
     sh('touch', outage)
     copied, lost = complete_segments(c, 2)
     rebuild_standby(c, 'n1', 'copying')
@@ -190,7 +191,7 @@ def test_postgres_archive_backlog(use_cluster):
     c.boot('n2')
     wait_archived(c, c.settle())
     wait_no_reason(c, 'archiv')
-    # The primary restarts in place, and a status file has not survived.
+    # The primary restarts in place and has lost an archive status file.
     sh('touch', outage)
     unmarked = complete_segments(c, 2)[1]
     os.unlink(f'{c.data("n1")}/pg_wal/archive_status/{unmarked}.ready')
@@ -208,7 +209,7 @@ def test_postgres_archive_backlog(use_cluster):
 def test_postgres_slots(use_cluster):
     c = use_cluster(Databases()).set_up()
     create_with(c, 'wal_level = logical')
-    # The slot bridges more WAL than wal_keep_size.
+    # The replication slot retains the WAL that the standby needs, even beyond wal_keep_size.
     control = os.stat(f'{c.data("n2")}/global/pg_control').st_ino
     c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
     write_wal(c, 40)
@@ -219,7 +220,7 @@ def test_postgres_slots(use_cluster):
     c.wait_status_reason('n3', 'logical slot cdc will not survive a failover')
     switch(c)
     c.wait_status_reason('n3', 'on n1: unused replication slot cdc')
-    # No slot may fill the disk.
+    # A replication slot must not retain so much WAL that the disk fills up.
     slots = 'SELECT slot_name FROM pg_replication_slots'
     write_wal(c, 90)
     c.wait('the unused slot to be dropped', lambda: c.ask(slots, 'n1') == ['holdfast_n2'])
@@ -291,7 +292,7 @@ def test_postgres_unlogged_tables(use_cluster):
         'both supervisors to exit',
         lambda: not any(c.find_processes(n, 'holdfast-keeper') for n in c.PAIR),
     )
-    # The last primary is slower to start than the standby.
+    # The former primary takes longer to start than the standby.
     c.send('n2', 'holdfast-exec', signal.SIGSTOP)
     c.cli('n3', 'group', 'start', 'db')
     c.wait('n1 to start', lambda: c.find_processes('n1', 'postgres'))
@@ -303,7 +304,8 @@ def test_postgres_unlogged_tables(use_cluster):
 
 
 def test_postgres_invalid_configuration(use_cluster):
-    """A typo that was never reloaded blocks neither commits nor a restart."""
+    """A typo in a PostgreSQL configuration file that was never reloaded must block neither commits
+    nor a restart."""
     c = use_cluster(Databases()).set_up()
     create_with(c, r"ledger.text = 'it''s a \\ sign'")
     c.settle()
@@ -320,7 +322,8 @@ def test_postgres_invalid_configuration(use_cluster):
 
 
 def test_postgres_busy_switchover(use_cluster):
-    """A query blocks replay for ever, a WAL receiver hangs, and a client waits for a result."""
+    """A switchover succeeds while a query blocks WAL replay indefinitely, a WAL receiver hangs, and
+    a client waits for a result."""
     c = use_cluster(Databases()).set_up()
     create_with(c, 'max_standby_streaming_delay = -1', 'wal_sender_timeout = 0')
     c.ask('SET synchronous_commit = remote_apply; CREATE TABLE report AS SELECT 1')
@@ -393,7 +396,7 @@ def test_postgres_stalled_primary(use_cluster):
     if c.settle() == 'n1':
         switch(c)
     c.check_rows('after all stalls')
-    # Without a standby, killing the primary would gain nothing.
+    # A stalled primary must not be killed if there is no standby that could take over.
     c.cli('n3', 'server', 'stop', 'n1', '--wait', '--yes')
     c.wait('asynchronous commits', lambda: c.ask('SHOW synchronous_standby_names') == [''])
     postmaster = c.postmaster('n2')
@@ -428,7 +431,7 @@ def test_postgres_heavy_checkpoints(use_cluster):
 def test_postgres_rebuild_with_external_directories(use_cluster):
     c = use_cluster(Databases()).set_up()
     data, lib = c.data('n2'), f'{c.dir}/n2/lib'
-    # The parent belongs to root, so the WAL directory cannot be renamed.
+    # The parent directory belongs to root, so the WAL directory cannot be renamed.
     os.mkdir(f'{lib}/disk')
     os.rename(f'{data}/pg_wal', f'{lib}/disk/wal')
     os.symlink('/var/lib/postgresql/disk/wal', f'{data}/pg_wal')
@@ -444,7 +447,7 @@ def test_postgres_rebuild_with_external_directories(use_cluster):
         check(os.path.islink(f'{data}/pg_wal'), 'the separate WAL directory was lost')
     check(glob.glob(f'{lib}/space.kept-*/PG_*/*/*'), 'the old tablespace was not kept')
     check(glob.glob(f'{max(c.kept("n2"))}/pg_wal/0*'), 'the old WAL was not kept')
-    # Unrelated files prevent a rebuild before anything is removed.
+    # If the directory contains unrelated files, the rebuild is refused before it removes anything.
     inside = ['nsenter', '-m', '-t', str(c.agents['n2'].pid)]
     mount_point = f'/var/lib/postgresql/{c.version}/main/dumps'
     make_directory(f'{data}/dumps')

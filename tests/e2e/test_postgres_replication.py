@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests replicas that go back in time, strict mode, quorum commit and the read-only address with
-real PostgreSQL servers (docs/design/postgres.md, U28 to U34).
+"""Tests replicas that lose WAL, strict mode, quorum commit and the read-only address with real
+PostgreSQL servers (docs/design/postgres.md, U28 to U34).
 """
 import contextlib
 import glob
@@ -45,7 +45,8 @@ def crash_server(c, node, place):
 
 
 def checkpoint(c):
-    """Completes the checkpoint that follows a promotion, so that later damage is beyond it."""
+    """Completes the checkpoint that follows a promotion, so that the WAL that a test damages later
+    lies after that checkpoint."""
     c.ask('CHECKPOINT')
 
 
@@ -54,7 +55,8 @@ def set_strict(c):
 
 
 def wait_position_stored(c, node):
-    """Waits for several writes of the node's state file, which happen as the position advances."""
+    """Waits until the node has written its state file several times. The node writes that file
+    whenever the WAL position advances."""
 
     def written_at():
         return max(os.stat(p).st_mtime_ns for p in glob.glob(f'{c.dir}/{node}/state/state*'))
@@ -71,8 +73,8 @@ def wait_commit_rule(c, acks, standbys):
 
 
 def test_primary_with_damaged_wal_is_not_promoted(use_cluster):
-    """The primary restarts, and its replay ends early. The standby, which has all rows, takes
-    over, and the damaged data are kept."""
+    """The primary restarts with damaged WAL, so its replay ends early. The standby has all rows and
+    takes over. The damaged data directory is kept."""
     c = use_cluster(pair())
     checkpoint(c)
     check(c.settle() == 'n1', 'n1 is the primary')
@@ -86,7 +88,8 @@ def test_primary_with_damaged_wal_is_not_promoted(use_cluster):
 
 @pytest.mark.slow
 def test_standby_that_cannot_become_consistent_is_rebuilt(use_cluster):
-    """A clean shutdown raises the standby's minimum recovery point beyond its damaged WAL."""
+    """A standby cannot become consistent, because a clean shutdown has set its minimum recovery
+    point beyond a damaged part of its WAL. The standby must be rebuilt."""
     c = use_cluster(pair())
     checkpoint(c)
     c.settle()
@@ -151,8 +154,9 @@ def test_restored_snapshot_of_the_only_replica(use_cluster):
 
 @pytest.mark.slow
 def test_standby_beyond_the_fork_is_not_overwritten(use_cluster):
-    """The lost commits are newer than the position that the cluster remembers, and the standby is
-    absent at the promotion. When it returns, it keeps its data and reports the loss."""
+    """A replica that has lost commits is promoted while the standby is down. The cluster cannot
+    detect the loss, because the commits are newer than the last recorded position. When the standby
+    returns, it keeps its data and reports the loss."""
     c = use_cluster(Databases())
     c.set_up()
     c.create()
@@ -175,7 +179,8 @@ def test_standby_beyond_the_fork_is_not_overwritten(use_cluster):
 
 @pytest.mark.slow
 def test_reboot_waits_for_standby(use_cluster):
-    """A rolling upgrade reaches the primary while the standby is still starting or stale (G80)."""
+    """In a rolling upgrade, the primary's reboot must wait while the standby is still starting or
+    is stale (G80)."""
     c = use_cluster(pair())
     c.settle()
     c.send('n2', 'postgres', signal.SIGSTOP)
@@ -219,7 +224,7 @@ def test_strict_mode(use_cluster):
 
 @contextlib.contextmanager
 def replicas(count):
-    """Creates a database on two nodes, and adds the others while clients write."""
+    """Creates a database on two nodes, and adds replicas on the other nodes while clients write."""
     with Databases(nodes=count, witnesses=()) as c:
         c.PAIR = tuple(c.names)
         c.set_up()

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.root
 
 
 def change(c, *words):
-    """Returns the nodes that were restarted, in order."""
+    """Changes PostgreSQL settings. Returns the nodes whose servers were restarted, in order."""
     return json.loads(c.holdfast('n3', 'postgres', *words, '--yes', '--json').stdout)['restarted']
 
 

@@ -223,7 +223,8 @@ def routine_switchover(c, node):
 def routine_reboot(c, node):
     """Follows the manual's procedure for a minor upgrade, with a reboot."""
     peer = c.other(node)
-    if c.mode == 'strict':  # The reboot lock is refused, because commits would be suspended.
+    # In strict mode the reboot lock is refused, because commits would block without the standby.
+    if c.mode == 'strict':
         c.cli(peer, 'node', 'stop', node, '--force', '--yes', '--wait')
     else:
         c.cli(peer, 'may', 'reboot', node, '--take', '--wait')
@@ -289,7 +290,9 @@ def run_round(c, step, node, repair_early):
     if measured:
         c.wait_written(since=time.monotonic() + 0.05)
         c.check_rows('before the repair')
-    time.sleep(c.random.random() * 1.5)  # Vary how far the cluster's reaction has progressed.
+    # Wait for a random time, so that the repair happens at different stages of the cluster's
+    # recovery.
+    time.sleep(c.random.random() * 1.5)
     next(phases, None)
     c.settle()
     c.check_rows('after the repair')
@@ -352,7 +355,7 @@ def soak(c, steps, early_repair_share):
 
 @pytest.mark.slow
 def test_postgres_faults(use_cluster):
-    """Runs each step once on a pair."""
+    """Runs each fault and each routine task once on a primary with one standby."""
     soak(use_cluster(SoakCluster('pair', seed=1)).set_up(), STEPS, early_repair_share=0)
 
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fencing through Redfish with real daemons, and its detection by `holdfast setup`."""
+"""Tests fencing through Redfish with real daemons, and the detection of Redfish BMCs by `holdfast
+setup`."""
 import os
 import shutil
 import sys
@@ -42,7 +43,8 @@ def test_failover_with_redfish_fencing(use_cluster):
 @pytest.mark.netns
 @pytest.mark.slow
 def test_swapped_addresses(use_cluster):
-    """Each device has the address and the pin of the other node's BMC. Neither device is used."""
+    """Each fence device is configured with the address and the certificate pin of the other node's
+    BMC. Neither device may be used."""
     c = ClusterWithDmi()
     c.devices = {'bmc-n1': c.redfish('n2'), 'bmc-n2': c.redfish('n1')}
     use_cluster(c.up())
@@ -70,7 +72,7 @@ class MachinesWithBmcs(SetupMachines):
             peers.write(f'{directory}/power', '1\n')
             peers.write(f'{directory}/behaviour', 'honest\n')
             self.run_in('c', 'ip', 'addr', 'add', f'10.0.0.20{number}/24', 'dev', 'eth0')
-            # Without systemd, setup ends when the files are written.
+            # Without systemd, `holdfast setup` exits after it has written the configuration files.
             shutil.rmtree(f'{self.dir}/n{number}.root/run/systemd')
         peers.write(
             f'{ipmi}/lan.conf',

@@ -111,8 +111,8 @@ def test_daemonized_processes_are_tracked(use_cluster):
             for e in c.events('n2', 'resource-offline')
         ),
     )
-    # The service's daemon process would appear, in a session of its own, after the start has timed
-    # out.
+    # The start times out. Unless Holdfast kills the start's processes, the service's daemon appears
+    # afterwards in a new session.
     text = c.config_text('n1')  # only the starts that must fail get a short timeout
     c.apply(text.replace('start_timeout = "20s"', 'start_timeout = "1s"'))
     open(f'{c.dir}/db.late', 'w', encoding='ascii').close()
@@ -137,7 +137,8 @@ exit 0
 @pytest.mark.root
 @pytest.mark.slow
 def test_notify_program_sees_each_change(use_cluster):
-    """The notify program runs for each change, in order. Its failure or hang blocks nothing."""
+    """The notify program runs once for each state change, in order. If the program fails or hangs,
+    the cluster is not blocked."""
 
     def make(c):
         with open(f'{c.dir}/notify', 'w', encoding='ascii') as f:

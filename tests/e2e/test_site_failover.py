@@ -220,7 +220,8 @@ class SitesWithEtcd:
 
     # ---- etcd ----
     def create_certificate(self, authority):
-        """Creates the CA `authority`, and a certificate from it for all etcd members."""
+        """Creates the certificate authority `authority`, and issues one certificate that all etcd
+        members share."""
         at = f'{self.certificates}/{authority}'
         names = ','.join(f'IP:10.{net}.0.241' for net in NETS.values())
         with open(f'{at}.ext', 'w', encoding='ascii') as f:
@@ -442,8 +443,8 @@ def check_stays_active(w, c, lasts, what):
 
 @pytest.mark.slow
 def test_site_without_etcd(use_cluster):
-    """Without etcd, the active site continues on a lease from the peer site, and stops when that
-    lease is lost too.
+    """While etcd is down, the active site keeps running with a lease that the passive site grants.
+    It stops when it loses that lease too.
     """
     # The lease is long because other tests load the CPUs.
     w = use_cluster(
@@ -516,8 +517,8 @@ def test_site_without_etcd(use_cluster):
 def test_site_etcd_cluster_is_replaced(use_cluster):
     """Replaces the etcd cluster in the configuration while one node is off, and changes it back.
 
-    An unreachable etcd is rejected. A reachable one is accepted, and the other site must not become
-    active although the site record in the old etcd is no longer renewed.
+    An unreachable etcd is rejected. A reachable etcd is accepted. The site record in the old etcd
+    is then no longer renewed, but the other site must not become active.
     """
     w = use_cluster(
         SitesWithEtcd('failover = "auto"; failover_after = "12s"; failover_hold = "0s";')
@@ -565,7 +566,7 @@ def test_site_etcd_cluster_is_replaced(use_cluster):
     while time.monotonic() < end and (r := apply(other)).returncode:
         time.sleep(1)
     check(r.returncode == 0, f'another etcd: {r}')
-    # Within this time, the other site would have taken over from a lost site.
+    # Observe for long enough that the other site would take over if it considered this site lost.
     check_stays_active(w, w.here, 20, 'it asks another etcd')
     r = apply(None)
     check(r.returncode == 0, f'the way back: {r}')

@@ -67,8 +67,8 @@ class Site(VolumeCluster):
             ] == ['Established']
 
     def write(self, node, name, data):
-        """Writes data, and waits until an in-sync remote site has it. The fake DRBD replicates with
-        a short delay, unlike the real one.
+        """Writes data, and waits until an in-sync remote site has it. The wait is needed because
+        the fake DRBD, unlike the real one, replicates with a short delay.
         """
         super().write(node, name, data)
         with self.drbd.lock:
@@ -238,8 +238,9 @@ def test_site_replication(use_cluster):
 
 
 def check_forced_switch_asks_peer(p):
-    """Checks a forced switchover on a node that cannot reach the other site while replication still
-    works. The other site must be asked to hand over instead of being overridden.
+    """Forces a switchover from a node that cannot reach the other site, although replication
+    between the sites still works. The cluster must ask the other site to hand over, and must not
+    take the volume by force.
     """
     here, there = p.both
     if there.owner() == 'm1':
@@ -456,8 +457,8 @@ def test_replica_is_usable_after_unpairing(use_cluster):
 
 
 def test_volume_follows_site_role(use_cluster):
-    """The volume of an active-site group follows the site role in a switchover and after the loss
-    of a site (docs/design/sites.md, Z10).
+    """If a group runs only on the active site, its volume moves with the active role, both in a
+    switchover and after the loss of a site (docs/design/sites.md, Z10).
     """
     p = use_cluster(SitePair())
     here, there = add_active_site_service(p)
@@ -537,7 +538,8 @@ def test_incomplete_replica_is_not_used(use_cluster):
     p.deafen()
     p.cut(False)
     there.wait_pair(state='active')
-    time.sleep(2)  # allow time for a wrong takeover from a site that is merely unreachable
+    # Wait, so that the test would notice a wrong takeover from a site that is only unreachable.
+    time.sleep(2)
     check(not there.pair()['source'], 'a site that is there was overruled')
     p.deafen(False)
     there.wait(
@@ -546,7 +548,8 @@ def test_incomplete_replica_is_not_used(use_cluster):
     check(not here.running('app'), 'it runs at both sites')
     check(there.read(there.wait_device(), 'db') == b'one', 'data are lost')
     here.wait('the device to go, which nobody uses any more', lambda: not here.nodes_with_device())
-    # The returning site must be asked to hand over its data, and must not be overridden.
+    # The active site must ask the returning site for its data, and must not take the volume by
+    # force.
     for c in p.both:
         false = [
             e for n in c.names for kind in ('pair-split', 'pair-forced') for e in c.events(n, kind)
@@ -572,8 +575,8 @@ def test_delayed_takeover_asks_returned_site(use_cluster):
     """A site becomes active during a link cut, but its volume takeover must wait for another
     configuration change.
 
-    The other site returns meanwhile, and must be asked for its newer data instead of being
-    overridden (Y7).
+    The other site returns in the meantime. The active site must then ask for the newer data instead
+    of taking the volume by force (Y7).
     """
     p = use_cluster(SitePair())
     here, there = add_active_site_service(p)

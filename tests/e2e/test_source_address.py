@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a node's own address stays the source of its connections, in whatever order addresses
-are removed and added.
+"""Tests that a node's own address remains the source address of its connections, regardless of the
+order in which addresses are removed and added.
 """
 import json
 
@@ -87,8 +87,8 @@ def test_own_address_stays_source(use_cluster):
             # (G27).
             check_lost_requests(c, w, served, 50)
             longest = max(longest, w.outage_ms(start, w.now()))
-            # Holdfast delays the repair after a second removal within 100 ms (G26), so pause to
-            # make the next removal a separate one.
+            # Pause before the next removal. Holdfast would delay the repair if two removals
+            # occurred within 100 ms (G26).
             ended = w.now()
             c.wait('a pause', lambda: w.now() > ended + 150000)
     check(

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the reasons and the exit status of `holdfast status` when a node cannot join, on that node
-and on its peers.
+"""Tests the reasons and the exit status that `holdfast status` reports when a node cannot join. The
+tests run the command on that node and on its peers.
 """
 import os
 import shutil
@@ -61,7 +61,7 @@ def test_wrong_key_name_or_firewall_is_reported(use_cluster):
         'Node n5 answers on the network' in output,
         f'who says that it is off should know that it is not: {output}',
     )
-    # Following the advice fixes the problems.
+    # Fix the problems as the status messages advise.
     sh('cp', f'{c.dir}/key', f'{c.dir}/other')
     os.kill(c.agents['n5'].pid, 1)
     c.hear('n7')
@@ -132,7 +132,9 @@ def test_stale_state_behind_firewall_is_reported(cluster):
     shutil.copytree(f'{c.dir}/n3/state', f'{c.dir}/copy')
     c.start('n3')
     c.wait_stable()
-    stop_daemon(c, 'n3')  # The backup is one start old, so the next start reuses this incarnation.
+    # The backup predates this start of the daemon, so the restored node will reuse this incarnation
+    # number.
+    stop_daemon(c, 'n3')
     replace_state(c, 'n3', f'{c.dir}/copy')
     c.deafen('n3')
     c.start('n3')

@@ -132,7 +132,7 @@ def run_element_workflow(s):
         not s.here.nodes_with_device() and s.there.read(owner, 'db') == b'one', 'other data there'
     )
     wait_active()
-    # The state reported to clients can be a second old.
+    # The state that clients see can be out of date by a second.
     s.there.wait('the copies to be in step', lambda: s.there.is_in_sync(owner))
     s.there.write(owner, 'db', b'two')
 

@@ -111,8 +111,8 @@ class MultipathDisk(DiskCluster):
 
 @pytest.mark.slow
 def test_lost_paths(use_cluster):
-    """Every node reports failed paths. The group waits while no node has a path, and moves if only
-    its owner has none.
+    """Every node reports failed paths. If all nodes lose all paths, the group stays and waits. If
+    only the owner loses them, the group moves.
     """
     c = use_cluster(MultipathDisk())
     c.up()

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that a stop counts only when the kernel confirms it (docs/resource-agents.md)."""
+"""Tests that a stop counts as successful only if the kernel shows that the resource's processes,
+mounts and addresses are gone (docs/resource-agents.md)."""
 import contextlib
 import glob
 import os
@@ -38,8 +39,8 @@ def wait_event(c, node, name, *words):
 
 # ---- Mounts and addresses ----
 
-# Like heartbeat:Filesystem, this agent can overlook its own mount: it does so while the file
-# "blind" exists.
+# While the file "blind" exists, this agent fails to see its own mount. heartbeat:Filesystem can
+# have the same fault.
 AGENT = """#!/bin/sh
 mounted() { [ ! -e DIR/blind ] && mountpoint -q "$OCF_RESKEY_directory"; }
 case $1 in
@@ -73,7 +74,8 @@ class UnreliableAgentCluster(Cluster):
 
 
 def test_leftover_mount_or_address_fails_stop(use_cluster):
-    """A probe, an OCF stop and a script stop wrongly report success (field case ocf-2)."""
+    """Holdfast detects a leftover mount or address when a probe, an OCF stop action or a stop
+    script wrongly reports the resource as stopped (field case ocf-2)."""
     c = UnreliableAgentCluster(witnesses=['n3'])
     write(f'{c.dir}/agents/site/Filesystem', AGENT.replace('DIR', c.dir), 0o755)
     write(f'{c.dir}/script', SCRIPT.replace('DIR', c.dir), 0o755)
@@ -168,7 +170,8 @@ def test_filter_outlasts_the_address(use_cluster):
     c.wait('the next stop', lambda: c.told('app').count((owner, 'stop')) > stops)
     assert not answers()
 
-    # Afterwards the node must be able to reach the address as a client, or to forward to it.
+    # Once the service has stopped, the node must again be able to connect to the address and to
+    # forward packets to it.
     c.repair('app', 'slow-stop')
     c.wait('the filter to be lifted', answers)
 
@@ -437,7 +440,7 @@ def test_under_systemd(use_cluster):
     c.systemctl('kill', '--signal=KILL', *set(c.processes_named('sleep 800').values()))
     c.wait('them to end', lambda: not c.processes_named('sleep 800'))
 
-    # A probe finds the processes of a unit that systemd calls inactive.
+    # A probe finds the processes of a unit that systemd reports as inactive.
     c.systemctl('start', 'sloppy.service')
     c.wait('its process', lambda: c.processes_named('sleep', '7003'))
     c.systemctl('stop', 'sloppy.service')

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests a cluster that mixes this version of Holdfast with the last one that had other heartbeat
-and state file formats.
+"""Tests a cluster that mixes this version of Holdfast with the last version that used different
+heartbeat and state file formats.
 
 The previous version is built once from its commit, in build/former. Alternatively, the environment
 variable FORMER names a directory with its programs.
@@ -60,7 +60,8 @@ def build_previous_version():
 
 
 def restart_with_programs(c, node, programs):
-    """Restarts the node gracefully with other programs, which must accept the existing state."""
+    """Restarts the node gracefully with the programs of another version, which must accept the
+    existing state directory."""
     stop_daemon(c, node)
     c.programs[node] = programs
     c.start(node)
@@ -80,7 +81,8 @@ def test_two_versions(use_cluster):
     _, w = wait_datapath_ready(c)
     start = w.now()
     refused = c.cli('n2', 'node', 'standby', 'n4', check=False)
-    check(refused.returncode == 1 and 'older version' in refused.stderr, refused)  # O9
+    # The command is refused while a node runs an older version (O9).
+    check(refused.returncode == 1 and 'older version' in refused.stderr, refused)
     # A command succeeds only when every node has saved it.
     for command_node, to in (('n1', 'n2'), ('n2', 'n3'), ('n3', 'n1')):
         c.cli(command_node, 'group', 'move', 'web', to, '--wait')
@@ -115,8 +117,8 @@ def test_two_versions(use_cluster):
 
 
 def test_unknown_version(use_cluster):
-    """n3 appears to its peers to run a newer version, and they appear to n3 to run an older one.
-    Each side names the node to upgrade.
+    """n3 and its peers use incompatible versions, with n3 appearing to be the newer one. The status
+    on both sides names the node to upgrade.
     """
     c = use_cluster(lib.Cluster(extra='startup_wait = "1s";').up())
     c.wait_stable()

@@ -164,8 +164,8 @@ def purge_volume(c):
 
 
 def test_purged_node_removed(use_cluster):
-    """A lost node can be removed once its volumes are purged, but not while one of them can still
-    be restored.
+    """A lost node can be removed once its volumes are purged. The removal is refused while a
+    deleted volume on that node could still be restored.
     """
     c = use_cluster(VolumeMoveCluster())
     c.env['INVOCATION_ID'] = 'test'  # systemd sets this variable
@@ -190,8 +190,8 @@ def test_purged_node_removed(use_cluster):
 
 
 def test_purged_node_replaced(use_cluster):
-    """The record of a purged volume is dropped when a machine with empty disks replaces its lost
-    node.
+    """A purged volume had a replica on a lost node. The volume's record is dropped when a machine
+    with empty disks replaces that node.
     """
     c = use_cluster(VolumeMoveCluster())
     lose_replica(c)

@@ -413,8 +413,8 @@ def test_volume_duplicate_snapshot_name(use_cluster):
 def invalidated_job(c, node, method, words, **parameters):
     """Queues a job for volume "db" behind a slow snapshot of volume "other" on `node`.
 
-    The body of the `with` block invalidates the job, which must then fail with `words` before it
-    touches a replica.
+    The body of the `with` block makes the queued job invalid. The job must then fail before it
+    touches a replica, with an error that contains `words`.
     """
     kernel = c.drbd.nodes[node]
     with Varlink(c.socket('n3')) as agent:
@@ -652,8 +652,8 @@ def test_first_volume_is_added_online(use_cluster):
 
 @pytest.mark.slow
 def test_volume_split_brain_is_healed(use_cluster):
-    """Promoting a stale replica causes split brain. It is healed by command once both nodes are
-    members.
+    """Promoting a stale replica causes a split brain. A command resolves the split brain once both
+    nodes are members again.
     """
     c = use_cluster(VolumeCluster())
     owner = create_two_volumes(c)

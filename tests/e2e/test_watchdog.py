@@ -186,8 +186,8 @@ def test_watchdog_is_adopted_after_kill(use_cluster):
 
 @pytest.mark.slow
 def test_watchdog_resets_if_daemon_stays_dead(use_cluster):
-    """With nowayout, a restart after a graceful stop causes no reset. SIGKILL without a restart
-    causes one.
+    """With nowayout, the node is not reset if the daemon is stopped gracefully and restarted. The
+    node is reset if the daemon is killed and not restarted.
     """
     c = use_cluster(WatchdogCluster(options=['nowayout'], hosts=('n1',), seconds=5))
     c.up()
@@ -275,7 +275,8 @@ def test_watchdog_in_use(use_cluster):
 
 @pytest.mark.slow
 def test_watchdog_reset_on_quorum_loss(use_cluster):
-    """With on_quorum_loss = "watchdog-reset", feeding ends even if the groups have stopped."""
+    """With on_quorum_loss = "watchdog-reset", a node without quorum stops feeding its watchdog even
+    if all its groups have stopped."""
     c = use_cluster(WatchdogCluster(loss='watchdog-reset', hosts=('n1',)))
     c.start_and_wait_fed()
     c.block('n1')
@@ -334,7 +335,7 @@ def start_with_open_device(c, node):
 @pytest.mark.slow
 def test_watchdog_inherited(use_cluster):
     """The daemon never closes an inherited watchdog descriptor, and sets the timeout with the first
-    feed. It disarms the watchdog if that is no longer configured.
+    feed. If no watchdog is configured any more, the daemon disarms the device.
     """
     c = use_cluster(WatchdogCluster(hosts=('n1',), seconds=4))
     c.up(start=False)

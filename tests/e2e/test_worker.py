@@ -87,7 +87,8 @@ def check_monitors_work(c):
 
 
 def test_worker_missing(use_cluster):
-    """A missing worker is reported, causes no move, and is used once it is installed."""
+    """If the worker program is missing, that is reported and no group moves. The daemon uses the
+    program as soon as it is installed."""
     c = use_cluster(make_monitored_cluster())
     actions = start_with_group_on_n1(c)
     c.wait(
@@ -145,8 +146,8 @@ def test_worker_without_disk(use_cluster):
     process is restarted.
     """
     c = use_cluster(make_monitored_cluster())
-    # A manager could not be restarted without the file system, and this test needs one for the
-    # monitor results.
+    # Do not inject manager faults. The test needs the manager to read the monitor results, and the
+    # manager cannot be restarted once the file system has failed.
     c.exempt_from_manager_faults = True
     directory, image = f'{c.dir}/bin', f'{c.dir}/image'
     # Mount only in the namespace of n1. Otherwise the nodes of other tests would inherit the mount

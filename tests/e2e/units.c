@@ -201,9 +201,9 @@ static int on_connect(sd_event_source *source, int fd, uint32_t, void *)
 }
 
 /*
- * Polls all connections periodically. libdbus sends its first message together with the end of the
- * authentication. sd-bus has then already buffered that message, but waits for more input before it
- * processes it.
+ * Polls all connections periodically, to avoid a hang. libdbus sends its first message together
+ * with the end of the authentication. sd-bus has then already buffered that message, but waits for
+ * more input before it processes it.
  */
 static int on_poll_timer(sd_event_source *timer, uint64_t now, void *)
 {

@@ -27,8 +27,9 @@ umask
 exit 7
 '''
 
-# Runs its arguments and prints the mounts that they left behind. The mounts are shared, as
-# under systemd, but only within a namespace that concurrent tests cannot change.
+# A script that runs its arguments as a command and prints any mounts that the command leaves
+# behind. Mount propagation is shared, as under systemd, but the script has its own mount namespace,
+# so concurrent tests cannot interfere.
 COMPARE_MOUNTS = '''
 mount --make-rshared / || exit
 before=$(</proc/self/mounts)

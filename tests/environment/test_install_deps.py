@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""packaging/install-deps prints one complete apt line if it cannot install packages."""
+"""Tests that packaging/install-deps prints one complete apt command if it cannot install the
+packages itself."""
 import os
 import subprocess
 

@@ -266,7 +266,8 @@ class Bmc(socketserver.ThreadingTCPServer):
         self.tasks = None  # if set to a list, commands are answered with 202 and a task monitor
         self.task_fails = False
         self.handshake_latency = self.request_latency = 0  # seconds
-        # a hook that may return a reply to send instead of that of answer()
+        # Tests can set this hook. If it returns a reply, that reply is sent instead of the regular
+        # one from answer().
         self.intercept = lambda request: None
         self.requests, self.connections, self.credentials_seen = [], 0, False
         self.lock = threading.RLock()

@@ -42,8 +42,8 @@ def status(state, off=False, quorate=True, members=('n1',), **more):
 
 
 def fenced(seconds):
-    """Returns a function that produces the event list for a node that was fenced `seconds` before
-    the function is called.
+    """Returns a function that builds a fake event list. The list says that the node was fenced
+    `seconds` before that function was called.
     """
     return lambda: {
         'events': [

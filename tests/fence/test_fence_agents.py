@@ -22,7 +22,8 @@ RNG = '/usr/share/cluster/relaxng/metadata.rng'
 # the result within PROMPT seconds. That leaves a wide margin for a loaded machine.
 LONG_TIMEOUTS = dict(power_timeout=60, login_timeout=60)
 PROMPT = 15
-# A power_timeout that is meant to expire, but only after the agent has read the power state.
+# A power_timeout for tests in which the timeout must expire. It is long enough for the agent to
+# read the power state first.
 EXPIRING = 5
 # The agents accept scripts and password files only if root owns them. User ID 0 of a user namespace
 # is sufficient.
@@ -150,7 +151,8 @@ def test_ipmi_actions(bmc):
     bmc.reset()
     expect(agent('ipmi', action='soft', **lan(bmc)), 0, 'Powered OFF')
     assert bmc.lines('orders') == ['shutdown 1']
-    bmc.reset()  # ipmi_sim has no diagnostic interrupt, which the agent must report
+    # ipmi_sim does not support the diagnostic interrupt, and the agent must report that.
+    bmc.reset()
     expect(
         agent('ipmi', action='diag', **lan(bmc)),
         1,
@@ -265,8 +267,8 @@ def test_ipmi_cipher_17(start_peer):
     for bmc.refusal, status in ((b'\xc0', 1), (b'\xd4', 0), (b'\xff', 0), (b'\xc1', 0)):
         assert not expect(agent('ipmi', action='identify', **params), status).out  # 0xc0 means busy
     bmc.power = 1
-    # Suite 17 rejects the login and suite 3 is unsupported. The agent must fail instead of
-    # retrying.
+    # The login fails with cipher suite 17, and the BMC does not support suite 3. The agent must
+    # fail instead of retrying.
     expect(
         agent(
             'ipmi',
@@ -683,8 +685,8 @@ def test_ipmi_password_only_in_locked_memory(bmc, params):
     assert peers.wait_for(lambda: sleeps_without_socket(p.pid)), 'the session was not closed'
     p.send_signal(signal.SIGSTOP)  # the search may take longer than confirm_wait
     try:
-        # Search for fragments of the password too, which registers spilled to the stack would
-        # leave.
+        # Also search for fragments of the password, which could remain where registers were saved
+        # on the stack.
         for part in (b'hF9-zQ-pass', b'hF9-z', b'9-zQ-', b'Q-pass'):
             assert find_in_memory(p.pid, part) == [
                 'anonymous'
@@ -930,7 +932,8 @@ def test_modbus_tolerates_slow_replies(pdu):
 
 
 def test_modbus_connection_refused(pdu):
-    with socket.socket() as reserved:  # bound, so that no other test listens on the port
+    # Keep the port bound, so that no other test can listen on it.
+    with socket.socket() as reserved:
         reserved.bind(('127.0.0.1', 0))
         params = outlets(pdu, ipport=reserved.getsockname()[1])
         expect(agent('modbus', action='off', **params | {'power_timeout': 1}), 1, 'refused')
@@ -938,8 +941,7 @@ def test_modbus_connection_refused(pdu):
 
 
 def test_modbus_rejects_corrupt_replies(pdu, start_peer):
-    """Invalid replies never count as off, whereas the valid reply from which they are derived
-    does."""
+    """The agent accepts a valid "off" reply, but none of the corrupted variants of that reply."""
     good = start_peer(peers.TcpResponder, lambda q: q[:4] + bytes((0, 4, q[6], q[7], 1, 0)))
     expect(agent('modbus', action='status', **outlets(pdu, ipport=good.port)), 2)
 

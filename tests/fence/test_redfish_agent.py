@@ -41,7 +41,8 @@ def bmc(start_bmc):
 
 
 def redfish(bmc, action, env=None, **more):
-    """Runs the agent. Its timeouts are so long that waiting for one of them exceeds PROMPT."""
+    """Runs the agent with long timeouts. If the agent waits for any of them, it takes longer than
+    PROMPT seconds and the test notices."""
     parameters = (
         dict(
             ip=bmc.address,
@@ -240,8 +241,8 @@ def test_several_systems(start_bmc):
 
 
 def test_discovery(bmc):
-    """The agent follows the BMC's links to the system collection and the reset action, and uses
-    ForceOn if that is the BMC's name for On.
+    """The agent finds the system collection and the reset action by following the BMC's links. It
+    sends ForceOn if the BMC offers that instead of On.
     """
     collection = bmc.get(f'{ROOT}/Systems')
     root = bmc.get(ROOT) | {'Systems': {'@odata.id': f'{ROOT}/Hosts'}}
@@ -287,7 +288,8 @@ def test_only_off_counts_as_off(bmc):
     for state, code in (('PoweringOff', 0), ('PoweringOn', 0), ('Paused', 0), (None, 1)):
         bmc.system.script = [state]
         expect(redfish(bmc, 'status'), code)
-    # The first reading precedes the command. Only the last two readings are Off twice in a row.
+    # The agent takes the first reading before it sends the command. The last two readings are the
+    # only consecutive ones that report Off.
     bmc.system.obeys = False
     bmc.system.script = [
         'On',
@@ -385,7 +387,8 @@ def test_command_is_repeated_when_the_power_returns(bmc):
 
 
 def test_starting_bmc_is_not_believed(bmc):
-    """A starting BMC reports Off for a running system until it is ready to execute commands."""
+    """While a BMC is starting, it wrongly reports Off for a running system and rejects commands.
+    The agent must not trust that reading."""
     bmc.system.script = ['Off'] * 3
     intercept(bmc, 'POST', error(503, 'ServiceTemporarilyUnavailable', 'Starting.'), times=2)
     expect(redfish(bmc, 'off'), 0)

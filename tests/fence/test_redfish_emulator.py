@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The Redfish emulator is faithful: three clients that this project did not write can use it."""
+"""Validates the Redfish emulator against three third-party Redfish clients."""
 import importlib.util
 import json
 import shutil

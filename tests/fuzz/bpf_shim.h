@@ -5,8 +5,9 @@
 /*
  * Emulates the kernel for a user-space build of hb/bpf/holdfast.bpf.c: one packet, the two maps,
  * and the BPF helpers. The linear part of the packet (skb->data) is an allocation of exactly its
- * size. It is reallocated by every helper that invalidates packet pointers according to the
- * verifier, so a sanitizer detects every overrun and every stale pointer.
+ * size. The BPF verifier assumes that certain helpers invalidate packet pointers, and each of those
+ * helpers reallocates the packet here. A sanitizer therefore detects every overrun and every stale
+ * pointer.
  */
 
 #define HF_BPF_SHIM 1

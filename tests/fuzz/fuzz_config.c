@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fuzzes the configuration parser. A text is either rejected with a reason, or its printed form is
- * accepted too and prints identically.
+ * Fuzzes the configuration parser. A rejected text must come with a reason. For an accepted text,
+ * printing the configuration and parsing it again must succeed and give the same printed output.
  */
 #include "lib/config/internal.h"
 
@@ -41,7 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	budget = config_format_failover_times(config);
 	assert(print && budget);
 	r = config_load_text("print", print, &second, &report);
-	assert(r == 0); /* a valid configuration prints as a valid one */
+	assert(r == 0); /* the printed form of a valid configuration must load */
 	again = config_print(second);
 	assert(again && strcmp(print, again) == 0 && config->hash == second->hash);
 	(void)config_free(config);

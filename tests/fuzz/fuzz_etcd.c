@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fuzzes the parser of etcd's replies and of the record in etcd that two sites share. Any accepted
- * state must yield a valid next request.
+ * Fuzzes the parser of etcd's replies and of the record in etcd that two sites share. For every
+ * accepted reply, the client must be able to build a valid next request.
  */
 #include "include/ipc/etcd.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fuzzes the parser of the fencing process's output. Parsed fields must be bounded, and "off" must
- * be confirmed only by a line that says so. Also checks that sanitized output of a fence agent is
- * printable and contains no secret.
+ * Fuzzes the parser of the fencing process's output. Parsed fields must be bounded, and a power-off
+ * may count as confirmed only if the line explicitly confirms it. Also checks that sanitized output
+ * of a fence agent is printable and contains no secret.
  */
 #include "fence/run/output.h"
 #include "include/fence.h"

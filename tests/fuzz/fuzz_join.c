@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fuzzes the parsers of the join code that an administrator enters and of a joining machine's
- * description of itself. Accepted input must survive a round trip.
+ * Fuzzes two parsers: for the join code that an administrator enters, and for the description that
+ * a joining machine sends. Accepted input must be unchanged after it is printed and parsed again.
  */
 #include "cli/setup/internal.h"
 

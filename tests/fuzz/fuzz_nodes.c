@@ -22,7 +22,10 @@ const char *__lsan_default_suppressions(void)
 
 static struct config_report report;
 
-/* Loads `text`. Its nodes, apart from NEW_NODE, must be those of `reference`, if that is given. */
+/*
+ * Loads `text`. If `reference` is given, checks that both configurations have the same nodes, apart
+ * from NEW_NODE.
+ */
 static struct config *load_and_compare_nodes(const char *text, const struct config *reference)
 {
 	struct config *config = NULL;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Fuzzes the output of replication checks. A position must survive being stored as text. */
+/*
+ * Fuzzes the parser for the output of replication checks. An accepted replication position must be
+ * unchanged after it is printed and parsed again.
+ */
 #include "agent/resource/ocf/position.h"
 #include "lib/util/cleanup.h"
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* No surrounding text may keep a known secret from being removed (BK2). */
+/*
+ * Fuzzes the removal of secrets from reports. A known secret must be removed whatever text
+ * surrounds it (BK2).
+ */
 #include "include/collect.h"
 
 #include <assert.h>

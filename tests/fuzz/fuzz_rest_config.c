@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fuzzes the API server's configuration parser. A text is either rejected with a reason, or its
- * printed form is accepted too and prints identically.
+ * Fuzzes the API server's configuration parser. A rejected text must come with a reason. For an
+ * accepted text, printing the settings and parsing them again must succeed and give the same
+ * printed output.
  */
 #include "include/config.h"
 #include "rest/config.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Fuzzes the parsers of the keys that pair sites and volumes. If the first byte is odd, the input
- * is hex-encoded first. An accepted key must print exactly as it was read. Also fuzzes the identity
- * by which an unauthenticated peer claims to know a key.
+ * is hex-encoded first. An accepted key must print exactly as it was read. Also fuzzes the key
+ * identity that a peer sends before it is authenticated.
  */
 #include "agent/site/proxy/internal.h"
 #include "lib/util/hex.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Fuzzes a remote site's report about itself and its replicated volumes. Accepted values must be
- * valid in a configuration, and numbers must be small enough for arithmetic.
+ * safe to store in a configuration, and accepted numbers must be too small to cause an overflow.
  */
 #include "agent/api/internal.h"
 #include "agent/manager/config_job.h"

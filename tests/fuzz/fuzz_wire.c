@@ -133,8 +133,8 @@ static void check_round_trip(const struct heartbeat *v, const struct hb_limits *
 
 	n_once = hb_wire_body_encode(v, limits, &cursor, once, sizeof once);
 	/*
-	 * A site request in the format of a version without sites is re-encoded in the newer
-	 * format.
+	 * The result can be longer than the input: a site request in the old wire format is
+	 * re-encoded in the current format.
 	 */
 	assert(n_once > 0 && (n_once <= n || wire_needs_site_format(&v->header)));
 	assert(cursor.part == 0);
@@ -168,8 +168,8 @@ static void decode_and_check(const uint8_t *data, size_t n, const struct hb_limi
 	check_header_ranges(&d.heartbeat.header, limits);
 	check_record_ranges(&d.heartbeat, limits);
 	/*
-	 * If the sender has another number of nodes, only a part of its heartbeat was decoded, so a
-	 * round trip is impossible (J1).
+	 * If the sender is configured with a different number of nodes, only a part of its
+	 * heartbeat was decoded, so a round trip is impossible (J1).
 	 */
 	if (d.heartbeat.header.n_peers == limits->n_nodes)
 		check_round_trip(&d.heartbeat, limits, data + WIRE_HEADER_BYTES,

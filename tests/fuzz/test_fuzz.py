@@ -18,7 +18,8 @@ TARGETS = sorted(
 # These targets mostly wait, for timers and for direct I/O, so they are not `compute` tests.
 WAITING = ('rest_http', 'disk_ext')
 MUTATIONS = int(os.environ.get('MUTATIONS') or 2000)
-QUICK_MUTATIONS = 100  # mutations that `make check` runs; the slow test continues the series
+# The number of mutations that `make check` runs. The slow test continues from there.
+QUICK_MUTATIONS = 100
 
 
 def mutation_ranges():

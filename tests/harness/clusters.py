@@ -22,9 +22,8 @@ monitors = contextlib.ExitStack()
 
 @pytest.fixture
 def use_cluster(request):
-    """Returns a function that enters a cluster's context and leaves it after the test.
-
-    If the test has failed, the cluster prints the end of each node's log.
+    """Returns a function that takes a cluster, enters it as a context manager, and closes it after
+    the test. If the test has failed, the cluster prints the end of each node's log.
     """
     stack = contextlib.ExitStack()
     yield stack.enter_context
@@ -107,7 +106,8 @@ def pytest_runtest_protocol(item, nextitem):
         return None
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     for tries_left in reversed(range(stalls.TRIES)):
-        # output of an earlier attempt must not count as a stall in this one
+        # Discard the output of the previous attempt, so that its stall messages are not attributed
+        # to this attempt.
         item._report_sections.clear()
         since_us = time.monotonic_ns() // 1000
         reports = runtestprotocol(item, log=False, nextitem=nextitem)

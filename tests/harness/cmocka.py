@@ -2,8 +2,8 @@
 """Presents the cases of the cmocka programs as pytest items. See tests/unit/README.md.
 
 Cases are listed from the source, so collection starts no process. The selected cases of a program
-that have the same markers form a batch: its first item runs the program, and each item reports its
-own part of the output.
+that have the same markers form a batch. The first item of a batch runs the program, and each item
+reports its own part of the output.
 """
 import collections
 import contextlib
@@ -78,7 +78,7 @@ def run_program(program, excluded, idle):
                     os.killpg(process.pid, signal.SIGKILL)
         log.seek(0)
         output = log.read()
-    if not excluded:  # save the duration of a full run; tests/quick selects programs by it
+    if not excluded:  # Save the duration of a full run. tests/quick uses it to select programs.
         with contextlib.suppress(OSError), open(f'{program}.ms', 'w', encoding='ascii') as file:
             print(round((time.monotonic() - begin) * 1000), file=file)
     return Run(status, output, *parse_cmocka_output(output))

@@ -102,7 +102,8 @@ def fork_and_supervise(cleanup=lambda: None):
     while True:
         info = signal.sigwaitinfo(awaited)
         if info.si_signo != signal.SIGCHLD:
-            # The terminal (si_code > 0) has already signalled the whole process group.
+            # A signal from the terminal (si_code > 0) has already reached the whole process group,
+            # so it need not be forwarded.
             if info.si_code <= 0:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(child, info.si_signo)

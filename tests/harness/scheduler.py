@@ -103,7 +103,8 @@ class QueueScheduling(LoadScheduling):
         self.queues = {name: collections.deque() for name in QUEUES}
         for (queue, _), batch in batches.items():
             self.queues[queue].append(batch)
-        # serial tests are not sorted, because their order does not affect the total time
+        # The serial queue is not sorted, because the order of its tests does not affect the total
+        # time.
         for name in (COMPUTE, ORDINARY):
             self.queues[name] = collections.deque(
                 sorted(
@@ -142,7 +143,8 @@ class QueueScheduling(LoadScheduling):
         )
 
     def _feed_workers(self):
-        for wanted in (1, 2):  # in two rounds, so that the longest tests go to different workers
+        # Assign tests in two rounds, so that the longest tests go to different workers.
+        for wanted in (1, 2):
             for node, tests in self.node2pending.items():
                 if len(tests) >= wanted or node.shutting_down or node not in self.node2collection:
                     continue

@@ -22,7 +22,8 @@ def paused_ms(since_us):
 
 
 def explaining_pause_ms(output, since_us):
-    """Returns the pause that can explain a failure with this output, or 0 if there is none."""
+    """Returns the length in ms of a machine pause that could have caused the test failure in
+    `output`, or 0 if there was no such pause."""
     starved = re.findall(r'^agents had no processor for (\d+) ms$', output, re.M)
     pause = paused_ms(since_us) + max(map(int, starved), default=0)
     limit = WAIT_PAUSE_LIMIT_MS if 'Failure: waited' in output else MEASUREMENT_PAUSE_LIMIT_MS

@@ -17,7 +17,8 @@ def log(text):
 def set_realtime(now, processes):
     """Turns real-time priority on or off for all threads of `processes`.
 
-    Without it, unrelated load on the host, such as compilers, would dominate the measured time.
+    Without real-time priority, unrelated load on the host, such as compilers, would dominate the
+    measured time.
     """
     policy = os.SCHED_FIFO | os.SCHED_RESET_ON_FORK if now else os.SCHED_OTHER
     for thread in (t for p in processes for t in os.listdir(f'/proc/{p}/task')):

@@ -36,8 +36,8 @@ class SlowClient(Client):
 
 
 def wait(what, condition, seconds=TIMEOUT, interval=1):
-    """Polls `condition` until it holds. A node that does not answer may be rebooting, so that is
-    not an error.
+    """Polls `condition` until it holds. Failures to reach a node are ignored, because the node may
+    be rebooting.
     """
     end = time.monotonic() + seconds
     while time.monotonic() < end:
@@ -144,8 +144,8 @@ class Workload:
         self.first_owner = {group: self.owner(group) for group in self.clients}
 
     def start(self):
-        """Starts the observation and discards the writes of the set-up. Call it once, when the
-        groups are running.
+        """Starts observing the services, and discards the writes that were traced during set-up.
+        Call this once, when the groups are running.
         """
         self.settle()
         self.accepted_writes()
@@ -160,8 +160,8 @@ class Workload:
             wait(f'vm{i} to report a healthy cluster', lambda i=i: healthy(i))
 
     def check_writers(self):
-        """Checks that the nodes wrote to each disk in exactly the order in which the clients saw
-        the service move.
+        """Checks that the sequence of nodes that wrote to each disk equals the sequence of nodes
+        that served the clients.
         """
         writers = self.accepted_writes()
         for group, client in self.clients.items():
@@ -292,8 +292,8 @@ class Workload:
         guest(self.owner('xfs'), 'lvextend -q -l +1 san/data && xfs_growfs /srv/xfs')
 
     def grow_physical_volume(self):
-        """Enlarges the physical volume, so that the new extent lies beyond the end of the LUN as
-        the standby knows it.
+        """Enlarges the physical volume. The standby still sees the old LUN size, so the new extent
+        lies beyond the end of its device.
         """
         lun, _, extents = self.physical_volume()
         device = f'/dev/mapper/lun{lun}'
@@ -347,7 +347,8 @@ class Workload:
         return max(self.clients[group].silence(since) for group in groups)
 
     def lose_path_alone(self, paths):
-        """One node is off, and the other loses each of `paths` in turn. Returns the pauses."""
+        """Powers one node off and cuts each of the other node's `paths` in turn. Returns the
+        durations of the service pauses."""
         owner, pauses = self.owner('ext4'), []
         lab.power(peer(owner), 'off')
         wait(

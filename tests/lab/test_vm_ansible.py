@@ -102,8 +102,8 @@ def run_playbook(book, *variables):
 
 @contextlib.contextmanager
 def pinged(address):
-    """Pings `address`. Yields a list that afterwards holds the start and end of the longest gap in
-    the replies.
+    """Pings `address` during the `with` block. Yields a list that receives the start and end times
+    of the longest gap between replies when the block ends.
     """
     longest, begin = [], time.time()
     with tempfile.TemporaryFile('w+') as output, subprocess.Popen(
@@ -239,7 +239,8 @@ def test_simultaneous_kernel_update():
 
 
 def test_reboots_only_once():
-    """A machine that has booted into its old kernel again does not reboot every night."""
+    """If a machine still runs its old kernel after an automatic reboot, it is not rebooted again
+    every night."""
     before = map_nodes(read_boot_id)
     assert 'KSTA: 3' in guest(2, 'needrestart -b -k'), 'needrestart sees no newer kernel'
     guest(2, 'systemctl start holdfast-reboot')

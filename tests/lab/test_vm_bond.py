@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that the status reports links whose redundancy is lost or only apparent. It uses the
-bonding and 8021q drivers of Debian's kernel.
+"""Tests that the status reports links that have lost their redundancy or only appear to be
+redundant. The tests use the bonding and 8021q drivers of Debian's kernel.
 """
 import json
 import os
@@ -24,7 +24,8 @@ CONFIG = '''cluster = { name = "lab"; };
 agent = { key_file = "/etc/holdfast/key"; };
 nodes = ( { name = "vm1"; links = [ "10.60.0.1", "10.61.0.1" ]; } );
 '''
-# The veth peers stand for switch ports: setting one down takes the carrier from the bond's port.
+# The veth peers act as switch ports. When a peer is set down, the corresponding port of the bond
+# loses its carrier.
 NETWORK = '''set -e
 ip link add bond1 type bond mode active-backup miimon 100
 for i in 0 1; do

@@ -23,7 +23,8 @@ DIRECTORY = '/root/kernel-load'
 
 @pytest.fixture(scope='module', autouse=True)
 def machine(machines):
-    """One machine with the test programs and the libraries that its image may lack."""
+    """Starts one VM, and installs the test programs and any libraries that the VM image may lack.
+    """
     machines.diagnostics = 'uname -r'
     machines.start(1, lambda: None, (), needs_package=False)
     programs = [f'{BUILD}/test/{name}' for name in PROGRAMS]

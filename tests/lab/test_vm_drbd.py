@@ -201,8 +201,8 @@ done) >/dev/null 2>&1 &
 
 
 def test_suspended_volume_can_be_stopped():
-    """A suspended volume can be stopped while the peer uses it. Data that only the old disk has is
-    overwritten (U7).
+    """A volume with suspended I/O can be stopped after the peer has taken it over. Data that exists
+    only on the old primary is overwritten (U7).
     """
     on(
         1,
@@ -268,8 +268,8 @@ dmsetup reload gone --table "0 {SECTORS} error" &&
 
 
 def test_promotion_rules_and_split_brain():
-    """Shows when DRBD allows a promotion, and that it leaves the resolution of a split brain to us
-    (U6).
+    """Shows when DRBD allows a promotion, and that it leaves the resolution of a split brain to
+    Holdfast (U6).
     """
     on(1, 'drbd primary db')
     expect(2, 'drbdsetup primary 7207', 11)
@@ -373,8 +373,8 @@ print(time.monotonic() - begin)'""",
 
 
 def test_former_replica_needs_new_metadata():
-    """A replica that was temporarily replaced and returns with its old metadata is wrongly
-    considered in sync (U17a).
+    """If a replica is replaced and later returns with its old metadata, DRBD wrongly considers it
+    in sync (U17a).
     """
     on(1, 'use; dd if=/dev/urandom of=/dev/mapper/top bs=1M count=58 oflag=direct status=none')
     on(

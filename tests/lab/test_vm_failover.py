@@ -32,7 +32,8 @@ def missing_release(request, machines):
 
 @pytest.fixture(scope='module')
 def clients(machines, missing_release):
-    """A client for each service. Two machines are the nodes, and the third is the iSCSI target."""
+    """Provides a client for each service. Two VMs are the cluster nodes, and the third VM is the
+    iSCSI target."""
     releases = lab.THIS_RELEASE if missing_release else ','.join(RELEASES)
     machines.diagnostics += '; holdfast volume list; drbdsetup status --verbose'
     machines.start(3, set_up, ('san=0', 'data=512M', f'release={releases}'))

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests a PostgreSQL pair on two VMs that fence each other, with the package, Debian's own units,
-and a power cut that loses unflushed data.
+"""Tests a PostgreSQL primary and standby on two VMs that can fence each other. The tests use the
+Holdfast package and Debian's own systemd units. They include a power cut that loses unflushed data.
 """
 import contextlib
 import os
@@ -97,7 +97,8 @@ def check_rows():
 
 
 def test_one_command_creates_pair():
-    """One command turns two PostgreSQL servers that systemd runs into a pair."""
+    """One command turns two standalone PostgreSQL servers, both managed by systemd, into a primary
+    and a standby."""
     wait('both servers', lambda: all('online' in output for output in on_both('pg_lsclusters')))
     guest(1, "cd /; runuser -u postgres -- psql -c 'CREATE TABLE before AS SELECT 1'")
     guest(1, f'holdfast postgres create --address {ADDRESS}/24 --yes')
@@ -116,12 +117,12 @@ def test_switchover():
 
 @pytest.mark.parametrize('repetition', range(int(os.environ.get('POWER_CUTS') or 1)))
 def test_power_cut(repetition):
-    """When the primary loses power, no row is lost, and it returns as the standby."""
+    """No row is lost when the primary loses power. The former primary rejoins as the standby."""
     lost = wait_for_primary()
     lab.power(lost, 'off')
     wait_for_write([f'vm{3 - lost}'])
     check_rows()
-    lab.power(lost, 'on')  # in case fencing has not powered it on
+    lab.power(lost, 'on')  # in case fencing has left the VM off
     assert (
         wait_for_primary() != lost
         and 'active' not in guest(lost, "systemctl is-active 'postgresql@*'", check=False).split()

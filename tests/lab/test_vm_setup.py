@@ -17,9 +17,9 @@ pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.ti
 MACHINES = (1, 2, 3)
 ADDRESS = '10.77.0.100'
 PING_INTERVAL = 0.2  # seconds between pings
-# Longest tolerated outage during a daemon restart, in seconds. A daemon that needs longer than
-# stall_timeout to start briefly loses its groups. Starting normally takes 0.1 s, but 5 s under
-# emulation. tests/e2e/test_hot_restart.py shows without emulation that no reply is lost.
+# Longest tolerated outage during a daemon restart, in seconds. If the daemon takes longer than
+# stall_timeout to start, its groups stop for a short time. Starting normally takes 0.1 s, but 5 s
+# under emulation. tests/e2e/test_hot_restart.py shows without emulation that no reply is lost.
 MAX_RESTART_OUTAGE = 20
 # The DRBD configuration that holdfast-from-pacemaker(7) describes.
 DRBD = '''global { usage-count no; }
@@ -84,7 +84,8 @@ def wait_members(*machines):
 
 
 def join_node(i, command):
-    """Runs `command` on vm1, and joins VM i with the address and code that it prints."""
+    """Runs `command` on vm1, which prints an address and a join code. Uses both to join VM i to the
+    cluster."""
     guest(
         1,
         f"setsid --fork sh -c '{command} >/root/said 2>&1; echo exit $? >>/root/said' >/dev/null "
@@ -250,7 +251,7 @@ modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0''',
     guest(2, 'until drbdadm primary r0; do sleep 0.5; done')
     assert guest(2, 'head -c 5 /dev/drbd0') == 'first', 'what was acknowledged is not there'
     write(2, 'second')
-    lab.power(1, 'on')  # in case Holdfast has not powered it on
+    lab.power(1, 'on')  # in case Holdfast has left the VM off
     wait_members(1, 2, 3)
     guest(2, 'drbdadm down r0')
 

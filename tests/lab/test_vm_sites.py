@@ -175,8 +175,8 @@ def lose_tokyo(mode, more=0):
 
 
 def test_lost_site_in_sync_mode_keeps_all_writes():
-    """When a site loses power in mode Sync, the other site has every acknowledged write, and the
-    first returns as its replica.
+    """When a site loses power in Sync mode, the other site has every acknowledged write. The failed
+    site later rejoins as the replica.
     """
     found, acknowledged = lose_tokyo('Sync')
     assert (

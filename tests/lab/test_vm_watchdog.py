@@ -100,8 +100,8 @@ class ResetListener:
 
 
 def install():
-    """Installs the programs, the unit and a library that the image lacks, so that they survive a
-    reset.
+    """Installs the programs, the systemd unit and a library that the image lacks. The installed
+    files survive a reset of the VM.
     """
     guest('mkdir -p /etc/holdfast /etc/systemd/system')
     library = re.search(

@@ -332,8 +332,8 @@ def verify_service(name, client, since, former):
 
 
 def verify_upgrade_outage(name, client, silence):
-    """Checks that the upgrade's outage was comparable to that of a planned move, which is measured
-    now.
+    """Measures the outage of a planned move, and checks that the outage during the upgrade was
+    comparable.
 
     The margin is wide because emulated machines have irregular timing. Returns a description of the
     violation, or ''.

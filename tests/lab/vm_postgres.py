@@ -12,7 +12,8 @@ min_wal_size = 32MB
 max_wal_size = 64MB
 jit = off
 """
-# Bypasses Debian's wrapper scripts, which take longer to start in the VMs than PostgreSQL itself.
+# This unit bypasses Debian's wrapper scripts, which take longer to start in the VMs than PostgreSQL
+# itself.
 SERVICE = f"""[Service]
 Type=notify
 User=postgres

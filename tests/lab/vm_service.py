@@ -83,7 +83,7 @@ def healthy():
     value.
 
     The other nodes are queried only once the first is healthy, because each query costs an emulated
-    machine almost a second of CPU time that it needs for starting.
+    machine almost a second of CPU time, which would slow down its start.
     """
 
     def good(seen):
@@ -199,7 +199,8 @@ class Client(threading.Thread):
         self.address = address
         self.link = None
         self.stopped = False
-        self.first = time.time_ns() // 10**6  # higher than any number of an earlier client
+        # Start above all numbers that earlier clients have sent.
+        self.first = time.time_ns() // 10**6
         self.acknowledged = []  # (time, node) for each number, starting with `first`
         self.start()
 
@@ -270,7 +271,8 @@ class Database(Client):
     committed.
     """
 
-    PAUSE = 1  # seconds between attempts; PostgreSQL forks for each one, even during recovery
+    # Seconds between connection attempts. PostgreSQL forks for each attempt, even during recovery.
+    PAUSE = 1
 
     def connect(self):
         with socket.create_connection((self.address, 5432), timeout=5) as service:

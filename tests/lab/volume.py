@@ -47,9 +47,8 @@ depends = [ "volume" ]; }}"""
 
 
 def make_volume(cluster, groups, fill):
-    """Creates a volume as an administrator would, while the cluster runs, and then adds `groups`.
-
-    The shell command `fill` populates the new file system at /mnt.
+    """Creates a volume in the running cluster, as an administrator would, and then adds `groups` to
+    the configuration. The shell command `fill` populates the new file system at /mnt.
     """
     for i in NODES:
         guest(

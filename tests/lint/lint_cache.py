@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Finds the files that a result depends on, and stores results under a hash of their contents."""
+"""The cache of lint results. Each result is stored under a hash of the contents of all files that
+it depends on."""
 import collections
 import contextlib
 import functools
@@ -25,7 +26,8 @@ def status_of(path):
 
 @functools.lru_cache(None)
 def snapshot(path):
-    """Returns a file as it was when this run first read it. A missing file has no digest."""
+    """Returns a snapshot of the file, taken when this lint run first read it. The snapshot of a
+    missing file has no digest."""
     status = status_of(path)
     try:
         with open(path, 'rb') as file:
@@ -52,8 +54,9 @@ def closure(path, successors):
 def included_files(path, directories):
     """Returns every file that a preprocessor directive of `path` may name.
 
-    Conditions and the search order are ignored, so the result errs on the large side. It includes
-    missing paths in the repository, because deleting a header affects the files that include it.
+    Conditional compilation and the include search order are ignored, so the result may list too
+    many files. It includes missing paths in the repository, because deleting a header affects the
+    files that include it.
     """
     names = FILE_NAME.findall('\n'.join(DIRECTIVE.findall(snapshot(path).text)))
     paths = {
@@ -69,13 +72,15 @@ def included_files(path, directories):
 
 
 def key_of(settings, paths):
-    """Hashes `settings` and the files. Repository paths are relative, so clones share keys."""
+    """Returns a cache key for `settings` and the files. Paths in the repository are hashed as
+    relative paths, so different checkouts get the same key."""
     files = [f'{path} {snapshot(path).digest}' for path in sorted(paths) if snapshot(path).digest]
     return hashlib.sha256('\n'.join([repr(settings), *files]).encode()).hexdigest()
 
 
 class Cache:
-    """One file for each result. If the directory is not usable, every lookup is a miss."""
+    """Stores each result in a separate file. If the cache directory is not usable, every lookup is
+    a miss."""
 
     def __init__(self):
         home = os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache')

@@ -17,7 +17,8 @@ TOO_STRONG = [
     r'loses its (power or its )?network is no risk',
 ]
 
-# (files, subject, limit): a paragraph that names the subject must also state the limit.
+# Each entry is (files, subject, limitation). In these files, a paragraph that mentions the subject
+# must also state the limitation.
 LIMITS = [
     (r'README\.md', r'\boverload\b|no CPU time', 'stall_timeout'),
     (r'README\.md', r'kernel (stops|enforces)|filter blocks', 'XDP'),

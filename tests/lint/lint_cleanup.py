@@ -61,7 +61,8 @@ class Expander:
         return self.fail(start, 'unbalanced brackets')
 
     def skip(self):
-        """Skips one token or one pair of brackets, which must not affect any cleanup."""
+        """Skips one token or one bracketed expression. The skipped text must contain nothing that
+        affects cleanups."""
         start, self.position = self.position, self.after_brackets(self.position)
         for position in range(start, self.position):
             word = self.words[position]
@@ -191,7 +192,8 @@ class Expander:
 
 
 def expand(text, headers):
-    """Returns `text` with explicit cleanup calls. `headers` holds the text of all it includes."""
+    """Returns `text` with explicit cleanup calls. `headers` holds the text of all headers that
+    `text` includes."""
     aliases = dict(alias for source in (*headers, text) for alias in ALIAS.findall(source))
     if not any(name in text for name in ('_cleanup_', *aliases)):
         return text

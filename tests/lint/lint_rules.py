@@ -132,8 +132,8 @@ def units(paths):
 
 
 def sandbox():
-    """Checks that no systemd unit has a worse security exposure score than its own comment and
-    holdfast-security(7) state.
+    """Checks the security exposure score of each systemd unit. The score must not be worse than the
+    one documented in the unit's comment and in holdfast-security(7).
     """
     manual = 'docs/man/holdfast-security.7'
     for unit in sorted(glob.glob('packaging/*.service')):

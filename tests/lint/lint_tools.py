@@ -24,11 +24,13 @@ FORMAT_VERSION = '14'
 MAX_NODES = 75000
 MAX_NODES_DEEP = 225000
 
-# Matches padding warnings for structures in headers, which are ignored. These structures group
-# their fields by subject, and a hot restart depends on the layout of some.
+# Matches the padding warnings for structures in headers. These warnings are ignored, because the
+# structures group their fields by subject, and because a hot restart depends on the layout of some
+# of them.
 HEADER_PADDING = re.compile(r'\S+\.h:\d+:\d+: warning: Excessive padding in ')
 
-# `findings` is a list of messages. `data` is the output that is cached if there are none.
+# `findings` is a list of messages. `data` is the tool's output, which is cached if there are no
+# findings.
 Result = collections.namedtuple('Result', 'findings data', defaults=[''])
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keeps retired words out of comments, identifiers, messages and Markdown. See docs/glossary.md.
+"""Rejects deprecated terms in comments, identifiers, messages and Markdown. See docs/glossary.md.
 
 A message is a string literal with a space in the product's C code. Other literals are not checked.
 Neither are quotations, code spans, options and file names in a comment or document, because they
@@ -34,7 +34,8 @@ RETIRED = {
     'strangers?': 'unknown peer',
     'worn out': 'failover limit reached',
 }
-# These are refused only in prose, because test helpers and some interfaces still have such names.
+# These words are rejected only in prose, because test helpers and some interfaces still use them as
+# names.
 RETIRED_IN_PROSE = {
     'anew': 'again',
     'clearances?': 'directive',
@@ -48,7 +49,7 @@ RETIRED_IN_PROSE = {
     'regroup(s|ed|ing)?': 'membership change',
     'sleepers?': 'idle node',
 }
-# These are refused only in messages.
+# These words are rejected only in messages.
 RETIRED_IN_MESSAGES = {
     'again and again': 'repeatedly',
     'all the same': 'anyway',

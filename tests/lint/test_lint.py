@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Seeds defects into a small repository, and checks that lint reports them.
+"""Inserts known defects into a small repository, and checks that lint reports them.
 
 Tests that need the packages of `packaging/install-deps lint` are marked slow, because `make check`
 does not install those.

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Checks that the manual is complete, names real commands, and finds the usual terms."""
+"""Checks that the manual is complete, that the commands it mentions exist, and that its search
+finds the common terms."""
 import functools
 import json
 import re
@@ -12,7 +13,7 @@ from lib import BIN, TOP, require_dependency, sh
 
 DOCS = Path(TOP, 'docs')
 PAGES = sorted(DOCS.glob('*.md'))
-# Each term must lead to the page within the first three results.
+# A search for each term must list the given page among the first three results.
 SEARCHES = {
     'floating-ips': ['VIP', 'virtual IP', 'IPv6', 'AWS'],
     'load-balancer': ['haproxy', 'nginx', 'reverse proxy'],
@@ -61,7 +62,8 @@ def help_text(*words):
 
 
 def test_commands_and_options_exist():
-    """Covers the commands that no guide test runs, including those in running text."""
+    """Checks that every command and option in the manual exists. This covers commands that no guide
+    test runs, including those mentioned in prose."""
     assert not help_text('group', 'teleport')
     unknown = []
     for page in PAGES:

@@ -2,7 +2,8 @@
 /*
  * A promotable clone with a replication check (docs/design/clones.md, G71, G72 and G83 to G87).
  * Nodes 0 and 1 have replicas, and node 2 is a witness. A position is the set of writes that a
- * replica has. Replication is a step that need never happen, so replicas can stop silently.
+ * replica has. The model never forces a replication step, so it covers replicas that stop
+ * replicating without an error.
  */
 #ifndef WRITES
 #define WRITES 2
@@ -40,7 +41,9 @@ byte i, stored, durable, seen;
 #define committed (stored >= 2 && durable)
 #endif
 
-/* Sends a new record to the members, and counts where it was stored (G71, G87). */
+/*
+ * Sends a new position record to the members, and counts the nodes that have stored it (G71, G87).
+ */
 inline record(value)
 {
 	newest++;
@@ -58,7 +61,7 @@ inline record(value)
 				outdated[i] = true;
 #endif
 				stored++
-			:: /* It is read-only. */
+			:: /* The state directory is read-only. */
 #ifdef MUTANT_READ_ONLY
 				stored++;
 #endif
@@ -105,7 +108,7 @@ active [2] proctype instance()
 end:	do
 	:: d_step { primary == _pid && writes < WRITES -> data[_pid] = data[_pid] | 1 << writes; writes++ }
 	:: d_step { primary == 1 - _pid && on[_pid] -> data[_pid] = data[primary] }
-	:: atomic { /* the periodic record (G83) */
+	:: atomic { /* The primary records its position periodically (G83). */
 		primary == _pid && current && newest < RECORDS ->
 		record(data[_pid]);
 		promised = (committed -> data[_pid] : promised);
@@ -127,7 +130,7 @@ end:	do
 		try_promotion(_pid);
 		reset_scratch()
 	}
-	:: atomic { /* The instance restarts, and may have gone back in time. */
+	:: atomic { /* The instance restarts, and may lose recent writes. */
 		faults < FAULTS -> faults++;
 		primary = (primary == _pid -> NONE : primary);
 		select(i : 0 .. WRITES);

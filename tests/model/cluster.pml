@@ -30,7 +30,7 @@
 #ifndef ROWS
 #define ROWS 1 /* record writes by a coordinator per view */
 #endif
-#ifdef PAIR /* two nodes without a tiebreaker */
+#ifdef PAIR /* two nodes without a tie-breaker */
 #define FIRST 3
 #else
 #define FIRST ALL
@@ -42,7 +42,8 @@
 #define BIT(i)	 (1 << (i))
 #define HAS(m,i) (((m) >> (i)) & 1)
 #define HOST(i)	 HAS(HOSTS, i)
-#define COORD(m) (HAS(m, 0) -> 0 : (HAS(m, 1) -> 1 : 2)) /* V2: the lowest id */
+/* the member with the lowest ID coordinates (V2) */
+#define COORD(m) (HAS(m, 0) -> 0 : (HAS(m, 1) -> 1 : 2))
 #define OTHER(m) (HAS(m, 0) -> (HAS(m, 1) -> 2 : 1) : 0) /* non-member of a two-node view */
 #define P(i,j)	 ((i) * N + (j))
 #define SAY(text,a,b) printf(text, a, b)
@@ -76,10 +77,15 @@ byte excluded[N * N]; /* highest epoch that i may have accepted without j (L8) *
 byte before[N * N];
 byte restarts;
 #ifdef WORD
-/* State for confirming an absent node as down by its own report that it runs nothing (Q5). */
-byte word[N * N];     /* 1 + j's promise if j last reported no view and no group */
+/*
+ * State for rule Q5: a node outside the view counts as down if the node itself reports that it runs
+ * nothing.
+ */
+/* 1 + the epoch that j has promised, if j last reported having no view and no group */
+byte word[N * N];
 byte included[N * N]; /* highest epoch that i may have accepted with j */
-byte left_out[N];     /* coordinator: the members' highest `included` for the absent node */
+/* On the coordinator: the highest `included` value that any member has for the absent node. */
+byte left_out[N];
 #endif
 #ifdef V7
 byte drew[N]; /* epoch of the last proposal that the node has withdrawn (L8) */
@@ -111,7 +117,7 @@ hidden byte round, pass, highest, kept, lapsed;
 
 /* ---- state reduction: values that no longer matter are normalized ---- */
 
-/* Clears exclusions of i by j that predate the lease of i. */
+/* Clears j's record of having excluded i, if the exclusion is older than the lease of i. */
 inline settle_one(j, i)
 {
 	base = (since[i] -> since[i] : (installed[i] -> installed[i] : promised[i]));
@@ -174,8 +180,8 @@ inline forget_view(j)
 }
 
 /*
- * Discards the heartbeat timestamps of j that peers hold, so that grants based on them no longer
- * count. This happens when j's lease begins or expires, and when j restarts (L7, D1).
+ * Makes the peers discard the heartbeat timestamps of j, so that grants based on those timestamps
+ * no longer count. This happens when j's lease begins or expires, and when j restarts (L7, D1).
  */
 inline forget_stamps(j)
 {
@@ -204,7 +210,9 @@ inline lapse(j)
 	settle_dead(j)
 }
 
-/* True if k, the coordinator of j's accepted view, has abandoned it without installing it (L8). */
+/*
+ * True if coordinator k has abandoned the view that j accepted, and never installed that view (L8).
+ */
 #ifdef MUTANT_L8_NOT_HERE
 #define CAME_TO_NOTHING(j,k) (installed[j] != promised[j])
 #else
@@ -376,7 +384,10 @@ inline other_view(j, i)
 	off[j] = off[j] & ~BIT(i); acked[j] = acked[j] & ~BIT(i)
 }
 
-/* j processes the heartbeat v_... of i. With `takes`, it accepts the view proposed there. */
+/*
+ * Node j processes a heartbeat from node i, which is stored in the v_ variables. If `takes` is set,
+ * j accepts the view that the heartbeat proposes.
+ */
 inline receive(j, i, takes)
 {
 	/* The sender has installed a newer view without j (L6). */
@@ -388,8 +399,8 @@ inline receive(j, i, takes)
 #ifdef WORD
 	word[P(j, i)] = (!v_accepted && v_group == OFF -> v_promised + 1 : 0);
 	/*
-	 * A node without a view raises its promise to the epoch of an installed view that excludes
-	 * it (V7).
+	 * When a node without a view learns that a view was installed without it, the node raises
+	 * its promised epoch to the epoch of that view (V7).
 	 */
 	if
 	:: !accepted[j] && v_accepted && v_installed == v_promised && !HAS(v_accepted, j) &&
@@ -495,8 +506,8 @@ inline receive_late(j, i, takes)
 	v_grant = l_grant; v_clear = l_clear;
 	receive(j, i, takes);
 	/*
-	 * A real grant runs from the time at which the heartbeat was sent (L2). The model counts
-	 * from its arrival, which is the worst case for safety.
+	 * A real grant begins when the heartbeat is sent (L2). In the model, the grant begins when
+	 * the heartbeat arrives, which is the worst case for safety.
 	 */
 	if
 	:: l_stamped -> take_stamp(j, i, l_since)
@@ -508,7 +519,10 @@ inline receive_late(j, i, takes)
 
 /* ---- groups ---- */
 
-/* A node coordinates only while its installed view is its newest promise (N2, N3). */
+/*
+ * A node acts as coordinator only as long as it has promised no epoch newer than its installed view
+ * (N2, N3).
+ */
 #define COORDINATES(j) (accepted[j] && COORD(accepted[j]) == (j) && \
 	installed[j] == promised[j] && told[j] == accepted[j])
 
@@ -537,8 +551,8 @@ inline receive_late(j, i, takes)
 #endif
 
 /*
- * n may become the owner if no other node can run the group and all others know that the record
- * names no owner (G3), or if n already runs the group (G4).
+ * Node n may become the owner in two cases. Either n already runs the group (G4), or no other node
+ * can be running it and all other nodes know that the group has no owner (G3).
  */
 #ifdef MUTANT_NO_ACK
 #define FREE(j,n)  (owner[j] != (n))

@@ -4,9 +4,9 @@
  * U23, U25 and U28 to U30). It follows one commit through any number of failovers and changes of
  * the record, so a WAL position is a single bit: whether the replica has that commit.
  *
- * A standby stops silently by never taking a step. One replica may lose the commit in a restart.
- * A node may be unable to store the record, so an election can find any record since the last one
- * that was safely stored. A deposed primary keeps running, and serves the standbys that follow it.
+ * A standby stops silently by never taking a step. One replica may lose the commit in a restart. A
+ * node may be unable to store the record, so an election may use the last safely stored record or
+ * any later one. A deposed primary keeps running, and serves the standbys that follow it.
  */
 
 #ifndef N
@@ -18,7 +18,7 @@
 #define MAJORITY(s, of) (2 * COUNT((s) & (of)) > COUNT(of))
 
 /* All of these are sets of replicas. */
-byte has;	   /* has the commit */
+byte has;	   /* the replicas that have the commit */
 byte follows = ALL; /* the primary, and the standbys that stream from it */
 byte verified = ALL;
 byte primary = 1;  /* empty while no primary runs */
@@ -30,7 +30,7 @@ bool written, acknowledged;
 bool remembered; /* the cluster's acknowledged position includes the commit */
 bool superseded; /* a replica without the commit was promoted, and has begun another timeline */
 
-/* The rules that mutants break. */
+/* These rules are macros so that mutants can replace them. */
 #define COMMIT_RULE(s) (MAJORITY(s, stored) && MAJORITY(s, reported) && MAJORITY(s, wanted))
 #define CAUGHT_UP(s)   (!(has & primary) || !((s) & ~has))
 #define READ_QUORUM(s) (2 * COUNT((s) & record) >= COUNT(record))
@@ -83,14 +83,18 @@ inline elect()
 	if
 	:: FINAL & me && REACHED && (READ_QUORUM(FINAL & TRUSTED & ~AHEAD) ||
 				     (ALL_REPORTED && READ_QUORUM(FINAL) && !AHEAD)) ->
-		/* The documented limit: the loss is recent, and every intact copy is absent. */
+		/*
+		 * An acknowledged commit may be lost only in the documented case: a replica has
+		 * recently lost the commit, and every replica that still has it is absent.
+		 */
 		assert(!acknowledged || has & me ||
 		       (damaged && !remembered && !(has & present & record)));
 		if
 		:: has & me ->
 			primary = me; follows = me;
 			stored = record; reported = record; wanted = record
-		:: else -> superseded = true /* the old primary must not acknowledge it now */
+		/* From now on, the old primary must not acknowledge the commit. */
+		:: else -> superseded = true
 		fi
 	:: else
 	fi

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of the quorum disk lock (docs/design/disk.md, rules B5 to B9). Each of two sides has a slot
- * on a disk whose reads and writes take arbitrarily long. The lock is valid for L ticks from the
- * moment at which the write that acquired it was submitted.
+ * Spin model of the quorum disk lock (docs/design/disk.md, rules B5 to B9). Each of two sides has a
+ * slot on a disk whose reads and writes take arbitrarily long. A side acquires the lock with a
+ * write. The lock is valid for L ticks from the submission of that write.
  *
  * Only the order of claim numbers is modelled. A new claim is higher than all claims that its side
- * has read. It is therefore the higher one, unless the other side has written since; then either
- * may be higher.
+ * has read. If the other side has written its slot after that read, either claim may be the higher
+ * one.
  */
 #ifndef L
 #define L 2
@@ -81,12 +81,13 @@ proctype side(byte i)
 start:	atomic { above = false; other = false; news = false; age[i] = 0; quiet[i] = 0 }
 #ifndef MUTANT_START
 	/*
-	 * After a start, the side waits until a lock of its previous incarnation no longer matters
-	 * (B9).
+	 * After a restart, the side waits until any lock held by its previous incarnation has
+	 * expired (B9).
 	 */
 	if
 	:: age[i] == WAIT
-	:: left[i] = 0 /* the side has stopped the orphans of its previous incarnation */
+	/* The side has stopped the resources that its previous incarnation left running. */
+	:: left[i] = 0
 	fi;
 #endif
 /* Wait until the other side has no lock, or has not written for the duration of a lock (B6). */

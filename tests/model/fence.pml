@@ -73,7 +73,8 @@ byte order_life[2]; /* incarnation to which the confirmation applies */
 
 /*
  * With LYING, the device with which i fences the peer may be connected to nothing, and then always
- * reads "off". A single change of settings causes this. `verified` is stored on i's disk.
+ * reads "off". This fault is introduced by a change of the device's settings, which happens at most
+ * once. `verified` is stored on i's disk.
  */
 bit lies[2], verified[2], changed;
 
@@ -201,7 +202,10 @@ inline merge(j, i)
 	fi
 }
 
-/* j receives a heartbeat of i. `rows`: it includes the records. `takes`: j accepts its view. */
+/*
+ * Node j receives a heartbeat from node i. `rows` says whether the heartbeat includes the records,
+ * and `takes` whether j accepts the proposed view.
+ */
 inline hear(j, i, takes, rows)
 {
 	if
@@ -308,8 +312,8 @@ inline is_off(i, n)
 
 /*
  * Epochs come in blocks of 8, and each epoch jump enters a new block. A later jump gets a higher
- * block, as with a correct clock. With MUTANT_JUMP_CLOCKLESS, a node takes its next own block based
- * on local knowledge only.
+ * block, as with a correct clock. With MUTANT_JUMP_CLOCKLESS, a node chooses the block without a
+ * clock, using only the epochs that it knows.
  */
 #define BLOCK	   8
 #define NEXT(e)	   (((e) / BLOCK + 1) * BLOCK)

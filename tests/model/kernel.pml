@@ -35,7 +35,8 @@
 #define HAS(m,i)  (((m) >> (i)) & 1)
 #define MAX(a,b)  ((a) > (b) -> (a) : (b))
 #define LESS(t)	  ((t) -> (t) - 1 : 0)
-#ifdef FIRST /* the lowest ID coordinates (V2): A is the first node, or else the last */
+/* The lowest ID coordinates (V2). A has the lowest ID with FIRST, and otherwise the highest. */
+#ifdef FIRST
 #define COORD(m) (HAS(m, A) -> A : 0)
 #else
 #define COORD(m) (HAS(m, 0) -> 0 : 1)
@@ -44,7 +45,11 @@
 
 /* State of every core. The accepted view is (promised, accepted); accepted is 0 if it has none. */
 byte promised[3], accepted[3];
-byte told[3]; /* coordinator: members that accepted its view; installed when all have */
+/*
+ * On the coordinator: the members that have accepted its view. The view is installed once all
+ * members have accepted it.
+ */
+byte told[3];
 
 /* State of A's core. */
 byte installed, since, lease; /* view epoch; lease epoch (L8); ticks until the lease expires */
@@ -54,7 +59,8 @@ byte todo;
 #define BEGIN 2
 #define END   3
 /*
- * A map update consists of two stores, in either order. This is the one already done; 0: neither.
+ * A map update consists of two stores, in either order. This variable names the store that is
+ * already done, or is 0 if neither is.
  */
 byte half;
 /*
@@ -88,11 +94,14 @@ byte at[2]; /* the daemon's next action */
 #define START_NOW   4
 byte given[2];		      /* ticks until the node's grants to A have certainly expired (L4) */
 byte excluded[2];	      /* highest epoch that the node has accepted without A (L8) */
-/* For A's newest heartbeat: the ticks that remain of a grant based on it, and its lease epoch. */
+/*
+ * The remaining ticks of a grant based on A's newest heartbeat, and the lease epoch in that
+ * heartbeat.
+ */
 byte stamp[2], stamp_epoch[2];
 /*
- * For the newest token from A's kernel: the ticks that remain of a grant based on it, and its lease
- * epoch.
+ * The remaining ticks of a grant based on the newest token from A's kernel, and the lease epoch in
+ * that token.
  */
 byte token[2], token_epoch[2];
 #ifdef MUTANT_START_KEEPS
@@ -104,7 +113,10 @@ bit restarted[2];
 /* State of the granters' kernels. */
 byte deleg[2]; /* 0: no delegation; otherwise 1 + grant_excluded (K8) */
 byte granted_at[2]; /* ticks until the kernel's last delegated grant expires */
-/* A probe of A inside a granter's kernel, which may be preempted while processing it. */
+/*
+ * The state of a probe from A that a granter's kernel is processing. The kernel may be preempted
+ * during that work.
+ */
 byte p_state, p_at, p_left, p_epoch;
 #define CHECKED 1
 #define NOTED	2
@@ -149,7 +161,7 @@ hidden byte round, kept, highest, k;
 #define DELEGATED(b,e) (deleg[b] && (e) && (e) >= deleg[b] - 1)
 #endif
 
-/* State reduction: clears timestamps and tokens that can never be granted. */
+/* Clears timestamps and tokens that can no longer lead to a grant. This reduces the state space. */
 inline settle(b)
 {
 	if
@@ -176,14 +188,14 @@ inline forget_late()
 #endif
 }
 
-/* Earlier timestamps no longer count (L7, D1). */
+/* Discards A's earlier heartbeat timestamps, so that no grant can be based on them (L7, D1). */
 inline forget_stamps()
 {
 	stamp[0] = 0; stamp[1] = 0; stamp_epoch[0] = 0; stamp_epoch[1] = 0;
 	forget_probe()
 }
 
-/* Earlier tokens no longer count (K1). */
+/* Starts a new lease generation, which invalidates all earlier tokens (K1). */
 inline next_generation()
 {
 /* Dropping old tokens is a precaution on which safety does not depend; see README.md. */
@@ -205,8 +217,8 @@ inline lapse()
 }
 
 /*
- * Reads the kernel's lease state and handles an expired lease. This begins every step of the core
- * (K7, T3).
+ * Reads the kernel's lease state and handles an expired lease. Every step of the core does this
+ * first (K7, T3).
  */
 inline look()
 {
@@ -230,8 +242,8 @@ inline look()
 }
 
 /*
- * Schedules a map update if the core's lease differs from the kernel's. This ends every step of the
- * core.
+ * Schedules a map update if the core's lease differs from the kernel's. Every step of the core does
+ * this last.
  */
 inline leave()
 {
@@ -263,7 +275,10 @@ inline same_view(b)
 
 #define OFFERS(j,i) (HAS(accepted[i], j) && COORD(accepted[i]) == (i) && promised[i] > promised[j])
 
-/* A receives the newest heartbeat of b. With `takes`, it accepts the view proposed there. */
+/*
+ * Node A receives the newest heartbeat from b. If `takes` is set, A accepts the view that the
+ * heartbeat proposes.
+ */
 inline hear(b, takes)
 {
 	look();
@@ -568,7 +583,10 @@ inline begin()
 	:: d_step { at[b] == 0 && GRANTS(b) && token[b] ->                                     \
 		given[b] = MAX(given[b], token[b]); take_grant(token[b]);                      \
 		SAY("%d probes A's kernel, which has %d\n", b, k_lease) }
-/* During heartbeat offload, the prober grants a full lease from now on an older token (K22). */
+/*
+ * During heartbeat offload, the prober uses an older token but grants a full lease, counted from
+ * the current time (K22).
+ */
 #ifdef MUTANT_AGED_RECEIPT
 #define COUNTED(b) token[b]
 #else

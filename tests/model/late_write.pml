@@ -24,7 +24,7 @@ byte state[N];	/* state of the disk resource, as the daemon reports it */
 bool absent[N]; /* the daemon does not act, and its lease has expired */
 bool mounted[N];
 bool queued[N]; /* writes in the page cache, in multipath or in the SCSI layer */
-bool stale[N];	/* another node has mounted the disk since this one did */
+bool stale[N];	/* another node has mounted the disk after this node */
 bool no_path[N];
 byte holder = NONE; /* the reservation holder, which is the only registered node (E1) */
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of the cluster's record of a volume (docs/design/volumes.md, rules U4a and U11). The record
- * is recommitted in each view. It holds one flag (`word`), on which a node acts once enough nodes
- * have it. A crashed node loses its memory, and some nodes also lose their disks.
+ * Spin model of the cluster's record of a volume (docs/design/volumes.md, rules U4a and U11). The
+ * record is recommitted in each view. The record holds one flag (`word`). A node acts on the flag
+ * once enough nodes have received it. A crashed node loses its memory, and some nodes also lose
+ * their disks.
  *
  * View formation is covered by fence.pml and cluster.pml. Here a view needs a majority, or half of
  * the votes if the other nodes are off and have shared a view with the proposer.
@@ -30,7 +31,8 @@ byte with[N];  /* nodes whose records this node has seen in this incarnation (X4
 /* The value of `with` when this node last knew the volume's current record. */
 byte sure[N];
 /*
- * The node may have lost the records from before this epoch. 0: none are lost; NEVER: any may be.
+ * The node may have lost the records from before this epoch. The value 0 means that no records are
+ * lost, and NEVER that any record may be lost.
  */
 byte lost[N];
 #define NEVER 255
@@ -50,7 +52,7 @@ byte synced = 1, known = 1;
 bool known_word;
 bool acted;
 
-/* The rules that mutants break. */
+/* These rules are macros so that mutants can replace them. */
 #define KEPT(k, m) ((k) == (m) || MANY(k) || (HALF(k) && (m) == ALL))
 #define TOLD(k, m) ((k) == (m))
 #define STOOD	   (stood && newest >= stood)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of two sites, one of them active, that share a record in etcd (docs/design/sites.md, Z1 to
- * Z6). A site's write takes effect at any time or never, and its reply arrives at any time or
- * never. A site lease (`right`) lasts L ticks from the moment at which the write that acquired it
- * was sent. A waiting site counts one tick more, to allow for clock drift. All daemons of a site
+ * Spin model of two sites, one of them active, that share a record in etcd (docs/design/sites.md,
+ * Z1 to Z6). A site's write takes effect at any time or never, and its reply arrives at any time or
+ * never. A site lease (`right`) is acquired with a write, and lasts L ticks from the sending of
+ * that write. A waiting site counts one tick more, to allow for clock drift. All daemons of a site
  * may crash at any moment, while its groups keep running until its lease expires. Site 0 has a
  * second member, which learns of the site's role and leases arbitrarily late and also renews the
  * etcd record.
@@ -29,7 +29,8 @@
 #define NOBODY 3
 
 mtype = { passive, takes, acts, leaves };
-mtype = { none, flies, late, done }; /* state of a write; `late`: its reply is no longer awaited */
+/* The state of a write. `late` means that the sender no longer waits for the reply. */
+mtype = { none, flies, late, done };
 
 /* The record in etcd. */
 byte term = 1;
@@ -83,7 +84,7 @@ byte pledge[2]; /* by site: ticks during which the site must not become active *
 #define MINE(n) (NEWEST(n) && (HOLDS(n) || (who == SITE(n) && (FREE || (writer == n && term == s[n].term)))))
 
 /*
- * A site must not take over while a site lease that it has granted to the other site may be valid
+ * A site that has granted a lease to the other site must not take over until that lease has expired
  * (Z12).
  */
 #define MAY_TAKE(n) (!pledge[n])
@@ -203,7 +204,10 @@ proctype site(bit i)
 end:	do
 	:: atomic { lives(i) }
 
-	/* The site adopts the role that a newer term in etcd gives it (Z5). */
+	/*
+	 * The site finds a newer term in etcd and adopts the role that the record assigns to it
+	 * (Z5).
+	 */
 	:: atomic { term > s[i].term && MAY_FOLLOW(i) -> d_step {
 		s[i].term = term; s[i].undo = false; s[i].kept = false;
 		if

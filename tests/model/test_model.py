@@ -334,6 +334,7 @@ def test_mutant_is_found(name, definitions):
     report = search.verify()
     steps = search.counterexample()
     print(steps)
-    # Any other error, such as a deadlock, does not show that an invariant detects the mutant.
+    # Require an assertion failure. Another kind of error, such as a deadlock, would not prove that
+    # an invariant detects the mutant.
     if 'assertion violated' not in report or not steps:
         search.fail('the search found no violated invariant', '')

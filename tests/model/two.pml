@@ -17,15 +17,15 @@
 #define FAULTS 4
 #endif
 /*
- * Packet loss is arbitrary, but is assumed not to single out address probes. Between two replies of
- * the owner, there are at most LUCK rounds in which the probe's reply is lost while the control
- * ping succeeds. Rule A5 gives the probability that this assumption fails.
+ * Packet loss is arbitrary, but the model assumes that it does not affect only the address probes.
+ * Between two replies of the owner, there are at most LUCK rounds in which the probe's reply is
+ * lost while the control ping succeeds. Rule A5 gives the probability that this assumption fails.
  */
 #define LUCK   2
 #define ROUNDS (LUCK + 1)
 #define LIMIT  1 /* broadcasts per tick that a rate-limiting switch forwards */
 #ifdef MUTANT_BUDGET
-#define PROBES 2 /* one for each group; only one of the groups is modelled */
+#define PROBES 2 /* probes per round, one per group; only one group is modelled */
 #else
 #define PROBES 1
 #endif
@@ -44,14 +44,16 @@ bool on[2];	      /* the address is configured */
 byte lease[2];	      /* ticks until the lease expires and the kernel blocks the address */
 byte silent[2];	      /* ticks without a heartbeat from the peer */
 byte unserved[2];     /* ticks in which the node's address probes got no reply */
-byte valid[2];	      /* ticks of `unserved` in which the control ping was answered */
+/* the ticks counted in `unserved` in which the arbiter answered the control ping */
+byte valid[2];
 byte luck[2];	      /* rounds counted so far against the limit LUCK */
 bool late[2];	      /* a delayed reply to the node's probe is in flight */
 bool left[2];	      /* the peer's last heartbeat announced a stop (A3) */
 bool mark[2];	      /* the node has recorded its graceful stop on disk (A12) */
-bool queued[2];	      /* a heartbeat that names this node as the owner is stuck in its queue */
+/* a heartbeat that names this node as the owner is delayed in a network queue */
+bool queued[2];
 bool outdated[2];     /* the peer has started the group since the heartbeat was queued */
-byte newer;	      /* node with the newer record: the last to take over (A4) */
+byte newer;	      /* the node that took over last, and so has the newer record (A4) */
 byte none;	      /* ticks in which no node served the address */
 byte faults, quiet;   /* quiet: ticks since the last fault */
 bool claim[2];	      /* the node has announced that it will take over */

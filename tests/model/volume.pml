@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of which replica of a volume may be promoted (docs/design/volumes.md, rules U3 to U8). It has
- * two replicas, the DRBD link between them, and the cluster's record of the in-sync replicas.
- * cluster.pml covers the durability of records and the uniqueness of the coordinator, so here the
- * record is a single variable that nodes see with a delay. Nothing is required of a previous owner:
- * its daemon may freeze forever while its kernel keeps running.
+ * Spin model of which replica of a volume may be promoted (docs/design/volumes.md, rules U3 to U8).
+ * It has two replicas, the DRBD link between them, and the cluster's record of the in-sync
+ * replicas. cluster.pml covers the durability of records and the uniqueness of the coordinator, so
+ * here the record is a single variable that nodes see with a delay. The model assumes no
+ * cooperation from a previous owner: its daemon may freeze forever while its kernel keeps running.
  */
 
 #define BIT(x) (1 << (x))
@@ -22,29 +22,33 @@ byte owner;	     /* the node to which the group is assigned */
 #define SAME   2 /* a write is acknowledged when both replicas have it */
 byte link = SAME;
 bool primary[2];
-bool alone[2]; /* acknowledges writes without the peer; otherwise CUT suspends I/O */
+/*
+ * The replica acknowledges writes without its peer. If this is false, a broken link suspends I/O.
+ */
+bool alone[2];
 bool good[2];  /* the replica's metadata marks it as consistent and not outdated */
 bool ahead[2]; /* the replica's generation IDs show writes without the peer */
 bool has[2];   /* ground truth: the replica has every acknowledged write */
 #define OFF    1
 #define BOOTED 2
 /*
- * Whether the node has lost power since the replicas were last connected: OFF until it rejoins,
- * then BOOTED.
+ * Tracks a power loss since the replicas were last connected. The value is OFF until the node
+ * rejoins, and BOOTED afterwards.
  */
 byte anew[2];
 
-/* A daemon's report on the volume, and its progress. */
+/* Each daemon's report of the in-sync replicas, and how far that report has propagated. */
 byte word[2];	/* in-sync replicas according to the owner; 0: no report */
 byte heard[2];	/* the report as received by the coordinator */
 bool newest[2]; /* `heard` is the newest report */
 bool in_row[2]; /* the record reflects the newest report */
 /*
- * Whether the daemon has seen the record confirm a report: 1 for its newest report, 2 for an older
- * one.
+ * Which of its reports the daemon has seen confirmed in the cluster's record: 1 means the newest
+ * report, and 2 an older one.
  */
 byte leave[2];
-bool solo[2];	/* about to be promoted standalone, so it does not connect */
+/* The replica is about to be promoted standalone, so it does not connect to its peer. */
+bool solo[2];
 byte before[2]; /* the record before the standalone promotion began */
 
 #define ACKNOWLEDGES(x) (primary[x] && (alone[x] || link == SAME))
@@ -77,7 +81,7 @@ inline cut()
 	link = CUT
 }
 
-/* The rules that mutants break. */
+/* These rules are macros so that mutants can replace them. */
 #define MAY(x)	  (leave[x] == 1)
 #define NOBODY(x) (!anew[x] || !primary[1 - (x)])
 #define UNUSED	  (!primary[0] && !primary[1])
@@ -88,7 +92,10 @@ inline cut()
 #define WHOLE(x)  good[x]
 #define OWNS(x)	  (owner == x)
 #define SHRUNK(x) MAY(x)
-/* The record names only x, but x has written nothing alone, so the peer is in sync too. */
+/*
+ * True if the record lists only x as in sync although the peer is in sync too, because x has
+ * written nothing without the peer.
+ */
 #define FOR_NOTHING(x) (current == BIT(x) && !ahead[x] && good[x] && !primary[x] && link == CUT)
 #ifdef MUTANT_NOTHING
 #undef FOR_NOTHING
@@ -136,8 +143,8 @@ proctype side(byte i)
 		link = CUT; good[o] = false; alone[i] = true; ahead[i] = true; SOUND
 	   }
 	/*
-	 * The replicas connect (U8). If neither is ahead, the last primary is the resync source,
-	 * and the model lets that be either one.
+	 * The replicas connect (U8). If neither is ahead, the last primary is the resync source.
+	 * The model does not track the last primary and allows either replica.
 	 */
 	:: d_step {
 		link == CUT && !primary[o] && !solo[0] && !solo[1] && !ahead[o] && good[i] &&
@@ -194,7 +201,8 @@ proctype side(byte i)
 	:: d_step { /* power loss */
 		primary[i] = false; alone[i] = false; link = CUT; anew[i] = OFF; forget(i); SOUND
 	   }
-	:: d_step { /* the node rejoins, which voids earlier reports that it is in sync */
+	/* The node rejoins. Earlier reports that its replica is in sync become invalid. */
+	:: d_step {
 		anew[i] == OFF -> anew[i] = BOOTED;
 		if
 		:: heard[o] & BIT(i) -> heard[o] = 0; newest[o] = false

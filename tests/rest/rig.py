@@ -132,8 +132,8 @@ def monitors(_):
 
 
 class ApiServerMixin:
-    """Adds what API servers need to a cluster: user accounts on the nodes and a network namespace
-    for clients.
+    """A cluster mixin for tests of the API server. It adds user accounts on the nodes and a network
+    namespace for clients.
     """
 
     def __init__(self, *args, **kw):
@@ -195,7 +195,8 @@ class ApiServerMixin:
             os.close(new)
 
     def close(self):
-        self.enter(self.home)  # the cleanup kills every process that is still in the namespace
+        # Leave the namespace first, because the cleanup kills every process that is still in it.
+        self.enter(self.home)
         super().close()
 
 
@@ -218,7 +219,8 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
 
     # ---- users ----
     def change_file(self, node, name, old, new):
-        """Edits an account file in place, because it is mounted on the node."""
+        """Edits an account file in place. The file cannot be replaced, because it is mounted on the
+        node."""
         with open(f'{self.etc(node)}/{name}', 'r+', encoding='utf-8') as f:
             text = f.read().replace(old, new)
             f.seek(0)

@@ -21,8 +21,8 @@ pytestmark = pytest.mark.root
 RULES = os.path.join(lib.TOP, 'packaging/prometheus/holdfast.rules.yml')
 STEP_S = 15
 STAGE_MIN = 12
-# The minutes into a stage at which alerts are checked: once for immediate alerts, and once for
-# those with a long delay.
+# The times at which alerts are checked, in minutes from the start of a stage. The first check
+# covers the immediate alerts, and the second those with a long delay.
 CHECK_MINUTES = (3, 11)
 
 

@@ -136,8 +136,8 @@ def test_connection_limit(r):
 
 @pytest.mark.slow
 def test_event_stream_limit_per_user(r):
-    """A user may have eight event streams. A closed stream frees its slot long before the server
-    would notice the close by sending a keep-alive comment.
+    """A user may have eight event streams. When a client closes a stream, the server frees the slot
+    promptly, without waiting until its next keep-alive message fails.
     """
     ask = rig.request_head('GET', f'{V1}events', 'user', 'Accept: text/event-stream') + b'\r\n'
 
@@ -163,8 +163,8 @@ def test_event_stream_limit_per_user(r):
 
 @pytest.mark.slow
 def test_one_source_cannot_take_all_connections(r):
-    """One source address that takes all connections, idle or with wrong passwords, cannot lock out
-    other sources.
+    """One client address occupies all connections, either by leaving them idle or by sending wrong
+    passwords. Clients at other addresses must still be served.
     """
     r.add_sources('10.0.0.249')
     with r.gateway(connections=8) as g:
@@ -189,7 +189,8 @@ def test_unauthenticated_clients(r):
                 with contextlib.ExitStack() as stack:
                     for n in range(CONNECTIONS + 2 * OVERFLOW_SLOTS):
                         stack.enter_context(g.raw(first(n), source=sources[n % few]))
-                    for source in (*sources[:3], None):  # also from the attackers' addresses
+                    # the valid user also connects from the attackers' addresses
+                    for source in (*sources[:3], None):
                         expect(g.get('cluster', source=source), 200)
     report(f'{len(sources)} sources, each user served')
 
@@ -253,7 +254,7 @@ def test_tls_handshakes_do_not_block_clients(r):
             took.append(time.monotonic() - start)
             time.sleep(0.005)
         median = statistics.median(took) * 1000
-        # If the handshakes blocked the server, a reply would wait in the same queue as they do.
+        # If handshakes blocked the server, a reply would take about as long as a queued handshake.
         handshake = 2000 * len(begun) / max(1, sum(b.result() for b in begun))
         check(
             median < max(30, handshake / 2),

@@ -29,7 +29,7 @@ EXAMPLES = [  # command as printed in the documentation, expected reply, expecte
     (f'curl -X GET {AT}/is_active"', 'passive', 418),
     (f'curl -X POST --location {AT}/promote"', 'active', 200),
     (f'curl -X POST --location {AT}/promote"', 'active', 200),
-    # The documentation shows the path of promote for this example.
+    # The documentation mistakenly shows the path /promote in this example.
     (f'curl -X POST --location {AT}/demote"', 'passive', 200),
     (f'curl -X GET --location {AT}/status"', 'passive', 200),
 ]

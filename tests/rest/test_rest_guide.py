@@ -33,8 +33,8 @@ MONITORS = [
     }
 ]
 
-# Each entry is a command as printed in the guide, and its reply without "result". A list stands for
-# any number of such elements.
+# Each entry is a command as printed in the guide, and its reply without "result". A list in the
+# reply matches any number of elements with the same structure.
 READ = [
     (
         'curl -u user:password http://10.0.0.1:29009/api/v1/cluster',

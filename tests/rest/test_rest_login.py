@@ -14,8 +14,8 @@ pytestmark = pytest.mark.root
 
 @pytest.mark.slow
 def test_wrong_passwords_cause_lockout(r):
-    """Five wrong passwords lock out this user from this source, even with the right password, and
-    affect no other login.
+    """After five wrong passwords, the user cannot log in from that address, even with the right
+    password. Other users and addresses are not affected.
     """
     r.add_sources('10.0.0.250')
     with r.gateway(lockout_time='20s') as g:
@@ -66,8 +66,8 @@ def test_failure_count_survives_reload(r):
 
 @pytest.mark.slow
 def test_unknown_user_is_not_locked_out(r):
-    """Attempts for a user that the system temporarily does not know do not count towards the
-    lockout.
+    """Login attempts do not count towards a lockout while the user account is temporarily unknown
+    to the system.
     """
     with r.gateway(lockout_failures=2) as g:
         r.rename_user(g.node, 'nomad', 'nobody-else')
@@ -113,8 +113,8 @@ def test_login_cache(r):
 
 @pytest.mark.slow
 def test_changed_password(r):
-    """An old password works only until the cached login expires, and its expiry does not count as a
-    failed attempt.
+    """After a password change, the old password works only until the cached login expires. That
+    expiry does not count as a failed login attempt.
     """
     with r.gateway(login_cache='1s', lockout_failures=2) as g:
         expect(g.get('cluster', user='fickle'), 200)

@@ -242,7 +242,8 @@ ADDED_IN_VERSION = {  # the requests that each API version introduced
 
 @pytest.mark.slow
 def test_older_api_version_hides_later_paths(r):
-    """With an older api_version, later paths and fields do not exist."""
+    """If api_version is set to an older version, the paths and fields of newer versions are hidden.
+    """
     r.script(f'{r.dir}/scripts/true', 'true\n')
     for version in range(4):
         with r.gateway(api_version=f'1.{version}') as g, g.client() as c:
@@ -325,8 +326,8 @@ def test_rejected_operations(r):
 
 @pytest.mark.slow
 def test_concurrent_operations(r):
-    """Of two operations on one object, even on different nodes, only one is accepted until it
-    completes.
+    """While an operation on an object is in progress, a second operation on that object is
+    rejected, even if it is sent to a different node.
     """
     r.tidy()
     for path, slow in (

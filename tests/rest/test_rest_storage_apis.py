@@ -294,7 +294,7 @@ def check_site_failover(pair):
 
 
 def check_repeated_takeover(pair):
-    """Repeating a takeover does not switch the volume back."""
+    """Checks that a repeated takeover request does not switch the volume back to the other site."""
     pair.call(
         'remote', 'CompleteClusterPairing', {KEY: pair.call('local', 'StartClusterPairing')[KEY]}
     )
@@ -525,8 +525,8 @@ def check_manager_errors(pair):
 
 
 def sessions(pair):
-    """A user may have 16 sessions, each valid until it ends. An invalid remote token creates no
-    pairing.
+    """A user may have 16 sessions, and each stays valid until it is ended. A pairing request with
+    an invalid token for the remote site is rejected.
     """
     base = '/v1/objects'
     made = [pair.ask('local', 'POST', f'{base}/sessions') for _ in range(17)]

@@ -307,7 +307,8 @@ def check_node_loss(r, b):
 
 
 def check_overview(r, b):
-    """The first section shows which node has which address, on a phone too."""
+    """Checks that the first section of the web UI shows which node has which address, even on a
+    phone-sized screen."""
     assert b.texts('main h2')[:2] == ['Groups', 'Nodes']
     resource = next(x for x in r.status('server2')['resources'] if x['name'] == 'fip2')
     assert resource['provides'].startswith('10.')
@@ -356,7 +357,8 @@ def check_event_filters(r, b):
 
 
 def check_no_quorum(r, b):
-    """The last of three nodes shows its own view, and keeps updating it."""
+    """Checks that the web UI of the only surviving node shows that node's local view, and keeps
+    updating it without quorum."""
     lost = ('server1', 'server3')
     b.do('await look()')
     b.log_in(r.main['server2'], 'user')
@@ -522,7 +524,7 @@ def check_hostile_input(r, b):
 
 
 def measure_open_pages_cost(r):
-    """Many open pages cost the daemon almost no CPU time."""
+    """Checks that many open browser tabs add almost nothing to the daemon's CPU time."""
     with r.gateway() as g:
         head = (
             rig.request_head('GET', f'{rig.V1}status', 'user', 'Accept: text/event-stream')

@@ -216,7 +216,8 @@ class Site:
         return self.job('VolumeSnapshot', v)
 
     def VolumeSnapshots(self, volume=None, own=False):
-        """Returns the snapshots. The queried node has no replica, so no other method reports them.
+        """Returns the snapshots. They appear in no other reply, because the fake daemon acts as a
+        node without a replica.
         """
         return {
             'missing': [],

@@ -259,8 +259,8 @@ static uint64_t max_double_owner_us(const struct schedule *s)
 }
 
 /*
- * Returns the additional time for which two owners are tolerated. It covers the cases in which the
- * only node that knows of the conflict does not act at once (A8).
+ * Returns the additional time for which a group may have two owners. The time is needed when only
+ * one node knows of the conflict and that node does not act at once (A8).
  */
 static uint64_t conflict_grace_us(const struct world *w)
 {
@@ -271,15 +271,16 @@ static uint64_t conflict_grace_us(const struct world *w)
 	if (recent_ping_loss_percent(w, 0) >= PAIR_LOSSY_PERCENT ||
 	    recent_ping_loss_percent(w, 1) >= PAIR_LOSSY_PERCENT)
 		return PAIR_ROUNDS_MAX * pair_probe_interval_us(s->config.timeout_us);
-	for (size_t i = 0; i < s->n_faults; i++) /* after a pause, heartbeats look delayed */
+	/* After a machine was paused, the heartbeats that it receives appear to be delayed. */
+	for (size_t i = 0; i < s->n_faults; i++)
 		if (s->faults[i].type == FAULT_PAUSE && s->faults[i].at_us < w->now)
 			return s->config.lease_us + 2 * s->config.interval_us;
 	return 0;
 }
 
 /*
- * Returns the worst-case duration of the address probes before a takeover. In that case the peer
- * has just replied, and the groups of both nodes need all probe rounds.
+ * Returns the worst-case duration of the address probes before a takeover. In the worst case, the
+ * peer has just replied, and the groups of both nodes need all probe rounds.
  */
 uint64_t sim_arbiter_max_probing_us(const struct schedule *s)
 {
@@ -324,8 +325,8 @@ static bool is_conflict_detectable(const struct world *w)
 }
 
 /*
- * Returns whether the partition has healed so recently that the peer cannot know it yet. Either
- * node may then give up a group (A8).
+ * Returns whether the partition has healed so recently that the peer cannot have noticed yet.
+ * Either node may then give up a group (A8).
  */
 static bool has_just_healed(const struct world *w)
 {
@@ -362,8 +363,8 @@ static void check_takeover_delay(struct world *w, unsigned int group, node_mask 
 }
 
 /*
- * Returns whether a node leaves gracefully in this schedule. After that, the other node does not
- * need the arbiter (A3).
+ * Returns whether a node leaves gracefully in this schedule. After a graceful leave, the remaining
+ * node does not need the arbiter (A3).
  */
 static bool schedule_has_leave(const struct schedule *s)
 {
@@ -391,7 +392,9 @@ bool sim_arbiter_is_awaited(const struct world *w, const struct node *n)
 static void check_isolated_node_stops(struct world *w, const struct node *n)
 {
 	const struct node *other = &w->node[1 - n->id];
-	/* The peer's kernel keeps granting while its daemon is not running (K8). */
+	/*
+	 * The peer's kernel keeps granting the lease even if the peer's daemon is not running (K8).
+	 */
 	bool peer_grants = (other->core && !node_is_stalled(other)) || (w->s->probes && other->up);
 	bool together = peer_grants && !w->net.cut[0][1][0] && !w->net.cut[1][0][0];
 	uint64_t *since = &w->arbiter.isolated_since[n->id];
@@ -468,8 +471,8 @@ void sim_arbiter_check_owners(struct world *w)
 }
 
 /*
- * Returns whether the node may still be in its start-up wait. That is also the case shortly after a
- * stall, because the wait is measured on the node's own clock.
+ * Returns whether the node may still be in its start-up wait. The wait is measured on the node's
+ * own clock, so it may also still be running shortly after a stall.
  */
 static bool is_node_starting(const struct world *w, const struct node *n)
 {
@@ -482,8 +485,8 @@ static bool is_node_starting(const struct world *w, const struct node *n)
 
 /*
  * Returns whether the node could serve a group: its daemon has been running for long enough and
- * reaches the arbiter. A node defers to a starting peer if it receives the peer's heartbeats but
- * the peer does not receive its own.
+ * reaches the arbiter. A node defers to a starting peer if heartbeats pass only from the peer to
+ * the node.
  */
 static bool could_node_serve(const struct world *w, const struct node *n)
 {

@@ -14,7 +14,7 @@
 #define PAIR_SIZE	     2
 #define ARBITER_GROUPS_MAX   40
 #define ARBITER_GROUPS_USUAL 3
-/* node ID that stands for the arbiter as the end of a path */
+/* The pseudo node ID of the arbiter, for use as a packet's sender or receiver. */
 #define ARBITER_ENDPOINT PAIR_SIZE
 
 enum port_direction { PORT_INBOUND = 1, PORT_OUTBOUND = 2 };
@@ -33,7 +33,7 @@ struct sim_address_probe {
 	uint64_t started_at, ends_at;
 };
 
-/* State of one direction of an impaired switch port. Each fault has its own. */
+/* State of one direction of an impaired switch port. Each fault has a separate state. */
 struct sim_port_state {
 	uint64_t burst_until, busy_until;
 	unsigned int queued;
@@ -48,11 +48,12 @@ struct sim_arbiter {
 	uint8_t cut_frames[PAIR_SIZE][PAIR_SIZE];
 	uint8_t cut_arbiter[PAIR_SIZE];
 	struct sim_address_probe address_probe[PAIR_SIZE][ARBITER_GROUPS_MAX];
-	/* since when both nodes serve the group on one segment, or NEVER */
+	/* By group: the time since which both nodes have served it on one segment, or NEVER. */
 	uint64_t both_since[ARBITER_GROUPS_MAX];
 	/* By group: for how long rule A8 permits the current double ownership. */
 	uint64_t excused_us[ARBITER_GROUPS_MAX];
-	uint64_t none_since[ARBITER_GROUPS_MAX]; /* since when no node serves the group, or NEVER */
+	/* By group: the time since which no node has served it, or NEVER. */
+	uint64_t none_since[ARBITER_GROUPS_MAX];
 	/*
 	 * By group and node: when the node last served the group while its peer could observe that.
 	 */
@@ -61,7 +62,7 @@ struct sim_arbiter {
 	uint64_t healed_at;
 	/* By group: the node that must keep the group after a partition has healed. */
 	node_mask must_continue[ARBITER_GROUPS_MAX];
-	/* since when the node reaches neither its peer nor the arbiter */
+	/* By node: the time at which it lost contact with both its peer and the arbiter. */
 	uint64_t isolated_since[PAIR_SIZE];
 	uint64_t arbiter_changed_at, frames_changed_at;
 	uint64_t changed_at; /* last change of any node or of the network */
@@ -85,7 +86,7 @@ void sim_arbiter_on_topology_change(struct world *w);
 void sim_arbiter_on_fault_end(struct world *w);
 void sim_arbiter_check_stop(struct world *w, const struct node *n, unsigned int resource);
 void sim_arbiter_on_daemon_exit(struct world *w, const struct node *n);
-/* Returns whether both daemons run and the view is stable, so that the arbiter does not matter. */
+/* Returns whether both daemons run and the view is stable. The arbiter then has no influence. */
 bool sim_arbiter_both_nodes_up(const struct world *w);
 /*
  * Sends a ping to the arbiter. `operation` is 0 for a periodic ping; otherwise it identifies a

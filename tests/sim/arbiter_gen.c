@@ -109,7 +109,8 @@ static void add_random_node_fault(struct schedule *s, uint64_t at, struct rng *r
 }
 
 /*
- * Returns how long a set of cuts lasts, which is long enough for all of its consequences to occur.
+ * Returns how long a set of link cuts stays in place. The duration is long enough for the cluster
+ * to finish reacting to the cuts.
  */
 static uint64_t phase_duration_us(const struct schedule *s)
 {
@@ -137,8 +138,8 @@ static void gen_fault_phases(struct schedule *s, uint64_t at, struct rng *rng)
 }
 
 /*
- * Generates the two nodes and their timing. Short timeouts are excluded, because the rate limit on
- * pings to the arbiter would not sustain a lease.
+ * Generates the two nodes and their timing. Short timeouts are excluded, because pings to the
+ * arbiter are rate-limited and could not renew a short lease in time.
  */
 static void gen_node_pair(struct schedule *s, struct rng *rng)
 {
@@ -240,7 +241,7 @@ static void gen_impaired_port_scenario(struct schedule *s, uint64_t at, struct r
 
 /*
  * Generates a scenario in which heartbeats are filtered and the network switch limits broadcasts. A
- * limit below the combined broadcast rate of both nodes can starve one of them, which then depends
+ * limit below the combined broadcast rate of both nodes can starve one node. That node then depends
  * on its unicast probes.
  */
 static void gen_broadcast_limit_scenario(struct schedule *s, uint64_t at, struct rng *rng)

@@ -89,9 +89,7 @@ uint64_t sim_bpf_lease_expiry(const struct node *n)
 
 	if (until == 0)
 		return 0;
-	/*
-	 * The lease ends at the latest grant expiry up to which a quorum of grants is still valid.
-	 */
+	/* Find the latest time at which a quorum of grants is still valid. The lease ends then. */
 	for (uint32_t i = 0; i < n->config.n_nodes; i++) {
 		uint64_t at = lease_get_grant_expiry(s, i);
 
@@ -114,8 +112,8 @@ void sim_bpf_on_heartbeat_sent(struct world *w, struct node *n, uint64_t sequenc
 	s->progress = sequence;
 	s->progress_at = local_now_us(w, n);
 	/*
-	 * The incarnation may be announced only once it is on disk. That is the case by the time of
-	 * the first heartbeat (P1).
+	 * A node may announce its incarnation only after writing it to disk. The write has
+	 * completed by the time of the first heartbeat (P1).
 	 */
 	core_get_self_info(n->core, HA_TIME_ZERO, &self);
 	s->incarnation = self.incarnation;

@@ -17,7 +17,8 @@ struct node;
 struct rng;
 
 /*
- * The UDP transport's state for the probes to one peer on one link. It is reset with each daemon.
+ * The UDP transport's state for the probes to one peer on one link. It is reset whenever the daemon
+ * restarts.
  */
 struct probe_path {
 	/* stamps of the last probe and reply, in microseconds */
@@ -42,8 +43,8 @@ struct sim_bpf {
 	bool wakeup_pending;
 	uint64_t probed_at
 		/*
-		 * time of the last probe by each peer, as in hb/bpf/wakeup_timer.h; reset with each
-		 * daemon
+		 * The time of each peer's last probe, as in hb/bpf/wakeup_timer.h. It is reset
+		 * whenever the daemon restarts.
 		 */
 		[NODES_MAX];
 	struct probe_path path[NODES_MAX][SIM_LINKS_MAX];
@@ -73,7 +74,10 @@ void sim_bpf_drain_probes(struct world *w, struct node *n); /* call when a pause
 void sim_bpf_drain_replies(struct world *w, struct node *n);
 void sim_bpf_on_daemon_exit(struct node *n);
 bool sim_bpf_has_lease(const struct world *w, const struct node *n);
-/* Returns the local time at which the lease ends without further grants, or 0 if there is none. */
+/*
+ * Returns the local time at which the lease will end if no further grants arrive, or 0 if the node
+ * has no lease.
+ */
 uint64_t sim_bpf_lease_expiry(const struct node *n);
 
 /* A recorded probe, for replay attacks. tests/sim/probe.c implements the functions below. */

@@ -2,7 +2,8 @@
 /*
  * Simulates the links over which clients reach a node's floating IPs (G16, G26). A network switch
  * fails for some or all nodes, links flap, and some stay down. The core learns of every change at
- * once, which is harsher than in the real daemon, where a grace period applies.
+ * once. The test is therefore harsher than production, where the daemon first waits for a grace
+ * period.
  */
 #include "tests/sim/world.h"
 

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* event number that means "reconcile" instead of a step */
+/* A special operation number: the event requests a reconciliation and does not complete a step. */
 #define RECONCILE_OP CLONE_OPERATION_FLAG
 
 void schedule_add_clones(struct schedule *s)

@@ -71,7 +71,10 @@ static unsigned int convert_set(const struct world *w, unsigned int self, unsign
 	return result;
 }
 
-/* The supervisor's time constants are scaled, so that its second equals the cluster's timeout. */
+/*
+ * Returns the time on the supervisor's clock. The clock is scaled so that one second on it
+ * corresponds to the cluster's heartbeat timeout.
+ */
 static ha_time get_supervisor_time(const struct world *w)
 {
 	return (ha_time){1 + w->now * USEC_PER_SEC / w->s->config.timeout_us};
@@ -267,7 +270,10 @@ static void send_report(struct world *w, struct node *n, struct sim_server *s)
 	}
 	if (s->primary && s->state.has_report)
 		r->in_sync = node_bit(n->id) | convert_set(w, n->id, s->state.in_sync, true);
-	/* A position that is published late leaves more to the comparison of the replicas. */
+	/*
+	 * Publishing the acknowledged position late makes a failover depend more on the comparison
+	 * of the replicas.
+	 */
 	if (s->primary && last.promoted)
 		r->acknowledged = last.acknowledged;
 	if (s->primary && s->state.acknowledged_lsn && !w->faults_over && chance(w, 10))

@@ -30,16 +30,21 @@ struct sim_branch {
 struct sim_server {
 	struct sim_wal wal;
 	bool running, primary, diverged, has_position;
-	node_mask source;      /* the node that it streams from */
-	uint64_t silent_until; /* It stays connected, but accepts no WAL. */
+	node_mask source; /* the node from which this server streams WAL */
+	/* Until this time, the standby stays connected but accepts no WAL. */
+	uint64_t silent_until;
 	struct log_position caught_up_at;
 	struct primary_state state;
-	/* The last directive that has reached the supervisor, and the core's knowledge with it. */
+	/*
+	 * The last directive that the supervisor has received, and the state that the core sent
+	 * along.
+	 */
 	struct replica_directive directive;
 	node_mask members, in_record, unusable;
 	bool stale;
 	bool may_promote; /* The server has not restarted since the core began its promotion. */
-	bool may_lose_commits; /* That promotion is forced, or beyond the documented limits. */
+	/* The promotion was forced, or the faults exceed what the documentation guarantees. */
+	bool may_lose_commits;
 	struct replica_report report;
 };
 
@@ -48,7 +53,7 @@ struct sim_database {
 	struct sim_branch branch[SIM_BRANCHES_MAX];
 	uint32_t n_branches;
 	struct sim_wal acknowledged;
-	node_mask damaged; /* the replica that has gone back in time, until it has caught up */
+	node_mask damaged; /* the replica that has lost WAL and has not caught up yet */
 };
 
 bool sim_has_database(const struct world *w);
@@ -62,9 +67,14 @@ void sim_database_on_resource_start(struct world *w, const struct node *n, unsig
 bool sim_database_promote(struct world *w, const struct node *n);
 /* Stops the server. It may lose WAL before it starts again. */
 void sim_database_stop_server(struct world *w, const struct node *n);
-/* Returns whether a promotion may rightly be refused while only the nodes `present` are up. */
+/*
+ * Returns whether it is legitimate to refuse a promotion while only the nodes in `present` are up.
+ */
 bool sim_database_may_be_blocked(const struct world *w, node_mask present);
-/* Has an administrator choose a replica for the blocked database, if that is justified. */
+/*
+ * Simulates an administrator who chooses the replica to promote, provided that the database is
+ * legitimately blocked.
+ */
 bool sim_database_admin_repair(struct world *w);
 
 #endif

@@ -131,8 +131,8 @@ static void request_graceful_leave(struct world *w, struct node *n)
 }
 
 /*
- * Simulates a working fence device: the node is certainly off before the confirmation is delivered,
- * possibly much later.
+ * Simulates a working fence device. The node is always powered off first. The confirmation is
+ * delivered afterwards, possibly much later.
  */
 static void inject_external_fence(struct world *w, const struct fault *f)
 {
@@ -238,7 +238,10 @@ static bool is_harmless_fault_type(enum fault_type type)
 	       type == FAULT_REPLICA_SLOW || is_qdisk_fault(type);
 }
 
-/* Returns the amount by which the heartbeat gap that peers observe can exceed the stall itself. */
+/*
+ * Returns a margin to add to the duration of a stall, because the gap that peers see between
+ * heartbeats can be longer than the stall.
+ */
 static uint64_t stall_margin_us(const struct schedule *s)
 {
 	return 3 * s->config.interval_us + 2 * (s->delay_us + s->delay_jitter_us) +
@@ -246,9 +249,9 @@ static uint64_t stall_margin_us(const struct schedule *s)
 }
 
 /*
- * Returns whether a stall must be harmless. A daemon that stalls for less than stall_timeout harms
- * neither its node nor its peers, provided that every node has the BPF datapath and no other fault
- * is active (K4 to K11).
+ * Returns whether the cluster is required to tolerate this stall. A daemon that stalls for less
+ * than stall_timeout harms neither its node nor its peers, provided that every node has the BPF
+ * datapath and no other fault is active (K4 to K11).
  */
 static bool is_stall_harmless(const struct world *w, const struct fault *f)
 {
@@ -472,8 +475,8 @@ void fault_begin(struct world *w, uint32_t index)
 }
 
 /*
- * Stops or resumes an overloaded daemon. It runs only in short slices, just long enough to notice
- * that it is late.
+ * Stops or resumes an overloaded daemon. Such a daemon runs only in short slices, just long enough
+ * to notice that it is late.
  */
 static void toggle_overload(struct world *w, struct active_fault *a, uint32_t index)
 {
@@ -573,9 +576,9 @@ static void make_permanently_absent(struct world *w, struct node *n)
 }
 
 /*
- * Returns whether any node has lost its state, in which case it needs all other nodes to recover
- * (P7). A node that was paused right after its start also believes that it has lost its state,
- * although the schedule has no such fault.
+ * Returns whether any node has lost its state. Such a node can recover only when all other nodes
+ * are present (P7). A node that was paused right after its start also believes that it has lost its
+ * state, although the schedule has no such fault.
  */
 static bool any_node_has_state_loss(const struct world *w)
 {

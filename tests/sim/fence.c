@@ -163,7 +163,10 @@ static bool first_level_reads_off(const struct world *w, const struct node *n,
 	       (target->unpowered || w->fencing.devices_off[target->id][0] == level_device_mask(l));
 }
 
-/* Reads the devices of the first fence level, and powers the node on if it is off (X15). */
+/*
+ * Reads the power state from the devices of the first fence level. Powers the node on if they
+ * report it as off (X15).
+ */
 static void power_on_if_off(struct world *w, struct node *n, uint8_t target)
 {
 	struct core_peer_info info;

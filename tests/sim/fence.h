@@ -17,7 +17,7 @@ struct node;
 struct sim_fence_op {
 	bool used;
 	bool ended;	/* completed, or its daemon has exited; devices may still act */
-	bool cancelled; /* cancelled by the core; it still reports a result */
+	bool cancelled; /* the core has cancelled the operation, which still reports a result */
 	/* whether the target was reachable when the operation started (X3a) */
 	bool target_reachable;
 	uint8_t executor, target, level, action;
@@ -32,8 +32,8 @@ struct sim_fence_op {
 struct sim_fencer {
 	uint64_t incarnation;
 	/*
-	 * The nodes with which this daemon has shared a view, or that an administrator has
-	 * confirmed off (X4, X11).
+	 * The nodes that have been in a view together with this daemon, and those that an
+	 * administrator has confirmed to be off (X4, X11).
 	 */
 	node_mask shared_view_with;
 	/*
@@ -87,18 +87,18 @@ void sim_fence_on_daemon_exit(struct world *w, const struct node *n);
 void sim_fence_on_daemon_start(struct node *n);
 void sim_fence_on_power_on(struct world *w, const struct node *n);
 /*
- * Adds `delta` (1 or -1) to the number of faults that prevent `from` from reaching the fence
- * devices of `target`.
+ * Adds `delta` (1 or -1) to the number of active faults that block the path between node `from` and
+ * the fence devices of `target`.
  */
 void sim_fence_block_devices(struct world *w, struct node *target, struct node *from, int delta);
 /*
- * Simulates an administrator who confirms at node `at` that `dead` is off. Does nothing if `dead`
- * is in fact running.
+ * Simulates an administrator who logs in to node `at` and confirms that node `dead` is powered off.
+ * Does nothing if `dead` is in fact running.
  */
 void sim_fence_admin_confirm(struct world *w, struct node *at, const struct node *dead);
 /*
- * Returns whether some fence level of `target` works from every other node, so that no
- * administrator is needed.
+ * Returns whether every other node can fence `target` through some fence level, without the help of
+ * an administrator.
  */
 bool sim_fence_is_possible(const struct world *w, unsigned int target);
 /* Returns the longest time, in microseconds, that fencing adds to a recovery. */

@@ -38,7 +38,10 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	{{FAULT_FREEZE, OWNER, A, SCOPE_ONE, 9000, 20000}},
 	{{FAULT_PAUSE, OWNER, A, SCOPE_ONE, 9000, 20000}},
 	{{FAULT_FREEZE, OWNER, A, SCOPE_ONE, 9000, 1800}},
-	/* Power failures of one node or of all. Nodes boot alone, or late. */
+	/*
+	 * One node or all nodes lose power. Afterwards a node boots without its peers, or boots
+	 * late.
+	 */
 	{{FAULT_CRASH_NODE, OWNER, A, SCOPE_ONE, 9000, 30000}},
 	{{FAULT_BLACKOUT, A, A, SCOPE_ALL, 9000, 4000}},
 	{{FAULT_CRASH_NODE, A, A, SCOPE_ONE, 9000, 30000},
@@ -262,8 +265,8 @@ static void init_fault_from_step(const struct schedule *s, const struct pattern_
 }
 
 /*
- * Appends a random fault pattern after all other faults, so the cluster may have recovered by the
- * time it begins.
+ * Appends a random fault pattern after all other faults. The cluster may already have recovered
+ * when the pattern begins.
  */
 static void append_fault_pattern(struct schedule *s, size_t n_patterns, struct rng *rng)
 {

@@ -90,8 +90,9 @@ void sim_fence_on_daemon_start(struct node *n)
 }
 
 /*
- * Records an administrator's confirmation that `target` is off. Commands that the other half
- * accepted alone are knowingly lost, so I5 no longer covers them (X11).
+ * Records an administrator's confirmation that `target` is off. The administrator thereby accepts
+ * the loss of commands that only the other half of the cluster knows, so I5 is no longer checked
+ * for those commands (X11).
  */
 void sim_fence_on_admin_confirm(struct world *w, struct node *n, uint8_t target)
 {
@@ -419,8 +420,8 @@ static bool is_fair_race(const struct world *w, const struct fault *f)
 }
 
 /*
- * Starts to track a fence race if this fault causes a fair one. It is called for every fault,
- * because any further fault during a race may change the outcome.
+ * Starts to track a fence race if this fault causes one that is_fair_race() accepts. Call this for
+ * every fault, because a further fault during a race may change the outcome.
  */
 void sim_fence_begin_race(struct world *w, const struct fault *f)
 {

@@ -198,8 +198,8 @@ static struct command_seen *find_or_add_command(struct world *w, const struct re
 
 /*
  * Returns whether the command was forwarded so recently that it may be executed again. A
- * coordinator that does not know the command's record repeats the command, with a newer record
- * version.
+ * coordinator that has not seen the result of the first execution runs the command again and writes
+ * a newer record version.
  */
 static bool may_be_reexecuted(const struct world *w, const struct command_seen *c)
 {
@@ -279,7 +279,8 @@ static bool was_placement_logged(const struct world *w, const struct node *n, un
 
 /*
  * Checks that a new owner in a group's record was logged as an event (I6). A coordinator may
- * recommit an older owner than the newest record has; that does not count as a placement.
+ * recommit an old record whose owner differs from the owner in the newest record. Such a recommit
+ * does not count as a placement.
  */
 static void check_placement_logged(struct world *w, const struct node *n, unsigned int group,
 				   const struct group_desired *record)
@@ -293,8 +294,8 @@ static void check_placement_logged(struct world *w, const struct node *n, unsign
 	if (compare_versions(&record->version, &newest->version) <= 0)
 		return;
 	/*
-	 * Two nodes with an arbiter may each assign the group to themselves at once, each with an
-	 * event.
+	 * In a two-node cluster with an arbiter, both nodes may assign the group to themselves at
+	 * the same time. Each node then logs its own event.
 	 */
 	if (assigned && record->cause != CAUSE_CONFLICT && !w->s->arbiter &&
 	    !was_placement_logged(w, n, group, record))
@@ -464,8 +465,8 @@ void invariant_check_accepted(struct world *w, const struct node *n, const struc
 
 	check_precondition_unique(w, n, cmd);
 	/*
-	 * Skip the commands that do not write exactly one record: a start that a stopped daemon
-	 * executes locally writes none, and the others write several.
+	 * Skip commands that do not write exactly one record. A start command that a stopped daemon
+	 * executes locally writes no record. The other skipped commands write several.
 	 */
 	if (!group && !cluster && !is_node_command(cmd))
 		return;

@@ -126,7 +126,8 @@ static bool is_node_leaving(const struct world *w, const struct node *n)
 }
 
 /*
- * Returns whether `n` has shared a view with each voter in `others`, and so has their records (L9).
+ * Returns whether `n` has been in a view with each voter in `others`. If so, `n` has received the
+ * records of those voters (L9).
  */
 static bool shared_view_with_all(const struct world *w, const struct node *n, node_mask others)
 {

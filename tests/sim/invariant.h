@@ -15,7 +15,7 @@ struct world;
 struct node;
 struct sim_command;
 
-/* An EVENT_GROUP_PLACED that was logged. Epoch 0 means none. */
+/* A logged EVENT_GROUP_PLACED. An epoch of 0 means that no such event was logged. */
 struct placement_event {
 	uint64_t epoch;
 	uint8_t owner;
@@ -56,7 +56,10 @@ struct desired_record {
 /* A command that was seen in a heartbeat, as a request or in a record. */
 struct command_seen {
 	struct request_id id;
-	/* Version of the first record that the command produced. Epoch 0 means none yet. */
+	/*
+	 * Version of the first record that the command produced. The epoch is 0 until there is such
+	 * a record.
+	 */
 	struct record_version first;
 	uint64_t incarnation;  /* the incarnation in the command's first record */
 	uint64_t first_at;     /* when the command's first record was first sent */
@@ -113,7 +116,10 @@ void invariant_check_heartbeat(struct world *w, struct node *n, const struct hea
 /* Checks that the state `next` is not older than the state on the disk of `n` (I4). */
 void invariant_check_state_write(struct world *w, const struct node *n,
 				 const struct durable_state *next);
-/* Checks that an accepted command has reached a record, and remembers it (I5, N4). */
+/*
+ * Checks that an accepted command has been written to a record, and remembers the command for later
+ * checks (I5, N4).
+ */
 void invariant_check_accepted(struct world *w, const struct node *n, const struct request_id *id,
 			      const struct sim_command *cmd);
 void invariant_on_daemon_start(struct world *w, const struct node *n);
@@ -124,7 +130,10 @@ void invariant_record_placement(struct world *w, const struct node *n, const str
  * Records that a fault which may harm a healthy node begins (`delta` is 1) or ends (`delta` is -1).
  */
 void invariant_count_disruption(struct world *w, int delta);
-/* Tells the checker that a node is about to crash or leave. Must be called before it does. */
+/*
+ * Tells the invariant checker that a node is about to crash or leave. Call this while the node is
+ * still running.
+ */
 void invariant_on_departure(struct world *w, const struct node *n);
 
 #endif

@@ -10,7 +10,10 @@
 
 #define MEMBER_CHANGE_STREAM 16
 #define REMOVE_STREAM	     17
-/* Number of the random stream. With this value, the recorded seeds still catch their mutants. */
+/*
+ * Selects the random stream for takeover mode changes. The value was chosen so that the seeds in
+ * mutants/seeds still detect their mutants.
+ */
 #define TAKEOVER_STREAM 35
 
 /*
@@ -51,8 +54,8 @@ void schedule_limit_takeover_changes(struct schedule *s)
 		remaining += node_mask_has(s->absent, i) ? 0 : s->config.nodes[i].votes;
 	}
 	/*
-	 * The nodes that remain must be a majority, because half of the votes cannot continue with
-	 * takeover by lease.
+	 * The remaining nodes must be a majority, because with takeover by lease, half of the votes
+	 * is not a quorum.
 	 */
 	s->takeover_changes = s->takeover_changes && s->fencing && remaining * 2 > total;
 	if (s->takeover_changes && s->absence == ABSENCE_PROBES_ONLY)

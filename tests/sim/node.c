@@ -64,7 +64,7 @@ static bool is_eviction_heartbeat(const struct world *w, const struct node *n,
 /*
  * Records the timeout that a peer promises in its heartbeat (R4). Only the peer's newest heartbeat
  * to this incarnation counts. A peer that is configured with different nodes or votes promises no
- * timeout and ends its earlier promise, so this node's own timeout applies.
+ * timeout, and its earlier promise ends. This node then uses its own timeout.
  */
 static void record_promised_timeout(struct node *n, const struct heartbeat_header *header)
 {
@@ -195,7 +195,8 @@ static void drain_inboxes(struct world *w, struct node *n)
 			receive_heartbeat(w, n, datagram, link);
 		datagram_unref(datagram);
 	}
-	sim_bpf_drain_replies(w, n); /* after the heartbeats, as in the UDP transport */
+	/* Deliver the probe replies after the heartbeats, as the UDP transport does. */
+	sim_bpf_drain_replies(w, n);
 }
 
 static void drain_deferred_events(struct world *w, struct node *n)

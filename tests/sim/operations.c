@@ -150,7 +150,8 @@ static void gen_service_mode_commands(struct schedule *s)
 	while (n-- > 0) {
 		struct fault f;
 
-		gen_operations_fault(s, &f, &rng); /* only for the time and the requesting node */
+		/* Generate a fault only to obtain a random time and a requesting node. */
+		gen_operations_fault(s, &f, &rng);
 		f.type = FAULT_REQUEST;
 		f.kind = (uint8_t)(REQUEST_NODE_STANDBY + 2 * rng_below(&rng, 3) +
 				   rng_chance(&rng, 250));
@@ -243,8 +244,8 @@ void ops_run_monitor_check(struct world *w, struct node *n, unsigned int monitor
 
 /*
  * Returns how many of the group's preference monitors fail on `node`. A suspended monitor reports
- * nothing, and neither does a new one until it has passed once on the group's owner (M3). Such a
- * monitor is a reason neither to move to the node nor to leave it.
+ * nothing, and neither does a new one until it has passed once on the group's owner (M3). A monitor
+ * without a result has no influence on placement.
  */
 static unsigned int count_failing_preferences(const struct world *w, unsigned int group,
 					      unsigned int node, bool is_owner)
@@ -392,8 +393,8 @@ static bool is_config_converged(const struct world *w)
 }
 
 /*
- * Returns whether `voter` may get an extra vote. In a two-node cluster it may not, because it would
- * permanently be a majority alone (J2).
+ * Returns whether `voter` may get an extra vote. In a two-node cluster this is not allowed, because
+ * the voter would permanently have a majority on its own (J2).
  */
 static bool may_get_extra_vote(const struct world *w, const struct core_config *c,
 			       unsigned int voter)
@@ -408,7 +409,7 @@ static bool may_get_extra_vote(const struct world *w, const struct core_config *
 
 /*
  * Chooses how the next configuration differs from the current one. At most one vote changes at a
- * time (J2). A cluster with an arbiter would have to be stopped for such a change.
+ * time (J2). A cluster with an arbiter would have to be stopped to change the votes.
  */
 static struct config_variant gen_next_variant(const struct world *w, struct node *n)
 {
@@ -475,7 +476,7 @@ static void boot_spare_node(struct world *w, uint64_t hash)
 			     (struct sim_event){.type = SIM_EVENT_BOOT, .node = spare->id});
 }
 
-/* Stops the node that is to be removed gracefully, unless it is already down. */
+/* Gracefully stops the node that is about to be removed, unless it is already down. */
 static bool maybe_stop_leaving_node(struct world *w, struct node *n)
 {
 	const struct sim_command cmd = {
@@ -489,8 +490,8 @@ static bool maybe_stop_leaving_node(struct world *w, struct node *n)
 }
 
 /*
- * Sometimes pauses a group for a configuration change (C7). Returns true if the client that applies
- * the change then disappears.
+ * Sometimes pauses a group for a configuration change (C7). Returns true to simulate a client that
+ * disconnects after pausing the group.
  */
 static bool maybe_pause_group(struct world *w, const struct node *n)
 {
@@ -643,7 +644,10 @@ void ops_fetch_missing_configs(struct world *w)
 
 /* ---- the administrator ---- */
 
-/* Stores in *ret a command that ends standby or maintenance mode of a node or group, if any. */
+/*
+ * Looks for a node or group in standby or maintenance mode, and stores the command that ends the
+ * mode in *ret.
+ */
 static void find_service_mode_to_end(const struct node *n, struct sim_command *ret)
 {
 	struct core_group_info group;
@@ -697,8 +701,8 @@ bool ops_find_undo_command(const struct world *w, struct sim_command *ret)
 }
 
 /*
- * Repeats the request to add the spare node, at the node that has the new configuration ready,
- * until all other nodes have it too.
+ * Requests the addition of the spare node again, on the node that has prepared the new
+ * configuration. The request is repeated until all other nodes have that configuration.
  */
 static void propose_adding_spare(struct world *w, struct node *n)
 {
@@ -753,8 +757,8 @@ static bool is_planned_move(uint8_t cause)
 
 /*
  * Checks that no group is placed on a node that is out of service (O7, O8), and that a group in
- * maintenance mode is placed only to complete a planned move. The mode may have begun after the
- * placement if a command is being executed, so such steps are skipped.
+ * maintenance mode is placed only to complete a planned move. Steps that execute a command are
+ * skipped, because the command may have set the mode after the placement.
  */
 static void check_service_modes(struct world *w, const struct node *n, const struct event *e)
 {

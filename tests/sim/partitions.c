@@ -106,8 +106,8 @@ void schedule_init_small_cluster(struct schedule *s, struct rng *rng)
 }
 
 /*
- * Returns how long a set of cuts lasts, which is long enough for the cluster to detect it and
- * restore the service.
+ * Returns how long a set of link cuts stays in place. The duration is long enough for the cluster
+ * to detect the cuts and restore the service.
  */
 static uint64_t phase_duration_us(const struct schedule *s)
 {
@@ -249,8 +249,8 @@ static node_mask all_nodes_mask(const struct world *w)
 }
 
 /*
- * Returns the nodes that are in the views of all `nodes`. Admitting any other node takes longer
- * than a lease.
+ * Returns the nodes that every node in `nodes` has in its view. Any other node would first have to
+ * be admitted, which takes longer than a lease.
  */
 static node_mask common_view_members(const struct world *w, node_mask nodes)
 {
@@ -263,7 +263,8 @@ static node_mask common_view_members(const struct world *w, node_mask nodes)
 }
 
 /*
- * Recomputes which nodes reach each other. This also changes when a node is powered off or boots.
+ * Recomputes which nodes reach each other. Reachability changes with the link cuts, and also when a
+ * node is powered off or boots.
  */
 static void update_reachability(struct world *w)
 {
@@ -312,9 +313,9 @@ void partitions_check_stop(struct world *w, const struct node *n, unsigned int r
  */
 /*
  * Returns whether the node's view is a fully connected majority and has been so for some time. A
- * recent view may still change: a node that was admitted just as a link failed does not remain a
- * member, and a restarted member whose vote is needed cannot grant to the others until their leases
- * date from the new view (L8).
+ * recent view may still change for two reasons. A node that was admitted just as a link failed is
+ * removed again. And a restarted member, whose vote may be needed, cannot renew leases that began
+ * before the new view (L8).
  */
 static bool is_view_stable(const struct world *w, const struct node *node)
 {

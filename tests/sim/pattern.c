@@ -2,7 +2,10 @@
 /* Hand-written fault sequences that each target one protocol rule. */
 #include "tests/sim/pattern.h"
 
-/* The roles in a pattern. They are assigned to random nodes, distinct ones where possible. */
+/*
+ * The roles in a fault pattern. Each role is assigned to a random node, and to a different node if
+ * there are enough nodes.
+ */
 enum actor { A, B, C, LOWEST };
 
 #define STEPS_MAX 8

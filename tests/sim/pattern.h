@@ -5,9 +5,9 @@
 #include "tests/sim/schedule.h"
 
 /*
- * Some fault sequences are too unlikely to occur at random, so patterns provide them. This function
- * appends a pattern that matches the schedule's theme, with randomized times from `at`
- * (microseconds) on. Returns the start time of its last fault, or `at` if no pattern matches.
+ * Appends a hand-written fault sequence that matches the schedule's theme. Such sequences are too
+ * unlikely to occur at random. The fault times are randomized and begin at `at` (microseconds).
+ * Returns the start time of the last fault, or `at` if no pattern matches.
  */
 uint64_t pattern_append_faults(struct schedule *s, uint64_t at, struct rng *rng);
 

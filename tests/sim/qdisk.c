@@ -196,7 +196,7 @@ void sim_qdisk_advance_cycle(struct world *w, struct node *n, uint64_t serial)
 		return;
 	}
 	apply_step_io(w, n);
-	/* the records just read from the disk have stopped this node */
+	/* Processing the records that were read from the disk may have stopped this node. */
 	if (!r->busy || r->serial != serial)
 		return;
 	if (r->step == CYCLE_END || (r->orphaned && rng_chance(&n->rng, 500))) {

@@ -26,14 +26,17 @@ struct sim_qdisk_cycle {
 	uint8_t step, peer;
 	uint8_t buffer; /* index into state_to_write */
 	bool busy;
-	bool orphaned; /* the daemon that requested it has exited */
+	bool orphaned; /* the daemon that requested this cycle has exited */
 	bool will_fail;
 };
 
 /* The `holdfast-disk quorum` helper of one node. */
 struct sim_qdisk_helper {
 	struct sim_qdisk_cycle cycle;
-	/* A new daemon's cycle, which waits until the orphaned cycle has ended (B1). */
+	/*
+	 * The cycle that a restarted daemon has requested. It starts when the previous daemon's
+	 * cycle has ended (B1).
+	 */
 	struct sim_qdisk_cycle next;
 	/* The slots as they were read from the disk. A stalled daemon processes them later. */
 	struct qdisk_heartbeat slots[NODES_MAX];
@@ -95,15 +98,22 @@ void sim_qdisk_check_service(struct world *w);
  * is served (docs/design/disk.md, B10c).
  */
 uint64_t sim_qdisk_recovery_bound(const struct schedule *s);
-/* Returns the time, in microseconds, that the disk adds to any other recovery. */
+/*
+ * Returns the time, in microseconds, by which the quorum disk can prolong recovery from other kinds
+ * of faults.
+ */
 uint64_t sim_qdisk_extra_recovery_us(const struct schedule *s);
-/* Returns whether the nodes may be partitioned so that half of them depend on the quorum disk. */
+/*
+ * Returns whether the cluster may be split in half, in which case the quorum disk decides which
+ * half continues.
+ */
 bool sim_qdisk_is_needed(const struct world *w);
 
 /* ---- tests/sim/qdisk_gen.c ---- */
 /*
  * Generates a schedule with a quorum disk. Returns false if the seed selects a general schedule
- * instead; schedule_generate() then generates that and calls schedule_add_qdisk() to add the disk.
+ * instead. In that case, schedule_generate() generates the schedule and calls schedule_add_qdisk()
+ * to add the disk.
  */
 bool sim_qdisk_gen_schedule(const struct schedule_options *options, struct schedule *s);
 void schedule_add_qdisk(struct schedule *s);

@@ -15,8 +15,8 @@
 
 #define TWO_NODES 2
 /*
- * The number of sets of cuts. A set has four bits: heartbeats in each direction, and each node's
- * path to the disk.
+ * The number of combinations of link cuts. Four paths can be cut: the two heartbeat directions, and
+ * each node's path to the disk.
  */
 #define CUT_SETS       16
 #define SEEDS_PER_CASE (CUT_SETS * 2 * 2)
@@ -45,8 +45,8 @@ static void append_fault(struct schedule *s, struct fault fault)
 /* ---- small clusters, in which only links, the disk and whole nodes fail ---- */
 
 /*
- * Generates the timing parameters. They have the proportions of the default configuration, but with
- * fewer heartbeats.
+ * Generates the timing parameters. The timeouts have the same ratios as in the default
+ * configuration, but fewer heartbeats are sent per timeout.
  */
 static void gen_qdisk_timing(struct schedule *s, struct rng *rng)
 {

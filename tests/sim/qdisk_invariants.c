@@ -24,8 +24,8 @@ enum quorum_kind { BY_MAJORITY = 1, BY_DISK = 2 };
 /* ---- the disk lock ---- */
 
 /*
- * Returns the nodes against which `n` holds the disk lock. A node that was paused recently is left
- * out of the check: its clock stopped, so it still believes that it holds the lock (L6).
+ * Returns the nodes that `n` excludes by holding the disk lock. A node that was paused recently is
+ * left out of the check: its clock stopped, so it still believes that it holds the lock (L6).
  */
 static node_mask lock_excluded_nodes(const struct world *w, const struct node *n)
 {
@@ -69,7 +69,7 @@ void sim_qdisk_check_view_has_lock(struct world *w, const struct node *n)
 	}
 	/*
 	 * During a membership change, the view may have been a majority under the previous votes.
-	 * It then ends with its lease (J6).
+	 * Such a view lasts until its lease expires (J6).
 	 */
 	if (!self.view.epoch || self.view.coordinator != n->id || 2 * votes > total ||
 	    cluster.desired.changes_members)
@@ -125,8 +125,8 @@ static bool is_disk_unreliable(const struct world *w)
 }
 
 /*
- * Returns the kinds of quorum that a connected set of nodes can have if it contains `required`,
- * which is one node or empty.
+ * Returns the kinds of quorum that any connected set of nodes can have. If `required` names a node,
+ * only sets with that node are considered.
  */
 static uint8_t possible_quorum_kinds(const struct world *w, node_mask required)
 {
@@ -262,8 +262,8 @@ uint64_t sim_qdisk_recovery_bound(const struct schedule *s)
 	const struct core_config *c = &s->config;
 	uint64_t latency_us = s->delay_us + s->delay_jitter_us + s->step_jitter_us;
 	/*
-	 * Failure detection, followed by the claim of the disk lock and the I/O cycles of the half
-	 * with the lower priority.
+	 * Start with the time to detect the failure, to claim the disk lock, and to run the I/O
+	 * cycles of the lower-priority half.
 	 */
 	uint64_t bound = c->timeout_us + 3 * c->interval_us + 4 * sim_qdisk_max_cycle_us(s);
 

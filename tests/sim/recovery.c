@@ -89,8 +89,9 @@ static bool is_group_placeable(const struct world *w, const struct cluster_surve
 }
 
 /*
- * Returns whether a resource should run on the group's owner. It should, unless it was stopped
- * individually (G12) or its final action allows the group to continue without it (G14).
+ * Returns whether a resource should run on the group's owner. There are two exceptions: the
+ * resource was stopped individually (G12), or it has failed and its final action lets the rest of
+ * the group continue (G14).
  */
 static bool should_resource_run(const struct world *w, const struct core_group_info *info,
 				unsigned int r)
@@ -114,7 +115,10 @@ static bool is_blocked_by_rule(const struct core_group_info *info)
 	       info->blocked == GROUP_BLOCK_WAIT_FAILED || info->blocked == GROUP_BLOCK_SITE;
 }
 
-/* Returns whether the group is down because of its failures, or is placed only by command. */
+/*
+ * Returns whether the group needs a start command, either because it has failed or because it is
+ * never placed automatically.
+ */
 static bool needs_manual_start(const struct core_group_info *info)
 {
 	return info->failed || info->blocked == GROUP_BLOCK_MANUAL ||
@@ -304,8 +308,9 @@ static bool schedule_has_fault(const struct schedule *s, enum fault_type type)
 }
 
 /*
- * Returns the time that group rules add to a recovery: the waits for start and stop ordering time
- * out one after another, and groups make way for others and fail back.
+ * Returns the time that group rules can add to a recovery. In the worst case, the waits for start
+ * and stop ordering time out one after another, groups are displaced by other groups, and groups
+ * fail back.
  */
 static uint64_t group_rules_bound(const struct schedule *s)
 {
@@ -337,8 +342,7 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 
 	bound += s->max_lease_us + s->max_lease_us * c->drift_ppm / 1000000 + c->lease_margin_us;
 	/*
-	 * A record, a view or a command may wait for a daemon that was stalled when the faults
-	 * ended.
+	 * A daemon that was stalled when the faults ended can delay a record, a view or a command.
 	 */
 	bound += s->bpf_nodes ? c->stall_timeout_us : 0;
 	bound += 2 * group_restart_bound(s);
@@ -427,8 +431,8 @@ static void send_manual_confirmation(struct world *w, struct node *n, const stru
 
 	core_get_fence_info(n->core, dead->id, local_now(w, n), &info);
 	/*
-	 * Confirm again only if a node has started since the last confirmation and so cannot know
-	 * of it (Q4).
+	 * Repeat the confirmation only if a node has started since the last one, because that node
+	 * has missed it (Q4).
 	 */
 	if (info.confirmed_by_admin &&
 	    (n->id != world_find_coordinator(w) || !is_down_confirmation_awaited(w, dead)))
@@ -461,10 +465,9 @@ static void confirm_off_on_all_nodes(struct world *w, const struct node *dead)
 }
 
 /*
- * Returns whether the cluster cannot fence the node by itself. That is the case if no device works,
- * if the cluster is in maintenance mode, or if only an administrator can break the tie (X11)
- * because the leader of the surviving half has not shared a view with the node in its current
- * incarnation.
+ * Returns whether an administrator must fence the node. That is the case if no fence device works
+ * or the cluster is in maintenance mode. It is also the case in an even split if the leader of the
+ * surviving half has not been in a view with the node since the leader started (X11).
  */
 static bool needs_manual_fencing(const struct world *w, const struct node *dead)
 {
@@ -581,8 +584,8 @@ static void repair_group(struct world *w, uint16_t group)
 }
 
 /*
- * Boots the nodes that were meant to stay off. This helps a lone node that keeps restarting too
- * quickly to accept a command, because that node stabilizes once a peer is up.
+ * Boots the nodes that were meant to stay off. A node without peers may keep restarting too quickly
+ * to accept a command. It stabilizes once a peer is up.
  */
 static void boot_absent_nodes(struct world *w)
 {
@@ -675,10 +678,11 @@ static void track_recovery_progress(struct world *w, bool done, const char *reas
 }
 
 /*
- * Returns for how long a recovered cluster may become unhealthy again. There are three causes. A
- * node whose quarantine ends joins late, which may take one view change. In an even split, a
- * restarted node does not renew older leases, which then expire (L8). A node that failed to write
- * the agreed configuration retries after a second, and uses the previous configuration until then.
+ * Returns how long a cluster that has already recovered may be unhealthy again. Such a relapse has
+ * three legitimate causes. A node whose quarantine ends joins late, which may take one view change.
+ * In an even split, a restarted node does not renew older leases, which then expire (L8). A node
+ * that failed to write the agreed configuration retries after a second, and uses the previous
+ * configuration until then.
  */
 static uint64_t tolerated_relapse_us(const struct world *w)
 {
@@ -691,9 +695,9 @@ static uint64_t tolerated_relapse_us(const struct world *w)
 }
 
 /*
- * Returns whether the administrator must act again. That is the case if a node has returned late,
- * and a group that had no eligible node could now run there but cannot start by itself: either its
- * newest data is on a node that stays away, or it is placed only by command.
+ * Returns whether the administrator must act again because a node has returned late. A group that
+ * had no eligible node could now run on that node. However, the group needs a command if its newest
+ * data is on an absent node, or if it is never placed automatically.
  */
 static bool needs_admin_again(const struct world *w)
 {

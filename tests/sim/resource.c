@@ -153,10 +153,7 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 		return;
 	}
 
-	/*
-	 * The stop of an address may begin while its start is in progress. No other operations may
-	 * overlap.
-	 */
+	/* An address may be stopped while it is still starting. No other operations may overlap. */
 	if (r->pending && (start || !r->starting || !n->config.resources[index].address)) {
 		world_report_violation(w, "bound", "n%u: two operations on %s at once", n->id,
 				       n->config.resources[index].name);
@@ -242,7 +239,7 @@ void sim_resource_complete_op(struct world *w, struct node *n, uint32_t operatio
 	}
 	if (!n->core || n->run_id != run_id || index < 0)
 		return;
-	if (n->paused) { /* its child processes are paused too */
+	if (n->paused) { /* the daemon's child processes are paused too */
 		world_schedule_event(w, w->now + n->config.interval_us,
 				     (struct sim_event){.type = SIM_EVENT_OP_DONE,
 							.node = n->id,
@@ -379,8 +376,8 @@ static bool is_node_delayed_by_fault(const struct node *n)
 }
 
 /*
- * Returns whether a resource may stop late because of another stop in the same group. That stop
- * either failed, or began before the lease ended and completed after it.
+ * Returns whether a resource may stop late because of another stop in the same group. The other
+ * stop must either have failed or have been in progress when the lease ended.
  */
 static bool is_late_stop_excused(const struct node *n, unsigned int resource)
 {

@@ -377,8 +377,8 @@ static void gen_random_fault(const struct schedule *s, uint64_t at_us, struct rn
 
 /*
  * Generates the faults in bursts, because overlapping faults are the dangerous ones. The cluster
- * may recover between bursts, which lets I3 be checked. When all faults end, the last burst is
- * still in progress or has just ended.
+ * may recover between bursts, so that invariant I3 can be checked. At the end of the fault period,
+ * the last burst is still in progress or has just ended.
  */
 static void gen_fault_bursts(struct schedule *s, struct rng *rng)
 {

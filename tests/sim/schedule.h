@@ -36,18 +36,20 @@ enum fault_type {
 	FAULT_RESOURCE_LOST, /* the resource with index fault.value dies on the node */
 	FAULT_LEAVE,	     /* SIGTERM; the daemon is started again later */
 	FAULT_REQUEST,	     /* an admin command at the node */
-	FAULT_FENCE,	     /* the node is powered off; `peer` learns of it fault.value us later */
-	FAULT_REPLAY,	     /* recorded datagrams from peer to node are sent again */
-	FAULT_BLACKOUT,	     /* all nodes of `mask` crash at once and boot after duration_us */
-	FAULT_MONITOR,	     /* the checks of the monitor with index fault.value fail on the node */
-	FAULT_CONFIG,	     /* a new configuration is applied from the node */
+	/* The node is powered off. `peer` receives the confirmation fault.value us later. */
+	FAULT_FENCE,
+	FAULT_REPLAY,	/* recorded datagrams from peer to node are sent again */
+	FAULT_BLACKOUT, /* all nodes of `mask` crash at once and boot after duration_us */
+	FAULT_MONITOR,	/* the checks of the monitor with index fault.value fail on the node */
+	FAULT_CONFIG,	/* a new configuration is applied from the node */
 	/* the daemon freezes before action number fault.value of a step; see enum interrupt_flag */
 	FAULT_FREEZE_IN_STEP,
 	FAULT_OVERLOAD,	  /* the daemon runs only briefly, every fault.value us */
 	FAULT_CUT_PROBES, /* drops only BPF probes and replies; fault.kind is an enum cut_shape */
 	FAULT_CUT_HEARTBEATS, /* drops everything except BPF probes and replies */
 	FAULT_FENCE_DEVICE,   /* `peer` cannot reach the fence devices of `node` */
-	FAULT_CONFIRM,	      /* an admin at `peer` confirms that `node` is off, if it is (X11) */
+	/* If `node` is off, an administrator confirms this on node `peer` (X11). */
+	FAULT_CONFIRM,
 	/*
 	 * The node crashes and returns with an empty disk, or with an old backup if fault.value is
 	 * set.
@@ -71,7 +73,10 @@ enum fault_type {
 	 * Faults of the switch ports of two nodes with an arbiter (tests/sim/arbiter_net.c).
 	 * fault.kind is a mask of enum port_direction.
 	 */
-	/* drops fault.value permille; in bursts if fault.object gives their period in ms */
+	/*
+	 * Drops fault.value permille of the packets. If fault.object is set, the loss occurs in
+	 * bursts with that period, in ms.
+	 */
 	FAULT_LOSSY,
 	FAULT_LAG,   /* delays each packet by between half and all of fault.value us */
 	FAULT_QUEUE, /* a queue of fault.object packets, each of which takes fault.value us */
@@ -137,9 +142,10 @@ enum theme {
 };
 
 enum absence {
-	ABSENCE_OFF,	     /* powered off */
-	ABSENCE_FROZEN,	     /* its daemon is frozen, but its kernel replies */
-	ABSENCE_PROBES_ONLY, /* its daemon runs, but only BPF probes and replies pass */
+	ABSENCE_OFF,	/* powered off */
+	ABSENCE_FROZEN, /* the node's daemon is frozen, but its kernel replies to probes */
+	/* the daemon runs, but the network passes only BPF probes and replies */
+	ABSENCE_PROBES_ONLY,
 	ABSENCE_COUNT_
 };
 
@@ -164,15 +170,15 @@ const char *sim_fence_device_kind_name(enum device_kind kind);
 enum device_miswiring {
 	MISWIRED_NONE,
 	MISWIRED_READS_OFF,	/* an unused outlet, or the BMC of a spare machine */
-	MISWIRED_OTHER_MACHINE, /* a BMC that reads on, obeys, and reports another identity */
+	MISWIRED_OTHER_MACHINE, /* another running machine's BMC, which reports its own identity */
 };
 
 struct sim_device {
 	uint8_t kind;	   /* enum device_kind */
 	uint8_t miswiring; /* enum device_miswiring; it is never repaired */
 	bool recovers;
-	uint32_t action_us;   /* from the command to its effect */
-	uint32_t readback_us; /* from the effect to the reply */
+	uint32_t action_us;   /* time from the command until the power switches */
+	uint32_t readback_us; /* time from the power switch until the reply */
 };
 
 /* A fence level: a set of devices that must all be off for a node to be off. */
@@ -186,12 +192,13 @@ struct schedule {
 	uint8_t theme;
 	/* shared by all nodes, except config.self, which is set per node */
 	struct core_config config;
-	bool group_rules;    /* see tests/sim/group_rules_gen.c */
+	bool group_rules;    /* the schedule has group rules (tests/sim/group_rules_gen.c) */
 	bool operations;     /* monitors and cluster commands: tests/sim/operations.c */
 	node_mask bpf_nodes; /* nodes with the BPF datapath */
 	bool probes;	     /* daemons send BPF probes; if false, no node has the BPF datapath */
 	bool watchdog;	     /* a watchdog resets a node whose processes outlive its lease */
-	bool partitions;     /* see tests/sim/partitions.c */
+	/* the schedule consists of one-way link cuts (tests/sim/partitions.c) */
+	bool partitions;
 	bool arbiter;	     /* two nodes with an arbiter: tests/sim/arbiter.c */
 	bool exchange_macs;  /* the two nodes know each other's MAC addresses */
 	bool impaired_ports; /* the schedule has the port faults of tests/sim/arbiter_net.c */
@@ -202,8 +209,8 @@ struct schedule {
 	bool clones;	      /* services are promotable clones (G40) */
 	bool fencing;	      /* nodes have fence devices */
 	bool miswired;	      /* some fence devices are miswired, and all start unverified */
-	bool client_links;    /* see tests/sim/client_links.c */
-	bool member_changes;  /* see tests/sim/member_change.c */
+	bool client_links;    /* client links fail (tests/sim/client_links.c) */
+	bool member_changes;  /* nodes and votes change (tests/sim/member_change.c) */
 	bool has_spare;	      /* the last node is added later */
 	bool removes_node;    /* leaving_node is removed while it is down */
 	uint8_t leaving_node;
@@ -247,7 +254,7 @@ struct schedule {
 
 struct schedule_options {
 	uint64_t seed;
-	int theme;	     /* -1: chosen by the seed */
+	int theme;	     /* -1 lets the seed choose the theme */
 	bool calm;	     /* no background loss, duplicates or jitter */
 	uint64_t until_us;   /* end the faults no later than this; 0: no limit */
 	uint64_t keep;	     /* bit i: fault i is kept */
@@ -293,7 +300,8 @@ void schedule_add_miswired_devices(struct schedule *s, bool enabled);
  */
 void schedule_add_fencing(struct schedule *s, bool focused);
 /*
- * Appends one fault pattern that involves an even split, and commands that each side accepts alone.
+ * Appends a fault pattern in which the cluster splits in half and each half accepts commands that
+ * the other half does not see.
  */
 void schedule_add_fence_pattern(struct schedule *s, struct rng *rng);
 /* Generates the schedule for `options`. The result depends on nothing else. */
@@ -302,8 +310,9 @@ void schedule_generate(const struct schedule_options *options, struct schedule *
 /* Generates the schedule for --cuts (tests/sim/partitions.c). */
 void partitions_gen_schedule(const struct schedule_options *options, struct schedule *ret);
 /*
- * These two functions set up a small cluster: the first its timing and nodes, the second its
- * groups, which have one resource each. Node `owner` is preferred for the first group.
+ * These two functions set up a small cluster. The first generates the timing and the nodes. The
+ * second generates the groups, with one resource each, and makes `owner` the preferred node of the
+ * first group.
  */
 void schedule_init_small_cluster(struct schedule *s, struct rng *rng);
 void schedule_init_small_groups(struct schedule *s, unsigned int owner, struct rng *rng);

@@ -18,7 +18,10 @@ void shrink_arm_cpu_limit(void);
  * Runs one schedule in a child process, so that a failed assertion is reported as an outcome too.
  */
 void shrink_run_in_child(const struct schedule_options *options, struct run_outcome *ret);
-/* Reduces a failing schedule as long as it violates the same invariant. Updates both arguments. */
+/*
+ * Removes faults from a failing schedule for as long as the run still violates the same invariant.
+ * Updates both arguments.
+ */
 void shrink_failing_schedule(struct schedule_options *options, struct run_outcome *outcome);
 /* Formats the command-line options that reproduce the run. Returns buf. */
 char *shrink_format_options(const struct schedule_options *options, char *buf, size_t size);

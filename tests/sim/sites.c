@@ -9,8 +9,9 @@
 #define SITES_STREAM	   15
 #define REQUESTS_MAX	   256
 #define STATUS_INTERVAL_US USEC_PER_SEC
-#define ADMIN_ACTIONS_MAX  4 /* administrator actions that are allowed before a site must serve */
-#define GRACE_PERIOD_US	   (90 * USEC_PER_SEC)
+/* One of the sites must be serving after at most this many administrator actions. */
+#define ADMIN_ACTIONS_MAX 4
+#define GRACE_PERIOD_US	  (90 * USEC_PER_SEC)
 
 enum site_event_kind {
 	SITES_ETCD_REQUEST,   /* a request reaches etcd */
@@ -29,7 +30,8 @@ enum site_event_kind {
 struct sim_etcd_request {
 	struct core_action action;
 	uint8_t site, node;
-	uint64_t run_id; /* run ID of the daemon that waits for the reply; 0: none waits */
+	/* The run ID of the daemon that waits for the reply, or 0 if no daemon is waiting. */
+	uint64_t run_id;
 	bool written;
 	struct site_record seen;
 };
@@ -99,9 +101,7 @@ void sim_sites_send_etcd_request(struct world *w, struct node *n, const struct c
 			    (struct sim_event){.a = i, .b = n->run_id, .link = SITES_ETCD_TIMEOUT});
 }
 
-/*
- * Executes a request in etcd, which happens even if the sender has stopped waiting for the reply.
- */
+/* Executes a request in etcd. The request takes effect even if its sender has already timed out. */
 static void execute_etcd_request(struct world *w, uint32_t i)
 {
 	struct sim_sites *x = w->sites;
@@ -247,7 +247,7 @@ static void receive_peer_lease(struct world *w, uint32_t i)
 	struct node *n = &w->node[q->node];
 	const struct core_event event = {.type = CORE_EVENT_SITE_REPORT, .site_report = q->message};
 
-	/* deliver the reply even if the daemon has stalled since */
+	/* Deliver the reply even if the daemon has stalled after sending the request. */
 	if (n->core && n->run_id == q->run_id)
 		node_post_event(w, n, &event);
 }
@@ -279,7 +279,7 @@ static void gen_next_site_faults(struct world *w)
 	x->etcd_down = rng_chance(&x->rng, 150);
 	x->partitioned = rng_chance(&x->rng, 300);
 	for (unsigned int i = 0; i < 2; i++)
-		/* cut a whole site, or some of its nodes, off from etcd */
+		/* Disconnect a whole site, or some of its nodes, from etcd. */
 		if (rng_chance(&x->rng, 300))
 			x->etcd_cut[i] =
 				rng_chance(&x->rng, 500) ? 7 : (node_mask)rng_below(&x->rng, 8);
@@ -301,7 +301,7 @@ static void issue_site_command(struct sim_sites *x, struct world *w, uint8_t kin
 				  .group = UINT16_MAX,
 				  .ratio = force};
 
-	while (node_mask_has(w->lost, cmd.node)) /* administrators avoid a lost node */
+	while (node_mask_has(w->lost, cmd.node)) /* never issue a command on a lost node */
 		cmd.node = (uint8_t)((cmd.node + 1) % w->n_nodes);
 	if (w->node[cmd.node].core)
 		command_issue(w, &cmd);

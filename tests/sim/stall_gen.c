@@ -38,13 +38,14 @@ static const struct pattern_step patterns[][STEPS_MAX] = {
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
 	 {FAULT_FREEZE_IN_STEP, A, A, INTERRUPT_AT_DELEGATE | INTERRUPT_MID_ACTION, 100, 5000}},
 	/*
-	 * Grants first arrive only through probes and then not at all, and no node can notify the
-	 * lease holder (K6, K9).
+	 * The lease holder first receives grants only through probes. Then the grants stop, and no
+	 * node can notify the lease holder (K6, K9).
 	 */
 	{{FAULT_CUT_HEARTBEATS, OWNER, A, CUT_AROUND, 1000, 9000},
 	 {FAULT_PARTITION, OWNER, A, CUT_AROUND, 800, 9000}},
 	/*
-	 * Peers grant repeatedly against the same heartbeat stamp, which keeps getting older (L2).
+	 * The peers receive no new heartbeats from the owner, so they keep basing their grants on
+	 * the same old timestamp (L2).
 	 */
 	{{FAULT_CUT_OUTBOUND, OWNER, A, 0, 1000, 9000},
 	 {FAULT_PARTITION, OWNER, A, CUT_AROUND, 800, 9000}},
@@ -137,7 +138,7 @@ static void gen_step_interruption(struct fault *f, struct rng *rng)
 							      : rng_range_log(rng, 1, 40));
 }
 
-/* Replaces the fault with one of the BPF datapath, on the same node and at the same time. */
+/* Replaces the fault with a BPF datapath fault that has the same node and start time. */
 static void convert_to_bpf_fault(const struct schedule *s, struct fault *f, struct rng *rng)
 {
 	uint64_t pick = rng_below(rng, 100);
@@ -184,8 +185,8 @@ static void assign_actors(const struct schedule *s, struct rng *rng, uint8_t act
 }
 
 /*
- * Appends a random fault pattern after all other faults, so the cluster may have recovered by the
- * time it begins.
+ * Appends a random fault pattern after all other faults. The cluster may already have recovered
+ * when the pattern begins.
  */
 static void append_fault_pattern(struct schedule *s, struct rng *rng)
 {
@@ -237,7 +238,10 @@ void schedule_add_bpf_faults(struct schedule *s, bool focused)
 		append_fault_pattern(s, &rng);
 }
 
-/* Enables heartbeat offload, usually with so little network jitter that it takes effect. */
+/*
+ * Enables heartbeat offload. Most schedules also get low network jitter, because offload does not
+ * take effect otherwise.
+ */
 void schedule_add_offload(struct schedule *s)
 {
 	struct rng rng = rng_make(s->seed, OFFLOAD_STREAM);

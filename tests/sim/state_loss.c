@@ -23,9 +23,9 @@ static bool peer_remembers_node(const struct world *w, const struct node *other,
 
 /*
  * Returns whether the node's disk may be replaced in a cluster with a quorum disk. Two cases are
- * excluded. First, the node's slot on the quorum disk, which it reads first, may not show its last
- * view yet. Second, the half of the cluster that has the node's state may be waiting for a node
- * that is being removed (P7, J8).
+ * excluded. First, the node would recover from its slot on the quorum disk, but the slot may not
+ * contain the node's last view yet. Second, the half of the cluster that has the node's state may
+ * be waiting for a node that is being removed (P7, J8).
  */
 static bool qdisk_allows_replacement(const struct world *w, const struct node *n)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Simulates the daemon around the core, which executes the actions of each step in order. It may be
- * interrupted between any two actions, or in the middle of an action that has two parts, and resume
+ * Simulates the daemon around the core. The daemon executes the actions of each step in order. It
+ * may be interrupted between any two actions, or in the middle of a two-part action, and resume
  * much later.
  */
 #include "tests/sim/world.h"
@@ -343,8 +343,8 @@ static void run_core_step(struct world *w, struct node *n, const struct core_eve
 }
 
 /*
- * Runs one step of the node's core. The core learns of the kernel's grants before any other event
- * (K7).
+ * Runs one step of the node's core. Lease grants that the kernel has received are passed to the
+ * core before any other event (K7).
  */
 void node_step(struct world *w, struct node *n, const struct core_event *event)
 {

@@ -192,9 +192,8 @@ static void start_resync(struct world *w, struct sim_volume *v, struct sim_repli
 }
 
 /*
- * Models how DRBD resumes the I/O of a suspended primary on its own when a reattached peer appears.
- * DRBD does so only if the generation IDs of both replicas match, because otherwise they would need
- * more than a simple connect.
+ * Models a behaviour of DRBD: a suspended primary resumes its I/O automatically when a reattached
+ * peer connects. This happens only if the generation IDs of both replicas match.
  */
 static bool maybe_resume_suspended_io(struct world *w, struct sim_volume *v)
 {
@@ -313,7 +312,7 @@ void sim_volume_queue_directive(struct world *w, const struct node *n,
 	struct sim_replica *x = replica_on_node(v, n->id);
 
 	if (sim_has_database(w))
-		return; /* Its supervisor fetches the directive in its next step. */
+		return; /* The database's supervisor fetches the directive in its next step. */
 	if (!x) {
 		world_report_violation(w, "bound", "n%u has no copy of v%u", n->id,
 				       directive->volume);
@@ -324,8 +323,8 @@ void sim_volume_queue_directive(struct world *w, const struct node *n,
 }
 
 /*
- * Disconnects a replica because its replica directive says so. In such a graceful disconnect, the
- * primary continues and the leaving replica marks itself outdated.
+ * Disconnects a replica at the request of the daemon. In such a graceful disconnect, the primary
+ * continues and the leaving replica marks itself outdated.
  */
 static void disconnect_on_directive(struct world *w, struct sim_volume *v, struct sim_replica *x)
 {
@@ -584,8 +583,8 @@ void sim_volume_on_forced_promote(struct world *w, const struct event *e)
 }
 
 /*
- * Resolves a split brain: the replica that the volume's record does not name as current is
- * discarded and overwritten (U13).
+ * Resolves a split brain. The volume's record names the current replica, and the other replica is
+ * overwritten (U13).
  */
 static void resolve_split_brain(struct world *w, struct sim_volume *v, node_mask current)
 {
@@ -628,7 +627,7 @@ bool sim_volume_admin_repair(struct world *w, unsigned int group,
 		if (!w->node[x->node].core || node_mask_has(w->lost, x->node) ||
 		    (absent->up && !node_mask_has(w->lost, absent->id)))
 			continue;
-		if (absent->up) { /* the administrator cuts its power first */
+		if (absent->up) { /* the administrator first powers the absent node off */
 			w->lost &= ~node_bit(absent->id);
 			invariant_on_departure(w, absent);
 			node_crash(w, absent, false);
@@ -640,8 +639,8 @@ bool sim_volume_admin_repair(struct world *w, unsigned int group,
 }
 
 /*
- * Returns the time that volumes add to a recovery. A start is preceded by a chain of replica
- * reports, replica directives and record updates, and may then fail.
+ * Returns the time that volumes add to a recovery. Before a group can start, the nodes exchange
+ * several replica reports, directives and record updates. The start itself may also fail.
  */
 uint64_t sim_volume_recovery_bound(const struct schedule *s)
 {

@@ -25,17 +25,25 @@ struct sim_replica {
 	uint8_t node;
 	/* State of DRBD in the kernel. */
 	bool primary;
-	bool standalone;   /* acknowledges writes without the peer, instead of suspending I/O */
-	bool consistent;   /* consistent according to its own metadata */
-	bool ahead;	   /* its generation IDs show writes without the peer */
-	bool last_primary; /* was promoted last, and has not connected to the peer since */
-	bool reattached;   /* has been attached again since it was last connected */
+	bool standalone; /* acknowledges writes without the peer, instead of suspending I/O */
+	bool consistent; /* consistent according to its own metadata */
+	/* the generation IDs show that this replica has writes that the peer lacks */
+	bool ahead;
+	/*
+	 * This replica was the last to be promoted, and has not connected to its peer since then.
+	 */
+	bool last_primary;
+	bool reattached; /* the replica was reattached after its last connection to the peer */
 	bool split_brain;
 	bool may_connect; /* the replica is allowed to connect, and tries to */
 	/* Ground truth. */
 	bool has_all_writes; /* the replica has every acknowledged write */
 	/* State of the volume helper. */
-	uint32_t change, reported; /* count of kernel state changes; last reported count */
+	/*
+	 * The number of kernel state changes so far, and that number at the time of the last
+	 * report.
+	 */
+	uint32_t change, reported;
 	/* numbers of the last applied and reported replica directives */
 	uint32_t applied_directive, reported_directive;
 	struct replica_directive directive; /* the newest replica directive from the daemon */
@@ -80,8 +88,8 @@ bool sim_volume_is_promoted(struct world *w, const struct node *n, unsigned int 
 /* Checks that the node, which is about to fence another, has the data of some group (X1). */
 void sim_volume_check_fencing(struct world *w, const struct node *n);
 /*
- * Returns whether `n` refrains from fencing `dead` because the half that `n` belongs to has the
- * data of no group that should run.
+ * Returns whether `n` refrains from fencing `dead`. Fencing is pointless if the half of the cluster
+ * that contains `n` lacks the data for every group that should run.
  */
 bool sim_volume_prevents_fencing(const struct world *w, const struct node *n,
 				 const struct node *dead);
@@ -92,8 +100,8 @@ bool sim_volume_prevents_fencing(const struct world *w, const struct node *n,
 bool sim_volume_blocks_group(const struct world *w, unsigned int group,
 			     const struct core_group_info *info, node_mask present);
 /*
- * Returns whether the group is blocked and no node in `present` really has its data, so that an
- * administrator is needed.
+ * Returns whether the group is blocked and its data is in fact on none of the nodes in `present`.
+ * Only an administrator can then start the group.
  */
 bool sim_volume_is_data_absent(const struct world *w, unsigned int group,
 			       const struct core_group_info *info, node_mask present);

@@ -57,8 +57,8 @@ static void add_group_volume(struct schedule *s, unsigned int group)
 }
 
 /*
- * Adds alternating outages: while one node runs standalone, the other node returns, or is in turn
- * left to run standalone.
+ * Adds outages that alternate between the two replica nodes. First one node runs without its peer.
+ * Then the peer returns, and may in turn be left to run alone.
  */
 static void gen_alternating_outages(struct schedule *s, struct rng *rng)
 {

@@ -25,8 +25,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define NEVER		 UINT64_MAX
-#define DEFERRED_MAX	 640 /* events that can wait for a stalled daemon, besides datagrams */
+#define NEVER UINT64_MAX
+/* The maximum number of events, not counting datagrams, that can be queued for a stalled daemon. */
+#define DEFERRED_MAX	 640
 #define SIM_COMMANDS_MAX 512
 #define RECORDINGS_MAX	 24 /* datagrams recorded per sender, for replay attacks */
 
@@ -94,7 +95,11 @@ struct event_heap {
 /* ---- a node ---- */
 
 struct sim_resource {
-	bool running;	/* may serve: from the start request until a successful stop */
+	/*
+	 * True from the start request until a stop succeeds. The resource may serve clients during
+	 * that time.
+	 */
+	bool running;
 	bool online;	/* the last start succeeded */
 	bool unmanaged; /* the resource runs, but no daemon has started it */
 	bool pending;	/* an operation is in progress */
@@ -102,7 +107,10 @@ struct sim_resource {
 	bool hangs;	/* the pending operation ends only when killed */
 	bool killed;
 	bool stop_failed;
-	bool excused;		/* it may outlive the lease without violating I1; see README.md */
+	/*
+	 * The resource may keep running after the lease ends without violating I1. See README.md.
+	 */
+	bool excused;
 	bool standalone, force; /* how a volume is to be promoted */
 	uint8_t result;		/* planned result of the operation */
 	uint32_t operation;
@@ -159,12 +167,12 @@ struct node {
 	uint64_t killed_local;
 	uint64_t run_id; /* incremented at each daemon start */
 	uint64_t booted_at;
-	struct view view; /* the installed view after its last step */
+	struct view view; /* the installed view after the node's last step */
 	struct core_config config;
 	struct rng rng;
 	/* The node's clock. */
 	uint64_t base_true, base_local, paused_at_local;
-	uint64_t rate; /* local microseconds per million true ones */
+	uint64_t rate; /* microseconds on the local clock per second of true time */
 	/* State of the daemon. */
 	uint64_t next_tick_at;
 	uint64_t last_step_at;
@@ -179,7 +187,11 @@ struct node {
 	ha_time lease_until;
 	uint64_t lease_end_local; /* when the lease ends or ended */
 	bool watchdog_armed;
-	uint64_t woke_local; /* when the last pause ended, for the exemption of L6 */
+	/*
+	 * The local time at which the last pause ended. Rule L6 briefly exempts a node after a
+	 * pause.
+	 */
+	uint64_t woke_local;
 	/*
 	 * The node has resumed from a pause and has not yet learned of an eviction, so I1 is not
 	 * checked for it.
@@ -208,7 +220,7 @@ struct node {
 	 */
 	uint64_t seen_incarnation[NODES_MAX], seen_sequence[NODES_MAX];
 	uint64_t promised_us[NODES_MAX]; /* the timeout in each peer's newest verified heartbeat */
-	/* monitors (by index) and configuration */
+	/* The state of the monitors, indexed by monitor, and of configuration changes. */
 	uint32_t monitor_cycle[SIM_MONITORS_MAX];
 	uint8_t monitor_broken[SIM_MONITORS_MAX];
 	uint32_t monitor_failing;    /* one bit per monitor with a simulated failure */
@@ -225,7 +237,8 @@ struct node {
 /* ---- the network ---- */
 
 struct sim_net {
-	struct rng rng; /* for probes; heartbeats use the generator of their sender */
+	/* Used only for probes. Heartbeats use their sender's random number generator. */
+	struct rng rng;
 	/* number of faults that cut only probes and replies */
 	uint8_t cut_probes[NODES_MAX][NODES_MAX][LINKS_MAX];
 	/* number of faults that cut everything but probes and replies */
@@ -316,10 +329,11 @@ struct world {
 	/* State of the recovery phase, which follows the faults. */
 	bool faults_over;
 	bool recovered;
-	bool steady; /* healthy and undisturbed, so I3 is checked */
+	/* The cluster is healthy and no fault disturbs it, so invariant I3 is checked. */
+	bool steady;
 	bool quarantine_seen;
 	uint64_t retry_us;  /* longest retry delay of a failed group (G20) */
-	node_mask lost;	    /* nodes that still run in some way but will never rejoin */
+	node_mask lost;	    /* nodes that have power but will never rejoin */
 	uint64_t n_configs; /* configurations generated so far */
 	bool spare_added;
 	bool node_removed; /* some node has applied a configuration without leaving_node */
@@ -355,8 +369,8 @@ void world_start_schedule(struct world *w, const struct schedule *s);
 uint64_t world_next_event_time(struct world *w);
 void world_process_next_event(struct world *w);
 /*
- * Queues an event for true time `at`, unless that is NEVER. The queue takes over the event's
- * datagram reference or probe.
+ * Queues an event for true time `at`, or nothing if `at` is NEVER. The queue takes ownership of the
+ * event's datagram reference or probe.
  */
 void world_schedule_event(struct world *w, uint64_t at, struct sim_event entry);
 bool world_pop_event(struct event_heap *heap, struct sim_event *ret);
@@ -377,7 +391,7 @@ uint64_t node_local_time(const struct node *n, uint64_t true_us);
 uint64_t node_true_time(const struct node *n, uint64_t local_us);
 void node_boot(struct world *w, struct node *n);
 void node_crash(struct world *w, struct node *n, bool daemon_only);
-/* Discards the state that is lost with the daemon's process, except its core. */
+/* Discards the state that is lost when the daemon exits. Does not free n->core. */
 void node_on_daemon_exit(struct world *w, struct node *n);
 void node_freeze(struct world *w, struct node *n, bool pause);
 void node_resume(struct world *w, struct node *n);
@@ -468,8 +482,9 @@ struct config_variant {
 void sim_member_apply_variant(const struct world *w, struct core_config *config,
 			      const struct config_variant *v);
 /*
- * Return whether an even split may be resolved by fencing, and whether a takeover may require
- * fencing. Both consider the current takeover mode and any mode that the schedule may change to.
+ * The first function returns whether an even split may be resolved by fencing. The second returns
+ * whether a takeover may require fencing. Both consider the current takeover mode and any mode that
+ * the schedule may change to.
  */
 bool sim_may_fence_even_split(const struct world *w);
 bool sim_may_require_fencing(const struct world *w);
@@ -494,7 +509,7 @@ void ops_propose_new_config(struct world *w, struct node *n);
 void ops_apply_config(struct world *w, struct node *n, uint64_t hash);
 void ops_fetch_missing_configs(struct world *w);
 /*
- * Copies the newest configuration to `n`, as an administrator does who sets up a replacement
+ * Copies the newest configuration to `n`. This simulates an administrator who sets up a replacement
  * machine with the files of a working node.
  */
 void ops_copy_newest_config(const struct world *w, struct node *n);
@@ -509,14 +524,14 @@ void ops_check_heartbeat_lease(struct world *w, const struct node *n,
 void client_link_report_state(struct world *w, struct node *n);
 void client_link_apply_fault(struct world *w, node_mask nodes, int delta);
 /*
- * Returns whether clients reach the group's owner, or else would reach no eligible node in
- * `members` either.
+ * Returns true if clients can reach the group's owner. Also returns true if clients cannot reach
+ * any eligible node in `members`, because moving the group would not help.
  */
 bool client_link_is_owner_best(const struct world *w, unsigned int group,
 			       const struct core_group_info *info, node_mask members);
 /*
- * Returns whether no eligible node in `members` has fewer failing preference monitors than the
- * owner (M9).
+ * Returns whether the owner is among the eligible nodes in `members` with the fewest failing
+ * preference monitors (M9).
  */
 bool ops_is_owner_preferred(const struct world *w, unsigned int group,
 			    const struct core_group_info *info, node_mask members);

@@ -309,7 +309,8 @@ class ServiceCrash(Fault):
 
 
 class ArpProxyForDeadNode(Fault):
-    """The node loses power, but the switch still answers ARP for the floating IP with its MAC."""
+    """The node loses power, but the switch still answers ARP for the floating IP with the dead
+    node's MAC address."""
 
     uses, is_local = 'machine', False
 
@@ -517,8 +518,7 @@ class Plan:
         for _ in range(self.rng.choice([0, 1, 1, 2, 2, 3])):
             self.add_random(self.rng.uniform(0, 2))
 
-    # A random mixture produces the following combinations too rarely, so they are planned
-    # explicitly.
+    # The following combinations of faults would rarely occur at random, so each has its own plan.
 
     def lossy_node(self):
         self.add(

@@ -11,14 +11,15 @@ import typing
 
 SECOND = 1000000
 PROBE_PERIOD_US = 10000
-MAX_REPLY_GAP_US = 25000  # a node that misses two of the observer's requests has stopped answering
-# The time within which one of two owners must stop after a partition heals (holdfast-two-nodes(7)).
+# A node counts as no longer answering after it has missed two of the observer's requests.
+MAX_REPLY_GAP_US = 25000
+# After a partition heals, one of the two owners must stop within this time (holdfast-two-nodes(7)).
 SPLIT_RESOLUTION_US = SECOND
 
 
 @dataclasses.dataclass
 class Exposure:
-    """A fault after which the cluster would not survive one more failure."""
+    """A fault that removes the cluster's redundancy, so the status must not be "healthy"."""
 
     fault: object
     due: int  # the time from which the status must report the fault
@@ -74,8 +75,8 @@ class Oracles:
     # ---- Oracle: the status is accurate ----
 
     def client_log_end(self):
-        """Returns the time up to which the client has written its log, or 0 if it lags far
-        behind."""
+        """Returns the time of the last entry in the client's log, or 0 if the log is far behind the
+        current time."""
         samples = self.watch.questions(self.watch.now() - SECOND)
         return samples[-1][0] if samples else 0
 
@@ -95,10 +96,10 @@ class Oracles:
                 yield exposure
 
     def check_status(self, wait):
-        """Queries all nodes while the status "healthy" would be wrong, and records a violation if
-        one reports it.
+        """Queries the status of all nodes, and records a violation if a node wrongly reports
+        "healthy".
 
-        A fault counts against "healthy" only if it lasted from before the query until after it.
+        A fault is considered only if it was active for the whole duration of the query.
         `wait(condition)` must wait briefly for a condition.
         """
         queried_at, logged = self.watch.now(), self.client_log_end()

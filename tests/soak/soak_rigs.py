@@ -15,7 +15,8 @@ from soak_switch import Switch
 
 FENCE_CHECK_INTERVAL = 5  # seconds; the shortest that the configuration accepts
 
-# The service holds a lock that all nodes share, so the kernel detects a second instance exactly.
+# The service takes a lock on a file that all nodes share. A second instance cannot get that lock,
+# so every overlap is detected.
 OCF_AGENT = '''#!/bin/sh
 node=$OCF_RESKEY_directory/$(cat "${0%/*}/node")
 runs() { [ -e "$node.service" ] && ! flock -n -s "$node.service" true; }

@@ -29,7 +29,8 @@ ROTATION = [
     'pair-many',
 ]
 TICK = 0.1
-# seconds after the repair until the service must be back; covers startup_wait and one fencing retry
+# The service must be back within this many seconds after the repair. The limit allows for
+# startup_wait and one fencing retry.
 SERVICE_LIMIT = 30
 HEALTHY_LIMIT = 90
 OPERATOR_DELAY = 4  # seconds for automatic recovery before the operator intervenes
@@ -242,8 +243,8 @@ def run_rounds(seeds, name, logs, keep_all=False):
                     result.logs = f'{logs}/{name}-{seed}'
                     current.save_logs(result.logs)
             history = history + [seed]
-            # Discard the cluster, because it remembers quarantines, which would weaken the
-            # following rounds.
+            # Discard the cluster, because its record of quarantined nodes would make the following
+            # rounds less effective.
             if result.violations or current.advice_taken:
                 lib.close_clusters()
                 rig, history = None, []

@@ -61,7 +61,8 @@ def port_set(ports):
 
 
 class Switch:
-    """Injects network faults. Each fault method is a context manager that undoes it on exit."""
+    """Injects network faults. Each fault method is a context manager that removes the fault on
+    exit."""
 
     def __init__(self, namespace):
         self.namespace = namespace
@@ -72,7 +73,8 @@ class Switch:
 
     @contextlib.contextmanager
     def rules(self, *rules, hook='forward', priority=0):
-        """Applies nftables rules to all frames except the observer's, which must see every node."""
+        """Applies nftables rules to all frames except those of the observer, which must always be
+        able to reach every node."""
         table = f'fault{next(self.numbers)}'
         self.run(
             'nft',
@@ -154,8 +156,9 @@ class Switch:
     def delay(self, matches, seconds):
         """Delays each ARP, ICMP and UDP frame by `seconds()`, and flushes the queue on exit.
 
-        The kernel may lack netem. Instead, a rule that runs after all others drops each frame and
-        passes a copy to a thread, which later sends it through the same port.
+        This does not use netem, which the kernel may lack. A rule that runs after all others drops
+        each frame and passes a copy to a thread. The thread later sends the copy through the same
+        port.
         """
         group = next(self.numbers)
 

@@ -22,8 +22,9 @@ struct node {
 	struct core *core;
 	struct core_config config;
 	ha_time now, next_question, answer_at;
-	struct core_action ask; /* the pending address probe; operation 0: none */
-	uint32_t ping;		/* the core's ping to the arbiter that awaits its reply; 0: none */
+	/* The pending address probe. Its operation number is 0 if no probe is pending. */
+	struct core_action ask;
+	uint32_t ping; /* ID of the unanswered ping to the arbiter, or 0 */
 	/* The number of pings sent. If `passing` is n, only every n-th ping gets a reply. */
 	unsigned int pings, passing;
 	uint8_t loss_percent;
@@ -37,7 +38,8 @@ struct node {
 	struct group_observed queued_actual;
 	struct group_desired queued_intent;
 	struct event last[700]; /* the newest event of each ID */
-	struct node *other;	/* the peer that receives its heartbeats and probes, or NULL */
+	/* the peer that receives this node's heartbeats and probes, or NULL */
+	struct node *other;
 };
 
 static struct pair {

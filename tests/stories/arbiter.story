@@ -13,7 +13,7 @@ define both start and hear each other: start n0 n1; they hear each other; wait 2
 
 define $n runs for $time: call run $n $time
 define wait $time: call run_both $time
-# A node whose heartbeats arrive can also probe its peer for the address.
+# Connects a node to its peer. The peer then receives the node's heartbeats and address probes.
 define $n is heard by $other: set $n.other=&nodes[$other]
 define $n is not heard: set $n.other=NULL
 define they hear each other: n0 is heard by n1; n1 is heard by n0
@@ -54,7 +54,7 @@ story a group whose address is answered is not taken over, and the status names 
 	group(n1).blocked = GROUP_BLOCK_ADDRESS_IN_USE; group(n1).address_holder = "02:aa"
 	severity(n1,EVENT_ADDRESS_ANSWERED) = EVENT_NOTICE
 	the probes of n1 for the address get UNCONFIRMED; n1 runs for 1s; n1 waits
-	# The address was answered recently, so n1 needs more probe rounds before it takes over.
+	# An address probe got a reply recently, so n1 needs more probe rounds before it takes over.
 	the probes of n1 for the address get NO_REPLY; n1 runs for 1200ms; n1 waits
 	n1 runs for 500ms; n1 serves
 
@@ -119,7 +119,8 @@ story a few lost heartbeats trigger address probes and nothing else
 	for time in 1..5: n0 is not heard; wait 100ms; n0 is heard by n1; wait 100ms
 	only n0 serves; n1.asked > 0; n1.claims = 0; n1 has no event ADDRESS_ANSWERED NODE_UNREACHABLE
 
-# The record keeps naming the node that serves the group, which stays there after they reconnect.
+# The group's record keeps naming the serving node as the owner, so the group stays on that node
+# after the nodes reconnect.
 story the group stays with its owner during a partition if its address is answered (A7)
 	for has,other in n0,n1 n1,n0
 		two nodes; start n0 n1
@@ -294,7 +295,8 @@ story with an arbiter that answers, a confirmation still lets the lease outlast 
 	the daemon of n0 restarts after 2s; n0 runs for 1s; n0 has no event GROUP_STOPPING
 	set n0.arbiter=no; n0 runs for (TIMEOUT + LEASE + 100ms); n0 waits
 
-# The peer that was confirmed off was only unplugged or paused, and returns in the same incarnation.
+# The administrator has confirmed that the peer is off, but the peer was only unplugged or paused.
+# It returns without having restarted.
 story an ended confirmation does not apply when the peer next becomes unreachable (A13)
 	n0 is the owner; they lose each other; the probes of n1 for the address get REPLIED
 	set n0.arbiter=no; wait 2s; n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; wait 1s

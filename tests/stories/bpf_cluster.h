@@ -30,7 +30,10 @@ static inline void write_lease(struct world *w, uint8_t node, uint64_t generatio
 	lease_publish(&w->kernels->node[node], generation, until_us, epoch, epoch);
 }
 
-/* Builds a probe without sending it. The core still counts it as a probe and as a grant. */
+/*
+ * Builds a probe without sending it. The core nevertheless assumes that the probe and its lease
+ * grant were sent.
+ */
 static inline struct bpf_probe_request probe(const struct world *w, uint8_t from, uint8_t to)
 {
 	struct bpf_probe_request p;

@@ -32,7 +32,10 @@ static inline void begin(const void *)
 	bpf_net_setup_bare((void **)&w);
 }
 
-/* Rechecks the interfaces, and returns the number of those to which programs were attached. */
+/*
+ * Scans the network interfaces again. Returns the number of interfaces to which BPF programs were
+ * attached.
+ */
 static inline int look(struct bpf_net_fixture *k)
 {
 	int r = hb_bpf_recheck_interfaces(k->kernel, k->error);
@@ -62,7 +65,7 @@ static inline bool is_listed(struct bpf_net_fixture *k, const char *interface)
 
 /*
  * Attaches the programs from a child process that has closed all other descriptors. Returns the
- * number of interfaces to which they were attached.
+ * number of interfaces to which programs were attached.
  */
 static inline int look_in_child(struct bpf_net_fixture *k)
 {
@@ -81,8 +84,8 @@ static inline int look_in_child(struct bpf_net_fixture *k)
 }
 
 /*
- * Attaches a classifier in first position, in both directions, that passes every packet and hides
- * it from later programs.
+ * Attaches another classifier ahead of Holdfast's programs, on ingress and egress. The classifier
+ * accepts every packet, so later programs see no traffic.
  */
 static inline void put_before(const void *)
 {

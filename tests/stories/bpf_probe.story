@@ -2,8 +2,8 @@
 # Probe replies from kernels, lease grants by probe, and the lease in the kernel (docs/design/kernel.md).
 use bpf_cluster
 
-# Injects a reply with a grant to a probe that was sent just now. The settings are fields of the
-# probe reply event.
+# Injects a probe reply that grants a lease, as if the probe had been sent just now. The settings
+# are fields of the probe reply event.
 define $n is answered by $peer [with $settings...]
 	let own_life = $n.incarnation; let peer_life = $n.$peer.incarnation
 	$n gets PROBE_REPLY reply.incarnation=own_life reply.stamp.us=now.us reply.from=$peer \
@@ -96,7 +96,8 @@ define $n hears that n0 has stalled for a second [with $settings...]
 # heartbeats have long expired, and only probes keep its lease alive.
 story a takeover waits for grants that were made by probe (L4)
 	3 nodes that may stall for 10s; freeze n0; wait 1s; let epoch = n2.view.epoch
-	# The newest token has just arrived, and is granted immediately.
+	# The newest token has just arrived, and a lease is immediately granted on the basis of that
+	# token.
 	n2 hears that n0 has stalled for a second; probe(n2,n0).grant; let granted = now.us
 	the kernel of n0 finds no daemon; isolate n0
 	n1 hears that n0 has stalled for a second with reply.daemon_gone=yes
@@ -157,7 +158,7 @@ story a new configuration leaves the BPF datapath unchanged, unless it disables 
 	3 nodes that may stall for 10s; call note_delegation n1; let before = delegation(n1).number
 	give g0 failback=yes; n1 is reconfigured; wait 300ms
 	delegation_is_as_noted(n1); n1.n0.kernel_paths = 1
-	# A stall persists across the change.
+	# The node stays stalled during the configuration change.
 	freeze n0; wait 300ms; n1 takes n0 for UNRESPONSIVE
 	n1 is reconfigured; wait 300ms; n1 takes n0 for UNRESPONSIVE; during 100ms n0 holds the group
 	# The kernel's delegation is revoked.

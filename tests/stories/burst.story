@@ -17,7 +17,8 @@ define a burst hits $set
 	for n in all: if $n is among $set: isolate $n
 	wait 175ms; restore all
 
-# The first burst begins at each of 17 phases of the heartbeat interval.
+# Repeats the test 17 times, starting the first burst at a different point of the heartbeat interval
+# each time.
 define bursts at $lost do no harm while $still stand still
 	let phase = 0
 	while phase < 17
@@ -49,7 +50,8 @@ story two stalls are not added up
 	thaw n1; during 1s n0 holds the group
 	no event NODE_UNREACHABLE VIEW_ACCEPTED
 
-# A member then wakes up only once to receive and to send, at an unchanged heartbeat rate.
+# With synchronized heartbeats, a member receives and sends in a single wakeup. The heartbeat rate
+# does not change.
 story members send their heartbeats right after the coordinator
 	three nodes with heartbeats every 50ms; clear sent
 	for beat in 1..100

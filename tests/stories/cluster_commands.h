@@ -16,8 +16,8 @@ static inline uint64_t newest(const struct world *w, uint8_t at, uint8_t kind, u
 }
 
 /*
- * Returns whether the core is in a busy loop, that is, whether its deadline has been due
- * immediately more than 1000 times in a row.
+ * Returns whether the core is in a busy loop. That is assumed if the core asks for an immediate
+ * wakeup more than 1000 times in a row.
  */
 static inline bool spins(const struct world *w, uint8_t node)
 {

@@ -9,8 +9,8 @@ condition all are $mode: each n in all: $n is down or $n.mode = NODE_MODE_$mode
 
 # ---- two commands for the same object (N4) ----
 
-# Notes the newest command that a node knows for the object. The node's next command carries it as a
-# precondition.
+# Remembers the revision of the newest command that the node knows for the object. The node's next
+# command uses that revision as its precondition.
 define $n looks before $kind for $target: let known_$n = newest($n, REQUEST_$kind, $target)
 define $n gives $order... -> $answer: $n requests $order with value=known_$n -> $answer
 
@@ -140,8 +140,8 @@ story a machine is shut down or rebooted when its groups have stopped
 	set slow[n0]={}; r1 succeeds on n0; within 1s g0 on n1
 	wait 1s; power[n0] = FINAL_SHUTDOWN; reply ACCEPTED
 	event NODE_POWER once; last NODE_POWER has arg[0] POWER_SHUTDOWN
-	# The machine powers off without fencing or an outage. The command does not apply to its
-	# next incarnation.
+	# The machine powers off without fencing or an outage. The command no longer applies once
+	# the node has booted again.
 	kill n0; wait 1s; g0 on n1
 	set power[n0]=FINAL_NONE; boot n0; wait 2s
 	n0.mode = NODE_MODE_ONLINE; power[n0] = FINAL_NONE
@@ -222,7 +222,8 @@ story the cluster is stopped and started from any node, with groups and without
 		if $groups: g0 on n0
 		if not $groups: starts = 0
 		$starter requests CLUSTER_START -> NOTHING_TO_DO
-		# The cluster start does not apply to a node that is stopped later.
+		# An earlier cluster start command does not restart a node that is stopped
+		# afterwards.
 		$starter requests NODE_STOP for n2 -> ACCEPTED; wait 5s; n2.mode = NODE_MODE_STOPPED
 
 story when nodes shut down in turn, the last one keeps its lease to stop its groups
@@ -278,8 +279,8 @@ story the change completes if the coordinator dies after replicating it but befo
 	all but n2 have agreed; power off n0; quick disk on n2; wait 2s
 	reply ACCEPTED; applied[n1] = 1; applied[n2] = 1
 
-# Otherwise the coordinator would permanently run a newer configuration that the cluster never
-# agreed on.
+# If an isolated coordinator applied the change, it would permanently run a configuration that the
+# cluster never agreed on.
 story an isolated coordinator does not apply an unreplicated configuration record
 	started; all prepare 0xbeef; isolate n0
 	n0 submits CONFIG with value=0xbeef; wait 500ms; not reply ACCEPTED
@@ -292,8 +293,7 @@ story a returning node receives the record, and applies it as soon as it has the
 	boot n2; wait 2s; n2.cluster.desired.config_hash = 0xbeef; applied[n2] = 0
 	n2 prepares 0xbeef; applied[n2] = 1
 	wait 1s; applied[n2] = 1 # the configuration is applied only once
-	# A node whose attempt has failed prepares the configuration again, and then applies it
-	# again.
+	# A node that has failed to apply the configuration prepares it again and retries.
 	n2 prepares 0xbeef; applied[n2] = 2
 
 story generations continue from the configured one if the records on disk were lost

@@ -31,7 +31,7 @@ story colocated groups move together, and the follower stops first
 story the follower stops and starts with the leader, which can run without it
 	started; request GROUP_STOP of g0 -> ACCEPTED; wait 1s; the follower has stopped first
 	n1 sees g1 blocked by WAIT; n1.g1.waits_for = g0
-	# Wait beyond the time for which a first start would wait for the leader.
+	# Wait longer than the follower would wait for the leader at its first start.
 	wait 3min
 	request GROUP_START of g0 on n2 -> ACCEPTED; wait 1s; both are on n2
 	request GROUP_STOP of g1 -> ACCEPTED; g0 is online on n2
@@ -97,7 +97,7 @@ story colocated groups fail over and fail back together
 	colocated groups; give g0 failback=yes; start all
 	power off n0; wait 1s; both are on n1; clear n_stopped
 	boot n0; wait 2s; both are on n0; the follower has stopped first
-	# All groups stay where a command has moved one of them.
+	# After a command has moved one of the colocated groups, none of the groups fails back.
 	request GROUP_MOVE of g1 to n1; wait 3s; both are on n1
 
 story colocated groups use a common node, and without one only the leader runs

@@ -4,7 +4,7 @@
 
 /*
  * Fixture: a draft configuration file that a scenario writes and edits, and a running
- * configuration. Scenarios write ' for the " in files and messages.
+ * configuration. In scenarios, a single quote stands for a double quote in files and messages.
  */
 #include "tests/unit/config_text.h"
 

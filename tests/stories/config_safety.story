@@ -50,7 +50,8 @@ story tie-breaking needs devices for all hosting nodes (X8), except those with n
 story vote distributions that allow an even split
 	two nodes that fence; config_is_even_split_possible()
 	set n1.votes=2; not config_is_even_split_possible(); set n1.votes=3; not config_is_even_split_possible()
-	# The nodes with 1 and 2 votes together balance the node with 3.
+	# An even split is possible: the nodes with 1 and 2 votes together have as many votes as the
+	# third node.
 	set n_nodes=3 n2.votes=2; config_is_even_split_possible(); set n_nodes=2
 
 story fence device changes need no restart, and may differ between nodes (C3)
@@ -122,8 +123,8 @@ define a unit that is isolated
 	add the group db with "{ name = 'u'; type = 'systemd'; unit = 'u.service'; \
 		isolate_on_quorum_loss = true; }"
 	add a watchdog of 4s
-# `waits`: whether a takeover waits for watchdogs. `db`: whether the group db needs this node's
-# watchdog.
+# `waits` says whether a takeover waits for watchdogs. `db` says whether the group db needs this
+# node's watchdog.
 define watchdogs are waited for $waits and needed by db $db
 	config_waits_for_watchdogs() = $waits; config_watchdog_enforces() = $waits
 	(timing.lease_margin_us > 8s) = $waits; config_group_needs_watchdog(g0) = $db

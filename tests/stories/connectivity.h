@@ -27,8 +27,8 @@ static inline void run_with_pings(struct world *w, uint64_t us)
 }
 
 /*
- * Increases the queueing delay of `node` to `us`, so slowly that its peers never miss its
- * heartbeats.
+ * Increases the queueing delay of `node` to `us` microseconds. The delay grows slowly enough that
+ * no peer sees a heartbeat timeout.
  */
 static inline void fill_queue(struct world *w, uint8_t node, uint64_t us)
 {

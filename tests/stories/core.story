@@ -90,7 +90,8 @@ story a command needs the disks, but a failover does not
 	n2 submits GROUP_START of g0; reply NONE; not within 500ms g0 on n0; reply STORE_FAILED
 	set disk_fails[n1]=no; wait 3s; event STORE_RECOVERED
 	n2 submits GROUP_START of g0; within 1s g0 on n0; wait 100ms
-	# A failover within the epoch reserve needs no disk write.
+	# A failover needs no disk write as long as the node has epoch numbers left that it reserved
+	# on disk earlier.
 	set disk_fails[n1]=yes disk_fails[n2]=yes; kill n0; within 200ms g0 on n1
 
 # ---- resource failures ----

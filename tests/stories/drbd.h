@@ -18,7 +18,7 @@ static struct {
 	 * whether the replica is consistent, and whether it is outdated, according to its metadata
 	 */
 	bool whole[2], old[2];
-	uint8_t making; /* if not 0, the state that the creation of the volume has reached */
+	uint8_t making; /* the progress of the volume's creation, or 0 if it is not being created */
 	bool alone[2], ahead[2];
 	bool left[2]; /* still primary after a stop, because the demotion failed */
 	bool serves;  /* the volume is in use at this site */
@@ -59,7 +59,10 @@ static inline void drbd_tell(struct world *w, uint8_t i)
 	step(w, i, &(struct core_event){.type = CORE_EVENT_VOLUME, .volume = DRBD.said[i]});
 }
 
-/* Advances the replica's kernel state by one change, as far as its replica directive allows. */
+/*
+ * Makes one change to the replica's simulated kernel state, if the current replica directive allows
+ * a change.
+ */
 static inline void drbd_work(struct world *w, uint8_t i)
 {
 	struct replica_report now;

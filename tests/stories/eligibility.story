@@ -99,7 +99,8 @@ story a group stops failing back to a link that is lost every five minutes
 story a group with manual failover is not moved by a link loss
 	two groups on 3 nodes; give g0 failover_manual=yes; start all
 	n0 reports the unmet prerequisite NO_LINK; wait 1s; g0 is online on n0
-	# An unenforced lease is a risk, but no reason to move the group.
+	# A node that cannot enforce its lease is at risk, but the group is not moved for that
+	# reason.
 	n0 reports the unmet prerequisite LEASE_UNENFORCED
 	request GROUP_MOVE of g0 to n1 -> ACCEPTED
 	request GROUP_MOVE of g0 to n0 -> ACCEPTED; g0 is online on n0

@@ -60,7 +60,8 @@ define that failover is explained
 	the first step is "last heartbeat from n0"; step NODE_UNREACHABLE of n1 is at 300ms
 	step VIEW_PROPOSED of n1 is at 301ms; step VIEW_INSTALLED of n1 is at 303ms
 	step TAKEOVER_SAFE of n1 is at 380ms; step GROUP_PLACED of n1 is at 380ms
-	# The clock of n2 is only known to within the duration of the view change.
+	# The clock offset of n2 is only an estimate. Its uncertainty equals the duration of the
+	# view change.
 	step VIEW_ACCEPTED of n2 is between 301ms 303ms
 	step VIEW_INSTALLED of n2 is between 303ms 306ms
 	step GROUP_STARTING of n2 is between 380ms 384ms
@@ -108,7 +109,7 @@ story a client link loss of 2 s is an outage even if the group stays
 	title = "clients could not reach group web on n2 for at least 2 s"; down_us = 0; up_us = 2s
 	tell(g0,records[n - 2].number) = 0; up_us = 2s # the loss belongs to the same timeline
 	list() > 1; rows[0].outage_us = 2s; not rows[0].planned
-	# A link loss on a node that does not run the group is no outage.
+	# A link loss does not count as an outage if the node does not run the group.
 	set newest().event.arg[1]=0; explain g0; title contains "failed over"
 
 story the switch forwards 8 s after the carrier has returned

@@ -177,7 +177,8 @@ story the loss of a later incarnation needs its own down confirmation
 	the devices of n0 fail; freeze n0; during 3s g0 nowhere; shots() >= 2
 
 # The witness n0 knows that the previous incarnation of n2 is down, but has never seen the current
-# one. n1 has shared a view with the current one, but has forgotten that after a reboot.
+# incarnation. n1 was in a view with the current incarnation, but has lost that knowledge in a
+# reboot.
 story lease expiry does not replace fencing for a forgotten incarnation (X6a)
 	fencing cluster of 3 with fence_tie=no; give n0 hosts=no; give g0 nodes=[n2,n1]
 	boot all; within 5s g0 on n2; wait 200ms

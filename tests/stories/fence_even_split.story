@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Even splits in which the halves fence each other (docs/design/fencing.md, rules X2, X4, X8 to X11, L9).
-# To "waive" a node is to discount its votes.
+# Even splits in which the halves fence each other (docs/design/fencing.md, rules X2, X4, X8 to X11,
+# L9). To "waive" a node is to leave its votes out of the quorum calculation.
 use fencing
 
 condition $n has discounted $other: $n.fence[$other].votes_discounted
@@ -160,7 +160,8 @@ story a late confirmation for an earlier incarnation discounts no votes (X9)
 	the devices of n1 fail; freeze n1; during 2s g0 on n0
 	n0 gets FENCED node=n1 incarnation=former; during 2s g0 on n0
 	not n0 has discounted n1; n0.view.members = {n0,n1}
-	# A confirmation for the current incarnation does discount the votes.
+	# A confirmation for the current incarnation does remove the node's votes from the quorum
+	# calculation.
 	n0 gets FENCED node=n1 incarnation=(former+1); during 2s g0 on n0; n0 has discounted n1
 
 story a reachable node is not down, even if a faulty or miswired device says so (X9)
@@ -194,8 +195,8 @@ story a node that rejoins the surviving half gets a lease and can run groups (L9
 	4 nodes that fence with fence_priority_us=300ms; split {n0,n1}; during 3s g0 on n0
 	boot n1; wait 5s; n1.lease_valid; each n in n0 n1: $n.view.members = {n0,n1}
 	n0 submits GROUP_MOVE of g0 to n1; within 1s g0 on n1; during 2s g0 on n1
-	# The other half was fenced again before the move, because the new incarnation of n1 has
-	# never seen it (X6a).
+	# n2 and n3 were fenced again before the move, because n1 has not seen them since its
+	# restart (X6a).
 	n0 has tried to power off n2 2 times; n0 has tried to power off n3 2 times
 
 story one unconfirmed node keeps the tie unresolved (X9)

@@ -45,7 +45,7 @@ story an address that is handed over is not probed for duplicates again (G29)
 	for n in n1 n2: GROUP_MOVE brings g0 to $n; proven[$n]
 	request RESOURCE_STOP of r1 -> ACCEPTED; request RESOURCE_START of r1 -> ACCEPTED
 	n2 runs r1; not proven[n2]
-	# The group was stopped, so any host may have taken the address.
+	# While the group was stopped, another host may have taken the address.
 	request GROUP_STOP of g0 -> ACCEPTED; GROUP_START brings g0 to n1; not proven[n1]
 
 story a failed start does not show that the address is free

@@ -163,8 +163,8 @@ story two nodes are off, and two others have a different configuration
 	it is NO_QUORUM with "this node cannot join the cluster: its configuration differs from \
 		that of node n3"
 	set n0.leaving=yes; it is NO_QUORUM with "node n4 uses a different configuration"
-	# This node is about to join. The wrong file belongs to a node that is also outside the
-	# cluster.
+	# This node is about to join. The node with the different configuration file is not a member
+	# either.
 	set n0.leaving=no n3.config_differs=no elsewhere={n3}
 	it is NO_QUORUM with "node n4 uses a different configuration"
 
@@ -177,8 +177,8 @@ story one more failure would cost the quorum
 		2, nodes 3 of 5)"
 	g1 has failed everywhere; it is DOWN with "g1 is down"
 	five nodes; set lease_valid=no; it is NO_QUORUM with "may not run groups"
-	# No vote distribution lets two nodes survive the loss of either, so the status stays
-	# healthy.
+	# A two-node cluster cannot tolerate the loss of each node, however the votes are assigned.
+	# The status therefore stays healthy.
 	two nodes
 	it is AT_RISK with "if node n0 fails, all groups stop"
 

@@ -3,8 +3,8 @@
 use bpf_cluster
 include tests/stories/hot_restart.h
 
-# Kills the daemon, which loses the remaining actions of its current step. The machine and the
-# resources keep running.
+# Kills the daemon, so that the remaining actions of its current step are never executed. The
+# machine and the resources keep running.
 define kill -9 $n
 	kill $n; the kernel of $n finds no daemon; set n_rest[$n]=0 budget[$n]=-1 frozen[$n]=no
 define resume $n: resume($n) = 0
@@ -42,7 +42,8 @@ story an unacknowledged disk write is repeated with a higher generation
 	kill -9 n1; wait 300ms; set disk_slow[n1]=no
 	resume n1; wait 100ms; disk[n1].generation > generation
 
-# The story is repeated with the daemon killed before each action in turn, over two heartbeats.
+# The scenario runs once for each action in two heartbeat intervals, and kills the daemon just
+# before that action.
 story the lost actions of an interrupted step are made up for
 	for n in n0 n1: for actions in 0..29
 		3 nodes that may stall for 5s; set budget[$n]=$actions
@@ -63,8 +64,8 @@ story a core state that does not match the disk or the configuration is not resu
 	n0 refuses with EINVAL if config.kernel is no
 	resume n0
 
-# The daemon was shutting down and was killed for taking too long. An administrator who starts it
-# again wants it to rejoin.
+# The daemon was shutting down and was killed for taking too long. When an administrator starts the
+# daemon again, the node must rejoin instead of continuing the shutdown.
 story the core state of a daemon that was leaving is not resumed
 	3 nodes that may stall for 5s; set slow[n0]={r0,r1}; n0 leaves; wait 100ms
 	kill -9 n0; resume(n0) = -ESHUTDOWN

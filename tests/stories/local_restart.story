@@ -29,7 +29,8 @@ story a group restart stops all resources before it starts any
 		add monitor $m with recovery=RECOVER_GROUP target=$g restarts=1
 	start all; m1 reports NORMAL on n0; reset the counters; set slow[n0]={r2}
 	m0 finds an error on n0
-	# Even monitors that are configured to check always are stopped while their target restarts.
+	# Monitors stop while their target restarts, even if they are configured to run at all
+	# times.
 	n0 checks none of m0 m1
 	n0 checks m2; n2 sees m1 NORMAL on n0
 	n_stopped = 2; not n0 runs r3; starts = 0
@@ -46,8 +47,8 @@ story the recovery of a node restarts all of its groups, and then moves them
 	m0 finds an error on n0; n1 sees m0 ERROR on n0; not n0 checks m0
 	r0 succeeds on n0; wait 1s; begun[n0] = 1 # the monitor has been started again (M3)
 	g0 on n1; n1 runs r2 r3; n2.g1.desired.cause = CAUSE_MONITOR
-	# The monitor keeps checking there with no group left to recover, so only the final action
-	# remains.
+	# The monitor keeps running on n0. No group is left to recover there, so the next error
+	# triggers the final action.
 	m0 finds an error on n0; last FINAL_ACTION has arg[0] FINAL_NONE
 
 story a failed start during a restart gets all its retries, and then the group fails over

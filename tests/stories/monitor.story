@@ -25,7 +25,8 @@ story a monitor stops when the stop is requested, not when it completes
 	m0 reports ERROR on n0 # this result was in flight when the monitor was stopped
 	n0 sees m0 OFFLINE on n0; no event MONITOR_ERROR
 	r1 succeeds on n0; not n0 runs r0
-	# The same applies to a resource that is stopped while its group keeps running.
+	# A monitor also stops when only its resource is stopped and the rest of the group keeps
+	# running.
 	n0 requests GROUP_START of g0; n0 checks m0
 	n0 requests RESOURCE_STOP of r0; n0 runs r0; not n0 checks m0
 	r1 succeeds on n0
@@ -109,7 +110,7 @@ story a dummy failure is passed to the node's driver until it is ended
 	failing[n1][m0]; n1 checks m0; not failing[n0][m0]
 	event MONITOR_FAILING once; last MONITOR_FAILING has node n1
 	n0 requests MONITOR_FAIL of m0 on n1 -> NOTHING_TO_DO
-	# A suspended monitor keeps its dummy failure.
+	# Suspending a monitor does not clear its simulated failure.
 	n0 requests MONITOR_SUSPEND of m0 on n1; failing[n1][m0]; not n1 checks m0
 	n0 requests MONITOR_UNFAIL of m0 -> ACCEPTED
 	not failing[n1][m0]; event MONITOR_FAILING_ENDED once
@@ -179,7 +180,7 @@ story a critical monitor error bans a node, and any other error lowers its prefe
 	n2 requests GROUP_MOVE of g0 to n1 -> MONITOR_ERROR
 	power off n2; boot n0 # otherwise n1 would be left without quorum
 	wait 2s; g0 on n0
-	# A running group stays. Only a recovery action would move it.
+	# The running group stays on its node, because only a recovery action would move it.
 	m0 reports ERROR on n0; wait a moment; g0 on n0
 	n0 requests GROUP_STOP of g0; n0 requests GROUP_START of g0
 	g0 nowhere; n0 sees g0 blocked by MONITOR_ERROR

@@ -23,7 +23,7 @@ story a group leaves when its mandatory monitor fails, and fails back when it re
 	n0.g0.desired.failovers = 0; n0.g0.failed_on = {}
 	n0 requests GROUP_MOVE of g0 to n0 -> MONITOR_ERROR
 	the gate opens on n0; g0 on n0; n0.g0.desired.cause = CAUSE_FAILBACK
-	# A suspended monitor bans nothing.
+	# A suspended monitor does not ban the group from any node.
 	the gate closes on n0; n1 requests MONITOR_SUSPEND of m0 on n0 -> ACCEPTED; wait 1s; g0 on n0
 
 story a group runs nowhere while its mandatory monitor fails on all nodes

@@ -17,7 +17,7 @@ story the lease that the daemon writes decides whether addresses answer (K2)
 story a muted address is not resolved, even with a lease, until it is started or unmuted (K17)
 	a daemon with floating IPs; lease 1
 	for ip in 10.0.0.99 fd00::99
-		# Removing a muted address from the filter must not unmute it.
+		# A muted address must stay muted when it is removed from the lease filter.
 		$ip is found; mute("$ip") = 0; call unprotect "$ip"
 		$ip is not found; $ip is reached
 	protect(V4) = 0; 10.0.0.99 is found; fd00::99 is not found

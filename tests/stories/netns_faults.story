@@ -32,11 +32,13 @@ story another host's claim is reported once, and the address is defended
 		EVENT.text contains ("is also claimed on left by " RIGHT_MAC)
 		await announcement (before + 1) of $ip
 		500 times the other host claims $ip; wait 200ms; no CONFLICT of $ip number 2
-		# One more announcement follows once the other host is known not to answer.
+		# The daemon sends one more announcement once it knows that the other host does not
+		# answer.
 		count_announcements("$ip") <= (before + 2); $ip answers
 
-# Each foreign claim of the address diverts clients and must be answered. The answers are
-# rate-limited, because an attacker could send claims forever.
+# When another host claims the address, clients are diverted to that host, so the daemon must
+# announce the address again. These announcements are rate-limited, because an attacker could send
+# claims forever.
 story the first claims are answered immediately, and then four per second
 	two hosts; 10.0.0.99 has settled; let began = now(); let claims = 0
 	while claims < 60: the other host claims 10.0.0.99; wait 35ms; let claims = (claims + 1)
@@ -128,7 +130,8 @@ story an address follows its subnet from a port to the bridge and back, even if 
 	ip addr flush dev left; add 10.0.0.1 to hfbr
 	for ip in 10.0.0.98 10.0.0.99: await REPAIRED of $ip; $ip on hfbr
 	10.0.0.99 answers
-	# The port's netlink message looks much like that of a removed link.
+	# Removing a port from a bridge causes a netlink message that resembles the deletion of the
+	# interface.
 	ip link set left nomaster; ip link del hfbr; add 10.0.0.1 to left
 	soon 10.0.0.98 on left and 10.0.0.99 on left
 
@@ -199,7 +202,8 @@ story a non-ARP address survives start, stop and cleanup, and does not count as 
 		start $ip unproven with check_ms=50; await STARTED of $ip
 		$ip on left; $ip answers; has_address(); INTERFACE = "left"
 		stop $ip; not $ip on left; $quiet on lo; $quiet on dummy0
-		# On the configured interface, the address may be an orphan of an earlier daemon.
+		# An address on the configured interface may have been left behind by an earlier
+		# daemon.
 		take $ip with interface="dummy0"; clean(CONFIG) = 1; $quiet on lo; not $quiet on dummy0
 
 story a local duplicate is removed, until another program has restored it too often

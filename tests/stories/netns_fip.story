@@ -122,8 +122,8 @@ story a stop cancels a start that is still probing or whose result is unread
 	start 10.0.0.99 with check_ms=100; stop 10.0.0.99
 	wait 300ms; 0 events; not 10.0.0.99 on left; no timer is set
 
-# Without an address of the node itself, the first floating IP is primary and the second depends on
-# it.
+# The node has no address of its own in the subnet. The kernel therefore makes the first floating IP
+# the primary address, and the second a secondary address that depends on it.
 story one of two floating IPs in a subnet stays when the other is removed
 	two hosts without addresses; the other host takes 10.0.0.2
 	for ip in 10.0.0.98 10.0.0.99: start $ip with interface="left" prefix=24
@@ -202,8 +202,8 @@ story a probe is inconclusive if it or its reply may have been lost
 	add interface none; ip link set none arp off; add 10.9.0.1 to none; wait 50ms
 	ask for 10.9.0.99; nothing is known of 10.9.0.99 as "probing is not possible on none"
 
-# A duplicate that such a probe finds is not also reported as a conflict, because the probe's result
-# already informs the core.
+# If a requested probe finds a duplicate address, no separate conflict event is raised. The core
+# already learns of the duplicate from the probe's result.
 story an assigned address is probed too, and announced as soon as a duplicate is gone
 	for ip in 10.0.0.99 fd00::99
 		two hosts; wait 50ms; start $ip; await ANNOUNCED of $ip; the series of $ip ends; clear events

@@ -125,7 +125,7 @@ static inline void remove_at_once(const void *, const char *text)
 	run_for(w, 1);
 }
 
-/* Sends the remaining announcements of a series without their intervals. */
+/* Sends the remaining announcements of a series at once, without waiting between them. */
 static inline void finish_series(const void *, const char *ip)
 {
 	struct fip *f = &w->net->fips[number(w, ip)];
@@ -138,8 +138,8 @@ static inline void finish_series(const void *, const char *ip)
 }
 
 /*
- * Returns the longest interval between announcements that is scheduled in the first `us`
- * microseconds of a series. It takes no real time.
+ * Returns the longest scheduled gap between two announcements in the first `us` microseconds of a
+ * series. The function does not actually wait.
  */
 static inline uint64_t longest_interval(const void *, const char *ip, uint64_t us)
 {

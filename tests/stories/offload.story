@@ -33,7 +33,8 @@ story a failover is as fast with heartbeat offload as without
 		3 nodes that are idle with an offload interval of 0; wait $phase; add the time of a failover to awake
 	asleep <= (awake + 10ms) # allow 1 ms for each failover
 
-# The stall begins at each phase of the interval, including before the probe replies have been read.
+# The test is repeated with the stall beginning at different points of the heartbeat interval,
+# including before the daemon has read the probe replies.
 story a prober that stalls keeps its lease and its group
 	for phase in 0..10ms/190us
 		3 nodes that are idle; wait $phase; freeze n0; during 100ms n0 holds the group

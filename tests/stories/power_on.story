@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# A needed node that has lost power is powered on, but not a node that is off on purpose
-# (docs/design/fencing.md, rule X15).
+# The cluster powers on a node that it needs and that has lost power. A node that was switched off
+# on purpose stays off (docs/design/fencing.md, rule X15).
 use fencing
 
 define a group that can run on n0 alone [with $setting=fence_reboot=yes]

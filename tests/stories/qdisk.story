@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Two nodes with services and a quorum disk (docs/design/disk.md, B4 to B13). There must always be an
-# owner, and never two, which the fixture checks after each step. The simulator covers slow and
-# failing disks in depth.
+# Two nodes with services and a quorum disk (docs/design/disk.md, B4 to B13). The group must always
+# get an owner. After each step, the fixture checks that it does not have two. The simulator covers
+# slow and failing disks in depth.
 use fencing
 include errno.h
 
@@ -9,7 +9,8 @@ define started [with a disk lock of $time=100ms]
 	disk cluster of 2; configure disk_timeout_us=$time stall_timeout_us=$time
 	boot all; within (2s+$time) g0 on n0; wait 500ms
 
-# A takeover from a lost owner includes the timeout, the lease expiry and some disk rounds.
+# The takeover time includes the heartbeat timeout, the lease expiry and several I/O cycles on the
+# quorum disk.
 define n1 takes over: within 100ms g0 on n1
 
 # ---- failures ----
@@ -60,8 +61,8 @@ story a command accepted by a lone node reaches the peer that later starts alone
 	power off n0; boot n1; wait 3s; n1 has the disk lock; g0 nowhere
 	n1 submits GROUP_START of g0; within 300ms g0 on n1
 
-# A node has written its first disk lock when its peer writes a higher claim. The peer may have held
-# the lock and accepted a command before it died.
+# Just after a node has claimed the disk lock for the first time, its peer writes a higher claim.
+# The peer may have held the lock and accepted a command before it died.
 story a node whose claim is contested reads the peer's records before it continues (B8, B12)
 	started; power off n0
 	while round[n1].action.disk.beat.lock_us = 0: wait 100us

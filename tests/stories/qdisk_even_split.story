@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Even splits with a quorum disk (docs/design/disk.md): witnesses, nodes that cannot reach the disk, and
-# the combination with fencing. There must always be an owner, and never two, which the fixture
-# checks after each step.
+# Even splits with a quorum disk (docs/design/disk.md): witnesses, nodes that cannot reach the disk,
+# and the combination with fencing. The group must always get an owner. After each step, the fixture
+# checks that it does not have two.
 use fencing
 
 define start all: boot all; within 5s g0 on n0; wait 500ms; clear events
@@ -101,7 +101,7 @@ story a graceful leave confirms nothing about the node's next incarnation
 	two nodes with a disk and devices; set strict=yes
 	configure takeover=TAKEOVER_FENCE; give n0 storage_levels={0}; start all
 	n1 leaves; within 500ms n1 is down; wait 300ms
-	# No node sees the next incarnation of n1, which holds the disk's vote for a while.
+	# n1 boots without any other node noticing, and holds the quorum disk's vote for a while.
 	cut n0 n1; boot n1; wait 500ms
 	cut n0 from the disk; within 1s g0 on n1
 	# Then n1 hangs while its resources keep running.

@@ -8,7 +8,8 @@ define started [on $count=3 nodes]
 	give r0 name="r0"; give r1 name="r1"; boot all; wait 2s; g0 on n0
 define wait for the reply: wait 1s
 
-# A scenario edits the configuration, and a node uses it once it "takes" it.
+# A scenario first edits the configuration. This step then applies the edited configuration on the
+# given nodes.
 define $nodes... take|takes it: for n in $nodes: try_config($n) = 0
 define $n is too busy to take it: try_config($n) = -EBUSY
 
@@ -17,7 +18,8 @@ define remove r1: configure n_resources=1; the objects differ
 # Adds the group g1 with the resource r2.
 define add a group behind
 	add group g1 like g0; add resource r2 like r0 with group=g1; the objects differ
-# Adds the group g0 with the resource r0. The old g0 with r0 and r1 becomes g1 with r1 and r2.
+# Inserts a new group at index g0, with the resource r0. The existing group moves to g1, and its
+# resources move to r1 and r2.
 define add a group in front
 	configure n_groups=2 g1=config.g0 n_resources=3 r2=config.r1 r1=config.r0
 	give r1 group=g1; give r2 group=g1 deps=[r1]
@@ -36,7 +38,8 @@ story running groups are unaffected when all indexes change, and the new group s
 	for n in all: $n.g1.state = GROUP_ONLINE; $n.g1.current = n0; $n.g0.state = GROUP_ONLINE
 	no event LEASE_EXPIRED VIEW_LOST
 	power off n0; wait 1s; n1 runs r0 r1 r2 # the retained resources can fail over
-	# The records on disk have the new names, which a restart of all nodes would use.
+	# The records on disk must have the new names, because the cluster would read them after a
+	# restart of all nodes.
 	disk[n1].group_names[g1] = "g0"
 
 story a new group stays where it already runs, even if that node's probe is slow (G22)
@@ -57,7 +60,7 @@ story nothing is lost when nodes apply a configuration at different times
 		if $n != n0: each k in all: not $k runs r2
 	wait 1s; n0 runs r2; n1.view.epoch = epoch
 
-# If only names differ, the records and digests look the same.
+# If two configurations differ only in object names, their records and digests are identical.
 story no group is placed while a member has different objects (C3, G3)
 	started; n0 requests GROUP_STOP; let before = starts
 	give r1 name="other"; the objects differ; n0 n1 take it; wait 100ms
@@ -114,7 +117,7 @@ story a configuration that would lose track of a running resource is refused
 	# A different object has the same name, or the same object has a different name.
 	give r0 address=no; n0 is too busy to take it; give r0 address=yes
 	give g0 name="other"; n0 is too busy to take it; give g0 name="g0"
-	# Changed limits lose nothing.
+	# A change of timeouts and limits is accepted, because no resource state is lost.
 	give r1 start_timeout_us=2s; give g0 failover_limit=3; n0 takes it
 	n0 requests GROUP_STOP; give g0 failover_limit=0; remove r1; all take it
 	n1 requests GROUP_START; n0 runs r0; not n0 runs r1

@@ -51,7 +51,8 @@ story there is no failover without a candidate
 	m0 finds an error on n0; no event MONITOR_FAILOVER; the final action was STOP_RESOURCE
 	wait a moment; n0 runs r0; not n0 runs r1; not n0 checks m0
 
-# Beyond its failover limit, a stopped group would not be placed again, so it is left running.
+# The group has reached its failover limit and would not be started elsewhere, so it is left
+# running.
 story there is no failover beyond the limit of the group (G10)
 	m0 fails over at once, and g0 has failover_limit=1
 	m0 finds an error on n0; within 1s g0 on n1; wait 1s

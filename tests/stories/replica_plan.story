@@ -170,7 +170,7 @@ story the split-brain victim is demoted first and connects with the discard flag
 	set pair.drbd.promoted=yes; the pair needs NONE
 	the pair is to have serves=no; set pair.drbd.promoted=no; the pair needs SITE_CONNECT
 	set pair.discarding=yes pair.drbd.link=DRBD_CONNECTING; the pair needs NONE
-	# A connection attempt that began without the discard flag must be ended first.
+	# If a connection attempt began without the discard flag, the helper must disconnect first.
 	set pair.discarding=no; the pair needs SITE_DISCONNECT
 	the pair is to have discard=no; the pair needs NONE
 	the pair is to have discard=yes; set pair.drbd.link=DRBD_CONNECTED; the pair needs NONE

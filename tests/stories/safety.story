@@ -24,7 +24,7 @@ story an accepted command is persisted under the group's name (P5)
 story records from a node with different object lists are rejected (D4)
 	a program in g0 and an address in g1; n1 submits GROUP_STOP of g0; wait 200ms
 	the groups change places; boot n2; wait 500ms; g0 is wanted OFFLINE; g1 is wanted ONLINE
-	# That node's commands also refer to other objects than its peers would assume.
+	# The object indexes in that node's commands would mean different objects to its peers.
 	n2 requests GROUP_START of g0; g0 is wanted OFFLINE; not reply ACCEPTED
 
 story a view that a misconfigured node forms alone ends no other node's lease
@@ -68,8 +68,8 @@ story lease expiry does not confirm that a resource with a failed stop is down (
 	kill n0; wait 1s; not n1 runs r0; not n2 runs r0; n1.g0.may_run_on = n0
 	power off n0; n1 gets FENCED node=n0 incarnation=n0.incarnation; within 100ms g0 on n1
 
-# The coordinator n0 mistakes a delayed heartbeat of n1 for a current one. It predates a view
-# without n0, in which n1 has a lease again (Q5).
+# The coordinator n0 mistakes a delayed heartbeat of n1 for a current one. Since sending that
+# heartbeat, n1 has joined a view without n0 and has a lease again (Q5).
 define n0 is overtaken, and gives the group to $heir rather than $other
 	cluster of 3; set strict=yes; give g0 nodes=[n1,$heir,$other]
 	configure takeover=TAKEOVER_FENCE lease_us=2s # a long lease, so that n0 keeps its lease

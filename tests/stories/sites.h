@@ -25,16 +25,17 @@ enum { NO_SITE = -1, A, B, COPY, SITES };
 
 struct sites {
 	struct world *w[SITES];
-	struct record record, backup, second; /* `second` is in a separate etcd */
-	uint8_t strays;			      /* 1 + the site that uses the second etcd; 0: none */
-	bool apart;			      /* the sites cannot reach each other */
-	bool silent;	    /* the sites grant each other no site leases, like old versions */
+	/* `second` is the record in a separate etcd cluster */
+	struct record record, backup, second;
+	uint8_t strays;	    /* 1 + the site that uses the second etcd; 0: none */
+	bool apart;	    /* the sites cannot reach each other */
+	bool silent;	    /* the sites do not grant each other leases, as in older versions */
 	uint8_t through;    /* 1 + the only node that the other site reaches; 0: any */
 	bool cut[SITES][2]; /* by site and node: etcd is unreachable */
 	bool down;	    /* etcd is down */
 	bool mute[SITES];   /* etcd executes requests, but every second reply is status 500 */
 	bool fails_over;    /* automatic failover is enabled */
-	uint32_t lie[2];    /* a false term that the site reports; 0: its real term */
+	uint32_t lie[2];    /* if not 0, the site reports this term instead of its real one */
 	bool incomplete;    /* the other site lacks some data */
 	unsigned int life[SITES][2];
 	uint64_t steps, answers[SITES][2];
@@ -58,7 +59,11 @@ static void boot_site(struct sites *s, int site, uint64_t site_lease_us, uint64_
 	w->config.takeover = TAKEOVER_LEASE;
 	w->config.lease_us = node_lease_us;
 	w->config.timeout_us = node_lease_us * 3 / 4;
-	w->config.nodes[0].votes = 3; /* a majority alone, so that the other node can be lost */
+	/*
+	 * Give the first node a majority of the votes, so that the site survives the loss of the
+	 * other node.
+	 */
+	w->config.nodes[0].votes = 3;
 	w->config.site = w->config.groups[0].site = true;
 	w->config.site_odd = site == 1;
 	w->config.site_lease_us = site_lease_us;
@@ -178,9 +183,7 @@ static void tell(struct sites *s, int site)
 	}
 }
 
-/*
- * Lets each node that needs a site lease from the other site request one from a node there (Z12).
- */
+/* Sends a lease request to the other site for each node that needs a site lease (Z12). */
 static void ask_word(struct sites *s, int site)
 {
 	for (uint8_t i = 0; i < 2; i++) {

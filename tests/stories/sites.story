@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Two sites A and B, of which one is active, with or without a shared record in etcd
-# (docs/design/sites.md). The fixture checks continuously that they never both serve. No scenario may leave
-# both passive permanently.
+# (docs/design/sites.md). The fixture checks continuously that the two sites never serve at the same
+# time. No scenario may leave both sites passive permanently.
 about sites
 
 # The site lease lasts 200 ms with etcd. Without etcd there is no site lease.
@@ -106,7 +106,7 @@ story a role that was never handed over is regained at once, even without etcd
 
 story the role returns if the other site is lost just after the handover
 	A is active; cut B from etcd; A requests DEMOTE -> ACCEPTED; wait 1s; A is PASSIVE
-	# The restart makes site A forget the origin of the handover request.
+	# After the restart, site A no longer knows who requested the handover.
 	B is lost; A is lost; A comes back
 	wait 55s; nobody serves; A serves within 10s
 	B comes back; restore B to etcd; A serves for 2s

@@ -5,7 +5,8 @@ use bpf_cluster
 story a kernel path that appears or disappears is logged once, and changes nothing else
 	cluster of 3; boot with kernels and a stall timeout of 5s
 	the kernel of n2 answers nothing; wait 3s
-	# The kernels of n0 and n1 are each logged by two peers.
+	# The heartbeat responders of n0 and n1 are each detected by two peers, which gives four
+	# events.
 	event RESPONDER_UP 4 times; no event RESPONDER_DOWN
 	n0.n1.kernel_paths = 1; n0.n1.kernel_known; n0.n1.kernel_rtt_us = (2 * DELAY_US)
 	n0.n2.kernel_paths = 0; not n0.n2.kernel_known
@@ -35,8 +36,8 @@ story a stall expires on time, without waiting for the next heartbeat or reply
 		freeze n0; within 1s event NODE_STALL_EXPIRED
 		last NODE_STALL_EXPIRED has arg[0] between 300ms (300ms + 10us)
 
-# The stall expires at the limit, as measured by the node's kernel. No other node gets a lease while
-# the old one lasts.
+# The stalled node's own kernel measures when stall_timeout has expired. No other node gets a lease
+# until the stalled node's lease has ended.
 story the group fails over when a stall has expired
 	3 nodes that may stall for 300ms; let since = now.us
 	freeze n0; within 1s event NODE_STALL_EXPIRED; (now.us - since) between 285ms 305ms
@@ -165,7 +166,7 @@ story a longer timeout does not end a stall
 	configure timeout_us=300ms lease_us=400ms; n1 is reconfigured; n1 gets TICK; n1 gets TICK
 	n1 takes n0 for UNRESPONSIVE; no event NODE_RESUMED
 
-# Until the stall timeout expires, the node is treated as one whose heartbeat is still to come.
+# Until the stall timeout expires, the peers keep waiting for the node's next heartbeat.
 story the wait for an intermittently running node whose heartbeats are lost is bounded
 	3 nodes that may stall for 300ms; freeze n1; wait 40ms; n0 takes n1 for UNRESPONSIVE
 	for time in 1..9

@@ -20,7 +20,8 @@ story any node with a new disk, even the coordinator, rejoins above all its earl
 		event STATE_LOST once; last STATE_LOST has arg[0] life
 		wait 1s; not g0 nowhere
 
-# The node reuses the number of an earlier incarnation, whose timestamps predate its start.
+# The restored node reuses an earlier incarnation number. The timestamps that its peers hold for
+# that incarnation are older than the node's start.
 story a disk that was restored from an old backup is detected
 	3 nodes have settled; call back_up n2; restart n2
 	switch off n2; call restore n2; boot n2
@@ -44,7 +45,8 @@ story all disks can be replaced in turn, and each node learns the state from its
 	for n in all: replace the disk of $n; within 2s all are in
 	event STATE_LOST 3 times
 
-# The node learns the records before it reaches the nodes that knew its earlier incarnation.
+# The node first receives the records from one peer. Only later does it reach the peers that knew
+# its earlier incarnation.
 story records learned from a peer that never knew the node do not hide its state loss
 	4 nodes have settled; power off n3
 	# n3 is off, so the new n2 learns nothing about it.

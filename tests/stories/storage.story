@@ -32,7 +32,8 @@ story a short path loss only pauses I/O
 	for time in 1..3: the owner n0 loses its disk; wait 8s; the owner n0 has its disk again
 	wait 2s; nothing was stopped
 
-# The standby notices the outage later than the owner, and logs in to the array again earlier.
+# The standby notices the outage after the owner does, and logs in to the array again before the
+# owner does.
 story a restart of the array only pauses I/O
 	a pair; the owner n0 loses its disk; wait 6s; the standby n1 loses its disk; wait 14s
 	event STORAGE_WAIT once; the standby n1 has its disk again; wait 20s

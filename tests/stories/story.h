@@ -4,7 +4,8 @@
 
 /*
  * Runtime support for scenarios after their translation to C (README.md). The fixture's header must
- * be included first. It defines story_end() and `w`, which points to the fields that steps name.
+ * be included first. That header defines story_end() and the pointer `w`. Field names in a scenario
+ * refer to members of *w.
  */
 #include "tests/unit/test.h"
 

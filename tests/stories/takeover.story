@@ -58,7 +58,8 @@ story a survivor that still uses the arbiter fences and takes over after its own
 	n0 is lost; n1 switches mode # n1 can fence only once it has switched
 	n1 switches it off and takes over
 
-# One half has continued with the quorum disk, and may do so again under the old configuration.
+# One half of the cluster has kept quorum through the quorum disk, and could do so again under the
+# old configuration.
 story the new configuration waits until the other half is confirmed down (J3)
 	fencing cluster of 2 with fence_tie=no config_hash=0x100 safety_hash=0x100
 	configure disk_timeout_us=100ms stall_timeout_us=100ms interval_us=5ms; bring it up

@@ -128,7 +128,7 @@ static struct timeline_step step_of(const struct journal *j, uint8_t origin, enu
 #define number_of(j, origin, id) (step_of(j, origin, id).record->number)
 
 /*
- * Returns the true time of an event record, as estimated on the node that wrote the record
+ * Returns the time of event `record`, estimated on the clock of the node that logged event
  * `anchor`.
  */
 static int64_t time_of(const struct journal *j, size_t record, size_t anchor)

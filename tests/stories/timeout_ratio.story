@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
-# The timeout multiplier, or "ratio" (rules R1 to R6). The timeout is 30 ms and the lease 40 ms. The
-# fixture checks at each send that a lease time is on disk before it is announced (P4), and at each
-# step that no group has two owners.
+# The timeout multiplier, or "ratio" (rules R1 to R6). The timeout is 30 ms and the lease 40 ms. For
+# each heartbeat, the fixture checks that the announced lease duration is already on disk (P4).
+# After each step, it checks that no group has two owners.
 use requests
 
 define $n sets ratio $ratio for $time: $n requests RATIO_SET with ratio=$ratio value=$time
@@ -110,7 +110,8 @@ story the longest lease time stays on disk until its grants have expired
 	started; n0 sets ratio 10 for 1min; disk[n1].lease_max_us = 400ms
 	n0 submits RATIO_RESET; wait 390ms; n1.cluster.lease_us = 40ms; disk[n1].lease_max_us = 400ms
 	slow disk on n1; wait 200ms; next[n1].lease_max_us = 40ms
-	# A new ratio that arrives during that write waits for its own write.
+	# If another ratio is set during that disk write, the new ratio takes effect only after a
+	# second write.
 	n0 sets ratio 10 for 1min -> NONE; n1.cluster.lease_us = 40ms
 	call finish_write n1; wait 100ms; disk[n1].lease_max_us = 40ms; n1.cluster.lease_us = 40ms
 	quick disk on n1; wait 100ms; ratio 10 is in force
@@ -156,8 +157,8 @@ story a ratio ends on a restarted node without quorum or coordinator
 	kill n0 n1; reboot n2; wait 1s; ratio 10 is in force; n2.view.epoch = 0
 	wait 1min; ratio 1 is in force
 	n2.cluster.desired.ratio = 10 # only a coordinator can reset the record
-	# The other nodes were down when the ratio ended, and start with the time that they had
-	# left.
+	# The other nodes were down when the ratio expired, so they start with the remaining time
+	# that they had saved.
 	boot n0 n1; wait 5s; ratio 1 is in force; n1.cluster.desired.ratio = 1
 
 story a node that has missed the start or the end of a ratio catches up

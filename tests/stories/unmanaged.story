@@ -70,7 +70,7 @@ story a resource and its dependency that both run are kept, however long adoptio
 define all have run for $time: r0 is a disk; give g0 nodes=[n2,n1,n0]; boot all; wait $time
 
 # All probes begin together, as after a configuration change, at any time before the first start.
-# This includes the case that the coordinator assigns the group before it learns that the node is
+# The coordinator may therefore assign the group to a node before learning that the node is still
 # probing.
 story probe results may arrive in any order
 	let phase = 1ms; all have run for phase

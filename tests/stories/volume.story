@@ -254,7 +254,7 @@ story neither the old nor the new replica is used before a move has completed (U
 	n2 gets a replica instead of n1
 	# The old replica must not be used, although its own metadata says that it is consistent.
 	power off n0; wait 5s; g0 lacks its data
-	# This holds whatever the new replica reports about itself.
+	# The group stays blocked, whatever state the new replica reports.
 	the new replica reports seq=1001 state=REPLICA_CONSISTENT; wait 5s; g0 is not online
 
 story while another site uses a volume, its group runs only the volume resource (Y5)

@@ -13,7 +13,7 @@
 #define ANY   NODE_NONE
 
 enum { WEB, DB, LOG, GROUPS };
-enum { FIP1, EXEC1, RESOURCES }; /* Both belong to the group web. */
+enum { FIP1, EXEC1, RESOURCES }; /* Both resources belong to the group web. */
 
 /* ---- fake core ---- */
 

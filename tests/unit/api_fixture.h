@@ -21,7 +21,7 @@ static struct api api;
 static struct prereqs obstacles;
 static struct warnings warnings;
 
-/* Points the API at zero-filled modules, for which status_shm_write() reports nothing. */
+/* Initializes the API with zero-filled daemon modules, which contribute nothing to the status. */
 static inline void init_idle_api(struct daemon_context *host)
 {
 	static uint64_t zero[1 << 19];

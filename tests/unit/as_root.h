@@ -6,7 +6,8 @@
  * The product trusts files that root owns and socket peers that run as root. In a program that
  * includes this header, the files and sockets of the user who started the program are reported as
  * root's, so the product's checks run unchanged without privileges. The functions below replace
- * those of the C library at link time. They change nothing if full root starts the program.
+ * those of the C library at link time. They have no effect if the program runs as the host's real
+ * root user.
  */
 
 #include <fcntl.h>
@@ -33,8 +34,9 @@ static bool in_single_user_namespace(void)
 }
 
 /*
- * Returns 0 for the user who started the program, and otherwise `uid`. In a user namespace it also
- * returns 0 for the host's root, which owns /usr and has no user ID there.
+ * Maps the user who started the program to user ID 0, and returns other IDs unchanged. In a user
+ * namespace, the host's root is also mapped to 0, because it owns /usr but has no user ID in the
+ * namespace.
  */
 static uid_t map_uid_to_root(uid_t uid)
 {
@@ -69,9 +71,9 @@ int fstat(int fd, struct stat *st)
 #endif
 
 /*
- * Reports the root of a user namespace with a single user ID as the ordinary user that it really
- * is. The node proxy changes to the user "nobody" if getuid() is 0, which is impossible in such a
- * namespace.
+ * Returns an unprivileged user ID if the program runs as root of a user namespace that maps only
+ * one user. If getuid() returned 0, the node proxy would try to switch to the user "nobody", who
+ * does not exist in such a namespace.
  */
 uid_t getuid(void)
 {

@@ -272,8 +272,9 @@ static inline void probe_on_both_links(struct bpf_net_fixture *k)
 }
 
 /*
- * Asserts that the earlier datagrams of node 1 on link 0 got no reply. A veth device preserves
- * order, so it is enough that the next reply is the one to a new, plain probe.
+ * Asserts that the datagrams that node 1 has sent on link 0 got no reply. Sends one more probe and
+ * checks that the next reply belongs to that probe. This is sufficient because a veth device
+ * preserves packet order.
  */
 static inline void assert_no_probe_reply(struct bpf_net_fixture *k)
 {
@@ -293,9 +294,9 @@ static inline struct hb_bpf_lease read_datapath_lease(struct bpf_net_fixture *k)
 }
 
 /*
- * Lets the kernel grant node 1 leases of `lease_us`, provided that its lease dates from epoch
- * `excluded` or later. A `lease_us` of 0 revokes the delegation. Returns the time of the kernel's
- * latest grant.
+ * Allows the kernel to grant leases of `lease_us` to node 1, provided that the lease of node 1
+ * began in epoch `excluded` or later. A `lease_us` of 0 revokes the delegation. Returns the time of
+ * the kernel's latest grant.
  */
 static inline ha_time delegate_grants(struct bpf_net_fixture *k, uint64_t lease_us,
 				      uint64_t excluded)
@@ -314,7 +315,10 @@ static inline int protect_fip(struct hb_bpf *kernel, const char *ip)
 	return hb_bpf_protect_address(kernel, parse_test_ip(ip).family, parse_test_ip(ip).bytes);
 }
 
-/* Adds a floating IP. Like the daemon, it enters the address in the lease filter first. */
+/*
+ * Adds a floating IP. As in the daemon, the address is added to the lease filter before it is
+ * configured.
+ */
 static inline void add_fip(struct bpf_net_fixture *k, const char *interface, const char *ip)
 {
 	assert_int_equal(protect_fip(k->kernel, ip), 0);
@@ -467,14 +471,17 @@ static inline bool bpf_tests_allowed(void)
 	return false;
 }
 
-/* Announces both floating IPs. Returns how many announcements of them the remote host has seen. */
+/*
+ * Announces both floating IPs. Returns the number of these announcements that the remote host
+ * received.
+ */
 static inline unsigned int announce_and_count(struct bpf_net_fixture *k)
 {
 	unsigned int before = count_announcements(k->w, "10.0.0.1");
 
 	send_announcement(V4);
 	send_announcement(V6);
-	/* A marker that arrives after the other two announcements. */
+	/* Send a third announcement as an end marker. It arrives after the other two. */
 	send_announcement("10.0.0.1");
 	(void)await_announcement(k->w, "10.0.0.1", false, before);
 	return count_announcements(k->w, V4) + count_announcements(k->w, V6);

@@ -60,8 +60,8 @@ static inline json_t *make_event(json_int_t number)
 }
 
 /*
- * Returns a page of at most `limit` of the events 1..agent_events. A client that follows the log
- * then receives three more.
+ * Replies with one page of at most `limit` events, which are numbered from 1 to agent_events. A
+ * client that follows the log then receives three more events.
  */
 static inline void get_events(struct varlink_call *call, json_t *parameters, void *userdata)
 {
@@ -239,8 +239,8 @@ static inline void reply_file(struct varlink_call *call, const char *name)
 }
 
 /*
- * Replies with the fence status of a cluster in trouble, unless the fake daemon's status is
- * healthy.
+ * Replies with a fence status that shows problems. If the fake daemon's status is healthy, the
+ * fence status is healthy too.
  */
 static inline void fence_status(struct varlink_call *call, json_t *parameters, void *userdata)
 {

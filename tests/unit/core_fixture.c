@@ -41,8 +41,8 @@ static void send_heartbeat(struct world *w, uint8_t from)
 	const struct heartbeat *v = core_build_heartbeat(w->core[from], w->now);
 
 	/*
-	 * A heartbeat must not announce a longer lease than is on disk, nor a timeout above the
-	 * lease (P4, R5).
+	 * The lease duration in a heartbeat must not exceed the duration recorded on disk (P4), and
+	 * the timeout must not exceed the lease duration (R5).
 	 */
 	assert_true(v->header.lease_us <= w->disk[from].lease_max_us);
 	assert_true(v->header.timeout_us <= v->header.lease_us);
@@ -105,7 +105,8 @@ static void send_due_probes(struct world *w, uint8_t from)
 }
 
 /*
- * Charges one action to the node's budget. Returns true if the daemon is frozen before that action.
+ * Counts one action against the number that the daemon may execute before it freezes. Returns true
+ * if the daemon freezes before this action.
  */
 static bool freeze_if_budget_spent(struct world *w, uint8_t i)
 {
@@ -471,7 +472,7 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 		break;
 	case CORE_ACTION_PING:
 	/*
-	 * Pings and address probes are never answered, so the arbiter cannot give quorum to one of
+	 * Pings and address probes are never answered, so the arbiter never breaks a tie between
 	 * two nodes.
 	 */
 	case CORE_ACTION_PROBE_ADDRESS:
@@ -535,8 +536,8 @@ void step(struct world *w, uint8_t i, const struct core_event *event)
 	core_assert_invariants(w->core[i]);
 	w->most_actions = mine->n > w->most_actions ? mine->n : w->most_actions;
 	/*
-	 * Execute monitor and site actions first, because an action that completes immediately runs
-	 * another step of the core before the rest of this list is executed.
+	 * Execute monitor and site actions first. Other actions may complete immediately and run a
+	 * nested step of the core before the rest of this list is executed.
 	 */
 	for (size_t k = 0; k < mine->n; k++)
 		if (mine->action[k].type == CORE_ACTION_MONITOR)

@@ -29,8 +29,8 @@ struct datagram {
 };
 
 /*
- * Work that a frozen daemon has yet to do: the remaining actions of a step, or an event to process
- * first.
+ * Work that a frozen daemon will do when it resumes: either the remaining actions of a step, or a
+ * pending event.
  */
 struct deferred_work {
 	struct core_actions *actions; /* NULL if `event` is pending instead. */
@@ -83,8 +83,8 @@ struct world {
 	uint8_t cause[N_MAX]; /* Cause of the latest resource action. */
 	bool proven[N_MAX];   /* Whether the latest resource action carried a down confirmation. */
 	/*
-	 * Whether each monitor runs, and whether it is told to fail, as last sent to the monitor
-	 * drivers.
+	 * The last commands to the monitor drivers: whether each monitor runs, and whether it
+	 * simulates a failure.
 	 */
 	bool checks[N_MAX][MONITORS_MAX], failing[N_MAX][MONITORS_MAX];
 	unsigned int begun[N_MAX]; /* Number of monitor starts, including restarts. */
@@ -117,8 +117,8 @@ struct world {
 	struct kernels *kernels; /* NULL if the BPF datapath is not simulated. */
 	bool lose[N_MAX][N_MAX]; /* Drop heartbeats, by sender and receiver. */
 	/*
-	 * Whether to strip the replies to requests from the node's heartbeats, as if it had more
-	 * nodes configured.
+	 * Whether to remove the command replies from the node's heartbeats. This simulates a sender
+	 * whose configuration has more nodes.
 	 */
 	bool no_answers[N_MAX];
 	int budget[N_MAX]; /* Actions left until the daemon freezes; -1 is unlimited. */
@@ -176,8 +176,8 @@ bool leased(const struct world *w, uint8_t i);
 void step(struct world *w, uint8_t i, const struct core_event *event);
 
 /*
- * Resumes a frozen daemon where it stopped. It then executes its remaining actions, although they
- * are stale.
+ * Resumes a frozen daemon. The daemon executes the remaining actions of its interrupted step, even
+ * though they are out of date.
  */
 void thaw(struct world *w, uint8_t i);
 
@@ -191,7 +191,8 @@ struct world *world_new(uint8_t n, uint8_t witnesses);
 void world_free(struct world *w);
 
 /*
- * Returns the node that runs all resources of a group with a live daemon and a valid lease, or -1.
+ * Returns the node that runs all resources of the group and has a live daemon and a valid lease.
+ * Returns -1 if there is no such node.
  */
 int owner_of(const struct world *w, uint16_t group);
 

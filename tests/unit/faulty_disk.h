@@ -43,7 +43,8 @@ struct faulty_disk {
 	uint64_t size;
 	/* The number of reads, writes and syncs, and the number of writes alone. */
 	unsigned int calls, writes;
-	unsigned int fail_at[2]; /* Numbers of the calls that get the fault; 0 if unused. */
+	/* The sequence numbers of the calls that fail. Unused entries are 0. */
+	unsigned int fail_at[2];
 	enum faulty_kind fault;
 	uint64_t bad_at; /* Reads of this offset fail with errno `bad`; 0 disables this. */
 	int bad;
@@ -73,7 +74,10 @@ static struct fuse_attr faulty_attributes(const struct faulty_disk *d, uint64_t 
 				  .blksize = QDISK_BLOCK};
 }
 
-/* Counts a call, after blocking while the disk hangs. Returns true if the call gets the fault. */
+/*
+ * Blocks while the disk hangs, and then counts the call. Returns true if the fault is to be
+ * injected into this call.
+ */
 static bool faulty_begin_call(struct faulty_disk *d)
 {
 	const struct timespec step = {.tv_nsec = 1000 * 1000};
@@ -173,7 +177,7 @@ static void faulty_serve(struct faulty_disk *d, const struct fuse_in_header *in,
 	case FUSE_FORGET:
 	case FUSE_BATCH_FORGET:
 	case FUSE_INTERRUPT:
-		break; /* These requests take no reply. */
+		break; /* The kernel expects no reply to these requests. */
 	default:
 		faulty_reply(d, in->unique, ENOSYS, NULL, 0);
 		break;

@@ -37,8 +37,8 @@ static inline int setup_with_addresses(void **state)
 /* ---- operations of the daemon ---- */
 
 /*
- * Starts a floating IP with the confirmation that no other node has it. The address is not added
- * until add_started_fips() runs.
+ * Starts a floating IP as if the cluster had confirmed that no other node has the address. The
+ * address is not added until add_started_fips() runs.
  */
 static inline int try_start_fip(struct netns_fixture *w, uint16_t fip,
 				const struct net_fip_config *config)
@@ -70,8 +70,8 @@ static inline void stop_fip(struct netns_fixture *w, uint16_t fip)
 }
 
 /*
- * Checks the interface that is chosen for a floating IP. `text` is the expected error message or,
- * on success, the expected name of the interface that was created as `left`.
+ * Checks which interface is chosen for a floating IP. If an error is expected, `text` is the error
+ * message. Otherwise `text` is the current name of the interface that was created as `left`.
  */
 static inline void check_fip_interface(struct netns_fixture *w, const struct net_fip_config *config,
 				       int error, const char *text)

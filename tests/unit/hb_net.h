@@ -254,9 +254,9 @@ static inline struct hb_link_stats net_stats(struct net *net, uint8_t peer, uint
 }
 
 /*
- * Receives until all datagrams sent so far have been processed. To detect that, node 2 sends a
- * marker heartbeat on each link, which queues behind them. Node 2's counts in the result are
- * therefore meaningless.
+ * Receives until all datagrams sent so far have been processed. Node 2 sends one more heartbeat on
+ * each link to mark the end of those datagrams. Node 2's counts in the result are therefore
+ * meaningless.
  */
 static inline struct rx_summary net_receive_all(struct net *net)
 {

@@ -51,7 +51,10 @@ static inline unsigned int rng_below(struct rng *rng, unsigned int n)
 	return (unsigned int)(rng_next(rng) % n);
 }
 
-/* Returns a number that may be tiny, of any magnitude, or close to the allowed maximum. */
+/*
+ * Returns a random number. Very small values and values close to the allowed maximum are especially
+ * likely.
+ */
 static inline uint64_t rng_number(struct rng *rng)
 {
 	uint64_t number;
@@ -187,8 +190,8 @@ static inline void rng_header(struct rng *rng, const struct hb_limits *limits,
 }
 
 /*
- * Fills the operands that the kind of request uses. A request for a type of object that the
- * configuration lacks is changed into REQUEST_NODE_STOP.
+ * Fills in the operands that this kind of request uses. If the configuration has no object of the
+ * required type, the request is changed to REQUEST_NODE_STOP.
  */
 static inline void rng_operands(struct rng *rng, const struct hb_limits *limits, struct request *r)
 {
@@ -218,7 +221,8 @@ static inline void rng_requests(struct rng *rng, const struct hb_limits *limits,
 	if (most || rng_below(rng, 2)) {
 		rng_request_id(rng, limits, &h->request.id);
 		h->request.kind = (uint8_t)(1 + rng_below(rng, REQUEST_KIND_COUNT_ - 1));
-		if (h->request.kind == REQUEST_FENCE_CONFIRM) /* This kind is never sent. */
+		/* This kind of request never appears in a heartbeat. */
+		if (h->request.kind == REQUEST_FENCE_CONFIRM)
 			h->request.kind = REQUEST_NODE_STOP;
 		h->request.target = rng_node(rng, limits, true);
 		rng_operands(rng, limits, &h->request);
@@ -374,8 +378,8 @@ static inline void rng_records(struct rng *rng, const struct hb_limits *limits,
 }
 
 /*
- * Generates a heartbeat with all records. With `most`, it also has a request and the maximum number
- * of replies.
+ * Generates a heartbeat with all records. If `most` is set, the heartbeat also has a request and
+ * the maximum number of replies.
  */
 static inline void rng_heartbeat(struct rng *rng, const struct hb_limits *limits, bool most,
 				 struct heartbeat_records *rows, struct heartbeat *v)
@@ -421,8 +425,8 @@ static inline void rng_heartbeat(struct rng *rng, const struct hb_limits *limits
 	}
 
 /*
- * Asserts that two headers are equal in all fields except the replies, of which a fragment carries
- * only some.
+ * Asserts that two headers are equal. The replies are not compared, because a fragment carries only
+ * some of them.
  */
 static inline void assert_same_header(struct heartbeat_header *a, struct heartbeat_header *b)
 {

@@ -21,7 +21,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-/* Limit for waits; long, because a loaded machine may be slow. */
+/* The timeout for all waits. It is long because a loaded machine may be slow. */
 #define TEST_TIMEOUT_US (60 * USEC_PER_SEC)
 #define REPORTS_MAX	4096
 
@@ -49,9 +49,10 @@ struct monitor_fixture {
 /* ---- replacement for the worker program ---- */
 
 /*
- * The configurations that the fake worker can use. A configuration that was filled in directly has
- * no text to pass to the worker, so the text is "0" or "1", an index into this array. The entries
- * must be complete before the job runner is created, because it forks this process.
+ * The configurations that the fake worker can use. The real worker receives its configuration as
+ * text, but the tests fill in the structures directly. They therefore pass the text "0" or "1",
+ * which is an index into this array. The entries must be complete before the job runner is created,
+ * because the job runner forks this process.
  */
 static const struct config *worker_configs[2];
 static volatile pid_t *worker_pid; /* PID of the latest worker, in shared memory. */
@@ -143,8 +144,8 @@ static inline int monitor_fixture_teardown(void **state)
 }
 
 /*
- * Adds a monitor with a short interval, for the test to complete. Settings that matter have the
- * defaults of the configuration file.
+ * Adds a monitor with a short interval. The other relevant settings have the same defaults as in a
+ * configuration file. The test fills in the rest.
  */
 static inline struct monitor_config *add_monitor(struct monitor_fixture *w, enum monitor_type type)
 {

@@ -32,7 +32,7 @@ static const uint8_t left_mac[6] = {2, 0, 0, 0, 0, 1}, right_mac[6] = {2, 0, 0, 
 #define TRACE_SIZE 4096
 
 struct seen_packet {
-	ha_time at; /* When the kernel of the remote host received it. */
+	ha_time at; /* When the remote host's kernel received the packet. */
 	size_t size;
 	uint16_t protocol;
 	uint8_t source[6];
@@ -77,7 +77,8 @@ static inline int namespace_new(void)
 	int fd;
 
 	assert_int_equal(unshare(CLONE_NEWNET), 0);
-	fd = open("/proc/thread-self/ns/net", O_RDONLY); /* No O_CLOEXEC: `ip` inherits it. */
+	/* Omit O_CLOEXEC, because the `ip` command must inherit the descriptor. */
+	fd = open("/proc/thread-self/ns/net", O_RDONLY);
 	assert_true(fd >= 0);
 	shell("ip link set lo up");
 	/*
@@ -98,7 +99,10 @@ static inline int sniffer_open(const char *interface)
 	assert_true(fd >= 0 && to.sll_ifindex > 0);
 	assert_int_equal(bind(fd, (struct sockaddr *)&to, sizeof(to)), 0);
 	assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, &one, sizeof(one)), 0);
-	/* Forcing the size fails in a user namespace, which cannot exceed net.core.rmem_max. */
+	/*
+	 * SO_RCVBUFFORCE fails in a user namespace. The buffer size is then limited to
+	 * net.core.rmem_max.
+	 */
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size)) < 0)
 		assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size)), 0);
 	return fd;

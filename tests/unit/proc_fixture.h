@@ -80,7 +80,10 @@ static inline int start_job(struct fixture *f, const struct proc_program *progra
 	return proc_job_start(f->jobs, program, on_job_done, f);
 }
 
-/* Starts `program` with `script` for /bin/sh as its command. $D is the fixture's directory. */
+/*
+ * Starts a job with the settings in `program` that runs `script` with /bin/sh. In the script, $D is
+ * the fixture's directory.
+ */
 static inline int run_script_with(struct fixture *f, const char *script,
 				  struct proc_program program)
 {

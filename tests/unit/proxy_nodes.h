@@ -162,7 +162,7 @@ static void kill_agent(struct test_node *node)
 	node->agent = 0;
 }
 
-/* Closes the control socket, upon which the proxy must exit with status 0. */
+/* Closes the control socket, and checks that the proxy then exits with status 0. */
 static void stop_node(struct test_node *node)
 {
 	if (node->control > 0)
@@ -264,10 +264,7 @@ static void wait_for_log(const char *text)
 
 static char connect_error[VARLINK_HOST_ERROR_SIZE]; /* Error text of the latest connect_host(). */
 
-/*
- * Connects to node `name` through the proxy of `from`. It tries again until that proxy is
- * listening.
- */
+/* Connects to node `name` through the proxy of `from`. Retries until that proxy is listening. */
 static int connect_host(const struct test_node *from, const char *name, struct varlink_client **ret)
 {
 	int r = -ENOENT;

@@ -50,8 +50,8 @@ static json_t *make_event_reply(int number)
 }
 
 /*
- * If set, the last event ends the reply stream, as when the daemon stops. The next daemon has one
- * more event.
+ * If set, the reply stream ends after the last event, as it does when the daemon stops. The
+ * restarted daemon then has one more event.
  */
 static bool events_end;
 
@@ -103,8 +103,8 @@ static void call_gone(struct varlink_call *call, void *userdata)
 }
 
 /*
- * Handles all volume methods. They return the same object, which contains the members that each
- * caller needs.
+ * Handles all volume methods with the same reply, which contains every member that any of the
+ * callers needs.
  */
 static void reply_with_volumes(struct varlink_call *call, json_t *parameters, void *userdata)
 {
@@ -124,8 +124,7 @@ static int n_site_queries;
 static ha_time role_reported_at;
 
 /*
- * The site role after a switchover. The node reports the old role a few more times before it
- * reports this one.
+ * The site's role after a switchover. The fake daemon first reports the old role a few more times.
  */
 static const char *next_role;
 static int n_before_next;
@@ -280,8 +279,8 @@ static void start_api_server(void)
 static bool logins_wait;
 
 /*
- * Answers the pending login requests. It accepts every password, because a rejected login is
- * delayed by a second.
+ * Answers the pending login requests. Every password is accepted, because a rejected login would
+ * delay the test by a second.
  */
 static void answer_logins(void)
 {

@@ -30,7 +30,10 @@
 
 static char users_directory[] = "/tmp/rest-users-XXXXXX";
 
-/* Returns a path in the test directory. It stays valid for the next seven calls. */
+/*
+ * Returns a path in the test directory. The string is in one of eight static buffers, which are
+ * reused in turn.
+ */
 static inline const char *users_path(const char *name)
 {
 	static char path[8][128];

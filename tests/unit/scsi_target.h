@@ -25,12 +25,15 @@
 enum target_fault {
 	FAULT_NONE,
 	/*
-	 * The command takes effect but fails, as with LIO when its directory for registrations is
-	 * missing.
+	 * The command takes effect but returns an error. LIO does this if its directory for
+	 * registrations is missing.
 	 */
 	FAULT_DONE_BUT_ERROR,
 	FAULT_NOT_DONE, /* The command fails and has no effect. */
-	/* The command never arrives, but for PERSISTENT RESERVE OUT the library reports success. */
+	/*
+	 * The command never reaches the target. For PERSISTENT RESERVE OUT, libsgutils2
+	 * nevertheless reports success.
+	 */
 	FAULT_LOST,
 	FAULT_ATTENTION,
 	FAULT_RESTARTED, /* The target restarts just before the command. */
@@ -38,8 +41,9 @@ enum target_fault {
 };
 
 struct target {
-	uint64_t key[TARGET_HOSTS]; /* By host; 0 if not registered. */
-	int holder;		    /* The host that holds the reservation, or -1. */
+	/* The reservation key of each host; 0 if it is not registered. */
+	uint64_t key[TARGET_HOSTS];
+	int holder; /* The host that holds the reservation, or -1. */
 	uint8_t type;
 	uint32_t generation;
 	bool unreachable;      /* No command reaches the target. */
@@ -50,7 +54,10 @@ struct target {
 	int host;	       /* The host that sends the commands. */
 	unsigned int commands; /* Number of commands so far. */
 	unsigned int at;       /* Number of the command that gets the fault, counted from 1. */
-	/* PERSISTENT RESERVE OUT commands from this number on also get the fault; 0: none. */
+	/*
+	 * If not 0, the fault is also injected into every PERSISTENT RESERVE OUT command from this
+	 * command number on.
+	 */
 	unsigned int from;
 	enum target_fault fault; /* The fault to inject. */
 	void (*before)(void *);	 /* Called before command number `at`. */

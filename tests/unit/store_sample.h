@@ -112,8 +112,8 @@ static inline void sample_remaining_state(struct sample_random *random, struct d
 }
 
 /*
- * Generates a valid state from its generation number. Padding bytes are zero, so that states can be
- * compared with memcmp().
+ * Generates a valid state, using the generation number as the seed. Padding bytes are zero, so that
+ * states can be compared with memcmp().
  */
 static inline void sample_state(uint64_t generation, struct durable_state *state)
 {

@@ -293,7 +293,7 @@ static inline void sim_power_cut(struct sim *sim, enum sim_cut cut, unsigned int
 	sim->open = -1;
 }
 
-/* Injects `fault` into the n-th call from now, where n is `call`. */
+/* Injects `fault` into a future I/O call. `call` is the position of that call, counted from now. */
 static inline void sim_inject_fault(struct sim *sim, unsigned int call, enum sim_fault fault)
 {
 	sim->fail_at = sim->calls + call;

@@ -20,8 +20,8 @@ enum packet_kind {
 };
 
 /*
- * The addresses in a test packet. With IPv6, SAME_HINT has the same bit in the filter's hint bitmap
- * as FIP, so only the map lookup distinguishes them.
+ * The addresses in a test packet. With IPv6, the addresses SAME_HINT and FIP share a bit in the
+ * filter's hint bitmap. The filter needs a map lookup to tell them apart.
  */
 enum address_role { UNSPECIFIED, FIP, PEER, OTHER, SAME_HINT };
 
@@ -30,7 +30,7 @@ static const struct packet {
 	enum test_program program;
 	enum packet_kind kind;
 	enum address_role sender, target;
-	bool dropped; /* whether it must be dropped while there is no lease */
+	bool dropped; /* whether the packet must be dropped while there is no lease */
 } packets[] = {
 	{"to it", PROG_INGRESS, TCP, PEER, FIP, true},
 	{"a fragment to it", PROG_INGRESS, FRAGMENT, PEER, FIP, true},
@@ -210,7 +210,10 @@ TEST(muted_fips_block_neighbour_discovery, reset_state_map)
 	assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip_v6), 0);
 }
 
-/* In a full map, every protected address is found, and no adjacent address is. */
+/*
+ * When the address map is full, the filter still matches every protected address and none of the
+ * adjacent addresses.
+ */
 TEST(lookup_in_full_address_map, reset_state_map)
 {
 	uint8_t peer[16], fip[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, [13] = 9};

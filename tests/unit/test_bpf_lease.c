@@ -252,7 +252,7 @@ TEST(refusal_ends_only_one_generation, setup)
 	/* The refusal has been cleared by the time the generation counter wraps around. */
 	lease_publish(&s, GENERATION + 4096, NOW + LEASE, 9, 9);
 	assert_true(lease_is_valid_at(&s, NOW));
-	/* Without a lease, a refusal has nothing to end and is not counted. */
+	/* If the node has no lease, a refusal has no effect and is not counted. */
 	lease_publish(&s, GENERATION + 2, 0, 9, 9);
 	process_probe_at(NOW, REFUSAL(2, 99));
 	assert_int_equal(s.count[KERNEL_COUNT_REFUSAL], 1);
@@ -399,7 +399,7 @@ TEST(probe_reply_fields, setup)
 /* ---- revocation racing with grants (K9) ---- */
 
 #define ROUNDS	    1000000U
-#define RACE_S	    2	  /* seconds of racing; sufficient if each thread has a CPU */
+#define RACE_S	    2	  /* duration of the race in seconds, if each thread has its own CPU */
 #define RACE_MAX_S  60	  /* seconds; the time limit for a busy machine */
 #define RACE_GRANTS 3000U /* target number of rounds with a grant */
 /*
@@ -437,7 +437,7 @@ static void *run_kernel_thread(void *data)
 	return NULL;
 }
 
-/* Waits until every decision that was in progress at the call has completed. */
+/* Waits until the kernel thread has completed any grant decision that is currently in progress. */
 static void wait_for_pending_decisions(const struct race *r)
 {
 	uint64_t until = __atomic_load_n(&r->decided, __ATOMIC_ACQUIRE) + 2;
@@ -458,8 +458,9 @@ static void spin_into_decision(const struct race *r, unsigned int round)
 }
 
 /*
- * The daemon delegates, revokes the delegation and reads the time of the newest grant. Until the
- * next delegation, the kernel must not issue a grant later than that time (K9).
+ * The daemon delegates lease grants to the kernel, revokes the delegation and reads the time of the
+ * newest grant. Until the next delegation, the kernel must not issue a grant later than that time
+ * (K9).
  */
 TEST(revocation_races_with_grants, setup)
 {

@@ -269,7 +269,10 @@ TEST(zero_incarnation_is_not_answered, reset_state_map)
 	check_not_answered("no agent ever", frame_probe(1, 0, 0, 1), PASS, NONE);
 }
 
-/* An unset address never matches a packet, and a removed key authenticates nothing. */
+/*
+ * An address that is not configured never matches a packet, and a probe that is signed with a
+ * removed key is rejected.
+ */
 TEST(unset_address_and_key_never_match, reset_state_map)
 {
 	struct frame f = frame_probe(1, 1, 0, 1);
@@ -426,8 +429,9 @@ static void mutate_frame(struct rng *rng, struct frame *f)
 }
 
 /*
- * Runs a mutated frame, and returns whether it was answered. Only the original datagram with the
- * original addresses may be answered. Any other frame may change nothing but a counter.
+ * Runs a mutated frame, and returns whether it was answered. The program may answer only if the
+ * datagram and its addresses are unchanged. For any other frame, it must change nothing but a
+ * counter.
  */
 static bool check_mutation(const struct frame *good, const struct frame *f)
 {

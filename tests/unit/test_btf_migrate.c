@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests the migration of in-memory state from another build, which matches fields by name. */
+/*
+ * Tests the conversion of in-memory state that a different build of the daemon has saved. The
+ * conversion matches fields by name.
+ */
 
 #include "agent/daemon/btf_migrate.h"
 #include "agent/daemon/hot_restart.h"
@@ -146,8 +149,8 @@ static struct btf *build_original_types(enum change change)
 static char error[LAYOUT_ERROR_SIZE];
 
 /*
- * Migrates the state `src` of the build `from` into `dst` for the build `to`. `dst` must be large
- * enough for a struct extended.
+ * Converts the state `src` from the layout of build `from` to the layout of build `to`, and stores
+ * the result in `dst`. `dst` must be large enough for a struct extended.
  */
 static int migrate_state(enum change from, const void *src, enum change to, void *dst,
 			 const char *const *dropped)
@@ -295,8 +298,8 @@ static void write_schema(const char *version, const char *schema)
 }
 
 /*
- * The layout of the core's state matches the recorded schema. GOLDEN_UPDATE records additions, but
- * cannot hide an incompatible change.
+ * The layout of the core's state matches the recorded schema. Setting GOLDEN_UPDATE adds new fields
+ * to the recorded schema, but an incompatible change still fails the test.
  */
 TEST(schema_matches_golden_file)
 {

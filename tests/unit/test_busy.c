@@ -91,8 +91,8 @@ API_TEST(not_busy_if_suspended_or_inquorate)
 }
 
 /*
- * A node that is stopping is busy, unless one of its groups fails to stop. The node then cannot
- * leave until a new command is given, so it must accept commands.
+ * A node that is stopping is busy, unless one of its groups fails to stop. After a failed stop, the
+ * node needs a further command in order to leave, so commands must not be rejected as busy.
  */
 API_TEST(stopping_node_is_busy)
 {

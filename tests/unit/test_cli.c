@@ -260,7 +260,7 @@ static void check_stop_prediction(const char *tool, const char *status, const ch
 
 /*
  * Checks that the confirmation prompt shows where groups will move. The prediction comes from the
- * simulator, which decides like the daemon.
+ * simulator, which uses the same placement logic as the daemon.
  */
 static void check_stop_predictions(const char *tool)
 {
@@ -374,8 +374,8 @@ TEST(keygen_creates_and_rotates_key)
 }
 
 /*
- * A typical configuration fits into one message, and no chunk exceeds the message limit, whatever
- * characters it contains.
+ * A typical configuration fits into one message. A larger one is split into chunks that stay within
+ * the message size limit, whatever characters they contain.
  */
 TEST(config_chunks_fit_in_a_message)
 {

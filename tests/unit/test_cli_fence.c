@@ -45,7 +45,10 @@ TEST(fence_power_commands)
 	json_t *json;
 
 	agent_start("node-down");
-	/* The command describes its consequences and does nothing without confirmation. */
+	/*
+	 * Without confirmation, the command only prints its consequences and does not fence the
+	 * node.
+	 */
 	expect_cli("fence off beta", CLI_USAGE, NULL,
 		   "  node beta will be switched off immediately, without stopping its services\n"
 		   "  by bmc-beta, else pdu:3 + pdu:4\n"

@@ -290,8 +290,8 @@ static enum cli_exit signal_parent_and_pause(struct cli *, const struct cli_args
 }
 
 /*
- * A signal reaches a command that runs within another command. This covers a nested command that
- * catches signals, like `config apply` within `node remove`, and one that does not.
+ * A signal must reach a CLI command that another command has called, such as `config apply` within
+ * `node remove`. The test covers nested commands with and without their own signal handling.
  */
 TEST(signal_reaches_nested_command)
 {
@@ -343,8 +343,8 @@ TEST(hanging_daemon_times_out)
 }
 
 /*
- * The suggested detection time is based on the better link of each node, and needs a week of
- * measurements.
+ * The suggested detection time is based on the better of each node's two links. No suggestion is
+ * made until a week of measurements is available.
  */
 TEST(detection_time_advice)
 {

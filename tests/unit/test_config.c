@@ -362,7 +362,8 @@ TEST(maximum_number_of_monitors)
 	assert_int_equal(core.n_monitors, MONITORS_MAX);
 	assert_string_equal(core.monitors[MONITORS_MAX - 1].name, "m511");
 	assert_int_equal(config->monitors[MONITORS_MAX - 1].port, MONITORS_MAX);
-	assert_int_equal(core.monitors[0].nodes, 4); /* The nodes on which its group may run. */
+	/* The monitor runs on the nodes that may host its group. */
+	assert_int_equal(core.monitors[0].nodes, 4);
 	print = config_print(config);
 	assert_non_null(print);
 	assert_true(strlen(print) < CONFIG_FILE_MAX);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the managed part of the configuration file, which the daemons write: how it is joined with
- * the administrator's part, and which objects result from it.
+ * Tests the managed part of the configuration file, which the daemons write: how that part is
+ * merged with the administrator's part, and which objects it defines.
  */
 
 #include "include/config_replicas.h"
@@ -93,7 +93,10 @@ TEST(replica_roles_during_move)
 	}
 }
 
-/* Both printed forms, the fully resolved one and the file, load as the same configuration. */
+/*
+ * A configuration can be printed fully resolved or as a configuration file. Loading either output
+ * gives the same configuration.
+ */
 TEST(printed_config_has_same_hash)
 {
 	struct config *config = load_valid_config(read_file_text(FILE_PATH)), *again;

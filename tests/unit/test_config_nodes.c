@@ -13,7 +13,10 @@
 #define N3   "{ name = \"n3\"; links = \"10.0.0.3\"; }"
 #define GONE "{ name = \"n2\"; removed = true; }"
 
-/* The new node follows the last one, regardless of comments, strings and nested lists. */
+/*
+ * The new node is inserted after the last node in the list. Comments, strings and nested lists must
+ * not confuse the search for that position.
+ */
 TEST(add_node_appends_to_list)
 {
 	static const struct {

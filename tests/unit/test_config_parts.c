@@ -39,8 +39,8 @@ static void put_text(struct config_slot *slot)
 }
 
 /*
- * Prints a field with an adjacent one, because the printer of a type may read a second field next
- * to its own.
+ * Prints a field that has a second field next to it in memory, because the print function of some
+ * types reads both.
  */
 static void put_adjacent_field(struct config_slot *slot)
 {

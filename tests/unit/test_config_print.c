@@ -88,7 +88,8 @@ static unsigned int write_nodes(FILE *out)
 
 /*
  * Writes random dependencies for a resource. Each resource has a random rank and depends only on
- * lower ranks, so that there is no cycle in any file order.
+ * resources of lower rank. The dependencies are therefore free of cycles and independent of the
+ * order in the file.
  */
 static void write_depends(FILE *out, unsigned int group, const unsigned int *rank, unsigned int n,
 			  unsigned int i)

@@ -60,8 +60,8 @@ static void write_config_text(const char *text)
 }
 
 /*
- * holdfastd gets no advisory warnings. An error reaches it even if warnings have already filled the
- * report.
+ * When holdfastd loads a configuration, advisory warnings are omitted. Errors are reported even if
+ * warnings have already filled the report.
  */
 TEST(daemon_gets_errors_but_no_advice)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests that no string becomes syntax in generated configuration text. */
+/*
+ * Tests that strings are escaped in generated configuration files, so that no value can inject
+ * configuration syntax.
+ */
 #include "cli/setup/internal.h"
 #include "lib/util/confwrite.h"
 #include "tests/unit/test.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfastd must not restart itself into an upgraded binary, which might reject its state. */
+/*
+ * Tests that holdfastd does not re-execute itself after its binary has been upgraded, because the
+ * new binary might reject the saved state.
+ */
 #include "agent/daemon/context.h"
 #include "tests/unit/test.h"
 #include "lib/util/clock.h"

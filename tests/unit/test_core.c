@@ -65,8 +65,8 @@ static void send_forged_echo(struct world *w, ha_time stamp)
 
 /*
  * A node reuses an incarnation number on a machine with the same uptime as before. A peer that was
- * paused knows only the earlier run and would never accept the new one, so the node itself must
- * detect that it has lost state.
+ * paused still remembers the earlier daemon with that number, and would never accept the new
+ * daemon's heartbeats. The node itself must therefore detect that it has lost state.
  */
 TEST(reused_incarnation_is_detected)
 {
@@ -93,8 +93,8 @@ TEST(reused_incarnation_is_detected)
 }
 
 /*
- * A clone of the machine that holds the quorum disk lock, including its state, must not get the
- * disk's vote.
+ * The machine that holds the quorum disk lock is cloned together with its state. The clone must not
+ * get the disk's vote.
  */
 TEST(cloned_machine_gets_no_qdisk_vote)
 {

@@ -30,7 +30,8 @@ struct creation_state {
 	 * consistent.
 	 */
 	bool has_metadata[2], up[2], consistent[2];
-	ha_time connect_at; /* When the replicas connect; HA_TIME_NEVER while either side cannot. */
+	/* When the replicas will connect, or HA_TIME_NEVER while either replica is unable to. */
+	ha_time connect_at;
 	struct replica_report reports[2];
 };
 static struct creation_state creation;
@@ -49,8 +50,8 @@ static void apply_new_config(struct world *w, uint8_t i)
 }
 
 /*
- * Starts the daemon with the configuration that it had before. A node that was power-cycled by its
- * peers gets the new one.
+ * Starts the daemon with its previous configuration. If the node was power-cycled by its peers, the
+ * daemon gets the new configuration instead.
  */
 static void start_agent(struct world *w, uint8_t i)
 {

@@ -28,7 +28,7 @@ FAKE(char *, varlink_call_format_requester)
 static struct {
 	struct varlink_call *call;
 	jmp_buf end;
-	unsigned int waits;	 /* Number of times it has waited for the cluster. */
+	unsigned int waits;	 /* How often the manager has waited for the cluster. */
 	void (*meanwhile)(void); /* Called during the fifth wait. */
 	struct manager_msg checked;
 } fake_manager;
@@ -241,7 +241,10 @@ API_TEST(rejection_names_prerequisite)
 			    "group db: cannot run on node n2");
 }
 
-/* The reason for a group's latest failure, on any node, is kept until the group is online. */
+/*
+ * The reason for a group's latest failure is remembered until the group is online again, whichever
+ * node the failure occurred on.
+ */
 API_TEST(last_failure_kept_until_online)
 {
 	record_obstacle_event(EVENT_RESOURCE_START_FAILED, 1, "10.0.0.9 is in use");
@@ -299,7 +302,7 @@ API_TEST(concurrent_command_is_rejected)
 	(void)message_for_reply(make_command(REQUEST_CLUSTER_SUSPEND, ANY), REPLY_ACCEPTED);
 	command_on_core_result(&api, token, REPLY_ACCEPTED, &own_request);
 	assert_string_equal(last_reply_string(&first, "answer"), "accepted");
-	/* The second command is accepted now that the first has its reply. */
+	/* The second command is accepted now that the core has replied to the first. */
 	(void)message_for_reply(stop, REPLY_ACCEPTED);
 	assert_int_equal(fake_core.n_posted, 4);
 }
@@ -368,7 +371,7 @@ API_TEST(methods_map_to_requests)
 	}
 }
 
-/* "force" applies only to commands that can cost the cluster its quorum (O5). */
+/* "force" applies only to commands that could cause a loss of quorum (O5). */
 API_TEST(force_applies_only_to_node_stops)
 {
 	static const char *const methods[] = {"ServerStart", "ServerStop", "ServerShutdown",
@@ -414,8 +417,8 @@ static bool is_busy(const char *method, const char *parameters)
 }
 
 /*
- * With the option "idle", a command is rejected while another operation is in progress, or if one
- * begins before the command reaches the core.
+ * With the option "idle", a command is rejected while another operation is in progress, or if
+ * another operation begins before the command reaches the core.
  */
 API_TEST(idle_option_rejects_when_busy)
 {
@@ -439,7 +442,10 @@ API_TEST(idle_option_rejects_when_busy)
 	assert_true(is_busy("ClusterStop", "{'idle':true}"));
 }
 
-/* A node stays stopped, or a monitor keeps failing, only for as long as the client is connected. */
+/*
+ * A temporary node stop or simulated monitor failure is undone when the client that requested it
+ * disconnects.
+ */
 API_TEST(fault_is_undone_on_disconnect)
 {
 	static const struct {
@@ -659,8 +665,8 @@ API_TEST(progress_of_monitor_commands)
 }
 
 /*
- * The node's holdfastd was killed during the stop. Its successor knows nothing of the command, so
- * the client would wait forever.
+ * holdfastd is killed while its node is stopping. The restarted daemon does not know about the stop
+ * command. The command must therefore fail, or the client would wait forever.
  */
 API_TEST(node_stop_fails_if_daemon_restarts)
 {
@@ -688,8 +694,7 @@ API_TEST(stuck_start_is_reported_as_failed)
 	expect_progress_after(4, OUTCOME_FAILED, "resource fip1 did not start on n1");
 	set_web_state(GROUP_OFFLINE, NODE_NONE);
 	/*
-	 * The command also fails if the group is blocked in a way that no operation in progress
-	 * would end.
+	 * The command also fails if the group is blocked and no running operation will unblock it.
 	 */
 	web->blocked = GROUP_BLOCK_SUSPENDED;
 	EXPECT_PROGRESS(GROUP_START, ANY, RUNNING, "");
@@ -748,14 +753,15 @@ API_TEST(stop_waits_for_unreachable_node)
 		0, OUTCOME_RUNNING,
 		"group web may still run on n2, which is unreachable and not confirmed off");
 	expect_progress_after(11, OUTCOME_FAILED, "");
-	wait_for_web_stop(fence_n2); /* The same holds if the node was lost before the command. */
+	/* The stop also waits if the node was lost before the command. */
+	wait_for_web_stop(fence_n2);
 	assert_json_has(call.last, "{'done': true}");
 	expect_progress_after(0, OUTCOME_DONE, "");
 }
 
 /*
- * If two commands are given at the same time, the client of the first learns that the second has
- * superseded it.
+ * If a second command supersedes a command that is still in progress, the client of the first
+ * command is told so.
  */
 API_TEST(superseded_command_is_reported)
 {

@@ -306,8 +306,9 @@ FAKE(bool, event_ring_read)(const struct event_ring *, uint64_t, struct event_re
 }
 
 /*
- * The method Explain reports which conditions block changes, and since when a node is being fenced.
- * Here it runs in a child process, because it relies on process exit to free its memory.
+ * The method Explain reports which conditions block changes, and when the fencing of a node began.
+ * The test calls it in a child process, because the method relies on process exit to free its
+ * memory.
  */
 TEST(explain_shows_fencing_in_progress, fence_api_setup, api_fixture_teardown)
 {

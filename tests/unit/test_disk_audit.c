@@ -334,7 +334,8 @@ TEST(severities, setup, teardown)
 	assert_true(report.problem[0].warning);
 
 	report = (struct config_report){0};
-	disk_audit_all(config, true, &report); /* As on a machine that is not a cluster node. */
+	/* Audit as on a machine that is not a cluster node. */
+	disk_audit_all(config, true, &report);
 	assert_int_equal(report.n, 5);
 	assert_int_equal(report.errors, 0);
 

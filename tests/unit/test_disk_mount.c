@@ -143,8 +143,8 @@ TEST(stop_kills_processes_using_mount, setup, teardown)
 }
 
 /*
- * Another file system is bind-mounted into this one, like /dev into a chroot. Its users must not be
- * killed.
+ * Another file system is bind-mounted inside the resource's file system, like /dev in a chroot. A
+ * stop must not kill the processes that use the other file system.
  */
 TEST(users_of_bind_mount_are_spared, setup, teardown)
 {
@@ -207,7 +207,9 @@ TEST(unsafe_mounts_are_rejected, setup, teardown)
 	assert_non_null(strstr(f->errmsg, "already mounted on /var/tmp/hf-disk-"));
 	assert_int_equal(mount_check_health(&other, false, f->errmsg), MOUNT_GONE);
 	assert_int_equal(mount_probe(&other, f->errmsg), MOUNT_DONE);
-	/* Without a state file, the mount looks like that of another program. */
+	/*
+	 * Without a state file, Holdfast assumes that another program has mounted the file system.
+	 */
 	other.record_path = "";
 	assert_int_equal(mount_stop(&other, f->errmsg), MOUNT_FAILED);
 	assert_non_null(strstr(f->errmsg, "but not by Holdfast"));
@@ -278,7 +280,7 @@ TEST(filesystem_errors_are_detected, setup, teardown)
 
 /*
  * Uses the disk image of a node that lost power. The wait for ext4's multi-mount protection is
- * skipped only if that very node is confirmed off.
+ * skipped only if the node that last mounted the file system is confirmed to be off.
  */
 TEST(mmp_released_only_for_dead_node, setup, teardown)
 {
@@ -289,7 +291,8 @@ TEST(mmp_released_only_for_dead_node, setup, teardown)
 	assert_int_equal(run_script(f, "sync; cp img dead; $ATTACH dead", dead, sizeof dead), 0);
 	assert_int_equal(run_script(f, "uname -n", host, sizeof host), 0);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
-	assert_int_equal(ext_clear_mmp_if_safe(f->device, ""), 0); /* It was unmounted cleanly. */
+	/* The file system was unmounted cleanly. */
+	assert_int_equal(ext_clear_mmp_if_safe(f->device, ""), 0);
 	assert_int_equal(ext_clear_mmp_if_safe(dead, ""), -EBUSY);
 	snprintf(off, sizeof off, "%s1,x%s", host, host);
 	assert_int_equal(ext_clear_mmp_if_safe(dead, off), -EBUSY);
@@ -310,8 +313,9 @@ TEST(mmp_released_only_for_dead_node, setup, teardown)
 }
 
 /*
- * The disk's SCSI reservation decides which node may write. A node that has lost the reservation
- * detects that, kills the users of the file system, and does not take the reservation back.
+ * The disk's SCSI reservation decides which node may write. When a node detects that it has lost
+ * the reservation, it kills the processes that use the file system. It does not take the
+ * reservation back.
  */
 TEST(lost_reservation_is_not_retaken, setup, teardown)
 {
@@ -436,7 +440,10 @@ TEST(xfs_shutdown, setup, teardown)
 	must_run(f, "touch $M/file");
 }
 
-/* A btrfs with several devices is rejected, because not all of them would be reserved. */
+/*
+ * A btrfs file system on several devices is rejected, because Holdfast would not reserve all of the
+ * devices.
+ */
 TEST(multi_device_btrfs_is_rejected, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -452,7 +459,10 @@ TEST(multi_device_btrfs_is_rejected, setup, teardown)
 	assert_non_null(strstr(f->errmsg, "multi-device btrfs"));
 }
 
-/* A state file from before a reboot does not make a mount count as Holdfast's. */
+/*
+ * A state file from an earlier boot is not accepted as proof that Holdfast has mounted the file
+ * system.
+ */
 TEST(state_file_of_old_boot_is_ignored, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -465,8 +475,8 @@ TEST(state_file_of_old_boot_is_ignored, setup, teardown)
 }
 
 /*
- * A volume group is reserved before it is activated, and a device is reserved through the disks
- * that back it.
+ * A volume group is reserved before it is activated. The SCSI reservations are placed on the disks
+ * that underlie a device.
  */
 TEST(reservation_finds_backing_disks, setup, teardown)
 {
@@ -547,7 +557,10 @@ TEST(logical_volume_activation, setup, teardown)
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	assert_int_equal(access(volume, F_OK), -1);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
-	/* LVM never scans replicated volumes, unless the volume group is on one (U9c). */
+	/*
+	 * LVM must not scan replicated volumes, unless the volume group is stored on a replicated
+	 * volume (U9c).
+	 */
 	must_run(f, "test -s volume.hidden && ! grep -v /dev/drbd volume.hidden");
 	must_run(f, "touch volume.on-volume");
 	assert_int_equal(start_mount(f), MOUNT_DONE);

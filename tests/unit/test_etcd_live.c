@@ -53,7 +53,7 @@ static uint64_t read_us(clockid_t id)
 	       *fixture.skipped_us;
 }
 
-/* These two functions replace lib/util/clock.c, so that a test can skip hours. */
+/* These two functions replace lib/util/clock.c, so that a test can advance the clock by hours. */
 ha_time clock_boottime(void)
 {
 	return (ha_time){read_us(CLOCK_BOOTTIME)};
@@ -225,7 +225,7 @@ static bool is_revision_retained(uint64_t revision)
 	return true;
 }
 
-/* The etcd endpoints of a new configuration are probed before it is applied (operations.md, C8). */
+/* Before a new configuration is applied, its etcd endpoints are probed (operations.md, C8). */
 TEST(new_endpoints_are_probed)
 {
 	char *good[] = {(char[]){URL}, NULL}, *wrong[] = {(char[]){"http://127.0.0.1:9"}, NULL};
@@ -314,7 +314,7 @@ TEST(auth_changes_do_not_interrupt)
 	write_file("password", "two\n");
 	start_helper(URL, "hf");
 	assert_renewal_succeeds();
-	/* Without a user, the error message names the configuration key to set. */
+	/* If no etcd user is configured, the error message names the configuration key to set. */
 	start_helper(URL, "");
 	assert_true(try_renew_lease() < 0);
 	assert_non_null(strstr(fixture.errmsg, "Set etcd_user"));
@@ -344,7 +344,8 @@ TEST(cached_address_survives_dns_loss)
 }
 
 /*
- * Lease renewals are not blocked by a name server that accepts queries but answers none for a week.
+ * Lease renewals continue for a simulated week while the name server receives queries but never
+ * answers.
  */
 TEST(silent_name_server_does_not_block)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the record that two sites share, in the form in which etcd's JSON interface carries it
- * (docs/design/sites.md, Z2).
+ * Tests the encoding and parsing of the record that two sites share, in the format of etcd's JSON
+ * API (docs/design/sites.md, Z2).
  */
 
 #include "include/ipc/etcd.h"
@@ -122,8 +122,8 @@ TEST(record_round_trip_and_tampering)
 }
 
 /*
- * Writes a record as the site with the settings `by`, and stores in *ret how the local site reads
- * it.
+ * Writes a record with the site settings `by`, parses it with the local site's settings, and stores
+ * the result in *ret.
  */
 static void read_record_written_by(const struct etcd_settings *by, const struct site_record *record,
 				   bool off, struct etcd_state *ret)

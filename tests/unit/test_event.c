@@ -342,10 +342,7 @@ TEST(formatted_messages)
 	}
 }
 
-/*
- * Catches a value that was added to an enum but not to the event texts, and would be shown as
- * "unknown".
- */
+/* Detects an enum value that has no event text. Such a value would be shown as "unknown". */
 TEST(every_enum_value_has_a_text)
 {
 	static const struct {
@@ -368,7 +365,10 @@ TEST(every_enum_value_has_a_text)
 		}
 }
 
-/* A group that stays down is an error, whereas a wait that ends by itself is not. */
+/*
+ * An event about a group that stays down has the severity "error". An event about a temporary wait
+ * has a lower severity.
+ */
 TEST(severity_of_an_event)
 {
 	static const struct {

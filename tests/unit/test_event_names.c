@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Events store the names of the objects they refer to, so configuration changes do not alter them.
+ * Tests that events store the names of the objects that they refer to, so that a configuration
+ * change does not alter past events.
  */
 #include "agent/report/event_names.h"
 #include "tests/unit/test.h"
@@ -60,7 +61,10 @@ static const struct event members = {.id = EVENT_VIEW_INSTALLED,
 				     .resource = UINT16_MAX,
 				     .arg = {0xffffffff, 0x3}};
 
-/* Every object that a message can name is stored. Lists are stored as far as they fit. */
+/*
+ * An event record stores the name of every object that its message can mention. A list of names is
+ * truncated if it does not fit.
+ */
 TEST(names_are_stored_in_record)
 {
 	struct event_record record = make_record_with_names(&restart, 0);

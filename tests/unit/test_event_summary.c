@@ -20,7 +20,7 @@ static const struct {
 	{10100, 300, EVENT_NODE_UNREACHABLE, 0, false},
 	{10101, 301, EVENT_NODE_UNREACHABLE, 1, true},
 	{10102, 0, EVENT_VIEW_PROPOSED, 0, true},
-	/* It returns, and fails again at once. */
+	/* The node returns, and fails again at once. */
 	{11000, 0, EVENT_NODE_REACHABLE, 0, false},
 	{11000, 0, EVENT_NODE_REACHABLE, 1, true},
 	{12000, 300, EVENT_NODE_UNREACHABLE, 0, false},

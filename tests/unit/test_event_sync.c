@@ -178,7 +178,7 @@ static void emit_event(struct cluster_sim *w, uint8_t id, unsigned int arg)
 			  .node = NODE_NONE,
 			  .arg = {arg}},
 		.number = node->n + 1,
-		/* As in a real store, the numbers have gaps. */
+		/* As in a real store, the record numbers have gaps. */
 		.origin_number = journal_newest(node, id) + 1 + (arg % 7 == 0 ? 1000 : 0),
 		.origin_incarnation = 1,
 		.wall_us = 1700000000000000 + w->now.us,
@@ -323,7 +323,10 @@ TEST(records_are_packed_into_few_datagrams)
 	sim_free(w);
 }
 
-/* Without loss, peers receive an event within milliseconds, before the next gossip. */
+/*
+ * Without packet loss, peers receive a new event within milliseconds, without waiting for the next
+ * gossip message.
+ */
 TEST(new_event_is_sent_immediately)
 {
 	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
@@ -496,7 +499,7 @@ TEST(large_cluster_batches_events)
 		if (ha_time_reached(event_sync_deadline(node->re), w->now))
 			event_sync_run_timers(node->re, w->now);
 	}
-	/* Only a few more messages are sent than the records require. */
+	/* The number of messages is only slightly above the minimum needed to carry the records. */
 	assert_in_range(w->sent_messages, LARGE_CLUSTER, 22 * LARGE_CLUSTER);
 	sim_free(w);
 }
@@ -513,7 +516,8 @@ TEST(lost_own_events_are_not_fetched_back)
 	for (uint8_t p = 1; p < N; p++)
 		event_sync_set_peer_reachable(w->nodes[0].re, p, true);
 	run_sim_for(w, 2 * USEC_PER_SEC);
-	assert_int_equal(w->nodes[0].n, 0); /* the node does not fetch its own events back */
+	/* the node does not recover its own events from its peers */
+	assert_int_equal(w->nodes[0].n, 0);
 	assert_true(event_sync_highest_at_peers(w->nodes[0].re) == journal_newest(&w->nodes[1], 0));
 	sim_free(w);
 }
@@ -580,9 +584,9 @@ static void discard_message(void *userdata, uint8_t peer, const void *data, size
 }
 
 /*
- * Returns the largest number of records scanned in one loop iteration. The ring has only a few
- * records of one origin, with gaps in their numbers as after restarts. The peer reports numbers
- * that match none of them.
+ * Returns the largest number of records scanned in one loop iteration. Only a few records in the
+ * ring come from the node in question, and their numbers have gaps, as they do after restarts. The
+ * peer reports record numbers that are not in the ring.
  */
 static uint64_t max_records_scanned(uint32_t capacity)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests the fence executor in the daemon, with the real job runner. The daemon runs its own binary
- * with `--fence`; here that binary is this test program. It then executes a shell script that is
- * passed instead of the configuration. The script's arguments are the local node, the target, the
- * fence level and the action.
+ * with `--fence`; here that binary is this test program. In that mode, the test program receives a
+ * shell script in place of the configuration, and executes the script. The script's arguments are
+ * the local node, the target, the fence level and the action.
  */
 #include "agent/fence/internal.h"
 
@@ -361,8 +361,8 @@ static void run_local_node_jobs(struct fixture *f)
 }
 
 /*
- * A returning node restores its storage access on every fence level, and logs only changes of the
- * outcome (X14).
+ * A node that rejoins restores its own storage access on every fence level. The result is logged
+ * only if it differs from the previous result (X14).
  */
 EXECUTOR_TEST(node_restores_its_storage_access)
 {
@@ -411,8 +411,8 @@ EXECUTOR_TEST(reload_keeps_device_state)
 	assert_string_equal(fencing_get_device(f->fencing, 2)->target_name, "n2");
 	assert_null(fencing_get_device(f->fencing, 3));
 	/*
-	 * The fence level that has only changed its position is still verified, and the core is
-	 * notified of that (X20).
+	 * A fence level stays verified if only its position in the list has changed. The core is
+	 * told the verification state again (X20).
 	 */
 	assert_int_equal(await_core_event(f, CORE_EVENT_FENCE_CHECK)->event.fence_check.unverified,
 			 2);
@@ -484,16 +484,16 @@ EXECUTOR_TEST(manual_off_falls_back_to_level_2)
 	assert_log("n1 n2 1 off\nn1 n2 2 off\n");
 	assert_true(e->fenced.since.us > 0 && e->fenced.since.us <= clock_boottime().us);
 	/*
-	 * No incarnation of the target is known, so the event says only that it was off at that
-	 * time.
+	 * No incarnation of the target is known, so the event says only that the target was off at
+	 * that time.
 	 */
 	run_manual_request(f, FENCE_OP_OFF, CONFIRMED);
 	assert_int_equal(await_core_event(f, CORE_EVENT_FENCED)->event.fenced.incarnation, 0);
 }
 
 /*
- * An administrator may use an unverified fence level, but its result does not confirm that the node
- * is off. A faulty level is not used at all (X16).
+ * An administrator may fence a node through an unverified fence level, but the cluster does not
+ * accept the result as proof that the node is off. A faulty level is not used at all (X16).
  */
 EXECUTOR_TEST(unverified_level_confirms_nothing)
 {
@@ -527,8 +527,8 @@ EXECUTOR_TEST(manual_off_prefers_verified_level)
 	"\"outlet\":" outlet ",\"state\":\"" state "\"}'\n"
 
 /*
- * Tests the only fence level of the local node, which is certainly running, and returns the level's
- * verification result.
+ * Tests the local node's only fence level and returns the verification result. The correct power
+ * state is known, because the local node is running.
  */
 static enum fence_verification verify_local_level(struct fixture *f, const char *text)
 {
@@ -554,8 +554,8 @@ EXECUTOR_TEST(off_counts_in_a_failed_check)
 }
 
 /*
- * A storage fence device may read "off" for the local node without being faulty, because the owner
- * of the disk has reserved it.
+ * A storage fence device reports "off" for the local node while another node has reserved the disk.
+ * That reading must not mark the device as faulty.
  */
 EXECUTOR_TEST(reserved_disk_may_read_off)
 {
@@ -641,7 +641,7 @@ static void configure_even_split(struct fixture *f)
 
 /*
  * When a peer's heartbeats are late, its power state is read once, before the peer counts as
- * unreachable. If it is off, it is powered on a little later.
+ * unreachable. A peer that is found to be off is powered on a little later.
  */
 EXECUTOR_TEST(late_peer_is_read_early)
 {
@@ -673,14 +673,14 @@ EXECUTOR_TEST(late_peer_is_read_early)
 }
 
 /*
- * An early power reading that is still in progress counts when it completes. A peer that was on at
- * the early reading is read again.
+ * If the early power reading is still in progress when it is needed, the executor waits for its
+ * result. If the early reading found the peer on, the power state is read again.
  */
 EXECUTOR_TEST(early_reading_counts_or_is_repeated)
 {
 	/*
-	 * No early reading is taken without an even split, because no fence request would be
-	 * delayed.
+	 * The power state is read early only if the cluster can split evenly, because fence
+	 * requests are delayed only in an even split.
 	 */
 	fencing_on_peer_late(f->fencing, 1);
 	assert_null(f->fencing->jobs);
@@ -741,8 +741,8 @@ EXECUTOR_TEST(failed_on_is_repeated)
 }
 
 /*
- * Powering on waits if "off" was sent twice, because the second command may still be in the
- * device's queue when the first takes effect.
+ * If "off" was sent twice, the power-on is delayed. The second "off" may still be queued in the
+ * device when the first takes effect.
  */
 EXECUTOR_TEST(on_waits_for_repeated_off)
 {

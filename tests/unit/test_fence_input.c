@@ -82,7 +82,7 @@ TEST(valid_input_is_parsed)
 	assert_string_equal(fence_args_get_string(&a, "password"), "");
 	assert_int_equal(fence_args_get_action(&a), FENCE_ACTION_STATUS);
 	assert_string_equal(parse_stdin_text(&a, "action=off\nfrob=1\n"), "");
-	/* An unknown key is ignored, as the fence agent API requires, but reported. */
+	/* An unknown key is reported but causes no error, as the fence agent API requires. */
 	assert_string_equal(a.unknown, "frob");
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the process that runs the fence agents of one fence level, with scripts as fake agents.
- * Fence agents and secrets must be files that count as owned by root.
+ * Tests the process that runs the fence agents of one fence level, with scripts as fake agents. The
+ * code accepts only agents and secret files that root owns, so the test's files must appear to
+ * belong to root.
  */
 #include "fence/run/level.h"
 #include "include/fence.h"
@@ -271,8 +272,8 @@ LEVEL_TEST(faulty_agent_is_never_confirmed)
 }
 
 /*
- * A power-off is confirmed by reading the state, even if `status` exits with 2 without any output,
- * or the state changes only some time after the command.
+ * A power-off is confirmed by reading the power state. This must also work if the agent's `status`
+ * action exits with code 2 and prints nothing, or if the state changes some time after the command.
  */
 LEVEL_TEST(confirmed_by_reading)
 {
@@ -459,7 +460,7 @@ LEVEL_TEST(closed_output_stops_agents)
 	WAIT_FOR(kill(agent, 0) < 0);
 }
 
-/* The process cannot catch SIGKILL, so in that case the kernel kills its fence agents. */
+/* The fence process cannot clean up after SIGKILL, so the kernel must kill the fence agents. */
 LEVEL_TEST(sigkill_also_kills_agents)
 {
 	pid_t agent = start_hanging_agent(w);
@@ -507,7 +508,8 @@ LEVEL_TEST(check_of_redfish)
 LEVEL_TEST(parameters_are_checked_by_metadata)
 {
 	add_device(w, "ok", "1");
-	set_timeouts(w, 60000); /* A loaded machine must not fail the check of the timeout. */
+	/* Use long timeouts, so that they are not reported as too short on a loaded machine. */
+	set_timeouts(w, 60000);
 	check_read_only_action(w, FENCE_OP_TEST, NULL);
 	w->parameters[0][1] = format_text("ipport=many");
 	check_read_only_action(w, FENCE_OP_TEST, "ipport must be a number, not");
@@ -536,8 +538,8 @@ LEVEL_TEST(check_reads_identity)
 }
 
 /*
- * A timeout is reported as too short if one reading fits into it, but the four sessions of a
- * power-off would not.
+ * A power-off needs four sessions with the device. A timeout that allows one status reading but not
+ * four sessions is reported as too short.
  */
 LEVEL_TEST(timeout_too_short)
 {
@@ -616,8 +618,8 @@ LEVEL_TEST(config_check_finds_missing_parameter)
 }
 
 /*
- * A plug is rejected for an agent that ignores it. The fake models fence_redfish, for which the
- * plug is only another name for the address.
+ * A configured plug is rejected if the fence agent would ignore it. The fake agent imitates
+ * fence_redfish, which treats the plug as an alias for the address.
  */
 LEVEL_TEST(agent_that_ignores_plug_is_rejected)
 {
@@ -637,8 +639,8 @@ LEVEL_TEST(agent_that_ignores_plug_is_rejected)
 }
 
 /*
- * fence_pve is not given the target's node name, which it would mistake for that of the Proxmox
- * host.
+ * The target's node name is not passed to fence_pve, because that agent would interpret it as the
+ * name of the Proxmox host.
  */
 LEVEL_TEST(proxmox_gets_no_nodename)
 {
@@ -682,7 +684,9 @@ LEVEL_TEST(fabric_agent_is_not_power_fencing)
 	assert_calls("ok 1 off\nok 1 status\n");
 	assert_int_equal(w->end.end.power, FENCE_READ_UNKNOWN);
 	assert_action_fails(w, FENCE_OP_TEST, errmsg);
-	/* The periodic check reports this before a node fails. */
+	/*
+	 * The periodic device check reports the unsuitable agent before any node has to be fenced.
+	 */
 	assert_action_fails(w, FENCE_OP_CHECK, errmsg);
 	assert_has(last_config_problem(w), "0 refused: device \"d1\": the fence agent cuts off");
 	/* An agent whose metadata is unreadable is not trusted either. */

@@ -176,8 +176,8 @@ TEST(delayed_off_is_confirmed)
 }
 
 /*
- * A slow device gets only one "off", because a device that queues commands would carry out a second
- * one while the node boots.
+ * A slow device receives only one "off" command. If the device queued a second "off", it could
+ * execute that command while the node is booting.
  */
 TEST(slow_device_gets_one_off)
 {
@@ -201,8 +201,8 @@ static void sleep_until_obedient(void *userdata, uint64_t us)
 }
 
 /*
- * An ignored "on" is repeated within the time of the first attempt, because the daemon kills the
- * fence agent after that time.
+ * An "on" command that has no effect is repeated before the first attempt times out, because the
+ * daemon kills the fence agent at that timeout.
  */
 TEST(ignored_on_is_repeated)
 {
@@ -235,8 +235,8 @@ TEST(ignored_off_is_not_confirmed)
 }
 
 /*
- * A power-off is not confirmed if, after every command, the power returns sooner than the interval
- * between two readings.
+ * After every "off" command, the power returns before the second status reading. The power-off must
+ * not be confirmed.
  */
 TEST(brief_off_is_not_confirmed)
 {
@@ -323,7 +323,10 @@ TEST(permanent_errors_are_not_retried)
 	assert_true(m.now.us < 1001 * SEC);
 }
 
-/* A BMC rejects "off" if the machine is already off, so the readings decide. */
+/*
+ * A BMC rejects "off" if the machine is already off, so the result depends on the status readings
+ * and not on the command's error.
+ */
 TEST(readings_decide_if_off_is_rejected)
 {
 	struct machine m = healthy_machine();
@@ -340,7 +343,7 @@ TEST(readings_decide_if_off_is_rejected)
 	assert_non_null(strstr(error.text, "not confirmed off after 20 s: refused"));
 }
 
-/* A successful reading without a power state does not count. */
+/* A status reply that contains no power state does not confirm the power-off. */
 TEST(unknown_state_is_not_confirmed)
 {
 	struct machine m = healthy_machine();
@@ -370,7 +373,8 @@ TEST(soft_off_and_power_cycle)
 			 FENCE_CONFIRMED_OFF);
 	assert_int_equal(m.commands, 1);
 	m = healthy_machine();
-	m.on_again_after = SEC / 3; /* Reading off and then on shows that the machine lost power. */
+	/* An "off" reading followed by an "on" reading shows that the machine lost power. */
+	m.on_again_after = SEC / 3;
 	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error),
 			 FENCE_CONFIRMED_OFF);
 	m = healthy_machine();

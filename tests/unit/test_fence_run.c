@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Tests how fence agents run programs, their overall deadline, and their checks that files belong
- * to root. The test's own files must count as owned by root.
+ * to root. The test's own files must therefore appear to belong to root.
  */
 #include "fence/agents/api_internal.h"
 #include "fence/agents/deadline.h"
@@ -108,7 +108,8 @@ TEST(timeout_kills_process_group)
 	assert_non_null(f);
 	assert_int_equal(fscanf(f, "%d", &pid), 1);
 	fclose(f);
-	for (int i = 0; i < 500 && kill(pid, 0) == 0; i++) { /* Wait until init has reaped it. */
+	/* Wait until init has reaped the process. */
+	for (int i = 0; i < 500 && kill(pid, 0) == 0; i++) {
 		char stat_path[64], line[128] = "";
 
 		snprintf(stat_path, sizeof stat_path, "/proc/%d/stat", pid);

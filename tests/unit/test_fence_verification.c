@@ -105,7 +105,10 @@ TEST(script_device_grade)
 static struct fence_identity nodes[NODES_MAX];
 static uint8_t controlled_node;
 
-/* Matches the identity that a device of node 0 reports against those of the nodes. */
+/*
+ * Compares the machine identity that the fence device of node 0 reports with the identities of all
+ * nodes.
+ */
 static enum fence_match match_device_identity(const char *uuid, const char *serial)
 {
 	struct fence_identity device = fence_identity_parse(uuid, serial, "");

@@ -197,7 +197,7 @@ TEST(failed_job_changes_nothing, setup, teardown)
 	expect_file(f, "conf", "old\n", 0600);
 	assert_int_equal(RUN(f, TEXT, "fetch", fixture_path(f, "agent.sock", conf), "n2", "1"), 1);
 	assert_string_equal(f->output, "No such file or directory");
-	/* The command line is internal, so a mistake only yields EX_USAGE. */
+	/* Only the daemon uses this command line, so invalid arguments simply yield EX_USAGE. */
 	assert_int_equal(RUN(f, TEXT, "keep"), 64);
 	assert_int_equal(RUN(f, TEXT, "frobnicate", f->dir), 64);
 }

@@ -15,7 +15,7 @@
 static char *evidence;
 
 /*
- * Runs an action for a resource. The resource's group is named after the first letter of its name.
+ * Runs an action for a resource. The first letter of the resource's name is used as the group name.
  */
 static int run_action(const char *action, const char *resource, const char *const *options)
 {
@@ -119,8 +119,8 @@ TEST(declared_address, setup, teardown)
 }
 
 /*
- * A disk that appeared during the start counts as left over wherever it is mounted, and even when
- * it is in no mount table.
+ * A disk that was mounted during the resource's start is reported as a leftover as long as it is
+ * still mounted. This holds for any mount point, and even if no mount table lists the disk.
  */
 TEST(observed_disk, setup, teardown)
 {
@@ -208,7 +208,8 @@ TEST(concurrent_starts, setup, teardown)
 }
 
 /*
- * A leftover is not attributed to another resource whose own stop is being verified or has failed.
+ * A mount or address that one resource left behind is not attributed to a second resource, even if
+ * the second resource's stop is being verified or has failed.
  */
 TEST(concurrent_stops, setup, teardown)
 {

@@ -50,8 +50,8 @@ static union udp_address parse_address(const char *text)
 }
 
 /*
- * Parses the packet with the byte at offset `at` replaced, unless that is NO_CHANGE. Returns 0 if
- * it is irrelevant, 1 for a closed port, and 2 for a firewall.
+ * Replaces the byte at offset `at`, unless `at` is NO_CHANGE, and parses the packet. Returns 0 for
+ * an irrelevant packet, 1 for a closed port, and 2 for a rejection by a firewall.
  */
 static int classify_icmp(const uint8_t *data, size_t n, size_t at, uint8_t value)
 {

@@ -69,7 +69,8 @@ static unsigned int encode_fragments(struct net *net, uint64_t sequence, struct 
 	unsigned int n = 0;
 
 	net_prepare_heartbeat(net, 1, sequence);
-	net->v.header.peer[2].incarnation = sequence; /* A marker that every fragment must show. */
+	/* Set a marker value that must appear in every received fragment. */
+	net->v.header.peer[2].incarnation = sequence;
 	do {
 		assert_true(n < FRAGMENTS_MAX);
 		cursor.use_continuation = true;
@@ -132,7 +133,10 @@ TEST(receiver_fills_in_peer_entries, setup, net_teardown)
 	net_wait(net->lan);
 	assert_int_equal(receive_fragments(net, &groups), 2 * n);
 	assert_int_equal(groups, 2 * 128);
-	/* The same fragments on the other link only show that this link works. */
+	/*
+	 * When the same fragments arrive on the other link, they count only as evidence that the
+	 * link works.
+	 */
 	for (unsigned int i = 0; i < n; i++)
 		net_send_raw(net, 1, 1, b[i].data, b[i].n);
 	net_wait(net->lan);
@@ -191,7 +195,10 @@ static bool sends_continuations(struct net *net, uint64_t sequence)
 	return continuation;
 }
 
-/* Marks and signs the datagram like a version that lacks continuation fragments. */
+/*
+ * Sets the version in the datagram and signs it, as an older release without continuation fragments
+ * would.
+ */
 static void sign_as_old_version(const struct net *net, struct datagram *d)
 {
 	uint8_t digest[DIGEST_BYTES];

@@ -49,7 +49,11 @@ TEST(key_file_parsing)
 		struct hb_keys keys = {.n = 9};
 		char error[HB_ERROR_SIZE] = "";
 		size_t n = strlen(c->text);
-		char *exact = malloc(n + 1); /* Not terminated, so that an overread is noticed. */
+		/*
+		 * The copy has no terminating NUL, so that the sanitizer detects a read past its
+		 * end.
+		 */
+		char *exact = malloc(n + 1);
 		int r;
 
 		assert_non_null(exact);
@@ -234,6 +238,10 @@ TEST(generate_errors, make_directory, remove_directory)
 
 	assert_int_equal(hb_keys_generate("/nonexistent/folder/key", false, error), -ENOENT);
 	assert_non_null(strstr(error, "/nonexistent/folder/key"));
-	write_file(f->key, K1, 0644); /* A key that others may have read must not be kept. */
+	/*
+	 * Make the file world-readable. Its key must then be discarded, because other users may
+	 * have read it.
+	 */
+	write_file(f->key, K1, 0644);
 	assert_int_equal(hb_keys_generate(f->key, true, error), -EPERM);
 }

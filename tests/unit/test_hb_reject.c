@@ -82,7 +82,10 @@ TEST(every_bit_flip_is_rejected)
 	assert_int_equal(refused[HB_DROP_VERSION] + refused[HB_DROP_OLD_VERSION], 7);
 	assert_int_equal(refused[HB_DROP_SIZE], 16);
 	assert_int_equal(refused[HB_DROP_KEY], 32);
-	/* One bit flip yields another supported version, and so fails only at the HMAC. */
+	/*
+	 * One of the bit flips produces another supported version number, so only the HMAC check
+	 * rejects that datagram.
+	 */
 	assert_int_equal(refused[HB_DROP_HMAC], (s->n - 20) * 8 + 9);
 }
 
@@ -156,7 +159,7 @@ TEST(well_formed_unknown_section_is_ok)
 	sign_again(s, end + sizeof again + WIRE_MAC_BYTES);
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &SMALL_LIMITS), HB_DROP_FORMAT);
 	memcpy(s->datagram + end, extra, sizeof extra);
-	/* The unknown section twice. */
+	/* Append the unknown section a second time. */
 	memcpy(s->datagram + end + sizeof extra, extra, sizeof extra);
 	sign_again(s, end + 2 * sizeof extra + WIRE_MAC_BYTES);
 	assert_int_equal(decode_sample(s, s->datagram, s->n, &SMALL_LIMITS), HB_DROP_FORMAT);
@@ -184,8 +187,8 @@ TEST(mac_list_length_is_checked)
 }
 
 /*
- * The last section is decoded as by a release that does not know it. The other sections must still
- * be accepted.
+ * Simulates an older release that does not know the last section of a datagram. The decoder must
+ * still accept the other sections.
  */
 TEST(unknown_section_leaves_rest_intact)
 {

@@ -159,8 +159,9 @@ TEST(rtt_percentiles)
 }
 
 /*
- * Sends one probe for each character of `outcomes`, which is answered if the character is '+'. A
- * final probe settles the outcome of the last one. Returns whether the link then counts as lossy.
+ * Sends one probe for each character of `outcomes`. A '+' means that the probe is answered. One
+ * extra probe follows, because a probe counts as lost only when the next is sent. Returns whether
+ * the link is then considered lossy.
  */
 static bool is_lossy_after(const char *outcomes)
 {

@@ -103,8 +103,8 @@ TEST(unchanged_records_rotate)
 }
 
 /*
- * A changed record goes to all peers immediately and again with the next few heartbeats. Unchanged
- * records do not.
+ * A changed record is sent to all peers immediately, and is repeated in the next few heartbeats.
+ * Unchanged records are not sent with it.
  */
 TEST(changed_records_are_sent_at_once)
 {
@@ -128,8 +128,8 @@ TEST(changed_records_are_sent_at_once)
 }
 
 /*
- * In a large cluster only the writer of a record sends its change. If every node forwarded it, the
- * traffic would be quadratic in the number of nodes.
+ * In a large cluster, a changed record is sent immediately only by the node that wrote it. If every
+ * node forwarded the change, the traffic would be quadratic in the number of nodes.
  */
 TEST(only_writer_sends_changed_record)
 {
@@ -146,7 +146,7 @@ TEST(only_writer_sends_changed_record)
 	assert_int_equal(s->has_group[4], ALL_PEERS);
 }
 
-/* A node that lacks records gets all of them, but the other nodes do not. */
+/* The full set of records is sent only to a node that is missing some, not to the other nodes. */
 TEST(only_lagging_node_gets_all_records)
 {
 	struct tx_fixture *s = init_sender();

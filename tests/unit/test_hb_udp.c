@@ -15,8 +15,8 @@
 #define assert_new_heartbeats(n) assert_int_equal(net_receive_all(net).fresh[1], n)
 
 /*
- * Checks that nothing from node 1 is delivered, not even as a duplicate that shows that a link
- * works.
+ * Checks that the transport reports nothing from node 1. That includes duplicates, which would
+ * count as evidence of a working link.
  */
 static void assert_nothing_received(struct net *net)
 {
@@ -72,8 +72,8 @@ UDP_TEST(second_link_delivers_duplicate)
 }
 
 /*
- * A slower link lags by a few heartbeats. It counts as working, but its outdated contents are never
- * delivered.
+ * One link delivers heartbeats later than the other. The slower link counts as working, but its
+ * outdated heartbeats are not passed on.
  */
 UDP_TEST(lagging_link_counts_as_alive)
 {
@@ -99,7 +99,7 @@ UDP_TEST(replayed_heartbeats_are_dropped)
 		net_send(net, 1, 3, old);
 	assert_nothing_received(net);
 	assert_dropped(REPLAY, 20);
-	/* Replaying the newest heartbeat does not show that a link works either. */
+	/* A replay of the newest heartbeat must not count as evidence that the link works. */
 	for (unsigned int i = 0; i < 10; i++)
 		net_send(net, 1, 3, newest);
 	assert_nothing_received(net);
@@ -154,8 +154,8 @@ TEST(each_fragment_is_delivered_once, NULL, net_teardown)
 }
 
 /*
- * After a stall, the backlog of both links is reduced to one heartbeat, and both links count as
- * working.
+ * After a stall, only the newest of the heartbeats queued on the two links is delivered. Both links
+ * count as working.
  */
 /* pytest: root */
 /* Only CAP_NET_ADMIN allows a receive buffer beyond net.core.rmem_max. */
@@ -232,7 +232,8 @@ UDP_TEST(old_recording_cannot_block_peer)
 
 /*
  * Unverified heartbeats, which do not echo the current local incarnation, reach the core at a
- * limited rate. The newest is chosen, which is the peer's genuine one.
+ * limited rate. The transport passes on the newest of them, because a replay is always older than
+ * the peer's genuine heartbeat.
  */
 UDP_TEST(unverified_heartbeats_are_limited)
 {
@@ -259,8 +260,8 @@ UDP_TEST(unverified_heartbeats_are_limited)
 }
 
 /*
- * A datagram is dropped if it arrives from a peer's address but was sent by this node or by a third
- * node, or if it arrives from an unknown address.
+ * A datagram is dropped if its source address is unknown, or if the source address does not belong
+ * to the node that the datagram names as its sender.
  */
 UDP_TEST(wrong_sender_is_dropped)
 {
@@ -282,8 +283,8 @@ UDP_TEST(wrong_sender_is_dropped)
 	assert_new_heartbeats(0);
 	assert_dropped(SENDER, 3);
 	/*
-	 * From an unknown address, one datagram a second is decoded, so that a peer with a wrong
-	 * address can be reported.
+	 * The transport decodes one datagram per second from unknown addresses, so that it can
+	 * report a peer that uses a wrong address.
 	 */
 	for (int i = 0; i < 2; i++)
 		assert_true(send_datagram_to(unknown_peer, net_ip(0, 0), NET_PORT, d.data, d.n));
@@ -350,13 +351,16 @@ UDP_TEST(drop_reasons_are_counted)
 }
 
 /*
- * A peer restarts from a copy of its state directory that is one start old, and so reuses its last
- * incarnation. The new run must not be mistaken for the old one once its sequence number has caught
- * up.
+ * A peer's state directory is restored to its contents before the last start, so the peer reuses
+ * its last incarnation number. The new daemon must not be mistaken for the old one, even after its
+ * sequence numbers have caught up.
  */
 UDP_TEST(duplicate_incarnation_is_dropped)
 {
-	/* The peer restarts first without a reboot, and then after one. */
+	/*
+	 * In the first iteration only the peer's daemon restarts. In the second, its machine
+	 * reboots.
+	 */
 	for (unsigned int later = 0; later < 2; later++) {
 		uint64_t incarnation = NET_PEER_INC + later;
 
@@ -379,8 +383,8 @@ UDP_TEST(duplicate_incarnation_is_dropped)
 }
 
 /*
- * The peer's heartbeats arrive but do not echo this node. Either the peer does not receive this
- * node's heartbeats, or it mistakes this node for another.
+ * The peer's heartbeats arrive but do not echo this node's incarnation. Either the peer does not
+ * receive this node's heartbeats, or it mistakes this node for another.
  */
 UDP_TEST(peer_that_does_not_receive_us)
 {
@@ -499,7 +503,8 @@ UDP_TEST(event_message_replay_protection)
 	assert_int_equal(net_receive_all(net).event_messages, 0);
 	net_send_heartbeat(net, 1, 1, 3);
 	net_receive_all(net);
-	for (unsigned int i = 0; i < 200; i++) /* Far more than are buffered at a time. */
+	/* Send far more messages than the transport can buffer. */
+	for (unsigned int i = 0; i < 200; i++)
 		send_event_message(net, 2 + i, NET_INC, 0);
 	assert_int_equal(net_receive_all(net).event_messages, 200);
 	assert_int_equal(net_stats(net, 1, 0).duplicate + net_stats(net, 1, 1).duplicate, 201);
@@ -778,7 +783,10 @@ UDP_TEST(probe_key_during_rotation)
 	check_signed_with(net, both.id[0]);
 }
 
-/* Until the transport knows the local incarnation, no datagram can be a valid reply. */
+/*
+ * The transport learns the local incarnation when it sends its first heartbeat. Until then it must
+ * drop all probe replies.
+ */
 UDP_TEST(reply_before_first_send_is_dropped)
 {
 	struct hb_probe_route route = {.cluster_id = NET_LIMITS.cluster_id, .from = 0, .to = 1};

@@ -260,7 +260,10 @@ TEST(unusable_addresses_are_rejected)
 		{1, 1, "ff02::1", "ff02::1 is not"},
 		{2, 0, "255.255.255.255", "255.255.255.255 is not"},
 		{2, 0, "::ffff:127.0.0.1", "::ffff:127.0.0.1 is not"},
-		/* A name in /etc/hosts may resolve to a loopback address on its own node only. */
+		/*
+		 * /etc/hosts may map a node's own name to a loopback address, which other nodes
+		 * cannot reach.
+		 */
 		{1, 0, "10.1.1.1", "cannot reach each other"},
 		{0, 0, "10.1.1.1", "cannot reach each other"},
 		{1, 0, "::1", "cannot reach each other"},

@@ -337,8 +337,9 @@ TEST(large_buffer_takes_all_records)
 }
 
 /*
- * When a fence request ends, its record becomes empty. Empty records are sent as long as any other
- * fence record is not empty, even in a fragment that has only empty ones.
+ * When a fence request ends, its record becomes empty. As long as at least one fence record is in
+ * use, the empty records must be sent too. This also applies to a fragment in which all fence
+ * records are empty.
  */
 TEST(empty_fence_records_are_sent_too)
 {

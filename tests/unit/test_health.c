@@ -109,7 +109,10 @@ static void check_health_invariants(const struct health_input *f, const struct h
 		if (f->quorate && group->blocked != GROUP_BLOCK_ADDRESS_IN_USE)
 			assert_int_equal(v->level, HEALTH_DOWN);
 	}
-	/* A node that an administrator has stopped reports maintenance if the cluster goes on. */
+	/*
+	 * A node that an administrator has stopped reports maintenance as long as the rest of the
+	 * cluster keeps running.
+	 */
 	good = good && !(f->elsewhere &&
 			 (f->self_mode == NODE_MODE_STOPPED || f->self_mode == NODE_MODE_STOPPING));
 	assert_false(good && (!all_up || !f->quorate || !f->lease_valid));

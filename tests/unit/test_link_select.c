@@ -73,8 +73,8 @@ static void set_reachable_links(struct pair *p, uint8_t reachable)
 }
 
 /*
- * The nodes use the best link. When it fails they use the next one, and they return once it has
- * worked for a while.
+ * The nodes replicate over the best link. When that link fails, they switch to the next best. They
+ * switch back after the best link has worked for a while.
  */
 TEST(link_failover_and_failback)
 {
@@ -112,7 +112,7 @@ TEST(first_contact_causes_no_switch)
 	assert_link(&p, 1, 0);
 }
 
-/* When another link becomes preferred, the nodes change to it immediately, unless it is down. */
+/* When the preferred link changes, the nodes switch to it immediately, unless that link is down. */
 TEST(switch_to_newly_preferred_link)
 {
 	struct pair p = make_node_pair();
@@ -213,8 +213,8 @@ TEST(client_links_are_ranked_last)
 }
 
 /*
- * The link is kept when the peer's daemon has exited or hangs while DRBD keeps working. If the
- * connection were dropped, writes would have to wait for that daemon. Found by make soak-volume.
+ * The replication link does not change when the peer's daemon exits or hangs but DRBD keeps
+ * working. Dropping the DRBD connection would block writes until that daemon responds.
  */
 TEST(link_kept_while_peer_daemon_is_down)
 {
@@ -230,8 +230,8 @@ TEST(link_kept_while_peer_daemon_is_down)
 }
 
 /*
- * A restarted daemon keeps the best link, even if it reaches its peer on only one link at first and
- * the peer begins its own hot restart at that moment (J7).
+ * A restarted daemon keeps replicating over the best link (J7). This must hold even if the daemon
+ * has heard its peer on only one link so far, and the peer then begins its own hot restart.
  */
 TEST(best_link_kept_after_hot_restart)
 {
@@ -248,8 +248,8 @@ TEST(best_link_kept_after_hot_restart)
 }
 
 /*
- * A restarted daemon keeps the fallback link over which the replicas are connected, even though the
- * best link works again. Found by make soak-volume.
+ * If the replicas are connected over a fallback link, a restarted daemon keeps that link, even
+ * though the best link works again.
  */
 TEST(restart_keeps_current_link)
 {

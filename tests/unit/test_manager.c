@@ -172,7 +172,7 @@ static void send_call(struct raw *conn, const char *method, const char *paramete
 	raw_send_text(&f, conn, text);
 }
 
-/* Waits for the next reply and returns it. It is valid until the next call. */
+/* Waits for the next reply and returns it. The reply is valid until the next call. */
 static const json_t *next_reply(struct raw *conn)
 {
 	static json_t *reply;
@@ -326,8 +326,9 @@ static const char *get_config(bool hidden)
 }
 
 /*
- * A client that may not change the configuration sees no value that could be a secret. The text
- * must still be a valid configuration, because `holdfast simulate` reads it.
+ * Values that could be secrets are hidden from clients without permission to change the
+ * configuration. The redacted text must still be a valid configuration, because `holdfast simulate`
+ * reads it.
  */
 TEST(secrets_are_hidden_from_non_admins, setup, teardown)
 {
@@ -379,7 +380,10 @@ FAKE(void, health_input_collect)(const struct request_context *)
 
 FAKE(uint64_t, agent_conn_send)(struct manager_msg)
 {
-	/* Only wait, because the child keeps rewriting the snapshot without being asked. */
+	/*
+	 * Sleep instead of sending a request, because the child process rewrites the snapshot
+	 * continuously.
+	 */
 	return (uint64_t)usleep(100);
 }
 

@@ -79,7 +79,7 @@ static void dispatch_after(unsigned int seconds)
 
 static struct {
 	bool missing, stop_requested;
-	int socket; /* -1 while it is not running */
+	int socket; /* -1 while the manager is not running */
 	uint32_t starts;
 	proc_done_fn *done;
 	void *userdata;
@@ -294,7 +294,10 @@ TEST(one_change_at_a_time, setup, teardown)
 	send_to_agent(&p[0], MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
 	send_to_agent(&p[2], MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
 	send_to_agent(&p[1], MANAGER_MSG_ENTER_QUEUE, QUEUE_CONFIG_CHANGE);
-	/* Neither making a change nor waiting to make one counts as being unresponsive. */
+	/*
+	 * A process is not considered unresponsive while it applies a configuration change or waits
+	 * for its turn.
+	 */
 	dispatch_after(2 * UNRESPONSIVE_S);
 	assert_false(program.stop_requested);
 	for (size_t i = 0; i < 3; i++) {
@@ -307,8 +310,8 @@ TEST(one_change_at_a_time, setup, teardown)
 }
 
 /*
- * No request is dispatched during a loop iteration. The core state is inconsistent then, so a
- * process could only wait.
+ * No request is dispatched during a loop iteration. The core state is inconsistent then, so the
+ * process that handles the request would have to wait anyway.
  */
 TEST(no_dispatch_during_loop_iteration, setup, teardown)
 {
@@ -355,8 +358,8 @@ static void on_check_done(struct api *, struct varlink_call *caller, json_t *par
 }
 
 /*
- * A command that the manager only checks returns to the daemon, even if every attempt to check it
- * fails.
+ * The manager only checks this command, and the daemon executes it. The daemon must get the command
+ * back even if every attempt to check it fails.
  */
 TEST(checked_command_returns_to_agent, setup, teardown)
 {
@@ -429,7 +432,10 @@ TEST(interrupted_job_is_not_repeated, setup, teardown)
 	}
 }
 
-/* A client that may have received part of a reply is disconnected without another reply. */
+/*
+ * If the client may already have received part of a reply, the daemon closes the connection and
+ * sends nothing more.
+ */
 TEST(partial_reply_drops_client, setup, teardown)
 {
 	struct process p = submit_and_accept(&call, QUEUE_LONG);
@@ -534,7 +540,7 @@ TEST(oversized_parameters_are_rejected, setup, teardown)
 
 /* ---- no manager ---- */
 
-/* Without a manager, queries fail, but clients still get the core's answer to their commands. */
+/* Checks that queries fail while no manager runs, but that commands still get the core's reply. */
 static void check_requests_fail(void (*meanwhile)(void), const char *errmsg)
 {
 	static const struct {
@@ -589,7 +595,7 @@ TEST(disconnect_cancels_query_but_not_job, setup, teardown)
 	struct process p = submit_and_accept(&call, QUEUE_LONG);
 
 	assert_true(manager_drop_call(api.manager, &call));
-	assert_true(is_hung_up(&p)); /* a query ends with its client */
+	assert_true(is_hung_up(&p)); /* a query is cancelled when its client disconnects */
 	assert_false(manager_drop_call(api.manager, &call));
 
 	p = submit_and_accept(&call, QUEUE_JOB);

@@ -38,8 +38,8 @@ static unsigned int count_children(struct monitor_fixture *w)
 }
 
 /*
- * The stuck child is abandoned and counted, no second one is started, and other monitors continue.
- * Checks resume when the child finally exits.
+ * A check process that cannot be killed is abandoned and counted. Its monitor starts no further
+ * check until the process has exited. Other monitors are not affected.
  */
 TEST(unkillable_check_is_abandoned, monitor_fixture_setup, monitor_fixture_teardown)
 {

@@ -15,9 +15,10 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 
-#define TICK_US	   (10 * USEC_PER_MSEC)
-#define TICKS_MAX  100000
-#define ROUNDS_MAX 30 /* maximum number of measurements to wait until all monitors have run */
+#define TICK_US	  (10 * USEC_PER_MSEC)
+#define TICKS_MAX 100000
+/* The measurement is repeated at most this many times until every monitor has run. */
+#define ROUNDS_MAX 30
 
 struct tick_stats {
 	sd_event_source *timer;

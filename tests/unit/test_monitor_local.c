@@ -136,7 +136,8 @@ TEST(reused_pid_is_detected, monitor_fixture_setup, monitor_fixture_teardown)
 	enable_all_monitors(w);
 	expect_healthy(w, 0);
 	/*
-	 * The monitor is stopped while the process exits, so it can rely only on its saved state.
+	 * The process exits while the monitor is stopped. The monitor must therefore detect the
+	 * reused PID from its saved state.
 	 */
 	monitor_set_running(w->monitors, 0, false, false);
 	run_loop_for(w, 200000);

@@ -65,8 +65,8 @@ TEST(parse_urls)
 /* ---- HTTP replies ---- */
 
 /*
- * Checks the result of parsing an HTTP reply. It must be the same whether the reply arrives at once
- * or byte by byte.
+ * Checks the result of parsing an HTTP reply. The result must be the same whether the reply arrives
+ * at once or byte by byte.
  */
 static void check_reply(const char *text, int want, unsigned int status)
 {

@@ -49,8 +49,8 @@ static const struct report_case report_cases[] = {
 	{"fff", "eee", 0, false, false},
 	{"gffg", "neen", 0, false, false},
 	/*
-	 * If retries are configured, the report is CAUTION once, then ERROR, and ERROR again after
-	 * each further cycle of retries.
+	 * With retries, the first failed check reports CAUTION. ERROR is reported each time the
+	 * retries are exhausted.
 	 */
 	{"gfffgf", "nc-enc", 2, false, false},
 	{"ffffffff", "c-e--e--", 2, false, false},
@@ -58,7 +58,10 @@ static const struct report_case report_cases[] = {
 	{"ffgff", "cence", 1, false, false},
 	/* A good check resets the retry count, even after an error was reported. */
 	{"fffgffgfff", "c-enc-nc-e", 2, false, false},
-	/* An impossible check, such as a missing program, is not retried. */
+	/*
+	 * A check that cannot run at all, for example because its program is missing, is not
+	 * retried.
+	 */
 	{"iigi", "eene", 2, false, false},
 	{"fig", "cen", 2, false, false},
 	/* Timeouts count as failures. */
@@ -73,12 +76,15 @@ static const struct report_case report_cases[] = {
 	{"tttttt", "c-c--c", 2, false, true},
 	{"fft", "c-c", 2, false, true},
 	{"ttf", "c-e", 2, false, true},
-	/* Such timeouts neither downgrade an error nor report it again. */
+	/*
+	 * A timeout that triggers no recovery neither downgrades an earlier error nor reports it
+	 * again.
+	 */
 	{"ftgf", "e-ne", 0, false, true},
 	{"fttf", "e--e", 0, false, true},
 	/*
-	 * If timeouts are neither retried nor recovered, a timeout is reported and the next failure
-	 * starts a new cycle of retries.
+	 * If timeouts cause neither retries nor recovery, a timeout is reported and the next
+	 * failure starts a new cycle of retries.
 	 */
 	{"tfff", "c--e", 2, true, true},
 };
@@ -133,7 +139,10 @@ TEST(status_reports_for_check_sequences)
 	}
 }
 
-/* An error clears after `rise` consecutive good checks, a caution after the first one. */
+/*
+ * The status ERROR is cleared after `rise` consecutive successful checks. CAUTION is cleared after
+ * one.
+ */
 TEST(error_clears_after_rise_checks)
 {
 	const struct monitor_plan_config config = {
@@ -289,14 +298,14 @@ TEST(expedited_check_timing)
 	monitor_plan_schedule_early(&plan, start); /* no effect while stopped */
 	assert_true(monitor_plan_deadline(&plan).us == UINT64_MAX);
 	monitor_plan_start(&plan, true, time_after_start(2500 * MS));
-	/* Expediting does not move the first check. */
+	/* A request for an early check does not move the first check forward. */
 	monitor_plan_schedule_early(&plan, time_after_start(2500 * MS));
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(3 * S).us);
 	(void)monitor_plan_begin_check(&plan, time_after_start(3 * S));
 	monitor_plan_schedule_early(&plan, time_after_start(3 * S)); /* no effect during a check */
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(8 * S).us);
 	(void)monitor_plan_end_check(&plan, MONITOR_GOOD, time_after_start(3 * S + 10 * MS));
-	/* Expedited checks run at most every 100 ms. */
+	/* Early checks run at most once every 100 ms. */
 	monitor_plan_schedule_early(&plan, time_after_start(3 * S + 20 * MS));
 	assert_true(monitor_plan_deadline(&plan).us == time_after_start(3 * S + 100 * MS).us);
 	(void)monitor_plan_begin_check(&plan, time_after_start(3 * S + 100 * MS));

@@ -68,8 +68,8 @@ const struct resource_monitor_ops *resource_get_monitor_ops(const struct resourc
 }
 
 /*
- * The index of the health check of resource 1. Resource checks are numbered after the monitors, of
- * which there is one.
+ * The index of the health check of resource 1. The only monitor has index 0, and the resources'
+ * checks follow it.
  */
 #define CHECK 2
 
@@ -119,10 +119,7 @@ TEST(reported_failure_is_an_immediate_error, monitor_fixture_setup, monitor_fixt
 	assert_int_equal(fetch_monitor_stats(w, CHECK - 1).checks, 0);
 }
 
-/*
- * A check of greater depth that has never passed is skipped. Once it has passed, its failures
- * count.
- */
+/* A failure of a deep health check counts as an error only after that check has passed once. */
 TEST(deep_check_counts_after_first_success, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = start_fake_resources(state);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests SCSI reservations on a multipath disk, where mpathpersist and multipathd may report more
- * than they have done (docs/design/disk.md, E9). The disk sees each path as a separate host.
+ * Tests SCSI reservations on a multipath disk, where mpathpersist and multipathd may report success
+ * for an incomplete operation (docs/design/disk.md, E9). The disk sees each path as a separate
+ * host.
  */
 #include "disk/scsi/backing.h"
 #include "disk/scsi/scsi.h"
@@ -28,7 +29,10 @@ static struct {
 	unsigned int calls;	       /* number of calls so far */
 	unsigned int first_call_paths; /* paths that the first call sees; later calls see all */
 	unsigned int refusals;	       /* number of calls that multipathd does not answer */
-	/* number of the call that uses a just restored path without a key */
+	/*
+	 * The number of the call that goes through a newly restored path, which has no registered
+	 * key yet.
+	 */
 	unsigned int path_returns_at;
 } mpathpersist;
 
@@ -151,7 +155,7 @@ TEST(path_added_during_registration, setup)
 
 /*
  * The reservation succeeds even if mpathpersist chooses a restored path before multipathd has
- * noticed it.
+ * noticed that the path is back.
  */
 TEST(restored_path_without_key, setup)
 {

@@ -61,7 +61,7 @@ TEST(arp_parse)
 		assert_int_equal(packet_parse_arp(packet, sizeof(packet), &claim),
 				 form == PACKET_ARP_QUERY ? -ENOMSG : 0);
 		if (form == PACKET_ARP_QUERY)
-			continue; /* this form claims no address */
+			continue; /* a packet of this form claims no address */
 		assert_true(net_ip_equal(&claim.ip, &ip));
 		assert_int_equal(claim.probe, form == PACKET_ARP_PROBE);
 		assert_true(claim.has_mac);

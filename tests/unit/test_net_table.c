@@ -232,7 +232,10 @@ TEST(parse_link)
 	assert_string_equal(link.name, "eth0");
 	assert_int_equal(link.index, 3);
 
-	/* Only the family distinguishes a port leaving a bridge from a link being removed. */
+	/*
+	 * The message for a port that leaves a bridge differs from that for a deleted link only in
+	 * the address family.
+	 */
 	((struct ifinfomsg *)nlmsg_data(nlmsg_hdr(msg)))->ifi_family = AF_BRIDGE;
 	assert_int_equal(netlink_parse_link(nlmsg_hdr(msg), &link), -ENOMSG);
 	nlmsg_free(msg);

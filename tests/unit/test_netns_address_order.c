@@ -126,7 +126,7 @@ BARE_TEST(reordering_never_removes_floating_ip)
 
 /*
  * If the node has no address in the subnet, the floating IP provides the subnet route and is the
- * only possible source for it.
+ * only possible source address for that route.
  */
 BARE_TEST(node_address_in_other_subnet)
 {

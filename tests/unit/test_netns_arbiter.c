@@ -82,8 +82,8 @@ static void await_state(struct fixture *f, size_t i, enum arbiter_state state)
 }
 
 /*
- * Returns the number of replies queued for the core. Each must answer a later ping than the one
- * before.
+ * Returns the number of replies queued for the core. Asserts that the replies are in the order of
+ * their pings.
  */
 static unsigned int drain_arbiter_events(struct fixture *f)
 {
@@ -129,7 +129,8 @@ ARBITER_TEST(state_follows_ping_replies)
 	arbiters_reload(f->arbiters);
 	assert_int_equal(get_arbiter_info(f, 0).state, ARBITER_REACHABLE);
 	assert_false(arbiters_get_info(f->arbiters, 1, &(struct arbiter_info){.is_local = false}));
-	f->config.n_nodes = 3; /* a majority decides, and the pings only guide placement */
+	/* With three nodes, quorum is decided by majority, and the pings affect only placement. */
+	f->config.n_nodes = 3;
 	arbiters_reload(f->arbiters);
 	assert_int_equal(get_arbiter_info(f, 0).state, ARBITER_REACHABLE);
 	assert_true(config_pings_arbiter(&f->config) && !config_has_arbiter(&f->config));
@@ -222,7 +223,7 @@ ARBITER_TEST(rate_is_bounded_for_every_timeout)
 
 /*
  * The arbiter stays reachable when the next hop changes its MAC address. The kernel is configured
- * never to revalidate the neighbour entry, so the daemon must trigger that itself (A21).
+ * never to revalidate the neighbour entry, so the daemon must trigger the revalidation (A21).
  */
 ARBITER_TEST(next_hop_changes_its_hardware_address)
 {

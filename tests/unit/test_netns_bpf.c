@@ -56,8 +56,8 @@ KERNEL_TEST(reply_carries_heartbeat_age)
 }
 
 /*
- * Only a probe that receives a grant arms the wakeup timer. When the daemon is woken, the next
- * probe is already overdue (K21).
+ * The wakeup timer is armed only by a probe that is answered with a grant. The timer must not wake
+ * the daemon until the next probe is overdue (K21).
  */
 KERNEL_TEST(granted_probe_arms_wakeup_timer)
 {
@@ -105,7 +105,10 @@ KERNEL_TEST(key_rotation)
 
 /* ---- invalid probes ---- */
 
-/* Sends `data` from node 1 over link 0. It must increment counter `count` and get no reply. */
+/*
+ * Sends `data` from node 1 over link 0. Checks that counter `count` increases and that no reply is
+ * sent.
+ */
 static void check_not_answered(struct bpf_net_fixture *k, const uint8_t *data, size_t n,
 			       enum kernel_count count)
 {
@@ -232,8 +235,8 @@ static void check_stacked_device(struct bpf_net_fixture *k, const char *kind,
 
 STACKED_DEVICE_TEST(bridge, "type bridge", "ip link set left master over")
 /*
- * The bridge has another MAC address than its port, so at the port the probe seems to be for
- * another host.
+ * The bridge and its port have different MAC addresses. On the port, the probe therefore appears to
+ * be addressed to another host.
  */
 STACKED_DEVICE_TEST(bridge_with_address, "address 02:00:00:00:00:99 type bridge",
 		    "ip link set left master over")

@@ -72,8 +72,8 @@ static bool packet_arrives(int from, int to, const char *ip, uint16_t port, int 
 }
 
 /*
- * Checks the unit's outgoing, incoming and loopback traffic. It uses the node's own address, which
- * the floating IP filter does not cover.
+ * Checks the unit's outgoing, incoming and loopback traffic. The traffic uses the node's own
+ * address, which the floating IP filter does not cover.
  */
 static void check_traffic(struct bpf_net_fixture *k, int unit_fd, bool flows)
 {
@@ -92,7 +92,7 @@ KERNEL_TEST(unit_traffic_ends_with_the_lease)
 	int unit_fd;
 
 	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 0);
-	for (int i = 0; i < 2; i++) /* pin twice, because the next daemon would repeat it */
+	for (int i = 0; i < 2; i++) /* pin twice, as a restarted daemon would */
 		if (hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error) < 0)
 			fail_msg("%s", k->error);
 	attach_to_unit(BPF_CGROUP_INET_INGRESS);

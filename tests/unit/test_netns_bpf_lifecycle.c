@@ -187,8 +187,9 @@ KERNEL_TEST(retired_address_stays_filtered)
 }
 
 /*
- * Cleaning up after a daemon ends its lease, so that peers need not wait, and releases its
- * addresses. The kernel keeps replying to probes.
+ * The cleanup after a daemon has exited ends the lease, so that the peers need not wait for it to
+ * expire. The cleanup also removes the addresses from the lease filter. The kernel keeps replying
+ * to probes.
  */
 KERNEL_TEST(cleanup_ends_lease_and_protection)
 {
@@ -285,8 +286,8 @@ KERNEL_TEST(takeover_loses_no_packets)
 /* ---- other map layouts and multiple program sets ---- */
 
 /*
- * If the maps have another layout, as after an upgrade, the programs are replaced immediately and
- * addresses stay protected.
+ * If an upgrade has changed the layout of the BPF maps, the programs are replaced immediately, and
+ * the addresses stay protected.
  */
 KERNEL_TEST(takeover_with_other_map_layout)
 {
@@ -306,8 +307,8 @@ KERNEL_TEST(takeover_with_other_map_layout)
 }
 
 /*
- * A new daemon merges two sets of programs. Two sets remain if a daemon is killed while it replaces
- * those of its predecessor.
+ * If a daemon is killed while it replaces its predecessor's BPF programs, both sets of programs
+ * stay attached. The next daemon must merge them.
  */
 KERNEL_TEST(takeover_merges_two_program_sets)
 {
@@ -378,8 +379,8 @@ static void drop_capability(unsigned int c)
 }
 
 /*
- * Calls hb_bpf_new() in a child without `capability` and CAP_SYS_ADMIN. It must fail with
- * `expected_error`, or succeed if that is NULL.
+ * Calls hb_bpf_new() in a child process that has neither `capability` nor CAP_SYS_ADMIN. The call
+ * must fail with `expected_error`, or succeed if `expected_error` is NULL.
  */
 static void check_without_capability(struct bpf_net_fixture *k, unsigned int capability,
 				     const char *expected_error)

@@ -161,7 +161,8 @@ TEST(probes_without_link_layer)
 
 /*
  * Checks a probe with an offloaded checksum (CHECKSUM_PARTIAL), whose checksum field holds only the
- * sum of the pseudo header. The same must be true of the reply, because the device adds the rest.
+ * sum of the pseudo header. The reply must have a partial checksum too, because the device
+ * completes it.
  */
 static void check_partial_checksum(const struct device *d, uint8_t link)
 {

@@ -80,8 +80,8 @@ static int compare_u64(const void *a, const void *b)
 }
 
 /*
- * Measures the start of a floating IP during a failover, which must not wait for a conflict check,
- * regardless of check_ms.
+ * Measures how long a floating IP takes to start during a failover. Such a start must not wait for
+ * a conflict check, whatever the value of check_ms.
  */
 static void measure_failover_start(struct netns_fixture *w, const char *ip)
 {
@@ -142,8 +142,8 @@ static void guard_with_fixed_result(struct net_guard_request *list, size_t n, vo
 }
 
 /*
- * The address gets a finite lifetime when it loses its guard, the mechanism that blocks it when the
- * lease ends. That happens, for example, when the packet filter is detached.
+ * A guard is the mechanism that blocks an address when the lease ends. If the guard is lost, for
+ * example because the packet filter is detached, the address gets a finite lifetime instead.
  */
 FIP_TEST(lifetime_is_set_when_guard_is_lost)
 {
@@ -235,8 +235,9 @@ BARE_TEST(announcements_are_rate_limited)
 		}
 	}
 	/*
-	 * The upper bound is the sum of the second ARP form, which is exempt from the limit, the
-	 * initial burst, the steady rate, and the kernel's own IPv6 traffic.
+	 * The upper bound adds up four sources of packets: announcements in ARP reply form (which
+	 * are not rate-limited), the initial burst, the steady rate, and the kernel's own IPv6
+	 * traffic.
 	 */
 	assert_in_range(packets_on_wire(w), 500 * seconds,
 			2 * addresses + 1024 + 500 * seconds + 50);
@@ -245,8 +246,8 @@ BARE_TEST(announcements_are_rate_limited)
 }
 
 /*
- * All addresses are announced as ARP requests first. No client should wait for the reply form,
- * which only some hosts need.
+ * All addresses are announced with ARP requests before any is announced with an ARP reply. Only a
+ * few hosts need the replies, so sending them must not delay the other hosts.
  */
 FIP_TEST(arp_requests_precede_arp_replies)
 {
@@ -339,8 +340,8 @@ BARE_TEST(batch_start_has_individual_results)
 }
 
 /*
- * If the interface is deleted and recreated, under any name, the floating IP returns together with
- * its subnet.
+ * If the interface is deleted and recreated, even under a different name, the floating IP is
+ * restored as soon as its subnet is configured again.
  */
 FIP_TEST(restored_when_link_is_recreated)
 {
@@ -395,8 +396,8 @@ FIP_TEST(invalid_config_is_rejected)
 }
 
 /*
- * However many addresses there are, only a few probes are sent per second, and every address gets
- * probed.
+ * Conflict probes are limited to a few per second, regardless of the number of addresses. Every
+ * address is still probed eventually.
  */
 FIP_TEST(conflict_probes_are_rate_limited)
 {
@@ -552,7 +553,7 @@ FIP_TEST(group_probe_takes_worst_result)
 	assert_int_equal(probe_group(w, resources, 8), ADDRESS_PROBE_REPLIED);
 	assert_string_equal(last_event.asked.text, RIGHT_MAC);
 	shell("ip addr del 10.0.0.1/24 dev left");
-	/* A reply for any address is conclusive. */
+	/* A reply for any one of the addresses decides the result for the group. */
 	assert_int_equal(probe_group(w, resources, 9), ADDRESS_PROBE_REPLIED);
 	remove_remote_address(w, V6);
 	/* The address that can still be probed decides the result. */

@@ -61,8 +61,8 @@ static void await_ip_output(struct netns_fixture *w, const char *ip_args, const 
 }
 
 /*
- * Routes are added before the STARTED event and removed by a stop. The node's own routes remain and
- * then apply again.
+ * The routes of a floating IP are added before its STARTED event and removed when it stops. The
+ * node's own routes are never removed, so they take effect again after the stop.
  */
 TEST(ipv4_routes_follow_floating_ip, netns_setup, netns_teardown)
 {
@@ -142,7 +142,10 @@ TEST(deleted_routes_are_restored, netns_setup, netns_teardown)
 	assert_true(ip_output_has("rule", "from 10.0.0.99 lookup 100"));
 }
 
-/* Routes that vanish with the link or the subnet are restored when it returns. */
+/*
+ * The kernel deletes routes when their link or subnet disappears. The daemon restores them when the
+ * link or subnet returns.
+ */
 TEST(routes_return_with_link_or_subnet, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
@@ -191,7 +194,10 @@ TEST(unusable_route_fails_start, netns_setup, netns_teardown)
 	assert_true(ip_output_has("-6 route", "2001:db8::/32 via fd00::3 dev left metric 5"));
 }
 
-/* If several floating IPs have the same routes, each keeps them for as long as it is running. */
+/*
+ * A route that several floating IPs share stays in place as long as at least one of them is
+ * running.
+ */
 TEST(routes_shared_by_floating_ips, netns_setup, netns_teardown)
 {
 	struct netns_fixture *w = *state;
@@ -261,8 +267,8 @@ static void check_takeover(struct netns_fixture *w, const struct routed_fip *rou
 }
 
 /*
- * The next daemon adopts the routes it needs without interruption and removes the rest. It leaves
- * the routes of other programs alone.
+ * A restarted daemon adopts the routes that it still needs, without interrupting them, and removes
+ * its predecessor's other routes. Routes of other programs are left alone.
  */
 TEST(next_agent_adopts_or_removes_routes, netns_setup, netns_teardown)
 {
@@ -333,7 +339,7 @@ int main(void)
 
 /*
  * Routes that use the floating IP as their source, such as those that IPsrcaddr creates, survive
- * its removal (case ocf-3).
+ * the removal of the floating IP (case ocf-3).
  */
 TEST(removal_keeps_routes, netns_setup, netns_teardown)
 {
@@ -393,7 +399,7 @@ TEST(removal_keeps_only_routes_of_the_node, netns_setup, netns_teardown)
 	assert_true(ip_output_has("-6 route", "default via fd00::2"));
 }
 
-/* The configuration key `source` adds routes, which follow a change of the gateway. */
+/* The configuration key `source` adds routes. These routes are updated when the gateway changes. */
 TEST(source_address, netns_setup, netns_teardown)
 {
 	static const struct {

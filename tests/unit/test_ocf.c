@@ -163,8 +163,8 @@ TEST(parse_metadata)
 }
 
 /*
- * Some agents, such as conntrackd, have only monitor actions with a role. A plain started resource
- * then uses the Unpromoted one.
+ * Some agents, such as conntrackd, declare a role for every monitor action. A resource that is not
+ * promotable then uses the action for the Unpromoted role.
  */
 TEST(metadata_with_roles_only)
 {

@@ -33,7 +33,8 @@ TEST(config_lookups, setup)
 	assert_null(pair_find_by_volume_id(&config, 3));
 	assert_string_equal(pair_mode_name(PAIR_SNAPSHOTS_ONLY), "SnapshotsOnly");
 	pair->until_s = 1;
-	assert_false(pair_state_from_config(pair).leaving); /* only the source can be leaving */
+	/* only the source site can be in the leaving state */
+	assert_false(pair_state_from_config(pair).leaving);
 	pair->source = true;
 	assert_true(pair_state_from_config(pair).leaving);
 	assert_int_equal(pair_state_from_config(pair).term.number, 4);
@@ -50,8 +51,8 @@ TEST(site_disconnects_after_timeout)
 }
 
 /*
- * A pairing key identifies its issuer and expires. A site that has already used the key stays
- * paired.
+ * A pairing key identifies the site that issued it, and has an expiry time. Expiry does not affect
+ * a site that has already used the key.
  */
 TEST(pairing_key_contents_and_expiry, setup)
 {
@@ -78,8 +79,8 @@ TEST(pairing_key_contents_and_expiry, setup)
 }
 
 /*
- * Terms start again with each new site replication. A term left over from the previous one would
- * hand the volume to the other site.
+ * The term number is reset whenever replication between sites is set up again. A term left over from
+ * an earlier pairing would hand the volume to the other site.
  */
 TEST(new_pair_resets_term, setup)
 {
@@ -100,9 +101,9 @@ TEST(new_pair_resets_term, setup)
 }
 
 /*
- * False claims of a malicious site are ignored. It reports a term that cannot be incremented, or
- * claims a volume that was offered to a third site. It has seen that offer, but does not have the
- * key.
+ * False claims of a malicious site are ignored. The site either reports a term too large to
+ * increment, or claims a volume that was offered to a third site. In the second case it has seen
+ * the offer but does not have the pairing key.
  */
 TEST(untrusted_remote_claims_are_ignored, setup)
 {
@@ -128,12 +129,14 @@ TEST(untrusted_remote_claims_are_ignored, setup)
 }
 
 /*
- * A split brain is reported as certain only with evidence, because an administrator who sees that
- * report has to stop services at once.
+ * A split brain is reported as certain only if there is evidence for it, because the report
+ * requires the administrator to stop services at once.
  */
 TEST(split_brain_seen_by_old_source)
 {
-	/* This site was in use when the other one was made the source. */
+	/*
+	 * This site was still using the volume when the other site was made the replication source.
+	 */
 	const struct pair_local_state local = {.term = {.number = 1, .source = true},
 					       .diverged = true};
 	struct pair_runtime live = {.has_remote = true,
@@ -152,8 +155,8 @@ TEST(split_brain_seen_by_old_source)
 }
 
 /*
- * Tests the detection of a split brain at the site that was made the source while the other site
- * was in use.
+ * Tests split-brain detection at a site that was made the replication source while the other site
+ * was still using the volume.
  */
 TEST(split_brain_seen_by_new_source)
 {

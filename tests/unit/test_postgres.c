@@ -127,7 +127,8 @@ TEST(data_directory_state_file)
 	assert_int_equal(data_state_for(7, "n2"), DATA_FOREIGN);
 	assert_int_equal(file_write_atomic("main/backup_label", label, strlen(label), NULL), 0);
 	assert_int_equal(data_state_for(7, "n2"), DATA_COPYING);
-	assert_false(pgdata_is_empty(&data)); /* although it has no PG_VERSION */
+	/* The directory does not count as empty, although it has no PG_VERSION file. */
+	assert_false(pgdata_is_empty(&data));
 	assert_int_equal(pgdata_remove_contents(&data), 0);
 	assert_true(pgdata_is_empty(&data));
 	assert_int_equal(data_state_for(7, "n2"), DATA_COPYING);

@@ -12,13 +12,20 @@ struct model {
 	struct primary_state p;
 	unsigned int n_peers;
 	bool strict, faults;
-	/* The server. Sessions see a new rule before the checkpointer makes commits wait at all. */
+	/*
+	 * The state of the simulated server. After a change of the commit rule, sessions see the
+	 * new rule first. Commits begin to wait for standbys only when the checkpointer has seen it
+	 * too.
+	 */
 	uint64_t lsn, acknowledged, standby_lsn[STANDBYS_MAX];
 	unsigned int streaming, members;
 	struct commit_rule rule;
 	bool commits_wait;
 	struct primary_input query_result, seen;
-	/* The cluster. Bit s of `possible` says that the set of standbys s may be on record. */
+	/*
+	 * The state of the simulated cluster. Bit s of `possible` is set if the cluster's record
+	 * may list the set of standbys s as in sync.
+	 */
 	unsigned int possible, change, stored_change;
 };
 
@@ -156,7 +163,7 @@ TEST(majority_of_every_record_has_all_commits)
 		probe_server(&w);
 		w.seen = w.query_result;
 		run_model(&w, 20000);
-		/* Without faults, all standbys return to the record. */
+		/* Once the faults end, all standbys must be recorded as in sync again. */
 		w.faults = false;
 		w.streaming = w.members = all;
 		run_model(&w, 4000);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests power actions. A node that has left the cluster to reboot or power off must complete that
- * by itself.
+ * Tests power actions. A node that has left the cluster to reboot or power off must complete the
+ * action without help from other nodes.
  */
 
 #include "agent/fence/power.h"
@@ -138,8 +138,8 @@ TEST(failed_reboot_is_retried_with_backoff, setup, teardown)
 }
 
 /*
- * A failed power action is not retried if the node has rejoined the cluster, because it is then no
- * longer wanted.
+ * A failed reboot or power-off is not retried once the node has rejoined the cluster, because the
+ * action is then obsolete.
  */
 TEST(no_retry_while_node_is_member, setup, teardown)
 {

@@ -76,7 +76,10 @@ TEST(daemon_survives, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(kill(daemon, SIGKILL), 0);
 }
 
-/* Output never passes through the daemon, so a flood can neither fill its memory nor block it. */
+/*
+ * A program's output never passes through the daemon, so even a flood of output cannot block the
+ * daemon or fill its memory.
+ */
 TEST(output_flood, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -266,7 +269,10 @@ TEST(stdin_from_descriptor, proc_fixture_setup, proc_fixture_teardown)
 	assert_true(proc_succeeded(&f->end));
 }
 
-/* Standard output can be redirected with or without an input. Standard error does not go there. */
+/*
+ * Standard output can be redirected to a descriptor, whether or not standard input is redirected
+ * too. Standard error is not sent to that descriptor.
+ */
 TEST(stdout_to_descriptor, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
@@ -295,8 +301,8 @@ TEST(stdout_to_descriptor, proc_fixture_setup, proc_fixture_teardown)
 }
 
 /*
- * A worker function that runs in the fork server instead of a program. Like a program, it must
- * inherit nothing and must be possible to terminate.
+ * A worker function that runs in the fork server instead of a program. Like a program, the worker
+ * must inherit no state from the daemon, and the daemon must be able to terminate it.
  */
 static int fake_worker_main(int argc, char **argv)
 {

@@ -85,7 +85,7 @@ TEST(watch_tracks_detached_daemon, proc_fixture_setup, proc_fixture_teardown)
 	wait_for_completions(f, 4);
 	assert_int_equal(f->job, watch);
 	assert_true(proc_succeeded(&f->end));
-	/* A watch of the empty cgroup completes too. */
+	/* Watching a cgroup that is already empty also completes the job. */
 	assert_true(proc_job_watch_cgroup(f->jobs, "db", on_job_done, f) > 0);
 	wait_for_completions(f, 5);
 	assert_int_equal(proc_jobs_count_running(f->jobs), 0);
@@ -114,8 +114,8 @@ TEST(process_moved_out_is_not_an_exit, proc_fixture_setup, proc_fixture_teardown
 }
 
 /*
- * The processes are still found if holdfastd runs in another cgroup than its predecessor, as when
- * one is started by systemd and the other manually.
+ * A restarted holdfastd still finds the processes if it runs in a different cgroup from its
+ * predecessor. That happens if one daemon is started by systemd and the other by hand.
  */
 TEST(agent_in_other_cgroup_finds_processes, proc_fixture_setup, proc_fixture_teardown)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests killing the processes that use a file system while their PIDs are reused. */
+/*
+ * Tests that killing the users of a file system never hits an unrelated process that has reused a
+ * PID.
+ */
 #include "include/proc.h"
 #include "tests/unit/test.h"
 
@@ -35,8 +38,8 @@ static pid_t spawn_sleeper(pid_t pid)
 }
 
 /*
- * Sends SIGTERM to the process and returns the signal that ended it. That is SIGTERM, unless it had
- * already been sent SIGKILL.
+ * Sends SIGTERM to the process and returns the signal that ended it. The result is SIGKILL if the
+ * code under test had already killed the process.
  */
 static int terminate_and_get_signal(pid_t pid)
 {

@@ -138,8 +138,8 @@ TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 	program = atoi(read_first_line(f, "pid"));
 	assert_int_equal(kill(helper, SIGKILL), 0);
 	/*
-	 * Wait until the helper is dead. Its socket closes earlier, at a time when
-	 * wait_for_exec_helper() would still find it.
+	 * Wait until the helper process is dead. Waiting for its socket to close is not enough,
+	 * because wait_for_exec_helper() could then still find the old process.
 	 */
 	wait_dead(helper);
 	wait_for_completions(f, 2);

@@ -83,7 +83,7 @@ TEST(poll_and_kill_watched_program)
 	assert_string_equal(b.text, "cannot execute the program: No such file or directory");
 }
 
-/* Starts a program from a parent that exits before its child executes the program. */
+/* Starts a program from a parent process that exits before the child has called exec(). */
 static _Noreturn void start_orphaned_program(const struct proc_program *program, int output)
 {
 	const int fds[3] = {-1, output, STDERR_FILENO};
@@ -200,8 +200,8 @@ TEST(run_program_from_path)
 }
 
 /*
- * If a disk stays busy although no process uses it, the kernel itself holds it, and the search for
- * its users ends.
+ * A disk that stays busy although no process uses it is held by the kernel itself. The search for
+ * its users must then give up.
  */
 TEST(device_without_user_processes)
 {

@@ -98,7 +98,8 @@ static void run_as(gid_t gid, int (*child)(void))
 }
 
 /*
- * Read-only clients use up their connections to a node. A more privileged client can still connect.
+ * Read-only clients open connections to a node until they reach their limit. A more privileged
+ * client must still be able to connect.
  */
 static int child_readers(void)
 {
@@ -150,8 +151,8 @@ PROXY_TEST(connect_errors_are_explained)
 }
 
 /*
- * The remote daemon notices a disconnected caller immediately, even though it is not sending any
- * reply.
+ * The remote daemon immediately notices that a caller has disconnected, even while the daemon has
+ * no reply to send.
  */
 PROXY_TEST(client_disconnect_reaches_agent)
 {
@@ -314,7 +315,10 @@ PROXY_TEST(wrong_key_is_rejected)
 TEST(falls_back_to_second_link, NULL, proxy_fixture_teardown)
 {
 	proxy_fixture_init(2);
-	/* node1 has an address for the first link of node2 on which no process listens. */
+	/*
+	 * Configure node1 with a wrong address for the first link of node2. No process listens on
+	 * that address.
+	 */
 	node1->settings.node[1].link[0] = endpoint("127.5.9.9", 1);
 	start_node(node1);
 	start_node(node2);

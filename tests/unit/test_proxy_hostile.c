@@ -157,7 +157,8 @@ PROXY_TEST(only_tls13_with_ephemeral_psk)
 PROXY_TEST(key_of_other_node_pair_is_rejected)
 {
 	static const char *const pairs[][2] = {
-		{"node2", "node3"}, /* The key that node2 itself would use: a reflection. */
+		/* A reflection attack: the key that node2 would use as a client. */
+		{"node2", "node3"},
 		{"node1", "node2"}, /* The key of another member. */
 		{"node3", "node1"}, /* The key for another server. */
 		{"node2", "node2"},
@@ -271,10 +272,7 @@ static void disconnect_mid_reply(void)
 	(void)close(fd);
 }
 
-/*
- * No proxy process is left behind if both ends of a proxied connection close before either is
- * notified of the other's close.
- */
+/* If both ends of a proxied connection close at the same time, no proxy process is left behind. */
 PROXY_TEST(no_process_left_after_disconnect)
 {
 	for (int i = 0; i < 50; i++)

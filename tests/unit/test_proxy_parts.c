@@ -132,7 +132,10 @@ TEST(inbound_slot_limits)
 	uint8_t open[NODES_MAX] = {0};
 	unsigned int all = 0;
 
-	/* A node that takes all the slots it can still leaves two for each other node. */
+	/*
+	 * Even if one node occupies as many connection slots as it can, two slots remain for each
+	 * other node.
+	 */
 	for (unsigned int node = 1; node < NODES_MAX; node++)
 		while (proxy_admits_node(open, NODES_MAX, 0, (uint8_t)node) && all < 1000) {
 			open[node]++;

@@ -47,8 +47,8 @@ static void send_reply(const struct qdisk_reply *reply, const uint8_t *state)
 }
 
 /*
- * Acts as the helper. It echoes the state that came with the task as the state that node 1 has
- * written.
+ * Acts as the quorum disk helper. It returns the state that it was asked to write, as if node 1 had
+ * written that state.
  */
 static int fake_helper_main(const char *device)
 {

@@ -90,7 +90,7 @@ static void start_helper(struct fixture *r, unsigned int i)
 	r->socket[i] = pair[0];
 }
 
-/* Closes the helper's socket, upon which it must exit by itself. */
+/* Closes the helper's socket, and checks that the helper then exits. */
 static void stop_helper(struct fixture *r, unsigned int i)
 {
 	int status = -1;
@@ -356,7 +356,9 @@ TEST(corrupt_slot_falls_back_to_older, setup, teardown)
 	newest = newest_record_on_disk(r, QDISK_KIND_SLOT);
 	at = qdisk_bank_offset(QDISK_KIND_SLOT, 0, newest.bank);
 
-	/* After a torn write of node 0, its previous complete write counts. */
+	/*
+	 * If a write of node 0 is torn, readers fall back to that node's previous complete write.
+	 */
 	r->disk->data[at + 300] ^= 1;
 	assert_int_equal(run_cycle(r, 1, &read_only_task, &reply), 0);
 	assert_beat(reply.heartbeats[0], one.heartbeat);

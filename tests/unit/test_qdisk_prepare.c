@@ -128,8 +128,8 @@ TEST(init_and_wipe, setup, teardown)
 	assert_true(f->label.id != id);
 
 	/*
-	 * Corrupt the label. Without fsync, the other device would see the change only after the
-	 * last close of this one.
+	 * Corrupt the label. fsync makes the change visible through the other loop device, which
+	 * would otherwise see it only after the last close.
 	 */
 	must_run(f, "printf x | dd of=$L bs=1 seek=40 conv=notrunc,fsync status=none");
 	assert_int_equal(init_qdisk(f, false), -EEXIST);

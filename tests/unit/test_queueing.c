@@ -55,7 +55,8 @@ int proc_run_command(const struct proc_program *spec, struct proc_output *)
 
 	sys.calls++;
 	assert_true(spec->timeout_us > 0);
-	assert_true(journal_size() > 0); /* the journal is written first, in case of a crash here */
+	/* The journal must already be written, so that a crash at this point can be recovered. */
+	assert_true(journal_size() > 0);
 	if (kernel ? sys.dmsetup_missing : sys.multipathd_down)
 		return 1;
 	if (kernel) {

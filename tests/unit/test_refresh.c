@@ -225,7 +225,7 @@ TEST(stale_lvm_mapping_is_refreshed, setup, teardown)
 	assert_int_equal(start(), MOUNT_FAILED);
 	assert_errmsg("cannot remove the old LVM mapping vg-data: is it open in a program?");
 
-	/* The same applies to a volume that Holdfast does not activate. */
+	/* The mapping is also refreshed for a volume that Holdfast does not activate. */
 	mount_config.lvm = false;
 	run("touch lvchange.fails");
 	assert_int_equal(start(), MOUNT_FAILED);
@@ -236,8 +236,9 @@ TEST(stale_lvm_mapping_is_refreshed, setup, teardown)
 }
 
 /*
- * A start also removes the mappings that the volume shares with others, because a thin pool keeps
- * its metadata in the kernel even while our volume is inactive.
+ * A start also removes the device-mapper mappings that the volume shares with other volumes. A thin
+ * pool, for example, caches its metadata in the kernel even while the resource's volume is
+ * inactive.
  */
 TEST(shared_lvm_layers_are_removed, setup, teardown)
 {

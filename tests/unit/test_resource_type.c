@@ -2,7 +2,7 @@
 /*
  * Tests the resource type interface. A type consists of one file and one table entry, so this test
  * defines a toy type in its own table. The generic code configures, validates, prints, compares,
- * starts, stops and probes it as it does the real types.
+ * starts, stops and probes a toy resource in the same way as a real one.
  */
 #include "include/resource.h"
 #include "agent/resource/run_marker.h"
@@ -466,7 +466,7 @@ TEST(failed_and_timed_out_operations, setup, teardown)
 	assert_true(toy_state.order.pending);
 	assert_done_event(f, 3, RESOURCE_RESULT_TIMEOUT, "it plays indefinitely");
 	resources_find_orphans(f->resources);
-	assert_true(resources_get_orphans(f->resources)[1]); /* it may still be running */
+	assert_true(resources_get_orphans(f->resources)[1]); /* the resource may still be running */
 	/* When the configuration changes, only a stop in progress is aborted. */
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 4);
 	resources_abort_stop(f->resources, 0);
@@ -534,7 +534,10 @@ TEST(failed_probe_reports_lost_resource, setup, teardown)
 	assert_string_equal(toy_state.last_call, "dispatch");
 }
 
-/* Finds the resource running and stops it. Returns the operation ID of the probe that follows. */
+/*
+ * Simulates a probe that finds the resource running, and then stops the resource. Returns the
+ * operation ID of the next probe.
+ */
 static uint32_t find_and_stop(struct fixture *f)
 {
 	resources_probe(f->resources, 1);
@@ -547,9 +550,8 @@ static uint32_t find_and_stop(struct fixture *f)
 }
 
 /*
- * Detects a probe that reports the resource as running even after a stop. The result of that second
- * probe is not reported to the core, which would otherwise stop the resource again and again
- * (G22a).
+ * Tests a faulty probe that still reports the resource as running after a stop. That result is not
+ * passed to the core, which would otherwise stop the resource again and again (G22a).
  */
 TEST(always_running_probe_is_detected, setup, teardown)
 {
@@ -598,7 +600,7 @@ TEST(successful_program_can_report_text, setup, teardown)
 	toy_state.program = NULL;
 }
 
-/* Only a conclusive exit status of the probe means that the resource is gone. */
+/* A resource counts as lost only if the probe's exit status clearly says that it is not running. */
 TEST(inconclusive_probe_is_no_loss, setup, teardown)
 {
 	static const struct {
@@ -630,7 +632,8 @@ TEST(inconclusive_probe_is_no_loss, setup, teardown)
 }
 
 /*
- * Repeated probes must not add watches, because each one holds descriptors while the resource runs.
+ * Repeated probes must not add further watches on the resource's processes, because each watch
+ * holds file descriptors for as long as the resource runs.
  */
 /* pytest: root */
 TEST(processes_are_watched_only_once, setup, teardown)
@@ -676,8 +679,8 @@ static void get_clone_input(uint16_t resource, struct clone_input *ret, void *us
 }
 
 /*
- * A clone instance starts by itself, a start action only promotes it, and the next daemon adopts
- * it.
+ * A clone instance starts automatically, so the core's start action only promotes it. A restarted
+ * daemon adopts the running instance.
  */
 TEST(clone_life_cycle, setup, teardown)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the API server's certificate. A self-signed one is created once and never replaced, or the
- * administrator provides one.
+ * Tests the API server's TLS certificate. Unless the administrator provides a certificate, the
+ * server creates a self-signed one once and never replaces it.
  */
 
 #include "rest/certificate.h"
@@ -175,8 +175,8 @@ TEST(damaged_self_signed_is_not_replaced)
 	expect_error(&config, -EBADMSG, key);
 
 	/*
-	 * After a power loss between writing the key and the certificate, no client has seen the
-	 * key, so it is replaced.
+	 * Simulate a power loss after the key was written but before the certificate was. No client
+	 * has seen that key, so the server replaces it.
 	 */
 	write_text_file(key, c.key);
 	assert_int_equal(unlink(certificate), 0);

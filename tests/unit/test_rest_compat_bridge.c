@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests requests of other vendors' storage APIs through the whole API server and the helper that
- * implements them. Real clients are tested in tests/rest/test_rest_storage_apis.py.
+ * Tests the compatibility with other vendors' storage APIs. The requests pass through the whole API
+ * server and the helper that implements these APIs. Real clients are tested in
+ * tests/rest/test_rest_storage_apis.py.
  */
 #include <stdarg.h>
 

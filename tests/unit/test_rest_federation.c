@@ -104,7 +104,7 @@ TEST(frequent_checks_are_served_from_cache)
 	expect_no_leftovers();
 }
 
-/* The daemon's last reply is served while it is valid, and no longer. */
+/* The API server answers from the daemon's last reply only until that reply expires. */
 TEST(cached_state_expires_without_agent)
 {
 	char request[256];

@@ -18,8 +18,8 @@
 static char received[BUFFER_SIZE];
 
 /*
- * Returns all data received once the server is idle. It does not sleep, so the server cannot depend
- * on a timer to make progress.
+ * Runs the server until it is idle, and returns all data received. This function never sleeps, so a
+ * test fails if the server needs a timer to make progress.
  */
 static const char *receive_all(int fd)
 {
@@ -182,7 +182,7 @@ TEST(requests_over_tls)
 
 /*
  * Returns whether the reply has a result in the API's JSON format. Since version 1, libmicrohttpd
- * answers some bad requests itself in HTML and closes the connection, which is accepted too.
+ * answers some bad requests itself in HTML and closes the connection. Such a reply is accepted too.
  */
 static bool has_result(const char *reply, bool closes)
 {
@@ -195,8 +195,8 @@ static bool has_result(const char *reply, bool closes)
 #define BODY "2\r\n{}\r\n0\r\n\r\n"
 
 /*
- * Tests HTTP conformance with consecutive requests on one connection, so that each request also
- * verifies where the previous one ended.
+ * Tests HTTP conformance. The requests share one connection, so each request also verifies that the
+ * server found the end of the previous request.
  */
 TEST(http_conformance)
 {
@@ -243,8 +243,8 @@ TEST(http_conformance)
 }
 
 /*
- * More events arrive at once than are buffered for a client. The last ones must be delivered when
- * there is space, although no socket becomes readable again.
+ * More events arrive at once than fit into the client's buffer. The remaining events must be
+ * delivered as soon as there is space, even though no new input wakes the server.
  */
 TEST(event_backlog_is_delivered)
 {
@@ -327,8 +327,8 @@ TEST(concurrent_queries_are_limited)
 }
 
 /*
- * A connection that was evicted while its request was in transit does not wait for the login,
- * because it would occupy its slot meanwhile.
+ * A connection that was evicted while its request was in transit must not wait for a login result.
+ * It would keep occupying a connection slot during that wait.
  */
 TEST(evicted_client_does_not_wait_for_login)
 {
@@ -348,8 +348,8 @@ TEST(evicted_client_does_not_wait_for_login)
 }
 
 /*
- * One source occupies all slots with pending logins. Further connections must be rejected
- * immediately, because the thread that accepts them also receives the login results.
+ * One client address occupies all connection slots with pending logins. Further connections must be
+ * rejected immediately, because the thread that accepts them also receives the login results.
  */
 TEST(excess_connections_are_rejected_at_once)
 {

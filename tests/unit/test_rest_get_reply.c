@@ -211,8 +211,8 @@ TEST(unknown_objects_are_rejected)
 }
 
 /*
- * Describes a status in which `key` is missing or has the wrong type, either in the first object of
- * `array` or, if that is NULL, at the top level.
+ * Describes a status in which `key` is missing or has the wrong type. The key belongs to the first
+ * object in `array`, or to the top-level object if `array` is NULL.
  */
 static const struct missing_field {
 	const char *path, *array, *key;

@@ -143,7 +143,10 @@ TEST(result_survives_exit_status_encoding)
 	for (int status = 0; status < 256; status++)
 		good += login_from_exit_status(status) != LOGIN_UNKNOWN;
 	assert_int_equal(good, 5);
-	/* Exit statuses of shells, programs and sanitizers must not be taken for a result. */
+	/*
+	 * The usual exit statuses of shells, programs and sanitizers must not be mistaken for a
+	 * login result.
+	 */
 	for (int status = 0; status < 80; status++)
 		assert_int_equal(login_from_exit_status(status), LOGIN_UNKNOWN);
 }

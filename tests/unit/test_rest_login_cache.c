@@ -114,8 +114,8 @@ static bool fail_with_new_password(struct lockout *l, const struct client_source
 }
 
 /*
- * A program that polls with an outdated password counts as one guess. Different passwords each
- * count.
+ * Repeated logins with the same wrong password count as one failure, because a program may be
+ * polling with an outdated password. Each different password counts separately.
  */
 TEST(lockout_counts_distinct_passwords)
 {
@@ -177,8 +177,8 @@ TEST(lockout_starts_and_expires)
 }
 
 /*
- * A source that tries any number of user names evicts only its own entries, never the lockout of
- * another source.
+ * A client that tries many user names evicts only its own entries from the table. It can never
+ * evict the lockout of another client address.
  */
 TEST(full_table_keeps_other_lockouts)
 {

@@ -111,7 +111,8 @@ struct exposition {
 };
 
 /*
- * Returns whether a line from `first` up to, but excluding, the newest begins with these `n` bytes.
+ * Returns whether an earlier line begins with these `n` bytes. The search starts at line `first`
+ * and excludes the newest line.
  */
 static bool has_earlier_line(const struct exposition *t, size_t first, const char *start, size_t n)
 {

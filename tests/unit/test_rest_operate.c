@@ -313,7 +313,8 @@ TEST(script_parameters)
 }
 
 /*
- * A single node's status lists no addresses, so a target address is left to the proxy to resolve.
+ * The status of a single-node cluster lists no addresses, so the node proxy has to resolve a target
+ * address.
  */
 TEST(script_on_single_node)
 {
@@ -459,8 +460,8 @@ TEST(start_and_stop_all_groups)
 }
 
 /*
- * Most commands need no status, because the daemon itself checks the objects and the operations in
- * progress.
+ * For most commands the API server need not fetch the status first, because the daemon itself
+ * checks the named objects and any operations in progress.
  */
 TEST(status_lists_needed_by_endpoint)
 {
@@ -552,7 +553,7 @@ TEST(unescaped_backslashes_are_accepted)
 		/* All backslashes are valid escapes. */
 		{"{\"a\":\"C:\\\\tmp\\\\x\"}", "{\"a\":\"C:\\\\tmp\\\\x\"}"},
 		{"{\"a\":\"C:\\tmp\"}", "{\"a\":\"C:\\tmp\"}"},
-		/* A string still ends where JSON says it does. */
+		/* The end of a string is still determined by the JSON rules. */
 		{"{\"a\":\"x\\\",\\s\",\"b\":1}", "{\"a\":\"x\\\",\\\\s\",\"b\":1}"},
 		{"{\"a\":\"\\s\\\\\",\"b\":1}", "{\"a\":\"\\\\s\\\\\\\\\",\"b\":1}"},
 		{"{\"a\":\"C:\\s\\\"}", NO_JSON "1, column "},

@@ -189,7 +189,7 @@ static pid_t query_server_pid(int *ret)
 
 static int notifications = -1;
 static struct privsep_options options;
-static pid_t parent_pid; /* 0 if it is not running */
+static pid_t parent_pid; /* 0 if the parent process is not running */
 
 static int open_notifications(void)
 {

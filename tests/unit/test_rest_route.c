@@ -15,7 +15,7 @@
 
 static const struct valid_request {
 	const char *method, *path, *select;
-	unsigned int version; /* the first API version that has it */
+	unsigned int version; /* the first API version that has this endpoint */
 	enum endpoint endpoint;
 	enum permission right;
 	enum select selected;
@@ -157,7 +157,10 @@ TEST(invalid_requests_are_rejected)
 	}
 }
 
-/* A path of a later API version does not exist, so its allowed methods are irrelevant. */
+/*
+ * A path that was added in a later API version is reported as not found, whichever HTTP method is
+ * used.
+ */
 TEST(version_is_checked_before_method)
 {
 	struct route_request request = {"POST", API "cluster/toratio", NULL, 1};

@@ -91,8 +91,8 @@ TEST(reserve_and_release, setup)
 }
 
 /*
- * A preempted node detects the loss and does not reclaim the disk, because the cluster has moved on
- * without it.
+ * A node whose reservation was preempted detects the loss. It does not reserve the disk again,
+ * because the cluster has given the disk to another node.
  */
 TEST(preempted_node_cannot_reclaim, setup)
 {
@@ -181,8 +181,8 @@ TEST(session_from_before_a_reboot, setup)
 }
 
 /*
- * A disk that is added later is reserved with the key that this node already has, and only while it
- * has one (E34).
+ * A disk that is added later is reserved with the node's existing key. This fails if the node no
+ * longer has a registered key (E34).
  */
 TEST(extend_needs_existing_key, setup)
 {
@@ -195,7 +195,7 @@ TEST(extend_needs_existing_key, setup)
 	assert_int_equal(target.key[0], scsi_pr_make_key("c", "n1", 7));
 }
 
-/* An unsuitable disk is reported before a failover depends on it. */
+/* A disk that lacks PREEMPT AND ABORT is reported early, before a failover needs that command. */
 TEST(missing_preempt_abort_is_detected, setup)
 {
 	assert_int_equal(scsi_pr_test_support(&disk, errmsg), SCSI_PR_OK);
@@ -265,8 +265,8 @@ static void reserve_concurrently(void *userdata)
 }
 
 /*
- * The node with the newer epoch gets the disk, whether it interrupts the other node or is
- * interrupted by it.
+ * Two nodes try to reserve the disk concurrently. The node with the newer epoch must get the disk,
+ * whichever node starts first.
  */
 TEST(newer_epoch_wins_race, setup)
 {

@@ -118,8 +118,8 @@ TEST(links_on_one_device)
 	assert_string_equal(plan.skipped, "");
 
 	/*
-	 * The second machine reports that its addresses share a device, through the protocol of
-	 * `holdfast join`.
+	 * During `holdfast join`, the second machine reports that two of its addresses use the same
+	 * network device.
 	 */
 	plan.node[1].address[0].shares = plan.node[1].address[1].shares = 0x3;
 	json = machine_to_json(&plan.node[1]);

@@ -38,8 +38,8 @@ static int teardown(void **state)
 }
 
 /*
- * Asserts that the shutdown timeout covers all stop timeouts, plus a bounded allowance per resource
- * for processes that its stop command leaves behind.
+ * Asserts that the shutdown timeout covers all stop timeouts, plus a limited extra time per
+ * resource to kill the processes that the stop command leaves behind.
  */
 static void assert_limit(const struct config *config, const struct shutdown_group *groups,
 			 unsigned int stops_s, unsigned int resources)
@@ -91,8 +91,8 @@ TEST(ordered_stops_add_up, setup, teardown)
 	config->groups[WEB].stop_wait_us = SECONDS(30);
 	assert_limit(config, groups, 102, 3);
 	/*
-	 * A wait that applies to group stops counts too, because such a stop may already be under
-	 * way.
+	 * A stop ordering that applies only to group stops also extends the timeout, because a
+	 * group stop may be in progress when the shutdown begins.
 	 */
 	config->groups[DB].stop_wait_when = STOP_WAIT_GROUP;
 	assert_limit(config, groups, 102, 3);

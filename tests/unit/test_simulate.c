@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the simulator behind `holdfast simulate`, from a status as the daemon reports it to the
- * decisions of the real core.
+ * Tests the simulator behind `holdfast simulate`. Each test starts from a status in the daemon's
+ * format and checks the decisions of the real core.
  */
 #include "cli/simulate/simulate.h"
 #include "tests/unit/test.h"

@@ -78,8 +78,8 @@ static size_t read_data(int site, size_t n)
 }
 
 /*
- * No empty frame is sent when the link is briefly slow and then catches up, so that a marker is due
- * with no data before it.
+ * When a slow link catches up, a marker can become due with no data queued before it. The relay
+ * must not send an empty frame in that case.
  */
 TEST(no_empty_frame_after_catching_up)
 {

@@ -145,7 +145,7 @@ static void start_site(struct fixture *w, struct site *site)
 	send_settings(site);
 }
 
-/* Closes the settings socket, upon which the proxy must exit successfully. */
+/* Closes the settings socket, and checks that the proxy then exits successfully. */
 static void stop_site(struct site *site)
 {
 	int status = -1;
@@ -267,7 +267,10 @@ static void wait_for_log(const struct fixture *w, const char *needle)
 
 /* ---- tests ---- */
 
-/* Each site reaches the other, is identified there by its ID, and has no permissions. */
+/*
+ * Each site can call the other. The called daemon sees the caller's site ID, and grants the caller
+ * no permissions.
+ */
 TEST(paired_sites_call_each_other, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -281,7 +284,8 @@ TEST(paired_sites_call_each_other, setup, teardown)
 }
 
 /*
- * The holder of an unused pairing key may request a secret, which identifies the site from then on.
+ * A site can exchange an unused pairing key for a secret. From then on, the secret authenticates
+ * the site.
  */
 TEST(pairing_key_is_exchanged_for_secret, setup, teardown)
 {
@@ -503,8 +507,8 @@ static bool is_full(const struct site_transfer_stats *report)
 }
 
 /*
- * Returns the byte at offset `i` of a stream. It depends only on the offset, so that the receiver
- * can verify it.
+ * Returns the byte at offset `i` of a stream. The value depends only on the offset, so that the
+ * receiver can verify the stream.
  */
 static char byte_at(uint64_t i)
 {
@@ -535,8 +539,8 @@ static void expect_chunk(int fd, uint64_t from, size_t n)
 }
 
 /*
- * Uses two connections like DRBD, in both directions and with chunks of many sizes. Afterwards both
- * sites report that all data has arrived.
+ * Sends data over two connections, as DRBD does, in both directions and in chunks of many sizes.
+ * Afterwards both sites must report that all data has arrived.
  */
 TEST(drbd_streams_are_relayed, setup, teardown)
 {

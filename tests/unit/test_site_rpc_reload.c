@@ -118,7 +118,7 @@ static json_t *make_hello_parameters(void)
 			 "addresses", "port", 0);
 }
 
-/* A site that the reload has removed gets no greeting. */
+/* A greeting from a site is denied if the reload has just removed that site. */
 TEST(hello_of_removed_site_is_denied)
 {
 	struct daemon_context host;

@@ -118,8 +118,8 @@ static struct model unpack_state(uint64_t value)
 /* ---- data replication ---- */
 
 /*
- * Returns whether replication is connected. Each site decides by the last message it has received,
- * however old that is.
+ * Returns whether the replicas are connected. Each site decides whether to connect from the last
+ * message that it has received, even if that message is old.
  */
 static bool is_connected(const struct model *w)
 {
@@ -129,7 +129,8 @@ static bool is_connected(const struct model *w)
 }
 
 /*
- * Marks a replica that is written to without its peer as diverged, as the kernel does immediately.
+ * Marks a replica as diverged if it is written to while disconnected from its peer. DRBD does this
+ * immediately too.
  */
 static void mark_standalone_writes(struct model *w)
 {
@@ -240,8 +241,8 @@ static void promote_outside_cluster(struct model *w, int i)
 }
 
 /*
- * An administrator at site `i` takes the volume over without the other site, or resolves a split
- * brain with `heal`.
+ * Simulates an administrator at site `i` who forces a takeover of the volume. If `heal` is set, the
+ * administrator resolves a split brain instead.
  */
 static void apply_admin_decision(struct model *w, int i, bool resign)
 {
@@ -358,8 +359,9 @@ static int run_without_faults(struct model *w)
 }
 
 /*
- * Checks that, without further faults, either exactly one site uses the volume, or both see a split
- * brain that an administrator can resolve from either site.
+ * Checks the state that the sites reach without further faults. Either exactly one site uses the
+ * volume, or both sites report a split brain. An administrator must be able to resolve a split
+ * brain from either site.
  */
 static void check_convergence(struct model w)
 {

@@ -86,7 +86,7 @@ TEST(state_round_trip)
 	}
 }
 
-/* A trace contains the payload without the surrounding slot. */
+/* The state can be encoded without its on-disk slot, which is the form that traces use. */
 TEST(payload_without_slot)
 {
 	static uint8_t payload[STATE_PAYLOAD_BYTES];
@@ -289,7 +289,10 @@ TEST(torn_slot_is_detected)
 		assert_int_equal(info.base, 11);
 		assert_int_equal(state_decode_slot(slot, &out), -EBADMSG);
 	}
-	/* Sectors from two writes of the same generation are each valid, but the slot is not. */
+	/*
+	 * The slot mixes sectors from two writes of the same generation. Each sector is valid, but
+	 * the slot as a whole must be rejected.
+	 */
 	sample_state(13, &s);
 	s.generation = 12;
 	state_encode_slot(&s, 11, slot);

@@ -292,7 +292,7 @@ STORE_TEST(damaged_state_stops_the_start)
 STORE_TEST(missing_state_with_events_is_rejected)
 {
 	open_store(f);
-	append_events(f, 3); /* held back until the first state is written */
+	append_events(f, 3); /* the events are not stored until the first state is written */
 	assert_int_equal(f->store->in_flight, 0);
 	open_store(f); /* nothing was written, so this is still a first start */
 	assert_int_equal(f->state.generation, 0);
@@ -449,8 +449,8 @@ STORE_TEST(events_by_origin)
 				store_next_from_origin(f->store, (uint8_t)(i % 3), 10 * i - 1);
 
 			/*
-			 * For an event that has left the ring, the oldest remaining one is
-			 * returned.
+			 * A request for an event that has been overwritten returns the oldest event
+			 * still in the ring.
 			 */
 			uint64_t want = i > RING ? i : RING + 1;
 
@@ -557,7 +557,8 @@ STORE_TEST(damaged_events_stop_the_start)
 	check_open_fails(f, -EBADMSG, scratch);
 	assert_has(f->error, "record 40 (byte 24576)");
 	assert_has(f->error, "Move it away");
-	assert_int_equal(unlink(in_scratch(EVENTS_FILE)), 0); /* as the message advises */
+	/* Delete the events file, as the error message advises. */
+	assert_int_equal(unlink(in_scratch(EVENTS_FILE)), 0);
 	open_store(f);
 	assert_int_equal(f->state.generation, 1);
 	assert_int_equal(f->store->memory->next, 0);
@@ -667,8 +668,8 @@ STORE_TEST(store_process_is_restarted)
 }
 
 /*
- * A write also detects that the store process has exited, before any reply is read. The number of
- * restarts is limited.
+ * Submitting a write detects that the store process has exited, even before any reply is read. The
+ * process is restarted only a limited number of times.
  */
 STORE_TEST(store_process_restarts_are_limited)
 {

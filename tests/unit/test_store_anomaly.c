@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: compute */
 /*
- * Runs the real store on a simulated failing disk, with the store process inside this one. For
- * every k, the k-th I/O call fails in every possible way, and then the power is cut.
+ * Runs the real store on a simulated failing disk, with the code of the store process running in
+ * the test process. For every k, the k-th I/O call fails in every possible way, and then the power
+ * is cut.
  *
- * The next start must find the last confirmed state or a later submitted one, never an older or a
- * mixed one, and all confirmed events. It must never reject the files as damaged.
+ * The next start must find the last confirmed state or a state that was submitted later, but never
+ * an older state or a mixture of two. It must also find all confirmed events, and must never reject
+ * the files as damaged.
  */
 #include "lib/store/parent.h"
 #include "tests/unit/store_sim.h"
@@ -131,7 +133,10 @@ static void check_events(struct oracle *w)
 		at = 0;
 	}
 	check(w, at >= w->events_confirmed);
-	/* A torn batch may destroy the oldest records that it was about to overwrite. */
+	/*
+	 * A torn write of a batch may destroy the oldest records, which the batch would have
+	 * overwritten anyway.
+	 */
 	check(w, kept + STORE_BATCH >= RING || kept == at);
 	for (unsigned int i = 0; i < kept; i++) {
 		unsigned int k = at - kept + i;
@@ -228,9 +233,9 @@ static void run_incarnation(struct oracle *w, unsigned int rounds, bool states, 
 
 /*
  * Runs several incarnations with one fault at call `fail_at` (0 for none). The first incarnation
- * ends with a power cut or, if `cuts` is false, with a process exit. The second one loses power; in
- * half of the variants this happens right after its start, when it may already have published the
- * data it read. Returns the number of I/O calls.
+ * ends with a power cut or, if `cuts` is false, with a process exit. The second incarnation loses
+ * power. In half of the variants, that happens right after its start, when it may already have sent
+ * the loaded state to its peers. Returns the number of I/O calls.
  */
 static unsigned int run_with_fault(struct oracle *w, unsigned int fail_at, enum sim_fault fault,
 				   uint64_t variant, bool states)
@@ -358,7 +363,10 @@ static uint64_t load_sample(void)
 	return got.generation;
 }
 
-/* Cuts the power during the sync of this generation, when `sectors` of it have reached the disk. */
+/*
+ * Writes this generation, and cuts the power during the sync, after `sectors` sectors have reached
+ * the disk.
+ */
 static void tear_state_write(uint64_t generation, unsigned int sectors)
 {
 	sim_inject_fault(sim, SYNC, SIM_CRASH_BEFORE);
@@ -455,7 +463,10 @@ TEST(damage_of_state_is_noticed)
 		assert_true(strlen("/var/lib/holdfast: ") + strlen(error) < STORE_ERROR_SIZE);
 		file[at] ^= 0x01;
 	}
-	/* The disk has lost a confirmed write, leaving an old slot and a torn, much newer one. */
+	/*
+	 * Simulate a disk that has lost a confirmed write. One slot then holds an old generation,
+	 * and the other a torn write of a much newer generation.
+	 */
 	sample_state(9, &s);
 	state_encode_slot(&s, 8, file);
 	memcpy(file + STATE_SECTOR_BYTES, file + STATE_SLOT_BYTES + STATE_SECTOR_BYTES,

@@ -368,8 +368,8 @@ UNIT_TEST(every_outcome)
 }
 
 /*
- * A later start resets the start rate limit, because the cause may have been fixed. Immediately
- * after a failure, systemd's limit still applies.
+ * Immediately after a failure, systemd's start rate limit applies. A start that is requested some
+ * time later resets the limit, because the cause of the failure may have been fixed.
  */
 UNIT_TEST(start_after_failures)
 {
@@ -435,8 +435,8 @@ UNIT_TEST(no_bus)
 }
 
 /*
- * A unit that stops by itself is reported as lost. A unit that is restarted, or that Holdfast
- * stops, is not.
+ * A unit is reported as lost if it stops by itself, but not if it is being restarted or if Holdfast
+ * stops it.
  */
 UNIT_TEST(unit_that_stops_itself_is_lost)
 {
@@ -457,8 +457,8 @@ UNIT_TEST(unit_that_stops_itself_is_lost)
 }
 
 /*
- * A unit is reported as lost if systemd keeps restarting it and each run is short. A unit that runs
- * for a long time between restarts is not.
+ * A unit is reported as lost if systemd keeps restarting it after short runs. Restarts that are far
+ * apart are tolerated.
  */
 UNIT_TEST(restart_loop_counts_as_lost)
 {
@@ -503,7 +503,7 @@ static void run_isolated(struct fixture *w, bool stop, uint8_t result, const cha
 	assert_has(w->text, text);
 }
 
-/* systemd is reloaded only once for the drop-in file, ideally when holdfastd starts. */
+/* Installing the drop-in file causes only one systemd reload, preferably when holdfastd starts. */
 UNIT_TEST(isolation_drop_in_is_loaded_once)
 {
 	assert_int_equal(systemd_probe_isolated_unit(w->systemd, 7, UNIT, PROGRAM), 0);
@@ -542,8 +542,8 @@ UNIT_TEST(start_fails_without_isolation)
 }
 
 /*
- * A unit loses its isolation when a network file system is mounted while it is running. That is
- * detected.
+ * The driver detects that a running unit has lost its isolation because a network file system was
+ * mounted.
  */
 UNIT_TEST(loss_of_isolation_is_detected)
 {
@@ -615,7 +615,10 @@ static void describe_nothing(uint16_t, struct exec_context *, void *)
 {
 }
 
-/* The watch of a removed resource must not affect the resource that takes over its index. */
+/*
+ * A reload removes a resource and gives its index to another one. The watch on the removed unit
+ * must not affect that other resource.
+ */
 UNIT_TEST(reload_drops_watch_of_removed_unit)
 {
 	static const struct resource_type *const types[] = {&resource_systemd, &resource_exec,

@@ -245,8 +245,8 @@ TEST(largest_config_fits, setup, teardown)
 }
 
 /*
- * trace_event_text_field() finds the text of every event that has one. The daemon's event queue
- * uses it to copy that text.
+ * trace_event_text_field() finds the text field of every event type that has one. The daemon's
+ * event queue relies on this function to copy the text.
  */
 TEST(event_text_field_is_located)
 {
@@ -598,10 +598,9 @@ TEST(replay_reproduces_actions, setup, teardown)
 }
 
 /*
- * The fuzzer's seed is a trace of two nodes, one of which becomes unreachable and is fenced. It
- * must be readable to its end, or the fuzzer would get no further than the magic. After a format
- * change, regenerate it with:
- * HB_WRITE_SEEDS=1 build/test/test_trace
+ * The fuzzer's seed is a trace of two nodes, one of which becomes unreachable and is fenced. The
+ * whole seed must be valid, or the fuzzer would not get past the check of the magic number. After a
+ * format change, regenerate it with: HB_WRITE_SEEDS=1 build/test/test_trace
  */
 #define SEED "tests/fuzz/corpus/trace/agent"
 

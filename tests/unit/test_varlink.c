@@ -65,7 +65,10 @@ TEST(replies_to_single_requests, server_setup, server_teardown)
 	run_until_clients(f, 0);
 }
 
-/* Another process replies to a call directly on the client's connection. */
+/*
+ * A process other than the server can send the reply to a call, by writing directly to the client's
+ * connection.
+ */
 TEST(reply_sent_by_another_process, server_setup, server_teardown)
 {
 	static const char reply[] = "{\"parameters\":{\"by\":\"another\"}}";

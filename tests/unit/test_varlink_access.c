@@ -87,8 +87,8 @@ static int lower_access(struct varlink_client *client, const char *access, const
 }
 
 /*
- * Checks the human-readable name of the requester, which is made from its user and the name that it
- * supplied.
+ * Checks the human-readable name of the requester, which combines the client's Unix user with the
+ * name that the client has supplied.
  */
 static bool has_requester_name(struct varlink_client *client, const char *requester)
 {

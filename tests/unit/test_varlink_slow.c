@@ -24,8 +24,8 @@ TEST(large_reply_is_sent_in_parts, server_setup, server_teardown)
 }
 
 /*
- * While a reply is unread, the client's further requests are not started. Only one reply is ever
- * queued.
+ * The server processes no further requests from a client until that client has read the pending
+ * reply. At most one reply is therefore queued.
  */
 TEST(unread_replies_stop_requests, server_setup, server_teardown)
 {
@@ -72,7 +72,10 @@ TEST(stalled_reader_is_dropped, server_setup, server_teardown)
 	assert_true(slow.n > 0 && slow.n < 1 << 20);
 	raw_close(&slow);
 
-	/* A slow but steady reader is kept, because every byte sent restarts the timeout. */
+	/*
+	 * A client that reads slowly but steadily stays connected, because every byte sent restarts
+	 * the timeout.
+	 */
 	varlink_set_slow_client_timeout(f->server, USEC_PER_SEC);
 	slow = raw_connect();
 	raw_send_text(f, &slow, "{\"method\":\"io.test.Big\"}");
@@ -121,8 +124,8 @@ TEST(reader_dropped_when_queue_is_full, server_setup, server_teardown)
 }
 
 /*
- * A final reply that exceeds the queue drops the client. The call is complete, so the call_gone
- * callback does not run.
+ * If the final reply does not fit into the send queue, the server disconnects the client. The call
+ * is complete, so the call_gone callback does not run.
  */
 TEST(oversized_reply_drops_client, server_setup, server_teardown)
 {
@@ -237,8 +240,8 @@ TEST(flood_does_not_starve_timers, server_setup, server_teardown)
 }
 
 /*
- * While no descriptors are available, clients wait and the server does not spin. It recovers
- * afterwards.
+ * When the server runs out of file descriptors, new clients wait and the server does not busy-loop.
+ * It accepts them once descriptors are available again.
  */
 TEST(no_busy_loop_without_descriptors, server_setup, server_teardown)
 {

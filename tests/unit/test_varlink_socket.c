@@ -161,8 +161,8 @@ static int child_client(void)
 	CHECK(varlink_client_call(client, "io.test.Big", NULL, TEST_TIMEOUT_US, &reply) == 0);
 	json_decref(reply);
 	/*
-	 * After a timeout the connection is unusable, because a late reply would be taken for that
-	 * of the next call.
+	 * After a timeout the connection is unusable, because a late reply would be mistaken for
+	 * the reply to the next call.
 	 */
 	CHECK(varlink_client_call(client, "io.test.Keep", NULL, 50000, &reply) == -ETIMEDOUT);
 	CHECK(varlink_client_call(client, "io.test.Echo", NULL, TEST_TIMEOUT_US, &reply) ==

@@ -55,7 +55,10 @@ static struct volume_report report = {.kind = VOLUME_MESSAGE_REPORT,
 				      .in_sync = true,
 				      .percent = 100};
 
-/* Reflects the content of each message in a reply, so that the tests can verify it. */
+/*
+ * Acts as the volume helper. Each reply echoes the content of the request, so that the tests can
+ * check what the daemon has sent.
+ */
 static int run_fake_helper(void)
 {
 	while (recv(STDIN_FILENO, &received, sizeof received, 0) > 0) {
@@ -280,8 +283,8 @@ TEST(replica_moves_away_and_back, setup, teardown)
 }
 
 /*
- * A new daemon keeps the second link if its predecessor had changed to that link and DRBD is still
- * connected over it (U9b).
+ * A daemon switches replication to the second link and then restarts. The new daemon must keep that
+ * link, because DRBD is still connected over it (U9b).
  */
 TEST(new_agent_keeps_current_link, setup, teardown)
 {

@@ -56,7 +56,7 @@ TEST(parse_proc_drbd_of_8_4)
 	assert_true(d.link == DRBD_CONNECTED && d.resync == RESYNC_OTHER);
 }
 
-/* The texts are the output of `drbdsetup show` in versions 8.4 and 9. */
+/* The test inputs are the output of `drbdsetup show` from DRBD 8.4 and 9. */
 TEST(parse_addresses_from_drbdsetup_show)
 {
 	char old[] = "resource hf-7 {\n    options {\n    }\n    net {\n        cram-hmac-alg   \t"

@@ -29,7 +29,7 @@ struct device {
 	int open_error, set_error, feed_error;
 	uint64_t feed_takes_us; /* scheduling delay between reading the clock and feeding */
 	bool shows_countdown, stuck;
-	int hardware_s; /* the timeout really applied; 0 if as reported */
+	int hardware_s; /* the timeout that the hardware applies; 0 if it equals the reported one */
 	/* Current state. */
 	bool running;
 	int timeout_s, pretimeout_s;
@@ -226,7 +226,10 @@ static void expect_failure_at_third_feeding(struct watchdog_policy *g)
 	assert_int_equal(device.fed, fed + 4);
 }
 
-/* The device's countdown reveals an ignored timeout and a timer that is not running (W6). */
+/*
+ * By reading the remaining time from the device, the daemon detects a watchdog that ignores the
+ * configured timeout or whose timer is not running (W6).
+ */
 TEST(broken_countdown_is_detected, setup)
 {
 	struct watchdog_policy g;
@@ -245,7 +248,10 @@ TEST(broken_countdown_is_detected, setup)
 	expect_failure_at_third_feeding(&g);
 }
 
-/* With progress and a valid lease, the device is fed every quarter of its timeout (W2). */
+/*
+ * While the daemon makes progress and has a valid lease, it feeds the device four times per timeout
+ * (W2).
+ */
 TEST(fed_every_quarter_timeout, setup)
 {
 	struct watchdog_policy g;
@@ -291,8 +297,9 @@ TEST(not_fed_without_progress, setup)
 }
 
 /*
- * The end of feeding is reported once. Feeding resumes when all resources are OFFLINE, or when a
- * new lease shows that they were OFFLINE between two checks (L8).
+ * Without a lease, the daemon stops feeding the watchdog and reports that once. Feeding resumes
+ * when all resources are OFFLINE. It also resumes with a new lease, because a lease begins only
+ * after all resources were OFFLINE (L8).
  */
 TEST(not_fed_without_lease, setup)
 {
@@ -333,8 +340,9 @@ TEST(not_fed_without_lease, setup)
 }
 
 /*
- * The process is descheduled after reading the clock, and feeds the device when it is no longer
- * allowed to. The timeout is then cut to the time that was left, in whole seconds.
+ * The daemon is descheduled between reading the clock and feeding the device, so it feeds after the
+ * lease has ended. It must then shorten the timeout to the whole seconds that were left before that
+ * feeding.
  */
 TEST(late_feeding_shortens_timeout, setup)
 {
@@ -364,13 +372,18 @@ TEST(late_feeding_shortens_timeout, setup)
 	assert_int_equal(run_policy(&g, true, true, 0), WATCHDOG_FED_AGAIN);
 	assert_int_equal(device.timeout_s, 10);
 
-	/* A new lease allows feeding again, but it too has expired by the time of the feeding. */
+	/*
+	 * A new lease allows feeding again, but this lease also expires before the device is fed.
+	 */
 	assert_int_equal(run_policy(&g, true, false, now.us), WATCHDOG_EXPIRING);
 	device.feed_takes_us = 2 * SECOND;
 	assert_int_equal(run_policy(&g, true, false, now.us + SECOND), WATCHDOG_EXPIRING);
 }
 
-/* The timeout that the device actually accepts is the one that counts (W1, W3). */
+/*
+ * The daemon validates the timeout that the device has accepted, not the one that was requested
+ * (W1, W3).
+ */
 TEST(actual_timeout_is_validated, setup)
 {
 	const struct watchdog_times times = {.timeout_s = 5, .max_s = 6};
@@ -424,8 +437,8 @@ TEST(opening_running_device_does_not_feed, setup)
 }
 
 /*
- * A device that is adopted through its open descriptor is left untouched, including its timeout,
- * until it may be fed.
+ * A daemon that inherits an open watchdog descriptor does not touch the device or its timeout until
+ * feeding is allowed.
  */
 TEST(adopted_device_is_untouched_until_fed, setup)
 {

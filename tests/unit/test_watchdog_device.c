@@ -12,7 +12,7 @@
 struct device {
 	int open_error;
 	bool not_a_watchdog;
-	bool no_magic;	   /* it lacks the magic close feature, so it cannot be stopped */
+	bool no_magic;	   /* the device lacks magic close, so it cannot be stopped */
 	int max_timeout_s; /* 0 for no limit */
 	int set_error, feed_error;
 	/* Recorded calls. */
@@ -158,8 +158,8 @@ TEST(open_errors, setup)
 }
 
 /*
- * A device whose longest timeout is shorter than the time between two good checks would reset a
- * healthy machine, so it is disarmed again.
+ * If the device's maximum timeout is shorter than the interval between two successful checks, the
+ * device would reset a healthy machine. It is therefore disarmed again.
  */
 TEST(unsupported_timeout, setup)
 {

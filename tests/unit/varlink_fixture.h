@@ -4,8 +4,8 @@
 
 /*
  * Fixture for the control socket, with real sockets and a real event loop. The server runs in this
- * process and raw clients share its loop. Clients of other users and the blocking client are child
- * processes.
+ * process and raw clients share its loop. The blocking client, and clients that need a different
+ * user ID, run in child processes.
  */
 #include "lib/varlink/internal.h"
 #include "tests/unit/test.h"

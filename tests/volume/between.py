@@ -73,7 +73,7 @@ class PeerConnection:
 
     def settle(self, limit):
         """Waits up to `limit` seconds until the peer has received all queued messages. Returns
-        whether it has.
+        False on timeout.
         """
         number, done = random.getrandbits(62), threading.Event()
         self.acks[number] = done
@@ -361,7 +361,7 @@ class SiteResource(Resource):
         del self.node.resources[self.name]
 
     def sever(self):
-        """Simulates that holdfast-site no longer proxies the connection."""
+        """Simulates the loss of the proxy connection through holdfast-site."""
         with self.kernel.lock:
             self.severed = True
             self.lose()

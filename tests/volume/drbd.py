@@ -68,8 +68,8 @@ class Metadata:
 
 
 class UpperMetadata(Metadata):
-    """The metadata of the DRBD resource that replicates between sites. It is stored on a replicated
-    volume and replicated with it.
+    """The metadata of the DRBD resource that replicates between sites. This metadata is stored on
+    the underlying volume, and so is replicated within the site.
     """
 
     lower = top = None
@@ -231,8 +231,8 @@ class Resource:
         self.tell()
 
     def receive_late_peer_state(self):
-        """Simulates that the peer's disk state from the handshake arrives late. The peer then
-        receives no more writes.
+        """Simulates the late arrival of the disk state that the peer sent in the handshake. DRBD
+        then stops sending writes to the peer.
         """
         self.other_state = 'Inconsistent'
         self.tell()

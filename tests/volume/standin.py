@@ -6,8 +6,8 @@ The rules for suspending writes, for promotion and for the resync direction foll
 source. Commands reach the fake through tests/volume/tool.c, and kernel requests through kernel.c.
 
 The data of a replica is a file, which programs use through a loop device. The file is copied to the
-other node only at the moments that matter, so a write counts as replicated if the replicas were in
-sync after it.
+other node only when needed, not on every write. A write counts as replicated if the replicas were
+in sync at some later time.
 """
 import contextlib
 import glob
@@ -47,8 +47,8 @@ def lvm_reads_device(node, argv, *names):
     """Returns whether LVM would read the device with these `names`.
 
     A device must pass both filters, and a filter on the command line replaces the one in lvm.conf.
-    It passes unless one of its names is rejected and none is accepted. For each name the first
-    matching pattern decides.
+    A device passes a filter unless one of its names is rejected and none is accepted. For each name
+    the first matching pattern decides.
     """
     given = dict(re.findall(r'(\w*filter)=(\[.*?"\])', argv[argv.index('--config') + 1]))
     for text in (node.filters | given).values():
@@ -253,7 +253,8 @@ class FakeStorage:
         return run
 
     def unlocked(self, act):
-        """Calls `act` without the lock, so that other commands can run while a helper does."""
+        """Calls `act` without holding the lock, so that other commands can run while a DRBD helper
+        program is running."""
         self.lock.release()
         try:
             return act()

@@ -66,8 +66,8 @@ def sites(version):
     """
     with contextlib.ExitStack() as stack:
         ports = [stack.enter_context(socket.socket()) for _ in range(2)]
-        # Bind the ports to keep other tests off them. With SO_REUSEADDR, the fake DRBD can still
-        # listen.
+        # Bind the ports, so that other tests cannot use them. With SO_REUSEADDR, the fake DRBD can
+        # still listen on them.
         for port in ports:
             port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             port.bind(('127.0.0.1', 0))
@@ -107,8 +107,8 @@ def test_switchover(lab):
 
 @pytest.mark.slow
 def test_settings_arrive_one_by_one(lab):
-    """The settings of several volumes arrive one by one, and no volume is taken down before the
-    last has arrived.
+    """The helper receives the settings of several volumes one at a time. It must not take any
+    volume down before it has received all settings.
     """
     a, b = lab.up()
     a.start()
@@ -155,8 +155,8 @@ def test_link_loss(lab):
 
 
 def test_former_replica_returns(lab):
-    """A replica that was moved away and returns gets new metadata, exactly once per move, even if
-    it was never taken down.
+    """A replica that is moved to another node and back gets new metadata exactly once per move.
+    This holds even if its DRBD resource was never taken down.
     """
     a, b = lab.up()
     a.start()
@@ -193,8 +193,8 @@ def test_former_replica_returns(lab):
 
 
 def test_address_change(lab):
-    """When the replicas get new addresses while the volume is in use, DRBD reconnects. It still
-    follows the replica directives if the peer is then lost.
+    """When the replicas get new addresses while the volume is in use, DRBD reconnects. If the peer
+    is lost afterwards, the helper must still apply the replica directives.
     """
     a, b = lab.up()
     a.start()
@@ -331,8 +331,8 @@ def test_lvm_filters(lab):
     ids=['thin', 'thick', 'thin-stopped'],
 )
 def test_foreign_disk(lab, thin, stops):
-    """If the peer is lost while LVM hangs on an unrelated disk, writes still resume or the volume
-    is still released (rule U9c).
+    """The peer is lost while LVM hangs on an unrelated disk. The helper must still be able to
+    resume writes or to release the volume (rule U9c).
     """
     a, _ = lab.up(thin=thin)
     a.start()
@@ -356,8 +356,8 @@ def test_foreign_disk(lab, thin, stops):
 
 @pytest.mark.slow
 def test_unkillable_command(lab):
-    """A command that is blocked by suspended writes cannot be killed. It locks out all operations
-    except the one that resumes writes (rule U9c).
+    """A command that is blocked by suspended writes cannot be killed. While the command holds the
+    lock, only the operation that resumes writes may run (rule U9c).
     """
     libc = ctypes.CDLL(None)
     a, _ = lab.up()
@@ -369,8 +369,8 @@ def test_unkillable_command(lab):
         wait('dmsetup', lambda: any(words[0] == 'dmsetup' for words in a.node.log))
         with open(f'/proc/{stop.pid}/task/{stop.pid}/children', encoding='ascii') as children:
             program = os.pidfd_open(int(children.read().split()[0]))
-        # Keep the command's standard input, which holds the lock, open as if the process had
-        # survived.
+        # The command holds the lock through its standard input. Keep that descriptor open, as if
+        # the process had survived the kill.
         kept = libc.syscall(PIDFD_GETFD, program, 0, 0)
         assert kept >= 0, 'cannot take over its lock'
         stop.kill()
@@ -407,8 +407,8 @@ def test_stale_peer_state_forces_resync(lab, stale):
 
 @drbd_8_only
 def test_stale_peer_is_resynced_before_promotion(lab):
-    """The volume is not promoted while DRBD would withhold writes from a replica that considers
-    itself in sync (rule U11c).
+    """DRBD can stop sending writes to a peer that still considers itself in sync. The volume must
+    not be promoted in that state (rule U11c).
     """
     a, b = lab.up()
     a.end()
@@ -470,8 +470,8 @@ def test_stale_peer_state_loses_no_write(lab, resync, then):
 
 
 def test_takeover(lab):
-    """When the owner loses power, the other replica is promoted standalone once the cluster allows
-    it, and later overwrites the first.
+    """When the owner loses power, the other replica is promoted standalone as soon as the cluster
+    allows it. The former owner's replica is later resynchronized from the new primary.
     """
     a, b = lab.up()
     a.start()
@@ -521,10 +521,9 @@ def test_takeover_runs_minimal_commands(lab):
 
 
 def test_standalone_writes_reported_after_restart(lab):
-    """A node that wrote standalone and then lost power reports that with its first report of the
-    replica.
-
-    Otherwise the older replica would be considered equally current.
+    """A node writes without its peer and then loses power. After the reboot, its very first replica
+    report must show those writes. Otherwise the peer's stale replica would be considered up to
+    date.
     """
     a, b = lab.up()
     a.start()
@@ -546,8 +545,8 @@ def test_standalone_writes_reported_after_restart(lab):
 
 
 def test_isolated_owner_releases_its_device(lab):
-    """An owner with suspended writes kills the users of its device, releases it and becomes an
-    ordinary replica.
+    """An isolated owner whose writes are suspended kills the processes that use the volume,
+    releases the device, and becomes a secondary.
     """
     a, b = lab.up()
     a.start()
@@ -570,7 +569,8 @@ def test_isolated_owner_releases_its_device(lab):
 
 
 def test_resize(lab):
-    """A volume grows while it is in use, and a recreated replica is filled from the other one."""
+    """A volume can be enlarged while it is in use. A recreated replica is resynchronized from its
+    peer."""
     a, b = lab.up(thin=False)
     a.start()
     for agent in (a, b):
@@ -646,7 +646,7 @@ def test_snapshots(lab):
     )
     os.rename(f'{a.node.folder}/moved', f'{a.node.folder}/mapper/holdfast-db')
     a.node.tops['holdfast-db']['suspended'] = True
-    # Simulate that the process that suspended the writes was killed.
+    # Simulate the death of the process that suspended the writes.
     with open(f'{a.folder}/7.hold', 'w', encoding='ascii'):
         assert (
             a.run('look')[0] == 0 and not a.node.tops['holdfast-db']['suspended']
@@ -662,8 +662,8 @@ def test_snapshots(lab):
 
 @pytest.mark.slow
 def test_snapshot_rollback(lab):
-    """A rollback completes before the volume is used, even if the watch process is killed, and
-    reaches the other node.
+    """A rollback to a snapshot completes before the volume is used, even if the watch process is
+    killed. The rollback is also replicated to the other node.
     """
     a, b = lab.up()
     a.start()
@@ -731,7 +731,8 @@ def test_split_brain(lab):
 
 
 def test_new_watch_process_adopts_state(lab):
-    """A new watch process picks up the state that a killed one left, including suspended writes."""
+    """After the watch process is killed, a new one adopts the existing state, including suspended
+    writes."""
     a, _ = lab.up()
     a.start()
     a.wait(promoted=1)
@@ -748,8 +749,8 @@ def test_new_watch_process_adopts_state(lab):
 
 
 def test_site_switch(sites):
-    """Site replication is inserted below a volume in use. The data reaches the other site, which
-    then takes over.
+    """Replication to another site is enabled while the volume is in use. The data reaches the other
+    site, which then takes over.
     """
     a, b, c, d = sites
     a.start()
@@ -849,7 +850,8 @@ def test_new_owner_takes_over_site_replication(sites):
 
 @pytest.mark.slow
 def test_site_lost_during_resync(sites):
-    """If the other site is lost while it resyncs this site, the last consistent state is restored.
+    """If the other site is lost in the middle of a resync to this site, this site restores its last
+    consistent state.
     """
     a, b, c, d = sites
     for agent in (a, b):
@@ -884,8 +886,8 @@ def test_site_lost_during_resync(sites):
 
 @pytest.mark.slow
 def test_writes_wait_for_other_site(sites):
-    """If so configured, writes block while the other site is unreachable, and the volume does not
-    start without it.
+    """A volume can be configured to wait for the other site. While that site is unreachable, writes
+    then block and the volume does not start.
     """
     a, b, c, d = sites
     for agent in (a, b):
@@ -910,10 +912,9 @@ def test_writes_wait_for_other_site(sites):
 @pytest.mark.parametrize('how', ['pause', 'stop'])
 @pytest.mark.slow
 def test_command_hangs_on_other_site(sites, how):
-    """Pausing the site replication or stopping the volume releases a command that is blocked on
-    writes to the other site (rule U9c).
-
-    A request to suspend writes is rejected meanwhile.
+    """A command is blocked because its writes wait for the other site. Pausing the site replication
+    or stopping the volume must unblock it (rule U9c). While the command is blocked, requests to
+    suspend writes are rejected.
     """
     a, b, c, d = sites
     for agent in (a, b):
@@ -948,7 +949,7 @@ def test_command_hangs_on_other_site(sites, how):
 @pytest.mark.slow
 @drbd_8_only
 def test_pause_after_command_hung_before_site_loss(sites):
-    """Pausing the site replication also releases a command that took the lock before the other site
+    """Pausing the site replication also unblocks a command that took the lock before the other site
     was lost (rule U9c).
     """
     a, b, c, d = sites
@@ -972,8 +973,8 @@ def test_pause_after_command_hung_before_site_loss(sites):
 
 @pytest.mark.slow
 def test_other_site_lost(sites):
-    """The other site takes over. The first site becomes its replica automatically if it has not
-    written since, otherwise only on the administrator's command.
+    """The other site takes over. If the first site has written nothing since then, it automatically
+    becomes the replica. Otherwise that needs a command from the administrator.
     """
     a, b, c, d = sites
     for agent in (a, b):
@@ -1071,8 +1072,8 @@ def test_undetected_split_brain(sites):
     ['hang', *(pytest.param(how, marks=pytest.mark.slow) for how in ('fail', 'lost', 'late'))],
 )
 def test_command_faults(lab, how):
-    """The reported result of a start or stop is correct, whichever command fails, hangs, is late or
-    loses its reply.
+    """A start or stop reports the correct result even if any one of its commands fails, hangs,
+    completes late or loses its reply.
     """
     a, _ = lab.up()
     a.end()
@@ -1099,8 +1100,8 @@ def test_command_faults(lab, how):
 
 @pytest.mark.slow
 def test_interrupted_stop(lab):
-    """The completed part of a stop counts even if a reply was lost. The rest is finished later,
-    unless the volume was started again.
+    """A stop is interrupted because a command's reply is lost. The completed steps remain in
+    effect. The remaining steps run later, unless the volume has been started again.
     """
     a, _ = lab.up()
     a.end()

@@ -23,7 +23,7 @@ static int report_broken_fake(const char *message)
 
 /*
  * Sends the node name and each argument, NUL-terminated, and then a dot. The fake ignores a request
- * without the dot, because its sender was killed.
+ * without the dot, which means that the sender was killed.
  */
 static int send_arguments(int fd, int argc, char **argv)
 {

@@ -415,7 +415,7 @@ class Agent:
         self.answer()
 
     def cut_off(self):
-        """Directs the replica to disconnect, and waits until it has."""
+        """Tells the replica to disconnect from its peer, and waits until it is disconnected."""
         self.allow(link=0)
         number = self.clearances
         wait(

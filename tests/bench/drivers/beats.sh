@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Driver for bench_beats (beats.c), the lower bound of the cost of heartbeats. It manages no
-# floating IP, so only its idle cost can be measured.
+# Driver for bench_beats (beats.c), which gives a lower bound for the cost of heartbeats. That
+# program manages no floating IP, so only its idle cost can be measured.
 . "$(dirname "$0")/lib.sh"
 PROCS='bench_beats'
 

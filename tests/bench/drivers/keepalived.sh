@@ -25,8 +25,8 @@ start_node() {
 	  virtual_ipaddress { $VIP/24 dev $DEV }
 	}
 	CONF
-	# Remove stale PID files, as an init system would. If one names a zombie, keepalived refuses
-	# to start with "daemon is already running".
+	# Remove stale PID files, as an init system would. If a PID file refers to a zombie process,
+	# keepalived refuses to start with "daemon is already running".
 	rm -f "$w"/*pid
 	# shellcheck disable=SC2016
 	[ -z "${P_root:-}" ] || inside=(unshare --mount sh -c 'mount --bind "$0/etc" /etc && mount --bind "$0/usr" /usr && exec "$@"' "$P_root")

@@ -19,7 +19,10 @@ static struct schedule {
 	uint64_t seed;
 	unsigned int random;
 	unsigned int recorded; /* the newest write that the primary had the chance to record */
-	/* A schedule has either failing checks or damaged data; both together cannot be detected. */
+	/*
+	 * A schedule injects either failing checks or damaged data, but never both, because
+	 * holdfast-ocf cannot detect damaged data while its checks fail.
+	 */
 	bool checks_may_fail;
 	bool damaged;
 } run;
@@ -52,7 +55,10 @@ void check_promotion(const struct node *n)
 	require(world_has_write(n, n->required), n, "promoted although it has missed a write");
 }
 
-/* Whether the primary can store a record: on a majority, and on at least one disk. */
+/*
+ * Returns whether the primary can store a record. The record must reach a majority of the nodes and
+ * at least one disk.
+ */
 static bool can_record(void)
 {
 	int stores = 0, disks = 0;
@@ -188,7 +194,10 @@ static void isolate(struct node *n)
 	set_membership(n, false);
 }
 
-/* A service that loses its position in a restart can detect only the loss of all its data. */
+/*
+ * Makes the node lose data. If the service forgets its replication position in a restart, only a
+ * complete loss of the data can be detected.
+ */
 static void go_back_in_time(struct node *n)
 {
 	if (run.checks_may_fail) {
@@ -238,7 +247,10 @@ static void switch_to(struct node *n)
 		n->required = before;
 }
 
-/* Loses the primary while the absent nodes return, so that those decide without it. */
+/*
+ * Takes the primary down and brings the absent nodes back. The returning nodes must then choose a
+ * new primary without the old one.
+ */
 static void exchange_survivors(struct node *n)
 {
 	struct node *primary = world.owner;
@@ -263,7 +275,7 @@ static bool is_healthy(void)
 	return world.owner;
 }
 
-/* Repairs everything. Only damaged data may keep the cluster from becoming healthy then. */
+/* Ends all faults. The cluster must then become healthy, unless data has been damaged. */
 static void settle(struct node *n)
 {
 	for_each_node (other)
@@ -283,7 +295,10 @@ static void verify_broken_link_is_reported(struct node *standby)
 	break_link(standby);
 	if (standby->link == LINK_STALLED)
 		write_to_primary();
-	/* Without its channel, the replica compares itself with an old record. */
+	/*
+	 * If its channel is down, the replica can compare its position only with an outdated
+	 * record.
+	 */
 	standby->channel_down = run.seed % 4 == 0;
 	for (int i = 0; i < (standby->channel_down ? 17 : 3); i++)
 		run_round();
@@ -337,7 +352,10 @@ static void verify_missed_record(struct node *standby)
 		run_round();
 }
 
-/* Runs one of these scenarios, which random events rarely produce, in a healthy cluster. */
+/*
+ * Runs one of the scenarios above, starting from a healthy cluster. Random events rarely produce
+ * these scenarios.
+ */
 static void run_scenario(struct node *n)
 {
 	static void (*const checks[])(struct node *) = {

@@ -194,7 +194,7 @@ uint64_t ocf_io_now_us(void)
 	return world.now_us;
 }
 
-/* The other nodes continue while a step waits. */
+/* Lets the other nodes run while a step of holdfast-ocf sleeps. */
 void ocf_io_sleep(uint64_t us)
 {
 	static bool nested;
@@ -252,7 +252,10 @@ static void follow_primary(struct node *n)
 	n->source = world.owner && world.owner != n && world.owner->writable ? world.owner : NULL;
 }
 
-/* Like that of redis, this monitor ignores the replication, and gives every node the same score. */
+/*
+ * Simulates the agent's monitor action. As in the redis agent, the action ignores the replication
+ * state and gives every node the same promotion score.
+ */
 static int run_monitor(const struct node *n)
 {
 	_cleanup_(ocf_cleanup) struct ocf tool = make_ocf(n);

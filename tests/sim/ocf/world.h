@@ -15,26 +15,28 @@ struct write {
 };
 
 enum disk_state { DISK_OK, DISK_FULL, DISK_READ_ONLY };
-/* A stalled link delivers nothing but claims to be up. */
+/* The state of a replication link. A stalled link transfers no data but is reported as up. */
 enum link_state { LINK_OK, LINK_DOWN, LINK_STALLED };
 
 struct node {
 	char name[4];
 	bool hosts, on, member;
 	int incarnation;
-	/* faults */
+	/* Injected faults. */
 	enum disk_state disk;
 	enum link_state link;
 	bool channel_down, check_fails;
 	char *files[OCF_FILE_COUNT_];
-	/* the service */
+	/* The state of the replicated service. */
 	bool running, writable, position_lost;
-	unsigned int head; /* its newest write */
+	unsigned int head; /* the newest write that this node has */
 	struct node *source;
-	/* what holdfastd knows */
+	/* The state of the instance as holdfastd sees it. */
 	bool up, ready, failed, in_step;
 	char wait_reason[OCF_ERRMSG_SIZE];
-	/* for the invariants: a write that this node must have if it is the next to be promoted */
+	/*
+	 * The invariant checks require this node to have this write if the node is promoted next.
+	 */
 	unsigned int required;
 };
 
@@ -46,7 +48,8 @@ struct world {
 	uint64_t now_us;
 	struct node *owner;
 	const char *resource_state;
-	bool restart_loses_position; /* as Redis with an append-only file does */
+	/* A restart loses the replication position, as in Redis with an append-only file. */
+	bool restart_loses_position;
 	bool verbose;
 };
 extern struct world world;
@@ -55,7 +58,7 @@ extern struct world world;
 
 bool world_has_quorum(void);
 bool world_has_write(const struct node *n, unsigned int write);
-/* Lets every replica with a working link copy its source. */
+/* Copies new writes to every replica whose replication link works. */
 void world_replicate(void);
 /* Runs a step of holdfast-ocf, and returns its exit status. */
 int world_run_step(struct node *n, const char *step);
