@@ -79,8 +79,8 @@ TEST(pairing_key_contents_and_expiry, setup)
 }
 
 /*
- * The term number is reset whenever replication between sites is set up again. A term left over from
- * an earlier pairing would hand the volume to the other site.
+ * The term number is reset whenever replication between sites is set up again. A term left over
+ * from an earlier pairing would hand the volume to the other site.
  */
 TEST(new_pair_resets_term, setup)
 {
