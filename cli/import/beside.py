@@ -17,7 +17,7 @@ import foresight
 import here
 import listen
 from clusterpro import Clusterpro
-from keepalived import Keepalived
+from keepalived import CHECK_USER, Keepalived
 from owners import OwnershipTracker, format_duration
 from pacemaker import Pacemaker
 from repair import run_config_check, validate_and_repair
@@ -26,7 +26,6 @@ from target import ImportReport, ImportRejected, Commented, mask_control_chars
 EXIT_NO_FINDINGS, EXIT_FINDINGS, EXIT_DENIED = 0, 1, 77
 OCF_AGENT_DIR = '/usr/lib/ocf/resource.d'
 CHECK_TIMEOUT_S = 60  # the longest time that a check may run
-CHECK_USER = 'keepalived_script'  # keepalived runs its checks as this user, if the user exists
 
 
 def unwrap_value(value):
@@ -67,21 +66,12 @@ class HealthCheckAudit:
         # The converted configuration has the future paths of its scripts, not the current ones.
         if isinstance(source, Clusterpro):
             return
-        default = next(
-            (
-                line.value('script_user')
-                for root in getattr(source, 'roots', [])
-                for line in root.all('global_defs')
-                if line.value('script_user')
-            ),
-            CHECK_USER,
-        )
         for monitor in config.get('monitors', []):
             if monitor['type'] == 'script' and here.local_host_name() in monitor.get(
                 'nodes', [here.local_host_name()]
             ):
                 self.audit_script_check(
-                    monitor['name'], monitor['command'], monitor.get('user', default)
+                    monitor['name'], monitor['command'], monitor.get('user', CHECK_USER)
                 )
         for resource in (
             resource

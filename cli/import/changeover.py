@@ -70,10 +70,22 @@ class HoldfastCli:
         """Runs a `holdfast group` command and waits until it has finished."""
         result = self.run('group', *words, '--wait', f'--timeout={TIMEOUT_S}')
         if result.returncode:
-            raise CutoverAborted(
-                f"'holdfast group {' '.join(words)}' failed: "
-                f"{(result.stderr.strip() or result.stdout.strip()).splitlines()[-1:]}"
-            )
+            reason = (result.stderr.strip() or result.stdout.strip()).rpartition('\n')[2]
+            raise CutoverAborted(f"'holdfast group {' '.join(words)}' failed: {reason}")
+
+    def require_online(self, names, node=None):
+        """Waits for pending starts, and raises CutoverAborted unless the groups are online."""
+        deadline = time.monotonic() + TIMEOUT_S
+        for name in names:
+            while 'Pending' in (group := self.groups()[name])['status']:
+                if time.monotonic() > deadline:
+                    break
+                time.sleep(0.1)
+            if group['status'] != 'Online' or node not in (None, group['current']):
+                raise CutoverAborted(
+                    f'group {name} is not online{f" on {node}" if node else ""} in Holdfast '
+                    f'(see: holdfast status {name})'
+                )
 
     def run_remote_script(self, node, name):
         """Runs a script on another node and returns its exit status."""
@@ -255,6 +267,8 @@ class Changeover:
 
     def print_result(self, state, found, wanted, in_json, back, steps=None):
         done = all(manager == wanted for manager, _ in state.values())
+        if done and not back and not steps:
+            self.holdfast.require_online(self.groups)
         if in_json:
             print(
                 json.dumps(

@@ -74,6 +74,8 @@ class Cib(Constraints):
         self.file, self.notes, self.now = file, notes, now or datetime.datetime.now()
         cib = root if root.tag == 'cib' else next(root.within('cib'), None)
         self.conf = cib.find('configuration') if cib else None
+        if root.tag == 'configuration':  # the output of cibadmin --query --scope configuration
+            cib = self.conf = root
         if not self.conf:
             raise ImportRejected(root.line, 'there is no <configuration> in this CIB')
         self.status = cib.find('status')
@@ -98,7 +100,8 @@ class Cib(Constraints):
         self.followed = set()
         # For each node attribute that a ping or link agent sets: the equivalent monitor settings,
         # and the agent's element.
-        self.watched = {}
+        self.watched, self.multipliers = {}, {}
+        self.lost = set()  # the elements that were reported as not imported
         self.together, self.apart, self.orders, self.count = [], [], [], 0
         self.validate_cib()
         self.properties = self.read_nvpair_sets(
@@ -118,12 +121,14 @@ class Cib(Constraints):
                 'and starts their dependents without them. To check for this, also import a CIB '
                 'from before the upgrade: /var/lib/pacemaker/cib/cib-*.raw',
             )
+        self.opt_in = self.properties.take('symmetric-cluster', 'true').lower() not in TRUE_VALUES
         self.read_nodes()
         for node in self.children('resources'):
             self.read_resource(node)
         self.read_status()
         for node in self.children('constraints'):
             self.read_constraint(node)
+        self.restrict_clones()
         for attribute, (_, node) in self.watched.items():
             if attribute not in self.followed:
                 self.report_not_imported(
@@ -161,6 +166,7 @@ class Cib(Constraints):
         self.notes.add(self.file, node.line, self.element_path(node), text, lost)
 
     def report_not_imported(self, node, text):
+        self.lost.add(node)
         self.add_report_entry(node, text, True)
 
     def report_to_check(self, node, text):
@@ -209,7 +215,8 @@ class Cib(Constraints):
                     if node.get('moon')
                     else f'<{node.tag}>'
                 )
-                problem = f'{what} does not exist in {self.conf.parent.get("validate-with")}'
+                schema = (self.conf.parent or self.conf).get('validate-with')
+                problem = f'{what} does not exist in {schema}'
             if problem and self.strict:
                 raise ImportRejected(
                     node.line,
@@ -320,7 +327,8 @@ class Cib(Constraints):
                 self.of[child.get('id')] = unit
             self.mark_subtree_used(node)
         elif node.tag == 'group':
-            self.fill(unit, node, node.all('primitive'))
+            self.read_group(unit, node)
+            return
         elif node.tag == 'primitive':
             if self.read_fence_or_ping_resource(node, name):
                 return
@@ -329,6 +337,28 @@ class Cib(Constraints):
             self.report_not_imported(node, 'unknown kind of resource; Holdfast will not run it')
             return
         self.add_unit(unit)
+
+    def read_group(self, unit, node):
+        """Imports a group. A disabled member and its successors become a separate unit."""
+        members = node.all('primitive')
+        roles = [
+            self.read_resource_nvpairs(one, 'meta_attributes').peek('target-role', '').lower()
+            for one in members
+        ]
+        split = roles.index('stopped') if 'stopped' in roles else 0
+        self.fill(unit, node, members[: split or None])
+        self.add_unit(unit)
+        if split:
+            rest = Unit(members[split].get('id') or '', members[split])
+            rest.head, unit.is_partial = unit, True
+            self.fill(rest, node, members[split:])
+            self.add_unit(rest)
+            self.together.append((rest, unit, INFINITY, node))
+            self.report_to_check(
+                rest.node,
+                'this disabled member and the members after it form a separate group. Resources '
+                f'that depend on {unit.id} must also be started manually',
+            )
 
     def add_unit(self, unit):
         self.count += len(unit.resources)
@@ -362,6 +392,7 @@ class Cib(Constraints):
                     'addresses': [host for host in map(parse_unicast_address, hosts) if host][:16],
                 }
                 attribute = options.take('name') or 'pingd'
+                self.multipliers[attribute] = parse_score(options.take('multiplier'), 1)
                 if not all(map(parse_unicast_address, hosts)) and any(hosts):
                     self.report_to_check(
                         options['host_list'],
@@ -371,6 +402,8 @@ class Cib(Constraints):
             self.watched[attribute] = keys, node
             self.of[name] = None
             for operation in self.read_operations(node).values():
+                if operation.get('name') == 'monitor':
+                    self.report_not_imported(operation, 'connectivity is checked every 5 seconds')
                 operation.used = True
         else:
             return False
@@ -391,8 +424,8 @@ class Cib(Constraints):
             if node.tag == 'group'
             else Options()
         )
+        unit.chained = own.take('ordered', 'true').lower() in TRUE_VALUES
         own.update({name: pair for name, pair in (around or {}).items() if name not in own})
-        unit.chained = own.take('ordered', 'true').lower() not in ('false', 'no', 'off', '0')
         for member in members:
             member.used = True
             self.of[member.get('id')] = unit
@@ -463,11 +496,10 @@ class Cib(Constraints):
             elif operation.get('name') not in ('start', 'stop', 'monitor') and not operation.used:
                 self.report_not_imported(operation, 'Holdfast never runs this operation')
             operation.used = True
-            self.mark_subtree_used(operation)
         return made
 
     def is_fencing_enabled(self):
-        return self.properties.peek('stonith-enabled', 'true').lower() in ('true', 'yes', 'on', '1')
+        return self.properties.peek('stonith-enabled', 'true').lower() in TRUE_VALUES
 
     def read_meta_attributes(self, unit, member, made, meta, own):
         def get(name, default=None):
@@ -486,29 +518,9 @@ class Cib(Constraints):
                 'run',
             )
         unit.priority = max(unit.priority, priority)
-        limit = get('migration-threshold', 'INFINITY')
-        unit.limit = min(
-            unit.limit,
-            (parse_score(limit, INFINITY) if not limit.startswith('-') else 0) or INFINITY,
-        )
-        if limit.startswith('-'):
-            self.report_not_imported(
-                (meta if 'migration-threshold' in meta else self.defaults)['migration-threshold'],
-                'a negative threshold is ignored, as in Pacemaker 3. Pacemaker 2.1 moves the '
-                'resource after a failure',
-            )
-        if 10 < unit.limit < INFINITY:
-            self.report_not_imported(
-                next(
-                    o['migration-threshold']
-                    for o in (meta, own, self.defaults)
-                    if 'migration-threshold' in o
-                ),
-                'a failed resource is restarted once, and then its group fails over. For more '
-                'restarts, set start_retries',
-            )
-        elif made and 1 < unit.limit < INFINITY:
-            made['start_retries'] = max(unit.limit - 1, made.get('start_retries') or 0)
+        if get('migration-threshold') is not None:
+            options = next(o for o in (meta, own, self.defaults) if 'migration-threshold' in o)
+            self.convert_migration_threshold(unit, made, options['migration-threshold'])
         if get('target-role', 'Started').lower() in ('stopped', 'slave', 'unpromoted'):
             unit.stopped = 'disabled in Pacemaker (target-role)'
         if get('maintenance', 'false').lower() in TRUE_VALUES or get(
@@ -517,6 +529,30 @@ class Cib(Constraints):
             unit.stopped = unit.stopped or NOT_MANAGED
             self.report_to_check(unit.node, f'{UNMANAGED_HINT}. The group must be started manually')
         self.accept_default_meta(meta)
+
+    def convert_migration_threshold(self, unit, made, pair):
+        limit = parse_score(pair.get('value'), INFINITY) or INFINITY
+        unit.limit = min(unit.limit, limit if limit > 0 else INFINITY)
+        if limit < 0:
+            self.report_not_imported(
+                pair,
+                'a negative threshold is ignored, as in Pacemaker 3. Pacemaker 2.1 moves the '
+                'resource after a failure',
+            )
+        elif limit == 1:
+            self.report_not_imported(
+                pair,
+                'a failed resource is restarted once on the same node before its group fails over. '
+                'Pacemaker moves it at the first failure',
+            )
+        elif limit > 10:
+            self.report_not_imported(
+                pair,
+                'a failed resource is restarted once, and then its group fails over. For more '
+                'restarts, set start_retries',
+            )
+        elif made:
+            made['start_retries'] = max(limit - 1, made.get('start_retries') or 0)
 
     def accept_default_meta(self, meta):
         same = {
@@ -527,7 +563,7 @@ class Cib(Constraints):
             'collocated': 'true',
             'interleave': None,
             'notify': None,
-            'ordered': None,
+            'ordered': 'false',
             'failure-timeout': '0',
             'critical': 'true',
             'globally-unique': 'false',
@@ -562,7 +598,12 @@ class Cib(Constraints):
         true = ('true', 'yes', 'on', '1')
         promotable = node.tag == 'master' or meta.peek('promotable', 'false').lower() in true
         unit = Unit(name, node)
-        if promotable and len(members) == 1 and self.get_class_and_type(members[0])[1] == 'drbd':
+        if (
+            promotable
+            and len(members) == 1
+            and self.get_class_and_type(members[0])[1] == 'drbd'
+            and has_one_promoted(meta)
+        ):
             self.promotable = self.promotable | {name}
             self.fill(unit, node, members, meta)
         elif (
@@ -613,6 +654,8 @@ class Cib(Constraints):
         left to systemd.
         """
         clone = Clone(name, node)
+        if meta.peek('notify', '').lower() in TRUE_VALUES:
+            self.report_not_imported(meta['notify'], 'the agent receives no clone notifications')
         limit = meta.peek('clone-max', '')
         clone.nodes = self.nodes[: int(limit) if re.fullmatch(r'\d{1,3}', limit, re.A) else None]
         if len(clone.nodes) < len(self.nodes):
@@ -655,10 +698,10 @@ class Cib(Constraints):
             clone.units[at] = unit
             self.add_unit(unit)
             self.of[unit.id] = clone
-        for made in next(iter(clone.units.values())).resources if clone.units else []:
+        for at, made in [(at, one) for at, unit in clone.units.items() for one in unit.resources]:
             gate = self.make_instance_monitor(made)
             if gate:
-                clone.gates.append(gate)
+                clone.gates.append(dict(gate, nodes=[at]))  # each instance has its own name
             else:
                 clone.down = (
                     clone.down or f'no health check can detect whether {clone.id} is running'

@@ -12,6 +12,7 @@ import here
 import keepalived
 import keepalivedconf
 import pacemaker
+import vrrpscripts
 import xmltree
 from repair import disable_group_autostart, validate_and_repair
 from target import UNTIL_CUTOVER, ImportReport, ImportRejected, mask_control_chars
@@ -35,18 +36,29 @@ LOCAL_CONFIG_PATHS = [
     '/var/lib/pacemaker/cib/cib.xml',
     '/opt/nec/clusterpro/etc/clp.conf',
 ]
-# Formats that cannot be imported, each recognized by a keyword that only it contains.
+# Formats that cannot be imported, each with a pattern that identifies it and the next step.
 UNSUPPORTED_FORMATS = [
     (
-        'primitive ',
-        "a configuration in the words of crmsh, which cannot be imported. Use the output of "
-        "'cibadmin --query'",
+        rb'^(Cluster Name|Pacemaker Nodes):|^ *Resource: \S+ \(class=|^pcs ',
+        "the output of 'pcs config'. Import the XML instead: pcs cluster cib >cib.xml",
     ),
     (
-        'accept_split_brain_risk',
-        'a configuration of Holdfast. To use it: holdfast config apply FILE',
+        rb'^[ \t]*(primitive \S|node \d+: |property cib-bootstrap-options)',
+        "the output of 'crm configure show'. Import the XML instead: cibadmin --query >cib.xml",
     ),
-    ('detection_time', 'a configuration of Holdfast. To use it: holdfast config apply FILE'),
+    (
+        rb'^(Cluster name|Cluster Summary):|<crm_mon|<pacemaker-result',
+        "Pacemaker's status. Import its configuration instead: cibadmin --query >cib.xml",
+    ),
+    (
+        rb'^(scope|restapi|postgresql|bootstrap):',
+        "a Patroni configuration. To adopt the database, use 'holdfast postgres create'; see "
+        'holdfast-postgres(7)',
+    ),
+    (
+        rb'accept_split_brain_risk|detection_time|^cluster = ',
+        'a Holdfast configuration. To use it, run: holdfast config apply FILE',
+    ),
 ]
 
 
@@ -71,9 +83,9 @@ def read_input_file(path):
 
 def detect_file_format(data):
     head = data.replace(b'\0', b'')
-    if b'<cib' in head:
+    if b'<cib' in head or (b'<configuration' in head and b'<resources' in head):
         return 'pacemaker'
-    if b'totem' in head and b'<' not in head.partition(b'{')[0]:
+    if re.search(rb'^[ \t]*totem\s*\{', head, re.M):
         return 'corosync'
     if re.search(rb'^\s*(@\S+\s+)?(vrrp_|virtual_server\b|global_defs\b|include\s)', head, re.M):
         return 'keepalived'
@@ -107,17 +119,13 @@ def select_converter(files, notes, own):
     """
     kinds = [detect_file_format(data) for _, data in files]
     if 'pacemaker' in kinds:
-        if kinds.count('pacemaker') > 1 or set(kinds) > {'pacemaker', 'corosync'}:
+        if kinds.count('pacemaker') > 1 or set(kinds) - {'pacemaker', 'corosync'}:
             raise Failed(
                 EXIT_USAGE, files[-1][0], 'specify exactly one CIB, and optionally corosync.conf'
             )
         return make_pacemaker_converter(files, kinds, notes, own)
     if set(kinds) == {'keepalived'}:
-        read = [
-            (path, node, root)
-            for path, data in files
-            for node, root in keepalivedconf.parse_keepalived_conf(path, data)
-        ]
+        read = keepalivedconf.parse_keepalived_files(files)
         return keepalived.Keepalived(read, notes, here if own and len(read) == 1 else None)
     path, data = files[0]
     if kinds[0] == 'clusterpro' and len(files) == 1:
@@ -129,8 +137,9 @@ def select_converter(files, notes, own):
             'this is only the Corosync configuration. Also specify the Pacemaker CIB: cibadmin '
             '--query >cib.xml',
         )
-    for word, text in UNSUPPORTED_FORMATS:
-        if word.encode() in data:
+    path, data = files[kinds.index(None) if None in kinds else 0]
+    for pattern, text in UNSUPPORTED_FORMATS:
+        if re.search(pattern, data, re.M):
             raise Failed(EXIT_ERRORS, path, f'this is {text}')
     raise Failed(EXIT_ERRORS, path, f'unrecognized file format. {SUPPORTED_FORMATS_HINT}')
 
@@ -230,6 +239,8 @@ def run_import(files, output, in_json, stopped):
             raise Failed(EXIT_ERRORS, files[0], 'there are no nodes in this file')
         for group in config['groups'] if stopped else []:
             disable_group_autostart(group, UNTIL_CUTOVER)
+            if isinstance(source, keepalived.Keepalived) and 'notify' in group:
+                group['notify'] = vrrpscripts.defer_until_cutover(group['notify'])
     except ImportRejected as error:
         raise Failed(
             EXIT_ERRORS, error.file or files[0], mask_control_chars(error.text), error.line

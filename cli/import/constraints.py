@@ -6,6 +6,7 @@ from rules import INFINITY, add_scores, evaluate_rule, compile_name_pattern, par
 from target import ImportRejected
 
 PAIRS_MAX = 10000
+PROMOTED_ROLES, OTHER_ROLES = {'Master', 'Promoted'}, {'Slave', 'Unpromoted', 'Stopped'}
 # Constraints that tools generate, by the prefix of their id.
 GENERATED_CONSTRAINTS = {
     'cli-ban-': 'this constraint was left by a move or ban command (see pcs resource clear)',
@@ -27,6 +28,8 @@ class Unit:
         # True for a promotable clone, which runs on all nodes and is promoted on one.
         self.roles = False
         self.missing = self.down = None
+        # A group is split at its first disabled member. `head` links the rest to the running part.
+        self.head, self.is_partial = None, False
         # `stopped` is the reason why the unit starts only on an administrator's command.
         self.harmless, self.stopped = False, None
         self.scores, self.runs_on, self.failed_on = {}, set(), {}
@@ -47,6 +50,7 @@ class Clone:
             [],
             None,
         )
+        self.scores = {}
 
 
 def block_autostart(item, why):
@@ -74,6 +78,8 @@ class Constraints:
                 if node.tag == 'rsc_ticket'
                 else 'unknown kind of constraint; it is not enforced',
             )
+            for target in self.resolve_location_targets(node) if node.tag == 'rsc_ticket' else []:
+                block_autostart(target, 'requires a ticket, and may be running at another site')
         elif self.is_within_lifetime(node):
             kind(node)
             if len(self.together) + len(self.apart) + len(self.orders) > PAIRS_MAX:
@@ -149,6 +155,27 @@ class Constraints:
             )
         return found
 
+    def attribute_values(self, node, *names):
+        """Returns the values of these attributes in a constraint and in its sets and rules."""
+        parts = [node, *map(self.resolve_id_ref, node.all('resource_set', 'rule'))]
+        return {part.get(name) for part in parts for name in names}
+
+    def stop_if_group_is_partial(self, node, dependent, needed):
+        """A constraint on a whole group is not satisfied while one of its members is disabled."""
+        names = self.attribute_values(node, 'with-rsc', 'first')
+        names |= {ref.get('id') for ref in node.within('resource_ref')}
+        members = {one.get('id') for one in needed.node.all('primitive')}
+        if isinstance(needed, Unit) and needed.is_partial and not names & members:
+            block_autostart(dependent, f'depends on {needed.id}, which has a disabled member')
+
+    def colocation_dependents(self, node):
+        if node.get('rsc'):
+            return self.resolve_resource_refs(node, 'rsc')
+        sets = [members for members, _, _ in self.sets(node)]
+        return [
+            unit for members in sets for unit in (members[1:] if members is sets[-1] else members)
+        ]
+
     def resolve_location_targets(self, node):
         if node.all('resource_set'):
             return [member for members, _, _ in self.sets(node) for member in members]
@@ -197,17 +224,24 @@ class Constraints:
                 node,
                 f'{left}. It is imported as permanent, so remove it first if it is not ' 'needed',
             )
-        if node.get('role') in ('Slave', 'Unpromoted', 'Stopped'):
+        member = self.by_id.get(node.get('rsc'))
+        if member and member in member.parent.all('primitive')[1:] and member.parent.tag == 'group':
+            self.report_to_check(
+                node,
+                'applied to the whole group. Pacemaker can run the preceding members on a node '
+                'where this member is not allowed',
+            )
+        roles = self.attribute_values(node, 'role')
+        if roles & OTHER_ROLES:
             self.report_not_imported(
                 node,
                 'constraints on the Unpromoted or Stopped role are not supported and not '
                 'enforced',
             )
+            for target in targets if '-INFINITY' in self.attribute_values(node, 'score') else []:
+                block_autostart(target, 'a ban of this group is not imported')
             return
-        if {node.get('role'), *(rule.get('role') for rule in node.all('rule'))} & {
-            'Master',
-            'Promoted',
-        } and any(getattr(target, 'roles', False) for target in targets):
+        if roles & PROMOTED_ROLES and any(getattr(target, 'roles', False) for target in targets):
             self.report_to_check(
                 node,
                 'applied to the whole group: the clone does not run on nodes where it must not '
@@ -225,23 +259,33 @@ class Constraints:
     def prefer(self, targets, scores, node):
         for target in targets:
             for name, score in scores.items():
-                if isinstance(target, Clone):
-                    if score == -INFINITY and name in target.nodes:
-                        target.nodes.remove(name)
-                        self.units = [
-                            unit for unit in self.units if unit is not target.units.get(name)
-                        ]
-                    elif name in target.units:
-                        target.units[name].scores[name] = score
-                else:
-                    target.scores[name] = add_scores(target.scores.get(name, 0), score)
+                target.scores[name] = add_scores(target.scores.get(name, 0), score)
+                if isinstance(target, Clone) and score == -INFINITY and name in target.nodes:
+                    target.nodes.remove(name)
+                    self.units = [unit for unit in self.units if unit is not target.units.get(name)]
+
+    def is_allowed_on(self, target, name):
+        """Returns whether the location constraints of a unit or clone allow it on a node."""
+        inherits = isinstance(target, Unit) and (target.at or target.head)
+        score = target.scores.get(name, -INFINITY if self.opt_in and not inherits else 0)
+        if isinstance(target, Unit) and name in target.runs_on:
+            score = add_scores(score, max(target.stickiness, 0))
+        return score >= 0  # any negative total is a ban
+
+    def restrict_clones(self):
+        for clone in dict.fromkeys(one for one in self.of.values() if isinstance(one, Clone)):
+            banned = [name for name in clone.nodes if not self.is_allowed_on(clone, name)]
+            self.prefer([clone], dict.fromkeys(banned, -INFINITY), clone.node)
+            if not clone.nodes:
+                block_autostart(clone, 'no node is allowed to run this clone')
+                self.report_not_imported(clone.node, clone.down)
 
     def read_location_rule(self, node, rule, targets):
         score, named = parse_score(rule.get('score')), rule.get('score-attribute')
         watched = {e.get('attribute') for e in rule.within('expression')} | {named}
         watched &= set(self.watched)
         if watched:
-            self.convert_connectivity_rule(node, score, named, targets, watched)
+            self.convert_connectivity_rule(node, rule, targets, watched)
             return
         scores, attributes = {}, set()
         for name in self.nodes:
@@ -255,7 +299,7 @@ class Constraints:
                         'started manually',
                     )
                     for target in targets:
-                        target.down = target.down or 'a time-based ban is not imported'
+                        block_autostart(target, 'a time-based ban is not imported')
                 else:
                     self.report_not_imported(
                         node,
@@ -263,6 +307,12 @@ class Constraints:
                         'never applies',
                     )
                 return
+            if found.changes:
+                self.report_to_check(
+                    node,
+                    'this rule starts or ends at a future date, but its current result is imported '
+                    'as permanent. Update "nodes" of the group on that date',
+                )
             if found.holds:
                 scores[name] = parse_score(self.attributes[name].get(named)) if named else score
         if attributes | ({named} if named else set()):
@@ -273,7 +323,37 @@ class Constraints:
             )
         self.prefer(targets, scores, node)
 
-    def convert_connectivity_rule(self, node, score, named, targets, watched):
+    def make_connectivity_gates(self, node, rule, attribute):
+        """Evaluates a rule for each number of reachable hosts, and returns matching monitors."""
+        keys, _ = self.watched[attribute]
+        hosts, score = keys.get('addresses', [None]), parse_score(rule.get('score'))
+        named = rule.get('score-attribute')
+
+        def is_penalized(name, count):
+            values = {other: str(INFINITY) for other in self.watched}
+            values[attribute] = str(count * self.multipliers.get(attribute, 1))
+            holds = evaluate_rule(rule, {**self.attributes[name], **values}, self.now).holds
+            return count < len(hosts) if named else bool(holds) == (score < 0)
+
+        tables = {
+            tuple(is_penalized(name, n) for n in range(len(hosts) + 1)) for name in self.nodes
+        }
+        table = max(tables)
+        ban = score == -INFINITY and not named
+        needs_all = all(table[:-1]) and len(hosts) > 1
+        others = {one.get('attribute') for one in rule.within('expression', 'date_expression')}
+        exact = table[0] and not table[-1] and (needs_all or not any(table[1:]))
+        if not exact or others - {attribute} or not ban:
+            self.report_to_check(
+                node,
+                'this rule is only approximated: regardless of other conditions and scores, the '
+                f'group {"requires" if ban else "prefers"} a node that reaches '
+                f'{"all" if needs_all else "at least one"} of the targets of "{attribute}"',
+            )
+        gate = dict(keys, gate=ban or 'prefer')
+        return [dict(gate, addresses=[host]) for host in hosts] if needs_all else [gate]
+
+    def convert_connectivity_rule(self, node, rule, targets, watched):
         """Converts a rule on a ping or link attribute to a monitor. With -INFINITY, a failure bans
         the group from the node. With a finite score, the group only prefers other nodes.
         """
@@ -293,40 +373,29 @@ class Constraints:
                         'interface, so this rule never applies',
                     )
                 else:
-                    target.gates.append(
-                        dict(keys, gate=True if score == -INFINITY and not named else 'prefer')
-                    )
-
-    def is_colocated_with_promotable(self, node):
-        return any(
-            getattr(other, 'roles', False) for other in self.resolve_resource_refs(node, 'with-rsc')
-        )
+                    target.gates += self.make_connectivity_gates(node, rule, attribute)
 
     def read_colocation_constraint(self, node):
-        score = parse_score(node.get('score'))
+        scores = [one.get('score') for one in [node, *node.all('resource_set')]]
+        score = parse_score(next(filter(None, scores), None))
         if node.get('node-attribute', '#uname') != '#uname':
             self.report_not_imported(
                 node, 'colocation by node attribute is not supported and not enforced'
             )
-            for target in (
-                self.resolve_resource_refs(node, 'rsc')
-                if node.get('rsc') and abs(score) == INFINITY
-                else []
-            ):
+            for target in self.colocation_dependents(node) if abs(score) == INFINITY else []:
                 block_autostart(target, 'a constraint on this group is not imported')
             return
-        if {node.get('rsc-role'), node.get('with-rsc-role')} & {'Slave', 'Unpromoted', 'Stopped'}:
+        roles = self.attribute_values(node, 'rsc-role', 'with-rsc-role', 'role')
+        if roles & OTHER_ROLES:
             self.report_not_imported(
                 node,
                 'constraints on the Unpromoted or Stopped role are not supported and not '
                 'enforced',
             )
             for target in (
-                self.resolve_resource_refs(node, 'rsc')
-                if node.get('rsc') and score > 0 and self.is_colocated_with_promotable(node)
-                else []
+                self.colocation_dependents(node) if score > 0 or score == -INFINITY else []
             ):
-                block_autostart(target, 'must be colocated with an unpromoted instance')
+                block_autostart(target, 'a colocation with an unpromoted instance is not imported')
             return
         pairs = (
             [
@@ -339,7 +408,11 @@ class Constraints:
         )
         before = []
         for members, sequential, one in self.sets(node):
-            if parse_score(one.get('score'), score) < 0:
+            if parse_score(one.get('score'), score) != score:
+                self.report_not_imported(
+                    one, f'the score of the constraint ({score}) is used instead'
+                )
+            if sequential and score < 0:
                 pairs += [(b, a) for i, a in enumerate(members) for b in members[i + 1 :]]
             elif sequential:
                 pairs += list(zip(members[1:], members))
@@ -349,6 +422,10 @@ class Constraints:
             self.report_not_imported(node, 'a colocation with score 0 has no effect')
             return
         for a, b in pairs:
+            if score == INFINITY and a is not b:
+                self.stop_if_group_is_partial(node, a, b)
+            if {a.id, b.id} & self.promotable and not roles & PROMOTED_ROLES:
+                self.report_to_check(node, 'applied only to the promoted instance of the clone')
             if a is not b and 0 < score < INFINITY and getattr(b, 'roles', False):
                 self.report_to_check(
                     node,
@@ -362,10 +439,10 @@ class Constraints:
         kind = node.get('kind') or (
             'Optional' if parse_score(node.get('score'), INFINITY) == 0 else 'Mandatory'
         )
-        if node.get('first-action') in ('stop', 'demote') or node.get('then-action') in (
+        if self.attribute_values(node, 'first-action', 'then-action', 'action') & {
             'stop',
             'demote',
-        ):
+        }:
             self.report_not_imported(
                 node, 'the ordering of stop and demote actions is not supported and not enforced'
             )
@@ -393,4 +470,6 @@ class Constraints:
             before = members
         for first, then in pairs:
             if first is not then:
+                if kind == 'Mandatory':
+                    self.stop_if_group_is_partial(node, then, first)
                 self.orders.append((first, then, kind == 'Mandatory', node))

@@ -3,14 +3,30 @@
 from target import ImportRejected
 
 DEPTH_MAX = 8
+# Logging and the wire format cannot affect placement. quorum/device is reported as a whole.
+IGNORED = set(
+    'logging quorum/device quorum/provider totem/version totem/config_version totem/cluster_uuid '
+    'totem/transport totem/secauth totem/crypto_cipher totem/crypto_hash totem/ip_version'.split()
+)
 
 
 class Block:
     def __init__(self, name, line):
         self.name, self.line, self.values, self.blocks = name, line, {}, []
+        self.read = set()
 
     def get(self, key, default=None):
+        self.read.add(key)
         return self.values.get(key, (default, 0))[0]
+
+    def unread_settings(self, prefix=''):
+        """Yields (line, path) for each setting that the converter has not read."""
+        for key, (_, line) in self.values.items():
+            if key not in self.read and prefix + key not in IGNORED:
+                yield line, prefix + key
+        for block in self.blocks:
+            if prefix + block.name not in IGNORED:
+                yield from block.unread_settings(f'{prefix}{block.name}/')
 
     def line_of(self, key):
         return self.values.get(key, (None, self.line))[1]

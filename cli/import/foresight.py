@@ -38,13 +38,13 @@ def make_simulated_status(groups, names, before, up):
     }
 
 
-def run_simulator(tool, state, question):
+def run_simulator(tool, state, *options):
     """Returns {group: (node or None, outage in seconds or None)}, or {} if the configuration is
     incomplete.
     """
     try:
         done = subprocess.run(
-            [tool, 'simulate', 'json', question],
+            [tool, 'simulate', 'json', *options],
             input=json.dumps(state),
             capture_output=True,
             text=True,

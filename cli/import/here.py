@@ -3,6 +3,7 @@
 network.
 """
 import ipaddress
+import pwd
 import socket
 import subprocess
 
@@ -28,6 +29,13 @@ def query_running_cib():
 
 def local_host_name():
     return socket.gethostname()
+
+
+def has_user(name):
+    try:
+        return bool(pwd.getpwnam(name))
+    except KeyError:
+        return False
 
 
 def lookup_in_hosts_file(name):

@@ -2,10 +2,13 @@
 """Converts the keepalived.conf files of all nodes. Each VRRP instance or sync group becomes a
 group.
 """
+import collections
 import os
 import re
-import shlex
 
+from election import OWNER_PRIORITY, Router, find_differences, weights_can_reorder
+from keepalivedconf import EXTRA_BRACE, MISSING_BRACE, names_in_path
+from vrrpscripts import NOTIFY_KEYWORDS, controls_keepalived, format_role_cases, select_by_node
 from tiebreakers import PlaceholderAddresses
 from target import (
     GROUPS_MAX,
@@ -23,7 +26,18 @@ from target import (
 )
 
 TWO_MASTERS = 'keepalived can have two masters with this configuration, so correct it first'
-MASTER, BACKUP, FAULT = 'online', 'standby', 'unavailable'
+CHECK_USER = 'keepalived_script'  # keepalived's default for script_user, if this user exists
+# A tracked check on one node. `weight` is None if keepalived ignores the check's result.
+Check = collections.namedtuple('Check', 'name line settings definition weight')
+ADDRESS_FLAGS = set('home -nodad nodad mngtmpaddr noprefixroute autojoin no_track use_vmac'.split())
+ROUTE_KEYWORDS = {
+    'routes': {'via', 'src', 'dev', 'table', 'metric', 'mtu'},
+    'rules': {'from', 'to', 'iif', 'fwmark', 'table', 'priority', 'suppress_prefixlength'},
+}
+ROUTE_ALIASES = {
+    'routes': {'gw': 'via', 'oif': 'dev', 'priority': 'metric', 'preference': 'metric'},
+    'rules': {'lookup': 'table', 'dev': 'iif', 'preference': 'priority', 'pref': 'priority'},
+}
 TRACK_KEYWORDS = 'track_script', 'track_interface', 'track_process'
 
 NO_FILE = (
@@ -79,16 +93,24 @@ REASONS = {
     'track_bfd': 'BFD is not supported. Use a monitor of type "ping"',
     'bfd_instance': 'BFD is not supported. Use a monitor of type "ping"',
     **dict.fromkeys(
-        (
-            'notify',
-            'notify_master',
-            'notify_backup',
-            'notify_fault',
-            'virtual_routes',
-            'virtual_rules',
-        ),
-        'it is not the same on all nodes, and only that of the first one is imported',
+        'notify_stop notify_deleted notify_master_rx_lower_pri notify_fifo_script '
+        'vrrp_notify_fifo_script lvs_notify_fifo_script startup_script shutdown_script'.split(),
+        'Holdfast does not run this program. Call it from the "notify" program of the group or '
+        'from a systemd unit',
     ),
+    **dict.fromkeys(
+        ('notify_fifo', 'vrrp_notify_fifo'),
+        'state changes are no longer written to this FIFO. Use the "notify" program of the group',
+    ),
+    **dict.fromkeys(
+        ('garp_master_delay', 'garp_master_refresh', 'garp_master_repeat'),
+        'addresses are announced for two minutes after a move, and then as "refresh" specifies',
+    ),
+    **dict.fromkeys(
+        ('vrrp_strict', 'no_accept'), 'the node always accepts packets for its floating IPs'
+    ),
+    'dont_track_primary': 'the group moves when its link fails, unless you set link_timeout = 0',
+    'enable_traps': 'SNMP traps are not sent. See holdfast-notify(7)',
     'include': NO_FILE,
     'net_namespace': "addresses are added in the node's default network namespace",
     'global_defs': 'Holdfast has no equivalent, so this setting no longer applies',
@@ -109,7 +131,6 @@ IGNORED_KEYWORDS = {
         'notification_email_from',
         'smtp_server',
         'smtp_connect_timeout',
-        'enable_traps',
         'vrrp_skip_check_adv_addr',
     },
     'vrrp_instance': {
@@ -118,14 +139,10 @@ IGNORED_KEYWORDS = {
         'mcast_src_ip',
         'unicast_src_ip',
         'unicast_peer',
-        'dont_track_primary',
         'accept',
         'version',
         'debug',
         'native_ipv6',
-        'garp_master_delay',
-        'garp_master_refresh',
-        'garp_master_repeat',
     },
     'vrrp_sync_group': {'sync_group_tracking_weight', 'global_tracking'},
 }
@@ -147,6 +164,10 @@ class Instance:
         self.version = line.value('version', version)
         self.priority = parse_clamped_int(line.value('priority'), 1, 255, 100)
         self.state = line.value('state', 'BACKUP')
+        self.preempts = (
+            not line.first('nopreempt') or self.state == 'MASTER' or self.priority == OWNER_PRIORITY
+        )
+        self.checks = []
         self.unicast = line.first('unicast_peer')
         self.addresses = [
             self.parse_virtual_address(one)
@@ -207,10 +228,32 @@ class Keepalived:
             raise ImportRejected(
                 missing.number, f'include {missing.rest()[:60]}: {NO_FILE}', missing.file
             )
+        self.report_unbalanced_braces()
         if not any(self.instances):
             raise ImportRejected(
                 1, 'there is no vrrp_instance, so no address moves between nodes', self.files[0]
             )
+
+    def report_unbalanced_braces(self):
+        for root, instances in zip(self.roots, self.instances):
+            for line in root.all(MISSING_BRACE, EXTRA_BRACE):
+                if line.key == EXTRA_BRACE:
+                    text = 'this brace closes no block and is ignored'
+                elif any(instance.addresses for instance in instances):
+                    text = 'this block is not closed, so it extends to the end of the file'
+                else:
+                    raise ImportRejected(line.number, 'this block is not closed', line.file)
+                self.add_report_entry(line, f'{text}. Check that the file is complete', False)
+
+    def global_setting(self, i, key):
+        """Returns the arguments of a keyword in the global_defs of node `i`."""
+        lines = [block.first(key) for block in self.roots[i].all('global_defs')]
+        return next((line.words[1:] for line in reversed(lines) if line), [])
+
+    def script_account(self, i):
+        """Returns [user] or [user, group] for scripts that do not name their own account."""
+        default = CHECK_USER if self.here and self.here.has_user(CHECK_USER) else 'root'
+        return self.global_setting(i, 'script_user')[:2] or [default]
 
     def add_report_entry(self, line, text, lost):
         line.used = True
@@ -226,33 +269,25 @@ class Keepalived:
     # ---- nodes ----
 
     def choose_node_names(self, files):
-        ids = [
-            next(
-                (
-                    line.value('router_id')
-                    for line in root.all('global_defs')
-                    if line.value('router_id')
-                ),
-                None,
-            )
-            for root in self.roots
+        """Returns the node names, and records in `guessed` those that the user must confirm."""
+        given = [name for _, name, _ in files]
+        ids = [''.join(self.global_setting(i, 'router_id')[:1]) for i in range(len(files))]
+        directories, bases = zip(*map(names_in_path, self.files))
+        local = [self.here.local_host_name()] if self.here else []
+        numbered = [f'node{i + 1}' for i in range(len(files))]
+        for source in (local, directories if len(set(directories)) > 1 else [], ids, bases):
+            names = [a or b for a, b in zip(given, source)]
+            shared_file = source is bases and len(set(bases)) < len(files)
+            if all(names) and len(set(map(sanitize_name, names))) == len(files) and not shared_file:
+                break
+        else:
+            names = [a or b for a, b in zip(given, numbered)]
+        self.certain = bool(local) or all(given)
+        self.guessed = [
+            len(files) > 1 and name not in (given[i], directories[i]) and ids[i] != bases[i]
+            for i, name in enumerate(names)
         ]
-        paths = [os.path.abspath(file) for file in self.files]
-        bases = [os.path.splitext(os.path.basename(path))[0] for path in paths]
-        directories = [os.path.basename(os.path.dirname(path)) for path in paths]
-        for i, names in enumerate(
-            (
-                [name for _, name, _ in files],
-                [self.here.local_host_name()] if self.here else [None],
-                ids,
-                bases,
-                directories,
-            )
-        ):
-            self.certain = i < 2
-            if all(names) and len(set(map(sanitize_name, names))) == len(files):
-                return [sanitize_name(name) for name in names]
-        return [f'node{i + 1}' for i in range(len(files))]
+        return list(map(NameMapper().get, names))
 
     def infer_node_address(self, i):
         """Returns the address of node `i` if the unicast settings reveal it, otherwise None."""
@@ -271,7 +306,8 @@ class Keepalived:
     def make_nodes(self):
         made = []
         for i, name in enumerate(self.nodes):
-            node = Settings(name=name if self.certain else Commented(name, 'must be its host name'))
+            unsure = Commented(name, "must be the node's host name", todo=self.guessed[i])
+            node = Settings(name=name if self.certain else unsure)
             if len(self.nodes) > 1:
                 known = self.infer_node_address(i)
                 node['links'] = [known] if known else self.free.links(i, name)
@@ -305,19 +341,30 @@ class Keepalived:
         """Matches the instances of the same virtual router across nodes, and returns [{node:
         Instance}]. Rejects configurations that already produce two masters.
         """
-        found = {}
+        found = []
         for i, instances in enumerate(self.instances):
-            for instance in instances:
-                key = instance.key()
-                if i in found.get(key, {}):
-                    key = (*key, instance.interface)
-                found.setdefault(key, {})[i] = instance
-        for one in found.values():
-            first = next(iter(one.values()))
-            for other in one.values():
-                self.compare(first, other)
-        self.reject_duplicate_addresses(found.values())
-        return list(found.values())
+            unmatched = list(instances)
+            # A virtual router ID can be reused on another network, so the best evidence goes first.
+            for same in (
+                lambda a, b: {one[0] for one in a.addresses} & {one[0] for one in b.addresses},
+                lambda a, b: a.interface == b.interface,
+                lambda a, b: a.name == b.name,
+            ):
+                for one in found:
+                    first = next(iter(one.values()))
+                    for instance in list(unmatched):
+                        if i not in one and first.key() == instance.key() and same(first, instance):
+                            self.compare(first, instance)
+                            one[i] = instance
+                            unmatched.remove(instance)
+            found += [{i: instance} for instance in unmatched]
+        self.reject_duplicate_addresses(found)
+        for one in found:
+            if len(one) == 1 < len(self.nodes):
+                ((i, instance),) = one.items()
+                text = f'only {self.nodes[i]} has this instance, so its addresses cannot fail over'
+                self.add_report_entry(instance.line, text, False)
+        return found
 
     def reject_duplicate_addresses(self, found):
         """Rejects an address that another node has under a different virtual_router_id."""
@@ -387,8 +434,14 @@ class Keepalived:
         sync, groups = self.read_sync_groups(), {}
         for one in self.match_instances():
             instance = next(iter(one.values()))
-            name, line = sync.get(instance.name, (instance.name, None))
-            groups.setdefault(name or f'vrrp{instance.id}', (line, []))[1].append(one)
+            name, line = next(
+                (sync[other.name] for other in one.values() if other.name in sync),
+                (instance.name, None),
+            )
+            name = name or f'vrrp{instance.id}'
+            while name in groups and not (line and groups[name][0]):
+                name += '_'  # unrelated instances with the same name stay independent
+            groups.setdefault(name, (line, []))[1].append(one)
         made = [self.make_group(name, line, members) for name, (line, members) in groups.items()]
         if len(made) > GROUPS_MAX or sum(len(group['resources']) for group in made) > RESOURCES_MAX:
             raise ImportRejected(
@@ -410,45 +463,93 @@ class Keepalived:
             cluster=cluster, nodes=self.make_nodes(), groups=made, monitors=self.monitors
         )
 
+    def sync_blocks(self, i, instance):
+        """Returns the sync groups of node `i` that contain the instance."""
+        return [
+            sync
+            for sync in self.roots[i].all('vrrp_sync_group')
+            if any(
+                instance.name in line.words
+                for block in sync.all('group')
+                for line in block.block or []
+            )
+        ]
+
     def make_group(self, name, sync, members):
-        first = members[0]
-        healthy = {i: self.healthy_priority(i, instance) for i, instance in first.items()}
-        order = sorted(first, key=lambda i: (-healthy[i], first[i].state != 'MASTER', i))
+        routers = [{i: self.make_router(i, one[i]) for i in one} for one in members]
+        first, ranks = members[0], routers[0]
+        order = sorted(first, key=lambda i: (-ranks[i].priority(), first[i].state != 'MASTER', i))
         best = first[order[0]]
         group = Settings(name=self.names.get(name), at=best.line)
         group['nodes'] = [self.nodes[i] for i in order]
-        nopreempt = best.line.first('nopreempt')
-        if nopreempt and best.state == 'MASTER':
-            self.add_report_entry(
-                nopreempt,
-                'it has no effect with state MASTER, so the group returns to this node (failback '
-                '= "auto")',
-                False,
-            )
-        if len(order) > 1 and not (nopreempt and best.state != 'MASTER'):
-            group['failback'] = 'auto'
-        notify = self.convert_notify_scripts([sync] if sync else [], best, members)
+        if best.preempts and len(order) > 1:
+            if ranks[order[0]].priority() > ranks[order[1]].priority():
+                group['failback'] = 'auto'
+        notify = self.convert_notify_scripts(order, members)
         if notify:
             group['notify'] = notify
         group['resources'] = [fip for one in members for fip in self.convert_virtual_addresses(one)]
-        for one in members:
-            self.convert_tracked_checks(group, one, sync, healthy)
+        for one, its in zip(members, routers):
+            if sync and (
+                set(one) != set(first) or not all(self.sync_blocks(*x) for x in one.items())
+            ):
+                self.add_report_entry(
+                    sync,
+                    'the sync group differs between nodes. In Holdfast, all of its addresses move '
+                    f'together between {", ".join(group["nodes"])}',
+                    False,
+                )
+            decisive = len(self.nodes) == 1 or weights_can_reorder(its.values())
+            self.convert_tracked_checks(group, one, decisive)
+            self.report_election(group, one, [its[i] for i in order if i in its], decisive)
         return group
 
-    def healthy_priority(self, i, instance):
-        """Returns the instance's priority while all checks pass, including their positive
-        weights."""
-        weights = [
-            self.resolve_tracked_check(i, line, block.key)[2]
-            for key in TRACK_KEYWORDS
-            for block in instance.line.all(key)
-            for line in block.block or []
-        ]
-        return (
-            min(254, instance.priority + sum(weight for weight in weights if weight > 0))
-            if instance.priority < 255
-            else 255
+    def make_router(self, i, instance):
+        """Reads the checks that the instance tracks on node `i`, and returns its election data."""
+        syncs = self.sync_blocks(i, instance)
+        weighted = all(sync.all('sync_group_tracking_weight', 'global_tracking') for sync in syncs)
+        for block in [
+            one for owner in [instance.line, *syncs] for one in owner.all(*TRACK_KEYWORDS)
+        ]:
+            block.used, block.unread = True, block.words[1:]
+            for line in block.block or []:
+                settings, definition, weight = self.resolve_tracked_check(i, line, block.key)
+                if weight and (not weighted or instance.priority == OWNER_PRIORITY):
+                    weight = None
+                if settings:
+                    name = line.key if definition else f'link-{line.key}'
+                    instance.checks.append(Check(name, line, settings, definition, weight))
+        weights = {check.name: check.weight for check in instance.checks if check.weight}
+        return Router(self.nodes[i], instance.priority, instance.preempts, weights)
+
+    def report_election(self, group, one, routers, decisive):
+        """Reports the states in which keepalived and Holdfast choose different nodes."""
+        first = next(iter(one.values())).line
+        line = first.first('priority') or first
+        for instance in one.values():
+            if instance.preempts and instance.line.first('nopreempt'):
+                text = 'keepalived ignores nopreempt with state MASTER or priority 255'
+                self.add_report_entry(instance.line.first('nopreempt'), text, False)
+        if len({router.priority() for router in routers}) < len(routers):
+            self.add_report_entry(
+                line,
+                'among nodes with equal priority, keepalived elects the first to start or the '
+                'highest IP address. Holdfast uses the order of "nodes"',
+                False,
+            )
+        healthy = [Router(r.name, r.priority(), r.preempts, {}) for r in routers]
+        known = find_differences(healthy, 'failback' in group)
+        for text in known:
+            self.add_report_entry(line, f'failback applies to all nodes or none: {text}', False)
+        lines = [check.line for i in one for check in one[i].checks if check.weight]
+        cause = (
+            'weights are lost, because Holdfast counts failed checks'
+            if all(router.preempts for router in routers)
+            else 'weighted checks now move the group despite nopreempt, and are counted equally'
         )
+        for text in find_differences(routers, 'failback' in group) if decisive else []:
+            if text not in known:
+                self.add_report_entry(lines[0], f'{cause}: {text}', False)
 
     def convert_virtual_addresses(self, one):
         """Returns the floating IPs of an instance. Routes go to the first address of their
@@ -476,101 +577,105 @@ class Keepalived:
                     'set "interface"',
                     False,
                 )
-            for word in line.words[1:]:
-                if word in ('label', 'scope', 'peer', 'home', 'preferred_lft', 'track_group'):
-                    self.add_report_entry(line, f'{word} does not exist here', True)
             made.append(fip)
-        for key, ours in (('virtual_routes', 'routes'), ('virtual_rules', 'rules')):
-            block = best.line.first(key)
-            for line in block.block or [] if block else []:
-                text = convert_route_or_rule(line.words, ours)
-                fip = next(
-                    (fip for fip in made if text and (':' in fip['address']) == (':' in text)), None
-                )
-                if fip:
-                    fip[ours] = fip.get(ours, []) + [text]
-                    line.used = True
-                else:
-                    self.add_report_entry(
-                        line,
-                        'no floating IP can have it. See ROUTES OF FLOATING IPS in '
-                        'holdfast.conf(5)',
-                        True,
-                    )
+        self.report_node_differences(
+            [{entry[:2]: entry[3] for entry in x.addresses + x.more} for x in one.values()]
+        )
+        for instance in one.values():
+            for *_, line in instance.addresses + instance.more:
+                self.report_address_options(line)
+        for kind in ROUTE_KEYWORDS:
+            self.convert_routes(one, kind, made)
         return made
+
+    def report_node_differences(self, entries):
+        """Takes {value: line} for each node. Only the first node's values are imported."""
+        for own in entries:
+            for value, line in own.items():
+                line.used = True
+                if value not in entries[0]:
+                    text = (
+                        'the first node lacks this entry, so Holdfast does not add it on any node'
+                    )
+                    self.add_report_entry(line, text, True)
+                elif not all(value in other for other in entries):
+                    text = 'only some nodes have this entry, but Holdfast adds it on any owner'
+                    self.add_report_entry(line, text, False)
+
+    def report_address_options(self, line):
+        words = iter(line.words[1:])
+        for word in words:
+            option = word if word in ADDRESS_FLAGS else f'{word} {next(words, "")}'.strip()
+            if word != 'dev' and option != 'scope global':
+                self.add_report_entry(line, f'the address is added without "{option}"', True)
+
+    def convert_routes(self, one, kind, fips):
+        entries = []
+        for instance in one.values():
+            entries.append({})
+            for block in instance.line.all(f'virtual_{kind}'):
+                block.used, block.unread = True, block.words[1:]
+                entries[-1].update({tuple(line.words): line for line in block.block or []})
+        self.report_node_differences(entries)
+        for line in entries[0].values():
+            text, dropped = convert_route_or_rule(line.words, kind)
+            six = ':' in ' '.join(line.words) or bool({'inet6', 'default6'} & set(line.words))
+            fip = next((fip for fip in fips if (':' in fip['address']) == six), None)
+            if not text or not fip:
+                self.add_report_entry(
+                    line,
+                    'the group starts without this entry, because its syntax or address family is '
+                    'not supported. See ROUTES OF FLOATING IPS in holdfast.conf(5)',
+                    True,
+                )
+                continue
+            fip[kind] = fip.get(kind, []) + [text]
+            if dropped:
+                self.add_report_entry(
+                    line,
+                    f'imported without "{" ".join(dropped)}": Holdfast uses protocol 72 and the '
+                    'default scope, and restores the entry if it is deleted',
+                    False,
+                )
 
     # ---- checks and notify programs ----
 
-    def convert_tracked_checks(self, group, one, sync, healthy):
-        """Converts checks to monitors that run on the nodes whose instance tracks them."""
-        weighted = not sync or any(
-            block.all('sync_group_tracking_weight')
-            for root in self.roots
-            for block in root.all('vrrp_sync_group')
-            if block.words == sync.words
-        )
+    def convert_tracked_checks(self, group, one, decisive):
+        """Converts checks to monitors that run on the nodes whose instance tracks them.
+
+        `decisive` tells whether the weights can change the election.
+        """
         found = {}
         for i, instance in one.items():
-            own = [
-                block
-                for block in self.roots[i].all('vrrp_sync_group')
-                if sync and block.words == sync.words
-            ]
-            for block in [
-                block
-                for owner in [instance.line, *own]
-                for key in TRACK_KEYWORDS
-                for block in owner.all(key)
-            ]:
-                block.used = True
-                for line in block.block or []:
-                    line.used = True
-                    made, definition, weight = self.resolve_tracked_check(i, line, block.key)
-                    if made:
-                        key = block.key, line.key, repr(sorted(made.items())), weight != 0
-                        found.setdefault(key, (line, made, weight, definition, instance, []))[
-                            5
-                        ].append(i)
-        for (kind, name, _, _), (line, made, weight, definition, instance, nodes) in found.items():
-            if weight and instance.priority == 255:
+            for check in instance.checks:
+                placement = check.weight == 0 or ('prefer' if check.weight and decisive else False)
+                key = check.name, repr(check.settings), placement
+                found.setdefault(key, (check, []))[1].append(i)
+        for (_, _, placement), (check, nodes) in found.items():
+            script = 'command' in check.settings
+            if script:
+                self.warn_about_check_script(check.definition.first('script'), nodes)
+            if check.weight is None:
                 self.add_report_entry(
-                    line, 'it has no effect, because the priority of the instance is 255', True
-                )
-            elif (
-                weight
-                and len(healthy) > 1
-                and not any(
-                    healthy[i] >= healthy[k] > healthy[i] - abs(weight)
-                    for i in nodes
-                    for k in healthy
-                    if k != i
-                )
-            ):
-                self.add_report_entry(
-                    line,
-                    f'it has no effect: with its weight of {weight} the order of the nodes stays '
-                    'the same',
+                    check.line,
+                    'keepalived ignores weighted checks at priority 255, and in a sync group '
+                    'without sync_group_tracking_weight. Holdfast does not run this check',
                     True,
                 )
-            elif weight and not weighted:
-                self.add_report_entry(
-                    line, 'it has no effect, because a weight does not count in a sync group', True
-                )
-            else:
+                continue
+            if not placement:
+                text = 'even the sum of all weights is too small to move the addresses'
+                if script:
+                    text += '. The script still runs; a failure is reported and can delay failback'
+                self.add_report_entry(check.line, text, not script)
+            if placement or script:  # a script can have side effects, such as restarting a service
                 self.add_check_monitor(
-                    group,
-                    name if kind != 'track_interface' else f'link-{name}',
-                    made,
-                    weight,
-                    nodes,
-                    line,
+                    group, check.name, check.settings, placement, nodes, check.line
                 )
-                if made.get('command'):
-                    self.warn_about_check_script(definition.first('script'))
 
-    def add_check_monitor(self, group, name, made, weight, nodes, line):
+    def add_check_monitor(self, group, name, made, placement, nodes, line):
         own = [self.nodes[i] for i in sorted(set(nodes))]
-        key = made, group['name'], own, bool(weight)
+        key = made, group['name'], own, placement
         if key in self.put:  # all instances of a sync group share its checks
             return
         self.put.append(key)
@@ -585,49 +690,53 @@ class Keepalived:
             if new not in taken
         )
         monitor = Settings(name=name, type=made.pop('type'), at=line, **made)
-        if len(set(nodes)) < len(group['nodes']):
+        if len(set(nodes)) < len(group['nodes'] if placement else self.nodes):
             monitor['nodes'] = own
-        monitor.update(target=group['name'], controls_placement='prefer' if weight else True)
+        if placement:
+            monitor.update(target=group['name'], controls_placement=placement)
         self.monitors.append(monitor)
 
     def resolve_tracked_check(self, i, line, kind):
-        """Returns (monitor settings, the block that defines the check, its weight)."""
-        definition = None
+        """Returns (monitor settings or None, the block that defines the check, its weight)."""
+        definition, options, line.used = None, line.words[1:], True
         if kind == 'track_interface':
-            made = Settings(type='link', interface=line.key)
+            made = Settings(type='link', interface=line.key, interval='500ms', timeout='1s')
         else:
-            tag = 'vrrp_script' if kind == 'track_script' else 'vrrp_track_process'
-            definition = next(
-                (one for one in self.roots[i].all(tag) if one.words[1:2] == [line.key]), None
-            )
-            if not definition:
-                self.add_report_entry(line, f'there is no {tag} "{line.key[:60]}"', True)
+            root, script = self.roots[i], kind == 'track_script'
+            tag = 'vrrp_script' if script else 'vrrp_track_process'
+            definition = next((one for one in root.all(tag) if one.words[1:2] == [line.key]), None)
+            if not definition or root.block.index(definition) > root.block.index(
+                line.parent.parent
+            ):
+                self.add_report_entry(
+                    line,
+                    f'{tag} "{line.key[:60]}" is not defined before this line, so keepalived '
+                    'ignores the check, and so does Holdfast',
+                    True,
+                )
                 return None, None, 0
             definition.used = True
             made = (
-                self.convert_vrrp_script(definition)
-                if kind == 'track_script'
+                self.convert_vrrp_script(i, definition)
+                if script
                 else self.convert_track_process(definition)
             )
-        words = dict(zip(line.words[1:], line.words[2:]))
-        if 'reverse' in line.words:
+            default = definition.first('weight')
+            if default and 'weight' not in options:
+                options = default.words + options
+            elif default:
+                options = options + default.words[2:]
+        if 'reverse' in options and 'noreverse' not in options:
             self.add_report_entry(
                 line,
-                'a check that must fail (reverse) is not supported. Use a program that does the '
-                'opposite',
+                'reversed checks are not supported, so this check no longer affects placement. Use '
+                'a script that inverts the result',
                 True,
             )
             return None, None, 0
-        return (
-            made,
-            definition,
-            parse_clamped_int(
-                words.get('weight', definition.value('weight') if definition else None),
-                -254,
-                254,
-                0,
-            ),
-        )
+        weight = dict(zip(options, options[1:])).get('weight')
+        line.unread = [w for w in options if w not in ('weight', weight, 'reverse', 'noreverse')]
+        return made, definition, parse_clamped_int(weight, -254, 254, 0)
 
     def convert_check_timing(self, definition, made):
         interval = definition.value('interval', '1')
@@ -648,7 +757,7 @@ class Keepalived:
             made['rise'] = rise
         return made
 
-    def convert_vrrp_script(self, definition):
+    def convert_vrrp_script(self, i, definition):
         line = definition.first('script')
         text = line.rest() if line else ''
         if not is_valid_config_text(text) or not text.strip():
@@ -660,12 +769,36 @@ class Keepalived:
         if not words[0].startswith('/'):
             words = ['/usr/bin/env', *words]
         made = Settings(type='script', command=words)
-        user = definition.value('user')
-        if user and user != 'root':
+        own = definition.first('user')
+        user, *group = (own.words[1:3] if own else []) or self.script_account(i)
+        if user != 'root':
             made['user'] = user
+        if group not in ([], [user]):
+            text = f'the check runs with the groups of user {user}, not with group {group[0]}'
+            self.add_report_entry(own or line, text, False)
+        if len(line.words) > 2:
+            text = 'Holdfast passes the unquoted arguments, which keepalived may have ignored'
+            self.add_report_entry(line, text, False)
         return self.convert_check_timing(definition, made)
 
-    def warn_about_check_script(self, line):
+    def inspect_script(self, i, line, has_user):
+        """Warns about a script that controls keepalived, and returns further advice as text."""
+        found = controls_keepalived(line.rest(), os.path.dirname(self.files[i]))
+        if found:
+            self.add_report_entry(
+                line,
+                f'on {self.nodes[i]}, this script refers to keepalived. Stopping keepalived no '
+                'longer moves the addresses: use a check that exits with a non-zero status and has '
+                'controls_placement = true',
+                False,
+            )
+        advice = '. Make sure that it does not start or stop keepalived' if found is None else ''
+        if not (has_user or self.here or self.global_setting(i, 'script_user')):
+            advice += f'. It runs as root, even if the user {CHECK_USER} exists'
+        return advice
+
+    def warn_about_check_script(self, line, nodes):
+        advice = [self.inspect_script(i, line, line.parent.all('user')) for i in nodes]
         text = line.rest()
         said = 'run this check on each node before the cutover, because a failure moves the group'
         if re.match(r'/(bin|sbin|lib)/', text):
@@ -675,7 +808,7 @@ class Keepalived:
             )
         elif 'pidof' in text:
             said += '. pidof always fails under keepalived 2.2, but works under Holdfast'
-        self.add_report_entry(line, said, False)
+        self.add_report_entry(line, said + advice[0], False)
 
     def convert_track_process(self, definition):
         line = definition.first('process')
@@ -696,83 +829,79 @@ class Keepalived:
             made['minimum'] = parse_clamped_int(definition.value('quorum'), 1, 100000, 1)
         return made
 
-    def convert_notify_scripts(self, sync, best, members):
-        """Combines the notify scripts of all roles into one command."""
-        cases, lines = {}, []
-        name = 'GROUP' if sync else 'INSTANCE'
-        for block in sync + [one[next(iter(one))].line for one in members]:
-            for key, role in (
-                ('notify_master', MASTER),
-                ('notify_backup', BACKUP),
-                ('notify_fault', FAULT),
-            ):
-                line = block.first(key)
-                if line and is_valid_config_text(line.rest()):
-                    cases.setdefault(role, []).append(notify_command_text(line))
-                    lines.append(line)
-            line = block.first('notify')
-            if line and is_valid_config_text(line.rest()):
-                lines.append(line)
-                what = re.sub(
-                    r'[^A-Za-z0-9_.-]', '_', block.words[1] if len(block.words) > 1 else ''
-                )
-                for role, word in ((MASTER, 'MASTER'), (BACKUP, 'BACKUP'), (FAULT, 'FAULT')):
-                    cases.setdefault(role, []).append(
-                        f'{notify_command_text(line)} {name} {what} {word} {best.priority}'
-                    )
-        if not cases:
+    def convert_notify_scripts(self, nodes, members):
+        """Combines the notify scripts of all nodes and roles into one command."""
+        priorities, cases, reported = {}, {}, {}
+        for i in nodes:
+            instances = [one[i] for one in members if i in one]
+            blocks = [one.line for one in instances] + self.sync_blocks(i, instances[0])
+            lines = [
+                (number, line)
+                for number, block in enumerate(blocks)
+                for key in NOTIFY_KEYWORDS
+                for line in block.all(key)[:1]  # keepalived ignores a second script
+                if line.rest().strip() and is_valid_config_text(line.rest())
+            ]
+            cases[self.nodes[i]] = format_role_cases(lines, self.script_account(i))
+            priorities[self.nodes[i]] = ' '.join(
+                f'p{number}={one.priority}'
+                for number, one in enumerate(instances)
+                if one.line.all('notify')
+            )
+            for _, line in lines:
+                line.used, line.unread = True, line.words[4:]
+                advice = self.inspect_script(i, line, line.words[2:])
+                reported.setdefault(line_identity(line), (line, advice))
+        if not reported:
             return None
-        for line in lines:
+        text = '; '.join(filter(None, map(select_by_node, (priorities, cases))))
+        for line, advice in reported.values():
+            if line.key == 'notify':
+                advice += '. It is not called with STOP, and its priority argument excludes weights'
+            if re.match(r'/(bin|sbin|lib)/', line.rest()):
+                advice += '. keepalived 2.3 and later ignore it, because of a symbolic link'
+            if '$HOLDFAST_NODE' in text:
+                advice += '. If you rename a node, also rename it in "notify"'
             self.add_report_entry(
                 line,
-                'imported as notify of the group, which runs on every node. Nothing waits for it. '
-                'If it starts a service, '
-                'make that a resource of the group instead',
+                'imported into the notify program of the group. Failovers do not wait for this '
+                f'script, so make any service that it starts a resource instead{advice}',
                 False,
             )
-        text = ' '.join(f'{role}) {"; ".join(commands)} ;;' for role, commands in cases.items())
-        return ['/bin/sh', '-c', f'case $HOLDFAST_TO in {text} esac']
+        return ['/bin/sh', '-c', text]
 
     # ---- unused settings ----
 
     def report_unused_settings(self):
-        stack = [line for root in self.roots for line in root.block][::-1]
-        said = {
-            line_identity(line) for root in self.roots for line in walk_lines(root) if line.used
-        }
+        """Reports every line and argument that the conversion has not consumed."""
+        stack, reported = [line for root in self.roots for line in root.block][::-1], set()
         while stack:
             line = stack.pop()
-            top = line
-            while top.parent and top.parent.words:
-                top = top.parent
-            if line.used and line.block is not None and line.key not in ('unicast_peer',):
-                stack += line.block[::-1]
-            elif not line.used and line.key == 'global_defs':
-                line.used = True
+            if line.key in IGNORED_KEYWORDS.get(line.parent.key, ()) and not line.unread:
+                continue
+            text = None
+            if line.used or line.key == 'global_defs':
                 stack += (line.block or [])[::-1]
-            elif not line.used and line.key not in IGNORED_KEYWORDS.get(top.key, ()):
-                around = line
-                while around.parent and around.parent.words and around.key not in REASONS:
-                    around = around.parent
-                what = line_identity(line)
-                if what not in said:  # report identical lines of several nodes only once
-                    self.add_report_entry(
-                        line,
-                        REASONS.get(
-                            around.key,
-                            'Holdfast has no equivalent, so this setting no longer applies',
-                        ),
-                        True,
-                    )
-                said.add(what)
+                if line.unread:
+                    text = f'the extra arguments "{" ".join(line.unread)[:60]}" are ignored'
+            else:
+                text = explain_unused_line(line)
+            # Identical lines of several nodes are reported only once.
+            if text and line_identity(line) not in reported:
+                reported.add(line_identity(line))
+                self.add_report_entry(line, text, True)
 
 
-def notify_command_text(line):
-    """Returns the command of a notify line. An optional second argument names the user to run it
-    as.
-    """
-    user = line.words[2] if len(line.words) > 2 else 'root'
-    return line.words[1] if user == 'root' else f'runuser -u {shlex.quote(user)} -- {line.words[1]}'
+def explain_unused_line(line):
+    if line.key in ('vrrp_instance', 'vrrp_sync_group', 'vrrp_script') and line.parent.words:
+        return 'this whole block is ignored, because it is inside another block. Check the braces'
+    if line.key in ('vrrp_script', 'vrrp_track_process'):
+        return 'no later instance tracks this check, so it does not run'
+    if line.key in NOTIFY_KEYWORDS:
+        return 'this script does not run, because the line is empty, repeated or misplaced'
+    while line.parent and line.key not in REASONS:
+        line = line.parent
+    return REASONS.get(line.key, REASONS['global_defs'])
 
 
 def walk_lines(root):
@@ -788,31 +917,30 @@ def line_identity(line):
     return (
         tuple(line.words),
         tuple(line.parent.words),
+        tuple(line.parent.parent.words) if line.parent.parent else (),
         tuple(tuple(one.words) for one in walk_lines(line)) if line.block else (),
     )
 
 
 def convert_route_or_rule(words, kind):
-    """Returns the route or rule in the syntax of holdfast.conf(5), or None if a keyword has no
-    equivalent.
+    """Returns the entry in the syntax of holdfast.conf(5), or None if it has no equivalent, and
+    the omitted words, which do not affect where packets go.
     """
-    words = [{'gw': 'via'}.get(word, word) for word in words if kind == 'rules' or word != 'to']
-    if kind == 'routes' and words[:1] == ['src'] and len(words) > 2:
-        words = words[2:] + words[:2]
-    known = {
-        'via',
-        'src',
-        'dev',
-        'table',
-        'metric',
-        'mtu',
-        'from',
-        'to',
-        'iif',
-        'fwmark',
-        'priority',
-        'suppress_prefixlength',
-        'onlink',
-    }
-    names = words[1::2] if kind == 'routes' else words[::2]
-    return ' '.join(words) if all(name in known for name in names) else None
+    head, options, flags, dropped, words = [], {}, [], [], iter(words)
+    for word in words:
+        word = ROUTE_ALIASES[kind].get(word, word)
+        if word in ROUTE_KEYWORDS[kind]:
+            options[word] = next(words, '')
+        elif word in ('protocol', 'proto', 'scope'):
+            dropped += [word, next(words, '')]
+        elif word == 'no_track':
+            dropped.append(word)
+        elif word == 'onlink':
+            flags.append(word)
+        elif word not in ('to', 'inet', 'inet6', 'unicast'):
+            head.append('default' if word == 'default6' else word)
+    if len(head) != (kind == 'routes'):
+        return None, []
+    # Unlike keepalived, Holdfast uses the floating IP if these options are omitted.
+    options.setdefault(*(('src', 'none') if kind == 'routes' else ('from', 'all')))
+    return ' '.join([*head, *map(' '.join, options.items()), *flags]), dropped

@@ -7,9 +7,11 @@ import glob
 import os
 import re
 
-from target import ImportRejected
+from target import NODES_MAX, ImportRejected
 
 KEEPALIVED_DIR = '/etc/keepalived/'
+# Keywords of the lines that stand for syntax errors which keepalived tolerates.
+MISSING_BRACE, EXTRA_BRACE = 'missing }', 'extra }'
 DEPTH_MAX, LINES_MAX, FILES_MAX, LINE_MAX, REPEATS_MAX = 16, 100000, 64, 4096, 1024
 WORD = re.compile(
     r'''"((?:[^"\\]|\\.)*)"|'([^']*)'|([{}])(?=\s|$)|((?:[^\s"'{}]|[{}](?!\s|$))+|["'])'''
@@ -18,14 +20,14 @@ WORD = re.compile(
 
 class Line:
     """A keyword with its arguments and, for a block, its child lines. `used` means imported or
-    reported.
+    reported. `unread` holds the arguments that the converter has skipped.
     """
 
-    __slots__ = ('words', 'file', 'number', 'block', 'used', 'parent')
+    __slots__ = ('words', 'file', 'number', 'block', 'used', 'unread', 'parent')
 
     def __init__(self, words, file, number, parent):
         self.words, self.file, self.number, self.parent = words, file, number, parent
-        self.block, self.used = None, False
+        self.block, self.used, self.unread = None, False, []
 
     @property
     def key(self):
@@ -48,6 +50,8 @@ class Line:
 
     def value(self, key, default=None):
         line = self.first(key)
+        if line:
+            line.unread = line.words[2:]
         return line.words[1] if line and len(line.words) > 1 else default
 
 
@@ -118,13 +122,9 @@ class Reader:
                 continue
             self.parse_line(file, begin, (pending + line).strip())
             pending = ''
-        if len(self.stack) > depth:
-            open_one = self.stack[-1]
-            raise ImportRejected(
-                open_one.number,
-                f'the block "{" ".join(open_one.words)[:60]}" is not closed: }} is missing',
-                file,
-            )
+        while len(self.stack) > depth:
+            unclosed = self.stack.pop()
+            self.root.block.append(Line([MISSING_BRACE], file, unclosed.number, self.root))
 
     def parse_line(self, file, number, text, depth=0):
         """Parses one logical line. `depth` counts the definitions and repetitions that produced
@@ -233,8 +233,9 @@ class Reader:
                 self.add_line(file, number, words)
                 words = []
                 if len(self.stack) == 1:
-                    raise ImportRejected(number, 'unmatched closing brace', file)
-                self.stack.pop()
+                    self.add_line(file, number, [EXTRA_BRACE])
+                else:
+                    self.stack.pop()
             else:
                 words.append(
                     plain if plain is not None else quoted if quoted is not None else single
@@ -257,16 +258,32 @@ class Reader:
         self.stack.append(line)
 
 
-def parse_keepalived_conf(file, data):
-    """Returns [(node name or None, root)], with one entry per node if the file has @node
-    conditions.
+def read_as_node(file, data, node):
+    reader = Reader(node)
+    reader.read(file, data.decode('utf-8-sig', 'replace'))
+    return reader
+
+
+def names_in_path(file):
+    """Returns the directory name and the base name, either of which may be the node's name."""
+    directory, base = os.path.split(os.path.abspath(file))
+    return os.path.basename(directory), os.path.splitext(base)[0]
+
+
+def parse_keepalived_files(files):
+    """Parses [(path, data)] and returns (path, node name or None, root) for each node.
+
+    Each file is one node. Names in @ conditions for which no file is left are further nodes.
     """
-    text = data.decode('utf-8-sig', 'replace')
-    reader = Reader()
-    reader.read(file, text)
-    found = []
-    for node in reader.nodes[:32]:
-        own = Reader(node)
-        own.read(file, text)
-        found.append((node, own.root))
-    return found or [(None, reader.root)]
+    conditions = [read_as_node(*file, None).nodes[: NODES_MAX + 1] for file in files]
+    free = {name: file for file, names in zip(files, conditions) for name in names}
+
+    def claim(names):
+        return next((name for name in names if free.pop(name, None)), None)
+
+    by_path = [claim(names_in_path(path)) for path, _ in files]
+    nodes = [(name or claim(names), file) for name, names, file in zip(by_path, conditions, files)]
+    nodes += free.items()
+    if len(nodes) == 1 and conditions[0]:
+        nodes.append((None, files[0]))  # the node that the only condition does not match
+    return [(file[0], name, read_as_node(*file, name).root) for name, file in nodes]

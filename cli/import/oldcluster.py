@@ -14,10 +14,19 @@ import time
 
 import here
 import listen
+from keepalived import walk_lines
 from owners import format_duration
 from target import Commented, sanitize_name
 
 TIMEOUT_S = 60
+ADDRESS_REPAIR_S = 10  # the time for Holdfast to restore an address that keepalived removed
+STOP_SCRIPT_KEYWORDS = (
+    'notify_stop',
+    'notify',
+    'shutdown_script',
+    'notify_fifo_script',
+    'vrrp_notify_fifo_script',
+)
 OCF_ROOT_DIR = '/usr/lib/ocf'
 VRRP, OUTGOING, ALL_PACKETS, ATTACH_FILTER = 112, 4, 3, 26
 
@@ -130,7 +139,8 @@ class Keepalived:
             groups,
             sanitize_name(here.local_host_name()),
         )
-        self.instances = source.instances[0]
+        own = source.nodes.index(self.here) if self.here in source.nodes else 0
+        self.instances, self.lines = source.instances[own], list(walk_lines(source.roots[own]))
         self.addresses = {
             address for one in self.instances for address, *_ in one.addresses + one.more
         }
@@ -227,6 +237,7 @@ class Keepalived:
                 f'{format_duration(self.takeover_seconds() + 0.05)})',
                 *(f'start keepalived on {node}' for node in self.others),
             ]
+        self.reject_virtual_interfaces()
         missing = (
             sorted(self.addresses - self.local_virtual_addresses())
             if self.runs_here and self.runs
@@ -249,7 +260,23 @@ class Keepalived:
             ),
             f'start the groups in Holdfast on {self.here} (no outage)',
             *([f'stop keepalived on {self.here} (outage: about 50 ms)'] if self.runs_here else []),
+            *(
+                f'warning: keepalived runs {line.rest()} ({line.key}) when it stops, which may '
+                'interrupt the service. Holdfast then runs the MASTER script on this node, but no '
+                'script on the other nodes'
+                for line in self.lines
+                if line.key in STOP_SCRIPT_KEYWORDS
+            ),
         ]
+
+    def reject_virtual_interfaces(self):
+        """Holdfast cannot adopt an address from an interface that keepalived has created."""
+        for line in self.lines if self.runs_here else []:
+            for word in {'use_vmac', 'use_vmac_addr', 'use_ipvlan'} & set(line.words):
+                raise CutoverAborted(
+                    f'{line.file}:{line.number}: {word} is not supported. Nothing was changed. '
+                    'Remove it on all nodes, restart keepalived, and run this command again'
+                )
 
     def wait_for_local_addresses(self, seconds):
         end = time.monotonic() + seconds
@@ -262,30 +289,53 @@ class Keepalived:
             raise CutoverAborted(f'script {script} failed on {node}. See the journal of that node')
 
     def cut_over(self, state):
-        stopped = []
+        was_enabled = self.run_systemctl('is-enabled') == 0
+        try:
+            self.transfer_addresses(state)
+        except CutoverAborted as error:
+            if not self.runs_here:
+                raise
+            try:
+                self.restore_keepalived(was_enabled)
+            except CutoverAborted as second:
+                raise CutoverAborted(
+                    f'{error}. The rollback also failed: {second}. Correct this, and then run: '
+                    'holdfast cutover --back'
+                ) from None
+            raise CutoverAborted(f'{error}. The cutover was rolled back to keepalived') from None
+        self.probe_keepalived_nodes()
+
+    def transfer_addresses(self, state):
         for node in self.runs:
             self.run_script_or_abort(node, 'keepalived-stop')
-            stopped.append(node)
         if self.runs_here and not self.wait_for_local_addresses(3 * self.takeover_seconds() + 5):
-            for node in stopped:
-                self.run_script_or_abort(node, 'keepalived-start')
-            raise CutoverAborted(
-                'keepalived does not bring all addresses to this node, so it was started on the '
-                'others again. Its log says why'
-            )
+            raise CutoverAborted(f'keepalived did not move all addresses to {self.here}')
         # Disable keepalived before Holdfast starts a group, so that a sudden reboot cannot start
         # both.
-        self.run_systemctl('disable')
+        if self.run_systemctl('disable') and self.runs_here:
+            raise CutoverAborted(f'cannot disable keepalived on {self.here}')
+        node = [self.here] if self.runs_here else []
         for name in sort_groups_by_dependency(self.groups):
             if state[name][0] in ('old', 'nobody'):
-                self.holdfast.run_group_command(
-                    'start', name, *[self.here] if self.runs_here else []
-                )
+                self.holdfast.run_group_command('start', name, *node)
+        self.holdfast.require_online(self.groups, *node)
         if self.run_systemctl('stop'):
-            raise CutoverAborted(
-                f'keepalived does not stop on {self.here}. To see why: systemctl status keepalived'
-            )
-        self.probe_keepalived_nodes()
+            raise CutoverAborted(f'cannot stop keepalived on {self.here}')
+        if self.runs_here and not self.wait_for_local_addresses(ADDRESS_REPAIR_S):
+            raise CutoverAborted(f'Holdfast did not restore all addresses on {self.here}')
+
+    def restore_keepalived(self, enable):
+        """Undoes a failed cutover. Other nodes restart only after the groups have stopped."""
+        if self.run_systemctl('start'):
+            raise CutoverAborted(f'cannot start keepalived on {self.here}')
+        known = self.holdfast.groups()
+        for name in reversed(sort_groups_by_dependency(self.groups)):
+            if known[name]['current'] or known[name]['wanted'] != 'offline':
+                self.holdfast.run_group_command('stop', name)
+        if enable:
+            self.run_systemctl('enable')
+        for node in self.runs:
+            self.run_script_or_abort(node, 'keepalived-start')
 
     def roll_back_cutover(self, state):
         adverts = VrrpAdvertSniffer()
@@ -361,7 +411,10 @@ class Pacemaker:
                     top.get('id') for top in tops if top.tag not in ('group', 'primitive')
                 }
                 self.starters[name] = [
-                    self.make_start_command(one) for top in tops for one in self.primitives(top)
+                    self.make_start_command(one)
+                    for top in tops
+                    for one in self.primitives(top)
+                    if not getattr(source.cib.of.get(one.get('id')), 'head', None)
                 ]
         for group in source.groups:
             name, ids = unwrap_value(group.made['name']), {
@@ -370,7 +423,7 @@ class Pacemaker:
             shared = next(
                 (other for other in self.ids if other != name and ids & set(self.ids[other])), None
             )
-            if shared and name not in groups:
+            if shared and name not in groups and not any(unit.head for unit in group.units):
                 raise CutoverAborted(
                     f'{shared} and {name} belong to the same Pacemaker resource. Name both '
                     'groups'

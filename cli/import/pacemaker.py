@@ -6,6 +6,7 @@ import re
 import corosync
 from agents import convert_parameters, parse_duration, find_fip_for_ipsrcaddr
 from cib import Cib
+from cibattributes import report_unhandled_attributes
 from tiebreakers import PlaceholderAddresses, has_movable_services, add_split_brain_protection
 from place import form_groups_from_units, resolve_group_ordering, total_node_score
 from rules import INFINITY, compile_name_pattern
@@ -232,9 +233,7 @@ class Pacemaker:
         for operation in self.cib.read_operations(device).values():
             operation.used = True
         meta = self.cib.read_resource_nvpairs(device, 'meta_attributes')
-        for pair in meta.values():
-            pair.used = True
-        if meta.peek('target-role', '').lower() == 'stopped':
+        if meta.take('target-role', '').lower() == 'stopped':
             self.cib.report_not_imported(device, 'the device is disabled (target-role)')
         elif agent in ('fence_sbd', 'external/sbd', 'fence_watchdog'):
             self.cib.report_not_imported(
@@ -307,6 +306,8 @@ class Pacemaker:
     def convert_fencing(self):
         """Returns (devices, {node: fencing levels})."""
         devices, targets = [], {}
+        for device in self.cib.devices[32:]:
+            self.cib.report_not_imported(device, 'at most 32 fence devices are supported')
         for device in self.cib.devices[:32]:
             made, its = self.convert_fence_device(device)
             if made:
@@ -395,7 +396,9 @@ class Pacemaker:
         name = first.id if first.node.tag == 'group' and not first.at else f'{first.id}-group'
         made = Settings(name=self.cib.names.get(name), at=first.node)
         units = next(units for units in self.place.set_of.values() if group.units[0] in units)
-        order, usable = self.place.chosen[id(units)]
+        order = [n for n in self.place.chosen[id(units)][0] if n in self.place.allowed[first]]
+        for text in self.place.describe_differences(units):
+            self.cib.report_to_check(first.node, text)
         made['nodes'] = [self.names.get(node) for node in order]
         preferred = max(order, key=lambda name: total_node_score(units, name))
         if total_node_score(units, preferred) > total_node_score(units, order[0]):
@@ -405,13 +408,10 @@ class Pacemaker:
                 f'constraints prefer {preferred}',
             )
         down = next((unit.down for unit in group.units if unit.down), None)
+        down = down or next((unit.stopped for unit in group.units if unit.stopped), None)
         if down:
             made['autostart'] = Commented(False, down)
             self.cib.report_to_check(first.node, f'the group has autostart = false: {down}')
-        elif any(unit.stopped for unit in group.units):
-            made['autostart'] = Commented(
-                False, next(unit.stopped for unit in group.units if unit.stopped)
-            )
         # the promotion score keeps a promoted resource in place
         if self.place.would_fail_back(units) and not any(unit.roles for unit in units):
             made['failback'] = 'auto'
@@ -481,7 +481,8 @@ class Pacemaker:
     def add_placement_monitors(self, group, made):
         gates = [gate for unit in group.units for gate in unit.gates]
         for i, gate in enumerate(gates):
-            if gate in gates[:i]:
+            nodes = [self.names.get(node) for node in gate.get('nodes', [])]
+            if gate in gates[:i] or not set(nodes) <= set(made['nodes']):
                 continue
             name = self.monitor_names.get(f'{gate["type"]}-{made["name"]}' + (f'-{i}' if i else ''))
             monitor = Settings(name=name, type=gate['type'], at=group.units[0].node)
@@ -495,6 +496,8 @@ class Pacemaker:
                 retries=1,
                 controls_placement=gate['gate'],
             )
+            if nodes:
+                monitor['nodes'] = nodes
             self.monitors.append(monitor)
 
     def make_exclusions(self):
@@ -558,6 +561,10 @@ class Pacemaker:
             self.monitors,
         )
         self.report_unused_settings()
+        report_unhandled_attributes(cib)
+        for line, path in self.corosync.unread_settings():
+            text = 'Holdfast uses its own membership and quorum rules, without this setting'
+            cib.notes.add(self.corosync_file, line, path, text, True)
         return config
 
     def convert_cluster_properties(self, devices, levels, groups):
@@ -693,6 +700,7 @@ class Pacemaker:
                     'meta_attributes',
                     'tags',
                     'tag',
+                    'obj_ref',
                 )
                 or node.used
                 or (

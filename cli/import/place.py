@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Forms Holdfast groups from Pacemaker units, and derives their node order and start order."""
+import itertools
+
 from constraints import Clone, Unit, block_autostart
 from rules import INFINITY, add_scores
 from target import WAITS_MAX
 
 
 class Group:
-    """Colocated units that also agree on whether they start automatically."""
+    """Colocated units that also agree on their nodes and on whether they start automatically."""
 
     def __init__(self, units):
         self.units = units
@@ -46,6 +48,11 @@ def propagate_autostart_block(cib):
         ]
         needs += [(a, b) for a, b, mandatory, _ in cib.orders if mandatory]
         for first, then in needs:
+            if isinstance(then, Unit) and getattr(first, 'stopped', None) and not then.stopped:
+                then.stopped, again = (
+                    f'depends on {first.id}, which does not start automatically',
+                    True,
+                )
             if not first.down or isinstance(first, Unit) and first.harmless:
                 continue
             if not then.down:
@@ -153,12 +160,7 @@ class Placement:
     def __init__(self, cib, sets):
         self.cib, self.load, self.chosen = cib, dict.fromkeys(cib.nodes, 0), {}
         self.set_of = {id(unit): units for units in sets for unit in units}
-        self.opt_in = cib.properties.take('symmetric-cluster', 'true').lower() in (
-            'false',
-            'no',
-            'off',
-            '0',
-        )
+        self.allowed = self.find_allowed_nodes()
         self.finite = [
             (self.set_of[id(a)], self.set_of[id(b)], score)
             for a, b, score, _ in cib.together + cib.apart
@@ -171,13 +173,56 @@ class Placement:
         for units in sorted(sets, key=lambda units: -max(unit.priority for unit in units)):
             self.choose_node_order(units, set())
 
-    def eligible_nodes(self, units):
-        def allows(name):
-            return total_node_score(units, name) > -INFINITY and (
-                not self.opt_in or any(name in unit.scores for unit in units)
-            )
+    def find_allowed_nodes(self):
+        """Returns {unit: nodes}. A unit limits its colocated dependents, but not the reverse."""
+        cib = self.cib
+        allowed = {
+            unit: frozenset(name for name in cib.nodes if cib.is_allowed_on(unit, name))
+            for unit in cib.units
+        }
+        needs = [(a, b) for a, b, score, _ in cib.together if score == INFINITY]
+        needs += [
+            (then, first)
+            for first, then, mandatory, _ in cib.orders
+            if mandatory and first in self.set_of.get(id(then), [])
+        ]
+        while pending := [(a, b) for a, b in needs if allowed[a] - allowed[b]]:
+            for a, b in pending:
+                allowed[a] &= allowed[b]
+        return allowed
 
-        return [name for name in self.cib.nodes if allows(name)]
+    def eligible_nodes(self, units):
+        return [name for name in self.cib.nodes if any(name in self.allowed[u] for u in units)]
+
+    def location_score(self, units, name):
+        """Returns the combined preference. A node that bans a dependent is the last resort."""
+        placed = [unit for unit in units if self.allowed[unit]]
+        if all(name in self.allowed[unit] for unit in placed):
+            return total_node_score(placed, name)
+        own = total_node_score([unit for unit in placed if name in self.allowed[unit]], name)
+        return min(own, INFINITY // 4) - INFINITY // 2
+
+    def describe_differences(self, units):
+        """Yields the ways in which a fixed node order differs from Pacemaker's scores."""
+        order, _ = self.chosen[id(units)]
+        scores = [self.location_score(units, name) for name in order]
+        stickiness = sum(unit.stickiness for unit in units)
+        movable = scores[1:] if stickiness > 0 else scores
+        if len(set(movable)) < len(movable) and len(self.chosen) > 1:
+            yield (
+                'Pacemaker balances resources across nodes with equal scores. Holdfast always uses '
+                f'the order {", ".join(order)}'
+            )
+        if len({abs(a - b) > stickiness for a, b in itertools.combinations(scores, 2)}) > 1:
+            yield (
+                'with these scores and this stickiness, Pacemaker fails back between some nodes '
+                f'only. Holdfast {"always" if self.would_fail_back(units) else "never"} fails back'
+            )
+        if any(-INFINITY < score < 0 for unit in units for score in unit.scores.values()):
+            yield (
+                'a negative score is imported as a ban. In Pacemaker, stickiness or colocation can '
+                'outweigh it'
+            )
 
     def choose_node_order(self, units, above):
         if id(units) in self.chosen or id(units) in above:
@@ -203,7 +248,7 @@ class Placement:
             self.load[usable[0]] += sum(len(unit.resources) for unit in units)
 
     def effective_score(self, units, name):
-        total = total_node_score(units, name)
+        total = self.location_score(units, name)
         for unit in units:
             if name in unit.runs_on:
                 total = add_scores(total, unit.stickiness)
@@ -224,7 +269,7 @@ class Placement:
     def would_fail_back(self, units):
         """Returns whether Pacemaker would move these units back to a preferred node."""
         node_scores = sorted(
-            (total_node_score(units, name) for name in self.eligible_nodes(units)), reverse=True
+            (self.location_score(units, name) for name in self.eligible_nodes(units)), reverse=True
         )
         stickiness = 0
         for unit in units:
@@ -287,9 +332,40 @@ def resolve_group_ordering(cib, groups):
         else:
             ours.after.append(other)
             ours.optional = not mandatory
+            if mandatory:
+                cib.report_to_check(
+                    node,
+                    f'{then.id} waits for {first.id} to start, but keeps running when {first.id} '
+                    'stops or moves. Pacemaker stops or restarts it',
+                )
             if len(other.before) < WAITS_MAX and node.get('symmetrical', 'true') != 'false':
                 other.before.append(ours)
     return within
+
+
+def report_colocation_differences(cib, place):
+    primaries = {}
+    for a, b, score, node in cib.together:
+        if score != INFINITY:
+            continue
+        if place.allowed[a] and place.allowed[a] != place.allowed[b]:
+            cib.report_to_check(
+                node,
+                f'{a.id} is allowed on fewer nodes than {b.id}, so it forms a separate group. '
+                f'{b.id} prefers these nodes regardless of scores, and runs alone elsewhere',
+            )
+        if primaries.setdefault(a, b) is not b:
+            cib.report_to_check(
+                node,
+                f'{b.id} and {primaries[a].id} now move together, because {a.id} needs both. '
+                'Pacemaker can place them on different nodes',
+            )
+    for a, b, _, node in cib.apart:
+        cib.report_to_check(
+            node,
+            f'Holdfast never displaces a running group. Pacemaker can move or stop {a.id} to make '
+            f'room for {b.id}',
+        )
 
 
 def form_groups_from_units(cib):
@@ -301,17 +377,18 @@ def form_groups_from_units(cib):
     sets = connected_components(cib.units, mandatory_pairs)
     place = Placement(cib, sets)
     groups = []
-    for units in sets:
-        if not place.eligible_nodes(units):
-            for unit in units:
-                cib.report_not_imported(unit.node, 'no node is allowed to run this resource')
-                unit.down, unit.resources = 'no node is allowed to run this resource', []
+    report_colocation_differences(cib, place)
+    for unit in cib.units:
+        if not place.allowed[unit]:
+            unit.down, unit.resources = 'no node is allowed to run this resource', []
+            cib.report_not_imported(unit.node, unit.down)
     propagate_autostart_block(cib)
     for units in sets:
         parts = {}
         for unit in units:
             if unit.resources:
-                parts.setdefault((bool(unit.down), bool(unit.stopped)), []).append(unit)
+                key = bool(unit.down), bool(unit.stopped), bool(unit.head), place.allowed[unit]
+                parts.setdefault(key, []).append(unit)
         groups += [Group(part) for part in parts.values()]
     kept = {id(unit) for group in groups for unit in group.units}
     for name in ('together', 'apart', 'orders'):

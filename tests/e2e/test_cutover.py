@@ -12,6 +12,7 @@ import signal
 import sys
 import threading
 import time
+from pathlib import Path
 
 import pytest
 
@@ -128,8 +129,9 @@ class Old(NetworkManagerCluster):
 
     PRIORITIES = {'n1': '200', 'n2': '100'}
 
-    def __init__(self):
+    def __init__(self, settings=''):
         super().__init__()
+        self.settings = settings  # further lines for the VRRP instance
         self.names, self.unit, self.ended = ['n1', 'n2'], {}, False
         self.kill_when = None  # while this condition holds, systemctl does not return
 
@@ -151,7 +153,8 @@ class Old(NetworkManagerCluster):
                 f.write(SYSTEMCTL.replace('HERE', self.unit_directory(node)))
             os.chmod(f'{self.unit_directory(node)}/usr/bin/systemctl', 0o755)
             text = (
-                VRRP.replace('NODE', node)
+                VRRP.replace(' priority', f'{self.settings} priority')
+                .replace('NODE', node)
                 .replace('PRIORITY', self.PRIORITIES[node])
                 .replace('ADDRESS', VIP)
             )
@@ -569,6 +572,43 @@ def test_cutover_from_keepalived(use_cluster):
         'without service: beside keepalived {:.0f} ms, to Holdfast {:.0f} ms, '
         'back {:.0f} ms'.format(*outages)
     )
+
+
+@pytest.mark.serial
+def test_cutover_is_a_transaction(use_cluster, tmp_path):
+    """A refused or failed cutover leaves keepalived in charge, and notify scripts run in order."""
+    require_dependency('daemons')
+    script = tmp_path / 'role'
+    script.write_text(f'#!/bin/sh\necho "${{HOLDFAST_NODE:+holdfast-}}$2" >>{tmp_path}/$1\n')
+    script.chmod(0o755)
+    roles = 'master', 'backup', 'fault', 'stop'
+    c = use_cluster(Old(''.join(f' notify_{r} "{script} NODE {r}" root\n' for r in roles)))
+    c.set_up()
+    c.install_holdfast()
+
+    def calls(node):
+        return (tmp_path / node).read_text().split()
+
+    def expect_failure(file, old, new, message):
+        path = Path(c.unit_directory('n1'), file)
+        original = path.read_text()
+        path.write_text(original.replace(old, new))
+        assert c.begin('n1', 'cutover', '--yes').wait(180) == 1
+        path.write_text(original)
+        assert message in Path(c.dir, 'n1.changeover').read_text()
+        assert c.active() == c.names and not c.group('n1', 'web')['current']
+        c.wait('one owner', lambda: [n for n in c.names if VIP in c.addresses(n)] == ['n1'])
+
+    expect_failure(
+        'etc/keepalived.conf', ' priority', ' use_vmac\n priority', 'Nothing was changed'
+    )
+    assert set(calls('n1') + calls('n2')) <= {'master', 'backup', 'fault'}
+    expect_failure('usr/bin/systemctl', 'stop) order=stop', 'stop) exit 1', 'was rolled back')
+    assert all(Path(c.unit_directory(node), 'enabled').exists() for node in c.names)
+    assert not any(call.startswith('holdfast') for call in calls('n1'))
+    c.change()
+    c.wait('the MASTER script', lambda: calls('n1')[-1] == 'holdfast-master')
+    assert 'stop' in calls('n1') and VIP in c.addresses('n1')
 
 
 @pytest.mark.serial

@@ -485,11 +485,8 @@ def vrrp(node, priority=100, more='', addresses='10.0.0.9/24', head='', script='
 TRACKED = 'track_script {{\n check {}\n}}'.format
 SYNCED = (
     'a.conf',
-    vrrp(
-        'a',
-        head='vrrp_sync_group s {\n group {\n web\n two\n }\n track_script {\n check\n }\n}\n',
-        script='/x',
-    )[1]
+    vrrp('a', script='/x')[1]
+    + b'\nvrrp_sync_group s {\n group {\n web\n two\n }\n track_script {\n check\n }\n}'
     + b'\nvrrp_instance two {\n virtual_router_id 6\n virtual_ipaddress {\n 10.0.1.9/24\n }\n}',
 )
 TEMPLATE = b' \\\n'.join(
