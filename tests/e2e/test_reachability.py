@@ -97,7 +97,7 @@ def test_pair_port_forwards_nothing(use_cluster):
         wait_reason(c, node, 'the arbiter answers n1 but not n2')
     refused = c.cli('n1', 'may', 'reboot', 'n1', '--take', check=False)
     check(refused.returncode == 1 and 'group web' in refused.stdout, f'may reboot: {refused}')
-    for way in ('move', 'server'):
+    for way in ('move', 'node'):
         drill = c.cli('n2', 'drill', 'web', '--by', way, '--force', '--yes', check=False)
         check(drill.returncode == 1 and 'The drill failed' in drill.stdout, f'drill: {drill}')
     for fault in ('--down', '--leave'):
