@@ -2,6 +2,7 @@
 /* `holdfast restore`: rebuilds one node from a backup. All checks precede the first write. */
 #include "cli/archive/archive.h"
 
+#include "include/ipc/ocf.h"
 #include "include/store.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
@@ -35,6 +36,7 @@ struct restore {
 	json_t *plan;	   /* maps each resolved path that must be written to its manifest entry */
 	json_t *forbidden; /* set of directories (as object keys) that need --allow */
 	const char *replaced; /* an existing file that needs --force, or NULL */
+	json_t *leftovers;    /* its keys are the files of clones in the run directory */
 };
 
 /* ---- reading the backup ---- */
@@ -223,6 +225,24 @@ static void plan_file(struct restore *r, const char *name, const json_t *entry, 
 	(void)json_object_set_new_nocheck(r->plan, path, check_alloc(json_deep_copy(entry)));
 }
 
+/* A node that has not rebooted still has attributes that could override the restored ones. */
+static void plan_clone_leftovers(struct restore *r, const char *resource)
+{
+	static const char *const suffixes[] = {"reboot", "unsaved", "memory"};
+	const char *run = r->config->run_directory;
+
+	for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+		const char *path = archive_format("%s/ocf-%s.%s", run, resource, suffixes[i]);
+
+		if (access(path, F_OK) < 0)
+			continue;
+		if (strcmp(run, "/run/holdfast") != 0 &&
+		    !destination_is_allowed(destination_resolve(run)))
+			(void)json_object_set_new_nocheck(r->forbidden, run, json_true());
+		(void)json_object_set_new_nocheck(r->leftovers, path, json_true());
+	}
+}
+
 static void plan_restore(struct restore *r)
 {
 	const char *state_file;
@@ -230,6 +250,10 @@ static void plan_restore(struct restore *r)
 
 	r->plan = archive_keep(json_object());
 	r->forbidden = archive_keep(json_object());
+	r->leftovers = archive_keep(json_object());
+	for (uint16_t i = 0; i < r->config->n_resources; i++)
+		if (r->config->resources[i].replication != REPLICATION_NONE)
+			plan_clone_leftovers(r, r->config->resources[i].name);
 	r->state_directory = destination_resolve(r->config->state_directory);
 	destination_check_directory(r->state_directory);
 	if (!destination_is_allowed(r->state_directory))
@@ -307,6 +331,27 @@ static void mark_replicas_unverified(const struct config *config, struct durable
 	}
 }
 
+/* Without the mark, a promotable clone would pass for a new one, which any node may serve (BK8). */
+static void mark_clones_unverified(const struct restore *r)
+{
+	const json_t *values = archive_keep(json_string(OCF_RESTORED_VALUES));
+	const json_t *owner = archive_keep(
+		json_pack("{s:i, s:s, s:s}", "mode", 0600, "user", "root", "group", "root"));
+	const char *path;
+	json_t *unused;
+
+	json_object_foreach (r->leftovers, path, unused)
+		destination_move_aside(path);
+	for (uint16_t i = 0; i < r->config->n_resources; i++) {
+		const struct resource_config *resource = &r->config->resources[i];
+
+		if (resource->replication == REPLICATION_NONE)
+			continue;
+		path = archive_format("%s/ocf-%s.forever", r->state_directory, resource->name);
+		destination_write_file(path, values, owner);
+	}
+}
+
 static void write_node(const struct restore *r)
 {
 	/*
@@ -331,6 +376,7 @@ static void write_node(const struct restore *r)
 			     error);
 	for (size_t i = 0; i < sizeof outdated / sizeof *outdated; i++)
 		destination_move_aside(archive_format("%s/%s", r->state_directory, outdated[i]));
+	mark_clones_unverified(r);
 	json_object_foreach (r->plan, path, entry) {
 		destination_write_file(path, get_content(r, entry), entry);
 	}
@@ -361,6 +407,11 @@ static void print_next_steps(const struct restore *r)
 	if (r->config->n_databases)
 		archive_print("Databases stay offline until you choose a primary. See: holdfast "
 			      "postgres promote --help");
+	for (uint16_t i = 0; i < r->config->n_resources; i++)
+		if (r->config->resources[i].replication != REPLICATION_NONE)
+			archive_print("To choose a primary, run on the node with the newest data: "
+				      "holdfast-ocf promote %s --accept-data-loss",
+				      r->config->resources[i].name);
 }
 
 int archive_restore_main(int, char **argv)

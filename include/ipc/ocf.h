@@ -33,6 +33,12 @@
 /* Prefix of the line on standard error that gives the reason for a failure. */
 #define OCF_REASON "ocf-exit-reason:"
 
+/* A permanent attribute of the whole cluster: no primary has been chosen since a restore (BK8). */
+#define OCF_ATTR_RESTORED "@restored"
+/* The permanent attributes of a restored node. With epoch 0, every real write supersedes them. */
+#define OCF_RESTORED_VALUES \
+	"{\"era\":0,\"values\":{\"forever//" OCF_ATTR_RESTORED "\":[0,0,\"1\"]}}"
+
 /*
  * The maximum size of one resource's attributes, in bytes. The limit ensures that they fit into one
  * RPC after quoting.

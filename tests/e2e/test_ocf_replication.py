@@ -17,6 +17,7 @@ import time
 import pytest
 
 from lib import VIP, Cluster, check, report, sh
+from test_backup import back_up, lose_all_nodes, rebuild
 from test_ocf_promotable import DatabaseMixin, Mariadb, RedisCluster, write_text
 
 pytestmark = pytest.mark.root
@@ -390,6 +391,15 @@ class CustomAgent(DatabaseMixin, Cluster):
         provider = f'mount --bind {self.dir}/provider /usr/lib/ocf/resource.d/heartbeat;'
         return provider + super().own_mounts(node)
 
+    def prepare_with_check(self):
+        self.prepare(f'replication_check = [ "{shutil.which("cat")}", "{self.here}/position" ];')
+        for node in HOSTS:
+            self.set_output(node, 'position=log:5 link=up')
+
+    def set_output(self, node, text):
+        write_text(f'{self.home(node)}/new', text)
+        os.rename(f'{self.home(node)}/new', f'{self.home(node)}/position')
+
     def start_pair(self):
         self.up()
         primary = self.serving(WITNESS)
@@ -426,20 +436,57 @@ def test_restart_is_refused_while_a_replica_is_in_maintenance(use_cluster):
 
 def test_custom_replication_check(use_cluster):
     c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
-    c.prepare(f'replication_check = [ "{shutil.which("cat")}", "{c.here}/position" ];')
-
-    def set_output(node, text):
-        write_text(f'{c.home(node)}/new', text)
-        os.rename(f'{c.home(node)}/new', f'{c.home(node)}/position')
-
-    set_output('n1', 'position=log:5 link=up')
-    set_output('n2', 'position=log:7 link=up')
+    c.prepare_with_check()
+    c.set_output('n1', 'position=log:5 link=up')
+    c.set_output('n2', 'position=log:7 link=up')
     check(c.start_pair() == ('n2', 'n1'), 'the newer replica must be promoted')
     c.says(WITNESS, 'the replica lags behind node n2')
-    set_output('n1', 'all is well')
+    c.set_output('n1', 'all is well')
     c.says(WITNESS, 'printed no valid position')
-    set_output('n1', 'position=log:7 link=up')
+    c.set_output('n1', 'position=log:7 link=up')
     c.until('n1 to be in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'])
     # The replication position of the running primary moves backwards.
-    set_output('n2', 'position=log:6 link=up')
+    c.set_output('n2', 'position=log:6 link=up')
+    c.serving(WITNESS, ['n1'])
+
+
+def test_failing_check_in_maintenance_prevents_failover(use_cluster):
+    """The replica contains the last record, but the primary may be far ahead of it (G83)."""
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
+    c.prepare_with_check()
+    primary, standby = c.start_pair()
+    c.cli(WITNESS, 'maintenance', 'on', '--node', primary, '--wait')
+    for output in ('position=log:4', 'access denied'):
+        c.set_output(primary, 'position=log:5')
+        c.until('a standby in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'])
+        c.set_output(primary, output)
+        c.until('no standby in sync', lambda: not c.group(WITNESS, 'app')['standbys_in_sync'])
+    assert c.values(WITNESS)['forever//@acknowledged'] == f'{primary} outdated position=log:5'
+    c.lose(primary)
+    c.says(WITNESS, f'may lack writes that node {primary} acknowledged')
+    assert not c.has_address(standby)
+    c.set_output(primary, 'position=log:9')
+    c.cli(WITNESS, 'maintenance', 'off', '--node', primary)
+    c.boot(primary)
+    c.serving(WITNESS, [primary])
+
+
+@pytest.mark.parametrize('checked', [True, False])
+def test_restored_clone_waits_for_choice_of_primary(use_cluster, checked):
+    """Nothing is promoted after a restore (BK8), and failovers work again after the choice."""
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
+    if checked:
+        c.prepare_with_check()
+    else:
+        c.prepare('')
+    c.start_pair()
+    back_up(c)
+    lose_all_nodes(c)
+    rebuild(c)
+    c.says(WITNESS, 'unverified after a restore')
+    assert not c.address_owners()
+    c.tool('n2', 'promote', 'db', '--accept-data-loss')
+    assert c.serving(WITNESS) == 'n2'
+    c.wait_eligible_standby('n1')
+    c.lose('n2')
     c.serving(WITNESS, ['n1'])

@@ -43,7 +43,7 @@ enum attr_lifetime { LIFETIME_REBOOT, LIFETIME_FOREVER };
  * attributes above, it is transient.
  */
 #define ATTR_FOLLOWS "@follows"
-/* The position record, which belongs to the whole cluster: "NODE running|final POSITION" (G83). */
+/* The position record of the whole cluster: "NODE running|outdated|final POSITION" (G83). */
 #define ATTR_RECORD "@acknowledged"
 /* Transient: the position of the instance, while no node is promoted (G85). */
 #define ATTR_POSITION "@position"

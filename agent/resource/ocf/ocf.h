@@ -134,6 +134,8 @@ int ocf_record_followed_node(struct ocf *o, const char *node);
 bool replication_read_position(struct ocf *o);
 /* Callbacks that write o->position into the position record (G83, G86). */
 change_fn replication_record_promotion, replication_record_position, replication_record_demotion;
+/* Callback that keeps the recorded position, but lets no replica qualify by it (G83). */
+change_fn replication_mark_record_outdated;
 /*
  * Returns whether the primary's position is now behind the position that it recorded earlier. This
  * means that writes were lost, for example in a restart by systemd.

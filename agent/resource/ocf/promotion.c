@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/ocf/promotion.h"
 
+#include "include/ipc/ocf.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -128,8 +130,9 @@ bool ocf_attrs_still_current(const struct ocf_context *s)
 
 /* ---- positions (G83, G85) ---- */
 
-#define RECORD_RUNNING " running "
-#define RECORD_FINAL   " final "
+#define RECORD_RUNNING	" running "
+#define RECORD_FINAL	" final "
+#define RECORD_OUTDATED " outdated "
 
 bool ocf_get_position_record(const struct ocf_context *s, struct position_record *ret)
 {
@@ -142,6 +145,7 @@ bool ocf_get_position_record(const struct ocf_context *s, struct position_record
 	n = strcspn(text, " ");
 	(void)snprintf(ret->node, sizeof ret->node, "%.*s", (int)n, text);
 	ret->final = strncmp(text + n, RECORD_FINAL, strlen(RECORD_FINAL)) == 0;
+	ret->outdated = strncmp(text + n, RECORD_OUTDATED, strlen(RECORD_OUTDATED)) == 0;
 	(void)position_parse(text[n] ? strchr(text + n + 1, ' ') : NULL, &ret->position);
 	return true;
 }
@@ -153,6 +157,15 @@ void ocf_set_position_record(json_t *values, const char *node, bool final, const
 
 	(void)snprintf(text, sizeof text, "%s%s%s", node, final ? RECORD_FINAL : RECORD_RUNNING,
 		       position);
+	attrs_set(values, PERMANENT_ATTR("", ATTR_RECORD), text, epoch);
+}
+
+void ocf_set_outdated_record(json_t *values, const struct position_record *record, json_int_t epoch)
+{
+	char text[ATTR_NAME_MAX + sizeof RECORD_OUTDATED + POSITION_TEXT_SIZE];
+
+	(void)snprintf(text, sizeof text, "%s" RECORD_OUTDATED "%s", record->node,
+		       record->position.text);
 	attrs_set(values, PERMANENT_ATTR("", ATTR_RECORD), text, epoch);
 }
 
@@ -187,6 +200,8 @@ enum data_evidence ocf_get_data_evidence(const struct ocf_context *s, const char
 		return DATA_UNREPORTED;
 	if (!ocf_get_position_record(s, &record))
 		return DATA_UNRECORDED;
+	if (record.outdated && strcmp(node, record.node) != 0)
+		return DATA_STALE;
 	if (position_contains(&position, &record.position))
 		return record.final ? DATA_COMPLETE : DATA_VERIFIED;
 	if (strcmp(node, record.node) != 0)
@@ -281,6 +296,8 @@ enum promotability ocf_check_promotability(const struct ocf_context *s, const ch
 		return UNPROMOTABLE_STOPPED;
 	if (ocf_has_admin_override(s, node))
 		return PROMOTABLE;
+	if (attrs_get(s->values, PERMANENT_ATTR("", OCF_ATTR_RESTORED)))
+		return UNPROMOTABLE_RESTORED;
 	if (is_marked_behind(s, node) && evidence != DATA_COMPLETE)
 		return UNPROMOTABLE_BEHIND;
 	if (evidence <= DATA_STALE && !*ocf_promoted_node(s))

@@ -49,7 +49,8 @@ bool ocf_attrs_still_current(const struct ocf_context *s);
  */
 struct position_record {
 	char node[ATTR_NAME_MAX];
-	bool final; /* The position was read after the demotion, so no write has followed it. */
+	bool final;    /* The position was read after the demotion, so no write has followed it. */
+	bool outdated; /* The primary may have continued for any time without recording. */
 	struct position position;
 };
 /*
@@ -58,6 +59,9 @@ struct position_record {
  */
 bool ocf_get_position_record(const struct ocf_context *s, struct position_record *ret);
 void ocf_set_position_record(json_t *values, const char *node, bool final, const char *position,
+			     json_int_t epoch);
+/* Stores `record` again, marked as outdated. */
+void ocf_set_outdated_record(json_t *values, const struct position_record *record,
 			     json_int_t epoch);
 
 /* What the published position of a node says about its data, from worst to best (G85). */
@@ -79,6 +83,7 @@ enum promotability {
 	PROMOTABLE,
 	UNPROMOTABLE_BANNED,
 	UNPROMOTABLE_STOPPED,
+	UNPROMOTABLE_RESTORED,
 	UNPROMOTABLE_BEHIND,
 	UNPROMOTABLE_POSITION, /* The node is not known to have reached the recorded position. */
 	UNPROMOTABLE_NO_SCORE,

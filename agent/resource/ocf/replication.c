@@ -50,6 +50,17 @@ int replication_record_position(struct ocf *o, const void *)
 	return 0;
 }
 
+int replication_mark_record_outdated(struct ocf *o, const void *)
+{
+	struct position_record record;
+
+	if (!ocf_get_position_record(OCF_CONTEXT(o), &record))
+		write_record(o, false);
+	else if (strcmp(record.node, o->self) == 0)
+		ocf_set_outdated_record(o->values, &record, ocf_view_epoch(OCF_CONTEXT(o)));
+	return 0;
+}
+
 int replication_record_promotion(struct ocf *o, const void *)
 {
 	const json_t *name;
@@ -105,7 +116,7 @@ bool replication_record_is_urgent(const struct ocf *o)
 		if (attrs_get(o->values, TRANSIENT_ATTR(json_string_value(name), ATTR_LAGGING)) ||
 		    attrs_get(o->values, PERMANENT_ATTR(json_string_value(name), ATTR_BEHIND)))
 			return true;
-	return !ocf_get_position_record(OCF_CONTEXT(o), &record) ||
+	return !ocf_get_position_record(OCF_CONTEXT(o), &record) || record.outdated ||
 	       record.position.empty != o->position.empty ||
 	       !position_contains(&o->position, &record.position);
 }
@@ -129,7 +140,7 @@ int replication_verify_replica(struct ocf *o, const char *primary)
 	if (!o->position.link_up)
 		return ocf_set_error(o, -ENOLINK,
 				     "not in sync, the replication from node %s is down", primary);
-	if (!recorded)
+	if (!recorded || record.outdated)
 		return ocf_set_error(o, -ENODATA, "not in sync, the position of node %s is unknown",
 				     primary);
 	o->verified = position_contains(&o->position, &record.position);

@@ -195,19 +195,24 @@ static int record_instance_started(struct ocf *o, const void *)
 	return 0;
 }
 
-/* On the promoted node: marks every node without a running instance as behind (G75). */
+/*
+ * On the promoted node: marks every node without a running instance as behind (G75). The first
+ * primary after a restore marks all other nodes (BK8).
+ */
 static int mark_absent_instances(struct ocf *o, const void *)
 {
+	bool restored = attrs_get(o->values, PERMANENT_ATTR("", OCF_ATTR_RESTORED));
 	const json_t *name;
 	size_t i;
 
+	set_permanent_attr(o, "", OCF_ATTR_RESTORED, NULL);
 	json_array_foreach (o->nodes, i, name) {
 		const char *node = json_string_value(name);
 
 		set_permanent_attr(o, node, ATTR_OVERRIDE, NULL);
 		if (strcmp(node, o->self) == 0)
 			set_permanent_attr(o, node, ATTR_BEHIND, NULL);
-		else if (!ocf_is_instance_active(OCF_CONTEXT(o), node) ||
+		else if (restored || !ocf_is_instance_active(OCF_CONTEXT(o), node) ||
 			 !attrs_get(o->values, PERMANENT_ATTR(node, ATTR_UP)))
 			set_permanent_attr(o, node, ATTR_BEHIND, o->self);
 	}
@@ -297,6 +302,10 @@ static void describe_stale_position(struct ocf *o)
 	(void)ocf_get_position_record(OCF_CONTEXT(o), &record);
 	if (*o->check_error)
 		(void)ocf_set_error(o, 0, "%s", o->check_error);
+	else if (record.outdated)
+		(void)ocf_set_error(o, 0,
+				    "may lack writes that node %s acknowledged in maintenance mode",
+				    record.node);
 	else if (replication_may_have_missed_record(o) || o->position.unknown)
 		(void)ocf_set_error(o, 0,
 				    "restarted, and may lack writes that node %s acknowledged",
@@ -311,6 +320,7 @@ static enum promotability check_local_promotability(struct ocf *o)
 	static const char *const reasons[] = {
 		[UNPROMOTABLE_BANNED] = "its agent has banned it, see holdfast-ocf(8)",
 		[UNPROMOTABLE_STOPPED] = "its node was out of the cluster, so it is restarted",
+		[UNPROMOTABLE_RESTORED] = "unverified after a restore, see holdfast-ocf promote",
 		[UNPROMOTABLE_NO_SCORE] = "waiting for its agent to set a promotion score",
 		[UNPROMOTABLE_LOW_SCORE] =
 			"its agent does not allow promotion; its data may be stale"};
@@ -634,8 +644,11 @@ static int reconcile_primary(struct ocf *o)
 	bool urgent = o->check && replication_record_is_urgent(o);
 	int code = AGENT_OK;
 
-	if (is_in_maintenance(o) && (failed || went_back))
+	if (is_in_maintenance(o) && (failed || went_back)) {
+		/* The server is left alone, so it may go on acknowledging writes. */
+		(void)replicate_restriction(o, replication_mark_record_outdated);
 		return RECONCILE_UNKNOWN;
+	}
 	if (went_back)
 		return report_result(
 			o, ocf_set_error(o, AGENT_FAILED,
