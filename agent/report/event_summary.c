@@ -5,6 +5,7 @@
 #define SEARCH_RECORDS 256 /* How far the log is searched in each direction. */
 /* Reports that are further apart than this describe separate occurrences. */
 #define SAME_FACT_US (5 * USEC_PER_SEC)
+#define FENCING_US   (120 * USEC_PER_SEC) /* Maximum time from a fencing step to its result. */
 
 /* The kinds of events that every node logs for the same occurrence. */
 static const struct shared_fact {
@@ -90,6 +91,26 @@ static bool is_accompanied_by(const struct search *s, uint16_t id)
 	return false;
 }
 
+static bool is_fencing_result(const struct event *e)
+{
+	return e->id == EVENT_FENCE_CONFIRMED || e->id == EVENT_FENCE_FAILED ||
+	       e->id == EVENT_FENCE_EXHAUSTED || e->id == EVENT_FENCE_CANCELLED ||
+	       e->id == EVENT_FENCE_MANUAL_CONFIRM || e->id == EVENT_FENCE_ON;
+}
+
+/* Returns the ID of the next result of fencing the record's node, or 0 if there is none yet. */
+static uint16_t find_fencing_result(const struct search *s)
+{
+	struct event_record other;
+
+	for (uint64_t at = s->position + 1; at <= s->position + SEARCH_RECORDS; at++)
+		if (s->reader(s->log, at, &other) && is_fencing_result(&other.event) &&
+		    other.event.node == s->record->event.node &&
+		    other.local_wall_us < s->record->local_wall_us + FENCING_US)
+			return other.event.id;
+	return 0;
+}
+
 static bool is_implied(const struct search *s)
 {
 	switch (s->record->event.id) {
@@ -101,7 +122,18 @@ static bool is_implied(const struct search *s)
 	case EVENT_RESPONDER_UP:
 		return is_accompanied_by(s, EVENT_NODE_REACHABLE);
 	case EVENT_TAKEOVER_WAITING:
-		return is_accompanied_by(s, EVENT_TAKEOVER_SAFE);
+		return is_accompanied_by(s, EVENT_TAKEOVER_SAFE) ||
+		       find_fencing_result(s) == EVENT_FENCE_CONFIRMED;
+	case EVENT_FENCE_REQUESTED:
+	case EVENT_FENCE_DELAYED:
+	case EVENT_FENCE_STARTED:
+		return find_fencing_result(s) == EVENT_FENCE_CONFIRMED;
+	case EVENT_VOTES_WAIVED:
+	case EVENT_TAKEOVER_SAFE:
+		return is_accompanied_by(s, EVENT_FENCE_CONFIRMED);
+	case EVENT_FENCE_ON:
+		return s->record->event.arg[0] == FENCE_ON_STARTED &&
+		       find_fencing_result(s) == EVENT_FENCE_ON;
 	default:
 		return false;
 	}

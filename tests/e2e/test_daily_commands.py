@@ -180,3 +180,21 @@ def test_maintenance_off_names_group_that_remains_covered(c):
     assert 'still covers group web' in c.do('n1', 'maintenance', 'off')
     assert 'still covers group web' in c.do('n1', 'maintenance', 'off', '--group', 'web')
     assert 'still covers' not in c.do('n1', 'maintenance', 'off', '--node', 'n1')
+
+
+def test_fenced_failover_is_listed_without_its_steps(use_cluster):
+    c = use_cluster(PoweredCluster().up())
+    owner = wait_fencing_ready(c)
+    (survivor,) = set(c.names) - {owner}
+    before = len(c.events(survivor))
+    c.crash(owner)
+
+    def listed():
+        return [e['name'] for e in c.events(survivor)[before:] if not e.get('minor')]
+
+    c.wait('the failover', lambda: 'group-online' in listed())
+    names = listed()
+    print(names)
+    assert {'node-unreachable', 'fence-confirmed', 'group-placed'} <= set(names)
+    if 'fence-failed' not in names:
+        assert not {'fence-requested', 'fence-delayed', 'fence-started'} & set(names)

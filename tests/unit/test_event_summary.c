@@ -27,6 +27,18 @@ static const struct {
 	/* The other node loses contact much later, and nothing ends the wait. */
 	{30000, 300, EVENT_NODE_UNREACHABLE, 1, false},
 	{30001, 0, EVENT_TAKEOVER_WAITING, 0, false},
+	/* Fencing fails once, and then succeeds. */
+	{30002, 0, EVENT_FENCE_REQUESTED, 0, false},
+	{30003, 1, EVENT_FENCE_STARTED, 0, false},
+	{40000, 1, EVENT_FENCE_FAILED, 0, false},
+	{41000, 1, EVENT_FENCE_STARTED, 0, true},
+	{60000, 1, EVENT_FENCE_CONFIRMED, 0, false},
+	{60001, 0, EVENT_FENCE_ON, 0, true},
+	{60002, 2, EVENT_VOTES_WAIVED, 0, true},
+	{60003, 2, EVENT_TAKEOVER_SAFE, 0, true},
+	{70000, 1, EVENT_FENCE_ON, 0, false},
+	/* Fencing that is still in progress is listed. */
+	{90000, 0, EVENT_FENCE_REQUESTED, 0, false},
 };
 
 static bool read_entry(const void *, uint64_t i, struct event_record *ret)
