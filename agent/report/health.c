@@ -301,7 +301,7 @@ static void report_failed_resource(const struct health_group *g, struct health_r
 	health_add_reason(v, "group %s: resource %s%s%.70s%s failed: %s", g->name,
 			  g->failed_resource, *g->failed_service ? " (" : "", g->failed_service,
 			  *g->failed_service ? ")" : "", g->failure);
-	/* The program gave no reason, and its output went straight to the journal. */
+	/* The failure has at most one line of the program's output. The journal has the rest. */
 	if (strstr(g->failure, "exit status") || strstr(g->failure, "killed by signal"))
 		health_add_reason(
 			v,

@@ -64,6 +64,11 @@ static bool is_promotable(const struct resource_config *resource)
 	return ((const struct exec_priv *)resource->priv)->promote;
 }
 
+const char *exec_get_user(const struct resource_config *resource)
+{
+	return ((const struct exec_priv *)resource->priv)->user;
+}
+
 /* ---- operations ---- */
 
 static int run_configured_command(const struct resource_command *cmd)

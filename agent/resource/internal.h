@@ -32,6 +32,7 @@ struct driver_run {
 	bool urgent;	  /* the operation is urgent because this node has lost its lease */
 	bool background;  /* a probe whose result the core is not waiting for */
 	uint16_t number;  /* resource number, which is stable across reloads */
+	int exit_status;  /* of the failed program whose last output `job` is looking up */
 };
 
 /* The local state of a clone, a resource that runs on all nodes of its group. */

@@ -9,6 +9,8 @@
 #include "agent/resource/run_marker.h"
 #include "agent/resource/internal.h"
 #include "agent/resource/unmanaged.h"
+#include "agent/resource/last_output.h"
+#include "agent/resource/types.h"
 #include "lib/util/log.h"
 
 #include <assert.h>
@@ -654,6 +656,47 @@ static const char *describe_program_exit(const struct resources *r, uint16_t ind
 	return config->type->describe_exit ? config->type->describe_exit(end, buf) : end->text;
 }
 
+static void on_last_output(uint32_t job, const struct proc_result *end, void *userdata)
+{
+	struct resources *r = userdata;
+	char text[EVENT_TEXT_SIZE];
+
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		struct driver_run *run = &r->runs[i];
+
+		if (run->job != job || !run->operation)
+			continue;
+		run->job = 0;
+		(void)snprintf(text, sizeof text, "exit status %d%s%.70s", run->exit_status,
+			       end->has_reason ? ": " : "", end->has_reason ? end->text : "");
+		resources_report_result(r, run->operation, RESOURCE_RESULT_FAILED, text);
+		return;
+	}
+}
+
+/*
+ * Returns true if on_last_output() will report the result. A failed stop or demotion is never
+ * delayed, because its escalation has a deadline.
+ */
+static bool look_up_last_output(struct resources *r, uint16_t index, const struct proc_result *end)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	struct last_output_query query = {.name = config->name, .elapsed_us = end->elapsed_us};
+	struct driver_run *run = &r->runs[index];
+	int job;
+
+	if (config->type != &resource_exec || run->stop || end->aborted ||
+	    end->outcome != PROC_EXITED || end->code == 0)
+		return false;
+	query.user = exec_get_user(config);
+	job = last_output_start_job(r->ctx.jobs, &query, on_last_output, r);
+	if (job < 0)
+		return false;
+	run->job = (uint32_t)job;
+	run->exit_status = end->code;
+	return true;
+}
+
 /*
  * Handles the exit of a driver's program. The exit is ignored if the program's operation has been
  * superseded.
@@ -679,6 +722,8 @@ static void on_program_exit(uint32_t job, const struct proc_result *end, void *u
 		}
 		if (is_probe)
 			result = unmanaged_probe_result(resources_config_at(r, i)->type, end);
+		else if (look_up_last_output(r, i, end))
+			return;
 		text = started ? watch_started_processes(r, i, end)
 			       : describe_program_exit(r, i, end, buf);
 		resources_report_result(r, run->operation, result, text);

@@ -437,7 +437,7 @@ static const struct event_info catalogue[] = {
 	 "retrying the start of group {group} after its failure{text}"},
 	{EVENT_FINAL_ACTION, EVENT_ERROR, "final-action",
 	 {"final action", "monitor, 65535 for none"},
-	 "{node} is executing the final action '{0final}' because recovery failed (resource: "
+	 "{node} {0action} because recovery failed (resource: "
 	 "{resource}, monitor: {1monitor}){text}"},
 	{EVENT_FINAL_SUPPRESSED, EVENT_ERROR, "final-suppressed",
 	 {"final action", "monitor, 65535 for none", "other members, mask"},

@@ -456,6 +456,17 @@ DEFINE_ENUM_APPENDER(append_final_action, final_action_to_string, final_action, 
 DEFINE_ENUM_APPENDER(append_monitor_status, monitor_status_to_string, monitor_status,
 		     MONITOR_STATUS_COUNT_)
 
+static void append_action_taken(struct message_buffer *out, uint64_t value)
+{
+	if (value == FINAL_NONE) {
+		append_string(out, "is giving up");
+		return;
+	}
+	append_string(out, "is executing the final action '");
+	append_final_action(out, value);
+	append_string(out, "'");
+}
+
 /* Appends `value` in the format that `how` names. Returns false if that format is unknown. */
 static bool append_formatted_argument(struct message_buffer *out, uint64_t value, const char *how)
 {
@@ -475,6 +486,7 @@ static bool append_formatted_argument(struct message_buffer *out, uint64_t value
 		{"answer", append_reply_text},
 		{"block", append_block_reason},
 		{"final", append_final_action},
+		{"action", append_action_taken},
 		{"status", append_monitor_status},
 		{"skip", append_skip_reason},
 		{"command", append_command_line},

@@ -213,6 +213,9 @@ static const struct format_case text_cases[] = {
 	 "n1 cannot ping the arbiter 10.0.0.254. Groups keep running, but if one of the two "
 	 "nodes fails while no arbiter is reachable, all groups stop",
 	 NULL},
+	{{.id = EVENT_FINAL_ACTION, .arg = {FINAL_NONE, UINT16_MAX}},
+	 "n1 is giving up because recovery failed (resource: web-ip, monitor: none)",
+	 NULL},
 	{{.id = EVENT_FINAL_ACTION, .arg = {FINAL_STOP_GROUP, UINT16_MAX}},
 	 "n1 is executing the final action 'stop-group' because recovery failed (resource: "
 	 "web-ip, monitor: none)",
