@@ -46,6 +46,8 @@ struct cli {
 	 */
 	bool keep_going;
 	enum cli_exit failure; /* Exit code of the latest error. */
+	/* Runs another command line in a child process, and returns its exit code. */
+	enum cli_exit (*run_nested)(char **argv, FILE *in, FILE *out, FILE *err);
 };
 
 struct cli_option {

@@ -130,14 +130,6 @@ static const struct cli_command *parse_command_line(struct cli *cli, struct cmdl
 
 /* ---- Running the command ---- */
 
-enum cli_exit cli_print_version(struct cli *cli, const struct cli_args *)
-{
-	if (cli->json)
-		return cli_print_json(cli, json_pack("{s:s}", "version", HOLDFAST_VERSION));
-	fprintf(cli->out, "holdfast %s\n", HOLDFAST_VERSION);
-	return CLI_OK;
-}
-
 static bool is_terminal(FILE *f)
 {
 	int fd = fileno(f);
@@ -182,6 +174,7 @@ static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args
 	cli->color = cli->terminal && !(no_color && *no_color);
 	cli->socket = socket && *socket ? socket : VARLINK_SOCKET_PATH;
 	cli->command = "";
+	cli->run_nested = cli_run_command_line_in_child;
 	if (line.argv[1] && strcmp(line.argv[1], "__complete") == 0)
 		return cli_complete(cli, line.argv + 2);
 	command = parse_command_line(cli, &line, &args);

@@ -344,3 +344,11 @@ void cli_fail_unknown_command(struct cli *cli, const char *first, const char *se
 				join_subcommands(first, list));
 	cli_usage_error(cli, "unknown command '%s'", text);
 }
+
+enum cli_exit cli_print_version(struct cli *cli, const struct cli_args *)
+{
+	if (cli->json)
+		return cli_print_json(cli, json_pack("{s:s}", "version", HOLDFAST_VERSION));
+	fprintf(cli->out, "holdfast %s\n", HOLDFAST_VERSION);
+	return CLI_OK;
+}

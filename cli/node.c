@@ -45,7 +45,7 @@ static enum cli_exit run_subcommand(struct cli *cli, const char *a, const char *
 	if (cli->json)
 		argv[n++] = "--json";
 	argv[n] = option;
-	code = cli_run_command_line_in_child((char **)argv, cli->in, out, cli->err);
+	code = cli->run_nested((char **)argv, cli->in, out, cli->err);
 	text = cli->json ? cli_capture_finish(out) : NULL;
 	if (code != CLI_OK && text)
 		fputs(text, cli->out);

@@ -777,7 +777,7 @@ static void format_headline(const struct health_input *f, struct health_report *
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		members += f->nodes[n].member && f->nodes[n].state != PEER_UNREACHABLE;
 	if (kinds)
-		(void)snprintf(v->text, sizeof v->text, "%.150s%s%s (nodes %u of %u)", sum,
+		(void)snprintf(v->text, sizeof v->text, "%.125s%s%s (nodes %u of %u)", sum,
 			       f->unconfirmed ? ", since neither etcd nor the other site answers"
 					      : "",
 			       v->level == HEALTH_AT_RISK

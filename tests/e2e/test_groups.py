@@ -955,7 +955,7 @@ def test_simulate_and_drill_match_reality(use_cluster):
     c.cli('n2', 'node', 'start', 'n1', '--wait')
     for g in 'abd':
         c.wait_group('n2', g)
-    took = [run_drill(c, 'a', way) for way in ('move', 'monitor', 'server')]
+    took = [run_drill(c, 'a', way) for way in ('move', 'monitor', 'node')]
     c.wait('a healthy cluster', lambda: c.status('n1')['verdict']['level'] == 'healthy')
     r = c.cli('n1', 'drill', 'pinned', '--by', 'move', '--yes', check=False)
     check(
