@@ -250,8 +250,8 @@ static void collect_finding(enum disk_finding, const char *text, void *warnings)
 }
 
 /*
- * Audits the storage under the quorum disk. Adds to the JSON `result` the warnings, and a timeout
- * that is long enough to survive the failure of one path.
+ * Audits the storage below the quorum disk, and adds two members to `result`: "warnings", the
+ * problems found, and "timeout_us", a disk timeout that is long enough for a path failover.
  */
 static json_t *add_quorum_disk_audit_results(json_t *result, const char *device)
 {
@@ -356,8 +356,8 @@ static int open_with_udev_retry(struct qdisk_device *m)
 }
 
 /*
- * Checks that the device is the quorum disk with this cluster name and ID. This validates a
- * configuration before a node needs the disk.
+ * Checks that the device is the quorum disk with this cluster name and ID. A wrong device is thus
+ * detected when the configuration is checked, rather than during a failure.
  */
 static int verify_quorum_disk_identity(struct qdisk_device *m, const char *cluster, const char *id)
 {

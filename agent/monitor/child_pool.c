@@ -30,8 +30,8 @@
 #define DESCRIPTORS_NEEDED (3 * MONITORS_MAX)
 /*
  * Maximum number of children that have been busy for less than SLOW_US. At this limit, forking more
- * children would not speed up the checks. A new check therefore waits until a child becomes idle or
- * has been busy for longer than SLOW_US.
+ * children would not speed up the checks. A new check therefore waits until a child becomes idle,
+ * or has been busy for so long that it is presumably blocked.
  */
 #define QUICK_MAX     8
 #define SLOW_US	      (100 * USEC_PER_MSEC)
@@ -158,8 +158,8 @@ static void abandon_stuck_child(struct child *child)
 static int on_child_timer(sd_event_source *source, uint64_t usec, void *userdata);
 
 /*
- * Arms the child's timer to fire after `us`. Returns false if memory is short; the caller then
- * skips the grace period.
+ * Arms the child's timer to fire after `us` microseconds. Returns false if the timer cannot be
+ * allocated.
  */
 static bool set_child_timer(struct child *child, uint64_t us)
 {
@@ -489,7 +489,7 @@ static int try_dispatch_job(struct monitor *m)
 	if (r >= 0 && m->job->begun)
 		m->job->begun(m);
 	check_set_timeout_text(m, "%.50s%s%s", subject, *subject ? ": " : "", m->job->timeout_text);
-	if (r < 0) /* a child that has just died is cleaned up when the check ends */
+	if (r < 0) /* ending the check also terminates the child, if one was assigned */
 		check_fail(m, "cannot start a process: %s", lowercase_strerror(-r));
 	return 0;
 }
@@ -549,7 +549,11 @@ void child_pool_start_job(struct monitor *m, const struct check_job *job)
 		dispatch_or_enqueue_job(m);
 		return;
 	}
-	/* If the previous check's child still hangs, the new job counts as having begun. */
+	/*
+	 * The child of the previous check has not exited, so the job cannot run yet. Call `begun`
+	 * anyway, so that a timeout counts as a hung check and not as a lack of free child
+	 * processes.
+	 */
 	if (job->begun)
 		job->begun(m);
 	if (m->child->phase == CHILD_GIVEN_UP) {

@@ -32,8 +32,8 @@
 #define REPORTS_MAX (MONITOR_RESULTS_MAX / MONITOR_REPORT_MAX)
 
 /*
- * The current command and the statistics of one monitor. Results with an earlier sequence number
- * than the command's are stale.
+ * The daemon's state for one monitor: its command (whether to run) and its statistics. A result is
+ * accepted only if it carries the sequence number of that command.
  */
 struct monitor_slot {
 	struct monitor_command cmd;
@@ -72,8 +72,8 @@ static void disconnect_monitor_process(struct monitors *m)
 }
 
 /*
- * Marks the commands of all monitors for sending again, because a new monitor process knows none of
- * them.
+ * Arranges for the next monitor process to be told which monitors to run. Those that were already
+ * running are marked as resumed, so that their initial grace period is not repeated.
  */
 static void mark_commands_unsent(struct monitors *m)
 {
@@ -381,7 +381,10 @@ static void stop_monitor_process(struct monitors *m)
 	 * it reads EOF, without a graceful shutdown.
 	 */
 	send_commands(m, true);
-	m->unsent = unsent; /* the shutdown message did not deliver the monitors' commands */
+	/*
+	 * Restore the flag, because a process that is shutting down does not act on the commands.
+	 */
+	m->unsent = unsent;
 	disconnect_monitor_process(m);
 }
 

@@ -24,7 +24,9 @@ struct http_url {
 	char port[8];
 	char path[HTTP_PATH_MAX];
 };
-/* Parses "http://ADDRESS[:PORT][/PATH]", with an IPv6 address in brackets. Returns 0 or -EINVAL. */
+/*
+ * Parses "http[s]://ADDRESS[:PORT][/PATH]", with an IPv6 address in brackets. Returns 0 or -EINVAL.
+ */
 _must_check_ int http_url_parse(const char *text, struct http_url *ret);
 
 struct http_reply {

@@ -158,7 +158,10 @@ static bool record_failed_check(struct monitor_plan *plan, enum monitor_outcome 
 	plan->failures++;
 	plan->good = 0;
 	if (!at_once && plan->failures <= plan->config.retries)
-		/* An error persists until a check succeeds. */
+		/*
+		 * Retries remain, so report only a warning. An existing error is not downgraded; it
+		 * persists until a check succeeds.
+		 */
 		return plan->status != MONITOR_ERROR && update_status(plan, MONITOR_CAUTION, false);
 	plan->failures = 0;
 	if (timed_out && !plan->config.recover_on_timeout)

@@ -114,7 +114,7 @@ static int refresh_process_cache(const struct monitor *m)
 	process_cache.n = 0;
 	for (int32_t pid; fits && (pid = read_next_pid(proc));)
 		fits = !is_process_alive(pid, &stat) || cache_process_name(stat.name);
-	(void)closedir(proc); /* an error does not matter for a directory that was only read */
+	(void)closedir(proc);
 	process_cache.at = fits ? clock_boottime() : HA_TIME_ZERO;
 	return fits ? 0 : -ENOMEM;
 }
@@ -220,7 +220,7 @@ static void count_program_processes(const struct monitor *m, struct job_result *
 	for (int32_t pid; (pid = read_next_pid(directory));)
 		ret->value[0] +=
 			process_runs_program(pid, &program) && is_process_alive(pid, &stat);
-	(void)closedir(directory); /* an error does not matter for a directory that was only read */
+	(void)closedir(directory);
 }
 
 static void on_processes_counted(struct monitor *m, const struct job_result *result)

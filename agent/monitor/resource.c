@@ -5,9 +5,8 @@
  * are queried each time the monitor starts.
  *
  * If a deeper check (see OCF_CHECK_LEVEL) fails without ever having succeeded, it is skipped until
- * the next start. The result "not running" is a failure at once, whereas a timeout is a failure
- * only the second time. The status does not change if a check is inconclusive or no child process
- * is available.
+ * the next start. The result "not running" is an error at once, whereas a timeout is retried once.
+ * An inconclusive check, or the lack of a free child process, causes only a warning.
  */
 #include "include/resource.h"
 #include "agent/monitor/worker.h"
@@ -16,7 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* initial grace period, because an agent may report a successful start too early */
+/* initial grace period, because a resource agent's start may return before the service is ready */
 #define STARTUP_GRACE_US (10 * USEC_PER_SEC)
 
 struct check_schedule {
@@ -151,7 +150,11 @@ static const struct check_job check_job = {.run = run_resource_check,
 					   .begun = on_check_job_started,
 					   .timeout_text = "no answer"};
 
-/* Runs the deepest check that is due. This run also replaces the checks of lesser depth. */
+/*
+ * Runs the most thorough of the resource agent's checks (highest OCF_CHECK_LEVEL) that is due, and
+ * reschedules the lighter ones as if they had run too. On the first call, the agent is first asked
+ * which checks it recommends.
+ */
 static void begin_resource_check(struct monitor *m)
 {
 	struct check_schedule *schedule = m->priv;

@@ -23,7 +23,10 @@
 /* The desired state of one monitor. */
 struct monitor_command {
 	bool run, failing;
-	/* the monitor ran in a process that died, so it skips the initial grace period */
+	/*
+	 * the monitor was running in the previous monitor process, so it skips the initial grace
+	 * period
+	 */
 	bool resumed;
 	uint32_t seq; /* sequence number, which the monitor's results echo */
 };
@@ -94,9 +97,7 @@ struct job_result {
 	char text[EVENT_TEXT_SIZE];
 };
 
-/*
- * The state of one monitor. A driver uses only the field `priv` and the functions declared below.
- */
+/* The state of one monitor. A driver keeps its own state in `priv`. */
 struct monitor {
 	struct worker *worker;
 	const struct monitor_config *config;

@@ -30,7 +30,10 @@ static inline bool command_concerns_cluster(const struct command *command)
 	return type == REQUEST_ON_CLUSTER || type == REQUEST_ON_MODE || type == REQUEST_ON_CONFIG;
 }
 
-/* Returns true if the command's object may have a different index in the next configuration. */
+/*
+ * Returns true if the command refers to a group, resource, monitor or volume. The indexes of these
+ * objects can change when the configuration is reloaded.
+ */
 static inline bool command_has_config_index(const struct command *command)
 {
 	return command_concerns_group(command) ||
@@ -54,7 +57,8 @@ static inline bool node_is_unconfirmed_down(const struct core *core, uint8_t nod
 }
 
 /*
- * Returns the group that starts a volume or database, given its index in the core, or UINT16_MAX.
+ * Returns the index of the group that uses a replicated volume or database, or UINT16_MAX if none
+ * does. The index `volume` counts all volumes first, followed by the databases.
  */
 static inline uint16_t volume_owning_group(const struct config *config, uint8_t volume)
 {

@@ -148,7 +148,10 @@ static uint16_t find_index_in_config(void *userdata, enum event_name_kind kind, 
 		[NAMED_RESOURCE] = CONFIG_RESOURCE, [NAMED_MONITOR] = CONFIG_MONITOR,
 		[NAMED_VOLUME] = CONFIG_VOLUME,
 	};
-	/* Every configuration object starts with its name. */
+	/*
+	 * Try the same index first. The object can be read as a string, because the name is the
+	 * first member of every configuration object.
+	 */
 	const char *same = config_get_object(userdata, sections[kind], index);
 	int r = same && strcmp(same, name) == 0
 			? index

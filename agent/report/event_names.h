@@ -12,8 +12,8 @@
 #include "include/store.h"
 
 /*
- * Stores in `record` the current names of the objects that its event mentions. Very long node lists
- * do not fit completely.
+ * Stores in `record` the current names of the objects that its event mentions. Names that do not
+ * fit into the record are left out, which happens with very long node lists.
  */
 void event_names_store(struct event_record *record, const struct event_names *names);
 /* Returns a name resolver for event_format_message(), valid as long as the record is. */

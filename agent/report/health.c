@@ -67,9 +67,9 @@ bool health_is_serving(enum group_service service)
 }
 
 /*
- * Returns whether the group's node is unreachable but still a member. In that state, it is unknown
- * whether the node's kernel still serves the floating IPs. The node remains a member until the
- * other nodes have enough votes to form a view without it (V2, X9).
+ * Returns whether the node that runs the group is unreachable but has not been removed from the
+ * membership yet. Removing it takes a quorum of the other nodes (V2, X9). Until then, it is unknown
+ * whether the node still serves the floating IPs.
  */
 static bool is_group_node_unreachable(const struct health_input *f, const struct health_group *g)
 {
@@ -445,7 +445,10 @@ static void check_group_running(const struct health_input *f, const struct healt
 		health_raise_level(v, HEALTH_DOWN);
 	if (!f->quorate && g->current >= f->n_nodes)
 		return; /* The group may run on another node. */
-	/* If the floating IP answers, the other node is most likely serving the group. */
+	/*
+	 * If another machine answers for the floating IP, it is probably still serving the clients,
+	 * so the group is reported as at risk rather than down.
+	 */
 	if (f->quorate)
 		health_raise_level(v, g->blocked == GROUP_BLOCK_ADDRESS_IN_USE ? HEALTH_AT_RISK
 									       : HEALTH_DOWN);
@@ -506,9 +509,8 @@ static bool survives_even_split(const struct health_input *f)
 }
 
 /*
- * Returns true if the current view would lose quorum without `node`. Compare
- * is_node_always_required(), which assumes that all configured nodes are present. If both return
- * true, the missing redundancy is due to the configuration rather than to a failure.
+ * Returns true if the current members would lose quorum if `node` failed. is_node_always_required()
+ * asks the same for a cluster in which all nodes are up.
  */
 static bool quorum_depends_on_node(const struct health_input *f, unsigned int node)
 {
@@ -648,7 +650,12 @@ static void check_failover_target(const struct health_input *f, const struct hea
 			v, "group %s does not fail over automatically: its failover is manual",
 			g->name);
 	if (spare || g->failover_manual)
-		return; /* Missing replicas are reported by health_check_all_volumes(). */
+		/*
+		 * The group is restricted to one node by its configuration or by where its replicas
+		 * are. That does not raise the level here; health_check_all_volumes() reports
+		 * missing replicas.
+		 */
+		return;
 	if (node_mask_count(g->allowed) < 2) {
 		health_add_reason(v, "group %s can run on one node only", g->name);
 		return;
@@ -705,7 +712,8 @@ static void check_unmet_prerequisites(const struct health_input *f, const struct
 		if (!f->nodes[n].member || g->unmet_prereq[n] == PREREQ_OK ||
 		    g->unmet_prereq[n] == PREREQ_DISK_IN_USE ||
 		    /*
-		     * Problems on the group's current node are reported by check_group_running().
+		     * A lost disk or link on the group's current node is reported by
+		     * check_group_running().
 		     */
 		    (n == g->current && g->state == GROUP_ONLINE &&
 		     g->unmet_prereq[n] == PREREQ_MISSING) ||
@@ -808,8 +816,9 @@ static void summarize_excess_reasons(struct health_report *v)
 }
 
 /*
- * Raises the severity level if everything works but the configuration would not tolerate a single
- * failure. The other checks have already added the reasons to the report.
+ * Raises the severity level for settings rather than failures: a paused monitor, or a node without
+ * whose votes there can be no quorum. The other checks have already added the reasons to the
+ * report.
  */
 static void raise_level_for_settings(const struct health_input *f, struct health_report *v)
 {

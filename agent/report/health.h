@@ -100,14 +100,17 @@ struct health_node {
 	/* Why the node could not be powered on after fencing, or NULL. */
 	const char *fence_on_failure;
 	bool lost_state; /* The node has lost its state directory and has no vote yet (P7). */
-	/* The node has shared a view with the local node since the local daemon started (X4). */
+	/*
+	 * The node and the local node have been cluster members at the same time since the local
+	 * daemon started (X4).
+	 */
 	bool shared_view;
 };
 
 struct health_group {
 	/*
-	 * In this copy, `failed_on` also includes the nodes from which a location constraint bans
-	 * the group.
+	 * The group's state as the core reports it, except that `failed_on` also includes the nodes
+	 * from which a location constraint bans the group.
 	 */
 	struct core_group_info;
 	char name[NAME_SIZE];
@@ -119,8 +122,8 @@ struct health_group {
 	const char *prereq_text[NODES_MAX];
 	const char *failure; /* Reason for the group's last failure; NULL if unknown. */
 	/*
-	 * The name of the resource that `failure` refers to, or NULL, followed by that resource's
-	 * program, unit or address.
+	 * The name of the resource whose failure `failure` describes, or NULL. `failed_service` is
+	 * that resource's program, unit or address.
 	 */
 	const char *failed_resource;
 	char failed_service[HEALTH_TEXT_SIZE];
@@ -186,9 +189,12 @@ struct health_volume {
 struct health_input {
 	struct core_self_info;
 	uint8_t self;
-	bool starting;	     /* The cluster is still waiting for nodes after a cold start. */
-	node_mask elsewhere; /* Members of a view that peers report and that excludes this node. */
-	uint16_t port;	     /* UDP port for heartbeats. */
+	bool starting; /* The cluster is still waiting for nodes after a cold start. */
+	/*
+	 * The nodes that, according to their heartbeats, have formed a cluster without this node.
+	 */
+	node_mask elsewhere;
+	uint16_t port;	       /* UDP port for heartbeats. */
 	uint16_t channel_port; /* TCP port for commands. */
 	const char *key_file;
 	bool store_ok;
@@ -338,7 +344,10 @@ void health_check_fence_operation(const struct health_input *facts, const struct
  * quorum if another node failed.
  */
 bool health_check_qdisk(const struct health_input *facts, struct health_report *verdict);
-/* Reports what an evenly split cluster is waiting for. */
+/*
+ * Reports a cluster that is split into equal halves, or that is waiting for a node that it has
+ * never seen.
+ */
 void health_check_even_split(const struct health_input *facts, struct health_report *verdict);
 /* Reports a group that cannot start because `node` may still run it. */
 void health_report_may_still_run(const struct health_input *facts, const char *group, uint8_t node,

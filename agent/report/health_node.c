@@ -13,7 +13,10 @@ static bool is_qdisk_unusable(const struct health_input *f)
 	return f->disk.state == QDISK_STATE_LOST || f->disk.state == QDISK_STATE_SLOT_CONFLICT;
 }
 
-/* The result is phrased to go in parentheses at the end of a sentence. */
+/*
+ * Returns why the quorum disk is unusable, as a clause for use in parentheses, or NULL if it is
+ * usable.
+ */
 const char *health_qdisk_problem(const struct health_input *f)
 {
 	if (!is_qdisk_unusable(f))
@@ -363,8 +366,8 @@ static void report_no_quorum(const struct health_input *f, struct health_report 
 }
 
 /*
- * Reports nodes that have lost their state directory. Such a node may have made promises that it no
- * longer remembers, so it has no vote yet (P7).
+ * Reports nodes that have lost their state directory. Such a node no longer knows how it has voted,
+ * so it must not vote until it has caught up (P7).
  */
 static void check_state_loss(const struct health_input *f, struct health_report *v)
 {

@@ -32,8 +32,8 @@ const char *health_replica_state_name(const struct health_input *f,
 	bool current = node_mask_has(volume->desired.up_to_date, node);
 
 	/*
-	 * The volume's record lists this replica as up to date, but the comparison of WAL positions
-	 * rules out its promotion (U29).
+	 * A database replica that is recorded as up to date still counts as stale if its WAL
+	 * position rules out its promotion (U29).
 	 */
 	if (on->database.position.timeline && !volume->maybe_stale)
 		current &= node_mask_has(volume->up_to_date, node);
@@ -190,7 +190,8 @@ static void report_stale_replica(const struct health_input *f, const struct heal
 
 /*
  * Reports that the comparison of WAL positions forbids a promotion (U29, U30), and names the most
- * advanced replica. Returns false if no replica in the record has reported a position.
+ * advanced replica. Returns false, and reports nothing, if the list of up-to-date replicas may
+ * itself be stale, or if none of them has reported a WAL position.
  */
 static bool report_refused_promotion(const struct health_input *f,
 				     const struct health_volume *volume, struct health_report *v)

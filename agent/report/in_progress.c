@@ -21,7 +21,10 @@ bool group_has_failed_for_good(const struct core_group_info *info)
 				group_block_is_error((enum group_block)info->blocked));
 }
 
-/* A node that is reachable but in no view counts as starting. */
+/*
+ * Returns whether the node is starting or stopping. A node that is reachable but has not joined the
+ * cluster yet counts as starting.
+ */
 bool node_is_starting_or_stopping(const struct core_peer_info *info)
 {
 	bool starting = info->phase == NODE_MODE_STARTING,
@@ -42,8 +45,8 @@ static bool group_needs_admin(const struct core_group_info *group)
 }
 
 /*
- * Returns whether the cluster has quorum and is not in maintenance mode. If this is false, the busy
- * check is skipped, so that the core can reject the command with a more useful reason.
+ * Returns whether the cluster has quorum and is not in maintenance mode. Otherwise a command must
+ * not be refused as "in progress", because that would hide the real reason why it cannot run.
  */
 static bool can_cluster_act(const struct core *core, ha_time now)
 {
@@ -73,9 +76,9 @@ static bool is_group_state_known(const struct core *core, const struct core_grou
 }
 
 /*
- * Returns true if the group's observed state differs from its desired state. A stopped group
- * without an owner is not considered to be in transition. Assignment is almost instantaneous, so
- * such a group must be waiting for a node, a down confirmation or an administrator.
+ * Returns true if the group is starting, stopping or moving, or is about to. A stopped group that
+ * is assigned to no node does not count. Assignment normally takes no time, so such a group must be
+ * blocked: it needs a node, a confirmation that a node is down, or an administrator.
  */
 static bool is_group_in_transition(const struct core_group_info *group)
 {

@@ -82,7 +82,7 @@ static const struct {
 	[RESOURCE_STOP_FAILED] = {"Offline Failure", 5},
 	[RESOURCE_STARTING] = {"Online Pending", 6},
 	[RESOURCE_ONLINE] = {"Online", 7},
-	/* Standby nodes are listed separately, in "standby". */
+	/* A standby instance is shown as offline; resource_summary.standby lists its node. */
 	[RESOURCE_STANDBY] = {"Offline", 1},
 };
 

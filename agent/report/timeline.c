@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Maximum time between a failure and the group placement that is attributed to it. */
+/* Maximum time between a failure and the resulting assignment of the group to a node. */
 #define LOOK_BACK_US ((int64_t)(600 * USEC_PER_SEC))
 /* Length of the time window if the timeline has no end event. */
 #define LOOK_AHEAD_US ((int64_t)(600 * USEC_PER_SEC))
@@ -33,8 +33,9 @@ static bool is_from_incarnation(const struct incarnation_clock *incarnation,
 }
 
 /*
- * Updates the estimated lag of the clock that timestamped the record `r`. Each sample also includes
- * the event's replication delay, so the smallest sample is the best estimate.
+ * Updates the estimated offset between this node's clock and that of the node that logged `r`. A
+ * sample is the event's arrival time minus its timestamp. That includes the network delay, so the
+ * smallest sample is the best estimate.
  */
 static void measure_clock_lag(struct timeline_clock *clock, const struct event_record *r)
 {
@@ -221,8 +222,8 @@ static bool was_resolved_before(const struct timeline_context *s,
 }
 
 /*
- * Returns when an involved monitor first reported a problem that stayed unresolved, or `to_us` if
- * there was none. The search covers the given interval on the reference clock.
+ * Returns the time of the first check failure that led to the group's recovery, or `to_us` if there
+ * is none between `from_us` and `to_us`. A failure that cleared before the outage does not count.
  */
 static int64_t find_first_monitor_problem(const struct timeline_context *s, int64_t from_us,
 					  int64_t to_us)
@@ -303,8 +304,8 @@ const struct event_record *timeline_find_link_recovery(const struct timeline_sou
 /* ---- The latest failover ---- */
 
 /*
- * Returns how significant a placement is as the subject of a timeline. A failover ranks highest,
- * then a move, and a first start lowest.
+ * Ranks an assignment of a group to a node by its cause, so that the most significant one is shown
+ * by default. A failover ranks highest, then a planned move, and a first start lowest.
  */
 static int rank_placement_cause(const struct event_record *r)
 {
@@ -337,8 +338,8 @@ static int rank_anchor_candidate(const struct timeline_source *source, const str
 }
 
 /*
- * Returns the latest failover of the group, or of any group for UINT16_MAX. Returns NULL if there
- * was none.
+ * Returns the central event of the group's latest failover or, if there was none, of its latest
+ * move, restart or start. UINT16_MAX selects any group. Returns NULL if there is no such event.
  */
 static const struct event_record *find_latest_failover(const struct timeline_source *source,
 						       uint16_t group)
@@ -835,9 +836,9 @@ static bool is_other_placement(const struct timeline_context *s, const struct ev
 }
 
 /*
- * Returns when the group last came online or was placed before the anchor event. An event that the
- * new owner logged at about the same time as the anchor event is treated as following the anchor
- * event.
+ * Returns when the group last came online or was assigned to a node before the time `anchor`.
+ * Another node's event counts only if it is more than SLACK_US earlier, because clock offsets are
+ * inexact and the event may really have come later.
  */
 static int64_t find_previous_activity_us(const struct timeline_context *s, int64_t anchor)
 {
@@ -984,8 +985,8 @@ static bool became_reachable_again(const struct timeline_context *s,
 
 /*
  * Returns when the previous owner lost contact with its peers, according to its own events. If that
- * is unknown, returns the start of the outage. Peers that had been declared unreachable before the
- * last peer's final heartbeat are ignored, because they belong to an earlier incident.
+ * is unknown, returns the start of the outage. The search goes backwards through the peer losses as
+ * long as they overlap in time; an earlier loss is a separate incident.
  */
 static int64_t find_isolation_start_us(const struct timeline_context *s)
 {
@@ -1045,8 +1046,8 @@ static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t 
 	int64_t previous = find_previous_activity_us(s, anchor);
 	int64_t low = placed ? (int64_t)placed->event.at.us : anchor - LOOK_BACK_US;
 	/*
-	 * Include earlier in-place restarts, even though the group came back online after each
-	 * restart.
+	 * If a monitor caused the recovery, start at its first unresolved failure. The timeline
+	 * then includes the local restarts that preceded the failover.
 	 */
 	int64_t trouble = find_first_monitor_problem(s, low, anchor);
 
@@ -1065,8 +1066,9 @@ static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t 
 	if (s->ended && previous < s->ended_us - AROUND_US)
 		previous = s->ended_us - AROUND_US;
 	/*
-	 * Start right after the group's previous activity, because the cause of a failover may be
-	 * in events that are not about the group.
+	 * Start a failover's timeline right after the group last came online or was assigned,
+	 * because its cause may be in events about nodes. Other timelines start at the group's
+	 * first significant event after that.
 	 */
 	return cause == CAUSE_NONE || cause == CAUSE_FAILOVER
 		       ? previous + 1
@@ -1378,7 +1380,10 @@ static bool is_planned_interruption(const struct timeline_source *source,
 
 static uint64_t get_start_wall_us(const struct timeline *x, const struct event_record *anchor)
 {
-	/* Search backwards, because the first step may refer to the same event record. */
+	/*
+	 * Find the step of the anchor event, and subtract its offset. The search goes backwards,
+	 * because a synthetic first step ("last client link") may point to the same record.
+	 */
 	for (size_t i = x->n_steps; i-- > 0;)
 		if (x->steps[i].record == anchor &&
 		    (uint64_t)x->steps[i].at_us < anchor->local_wall_us)

@@ -64,7 +64,10 @@ struct timeline_context {
 	 */
 	const struct event_record *end;
 	int64_t end_us; /* Time of `end`. All times in this struct are on the reference clock. */
-	/* The events that started and ended the previous period of service; NULL if unknown. */
+	/*
+	 * The event with which the group last came online before the outage (`served`), and the one
+	 * that began the outage (`ended`). Each is NULL if unknown.
+	 */
 	const struct event_record *served, *ended;
 	int64_t served_us, ended_us;
 	/*

@@ -378,9 +378,10 @@ static int reload_lvs_recursively(const char *name, char errmsg[static DISK_ERRM
 	if (sysfs_dm_uuid_has_prefix(name, "LVM-")) {
 		(void)snprintf(volume, sizeof volume, "/dev/mapper/%s", mapping);
 		/*
-		 * Only refresh a plain logical volume, without removing its mapping. Removing it
-		 * would be risky: if the reactivation failed, the device would stay missing,
-		 * because Holdfast does not activate it at the next start.
+		 * A plain logical volume is refreshed in place. Only a layered one (thin, RAID,
+		 * cached) is removed and reactivated. That is riskier: if the reactivation fails,
+		 * the device stays missing, because Holdfast does not activate it at the next
+		 * start.
 		 */
 		r = has_lvm_layer_below(name) ? lv_activate(volume, errmsg)
 					      : lvchange_with_rescan(volume, "--refresh", errmsg);

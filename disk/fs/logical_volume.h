@@ -52,8 +52,9 @@ _must_check_ int lv_remove_thin_pools_and_pvmoves(const char *volume,
 _must_check_ int lv_activate(const char *volume, char errmsg[static DISK_ERRMSG_SIZE]);
 
 /*
- * Reloads every logical volume among `device` and the devices below it, and returns their number.
- * This is for a device that Holdfast does not activate itself.
+ * Reloads the device-mapper table of `device` if it is a logical volume, and otherwise those of the
+ * logical volumes below it. Returns the number of volumes reloaded. Use this for a device that
+ * Holdfast does not activate itself.
  */
 _must_check_ int lv_reload_backing_volumes(const char *device,
 					   char errmsg[static DISK_ERRMSG_SIZE]);

@@ -120,7 +120,7 @@ static bool is_filesystem_shut_down(const char *path)
 
 /*
  * Builds a path to a mount point that another mount hides. Returns a descriptor that must stay open
- * while the path is used, or -errno. `around` is the mount point of the hidden mount's parent.
+ * while the path is used, or -errno. `around` is the mount point of the parent mount.
  *
  * No ordinary path leads to a directory that is covered by a mount. But a non-recursive clone of
  * the parent mount exposes the directory and yields its file handle, which can be opened without a
@@ -386,7 +386,10 @@ static bool reserve_backing_disks(struct mount_op *w)
 {
 	if (!*w->spec->node.cluster)
 		return true;
-	/* flush first, so that writes that the disk has rejected cannot succeed later */
+	/*
+	 * Flush the cache before reserving. Stale writes, which the disk still rejects now, would
+	 * succeed once this node holds the reservation.
+	 */
 	if (w->device)
 		(void)try_exclusive_open_and_flush(w->device);
 	if (w->device && btrfs_is_multi_device(w->device)) {
@@ -732,8 +735,8 @@ enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static 
 		return MOUNT_FAILED;
 	errmsg[0] = '\0';
 	/*
-	 * Ignore an error here. Writing the mount record would then fail too, and that error is
-	 * reported.
+	 * An error is ignored, because the mount record goes into the same directory, and a failure
+	 * to write that record is reported.
 	 */
 	(void)!queueing_create_journal(spec->record_path);
 	result = prepare_storage_and_mount(&w);
@@ -1035,7 +1038,10 @@ enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 	 */
 	mount_record_read(spec->record_path, &w.record);
 	if (w.record.device)
-		/* The journal may be missing if an older version of Holdfast mounted the device. */
+		/*
+		 * Create the file that records changes to multipath queueing. It may be missing if
+		 * an older version of Holdfast mounted the device.
+		 */
 		(void)!queueing_create_journal(spec->record_path);
 	w.device = w.record.device ? strdup(w.record.device) : mnt_resolve_spec(spec->device, NULL);
 	w.disks = list_disks_with_possible_io(&w);

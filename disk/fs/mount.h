@@ -24,8 +24,8 @@ struct mount_spec {
 	/* file in which the mounted device is recorded until it has been released */
 	const char *record_path;
 	/*
-	 * This node's identity for SCSI reservations. If its cluster name is empty, the disks are
-	 * not reserved (E1). Its field `fenced` is used in either case.
+	 * This node's identity for SCSI reservations. An empty cluster name turns reservations off
+	 * (E1). `node.fenced` is needed even then, to clear ext4's multi-mount protection.
 	 */
 	struct scsi_pr_node node;
 	const char *quorum; /* path of the quorum disk, which must not be reserved for one node */
@@ -80,8 +80,8 @@ enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
 				     char errmsg[static MOUNT_ERRMSG_SIZE]);
 
 /*
- * Waits until the hash of the mounted block devices differs from `old_hash`, and prints the new
- * hash. Returns 0 or -errno.
+ * Waits until a block device is mounted or unmounted. `old_hash` is the hash of the mount table
+ * that the previous call printed; the new hash is printed to stderr. Returns 0 or -errno.
  */
 _must_check_ int mount_wait_for_change(const char *old_hash);
 

@@ -98,8 +98,8 @@ int qdisk_read_label(struct qdisk_device *disk)
 /* ---- reading the two adjacent copies (banks) of a record ---- */
 
 /*
- * Returns the address of bank `i` in the buffer `data` after read_bank_pairs(). The buffer holds
- * the heartbeat slots of all nodes, or both banks of one node's saved state.
+ * Returns where read_bank_pairs() has put the `i`-th bank in the buffer `m->data`. A bank is one of
+ * the two on-disk copies of a record.
  */
 static uint8_t *get_bank_address_in_buffer(struct qdisk_device *m, enum qdisk_record_kind kind,
 					   unsigned int i)
@@ -133,8 +133,9 @@ static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, 
 }
 
 /*
- * Finds the newer valid record in a pair of banks that was read into `data`. Returns the number of
- * damaged banks; if there are any, the pair must be read again (B2a).
+ * Selects the newer valid copy (bank) of a record that read_bank_pairs() has read. Returns the
+ * number of damaged banks. If there are any, the caller must read again, because a write in
+ * progress can look like damage (B2a).
  */
 static unsigned int select_newest_bank(struct qdisk_device *m, enum qdisk_record_kind kind,
 				       unsigned int pair, struct qdisk_newest *ret)

@@ -40,8 +40,8 @@ enum qdisk_record_kind { QDISK_KIND_SLOT, QDISK_KIND_PILL, QDISK_KIND_STATE, QDI
 struct qdisk_record {
 	uint64_t serial; /* starts at 1, and increases with each write to either bank */
 	/*
-	 * The next three fields are for administrators, and for commands that must know whether a
-	 * node is still writing.
+	 * The next three fields play no part in quorum. `disk status` shows them, and `disk init`
+	 * and `disk wipe` use them when they check for a node that is still writing.
 	 */
 	uint64_t wall_us;	/* time of the write, by the writing node's wall clock */
 	uint64_t timeout_us;	/* the quorum disk timeout that is configured on the writing node */

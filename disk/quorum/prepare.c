@@ -26,8 +26,8 @@
 #define POLL_NS	   200000000L
 #define TIMEOUT_US (5 * USEC_PER_SEC) /* assumed if the writer has not recorded its timeout */
 /*
- * Normal upper limit on how long the disk is watched for heartbeat writes. The watch lasts longer
- * only if a node's timeout is so long that the node might not write within this limit.
+ * Limit on how long to wait for a heartbeat write before the disk is considered unused. If half of
+ * a node's disk timeout is longer, that is the limit instead.
  */
 #define WATCH_US	(60 * USEC_PER_SEC)
 #define ANNOUNCE_WAIT_S 10
@@ -244,7 +244,7 @@ static int reject_if_not_empty(struct qdisk_device *m, bool force)
 	return r < 0 || force ? r : reject_unknown_data(m);
 }
 
-/* ---- changes ---- */
+/* ---- formatting and wiping ---- */
 
 /*
  * Zeroes the area of the quorum disk and writes its label. The label comes last, so that no node

@@ -35,13 +35,13 @@ struct qdisk_worker {
 	struct qdisk_device disk;
 	uint8_t out[QDISK_BANK_MAX] __attribute__((aligned(QDISK_BLOCK))); /* write buffer */
 	const struct qdisk_settings *quorum;
-	uint64_t timeout_us; /* the disk timeout from the latest task */
+	uint64_t timeout_us; /* the quorum disk timeout that holdfastd sent last */
 	int lock;	     /* descriptor of the lock file; -1: not held */
 	bool udev_triggered;
 	struct next_write slot, state;
 };
 
-/* ---- before anything is written ---- */
+/* ---- locking, opening and verifying the disk ---- */
 
 /* Sleeps before the next attempt. Returns false if all attempts are used up. */
 static bool pause_before_retry(int *tries)
@@ -203,8 +203,8 @@ static int write_task_records(struct qdisk_worker *w, const struct qdisk_task *t
 /* ---- reads ---- */
 
 /*
- * Fails the I/O cycle because of a damaged record. The damaged copy may have held the newest write
- * (B2a).
+ * Sets the error message for a record whose copies are both damaged, and returns -EBADMSG. Such a
+ * record must not be treated as empty, because its last write is unknown (B2a).
  */
 static int fail_damaged_record(struct qdisk_worker *w, const char *what, unsigned int node)
 {
@@ -213,8 +213,9 @@ static int fail_damaged_record(struct qdisk_worker *w, const char *what, unsigne
 }
 
 /*
- * Returns whether the disk has lost writes to this node's heartbeat slot. Normally the slot's two
- * banks are written alternately, with serial numbers that are 1 or 2 apart (B3b).
+ * Returns whether the disk has lost acknowledged writes to this node's heartbeat slot (B3b). Either
+ * the slot is older than this process's last write, or the serial numbers of its two copies, which
+ * are written alternately, are more than 2 apart.
  */
 static bool has_lost_writes(const struct qdisk_worker *w, const struct qdisk_newest *slot)
 {
@@ -227,8 +228,8 @@ static bool has_lost_writes(const struct qdisk_worker *w, const struct qdisk_new
 
 /*
  * Reads the disk heartbeats of all nodes. A damaged slot of another node is an error. Damage to
- * this node's own slot is tolerated, but the node must then assume that a disk lock of its previous
- * incarnation is still valid (B9).
+ * this node's own slot is tolerated, but the node must then assume that it held the disk lock
+ * before its daemon restarted, and that the lock is still valid (B9).
  */
 static int read_heartbeats(struct qdisk_worker *w, struct qdisk_heartbeat heartbeats[NODES_MAX])
 {

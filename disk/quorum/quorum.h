@@ -45,8 +45,8 @@ _must_check_ int qdisk_read(struct qdisk_device *disk, uint64_t at, void *data, 
 _must_check_ int qdisk_write(struct qdisk_device *disk, uint64_t at, const void *data, size_t n);
 
 /*
- * The result of reading a record: the newer of its two copies (banks), not counting an incompletely
- * written one.
+ * The result of reading a record. Each record has two copies (banks) on the disk; this describes
+ * the newer valid one.
  */
 struct qdisk_newest {
 	enum qdisk_record_status status; /* EMPTY: never written; DAMAGED: both banks are damaged */
@@ -78,8 +78,8 @@ _must_check_ int qdisk_verify_identity(struct qdisk_device *disk,
 
 /*
  * Receives tasks (struct qdisk_task, include/ipc/qdisk.h) from holdfastd on a SOCK_SEQPACKET
- * socket, executes them and replies, until holdfastd closes the socket. Returns -errno if the
- * sender is not a holdfastd of this build.
+ * socket, executes them and replies, until holdfastd closes the socket. Returns 0, -EBADMSG if a
+ * task has the wrong size (a version mismatch), or another -errno.
  */
 _must_check_ int qdisk_serve_daemon(const struct qdisk_settings *quorum, int socket);
 

@@ -103,8 +103,8 @@ struct descent {
 static int collect_backing_disks(const char *name, void *userdata);
 
 /*
- * Collects the backing disks of the device that contains this partition. That device is the parent
- * directory of the partition in sysfs.
+ * Collects the backing disks of the whole device to which a partition belongs. In sysfs, that
+ * device is the partition's parent directory.
  */
 static int collect_partition_parent(const char *partition, struct descent *above)
 {

@@ -2,7 +2,8 @@
 /*
  * Sends reservation commands over all paths of a disk (docs/design/disk.md, E9). It uses
  * mpathpersist, which also informs multipathd, so that a returning path is registered before it is
- * used. This file also handles the cases that mpathpersist and multipathd miss.
+ * used. This file also registers paths that appear during a command, and repairs multipathd's key
+ * file.
  */
 #include "disk/scsi/backing.h"
 #include "disk/scsi/scsi.h"

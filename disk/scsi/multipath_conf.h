@@ -39,7 +39,7 @@ enum multipath_queueing {
 /*
  * Returns what the multipath map `device` (such as "dm-3") does with I/O when it has no path.
  * *ret_checks receives the N of "no_path_retry N". It is 0 if there is no such limit, or if the map
- * has no path now and is counting down.
+ * currently has no path, because multipathd then prints the remaining seconds instead.
  */
 enum multipath_queueing multipath_queueing_parse(const char *text, const char *device,
 						 unsigned int *ret_checks);

@@ -181,8 +181,8 @@ static void add_path_to_count(const char *name, ha_time now, struct path_count *
 	if (path->seen.us != now.us)
 		collect_and_restart_probe(path, now);
 	/*
-	 * Measure the path's response time only with a probe that was started in an earlier pass.
-	 * Otherwise a scheduling delay of this process would make the path look slow.
+	 * A path can only count as slow while a probe from an earlier pass is still outstanding.
+	 * Otherwise a scheduling delay of this process would be blamed on the path.
 	 */
 	probing = path->probe_started.us != now.us;
 	count->total++;

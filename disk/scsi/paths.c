@@ -37,7 +37,7 @@ struct target {
 	bool lvm, reservation;
 	/* the disks below the device, as of the last time that it existed */
 	struct disk_list below;
-	bool watched;	  /* at least one of the disks in `below` has had paths to watch */
+	bool watched;	  /* a disk in `below` is or was a SCSI disk or a multipath map */
 	ha_time answered; /* when every disk in `below` last had a working path */
 
 	struct takeover_needs takeover; /* result of the last check of takeover prerequisites */
@@ -297,7 +297,7 @@ static bool parse_target(char *text, struct target *ret)
 struct path_watch {
 	struct target *targets;
 	size_t n;
-	size_t next; /* index of the device whose takeover prerequisites are considered first */
+	size_t next; /* round robin: index of the device whose takeover check has priority */
 	uint32_t disk_names;	 /* the last result of hash_disk_names() */
 	ha_time multipathd_seen; /* when multipathd was last seen running */
 	int fd;

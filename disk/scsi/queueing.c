@@ -77,7 +77,7 @@ int queueing_create_journal(const char *record_path)
 	return *record_path ? journal_open(record_path, O_CREAT, &journal) : 0;
 }
 
-/* ---- the tools ---- */
+/* ---- running multipathd and dmsetup ---- */
 
 static bool run_tool_quietly(const char *const argv[])
 {
@@ -133,7 +133,10 @@ int queueing_disable(const char *record_path, const struct disk_list *disks,
 
 		if (dm_map_read(name, &map) < 0 || map.working_paths > 0 || !map.queueing)
 			continue;
-		/* Write the journal first, because this process may be killed at any moment. */
+		/*
+		 * Record the map in the journal before changing it, so that queueing can be
+		 * restored even if this process is killed in between.
+		 */
 		if ((!known && dprintf(journal.fd, "%s\n", name) < 0) ||
 		    !disable_map_queueing(&map)) {
 			failure = set_errmsg(text, DISK_ERRMSG_SIZE, -EIO,

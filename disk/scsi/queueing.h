@@ -14,7 +14,7 @@
 
 #include "include/scsi_pr.h"
 
-/* Creates the journal of the resource if it is missing. Returns 0 or -errno. */
+/* Creates the resource's journal of queueing changes if it is missing. Returns 0 or -errno. */
 _must_check_ int queueing_create_journal(const char *record_path);
 
 /*
@@ -26,10 +26,10 @@ _must_check_ int queueing_disable(const char *record_path, const struct disk_lis
 				  char text[static DISK_ERRMSG_SIZE]);
 
 /*
- * Restores the configured queueing setting of the maps in the journal. The journal is then emptied,
- * or removed if `end` is set. On success, returns the number of maps, and `text` names the last
- * one. On failure, returns -errno, `text` has the reason, and the journal stays for another
- * attempt.
+ * Restores the configured queueing setting of the maps that queueing_disable() has changed. The
+ * journal that lists them is then emptied, or removed if `end` is set. On success, returns the
+ * number of maps, and `text` names the last one. On failure, returns -errno, `text` has the reason,
+ * and the journal stays for another attempt.
  */
 int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE]);
 

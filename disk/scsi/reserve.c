@@ -148,8 +148,8 @@ static int send_command_and_reread(struct pr_operation *op, struct scsi_pr_comma
 	(void)nanosleep(&pause, NULL);
 	op->last = cmd;
 	/*
-	 * Not every disk can keep a key across a power loss (E7), so every other attempt omits
-	 * APTPL.
+	 * Some disks reject APTPL, the flag that keeps a key across a power loss, so every second
+	 * attempt is made without it (E7).
 	 */
 	cmd.aptpl = cmd.action == SCSI_REGISTER && cmd.action_key && op->repeats % 2 == 0;
 	op->repeats++;
@@ -390,8 +390,8 @@ static enum scsi_pr_result join_shared_reservation(struct pr_operation *op)
 	if (open_and_read_reservation(op) < 0 || is_preempted_but_in_use(op))
 		return SCSI_PR_FAILED;
 	/*
-	 * A key with an epoch belongs to a node to which the cluster has assigned the disk
-	 * exclusively.
+	 * A nonzero epoch in the key's lower 32 bits means that the holder has reserved the disk
+	 * exclusively for a disk resource. Such a reservation must not be joined.
 	 */
 	if (state->type != SCSI_FREE && (uint32_t)state->holder &&
 	    !is_same_node_key(state->holder, local_node_key(op->node))) {

@@ -31,8 +31,8 @@ struct record {
 };
 
 /*
- * Formats the line for one disk in the saved list. It has the disk's unique ID as well as its name,
- * because the kernel reuses names.
+ * Formats a disk's line in the file that lists the reserved disks. The line includes the disk's
+ * UUID or WWID, because the kernel reuses device names.
  */
 static const char *format_disk_line(const char *name, char buf[static LINE_SIZE])
 {
@@ -133,8 +133,8 @@ static struct disk_list make_single_disk_list(const char *name)
 
 /*
  * Reserves a disk that has joined the volume group, using the key of a disk that is already
- * reserved. If this node still holds the existing reservation, no other node can have taken over
- * the volume group since the resource started.
+ * reserved. That existing reservation is verified first: it proves that no other node has taken
+ * over the volume group.
  */
 static enum scsi_pr_result reserve_new_disk(const struct reserved_set *set, struct record *record,
 					    const char *name, char errmsg[static DISK_ERRMSG_SIZE])

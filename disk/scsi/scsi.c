@@ -203,8 +203,8 @@ int scsi_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_comm
 }
 
 /*
- * Tests for PREEMPT AND ABORT by preempting a key that is not registered, which only causes a
- * conflict. A disk fails the test only if it supports PREEMPT but not PREEMPT AND ABORT; other
+ * Tests for PREEMPT AND ABORT by preempting a key that is not registered, which changes nothing on
+ * the disk. A disk fails the test only if it supports PREEMPT but not PREEMPT AND ABORT; other
  * errors are ignored here.
  */
 int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key,
@@ -236,8 +236,8 @@ int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key,
 #define SECTOR		512
 
 /*
- * Sends a SCSI command that transfers no data to the disk. Returns 0, a sense category from
- * sg_lib.h, or NO_REPLY.
+ * Sends a SCSI command, and reads up to `size` bytes of its reply into `ret`. Returns 0, a sense
+ * category from sg_lib.h, or NO_REPLY.
  */
 static int send_sg_io_command(const char *name, uint8_t *command, uint8_t length, uint8_t *ret,
 			      unsigned int size)

@@ -53,10 +53,7 @@ struct scsi_pr_command {
  */
 int scsi_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
 			 char errmsg[static DISK_ERRMSG_SIZE]);
-/*
- * multipath_send_pr_command() is like scsi_send_pr_command(), for a multipath device. It runs
- * MULTIPATH_PROGRAM.
- */
+/* Like scsi_send_pr_command(), but for all paths of a multipath device, using mpathpersist. */
 #define MULTIPATH_PROGRAM "mpathpersist"
 int multipath_send_pr_command(const struct scsi_disk *disk, const struct scsi_pr_command *cmd,
 			      char errmsg[static DISK_ERRMSG_SIZE]);

@@ -320,7 +320,10 @@ bool dm_device_remove(struct volume_op *w, bool urgent)
 
 	dm_device_path(w->v, path);
 	remove_public_link(w->v);
-	/* A removal whose command timed out may have completed afterwards. */
+	/*
+	 * Check for the device again after a failure, because a `dmsetup remove` that timed out may
+	 * still have completed.
+	 */
 	return dm_device_retry_killing_users(w, path, urgent, remove_dm_device) ||
 	       !dm_device_exists(w->v) || make_busy_device_fail_all_io(w);
 }

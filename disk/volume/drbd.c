@@ -38,7 +38,7 @@ static const char *const timing[][5] = {
 		timing[(v)->is_site_resource][4]
 /*
  * A resync gets at least 20 MiB/s even under application load, and at most 1 GiB/s, with 1 MiB in
- * flight. At the default of 250 KiB/s, 100 GB would stay without redundancy for days. Rates are in
+ * flight. At DRBD's default of 250 KiB/s, resynchronizing 100 GB would take days. Rates are in
  * KiB/s, and the fill target is in sectors.
  */
 #define RESYNC "--c-min-rate=20480", "--c-max-rate=1048576"
@@ -71,7 +71,7 @@ bool drbd_is_version_84(void)
 	return read_major_version() == '8';
 }
 
-/* Return the DRBD 9 node IDs of this node and of its peer. */
+/* Returns this node's DRBD 9 node ID. The two replicas use the IDs 0 and 1. */
 static const char *local_node_id(const struct volume *v)
 {
 	return *v->first == '1' ? "0" : "1";
@@ -289,8 +289,8 @@ bool drbd_write_site_metadata_uuid(struct volume_op *w)
 }
 
 /*
- * Before attaching, moves the metadata if the disk was resized, and applies the activity log left
- * by a crash.
+ * Attaches the backing disk to DRBD. Before that, drbdmeta moves the metadata if the disk was
+ * resized, and applies the activity log left by a crash.
  */
 static bool attach_backing_disk(struct volume_op *w)
 {
@@ -337,8 +337,8 @@ bool drbd_bring_up(struct volume_op *w)
 	if (create_resource(w) && attach_backing_disk(w))
 		return true;
 	/*
-	 * Do not leave the resource half configured. This call does not overwrite the error
-	 * message.
+	 * Do not leave the resource half configured. RUN_TOOL() is not used, because it could
+	 * overwrite the original error message.
 	 */
 	(void)volume_op_run_tool(w, TOOL_TIMEOUT_US, ARGV("drbdsetup", "down", w->v->resource));
 	return false;

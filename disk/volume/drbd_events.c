@@ -211,8 +211,8 @@ void drbd_parse_show_addresses(char *text, struct drbd_path *ret)
 
 /*
  * Parses a device's line in /proc/drbd, such as "7201: cs:Connected ro:Secondary/Primary
- * ds:UpToDate/UpToDate C r-----". The states of both sides are followed by the protocol, if there
- * is a connection, and by 's' if I/O is suspended or 'r' if not.
+ * ds:UpToDate/UpToDate C r-----". The protocol letter ("C") is present only while there is a
+ * connection. The last field begins with 's' if I/O is suspended, and with 'r' otherwise.
  */
 bool drbd_parse_proc_entry(const char *text, const char *minor, struct drbd_state *ret)
 {

@@ -44,7 +44,8 @@ struct drbd_state {
 	bool promoted, peer_promoted;
 	bool frozen; /* I/O is suspended because the peer was lost and may still be running */
 	bool split;  /* split brain: the replicas have diverged and refuse to connect */
-	bool idle;   /* no requests are pending on the disk; needs --statistics */
+	/* no requests are pending on the disk; known only with `drbdsetup events2 --statistics` */
+	bool idle;
 	enum drbd_disk_state disk, peer_disk;
 	enum drbd_link_state link;
 	enum drbd_resync_state resync;
@@ -89,8 +90,8 @@ struct drbd_path {
 void drbd_parse_show_addresses(char *text, struct drbd_path *ret);
 
 /*
- * Parses the entry of a device in /proc/drbd, which only DRBD 8.4 has. It lacks the size and the
- * resync progress. Returns false if there is no entry.
+ * Parses the entry of a device in /proc/drbd, which only DRBD 8.4 has. The entry lacks the size and
+ * the resync progress. Returns false if there is no entry.
  */
 bool drbd_parse_proc_entry(const char *text, const char *minor, struct drbd_state *ret);
 

@@ -25,7 +25,7 @@
 /* DRBD treats this as a broken helper: I/O stays suspended, and promotion fails */
 #define PEER_UNKNOWN 1
 
-/* ---- for holdfast-volume ---- */
+/* ---- called by holdfast-volume ---- */
 
 int drbd_helper_install(const char *directory)
 {
@@ -63,7 +63,7 @@ int drbd_helper_lock_standalone(const char *directory, const char *id)
 	return TAKE_FD(fd);
 }
 
-/* ---- for the kernel ---- */
+/* ---- handling the kernel's requests ---- */
 
 /* Returns the ID of the volume with this minor number, or 0 if it is not ours. */
 static uint32_t find_volume_by_minor(const char *directory, const char *object, bool *ret_site)

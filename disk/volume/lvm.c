@@ -9,13 +9,14 @@
 #include <string.h>
 
 /*
- * The LVM tag of a replica that is not fully created yet, and whose contents may therefore be
- * overwritten.
+ * LVM tag that marks a replica whose creation has not finished. Such a replica holds no valid data,
+ * so its DRBD metadata may be recreated.
  */
 #define TAG_UNFINISHED "holdfast_making"
 /*
- * Prefix of the LVM tag that a replica gets when it is moved to this node and receives new
- * metadata. The number of the move follows the prefix.
+ * Prefix of the LVM tag that records for which replica move the DRBD metadata were created. The
+ * suffix is the move's ID (`moved`). The tag distinguishes a newly moved replica from an obsolete
+ * one that was left on this node.
  */
 #define TAG_MOVED "holdfast_moved_"
 /*
@@ -50,7 +51,7 @@ static void format_lv_path(const struct volume *v, const char *snapshot, char re
 
 struct lv_info {
 	bool exists, unfinished;
-	/* the logical volume is older than the move that brought a replica to this node */
+	/* the logical volume is left over from before a replica was last moved to this node */
 	bool predates_move;
 	uint64_t bytes;
 	size_t n_sizes;
@@ -158,7 +159,8 @@ static bool create_replica_lv(struct volume_op *w, const char *size)
 /*
  * Tags the logical volume of an earlier replica on this node as unfinished, so that it gets new
  * DRBD metadata. With the old metadata, DRBD would resynchronize the wrong blocks, because the
- * owner's bitmap has since been tracking a different replica (U17).
+ * primary's bitmap has since been tracking a different replica (U17). *ret is set if the logical
+ * volume needs new metadata.
  */
 bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
 {

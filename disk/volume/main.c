@@ -70,8 +70,8 @@ static bool print_space_and_snapshots(struct volume_op *w)
 }
 
 /*
- * Takes down the DRBD resource of an earlier replica that is still on this node when a replica is
- * moved here. The metadata cannot be recreated while the resource is up.
+ * When a replica is moved to this node, an obsolete replica of the same volume may still be here.
+ * Takes its DRBD resource down, because the metadata cannot be recreated while the resource is up.
  */
 static bool release_obsolete_replica(struct volume_op *w)
 {
@@ -108,8 +108,8 @@ static bool disconnect_gracefully(struct volume_op *w)
 }
 
 /*
- * Returns whether DRBD has marked blocks as written only on this node, or would not replicate the
- * next write.
+ * Returns whether this replica has blocks that are marked out of sync, or is primary while the
+ * peer's disk is inconsistent. In the second case DRBD 8.4 may not replicate new writes.
  */
 static bool has_unreplicated_writes(const struct drbd_state *d)
 {

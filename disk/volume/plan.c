@@ -43,8 +43,9 @@ const char *replica_step_to_string(enum replica_step step)
 /* ---- choosing the next step ---- */
 
 /*
- * Returns the step that completes a failed stop of the volume, if there was one. The stop must be
- * retried here, because the cluster has continued without waiting for it (U10).
+ * Returns the step that retries a failed stop of the volume, or STEP_NONE if there was none. No
+ * other process would retry it, because the cluster has continued without waiting for the stop
+ * (U10).
  */
 static enum replica_step plan_retry_of_failed_stop(const struct replica *c)
 {
@@ -57,7 +58,10 @@ static enum replica_step plan_retry_of_failed_stop(const struct replica *c)
  */
 static enum replica_step plan_teardown(const struct replica *c)
 {
-	/* record the missed writes in DRBD now, because this process may exit soon */
+	/*
+	 * First make DRBD record that the peer lacks writes. Only this process knows that, and it
+	 * may exit soon.
+	 */
 	if (c->needs_resync)
 		return STEP_RESYNC;
 	if (c->drbd.promoted)
@@ -69,8 +73,8 @@ static enum replica_step plan_teardown(const struct replica *c)
 }
 
 /*
- * Returns whether the core allows the blocked writes to continue without the peer. The permission
- * is valid only if the core gave it after seeing the replica's current state (U4).
+ * Returns whether holdfastd allows the suspended writes to resume without the peer. The permission
+ * counts only if it answers the latest state report, as the matching `change` counter shows (U4).
  */
 static bool may_resume_writes_without_peer(const struct replica *c)
 {
@@ -89,8 +93,8 @@ static enum replica_step plan_resume_io(const struct replica *c)
 }
 
 /*
- * Returns the step that disconnects from the peer, if the core forbids the connection. A promotion
- * may be waiting for the disconnect.
+ * Returns the step that disconnects from the peer if holdfastd forbids the connection, and
+ * otherwise STEP_NONE. A promotion may be waiting for the disconnect.
  */
 static enum replica_step plan_disconnect(const struct replica *c)
 {
@@ -189,8 +193,8 @@ static enum replica_step plan_maintenance_step(const struct replica *c)
 
 /*
  * Returns whether a replica has been moved to this node and has not been given new metadata yet.
- * Any local data are then left from an earlier replica, and are worthless (U17). This is never true
- * of a promoted replica.
+ * Any local data are then left from an earlier replica, and are worthless (U17). A promoted replica
+ * is in use, so its metadata are never replaced.
  */
 static bool needs_new_metadata(const struct replica *c)
 {
@@ -275,8 +279,9 @@ enum replica_step plan_next_site_step(const struct replica *replica)
 }
 
 /*
- * Returns whether the core's newest instructions for the replica have been carried out. That is
- * never assumed while a step is running, because the step may be for older instructions.
+ * Returns whether holdfastd's latest instruction for the replica (to disconnect, or to resume
+ * writes) has been carried out. The result is false while a step is running, because that step may
+ * still be acting on an older instruction.
  */
 static bool is_directive_executed(const struct replica *c)
 {

@@ -10,7 +10,10 @@
 #include "include/ipc/volume.h"
 #include "disk/volume/drbd_events.h"
 
-/* The operations on a replica. Each step runs in its own process; see disk/volume/main.c. */
+/*
+ * The operations on a replica. The watcher (watch.c) runs each of these steps in its own process;
+ * see disk/volume/main.c.
+ */
 enum replica_step {
 	STEP_NONE,
 	/* wait for earlier commands to end, then ask DRBD which replica is ahead and by how much */
@@ -63,7 +66,7 @@ const char *replica_step_to_string(enum replica_step step);
 struct site_replication {
 	/* the settings from holdfastd; `kind` is 0 until they are received */
 	struct volume_pair desired;
-	bool configured; /* STEP_SITE_CONFIGURE has applied `desired` */
+	bool configured; /* the settings in `desired` have been applied to DRBD */
 	bool restoring;	 /* STEP_SITE_RESTORE or STEP_ROLL_BACK is running */
 	/* the snapshot to which the volume was rolled back since its promotion */
 	char rolled_back_to[NAME_SIZE];
@@ -86,7 +89,7 @@ struct site_replication {
 struct replica {
 	struct volume_settings settings;
 	struct site_replication pair;
-	bool listed;	  /* holdfastd still lists the volume */
+	bool listed;	  /* the volume is in the latest volume list from holdfastd */
 	bool in_new_list; /* the volume is in the list that is being received from holdfastd */
 	struct drbd_state drbd;
 	bool busy;	       /* a step that may change something is running */
@@ -106,21 +109,18 @@ struct replica {
 	bool stop_abandoned;	/* a stop is incomplete, and no process is working on it */
 	/* DRBD is connected to a node that is no longer meant to have a replica (U17) */
 	bool peer_removed;
-	/*
-	 * Identifies the last move of a replica to this node (settings.moved) for which STEP_UP has
-	 * created the replica.
-	 */
+	/* The ID of the replica move for which STEP_UP last created the replica. */
 	uint64_t created_for_move;
 	bool removed;		      /* STEP_REMOVE has deleted the replica */
 	bool has_consistent_snapshot; /* the snapshot CONSISTENT_SNAPSHOT exists (U14) */
 	uint64_t capacity;	      /* volume size in bytes that the replica has space for */
 	uint64_t resync_total_kib;    /* amount to copy when the resync began */
 	/*
-	 * The core's latest directive, which says what the replica may do. Its `number` is 0 until
-	 * the first directive arrives.
+	 * The latest instruction from holdfastd, which says whether the replica may connect, or
+	 * continue without its peer. Its `number` is 0 until the first instruction arrives.
 	 */
 	struct volume_directive directive;
-	/* `number` of the newest `directive` that has been carried out */
+	/* sequence number of the last instruction from holdfastd that was carried out */
 	uint32_t executed_directive;
 	uint32_t change;	/* counts the state changes that were reported to holdfastd */
 	uint8_t reported_state; /* enum replica_state in the newest report */

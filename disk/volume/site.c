@@ -197,7 +197,10 @@ static bool promote_site_resource(struct volume_op *w, const struct drbd_state *
 	return drbd_promote(w, is_new || d->disk == DRBD_OUTDATED);
 }
 
-/* If writes must wait for the other site, connect to it before the promotion (Y9). */
+/*
+ * Connects to the other site before the promotion, if the volume is configured to block writes
+ * while that site is disconnected (Y9).
+ */
 static bool connect_before_promotion(struct volume_op *w, const struct drbd_state *d)
 {
 	return !is_flag_set(w->v->wait) || d->promoted || d->link == DRBD_CONNECTED ||

@@ -9,8 +9,8 @@
 /* ---- start ---- */
 
 /*
- * Checks that DRBD is still in the state on which the cluster based its decision to promote this
- * replica.
+ * Checks that the replica can still be promoted safely. DRBD's state may have changed since the
+ * cluster decided on the promotion.
  */
 static bool check_promotion_preconditions(struct volume_op *w, const struct drbd_state *d,
 					  const struct start_stop_options *options)
@@ -71,9 +71,9 @@ int volume_start_resource(struct volume_op *w, const struct start_stop_options *
 /* ---- stop ---- */
 
 /*
- * Ends the writes that DRBD has suspended, without making them persistent. They complete
- * successfully on this node although they are not replicated, so the writing processes are killed
- * first, and the other site must be disconnected (U7, Y3c).
+ * Discards the writes that DRBD has suspended after losing its peer. DRBD will report them as
+ * successful although they are lost, so nothing may see that result: the writing processes are
+ * killed first, and the other site must be disconnected (U7, Y3c).
  */
 bool volume_abort_blocked_writes(struct volume_op *w)
 {

@@ -16,8 +16,9 @@
 #define ADDRESS_SIZE 72
 
 /*
- * A volume, mostly in the form of the strings that are passed to the tools. The names of the fields
- * from `id` to `site_secret`, except `size`, are the keys of the settings file and must not change.
+ * The settings of a volume, mostly as strings that are passed to LVM and DRBD commands. Do not
+ * rename the fields from `id` to `site_secret` (except `size`): their names are the keys of the
+ * settings file.
  */
 struct volume {
 	char id[12];
@@ -34,7 +35,8 @@ struct volume {
 	 */
 	char moved[24];
 	char first[2]; /* "1" on exactly one of the two nodes; determines the DRBD node ID */
-	char link[4];  /* which cluster link DRBD uses; saved for the next daemon */
+	/* index of the cluster link that DRBD uses; read by holdfastd after a restart */
+	char link[4];
 	/*
 	 * The settings of the replication to another site, from struct volume_pair. A flag is "1"
 	 * if it is set.
@@ -95,7 +97,7 @@ _must_check_ int volume_save_replication_uuid(const struct volume *volume);
  */
 bool volume_replication_uuid_matches(const struct volume *volume);
 
-/* ---- Locks and tools ---- */
+/* ---- Locking a volume and running external tools ---- */
 
 struct volume_op {
 	const struct volume *v;
@@ -113,9 +115,10 @@ struct volume_op {
 	int io_lock;
 	bool unfreezes;
 	/*
-	 * Set if the step unblocks writes that wait for the other site (Y9). The step's tools can
-	 * still block on the replicas within the cluster, so the step takes `io_lock` if that lock
-	 * is free. If another process holds the lock, the step proceeds without it.
+	 * Set if this operation releases writes that are waiting for the other site (Y9). It must
+	 * not wait for `io_lock`, whose holder may be blocked in those writes. It still takes the
+	 * lock if it is free, because its own tools can block on the replication within the
+	 * cluster.
 	 */
 	bool unfreezes_site;
 	bool timed_out;		     /* the last tool was killed by its timeout */
@@ -143,8 +146,8 @@ void volume_op_unlock(struct volume_op *work);
 /* Runs a tool. Returns its exit status or -errno, like proc_run_command(). */
 int volume_op_run_tool(struct volume_op *work, uint64_t limit_us, const char *const argv[]);
 /*
- * Runs a tool, and returns true if it exits with 0. Otherwise `errmsg` is the prefix plus the
- * tool's reason.
+ * Runs a tool, and returns true if it exits with 0. Otherwise sets `errmsg` to `error_prefix`
+ * followed by the tool's error message.
  */
 bool volume_op_run_checked(struct volume_op *work, const char *error_prefix,
 			   const char *const argv[]);
@@ -253,7 +256,7 @@ bool drbd_resize(struct volume_op *work);
 /* Returns `bytes` plus the size of the metadata of one DRBD resource (U1). */
 uint64_t volume_size_with_metadata(uint64_t bytes);
 #define LVM_SIZES 32
-/* Returns all sizes that the volume has had. */
+/* Stores in `ret` the sizes in bytes that the volume has had, and their number in *ret_n. */
 bool lvm_get_size_history(struct volume_op *work, uint64_t ret[static LVM_SIZES], size_t *ret_n);
 
 /* Creates the replica, completes an interrupted creation, or enlarges it. */
@@ -325,8 +328,8 @@ void dm_device_path(const struct volume *volume, char ret[static DM_PATH_SIZE]);
  */
 bool site_apply_replication_settings(struct volume_op *work, const struct drbd_state *lower);
 /*
- * Returns whether the volume has its device and no site replication, so that there is nothing to
- * set up.
+ * Returns whether site_apply_replication_settings() can be skipped, because the volume is not
+ * replicated to another site and the device that services use already exists.
  */
 bool site_needs_no_setup(const struct volume *volume);
 /*
@@ -409,8 +412,8 @@ bool volume_finish_abandoned_stop(struct volume_op *work);
 int volume_probe_in_use(struct volume_op *work);
 int volume_check_health(struct volume_op *work);
 /*
- * Kills the processes whose writes DRBD has suspended, and ends those writes. This is used when the
- * core will not allow the writes to complete without the peer (U7).
+ * Kills the processes whose writes DRBD has suspended, and ends those writes. This is used when
+ * holdfastd does not allow the writes to complete without the peer (U7).
  */
 bool volume_abort_blocked_writes(struct volume_op *work);
 

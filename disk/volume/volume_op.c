@@ -308,8 +308,8 @@ static bool acquire_lock_file(struct volume_op *w, const char *kind, ha_time unt
 }
 
 /*
- * Takes the volume's locks, the I/O lock first. A process that waits for the I/O lock must not hold
- * the other lock, which is needed to unblock the writes.
+ * Takes both locks of the volume. `io_lock` is taken first to avoid a deadlock: its holder may be
+ * blocked on suspended writes, and resuming those writes requires `lock`.
  */
 bool volume_op_lock(struct volume_op *w, uint64_t limit_us)
 {

@@ -46,14 +46,15 @@
 #define LIST_INTERVAL_US (300 * USEC_PER_SEC) /* maximum age of the reported free space */
 #define PROGRESS_US	 (2 * USEC_PER_SEC)
 #define STOP_CHECK_US	 (5 * USEC_PER_SEC) /* maximum delay in noticing a failed stop */
-#define START_US	 (3 * USEC_PER_SEC) /* delay of STEP_SITE_CONFIGURE after a promotion */
+/* time that a start gets to set up site replication before the watcher does so */
+#define START_US (3 * USEC_PER_SEC)
 
 /* The message with which a command is rejected while the volume's writes are blocked (U9c). */
 #define WRITES_WAIT "writes are currently blocked: try again"
 
 /*
- * The delay before a step is repeated. A step that has failed or has just run is not started again
- * before `retry_at`. Other steps are not affected.
+ * Backoff state: the operation `step` is not run again before `retry_at`. Other operations on the
+ * volume are not delayed.
  */
 struct retry {
 	enum replica_step step;
@@ -83,10 +84,7 @@ struct volume_state {
 	 * since the running step began.
 	 */
 	bool link_changed, site_link_changed;
-	/*
-	 * The value of settings.moved, which identifies the latest replica move, when the last
-	 * STEP_UP began.
-	 */
+	/* the replica move (settings.moved) for which the last STEP_UP was started */
 	uint64_t creating_for_move;
 	struct proc_watch child;
 	struct proc_output output;
@@ -109,7 +107,8 @@ struct volume_state {
 	/* the pending command from holdfastd; its `number` is 0 if there is none */
 	struct volume_command command;
 	/*
-	 * A VOLUME_ABORT_IO command that runs after `command`. Its `number` is 0 if there is none.
+	 * A request to abort blocked writes that arrived while `command` was pending, and runs
+	 * next. Its `number` is 0 if there is none.
 	 */
 	struct volume_command pending_abort;
 	bool runs_command;  /* the running step executes `command` */
@@ -127,9 +126,7 @@ struct io_suspend {
 	struct proc_output output;
 	char printed[256];
 	int resume_fd; /* pipe to the child, closed to resume writes; -1: none */
-	/*
-	 * The numbers of the suspend and resume commands that await a reply, or 0 if there is none.
-	 */
+	/* Request IDs of holdfastd's unanswered suspend and resume commands, or 0 for none. */
 	uint32_t suspend_number;
 	uint32_t resume_number;
 };
@@ -217,8 +214,8 @@ static void reply_to_command(int daemon_fd, uint32_t number, const char *problem
 }
 
 /*
- * Returns the number for the next reported state change. It is based on the clock, so that no
- * number of an earlier watcher process is reused.
+ * Returns a sequence number for the next state change that is reported to holdfastd. It is derived
+ * from the clock, so that a restarted watcher does not reuse numbers.
  */
 static uint32_t next_state_change_number(const struct replica *c)
 {
@@ -350,8 +347,8 @@ static void reset_backoff(struct retry *r)
 }
 
 /*
- * Clears a retry delay that has expired. This is needed even if the delayed step is not the next
- * one, or next_volume_deadline() would keep returning a time in the past.
+ * Clears an expired retry delay, even if the delayed step is no longer needed. Otherwise
+ * next_volume_deadline() would keep returning a past time, and the main loop would spin.
  */
 static void expire_backoff(struct retry *r)
 {
@@ -378,8 +375,8 @@ static bool record_attach_and_check_flapping(struct volume_state *v)
 }
 
 /*
- * Keeps a successful step from being repeated for a short time, because DRBD's event for the step's
- * effect has not arrived yet.
+ * Briefly prevents a step that has just succeeded from running again. Until DRBD's event arrives,
+ * the cached state still looks as if the step were needed.
  */
 static void delay_step_repeat(struct volume_state *v, enum replica_step step)
 {
@@ -495,8 +492,8 @@ static void save_volume_settings(const struct volume_state *v)
 static void apply_volume_settings(struct volume_state *v, const struct volume_settings *settings)
 {
 	/*
-	 * Treat the first settings after start-up as an address change too, because the previous
-	 * watcher process may have connected DRBD with different addresses.
+	 * Detect changed addresses. The first settings after start-up always count as a change,
+	 * because the previous watcher process may have connected DRBD with different addresses.
 	 */
 	for (size_t i = 0; i < 2; i++)
 		v->replica.addresses_changed |= memcmp(&v->replica.settings.replica[i].address,
@@ -554,7 +551,8 @@ static void on_site_replication_message(struct volume_state *v, const struct vol
 		    strcmp(p->desired.rollback, pair->rollback) == 0;
 
 	if (*pair->uuid && strcmp(p->desired.uuid, pair->uuid) != 0)
-		p->last_report.kind = 0; /* the last report was about another site replication */
+		/* discard the last report, which belongs to the previous replication UUID */
+		p->last_report.kind = 0;
 	if (pair->link && !p->desired.link)
 		/*
 		 * Clear the split-brain flag: holdfastd has seen the split brain and requests a
@@ -676,8 +674,9 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 	if (!d->promoted)
 		c->pair.rolled_back_to[0] = '\0';
 	/*
-	 * After the promotion of a volume without site replication, delay STEP_SITE_CONFIGURE,
-	 * because the running start creates the device itself.
+	 * The volume has just been promoted, so the resource's start operation is still running and
+	 * will create the volume's device. Delay STEP_SITE_CONFIGURE, which would only do the same
+	 * for a volume without site replication.
 	 */
 	if (d->promoted && !before->promoted && !*c->pair.desired.uuid)
 		v->pair_retry = (struct retry){.step = STEP_SITE_CONFIGURE,
@@ -693,8 +692,8 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 		v->progress = (struct progress){0};
 	}
 	/*
-	 * The resync is complete: the UUIDs have changed, and CONSISTENT_SNAPSHOT may have to be
-	 * removed.
+	 * An incoming resync has completed. Query DRBD's UUIDs again, and list the snapshots, so
+	 * that the one taken before the resync is found and removed.
 	 */
 	if (d->resync == RESYNC_ESTABLISHED && before->resync == RESYNC_TARGET)
 		c->queried = c->snapshots_listed = false;
@@ -956,8 +955,8 @@ static bool needs_progress_query(const struct volume_state *v)
 }
 
 /*
- * Returns the next step for the site replication. STEP_SITE_CONFIGURE is skipped, to save a
- * process, if there is nothing to set up.
+ * Returns the next step for the site replication. If there is nothing to set up,
+ * STEP_SITE_CONFIGURE is marked as done without spawning a process.
  */
 static enum replica_step next_site_step(struct volume_state *v)
 {
@@ -1105,7 +1104,10 @@ static void parse_query_output(struct volume_state *v)
 		return;
 	v->replica.ahead = ahead;
 	v->replica.ever_queried = true;
-	/* The result is still unknown if DRBD's state has changed while the query ran. */
+	/*
+	 * If DRBD's state changed during the query, `queried` has been cleared and the value of
+	 * `ahead` may be stale. `ahead_unknown` then stays set.
+	 */
 	v->replica.ahead_unknown &= !v->replica.queried;
 	v->queried_at = clock_boottime();
 	update_resync_progress(&v->progress, left_kib, &v->replica.drbd,
@@ -1146,14 +1148,18 @@ static void apply_step_success(struct volume_state *v, enum replica_step step)
 		c->removed = true;
 	if (step == STEP_FINISH_STOP)
 		c->stop_abandoned = false;
-	/* DRBD's event may arrive later. Until then, assume that DRBD is connecting. */
+	/*
+	 * The connect command has succeeded, but DRBD's event for it may not have arrived. Update
+	 * the cached state now, so that the replica is not taken for disconnected.
+	 */
 	if (step == STEP_CONNECT && !v->link_changed)
 		c->drbd.link = DRBD_CONNECTING;
 	if (step == STEP_SITE_CONNECT && !v->site_link_changed && c->pair.drbd.up)
 		c->pair.drbd.link = DRBD_CONNECTING;
 	/*
-	 * The resync step may have changed DRBD's UUIDs, so query them again. If DRBD's state has
-	 * changed since the step ran, the step is repeated instead.
+	 * DRBD now knows about the unreplicated writes, unless the connection changed during the
+	 * step or writes are still not reaching the peer. In those cases `needs_resync` stays set,
+	 * so that the step runs again. Clearing `queried` causes DRBD's new UUIDs to be read.
 	 */
 	if (step == STEP_RESYNC && c->needs_resync && !v->link_changed &&
 	    !is_withholding_writes(&c->drbd))
@@ -1200,9 +1206,8 @@ static void on_step_exit(struct volume_state *v)
 	if (!ok || (step != STEP_QUERY && step != STEP_LIST))
 		(void)snprintf(problem, sizeof v->problem, "%s", ok ? "" : errmsg);
 	/*
-	 * Apply the retry delay after a failure. The steps listed below get the delay even after a
-	 * success, because they can still fail later, when the peer rejects the connection or the
-	 * disk fails again.
+	 * Back off after a failure. Also back off after a successful connect or resync command,
+	 * because the peer may still reject it, and after attaching a disk that keeps failing.
 	 */
 	if (!ok || step == STEP_CONNECT || step == STEP_SITE_CONNECT || step == STEP_RESYNC ||
 	    (step == STEP_UP && record_attach_and_check_flapping(v)))

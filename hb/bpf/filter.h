@@ -145,8 +145,9 @@ PACKET_INLINE int filter_drops_arp(const struct kernel_state *s, enum filter_dir
 	__builtin_memcpy(&address, direction == FILTER_IN ? arp->target : arp->sender,
 			 sizeof(address));
 	/*
-	 * Let an incoming gratuitous ARP pass. It is not a request for the address, and must reach
-	 * the hosts behind this node.
+	 * Let an incoming gratuitous ARP (sender equals target) pass. It is another node's
+	 * announcement rather than a request, and must reach any hosts that are bridged through
+	 * this node.
 	 */
 	return (direction == FILTER_OUT || address != sender) && filter_blocks_arp_for(s, address);
 }

@@ -48,12 +48,13 @@ struct kernel_probe {
 	__u8 link;
 	__u8 flags; /* bit mask of enum kernel_probe_flag */
 	__u8 pad[3];
-	__u64 incarnation; /* The prober's incarnation. */
+	/* The prober's incarnation, which increases each time that its daemon starts. */
+	__u64 incarnation;
 	/* The time on the prober's clock, in microseconds, at which it sent the probe. */
 	__u64 stamp;
 	/*
-	 * The epoch of the membership view in which the prober's lease began, or 0 if the prober
-	 * has no lease.
+	 * The epoch of the membership view in which the prober acquired its lease, or 0 if the
+	 * prober has no lease.
 	 */
 	__u64 lease_epoch;
 	/* The epoch of the prober's installed membership view, or 0 if it has none. */
@@ -94,7 +95,10 @@ enum kernel_count {
 	KERNEL_COUNT_SENDER,
 	KERNEL_COUNT_FORMAT, /* Dropped: the probe is correctly signed but malformed. */
 	KERNEL_COUNT_REPLAY,
-	/* The probe was answered, but it did not name this node's current incarnation (rule D1). */
+	/*
+	 * The probe was answered, but its lease fields were ignored, because it was not addressed
+	 * to the current incarnation of this node's daemon (rule D1).
+	 */
 	KERNEL_COUNT_UNVERIFIED,
 	KERNEL_COUNT_GRANT, /* A lease grant from a peer was accepted. */
 	/*
@@ -180,7 +184,10 @@ struct kernel_state {
 	/* Configuration, which the daemon writes. */
 	__u64 cluster_id;
 	__u8 self, n_nodes, n_links;
-	/* Nonzero if at least one address has the rule KERNEL_ADDRESS_MUTED (rule K17). */
+	/*
+	 * Nonzero if ARP and neighbour discovery are suppressed for any address
+	 * (KERNEL_ADDRESS_MUTED, rule K17).
+	 */
 	__u8 muted;
 	__u16 port; /* The UDP port for probes, in host byte order. */
 	/*

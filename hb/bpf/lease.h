@@ -67,8 +67,9 @@ LEASE_INLINE int lease_has_grant_quorum(const struct kernel_state *s, __u64 gene
 }
 
 /*
- * Returns whether a lease of this generation has been ended by a peer's report, or whether a view
- * newer than the daemon's is known to exclude this node (rule K5).
+ * Returns whether this node's lease is void because the other nodes have formed a membership view
+ * without this node (rule K5). Either this lease generation is marked as ended, or the excluding
+ * view is newer than the one that the daemon has installed.
  */
 LEASE_INLINE int lease_is_ended_by_newer_view(const struct kernel_state *s, __u64 generation)
 {
@@ -92,8 +93,9 @@ LEASE_GLOBAL int lease_is_valid_at(const struct kernel_state *s, __u64 now)
 }
 
 /*
- * Returns a token, made of the lease generation and the current time, that peers echo in their
- * lease grants. A grant that echoes an older generation is void (rule K1).
+ * Returns a token that peers echo in their lease grants. It packs the current time with the lease
+ * generation, a counter that distinguishes this node's successive leases. A grant that echoes an
+ * older generation is void (rule K1).
  */
 LEASE_INLINE __u64 lease_make_token(const struct kernel_state *s, __u64 now)
 {
@@ -162,7 +164,8 @@ LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *
 		return;
 	}
 	/*
-	 * The grant starts at the token's time plus the token's age, but no later than now (rule
+	 * The token holds the time at which this node issued it, and the peer kept it for `age_us`
+	 * before granting. The grant therefore starts at their sum, but never in the future (rule
 	 * K22).
 	 */
 	from = p->age_us < now - from ? from + p->age_us : now;
@@ -175,7 +178,7 @@ LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *
 
 /*
  * Returns whether the prober's lease may be extended. A lease must not be extended if the prober
- * has been excluded from a membership view since the lease began (rule L8).
+ * has been excluded from a membership view since it acquired the lease (rule L8).
  */
 LEASE_INLINE int lease_epoch_allows_grant(const struct kernel_peer *peer,
 					  const struct kernel_probe *p)

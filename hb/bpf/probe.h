@@ -359,8 +359,8 @@ PACKET_INLINE int probe_authenticate_and_reply(struct __sk_buff *skb, struct ker
 		return count_and_drop_packet(s, KERNEL_COUNT_FORMAT);
 	if (!probe_apply_lease_rules(s, &p, !probe_is_agent_listening(skb, h)))
 		/*
-		 * There is no reply. lease_process_probe() has already updated any counter that
-		 * applies.
+		 * Drop the probe unanswered: it is a replay, or no daemon has initialized the state
+		 * map.
 		 */
 		return TC_ACT_SHOT;
 	if (b->wire.progress && p.flags & KERNEL_FLAG_GRANT)

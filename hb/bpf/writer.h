@@ -44,8 +44,8 @@ LEASE_INLINE void lease_publish(struct kernel_state *s, __u64 generation, __u64 
 	if (until > KERNEL_TIME_MASK)
 		until = KERNEL_TIME_MASK;
 	/*
-	 * Lease generations wrap around, so clear a stale `refused` value that would wrongly end
-	 * the new generation.
+	 * The generation counter wraps around, so `refused` may still mark a much older lease with
+	 * the same generation as ended. Clear it, or the new lease would be void.
 	 */
 	if (generation != lease_unpack_generation(LEASE_READ(s->lease)) &&
 	    lease_is_ended_by_newer_view(s, generation))

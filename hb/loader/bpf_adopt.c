@@ -95,9 +95,10 @@ __u32 loader_get_state_map_id(__u32 program)
 }
 
 /*
- * Returns whether the lease in an inherited state map can stay in force across a hot restart (rule
- * K16). The lease must still be valid and belong to the incarnation that this daemon resumes. Only
- * the first state map found qualifies, because the others are discarded.
+ * Returns whether the lease in the previous daemon's state map can stay in force across a hot
+ * restart, during which resources keep running (rule K16). The lease must be unexpired and belong
+ * to the incarnation that this daemon resumes. Only the first usable state map is reused, so no
+ * other qualifies.
  */
 static bool can_keep_lease(const struct search *search, const struct kernel_state *s)
 {
@@ -162,8 +163,9 @@ static void adopt_or_merge_maps(struct search *search, struct maps *maps)
 	if (reset && search->adopted_id == 0) {
 		search->adopted_id = maps->state_id;
 		/*
-		 * The search may already have found programs whose state map could not be reused.
-		 * Copy their addresses into this address map.
+		 * Programs found earlier had an incompatible state map. Merge their floating IPs
+		 * into the address map that is being adopted, so that those addresses stay
+		 * filtered.
 		 */
 		if (inherited->addresses_fd >= 0)
 			copy_address_map_entries(inherited->addresses_fd, maps->addresses_fd);

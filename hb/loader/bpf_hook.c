@@ -35,7 +35,6 @@ static struct bpf_tc_opts make_tc_filter_opts(__u32 handle)
 /* ---- querying ---- */
 
 struct search {
-	/* The hook being searched, or NULL if any filter counts as a match. */
 	const struct iface_hook *hook;
 	struct hook_state *state;
 	/* For each of our possible tc handles, whether another program's filter uses it. */
@@ -591,8 +590,8 @@ int loader_detach_hook(const struct iface_hook *hook, void *, char error[HB_ERRO
 
 	loader_reset_libbpf_log();
 	/*
-	 * Other programs' filters use both of our tc handles, so there is nothing of ours to
-	 * detach.
+	 * EEXIST means that other software occupies both tc handles that Holdfast could use, so no
+	 * program of ours is attached.
 	 */
 	if (r == -EEXIST)
 		return 0;

@@ -84,7 +84,7 @@ static void record_program_info(struct hb_bpf *kernel, enum kernel_program p, ui
 	(void)snprintf(program->name, sizeof program->name, "%s", PROGRAM_NAMES[p]);
 	program->load_us = load_us;
 	if (bpf_obj_get_info_by_fd(kernel->program_fd[p], &info, &size) < 0)
-		return; /* The information is only for display; attaching does not depend on it. */
+		return; /* Not fatal: with an unknown ID, the program is merely attached again. */
 	program->id = info.id;
 	program->instructions = info.xlated_prog_len / 8;
 	program->jited_bytes = info.jited_prog_len;
@@ -198,7 +198,7 @@ static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd
 /*
  * Loads the BPF programs with timer support, or without it if that fails. The given maps are
  * reused; a descriptor of -1 requests a new map. Without timers, the kernel cannot wake the daemon
- * when a peer's probes stop, so the daemon does not sleep during heartbeat offload (rule K21).
+ * when a peer's probes stop, so the daemon must keep waking up to check (rule K21).
  */
 static int load_with_timer_fallback(struct hb_bpf *kernel, int state_fd, int addresses_fd,
 				    char error[HB_ERROR_SIZE])
@@ -399,7 +399,7 @@ struct hb_bpf *hb_bpf_free(struct hb_bpf *kernel)
 	cleanup_closep(&kernel->notify_fd);
 	cleanup_closep(&kernel->unit_fd);
 	free(kernel->interfaces.at);
-	ring_buffer__free(kernel->wakeup_ring); /* Both calls accept NULL. */
+	ring_buffer__free(kernel->wakeup_ring);
 	bpf_object__close(kernel->object);
 	free(kernel);
 	return NULL;

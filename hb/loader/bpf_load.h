@@ -46,8 +46,8 @@ enum kernel_program {
 struct kernel_address {
 	uint8_t key[16]; /* The key in hf_addresses. */
 	/*
-	 * Set if this daemon added the address to the lease filter, and clear if the address was
-	 * inherited from a previous daemon.
+	 * Set while this daemon needs the address in the lease filter. Addresses that were
+	 * inherited from a previous daemon, or have been retired, have it clear and may be pruned.
 	 */
 	bool ours;
 	bool muted;
@@ -113,8 +113,9 @@ struct hb_bpf {
 	/* The memory-mapped state map, which is shared with the BPF programs. */
 	struct kernel_state *state;
 	/*
-	 * The core's number for the lease that was last written to the state map. A new number
-	 * starts a new lease generation.
+	 * Sequence number of the lease that was last passed to hb_bpf_set_lease(). It stays the
+	 * same while a lease is renewed. A different number means a newly acquired lease, for which
+	 * the kernel must not count earlier grants from peers.
 	 */
 	uint64_t lease_number;
 	bool has_lease_number;
@@ -129,7 +130,8 @@ struct hb_bpf {
 void loader_reset_libbpf_log(void);
 /*
  * Writes an error message of the form "step: reason; likely cause; libbpf's message" for the error
- * code `r`. Returns `r`.
+ * code `r`. Returns `r`, except that -EACCES becomes -EPERM if a capability is missing, and -EINVAL
+ * otherwise.
  */
 int loader_format_error(char error[HB_ERROR_SIZE], int r, const char *step);
 

@@ -169,8 +169,8 @@ void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uin
 	__u64 generation = lease_unpack_generation(LEASE_READ(s->lease));
 
 	/*
-	 * Start a new generation, which voids earlier grants, unless this is the same lease that
-	 * this process last published.
+	 * A newly acquired lease gets a new generation, which voids the peers' grants for the
+	 * previous lease. A renewal keeps its number, and therefore its generation.
 	 */
 	if (!kernel->has_lease_number || number != kernel->lease_number)
 		generation++;
@@ -296,8 +296,8 @@ static int set_address_rule(struct hb_bpf *kernel, int family, const void *ip,
 		return -EAFNOSUPPORT;
 	a = find_protected_address(kernel, key);
 	/*
-	 * Skip the update if the address already has this rule. That is common, because a held
-	 * floating IP is registered repeatedly in case its interface has changed.
+	 * Skip the update if the address already has this rule. That is common, because the daemon
+	 * calls this repeatedly for each active floating IP.
 	 */
 	if (a && (a->ours || a->muted) && a->muted == (rule == KERNEL_ADDRESS_MUTED))
 		return 0;

@@ -131,7 +131,10 @@ static int check_address_unique(const struct hb_udp_config *config, uint8_t node
 	return 0;
 }
 
-/* Rejects a configuration that would let a socket talk to hosts other than the configured nodes. */
+/*
+ * Validates the transport's configuration. The limits must be in range, and each address must be a
+ * unique unicast address, so that no socket listens on all interfaces.
+ */
 static int check_udp_config(const struct hb_udp_config *config, char error[HB_ERROR_SIZE])
 {
 	if (config->limits.n_nodes < 1 || config->limits.n_nodes > NODES_MAX ||
@@ -378,14 +381,15 @@ static void read_icmp_rejections(struct hb_udp *udp, ha_time now)
  */
 #define KEY_INFO_TIMEOUTS 4
 /*
- * The time added to KEY_INFO_TIMEOUTS for a peer that has offered heartbeat offload, because such a
- * peer sends heartbeats less often.
+ * Extra time before a silent peer is ignored, if that peer relies on kernel probes (heartbeat
+ * offload) and therefore sends heartbeats less often.
  */
 #define KEY_INFO_OFFLOAD_US USEC_PER_SEC
 
 /*
  * Returns the number of datagram buffers to allocate. That covers the datagrams waiting to be
- * returned to the caller, plus each peer's `last` and `unverified` buffers.
+ * returned to the caller, plus two for each peer, which retain its latest verified and unverified
+ * heartbeats.
  */
 static size_t rx_slot_count(const struct hb_limits *limits)
 {

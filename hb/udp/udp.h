@@ -45,8 +45,9 @@ struct udp_path {
 	struct link_window window;
 	ha_time arrived; /* Arrival time of the newest heartbeat on this link. */
 	/*
-	 * Set if the peer's newest heartbeat offered heartbeat offload. The peer may then send less
-	 * often, so its next heartbeat is not counted as late (rule K20).
+	 * Set if the peer has offered to rely on kernel probes instead of heartbeats (heartbeat
+	 * offload). It may then send less often, so its next heartbeat does not count as late (rule
+	 * K20).
 	 */
 	bool offload;
 	struct rtt rtt;
@@ -82,7 +83,11 @@ struct udp_peer {
 	struct event_msg_window event_window;
 	/* The newest heartbeat whose first datagram has been received. */
 	struct heartbeat_id received_part0;
-	struct peer_entry echo; /* The entry about this node in the heartbeat `received_part0`. */
+	/*
+	 * What the peer reported about this node in that heartbeat, including the echoed
+	 * incarnation.
+	 */
+	struct peer_entry echo;
 	/* The newest heartbeat whose first datagram has been returned to the caller. */
 	struct heartbeat_id delivered_part0;
 	struct peer_entry entries[NODES_MAX];
@@ -95,8 +100,9 @@ struct udp_peer {
 	 */
 	struct udp_slot *last;
 	/*
-	 * A bit mask of the links that delivered a duplicate of a heartbeat from another link. For
-	 * each such link, the caller receives `last` again and thereby learns that the link works.
+	 * A bit mask of the links on which a heartbeat arrived after another link had already
+	 * delivered it. hb_udp_receive() returns `last` again for each of them, so that the caller
+	 * learns that those links work too.
 	 */
 	uint8_t repeated;
 	/* A bit for each link with a probe reply that has yet to be returned to the caller. */
@@ -132,7 +138,7 @@ struct udp_link {
 	/* The length of `address`, or 0 if this node has no address on this link. */
 	socklen_t address_bytes;
 	int fd;
-	int error; /* If the socket could not be opened, the reason as -errno. */
+	int error; /* 0, or the -errno with which opening the socket failed. */
 	/* When the socket was last empty. No queued datagram is older than that. */
 	ha_time drained_at;
 	/*

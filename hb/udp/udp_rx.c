@@ -118,7 +118,8 @@ static bool is_datagram_newer(const struct datagram_id *a, const struct datagram
 
 /*
  * Discards the peer's queued unverified heartbeat once a verified heartbeat that is at least as new
- * has arrived. A heartbeat is verified if it echoes this node's incarnation.
+ * has arrived. "Verified" means that it echoes this node's incarnation, and so cannot be a
+ * recording from before this daemon started.
  */
 static void drop_outdated_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
 					       const struct datagram_id *newest)
@@ -134,8 +135,9 @@ static void queue_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer,
 {
 	enqueue_slot(&peer->pending, copy_to_new_slot(udp, a));
 	/*
-	 * Do not keep a continuation datagram for repeated delivery, because it cannot be used
-	 * without the first datagram of its heartbeat.
+	 * peer->last keeps a copy of the datagram, to be delivered again if a duplicate arrives on
+	 * another link. A continuation is unsuitable for that, because it cannot be used without
+	 * the first datagram of its heartbeat.
 	 */
 	if (udp->decoded.continuation)
 		return;
@@ -298,7 +300,8 @@ static void receive_verified_heartbeat(struct hb_udp *udp, struct udp_peer *peer
 
 /*
  * Records in the link statistics that the peer's heartbeat does not echo this node's incarnation.
- * Either the peer does not receive our heartbeats, or it mistakes this node for another.
+ * Either the peer does not receive our heartbeats, or its node list differs from ours. A different
+ * hash of the safety settings suggests the latter.
  */
 static void record_missing_echo(const struct hb_udp *udp, struct hb_link_stats *stats, ha_time at)
 {
@@ -551,7 +554,7 @@ static void drain_all_sockets(struct hb_udp *udp, ha_time now)
 		more |= (uint8_t)(udp->link[k].fd >= 0 ? 1U << k : 0);
 	while (more && left > 0) {
 		uint8_t k = udp->first_link;
-		/* Processing one datagram may use up two buffers. */
+		/* A datagram may need two buffers: one in the queue, and one for peer->last. */
 		unsigned int max = udp->n_free / 2, n;
 
 		max = max < RX_BATCH ? max : RX_BATCH;

@@ -195,8 +195,8 @@ static void codec_request(struct codec *c, const struct hb_limits *limits, struc
 			      force ? 2 : UINT16_MAX + 1);
 	codec_u64(c, &request->value);
 	/*
-	 * An administrator's confirmation that a node is down is handled on the node that received
-	 * it, and is never forwarded (rule X11).
+	 * REQUEST_FENCE_CONFIRM is invalid on the wire. An administrator's confirmation that a node
+	 * is down is handled locally and never forwarded (rule X11).
 	 */
 	codec_validate(c, wire_is_valid_request_id(&request->id, limits) &&
 				  request->kind != REQUEST_NONE &&
@@ -462,8 +462,8 @@ static inline void codec_monitor_entry(struct codec *c, const struct hb_limits *
 
 /*
  * Returns whether the record contains a request to fence the node. A valid request has both an
- * executor and an epoch. A malformed request with only one of the two also returns true, so that
- * the receiver gets to see and reject the record.
+ * executor and an epoch. Either one suffices here, so that a malformed request is encoded and
+ * rejected by the receiver rather than silently dropped.
  */
 static bool has_fence_request(const struct fence_target_record *record)
 {
@@ -717,8 +717,9 @@ static const struct record_version *get_record_version(enum wire_section type,
 }
 
 /*
- * Returns a hash of those parts of record `i` that originate on this node: the observed state, and
- * the desired state if this node wrote it as the coordinator.
+ * Returns a hash with which the sender detects changes to record `i`. It covers only what this node
+ * has written: the observed state and, on the coordinator, the desired state. Changes learned from
+ * other nodes thus cause no extra datagrams.
  */
 static uint32_t hash_locally_written_state(enum wire_section type, const struct hb_limits *limits,
 					   const struct heartbeat *v, unsigned int i)
@@ -1053,8 +1054,8 @@ void hb_tx_plan_heartbeat(struct hb_tx_state *t, const struct heartbeat *v,
 }
 
 /*
- * Returns whether the datagram that was encoded last has completed the current stage of sending
- * (enum stage).
+ * Returns whether all datagrams of the current stage (all records, changed records, or rotation)
+ * have been encoded. Also notes whether all records have fitted into one datagram.
  */
 static bool is_tx_stage_finished(struct hb_tx_state *t)
 {
