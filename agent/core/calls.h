@@ -43,8 +43,8 @@ bool core_is_pending(const struct core *c, enum pending_work work);
 /* Appends a zeroed action of this type to the current step's list, and returns it. */
 struct core_action *core_emit_action(struct core *c, enum core_action_type type);
 /*
- * Logs an event with the arguments that the catalogue defines. Returns the event, so that the
- * caller can set more fields.
+ * Logs an event with up to four arguments, whose meaning depends on `id`. Returns the event, so
+ * that the caller can set more fields.
  */
 #define core_log(c, id, node, ...) core_log_event(c, id, node, (const uint64_t[4]){__VA_ARGS__})
 #define core_log_group(c, id, group, node, ...) \

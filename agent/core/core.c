@@ -236,8 +236,9 @@ static void on_node_fenced(struct core *c, const struct core_event *event)
 }
 
 /*
- * Stops this node's cluster service. CORE_EVENT_LEAVE stops it permanently. CORE_EVENT_STAY_STOPPED
- * stops it until an administrator's next request, as a final recovery action does.
+ * Stops this node's cluster service. After CORE_EVENT_LEAVE, it cannot be started again in this
+ * process. After CORE_EVENT_STAY_STOPPED, it stays stopped until an administrator runs `node start`
+ * or `cluster start`.
  */
 static void handle_local_stop_event(struct core *c, const struct core_event *event)
 {
@@ -253,7 +254,7 @@ static void handle_local_stop_event(struct core *c, const struct core_event *eve
 		record->incarnation ? record->incarnation : local_hb(c)->incarnation;
 }
 
-/* Returns false if the event is not about the resources or monitors of this node. */
+/* Handles an event about this node's resources or monitors. Returns false for any other event. */
 static bool dispatch_resource_event(struct core *c, const struct core_event *event)
 {
 	switch ((unsigned int)event->type) {
@@ -343,7 +344,8 @@ static void dispatch_core_event(struct core *c, const struct core_event *event)
 	case CORE_EVENT_VOLUME:
 		replica_on_drbd_report(c, event);
 		break;
-	default: /* CORE_EVENT_BPF_STATE was handled in core_step(), and is ignored here. */
+	/* Only site events remain to be handled. site_dispatch_event() ignores all others. */
+	default:
 		site_dispatch_event(c, event);
 		break;
 	}
@@ -391,8 +393,8 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 		monitor_update_all(c);
 		persist_start_write_if_needed(c);
 		/*
-		 * Replica directives depend on which records are on disk, so this call must follow
-		 * the previous one.
+		 * This must follow the previous call, which updates which records count as being on
+		 * disk. Writes to a volume may resume only when its record is on disk.
 		 */
 		replica_update_all_local(c);
 		cluster_apply_agreed_config(c);

@@ -9,8 +9,8 @@ static void assert_bpf_invariants(const struct core *c)
 	unsigned int n;
 
 	/*
-	 * The lease number is even exactly while the lease is valid. The BPF datapath relies on
-	 * this, and must have been told the current number (K1).
+	 * The lease counter is even exactly while the lease is valid. The BPF datapath relies on
+	 * this, and must have been given the current value (K1).
 	 */
 	assert(c->lease.valid == (c->lease.number % 2 == 0));
 	assert(c->lease.reported.number == c->lease.number);

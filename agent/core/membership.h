@@ -27,8 +27,8 @@ bool connectivity_lacks_lease(const struct core *c, unsigned int node);
 uint8_t connectivity_placement_bits(const struct heartbeat_header *header,
 				    struct connectivity report);
 /*
- * Returns the round-trip time to `node` if it has exceeded the limit for the lease phase `phase`
- * throughout a whole heartbeat timeout. Otherwise returns 0.
+ * Returns the round-trip time to `node` if it has been too long, for a whole heartbeat timeout, to
+ * renew or to acquire a lease, as selected by `phase`. Otherwise returns 0.
  */
 uint64_t connectivity_excess_rtt_us(const struct core *c, unsigned int node,
 				    enum lease_phase phase);
@@ -178,8 +178,8 @@ void state_loss_record_sent_stamp(struct core *c, ha_time stamp);
  */
 void state_loss_on_unknown_slot(struct core *c, const struct qdisk_heartbeat *slot);
 /*
- * This node delays proposing a view until it has read the quorum disk (B9). Returns the deadline of
- * that wait, or HA_TIME_ZERO if the node is not waiting.
+ * Returns the time until which a node without saved state waits for its first read of the quorum
+ * disk before it proposes a view (B9). Returns HA_TIME_ZERO if the node is not waiting.
  */
 ha_time state_loss_qdisk_wait_until(const struct core *c);
 /*
@@ -188,8 +188,8 @@ ha_time state_loss_qdisk_wait_until(const struct core *c);
  */
 node_mask state_loss_affected_nodes(const struct core *c);
 /*
- * Returns whether this node has recovered its lost records: every member of the view reports the
- * same records as this node has on disk. The members together know all records.
+ * Returns whether this node's records are up to date: they are on its disk, and every member of the
+ * view reports the same records.
  */
 bool state_loss_has_caught_up(const struct core *c);
 /*

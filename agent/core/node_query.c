@@ -103,7 +103,10 @@ uint64_t lease_expiry_wait_us(const struct core *c, uint64_t lease_us)
 
 uint64_t lease_exclusion_epoch(const struct core *c, unsigned int node)
 {
-	/* With an arbiter, a single-node view excludes no peer (A4). */
+	/*
+	 * With an arbiter, both nodes may run in separate views, so neither excludes the other
+	 * (A4).
+	 */
 	return c->cfg.arbiter ? 0 : c->peers[node].excluded;
 }
 
@@ -192,7 +195,10 @@ bool core_has_unresponsive_member(const struct core *c)
 	return false;
 }
 
-/* Returns the nodes that `n` reports as reachable, in the incarnations that this node knows. */
+/*
+ * Returns the nodes that `n` reports as reachable. A node is left out if `n` and this node disagree
+ * on its incarnation, because one of them has then missed a restart.
+ */
 static node_mask peers_reachable_from(const struct core *c, unsigned int n)
 {
 	const struct heartbeat_header *h = &c->peers[n].header;

@@ -14,10 +14,10 @@ static uint64_t epoch_reserve_target(const struct core *c)
 }
 
 /*
- * Returns the digest of the records that this node reports as durable. In a view with only half of
- * the votes, the coordinator's records are durable only once they are on the quorum disk, where the
- * other half can read them (B12). During a membership change, the result is 0 while the lease
- * depends on the disk lock, so that no node applies the new configuration until then (J4).
+ * Returns the digest by which this node tells its peers which records are safely stored. In a view
+ * with only half of the votes, the coordinator counts only the records on the quorum disk, where
+ * the other half can read them (B12). The result is 0, which holds up a membership change, while
+ * the lease still depends on the disk lock (J4).
  */
 static uint64_t compute_durable_digest(const struct core *c)
 {

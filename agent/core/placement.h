@@ -18,8 +18,8 @@ bool exclusion_discourages_node(const struct core *c, uint16_t group, unsigned i
 bool placement_group_lists_node(const struct core *c, uint16_t group, unsigned int node);
 bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int node);
 /*
- * Whether the group must run next to a database's standby, and therefore on a node other than
- * `node` (U34).
+ * Returns whether the group must run next to a database standby (`standby_of`), and `node` does not
+ * qualify for that (U34).
  */
 bool placement_lacks_standby(const struct core *c, uint16_t group, unsigned int node);
 /* Whether one of `nodes` is eligible for the group and meets its prerequisites. */
@@ -142,8 +142,8 @@ enum group_block placement_blocking_reason(const struct core *c, uint16_t group,
 
 /* ---- agent/core/placement/retry.c: expiry of failures, and retries ---- */
 /*
- * Expires the group's old failures and retries the group when that is due. `active` is the set of
- * nodes on which it runs. Returns true if the group's record has changed.
+ * Forgets the group's old failures, and retries its start when the retry is due. `active` is the
+ * set of nodes on which the group runs. Returns true if the group's record has changed.
  */
 bool retry_update_group(struct core *c, uint16_t group, node_mask active);
 

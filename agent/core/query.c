@@ -231,8 +231,9 @@ node_mask core_nodes_not_confirmed_stopped(const struct core *c, uint16_t resour
 		if (local_hb(c)->installed.epoch &&
 		    node_mask_has(local_hb(c)->installed.members, n)) {
 			/*
-			 * Trust OFFLINE only if the peer checks its storage paths. An older
-			 * version, which does not, reports OFFLINE even after a failed stop.
+			 * An older Holdfast version reports OFFLINE even after a failed stop, so
+			 * its report is not trusted. Such a version is recognized by the missing
+			 * `checks_paths` flag.
 			 */
 			stopped = c->peers[n].resources[resource].state == RESOURCE_OFFLINE &&
 				  connectivity_get_report(c, n).checks_paths;

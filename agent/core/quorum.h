@@ -24,8 +24,8 @@ bool arbiter_peer_has_left(const struct core *c);
 /* Whether authenticated heartbeats of the peer arrive, verified or not. */
 bool arbiter_receives_peer_heartbeats(const struct core *c);
 /*
- * Whether this node stopped cleanly, and so may take no group until it has heard from its peer
- * (A12).
+ * Returns whether this node must hear from its peer before it may take a group. That is the case
+ * after a clean stop, which allowed the peer to run without an arbiter (A12).
  */
 bool arbiter_must_await_peer(const struct core *c);
 bool arbiter_may_announce_stop(const struct core *c);
@@ -73,9 +73,12 @@ node_mask votes_voting_nodes(const struct core *c);
 bool votes_is_majority(const struct core *c, node_mask mask);
 /* Whether lease expiry is not enough to confirm a node down (Q4, J9). */
 bool votes_takeover_needs_fencing(const struct core *c);
-/* Whether fencing decides an even split (X8, J9). */
+/* Returns whether fencing is the tie-breaker when the votes are split evenly (X8, J9). */
 bool votes_fencing_decides_split(const struct core *c);
-/* Whether `mask` has exactly half of the votes, and fencing decides such a split (X8). */
+/*
+ * Returns whether the nodes in `mask` have exactly half of the votes, and fencing is the
+ * tie-breaker for such a split (X8).
+ */
 bool votes_is_fencing_split(const struct core *c, node_mask mask);
 /*
  * Whether `mask` has exactly half of the votes, and fencing or the quorum disk is available to
@@ -97,8 +100,8 @@ bool votes_keep_quorum_after_leave(const struct core *c, node_mask staying);
 
 /* ---- agent/core/quorum/down_confirm.c: confirming that an absent node runs nothing ---- */
 /*
- * Records that `incarnation` of `target` and all earlier ones have ended, and that the node was off
- * at some point after `at`.
+ * Records that the daemon run `incarnation` of node `target` has ended, as have all earlier runs,
+ * and that the node was powered off at some point after time `at`.
  */
 void down_record_node_off(struct core *c, uint8_t target, uint64_t incarnation, ha_time at);
 enum down_confirmation down_get_confirmation(const struct core *c, unsigned int a, ha_time *ret_at);
@@ -219,8 +222,8 @@ void qdisk_evaluate_peer_slots(struct core *c);
  */
 ha_time qdisk_peer_lock_expiry(const struct core *c, unsigned int n);
 /*
- * Continues from the slot that our previous incarnation left (B9). Returns 1 when done, 0 if not
- * yet, and -EBUSY if another machine writes to the slot.
+ * Takes over the quorum disk slot that this node wrote before its daemon restarted (B9). Returns 1
+ * when done, 0 if the slot must be read again, and -EBUSY if another machine writes to the slot.
  */
 _must_check_ int qdisk_inherit_local_slot(struct core *c, const struct qdisk_heartbeat *slot);
 

@@ -173,7 +173,10 @@ static void migrate_replica_state(const struct core *old, struct core *c, uint16
 						  .directive.number = replica->directive.number};
 		return;
 	}
-	/* A majority of the remaining replicas may lack a commit, so await a new report (U22). */
+	/*
+	 * If an in-sync database replica is removed, a commit may no longer be on a majority of the
+	 * remaining ones. Discard the in-sync set until it is reported again (U22).
+	 */
 	if (c->cfg.volumes[v].database && (replica->report.in_sync & ~replica_nodes))
 		replica->report.in_sync = 0;
 	replica->report.connected &= replica_nodes;

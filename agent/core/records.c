@@ -93,7 +93,10 @@ uint64_t records_desired_digest(const struct core *c)
 	return hash_cluster_record(h, &c->desired.cluster);
 }
 
-/* Zeros are left out, so that the digest of a volume is the same as in older versions. */
+/*
+ * Adds the state of a database replica to the hash `h`. An all-zero state adds nothing, so that
+ * DRBD volumes have the same digest as in older Holdfast versions.
+ */
 static uint64_t hash_database_replica(uint64_t h, const struct database_observed *d)
 {
 	uint64_t state = (uint64_t)d->position.timeline << 8 | database_observed_flags(d);

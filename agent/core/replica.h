@@ -39,8 +39,8 @@ bool replicas_resource_is_volume(const struct core *c, uint16_t resource);
 /* Whether a member uses the volume, or may be using it. */
 bool replicas_volume_in_use(const struct core *c, unsigned int volume);
 /*
- * If the volume in arg[0] is a database, turns `e` into the corresponding database event. Returns
- * `e`.
+ * Converts the volume event `e` into the equivalent database event if the volume that it names in
+ * arg[0] is a database. Returns `e`.
  */
 struct event *replicas_adapt_database_event(const struct core *c, struct event *e);
 /*
@@ -82,8 +82,8 @@ bool replicas_request_is_applied(const struct core *c, const struct request *r);
 void replica_on_drbd_report(struct core *c, const struct core_event *event);
 void replica_update_all_local(struct core *c);
 /*
- * Returns true if the resource promotes no volume, or can promote it now. Otherwise prepares the
- * promotion (U6).
+ * Returns whether resource `index` may start now. That is always true unless the resource promotes
+ * a volume. If the volume is not ready for promotion, begins to prepare it and returns false (U6).
  */
 bool replica_prepare_promotion(struct core *c, uint16_t index);
 /* Sets `standalone` and `force` in the action that starts a volume's resource. */

@@ -217,9 +217,9 @@ static void enqueue_request(struct core *c, const struct request *r, uint64_t to
 }
 
 /*
- * Whether the request moves a clone whose replication is not verified (G80). The answer depends
- * only on the configuration, so the submitting node makes this check and need not send the force
- * flag to the coordinator.
+ * Returns whether the request would move a promotable clone whose standbys cannot be checked for
+ * being in sync (G80). This depends only on the configuration, so it is checked on the node that
+ * receives the request, not on the coordinator.
  */
 static bool is_unverified_move(const struct core *c, const struct request *r)
 {
@@ -422,9 +422,9 @@ static void execute_request(struct core *c, const struct request *r)
 }
 
 /*
- * Returns whether the record of a configuration request is on the disk of every member. A member
- * that already runs the new configuration must have stored the record before applying it (C1). Such
- * a member's digests are not compared, because they cover different objects.
+ * Returns whether every member has stored the request `id` to change the configuration. A member
+ * that already runs the new configuration has certainly done so (C1), although its digest no longer
+ * matches ours.
  */
 static bool is_config_request_durable(const struct core *c, const struct request_id *id)
 {
@@ -467,7 +467,8 @@ static void accept_durable_requests(struct core *c)
 static void complete_oldest_request(struct core *c, uint8_t code)
 {
 	if (c->requests.queue[0].restarted && code == REPLY_NOTHING_TO_DO)
-		code = REPLY_ACCEPTED; /* The request already took effect when it was submitted. */
+		/* The request did have an effect: it restarted this node's cluster service. */
+		code = REPLY_ACCEPTED;
 	reply_to_client(c, c->requests.queue[0].token, &c->requests.queue[0].request, code);
 	c->requests.n_queued--;
 	for (uint32_t i = 0; i < c->requests.n_queued; i++)
@@ -539,8 +540,8 @@ static void poll_local_request_reply(struct core *c)
 		return;
 	if (from == NODE_NONE) {
 		/*
-		 * A start request may itself restore quorum, so it waits for the nodes that are
-		 * starting.
+		 * There is no quorum. Reject the request at once, unless it starts nodes and may
+		 * thus restore quorum before its deadline.
 		 */
 		if (!is_node_start_kind(c->requests.queue[0].request.kind) ||
 		    ha_time_reached(c->requests.queue[0].deadline, c->now))
@@ -689,8 +690,8 @@ static bool is_active_on_owner(const struct core *c, uint16_t group)
 }
 
 /*
- * Returns whether a resource with an index from `first` to `end` - 1 has failed to start or stop on
- * `node`. If so, a start request is not redundant.
+ * Returns whether any resource with an index from `first` to `end` - 1 has failed to start or stop
+ * on `node`.
  */
 static bool any_resource_failed_on(const struct core *c, uint16_t first, uint16_t end, uint8_t node)
 {
@@ -967,8 +968,8 @@ static uint8_t handle_group_stop(struct core *c, const struct request *r)
 	/* Forget the old owner, so that a later start is not logged as a move. */
 	c->groups.entries[r->group].last_owner = NODE_NONE;
 	/*
-	 * A group that must wait for another to stop keeps its owner, but the request is recorded
-	 * anyway (G13).
+	 * Unassign the group, which stops it, unless another group must stop first. In that case
+	 * the scheduler unassigns it later (G13).
 	 */
 	if (record->owner != NODE_NONE && ordering_group_to_stop_first(c, r->group) == UINT16_MAX)
 		record->owner = NODE_NONE;
@@ -993,7 +994,10 @@ static uint8_t handle_group_pause(struct core *c, const struct request *r)
 		return REPLY_NOTHING_TO_DO;
 	if (!config_pause_may_begin(c))
 		return REPLY_NOT_READY;
-	/* As with a move, the group would stop and could not start again (G3). */
+	/*
+	 * An absent node is not confirmed down, so the group would stop and could not start again
+	 * (G3).
+	 */
 	if (record->owner != NODE_NONE && down_nodes_needing_fencing(c))
 		return REPLY_NOT_CONFIRMED_DOWN;
 	write_group_record(c, r, r->group, TARGET_ONLINE);
@@ -1063,7 +1067,10 @@ bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, ui
 static void move_with_colocated_groups(struct core *c, const struct request *r, uint8_t target)
 {
 	struct group_desired *record = &c->desired.groups[r->group];
-	/* True if the group is still on `target` and a pending move would take it away. */
+	/*
+	 * `any` becomes true if the group must keep its owner for now: either this request cancels
+	 * a pending move, or colocated groups have to move with it.
+	 */
 	bool any = colocation_move_is_pending(record) && record->owner == target;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {

@@ -330,9 +330,9 @@ static uint8_t power_action_for_request(uint8_t kind)
 }
 
 /*
- * Returns whether a request to leave would change nothing for `node`. A node can still be stopping
- * after its stop was cancelled, because it has not learned of the cancellation yet. A new request
- * is not redundant in that case.
+ * Returns whether a request to stop `node` would change nothing, because the node is already
+ * stopping or stopped and no reboot or shutdown is requested. The request is still needed if the
+ * earlier stop has been cancelled and the node has not learned of that yet.
  */
 static bool is_leave_redundant(const struct core *c, uint8_t node, uint8_t power)
 {
@@ -505,9 +505,10 @@ bool cluster_request_is_applied(const struct core *c, const struct request *r)
 /* ---- standby and maintenance mode of one node or group (O7, O8) ---- */
 
 /*
- * Sets a flag in a new version of its record. The record keeps its request ID, because a new ID
- * would count as a start command and restart a node that a final action has stopped. A repeated
- * request is recognized by the flag instead, and also waits until the flag is durable (I5).
+ * Sets or clears a standby or maintenance flag, and gives its record a new version. The record's
+ * request ID is left unchanged, because a new ID would be taken for a start command and restart a
+ * stopped node. If the flag already has the value, the reply still waits until it is on every
+ * member's disk (I5).
  */
 static uint8_t set_record_flag(struct core *c, struct record_version *version, bool *flag, bool on)
 {

@@ -29,7 +29,7 @@ static void load_desired_records(struct core *c, const struct core_sim_state *sn
 	c->desired.cluster = snapshot->cluster;
 	c->desired.cluster.version = version;
 	c->desired.version_counter = 1;
-	c->desired.recommitted = true; /* Only the coordinator reads this flag. */
+	c->desired.recommitted = true;
 }
 
 static void load_local_group_states(struct core *c, const struct core_sim_state *snapshot)

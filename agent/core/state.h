@@ -77,9 +77,9 @@ struct peer_responder {
 	uint64_t base_rtt_us; /* usual time to the first reply without queueing delay; 0: unknown */
 	ha_time queued_until; /* Until this time, the path to the peer counts as congested (D9). */
 	/*
-	 * The peer's newest token and lease epoch. A token is the kernel's equivalent of a
-	 * heartbeat timestamp. A grant in this node's probes refers to these values, and its expiry
-	 * is counted from their receipt (K6).
+	 * The token and lease epoch from the peer's newest probe reply. The token is a timestamp of
+	 * the peer's kernel. This node echoes it when it grants a lease in a probe, and counts the
+	 * grant's expiry from `received` (K6).
 	 */
 	uint64_t token, lease_epoch;
 	ha_time received;
@@ -137,8 +137,8 @@ struct peer {
 	/* epoch of the newest accepted view that includes this peer (Q5) */
 	uint64_t included;
 	/*
-	 * Sequence number of the first delegation table that no longer let the kernel grant leases
-	 * to this peer (K9).
+	 * The number of the first update of the BPF grant table that omitted this peer. The
+	 * kernel's grants to the peer have ended once it confirms that update (K9).
 	 */
 	uint64_t revoking_delegation;
 	struct peer_responder responder;
@@ -172,7 +172,10 @@ struct peer {
 	uint32_t n_flaps, strikes;
 	ha_time quarantine_until;
 
-	/* A change of this value means that the peer may lack records (heartbeat_tx.c). */
+	/*
+	 * A hash that changes when either node restarts or is reconfigured. The peer is then sent
+	 * all records again (heartbeat_tx.c).
+	 */
 	uint64_t sync_identity;
 	uint8_t full_syncs_due; /* how many more times all records are to be sent to the peer */
 	/* number of heartbeats since the peer's desired-state records began to differ from ours */
@@ -211,15 +214,18 @@ struct resource {
 	uint8_t stop_final_attempt;
 	bool killed, standby;
 	/*
-	 * A final action has stopped the resource. It stays stopped until the next request or group
-	 * start.
+	 * A final action has stopped the resource. It stays stopped until an administrator starts
+	 * it or the group starts again.
 	 */
 	bool halted;
 	bool stop;    /* The resource must be stopped although its group runs (G12). */
 	bool restart; /* The resource must be stopped and then restarted in place (M2). */
 	/* The resource has failed, but is configured to let the group continue. */
 	bool failure_ignored;
-	/* A later request starts the resource again, so the pending stop need not succeed (G17). */
+	/*
+	 * The resource was requested to run again while it was stopping, so it is started even if
+	 * the stop fails (G17).
+	 */
 	bool stop_overruled;
 	uint32_t operation; /* the operation in progress; 0: none */
 	ha_time started;    /* start time of `operation` */
@@ -320,7 +326,9 @@ struct pair_state {
 	bool awaits_logged;
 	ha_time awaits_since;
 	/* The state of an administrator's confirmation that the peer is off (A13). */
-	/* the value of lease.number for which the confirmation was given */
+	/*
+	 * the value of lease.number that identifies the lease for which the confirmation is valid
+	 */
 	uint64_t confirmed_lease;
 	/* start of the period in which an arbiter has answered pings continuously */
 	ha_time reached_since;
@@ -466,7 +474,7 @@ enum standalone_state {
 /* This node's replica of a volume. */
 struct local_replica {
 	bool reported; /* `report` is current. */
-	/* `directive`, the core's current instruction, has been sent to the volume helper. */
+	/* `directive` has been sent to the process that manages the replica. */
 	bool directive_sent;
 	bool waits; /* The volume's start waits for the other replicas to connect. */
 	/* The volume's record confirms the standalone promotion and is safely on disk (U4a). */
@@ -650,9 +658,10 @@ struct qdisk_peer_slot {
 
 /* The quorum disk (docs/design/disk.md). */
 struct quorum_disk {
-	uint8_t state;	/* enum qdisk_state */
-	uint8_t phase;	/* enum qdisk_lock_phase: the purpose of the newest I/O cycle */
-	bool inherited; /* `slot` continues from the slot of the previous incarnation (B9). */
+	uint8_t state; /* enum qdisk_state */
+	uint8_t phase; /* enum qdisk_lock_phase */
+	/* This node has taken over the slot that it wrote before it restarted (B9). */
+	bool inherited;
 	/*
 	 * the sequence number that the previous incarnation left in this node's slot; used until
 	 * `inherited` is set
@@ -691,7 +700,11 @@ struct quorum_disk {
 	/* the nodes that this node's disk lock excludes, or will exclude once it is acquired */
 	node_mask against;
 	ha_time lock_until; /* when this node's disk lock expires; ZERO: it is not held */
-	uint64_t epoch; /* the highest epoch for even-split views that our slot reserves (B12) */
+	/*
+	 * the highest epoch that this node has reserved on the disk for views with half of the
+	 * votes (B12)
+	 */
+	uint64_t epoch;
 	/*
 	 * Digest of the records that this node has stored on the quorum disk, and of those being
 	 * written.
@@ -724,8 +737,8 @@ struct offload_state {
 	bool on;       /* All nodes propose the same offload, so it is in force. */
 	ha_time since; /* when this node made or withdrew its proposal */
 	/*
-	 * The probing nodes whose BPF responders have not sent a lease token since the local daemon
-	 * woke up.
+	 * The probing nodes that have not answered a probe since the local daemon woke up. The
+	 * token in the reply is needed to grant them a lease.
 	 */
 	node_mask tokens_needed;
 	/*
@@ -742,7 +755,8 @@ enum lease_phase { LEASE_RENEW, LEASE_BEGIN, LEASE_PHASE_COUNT_ };
 struct round_trip {
 	uint64_t us;
 	/*
-	 * for each lease phase, the time since which the round trip has exceeded its limit, or ZERO
+	 * For renewing and for acquiring a lease: the time since which the round trip has been too
+	 * slow, or ZERO.
 	 */
 	ha_time slow_since[LEASE_PHASE_COUNT_];
 };
@@ -826,13 +840,13 @@ struct core_node_state {
 	/* A final action (F1) or CORE_EVENT_STAY_STOPPED has stopped the cluster service here. */
 	bool stop_latched;
 	/*
-	 * The request that was in this node's record when `stop_latched` was set. Only a newer
-	 * request ends the stop.
+	 * The ID of the last administrator's request for this node at the time when `stop_latched`
+	 * was set. Only a later start request ends the stop.
 	 */
 	struct request_id stop_request;
 	/*
-	 * After CORE_EVENT_STAY_STOPPED: the incarnation that was stopped, whose records still
-	 * apply. Otherwise 0.
+	 * After CORE_EVENT_STAY_STOPPED, the incarnation that was stopped. A start request for that
+	 * incarnation also applies to the current one. Otherwise 0.
 	 */
 	uint64_t stopped_incarnation;
 	/*
@@ -858,8 +872,8 @@ struct core_membership_state {
 	/* The highest epoch that this node has heard of. */
 	uint64_t highest_epoch;
 	/*
-	 * The epoch of the newest earlier view that contained a node which the currently accepted
-	 * view leaves out (Q5). Only views that this node accepted are considered.
+	 * The epoch of the newest view that this node accepted with any of the nodes that its
+	 * currently accepted view excludes (Q5).
 	 */
 	uint64_t left_out_epoch;
 	/* The previously accepted view, which another node may or may not have installed (L8). */
@@ -919,8 +933,8 @@ struct core_lease_state {
 	/* Grants for timestamps up to this time are ignored (L7). */
 	ha_time grants_after;
 	/*
-	 * A counter that is incremented when the lease begins or ends. It is an even number exactly
-	 * while the lease is valid (K1).
+	 * A counter that is incremented whenever the lease is acquired or lost, and thus identifies
+	 * the current lease. It is even exactly while the lease is valid (K1).
 	 */
 	uint64_t number;
 	/* The contents of the last CORE_ACTION_LEASE. */
@@ -1086,12 +1100,13 @@ struct core_monitors_state {
 struct core_replicas_state {
 	struct local_replica entries[VOLUMES_MAX];
 	/*
-	 * The peers that have been in quorum.synced_peers at a time when all volume records on this
-	 * node were current (U11a).
+	 * The peers that have shared a view and its records with this node while all its volume
+	 * records were current (U11a).
 	 */
 	node_mask known_peers;
 	/*
-	 * The epoch of the earlier view from which the members of the currently proposed view came.
+	 * The epoch of the newest view that any member had installed when this node last proposed a
+	 * view.
 	 */
 	uint64_t source_epoch;
 	/* The records of volumes that are no longer in the configuration (P5). */

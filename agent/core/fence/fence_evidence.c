@@ -17,9 +17,9 @@ const char *fence_verification_to_string(enum fence_verification verification)
 }
 
 /*
- * Returns whether the readings say that the fencing level is off: at least one device reads "off"
- * and none reads "on". That is impossible for a running node, which draws power through at least
- * one device of each level (X17).
+ * Returns whether the devices of a fencing level report the node as powered off: at least one reads
+ * "off" and none reads "on". If the node is in fact running, such readings show that the devices do
+ * not control its power (X17).
  */
 static bool level_reads_off(const struct fence_evidence *evidence,
 			    const struct fence_reading *readings)
@@ -52,8 +52,9 @@ static enum fence_verification next_verification_state(enum fence_verification s
 	if (!alive)
 		return state;
 	/*
-	 * An outlet that reads "off" stays trusted only if it has read "on" before. Otherwise it
-	 * may be an unused outlet, rather than one with a dead power supply (X17).
+	 * The node is running although this outlet reads "off". If the outlet has read "on" before,
+	 * one of the node's redundant power supplies has probably failed, and the outlet stays
+	 * trusted. Otherwise it may not be connected to the node at all (X17).
 	 */
 	if (reading->power == FENCE_READ_OFF)
 		return fence_verification_is_trusted(state) ? state : FENCE_READS_OFF;

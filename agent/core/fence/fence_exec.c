@@ -153,8 +153,8 @@ static void schedule_next_attempt(struct core *c, uint8_t target)
 		return;
 	}
 	/*
-	 * run_due_fence_work() starts the attempt if the request still stands and no unread
-	 * heartbeats could cancel it (X3).
+	 * Do not start the next attempt here. run_due_fence_work() starts it once it is certain
+	 * that the target still has to be fenced (X3).
 	 */
 	job->state = FENCE_DELAYED;
 	job->due = c->now;
@@ -173,7 +173,8 @@ static void power_target_on(struct core *c, uint8_t target, uint8_t level)
 	if (!c->cfg.fence_reboot || c->peers[target].left_incarnation)
 		return; /* A node that left gracefully may be meant to stay off. */
 	if (c->cfg.nodes[target].storage_levels & 1U << level)
-		return; /* The node restores its own access to storage (X14). */
+		/* This level cut off storage, not power. The node restores its own access (X14). */
+		return;
 	job->on_deadline = fence_attempt_deadline(c, target, level);
 	job->on_level = level;
 	job->on_operation = emit_fence_action(c, target, level, FENCE_COMMAND_ON)->fence.operation;
@@ -244,7 +245,7 @@ void fence_exec_on_result(struct core *c, const struct core_event *event)
 			 !fence_level_is_verified(c, n, job->level))
 			on_fence_attempt_failed(c, n, "its devices are no longer verified");
 		else if (job->operation == operation && ok)
-			/* A confirmation counts even if the attempt was cancelled (X3). */
+			/* The node is off, even if this attempt was cancelled meanwhile (X3). */
 			on_fence_confirmed(c, n, text);
 		else if (job->operation == operation)
 			on_fence_attempt_failed(c, n, text);
@@ -261,8 +262,8 @@ void fence_exec_set_unverified(struct core *c, uint8_t target, uint8_t levels)
 }
 
 /*
- * Cancels the fencing of `target` because it is no longer needed. A result that still arrives
- * counts (X3).
+ * Cancels the fencing of `target` because it is no longer needed. If a running attempt succeeds
+ * anyway, the target still counts as confirmed off (X3).
  */
 static void cancel_fence_job(struct core *c, uint8_t target)
 {

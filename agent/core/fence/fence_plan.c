@@ -37,7 +37,10 @@ static bool leads_even_split_half(const struct core *c)
 	node_mask_for_each (n, others) {
 		const struct peer *p = &c->peers[n];
 
-		/* A node that was stopped by a request may keep sending heartbeats. */
+		/*
+		 * A reachable node rules out a split, unless it has left the cluster: a stopped
+		 * cluster service may keep sending heartbeats.
+		 */
 		if (p->reachable && p->left_incarnation != p->header.incarnation)
 			return false;
 	}
@@ -218,14 +221,14 @@ static void set_fence_executor(struct core *c, uint8_t target, uint8_t executor,
 }
 
 /*
- * On the coordinator, chooses the member that fences each target. On other nodes,
- * publish_fence_confirmation() fills in the same heartbeat fields.
+ * On the coordinator, chooses the member that is to fence each target, and publishes that choice in
+ * the heartbeats. Does nothing on other nodes.
  */
 static void assign_fence_executors(struct core *c)
 {
 	/*
-	 * A view that has no quorum under the next configuration is about to end, and must not
-	 * fence (J6).
+	 * Do not fence during a membership change that leaves the installed view without quorum,
+	 * because that view is about to end (J6).
 	 */
 	bool lasts = !c->desired.cluster.changes_members ||
 		     votes_is_quorate(c, local_hb(c)->installed.members);
@@ -273,7 +276,10 @@ static enum fence_mandate get_local_fence_mandate(const struct core *c, unsigned
 	if (!may_be_fenced(c, target) || core_in_maintenance_mode(c))
 		return FENCE_MANDATE_NONE;
 	executor = get_assigned_executor(c, target);
-	/* A target has one executor at a time, even if an even split has arisen since (X5). */
+	/*
+	 * If the coordinator has assigned an executor that still responds, only that node fences
+	 * the target, even if the cluster has split evenly since (X5).
+	 */
 	if (executor != NODE_NONE && (is_self(c, executor) || is_responsive_member(c, executor)))
 		return !is_self(c, executor) ? FENCE_MANDATE_NONE
 		       : even_split	     ? FENCE_MANDATE_BOTH
@@ -303,8 +309,8 @@ void fence_on_device_check(struct core *c, const struct core_event *event)
 }
 
 /*
- * Reports in which view this node confirmed `target` off (X6). The coordinator uses the same fields
- * to assign executors instead.
+ * Publishes in the heartbeats that this node has fenced `target`, and in which view (X6). The
+ * coordinator skips this, because it uses the same heartbeat fields to assign executors.
  */
 static void publish_fence_confirmation(struct core *c, uint8_t target)
 {
@@ -345,8 +351,9 @@ void fence_plan_and_execute(struct core *c)
 }
 
 /*
- * Applies the report from `node` that `target` is powered off (X6). The report can be dated only if
- * the fencing was requested in the installed view.
+ * Applies the report from `node` that `target` is powered off (X6). The report carries no time. If
+ * this node requested the fencing in the installed view, the power-off is known to be later than
+ * the installation of that view.
  */
 static void merge_off_confirmation(struct core *c, uint8_t node, uint8_t target)
 {
@@ -356,8 +363,8 @@ static void merge_off_confirmation(struct core *c, uint8_t node, uint8_t target)
 		    record->executor_epoch == local_hb(c)->installed.epoch;
 
 	/*
-	 * The target may have restarted and taken the quorum disk lock without the reporting node's
-	 * knowledge (B11).
+	 * Ignore an outdated report: the target may have restarted and taken the quorum disk lock
+	 * since it was powered off (B11).
 	 */
 	if ((record->off_incarnation &&
 	     record->off_incarnation >= c->qdisk.seen[target].locked_incarnation) ||

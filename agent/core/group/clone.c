@@ -22,9 +22,9 @@ enum { MARK_UP = 1, MARK_DIRTY = 2, MARK_PROMOTED = 4 };
 /* ---- input from the core ---- */
 
 /*
- * Returns whether this node may start and stop the group's clone instances. One condition is that
- * the group's record was written in the installed view. A newly configured group has no record
- * until it is assigned. For such a group, this node only needs to have the same records as the
+ * Returns whether this node may start and stop the group's clone instances. The local copy of the
+ * group's record must be current, which normally means that it was written in the installed view. A
+ * newly configured group has no record yet, so it is then enough to have the same records as the
  * other members.
  */
 static bool may_manage_clones(const struct core *c, uint16_t group)
@@ -99,9 +99,9 @@ static enum clone_step finish_clone_command(struct clone_instance *i, bool ok)
 }
 
 /*
- * Returns whether the core's promote or demote command has ended early, by failure or by
- * cancellation. Cancelling a promotion does not necessarily interrupt a start of the instance that
- * is still in progress.
+ * Returns whether the promote or demote command has ended early, by failure or by cancellation. A
+ * cancelled command ends when its operation has finished. As an exception, a cancelled promotion
+ * ends at once if the instance is still being stopped or started.
  */
 static bool is_command_aborted(const struct clone_instance *i)
 {

@@ -28,7 +28,7 @@ static bool has_other_healthy_node(const struct core *c)
 	node_mask others = local_hb(c)->installed.members & ~node_bit(c->self);
 	unsigned int n;
 
-	/* Other members may be leaving for the same reason. */
+	/* Do not count members that are leaving: they may be taking a final action too. */
 	node_mask_for_each (n, local_hb(c)->installed.members)
 		if (node_is_leaving(c, n))
 			others &= ~node_bit(n);

@@ -110,9 +110,9 @@ static void reset_resource_failures(struct resource *r)
 }
 
 /*
- * Notes that a later request wants a stopping resource to run again, whatever the result of the
- * stop (G17). The stop keeps its full time limit, so that a database that is flushing for minutes
- * is not killed.
+ * Records that a resource which is stopping has been requested to run again, so that it is started
+ * even if the stop fails (G17). The stop is not cut short, because a database may need minutes to
+ * flush its data.
  */
 static void overrule_pending_stop(struct core *c, uint16_t group, uint16_t i)
 {
@@ -253,7 +253,10 @@ static void mark_resources_to_stop(struct core *c, uint16_t group)
 		stop_all_but_volumes(c, g);
 }
 
-/* The event also makes the daemon probe the services that exited during maintenance (O8). */
+/*
+ * Logs when a running group enters or leaves maintenance mode. The daemon also reacts to this event
+ * by checking which services exited during maintenance (O8).
+ */
 static void log_maintenance_change(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
@@ -271,7 +274,10 @@ static void update_group_goal(struct core *c, uint16_t group)
 
 	apply_new_attempt(c, group);
 	if (c->desired.groups[group].target_state != TARGET_ONLINE)
-		/* While the group is stopped, any host may take its addresses. */
+		/*
+		 * Forget the handover: while the group is offline, another host may take its
+		 * addresses.
+		 */
 		g->released_at = HA_TIME_ZERO;
 	mark_resources_to_stop(c, group);
 	if (g->run && !may_keep_group(c, group)) {
@@ -313,9 +319,9 @@ void group_fail_locally(struct core *c, uint16_t group, uint16_t resource,
 }
 
 /*
- * Takes a final action (agent/core/group/final_action.c). FINAL_STOP_GROUP stops the whole group
- * here and keeps other nodes from taking it (G14). FINAL_STOP_RESOURCE keeps one resource and its
- * dependents stopped until the next request.
+ * Takes a final action, the last step of a recovery. FINAL_STOP_GROUP stops the whole group here
+ * and keeps other nodes from taking it (G14). FINAL_STOP_RESOURCE keeps one resource and its
+ * dependents stopped until an administrator starts them or the group starts again.
  */
 bool group_take_final_action(struct core *c, enum final_action action, bool alone,
 			     const struct final_origin *origin)
@@ -473,7 +479,10 @@ static void stop_resource(struct core *c, uint16_t index)
 	core_log_resource_event(c, EVENT_RESOURCE_STOPPING, index);
 }
 
-/* Aborts the operation in progress. Its result, or the end of the grace period, completes it. */
+/*
+ * Kills the resource's start or stop operation. The operation stays pending until the driver
+ * reports its result or KILL_GRACE_US has passed.
+ */
 static void kill_resource_operation(struct core *c, uint16_t index)
 {
 	struct resource *r = &c->groups.resources[index];
@@ -529,9 +538,9 @@ static bool failed_stop_blocks_takeover(const struct core *c, uint16_t group)
 }
 
 /*
- * Resets this node through the watchdog if a resource's failed stop blocks a takeover (E13). The
- * data is safe while the group is blocked, and a reset ends every group on this node. The reset
- * therefore waits until the stop has been tried for STOP_RETRY_US and a takeover depends on it.
+ * Resets this node through the watchdog if a resource that cannot be stopped prevents its group
+ * from starting elsewhere (E13). A reset interrupts all groups on this node, whereas waiting
+ * endangers no data, so the stop is first tried for at least STOP_RETRY_US.
  */
 static void reset_node_if_stop_blocks_takeover(struct core *c, const struct final_origin *origin)
 {
@@ -559,7 +568,10 @@ static void on_stop_failed(struct core *c, uint16_t index)
 	const struct final_origin origin = {cfg->group, index, UINT16_MAX};
 	uint8_t attempt = c->desired.groups[cfg->group].attempt;
 
-	/* start_group_resources() either starts the resource now or retries the stop. */
+	/*
+	 * The resource is meant to run again, so do not escalate the failed stop.
+	 * start_group_resources() will start the resource or retry the stop.
+	 */
 	if (r->stop_overruled) {
 		r->deadline = ha_time_add(c->now, STOP_RETRY_US);
 		return;
@@ -626,10 +638,7 @@ void group_on_resource_done(struct core *c, const struct core_event *event)
 					      event->resource_done.text);
 			return;
 		}
-	/*
-	 * Ignore the result of an abandoned operation, because a stop of the resource has
-	 * superseded that operation.
-	 */
+	/* No resource matches: the result belongs to an operation that was abandoned. */
 }
 
 /*
@@ -663,7 +672,7 @@ void group_on_resource_lost(struct core *c, const struct core_event *event)
 		r->losses++;
 	else if (c->cfg.resources[i].address && r->failures < UINT8_MAX)
 		r->failures++;
-	else /* No further attempt is made on this node. */
+	else /* Use up all retries, so that the resource is not started here again. */
 		r->failures = UINT8_MAX;
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 }
@@ -779,7 +788,7 @@ static bool stop_databases_before_addresses(struct core *c, uint16_t group)
 	return stopping;
 }
 
-/* Dependents stop before their dependencies (G7). */
+/* Stops the group's resources, dependents before their dependencies (G7). */
 static void stop_group_resources(struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -859,8 +868,9 @@ static bool may_fail_over(const struct core *c, uint16_t group, uint16_t i)
 }
 
 /*
- * Fails the group over or, if that is impossible, takes the final action once. If that action did
- * nothing, the group still fails over when another node becomes eligible.
+ * Handles a resource that has used up its start retries: fails the group over or, if that is
+ * impossible, takes the configured final action once. If no final action was taken, the group still
+ * fails over as soon as another node becomes eligible.
  */
 static void escalate_start_failure(struct core *c, uint16_t group, uint16_t i)
 {
@@ -962,8 +972,8 @@ static void stop_with_dependents(struct core *c, const struct group *g, uint16_t
 }
 
 /*
- * A restart in place stops all affected resources, dependents first, before it starts any of them
- * (M2).
+ * Performs the first half of a restart in place: stops all affected resources, dependents first.
+ * They may start again only when all of them have stopped (M2).
  */
 static void stop_resources_for_restart(struct core *c, uint16_t group)
 {
@@ -1025,7 +1035,10 @@ static void start_group_resources(struct core *c, uint16_t group)
 
 /* ---- 4. the state of the group, as reported to other nodes ---- */
 
-/* A restart in place is finished when the group is online again, or can get no further. */
+/*
+ * Ends a restart in place once none of the group's resources is starting or stopping, whether or
+ * not the restart has succeeded.
+ */
 static void finish_group_restart(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
@@ -1065,8 +1078,9 @@ static void update_group_state(struct core *c, uint16_t group)
 	struct group *g = &c->groups.entries[group];
 	uint8_t state = compute_group_state(c, g);
 	/*
-	 * The event reports how long the transition took. The restart of an exited resource does
-	 * not change the group's goal, so a restart is timed from the last state change instead.
+	 * The start time of the transition, for the duration in the event below. Restarting a
+	 * resource that has exited does not update `goal_since`, so the last state change counts if
+	 * it is later.
 	 */
 	ha_time began =
 		state == GROUP_ONLINE ? ha_time_max(g->goal_since, g->since) : g->goal_since;
@@ -1089,9 +1103,9 @@ static void update_group_state(struct core *c, uint16_t group)
 }
 
 /*
- * Returns the resource's next deadline. An overdue retry of a failed stop is not a deadline: in
- * that case the group is meant to run, and the retry is waiting for another condition, such as the
- * end of maintenance mode.
+ * Returns the resource's next deadline. An overdue retry of a failed stop is ignored, because it is
+ * waiting for something else, such as the end of maintenance mode, and a deadline in the past would
+ * make the daemon spin.
  */
 static ha_time resource_next_deadline(const struct core *c, const struct resource *r)
 {
@@ -1107,7 +1121,7 @@ static void publish_observed_state(struct core *c)
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		uint8_t unmanaged = unmanaged_group_state(c, i);
 
-		/* The coordinator may be waiting for this change. */
+		/* Placement depends on these two values, so re-evaluate it if they change. */
 		if (unmanaged != local->groups[i].unmanaged ||
 		    effective_unmet_prereq(c, i) != local->groups[i].unmet_prereq)
 			core_set_pending(c, TODO_PLACE | TODO_AGAIN);
@@ -1126,7 +1140,10 @@ static void publish_observed_state(struct core *c)
 		c->groups.has_unmanaged |= local->groups[i].unmanaged == UNMANAGED_RUNNING;
 	c->groups.deadline = HA_TIME_NEVER;
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
-		/* A failback may be waiting for this standby (G80). */
+		/*
+		 * Re-evaluate placement when a replicating clone changes state, because a failback
+		 * may be waiting for it to be in sync (G80).
+		 */
 		if (c->cfg.resources[i].replication &&
 		    local->resources[i].state != core_get_resource_state(c, i, c->self))
 			core_set_pending(c, TODO_PLACE | TODO_AGAIN);

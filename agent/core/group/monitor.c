@@ -152,7 +152,7 @@ void monitor_on_check_result(struct core *c, const struct core_event *event)
 
 	if (i >= c->cfg.n_monitors || !c->monitors.entries[i].run ||
 	    (result != MONITOR_NORMAL && result != MONITOR_CAUTION && result != MONITOR_ERROR))
-		return; /* The result may predate the command to stop the monitor. */
+		return; /* The result is invalid, or arrived after the monitor was stopped. */
 	m = &c->monitors.entries[i];
 	if (result != m->result || !m->result_logged)
 		log_monitor_result(c, i, result, event->monitor.text);

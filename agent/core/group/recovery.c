@@ -86,7 +86,7 @@ bool recovery_pauses_monitor(const struct core *c, uint16_t monitor)
 	return cfg->recovery == RECOVER_NODE && any_group_restarting(c);
 }
 
-/* Whether an operation that this monitor's recovery step began is still in progress. */
+/* Returns whether any resource in the groups that this monitor recovers is starting or stopping. */
 static bool is_recovery_target_busy(const struct core *c, const struct core_monitor_config *cfg)
 {
 	uint16_t group = recovery_target_group(c, cfg);
@@ -146,7 +146,8 @@ static enum recovery_step next_recovery_step(const struct core *c, uint16_t moni
 }
 
 /*
- * Whether another monitor is recovering the same group, or either recovery concerns the whole node.
+ * Returns whether another monitor has a recovery in progress that affects the same group. A
+ * recovery of the whole node overlaps with any other.
  */
 static bool has_overlapping_recovery(const struct core *c, uint16_t monitor)
 {

@@ -75,8 +75,8 @@ static bool peer_has_storage_path(struct core *c, const struct storage_loss *los
 	if (!connectivity_get_report(c, node).checks_paths)
 		at = ha_time_max(at, ha_time_add(loss->since, UNCHECKED_US));
 	/*
-	 * The peer's heartbeat echoes one of our timestamps, which proves that its report is not
-	 * older than `at`.
+	 * Require a report that the peer sent no earlier than `at`. The local timestamp that its
+	 * heartbeat echoes proves this.
 	 */
 	return ha_time_reached(at, p->header.peer[c->self].stamp) &&
 	       records_peer_is_complete(c, node);

@@ -125,8 +125,8 @@ bool unmanaged_is_misplaced(const struct core *c, uint16_t index)
 	next = record->owner != NODE_NONE ? record->owner
 	       : record->paused && record->cause == CAUSE_CONFIG_CHANGE
 		       /*
-		        * A group that was paused for a configuration change resumes wherever it is
-		        * running (C7).
+		        * A group that is paused for a configuration change may resume on any node
+		        * (C7).
 		        */
 		       ? (uint8_t)NODE_NONE
 		       : record->target;

@@ -8,8 +8,8 @@
 #include <string.h>
 
 /*
- * If the timeout spans fewer heartbeat intervals than this, no probe is skipped, because every
- * probe may be needed.
+ * Probes are sent less often than heartbeats only if the timeout is at least this many heartbeat
+ * intervals long.
  */
 #define PROBE_BEATS_MIN	   6
 #define QUEUED_BEATS	   2
@@ -40,8 +40,8 @@ static uint64_t running_time_since(const struct core *c, ha_time stamp)
 }
 
 /*
- * Returns whether the peer's daemon has sent no heartbeat for at least 1.5 intervals, according to
- * its kernel. The missing heartbeats were then never sent, rather than lost.
+ * Returns whether a peer's daemon has skipped a heartbeat. `age_us` is the time since it last sent
+ * one, as reported by the peer's kernel, so packet loss does not affect the result.
  */
 static bool is_peer_daemon_late(const struct core *c, uint64_t age_us)
 {
@@ -49,8 +49,8 @@ static bool is_peer_daemon_late(const struct core *c, uint64_t age_us)
 }
 
 /*
- * A peer's kernel has reported that the peer's stalled daemon is running again. Returns how much
- * longer this node waits for that daemon's first heartbeat.
+ * Returns how much longer to wait for the first heartbeat from a peer's daemon that, according to
+ * the peer's kernel, has just resumed after a stall.
  */
 static uint64_t wakeup_grace_left_us(const struct core *c, const struct peer_responder *k)
 {
@@ -71,8 +71,9 @@ static void mark_probe_link_up(struct core *c, uint8_t node, uint8_t link, uint6
 }
 
 /*
- * Records the peer's report that its kernel blocks its floating IPs. The report counts only for the
- * incarnation whose group states are known here, because another incarnation may run anything (Q6).
+ * Records the peer's report that its kernel is blocking its floating IPs. The report is ignored if
+ * the peer's daemon has restarted since its last heartbeat, because this node does not know which
+ * groups the new daemon runs (Q6).
  */
 static void record_fips_blocked(struct core *c, struct peer *p, const struct bpf_probe_reply *a)
 {
@@ -114,9 +115,9 @@ static void update_congestion_estimate(struct core *c, struct peer_responder *k,
 }
 
 /*
- * Reduces the time for which a peer counts as silent, if the peer sent its last heartbeat while the
- * local daemon was stalled. The local stall explains the loss of that heartbeat, and its sending
- * shows that the peer's daemon was running (K11).
+ * Avoids blaming a peer for a stall of the local daemon. If the probe reply shows that the peer
+ * sent a heartbeat during that stall, the peer was running and this node missed the packet. The
+ * peer's time without a heartbeat is reduced accordingly (K11).
  */
 static void reduce_silence_after_local_stall(struct core *c, const struct bpf_probe_reply *a)
 {
@@ -144,8 +145,8 @@ void responder_on_probe_reply(struct core *c, const struct core_event *event)
 	p = &c->peers[a->from];
 	k = &p->responder;
 	/*
-	 * Accept only a reply to this incarnation that is newer than the last one. This rules out
-	 * replays (D1).
+	 * Reject replays: the reply must be addressed to the current run of this daemon, and must
+	 * be newer than the last reply on this link (D1).
 	 */
 	if (a->incarnation != local_hb(c)->incarnation || !c->node.incarnation_stored ||
 	    !p->verified || !ha_time_reached(a->stamp, c->now) ||
@@ -161,7 +162,10 @@ void responder_on_probe_reply(struct core *c, const struct core_event *event)
 	mark_probe_link_up(c, a->from, link, silence_us);
 	record_fips_blocked(c, p, a);
 	offload_on_probe_reply(c, event, silence_us);
-	/* The responder grants on behalf of its daemon, which may be frozen (K8). */
+	/*
+	 * The peer's kernel can grant this node a lease even while the peer's daemon is stalled
+	 * (K8).
+	 */
 	if (a->grant && member_change_grants_count(c, a->from))
 		lease_record_grant(c, a->from, a->stamp, a->lease_us);
 	if (ha_time_before(a->stamp, k->stamp))
@@ -184,10 +188,7 @@ void responder_on_probe_reply(struct core *c, const struct core_event *event)
 	k->received = c->now;
 }
 
-/*
- * Marks as down the links on which the peer's probe replies have timed out. Only a reply brings a
- * link back up. A link that has never carried a reply is not logged.
- */
+/* Marks a link as down, and logs that, if the peer's probe replies on it have timed out. */
 void responder_expire_links(struct core *c, uint8_t node)
 {
 	struct peer_responder *k = &c->peers[node].responder;
@@ -234,8 +235,8 @@ uint64_t responder_stall_left_us(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns whether the peer may still be serving its groups. If its daemon was killed, the BPF
- * datapath keeps the lease alive. A daemon that ends in any other way ends the lease too (K16).
+ * Returns whether the peer may still be serving its groups: either its daemon exists, or the daemon
+ * was killed and the BPF datapath keeps its lease alive (K16).
  */
 static bool peer_may_still_serve(const struct peer_responder *k)
 {
@@ -248,7 +249,10 @@ bool responder_peer_is_unresponsive(const struct core *c, unsigned int node)
 	const struct peer_responder *k = &p->responder;
 	node_mask members = local_hb(c)->installed.members | local_hb(c)->accepted.members;
 
-	/* A peer without a lease serves nothing, and must not keep this node from serving (A3). */
+	/*
+	 * With an arbiter, do not wait for a stalled peer that has no lease. It runs no groups, and
+	 * waiting would keep this node from running them (A3).
+	 */
 	if (c->cfg.arbiter && !p->header.lease_epoch)
 		return false;
 	return p->verified && member_change_grants_count(c, node) && !p->left_incarnation &&
@@ -272,9 +276,10 @@ static bool may_grant_by_probe(const struct core *c, uint8_t node)
 }
 
 /*
- * Returns whether `node` should be probed now. A member whose heartbeats arrive needs no grants by
- * probe, so it is probed only often enough to monitor its links and keep a recent lease token (K6).
- * A member whose heartbeat is late is probed every time, unless that would worsen congestion (D9).
+ * Returns whether a BPF probe should be sent to `node` now. While its heartbeats arrive on time,
+ * about three probes per timeout are enough to monitor its links (K6). If its heartbeat is late,
+ * its lease may depend on the probes, so it is probed at every opportunity unless the path is
+ * congested (D9).
  */
 bool core_probe_is_due(const struct core *c, uint8_t node)
 {
@@ -330,9 +335,8 @@ void core_build_probe(struct core *c, uint8_t node, ha_time now, struct bpf_prob
 /* ---- grants that the local BPF responder makes on the daemon's behalf (K8, K9) ---- */
 
 /*
- * Builds the table of peers to which the kernel may grant leases. The table is installed before any
- * heartbeat is sent. A peer that is dropped from it still counts as receiving grants until the
- * kernel has confirmed the revocation.
+ * Builds the delegation: the table of peers to which the local kernel may grant leases on the
+ * daemon's behalf.
  */
 static void fill_delegation(const struct core *c, struct delegation *d)
 {
@@ -369,8 +373,8 @@ void delegation_update(struct core *c)
 }
 
 /*
- * Notes that the BPF responder has stopped granting leases longer than those of the current
- * delegation (R5).
+ * Records when the kernel switched to granting shorter leases, so that this node can tell when the
+ * earlier, longer grants have expired (R5).
  */
 static void record_shorter_delegated_lease(struct core *c)
 {

@@ -96,9 +96,9 @@ static enum arbiter_reach evaluate_arbiter_reach(struct core *c)
 }
 
 /*
- * Returns whether another node that can run groups reports a good connection to the arbiter, in a
- * heartbeat that it sent after `since`. The heartbeat proves its age by echoing one of our
- * timestamps, however long it took to arrive.
+ * Returns whether another node that can run groups has reported a good connection to the arbiter
+ * since the local time `since`. The report is dated by the local timestamp that the heartbeat
+ * echoes, so network delay cannot make it look newer.
  */
 static bool other_reaches_arbiter(const struct core *c, ha_time since)
 {
@@ -156,9 +156,10 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 }
 
 /*
- * Marks groups as unreachable on this node while it is cut off from the arbiter, as for a lost link
- * (A24, G16). The mark is cleared at once for a group that still runs here, but for other groups
- * only when the connection is stable again.
+ * Reports a missing network link for the groups on this node while the node is cut off from the
+ * arbiter, so that they move elsewhere (A24, G16). When the arbiter answers again, the report is
+ * withdrawn at once for groups that still run here, and for the others once the connection is
+ * stable.
  */
 static void update_cut_off_groups(struct core *c)
 {
@@ -177,9 +178,10 @@ static void update_cut_off_groups(struct core *c)
 /* ---- the delay of grants ---- */
 
 /*
- * Returns the longest round trip with which a lease can be renewed or begun (L20). A grant can be
- * two heartbeat intervals old before the network adds its delay. A new lease must also outlast a
- * second round trip, because only grants for heartbeats sent after its start extend it (L7).
+ * Returns the longest round-trip time at which a lease can still be renewed (LEASE_RENEW) or
+ * acquired (LEASE_BEGIN) (L20). For a renewal, this is the lease duration minus the two intervals
+ * that a grant may wait for heartbeats. Acquiring a lease allows only half as much, because the new
+ * lease must survive a second round trip before its first renewal (L7).
  */
 static uint64_t round_trip_limit_us(const struct core *c, enum lease_phase phase)
 {
@@ -238,9 +240,9 @@ static uint64_t majority_excess_rtt_us(const struct core *c, enum lease_phase ph
 }
 
 /*
- * Detects that grants arrive too late for this node to hold a lease (L21). Beginning a lease has a
- * stricter round-trip limit than renewing one. A node may obtain a lease despite exceeding the
- * stricter limit, so that limit is applied only after a lease was lost.
+ * Detects and reports that the network is too slow for this node to hold a lease (L21). Round-trip
+ * times are normally compared with the limit for renewing a lease. If the node has lost its lease,
+ * they are compared with the stricter limit for acquiring a new one.
  */
 static void detect_lease_starvation(struct core *c)
 {

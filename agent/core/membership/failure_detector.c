@@ -109,9 +109,9 @@ static uint64_t late_warning_threshold_us(const struct core *c, uint8_t node)
 }
 
 /*
- * Returns the peer's silence after adding `add_us`. Heartbeats that arrived while this daemon was
- * not running may be lost or still unread. If the daemon is `late`, the silence is therefore
- * capped, so that the next heartbeat can arrive before the timeout (D3).
+ * Returns the time since the peer's last heartbeat, advanced by `add_us`. `late` means that the
+ * local daemon was stalled and may have missed heartbeats. The result then stops 1.5 intervals
+ * short of the timeout, which leaves time for the next heartbeat to arrive (D3).
  */
 static uint64_t compute_peer_silence(const struct core *c, uint8_t node, uint64_t add_us, bool late)
 {

@@ -45,7 +45,11 @@ static struct peer_entry build_peer_entry(struct core *c, uint8_t n, ha_time now
 					   .stamp = now,
 					   .age_us = connectivity_pack(c->connectivity.local),
 					   .paths = (uint8_t)c->offload.probers};
-	if (!p->echo_incarnation) { /* The peer is known only from our state file (P6). */
+	/*
+	 * No heartbeat has arrived from this peer yet. Echo the incarnation from the state file, so
+	 * that the peer can detect a loss of its state (P6).
+	 */
+	if (!p->echo_incarnation) {
 		e.incarnation = p->never_joined ? 0 : p->last_seen;
 		e.stamp = p->last_seen_stamp;
 		e.age_us = UINT32_MAX;
@@ -60,7 +64,10 @@ static struct peer_entry build_peer_entry(struct core *c, uint8_t n, ha_time now
 						lease_expiry_wait_us(c, local_hb(c)->lease_us)));
 	}
 	e.grant_expiry_us = saturate_u32(ha_time_since(p->grant_expiry, now));
-	/* Our BPF responder may be granting right now, so no expiry can be given (K9). */
+	/*
+	 * The local kernel may still be granting leases to this peer, so report the expiry of the
+	 * grants as unknown (K9).
+	 */
 	if (node_mask_has(c->bpf.delegated, n)) {
 		e.grant_expiry_us = UINT32_MAX;
 		c->bpf.sent_while_revoking |= c->bpf.delegation.incarnation[n] ? 0 : node_bit(n);
@@ -202,7 +209,7 @@ static void apply_peer_mode(struct core *c, uint8_t node, const struct heartbeat
 	if (h->mode != p->header.mode && h->mode == NODE_MODE_STOPPING)
 		core_log(c, EVENT_NODE_LEAVING, node, h->incarnation);
 	if (h->mode != NODE_MODE_STOPPED) {
-		/* Any newer heartbeat ends the confirmation that the node has left (Q3). */
+		/* The node is not stopped, so it no longer counts as having left (Q3). */
 		p->left_incarnation = 0;
 	} else if (p->left_incarnation != h->incarnation) {
 		p->left_incarnation = h->incarnation;
@@ -211,8 +218,8 @@ static void apply_peer_mode(struct core *c, uint8_t node, const struct heartbeat
 }
 
 /*
- * Whether header `a` reports an expiry time for the peer's grants to some node, and header `b`
- * reported none for that node (L4, K9).
+ * Returns whether the new header `a` says when the peer's lease grants to some node expire, while
+ * the previous header `b` reported that time as unknown (L4, K9).
  */
 static bool newly_reports_grant_expiry(const struct heartbeat_header *a,
 				       const struct heartbeat_header *b)

@@ -52,10 +52,10 @@ static uint64_t hash_view(uint64_t h, const struct view *v)
 }
 
 /*
- * Returns whether the announcement of a change in reachability may wait for the next periodic
- * heartbeat. When many nodes start together, each node discovers the others one by one. Announcing
- * each discovery would gain little, because a view that adds nodes is usually delayed by a timeout
- * anyway (V3).
+ * Returns whether a change in reachability may be announced with the next periodic heartbeat
+ * instead of immediately. That is allowed in a large cluster as long as no member is lost. It
+ * avoids a burst of heartbeats when many nodes start together, and costs little, because a view
+ * that adds nodes usually waits for a timeout anyway (V3).
  */
 static bool may_defer_membership_updates(const struct core *c)
 {
@@ -194,9 +194,10 @@ static uint64_t time_until_heartbeat_missed(const struct core *c, const struct p
 }
 
 /*
- * Returns when to resend our heartbeat while a member's heartbeat is overdue. Resending restores
- * contact soon after a burst of packet loss ends (D6). The kernel of an unresponsive member is
- * probed at the same rate, because only those probes extend the member's lease.
+ * Returns when to send an extra heartbeat because a member's heartbeat is overdue. Extra heartbeats
+ * restore contact soon after a burst of packet loss (D6). Sets *ret_unresponsive if all overdue
+ * members have a stalled daemon. The caller then sends only BPF probes, which extend the leases of
+ * those members.
  */
 static ha_time next_resend_time(const struct core *c, bool *ret_unresponsive)
 {
@@ -330,9 +331,8 @@ void heartbeat_send_if_due(struct core *c)
 }
 
 /*
- * Returns whether this node has neither a view nor a lease, in which case it can read heartbeats
- * late at no cost. That saves work when many nodes start together and each receives heartbeats from
- * all others.
+ * Returns whether this node has neither a view nor a lease. A delay in reading heartbeats then does
+ * no harm, so they can be read in batches.
  */
 static bool has_no_view_or_lease(const struct core *c)
 {
@@ -353,8 +353,8 @@ bool core_is_quiescent(const struct core *c, ha_time now, ha_time *ret_read_at)
 	if (c->cfg.n_nodes > SMALL_CLUSTER_MAX && has_no_view_or_lease(c))
 		return true;
 	/*
-	 * A staged configuration also counts as activity, because a request to commit it may follow
-	 * the peers' reports immediately.
+	 * A staged configuration (`pending_hash`) counts as activity, because the request to commit
+	 * it may arrive at any moment.
 	 */
 	if (c->cfg.n_nodes <= SMALL_CLUSTER_MAX || !c->lease.valid || c->requests.n_queued ||
 	    local_hb(c)->pending_hash || core_is_pending(c, TODO_SEND) ||

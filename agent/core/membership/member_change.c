@@ -127,9 +127,9 @@ static bool peer_runs_next_config(const struct core *c, const struct core_config
 }
 
 /*
- * Returns whether this node can change to the configuration `next` while the cluster runs. A node
- * that was absent may have missed several changes. It may skip them, because it has no view that
- * would have to continue.
+ * Returns whether this node can switch to the configuration `next` while the cluster runs. Normally
+ * the old and new majorities must overlap. A node without a view is exempt if the cluster has
+ * already agreed on `next`, so that it can catch up after missing several changes.
  */
 static bool is_online_change_possible(const struct core *c, const struct core_config *next)
 {
@@ -283,7 +283,10 @@ void member_change_migrate_state(const struct core *old, struct core *c)
 			init_added_peer(c, n);
 		else if (!is_self(c, n) && p->verified)
 			p->mismatch = p->header.safety_hash != c->cfg.safety_hash;
-		/* Earlier grants may now need the longer wait that watchdogs require (J9). */
+		/*
+		 * A change of `takeover` can lengthen the wait for a lease to expire, so apply the
+		 * new wait to the grants already made (J9).
+		 */
 		if (old->cfg.takeover != c->cfg.takeover)
 			p->grant_expiry = ha_time_max(
 				p->grant_expiry,
@@ -350,9 +353,9 @@ static bool is_config_switch_pending(const struct core *c, unsigned int node)
 }
 
 /*
- * Returns whether `node` had staged the next configuration and has been unreachable since,
- * presumably to restart. Under load, the restart can take longer than `stall_timeout`. If the node
- * has failed instead, that delays only the other nodes' change of configuration, not the groups.
+ * Returns whether `node` is presumably restarting its daemon to apply the next configuration: it
+ * has staged that configuration and became unreachable recently. If the node has failed instead,
+ * the mistake only delays the configuration change on the other nodes.
  */
 static bool is_restarting_for_change(const struct core *c, unsigned int node)
 {
@@ -434,8 +437,8 @@ static bool all_use_new_config(const struct core *c)
 			return false;
 	}
 	/*
-	 * Require a majority, because a view with half of the votes would lose the quorum that it
-	 * has through fencing.
+	 * Do not complete the change in a view with only half of the votes. Its quorum rests on
+	 * fencing, which may no longer count afterwards.
 	 */
 	return votes_is_majority(c, members);
 }
@@ -448,7 +451,10 @@ void member_change_try_complete(struct core *c, bool others_off)
 		return;
 	purge_removed_from_monitors(c);
 	c->desired.cluster.version = records_next_version(c);
-	/* The arbiter may decide only after no node relies on fencing any more (J9). */
+	/*
+	 * A switch to an arbiter takes a second round: the change stays open, so that the arbiter
+	 * is not used until all nodes have stopped relying on fencing (J9).
+	 */
 	c->desired.cluster.changes_members = c->desired.cluster.changes_takeover && c->cfg.arbiter;
 	c->desired.cluster.changes_takeover = false;
 	records_on_desired_change(c);

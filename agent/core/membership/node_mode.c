@@ -126,8 +126,8 @@ static void enter_stopping_mode(struct core *c)
 }
 
 /*
- * Returns how long a stopping node waits for the reply to its stop request to be delivered. The
- * client should get that reply before the view that accepted the request dissolves.
+ * Returns the time until which a stopping node waits for the client to receive the reply to the
+ * stop request. Leaving earlier could end the view and lose that reply.
  */
 static ha_time stop_reply_deadline(const struct core *c)
 {
@@ -234,7 +234,10 @@ void node_mode_cancel_leave(struct core *c)
 	core_log(c, EVENT_NODE_STOP_CANCELLED, c->self);
 }
 
-/* Begins a new incarnation within the same process, as for `node start` after `node stop`. */
+/*
+ * Restarts the cluster service within the running process, under a new incarnation number. This
+ * happens for `node start` after `node stop`, for example.
+ */
 void node_mode_start_incarnation(struct core *c)
 {
 	local_hb(c)->incarnation++;

@@ -93,7 +93,10 @@ static ha_time heartbeat_overdue_at(const struct core *c)
 	return ha_time_add(oldest, offload_max_heartbeat_gap_us(c));
 }
 
-/* Returns when the silence on a working link becomes long enough to end the offload. */
+/*
+ * Returns when the next probe or reply becomes late on a working link, which ends the heartbeat
+ * offload.
+ */
 static ha_time probe_late_at(const struct core *c)
 {
 	uint64_t longest = 0, late = offload_max_probe_gap_us(c);
@@ -191,10 +194,10 @@ void offload_on_probe_reply(struct core *c, const struct core_event *event, uint
 }
 
 /*
- * Returns the time to add to a grant for a sleeping node, or 0 for other nodes. A grant normally
- * runs from the peer's lease token, which is one interval old. A sleeping node receives no other
- * grants, so the token's age is added to make the grant run from the probe (K22). The age is
- * rounded down, so that the lease expires in time even on the slowest clock.
+ * Returns the time by which to extend a lease grant to a peer whose daemon sleeps under heartbeat
+ * offload, or 0 for other peers. A grant is counted from the timestamp (token) in the peer's last
+ * probe reply, which is about one interval old. Adding that age gives the peer a full lease (K22).
+ * The age is reduced by the maximum clock drift, so that the lease cannot last too long.
  */
 uint64_t offload_token_age_us(const struct core *c, unsigned int node, ha_time now)
 {
@@ -301,8 +304,9 @@ static bool are_probe_replies_prompt(const struct core *c)
 }
 
 /*
- * Proposes heartbeat offload if the cluster is quiescent. The lowest-numbered probing node waits
- * longest, so that all nodes have been awake for a timeout when it makes the first proposal.
+ * Proposes heartbeat offload if the cluster is quiescent. The lowest-numbered probing node proposes
+ * first, and the others repeat its proposal. It waits for two timeouts instead of one, so that the
+ * others are ready by then.
  */
 static void offer_offload_if_ready(struct core *c)
 {

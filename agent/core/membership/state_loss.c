@@ -52,10 +52,11 @@ static bool echoes_local_stamp(struct core *c, const struct peer_entry *our_entr
 }
 
 /*
- * Returns whether a peer echoes an incarnation of this node of which there is no local record.
- * There are three cases: the incarnation has a higher number than ours; it is an earlier run with
- * the same number; or this node has never joined a view, and the peer knew the incarnation before
- * it received our heartbeats.
+ * Returns whether a peer remembers a run (incarnation) of this node that this node has no record
+ * of, which shows that the local state was lost. That is the case if the echoed incarnation is
+ * higher than ours, or equal but with a timestamp that this process never sent. It is also the case
+ * if this node believes that it has never joined, although the peer knew it before this process
+ * started.
  */
 static bool echoes_unknown_incarnation(struct core *c, const struct peer_entry *our_entry)
 {
@@ -99,10 +100,10 @@ static void assume_worst_case_promises(struct core *c, uint64_t lease_us)
 }
 
 /*
- * Returns whether the sender has lost its state and has not noticed yet. The sender's heartbeats
- * are then ignored, so that our heartbeats keep reporting its earlier incarnation. A higher
- * incarnation number does not rule out a state loss, because the reinstalled node may have been
- * restarted many times while it was isolated.
+ * Returns whether the sender has lost its state and has not noticed yet: it claims never to have
+ * joined a view, although this node remembers it as a member. Its heartbeats are then ignored, so
+ * that ours keep echoing its old incarnation until it notices. Incarnation numbers cannot decide
+ * this, because a reinstalled node may have restarted many times.
  */
 bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h)
 {

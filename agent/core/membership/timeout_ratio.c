@@ -31,8 +31,9 @@ static uint64_t desired_lease_us(const struct core *c)
 }
 
 /*
- * Returns the heartbeat timeout to apply to a peer. This is the local timeout, capped at the lease
- * duration that the peer reports. The result is never less than the peer's own timeout (R4, R5).
+ * Returns the heartbeat timeout to apply to a peer, whose timeout multiplier may briefly differ
+ * from ours. This is the longer of the two nodes' timeouts, but never more than the peer's lease
+ * duration (R4, R5).
  */
 static uint64_t compute_peer_timeout_us(const struct core *c, const struct peer *p)
 {
@@ -153,8 +154,8 @@ static void log_ratio_change(struct core *c, uint16_t ratio)
 }
 
 /*
- * Passes a changed timeout multiplier to the drivers. They get it from the cluster record
- * immediately, because they need not wait until it is on this node's disk.
+ * Passes a changed timeout multiplier to the drivers. Unlike the lease duration, their timeouts may
+ * change before the new value is on disk.
  */
 static void send_ratio_to_drivers(struct core *c)
 {
@@ -251,8 +252,9 @@ void timeout_lower_max_lease(struct core *c)
 }
 
 /*
- * Notes which maximum lease duration a new write of the state file contains. A shorter maximum
- * counts as durable as soon as the write begins, and a longer one only when it has completed.
+ * Records the maximum lease duration that is about to be written to the state file. A crash during
+ * the write may leave either the old or the new value on disk, so only the smaller one can be
+ * relied on until the write completes.
  */
 void timeout_ratio_on_write_start(struct core *c)
 {
@@ -265,10 +267,7 @@ void timeout_ratio_on_write_start(struct core *c)
 ha_time timeout_ratio_next_deadline(const struct core *c)
 {
 	if (desired_ratio(c) == 1)
-		/*
-		 * No timeout multiplier is counting down. If one has just expired, the coordinator
-		 * resets its record.
-		 */
+		/* No timeout multiplier is in force, so no timer is needed. */
 		return HA_TIME_NEVER;
 	return ha_time_reached(next_countdown_write_at(c), c->now)
 		       ? c->ratio.until

@@ -27,9 +27,9 @@ static bool is_in_config_grace_period(const struct core *c, unsigned int n)
 }
 
 /*
- * Returns whether the joining node `n` is configured with the same groups, resources and monitors
- * as a quorum of nodes, or else as all members. Those nodes propose `n` as a member only if the
- * configurations match (C3).
+ * Returns whether the joining node `n` has the same groups, resources and monitors configured as
+ * this node, and that configuration prevails: a quorum shares it, or no reachable member has a
+ * different one (C3).
  */
 static bool joiner_has_matching_objects(const struct core *c, unsigned int n)
 {
@@ -214,8 +214,9 @@ static void log_view_event(struct core *c, enum event_id id, const struct view *
 }
 
 /*
- * Returns whether `epoch` is within the epoch reserve on disk, and may therefore be promised (V4).
- * If it is not, schedules a write.
+ * Returns whether `epoch` may be promised. Epochs are reserved in the state file ahead of use, so
+ * that a promise survives a crash (V4). If `epoch` is not reserved yet, schedules the write and
+ * returns false.
  */
 static bool ensure_epoch_reserved(struct core *c, uint64_t epoch)
 {
@@ -227,9 +228,8 @@ static bool ensure_epoch_reserved(struct core *c, uint64_t epoch)
 }
 
 /*
- * Returns whether a node has withdrawn its acceptance of a view (V7). A withdrawn view names no
- * coordinator. A view that ended with the node's lease still names one, because it may have been
- * installed.
+ * Returns whether a node has withdrawn its acceptance of a view (V7). A withdrawal clears both the
+ * members and the coordinator, whereas the loss of the lease clears only the members.
  */
 static bool is_acceptance_withdrawn(const struct view *accepted)
 {
@@ -254,9 +254,9 @@ static bool was_view_never_installed(const struct core *c, const struct view *v)
 }
 
 /*
- * If view `v` was accepted but never installed, lifts the exclusion of the nodes outside `v`, so
- * that their leases can be extended again. The check is repeated, because the coordinator's report
- * that `v` was aborted may arrive after a newer view from another node.
+ * If view `v` was accepted but never installed, allows the leases of the nodes that it excluded to
+ * be extended again. This is called in every step, because the evidence that `v` was aborted may
+ * arrive late.
  */
 static void undo_aborted_view_exclusions(struct core *c, const struct view *v)
 {
@@ -281,8 +281,8 @@ static void accept_view(struct core *c, const struct view *v)
 	undo_aborted_view_exclusions(c, &c->membership.unconfirmed_view);
 	if (is_self(c, c->membership.unconfirmed_view.coordinator))
 		/*
-		 * The unconfirmed view was this node's own proposal. It was not aborted, so it must
-		 * have been installed.
+		 * This node proposed the previous view itself, so the call above has settled
+		 * whether that view was installed. It need not be checked again.
 		 */
 		c->membership.unconfirmed_view.members = 0;
 	local_hb(c)->promised = v->epoch;
@@ -372,7 +372,10 @@ bool view_is_agreed_by_all(const struct core *c)
 	return all_propose_same_members(c);
 }
 
-/* Whether all members have accepted our view `v`, in the incarnations for which it was proposed. */
+/*
+ * Returns whether all members have accepted this node's proposal `v`, and none has restarted since
+ * it was made.
+ */
 static bool all_members_accepted(const struct core *c, const struct view *v)
 {
 	unsigned int n;
@@ -494,8 +497,8 @@ static void propose_view_if_ready(struct core *c)
 }
 
 /*
- * Accepts the view of our clique's proposer if it has exactly the members that we propose ourselves
- * (V4).
+ * Accepts the view that a peer has proposed, if that peer is the designated proposer and the view
+ * has exactly the members that this node wants (V4).
  */
 static void accept_peer_proposal(struct core *c)
 {
@@ -512,7 +515,8 @@ static void accept_peer_proposal(struct core *c)
 }
 
 /*
- * A node without an installed view withdraws its acceptance of a view that it no longer wants (V7).
+ * Withdraws this node's acceptance of a view if no view is installed and this node now proposes
+ * different members (V7).
  */
 static void withdraw_stale_acceptance(struct core *c)
 {

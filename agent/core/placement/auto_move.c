@@ -67,7 +67,10 @@ static bool failovers_prevent_failback(const struct core *c, uint16_t group)
 	return record->failovers && !(monitored && (!limit || record->failovers + 1 < limit));
 }
 
-/* Checks is_group_movable() for every group in the colocation set that has an owner. */
+/*
+ * Returns whether all assigned groups of the colocation set of `group` may be moved automatically
+ * now. `failback` selects the conditions for a failback instead of those for a failover.
+ */
 static bool is_colocation_set_movable(const struct core *c, uint16_t group, bool failback)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
@@ -75,7 +78,10 @@ static bool is_colocation_set_movable(const struct core *c, uint16_t group, bool
 
 		if (!colocation_in_same_set(c, group, g))
 			continue;
-		/* A group without an owner is either about to follow the others or has failed. */
+		/*
+		 * A group without an owner blocks only a failback, and only if it is still waiting
+		 * to be started automatically.
+		 */
 		if (record->owner == NODE_NONE) {
 			if (failback && record->target_state == TARGET_ONLINE &&
 			    !c->cfg.groups[g].failover_manual)

@@ -65,8 +65,8 @@ bool placement_lacks_disk_lock(const struct core *c, unsigned int node)
 }
 
 /*
- * Whether the node cannot get a lease. For example, a group may not be confirmed stopped on the
- * node, and a lease begins only when all groups are OFFLINE (L8).
+ * Returns whether `node` cannot acquire a lease: it lacks the quorum disk lock, its network is too
+ * slow, or it has lost its lease and has not stopped all groups yet (L8).
  */
 static bool node_cannot_get_lease(const struct core *c, unsigned int node)
 {
@@ -270,9 +270,9 @@ static bool group_stop_failed_on_node(const struct core *c, uint16_t group, unsi
 }
 
 /*
- * Whether the group consists only of floating IPs, and the BPF filter of `node` blocks them all
- * (Q6). Returns false if the node has reported that it has no such filter. A node reports only one
- * unmet prerequisite, so the result is also false if another prerequisite could mask that report.
+ * Returns whether the group consists only of floating IPs, and the BPF filter of `node` blocks them
+ * all (Q6). A missing filter is reported as an unmet prerequisite. Since a node reports only one of
+ * those, any unmet prerequisite makes the result false.
  */
 static bool are_group_fips_blocked(const struct core *c, uint16_t group, unsigned int node)
 {

@@ -47,8 +47,8 @@ static node_mask nodes_with_predecessors_online(const struct core *c, uint16_t g
 }
 
 /*
- * Returns whether the group's wait for other groups to start has timed out, and no request has
- * begun a new attempt since.
+ * Returns whether the group's wait for other groups to start has timed out in its current start
+ * attempt.
  */
 static bool has_start_wait_expired(const struct core *c, uint16_t group)
 {

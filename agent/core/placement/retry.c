@@ -32,8 +32,9 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 	if (a->state != GROUP_ONLINE)
 		return false;
 	/*
-	 * The time at which the group came online is on the owner's clock. Convert it to the local
-	 * clock by subtracting the time that has elapsed since.
+	 * The owner reports on its own clock when the group came online. Compute the group's uptime
+	 * at the owner's last heartbeat, and from that the local time at which the uptime reaches
+	 * the limit.
 	 */
 	since = is_self(c, record->owner) ? c->now : c->peers[record->owner].header.stamp;
 	at = is_self(c, record->owner) ? c->now : c->peers[record->owner].header_received;
@@ -46,10 +47,10 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 }
 
 /*
- * Returns how long the group must be online before its failure marks expire. The marks expire
- * immediately if they exclude the group's last in-sync standby (G81); the failover limit still
- * prevents endless failovers. This shortcut does not apply if the group would fail back to a node
- * on which a monitor has failed.
+ * Returns how long the group must be online before the nodes on which it failed become eligible
+ * again. There is no wait if the group would otherwise have no in-sync standby to fail over to
+ * (G81), provided that a failover limit prevents endless moves. The wait does apply if the group
+ * would immediately fail back to the node on which a monitor failed.
  */
 static uint64_t failure_expiry_us(const struct core *c, uint16_t group)
 {

@@ -110,8 +110,8 @@ static node_mask find_unconfirmed_absent_nodes(struct core *c, node_mask *ret_ne
 
 /*
  * Returns whether two heartbeat intervals have passed since member `n` changed its configuration.
- * The member needs that time to announce its probes for newly configured resources that may already
- * be running (G22).
+ * The member needs that time to report that it is checking whether newly configured resources are
+ * already running (G22).
  */
 static bool had_time_to_report_unmanaged(struct core *c, unsigned int n)
 {
@@ -232,10 +232,9 @@ static void set_group_owner(struct core *c, uint16_t group, uint8_t owner, uint8
 		replicas_assign_to_node(c, group, owner);
 	}
 	/*
-	 * Update the target, which is the preferred next owner. Unassigning the group keeps the
-	 * target, unless the target is the previous owner. Assigning the group clears the target,
-	 * unless a command chose the new owner. In that case the target remains, to prevent a
-	 * failback (G9).
+	 * Clear `target`, the preferred next owner, once it has served its purpose: when the group
+	 * leaves that node, or is assigned to any node. The exception is an administrator's move,
+	 * after which the target stays set to prevent an automatic failback (G9).
 	 */
 	if (owner != record->owner && !record->paused &&
 	    (owner == NODE_NONE ? record->target == record->owner
@@ -298,9 +297,9 @@ static uint8_t reason_owner_cannot_keep_group(const struct core *c, uint16_t gro
 }
 
 /*
- * Returns the cause to record for the group after a cold start of the cluster. With manual
- * failover, a group that has lost its node normally waits for a request. If its record is older
- * than the cold start, the cause becomes an ordinary start instead (G8).
+ * Returns `cause`, or CAUSE_START if the group has manual failover and lost its node before the
+ * whole cluster restarted. The group then starts normally, instead of waiting for an administrator
+ * (G8).
  */
 static uint8_t reset_cause_after_cold_start(const struct core *c, uint16_t group, uint8_t cause)
 {
@@ -357,7 +356,10 @@ static void recommit_group_record(struct core *c, uint16_t group)
 static void recommit_all_records(struct core *c)
 {
 	c->desired.recommitted = true;
-	/* In a single-node view, recommit_under_arbiter_quorum() does this group by group (A7). */
+	/*
+	 * In a single-node view, the peer may still run groups, so their records are rewritten one
+	 * by one in recommit_under_arbiter_quorum() instead (A7).
+	 */
 	if (arbiter_in_single_node_view(c))
 		return;
 	/*
@@ -427,8 +429,8 @@ static uint8_t reason_to_unassign(const struct core *c, uint16_t group)
 }
 
 /*
- * The first step of a move or stop: clears the owner if the group must leave it. Also cancels a
- * pause or a move that is no longer needed. Returns true if the record has changed.
+ * Clears the group's owner if the group must move or stop, which makes the owner stop it. Also
+ * cancels a pause or a move that is no longer needed. Returns true if the record has changed.
  */
 static bool unassign_group_if_needed(struct core *c, uint16_t group)
 {
@@ -491,8 +493,8 @@ static bool unassign_group_if_needed(struct core *c, uint16_t group)
 }
 
 /*
- * Returns whether this reason for not placing a group concerns particular nodes, which
- * placement_nodes_blocked_by() returns.
+ * Returns whether `block`, a reason why a group cannot be placed, applies to individual nodes
+ * rather than to the group as a whole.
  */
 static bool is_per_node_block(enum group_block block)
 {
@@ -562,8 +564,9 @@ static bool announce_next_owner(struct core *c, uint16_t group, uint8_t node)
 }
 
 /*
- * The second step: assigns a group that is OFFLINE on all members to the best node, or logs why it
- * cannot. Returns true if a record has changed, even if only its target has.
+ * Assigns a group that is OFFLINE on all members to the best node, or logs why that is not
+ * possible. Returns true if any group record has changed, which does not imply that the group was
+ * assigned.
  */
 static bool assign_group_to_best_node(struct core *c, uint16_t group, const struct group_summary *s)
 {
@@ -632,10 +635,6 @@ static bool reassign_to_stopping_node(struct core *c, uint16_t group, const stru
 	uint8_t node = (uint8_t)node_mask_first(s->not_offline);
 	uint16_t other;
 
-	/*
-	 * Leave the group unassigned if any of these conditions is unmet, or if it could rejoin its
-	 * colocated groups on another node.
-	 */
 	if (node_mask_count(s->not_offline) != 1 ||
 	    (record->cause != CAUSE_ADMIN && record->cause != CAUSE_LEAVE &&
 	     record->cause != CAUSE_COLOCATION && record->cause != CAUSE_SITE &&
@@ -732,9 +731,10 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 		c->groups.entries[g].may_run_on =
 			placement_find_blocking_absentee(c, g, unconfirmed);
 		/*
-		 * Request fencing of the absent nodes that cannot be confirmed down by waiting. If
-		 * all absent nodes are confirmed down, fence the node on which the group failed to
-		 * stop or on which the group's disk is in use (Q4, G30).
+		 * If the group could otherwise start, request fencing of the absent nodes that
+		 * cannot be confirmed down by waiting. A node whose lease has expired must still be
+		 * fenced if the group failed to stop there, or if the group's disk is in use there
+		 * (Q4, G30).
 		 */
 		if (is_ready_to_assign(c, g))
 			needed |=

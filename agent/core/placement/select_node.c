@@ -246,7 +246,10 @@ enum group_block placement_blocking_reason(const struct core *c, uint16_t group,
 	for (size_t i = 0; i < sizeof left_out / sizeof *left_out; i++)
 		if (placement_nodes_blocked_by(c, group, left_out[i]))
 			return left_out[i];
-	/* A group that has failed on the remaining nodes is reported as failed, and retried. */
+	/*
+	 * Report standby nodes as the reason only if the group has not failed anywhere. Otherwise
+	 * it must be reported as failed, so that it is retried.
+	 */
 	if (!node_set_where_group_failed(c, group) &&
 	    placement_nodes_blocked_by(c, group, GROUP_BLOCK_STANDBY))
 		return GROUP_BLOCK_STANDBY;

@@ -25,7 +25,10 @@ bool switchover_group_has_replicas(const struct core *c, uint16_t group)
 	return false;
 }
 
-/* An instance that runs but is not in sync reports a missing prerequisite (G48). */
+/*
+ * Returns whether all replicating clones of the group run as in-sync standbys on `node`. An
+ * instance that runs but is not in sync is reported as a missing prerequisite (G48).
+ */
 static bool are_clones_in_sync(const struct core *c, uint16_t group, unsigned int node)
 {
 	const struct group *g = &c->groups.entries[group];

@@ -49,8 +49,8 @@ bool arbiter_ignores_probe_replies(const struct core *c)
 }
 
 /*
- * Whether the peer has told this incarnation that it has stopped, and no later incarnation of it
- * has been seen.
+ * Returns whether the peer has announced a clean stop since this daemon started, and has not been
+ * seen running again.
  */
 bool arbiter_peer_has_left(const struct core *c)
 {
@@ -107,7 +107,11 @@ bool arbiter_stop_mark_is_pending(const struct core *c)
 		c->arbiter.pair.stop_mark != c->arbiter.pair.stop_mark_in_flight);
 }
 
-/* Whether the peer may be running without an arbiter because this node has stopped. */
+/*
+ * Returns whether the state file must record that this node stopped cleanly. After such a stop the
+ * peer may run without an arbiter, so the mark stays until the peer has seen this node again or is
+ * confirmed off.
+ */
 static bool needs_stop_mark(const struct core *c)
 {
 	const struct peer *other;
@@ -180,8 +184,8 @@ bool arbiter_gives_quorum(const struct core *c)
 	const struct peer *other;
 
 	/*
-	 * Only majorities count during a membership change (J4), and a cleanly stopped node waits
-	 * for its peer (A12).
+	 * The arbiter gives no quorum during a membership change (J4), or to a node that stopped
+	 * cleanly and has not heard from its peer since (A12).
 	 */
 	if (!c->cfg.arbiter || c->desired.cluster.changes_members || arbiter_must_await_peer(c))
 		return false;
@@ -214,10 +218,10 @@ static uint64_t stall_timeout_lease_us(const struct core *c)
 }
 
 /*
- * Returns the latest time at which this node's lease may end. Without its peer, a node may hold a
- * lease as long as `stall_timeout`, but a returning peer waits only for one ordinary lease before a
- * takeover (A5). The long lease is therefore shortened as soon as the peer's first heartbeat
- * arrives, before this node acknowledges that heartbeat (K16a).
+ * Returns an upper limit for the end of this node's lease, or HA_TIME_NEVER. While the peer is
+ * known to be stopped, the lease may be as long as `stall_timeout`. Once the peer is back, the
+ * lease is cut to the ordinary duration (K16a), because the peer waits only that long before a
+ * takeover (A5).
  */
 ha_time arbiter_lease_limit(const struct core *c)
 {
@@ -368,14 +372,13 @@ ha_time arbiter_next_deadline(const struct core *c)
 /* ---- groups that run on both nodes (A8) ---- */
 
 /*
- * Returns whether the peer's newest heartbeat was sent before `at`, however recently it arrived.
- * The send time is derived from the local timestamp that the heartbeat echoes, plus the time for
- * which the peer had held that timestamp.
+ * Returns whether the peer's newest heartbeat was sent before the local time `at`, however recently
+ * it arrived. Its send time is the local timestamp that it echoes, plus the time since the peer
+ * received that timestamp.
  *
- * Fresh heartbeats also look old if they come from a virtual machine whose clock stood still during
- * a pause. Such heartbeats keep arriving, whereas a node that was cut off reports its groups online
- * for at most one lease duration. The result is therefore false once the peer has been reachable
- * for that long.
+ * That estimate is too early if the peer is a virtual machine whose clock stopped during a pause.
+ * The result is therefore always false once heartbeats have been arriving for a whole lease
+ * duration, by which time they cannot be leftovers from a node that was cut off.
  */
 static bool peer_heartbeat_predates(const struct core *c, ha_time at)
 {
@@ -383,7 +386,7 @@ static bool peer_heartbeat_predates(const struct core *c, ha_time at)
 	const struct peer_entry *echo = &other->header.peer[c->self];
 	uint64_t age_us = echo->age_us + (uint64_t)echo->age_us * c->cfg.drift_ppm / 1000000;
 
-	/* The age field saturates, so its largest values are not reliable. */
+	/* The age saturates near UINT32_MAX, in which case the send time is unknown. */
 	return echo->age_us < UINT32_MAX - 1 &&
 	       ha_time_since(other->header_received, other->reachable_since) <
 		       local_hb(c)->lease_us &&
@@ -425,10 +428,10 @@ static bool has_worse_ping_loss(const struct core *c, uint8_t a, uint8_t b)
 }
 
 /*
- * Both nodes run the group. Returns whether this node should keep the group for now, because the
- * peer has the higher ping loss and is expected to stop it. The peer stops the group when it
- * receives a heartbeat or loses its lease. If the peer has not done so in time, our heartbeats are
- * not getting through, and this node must stop the group instead.
+ * Returns whether this node should keep a group that runs on both nodes, because the peer loses
+ * more pings to the arbiter and is expected to give the group up. The wait is limited: if the peer
+ * does not react, our heartbeats are not reaching it, and this node may have to stop the group
+ * instead.
  */
 static bool should_wait_for_lossy_peer(const struct core *c, uint16_t group)
 {

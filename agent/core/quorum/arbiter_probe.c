@@ -121,8 +121,8 @@ static bool is_evidence_complete(const struct core *c, enum probe_set set, unsig
 }
 
 /*
- * Returns whether the peer has reported that it runs nothing, in which case a single claim round is
- * enough for a takeover (A6).
+ * Returns whether the peer is known to run no groups. A takeover then needs only the final probe
+ * round, which announces it (A6).
  */
 static bool peer_holds_nothing(const struct core *c)
 {
@@ -179,8 +179,9 @@ static enum probe_set choose_probe_set(const struct core *c, uint16_t group)
 }
 
 /*
- * Puts the group into its probe set. If the set changes, its evidence is reset, because earlier
- * rounds say nothing about this group.
+ * Assigns the group to the set of groups with which it shares address probes. If the group is new
+ * to that set, the set's count of unanswered probes restarts, because the earlier probes did not
+ * cover this group.
  */
 static void assign_to_probe_set(struct core *c, uint16_t group)
 {
@@ -212,8 +213,8 @@ static void rebuild_probe_sets(struct core *c)
 		struct address_probe_state *q = &c->groups.entries[g].address_probe;
 
 		/*
-		 * A successful claim of the addresses allows a takeover only during the core_step()
-		 * call in which it completes, so clear the flag.
+		 * The permission to take over the addresses is valid only for the step in which the
+		 * last probe round ended.
 		 */
 		q->claimed = false;
 		q->yields = q->yields && c->groups.entries[g].run;
@@ -262,8 +263,8 @@ static struct core_action *emit_address_probe(struct core *c, uint16_t group, ui
 	a->address_probe.wait_us = us;
 	a->address_probe.address_index = q->address_index;
 	/*
-	 * Send a claim by unicast too, because the earlier rounds may have missed the one address
-	 * that the peer still serves (A6).
+	 * In the final round before a takeover, also probe the peer by unicast, because the earlier
+	 * rounds may have missed the one address that it still serves (A6).
 	 */
 	a->address_probe.unicast =
 		!q->assigned && c->arbiter.probing.round.claim && !peer_holds_nothing(c);
@@ -293,8 +294,8 @@ static uint16_t next_group_to_probe(const struct core *c, enum probe_set set)
 }
 
 /*
- * Returns the group of `set` whose address the claim round names. A group that the peer may run is
- * preferred, because the peer listens only for the addresses of such groups.
+ * Returns the group of `set` whose address is used to announce the takeover. A group that the peer
+ * may run is preferred, because the peer listens only for the addresses of such groups.
  */
 static uint16_t choose_group_to_claim(const struct core *c, enum probe_set set)
 {
@@ -514,7 +515,10 @@ static void on_reply_from_peer(struct core *c, uint16_t group, const struct core
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (g == group || c->groups.entries[g].address_probe.set == PROBE_SET_PEER)
 			record_probe_reply(c, g, event);
-	/* The kernel of a peer whose daemon has died still replies until its lease ends. */
+	/*
+	 * An early reply does not prove that the peer's daemon is alive, because the peer's kernel
+	 * keeps answering until its lease expires.
+	 */
 	if (!arbiter_in_single_node_view(c) ||
 	    ha_time_since(c->now, c->membership.installed_at) < down_arbiter_wait_us(c))
 		return;
@@ -646,9 +650,9 @@ static void count_finished_round(struct core *c)
 }
 
 /*
- * Ends a claim round and, if the evidence suffices, marks the set's groups as free to be taken over
- * (A6). The control ping need not be answered after the peer's clean stop, when the arbiter may be
- * unreachable.
+ * Evaluates the final probe round before a takeover. If enough probes went unanswered, allows the
+ * probed groups to start here (A6). The round counts only if the arbiter answered its ping, unless
+ * the peer has stopped cleanly.
  */
 static void finish_address_claim(struct core *c)
 {

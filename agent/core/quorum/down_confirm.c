@@ -60,10 +60,11 @@ static bool was_off_since_member_start(const struct core *c, unsigned int a, uns
 }
 
 /*
- * `incarnation` of node `a` is known to have ended, but members may have granted leases to a newer
- * incarnation. Sets *ret_at to the time by which all such grants have expired (Q2, Q3). Returns
- * false if that time is unknown. Even a member that has not seen `a` since starting may have
- * granted a lease in its previous run (L5).
+ * Given that the daemon run `incarnation` of absent node `a` has ended, computes when no later run
+ * of `a` can hold a lease either, and stores that time in *ret_at (Q2, Q3). Returns false if the
+ * time is unknown, for example because a member has seen a later run. A member that has not seen
+ * `a` since its own restart may have granted a lease before that restart, so its grants must expire
+ * first (L5).
  */
 static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint64_t incarnation,
 				     ha_time *ret_at)
@@ -80,8 +81,8 @@ static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint6
 		const struct peer *p = &c->peers[b];
 		const struct peer_entry *e = &p->header.peer[a];
 		/*
-		 * An entry without an age was restored from the member's disk, so the information
-		 * predates that member's last start (P6).
+		 * An age of UINT32_MAX means that the member has not heard from `a` since it
+		 * started, and knows the incarnation only from its state file (P6).
 		 */
 		uint64_t newest = is_self(c, b)		    ? absent->echo_incarnation
 				  : e->age_us != UINT32_MAX ? e->incarnation
@@ -161,8 +162,8 @@ void down_update_released_nodes(struct core *c)
 }
 
 /*
- * Node `a` has reported that it runs nothing. Returns whether this report is newer than every view
- * containing `a` that member `b` has accepted.
+ * Returns whether member `b` can confirm the report of absent node `a` that it runs nothing. The
+ * report must be newer than every view containing `a` that `b` has accepted.
  */
 static bool member_confirms_release(const struct core *c, unsigned int a, unsigned int b)
 {
@@ -181,8 +182,8 @@ static bool member_confirms_release(const struct core *c, unsigned int a, unsign
 }
 
 /*
- * Node `a` has reported that it runs nothing. Returns whether enough members confirm this report
- * that the remaining nodes cannot have formed a quorum and given `a` a new lease.
+ * Returns whether enough members confirm the report of absent node `a` that it runs nothing. The
+ * other nodes must be too few to have formed a quorum and given `a` a new lease since.
  */
 static bool is_release_confirmed_by_quorum(const struct core *c, unsigned int a)
 {

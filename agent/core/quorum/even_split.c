@@ -21,7 +21,9 @@ bool split_half_sustains_lease(const struct core *c, node_mask mask)
 	       (local_hb(c)->installed.epoch && !(local_hb(c)->installed.members & ~mask));
 }
 
-/* Returns the newest incarnation of `n` that this node or any node of its clique has seen (X9). */
+/*
+ * Returns the newest incarnation of node `n` that any node on this side of the split has seen (X9).
+ */
 static uint64_t newest_incarnation_in_clique(const struct core *c, unsigned int n)
 {
 	uint64_t newest = c->peers[n].echo_incarnation;

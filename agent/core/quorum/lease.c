@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Leases: the grants that this node gives to its peers, and its own lease, which rests on their
- * grants (L1 to L8, V6, K7).
+ * Leases: the grants that this node gives to its peers, and its own lease, which requires grants
+ * from a quorum (L1 to L8, V6, K7).
  */
 #include "agent/core/state.h"
 
-/* Uninstalls the view and withdraws its acceptance. The promised epoch stays (V6). */
+/*
+ * Discards the installed view and the accepted one. The promise to accept no older epoch remains in
+ * force (V6).
+ */
 static void discard_view(struct core *c)
 {
 	if (local_hb(c)->installed.epoch)
@@ -39,8 +42,8 @@ bool lease_may_grant(const struct core *c, unsigned int node)
 }
 
 /*
- * Whether the next heartbeat grants `node` a lease. The grant is for the stamp in the peer's
- * verified header (L1).
+ * Returns whether this node's next heartbeat grants `node` a lease. The grant runs from the
+ * timestamp of the peer's newest heartbeat, so that heartbeat must have been verified (L1).
  */
 bool lease_is_granted_to(const struct core *c, unsigned int node)
 {
@@ -103,8 +106,8 @@ static ha_time majority_grants_until(const struct core *c, const ha_time until_b
 }
 
 /*
- * Returns the end of a lease that rests on the quorum disk lock. Only grants from this node's half
- * count, and the lease ends no later than the lock (B10).
+ * Returns the end of a lease that depends on the quorum disk lock. Only grants from this node's
+ * half of the split count, and the lease ends no later than the lock (B10).
  */
 static ha_time disk_lock_lease_until(const struct core *c, const ha_time until_by[NODES_MAX],
 				     node_mask *ret_granting)
@@ -119,9 +122,9 @@ static ha_time disk_lock_lease_until(const struct core *c, const ha_time until_b
 }
 
 /*
- * Returns the end of a lease that rests on half of the votes and a tie-breaker (L9, A3, B10). Only
- * the daemon can extend such a lease, so it lasts no longer than peers wait for an unresponsive
- * daemon.
+ * Returns the end of a lease that is based on half of the votes and a tie-breaker (L9, A3, B10).
+ * The lease is capped at `stall_timeout`, so that it expires by the time at which the peers would
+ * give up on this daemon if it stalled.
  */
 static ha_time even_split_lease_until(const struct core *c, const ha_time until_by[NODES_MAX],
 				      node_mask *ret_granting)
@@ -143,9 +146,9 @@ static ha_time even_split_lease_until(const struct core *c, const ha_time until_
 }
 
 /*
- * Returns whether the lease should be extended through the tie-breaker. With a quorum disk, a lease
- * that a majority supports does not rely on the disk lock, so that the lock can be released or lost
- * (B10b).
+ * Returns whether to try extending the lease through the tie-breaker. With a quorum disk, that is
+ * done only when the cluster is split and the majority's grants are running out. Otherwise the
+ * lease would needlessly depend on the disk lock (B10b).
  */
 static bool needs_even_split_lease(const struct core *c)
 {
@@ -216,8 +219,8 @@ void lease_record_grant(struct core *c, uint8_t node, ha_time stamp, uint64_t le
 	struct peer *p = &c->peers[node];
 
 	/*
-	 * Ignore grants for stamps from before the current lease (L2, L7), and stamps from the
-	 * future, which cannot be ours.
+	 * Ignore a grant whose timestamp is older than the current lease (L2, L7), or lies in the
+	 * future and so cannot have come from this node.
 	 */
 	if (ha_time_reached(stamp, c->now) && ha_time_before(c->lease.grants_after, stamp))
 		p->lease_until = ha_time_max(p->lease_until, ha_time_add(stamp, lease_us));
@@ -267,8 +270,8 @@ void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartb
 }
 
 /*
- * Begins a lease, or raises its epoch to that of the installed view. Only grants from nodes that
- * have accepted that view count for this (L8).
+ * Acquires a lease, or carries a valid lease over to the epoch of the installed view. Only grants
+ * from nodes that have accepted that view count (L8).
  */
 static void try_acquire_lease(struct core *c)
 {
@@ -338,9 +341,9 @@ static void update_even_split_flag(struct core *c)
 }
 
 /*
- * Extends a valid lease by the grants received, from whichever view (L3). The lease is shortened
- * only by lease_terminate(), and when the peer returns in a two-node cluster with an arbiter
- * (K16a).
+ * Extends a valid lease according to the grants received, regardless of the view in which they were
+ * given (L3). In a two-node cluster with an arbiter, this also shortens an extra-long lease when
+ * the peer returns (K16a).
  */
 static void extend_lease(struct core *c)
 {

@@ -116,9 +116,8 @@ static bool is_lock_needed(const struct core *c)
 }
 
 /*
- * Whether this node has proposed a view without a majority. Such a proposal depends on the disk
- * lock: if the other nodes accepted it after the lock had ended, the view would be installed
- * without the lock and with an outdated epoch.
+ * Returns whether this node has proposed a view that has no majority. Such a proposal must be
+ * dropped when the disk lock ends, or the view could be installed without the lock.
  */
 static bool has_even_split_proposal(const struct core *c)
 {
@@ -147,8 +146,8 @@ static bool is_recorded_lock_unused(const struct core *c)
 }
 
 /*
- * Gives up the quorum disk lock, and ends the lease if it depends on the lock. update_lock_state()
- * later clears the lock in this node's slot.
+ * Gives up the quorum disk lock, and ends the lease if it depends on the lock. The lock's entry on
+ * the disk is cleared later, by update_lock_state().
  */
 static void end_disk_lock(struct core *c)
 {
@@ -192,8 +191,8 @@ static void back_off_from_rival(struct core *c)
 }
 
 /*
- * Sets this node's claim number above all that were read from the disk, and enters `phase` (B6 step
- * 2, B8).
+ * Chooses a new claim (ballot) number for the disk lock that is higher than all those on the disk
+ * and unique to this node, and enters `phase` (B6 step 2, B8).
  */
 static void raise_lock_claim(struct core *c, enum qdisk_lock_phase phase)
 {
@@ -278,7 +277,7 @@ static void contest_rival_claim(struct core *c)
 	}
 }
 
-/* Advances the lock protocol after a successful cycle. */
+/* Advances the disk lock's state machine after a successful I/O cycle. */
 static void advance_lock_phase(struct core *c)
 {
 	struct quorum_disk *d = &c->qdisk;
@@ -300,11 +299,7 @@ static void advance_lock_phase(struct core *c)
 	case DISK_HOLDING:
 		if (above)
 			contest_rival_claim(c);
-		/*
-		 * Leave the lock to the other half if only that half can run the groups. This is
-		 * checked only while holding, so that a lock is not released just after it was
-		 * claimed.
-		 */
+		/* Release the lock if only the other half of the split can run the groups. */
 		else if (d->half && only_other_half_can_serve(c))
 			release_disk_lock(c);
 		else
@@ -418,8 +413,8 @@ static void on_slot_conflict(struct core *c, const struct qdisk_heartbeat *slot)
 }
 
 /*
- * Returns whether the records that an earlier incarnation left on the quorum disk have yet to be
- * replaced. That is done once (B12a).
+ * Returns whether this node should now overwrite the records that it stored on the quorum disk
+ * before it restarted. That is done once, when its records are up to date (B12a).
  */
 static bool must_replace_stored_records(const struct core *c)
 {
@@ -437,15 +432,19 @@ static bool must_store_records(const struct core *c)
 	       !votes_is_majority(c, local_hb(c)->installed.members);
 }
 
-/* Whether our slot does not yet reserve the epoch that this node needs for its next view. */
+/*
+ * Returns whether this node holds the disk lock and has used up the epochs that it reserved on the
+ * disk, so that it must reserve more before it can propose a view.
+ */
 static bool must_reserve_epochs(const struct core *c)
 {
 	return c->qdisk.lock_until.us && c->qdisk.epoch <= c->membership.highest_epoch;
 }
 
 /*
- * Returns whether a node of the other half has reported STOPPED and is about to release its lock.
- * That node grants no more leases, so the disk must be read without a pause (B10b).
+ * Returns whether a node of the other half has stopped and is about to release the disk lock. This
+ * node then polls the disk continuously, because it must take the lock before the stopped node's
+ * last grant expires (B10b).
  */
 static bool rival_is_releasing_lock(const struct core *c)
 {
@@ -526,8 +525,9 @@ static void abandon_disk_cycle(struct core *c)
 }
 
 /*
- * Forbids a claim for one full lock duration, during which this node only reads, because the disk
- * may have lost a rival's lock (B3b).
+ * Prevents this node from claiming the disk lock for one lock duration. Another node may hold a
+ * lock whose entry is missing from the disk, and that lock will have been rewritten or have expired
+ * by then (B3b).
  */
 static void start_observation_period(struct core *c)
 {
@@ -594,7 +594,10 @@ void qdisk_on_cycle_done(struct core *c, const struct core_event *event)
 		if (d->inherited)
 			expedite_next_cycle(c);
 	} else if (d->overtaken) {
-		/* This machine was paused for longer than its lock lasted (B7). */
+		/*
+		 * The other half has taken the lock meanwhile, as can happen if this machine was
+		 * paused (B7).
+		 */
 		lose_disk_lock(c, 1);
 	} else {
 		advance_lock_phase(c);
@@ -755,8 +758,8 @@ void qdisk_update_state(struct core *c)
 	 */
 	d->next = ha_time_min(d->next, ha_time_add(c->now, qdisk_cycle_interval_us(c)));
 	/*
-	 * While the view has a majority, no node holds the lock, so there is no lost lock to wait
-	 * for.
+	 * With a majority in the view, no other half can hold the lock, so cancel any wait before a
+	 * claim.
 	 */
 	if (votes_is_majority(c, local_hb(c)->installed.members))
 		d->no_claim_until = c->now;

@@ -40,8 +40,8 @@ bool qdisk_lock_is_released(const struct core *c)
 	const struct quorum_disk *d = &c->qdisk;
 
 	/*
-	 * The release counts only once it is on the disk, that is, when no I/O cycle is in progress
-	 * or due.
+	 * The lock counts as released once the cleared entry has been written, that is, when no I/O
+	 * cycle is in progress or due. If the disk is not working, waiting is pointless.
 	 */
 	return d->state != QDISK_STATE_OK ||
 	       (!d->slot.lock_us && !d->round && ha_time_before(c->now, d->next));

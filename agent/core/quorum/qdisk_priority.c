@@ -122,7 +122,7 @@ static node_mask get_nodes_that_are_not_late(const struct core *c, bool first)
 	return mask;
 }
 
-/* Whether the end of the lease would stop a group here. */
+/* Returns whether this node holds a lease and runs at least one group. */
 static bool runs_groups_under_lease(const struct core *c)
 {
 	return c->lease.valid && !node_local_groups_offline(c);
@@ -175,8 +175,9 @@ ha_time split_listening_done_at(const struct core *c)
 }
 
 /*
- * Returns the extra wait before this node claims the lock again. It grows each time a rival outbids
- * this node, except on the lowest-numbered node if its half has priority.
+ * Returns the extra wait before this node claims the disk lock again. The wait grows with each lost
+ * race for the lock, and differs between nodes so that their claims stop colliding. `first` says
+ * that this node's half has priority, which shortens the wait.
  */
 static uint64_t claim_backoff_us(const struct core *c, bool first)
 {

@@ -32,9 +32,9 @@ ha_time qdisk_peer_lock_expiry(const struct core *c, unsigned int n)
 }
 
 /*
- * Discards the confirmations that node `n` is down if they concern an earlier incarnation than the
- * one that has now taken the disk lock (Q2, Q3). It is possible that no member has seen the new
- * incarnation, because two halves that hold the lock in turn have no node in common.
+ * Discards the confirmations that node `n` is down if it has restarted since, as shown by the newer
+ * `incarnation` that has now taken the disk lock (Q2, Q3). During a split, the disk may be the only
+ * evidence of that restart.
  */
 static void invalidate_down_confirmations(struct core *c, unsigned int n, uint64_t incarnation)
 {
@@ -67,9 +67,9 @@ void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heart
 	if (slot->renewal != s->slot.renewal)
 		invalidate_down_confirmations(c, n, slot->incarnation);
 	/*
-	 * Detect that a node of the other half has acquired the lock. A new holder's claim number
-	 * and epochs are higher than those of the previous holder (B12), which is not true for a
-	 * delayed write of an old claim.
+	 * Detect that a node of the other half has taken the lock from this node. Requiring a
+	 * higher claim number and a higher epoch than ours rules out a delayed write by an earlier
+	 * holder (B12).
 	 */
 	c->qdisk.overtaken |= s->read && slot->renewal != s->slot.renewal &&
 			      slot->claim > c->qdisk.slot.claim &&
@@ -79,7 +79,10 @@ void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heart
 	s->slot = *slot;
 }
 
-/* Whether this daemon has just stalled, and so has not seen what was written meanwhile. */
+/*
+ * Returns whether this daemon has just resumed from a stall that made it skip a read of the quorum
+ * disk.
+ */
 static bool missed_slot_updates(const struct core *c)
 {
 	return c->node.gap_end.us == c->now.us && c->node.gap_us >= qdisk_cycle_interval_us(c);
@@ -159,10 +162,10 @@ void qdisk_evaluate_peer_slots(struct core *c)
 /* ---- the slot of this node's previous incarnation (B9) ---- */
 
 /*
- * Checks whether the lock that the previous incarnation left in our slot has ended. Returns 1 if
- * the lock is no longer being renewed, and 0 if it is too early to tell. Returns -EBUSY if the lock
- * is still being renewed, which means that this machine is a clone of a running machine (B3). The
- * check costs no extra time, because a new claim must wait for the old lock to expire anyway.
+ * Checks that a lock found in this node's own slot is a leftover from before the restart, by
+ * watching the slot for half of the lock's duration. Returns 1 if there is no lock or the slot has
+ * not changed, and 0 if it is too early to tell. Returns -EBUSY if the slot has changed, which
+ * means that another machine runs with this node's identity (B3).
  */
 static int check_previous_lock_ended(struct core *c, const struct qdisk_heartbeat *slot)
 {

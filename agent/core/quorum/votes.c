@@ -144,9 +144,9 @@ static bool half_could_take_disk_lock(const struct core *c, node_mask half)
 }
 
 /*
- * Returns whether `staying` would keep a quorum if all other members left gracefully. The votes of
- * nodes that leave in this way are no longer needed (X9, A3). Nodes that are already absent must
- * have shared a view with this incarnation (L9).
+ * Returns whether `staying` would keep a quorum if all other members left gracefully. A tie-breaker
+ * can then make half of the votes sufficient (X9, A3). If that tie-breaker is fencing, this node
+ * must also have shared a view with each absent voter since it started (L9).
  */
 bool votes_keep_quorum_after_leave(const struct core *c, node_mask staying)
 {

@@ -11,9 +11,12 @@
  */
 #include "agent/core/state.h"
 
-/* Minimum time between two writes of the state file that only advance a position. */
+/* The minimum time between state file writes whose only purpose is to save a newer WAL position. */
 #define STORE_INTERVAL_US USEC_PER_SEC
-/* How long a promotion waits for a member whose server is in recovery, or fails to start. */
+/*
+ * How long a promotion waits for the WAL position of a member whose database server is still in
+ * recovery (first value) or fails to start (second value).
+ */
 #define RECOVERY_WAIT_US (60 * USEC_PER_SEC)
 #define FAILURE_WAIT_US	 (3 * USEC_PER_SEC)
 
@@ -90,7 +93,10 @@ struct comparison {
 	node_mask failed;   /* replicas whose server does not start */
 };
 
-/* Compares `candidate` with the present replicas. Only positions from nodes in `current` count. */
+/*
+ * Compares the WAL position of `candidate` with those of the up-to-date replicas in the view.
+ * `current` holds the nodes whose reports are recent enough to use; the others count as pending.
+ */
 static struct comparison compare_replicas(const struct core *c, unsigned int v,
 					  unsigned int candidate, node_mask current)
 {
@@ -123,9 +129,9 @@ static bool is_read_quorum(const struct core *c, unsigned int v, node_mask nodes
 }
 
 /*
- * Returns whether `nodes` contains enough replicas for a comparison of unverified WAL positions. In
- * strict mode, a single replica is insufficient while another replica is absent. Waiting costs
- * little in that case, because a single replica could not commit anyway.
+ * Returns whether the WAL positions of `nodes` are enough to choose a new primary even if the
+ * replicas may have lost WAL. The nodes must form a read quorum. In strict mode, a lone replica
+ * also waits for the absent ones, which costs little because it could not commit alone anyway.
  */
 static bool are_enough_to_compare(const struct core *c, unsigned int v, node_mask nodes)
 {
@@ -185,9 +191,10 @@ static node_mask get_current_reporters(struct core *c, unsigned int v)
 }
 
 /*
- * The local replica may be promoted if it has reached the acknowledged position, and either
- *  1. a read quorum of verified replicas has no more WAL than it, or
- *  2. all present replicas have reported, they are a read quorum, and none has more WAL.
+ * Returns whether the local replica may be promoted. It must have reached the last acknowledged WAL
+ * position. In addition, it must be at least as far ahead as a read quorum of replicas that are
+ * known not to have lost WAL, or else as all replicas that report in time, provided that those form
+ * a read quorum.
  */
 bool database_may_promote(struct core *c, unsigned int v)
 {
@@ -244,7 +251,10 @@ static bool should_server_run(const struct core *c, unsigned int v)
 	       !record_stops_resource(record, resource - c->groups.entries[group].first);
 }
 
-/* Returns whether the replica should have reported its position long ago. */
+/*
+ * Returns whether the local replica follows no primary but has failed to report its final WAL
+ * position within RECOVERY_WAIT_US.
+ */
 static bool is_position_overdue(struct core *c, unsigned int v)
 {
 	struct local_replica *replica = &c->replicas.entries[v];

@@ -48,7 +48,10 @@ static bool is_fully_disconnected(const struct local_replica *replica)
 	       !replica->report.connected;
 }
 
-/* Whether the replica was not promoted, and no immediate retry will follow. */
+/*
+ * Returns whether the attempt to promote the volume is over: its resource has failed to start, or
+ * is offline and no longer meant to run.
+ */
 static bool is_promotion_abandoned(const struct core *c, unsigned int v)
 {
 	uint16_t i = get_volume_config(c, v)->resource;
@@ -77,9 +80,10 @@ static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 }
 
 /*
- * Finishes a standalone promotion. If the promotion has failed, no data was written, so the other
- * replicas must be listed as up to date again (U6). A resource that has been online counts as
- * promoted, even if it stopped before DRBD reported the promotion.
+ * Tracks the outcome of a standalone promotion, that is, one without the other replicas. If it
+ * failed before any data was written, the other replicas must be recorded as up to date again (U6).
+ * Data may have been written whenever the resource has been online, even if DRBD never reported the
+ * promotion.
  */
 static void update_standalone_state(struct core *c, unsigned int v)
 {
@@ -148,7 +152,10 @@ static node_mask compute_in_sync_replicas(const struct core *c, unsigned int v)
 	/* Without a view no record can be written, so keep the last report. */
 	if (!local_hb(c)->installed.epoch)
 		return c->peers[c->self].volumes[v].in_sync;
-	/* With quorum commit, only the supervisor knows when a standby can be dropped (U22). */
+	/*
+	 * For a database, pass on its supervisor process's report unchanged. With quorum commit,
+	 * only that process knows when a standby can safely be dropped (U22).
+	 */
 	if (get_volume_config(c, v)->database)
 		return replica->report.in_sync;
 	return (replica_is_consistent(replica->report.state) ? node_bit(c->self) : 0) |
@@ -232,7 +239,10 @@ static node_mask compute_allowed_connections(const struct core *c, unsigned int 
 	if (!local_hb(c)->installed.epoch)
 		return replica->report.connected;
 	node_mask_for_each (n, get_volume_config(c, v)->replica_nodes & ~node_bit(c->self)) {
-		/* The promoted replica does not wait for a node that has left the view. */
+		/*
+		 * Keep an existing connection, unless this replica is promoted and the peer has
+		 * left the view. Writes would otherwise wait for that peer.
+		 */
 		bool stays = is_connected_or_connecting(c, v, n) &&
 			     (!is_promoted_locally(c, v) ||
 			      node_mask_has(local_hb(c)->installed.members, n));
@@ -243,9 +253,9 @@ static node_mask compute_allowed_connections(const struct core *c, unsigned int 
 }
 
 /*
- * Whether all members have reported their records, and no record shows that the volume was ever
- * used. Two empty replicas then count as up to date. For a volume that was used, empty replicas
- * mean that the data is lost (U11b).
+ * Returns whether it is certain that the volume has never been used, so that empty replicas may
+ * count as up to date. On a volume that has been used, empty replicas mean that the data is lost
+ * (U11b).
  */
 static bool is_volume_known_unused(const struct core *c, unsigned int v)
 {
@@ -362,7 +372,10 @@ static ha_time standalone_approval_deadline(const struct core *c, unsigned int v
 			   c->cfg.resources[get_volume_config(c, v)->resource].start_timeout_us);
 }
 
-/* Makes the core run again at the next deadline on which the volume's start depends. */
+/*
+ * Schedules a wakeup for the end of the promotion's current wait, either for peers to connect or
+ * for permission to continue without them.
+ */
 static void schedule_promotion_deadline(struct core *c, unsigned int v)
 {
 	const struct local_replica *replica = &c->replicas.entries[v];
@@ -382,7 +395,7 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 	bool committed;
 
 	observed->maybe_stale = replicas_local_staleness(c, v);
-	/* Handle a volume whose resource was deleted from the configuration. */
+	/* The volume's resource was deleted from the configuration, so cancel any promotion. */
 	if (get_volume_config(c, v)->resource == UINT16_MAX) {
 		replica->standalone = STANDALONE_NO;
 		replica->waits = false;
@@ -488,12 +501,15 @@ bool replica_prepare_promotion(struct core *c, uint16_t index)
 		return false;
 	if (!replica_is_consistent(replica->report.state) && !record->force)
 		/*
-		 * The replica is being overwritten, so the group will be assigned to another node
+		 * The local replica is inconsistent. The coordinator will move the group elsewhere
 		 * (U5).
 		 */
 		return false;
 	if (get_volume_config(c, v)->database) {
-		/* If the promotion must wait, database_update_local() tells when to try again. */
+		/*
+		 * If the WAL positions do not allow the promotion yet, database_update_local()
+		 * triggers another attempt when they do.
+		 */
 		replica->position_ok =
 			(record->force || replica->position_ok) && database_may_promote(c, v);
 		return replica->position_ok || is_promoted_locally(c, v);

@@ -69,10 +69,11 @@ void replicas_mark_records_stale(struct core *c)
 }
 
 /*
- * Updates the "possibly stale" marks of the volume records. A mark is cleared if the record was
- * written in a view that this node joined after losing its state, because that view's coordinator
- * knew of the loss. With a quorum disk, any member may continue alone after a restart, so each
- * member also sets its own mark if the view as a whole may have a stale record.
+ * Updates the marks that say that this node's volume records may be stale. A mark is cleared once
+ * the record has been rewritten in a view that this node joined after losing its state.
+ *
+ * With a quorum disk, a member also copies the coordinator's mark, so that it still knows of the
+ * doubt if it later continues alone.
  */
 void replicas_update_staleness(struct core *c)
 {
@@ -93,9 +94,9 @@ void replicas_update_staleness(struct core *c)
 }
 
 /*
- * Returns the enum record_staleness that this node reports for volume `v`. A coordinator recommits
- * a record in the view's epoch only if the record is known to be the newest. A record that still
- * has an older epoch on the coordinator may therefore be stale on all members.
+ * Returns whether this node's record of volume `v` may be stale, as an enum record_staleness. On
+ * the coordinator, a record with an old epoch means that no member is known to have the newest
+ * version (MAYBE_STALE_VIEW), because the record would otherwise have been rewritten.
  */
 uint8_t replicas_local_staleness(const struct core *c, unsigned int v)
 {
@@ -140,8 +141,8 @@ static node_mask members_with_volume_record(const struct core *c, unsigned int v
 }
 
 /*
- * Whether the member that the record names has the volume online. No other node can then have been
- * assigned the volume since.
+ * Returns whether the volume is online on its recorded owner, and that node is a member. This
+ * proves that the volume has not been reassigned since the record was written.
  */
 static bool is_online_on_last_owner(const struct core *c, unsigned int v)
 {
@@ -348,8 +349,8 @@ static bool apply_owner_report(struct core *c, unsigned int v)
 }
 
 /*
- * Begins a new history of the database, so that old WAL positions that other nodes remember are not
- * merged into the new record (U30).
+ * Gives the database's record a new history ID. WAL positions are merged only between records with
+ * the same ID, so this discards the positions that other nodes remember (U30).
  */
 static void begin_new_history(struct core *c, unsigned int v)
 {
@@ -529,8 +530,8 @@ bool replicas_request_is_applied(const struct core *c, const struct request *r)
 /* ---- queries ---- */
 
 /*
- * Whether the other site may use a volume of the group, and all resources that must stop here for
- * that have stopped (Y5).
+ * Returns whether the group has made way for the other site: that site may use one of the group's
+ * volumes, and the local resources that must stop for this have stopped (Y5).
  */
 static bool is_quiesced_for_other_site(const struct core *c, uint16_t group)
 {

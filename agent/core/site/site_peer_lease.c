@@ -9,10 +9,10 @@
 #define ENCODED_MAX (UINT16_MAX - 1)
 
 /*
- * Returns the duration of the lease that the passive site grants. The duration is 1.5 times the
- * minimum that an active site with the same settings needs, which leaves time for renewals. It must
- * depend only on the configuration, so that a restarted node knows how long a lease it may have
- * granted before the restart.
+ * Returns for how long the passive site promises to stay passive. This is 1.5 times the time that
+ * the active site needs for one site lease and for stopping its groups, which leaves room for
+ * renewals. The value depends only on the configuration, so that a restarted node knows what it may
+ * have promised before.
  */
 static uint64_t peer_lease_duration_us(const struct core *c)
 {
@@ -101,9 +101,8 @@ static bool absent_nodes_cannot_activate(const struct core *c, ha_time now)
 }
 
 /*
- * Encodes, for a heartbeat, the remaining time of this node's promise to keep its site passive. The
- * coordinator reports no remaining time while an absent node might have activated the site. Other
- * members lack the information for that check.
+ * Encodes, for a heartbeat, how much longer this node promises to keep its site passive. The
+ * coordinator reports zero time (encoded as 1) while an absent node might have activated the site.
  */
 uint16_t site_peer_lease_encode(const struct core *c, ha_time now)
 {

@@ -53,7 +53,7 @@ void site_on_cluster_record_change(struct core *c, const struct cluster_desired 
 static void write_site_role(struct core *c, enum site_role role, uint32_t term)
 {
 	const struct cluster_desired previous = c->desired.cluster;
-	/* True if no site is active yet, so that this is the first activation. */
+	/* A takeover while the other site is reachable is logged as the first activation. */
 	bool first = role == SITE_TAKING && is_peer_site_reachable(c);
 
 	c->desired.cluster.version = records_next_version(c);
@@ -86,9 +86,9 @@ static bool is_term_too_far_ahead(const struct core *c, uint32_t term)
 }
 
 /*
- * Returns when a site that is no longer paired resets its term, so that a new pairing starts afresh
- * (Z1). The reset is delayed because members may still have the old configuration, in which the
- * site lease belongs to the old term.
+ * Returns when a site that no longer has a peer site resets its term, the counter of role changes,
+ * so that a new pairing starts afresh (Z1). The reset is delayed because it would invalidate the
+ * site lease on members that still have the old configuration.
  */
 static ha_time term_reset_time(const struct core *c)
 {
@@ -166,9 +166,9 @@ static bool should_renew_site_record(const struct core *c)
 }
 
 /*
- * Returns whether this site may remain active without waiting. Either of two conditions suffices:
- * the site lease is still valid, which rules out another active site, or the newest write in etcd
- * came from this node.
+ * Returns whether this site may renew its etcd record without first waiting for another holder's
+ * lease to expire. That is the case if its own site lease is still valid, or if this node made the
+ * last write to the record.
  */
 static bool may_continue_as_active(const struct core *c)
 {
@@ -344,8 +344,8 @@ static void adopt_newer_role(struct core *c)
 	uint32_t term = uses_etcd ? r->term : c->site.peer_report.term;
 	bool ours = uses_etcd ? r->ours : !site_role_is_active(c->site.peer_report.role);
 	/*
-	 * True if this site's role need not change. Without etcd, both sites may have been active
-	 * before they were paired, and one of them then stays active.
+	 * True if this site keeps its role when both terms are equal. Without etcd, both sites may
+	 * have been active before they were paired; the site with the odd terms then stays active.
 	 */
 	bool same = ours == site_role_is_active(c->desired.cluster.site) ||
 		    (!uses_etcd && (ours || c->cfg.site_odd));
@@ -598,9 +598,9 @@ static bool etcd_allows_site_switchover(const struct core *c, bool forced)
 }
 
 /*
- * Handles a promote request at a site that has the active role but whose site lease has expired.
- * The request allows the site to resume with a lease from the other site, even if its daemons have
- * restarted in the meantime (Z12).
+ * Handles `site promote` at a site that is already active. If its site lease has expired because
+ * etcd is unavailable, the request allows it to resume with a lease granted by the passive site,
+ * even if its daemons have restarted meanwhile (Z12).
  */
 static uint8_t reactivate_with_peer_lease(struct core *c, const struct request *r)
 {
@@ -652,8 +652,8 @@ uint8_t site_handle_demote_request(struct core *c, const struct request *r)
 		return REPLY_NOT_READY;
 	if (down_nodes_needing_fencing(c))
 		/*
-		 * Reject the request, because the groups would stop and could not start at either
-		 * site.
+		 * An absent node is not confirmed down, so the groups would stop here and could not
+		 * start at the other site.
 		 */
 		return REPLY_NOT_CONFIRMED_DOWN;
 	(void)write_requested_role(c, r, SITE_LEAVING);
