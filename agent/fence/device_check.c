@@ -103,7 +103,7 @@ static void update_peer_state(struct fencing *fencing, uint8_t node, ha_time now
 	memset(target->first_off, 0, sizeof target->first_off);
 }
 
-/* Runs the timers that also apply while a job is running. */
+/* Runs the timers for device verification. Unlike the others, they do not wait for jobs to end. */
 static void run_verification_timers(struct fencing *fencing, ha_time now)
 {
 	if (ha_time_reached(fencing->peers_at, now)) {

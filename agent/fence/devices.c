@@ -175,9 +175,9 @@ static enum fence_device_state level_device_state(const struct fencing *fencing,
 }
 
 /*
- * Returns whether `target` can be fenced, and with which fencing level. A level is usable if its
- * devices respond and it is trusted. While a level still awaits verification, the result is
- * "unknown" rather than "error".
+ * Returns NORMAL if the first fencing level of `target` is usable, and DEGRADED if only a later one
+ * is. A level is usable if its devices respond and have been verified. Without a usable level, the
+ * result is UNKNOWN while a level awaits verification, and ERROR otherwise.
  */
 enum fence_check fence_check_result(const struct fencing *fencing, uint8_t target)
 {

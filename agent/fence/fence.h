@@ -113,7 +113,7 @@ const struct fence_record *fencing_get_history_record(const struct fencing *fenc
 /* Summarizes in *ret how well the fence devices of `target` have been verified. */
 void fencing_get_summary(const struct fencing *fencing, uint8_t target, struct fence_summary *ret);
 
-/* ---- final actions with this node's own devices (W5) ---- */
+/* ---- fencing the local node when recovery has failed (W5) ---- */
 
 /*
  * Starts fencing this node with its own devices. `action` is FENCE_OP_RESET, FENCE_OP_OFF,

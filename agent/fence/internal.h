@@ -14,7 +14,7 @@
 enum fence_job_kind {
 	FENCE_JOB_CORE,	  /* requested by the core with CORE_ACTION_FENCE */
 	FENCE_JOB_MANUAL, /* an administrator's request */
-	FENCE_JOB_SELF,	  /* this node fences itself as a recovery's final action */
+	FENCE_JOB_SELF,	  /* this node fences itself because recovery has failed */
 	FENCE_JOB_CHECK,
 	/* checks whether the target is already off while its fencing is delayed */
 	FENCE_JOB_POWER_PROBE,
@@ -36,7 +36,7 @@ struct fence_observation {
 struct fence_job {
 	struct fence_job *next;
 	uint32_t number;	 /* ID of the job that runs the fencing process */
-	uint32_t core_operation; /* the core's operation number, for FENCE_JOB_CORE */
+	uint32_t core_operation; /* FENCE_JOB_CORE: ID under which the result is reported */
 	enum fence_job_kind kind;
 	enum fence_op action;
 	uint8_t target, level;
@@ -71,8 +71,8 @@ struct fence_job {
 	char fault[FENCE_TEXT];
 
 	/*
-	 * State that is carried from one fencing level to the next, for manual requests and final
-	 * actions.
+	 * State that is passed on to the job for the next fencing level. Only FENCE_JOB_MANUAL and
+	 * FENCE_JOB_SELF use it.
 	 */
 	struct fence_manual_request request;
 	ha_time began;
@@ -147,7 +147,9 @@ struct fence_power_test {
 	/* times at which the test began, its current phase began, and the next poll is due */
 	ha_time began, since, due;
 	uint64_t incarnations[NODES_MAX]; /* each node's incarnation before the power was cut */
-	/* the core's deferred fence operation for the target; 0: none */
+	/*
+	 * ID of the core's request to fence the target, which is on hold during the test; 0: none
+	 */
 	uint32_t deferred_operation;
 	char problem[FENCE_TEXT]; /* the first problem that the test found; "": none so far */
 };
@@ -266,7 +268,10 @@ void fence_verify_record_off(struct fencing *fencing, uint8_t target, uint8_t le
  */
 void fence_verify_check_survival(struct fencing *fencing, uint8_t target, ha_time now);
 void fence_verify_record_step(struct fence_job *job, const struct fence_step *step);
-/* Returns true if the readings of a finished job cannot be evaluated yet. */
+/*
+ * Returns true if the job must wait for a heartbeat of its target before its power readings can be
+ * evaluated.
+ */
 bool fence_verify_must_wait(const struct fencing *fencing, const struct fence_job *job,
 			    ha_time now);
 /*

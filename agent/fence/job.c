@@ -18,7 +18,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-/* added to the timeout, so that the process can report its own timeout */
+/* extra time before the fencing process is killed, so that it can report a timeout itself */
 #define TIMEOUT_MARGIN_US (2 * USEC_PER_SEC)
 /* polling interval while a finished job waits for a heartbeat of its target */
 #define HEARTBEAT_POLL_US (20 * USEC_PER_MSEC)
@@ -258,7 +258,7 @@ void fence_job_complete_finished(struct fencing *fencing, ha_time now)
 	struct fence_job *job = fencing->jobs;
 
 	fencing->settle_at = HA_TIME_NEVER;
-	while (job) /* completing a job may change the list */
+	while (job) /* start over after each completion, which may change the list */
 		job = job->finished.us && try_complete_job(fencing, job, now) ? fencing->jobs
 									      : job->next;
 }

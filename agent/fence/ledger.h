@@ -41,7 +41,7 @@ _must_check_ int fence_ledger_parse(const char *text, size_t n, struct fence_led
 #define FENCE_REPORT_TESTS  64
 #define FENCE_REPORT_SIZE   1024 /* maximum size of a report in bytes */
 
-/* One node's findings about the devices of one target. */
+/* How well one node has verified the fence devices of one target. */
 struct fence_finding {
 	/*
 	 * The enum fence_verification of the first trusted fencing level. If no level is trusted,

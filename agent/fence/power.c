@@ -151,8 +151,8 @@ static void spawn_power_program(struct power *power)
 }
 
 /*
- * Executes a final action with the daemon's watchdog (W5). Returns true if the watchdog has handled
- * the action completely, and false if a program must be run as well.
+ * Handles the actions watchdog-reset and watchdog-panic (W5). Returns true for watchdog-reset, even
+ * if it failed. For all other actions it returns false, and the caller executes them.
  */
 static bool execute_by_watchdog(struct power *power, const struct core_action *action)
 {
@@ -193,7 +193,10 @@ static void on_self_fencing_done(const struct fence_end *end, void *userdata)
 		log_action_impossible(power->ctx, &power->device_action, text);
 }
 
-/* Executes a final action with the first of this node's fencing levels that supports it (W5). */
+/*
+ * Resets, powers off or sends an NMI to this node through its own fence devices. The first fencing
+ * level that supports the operation is used (W5).
+ */
 static void execute_by_fence_devices(struct power *power, const struct core_action *action)
 {
 	static const enum fence_op verbs[] = {

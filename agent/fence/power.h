@@ -18,7 +18,7 @@ struct power {
 	struct fencing *fencing;
 	/* the final action that this node's fence devices are executing */
 	struct core_action device_action;
-	/* The last action that needed a program. It is retried until it succeeds. */
+	/* The latest action passed to power_command or `holdfastd --power`, kept for retries. */
 	struct core_action program_action;
 	uint64_t incarnation; /* this node's incarnation when `program_action` was requested */
 	ha_time retry_at;     /* time of the next attempt; zero: none is scheduled */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Executes fence requests. The core requests one fencing level at a time and decides what follows.
- * Manual requests and this node's final actions try the levels in order. A request from the core
- * preempts a manual one.
+ * Executes fence requests. The core requests one fencing level at a time and chooses the next one
+ * itself. For manual requests and self-fencing, this module tries the levels in order. A request
+ * from the core preempts a manual one.
  */
 #include "agent/fence/fence.h"
 
@@ -153,10 +153,9 @@ static void handle_power_on_result(struct fencing *fencing, const struct fence_j
 }
 
 /*
- * Computes `drained_at`, the time until which the node must not be powered on again. If the
- * power-off command had to be repeated, the device may have been slow rather than unresponsive. The
- * last command may then take as long as the first one did, and must not take effect while the node
- * boots.
+ * Computes `drained_at`, before which the node must not be powered on again. If power-off was sent
+ * more than once, a slow device may still have the last command queued, and would execute it while
+ * the node boots. That command is assumed to take as long as the first one did.
  */
 static void compute_queue_drain_time(struct fencing *fencing, uint8_t node, uint8_t level,
 				     ha_time last_command)

@@ -65,8 +65,8 @@ static void build_local_report(const struct fencing *fencing, struct fence_repor
 	for (uint8_t n = 0; n < ret->n_nodes; n++)
 		ret->findings[n] = get_local_finding(fencing, n);
 	/*
-	 * Add the results that withdraw trust first, in case the report has no room for all of
-	 * them.
+	 * The report may be too small for all test results. Add failures first, because they stop
+	 * the other nodes from relying on a faulty device.
 	 */
 	add_tests_to_report(fencing, FENCE_TEST_NOT_PASSED, ret);
 	add_tests_to_report(fencing, FENCE_UNTESTED, ret);

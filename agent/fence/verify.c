@@ -311,9 +311,9 @@ void fence_verify_record_step(struct fence_job *job, const struct fence_step *st
 }
 
 /*
- * Returns whether the job's device readings can be used for verification. Only a job in which every
- * device responded, and no fence agent was rejected, can establish trust. If all outlets read
- * "off", that counts against the fencing level even if a later step has failed.
+ * Returns whether the job's power readings can be used to verify the devices. Normally the check
+ * must have succeeded. A failed check is used only if every device read "off", which indicates
+ * miswiring if the node is running.
  */
 static bool has_usable_readings(const struct fencing *fencing, const struct fence_job *job)
 {
@@ -400,8 +400,8 @@ static bool node_runs_disk_resource(const struct fencing *fencing, uint8_t node)
 }
 
 /*
- * Adjusts the readings of storage fence devices before verification. Treated like power readings,
- * they would be misleading (X17).
+ * Corrects the readings of storage fence devices (X17). Verification expects "on" to mean that the
+ * node is running, but for these devices it only means that the node can access the storage.
  */
 static void adjust_storage_readings(const struct fencing *fencing, struct fence_job *job)
 {

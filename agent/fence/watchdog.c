@@ -58,7 +58,7 @@ static int find_inherited_watchdog_fd(void)
 	if (fd < 0)
 		return kept;
 	if (kept >= 0)
-		(void)close(kept); /* this descriptor duplicates the one already adopted */
+		(void)close(kept); /* both descriptors refer to the same device; keep one */
 	return fd;
 }
 

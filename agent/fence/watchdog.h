@@ -56,7 +56,7 @@ void watchdog_shutdown(struct daemon_watchdog *watchdog, bool graceful);
 /* Keeps the device open while this process executes itself again. */
 void watchdog_keep_across_exec(struct daemon_watchdog *watchdog);
 
-/* Executes the final action watchdog-reset (W5). Returns false if no watchdog is armed. */
+/* Makes the watchdog reset this node as soon as possible (W5). Returns false if it is not armed. */
 _must_check_ bool watchdog_trigger_reset(struct daemon_watchdog *watchdog);
 /*
  * Permanently stops feeding the watchdog. The caller then triggers a kernel panic; if the panic

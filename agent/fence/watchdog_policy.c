@@ -188,8 +188,9 @@ enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
 		return WATCHDOG_EXPIRING;
 	}
 	/*
-	 * Resume feeding whenever the lease is valid, even if groups are running. All groups were
-	 * OFFLINE when the new lease began (L8), but they may have been started again since then.
+	 * Feed only while the core makes progress. After a lease expiry, a new lease is enough to
+	 * resume feeding: a node acquires one only with all groups OFFLINE (L8), so any group that
+	 * runs now was started under the new lease.
 	 */
 	if (!input->progress)
 		return WATCHDOG_UNCHANGED;

@@ -199,8 +199,8 @@ bool conflicts_on_probe_result(struct address_conflicts *c, const struct core_ev
 		return true;
 	core_get_group_info(c->ctx->core, group, now, &info);
 	/*
-	 * Do not post the event while a prerequisite is missing. The event would clear that
-	 * condition, which is unrelated to the address conflict.
+	 * A freed address is reported below as PREREQ_OK. Skip that if the group lacks some other
+	 * prerequisite, which the core would then wrongly consider met.
 	 */
 	if (info.local_unmet_prereq == PREREQ_MISSING)
 		return true;

@@ -187,8 +187,9 @@ ha_time datapath_deadline(const struct bpf_datapath *k)
 }
 
 /*
- * Asks holdfast-attach to check the attachments. The interfaces that have or would get floating IPs
- * are included every time, because tcx sends no notification when its programs change.
+ * Asks holdfast-attach to verify that the eBPF programs are still attached. Interfaces that have or
+ * would get floating IPs are checked every time, because the kernel sends no notification when the
+ * programs on a tcx hook change.
  */
 void datapath_check_attachments(struct bpf_datapath *k, ha_time now)
 {

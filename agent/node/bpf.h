@@ -76,12 +76,15 @@ void datapath_check_attachments(struct bpf_datapath *kernel, ha_time now);
 _must_check_ bool datapath_poll_lease_update(struct bpf_datapath *kernel, ha_time now,
 					     struct core_event *ret);
 /*
- * Returns the descriptor that wakes the daemon during heartbeat offload (K21), or -1 outside of
- * offload.
+ * Returns the descriptor that wakes the daemon while the kernel handles heartbeats in its place
+ * (K21). Returns -1 while the daemon handles them itself.
  */
 int datapath_wakeup_fd(const struct bpf_datapath *kernel);
 void datapath_ack_wakeup(struct bpf_datapath *kernel);
-/* Records that this daemon is alive, after it has sent probes instead of a heartbeat (K20). */
+/*
+ * Tells the eBPF heartbeat responder that this daemon is still running. Call this after sending
+ * probes instead of a heartbeat (K20).
+ */
 void datapath_record_progress(struct bpf_datapath *kernel, ha_time now);
 /*
  * These functions execute CORE_ACTION_LEASE and CORE_ACTION_DELEGATE. datapath_set_lease() returns
@@ -95,9 +98,9 @@ void datapath_on_heartbeat_sent(struct bpf_datapath *kernel, const struct heartb
 				ha_time now);
 
 /*
- * datapath_protect_fips() puts floating IPs under the lease filter before they are added; it is the
- * guard callback of net/. datapath_unprotect_fip() stops filtering an address after it has been
- * removed (K12).
+ * datapath_protect_fips() makes the kernel drop the traffic of floating IPs when the lease expires.
+ * net/ calls it before adding the addresses. datapath_unprotect_fip() undoes this after an address
+ * has been removed (K12).
  */
 void datapath_protect_fips(struct bpf_datapath *kernel, struct net_guard_request *list, size_t n);
 void datapath_unprotect_fip(struct bpf_datapath *kernel, const struct net_fip_config *fip);

@@ -40,7 +40,7 @@ enum message_kind { MESSAGE_CHANGE, MESSAGE_PROBLEM, MESSAGE_SUMMARY };
 struct summary {
 	uint32_t request; /* number of the newest completed request */
 	unsigned int interfaces;
-	bool attached; /* the child has attached the programs to some interface */
+	bool attached; /* the programs were newly attached to at least one interface */
 	unsigned int n;
 	int links[ATTACHER_LINKS_MAX]; /* the interfaces that have the programs */
 };
@@ -126,8 +126,8 @@ static void run_attacher_child(int fd, void *userdata)
 	struct attach_request request = {0};
 
 	/*
-	 * After a restart, attach to all interfaces again, because the previous child may have
-	 * consumed netlink notifications without acting on them.
+	 * After a restart, attach to all interfaces again, because the previous child may have read
+	 * netlink notifications and died before acting on them.
 	 */
 	if (a->restarted)
 		(void)!hb_bpf_attach_all(a->programs, (char[HB_ERROR_SIZE]){0});

@@ -47,8 +47,8 @@ void network_init(struct network *network, struct daemon_context *ctx, struct ne
 
 /*
  * Returns whether `event` shows that a part of the network is reachable again, and if so describes
- * it in `ret`. Clients in that part may have missed the announcements of floating IPs, or may have
- * been served by the other node of a two-node cluster (A8).
+ * it in `ret`. Clients there may have stale ARP entries: they missed the announcements of floating
+ * IPs, or were served by the other node of a two-node cluster (A8).
  */
 static bool describe_restored_connectivity(const struct network *network, const struct event *event,
 					   char ret[EVENT_TEXT_SIZE])

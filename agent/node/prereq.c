@@ -35,8 +35,8 @@ struct finding {
 	uint64_t lost_us, outage_us;
 	char text[EVENT_TEXT_SIZE];
 	/*
-	 * The checksum of `text` while a clone instance is waiting. A different checksum means that
-	 * the reason has changed and must be reported again.
+	 * Checksum of `text` while a clone cannot be promoted here, otherwise 0. It is used to
+	 * notice and report a change of the reason.
 	 */
 	uint32_t wait_checksum;
 };
@@ -94,10 +94,9 @@ static uint64_t link_loss_grace_us(const struct net_fip_config *fip)
 }
 
 /*
- * Returns whether floating IP `i` is considered unreachable on this node. `here` is true if its
- * group runs on this node. Two changes could make the group move, and therefore take effect only
- * after a delay: a loss of reachability on the group's current node, and a recovery on another
- * node. Other changes take effect at once.
+ * Returns whether floating IP `i` counts as unreachable on this node. `here` is true if its group
+ * runs here. To keep a flapping link from moving the group, a loss on the group's node counts only
+ * after a grace period, and a recovery on a standby node only after `hold_us`.
  */
 static bool is_fip_unreachable(struct prereqs *o, uint16_t i, bool here, ha_time now)
 {
@@ -127,9 +126,9 @@ static void record_reachability_change(struct fip_reachability *reach, bool lost
 }
 
 /*
- * Updates the reachability state of a floating IP. Other programs may keep removing the address, or
- * the kernel may reject it. If that lasts long enough to move the group, the address is considered
- * unreachable on this node for a further LINK_HOLD_MAX_US.
+ * Updates the reachability of a floating IP. `refused` means that the link works, but the kernel
+ * rejects the address or another program keeps removing it. If that outlasts the grace period, the
+ * group is kept from returning to this node for LINK_HOLD_MAX_US.
  */
 static void update_fip_reachability(struct fip_reachability *reach,
 				    const struct net_fip_config *fip, bool linked, int error,
@@ -302,9 +301,7 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 	    (o->reported || finding.obstacle == PREREQ_OK))
 		return;
 	if (info.unmet_prereq[o->ctx->self] == PREREQ_DISK_IN_USE)
-		/*
-		 * a disk that is in use takes precedence, and the core already knows about it (G30)
-		 */
+		/* do not overwrite the more important report that the disk is in use (G30) */
 		return;
 	o->wait_checksum[g] = finding.wait_checksum;
 	uint64_t unreached_us = outage_ended ? finding.outage_us : 0;

@@ -36,9 +36,9 @@ struct prereqs {
 	struct address_conflicts conflicts;
 	bool reported; /* the results were reported since the last configuration change */
 	struct fip_reachability reach[RESOURCES_MAX]; /* indexed by resource */
-	/* per group: checksum of the last reported reason why its clone instances wait */
+	/* per group: checksum of the last reported reason why a clone cannot be promoted here */
 	uint32_t wait_checksum[GROUPS_MAX];
-	ha_time check_at; /* time of the next check, if it is due before the next housekeeping */
+	ha_time check_at; /* time of an additional check; the periodic checks run regardless */
 	struct prereq_message messages[PREREQ_MESSAGES_MAX];
 };
 

@@ -18,7 +18,10 @@ struct prereq_scan {
 	struct daemon_context *ctx;
 	struct worker_client *files;
 	char text[RESOURCES_MAX][EVENT_TEXT_SIZE]; /* per resource: what is missing; "": nothing */
-	/* the resource is running, so its free space was checked */
+	/*
+	 * per resource: it is running, so the scan covers its free space instead of its
+	 * prerequisites
+	 */
 	bool space_checked[RESOURCES_MAX];
 	uint64_t hash;	  /* hash of the configuration that the scan is for */
 	bool in_progress; /* a reply is outstanding */

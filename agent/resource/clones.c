@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RECONCILE_INTERVAL_US (500 * USEC_PER_MSEC) /* minimum time between reconciliations */
+#define RECONCILE_INTERVAL_US (500 * USEC_PER_MSEC) /* minimum time between periodic checks */
 
 static struct clone_state *get_clone_state(struct resources *r, uint16_t index)
 {
@@ -226,7 +226,10 @@ void clones_on_step_done(struct resources *r, uint16_t index, uint8_t result, co
 	}
 	clone_on_operation_done(&s->instance, result == RESOURCE_RESULT_OK, clock_boottime());
 	(void)save_instance_state(r, index);
-	/* An instance that a crashed daemon left promoted is demoted without a probe. */
+	/*
+	 * Watch the instance's process. A probe normally sets up the watch, but an instance that a
+	 * crashed daemon left promoted is demoted without being probed first.
+	 */
 	if (step == CLONE_DEMOTE && s->instance.up)
 		resources_resume_process_watch(r, index);
 	log_instance_step(r, index, step, result == RESOURCE_RESULT_OK);
@@ -278,8 +281,8 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 			       timed_out ? "the resource agent does not respond" : text);
 	}
 	/*
-	 * Log the reason here. It is normally reported as an unmet prerequisite, but not for a
-	 * promoted instance.
+	 * Log the problem that the check has found on a promoted instance. For an unpromoted one,
+	 * agent/node/prereq.c reports it as an unmet prerequisite.
 	 */
 	if (code == RECONCILE_NO_START && s->instance.promoted)
 		r->ctx.log_event(EVENT_RESOURCE_CHECK, index, s->wait_reason, r->ctx.userdata);

@@ -293,7 +293,7 @@ static void add_operation_arguments(struct env_builder *b, const struct config *
 		env_add(b, "urgent=true");
 	if (!context->priority)
 		env_add(b, "guest=true");
-	/* Pass the fenced nodes. They were powered off, so they no longer write to their mounts. */
+	/* Tell holdfast-disk which nodes were powered off and so cannot be writing to the disk. */
 	add_node_list_argument(b, "off", config, context->fenced_nodes);
 	if (!((const struct disk_priv *)cmd->priv)->reservation)
 		return;
@@ -301,7 +301,10 @@ static void add_operation_arguments(struct env_builder *b, const struct config *
 	env_add(b, "node=%s", config->nodes[context->node].name);
 	add_node_list_argument(b, "nodes", config, UINT32_MAX);
 	env_add(b, "epoch=%" PRIu64, context->epoch);
-	/* A start needs this argument too, because it may first have to remove a dead mount. */
+	/*
+	 * Pass the nodes that are not confirmed to be off. A start needs the list as well as a
+	 * stop, because it may first have to remove a dead mount.
+	 */
 	if (context->unconfirmed)
 		add_node_list_argument(b, "unconfirmed", config, context->unconfirmed);
 	if (config->quorum_disk.device)

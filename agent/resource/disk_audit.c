@@ -123,7 +123,9 @@ static void add_finding(const struct config *config, const struct audit_job *job
 	if (r)
 		config_report_add(report, warning, r->line, "resource \"%s\": %s%s", r->name, where,
 				  text);
-	/* config_check_quorum_device() reports a missing quorum disk */
+	/*
+	 * A missing quorum disk is skipped here, because config_check_quorum_device() reports it.
+	 */
 	else if (kind != DISK_FINDING_MISSING)
 		config_report_add(report, warning, config->quorum_disk.line, "quorum_disk: %s%s",
 				  where, text);

@@ -10,10 +10,9 @@
 #include <sys/utsname.h>
 
 /*
- * The values of the script variables CLP_EVENT and CLP_FACTOR for each cause of an operation.
- * CLP_EVENT is START for a start by an administrator or at cluster start, and FAILOVER when the
- * service replaces one that was lost elsewhere. For a cause without a factor in this table,
- * CLP_FACTOR depends on the group's target state.
+ * Values of the CLUSTERPRO script variables for each cause of an operation. `failover` selects
+ * FAILOVER instead of START for CLP_EVENT, and `factor` is CLP_FACTOR. For causes that are not
+ * listed, CLP_FACTOR depends on the group's target state.
  */
 static const struct {
 	bool failover;

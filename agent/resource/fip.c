@@ -141,7 +141,7 @@ void resources_probe_addresses(struct resources *resources, const struct core_ac
 			  n ? "" : "no address can be probed");
 }
 
-/* Handles NET_EVENT_QUERY_DONE. */
+/* Adds the reply for one floating IP (NET_EVENT_QUERY_DONE) to the result for its group. */
 static void on_probe_reply(struct resources *resources, const struct net_event *event)
 {
 	struct probe_table *all = resources_get_driver_state(resources, &resource_fip);
@@ -421,8 +421,9 @@ static int start_fip(const struct resource_command *cmd)
 	int r;
 
 	/*
-	 * Give the address a lifetime, so that it expires even where the BPF lease filter is not
-	 * available. The lifetime is in whole seconds, and never shorter than the node's lease.
+	 * Give the address a finite lifetime, so that the kernel removes it if the daemon stops
+	 * renewing it. This protects nodes without the eBPF lease filter. The lifetime is the lease
+	 * duration plus one to two seconds.
 	 */
 	fip.lifetime_s = (uint32_t)(ctx->config->timing.lease_us / USEC_PER_SEC) + 2;
 	r = net_fip_start(ctx->net, cmd->number, &fip, cmd->exclusive, clock_boottime());
@@ -430,9 +431,9 @@ static int start_fip(const struct resource_command *cmd)
 }
 
 /*
- * Removes the floating IP. It stays in the lease filter until it is certainly gone (K12). An
- * address that a previous daemon has left behind is unknown to the network module, so it is removed
- * separately.
+ * Removes the floating IP from its interface, and only then from the eBPF lease filter (K12).
+ * net_fip_stop() does not know an address that a previous daemon added, so net_remove_orphans()
+ * removes that.
  */
 static int stop_fip(const struct resource_command *cmd)
 {
@@ -442,8 +443,8 @@ static int stop_fip(const struct resource_command *cmd)
 	if (r >= 0 && cmd->orphan)
 		r = net_remove_orphans(ctx->net, cmd->priv, 1);
 	/*
-	 * Also remove the address if other software has added it on this node, because it would
-	 * still answer probes (G24).
+	 * Also remove the address if other software has added it here. This node would otherwise
+	 * keep answering ARP for it (G24).
 	 */
 	if (r >= 0)
 		r = net_remove_local_dup(ctx->net, cmd->priv, clock_boottime());

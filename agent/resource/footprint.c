@@ -181,9 +181,9 @@ bool footprint_parse_mount(char *line, struct footprint_item *ret)
 }
 
 /*
- * Lists the login sessions opened by su, runuser or sudo. Processes that a script starts in such a
- * session are still tracked by the script's reaper. Processes that a systemd unit starts there
- * leave the unit's cgroup and are no longer tracked.
+ * Lists the login sessions opened by su, runuser or sudo. A resource's processes can escape into
+ * such a session: those of a systemd unit leave the unit's cgroup and survive its stop. Those of a
+ * script remain descendants of the subreaper that runs the script.
  */
 static int read_login_sessions(struct items *ret)
 {
@@ -407,8 +407,8 @@ static const struct footprint_item *find_same_item(const struct items *items,
 /* ---- items added by a start (G34) ---- */
 
 /*
- * Returns whether the system creates this mount by itself, at boot (fstab) or on access
- * (automount). Such a mount may remain after the resource has stopped.
+ * Returns whether the operating system creates this mount, at boot (fstab) or on access
+ * (automount). Such a mount is allowed to remain after the resource has stopped.
  */
 static bool is_system_mount(const struct items *record, const struct footprint_item *mount)
 {
@@ -460,18 +460,21 @@ static bool is_in_script(const struct query *query, const struct footprint_item 
 }
 
 /*
- * Returns whether a new mount, address or session is part of the resource's footprint, and fills in
- * its remaining fields. An item that the resource does not name counts only if it can harm the next
- * owner: a writable file system on a block device that was not mounted before, or an additional
- * static address. The first address of an interface does not count, because it is the node's own or
- * that of a bridge for containers.
+ * Decides whether a mount, address or session that appeared during the start belongs to the
+ * resource, and fills in the item's remaining fields.
+ *
+ * An item that neither the configuration nor the script mentions counts only if leaving it behind
+ * is dangerous: a writable mount of a block device that was not mounted before, or an additional
+ * static address. An interface's first address is assumed to belong to the node or to a container
+ * bridge.
  */
 static bool assign_new_item_to_footprint(const struct query *query, const struct items *record,
 					 struct footprint_item *item)
 {
 	/*
-	 * The sessions of a script or an OCF agent are recorded in case the reaper process that
-	 * tracks them is killed.
+	 * For a systemd unit ("sessions=" is set), record the sessions with untracked processes.
+	 * For a script or OCF agent, record the sessions that a subreaper tracks, so that they can
+	 * still be found if the subreaper is killed.
 	 */
 	if (item->kind == FOOTPRINT_SESSION)
 		return item->candidate == (*get_option(query, "sessions=") != '\0');
@@ -536,7 +539,7 @@ static bool other_resource_claims_item(const struct query *query, const char *re
 		return false;
 	same = find_same_item(&record, item);
 	if (!same)
-		/* the other resource is still starting */
+		/* if the other resource is still starting, it may yet record the item */
 		return record.pending_since_us && !item->named;
 	if (record.stopped)
 		return same->named && !item->named;
@@ -546,9 +549,9 @@ static bool other_resource_claims_item(const struct query *query, const char *re
 
 /*
  * Returns whether another resource is responsible for this mount, address or session. Resources
- * that start at the same time record each other's items. If only one of those resources names the
- * item, the item belongs to that resource. Otherwise the item is checked when the last of the
- * resources stops.
+ * that start at the same time all record the same new items. An item belongs to the resource whose
+ * configuration or script mentions it. If that does not decide, the last resource to stop checks
+ * that the item is gone.
  */
 static bool belongs_to_other_resource(const struct query *query, const struct footprint_item *item)
 {
@@ -599,7 +602,10 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 		bool elsewhere = same_device && found->kind == FOOTPRINT_MOUNT &&
 				 found->id == item->id && strcmp(found->source, item->source) == 0;
 
-		/* With lvs_support, IPaddr2 stops an address by moving it to loopback. */
+		/*
+		 * An address on loopback counts as stopped: IPaddr2 moves it there when lvs_support
+		 * is set.
+		 */
 		if (!(is_same_item(found, item) || elsewhere) ||
 		    (found->kind == FOOTPRINT_ADDRESS && found->id == LOOPBACK) ||
 		    (found->kind == FOOTPRINT_SESSION && !found->candidate))

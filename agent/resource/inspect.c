@@ -41,8 +41,8 @@ static bool disk_helper_reports_failure(char **argv, char ret_errmsg[static PROC
 }
 
 /*
- * Tests in advance that the disks support SCSI reservations, so that a failover does not run into
- * the problem first.
+ * Warns if the disk does not support SCSI reservations. The problem would otherwise go unnoticed
+ * until a failover.
  */
 static void test_reservation(const struct config *config, const struct resource_config *r,
 			     struct config_report *report)
@@ -64,7 +64,10 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 	char path[PATH_MAX], errmsg[PROC_TEXT_SIZE];
 	struct env_builder b;
 
-	/* config_check_quorum_device() reports a missing device. */
+	/*
+	 * An inaccessible device is skipped unless it is required; config_check_quorum_device()
+	 * reports it.
+	 */
 	if (!disk->device || (!must_be_there && access(disk->device, R_OK) < 0) ||
 	    program_find_executable(DISK_PROGRAM, path) < 0)
 		return;
@@ -143,10 +146,7 @@ static bool is_conntrack_sync_broken(char ret_errmsg[static PROC_TEXT_SIZE])
 	return watch.result.outcome == PROC_EXITED && watch.result.code != 0;
 }
 
-/*
- * Warns if a failover would lose the tracked connections. This checks only the local node, once.
- * The monitor described in the manual page checks all nodes continuously.
- */
+/* Warns if a failover would lose the tracked connections. Only the local node is checked. */
 static void inspect_connections(const struct config *config, struct config_report *report)
 {
 	char errmsg[PROC_TEXT_SIZE];

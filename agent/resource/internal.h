@@ -51,8 +51,9 @@ struct clone_state {
 	/* Results of the driver's last periodic check of the instance (reconciliation, G48). */
 	bool may_start, ready;
 	bool reported_ready; /* the value of `ready` that was last reported to the daemon */
-	bool storage_full;   /* `wait_reason` is only a warning about a state directory */
-	bool timed_out;	     /* the last reconciliation timed out */
+	/* a state directory is full; `wait_reason` holds the warning, but promotion is allowed */
+	bool storage_full;
+	bool timed_out; /* the last periodic check timed out */
 	ha_time reconcile_at;
 	char wait_reason[EVENT_TEXT_SIZE];
 };
@@ -133,7 +134,7 @@ void resources_post_found(struct resources *r, uint16_t index, enum unmanaged_st
 			  const char *text);
 void resources_post_lost(struct resources *r, uint16_t index, const char *text);
 
-/* ---- verify.c (G33 to G35). A function returns true if verify.c handles the request. ---- */
+/* ---- verify.c (G33 to G35). On a result of false, the caller proceeds by itself. ---- */
 /*
  * Starts the job that records the node's mounts and addresses. The driver starts the resource once
  * the job has finished.
@@ -153,8 +154,8 @@ struct verification *verify_collect_job(struct resources *r, uint32_t job,
 /* Aborts the verification job of this operation. The operation still reports a result. */
 bool verify_abort_job(struct resources *r, uint16_t index, uint32_t operation);
 /*
- * If the result of the resource's start has not been reported yet, holds back the report of its
- * failure until then.
+ * Postpones the report that the resource has failed while its start is still being verified, so
+ * that the core receives the result of the start first. Returns true if it was postponed.
  */
 bool verify_defer_failure_report(struct resources *r, uint16_t index, const char *text);
 /* Ends the verification job of the resource with this number, without reporting a result. */

@@ -10,8 +10,8 @@
 #include <string.h>
 
 /*
- * File system types that machines share. All others are local, or are protected by their own
- * resource.
+ * Network and cluster file systems. Any other type is either local, or on a shared disk that a disk
+ * resource protects.
  */
 static const char *const shared[] = {"nfs",  "nfs4",	 "cifs",   "smb3",     "smbfs", "ceph",
 				     "gfs2", "ocfs2",	 "9p",	   "virtiofs", "afs",	"glusterfs",

@@ -153,8 +153,9 @@ static void check_against_metadata(const struct agent_check *check)
 	check_advised_timeout(check, "stop_timeout", r->stop_timeout_us, check->meta->stop_s);
 	check_roles_and_monitor(check);
 	/*
-	 * Skip validate-all after a warning, which the agent would only repeat. Most agents also
-	 * need root for it, and clones need a running cluster.
+	 * Run the agent's validate-all action only if there was no warning above, which it would
+	 * repeat. Skip it for non-root users, because most agents need root, and for clones, which
+	 * need a running cluster.
 	 */
 	if (check->meta->validates && !r->everywhere && before == check->report->n &&
 	    geteuid() == 0)

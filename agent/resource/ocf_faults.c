@@ -96,8 +96,8 @@ static bool shares_squid_port(const struct config *config, const struct resource
 }
 
 /*
- * Returns whether the resource is the default Postfix instance. The bug also needs a second
- * instance on the node, which is not checked here because that instance may run outside the
+ * Returns whether the resource is the default Postfix instance. The postfix agent then acts on all
+ * instances of the node. Other instances are not looked for, because they may run outside the
  * cluster.
  */
 static bool is_default_postfix(const struct config *, const struct resource_config *resource)

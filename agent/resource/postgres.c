@@ -115,7 +115,7 @@ static int run_postgres_helper(const struct resource_command *cmd)
 	static const char *const actions[] = {"start", "stop", "promote", "demote"};
 	const struct config *config = resources_get_context(cmd->resources)->config;
 	const struct postgres_priv *priv = cmd->priv;
-	struct env_builder b = env_builder_init(NULL); /* also builds argument vectors */
+	struct env_builder b = env_builder_init(NULL); /* the helper's arguments */
 	char **argv, **env = exec_env_new(&cmd->context), path[PATH_MAX] = "";
 	struct proc_program program = {.env = env, .reason_prefix = DISK_REASON};
 	int r = program_find_executable(POSTGRES_PROGRAM, path);

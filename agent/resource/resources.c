@@ -135,9 +135,9 @@ static void test_monitor_after_stop(struct resources *r, uint16_t index)
 }
 
 /*
- * Reports the result of a probe to the core. If the resource is not running, two events are posted:
- * one says that the resource has failed, and the other that no unmanaged instance is running. Only
- * the core knows whether the resource should be running, and so which event applies.
+ * Reports the result of a probe to the core. Only the core knows whether the resource should be
+ * running here. "Not running" is therefore posted both as a failure and as UNMANAGED_NONE, and the
+ * core ignores the event that does not apply.
  */
 static void handle_probe_result(struct resources *r, uint16_t index, uint8_t result,
 				const char *text)
@@ -201,8 +201,9 @@ static uint16_t find_index_by_operation(const struct resources *r, uint32_t oper
 }
 
 /*
- * Returns whether a failed stop can be treated as successful. That is allowed if the remains of the
- * resource cannot harm the next owner (U10, E13).
+ * Returns whether a failed stop can be reported as successful. This is safe for a resource that can
+ * no longer change shared data once another node takes over, such as a replicated volume (U10).
+ * Clones and disks with a SCSI reservation are excluded (E13).
  */
 static bool is_failed_stop_harmless(const struct resources *r, uint16_t index, uint8_t result)
 {
@@ -371,8 +372,8 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 				    .urgent = cmd->context.urgent,
 				    .number = cmd->number};
 	/*
-	 * Floating IPs run no program, so they need no context. Not building it saves time in a
-	 * group with many addresses.
+	 * Collect the values for the program's environment. Floating IPs run no program, and
+	 * skipping this step speeds up groups with many addresses.
 	 */
 	if (!type->is_address)
 		r->ctx.describe(index, &cmd->context, r->ctx.userdata);
@@ -514,8 +515,8 @@ static void on_last_process_exit(uint32_t job, const struct proc_result *end, vo
 	}
 	if (end->left_processes) {
 		/*
-		 * Reset the run marker to "no processes", so that a restarted daemon does not watch
-		 * the processes either.
+		 * The processes still run, but outside the watched cgroup. Reset the run marker, so
+		 * that a restarted daemon does not mistake the empty cgroup for a crash.
 		 */
 		if (run_marker_create(r->marker_dir_fd, resources_config_at(r, i)->name) < 0)
 			log_warning("cannot record in the run directory that %s is not watched",
@@ -581,8 +582,8 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	    (cmd.config->everywhere &&
 	     (cmd.config->type->reconcile || !r->clones[cmd.number].instance.up)))
 		/*
-		 * No probe is needed: the pending operation or the clone's periodic check will
-		 * report the state.
+		 * No probe is needed for a stopped clone, or if a pending operation or the clone's
+		 * periodic check will report the state.
 		 */
 		return;
 	resources_resume_process_watch(r, index);
@@ -851,7 +852,7 @@ void resources_find_orphans(struct resources *r)
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
 		const struct resource_config *config = resources_config_at(r, i);
 
-		if (config->everywhere) /* the core manages only the promotion of a clone */
+		if (config->everywhere) /* for the core, a clone runs only where it is promoted */
 			r->orphans[i] = r->clones[r->runs[i].number].instance.promoted;
 		else if (!config->type->is_address)
 			r->orphans[i] = run_marker_exists(r->marker_dir_fd, config->name);

@@ -86,7 +86,7 @@ uint8_t run_marker_load_instance(int fd, const char *resource)
 {
 	char name[INSTANCE_SIZE];
 	_cleanup_close_ int file = -1;
-	uint8_t mark = UINT8_MAX; /* if the file is unreadable, any state is possible */
+	uint8_t mark = UINT8_MAX; /* an unreadable file must not be taken to mean "stopped" */
 
 	format_instance_file_name(resource, name);
 	file = openat(fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);

@@ -455,9 +455,11 @@ static void link_operation(struct unit_operation *op)
 }
 
 /*
- * Resets the unit's failed state, because systemd refuses to start a unit that has just failed
- * several times, even after the cause was fixed. The state is not reset for a restart right after a
- * failure, so that systemd's start limit makes the group fail over.
+ * Resets the unit's failed state before a start, because systemd's start rate limit would refuse
+ * the start even after the cause was fixed.
+ *
+ * A restart within one second of a failure skips the reset. A unit that keeps crashing then hits
+ * the rate limit, and its group fails over.
  */
 static void reset_failed_unit(struct systemd *systemd, const char *unit)
 {

@@ -76,8 +76,8 @@ _must_check_ int systemd_start_stop_isolated(struct systemd *systemd, uint32_t o
  */
 _must_check_ int systemd_probe_unit(struct systemd *systemd, uint32_t operation, const char *unit);
 /*
- * Like systemd_probe_unit(), but also configures the BPF program in systemd, which takes a moment
- * the first time.
+ * Like systemd_probe_unit(), but also configures systemd to attach the BPF program at the path
+ * `program` to the unit. The first call reloads systemd, which is slow.
  */
 _must_check_ int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation,
 					     const char *unit, const char *program);

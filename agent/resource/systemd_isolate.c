@@ -115,7 +115,10 @@ static int on_filter_path_reply(sd_bus_message *m, void *userdata, sd_bus_error 
 
 	op->call = sd_bus_slot_unref(op->call);
 	op->reloaded = true;
-	/* a probe continues even if the lease filter is not configured */
+	/*
+	 * Continue if systemd has loaded the filter. After one reload, a probe continues either
+	 * way.
+	 */
 	if (known || (reloaded && op->probe_only))
 		systemd_continue_operation(op);
 	else if (reloaded)

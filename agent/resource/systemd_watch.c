@@ -180,7 +180,10 @@ static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 	char errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
 
 	watch->main_pid_call = sd_bus_slot_unref(watch->main_pid_call);
-	/* A unit that is stopping or restarting is handled by the watch on its state. */
+	/*
+	 * Skip the check while the unit is stopping or restarting; on_active_state_reply() handles
+	 * that.
+	 */
 	if (!process || systemd_has_pending_operation(watch->systemd, watch->unit) ||
 	    config->is_isolated(process, errmsg, config->userdata)) {
 		watch->isolation_lost = false;

@@ -15,8 +15,9 @@ extern const struct resource_type resource_fip, resource_exec, resource_systemd,
 const struct resource_context *resources_get_context(const struct resources *resources);
 
 /*
- * The first function returns the state that the driver of this type created in its `init` callback.
- * The second returns the number of a resource, which unlike its index is stable across reloads.
+ * resources_get_driver_state() returns the state that the type's `init` callback created.
+ * resources_index_to_number() returns a resource's number, which unlike its index stays the same
+ * across reloads.
  */
 void *resources_get_driver_state(const struct resources *resources,
 				 const struct resource_type *type);
@@ -43,10 +44,9 @@ void resources_log_event(struct resources *resources, uint16_t number, enum even
 			 const char *text);
 
 /*
- * Shared implementations of the driver callbacks `start_stop` and `evaluate_probe`, for helper
- * programs with the exit codes of include/ipc/disk.h. The first function runs the program and frees
- * `argv`, which is NULL if the program is missing. The second translates the program's exit into a
- * probe result.
+ * Shared by the drivers whose helper program uses the exit codes of include/ipc/disk.h.
+ * resources_run_storage_helper() starts the program and frees `argv`, which is NULL if the program
+ * is missing. resources_parse_storage_exit() translates its exit into a probe result.
  */
 _must_check_ int resources_run_storage_helper(const struct resource_command *cmd, char **argv);
 enum resource_probe_result resources_parse_storage_exit(const struct proc_result *end);

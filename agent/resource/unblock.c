@@ -106,9 +106,9 @@ static bool must_restore_multipath_queueing(const struct config *config,
 }
 
 /*
- * Returns whether a resource of the group is being stopped or demoted. The periodic check must
- * continue during that time. The core may decide to stop the disk while the stop of a service is
- * already hanging, and in that case nothing else would call unblock_schedule_check().
+ * Returns whether a resource of the group is being stopped or demoted. The caller then keeps
+ * polling: while a service's stop hangs, the core may decide to stop the disk too, and this module
+ * gets no notification of that decision.
  */
 static bool has_stop_in_progress(const struct resources *r, uint16_t group)
 {

@@ -117,9 +117,9 @@ static bool has_mount_resources(const struct unmanaged_scan *o)
 }
 
 /*
- * Starts a process that waits for the mount table to change. The daemon cannot watch the table
- * itself, because the kernel reports each change to only one poll call. The event loop's outer poll
- * would consume the notification without identifying its source.
+ * Starts a helper process that exits when the mount table changes. The daemon cannot wait for that
+ * in its event loop: the kernel reports a change to only one poll call, so polling the epoll
+ * descriptor would consume it before sd-event sees it.
  */
 static void start_mount_watcher(struct unmanaged_scan *o)
 {

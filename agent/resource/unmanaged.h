@@ -3,9 +3,9 @@
 #define HF_AGENT_RESOURCE_UNMANAGED_H
 
 /*
- * Detects resources that were started or mounted on this node outside Holdfast (G22, G30). A driver
- * that receives notifications of such changes calls resources_on_external_change(). This module
- * polls the resources of all other drivers.
+ * Detects resources that were started or mounted on this node outside Holdfast (G22, G30). This
+ * module polls the resource types that set `needs_polling`, and probes disks whenever the mount
+ * table changes. A driver that gets its own notifications calls resources_on_external_change().
  */
 
 #include "include/resource.h"
@@ -19,8 +19,8 @@ void unmanaged_reload(struct unmanaged_scan *others);
 bool unmanaged_record_probe(struct unmanaged_scan *others, uint16_t index, uint8_t result);
 
 /*
- * The result that unmanaged_probe_result() returns for RESOURCE_PROBE_IN_USE. That function
- * converts all other exits of a probe program to an enum resource_result.
+ * unmanaged_probe_result() converts the exit of a probe program to an enum resource_result, or to
+ * this additional value if the probe found the disk in use.
  */
 #define UNMANAGED_IN_USE UINT8_MAX
 uint8_t unmanaged_probe_result(const struct resource_type *type, const struct proc_result *end);

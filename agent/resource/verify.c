@@ -242,8 +242,9 @@ int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, co
 	(void)snprintf(v.text, sizeof v.text, "%s", text ? text : "");
 	if (run->operation & OPERATION_PROBE) {
 		/*
-		 * Check only resources that the daemon has not started. For the others, "not
-		 * running" is a failure and is followed by a stop anyway.
+		 * Double-check a "not running" result against the kernel's mounts and addresses.
+		 * Skip that if the daemon started the resource: it has then failed and will be
+		 * stopped anyway.
 		 */
 		v.stage = STAGE_PROBE;
 		return result != RESOURCE_RESULT_OK && config->verify_stop && !config->everywhere &&

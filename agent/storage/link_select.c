@@ -93,7 +93,10 @@ bool link_select_update(struct link_selection *l, const struct link_select_input
 		l->tried_at = now;
 	update_working_links(l, f->working, now);
 	if (first || l->preferred != f->links[0]) {
-		/* A configuration change applies at once, unless only the current link works. */
+		/*
+		 * Switch to a newly preferred link at once, unless it is down and the current link
+		 * works.
+		 */
 		l->preferred = f->links[0];
 		l->avoided = 0;
 		if (link_mask_has(f->working, l->preferred) || !link_mask_has(f->working, l->link))

@@ -31,10 +31,7 @@ struct link_select_input {
 	uint8_t working;     /* bit k: heartbeats pass in both directions on link k */
 	uint8_t receiving;   /* bit k: this node receives heartbeats on link k */
 	uint64_t silence_us; /* time since the peer's last heartbeat */
-	/*
-	 * heartbeats are late on all links, which does not indicate the failure of a particular
-	 * link
-	 */
+	/* heartbeats are late on all links, so changing the link would not help */
 	bool late;
 	uint8_t previous; /* the previous daemon's link, 1-based; 0: unknown */
 	bool connected;

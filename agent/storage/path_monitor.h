@@ -28,7 +28,7 @@ struct path_monitor {
 	bool paused[GROUPS_MAX]; /* the group has lost a disk here (rule E21) */
 	bool pause_changed;	 /* `paused` has changed; the caller clears this flag */
 
-	/* The state that this node's events have announced in its current incarnation. */
+	/* The paths and the problem that this node has last published in events. */
 	struct disk_paths announced[DISK_PATHS_DISKS_MAX];
 	char announced_problem[EVENT_TEXT_SIZE];
 

@@ -16,7 +16,10 @@
 
 #define CONNECT_US (20 * USEC_PER_MSEC)
 
-/* The fields of a supervisor's directive (struct postgres_directive) that change at run time. */
+/*
+ * The part of the instructions for a supervisor (struct postgres_directive) that changes at run
+ * time. The instructions are sent again whenever this changes.
+ */
 struct directive_state {
 	uint32_t chosen, change, number;
 	node_mask members, in_record, unusable;
@@ -38,7 +41,7 @@ struct pg_replica {
 	 */
 	struct postgres_report report;
 	struct directive_state last_sent;
-	bool needs_resend;	  /* the whole directive must be sent again */
+	bool needs_resend;	  /* send the instructions even if `last_sent` is unchanged */
 	node_mask warned_members; /* the members that have been sent the current warnings */
 };
 
@@ -292,8 +295,8 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 	state.in_record = info.desired.up_to_date;
 	state.unusable = find_unusable_replicas(&info, peers);
 	/*
-	 * Until the volume record has been updated for the current view, streaming may continue,
-	 * but no replica may be overwritten.
+	 * The cluster's record of the in-sync replicas is not confirmed for the current view. Allow
+	 * at most an existing stream to continue, and no replica to be overwritten.
 	 */
 	if (!self.view.epoch || info.desired.version.epoch != self.view.epoch || info.maybe_stale) {
 		state.follow &= !info.maybe_stale && replica->report.behind_bytes >= 0;

@@ -3,9 +3,9 @@
 #define HF_AGENT_STORAGE_POSTGRES_CLIENT_H
 
 /*
- * The daemon's side of the local PostgreSQL replicas (docs/design/postgres.md). It tells the
- * supervisor of each replica what the core allows that replica to do (its directive), and posts the
- * supervisors' reports to the core. Nothing here blocks.
+ * The daemon's side of the local PostgreSQL replicas (docs/design/postgres.md). It tells each
+ * replica's supervisor process what the core allows, such as which primary to follow, and passes
+ * the supervisors' reports to the core. Nothing here blocks.
  */
 
 #include "agent/daemon/context.h"

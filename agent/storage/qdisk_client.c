@@ -15,8 +15,8 @@
 #include <sys/socket.h>
 
 /*
- * Delays before the helper is restarted. They are short, because the groups depend on the helper's
- * next reply while this node runs without its peer.
+ * Delays before the helper is restarted. They are short, because a node that has lost its peer can
+ * keep its groups running only while it can access the quorum disk.
  */
 #define PAUSE_FIRST_US (50 * USEC_PER_MSEC)
 #define PAUSE_MAX_US   USEC_PER_SEC

@@ -20,13 +20,13 @@ struct qdisk_client *qdisk_client_free(struct qdisk_client *link);
  * be copied to the quorum disk.
  */
 void qdisk_client_set_local_state(struct qdisk_client *link, const struct durable_state *state);
-/* Executes CORE_ACTION_DISK. */
+/* Asks the helper for one cycle of writing and reading the quorum disk (CORE_ACTION_DISK). */
 void qdisk_client_start_cycle(struct qdisk_client *link, const struct core_action *action);
 
 ha_time qdisk_client_deadline(const struct qdisk_client *link);
 void qdisk_client_start_if_due(struct qdisk_client *link, ha_time now);
 
-/* Returns why the last I/O cycle failed, or "". */
+/* Returns why the last access to the quorum disk failed, or "". */
 const char *qdisk_client_last_error(const struct qdisk_client *link);
 
 #endif

@@ -14,7 +14,7 @@
 struct replica_links {
 	struct {
 		uint32_t id; /* 0: the slot is free */
-		/* the core allows the replica to connect (struct replica_directive) */
+		/* the core allows this replica to connect to its peer */
 		bool may_connect;
 		struct link_selection choice;
 	} volume[VOLUMES_MAX];

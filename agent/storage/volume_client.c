@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Connects the core with the helper `holdfast-volume watch`. The daemon sends the helper the
- * settings of each local replica, the core's replica directives, and commands. It posts the
+ * settings of each local replica, the core's decisions about it, and commands. It posts the
  * helper's reports to the core, logs events for them, and keeps them for the status.
  */
 #include "agent/storage/volume_client.h"
@@ -49,7 +49,7 @@ struct volume_replica {
 	ha_time frozen_at; /* when writes were suspended; HA_TIME_ZERO if they are not */
 };
 
-/* The local end of a volume that may be paired with one at another site. */
+/* The local state of a volume's replication to or from another site. */
 struct pair_endpoint {
 	uint32_t id;		 /* ID of the volume; 0: the slot is free */
 	bool wanted;		 /* this site should use the volume */
@@ -263,7 +263,9 @@ static void fill_replica_address(const struct node_config *node, uint8_t link,
 	s->replica[i].address = node->link[link];
 }
 
-/* Derives a hexadecimal secret that only the nodes of this cluster know. */
+/*
+ * Derives the shared secret of the volume's DRBD connection from the cluster key and the volume ID.
+ */
 static void fill_link_secret(const struct proxy_secret *secret, uint32_t id,
 			     struct volume_settings *s)
 {
@@ -683,7 +685,10 @@ struct volumes *volumes_free(struct volumes *v, bool left)
 	return NULL;
 }
 
-/* Updates the known state of a replica whose role in the volume may have changed. */
+/*
+ * Updates a replica's cached state after a configuration change, which may have moved the replica
+ * to or from this node.
+ */
 static void refresh_replica_after_reload(struct volumes *v, uint8_t index, struct volume_report *r)
 {
 	const struct volume_config *volume = &v->ctx->config->volumes[index];
@@ -749,8 +754,8 @@ static void on_writes_released(void *, bool ok, const char *problem)
 }
 
 /*
- * Returns true if the volume's group must stop here, and the core is not going to allow its
- * suspended writes to resume.
+ * Returns whether the volume's suspended writes must be aborted so that its group can stop: at once
+ * if this node has lost its lease, and after RELEASE_GRACE_US if the group is to stop or move.
  */
 static bool must_release_suspended_writes(const struct volumes *v,
 					  const struct volume_replica *replica, ha_time now)
@@ -830,7 +835,7 @@ void volumes_run_timers(struct volumes *v, ha_time now)
 	}
 }
 
-/* ---- directives, pairs and commands for the helper ---- */
+/* ---- messages to the helper ---- */
 
 void volumes_apply_directive(struct volumes *v, const struct core_action *action)
 {
@@ -848,7 +853,8 @@ void volumes_apply_directive(struct volumes *v, const struct core_action *action
 
 	replica_links_allow_connect(&v->links, v->ctx, volume->id, directive.link);
 	if (v->process.fd >= 0 && send_to_helper(v, &directive, sizeof directive) < 0)
-		supervise_close_socket(&v->process); /* the next helper gets the complete state */
+		/* the helper restarts and is sent everything again */
+		supervise_close_socket(&v->process);
 }
 
 void volumes_set_pair_state(struct volumes *v, const struct volume_pair *pair, bool wanted)

@@ -4,9 +4,9 @@
 
 /*
  * The daemon's side of the local replicas of volumes (docs/design/volumes.md). The helper
- * `holdfast-volume watch` manages the replicas. It receives their settings and what the core allows
- * each of them to do (its directive), and reports DRBD's state for the core and the status. Nothing
- * here waits for the helper.
+ * `holdfast-volume watch` manages the replicas. The daemon sends it their settings and the core's
+ * decisions, such as whether a replica may connect to its peer, and the helper reports DRBD's
+ * state. Nothing here waits for the helper.
  */
 
 #include "agent/daemon/context.h"
@@ -27,7 +27,10 @@ void volumes_set_keys(struct volumes *volumes, const struct hb_keys *keys);
 /* Call this after a configuration change. */
 void volumes_reload(struct volumes *volumes);
 
-/* Executes CORE_ACTION_VOLUME. */
+/*
+ * Tells the helper whether a replica may connect to its peer, and whether it may write without the
+ * peer (CORE_ACTION_VOLUME).
+ */
 void volumes_apply_directive(struct volumes *volumes, const struct core_action *action);
 
 /*

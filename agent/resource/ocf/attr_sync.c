@@ -59,8 +59,8 @@ static bool merge_attr_file(struct ocf *o, enum ocf_file file)
 	if (!part)
 		return false;
 	/*
-	 * An outdated file may lack recent writes, so it is no evidence that this node has the
-	 * current attributes (G87).
+	 * An outdated file may lack recent writes. Drop its "known" field, which claims that the
+	 * attributes were up to date (G87).
 	 */
 	if (file == OCF_FILE_OUTDATED)
 		(void)json_object_del(part, "known");
@@ -258,8 +258,9 @@ static int fail_with_stale_attrs(struct ocf *o)
 }
 
 /*
- * Adds the epoch that is recorded on the quorum disk to o->status. It is needed to tell whether the
- * attributes are current, because a node that claims the quorum disk skips epochs.
+ * Adds the epoch stored on the quorum disk to o->status. A gap between two epochs normally means
+ * that this node has missed a view, but claiming the quorum disk also skips epochs. The disk's
+ * epoch tells the two cases apart.
  */
 static void fetch_qdisk_epoch(struct ocf *o, const json_t *empty)
 {
@@ -317,8 +318,8 @@ int attr_sync_gather(struct ocf *o)
 }
 
 /*
- * Records that the attributes are current in this view, and deletes the transient attributes of
- * non-members.
+ * Records the epoch and the members of this view as the last in which the attributes were up to
+ * date. Also deletes the transient attributes of nodes outside the view.
  */
 static void mark_attrs_current_in_view(struct ocf *o)
 {

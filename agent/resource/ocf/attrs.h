@@ -45,7 +45,7 @@ enum attr_lifetime { LIFETIME_REBOOT, LIFETIME_FOREVER };
 #define ATTR_FOLLOWS "@follows"
 /* The position record of the whole cluster: "NODE running|outdated|final POSITION" (G83). */
 #define ATTR_RECORD "@acknowledged"
-/* Transient: the position of the instance, while no node is promoted (G85). */
+/* Transient: the instance's replication position, published while there is no primary (G85). */
 #define ATTR_POSITION "@position"
 /* Transient: the last check has not shown this replica to be in sync (G84). */
 #define ATTR_LAGGING "@lagging"

@@ -18,9 +18,12 @@
 
 /* The directory next to this program that holds the replacements for Pacemaker's tools. */
 #define TOOLS_DIRECTORY "pacemaker"
-/* The redis agent pauses all clients for 2 s during a demotion. */
+/*
+ * Timeout of the replication check. It must exceed the 2 s for which the redis agent pauses all
+ * clients during a demotion.
+ */
 #define CHECK_TIMEOUT_US (5 * USEC_PER_SEC)
-/* While waiting for another node, check at this interval that the wait can still succeed. */
+/* How often to check, while waiting for another node, whether that node has failed. */
 #define RECHECK_MS 500
 
 /* ---- files ---- */
@@ -192,7 +195,7 @@ int ocf_io_provide_tools(struct ocf *o)
 	return 0;
 }
 
-/* The agent writes to a pipe, as it does under Pacemaker, and its output is copied from there. */
+/* Copies the agent's output to standard error. The agent is given a pipe, as under Pacemaker. */
 static void forward_to_stderr(const char *data, size_t n, void *)
 {
 	(void)fwrite(data, 1, n, stderr);

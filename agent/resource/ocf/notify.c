@@ -224,8 +224,9 @@ bool ocf_send_missed_notifications(struct ocf *o)
 
 	if (other) {
 		/*
-		 * holdfastd may abort this run after the agent has stopped replicating. If the same
-		 * node is then promoted again, the agent must still be notified.
+		 * Save a flag first, so that the notifications are sent again if holdfastd aborts
+		 * this process. The agent might otherwise stop replicating after "demote" and, if
+		 * the same node is promoted again, never receive "promote".
 		 */
 		(void)json_object_set_new(o->step_state, "notifying", json_true());
 		if (ocf_save_step_state(o) < 0)

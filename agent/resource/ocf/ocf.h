@@ -28,7 +28,7 @@ struct ocf {
 	 */
 	const char *state_directory, *run_directory;
 	const char *self;
-	/* The attributes of a clone that is not promotable always count as current. */
+	/* If false, the attributes are used without checking that they are up to date. */
 	bool promotable;
 	json_t *status, *values;
 	char errmsg[OCF_ERRMSG_SIZE]; /* describes the last failure */
@@ -123,7 +123,7 @@ void ocf_notify_local_action(struct ocf *o, const char *type, const char *action
  * Pacemaker uses. Returns true if there were any changes.
  */
 bool ocf_send_missed_notifications(struct ocf *o);
-/* Saves the current roles of all instances as already notified to the agent. */
+/* Records in o->step_state which instances the agent has been told are running and promoted. */
 void ocf_record_notified_state(struct ocf *o);
 /* Records from which node the instance replicates, or "" for none (G79). Returns 0 or -errno. */
 int ocf_record_followed_node(struct ocf *o, const char *node);
@@ -132,7 +132,7 @@ int ocf_record_followed_node(struct ocf *o, const char *node);
 
 /* Runs the check, and sets o->position and o->check_error. Returns false if the check failed. */
 bool replication_read_position(struct ocf *o);
-/* Callbacks that write o->position into the position record (G83, G86). */
+/* Callbacks that record o->position as the primary's last known position (G83, G86). */
 change_fn replication_record_promotion, replication_record_position, replication_record_demotion;
 /* Callback that keeps the recorded position, but lets no replica qualify by it (G83). */
 change_fn replication_mark_record_outdated;

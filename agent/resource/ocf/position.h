@@ -20,7 +20,7 @@
 enum point_kind {
 	POINT_CURRENT, /* the position of the instance's last write */
 	POINT_HISTORY, /* a position in an earlier stream that the instance's data include */
-	POINT_ALIAS    /* Like POINT_HISTORY, and nothing was written since. */
+	POINT_ALIAS    /* like POINT_HISTORY, but nothing has been written since */
 };
 
 /* An offset in one stream of writes, such as a GTID or a Redis replication ID with its offset. */

@@ -69,10 +69,12 @@ bool ocf_is_instance_active(const struct ocf_context *s, const char *node)
 /* ---- are the attributes current? (G72) ---- */
 
 /*
- * Returns true if both of these conditions hold for the last view in which the attributes were
- * current: the node has not restarted since that view, and the present view is its direct
- * successor. With an arbiter as the tie-breaker, consecutive epochs do not prove direct succession,
- * because each of the two nodes can form its own view with the same epoch.
+ * Returns whether `server` cannot have missed a view since the attributes were last up to date. The
+ * node must not have restarted, and either the epoch has advanced by at most one, or the quorum
+ * disk shows no later epoch.
+ *
+ * With an arbiter as the tie-breaker, an advance by one proves nothing, because each of the two
+ * nodes can form its own view with that epoch.
  */
 static bool has_no_intervening_view(const struct ocf_context *s, const json_t *server)
 {
@@ -302,7 +304,10 @@ enum promotability ocf_check_promotability(const struct ocf_context *s, const ch
 		return UNPROMOTABLE_BEHIND;
 	if (evidence <= DATA_STALE && !*ocf_promoted_node(s))
 		return UNPROMOTABLE_POSITION;
-	/* The mariadb agent gives a score only to the winner of its own election. */
+	/*
+	 * Without a promotion score, the replication position decides. This is needed for the
+	 * mariadb agent, which sets a score on only one node.
+	 */
 	if (!get_promotion_score(s, node, &score))
 		return evidence >= DATA_PRESUMED ? PROMOTABLE : UNPROMOTABLE_NO_SCORE;
 	return score > 0 ? PROMOTABLE : UNPROMOTABLE_LOW_SCORE;

@@ -32,12 +32,12 @@ const char *ocf_promoting_node(const struct ocf_context *s);
 bool ocf_is_instance_active(const struct ocf_context *s, const char *node);
 
 /*
- * Returns whether the merged attributes of the members are current (G72). They are current if every
- * change made in another view must be known to at least one present member.
+ * Returns whether the attributes collected from the members are up to date (G72), which means that
+ * no absent node can hold a change that all members have missed.
  *
- * `informed` lists the members whose own attributes have been current at some point. `all_answered`
- * is true if the attributes of every member were merged. The status may contain the field
- * "disk_epoch", the epoch on the quorum disk, which the method OcfExchange returns.
+ * `informed` lists the members whose own copy has been up to date at some point. `all_answered` is
+ * true if every member sent its copy. The status may contain "disk_epoch", the epoch stored on the
+ * quorum disk.
  */
 bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed, bool all_answered);
 /* Returns whether the attributes were already found to be current in the present view. */

@@ -26,12 +26,12 @@
 
 /* The maximum number of attempts of a start or promotion that waits for other nodes. */
 #define TRIES 20
-/* Number of these attempts in which a promotion waits for the positions of other nodes. */
+/* For how many of its attempts a promotion waits for the replication positions of other nodes. */
 #define POSITION_TRIES 14
 #define PAUSE_US       (500 * USEC_PER_MSEC)
 /* How long to wait for a node with a higher promotion score to meet its prerequisites. */
 #define OUTRANKED_US (5 * USEC_PER_SEC)
-/* How long a replica stays ready while neither the primary nor its node answers. */
+/* How long a replica remains promotable while neither the primary nor its node answers. */
 #define PRIMARY_SILENT_US (30 * USEC_PER_SEC)
 /* How long a replica that cannot reach a quorum keeps trusting its copy of the position record. */
 #define RECORD_MAX_AGE_US (30 * USEC_PER_SEC)
@@ -127,7 +127,7 @@ static int replicate_attrs(struct ocf *o, change_fn *change)
 	set_step_state(o, "agreed",
 		       json_integer(r >= 0 && all_members_answered(o) ? hash_attributes(o) : 0));
 	if (r < 0)
-		attr_sync_load_local(o); /* Discard the change that was not replicated. */
+		attr_sync_load_local(o); /* discard the change, which was not replicated */
 	else
 		set_step_state(o, "replicated_us", json_integer((json_int_t)ocf_io_now_us()));
 	return r;
@@ -228,8 +228,8 @@ static int record_promotion(struct ocf *o, const void *)
 	(void)mark_absent_instances(o, NULL);
 	(void)replication_record_promotion(o, NULL);
 	/*
-	 * Write these attributes again, so that they supersede any earlier updates that never
-	 * reached a quorum and that an absent node may bring back.
+	 * Rewrite the stale-data marks and the position record with a new version number. Otherwise
+	 * a returning node could override them with an older update that never reached a quorum.
 	 */
 	json_array_foreach (o->nodes, i, name) {
 		const char *node = json_string_value(name);
@@ -241,9 +241,9 @@ static int record_promotion(struct ocf *o, const void *)
 }
 
 /*
- * Clears this node's ATTR_BEHIND attribute, for a clone without a replication check. The attribute
- * is kept if the node that this instance replicates from is no longer promoted, or has marked this
- * instance as down in the meantime.
+ * Marks the local replica as no longer stale, for a clone without a replication check. This
+ * requires that the node it replicates from is still the primary, and has not marked this instance
+ * as down.
  */
 static int clear_stale_data_attribute(struct ocf *o, const void *)
 {
@@ -349,7 +349,10 @@ static int publish_position(struct ocf *o)
 	return replicate_attrs_if_changed(o, replication_publish_position);
 }
 
-/* Returns 0 once all positions that a promotion must compare are known (G85), or -EAGAIN. */
+/*
+ * Publishes the local replication position, and checks that the other nodes' positions are known
+ * well enough to decide on a promotion (G85). Returns 0, or -EAGAIN if the caller must retry.
+ */
 static int collect_positions(struct ocf *o)
 {
 	struct position_record record;
@@ -427,12 +430,12 @@ static int retry_while_eagain(struct ocf *o, int (*attempt)(struct ocf *o))
 	}
 }
 
-/* ---- the four steps ---- */
+/* ---- start, stop, promote and demote ---- */
 
 /*
- * Demotes the local instance. Some agents stop the service to demote it; the next reconciliation
- * detects that. If `records` is true, the position is recorded twice: before the demotion, in case
- * the demotion fails, and afterwards, when the position is final (G86).
+ * Demotes the local instance. A service that is stopped afterwards counts as demoted, because some
+ * agents demote that way. If `records` is true, the replication position is recorded twice: before
+ * the demotion, in case it fails, and afterwards, when no more writes can follow (G86).
  */
 static int demote_and_record(struct ocf *o, bool records)
 {
@@ -452,7 +455,10 @@ static int demote_and_record(struct ocf *o, bool records)
 		return monitor_result_to_exit_status(o, code, AGENT_OK);
 	set_step_state(o, "promoted", json_false());
 	set_step_state(o, "monitored_us", json_integer(0));
-	/* After a refused promotion, a notification would only make the agent stop replicating. */
+	/*
+	 * Skip the post-demote notification if the service has stopped or was never promoted. In
+	 * the second case, it would make the agent stop replicating.
+	 */
 	if (code != AGENT_OK || !promoted)
 		return AGENT_OK;
 	if (records) {
@@ -498,13 +504,19 @@ static int stop_instance(struct ocf *o)
 	bool promoted = field_get_bool(o->step_state, "promoted");
 	int code;
 
-	/* A promoted instance is stopped at once, because another node may be waiting for that. */
+	/*
+	 * Skip the pre-stop notification for a promoted instance, because a failover may be waiting
+	 * for the stop.
+	 */
 	if (!promoted)
 		ocf_notify_local_action(o, "pre", "stop");
 	code = ocf_run_local_action(o, "stop");
 	if (code != AGENT_OK)
 		return code;
-	/* If this fails, the next reconciliation deletes the attribute. */
+	/*
+	 * Record that the instance no longer replicates. On failure, the next periodic check does
+	 * so.
+	 */
 	(void)ocf_record_followed_node(o, "");
 	if (promoted)
 		set_step_state(o, "fell", json_true());
@@ -599,7 +611,9 @@ static int notify_and_monitor(struct ocf *o)
 	if (!ocf_send_missed_notifications(o) && !is_monitor_due(o))
 		return AGENT_OK;
 	code = monitor_instance(o);
-	/* If the replication fails, the next reconciliation repeats it. */
+	/*
+	 * If the attributes cannot be sent to the other nodes, the next periodic check tries again.
+	 */
 	if (code == AGENT_OK && !o->check)
 		(void)replicate_attrs_if_changed(o, clear_stale_data_attribute);
 	return code;
@@ -657,7 +671,10 @@ static int reconcile_primary(struct ocf *o)
 		code = monitor_instance(o);
 	if (code != AGENT_OK)
 		return code;
-	/* Contact all members even without a change, so that a full disk is noticed early. */
+	/*
+	 * Force the attributes to be sent to all members even if unchanged. The replies show
+	 * whether a member's disk is full.
+	 */
 	if (due)
 		(void)json_object_del(o->step_state, "agreed");
 	if (o->check && (due || urgent))

@@ -29,13 +29,17 @@
 #define FILE_NAME_SIZE	48
 #define TEXT_MAX	(16 << 20)
 /* limits each pass, so that a large backlog does not delay other maintenance tasks */
-#define COPIES_PER_PASS	   16
-#define RETRY_PASSES	   10
-#define HANDOVER_PASSES	   30 /* how long a former primary waits for its successor's backlog */
+#define COPIES_PER_PASS 16
+#define RETRY_PASSES	10
+/*
+ * passes for which a former primary keeps its WAL while it waits for the new primary's list of
+ * unarchived files
+ */
+#define HANDOVER_PASSES	   30
 #define FAILURES_MAX	   30
 #define ADOPT_SEGMENTS_MAX 65536
 
-/* ---- the backlog ---- */
+/* ---- the backlog: WAL files that the primary has not archived yet ---- */
 
 bool pg_archive_parse_backlog(const char *text, struct archive_backlog *ret)
 {
@@ -77,7 +81,7 @@ static int save_backlog(const struct pgdata *data, const char *text)
 	return r < 0 ? r : pg_files_store(SPOOL_FILE(data, "backlog"), text, strlen(text));
 }
 
-/* Takes the next name from a list. Returns false at the end. */
+/* Copies the next name of a space-separated list to `ret`. Returns false at the end of the list. */
 static bool next_name(const char **names, char ret[static FILE_NAME_SIZE])
 {
 	const char *start = *names + strspn(*names, " ");
@@ -196,8 +200,9 @@ static void forget_backlog(const struct maintenance_pass *pass)
 /* ---- standby ---- */
 
 /*
- * Returns the text of the primary's backlog, or NULL. The position is read before the directory,
- * so that a segment that is completed in between is not overlooked.
+ * Queries the primary's WAL position and its list of unarchived files. Returns NULL on failure. The
+ * position is read first, so that a segment that is completed between the two queries is not
+ * overlooked.
  */
 static PGresult *query_backlog(PGconn *primary)
 {
@@ -346,8 +351,8 @@ static int track_backlog(const struct maintenance_pass *pass, const char *text)
 	if (r < 0)
 		return r;
 	/*
-	 * While the server is down, the data directory may hold unrelated data, or a resync may be
-	 * overwriting it.
+	 * Change the archive status files only while the local server runs. Otherwise the data
+	 * directory may hold unrelated data, or a resync may be overwriting it.
 	 */
 	if (pass->local)
 		discard_status_files(data);
@@ -397,7 +402,10 @@ static uint32_t find_segment_timeline(const struct wal_history *h, uint32_t firs
 	return first;
 }
 
-/* Marks a file as held, and moves any copy into pg_wal. review_held_files() then queues it. */
+/*
+ * Takes over the archiving of one WAL file: creates its .held status file, and moves this node's
+ * saved copy, if any, into pg_wal. review_held_files() later queues the file for the archiver.
+ */
 static int adopt_file(const struct pgdata *data, const char *name)
 {
 	const char *copy = SPOOL_FILE(data, name), *wal = WAL_FILE(data, name);
@@ -458,8 +466,8 @@ static int adopt_files(const struct pgdata *data, const struct archive_backlog *
 		     find_segment_timeline(h, s.timeline, s.lsn) == s.timeline))
 			r = adopt_file(data, name);
 	/*
-	 * The recorded position is not in the timeline history, because an older backup was
-	 * restored.
+	 * Stop if the previous primary's timeline is not in this server's history, as happens after
+	 * an older backup was restored.
 	 */
 	if (!end)
 		return r;
@@ -556,10 +564,12 @@ static void accept_offers(const struct maintenance_pass *pass, const struct post
 }
 
 /*
- * Keeps the archiver from getting stuck on a WAL file inherited from the previous primary (U41).
- * That primary may have archived the file just before it stopped, and an archive_command that
- * rejects duplicates would then fail forever. Such a file is set aside. If possible, this is done
- * while the archiver sleeps, because it could not record the success of an attempt in progress.
+ * Warns if archiving fails, and keeps a WAL file of the previous primary from blocking the archiver
+ * (U41). That primary may already have archived the file, and an archive_command that rejects
+ * duplicates would then fail forever.
+ *
+ * The file's status is changed from .ready to .held, preferably while the archiver is idle: a
+ * running attempt could no longer record its success.
  */
 static void check_archiver(const struct maintenance_pass *pass, uint32_t timeline)
 {

@@ -18,7 +18,9 @@ void pg_archive_maintain_standby(const struct maintenance_pass *pass);
 /* The contents of the file DATA.archive/backlog. */
 struct archive_backlog {
 	uint64_t system_identifier;
-	/* The primary's position. All earlier files are archived, except those in `names`. */
+	/*
+	 * The primary's WAL position. All earlier WAL files are archived, except those in `names`.
+	 */
 	uint32_t timeline;
 	uint64_t lsn;
 	/* This node was the primary on `timeline`, so its archive status files are accurate. */

@@ -20,7 +20,10 @@
 #define SQL_SET_FOR_SESSION \
 	"s.source IN ('client', 'session', 'global', 'database', 'user', 'database user')"
 
-/* The excluded settings identify a node or its role, or are computed by the server. */
+/*
+ * Lists the settings that should be equal on all nodes. It leaves out those that identify a node or
+ * its role, and those that the server computes.
+ */
 static const char settings_query[] =
 	"SELECT s.name, s.reset_val, current_setting(s.name), "
 	"coalesce(f.setting, s.boot_val), " SQL_SET_FOR_SESSION " OR pending_restart OR "

@@ -7,8 +7,9 @@
 #include "agent/resource/postgres/maintenance.h"
 
 /*
- * Warns of settings that differ from the primary's, wait for a restart, or weaken durability (U57).
- * Sets the flag `limit_too_low` if a standby has paused because of a limit (U55).
+ * Warns about settings that differ from the primary's, need a restart, or weaken durability (U57).
+ * Sets `limit_too_low` if the standby has paused recovery because a setting such as max_connections
+ * is lower than on the primary (U55).
  */
 void pg_audit_check_settings(const struct maintenance_pass *pass, bool is_primary);
 

@@ -60,7 +60,10 @@ __attribute__((format(printf, 2, 3))) static int fail_job(const char *reason, co
 	return EXIT_FAILURE;
 }
 
-/* Returns NULL on failure. Results are never freed, because the process exits soon. */
+/*
+ * Runs SQL that returns one row or is a command. Returns NULL on failure. Results are never freed,
+ * because the process exits soon.
+ */
 static PGresult *exec_sql(PGconn *conn, const char *text)
 {
 	PGresult *result = PQexec(conn, text);
@@ -157,10 +160,12 @@ static int create_replication_role(PGconn *conn)
 }
 
 /*
- * Waits until synchronous commit is really in effect. Commits wait for standbys only after the
- * checkpointer has reloaded the settings, and pg_stat_replication may show "sync" long before that.
- * Once a new session sees the setting, all processes have been signalled. The checkpointer is then
- * certain to reload before the second of two checkpoints.
+ * Confirms that the server applies the new synchronous_standby_names. If a new session sees the
+ * value, all processes have been told to reload.
+ *
+ * JOB_CONFIRM_SYNC also runs two checkpoints. After asynchronous operation, commits wait for
+ * standbys only once the checkpointer has reloaded, which it does before the second checkpoint at
+ * the latest. pg_stat_replication may show "sync" much earlier.
  */
 static int confirm_sync_commit_active(PGconn *conn)
 {
@@ -241,8 +246,9 @@ enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 }
 
 /*
- * Uses a replication connection, because clients may have taken all regular ones. The role can read
- * all data files, so its search path must not contain the functions of other users.
+ * Connects to the server on another node. It uses a replication connection, because clients may
+ * have taken all regular ones. search_path is restricted so that another user's function cannot run
+ * with this role's right to read all data files.
  */
 static PGconn *connect_to_peer(const char *address)
 {
@@ -255,8 +261,9 @@ static PGconn *connect_to_peer(const char *address)
 }
 
 /*
- * The name of a WAL segment consists of the timeline, the upper half of its position, and its
- * number within that half.
+ * Reads the primary's timeline, timeline history, flush position and oldest available WAL. The
+ * query decodes WAL segment names, which have three parts of 8 hex digits: the timeline, the upper
+ * 32 bits of the LSN, and a segment number.
  */
 static bool query_primary_timeline(PGconn *conn, struct replica_comparison *c)
 {
@@ -284,9 +291,9 @@ static bool query_primary_timeline(PGconn *conn, struct replica_comparison *c)
 }
 
 /*
- * If a standby's WAL ends in the middle of a record, it requests the rest from a position that the
- * primary may not reach for days. It abandons the record only after seeing other data there, so
- * make the primary switch to a new segment.
+ * Unblocks a standby whose WAL ends in the middle of a record. Such a standby requests the rest
+ * from an LSN that an idle primary may not reach for days, and discards the record only when it
+ * receives other data there. Switching the primary to a new WAL segment moves it past that LSN.
  */
 static int skip_partial_wal_record(PGconn *conn, const struct replica_comparison *c)
 {
@@ -298,7 +305,10 @@ static int skip_partial_wal_record(PGconn *conn, const struct replica_comparison
 			task.directive->peer);
 }
 
-/* Refines the comparison with the replica's final position, if that is known (U31). */
+/*
+ * Adds to `c` where the local WAL ends, if JOB_READ_POSITION has determined that, and whether that
+ * WAL has diverged from the primary's (U31).
+ */
 static void add_final_position(PGconn *conn, struct replica_comparison *c)
 {
 	const struct pgdata *data = &task.instance->data;
@@ -315,7 +325,10 @@ static void add_final_position(PGconn *conn, struct replica_comparison *c)
 		      pg_position_is_on_other_branch(conn, data, task.position));
 }
 
-/* Performs the steps of a rewind or base backup that can fail while the replica is still intact. */
+/*
+ * Checks the preconditions of a rewind or base backup, and saves the WAL that the primary lacks.
+ * This runs first, so that a failure leaves the replica intact.
+ */
 static int prepare_repair(PGconn *conn, const struct replica_comparison *c)
 {
 	const struct pgdata *data = &task.instance->data;
@@ -417,7 +430,10 @@ static int exec_pg_program(const char *name, const char *const args[], size_t n)
 	return fail_job(strerror(errno), "cannot run %s", name);
 }
 
-/* Runs pg_rewind. Note that it takes the primary's timeline from its newest checkpoint. */
+/*
+ * Runs pg_rewind. It reads the primary's timeline from the latest checkpoint, so a checkpoint is
+ * requested first.
+ */
 static int run_pg_rewind(void)
 {
 	char source[PATH_MAX], file[PATH_MAX];

@@ -16,10 +16,10 @@ enum pg_job_kind {
 	JOB_CREATE_ROLE,    /* creates the role with which the peer connects to this primary */
 	/* waits until a formerly asynchronous server commits synchronously (U22) */
 	JOB_CONFIRM_SYNC,
-	/* waits until an already synchronous server applies a changed commit rule */
+	/* waits until the server applies a changed list of synchronous standbys */
 	JOB_CONFIRM_RULE,
-	JOB_WAKE_COMMITS,     /* releases waiting commits after the commit rule was relaxed */
-	JOB_READ_POSITION,    /* determines the final position of a standby (U28) */
+	JOB_WAKE_COMMITS,     /* wakes commits that wait for a standby that is no longer required */
+	JOB_READ_POSITION,    /* determines where a standby's WAL ends (U28) */
 	JOB_CHECK_WAL,	      /* succeeds if damaged WAL keeps the server from starting (U32) */
 	JOB_COMPARE,	      /* compares this replica with the peer's (U24) */
 	JOB_PREPARE_SHUTDOWN, /* shortens a planned shutdown of the primary (U46) */
@@ -47,7 +47,10 @@ struct pg_job_result {
 	bool has_slot;			/* The primary has a replication slot for this node. */
 	char address[INET6_ADDRSTRLEN]; /* the address at which the peer replied */
 	unsigned int version;		/* the peer's major version */
-	/* postgres_directive.chosen at the time of the comparison */
+	/*
+	 * ID of the administrator's forced choice of a primary that applied during JOB_COMPARE; 0:
+	 * none
+	 */
 	uint32_t chosen;
 	char errmsg[POSTGRES_TEXT_SIZE]; /* set if the job failed */
 };
@@ -80,7 +83,7 @@ struct pg_job {
 	bool starved; /* input for JOB_COMPARE: an attempt to stream received nothing */
 	bool damaged; /* input for JOB_COMPARE: JOB_CHECK_WAL has found damage */
 	struct log_position
-		position; /* input for JOB_COMPARE: the final position, if it is known */
+		position; /* input for JOB_COMPARE: the result of JOB_READ_POSITION, if any */
 	/* The remaining fields are private. */
 	struct proc_output output;
 	char printed[512];

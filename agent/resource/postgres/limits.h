@@ -24,9 +24,8 @@ struct pg_limits pg_limits_parse_control_data(const char *text);
 /* Returns the primary's values from the control file, or zeros. Waits for pg_controldata. */
 struct pg_limits pg_limits_read_required(const struct pg_instance *instance);
 /*
- * Sets `overrides` to the required values that exceed the configured ones. Returns true if one of
- * them has increased. This function spawns six short-lived processes, so it is skipped during an
- * ordinary start.
+ * Sets `overrides` to each of the primary's limits that exceeds the locally configured value.
+ * Returns true if an override has increased. This is slow, because it runs up to six programs.
  */
 bool pg_limits_update_overrides(struct pg_limits *overrides, const struct pg_instance *instance);
 

@@ -127,7 +127,10 @@ int main(int argc, char **argv)
 	log_set_name(POSTGRES_PROGRAM);
 	if (file_ensure_stdio_open() < 0)
 		return EX_OSERR;
-	/* A step frees no memory, so it skips the leak check of test builds. */
+	/*
+	 * Administrative steps free no memory, so use _exit() to skip the leak check of test
+	 * builds.
+	 */
 	if (argc == 2 && strcmp(argv[1], "step") == 0)
 		_exit(step_main());
 	if (argc > 1 && run_directory && name && strcmp(argv[1], "start") == 0)

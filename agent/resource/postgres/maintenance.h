@@ -14,7 +14,9 @@
 
 /* State in memory that the supervisor shares with the process. */
 struct maintenance_flags {
-	/* pg_wal may have unarchived files that no primary is responsible for yet (U40). */
+	/*
+	 * WAL must be kept: it may be unarchived, and no primary has taken over archiving it (U40).
+	 */
 	atomic_bool hold_wal;
 	atomic_bool failover_slots; /* The primary has logical failover slots (U43). */
 	atomic_bool limit_too_low;  /* The standby must restart with a higher limit (U55). */

@@ -117,8 +117,9 @@ void pgdata_load_state(struct pgdata *data)
 	    access(format_data_path(data, STANDBY_SIGNAL, path), F_OK) < 0)
 		record->state = DATA_FOREIGN;
 	/*
-	 * Detect a backup that was restored over the data directory file by file. Data that an
-	 * administrator has chosen are exempt; they are in state DATA_AHEAD.
+	 * A backup_label means that a backup was restored over the data directory. DATA_AHEAD is
+	 * exempt, because it includes restored data that an administrator has deliberately
+	 * promoted.
 	 */
 	if ((record->state == DATA_CONSISTENT || record->state == DATA_FORKED) &&
 	    access(format_data_path(data, BACKUP_LABEL, path), F_OK) == 0)

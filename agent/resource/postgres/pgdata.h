@@ -30,9 +30,12 @@ enum pgdata_state {
 
 struct pgdata_record {
 	enum pgdata_state state;
-	uint32_t id;	 /* database ID */
-	uint32_t peer;	 /* checksum of the name of the node with the other replica */
-	uint32_t chosen; /* postgres_directive.chosen at the time when the data were copied */
+	uint32_t id;   /* database ID */
+	uint32_t peer; /* checksum of the name of the node with the other replica */
+	/*
+	 * ID of the administrator's forced choice of a primary when these data were copied; 0: none
+	 */
+	uint32_t chosen;
 	/* the last timeline on which these data were the primary; 0: none; UINT32_MAX: unknown */
 	uint32_t primary_timeline;
 	/* identity of the control file, which changes if a backup is restored */
@@ -52,8 +55,9 @@ void pgdata_load_state(struct pgdata *data);
 /* Whether data that were consistent have been removed or replaced since. */
 bool pgdata_is_replaced(const struct pgdata *data);
 /*
- * Sets the node that has the other replica. If the state file names another node, this replica
- * counts as ahead. `peer` is NULL if there are several other replicas.
+ * Sets the node that has the other replica, or NULL if there are several. If the state file names a
+ * different node, the state becomes DATA_AHEAD, because the new peer may lack this replica's
+ * commits.
  */
 void pgdata_set_peer(struct pgdata *data, const char *peer);
 /*

@@ -26,7 +26,7 @@ static uint64_t get_number(const PGresult *result, int column)
 	return strtoull(PQgetvalue(result, 0, column), NULL, 10);
 }
 
-/* ---- the final position (U28) ---- */
+/* ---- where a standby's WAL ends (U28) ---- */
 
 /*
  * The query first tests whether replay has ended and only then reads the positions, so that the
@@ -116,8 +116,8 @@ static bool wal_file_differs(PGconn *primary, const struct pgdata *data, const c
 }
 
 /*
- * Comparing the last WAL page is enough, because its records carry timestamps, checksums and back
- * links.
+ * Compares the timeline history file and the last local WAL page with the primary's. One page is
+ * enough, because diverged WAL records differ in their timestamps and checksums.
  */
 bool pg_position_is_on_other_branch(PGconn *primary, const struct pgdata *data,
 				    struct log_position position)

@@ -173,9 +173,9 @@ static bool is_change_pending(const struct primary_state *p)
 static bool may_report_next_set(struct primary_state *p, const struct primary_input *in)
 {
 	/*
-	 * In strict mode, commits block when all standbys are lost, so the last standbys miss
-	 * nothing. They stay recorded as in sync, unless a resync has to overwrite one of them
-	 * (U25, U33).
+	 * No standby is left. In strict mode, commits now block, so the last in-sync standbys miss
+	 * nothing and stay recorded as in sync. Report the empty set anyway if an administrator has
+	 * overridden the commit rule, or a resync must overwrite one of them (U25, U33).
 	 */
 	if (!p->wanted)
 		return !in->strict || in->overridden || !p->in_sync || (p->in_sync & in->unusable);

@@ -51,7 +51,10 @@ struct primary_state {
 	bool has_report;	   /* `in_sync` is valid. */
 	unsigned int in_sync;	   /* the standbys to report */
 	uint64_t acknowledged_lsn; /* a position that a write quorum has stored; 0: none yet */
-	bool was_asynchronous; /* The confirmation of the rule must wait for the checkpointer. */
+	/*
+	 * Commits were asynchronous, so step 2 must also wait until the checkpointer has reloaded.
+	 */
+	bool was_asynchronous;
 	/* The remaining fields are private. */
 	bool recorded; /* The cluster has stored `in_sync`. */
 	/* a rule that is safe for every in-sync set that the cluster may have stored */
@@ -76,8 +79,8 @@ bool commit_rule_equal(struct commit_rule a, struct commit_rule b);
 bool wal_is_record_end(uint64_t lsn);
 
 /*
- * Initializes the state after a promotion. `in_record` is the set of standbys that the volume
- * record lists as in sync.
+ * Initializes the state after a promotion. `in_record` is the set of standbys that the cluster has
+ * recorded as in sync.
  */
 void primary_init(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
 		  ha_time now);

@@ -8,8 +8,8 @@
 #define REFUSED_US USEC_PER_SEC
 
 /*
- * SQL condition that is true if the standby has requested the rest of a record and received
- * nothing. Newer servers then wait in the state "streaming".
+ * SQL condition that is true if the standby has requested the rest of an incomplete WAL record and
+ * received nothing. Newer PostgreSQL versions report "streaming" even then.
  */
 #define SQL_RECEIVER_STARVED \
 	"(receive_start_lsn > pg_last_wal_replay_lsn() AND flushed_lsn <= receive_start_lsn)"

@@ -31,7 +31,7 @@ struct prober {
 	ha_time due;	       /* time of the next probe */
 	ha_time pending_since; /* start of the unanswered probe; NEVER: none */
 	struct pollfd wait;    /* the descriptor and events to poll for */
-	/* Why a ready server has been rejecting all connections for a while; "" if it has not. */
+	/* Why the server keeps rejecting connections although it has started; otherwise "". */
 	char refusal[POSTGRES_TEXT_SIZE];
 	/* The remaining fields are private. */
 	ha_time refused_since; /* time of the first rejected connection; zero: none */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Messages between the agent and a PostgreSQL supervisor (include/ipc/postgres.h). */
+/* Messages between holdfastd and a PostgreSQL supervisor (include/ipc/postgres.h). */
 #include "include/ipc/postgres.h"
 
 #include "lib/util/cleanup.h"
@@ -133,7 +133,10 @@ static json_t *warnings_to_json(const struct postgres_report *r)
 	return list;
 }
 
-/* Copies a text that will be logged. `text` may be NULL, and `ret` must be zeroed. */
+/*
+ * Copies a text for logging, with "?" for each unprintable character. `text` may be NULL. `ret`
+ * must be zeroed.
+ */
 static void copy_printable_text(const char *text, char ret[static POSTGRES_TEXT_SIZE])
 {
 	for (size_t i = 0; text && i < POSTGRES_TEXT_SIZE - 1 && text[i]; i++)

@@ -39,7 +39,10 @@ int pg_query_find_row(const PGresult *rows, const char *value)
 
 void pg_query_wake_process(PGconn *local, const char *backend_type)
 {
-	/* A replication connection does not accept query parameters. */
+	/*
+	 * Filter the rows here, because `local` may be a replication connection, which does not
+	 * accept query parameters.
+	 */
 	_cleanup_rows_ PGresult *rows =
 		pg_query_rows(local, "SELECT backend_type, pid FROM pg_stat_activity", NULL);
 	int row = pg_query_find_row(rows, backend_type);

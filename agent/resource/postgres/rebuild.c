@@ -70,7 +70,9 @@ static PGresult *list_external_directories(const struct pgdata *data, PGconn *pr
 	char wal[PATH_MAX], *literal;
 
 	(void)pg_rebuild_find_wal_directory(data, wal);
-	/* A replication connection does not accept query parameters. */
+	/*
+	 * Quote the path into the SQL, because a replication connection does not accept parameters.
+	 */
 	literal = PQescapeLiteral(primary, wal, strlen(wal));
 	if (!literal || asprintf(&sql,
 				 "SELECT * FROM (SELECT pg_tablespace_location(oid) l, oid "
@@ -221,9 +223,9 @@ static int copy_over_link(const char *link)
 }
 
 /*
- * Moves the contents of an external directory (a tablespace or the WAL directory) to the old data
- * directory that was set aside and still links to it. The external directory is renamed if
- * possible, and otherwise copied.
+ * Preserves an external directory (a tablespace or the WAL directory) before it is emptied, if an
+ * old data directory (DATA.kept-*) still links to it. The directory is renamed and the link
+ * updated. If the rename fails, the link is replaced by a copy.
  */
 static int detach_kept_data(const struct pgdata *data, const char *directory)
 {

@@ -22,7 +22,7 @@ bool pg_rebuild_check(const struct pgdata *data, PGconn *primary, bool base_back
 		      char errmsg[static POSTGRES_TEXT_SIZE]);
 /* Empties all directories that pg_basebackup will fill. */
 _must_check_ int pg_rebuild_empty_directories(const struct pgdata *data, PGconn *primary);
-/* Call this after a successful base backup. */
+/* Removes the list of directories that the base backup was filling. Call this after its success. */
 void pg_rebuild_finish(const struct pgdata *data);
 /* Copies the WAL of `timeline` from `fork_lsn` on into a directory beside the data directory. */
 _must_check_ int pg_rebuild_keep_diverged_wal(const struct pgdata *data, uint32_t timeline,

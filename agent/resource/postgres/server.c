@@ -91,11 +91,11 @@ bool pg_server_is_ready(const struct pg_instance *instance)
 	return file_load(path, PATH_MAX, &text, &n, NULL) >= 0 && strstr(text, "\nready");
 }
 
-/* ---- our settings ---- */
+/* ---- the generated configuration ---- */
 
 /*
- * The ANY form is used so that commits do not wait for a dead connection that the server has not
- * detected yet.
+ * The value has the form "ANY n (...)". With FIRST, commits could wait on a dead connection that
+ * the server has not detected yet, even if the standby has reconnected.
  */
 void pg_server_format_standby_names(const struct postgres_directive *directive,
 				    struct commit_rule rule, char ret[static STANDBY_NAMES_SIZE])
@@ -175,8 +175,8 @@ static char *append_operational_settings(const char *base, const struct pg_insta
 	if (settings->failover_slots && settings->promoted)
 		print_synchronized_slots(out, directive, settings->rule);
 	/*
-	 * Do not zero-fill new WAL segments right after a demotion, because that would delay the
-	 * first acknowledgement.
+	 * Do not zero-fill new WAL segments right after a demotion. That is slow, and the new
+	 * primary's commits are waiting for this standby.
 	 */
 	if (settings->just_demoted)
 		(void)fputs("wal_init_zero = off\n", out);
@@ -302,7 +302,7 @@ static void build_postgres_command(const struct pg_instance *instance, const cha
 				    "--full_page_writes=on",
 				    "--restart_after_crash=off",
 				    "--recovery_target_timeline=latest",
-				    "--recovery_target=", /* a restore may leave these set */
+				    "--recovery_target=", /* clear any targets left by a restore */
 				    "--recovery_target_lsn=",
 				    "--recovery_target_name=",
 				    "--recovery_target_time=",
@@ -360,7 +360,10 @@ bool pg_server_is_admin_config_valid(const struct pg_instance *instance)
 	return *port;
 }
 
-/* The certificate is never verified: channel binding only requires that one exists. */
+/*
+ * A self-signed certificate is enough, because peers authenticate by SCRAM with channel binding and
+ * do not verify it.
+ */
 int pg_server_ensure_certificate(struct pg_server *server, const struct pg_instance *instance)
 {
 	char ssl[PATH_MAX], key[PATH_MAX], certificate[PATH_MAX];
@@ -607,7 +610,8 @@ int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_insta
 	hba = rewrite_config_file(server->hba, instance, directive, add_hba_entries);
 	server->hba_at = get_file_ctime(server->hba);
 	/*
-	 * Another edit within the same second would have the same timestamp, so check again later.
+	 * If the file was changed in the current second, a further edit could have the same ctime.
+	 * Store an earlier time, so that the file is checked once more.
 	 */
 	server->hba_at -= server->hba_at >= time(NULL);
 	auto_conf = pg_server_clean_auto_conf(server, instance);

@@ -22,7 +22,7 @@
 struct pg_instance {
 	const char *name, *node, *user;
 	const char *config_file; /* NULL: the default location */
-	/* below the run directory, for the files that we generate */
+	/* directory for generated files, below the run directory */
 	char runtime_dir[PATH_MAX / 2];
 	uint16_t port;
 	struct pgdata data;
@@ -47,10 +47,11 @@ struct pg_server {
 	ha_time escalate_at;
 	int signal; /* the last signal sent */
 	bool own_certificate;
-	struct pg_limits overrides; /* values that exceed the configured ones (U55) */
-	char *settings;		    /* the configuration text last written */
-	char hba[PATH_MAX];	    /* path of pg_hba.conf */
-	time_t hba_at;		    /* change time of pg_hba.conf */
+	/* limits such as max_connections, raised to the primary's values (U55) */
+	struct pg_limits overrides;
+	char *settings;	    /* the configuration text last written */
+	char hba[PATH_MAX]; /* path of pg_hba.conf */
+	time_t hba_at;	    /* change time of pg_hba.conf */
 };
 
 /* Returns the path of the administrator's postgresql.conf. */
@@ -87,8 +88,8 @@ bool pg_server_is_admin_config_valid(const struct pg_instance *instance);
 _must_check_ int pg_server_write_passfile(const struct pg_instance *instance,
 					  const struct postgres_directive *directive);
 /*
- * Admits the peer in pg_hba.conf, and removes from the administrator's files any settings that
- * would override ours. Returns 0 or -errno.
+ * Edits the administrator's files: allows the other nodes in pg_hba.conf, removes settings that
+ * would override Holdfast's, and disables Debian's start at boot. Returns 0 or -errno.
  */
 _must_check_ int pg_server_adjust_admin_files(struct pg_server *server,
 					      const struct pg_instance *instance,
@@ -104,11 +105,11 @@ bool pg_server_hba_was_edited(const struct pg_server *server);
  */
 int pg_server_clean_auto_conf(const struct pg_server *server, const struct pg_instance *instance);
 /*
- * Returns an allocated copy of pg_hba.conf that begins with `lines`, in place of our previous
- * block. Returns NULL if memory is short.
+ * Returns an allocated copy of the pg_hba.conf text with `lines` at the top. The lines that
+ * Holdfast added earlier are removed. Returns NULL if memory is short.
  */
 char *pg_server_replace_hba_block(const char *text, const char *lines);
-/* Removes our block from the text of pg_hba.conf. Returns false if there is none. */
+/* Removes the lines that Holdfast added to pg_hba.conf. Returns false if there are none. */
 bool pg_server_remove_hba_block(char *text);
 
 /*

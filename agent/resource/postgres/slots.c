@@ -85,11 +85,11 @@ static void drop_slot(PGconn *conn, const char *name, const char *reason)
 }
 
 /*
- * Returns whether a slot retains so much WAL that it should be dropped. Unless the administrator
- * has set a limit, the limit is a quarter of the WAL file system or its free space, whichever is
- * less. Up to max_wal_size is always allowed, because dropping the slot would free no space.
- * max_slot_wal_keep_size is not used for this, because it would also invalidate applications'
- * slots.
+ * Returns whether a slot retains so much WAL that it should be dropped: more than max_wal_size, and
+ * also more than a quarter of the WAL file system or more than its free space.
+ *
+ * If the administrator has set max_slot_wal_keep_size, that limit applies instead. Holdfast does
+ * not set it, because it would also invalidate the slots of applications.
  */
 static bool retains_too_much(const struct maintenance_pass *pass, const PGresult *slots, int row)
 {
@@ -202,8 +202,8 @@ static void mirror_peer_slot(PGconn *conn, const char *node, const PGresult *loc
 }
 
 /*
- * Handles the slots that applications have left on a former primary. Returns the name of one that
- * remains, or NULL.
+ * Drops the unused application slots on a former primary that have moved to the new primary or
+ * retain too much WAL. Returns the name of an unused slot that remains, or NULL.
  */
 static const char *drop_leftover_slots(const struct maintenance_pass *pass, const PGresult *local,
 				       const PGresult *remote)
@@ -215,7 +215,10 @@ static const char *drop_leftover_slots(const struct maintenance_pass *pass, cons
 
 		if (is_ours(name) || is_set(local, i, ACTIVE) || is_set(local, i, SYNCED))
 			continue;
-		/* A slot of the same name would block the synchronization of all slots. */
+		/*
+		 * If the primary has a failover slot with this name, the local slot makes
+		 * PostgreSQL's synchronization of all slots fail.
+		 */
 		if (is_set(remote, pg_query_find_row(remote, name), FAILOVER))
 			drop_slot(pass->local, name, "it has moved to the new primary");
 		else if (retains_too_much(pass, local, i))
@@ -250,8 +253,8 @@ static const char *synchronize_failover_slots(const struct maintenance_pass *pas
 					 PQgetvalue(remote, i, CONFIRMED)) != 0;
 	}
 	/*
-	 * Only PostgreSQL's slot sync worker can drop the copy of a slot that the primary has
-	 * dropped.
+	 * Keep slot synchronization enabled while synchronized slots exist here, because only the
+	 * slot sync worker can drop them.
 	 */
 	for (int i = 0; i < PQntuples(local); i++)
 		needed |= is_set(local, i, SYNCED);

@@ -44,7 +44,7 @@ static void begin_probe(enum probe_kind kind)
 static struct probe_file {
 	dev_t device;
 	int fd;
-	bool used; /* in the current round */
+	bool used; /* the file was written in the current round of probes */
 } files[DISKS_MAX];
 
 static struct probe_file *find_probe_file(dev_t device)

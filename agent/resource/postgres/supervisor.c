@@ -62,8 +62,8 @@ struct supervisor {
 	struct prober prober;
 	struct pg_job job;
 	/*
-	 * a second job, so that reading positions and confirming commit rules need not wait for
-	 * `job`
+	 * runs in parallel with `job`; examines the local WAL and applies synchronous replication
+	 * changes
 	 */
 	struct pg_job sync_job;
 	struct pg_maintenance maintenance;
@@ -93,9 +93,10 @@ struct supervisor {
 	ha_time streamed_at;
 	ha_time no_stream_at;	 /* when the standby was last seen not streaming */
 	enum sync_action repair; /* the resync to perform once the server has exited */
-	bool replicas_equal;	 /* the last comparison yielded SYNC_EQUAL */
-	bool diverged;		 /* the last comparison called for a repair */
-	bool start_failed;	 /* the server has exited by itself, and has not answered since */
+	bool replicas_equal;	 /* the peer is a standby too, and neither is ahead */
+	/* the last comparison with the primary showed that a resync is needed */
+	bool diverged;
+	bool start_failed; /* the server has exited by itself, and has not answered since */
 	/* the standby has streamed from the present primary since the server started */
 	bool following;
 	ha_time check_wal_at; /* when to look for damaged WAL if the server has not answered */
@@ -111,7 +112,8 @@ struct supervisor {
 	bool has_role;
 	/* deadline for preparing a planned shutdown; zero: no preparation has begun */
 	ha_time shutdown_at;
-	bool wake_commits; /* the commit rule has changed, and commits may wait under the old one */
+	/* synchronous_standby_names has changed, and waiting commits must be re-evaluated */
+	bool wake_commits;
 };
 
 /* ---- failures ---- */
@@ -224,7 +226,10 @@ static bool write_server_config(struct supervisor *k)
 	return true;
 }
 
-/* Returns false while a server that was started outside Holdfast is running on these data. */
+/*
+ * Begins to stop any server that was started on these data outside Holdfast. Returns true once
+ * there is none.
+ */
 static bool ensure_no_unmanaged_server(struct supervisor *k)
 {
 	char sockets[PATH_MAX];
@@ -292,9 +297,10 @@ static void begin_restart(struct supervisor *k, bool primary, const char *reason
 }
 
 /*
- * Restarts a primary directly as a primary, after a clean shutdown that begin_restart() requested.
- * This is the only way to lower a limit such as max_connections (U56). Returns false if no such
- * restart is due.
+ * Completes a restart that begin_restart() requested for a primary. The server starts as a primary
+ * again, instead of as a standby, because only then can a setting such as max_connections be
+ * lowered (U56). Returns false if the server was not restarted, for example after an unclean
+ * shutdown.
  */
 static bool restart_primary_in_place(struct supervisor *k)
 {
@@ -422,9 +428,9 @@ static void on_position_read(struct supervisor *k)
 }
 
 /*
- * Reads the final position of a consistent standby that follows no primary (U28), or looks for
- * damaged WAL if its server does not come up (U32). Returns true while a comparison with the
- * primary has to wait for the result.
+ * Examines the WAL of a standby that is not streaming: finds where it ends (U28) or, if the server
+ * does not come up, whether it is damaged (U32). Returns true while the caller must wait for the
+ * result before comparing the replica with the primary.
  */
 static bool examine_local_wal(struct supervisor *k)
 {
@@ -443,7 +449,10 @@ static bool examine_local_wal(struct supervisor *k)
 	return is_server_running(k);
 }
 
-/* A replica may be overwritten only if the cluster does not rely on it (U25). */
+/*
+ * Returns whether a resync may overwrite the local data (U25). There must be a primary to copy
+ * from, and the local data must be inconsistent or recorded as stale by the cluster.
+ */
 static bool may_overwrite_replica(const struct supervisor *k)
 {
 	return k->directive.follow && k->directive.chosen == k->job.result->chosen &&
@@ -454,7 +463,10 @@ static void on_compare_done(struct supervisor *k)
 {
 	enum sync_action action = k->job.result->action;
 
-	/* A server that fails to start must first be examined for damaged WAL (U32). */
+	/*
+	 * Do not stream until the local server answers. It may be failing to start because its WAL
+	 * is damaged (U32).
+	 */
 	if (action == SYNC_STREAM && is_data_consistent(k) && !k->prober.last.sent_at.us)
 		action = SYNC_UNDECIDED;
 	k->replicas_equal = action == SYNC_EQUAL;
@@ -556,7 +568,7 @@ static void advance_standby(struct supervisor *k)
 	}
 	if (k->job.kind == JOB_REWIND || k->job.kind == JOB_BASEBACKUP) {
 		if (!k->directive.peer_is_member)
-			pg_job_cancel(&k->job); /* may be waiting for a dead node */
+			pg_job_cancel(&k->job); /* the source node has left, so the job may hang */
 		return;
 	}
 	if (probe->sent_at.us && !probe->standby) {
@@ -596,8 +608,9 @@ static void adopt_foreign_data(struct supervisor *k)
 }
 
 /*
- * Returns the final position to report. A new timeline that was never used is ignored. Otherwise,
- * after a failed promotion, this replica would appear newer than all others (U28).
+ * Returns the WAL position to report to holdfastd. After a promotion that failed before its new
+ * timeline was used, this is the position before the promotion. The higher timeline would otherwise
+ * make this replica appear newer than all others (U28).
  */
 static struct log_position get_reported_position(const struct supervisor *k)
 {
@@ -721,8 +734,8 @@ static void advance_primary(struct supervisor *k)
 	    p->has_report && p->in_sync)
 		(void)save_data_state(k, DATA_CONSISTENT);
 	/*
-	 * A former standby already has the replication role, so creating the role can wait. That
-	 * leaves the CPU to the standbys that are connecting.
+	 * Create or update the replication role. A former standby already has the role, so it waits
+	 * briefly and leaves the CPU to the standbys that are connecting.
 	 */
 	if (!k->has_role &&
 	    (!k->verified || ha_time_since(clock_boottime(), k->changed_at) >= STEADY_US))
@@ -820,9 +833,11 @@ static void advance_demote_or_stop(struct supervisor *k)
 }
 
 /*
- * Kills a stalled primary if a standby can replace it (U45). Returns true as long as the disk must
- * not be accessed. Processes that wait for the disk cannot exit, but after SIGKILL they execute no
- * further instruction, so a demotion need not wait for them.
+ * Kills a stalled primary if a standby can replace it (U45). Returns true if the caller must skip
+ * this iteration, because accessing the disk could block the supervisor too.
+ *
+ * A demotion succeeds without waiting for the killed processes to exit. They may be stuck in disk
+ * I/O, but after SIGKILL they run no more code.
  */
 static bool handle_stall(struct supervisor *k)
 {
@@ -928,8 +943,8 @@ static const char *get_problem_text(const struct supervisor *k)
 }
 
 /*
- * Adds the list of in-sync nodes to the report, for the cluster's volume record. The list is
- * reported only once the local state file agrees with it (U20).
+ * Adds to the report the nodes whose replicas the cluster should record as in sync. Standbys are
+ * listed only after the local state file has been set to DATA_CONSISTENT (U20).
  */
 static void report_in_sync_replicas(const struct supervisor *k, struct postgres_report *r)
 {
@@ -1005,7 +1020,7 @@ static void send_report_if_changed(struct supervisor *k)
 							       postgres_report_to_json(&r)) >= 0;
 }
 
-/* ---- directives and commands ---- */
+/* ---- messages from holdfastd and holdfast-postgres ---- */
 
 static void apply_peer_list(struct supervisor *k, const struct postgres_directive *last)
 {
@@ -1025,12 +1040,15 @@ static void apply_peer_list(struct supervisor *k, const struct postgres_directiv
 		return;
 	/* Discard the last probe, because its positions are indexed by the old peer list. */
 	prober_reset(&k->prober);
-	k->changed_at = clock_boottime(); /* The time for the next answer counts from here. */
+	k->changed_at = clock_boottime(); /* restarts the timeout for the server's first reply */
 	pg_job_cancel(&k->sync_job);
 	primary_reset_standbys(&k->primary, d->n_peers, get_peers_in_record(d), clock_boottime());
 }
 
-/* Ends the stream, and all work that is based on a comparison with the previous primary. */
+/*
+ * Stops streaming from the previous primary, and discards any comparison with it. If `other_node`
+ * is true, a running rewind or base backup is cancelled too.
+ */
 static void forget_primary(struct supervisor *k, bool other_node)
 {
 	k->source[0] = '\0';
@@ -1042,8 +1060,8 @@ static void forget_primary(struct supervisor *k, bool other_node)
 }
 
 /*
- * Stores a new directive from holdfastd, and resets the state that depends on the fields that have
- * changed.
+ * Stores new instructions from holdfastd, such as the list of peers and the primary to follow, and
+ * resets the state that depends on the changed fields.
  */
 static void apply_directive(struct supervisor *k, const struct postgres_directive *directive)
 {
@@ -1072,9 +1090,9 @@ static void apply_directive(struct supervisor *k, const struct postgres_directiv
 }
 
 /*
- * Relaxes the commit rule once the cluster has stored the newest report (U4). If that report names
- * no standby, DATA_AHEAD is written first, so that even after a crash this replica is known to have
- * commits that the others may lack.
+ * Lets commits stop waiting for lost standbys, once the cluster has recorded the new set of in-sync
+ * replicas (U4). If no standby remains, DATA_AHEAD is saved first, so that even after a crash this
+ * replica is known to have commits that the others lack.
  */
 static void apply_recorded_report(struct supervisor *k)
 {
@@ -1119,8 +1137,8 @@ static void accept_command(struct supervisor *k, int client, const json_t *json)
 }
 
 /*
- * Closes a client's connection. If the client was holdfastd, the supervisor keeps its current
- * state, but starts no action that needs a directive.
+ * Closes a client's connection. If the client was holdfastd, the server keeps its role and any
+ * current replication, but no new stream or resync starts until holdfastd reconnects.
  */
 static void drop_client(struct supervisor *k, int client)
 {
@@ -1174,7 +1192,10 @@ static void wait_and_serve_clients(struct supervisor *k)
 
 	if (k->server.signal)
 		fds[CLIENTS_MAX + 4].fd = -1;
-	/* While handle_stall() suspends the state machine, no child process is reaped. */
+	/*
+	 * During a disk stall, poll only the sockets. Exited children are not reaped then, so their
+	 * descriptors would make this loop spin.
+	 */
 	for (size_t i = CLIENTS_MAX + 1;
 	     k->server.signal && k->stall.waited_us >= USEC_PER_SEC && i < sizeof fds / sizeof *fds;
 	     i++)
@@ -1200,8 +1221,8 @@ int pg_supervisor_main(struct pg_instance *instance, int listener)
 			       .daemon_client = -1,
 			       .command_client = -1,
 			       /*
-			        * Start from the clock, so that a directive meant for a previous
-			        * supervisor cannot match this counter.
+			        * Seed the report counter from the clock, so that an acknowledgement
+			        * meant for a previous supervisor cannot match it.
 			        */
 			       .report.change = (uint32_t)(clock_boottime().us / USEC_PER_MSEC)};
 

@@ -3,12 +3,12 @@
 #define HF_AGENT_RESOURCE_POSTGRES_SUPERVISOR_H
 
 /*
- * The supervisor runs the server of one replica, as the server's user.
+ * The supervisor runs the PostgreSQL server of one replica, as the server's user.
  *
- * On its socket, holdfastd sends directives and receives reports (include/ipc/postgres.h).
- * `holdfast-postgres` sends one command, {"order": "promote", "demote" or "stop"} with the flags
- * "alone", "force" and "urgent". The reply is {"failed": REASON}, where the reason is "" on
- * success.
+ * Over its socket, holdfastd tells it what the replica may do (struct postgres_directive) and
+ * receives the replica's state (struct postgres_report). `holdfast-postgres` sends one command,
+ * {"order": "promote", "demote" or "stop"} with the flags "force" and "urgent". The reply is
+ * {"failed": REASON}, where the reason is "" on success.
  */
 
 #include "agent/resource/postgres/server.h"

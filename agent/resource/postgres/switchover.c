@@ -46,7 +46,10 @@ int pg_switchover_prepare_primary(PGconn *conn)
 	(void)pg_query_run(conn, "SELECT pg_switch_wal()", NULL);
 	/* The second checkpoint writes the pages that were changed in the meantime. */
 	(void)pg_query_run(conn, "CHECKPOINT", NULL);
-	/* A shutdown waits until each WAL receiver has confirmed the last record. */
+	/*
+	 * Disconnect all WAL receivers except the standbys, because the shutdown would wait for
+	 * each one to confirm the last record.
+	 */
 	(void)pg_query_run(conn,
 			   "SELECT pg_terminate_backend(pid) FROM pg_stat_replication "
 			   "WHERE usename <> '" SERVER_ROLE "' "

@@ -49,7 +49,9 @@ static void remove_saved_files(const struct pgdata *data)
 		(void)unlink(files.gl_pathv[i]);
 }
 
-/* Links all segments of one fork of the relation whose initialization fork is `init`. */
+/*
+ * Hard-links all files of one fork of an unlogged relation. `init` is the path of its _init file.
+ */
 static int link_fork(const char *init, const char *fork)
 {
 	const char *name = basename(init);

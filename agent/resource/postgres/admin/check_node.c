@@ -210,7 +210,10 @@ json_t *step_find_processes(const char *name)
 		const char *process = all.gl_pathv[i];
 		char command[32];
 
-		/* Only the owner of a process can inspect its namespaces. */
+		/*
+		 * Match only this user's processes in this network namespace. stat() fails for
+		 * those of other users.
+		 */
 		if (stat(step_format("%s/ns/net", process), &theirs) == 0 &&
 		    theirs.st_ino == ours.st_ino &&
 		    file_read_line(step_format("%s/comm", process), command, sizeof command) &&

@@ -49,7 +49,7 @@ static json_t *find_installed_servers(void)
 	return servers;
 }
 
-/* Returns an object whose keys are the data directories. */
+/* Returns a JSON object whose keys are the data directories of this user's running servers. */
 static json_t *find_running_servers(void)
 {
 	json_t *processes = step_find_processes("postgres"), *servers = json_object(), *process;
@@ -180,7 +180,7 @@ static void inspect_running_server(struct pg_step *step, PGconn *conn)
 	list_unlogged_tables(step, conn);
 }
 
-/* ---- the description for the standbys ---- */
+/* ---- facts about the primary that the checks on the standbys need ---- */
 
 static json_int_t tree_bytes; /* nftw() has no user data */
 

@@ -152,7 +152,7 @@ static void check_replication_settings(struct pg_step *step, const struct step_c
 		{"unix_socket_directories", "?*", "a directory"},
 	};
 	static const char *const counts[] = {"max_wal_senders", "max_replication_slots"};
-	/* A base backup uses two connections. */
+	/* Each peer may be taking a base backup, which uses two connections. */
 	size_t needed = 2 * json_array_size(field_get_array(step->input, "peers"));
 	char *value;
 
@@ -168,7 +168,10 @@ static void check_replication_settings(struct pg_step *step, const struct step_c
 					 counts[i], value, needed);
 }
 
-/* A server does not start if it cannot load its slots, which the trial start does not attempt. */
+/*
+ * Checks that the new settings allow the existing replication slots. The server would not start
+ * otherwise, and the trial start does not load the slots.
+ */
 static void check_existing_slots(struct pg_step *step, const struct step_config *config)
 {
 	PGconn *conn = step_try_connect(step, "postgres");
@@ -189,7 +192,10 @@ static void check_existing_slots(struct pg_step *step, const struct step_config 
 				 value);
 }
 
-/* The supervisor can override `ssl = off` in postgresql.conf, but not in postgresql.auto.conf. */
+/*
+ * Checks that postgresql.auto.conf does not set `ssl = off`. Replication needs TLS, and the
+ * supervisor can override that setting only in postgresql.conf.
+ */
 static void check_ssl_setting(struct pg_step *step, struct step_config config)
 {
 	char *value;

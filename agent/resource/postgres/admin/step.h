@@ -70,7 +70,7 @@ struct step_config {
 	bool force_directory; /* ignore the data_directory that the file sets */
 };
 struct step_config step_get_config(const struct pg_step *step);
-/* Evaluates a setting. *ret_text is as for step_run_program(). */
+/* Reads a setting with `postgres -C`. *ret_text is its value or, on failure, the error message. */
 bool step_read_setting(const struct step_config *config, const char *name, char **ret_text);
 
 /* ---- check_node.c ---- */

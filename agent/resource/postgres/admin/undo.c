@@ -211,15 +211,19 @@ void step_restore_files(struct pg_step *step)
 		step_add_note(step, "the base backup remains in %s, and can be removed",
 			      data->path);
 	/*
-	 * If the base backup stays in place, keep its standby.signal, so that it cannot start as a
-	 * second primary.
+	 * Restore the saved files only if the node had data before (`inode` is not 0). Otherwise
+	 * the base backup stays, and needs its standby.signal so that it cannot start as a second
+	 * primary.
 	 */
 	for (size_t i = 0; inode && i < SAVED_FILES; i++)
 		mirror_file(step, get_backup_path(step, saved_files[i]),
 			    get_original_path(step, saved_files[i]));
 }
 
-/* Unlike `start`, `pg_ctl restart` uses the options in postmaster.opts. */
+/*
+ * Starts the original server again. It uses `pg_ctl restart`, which unlike `start` reuses the
+ * options in postmaster.opts.
+ */
 void step_start_server(struct pg_step *step)
 {
 	const struct pgdata *data = &step->instance.data;
