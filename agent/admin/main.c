@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Entry point of holdfast-once. holdfastd replaces itself with this program by exec(), so the
- * program logs under the name "holdfastd" (see agent/admin/admin.h).
+ * Entry point of holdfast-once (see agent/admin/admin.h). It implements commands such as `holdfastd
+ * --hand-over`, so it logs under the name "holdfastd".
  */
 #include "agent/api/script.h"
 #include "agent/daemon/load_files.h"

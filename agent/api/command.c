@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Passes commands from clients to the core. The method table calls method_core_command():
- *   1. The method becomes a request kind, and names become indexes: request_kind_from_method(),
- *      resolve_command_object().
- *   2. The request is posted to the core (agent/core/request.c), and the call stays pending:
- *      command_submit().
- *   3. The core replies in a later step: command_on_core_result().
- * None of this needs the manager. It is used afterwards, to tell the client why the
- * command was rejected or how far it has got (agent/manager/command_result.c).
+ * Passes commands from clients to the core, in three steps.
+ *
+ * 1. method_core_command() converts the method to a request kind, and object names to indexes.
+ *
+ * 2. command_submit() posts the request to the core (agent/core/request.c). The call stays pending.
+ *
+ * 3. command_on_core_result() receives the core's reply.
+ *
+ * These steps work without the manager process. The manager only tells the client afterwards why
+ * the command was rejected, or how it is progressing (agent/manager/command_result.c).
  */
 #include "agent/api/internal.h"
 
@@ -248,9 +250,9 @@ void command_submit(struct api *api, struct varlink_call *call, struct command c
 static manager_validated_fn on_idle_check_done;
 
 /*
- * Builds a command from the call's parameters and submits it to the core. A command with the `idle`
- * flag is first validated by the manager; `checked` is the result, or NULL if the manager has not
- * been asked yet.
+ * Builds a command from the call's parameters and submits it to the core. The `idle` flag means
+ * that the command may run only if no other operation is in progress, which the manager checks
+ * first. `checked` is the manager's reply, or NULL if it has not been asked yet.
  */
 static void parse_and_submit_command(struct api *api, struct varlink_call *call, json_t *parameters,
 				     const struct manager_msg *checked)
@@ -300,8 +302,8 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 }
 
 /*
- * Continues a command after the manager has checked its `idle` condition. If the manager did not
- * respond, the command is executed as if `idle` were not set.
+ * Submits a command after the manager has confirmed that no other operation is in progress. If the
+ * manager did not respond (`msg` is NULL), the command is submitted without that check.
  */
 static void on_idle_check_done(struct api *api, struct varlink_call *call, json_t *parameters,
 			       const struct manager_msg *msg)

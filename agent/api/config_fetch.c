@@ -126,8 +126,9 @@ void config_fetch_if_outdated(struct config_txn *a, ha_time now)
 	    info.desired.config_generation < a->generation_max || a->state == CONFIG_TXN_SAVING)
 		return;
 	/*
-	 * If two partitions agreed on different configurations with the same generation, the newer
-	 * cluster record determines which one is valid.
+	 * The same generation with a different hash has two possible causes. If the local file was
+	 * edited by hand, keep it. Otherwise, two partitions agreed on different configurations,
+	 * and the cluster's current one must be fetched.
 	 */
 	if (info.desired.config_generation == a->generation_max &&
 	    a->generation != a->generation_max)

@@ -96,7 +96,7 @@ const char *config_restart_find_blocker(const struct daemon_context *ctx,
 	int r;
 
 	if (!ctx->core)
-		return NULL; /* checked once the core exists */
+		return NULL; /* start-up: the check is repeated once the core exists */
 	if (config_restart_is_node_stopped(ctx))
 		return "";
 	if (context_restart_blocker(ctx))

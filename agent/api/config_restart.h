@@ -24,8 +24,8 @@ bool config_restart_is_node_stopped(const struct daemon_context *ctx);
 
 /*
  * Returns why a hot restart cannot change nodes, votes, links or `takeover` while groups run, or
- * NULL if it can. The string is static. `survives_restart` says whether the local groups would
- * survive a hot restart (K16).
+ * NULL if it can. The string is static, and empty if this node is stopped. `survives_restart` says
+ * whether the local groups would survive a hot restart (K16).
  */
 const char *config_restart_find_blocker(const struct daemon_context *ctx,
 					const struct config *config, bool survives_restart);

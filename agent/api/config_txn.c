@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * This node's part in a configuration change (see the diagram in agent/api/config_txn.h):
- *   1. What a change requires (C4, J7 to J9): a reload, a hot restart, or a cluster stop.
- *      agent/api/config_stops.c decides which resources must stop first.
- *   2. The life cycle of a text: it is validated, saved, reported to the core as ready,
- *      agreed on, activated by agent/daemon/reload.c, and written to the file. Manual edits of
- *      that file are detected.
- *   3. The API methods, from ConfigReserve to ConfigCommit. Start reading there.
+ * This node's part in a configuration change (see the diagram in agent/api/config_txn.h). The file
+ * has three parts.
+ *
+ * The first decides whether a change requires a reload, a hot restart or a cluster stop (C4, J7 to
+ * J9).
+ *
+ * The second follows a new configuration as it is validated, saved, agreed on by the cluster,
+ * activated and written to the file. It also detects manual edits of that file.
+ *
+ * The third implements the API methods, from ConfigReserve to ConfigCommit. Start reading there.
  */
 #include "agent/api/internal.h"
 
@@ -129,7 +132,9 @@ static void post_config_ready(struct config_txn *a)
 		return;
 	event.config_ready.hash = a->pending->hash;
 	event.config_ready.abandoned = a->abandoned;
-	/* a membership change or hot restart must not overlap with another one */
+	/*
+	 * Treat a hot restart like a membership change: the core allows only one of them at a time.
+	 */
 	event.config_ready.changes_members = r || a->pending_hot_restart;
 	event.config_ready.changes_takeover = a->ctx->config->takeover != a->pending->takeover;
 	event.config_ready.removes = config_restart_removed_nodes(a->ctx, a->pending);
@@ -337,7 +342,10 @@ static int start_saving_pending(struct config_txn *a)
 					disks);
 	(void)snprintf(changes, sizeof changes, "%u%s",
 		       config_changed_tiebreakers(active, a->pending), disks);
-	/* let the worker check whether the new text is based on an outdated copy of the file */
+	/*
+	 * Also pass the active and the previous text, so that the worker can warn if the
+	 * administrator has edited an outdated copy of the file.
+	 */
 	if (a->previous_text && !is_admin_section_unchanged(a->text, a->pending_text)) {
 		(void)snprintf(generation, sizeof generation, "%" PRIu64, a->generation);
 		r = asprintf(&texts, "%s%c%s%c%s", a->pending_text, '\0', a->text, '\0',
@@ -396,8 +404,8 @@ int config_txn_set_pending(struct config_txn *a, const char *text, struct config
 		return r;
 	if (was_ready)
 		/*
-		 * Tell the core that no configuration is ready. The new configuration is reported
-		 * as ready once it is on disk.
+		 * Withdraw the replaced pending configuration from the core. The new one is
+		 * reported as ready once it is on disk.
 		 */
 		post_no_config_ready(a->ctx);
 	a->state = CONFIG_TXN_SAVING;
@@ -431,8 +439,8 @@ static void on_config_file_written(void *userdata, bool ok, const char *reply, s
 		return;
 	}
 	/*
-	 * Writing the file failed. The configuration is active nevertheless, and is applied again
-	 * after a restart.
+	 * Writing the file failed, but the configuration stays active. Report the problem and try
+	 * again later.
 	 */
 	config_txn_report_problem(a, a->generation, a->ctx->config->hash, reply);
 	a->install_due = true;
@@ -1007,7 +1015,10 @@ static json_t *build_prepare_reply(const struct api *api, const struct config_re
 			 text_lines_to_json(api->config_txn->pending_reasons));
 }
 
-/* Adds the lines of `found` to the reply's problems. Returns false if any of them is an error. */
+/*
+ * Adds the problems that the worker reported in `found`, one per line, to the reply `prepared`.
+ * Returns false if any of them is an error.
+ */
 static bool add_node_check_problems(json_t *prepared, const char *found)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
@@ -1049,10 +1060,9 @@ static void reply_with_config_errors(struct varlink_call *call, const struct con
 }
 
 /*
- * Combines the uploaded text with the active configuration. Returns the complete new text, or NULL
- * if out of memory. An administrator's upload cannot change the daemon-maintained section. An
- * upload from a manager job, which passes `base`, changes only that section and must be based on
- * the active configuration.
+ * Returns the complete new configuration text, or NULL if out of memory. A manager job (`base` is
+ * set) supplies only the section that Holdfast maintains, and an administrator supplies only the
+ * rest. The other part is taken from the active configuration.
  */
 static char *merge_upload_with_active(const struct api *api, const char *base)
 {
@@ -1329,7 +1339,10 @@ static void send_install_reply(void *userdata, bool ok, const char *errmsg)
 	if (call)
 		varlink_reply(call, NULL);
 	log_notice("restarting with the new configuration");
-	/* The reply may still have to pass through the proxy, which exits with this daemon. */
+	/*
+	 * Delay the restart, because the reply may still have to pass through the proxy, which
+	 * exits with this daemon.
+	 */
 	api->config_txn->reexec_at = ha_time_add(clock_boottime(), REPLY_GRACE_US);
 	api->ctx->run_iteration(api->ctx);
 }

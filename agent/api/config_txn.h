@@ -45,7 +45,10 @@ struct config_txn {
 	/* The active configuration. */
 	char path[PATH_MAX]; /* path of the configuration file */
 	char *text;	     /* source text of ctx->config */
-	/* counts applied changes; 0 if no command applied this configuration */
+	/*
+	 * number of applied changes; 0 if this configuration was not installed by `holdfast config
+	 * apply`
+	 */
 	uint64_t generation;
 	uint64_t wall_us; /* when the configuration was applied; if unknown, the file's mtime */
 	uint64_t generation_max; /* highest generation ever applied here */

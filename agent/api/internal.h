@@ -127,8 +127,8 @@ void fault_inject_undo_abandoned(struct api *api, ha_time now);
 /* ---- agent/site/pair_methods.c, agent/site/peer_rpc.c, agent/site/role_methods.c ---- */
 
 /*
- * Continues pairing two sites after a local client has submitted the pairing key: handles the other
- * site's reply to the PeerPair call, or the failure of that call.
+ * Handles the other site's reply to the PeerPair call, or the failure of that call. PeerPair is
+ * sent when a local client submits the other site's pairing key.
  */
 void site_on_pairing_reply(struct api *api, const json_t *parameters);
 void site_pairing_run_timers(struct api *api, ha_time now);
@@ -181,7 +181,10 @@ struct remote_site_state *site_get_remote_state(struct api *api, uint32_t id);
  */
 const struct remote_site_state *pair_get_remote_site(struct api *api,
 						     const struct pair_config *pair);
-/* Returns the newest term that the other site is known to have for the site replication `pair`. */
+/*
+ * Returns the newest term (generation number of the replication source) that the other site is
+ * known to have for `pair`.
+ */
 struct pair_term pair_newest_remote_term(struct api *api, const struct pair_config *pair);
 /* Returns the state of the site replication `pair`, as far as this node knows it. */
 enum pair_state pair_get_state(struct api *api, const struct pair_config *pair);
@@ -224,8 +227,9 @@ json_t *pair_list_to_json(const struct api *api, const struct site_config *site)
 void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t id,
 			   const json_t *parameters);
 /*
- * On the coordinator, starts a job for each volume pairing key that has been used, each site
- * replication that the other site has ended, and each switchover that has timed out.
+ * On the coordinator, starts the manager jobs that bring the local configuration in line with the
+ * other site. A job is needed when that site has used a volume's pairing key or ended a
+ * replication, and when a switchover has timed out.
  */
 void pair_reconcile_with_remote(struct api *api, ha_time now);
 /*
@@ -242,8 +246,8 @@ void pair_move_source(struct api *api, const struct volume_config *volume, bool 
 bool pair_get_local_side(struct api *api, const struct pair_config *pair,
 			 struct pair_local_state *ret);
 /*
- * Updates what each volume is allowed to do according to its site replication, and starts the next
- * step of each site replication.
+ * Updates each volume that is replicated to another site: decides whether it may be used here, and
+ * starts the next replication step.
  */
 void pair_update_all(struct api *api, ha_time now);
 

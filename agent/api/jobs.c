@@ -92,7 +92,8 @@ void jobs_apply_event(struct api *api, const struct event *event, const struct e
 static void log_and_publish_event(struct daemon_context *ctx, const struct event *event)
 {
 	ctx->log_event(ctx, event);
-	ctx->publish_events(ctx); /* a client that learns the job's number may query it at once */
+	/* publish now, so that the job is listed before the client learns its number */
+	ctx->publish_events(ctx);
 }
 
 uint64_t jobs_log_start(struct api *api, const struct manager_request *request,

@@ -133,7 +133,11 @@ static void resume_call_after_validation(struct queued_request *a, const struct 
 	json_decref(parameters);
 }
 
-/* Gives the client the best reply that is possible without the manager. */
+/*
+ * Ends a request that the manager could not handle. A command that was only waiting for validation
+ * proceeds without it. Otherwise, the client gets the core's result code if there is one, or else
+ * an error.
+ */
 static void fail_request(struct queued_request *a)
 {
 	const struct daemon_context *ctx = a->manager->api->ctx;
@@ -182,8 +186,8 @@ static void retry_request(struct queued_request *a)
 		return;
 	}
 	/*
-	 * The request has failed repeatedly. Restart the manager, in case its children inherit the
-	 * fault from the main process.
+	 * After the second failure, restart the manager. Its request processes are forked from its
+	 * main process, so they may have inherited corrupt state.
 	 */
 	if (a->tries == 2 && a->manager->ready)
 		restart_hung_manager(a->manager);
@@ -515,7 +519,10 @@ void manager_validate_call(struct manager *m, struct varlink_call *call,
 			   const struct manager_request *request, json_t *parameters,
 			   manager_validated_fn *on_checked)
 {
-	/* The serialized parameters may be several times as long as the client's message. */
+	/*
+	 * Serializing can make the parameters longer than the client's message, so the length is
+	 * checked again below.
+	 */
 	_cleanup_free_ char *text =
 		parameters ? json_dumps(parameters, JSON_COMPACT) : strdup("{}");
 	bool is_job = request->queue == QUEUE_JOB && !request->command.kind;

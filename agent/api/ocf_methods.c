@@ -147,9 +147,9 @@ void ocf_exchange_free_all(struct api *api)
 }
 
 /*
- * Returns an upper bound for the epochs that nodes outside the current view have installed, or JSON
- * null if no bound is known (G72). The bound comes from the quorum disk, where each node records an
- * epoch limit before it takes the disk lock (B12).
+ * Returns an upper bound for the newest membership epoch in which any absent node took part, or
+ * JSON null if no bound is known (G72). The bound is read from the quorum disk, where each node
+ * records its epoch before it acquires the disk lock (B12).
  */
 static json_t *find_absent_nodes_epoch(const struct daemon_context *ctx)
 {

@@ -31,9 +31,10 @@ struct fault_injection {
 	char monitor[NAME_SIZE]; /* name of the monitor, for REQUEST_MONITOR_UNFAIL */
 	const void *client;	 /* NULL: the client has disconnected */
 	uint64_t token;		 /* identifies the request that awaits the core's result; 0: none */
-	uint64_t request_seq;	 /* core_get_request_revision() after the injection; 0: unknown */
-	bool undoing;		 /* the undo request has been submitted */
-	ha_time retry_at;	 /* earliest time of the next undo attempt */
+	/* core_get_request_revision() after the injection, to detect later commands; 0: unknown */
+	uint64_t request_seq;
+	bool undoing;	  /* the undo request has been submitted */
+	ha_time retry_at; /* earliest time of the next undo attempt */
 };
 
 /* ---- agent/api/config_txn.c ---- */
@@ -105,7 +106,7 @@ struct pair_runtime {
 	char last_snapshot[NAME_SIZE]; /* the last snapshot that was requested here */
 	/* when `candidate` began to differ from `state`; zero while they are equal */
 	ha_time candidate_since;
-	uint8_t candidate; /* the state that is currently observed */
+	uint8_t candidate; /* the observed state, which replaces `state` once it is stable */
 };
 
 /* ---- agent/site/pair_methods.c ---- */

@@ -17,8 +17,8 @@
 /* minimum interval between requests for statistics from the monitor process */
 #define MONITOR_STATS_INTERVAL_US (100 * USEC_PER_MSEC)
 /*
- * Link statistics are slow to collect. They are refreshed at most once per this time multiplied by
- * the number of peer links.
+ * Link statistics are slow to collect, so the minimum time between refreshes grows by this amount
+ * for each link to each peer.
  */
 #define LINK_STATS_INTERVAL_US USEC_PER_MSEC
 

@@ -85,7 +85,7 @@ struct agent {
 
 	/* Input and output of core_step(). */
 	struct event_queue queue;
-	/* more_actions receives the output of a nested call of core_step() */
+	/* actions returned by core_step(); a nested call writes to more_actions */
 	struct core_actions *actions, *more_actions;
 	struct durable_state durable;
 	bool persist_pending;
@@ -113,8 +113,8 @@ struct agent {
 	bool left; /* the node has left the cluster gracefully */
 	ha_time leave_deadline;
 	/*
-	 * the node ran no resources when `leave_deadline` was set, and only waits for its peers to
-	 * stop
+	 * This node is leaving, and ran no resources when `leave_deadline` was set. It is only
+	 * waiting for its peers to stop.
 	 */
 	bool waits_for_peers;
 

@@ -134,7 +134,8 @@ static int print_scalar_schema(FILE *out, const struct btf *btf, const struct fi
 		return -EINVAL;
 	else if (btf_int_encoding(type) & BTF_INT_BOOL)
 		(void)fputs("bool", out);
-	else if (name && strcmp(name, "char") == 0) /* signedness varies by CPU */
+	/* plain char is signed on some CPUs and unsigned on others, so omit the signedness */
+	else if (name && strcmp(name, "char") == 0)
 		(void)fputs("char", out);
 	else
 		(void)fprintf(out, "%sint%u", btf_int_encoding(type) & BTF_INT_SIGNED ? "" : "u",

@@ -7,9 +7,8 @@
 #include <string.h>
 
 /*
- * The count excludes probes that this node's kernel did not answer, because they indicate a missing
- * BPF datapath rather than an attack. The missing datapath is logged separately, and the status
- * shows the number of such probes.
+ * Unanswered eBPF probes (HB_DROP_PROBE) are not counted as invalid packets. They only show that
+ * this node has no BPF datapath, which is logged separately.
  */
 bool drop_log_format_if_due(struct drop_log *drop_log, const uint64_t counts[HB_DROP_REASON_COUNT_],
 			    ha_time now, char text[DROP_LOG_TEXT_SIZE])

@@ -27,7 +27,7 @@
 #define RESTARTS_WINDOW_US  (600 * USEC_PER_SEC)
 /*
  * If the daemon starts within this time after a clean stop, it assumes that only this node was
- * restarted, not the whole cluster.
+ * restarted, and remembers that it was running without its peer (K16a).
  */
 #define QUICK_RESTART_US (5 * USEC_PER_SEC)
 /*
@@ -60,7 +60,7 @@ struct state_header {
 	uint64_t core_size, types_size, types_hash;
 	uint64_t bpf_abi_hash; /* hb_bpf_map_abi() */
 	uint64_t config_hash;  /* hash of the active configuration */
-	uint64_t lease_number; /* number of the last lease that was passed to the BPF datapath */
+	uint64_t lease_number; /* sequence number of the last lease passed to the BPF datapath */
 	ha_time lease_until;
 	/* times of recent hot restarts; a ring buffer indexed by n_restarts */
 	ha_time restarted_at[RESTARTS_MAX];
@@ -568,10 +568,18 @@ const char *hot_restart_inspect_daemon(const char *run_directory, struct running
 	if (fd < 0 || !read_state_header(fd, &header, mismatch))
 		return "";
 	if (header.magic != STATE_MAGIC && header.magic >> 8 == STATE_MAGIC >> 8) {
-		*ret = (struct running_daemon_info){0}; /* the header has an unknown layout */
+		/*
+		 * only the magic's version byte differs: another version wrote a header that this
+		 * build cannot read
+		 */
+		*ret = (struct running_daemon_info){0};
 		return other_version;
 	}
-	header.locked = 0; /* the running daemon is alive, so an update in progress is harmless */
+	/*
+	 * `locked` means corruption only if the daemon has died. A running daemon will finish its
+	 * update.
+	 */
+	header.locked = 0;
 	*ret = (struct running_daemon_info){.pid = header.pid,
 					    .config_hash = header.config_hash,
 					    .n_restarts = header.n_restarts,

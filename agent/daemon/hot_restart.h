@@ -29,7 +29,7 @@ struct hot_restart *hot_restart_open(const char *run_directory);
 /* Returns the descriptor from which the manager copies the core. The caller must not close it. */
 int hot_restart_state_fd(const struct hot_restart *restart);
 
-/* The last lease that the previous daemon gave to the kernel. */
+/* The last lease that the previous daemon passed to the BPF datapath. */
 struct hot_restart_lease {
 	uint64_t incarnation, number;
 	ha_time until;
@@ -81,8 +81,8 @@ void hot_restart_record_stopped(struct hot_restart *restart, enum admin_stop_sta
  */
 bool hot_restart_was_stopped(const struct hot_restart *restart);
 /*
- * Records that this node of a two-node cluster had a view without its peer at time `at`.
- * HA_TIME_ZERO clears that information.
+ * Records that this node of a two-node cluster was running without its peer at time `at`. Passing
+ * HA_TIME_ZERO clears the record.
  */
 void hot_restart_record_peerless(struct hot_restart *restart, ha_time at);
 /*

@@ -192,7 +192,10 @@ static void handle_emitted_event(struct agent *agent, const struct event *event)
 	if (event->id == EVENT_CLUSTER_RESUMED ||
 	    (event->id == EVENT_GROUP_MAINTENANCE && !event->arg[0]))
 		resource_probe_deferred(agent);
-	/* `node start` after `node stop` begins a new incarnation in the same process. */
+	/*
+	 * `node start` after `node stop` increments the node's incarnation number without
+	 * restarting the process. Later events must carry the new number.
+	 */
 	if (event->id == EVENT_AGENT_STARTED)
 		event_log_set_incarnation(&agent->event_log, event->arg[0]);
 	agent->roles.dirty = true;
@@ -217,8 +220,9 @@ static void queue_bpf_probes(struct agent *agent, ha_time now)
 }
 
 /*
- * Renews the kernel's address lifetime for the floating IPs that have a limited lifetime, provided
- * that the lease is valid. Called with each heartbeat.
+ * Extends the kernel's address lifetime (valid_lft) of the floating IPs while this node holds its
+ * lease. Called with each heartbeat, so that addresses with a finite lifetime expire if the daemon
+ * hangs.
  */
 static void renew_fip_lifetimes(struct agent *agent, ha_time now)
 {
@@ -272,7 +276,11 @@ static void exit_if_shutdown_done(struct agent *agent)
 		(void)sd_event_exit(agent->ctx.event, AGENT_EXIT_OK);
 }
 
-/* The directive of a database is sent by databases_update_supervisors(). */
+/*
+ * Passes the core's instructions for a replicated volume to the volume module. Indexes from
+ * n_volumes upwards denote PostgreSQL databases, which databases_update_supervisors() handles
+ * instead.
+ */
 static void apply_replica_directive(struct agent *agent, const struct core_action *action)
 {
 	if (action->volume.volume < agent->ctx.config->n_volumes)
@@ -374,9 +382,9 @@ static void step_core_locked(struct agent *agent, const struct core_event *event
 }
 
 /*
- * Passes `event` to the core and executes the resulting actions. If an action changes the leases
- * that the kernel may grant, the core is called again immediately to learn which delegations were
- * revoked (K9). The actions from that nested call are executed last.
+ * Passes `event` to the core and executes the resulting actions. CORE_ACTION_DELEGATE changes which
+ * peers' leases the eBPF heartbeat responder may renew. The core must learn the outcome immediately
+ * (K9), so it is called again, and the actions from that call are executed last.
  */
 static void step_and_execute_actions(struct agent *agent, const struct core_event *event,
 				     ha_time now)
@@ -505,8 +513,8 @@ static void settle_pending_work(struct agent *agent)
 				   : self.mode == NODE_MODE_STOPPED ? ADMIN_STOP_DONE
 								    : ADMIN_STOP_IN_PROGRESS);
 	/*
-	 * Record whether the peer is absent only while this node has a quorum, because an expired
-	 * view says nothing about the peer.
+	 * Record whether the peer is absent only while this node has quorum. Without quorum, its
+	 * membership information is out of date.
 	 */
 	if (self.quorate)
 		hot_restart_record_peerless(agent->hot_restart,
@@ -701,8 +709,11 @@ static void enforce_shutdown_deadline(struct agent *agent, ha_time now)
 	if (!agent->leaving || !ha_time_reached(agent->leave_deadline, now))
 		return;
 	core_get_self_info(agent->ctx.core, now, &self);
-	if (self.holds_nothing &&
-	    !agent->waits_for_peers) { /* everything has stopped here, but not on the peers */
+	/*
+	     * The local groups have stopped. Extend the deadline, because the peers may need this
+	     * node's vote while they stop theirs.
+	     */
+	if (self.holds_nothing && !agent->waits_for_peers) {
 		set_shutdown_deadline(agent, now);
 		return;
 	}
@@ -778,7 +789,10 @@ static bool catch_up_after_wakeup(struct agent *agent)
 	uint64_t stall_us = agent->ctx.config->timing.interval_us;
 
 	mark_iteration_start(agent, now);
-	/* during heartbeat offload, fetch the current lease state from the kernel */
+	/*
+	 * While the kernel exchanges heartbeats for the daemon, the core's lease state goes stale.
+	 * A tick refreshes it.
+	 */
 	if (core_is_offload_idle(agent->ctx.core))
 		process_event_and_queue(agent, &tick);
 	if (!ha_time_reached(agent->wake_at, now))

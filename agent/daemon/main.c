@@ -256,9 +256,9 @@ int main(int argc, char **argv)
 	if (file_ensure_stdio_open() < 0)
 		return AGENT_EXIT_FAILURE;
 	/*
-	 * These options are implemented by holdfast-once. The daemon runs its own executable as an
-	 * intermediary, because searching for holdfast-once itself could block the daemon on a hung
-	 * disk.
+	 * holdfast-once implements these options. The daemon invokes them through its own
+	 * executable, so that the search for holdfast-once, which can block on a hung disk, happens
+	 * in this child process.
 	 */
 	if (argc > 1 && strcmp(argv[1], "--script") == 0) {
 		exec_admin_tool(argv);

@@ -150,7 +150,11 @@ int agent_cleanup_fips(const char *config_path)
 		config = config_free(config);
 		loaded = checked;
 	}
-	if (resumes && checked >= 0) { /* with an invalid configuration, no daemon will start */
+	/*
+	 * keep the addresses only if the configuration is valid; otherwise no daemon will start to
+	 * adopt them
+	 */
+	if (resumes && checked >= 0) {
 		log_notice("the floating IPs stay until the next holdfastd takes them over");
 	} else {
 		r = remove_fips_and_log(config, checked >= 0);

@@ -99,10 +99,14 @@ static int poll_and_dispatch_once(struct agent *agent)
 	/* update the lease first, because the next handler may query it */
 	if (core_is_offload_idle(agent->ctx.core))
 		loop_run_iteration(&agent->ctx);
-	agent->full_pass_at = HA_TIME_ZERO; /* the next handler may change any state */
+	/* the handler may change any state, so the next iteration must run all modules */
+	agent->full_pass_at = HA_TIME_ZERO;
 	status_shm_invalidate(agent->api.shm);
 	r = sd_event_dispatch(event);
-	/* A request may have been passed to the manager outside of an iteration. */
+	/*
+	 * The handler may have forwarded a request to the manager process. Wake up in time for that
+	 * request's timeout.
+	 */
 	agent->modules_due_at = ha_time_min(agent->modules_due_at, api_deadline(&agent->api));
 	agent->wake_at =
 		ha_time_min(agent->wake_at, ha_time_max(agent->modules_due_at, clock_boottime()));

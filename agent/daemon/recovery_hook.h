@@ -10,13 +10,17 @@
 #include "agent/daemon/context.h"
 #include "include/ipc/monitor.h"
 
-/* Starts the monitor process, whose results are posted to the core. Returns 0 or -errno. */
+/*
+ * Starts the process that runs the health checks, and arranges for their results to be posted to
+ * the core. Returns 0 or -errno.
+ */
 _must_check_ int recovery_hook_start_monitors(struct daemon_context *ctx, struct monitors **ret);
 
 /* A running hook. The core runs at most one per monitor. */
 struct recovery_hook {
-	uint32_t job;	    /* 0: the slot is free */
-	uint32_t operation; /* the core's operation number */
+	uint32_t job; /* 0: the slot is free */
+	/* ID of the core's request to run the hook; sent back with the result */
+	uint32_t operation;
 	uint64_t limit_us;
 };
 

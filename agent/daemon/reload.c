@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Replaces the configuration of a running daemon. All steps that can fail are done first, and then
- * all modules switch at once. Running resources keep their operation numbers and addresses,
- * although their indexes may change.
+ * all modules switch at once. Running resources and their operations in progress are not
+ * interrupted, although resource indexes may change.
  */
 #include "agent/daemon/agent.h"
 #include "agent/api/config_txn.h"
@@ -196,7 +196,10 @@ static void on_config_warnings(void *userdata, bool ok, const char *reply, size_
 void reload_collect_warnings(struct agent *agent, bool log)
 {
 	const struct worker_job job = {
-		/* the start of a group never waits for jobs in this queue */
+		/*
+		 * use the network queue, because a slow job in the disk queue could delay the start
+		 * of a group
+		 */
 		.queue = WORKER_QUEUE_NETWORK,
 		.limit_us = 30 * USEC_PER_SEC,
 		.args = {"warnings", agent->config_txn->path, log ? "log" : "quiet"},

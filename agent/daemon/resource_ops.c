@@ -81,8 +81,8 @@ static void fill_exec_context(uint16_t resource, struct exec_context *context, v
 }
 
 /*
- * Provides the input that controls a clone instance. The lease is checked against the clock,
- * because it may have expired since the core last ran.
+ * Returns the cluster state that decides whether the local instance of a clone should run. The
+ * lease is checked against the clock, because it may have expired since the core last ran.
  */
 static void get_clone_instance_input(uint16_t resource, struct clone_input *ret, void *userdata)
 {

@@ -109,7 +109,8 @@ static void on_notify_program_exit(uint32_t job, const struct proc_result *end, 
 	if (!proc_succeeded(end))
 		log_notify_failure(roles, g, end->aborted ? timeout_text : end->text);
 	start_next_notification(roles, g);
-	roles->dirty = true; /* the daemon may be waiting to exit */
+	/* make the event loop check whether a shutdown was waiting for this program */
+	roles->dirty = true;
 	roles->ctx->run_iteration(roles->ctx);
 }
 
@@ -218,7 +219,11 @@ bool roles_notify_exit(struct roles *roles)
 
 	roles->exiting = true;
 	roles_notify_changes(roles);
-	roles->dirty = dirty; /* the flag also makes the event loop advance the clones */
+	/*
+	 * Restore the flag that roles_notify_changes() cleared: the event loop also uses it to
+	 * start and stop clone instances.
+	 */
+	roles->dirty = dirty;
 	for (uint16_t g = 0; g < roles->ctx->config->n_groups; g++) {
 		struct group_role *role = &roles->groups[g];
 

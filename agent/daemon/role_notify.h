@@ -28,7 +28,7 @@ struct role_change {
 struct group_role {
 	uint8_t role; /* enum role: the most recently queued or reported role */
 	uint8_t n;
-	/* oldest first; changes[0] is being reported */
+	/* queued changes, oldest first; the notify program runs for changes[0] */
 	struct role_change changes[ROLE_CHANGES_MAX];
 	uint32_t job; /* process job of the running notify program; 0: none */
 };
@@ -44,8 +44,8 @@ struct roles {
 void roles_notify_changes(struct roles *roles);
 /*
  * Reports the role "unavailable" for all groups, because the daemon is about to exit. Returns true
- * once all notify programs have finished. Each group needs at most two runs: the one in progress
- * and the final one.
+ * once all notify programs have finished. For each group, the daemon waits at most for the
+ * notification in progress and for this final one.
  */
 bool roles_notify_exit(struct roles *roles);
 /*

@@ -227,8 +227,8 @@ static int create_core(struct agent *agent, struct core_config *config,
 	}
 	agent->ctx.core = hot_restart_store_core(agent->hot_restart, core, config->config_hash);
 	/*
-	 * Record the administrator's stop now, so that it stays in force even if this start-up
-	 * fails.
+	 * An administrator had stopped this node. Record that now, so that the node stays stopped
+	 * even if this start-up fails and the daemon is restarted.
 	 */
 	if (agent->stays_stopped)
 		hot_restart_record_stopped(agent->hot_restart, ADMIN_STOP_IN_PROGRESS);
@@ -489,7 +489,10 @@ static void add_status_warning(struct daemon_context *ctx, const char *format, .
 	va_end(ap);
 }
 
-/* Initializes the modules whose only dependency is the daemon context. */
+/*
+ * Gives the modules that are embedded in struct agent their pointers to the context and to each
+ * other.
+ */
 static void connect_modules_to_context(struct agent *agent)
 {
 	struct daemon_context *ctx = &agent->ctx;

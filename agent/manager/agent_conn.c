@@ -146,7 +146,8 @@ static bool send_json_to_client(json_t *message)
 
 	json_decref(message);
 	if (!text)
-		_exit(EXIT_FAILURE); /* holdfastd informs the client */
+		/* out of memory; holdfastd retries the request or sends the client an error */
+		_exit(EXIT_FAILURE);
 	if (!conn.replying)
 		(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_REPLY_BEGINS});
 	conn.replying = true;

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* commands this close together count as simultaneous */
+/* time to wait for a simultaneous command that may supersede the client's */
 #define CONFLICT_WINDOW_US (50 * USEC_PER_MSEC)
 
 static const char *format_object_name(const char *kind, const char *which)
@@ -341,8 +341,9 @@ static void explain_node_rejection(const struct command *c, const char *name)
 }
 
 /*
- * If a group's replicas prevent the planned action, fails the request with an error that names the
- * group (G80).
+ * Explains the rejection of a move or node stop that could lose data or suspend commits, because a
+ * group's replicas are not known to be in sync (G80). Fails the request and names that group;
+ * returns if there is none.
  */
 static void explain_switchover_rejection(const struct request_context *q, const struct command *c,
 					 const char *name)
@@ -460,8 +461,8 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *q
 /* ---- 2. progress ---- */
 
 /*
- * A command is considered stuck after this time without activity. For example, any immediate retry
- * of a failed start would have begun by then.
+ * A command is considered stuck after this time without activity. An automatic retry of a failed
+ * start would have begun by then.
  */
 #define STUCK_US (3 * USEC_PER_SEC)
 /*
@@ -652,8 +653,8 @@ static enum command_outcome evaluate_online_group(const struct request_context *
 					 "group %s failed on %s and is online on %s", group,
 					 node_name(q, c->target), node_name(q, info->current));
 	/*
-	 * The group's target node was cleared. The group may have started on the target and left it
-	 * again between two polls (G21).
+	 * The group runs on another node and is no longer moving to the requested one. It may have
+	 * started there and moved away again between two polls (G21).
 	 */
 	if (c->target != NODE_NONE && info->current != c->target &&
 	    info->desired.target != c->target)
@@ -957,8 +958,9 @@ static enum command_outcome evaluate_standby(const struct request_context *q,
 }
 
 /*
- * Reports the end of maintenance mode in one scope. Names a group that another scope still covers,
- * because the administrator would otherwise assume that the group fails over again.
+ * Reports that maintenance mode has ended for the cluster, a node or a group. If a group is still
+ * in maintenance because of another such setting, the message names it, so that the administrator
+ * does not assume that it can fail over again.
  */
 static enum command_outcome report_maintenance_ended(const struct request_context *q, char *text)
 {
@@ -1309,7 +1311,7 @@ json_t *handle_command_result(struct request_context *q)
 	fail_with_rejection_reason(q, command, command_object_name(q->config, command));
 }
 
-/* ---- check before a command with the `idle` flag is submitted ---- */
+/* ---- the `idle` flag: reject a command while another operation is in progress ---- */
 
 json_t *handle_idle_check(struct request_context *q)
 {
@@ -1322,7 +1324,10 @@ json_t *handle_idle_check(struct request_context *q)
 	if (command_is_in_progress(q->config, q->core, c, q->now))
 		fail_exit(reply_code_to_string(REPLY_BUSY), "%s: another operation is in progress",
 			  command_object_name(q->config, c));
-	/* a stopped cluster has no previous command to compare with */
+	/*
+	 * Return the revision of the object's last command, so that the core can detect a command
+	 * that arrives after this check. A stopped cluster has no such revision.
+	 */
 	if (c->kind != REQUEST_CLUSTER_START)
 		msg.number = core_get_request_revision(q->core, (const struct request *)c);
 	agent_conn_return_validated(msg);

@@ -108,7 +108,10 @@ config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t i
 struct volume_steps {
 	uint32_t id;	    /* ID of the volume */
 	bool allow_partial; /* keep a snapshot even if only some replicas have it */
-	/* Fails the request if the steps became invalid while they were queued. May be NULL. */
+	/*
+	 * Called when the job leaves the queue. Fails the request if its preconditions no longer
+	 * hold. May be NULL.
+	 */
 	void (*check)(const struct request_context *q, uint32_t id);
 	size_t n;
 	struct volume_step {

@@ -14,10 +14,10 @@
 /* ---- a common numbering for all events ---- */
 
 /*
- * A common numbering of objects for all events. The indexes in an event refer to the configuration
- * that was active when the event was logged, so they can differ between events. This table gives
- * each object name a single number, which is the object's newest index unless that number is taken.
- * An empty name marks an unused number.
+ * Maps each object name to one index that is valid for all events. The indexes stored in an event
+ * refer to the configuration that was active when it was logged, so the same object can have
+ * several. An object keeps its most recent index unless another object has taken it. An empty name
+ * marks an unused index.
  */
 struct numbering {
 	char node[NODES_MAX][NAME_SIZE], group[GROUPS_MAX][NAME_SIZE];
@@ -115,7 +115,10 @@ static const char *format_time_since(uint64_t wall_us, char time[DURATION_STRLEN
 	return format_time_span(time, now > wall_us ? now - wall_us : 0);
 }
 
-/* Appends what the events say about the fencing of the node. */
+/*
+ * Appends messages to `waits` that say when fencing of `node` began and why the last attempt
+ * failed.
+ */
 static void append_fencing_waits(const struct event_history *events, const char *node,
 				 json_t *waits)
 {

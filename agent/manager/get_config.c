@@ -36,7 +36,9 @@ json_t *handle_get_settings(struct request_context *q)
 
 	if (!kind)
 		fail_exit_invalid_param("kind");
-	/* Sections that occur only once have no "not found" error. Ignore the name for them. */
+	/*
+	 * Singleton sections, recognized by having no "not found" error, are not looked up by name.
+	 */
 	name = kind->error ? name : NULL;
 	for (size_t i = 0; (object = config_get_object(q->config, kind->section, i)); i++)
 		/*

@@ -141,7 +141,10 @@ static void collect_node_health(const struct request_context *q, uint8_t n,
 	collect_unreachable_hints(q, n);
 }
 
-/* While this node has no quorum, finds the newest view that a reachable peer reports. */
+/*
+ * If this node has no quorum, records the members of the newest view that a reachable peer reports,
+ * which shows where the cluster is still running.
+ */
 static void collect_remote_view(const struct request_context *q)
 {
 	struct health_input *facts = q->health;
@@ -157,7 +160,9 @@ static void collect_remote_view(const struct request_context *q)
 		facts->elsewhere = info.installed.members;
 	}
 	if (node_mask_has(facts->elsewhere, q->self))
-		/* This node is a member of the peer's view and is about to install it. */
+		/*
+		 * The peer's view includes this node, so this node is joining rather than excluded.
+		 */
 		facts->elsewhere = 0;
 }
 
@@ -227,9 +232,9 @@ static void collect_group_health(const struct request_context *q, uint16_t g)
 }
 
 /*
- * Returns the nodes that only a SCSI reservation keeps from writing to the shared disk (E16). The
- * reservation may belong to the resource itself, or to a fence device that has cut the node off
- * from its storage (X13).
+ * Returns the nodes that may still try to write to the shared disk, and are blocked only by a SCSI
+ * reservation (E16). The reservation may belong to the resource itself, or to a fence device that
+ * has cut the node off from its storage (X13).
  */
 static node_mask find_possible_disk_writers(const struct request_context *q, uint16_t disk)
 {
@@ -263,9 +268,9 @@ static node_mask find_possible_disk_writers(const struct request_context *q, uin
 }
 
 /*
- * Adds the state of each resource to the health input of its group, including resources that a
- * command has stopped individually (G12). If several resources were stopped that way, the report
- * preferably names a resource whose stop failed.
+ * Adds the state of each resource to the health input of its group. This includes resources that an
+ * administrator has stopped individually (G12). Only one of those is named per group, and one that
+ * failed to stop takes precedence.
  */
 static void collect_resource_health(const struct request_context *q)
 {
@@ -323,7 +328,10 @@ static void collect_monitor_health(const struct request_context *q, uint16_t m)
 	}
 }
 
-/* Collects the state of the replicas of core volume `i`, which may be a database. */
+/*
+ * Collects the replica states of a volume or database. `i` is its index in the core, which numbers
+ * both together.
+ */
 static void collect_replica_health(const struct request_context *q, uint8_t i, uint32_t id,
 				   const uint8_t *nodes, uint8_t n_nodes)
 {

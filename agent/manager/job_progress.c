@@ -26,9 +26,9 @@ static struct job_progress progress_always_done(const struct request_context *, 
 }
 
 /*
- * Evaluates a job that consists of volume steps. The process that executes the steps ends the job
- * before exiting. An unfinished job is therefore running if that process is alive, and has failed
- * if the process is gone.
+ * Evaluates a job whose steps run in one manager process, such as taking a snapshot. That process
+ * records the result before it exits. A job without a result is therefore still running if the
+ * process is alive, and was interrupted otherwise.
  */
 static struct job_progress progress_of_step_job(const struct request_context *,
 						const struct job *job)
@@ -78,7 +78,10 @@ static void end_job_if_finished(struct request_context *q, const struct job *job
 
 	if (job->state != JOB_RUNNING)
 		return;
-	/* evaluate the job on every node, because the evaluation may log an event */
+	/*
+	 * Evaluate the job even if another node is responsible for it, because the evaluation logs
+	 * an event when a local volume has grown.
+	 */
 	progress = job_kinds[job->kind].evaluate(q, job);
 	if (progress.state == JOB_RUNNING || !is_responsible_for_job(q, job))
 		return;

@@ -10,7 +10,10 @@
 static void send_item(json_t *item, void *)
 {
 	agent_conn_reply_partial(item);
-	/* Any message tells holdfastd that this process is making progress. */
+	/*
+	 * Send a keepalive, so that holdfastd does not kill this process as hung during a long
+	 * transfer.
+	 */
 	(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_REFRESH});
 }
 

@@ -2,7 +2,7 @@
 /*
  * Site replication: a pair of volumes, one at each site, of which one is the source
  * (docs/design/volumes.md, Y3 to Y9). This file has the administrator's commands, the jobs that
- * holdfastd starts in response to the other site (agent/api/pair*.c), and the status.
+ * holdfastd starts in response to the other site (agent/site/pair_*.c), and the status.
  */
 #include "agent/manager/config_job.h"
 
@@ -327,8 +327,8 @@ json_t *handle_pair_complete(struct request_context *q)
 		fail_already_paired(get_volume_param(q));
 	site = wait_for_key_announcement(q, &key);
 	/*
-	 * The user may have interrupted the command after noticing a wrong volume name, so do not
-	 * overwrite the volume if the client has disconnected.
+	 * The wait above can take seconds, in which the user may have pressed Ctrl-C after noticing
+	 * a wrong volume name. Do not overwrite the volume in that case.
 	 */
 	if (request_client_disconnected(q))
 		fail_exit("failed", "the command was interrupted");
@@ -423,8 +423,8 @@ json_t *handle_pair_remove(struct request_context *q)
 /* ---- changing the source: gracefully (Y6), or without the other site (Y7) ---- */
 
 /*
- * Writes the term and the source role from `local` into the pair's configuration. This is the
- * inverse of pair_state_from_config().
+ * Stores in the pair's configuration which site is the replication source, and the term, which
+ * counts the changes of source. This is the inverse of pair_state_from_config().
  */
 static void store_pair_term(struct config *config, struct pair_config *pair,
 			    const struct pair_local_state *local)
@@ -556,8 +556,9 @@ json_t *handle_pair_switch(struct request_context *q)
 	if (state == PAIR_STATE_ACTIVE && !pair->source && !accept &&
 	    !is_remote_site_connected(q, pair))
 		/*
-		 * Treat the other site as disconnected. With accept_data_loss, a graceful
-		 * switchover is tried first.
+		 * Replication still looks active, but the source site is unreachable, so only a
+		 * forced takeover is possible. With accept_data_loss, the graceful switchover below
+		 * is tried first.
 		 */
 		state = PAIR_STATE_CUT;
 	if (state == PAIR_STATE_ACTIVE || (state == PAIR_STATE_SWITCHING && !accept))

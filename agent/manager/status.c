@@ -170,7 +170,9 @@ static json_t *qdisk_to_json(const struct request_context *q)
 
 static uint64_t lease_left_us(const struct core_self_info *self, const struct request_context *q)
 {
-	/* this node alone is a quorum, and needs no grants */
+	/*
+	 * This node has quorum by itself, so its lease never expires. Report the full lease time.
+	 */
 	if (self->lease_until.us == UINT64_MAX)
 		return q->config->timing.lease_us;
 	return self->lease_valid ? ha_time_since(self->lease_until, q->now) : 0;

@@ -119,8 +119,9 @@ static const char *node_status_name(const struct core_peer_info *info, bool link
 	if (info->state == PEER_MEMBER)
 		return member_status_name(info, links_ok);
 	/*
-	 * A reachable node outside the view is either starting or stopped or, if its mode is
-	 * online, excluded from the view.
+	 * A reachable non-member is shown as stopped or starting, according to its mode. If it
+	 * reports being online, it has been excluded from the cluster, and the table above yields
+	 * "Caution".
 	 */
 	if (info->state == PEER_REACHABLE && info->mode != NODE_MODE_ONLINE)
 		return info->mode == NODE_MODE_STOPPED ? "Offline" : "Online Pending";
@@ -200,7 +201,8 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 	uint8_t n = (uint8_t)(config - q->config->nodes);
 	struct core_peer_info info;
 	/*
-	 * A node that is visible only on the quorum disk is shown as neither offline nor healthy.
+	 * A node that writes to the quorum disk but is unreachable over the network is shown as
+	 * "Caution", because it is still running.
 	 */
 	bool cut_off = q->health->nodes[n].cut_off;
 	bool seen, stalled, starved;
@@ -249,9 +251,8 @@ static bool is_node_known_stopped(const struct request_context *q, uint8_t node)
 }
 
 /*
- * Returns whether this node knows which groups run in the whole cluster. A node without a view
- * knows only its own groups, and that nodes which left gracefully run none. Its knowledge is then
- * complete only if all nodes have left.
+ * Returns whether this node knows where groups run in the whole cluster. This is the case if it has
+ * quorum, or if all nodes are known to be stopped, so that no group runs anywhere.
  */
 static bool is_cluster_state_known(const struct request_context *q)
 {

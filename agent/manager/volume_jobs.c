@@ -11,9 +11,12 @@
 #include <string.h>
 
 #define RETENTION_S (8 * 3600) /* how long a deleted volume is kept before it is purged */
-/* highest volume ID that a client may choose, which is the highest Hitachi LDEV ID */
+/*
+ * highest volume ID that a client may choose; the Hitachi-compatible REST API uses volume IDs as
+ * LDEV IDs, which end here
+ */
 #define ID_WANTED_MAX 65279
-/* time allowed for a new size to reach the configuration */
+/* a resize or snapshot restore fails if its configuration change is not applied within this time */
 #define RESIZE_TIMEOUT_US (180 * USEC_PER_SEC)
 /* If a problem is reported while a volume is being created, the job fails after this time. */
 #define CREATE_TIMEOUT_US (5 * USEC_PER_SEC)

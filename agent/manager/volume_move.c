@@ -133,7 +133,7 @@ static void edit_finish_move(struct config_job *change, struct config *config)
 
 /*
  * Returns whether the replica on `node` is in sync and the volume's group is online there. Only
- * then may the other replica be removed.
+ * then may the volume's other replica be removed.
  */
 static bool is_replica_active_and_in_sync(const struct request_context *q, uint8_t index,
 					  uint8_t node)
@@ -336,7 +336,9 @@ struct job_progress volume_move_job_progress(const struct request_context *q, co
 	if (phase == CONFIG_MOVE_CREATING && fact->problem[node] &&
 	    clock_wall_us() >= job->began_wall_us + REPORT_FAILURE_US)
 		return job_progress_failed("%s: %s", volume->to, fact->problem[node]);
-	/* DRBD reports a progress of 100 % until the resync begins. */
+	/*
+	 * DRBD reports a progress of 100 % until the resync begins. The modulo shows that as 0 %.
+	 */
 	if (phase == CONFIG_MOVE_SYNCING && fact->on[node].replica_state == REPLICA_PARTIAL)
 		return job_progress_make(false, fact->on[node].percent % 100U);
 	return job_progress_make(false, 0);

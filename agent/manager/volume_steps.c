@@ -114,8 +114,11 @@ static void wait_for_step(struct step_run *run, struct running_step *b)
 		compare_snapshot_times(run, b);
 	b->client = varlink_client_free(b->client);
 	run->writes_suspended |= r >= 0 && b->step->kind == VOLUME_SUSPEND_IO;
-	if (r != -EREMOTEIO &&
-	    b->step->kind == VOLUME_SNAPSHOT) /* the snapshot may exist even if no reply arrived */
+	/*
+	     * unless the node replied with an error, the snapshot may exist and must be removed on
+	     * rollback
+	     */
+	if (r != -EREMOTEIO && b->step->kind == VOLUME_SNAPSHOT)
 		(void)volume_steps_add(&run->rollback, b->step->node, VOLUME_SNAPSHOT_REMOVE,
 				       b->step->name);
 }

@@ -17,8 +17,9 @@
  * ping is therefore retried early only if ARBITER_PING_GAP_US leaves room between the regular
  * pings, and only while a reply could still prevent the lease from expiring.
  */
-#define PINGS_PER_TIMEOUT   6  /* regular pings per heartbeat timeout */
-#define RETRIES_PER_TIMEOUT 60 /* maximum number of repeated pings per timeout */
+#define PINGS_PER_TIMEOUT 6 /* regular pings per heartbeat timeout */
+/* an unanswered ping is retried after the heartbeat timeout divided by this */
+#define RETRIES_PER_TIMEOUT 60
 #define RETRY_TIMEOUTS_MAX  2  /* retries stop after this many heartbeat timeouts without a reply */
 #define PING_SLOTS	    64 /* pings that are remembered; replies to older ones are ignored */
 /* an arbiter is unreachable after this many unanswered regular pings */
@@ -26,7 +27,7 @@
 #define LOSS_WINDOW	   50 /* regular pings over which the loss is measured */
 #define PACKETS_MAX	   64 /* replies read per loop iteration */
 
-/* These constants determine when the next hop to an unreachable arbiter is resolved again (A21). */
+/* When to repeat ARP or neighbour discovery for the next hop to a silent arbiter (A21). */
 #define RESOLVE_AFTER  2 /* unanswered pings before the first attempt */
 #define RESOLVE_GAP_US (200 * USEC_PER_MSEC)
 /* RESOLVE_SLOW_GAP_US applies after this long without a reply */
@@ -65,8 +66,8 @@ struct arbiters {
 	struct arbiter all[CONFIG_ARBITERS_MAX];
 	ha_time reported_at; /* send time of the newest answered ping that the core knows of */
 	/*
-	 * The newest control ping, which the core requests with CORE_ACTION_PING (A5). `cookie` is
-	 * 0 if none is outstanding.
+	 * The newest control ping: a ping that the core has explicitly requested with
+	 * CORE_ACTION_PING, and whose reply it awaits (A5). `cookie` is 0 if none was sent.
 	 */
 	struct {
 		uint64_t cookie;
@@ -75,8 +76,8 @@ struct arbiters {
 };
 
 /*
- * Returns the timeout from which the ping intervals are derived. An arbiter without a vote is
- * pinged less often, because no lease depends on it (A22).
+ * Returns the timeout from which the ping intervals are derived. An arbiter that does not act as
+ * the tie-breaker is pinged less often, because no lease depends on its replies (A22).
  */
 static uint64_t ping_timeout_us(const struct arbiters *a)
 {
@@ -236,7 +237,7 @@ static int open_icmp_socket(struct arbiters *a, bool v6)
 	if (r >= 0)
 		return sd_event_source_set_priority(a->sources[v6], AGENT_PRIORITY_HEARTBEAT);
 	(void)close(s->fd);
-	s->fd = -1; /* close the socket, because replies could not be received on it */
+	s->fd = -1; /* the event loop cannot watch the socket; the next ping opens a new one */
 	return r;
 }
 
@@ -309,9 +310,10 @@ static void send_ping(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	unsigned int slot = arbiter->n_pings % PING_SLOTS;
 	/*
-	 * Use the ping to confirm the kernel's neighbour entry, which would otherwise change state
-	 * twice a minute. Each state change makes Linux ignore ARP replies with a new MAC address
-	 * for one second (locktime), which would delay the detection of a router failover.
+	 * While the arbiter replies, send with MSG_CONFIRM, which keeps the kernel's neighbour
+	 * entry reachable. The entry would otherwise change state twice a minute. After each
+	 * change, Linux ignores ARP replies with a new MAC address for one second (locktime), which
+	 * would delay recovery from a router failover.
 	 */
 	struct echo echo = {.id = a->id,
 			    .sequence = (uint16_t)arbiter->n_pings,
@@ -365,8 +367,8 @@ void arbiters_send_control_ping(struct arbiters *a, uint32_t operation)
 	a->control.cookie = best->pings[slot].cookie;
 	a->control.operation = operation;
 	/*
-	 * Delay the next regular ping. This leaves room for the next control ping, and limits both
-	 * kinds together to 34 pings per second.
+	 * Delay the next regular ping by half the minimum gap. The core may request another ping at
+	 * any time, and both kinds together must not exceed 34 pings per second.
 	 */
 	best->sent = ha_time_add(best->sent, ARBITER_PING_GAP_US / 2);
 	schedule_next_ping(best, best->ping_at);

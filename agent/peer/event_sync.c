@@ -335,7 +335,10 @@ static void send_gossip(struct event_sync *re, uint8_t peer)
 		b.has[origin] = re->config.storage.newest(re->config.userdata, origin);
 	if (!re->peers[peer].packs)
 		send_sync_message(re, peer, &b, FORMAT_PLAIN);
-	/* always send a packed copy, so that the peer learns that this node accepts that format */
+	/*
+	 * Always send a compressed copy. Older versions ignore it, and newer ones learn from it
+	 * that this node supports compression.
+	 */
 	send_sync_message(re, peer, &b, FORMAT_PACKED);
 }
 

@@ -16,7 +16,7 @@
 #include <stdbool.h>
 
 #define EVENT_SYNC_GOSSIP_US USEC_PER_SEC
-/* The gossip period grows by EVENT_SYNC_GOSSIP_US for each multiple of this many nodes. */
+/* The gossip period grows by EVENT_SYNC_GOSSIP_US for every EVENT_SYNC_GOSSIP_NODES nodes. */
 #define EVENT_SYNC_GOSSIP_NODES 16
 #define EVENT_SYNC_BURST	4	 /* maximum number of messages to one peer in one batch */
 #define EVENT_SYNC_WINDOW	8	 /* maximum number of unconfirmed messages per peer */

@@ -27,7 +27,10 @@ int line_parse_target(const char *text, size_t n, char ret[PROXY_TARGET_SIZE])
 	return 0;
 }
 
-/* Accepts only the exact text that line_format_open_request() would produce. */
+/*
+ * Parses an "open" line, and then formats it again and compares, so that only the canonical
+ * spelling is accepted.
+ */
 int line_parse_open_request(const char *text, size_t n, struct proxy_open_request *ret)
 {
 	char version[WORD_SIZE] = "", access[WORD_SIZE] = "", uid[WORD_SIZE] = "";

@@ -45,10 +45,10 @@ void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, co
 /* ---- Connections to holdfastd that the listener opens for its children ---- */
 
 /*
- * A child process that reads network input runs as user "nobody". An attacker who compromises the
- * child thus gains no access to root's files and no root access to holdfastd. Once the peer has
- * authenticated, the parent opens one connection to holdfastd, lowers that connection's access
- * level, and passes the descriptor to the child.
+ * In the site proxy, each child process runs as user "nobody", so that an attacker who compromises
+ * it gains neither root's files nor root access to holdfastd. Such a child cannot connect to
+ * holdfastd itself. It asks the parent over a "broker" socket, and the parent opens one connection,
+ * lowers its access level and passes the descriptor to the child.
  */
 
 /*
@@ -159,9 +159,9 @@ static bool switch_to_nobody_user(void)
 }
 
 /*
- * Prepares a newly forked child: sets up its descriptors, and drops root privileges if the child
- * has a broker socket. All descriptors inherited from the listener are closed, because other
- * processes would otherwise not see end-of-file on them.
+ * Prepares a newly forked child: `fd` becomes its standard input. If it has a `broker` socket to
+ * the parent, that becomes its standard output, and it drops root privileges. All other inherited
+ * sockets are closed, because their peers would otherwise never see end-of-file.
  */
 static void init_relay_child(int fd, int broker, pid_t parent)
 {
@@ -178,12 +178,8 @@ static void init_relay_child(int fd, int broker, pid_t parent)
 
 int relay_spawn(struct proxy *proxy, int fd, const struct conn_slot *info, relay_fn *run)
 {
-	static struct relay
-		/*
-		 * Only the child uses this variable. With static storage, the pages of its large
-		 * queues are not allocated until they are used.
-		 */
-		relay;
+	/* Only the child uses this. It is static so that its large queues are paged in lazily. */
+	static struct relay relay;
 	_cleanup_close_ int ours = fd;
 	pid_t parent = getpid(), pid;
 	int broker[2] = {0, 0}, r;
@@ -472,6 +468,9 @@ int proxy_run_listener(struct proxy *proxy, int settings_fd)
 		r = log_fatal_errno(proxy);
 	while (r >= 0)
 		r = run_poll_iteration(proxy, settings_fd, signals);
-	/* These errors are normal exits: holdfastd is exiting, or will start a new proxy. */
+	/*
+	 * Exit successfully if holdfastd has closed the socket (-ECONNRESET), or if the new
+	 * settings require a restart of the proxy (-ESTALE).
+	 */
 	return r == -ECONNRESET || r == -ESTALE ? 0 : 1;
 }

@@ -210,7 +210,10 @@ static void log_rejected_connection(const struct relay *relay, const char *reaso
 			      relay->slot->address, reason);
 }
 
-/* Explains why an identity is unknown. The identity is untrusted, so only its key ID is shown. */
+/*
+ * Sets relay->errmsg to explain why the peer's TLS PSK identity matches no local key. The identity
+ * is untrusted, so only the key ID in it is shown.
+ */
 static void describe_unknown_identity(struct relay *relay, const char *identity, size_t size)
 {
 	static const char prefix[] = "hf1:";

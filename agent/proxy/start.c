@@ -29,7 +29,10 @@ static int drop_privileges(uint64_t kept)
 		return -errno;
 	/* Never compete with heartbeats for the CPU. */
 	(void)setpriority(PRIO_PROCESS, 0, NICENESS);
-	/* Keep the capability to bind to a port below 1024, because the port is not known yet. */
+	/*
+	 * Keep CAP_NET_BIND_SERVICE: the settings have not arrived yet, and may specify a port
+	 * below 1024.
+	 */
 	kept |= CAPABILITY(CAP_NET_BIND_SERVICE);
 	r = capability_limit_bounding_set(kept);
 	return r < 0 ? r : capability_drop_except(kept);

@@ -89,9 +89,9 @@ static int init_tls_session(struct relay *relay, const struct tls_key *key)
 /* ---- the handshake ---- */
 
 /*
- * Peeks at the first bytes from the peer, and returns -EPROTO unless they begin a TLS handshake
- * record (22, 3). This gives a clearer message for other protocols than gnutls's "unexpected
- * packet".
+ * Peeks at the first bytes from the peer, and returns -EPROTO unless they begin a TLS record
+ * (content type 22 for a handshake, major version 3). This gives a clearer message for other
+ * protocols than gnutls's "unexpected packet".
  */
 static int check_peer_speaks_tls(struct relay *relay)
 {
@@ -104,7 +104,8 @@ static int check_peer_speaks_tls(struct relay *relay)
 		(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s", strerror(errno));
 	if (r < 0 || n < 0)
 		return r < 0 ? r : -EPROTO;
-	if (n == 0 || header[0] == 21) /* End of stream or an alert; gnutls reports both. */
+	/* Leave the end of the stream and a TLS alert (content type 21) for gnutls to report. */
+	if (n == 0 || header[0] == 21)
 		return 0;
 	if (header[0] == 22 && (n < 2 || header[1] == 3))
 		return 0;

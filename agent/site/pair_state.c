@@ -136,7 +136,10 @@ static enum pair_state observe_pair_state(struct api *api, const struct pair_con
 	if (pair_detect_split(live, report, local) != PAIR_SPLIT_NONE)
 		return PAIR_STATE_SPLIT;
 	if (pair->until_s && pair->accept_loss && !pair->source && !report->connected)
-		/* report the lost link, so that take_over_if_site_lost() need not wait */
+		/*
+		 * A forced switchover is pending and the link is down. Report the lost link rather
+		 * than the switchover, so that take_over_if_site_lost() can act at once.
+		 */
 		return PAIR_STATE_CUT;
 	if (pair->until_s || moves)
 		return PAIR_STATE_SWITCHING;
@@ -179,7 +182,7 @@ static enum event_id event_for_pair_state(enum pair_state state)
 
 /*
  * Formats the event text for a state of a site replication, for example "osaka cannot be reached.
- * The copy lacks at least the last 1.5 s".
+ * The replica lags by at least 1.5 s".
  */
 static void format_pair_state_text(const struct pair_config *pair, enum pair_state state,
 				   uint64_t complete_us, char text[static EVENT_TEXT_SIZE])

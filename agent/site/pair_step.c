@@ -101,9 +101,10 @@ static bool is_startup_wait_over(const struct api *api, const struct pair_snapsh
 }
 
 /*
- * Returns whether this site may use the volume. An administrator can force both sites to be the
- * source. In that case, a site that already uses the volume continues to do so, but the site with
- * the older term must not begin to use its stale data.
+ * Returns whether this site may use the volume. After a forced takeover, both sites may consider
+ * themselves the replication source. A site that already uses the volume then continues to do so.
+ * But a site that knows of the other site's newer claim (a higher term) must not start using its
+ * stale data.
  */
 static bool should_serve_volume(struct api *api, const struct pair_snapshot *snap, ha_time now)
 {
@@ -152,7 +153,7 @@ static bool may_connect_sites(const struct pair_snapshot *snap)
 	const struct pair_runtime *live = snap->live;
 	bool connected = snap->report && snap->report->connected;
 
-	/* nothing is known of the other site yet, so keep the current state */
+	/* no message from the other site has arrived yet, so neither connect nor disconnect */
 	if (!live->has_remote)
 		return connected;
 	return !snap->pair->paused && !live->remote_config.paused &&
@@ -174,7 +175,10 @@ static void send_pair_directive(struct api *api, const struct pair_snapshot *sna
 	memset(&to, 0, sizeof to);
 	to.kind = VOLUME_MESSAGE_PAIR;
 	to.id = snap->id;
-	/* Keep serving until the volume's users have stopped. */
+	/*
+	 * When this site gives the volume up, keep it available until the services that use it have
+	 * stopped.
+	 */
 	to.serves = wanted || (snap->report && snap->report->serves && !snap->info.quiesced);
 	to.first = config->sites[site].key_here;
 	to.link = may_connect_sites(snap);
@@ -212,7 +216,10 @@ static void start_next_pair_job(struct api *api, const struct pair_snapshot *sna
 
 	if (!snap->report || !live->has_remote || manager_is_changing_config(api->manager))
 		return;
-	/* switch over only when in sync, or I/O would be suspended for a long time (Y6) */
+	/*
+	 * Switch over only when the replicas are in sync. Otherwise I/O would be suspended for the
+	 * whole resync (Y6).
+	 */
 	theirs.eligible &= snap->report->in_sync;
 	step = pair_next_step(&snap->local, &theirs);
 	if (step != PAIR_IDLE && step != PAIR_SPLIT)
@@ -315,8 +322,9 @@ void pair_update_all(struct api *api, ha_time now)
 			continue;
 		}
 		/*
-		 * do not replicate a frozen volume, whose connections could keep sending data after
-		 * another node has taken it over
+		 * Close the connections of a volume whose writes are suspended. They could
+		 * otherwise keep sending buffered data after another node has taken the volume
+		 * over.
 		 */
 		if (!snap.frozen)
 			carried[n++] = volume->id;

@@ -101,7 +101,10 @@ static json_t *build_hello_message(struct api *api, const struct site_config *si
 
 	if (site_client_decrypt_secret(api->sites, site->secret, secret) >= 0)
 		hex_encode(secret, SITE_SECRET_BYTES, tag);
-	/* Send only the public tag at the start of the string; the rest is secret. */
+	/*
+	 * The secret begins with a public identifier, its tag. Truncate the string so that only the
+	 * tag is sent.
+	 */
 	tag[2 * SITE_TAG_BYTES] = '\0';
 	explicit_bzero(secret, sizeof secret);
 	(void)json_object_set_new(msg, "tag", json_string(tag));
@@ -176,8 +179,9 @@ void method_peer_talk(struct varlink_call *call, json_t *parameters, void *userd
 /* ---- PeerPair, PeerHello ---- */
 
 /*
- * Handles PeerPair. Every call with a valid pairing key returns a new secret. The first caller to
- * use its secret becomes the paired site, which invalidates all other secrets.
+ * Handles PeerPair, in which another cluster exchanges the pairing key for a permanent secret. Each
+ * call gets a different secret. The first cluster that connects with its secret becomes the paired
+ * site, and all other secrets become invalid.
  */
 void method_peer_pair(struct varlink_call *call, json_t *, void *userdata)
 {
@@ -211,8 +215,8 @@ void method_peer_pair(struct varlink_call *call, json_t *, void *userdata)
 }
 
 /*
- * Adds the site's secret to `msg`, encrypted for storage in the configuration. Returns false if
- * the secret cannot be derived.
+ * Derives the calling site's secret from the public tag in `msg`, and adds it to `msg`, encrypted
+ * for storage in the configuration. Returns false if the secret cannot be derived.
  */
 static bool add_encrypted_secret(const struct api *api, const struct site_config *site, json_t *msg)
 {

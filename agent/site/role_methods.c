@@ -18,7 +18,10 @@
 #define SITE_REACHABLE_US   SITE_TIMEOUT_US
 #define FORWARD_TIMEOUT_US  (20 * USEC_PER_SEC) /* how long to wait for the other site's reply */
 #define MESSAGE_INTERVAL_MS 1000
-/* The longest promise to stay passive that is accepted from the other site. */
+/*
+ * Upper limit for a lease from the other site, that is, for how long it promises to stay passive.
+ * Longer leases are ignored.
+ */
 #define PEER_LEASE_MAX_US (3600 * USEC_PER_SEC)
 
 /* ---- messages between sites ---- */
@@ -43,8 +46,8 @@ static bool are_site_volumes_released(const struct config *config)
 
 /*
  * Formats a request for a peer-site lease, by which the other site promises to stay passive (Z12).
- * The request names this node and its incarnation, because no other daemon can interpret the
- * timestamp `at_us`.
+ * The other site echoes this text in its grant. It includes this node's index and incarnation,
+ * because the timestamp `at_us` is meaningful only on this daemon's clock.
  */
 static void format_lease_request(const struct api *api, uint64_t at_us, char ret[SITE_REQUEST_SIZE])
 {
@@ -332,7 +335,11 @@ void method_site_change_role(struct varlink_call *call, json_t *parameters, void
 	promote |= toggle && !is_site_active(&info);
 	command.kind = promote ? REQUEST_SITE_PROMOTE : REQUEST_SITE_DEMOTE;
 	command.force = promote && force;
-	if (toggle) /* of two simultaneous switchovers, one must be rejected (Z9) */
+	/*
+	 * Tie the command to the current state, so that the second of two simultaneous switchovers
+	 * is rejected instead of reversing the first (Z9).
+	 */
+	if (toggle)
 		command.value =
 			core_get_request_revision(ctx->core, (const struct request *)&command);
 	newest = info.peer_report.term > info.term ? info.peer_report.term : info.term;

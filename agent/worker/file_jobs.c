@@ -107,10 +107,11 @@ bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT
 	if (!config_get_paired_site(config) || program_find_executable(ETCD_PROGRAM, program) < 0 ||
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
 		/*
-		 * skip the test: the daemon could not use etcd either, which is reported elsewhere
+		 * Nothing to test: no site is paired, or the helper cannot be run. Do not reject
+		 * the configuration for that.
 		 */
 		return true;
-	/* a read-only request works with any nonzero secret */
+	/* the helper refuses an all-zero secret; any other value works for a read-only request */
 	memset(settings.secret, 1, sizeof settings.secret);
 	if (etcd_send_settings(fds[0], config, &settings) >= 0 &&
 	    send(fds[0], &round, sizeof round, MSG_NOSIGNAL) >= 0 &&
@@ -216,7 +217,8 @@ static char *check_config_on_this_node(const char *text, const char *changes,
 	if (!report)
 		return NULL;
 	if (config_load_validated_text(text, &config, report) < 0)
-		return strdup(""); /* report nothing: the daemon saves only texts that are valid */
+		/* not expected, because the caller has just validated this text */
+		return strdup("");
 	if (history)
 		warn_if_change_reverted(config, history, report);
 	probe_tiebreakers(config, tiebreakers, report);

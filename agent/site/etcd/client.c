@@ -417,7 +417,8 @@ static int log_in_from_file(struct etcd_client *c, size_t member, uint64_t limit
 			result = log_in_with_password(c, member, limit_us, password, errmsg);
 		c->auth_disabled = result < 0 && strcmp(errmsg, NOT_ENABLED) == 0;
 		if (c->auth_disabled)
-			result = 0; /* Authentication is currently disabled in etcd. */
+			/* A rejected login is harmless if etcd has authentication disabled. */
+			result = 0;
 	}
 	explicit_bzero(text, sizeof text);
 	return result;

@@ -71,8 +71,8 @@ static bool has_pairing_secret(const struct etcd_settings *s)
 }
 
 /*
- * Sends the transaction for `round` to etcd and parses the reply into `ret`. Returns the result of
- * etcd_parse_txn_reply(), or -errno.
+ * Sends holdfastd's request `round` to etcd as one transaction, and parses the reply into `ret`.
+ * Returns 1 if a key was written, 0 if the keys were only read, or -errno.
  */
 static int execute_txn(struct etcd_helper *etcd, const struct etcd_round *round, uint64_t now_s,
 		       struct etcd_state *ret, char errmsg[static ETCD_TEXT_SIZE])
@@ -111,8 +111,8 @@ static void handle_round_request(struct etcd_helper *etcd, const struct etcd_rou
 	int r = -EKEYREJECTED;
 
 	/*
-	 * Never overwrite an etcd record that this process has not read yet, for example just after
-	 * it has started.
+	 * Write only if holdfastd based its request on the revision that this process last read.
+	 * Otherwise, for example just after this process has started, only read the record.
 	 */
 	if (round.record.revision != etcd->known.version.revision)
 		round.write = false;
@@ -122,7 +122,10 @@ static void handle_round_request(struct etcd_helper *etcd, const struct etcd_rou
 		(void)snprintf(reply->text, sizeof reply->text,
 			       "the pairing secret cannot be read: pair the sites again");
 	for (int i = 0; round.kind == ETCD_FAILOVER && r == 0 && i < TRIES; i++) {
-		/* The key has changed since we last read it, so retry. */
+		/*
+		 * The compare-and-swap failed because another node wrote the key. Retry with the
+		 * new revision.
+		 */
 		update_cached_state(etcd, &state);
 		r = execute_txn(etcd, &round, now_s, &state, reply->text);
 	}

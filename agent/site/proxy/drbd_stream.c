@@ -5,9 +5,10 @@
  * service. If the buffer fills up, the connection is closed and DRBD tracks the blocks to resync
  * later.
  *
- * The TLS stream consists of frames with a four-byte header of kind and length. A frame holds
- * either DRBD data or information about the lag. A mark frame is sent in order with the data, and
- * holds the time at which DRBD had no more data to send. Progress frames bypass the buffer.
+ * The TLS stream consists of frames with a four-byte header of kind and length. Besides data
+ * frames, two kinds let the receiver compute the replication lag. A mark frame is sent in order
+ * with the data, and says that everything written up to a given time precedes it. A progress frame
+ * overtakes the buffered data, and says how many bytes DRBD has produced so far.
  */
 #include "agent/site/proxy/internal.h"
 
@@ -21,10 +22,12 @@
 /* Maximum payload of a frame in bytes, about the size of a TLS record. */
 #define FRAME_MAX	  16384
 #define FRAME_HEADER_SIZE 4
-#define FRAMES_MAX	  3 /* Data frames that fit in a queue together with control frames. */
-#define PROGRESS_US	  USEC_PER_SEC
-#define READS_MAX	  16 /* Maximum number of reads from DRBD before data is sent on. */
-/* Bytes of buffer memory that are not released when the buffer is empty. */
+/* Data frames queued at a time; the send queue must also have room for control frames. */
+#define FRAMES_MAX  3
+#define PROGRESS_US USEC_PER_SEC
+/* Maximum number of consecutive reads from DRBD, so that sending is not starved. */
+#define READS_MAX 16
+/* Once the buffer drains, its memory is released if it has held more than this many bytes. */
 #define RETAINED_MAX (1 << 20)
 
 enum frame_kind { FRAME_DATA, FRAME_MARK, FRAME_PROGRESS, FRAME_KIND_COUNT_ };
@@ -137,7 +140,10 @@ static void queue_outgoing_frames(struct drbd_stream *c, ha_time now)
 		return;
 	if (ha_time_reached(c->progress_at, now))
 		queue_progress_frame(c, now);
-	if (c->mark.pending && c->mark.at == c->out) /* All data before the mark has been sent. */
+	/*
+	 * All data that the pending timestamp covers has been sent, so the mark frame can follow.
+	 */
+	if (c->mark.pending && c->mark.at == c->out)
 		queue_mark_frame(c);
 	for (unsigned int i = 0; i < FRAMES_MAX && c->in > c->out; i++) {
 		size_t at = c->out % c->size, n = (size_t)(c->in - c->out);

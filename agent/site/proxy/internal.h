@@ -28,7 +28,10 @@ struct site_proxy {
 	struct proxy proxy;
 	struct site_settings settings, new_settings;
 	int settings_fd; /* Socket on which holdfastd sends settings and receives statistics. */
-	ha_time sync_at[SITES_MAX + 1];	   /* Time of the next connection attempt, per site. */
+	/*
+	 * Time of the next connection attempt per site. The extra slot is for a site being paired.
+	 */
+	ha_time sync_at[SITES_MAX + 1];
 	ha_time pair_at[SITE_VOLUMES_MAX]; /* Time of the next connection attempt, per volume. */
 	struct {
 		ha_time until; /* DRBD connections are rejected until this time. */

@@ -92,7 +92,11 @@ void pair_force_source(struct pair_local_state *local, const struct pair_remote_
 
 bool pair_may_resync(const struct pair_local_state *local, const struct pair_remote_state *remote)
 {
-	/* During a handover neither site uses the volume, and both replicas are identical. */
+	/*
+	 * Replication normally requires both sites to have the same term. The terms differ briefly
+	 * during a switchover, which is safe because neither site is the source and the replicas
+	 * are identical.
+	 */
 	bool moves = !local->term.source && !remote->term.source && !local->diverged &&
 		     !remote->diverged;
 
