@@ -710,9 +710,9 @@ static void enforce_shutdown_deadline(struct agent *agent, ha_time now)
 		return;
 	core_get_self_info(agent->ctx.core, now, &self);
 	/*
-	     * The local groups have stopped. Extend the deadline, because the peers may need this
-	     * node's vote while they stop theirs.
-	     */
+	 * The local groups have stopped. Extend the deadline, because the peers may need this
+	 * node's vote while they stop theirs.
+	 */
 	if (self.holds_nothing && !agent->waits_for_peers) {
 		set_shutdown_deadline(agent, now);
 		return;

@@ -115,9 +115,9 @@ static void wait_for_step(struct step_run *run, struct running_step *b)
 	b->client = varlink_client_free(b->client);
 	run->writes_suspended |= r >= 0 && b->step->kind == VOLUME_SUSPEND_IO;
 	/*
-	     * unless the node replied with an error, the snapshot may exist and must be removed on
-	     * rollback
-	     */
+	 * Unless the node replied with an error, the snapshot may exist and must be removed on
+	 * rollback.
+	 */
 	if (r != -EREMOTEIO && b->step->kind == VOLUME_SNAPSHOT)
 		(void)volume_steps_add(&run->rollback, b->step->node, VOLUME_SNAPSHOT_REMOVE,
 				       b->step->name);
