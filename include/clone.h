@@ -34,7 +34,8 @@ struct clone_instance {
 	bool up; /* The instance started successfully and is not known to have exited. */
 	/* The instance may have left processes behind, so it needs a stop before the next start. */
 	bool dirty;
-	bool promoted; /* The instance is or may be promoted. */
+	/* The instance is promoted, or may be because the result of an operation is uncertain. */
+	bool promoted;
 	bool command_done;
 	bool command_failed;
 	bool cancelled;	  /* The core no longer waits for the command. */

@@ -58,8 +58,8 @@ struct view {
 };
 
 /*
- * The version of a desired-state record, ordered by epoch and then by counter. Within one epoch,
- * only that epoch's coordinator creates versions.
+ * The version of a desired-state record. Versions are compared by view epoch first and then by
+ * counter. They are unique, because only one coordinator writes records in each epoch.
  */
 struct record_version {
 	uint64_t epoch;
@@ -91,7 +91,7 @@ enum placement_cause {
 	CAUSE_FAILBACK,	  /* A more preferred node is eligible again. */
 	CAUSE_RESTART,	  /* A monitor's recovery restarts the group in place. */
 	CAUSE_GATE,	  /* A location constraint bans the group from its node (M8). */
-	CAUSE_COLOCATION, /* Colocated groups move and stop together (G21). */
+	CAUSE_COLOCATION, /* The group follows a group that it is colocated with (G21). */
 	/* Clients cannot reach the owner (G16), or the owner has lost its disk (E23). */
 	CAUSE_LINK,
 	CAUSE_SITE,	      /* Another site is active (docs/design/sites.md). */
@@ -163,8 +163,9 @@ struct cluster_desired {
 	/* The newest configuration changes nodes or votes, and not all voters use it yet (J4). */
 	bool changes_members;
 	/*
-	 * The newest configuration also changes the setting `takeover`. Until all nodes use it,
-	 * absent nodes must be confirmed off (J9).
+	 * The newest configuration changes the `takeover` setting. Until all nodes have applied the
+	 * change, the cluster takes over from an absent node only after that node is confirmed to
+	 * be powered off (J9).
 	 */
 	bool changes_takeover;
 	uint8_t site;	    /* enum site_role */
@@ -196,7 +197,8 @@ struct monitor_observed {
 	/* The number of recovery restarts. It is reset after a long enough healthy period (M4). */
 	uint8_t restarts;
 	uint8_t failovers; /* failovers since the counters were last reset */
-	bool final;	   /* The monitor's final action has been taken or suppressed. */
+	/* Recovery has reached its last step: the final action was either taken or suppressed. */
+	bool final;
 };
 
 /*
@@ -222,8 +224,9 @@ struct volume_desired {
 	uint64_t lost_s; /* Unix time at which a replica was last dropped, for display; 0: never */
 	bool force; /* An administrator has allowed the use of an inconsistent replica (U12). */
 	/*
-	 * Identifies a database's history. It changes when an administrator forces the choice of a
-	 * replica (U30).
+	 * Identifies the line of history of a database. WAL positions are comparable only within
+	 * one history. A new history starts when an administrator forces the promotion of a replica
+	 * (U30).
 	 */
 	uint64_t history;
 	/*
@@ -238,7 +241,7 @@ enum replica_state {
 	REPLICA_UNKNOWN, /* not examined yet */
 	REPLICA_NONE,	 /* This node has no replica, or not yet. */
 	REPLICA_CONSISTENT,
-	REPLICA_OUTDATED, /* The replica has been told that another replica continued without it. */
+	REPLICA_OUTDATED, /* marked stale, because another replica has accepted writes without it */
 	REPLICA_PARTIAL,  /* partly overwritten by an unfinished resync */
 	REPLICA_FAILED,	  /* The replica's disk has failed. */
 	REPLICA_SPLIT_BRAIN, /* This replica and another one were written independently (U13). */
@@ -319,7 +322,7 @@ enum resource_state {
 	RESOURCE_STARTING,
 	RESOURCE_ONLINE,
 	RESOURCE_STOPPING,
-	RESOURCE_START_FAILED, /* Unusable, and must be stopped before it counts as offline. */
+	RESOURCE_START_FAILED, /* The start failed; a stop is needed to clean up. */
 	RESOURCE_STOP_FAILED,  /* May be running. Blocks every takeover until the node is fenced. */
 	/* Reported instead of OFFLINE for a clone whose instance runs here unpromoted (G40). */
 	RESOURCE_STANDBY,
@@ -383,7 +386,10 @@ struct group_observed {
 	 */
 	uint8_t failed_attempt;
 	bool by_monitor; /* A monitor detected the group's last failure here (CAUSE_MONITOR). */
-	/* A final recovery action stopped the group here and forbids a failover (G14). */
+	/*
+	 * The group was stopped on this node as the last step of failure recovery, and must not
+	 * fail over (G14).
+	 */
 	bool halted;
 	uint8_t unmet_prereq; /* enum unmet_prereq */
 	uint8_t unmanaged;    /* enum unmanaged_state */
@@ -437,10 +443,13 @@ struct fence_target_record {
 struct peer_entry {
 	/* the peer's newest incarnation that the sender has received; 0: none */
 	uint64_t incarnation;
-	/* The echo: the send time of the peer's newest heartbeat, on the peer's clock. */
+	/*
+	 * The timestamp of the peer's newest heartbeat (on the peer's clock), echoed back to the
+	 * peer.
+	 */
 	ha_time stamp;
 	uint32_t age_us; /* time since the peer's newest heartbeat arrived, capped at UINT32_MAX */
-	/* time until all lease grants to the peer have certainly expired (L4) */
+	/* time until every lease that the sender has granted to the peer has expired (L4) */
 	uint32_t grant_expiry_us;
 	/*
 	 * Bit k is set if link k has delivered a heartbeat within `timeout`. In the sender's own
@@ -515,15 +524,16 @@ struct request {
 		uint16_t force;
 	};
 	/*
-	 * For most kinds of request, the revision of the object that the sender last saw
-	 * (core_get_request_revision()), or 0. NODE_STOP and NODE_START may pass VALUE_REBOOT_LOCK
-	 * instead (O6). Other uses are described in enum request_kind.
+	 * For most kinds of request, this is the object's revision as last seen by the sender,
+	 * which is used to detect concurrent changes (core_get_request_revision()), or 0. NODE_STOP
+	 * and NODE_START may pass VALUE_REBOOT_LOCK instead (O6). Other uses are described in enum
+	 * request_kind.
 	 */
 	uint64_t value;
 };
 /*
- * A value of request.value that asks to take or release the reboot lock. Older daemons take it for
- * an outdated revision and reply REPLY_BUSY.
+ * A value of request.value that asks to take or release the reboot lock. Older daemons interpret
+ * this value as an outdated revision and reply REPLY_BUSY.
  */
 #define VALUE_REBOOT_LOCK UINT64_MAX
 
@@ -533,7 +543,7 @@ enum reply_code {
 	REPLY_ACCEPTED,
 	REPLY_NOTHING_TO_DO, /* The requested state already holds. */
 	REPLY_NO_QUORUM,     /* This node has no installed view. */
-	REPLY_BUSY,	     /* Another request about the same object came first. */
+	REPLY_BUSY,	     /* A concurrent request has changed the same object. */
 	REPLY_BAD_TARGET,    /* The node is not in the group's list, or hosts no groups. */
 	REPLY_TARGET_DOWN,   /* The node is not a member, or is leaving. */
 	REPLY_NO_TARGET,     /* No other node can run the group. */
@@ -584,18 +594,20 @@ struct heartbeat_header {
 	uint64_t promised;     /* The sender will accept no view with a lower epoch. */
 	struct view accepted;
 	struct view installed;
-	node_mask proposed;    /* the clique that the sender wants as its next view (V1) */
+	/* The fully connected set of nodes that the sender proposes as the next view (V1). */
+	node_mask proposed;
 	node_mask quarantined; /* peers that the sender keeps out of views */
 	node_mask released; /* peers that have reported to the sender that they run nothing (Q5) */
 	/*
-	 * The epoch distance from `accepted` back to the sender's last accepted view that still
-	 * contained one of the nodes now excluded. It is capped at UINT16_MAX (Q5).
+	 * How long the non-members of `accepted` have been excluded, in epochs. The count starts at
+	 * the last view that the sender accepted with any of them as a member, and is capped at
+	 * UINT16_MAX (Q5).
 	 */
 	uint16_t left_out_epochs;
 	uint64_t lease_us; /* duration of the lease grants in the entries of `peer` */
 	/*
-	 * The epoch of the view in which the sender's current lease began, or 0 if the sender has
-	 * no lease and runs no resources.
+	 * The epoch of the view in which the sender acquired its current lease, or 0 if the sender
+	 * has no lease and runs no resources.
 	 */
 	uint64_t lease_epoch;
 	uint64_t timeout_us;	/* the sender's failure detection timeout (R4) */
@@ -655,7 +667,7 @@ enum arbiter_reach {
 	/* no arbiter, no result yet, or a Holdfast version that does not report this */
 	ARBITER_REACH_UNKNOWN,
 	ARBITER_REACH_GOOD,
-	/* the arbiter answers, but many pings are lost, or it was LOST recently */
+	/* the arbiter answers, but many pings are lost or it was recently unreachable */
 	ARBITER_REACH_UNSTABLE,
 	ARBITER_REACH_LOST, /* the arbiter has not replied within the timeout */
 };
@@ -666,7 +678,10 @@ struct connectivity {
 	/* share of the node's recent pings to the best arbiter that were lost */
 	uint8_t loss_percent;
 	bool starved; /* Lease grants have recently arrived too late to renew the lease (L21). */
-	/* While `starved` is set: the excessive round-trip time, capped at UINT16_MAX. */
+	/*
+	 * The round-trip time that delayed the grants, capped at UINT16_MAX. Valid if `starved` is
+	 * set.
+	 */
 	uint16_t delay_ms;
 	bool checks_paths; /* the node's Holdfast version reports lost paths to disks (E22) */
 	/* The node's version supports node standby and per-object maintenance mode (O7, O8). */
@@ -775,7 +790,7 @@ struct bpf_probe_reply {
 	 */
 	uint64_t fips_blocked_epoch;
 	uint8_t from;
-	bool grant; /* The responder grants a lease for `stamp` on its daemon's behalf (K8). */
+	bool grant; /* The peer's kernel grants the prober a lease, counted from `stamp` (K8). */
 	bool daemon_gone; /* No daemon is running on the peer. */
 	/* The BPF datapath considers the peer's lease valid; used for the status. */
 	bool lease_valid;
@@ -787,7 +802,10 @@ struct delegation {
 	uint64_t lease_us; /* duration of the leases that the kernel grants */
 	/* For each node, the incarnation to which the kernel may grant a lease, or 0 for none. */
 	uint64_t incarnation[NODES_MAX];
-	/* For each node, the kernel extends only a lease that began in this epoch or later. */
+	/*
+	 * For each node, a minimum epoch. The kernel renews the node's lease only if the node
+	 * acquired the lease in this epoch or a later one.
+	 */
 	uint64_t excluded[NODES_MAX];
 };
 
@@ -814,7 +832,9 @@ struct durable_state {
 		 * restart, it assumes that it has promised all of them.
 		 */
 		epoch_reserve;
-	/* the longest lease that was granted and is not yet known to have expired */
+	/*
+	 * The longest duration of any lease that this node has granted and that may still be valid.
+	 */
 	uint64_t lease_max_us;
 	uint16_t n_groups;
 	uint16_t n_nodes;
@@ -850,9 +870,9 @@ struct durable_state {
 	 */
 	ha_time last_seen_stamp[NODES_MAX];
 	/*
-	 * For each peer, whether the incarnation in `last_seen` had never been in a view. The local
-	 * node's entry is instead set after a clean stop (A12); older versions ignore and preserve
-	 * that entry.
+	 * For each peer, whether the incarnation in `last_seen` had never joined a view. The local
+	 * node's own entry has a different meaning: it is set if the daemon stopped cleanly (A12).
+	 * Older versions preserve that entry without interpreting it.
 	 */
 	bool last_seen_never_joined[NODES_MAX];
 	bool lost_state;

@@ -76,7 +76,7 @@ struct group_config {
 	bool accept_split_brain_risk;
 	char **notify; /* Command to run when the group's role on this node changes, or NULL. */
 	uint64_t notify_timeout_us;
-	/* The name of the database whose standby this group follows, or "". */
+	/* The group must run on a node that has a standby of the named database; "" if not set. */
 	char standby_of_name[NAME_SIZE];
 };
 
@@ -501,8 +501,9 @@ void config_report_write(const struct config_report *report, const char *name, F
  */
 _must_check_ int config_load(const char *path, struct config **ret, struct config_report *report);
 /*
- * Like config_load(), for a file named on a command line: it waits for the writer of a pipe or
- * FIFO. On success, *ret_text is the text of the file; the caller frees it.
+ * Like config_load(), for a file named on a command line. The file may be a pipe or FIFO, and host
+ * names in it are replaced with their addresses. On success, *ret_text is the resulting text; the
+ * caller frees it.
  */
 _must_check_ int config_load_with_text(const char *path, struct config **ret,
 				       struct config_report *report, char **ret_text);
@@ -517,9 +518,9 @@ struct config *config_free(struct config *config);
  */
 void config_validate(const struct config *config, struct config_report *report);
 /*
- * Checks the configuration against this machine. Problems are only warnings, because they may not
- * apply to other nodes or may be fixed in time. `mode` is the file mode of the configuration file.
- * The function accesses files, so it may block.
+ * Checks the configuration against this machine. Problems are reported as warnings, because they
+ * may not exist on other nodes or may be fixed before the resource starts. `mode` is the file mode
+ * of the configuration file. The function accesses files, so it may block.
  */
 void config_check_local_machine(const struct config *config, mode_t mode,
 				struct config_report *report);
@@ -539,8 +540,8 @@ void config_check_local_watchdog(const struct config *config, const struct confi
 
 /*
  * Returns true if this group fails over on lease expiry, but nothing would stop it on the old node
- * if the daemon there hung. Such a group needs accept_split_brain_risk, and the risk continues to
- * be reported.
+ * if the daemon there hung. Such a group is valid only with accept_split_brain_risk, and even then
+ * causes a warning.
  */
 bool config_is_group_unenforced(const struct config *config, uint16_t group);
 /*
@@ -550,12 +551,12 @@ bool config_is_group_unenforced(const struct config *config, uint16_t group);
 bool config_group_needs_watchdog(const struct config *config, uint16_t group);
 /*
  * Returns true if the group relies on the BPF filter to block its floating IPs when the lease
- * expires. Without BPF, that depends on a working daemon.
+ * expires. Without BPF, the daemon has to remove the addresses, which it cannot do if it hangs.
  */
 bool config_group_needs_bpf(const struct config *config, uint16_t group);
 /*
- * Returns the group of the monitor's target, or else of its recovery target; UINT16_MAX if there is
- * none.
+ * Returns the group that the monitor watches. If the monitor watches no group or resource, returns
+ * the group that its recovery acts on. Returns UINT16_MAX if there is neither.
  */
 uint16_t config_get_monitor_group(const struct config *config,
 				  const struct monitor_config *monitor);
@@ -610,8 +611,8 @@ uint8_t config_list_fence_outlets(const struct config *config,
 				  const struct fence_level_config *level,
 				  struct fence_outlet ret[FENCE_LEVEL_DEVICES_MAX]);
 /*
- * Returns the value of a fence device's parameter that is not a secret, or NULL if it is not set.
- * `device` owns the string.
+ * Returns the value of a fence device's parameter, or NULL if the parameter is not set. The
+ * device's secrets are not searched. `device` owns the string.
  */
 const char *config_get_fence_parameter(const struct fence_device_config *device, const char *name);
 /* Whether the file name of the device's agent is `agent`. */
@@ -638,8 +639,8 @@ struct config_failover_times {
 	struct config_span last_level;
 	struct config_span takeover; /* The node's groups are started elsewhere. */
 	/*
-	 * With an arbiter or a quorum disk: time until a node that starts on its own runs its
-	 * groups.
+	 * How long a node that boots without its peers waits before it starts groups. Applies only
+	 * to clusters with an arbiter or a quorum disk.
 	 */
 	uint64_t solo_start_us;
 	/* Additional delay if the lost node held the lock on the quorum disk. */

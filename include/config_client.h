@@ -34,7 +34,7 @@ struct txn_participant {
 	bool applied;	  /* The node runs the new configuration. */
 	json_t *prepared; /* the node's reply to the ConfigPrepare call */
 	int result;	  /* Result of the call that failed. */
-	bool failed;	  /* The call's failure blocks the transaction. */
+	bool failed;	  /* A call to this node failed, so the transaction cannot continue. */
 	char error[VARLINK_HOST_ERROR_SIZE + 64];
 };
 

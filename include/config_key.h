@@ -33,7 +33,7 @@ struct config_slot {
 	FILE *out;	   /* This and the following members are used only for printing. */
 	int depth;	   /* Indentation in tabs; -1 prints only the value. */
 	bool hide_secrets; /* Hide values that may be secret. */
-	bool started;	   /* Output for this key has started. */
+	bool started;	   /* Part of this key's output has already been printed. */
 	size_t n;	   /* List elements printed so far. */
 };
 
@@ -150,8 +150,8 @@ extern const struct config_type config_type_interface_name;
 void *config_get_aux_field(const struct config_slot *slot);
 
 /*
- * config_set_text() sets a char * field, and the function after it appends to a string vector. Both
- * return 0 or -ENOMEM.
+ * config_set_text() stores a copy of `text` in a char * field. config_append_string() appends a
+ * copy to a string vector. Both return 0 or -ENOMEM.
  */
 _must_check_ int config_set_text(const struct config_slot *slot, const char *text);
 _must_check_ int config_append_string(const struct config_slot *slot, const char *text);

@@ -32,8 +32,8 @@ enum core_event_type {
 	CORE_EVENT_FENCED,	  /* A node was confirmed off. */
 	CORE_EVENT_LEAVE,	  /* This daemon must stop gracefully (SIGTERM). */
 	/*
-	 * The result of a monitor's check. A lasting error is reported again each time that the
-	 * retries are used up.
+	 * The result of a monitor's check. If the check keeps failing, the error is reported again
+	 * after each full series of retries.
 	 */
 	CORE_EVENT_MONITOR,
 	CORE_EVENT_SCRIPT_DONE,	 /* result of CORE_ACTION_SCRIPT */
@@ -41,8 +41,9 @@ enum core_event_type {
 	/* An authenticated reply has arrived from a peer's BPF responder. */
 	CORE_EVENT_PROBE_REPLY,
 	/*
-	 * Reports the grants that the local BPF datapath has received. Pass this event before any
-	 * core_step() in which the lease would expire (K7).
+	 * Reports the lease grants that the local BPF datapath has received from peers. These
+	 * grants may extend the lease, so the caller must pass this event before any core_step()
+	 * that would otherwise find the lease expired (K7).
 	 */
 	CORE_EVENT_BPF_STATE,
 	CORE_EVENT_DELEGATION_REVOKED, /* result of CORE_ACTION_DELEGATE */
@@ -125,8 +126,15 @@ struct replica_report {
 	bool ahead;
 	/* With site replication: programs at this site may use the volume (Y5). */
 	bool site_may_use;
-	uint32_t seq; /* Changes with each report, unless only `applied_directive` has changed. */
-	/* number of the newest struct replica_directive that was applied; 0: none */
+	/*
+	 * Sequence number of this report. It stays the same if only `applied_directive` has
+	 * changed.
+	 */
+	uint32_t seq;
+	/*
+	 * Acknowledges the newest struct replica_directive that was applied, by its number; 0:
+	 * none.
+	 */
 	uint32_t applied_directive;
 	node_mask connected;
 	node_mask in_sync; /* the connected replicas that have all data of this replica */
@@ -151,9 +159,10 @@ struct replica_report {
 struct replica_directive {
 	uint8_t volume;
 	/*
-	 * Writes may continue without waiting for the other replicas. The flag is ignored if a
-	 * report newer than `report_seq` exists. For a database, it means that the cluster has
-	 * stored the report, so commits may wait for fewer standbys.
+	 * Suspended writes may resume without the disconnected replicas. The daemon ignores this
+	 * flag if it has sent a report newer than `report_seq`. For a database, the flag means that
+	 * the cluster has recorded which standbys are in sync, so commits need no longer wait for
+	 * the others.
 	 */
 	bool resume_io;
 	/* This node is leaving, so disconnect peers gracefully instead of by force. */
@@ -223,7 +232,10 @@ struct core_event {
 			 * the node's newest incarnation that is known to be dead; 0: none is known
 			 */
 			uint64_t incarnation;
-			/* The node was off at some point after this time; ZERO: unknown. */
+			/*
+			 * The node is known to have been off at some point after this time;
+			 * HA_TIME_ZERO if unknown.
+			 */
 			ha_time since;
 			/*
 			 * An administrator requested the fencing, so the node must stay off (X12).
@@ -308,7 +320,10 @@ struct core_event {
 			uint8_t link;
 		} probe;
 		struct {
-			/* the lease number, from CORE_ACTION_LEASE, to which this report refers */
+			/*
+			 * Identifies the lease that these grants extend (lease.number in
+			 * CORE_ACTION_LEASE).
+			 */
 			uint64_t lease;
 			/* end of each peer's grant; HA_TIME_ZERO: no grant */
 			ha_time until[NODES_MAX];
@@ -381,7 +396,10 @@ enum core_action_type {
 	 * if it is late.
 	 */
 	CORE_ACTION_DISK,
-	/* Apply a struct replica_directive, which holds until the next one for that volume. */
+	/*
+	 * Set which peers a volume may connect to and whether its writes may resume (struct
+	 * replica_directive).
+	 */
 	CORE_ACTION_VOLUME,
 	/* Read or write the site record in etcd, and report with CORE_EVENT_SITE_RECORD. */
 	CORE_ACTION_SITE,
@@ -420,17 +438,21 @@ struct core_action {
 			 */
 			bool urgent;
 			/*
-			 * For the start of a volume. `standalone`: promote without the other
-			 * replicas, as the record allows. `force`: promote an inconsistent replica
-			 * at an administrator's request (U6, U12).
+			 * These flags apply to the start of a volume. `standalone` allows promotion
+			 * while the other replicas are disconnected. `force` allows promotion of an
+			 * inconsistent replica, at an administrator's request (U6, U12).
 			 */
 			bool standalone, force;
 		} resource;
 		struct {
 			/* when the lease expires; HA_TIME_ZERO if there is no lease */
 			ha_time until;
-			uint64_t number;    /* increases whenever a lease begins or ends (K1) */
-			uint64_t epoch;	    /* epoch of the view in which the lease began */
+			/*
+			 * A counter that increases whenever this node acquires or loses a lease
+			 * (K1).
+			 */
+			uint64_t number;
+			uint64_t epoch;	    /* epoch of the view in which the lease was acquired */
 			uint64_t installed; /* epoch of the installed view */
 		} lease;
 		struct event event;
@@ -472,10 +494,11 @@ struct core_action {
 			bool claim;
 			uint64_t wait_us; /* longest wait for replies */
 			/*
-			 * `listen` sends no probe, and `all` probes every address of the group.
-			 * Otherwise one address is chosen from those that can be probed: the first
-			 * for a claim, or else number `address_index` modulo their count. In every
-			 * mode, a reply for any address of the group counts.
+			 * With `listen`, no probe is sent. With `all`, every address of the group
+			 * is probed. If neither is set, only one address is probed: the first if
+			 * `claim` is set, and otherwise the one selected by `address_index` (modulo
+			 * the number of addresses that can be probed). In every mode, a reply for
+			 * any address of the group is reported.
 			 */
 			bool listen, all;
 			/* Also probe the other addresses, but only by unicast to `peer`. */
@@ -503,8 +526,8 @@ struct core_action {
 		} disk;
 		struct replica_directive volume;
 		/*
-		 * Read the site record from etcd or, if `write` is set, write `record`, provided
-		 * that the record in etcd still has the revision `record.revision`.
+		 * An etcd operation on the site record. If `write` is false, read the record.
+		 * Otherwise replace it with `record` by compare-and-swap against `record.revision`.
 		 */
 		struct {
 			uint32_t round;
@@ -567,9 +590,9 @@ struct core *core_move_to_memory(struct core *core, void *memory);
 _must_check_ int core_resume_after_restart(struct core *core, const struct core_config *config,
 					   const struct durable_state *durable);
 /*
- * Returns whether this node of a two-node cluster runs resources on a lease from the arbiter, as of
- * the last core_step(). Only the daemon can renew such a lease, so a hot restart may interrupt the
- * resources (K16a).
+ * Returns whether this node of a two-node cluster runs resources under a lease that depends on ping
+ * replies from the arbiter, as of the last core_step(). Only the daemon can renew such a lease, so
+ * a hot restart may interrupt the resources (K16a).
  */
 bool core_lease_needs_daemon(const struct core *core);
 
@@ -600,10 +623,14 @@ bool core_probe_is_due(const struct core *core, uint8_t node);
 void core_build_probe(struct core *core, uint8_t node, ha_time now, struct bpf_probe_request *ret);
 
 /*
- * Queries for heartbeat offload (K21). If core_offload_probers() returns any nodes, the caller must
- * precede each event with a CORE_EVENT_BPF_STATE that reports those nodes' probes. If
- * core_is_offload_idle() returns true, the caller must call core_step() before any query and
- * whenever the BPF datapath wakes the daemon.
+ * Queries for heartbeat offload, in which the BPF datapath watches the peers while the daemon
+ * sleeps (K21).
+ *
+ * core_offload_probers() returns the nodes that send probes. If there are any, the caller must
+ * report their probes with CORE_EVENT_BPF_STATE before each other event.
+ *
+ * If core_is_offload_idle() returns true, the core's state may be out of date. The caller must then
+ * call core_step() before any query, and whenever the BPF datapath wakes the daemon.
  */
 node_mask core_offload_probers(const struct core *core);
 bool core_is_offload_idle(const struct core *core);
@@ -675,8 +702,8 @@ struct core_self_info {
 	ha_time may_run_until;
 	bool lease_valid, quorate, startup_done, store_failed;
 	/*
-	 * A request or a final action is stopping, or has stopped, the cluster service without a
-	 * reboot or shutdown.
+	 * The cluster service on this node is stopping or stopped, by request or as a recovery
+	 * action, while the machine stays up.
 	 */
 	bool service_stopped;
 	node_mask proposed;
@@ -726,7 +753,7 @@ enum peer_state {
 	PEER_UNRESPONSIVE,
 	PEER_UNREACHABLE, /* The peer was reachable earlier, but no longer is. */
 	PEER_LEFT,	  /* left gracefully */
-	PEER_ISOLATED,	  /* reachable, but cannot reach enough members to be in the clique */
+	PEER_ISOLATED,	  /* reachable from here, but not connected to enough members to join */
 	PEER_QUARANTINED, /* kept out of views for a while because it flapped */
 	PEER_MISMATCH,	  /* The peer's configured nodes or votes differ from ours. */
 	PEER_STATE_COUNT_
@@ -752,7 +779,8 @@ struct core_peer_info {
 	uint64_t kernel_rtt_us; /* round trip of the newest probe */
 	uint8_t reaches_us;	/* Bit 0 is set if the peer reports this node as reachable. */
 	uint64_t incarnation;
-	ha_time alive_at;	/* The peer has sent a heartbeat after this time, on our clock. */
+	/* A local time at which the peer was certainly alive, because it sent a heartbeat later. */
+	ha_time alive_at;
 	uint64_t silence_us;	/* time since the newest heartbeat on any link */
 	uint64_t quarantine_us; /* remaining quarantine time */
 	bool quarantines_us;
@@ -819,7 +847,10 @@ enum group_block {
 const char *group_block_to_string(enum group_block block);
 /* Returns a static text that completes "group web is not started: ", or "" for GROUP_BLOCK_NONE. */
 const char *group_block_description(enum group_block block);
-/* Returns whether only a start or move request can clear this reason for blocking a group. */
+/*
+ * Returns whether a group that is blocked for this reason stays stopped until an administrator
+ * starts or moves it.
+ */
 bool group_block_needs_start(enum group_block block);
 /* Returns whether a group that is blocked for this reason is shown with the status Error. */
 bool group_block_is_error(enum group_block block);
@@ -862,7 +893,11 @@ struct core_group_info {
 	uint8_t switchover; /* enum switchover_state, for a move to any other node */
 	/* The nodes with an in-sync standby, or 0 for a group without replicated data. */
 	node_mask standbys_in_sync;
-	node_mask needed_for_commits; /* the last two in-sync replicas of a strict database */
+	/*
+	 * For a database in strict mode with only two in-sync replicas, the nodes of those
+	 * replicas. Losing either node would block commits.
+	 */
+	node_mask needed_for_commits;
 	node_mask failed_on;
 	node_mask banned_on; /* nodes that the group's location constraints exclude (M8) */
 	uint8_t unmet_prereq[NODES_MAX]; /* enum unmet_prereq, for the members and this node */
@@ -904,7 +939,8 @@ struct core_fence_info {
 	bool confirmed_by_admin;
 	/*
 	 * `votes_discounted`: the target is known to be down, so a quorum does not need its votes.
-	 * `was_synced_member`: the target has shared a view and all records with this daemon (X9).
+	 * `was_synced_member`: the target has been in a view with this daemon, and both had the
+	 * same records (X9).
 	 */
 	bool votes_discounted, was_synced_member;
 	uint8_t check_by[NODES_MAX]; /* enum fence_check, as reported by each node */
@@ -941,7 +977,8 @@ struct core_volume_info {
 	 */
 	bool quiesced;
 	bool lacks_standby; /* Strict mode blocks the commits of this database (U33). */
-	struct replica_directive directive; /* The newest directive for the local replica. */
+	/* The core's newest instruction to the local replica. */
+	struct replica_directive directive;
 	/* The volume's state on each member and on this node. Other entries are zero. */
 	struct volume_observed on[NODES_MAX];
 };

@@ -69,8 +69,8 @@ struct core_group_config {
 	uint8_t stop_wait_when; /* bit mask of enum stop_wait */
 	uint64_t start_wait_us, stop_wait_us;
 	/*
-	 * If the group follows a database's standby, the volume index of that database plus 1;
-	 * otherwise 0 (U34).
+	 * If the group must run on a node with a standby of a database, this is the database's
+	 * volume index plus 1. Otherwise it is 0 (U34).
 	 */
 	uint8_t standby_of;
 };
@@ -134,10 +134,7 @@ struct core_resource_config {
 	 * retried every 30 s.
 	 */
 	uint8_t stop_retries;
-	/*
-	 * How often a failed start may cause a failover before the final action `start_final` is
-	 * taken.
-	 */
+	/* The number of failovers that failed starts may cause before `start_final` is taken. */
 	uint8_t failovers;
 	uint8_t start_final; /* enum final_action */
 	uint8_t stop_final;
@@ -265,9 +262,12 @@ struct core_config {
 	 */
 	bool pings_arbiter;
 	uint64_t disk_timeout_us; /* duration of the quorum disk lock (B5); 0: no quorum disk */
-	/* Two sites, of which one is active (docs/design/sites.md). */
+	/* ---- active and passive sites (docs/design/sites.md) ---- */
 	bool site; /* This cluster is paired with another site. */
-	/* This site numbers its switchovers with odd terms, and the other site with even ones. */
+	/*
+	 * This site uses odd term numbers for switchovers and the other site uses even ones, so
+	 * that they never choose the same number.
+	 */
 	bool site_odd;
 	uint64_t site_lease_us; /* duration of the site lease in etcd; 0: etcd is not used */
 	/* time allowed for groups to stop after the site lease has expired */
@@ -289,7 +289,7 @@ struct core_config {
 	 * the same calls to core_build_probe().
 	 */
 	bool probes;
-	/* Fencing (docs/design/fencing.md). */
+	/* ---- fencing (docs/design/fencing.md) ---- */
 	bool fence_tie;	       /* In an even split, one half may fence the other (X8). */
 	bool fence_reboot;     /* Power a node on again after it was confirmed off (X7b). */
 	uint8_t fence_retries; /* number of immediate retries of one fencing level */

@@ -33,7 +33,10 @@ enum event_id {
 	EVENT_BPF_ORDER_RESTORED = 115,
 	EVENT_AGENT_RESUMED = 116,     /* A hot restart has succeeded. */
 	EVENT_AGENT_NOT_RESUMED = 117, /* A hot restart was not possible. */
-	/* This node has lost its saved state: peers know a later incarnation of it. */
+	/*
+	 * This node has lost its saved state: its incarnation number is behind the one that peers
+	 * have seen.
+	 */
 	EVENT_STATE_LOST = 118,
 	EVENT_NO_CGROUPS = 119,	    /* Without cgroups, processes can escape their resource. */
 	EVENT_CLOCK_SET = 120,	    /* An administrator or a program has set the wall clock. */
@@ -124,8 +127,8 @@ enum event_id {
 	EVENT_FENCE_CHECK = 359, /* The state of a target's fence devices has changed. */
 	EVENT_VOTES_WAIVED = 360,
 	/*
-	 * The lease has started or stopped depending on the tie-breaker, which is needed with
-	 * exactly half of the votes (L9).
+	 * This node has started or stopped relying on the tie-breaker for its lease. The
+	 * tie-breaker is needed when a partition has exactly half of the votes (L9).
 	 */
 	EVENT_QUORUM_BY_TIE_BREAKER = 361,
 	/* The result of an administrator's command to power a node off or on, reset or cycle it. */
@@ -136,7 +139,8 @@ enum event_id {
 	EVENT_WATCHDOG_EXPIRING = 366, /* The watchdog is no longer fed. */
 	EVENT_WATCHDOG_CLOSED = 367,
 	/*
-	 * A group cannot run without an absent node, so that node is powered on if it is off (X15).
+	 * An absent node is being powered on, if it is off, because a group cannot run without it
+	 * (X15).
 	 */
 	EVENT_NODE_NEEDED = 368,
 	EVENT_FENCE_VERIFICATION = 369, /* The verification state of a fence level has changed. */
@@ -236,7 +240,7 @@ enum event_id {
 	/* 7xx: volumes. For IDs below 740, arg[0] is the volume's index. */
 	EVENT_VOLUME_DEGRADED = 700, /* Writes continue without a replica. */
 	EVENT_VOLUME_IN_SYNC = 701,
-	EVENT_VOLUME_STALE_PROMOTED = 702, /* An administrator has chosen a stale replica. */
+	EVENT_VOLUME_STALE_PROMOTED = 702, /* An administrator has promoted a stale replica. */
 	EVENT_VOLUME_BLOCKED = 703,	   /* Writes have been suspended for a long time. */
 	EVENT_VOLUME_PROBLEM = 720,	   /* A node's replica does not work. */
 	EVENT_VOLUME_RECOVERED = 721,
@@ -342,8 +346,8 @@ enum site_undo {
 	SITE_UNDO_ORDER,
 	SITE_UNDO_AWAY,	  /* The other site is unreachable. */
 	SITE_UNDO_GROUP,  /* a group did not stop */
-	SITE_UNDO_DATA,	  /* the data does not arrive at the other site */
-	SITE_UNDO_ACTIVE, /* the other site is active, and renews the site record in etcd */
+	SITE_UNDO_DATA,	  /* The data could not be replicated to the other site. */
+	SITE_UNDO_ACTIVE, /* The other site is active and still renews its lease in etcd. */
 	SITE_UNDO_ETCD,	  /* etcd does not respond. */
 };
 

@@ -20,11 +20,15 @@
 #define FENCE_TEXT 256
 
 enum fence_op {
-	FENCE_OP_OFF, /* the first four values are in the order that EVENT_FENCE_COMMAND uses */
+	/*
+	 * The first four values also appear in EVENT_FENCE_COMMAND, so their order must not change.
+	 */
+	FENCE_OP_OFF,
 	FENCE_OP_ON,
 	FENCE_OP_RESET,
 	FENCE_OP_CYCLE,
-	FENCE_OP_TEST,	 /* checks parameters, credentials and reachability; switches nothing */
+	/* Checks parameters, credentials and reachability; changes no power state. */
+	FENCE_OP_TEST,
 	FENCE_OP_STATUS, /* reads the power state; logs no event */
 	FENCE_OP_DIAG,	 /* sends a diagnostic interrupt; used by final actions only */
 	FENCE_OP_CHECK,	 /* the periodic check */

@@ -13,8 +13,8 @@
 enum fence_power_reading { FENCE_READ_UNKNOWN, FENCE_READ_ON, FENCE_READ_OFF };
 
 /*
- * How far a fence device or a fencing level is verified. The numbers are stored on disk and sent to
- * peers.
+ * The verification state of a fence device or a fencing level. The numeric values are stored on
+ * disk and sent to peers, so they must not change.
  */
 enum fence_verification {
 	FENCE_UNVERIFIED,
@@ -93,7 +93,10 @@ void fence_evidence_add_check(struct fence_evidence *evidence, const struct fenc
  */
 bool fence_evidence_add_test(struct fence_evidence *evidence, uint32_t number,
 			     enum fence_test_result result);
-/* Returns how far the fencing level as a whole is verified. */
+/*
+ * Returns the overall verification state of the fencing level, combining its devices and its
+ * power-cycle test.
+ */
 enum fence_verification fence_evidence_grade(const struct fence_evidence *evidence);
 
 #endif

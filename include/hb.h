@@ -47,7 +47,7 @@ _must_check_ int hb_keys_parse(const char *text, size_t n, struct hb_keys *ret,
  * must exist: the new key becomes its first key, and the previous first key its second.
  */
 _must_check_ int hb_keys_generate(const char *path, bool rotate, char error[HB_ERROR_SIZE]);
-/* Overwrites the key material. */
+/* Erases the keys from memory. */
 void hb_keys_wipe(struct hb_keys *keys);
 
 /* ---- wire codec ---- */
@@ -57,7 +57,7 @@ void hb_keys_wipe(struct hb_keys *keys);
 enum hb_message_type {
 	HB_MESSAGE_HEARTBEAT = 1,
 	HB_MESSAGE_EVENTS = 2,
-	/* The reply of a peer's kernel to our probe; decoded by hb/wire/wire_probe.c. */
+	/* A reply from a peer's BPF responder. hb/wire/wire_probe.c decodes it. */
 	HB_MESSAGE_PROBE_REPLY = 3,
 };
 
@@ -80,12 +80,13 @@ enum hb_drop_reason {
 	HB_DROP_FORMAT,	 /* authentic but malformed or out of range */
 	/* queued in our socket for longer than `timeout`, because this daemon was not running */
 	HB_DROP_STALE,
-	HB_DROP_PROBE, /* a probe for our kernel, which has no BPF programs to answer it */
+	/* A BPF probe that reached the socket because no responder is attached here. */
+	HB_DROP_PROBE,
 	HB_DROP_REASON_COUNT_
 };
 const char *hb_drop_reason_to_string(enum hb_drop_reason reason);
 
-/* The counts against which a decoder checks every index. */
+/* The numbers of configured objects. The decoder rejects indexes that exceed them. */
 struct hb_limits {
 	uint64_t cluster_id; /* hash of the cluster's name */
 	uint8_t n_nodes;
@@ -112,12 +113,10 @@ struct hb_record_set {
  */
 struct hb_cursor {
 	const struct hb_record_set *only; /* Encode only these records; NULL for all. */
-	uint16_t section, record;	  /* The first record of the next part. */
+	uint16_t section, record;	  /* The record with which the next datagram starts. */
 	uint16_t part; /* Part number, which lets the receiver distinguish parts from duplicates. */
-	uint8_t reply; /* The first request reply of the next part. */
-	/*
-	 * Send the later parts as continuations, so that only part 0 carries the per-peer entries.
-	 */
+	uint8_t reply; /* The index of the first reply to put into the next datagram. */
+	/* Save space by omitting the per-peer entries from all datagrams except the first. */
 	bool use_continuation;
 };
 
@@ -166,8 +165,8 @@ size_t hb_wire_encode_heartbeat(const struct heartbeat *v, const struct hb_limit
 #define HB_TX_REPEAT_COUNT 4 /* A change is repeated in this many periodic heartbeats. */
 struct hb_tx_state {
 	/*
-	 * The position in the rotation through all records, and the position within the current
-	 * sending stage.
+	 * `rotation` tracks the round-robin retransmission of all records across heartbeats.
+	 * `parts` tracks the progress through the datagrams of the current stage.
 	 */
 	struct hb_cursor rotation, parts;
 	/* Whether `last_sent` is valid, and whether all records fit into one datagram. */
@@ -280,9 +279,9 @@ struct hb_link_stats {
 	uint64_t duplicate;	 /* Heartbeats that had already arrived, on this link or another. */
 	ha_time last_received;
 	/*
-	 * These fields record the last dropped datagram from the peer's address, and the peer's
-	 * last heartbeat that did not echo our incarnation. An attacker can cause both, so the
-	 * fields are used only for diagnostics.
+	 * Why and when a datagram from the peer's address was last dropped, and when a heartbeat
+	 * last arrived that did not echo our incarnation. An attacker can influence these values,
+	 * so they are used only for diagnostics.
 	 */
 	enum hb_drop_reason drop_reason; /* HB_OK: no datagram was dropped */
 	ha_time dropped_at, no_echo_at;

@@ -22,8 +22,8 @@ struct hb_bpf_config {
 	struct sockaddr_storage address[NODES_MAX][LINKS_MAX]; /* as in struct hb_udp_config */
 	const struct hb_keys *keys;			       /* Used only during the call. */
 	/*
-	 * For a hot restart, the incarnation and the number of the lease to continue (rule K16).
-	 * Both are 0 otherwise.
+	 * For a hot restart, these identify the previous daemon's incarnation and its lease, which
+	 * the new daemon takes over (rule K16). Both are 0 otherwise.
 	 */
 	uint64_t resume_incarnation, resume_number;
 };
@@ -46,8 +46,8 @@ struct hb_bpf_config {
 _must_check_ int hb_bpf_new(const struct hb_bpf_config *config, struct hb_bpf **ret,
 			    char error[HB_ERROR_SIZE]);
 /*
- * Returns a value that identifies the layout of the BPF maps in this build. A lease can continue
- * only in maps of the same layout.
+ * Returns a value that identifies the layout of the BPF maps in this build. A hot restart can reuse
+ * the previous daemon's maps, and so keep the lease, only if the layout is the same.
  */
 uint64_t hb_bpf_map_abi(void);
 /*
@@ -143,7 +143,10 @@ _must_check_ int hb_bpf_end_lease(char error[HB_ERROR_SIZE]);
 void hb_bpf_set_incarnation(struct hb_bpf *kernel, uint64_t incarnation);
 /* Replaces the keys for probes, as during a key rotation. */
 void hb_bpf_set_keys(struct hb_bpf *kernel, const struct hb_keys *keys);
-/* Records that a heartbeat was sent. */
+/*
+ * Stores the sequence number and time of the heartbeat just sent. The BPF responder includes this
+ * information in its replies, so that peers can detect a stalled daemon.
+ */
 void hb_bpf_record_heartbeat(struct hb_bpf *kernel, uint64_t sequence, ha_time now);
 
 /*
@@ -160,7 +163,11 @@ void hb_bpf_delegate_grants(struct hb_bpf *kernel, const struct delegation *dele
 			    ha_time ret_granted_at[NODES_MAX]);
 
 struct hb_bpf_lease {
-	uint64_t number;	  /* The core's number for this lease. */
+	/*
+	 * Distinguishes this lease from earlier ones. The daemon increments the counter whenever it
+	 * acquires or loses a lease, and stores it with hb_bpf_set_lease().
+	 */
+	uint64_t number;
 	bool valid;		  /* The lease is valid at this moment (K3). */
 	ha_time until[NODES_MAX]; /* Expiry of each peer's grant; may be in the past. */
 	/* epoch of the view that ended the lease by excluding this node; 0: none */
@@ -202,8 +209,8 @@ void hb_bpf_unprotect_address(struct hb_bpf *kernel, int family, const void *ip)
 _must_check_ int hb_bpf_mute_address(struct hb_bpf *kernel, int family, const void *ip);
 void hb_bpf_unmute_address(struct hb_bpf *kernel, int family, const void *ip);
 /*
- * Notes that a floating IP has left its interface. The lease filter still applies to it until
- * hb_bpf_prune_addresses().
+ * Marks a floating IP as removed from its interface. The lease filter keeps covering the address
+ * until the next hb_bpf_prune_addresses().
  */
 void hb_bpf_retire_address(struct hb_bpf *kernel, int family, const void *ip);
 /*
@@ -257,8 +264,8 @@ void hb_probe_encode(const struct hb_probe_route *route, const struct bpf_probe_
 /* Returns true if the datagram starts with the magic number of probes. */
 bool hb_is_probe_datagram(const uint8_t *data, size_t n);
 /*
- * Authenticates and decodes the reply to a probe that was sent by `route`. *ret is set only if the
- * result is HB_OK.
+ * Authenticates and decodes the reply to a probe. `route` gives the probe's sender, receiver and
+ * link. *ret is set only if the result is HB_OK.
  */
 enum hb_drop_reason hb_probe_decode_reply(const struct hb_datagram *datagram,
 					  const struct hb_probe_route *route,

@@ -21,7 +21,10 @@
 void lvm_build_filter_config(const char *minors, char ret[static LVM_FILTER_SIZE]);
 
 #define LVM_NAME_SIZE 128
-/* Splits "/dev/GROUP/NAME", or "/dev/mapper/GROUP-NAME" with "--" for each "-" of a name. */
+/*
+ * Extracts the volume group name and the logical volume name from "/dev/GROUP/NAME" or
+ * "/dev/mapper/GROUP-NAME". In the second form, hyphens within a name are doubled.
+ */
 void lvm_split_path(const char *volume, char ret_group[static LVM_NAME_SIZE],
 		    char ret_name[static LVM_NAME_SIZE]);
 

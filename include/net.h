@@ -147,8 +147,9 @@ struct net_guard_request {
 	const struct net_fip_config *config;
 	int link;
 	/*
-	 * Set by the guard callback: 1 if the lease filter protects the address, 0 if the address
-	 * needs a kernel lifetime instead, or -errno if the address must not be added.
+	 * Set by the guard callback. 1: the BPF lease filter protects the address. 0: it does not,
+	 * so the address is added with a limited lifetime (valid_lft). -errno: the address must not
+	 * be added.
 	 */
 	int result;
 };
@@ -191,8 +192,8 @@ _must_check_ int net_next_event(struct net *net, struct net_event *ret);
 _must_check_ int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *config,
 			       bool known_free, ha_time now);
 /*
- * Adds a batch of the started floating IPs that are ready. Adding hundreds individually would take
- * thousands of system calls. Returns true if more are waiting.
+ * Assigns the next batch of pending floating IPs to their interfaces. Batching avoids thousands of
+ * system calls when hundreds of addresses start at once. Returns true if more are pending.
  */
 _must_check_ bool net_add_pending_fips(struct net *net, ha_time now);
 /*
@@ -209,7 +210,11 @@ struct net_query {
 	 */
 	bool claim;
 	uint64_t wait_us; /* Time to wait for replies. */
-	bool listen;  /* send no broadcast, but count replies to earlier probes and announcements */
+	/*
+	 * Send no broadcast probe; only listen for announcements and for late replies to earlier
+	 * probes.
+	 */
+	bool listen;
 	bool unicast; /* with `listen`: one probe is sent to each entry of `peer` */
 	/*
 	 * The MAC addresses of the peer node, if known. Each probe is also sent by unicast to one
@@ -230,7 +235,7 @@ bool net_fip_collect_mac(const struct net *net, const struct net_fip_config *con
 _must_check_ int net_fip_start_query(struct net *net, uint16_t fip,
 				     const struct net_fip_config *config,
 				     const struct net_query *query, ha_time now);
-/* The interface on which a floating IP is, or would be added now. */
+/* The interface that has a floating IP, or that would get it if it were started now. */
 struct net_fip_location {
 	int link;
 	char interface[NET_IFNAME_MAX];
@@ -302,7 +307,10 @@ enum net_local_dup {
 	 * The duplicate is on an interface without ARP, such as loopback, and need not be removed.
 	 */
 	NET_LOCAL_DUP_NOARP,
-	/* The duplicate is the only address of its interface, so it may be the node's own. */
+	/*
+	 * The duplicate is the only address on its interface, so removing it might disconnect the
+	 * node.
+	 */
 	NET_LOCAL_DUP_SOLE_ADDRESS,
 	NET_LOCAL_DUP_REMOVABLE, /* The duplicate should be removed. */
 	NET_LOCAL_DUP_RECURRING, /* The duplicate keeps coming back after it is removed. */
@@ -372,8 +380,9 @@ size_t net_reannounce_all(struct net *net, ha_time now);
 #define NET_GATEWAYS_MAX 16
 
 /*
- * While floating IPs are announced, the interface's default gateway is probed until it answers. A
- * late answer suggests that the announcements were lost too, so they are repeated.
+ * While floating IPs are announced, the interface's default gateway is probed until it answers. If
+ * the first probes go unanswered, the announcements were probably lost too, so they are repeated
+ * when the gateway answers.
  */
 struct net_gateway {
 	char address[INET6_ADDRSTRLEN];
@@ -391,18 +400,18 @@ bool net_find_unresponsive_gateway(const struct net *net, ha_time now, struct ne
 bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret);
 
 /*
- * Sends one ARP request or neighbour solicitation for the next hop towards `destination`, of which
- * only family and address are read. The reply updates the kernel's neighbour entry, unless that is
- * static. Does not wait. Returns -EOPNOTSUPP if the interface has no neighbours, and another -errno
- * if there is no route or link, or the packet could not be sent.
+ * Sends one ARP request or neighbour solicitation for the next hop towards `destination`. Only the
+ * family and address of `destination` are used. The reply updates the kernel's neighbour entry,
+ * unless that is static. Does not wait. Returns -EOPNOTSUPP if the interface has no neighbours, and
+ * another -errno if there is no route or link, or the packet could not be sent.
  */
 _must_check_ int net_resolve_next_hop(struct net *net, const struct net_fip_config *destination);
 
 /*
- * Renews each floating IP's kernel lifetime once a third of the lifetime has passed. Call this
- * function only while the node may keep its addresses. If the daemon hangs or dies, the renewals
- * stop and the kernel removes the addresses. That takes seconds, so it is only a fallback and does
- * not replace the lease.
+ * Resets the expiry time (valid_lft) of each floating IP that has used up a third of its lifetime.
+ * Call this function only while the node may keep its addresses. If the daemon hangs or dies, the
+ * renewals stop and the kernel removes the addresses. That takes seconds, so it is only a fallback
+ * and does not replace the lease.
  */
 void net_renew_lifetimes(struct net *net, ha_time now);
 

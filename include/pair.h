@@ -13,7 +13,10 @@
 
 #define PAIR_ROUNDS_CLEAN    9U /* valid probe rounds needed if no ping was lost */
 #define PAIR_ROUNDS_PER_LOSS 4U /* additional rounds needed for each lost ping */
-/* Losses among this many recent periodic pings also add probe rounds. */
+/*
+ * The number of recent periodic pings that are examined. Lost pings among them increase the number
+ * of probe rounds.
+ */
 #define PAIR_RECENT_PINGS 50U
 /*
  * The maximum number of probe rounds. The maximum always applies if the peer has just replied to a
@@ -22,7 +25,10 @@
 #define PAIR_ROUNDS_MAX 32U
 /* minimum number of probe rounds for each group that the peer is not known to run */
 #define PAIR_ROUNDS_A_GROUP 2U
-/* a claim sends three probes, and so counts as three rounds for the rate limit */
+/*
+ * The probe that precedes taking an address (RFC 5227) sends three packets, so the rate limit
+ * counts it as three rounds.
+ */
 #define PAIR_CLAIM_ROUNDS 3U
 #define PAIR_ROUND_MIN_US UINT64_C(40000)
 /*

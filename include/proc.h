@@ -164,7 +164,7 @@ struct proc_jobs *proc_jobs_free(struct proc_jobs *jobs);
 /* Returns the number of programs that have not exited, including stuck ones. */
 size_t proc_jobs_count_running(const struct proc_jobs *jobs);
 
-/* Receives the result of a job. `job` is the number that proc_job_start() returned. */
+/* Callback that receives the result of a job. `job` is the ID that proc_job_start() returned. */
 typedef void proc_done_fn(uint32_t job, const struct proc_result *end, void *userdata);
 /*
  * Starts a program and returns its job number, which is positive. `done` is called exactly once,
@@ -275,7 +275,7 @@ struct proc_users {
 		PROC_USERS_OF_MOUNTS,
 		PROC_USERS_OF_DEVICE, /* Processes that have the device itself open. */
 	} kind;
-	bool urgent;			 /* Kill immediately instead of after a few seconds. */
+	bool urgent;			 /* Send SIGKILL immediately, without a grace period. */
 	unsigned int round, empty_scans; /* Rounds so far, and scans that found no process. */
 	int n;				 /* The largest number of processes found in one scan. */
 #define PROC_USERS_SIZE 48

@@ -101,8 +101,8 @@ static inline unsigned int codec_stopped_bitmap(struct codec *c, struct group_de
 }
 
 /*
- * Encodes or decodes a group's record. Returns the number of resources that the group must at least
- * have for its bitmap of stopped resources to be valid.
+ * Encodes or decodes a group's record. Returns the highest index in the bitmap of stopped resources
+ * plus 1, or 0 if the bitmap is empty, so that the caller can check the range.
  */
 static inline unsigned int codec_group_record(struct codec *c, struct group_desired *record)
 {

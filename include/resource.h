@@ -11,8 +11,8 @@
  * other code knows the type. Code that waits for programs is not part of holdfastd, and is kept in
  * agent/resource/inspect.c and agent/resource/health_checks.c.
  *
- * A resource has an index into the configuration, which a reload may change, and a number, which is
- * stable.
+ * A resource has two identifiers. Its "index" is its position in the configuration, and may change
+ * on a reload. Its "number" stays the same across reloads.
  */
 
 #include "include/config_key.h"
@@ -104,7 +104,10 @@ struct resource_command {
 	 * for it.
 	 */
 	bool orphan;
-	/* For reconcile(): why the clone instance had to wait, according to the previous call. */
+	/*
+	 * For reconcile(): the reason, if any, that the previous call gave for delaying the
+	 * instance's start or promotion.
+	 */
 	const char *wait_reason;
 	bool pending; /* for kill(): the operation has no result yet */
 	struct exec_context context;
@@ -170,8 +173,8 @@ struct resource_type {
 	 */
 	bool (*uses_reservation)(const struct resource_config *resource);
 	/*
-	 * Returns whether the resource is isolated, and thus harmless, while its node has no lease.
-	 * A new lease would end the isolation, so the resource must stop before the node gets one
+	 * Returns whether the resource's network traffic is blocked while its node has no lease.
+	 * Acquiring a new lease would unblock the traffic, so the resource must be stopped first
 	 * (K18). A NULL callback means false.
 	 */
 	bool (*is_isolated)(const struct resource_config *resource);
@@ -257,10 +260,11 @@ struct resource_type {
 	 */
 	bool (*watches_processes)(const struct resource_config *resource);
 	/*
-	 * Describes the resource with the options of agent/resource/footprint.h, so that its starts
-	 * and stops can be verified against the kernel's state (G33 to G35). `state` is the
-	 * per-type state while the driver is reporting a result, and NULL otherwise. Drivers that
-	 * query the kernel themselves leave this callback NULL.
+	 * Adds options (agent/resource/footprint.h) that describe how the running resource is
+	 * visible in the kernel, for example as a mount or a process. They are used to verify that
+	 * a start or stop has taken effect (G33 to G35). `state` is the per-type state while the
+	 * driver is reporting a result, and NULL otherwise. Drivers that query the kernel
+	 * themselves leave this callback NULL.
 	 */
 	void (*footprint)(const struct resource_config *resource, const void *state,
 			  struct env_builder *options);
@@ -405,7 +409,9 @@ struct resource_context {
 	void (*readiness_changed)(void *userdata);
 	/* Logs an event of this node about a resource. */
 	void (*log_event)(enum event_id id, uint16_t resource, const char *text, void *userdata);
-	/* Completes `context` with the daemon's knowledge of the group and this node. */
+	/*
+	 * Fills in the fields of `context` that describe the state of the group and of this node.
+	 */
 	void (*describe)(uint16_t resource, struct exec_context *context, void *userdata);
 	/* Fills `ret` with the cluster state that concerns the local instance of a clone. */
 	void (*instance)(uint16_t resource, struct clone_input *ret, void *userdata);
@@ -425,7 +431,10 @@ struct resource_context {
 	 */
 	bool (*is_filter_attached)(pid_t process, char errmsg[static EVENT_TEXT_SIZE],
 				   void *userdata);
-	/* Called when the addresses of this machine, or only its links, have changed. */
+	/*
+	 * Called after a local network change. `addresses` is true if IP addresses have changed,
+	 * and false if only interfaces have.
+	 */
 	void (*network_changed)(bool addresses, void *userdata);
 };
 

@@ -64,8 +64,9 @@ struct pair_report {
 	 */
 	char refresh[NAME_SIZE], kept[NAME_SIZE];
 	/*
-	 * The time up to which the other site has all data, and the number of bytes that it lacks.
-	 * Both are reported by the node that has the volume, and are 0 if unknown.
+	 * Replication progress: all writes up to the time `complete_us` have reached the other
+	 * site, which is `behind` bytes behind. The node that runs the volume reports both values;
+	 * 0 means unknown.
 	 */
 	uint64_t complete_us, behind;
 };

@@ -54,10 +54,10 @@ struct site_record_reply {
 };
 
 /*
- * A term from the other site is rejected if it exceeds ours by more than this. No site makes that
- * many switchovers on its own, so the sender must be faulty or malicious. Accepting the term could
- * not be undone, because terms never decrease. The same limit applies to the terms of replicated
- * volumes.
+ * A term from the other site is rejected if it exceeds ours by more than this. A term counts
+ * switchovers, and so large a gap can only come from a faulty or malicious sender. Accepting the
+ * term could not be undone, because terms never decrease. The same limit applies to the terms of
+ * replicated volumes.
  */
 #define SITE_TERMS_AHEAD 1000
 
@@ -73,7 +73,8 @@ struct core_site_info {
 	uint64_t left_us; /* how long `known` and `serves` are guaranteed to hold, or UINT64_MAX */
 	/* etcd does not answer, so this site needs a lease from the other site (Z12). */
 	bool needs_peer_lease;
-	bool by_peer_lease;	/* `serves` depends on a lease from the other site. */
+	/* This site is serving under a lease from the other site instead of one from etcd. */
+	bool by_peer_lease;
 	uint64_t peer_lease_us; /* This site is guaranteed not to become active for this long. */
 	bool term_rejected;	/* The other site reports a term that is too far ahead (Z1). */
 	/* The site record in etcd is being renewed, but not by a member of this cluster. */

@@ -109,9 +109,15 @@ struct event_record {
 	 */
 	uint64_t local_wall_us;
 	int64_t local_us; /* On the boot-time clock; negative if it was before this node booted. */
-	/* The incarnation of this node to which `local_us` refers. */
+	/*
+	 * This node's incarnation when it stored the record. `local_us` values are comparable
+	 * within one incarnation.
+	 */
 	uint64_t local_incarnation;
-	/* The names that the indexes in the event referred to; see agent/report/event_names.h. */
+	/*
+	 * The names of the objects that the event refers to, saved because indexes change with the
+	 * configuration (agent/report/event_names.h).
+	 */
 	uint8_t names[EVENT_NAMES_BYTES];
 };
 
@@ -237,12 +243,15 @@ struct event_ring;
 _must_check_ int event_ring_open(int fd, const struct event_ring **ret);
 void event_ring_close(const struct event_ring *ring);
 /*
- * Positions count the records consecutively. These return the position of the oldest record and of
- * the next one to be written.
+ * A position is a consecutive record index; unlike event numbers, positions have no gaps. These
+ * functions return the position of the oldest record, and that of the next record to be written.
  */
 uint64_t event_ring_first_position(const struct event_ring *ring);
 uint64_t event_ring_end_position(const struct event_ring *ring);
-/* Returns the position of the first record with a higher number, or the end. */
+/*
+ * Returns the position of the first record whose event number is above `number`, or the end
+ * position if there is none.
+ */
 uint64_t event_ring_find_above(const struct event_ring *ring, uint64_t number);
 /* Copies the record at `position`. Returns false if it has been overwritten. */
 bool event_ring_read(const struct event_ring *ring, uint64_t position, struct event_record *ret);

@@ -158,13 +158,14 @@ int varlink_call_get_socket(const struct varlink_call *call);
  */
 void varlink_finish_delegated_call(struct varlink_call *call, bool complete);
 /*
- * Handler of the Lower method; register it with VARLINK_ACCESS_NONE. A root client names the user
- * on whose behalf it calls from now on, and drops to that user's access level.
+ * Handles the Lower method, with which a root client drops its privileges: all later calls on the
+ * connection are made on behalf of the given user, at that user's access level. Register the method
+ * with VARLINK_ACCESS_NONE.
  */
 void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, void *userdata);
 /*
- * Handler of the Introduce method: the API server names the user on whose behalf it calls from now
- * on. This does not affect access.
+ * Handles the Introduce method, with which the API server says on whose behalf it makes its later
+ * calls. The user name is recorded as the requester, and does not change the access level.
  */
 void varlink_handle_introduce(struct varlink_call *call, json_t *parameters, void *userdata);
 

@@ -41,8 +41,8 @@ struct etcd_settings {
 
 struct etcd_round {
 	/*
-	 * ETCD_ROUND performs CORE_ACTION_SITE. ETCD_FAILOVER stores `off`, which turns automatic
-	 * failover off or on.
+	 * ETCD_ROUND reads or writes the site record (CORE_ACTION_SITE). ETCD_FAILOVER disables
+	 * automatic site failover if `off` is set, and otherwise enables it.
 	 */
 	uint32_t kind;
 	uint32_t round;

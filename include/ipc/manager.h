@@ -39,10 +39,10 @@ enum request_queue {
 	QUEUE_ADMIN,	     /* short queries from administrators; `config apply` depends on them */
 	QUEUE_SHORT,	     /* short queries of other users */
 	QUEUE_LONG,	     /* long queries: events, timelines and settings */
-	QUEUE_JOB,	     /* jobs and commands, until they move to another queue */
+	QUEUE_JOB,	     /* the initial queue of jobs and commands */
 	QUEUE_CONFIG_CHANGE, /* configuration changes, one at a time */
 	QUEUE_VOLUME_STEPS,  /* operations on the replicas of a volume, one job at a time */
-	QUEUE_CYCLE,	     /* the periodic cycle for automatic work */
+	QUEUE_CYCLE,	     /* periodic background tasks */
 	QUEUE_PEER_CHECK,    /* checks that commands can be forwarded to each peer */
 	QUEUE_WAITING,	     /* waiting for the cluster or the client, without a time limit */
 	QUEUE_COUNT_
@@ -68,7 +68,10 @@ struct manager_request {
 	uint32_t uid;
 	uint32_t id;		/* the volume or site of an internal job */
 	struct command command; /* the command whose result to report, if `method` is "command" */
-	/* number of the configuration to which the command's indexes refer */
+	/*
+	 * Identifies the version of the configuration to which the object indexes in `command`
+	 * refer.
+	 */
 	uint64_t config_number;
 };
 
@@ -97,7 +100,8 @@ enum manager_msg_kind {
 	 * status snapshot.
 	 */
 	MANAGER_MSG_REFRESH,
-	MANAGER_MSG_ENTER_QUEUE, /* the reply comes when the request may run in queue `number` */
+	/* Asks for a place in queue `number`; holdfastd replies when the request may run. */
+	MANAGER_MSG_ENTER_QUEUE,
 	/*
 	 * Announces the start of a job. `job` is its kind, `text` and `id` are the name and ID of
 	 * its object, and `number` is its target value. holdfastd replies with the job number.

@@ -16,8 +16,9 @@
 #include <systemd/sd-event.h>
 
 /*
- * The maximum number of checks. The configured monitors are numbered first. Each resource then gets
- * one number for its built-in check, which exists if the resource type sets `has_monitor`.
+ * The maximum number of health checks. Check indexes cover the configured monitors first, followed
+ * by one index per resource for its built-in check. A resource has such a check only if its type
+ * sets `has_monitor`.
  */
 #define MONITOR_CHECKS_MAX (MONITORS_MAX + RESOURCES_MAX)
 static inline uint16_t monitor_count_checks(const struct config *config)
@@ -92,7 +93,10 @@ struct monitors *monitor_free(struct monitors *monitors);
 _must_check_ int monitor_reconfigure(struct monitors *monitors, const struct config *config,
 				     const char *text);
 
-/* These execute CORE_ACTION_MONITOR and CORE_ACTION_RATIO. */
+/*
+ * monitor_set_running() starts or stops a monitor's checks (CORE_ACTION_MONITOR).
+ * monitor_set_timeout_ratio() sets the multiplier for all check timeouts (CORE_ACTION_RATIO).
+ */
 void monitor_set_running(struct monitors *monitors, uint16_t monitor, bool run, bool failing);
 void monitor_set_timeout_ratio(struct monitors *monitors, uint16_t ratio);
 

@@ -27,7 +27,10 @@
 #define OCF_ENV_NODES	   "HOLDFAST_NODES" /* the nodes of the group, separated by spaces */
 #define OCF_ENV_PROMOTABLE "OCF_RESKEY_CRM_meta_promotable"
 #define OCF_ENV_MONITOR	   "HOLDFAST_MONITOR_MS"
-/* The reason why the instance must wait, as returned by its previous periodic check. */
+/*
+ * The reason, if any, that the previous periodic check gave for delaying the instance's start or
+ * promotion.
+ */
 #define OCF_ENV_WAIT_REASON "HOLDFAST_WAITS"
 
 /* Prefix of the line on standard error that gives the reason for a failure. */

@@ -60,15 +60,22 @@ struct postgres_directive {
 	uint32_t timeout_ms; /* how long writes wait for a hung standby */
 	bool peer_is_member; /* the peer is a member of the cluster */
 	bool follow; /* The peer is the primary, and the replica may stream from it (U28). */
-	bool stale;  /* the replica record does not list this replica as current (U3) */
+	bool stale;  /* the cluster does not list this replica as up to date (U3) */
 	/*
 	 * If an administrator has forced the choice of a replica, the number of that request (U12);
 	 * otherwise 0.
 	 */
 	uint32_t chosen;
 	bool newest_unknown; /* the cluster does not know which replica is the newest (U11) */
-	uint32_t number;     /* The number of the core's directive, which the report echoes. */
-	/* The cluster has stored the report with the number `change` (U4). */
+	/*
+	 * Sequence number of this instruction. The supervisor acknowledges it in
+	 * postgres_report.applied.
+	 */
+	uint32_t number;
+	/*
+	 * The cluster has saved the list of in-sync replicas from the report that `change`
+	 * identifies (U4).
+	 */
 	bool recorded;
 	uint32_t change;
 };
@@ -100,11 +107,12 @@ enum postgres_warning {
 struct postgres_report {
 	uint8_t replica_state; /* enum replica_state */
 	uint8_t percent;       /* progress of a resync; otherwise 0 */
-	uint32_t applied;      /* `number` of the directive in force */
+	uint32_t applied;      /* sequence number of the last postgres_directive that was applied */
 	struct database_observed database;
 	/* The WAL position that a write quorum has stored. Only a primary reports it (U30). */
 	struct log_position acknowledged;
-	uint32_t change; /* Changes whenever the role or one of the next three fields does. */
+	/* A counter that changes whenever the role, `in_sync`, `frozen` or `ahead` changes. */
+	uint32_t change;
 	/*
 	 * The nodes whose replicas the cluster should record as in sync, separated by spaces (U22,
 	 * U26). It is "" if there is nothing to report.

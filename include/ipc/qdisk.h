@@ -16,7 +16,7 @@
 struct qdisk_heartbeat {
 	uint64_t incarnation; /* incarnation of the daemon that wrote the slot */
 	uint64_t number; /* sequence number of this write within the incarnation, starting at 1 */
-	/* The disk lock (B5 to B9). */
+	/* `claim`, `lock_us` and `renewal` implement the lock on the quorum disk (B5 to B9). */
 	uint64_t claim;	  /* the node's bid for the lock, unique among the nodes; 0: none */
 	uint64_t lock_us; /* duration of the lock that this write acquires or renews; 0: none */
 	uint64_t renewal; /* increases with each write that acquires or renews the lock */
@@ -38,7 +38,7 @@ struct qdisk_heartbeat {
  * there is no request.
  */
 struct qdisk_poison_pill {
-	uint64_t incarnation; /* the incarnation that must end */
+	uint64_t incarnation; /* the incarnation that must fence itself */
 	uint8_t by;	      /* the requesting node */
 };
 

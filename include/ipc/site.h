@@ -115,7 +115,8 @@ struct pair_term {
 struct pair_local_state {
 	struct pair_term term;
 	bool leaving; /* Persistent: the source role is being handed to the other site. */
-	bool stopped; /* The volume is not in use here, and the other site has all its data. */
+	/* The volume is not in use here, and all local writes have reached the other site. */
+	bool stopped;
 	/* The volume may have been written since both replicas were last identical. */
 	bool diverged;
 };
@@ -123,7 +124,7 @@ struct pair_local_state {
 /* The state last reported by the other site; it may be out of date. */
 struct pair_remote_state {
 	struct pair_term term;
-	bool eligible;	   /* The site could use the volume. */
+	bool eligible;	   /* The other site is able to become the source. */
 	bool wants_source; /* The site was told to become the source by a graceful switchover. */
 	bool diverged;
 	/* An administrator has told the other site to discard its data after a split brain. */
@@ -139,7 +140,7 @@ enum pair_step {
 	PAIR_YIELD,
 	PAIR_LEAVE,	   /* Set `leaving`; local users of the volume must stop. */
 	PAIR_CANCEL_LEAVE, /* Clear `leaving`, because a handover is not possible now. */
-	PAIR_HAND_OVER,	   /* Start a new term that names the other site, and clear `leaving`. */
+	PAIR_HAND_OVER,	   /* Make the other site the source in a new term, and clear `leaving`. */
 	/* Start a new term that makes this site the source and ends a split brain. */
 	PAIR_RESOLVE_SPLIT,
 	PAIR_SPLIT, /* Both replicas were written; wait for an administrator to choose one. */
@@ -171,8 +172,8 @@ static inline bool pair_may_serve(const struct pair_local_state *own, bool peer_
 /* ---- The site proxy ---- */
 
 /*
- * The name with which the proxy processes that poll the daemon for outgoing messages identify
- * themselves in the Varlink method Lower.
+ * Proxy processes poll the daemon for messages to send to the other site. They identify themselves
+ * with this name when they call the Varlink method Lower.
  */
 #define SITE_SYNC_ORIGIN "talk"
 
@@ -246,7 +247,7 @@ struct site_transfer_stats {
 	uint64_t complete_us;
 };
 
-/* Runs the site proxy; see node_proxy_run(). */
+/* Runs the site proxy until the other end of `settings_fd` is closed, and returns the exit code. */
 int site_proxy_run(int settings_fd);
 
 #endif

@@ -177,8 +177,8 @@ struct shm_monitor {
 enum job_state { JOB_RUNNING, JOB_SUCCEEDED, JOB_FAILED, JOB_STATE_COUNT_ };
 struct job {
 	/*
-	 * The job's cluster-wide number: (number of its first event) * NODES_MAX + (index of the
-	 * node that started the job).
+	 * The job's ID, which is unique in the cluster. It is the sequence number of the job's
+	 * first event times NODES_MAX, plus the index of the node that started the job.
 	 */
 	uint64_t number;
 	uint8_t kind;	/* enum job_kind */
@@ -211,7 +211,7 @@ struct shm_pair {
 struct shm_volume {
 	/* the report of the local replica; its id is 0 if there is none */
 	struct volume_report report;
-	uint64_t deleted_us; /* how long this daemon has seen the volume as deleted */
+	uint64_t deleted_us; /* time since this daemon first saw the volume marked as deleted */
 	/*
 	 * While a replica is being moved to this node: how long the attempts to create it have been
 	 * failing.
@@ -234,7 +234,7 @@ struct shm_seqlock {
 	ha_time iteration_at; /* the time for which the core's state is valid */
 	/* the core's state stays valid until this time, unless input arrives */
 	ha_time next_iteration_at;
-	uint64_t config_number; /* number of the configuration that the core uses */
+	uint64_t config_number; /* identifies the version of the configuration that the core uses */
 	uint64_t event_count;	/* incremented for each event */
 	uint64_t refreshes;	/* incremented after each refresh for MANAGER_WANTS_REFRESH */
 	/*
@@ -250,9 +250,8 @@ struct status_shm {
 	struct varlink_groups groups;
 
 	/*
-	 * `at` is when the following fields were written, and `links_at` is when the link
-	 * statistics were. `wall_us`, `config_number` and `event_count` hold their values as of
-	 * `at`.
+	 * `at` is the time of this snapshot; `wall_us`, `config_number` and `event_count` were read
+	 * at that time. `links_at` is when the link statistics were last updated.
 	 */
 	ha_time at, links_at;
 	uint64_t wall_us, config_number, event_count;
@@ -282,7 +281,6 @@ struct status_shm {
 	size_t n_arbiters, n_warnings, n_devices, n_jobs;
 	struct arbiter_info arbiters[CONFIG_ARBITERS_MAX];
 
-	/* Large arrays. */
 	struct shm_node nodes[NODES_MAX];
 	struct shm_monitor monitors[MONITORS_MAX];
 	struct shm_volume volumes[VOLUMES_MAX];

@@ -58,12 +58,12 @@
  * their indexes change with the configuration.
  */
 enum volume_message {
-	/* To holdfast-volume. */
+	/* Messages from holdfastd to holdfast-volume. */
 	VOLUME_MESSAGE_SETTINGS,
 	VOLUME_MESSAGE_DIRECTIVE,
 	VOLUME_MESSAGE_COMMAND,
 	VOLUME_MESSAGE_PAIR,
-	/* To holdfastd. */
+	/* Messages from holdfast-volume to holdfastd. */
 	VOLUME_MESSAGE_REPORT,
 	VOLUME_MESSAGE_SNAPSHOT,
 	VOLUME_MESSAGE_DONE,
@@ -121,9 +121,9 @@ struct volume_settings {
 struct volume_pair {
 	uint8_t kind;
 	/*
-	 * This site uses the volume, so the volume's device exists here. When the flag is cleared,
-	 * processes that still use the device are terminated, and outstanding writes are sent to
-	 * the other site.
+	 * Set if this site is the replication source and must provide the volume's block device.
+	 * When the flag is cleared, processes that still use the device are terminated, and
+	 * outstanding writes are sent to the other site.
 	 */
 	bool serves;
 	uint32_t id;
@@ -166,7 +166,7 @@ struct volume_pair_report {
 	 */
 	bool up;
 	uint32_t id;
-	bool serves;	/* the volume has its device here, or may still be written to */
+	bool serves;	/* the volume's block device exists here, or writes to it may still occur */
 	bool connected; /* DRBD is connected to the other site */
 	/*
 	 * Both sites are connected and have identical data. If this site does not serve the volume,
@@ -191,9 +191,10 @@ struct volume_pair_report {
 };
 
 /*
- * Tells holdfast-volume what DRBD may do (see struct replica_directive). A directive stays in force
- * until the next one, and DRBD does not connect before the first. holdfast-volume acknowledges each
- * directive that has not been superseded, even if there is nothing to change.
+ * Tells holdfast-volume whether DRBD may connect to the peer and write without it (see struct
+ * replica_directive). Each directive replaces the previous one, and DRBD stays disconnected until
+ * the first arrives. holdfast-volume always acknowledges the newest directive, even if it changes
+ * nothing.
  */
 struct volume_directive {
 	uint8_t kind;
@@ -217,8 +218,8 @@ struct volume_directive {
 };
 
 /*
- * The full state of a replica, for struct replica_report. It is sent once the state is known, and
- * after each change.
+ * The complete state of the local replica, which holdfastd converts to a struct replica_report for
+ * the core. holdfast-volume sends it as soon as the state is known, and after each change.
  */
 struct volume_report {
 	uint8_t kind;

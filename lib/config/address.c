@@ -43,7 +43,10 @@ int config_address_parse(const char *text, union config_address *ret, const char
 	return family;
 }
 
-/* Parses an address that a program can connect to. Returns its family or -EINVAL. */
+/*
+ * Parses a unicast IP address. Link-local IPv6 addresses are rejected, because they need an
+ * interface. Returns the address family or -EINVAL.
+ */
 static int parse_host_address(const char *text, union config_address *ret,
 			      struct config_errmsg *errmsg)
 {

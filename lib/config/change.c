@@ -272,8 +272,9 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 /* ---- location of volume replicas ---- */
 
 /*
- * Returns whether the logical volume behind `volume` exists in the LVM volume group `group`. This
- * detects a volume group that was only renamed.
+ * Returns whether the logical volume behind `volume` exists in the LVM volume group `group`. If it
+ * exists under the newly configured group name, the volume group was merely renamed and the change
+ * is safe.
  */
 static bool volume_exists_in_lvm_group(const struct volume_config *volume, const char *group)
 {
@@ -365,8 +366,8 @@ int config_keep_local_settings(struct config *config, const struct config *local
 	static const enum config_section sections[] = {CONFIG_AGENT, CONFIG_WATCHDOG,
 						       CONFIG_QUORUM_DISK};
 	/*
-	 * The ID of the quorum disk is cluster-wide. Its device path is local, and is kept only if
-	 * the ID is unchanged.
+	 * The last section, the quorum disk, is skipped if the disk's ID has changed, because this
+	 * node's device path then refers to the old disk.
 	 */
 	bool same_disk = strcmp(config->quorum_disk.id, local->quorum_disk.id) == 0;
 	int changed = 0;

@@ -305,9 +305,9 @@ static void check_quorum_disk(const struct config *config, struct config_report 
 /* ---- arbiter (protocol.md, rule A1) ---- */
 
 /*
- * Reports a configured arbiter that this cluster cannot use. With more than two nodes or with
- * fencing, an arbiter is accepted, but it has no vote and only guides the placement of groups (rule
- * A23).
+ * Reports a problem if an arbiter is configured but this cluster cannot use it. With more than two
+ * nodes or with fencing, an arbiter is accepted, but it has no vote and only guides the placement
+ * of groups (rule A23).
  */
 static void check_arbiter_applicable(const struct config *config, struct config_report *report)
 {
@@ -528,7 +528,8 @@ static void check_quorum_votes(const struct config *config, struct config_report
 		return;
 	if (config->arbiters && config->takeover == TAKEOVER_LEASE &&
 	    config_count_nodes(config) == 2)
-		return; /* For this kind of cluster, check_arbiter() reports any problems. */
+		/* A two-node cluster with an arbiter is validated by check_arbiter() instead. */
+		return;
 	if (votes.voters == 2 && config->takeover == TAKEOVER_FENCE &&
 	    config_relies_on_leases(config) && !has_even_split_tiebreaker(config))
 		config_report_error(
@@ -570,7 +571,10 @@ static void check_all_nodes(const struct config *config, struct config_report *r
 
 /* ---- groups and resources ---- */
 
-/* Returns whether the group has only floating IPs and services that could run as clones. */
+/*
+ * Returns whether the group has a floating IP, and all its other resources could run as unpromoted
+ * clones. If so, the error message can suggest `clone = true`.
+ */
 static bool could_use_clones(const struct config *config, uint16_t group)
 {
 	bool has_fip = false;
@@ -608,8 +612,8 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 	if (!found.addresses && !found.programs)
 		return;
 	/*
-	 * When a node loses its lease, the other nodes take over without waiting for its programs
-	 * to stop.
+	 * Services are at risk even if holdfastd does not hang, because the other nodes take over
+	 * when the lease expires, without waiting for the services to stop.
 	 */
 	if (found.programs)
 		when = "a node loses its network and they stop slowly, or if holdfastd hangs";

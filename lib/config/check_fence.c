@@ -254,8 +254,8 @@ static void check_outlet_limits(const struct config *config, const struct node_c
 /* ---- entry point ---- */
 
 /*
- * With takeover = "fence", a node without a fencing level would block failover until an
- * administrator intervenes.
+ * Reports each node that has groups to fail over but no fencing level. With takeover = "fence", the
+ * failure of such a node would block failover until an administrator intervenes.
  */
 static void check_nodes_have_fencing(const struct config *config, struct config_report *report)
 {

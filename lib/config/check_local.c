@@ -85,8 +85,8 @@ void config_check_quorum_device(const struct config *config, struct config_repor
 /* ---- reachability of the arbiters; these checks block ---- */
 
 /*
- * The time between two pings of this check. It keeps the node below 50 pings per second even if
- * holdfastd is pinging at the same time (rule A20).
+ * The interval between the pings that test an arbiter. Together with the pings of a running
+ * holdfastd, the rate stays below 50 per second (rule A20).
  */
 #define CHECK_PING_GAP_MS 70
 

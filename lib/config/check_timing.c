@@ -10,9 +10,7 @@
 /* ---- heartbeats and leases ---- */
 
 struct bound {
-	/*
-	 * `key` is the key being checked, and `other` is the key from which its limit is derived.
-	 */
+	/* `key` names the setting being checked. Its limit is derived from the setting `other`. */
 	const char *key, *other;
 	uint64_t value, limit, other_value;
 	bool is_upper;

@@ -32,8 +32,8 @@ struct config *config_free(struct config *config)
 			free_object_fields(CONFIG_LEVEL, object);
 	for (enum config_section s = CONFIG_FILE; s < CONFIG_SECTION_COUNT_; s++)
 		/*
-		 * Free the fields unconditionally, because the section may have been parsed only in
-		 * part.
+		 * Free a single-instance section even if it appears to be absent, because a failed
+		 * parse may have allocated some of its fields.
 		 */
 		if (!config_section_is_list(s))
 			free_object_fields(s, config);
@@ -72,8 +72,8 @@ static void set_default_u32(uint32_t *field, uint32_t v)
  * large cluster.
  *
  * A small cluster with majority quorum that runs only floating IPs gets 250 ms, unless the file
- * sets the interval, timeout or lease. A needless failover is cheap in such a cluster, and only the
- * BPF programs have to respond in time.
+ * sets the interval, timeout or lease. A false failover is cheap in such a cluster. It is also
+ * unlikely, because the BPF responder answers heartbeat probes even while the daemon is delayed.
  */
 static uint64_t default_detection_us(const struct config *config)
 {

@@ -49,9 +49,7 @@ struct scan {
 	const char *list; /* The name of the list to search: "nodes" or "groups". */
 	const char *open; /* The opening bracket of the list. */
 	const char *name; /* The name of the entry to find, or NULL to find the last entry. */
-	/*
-	 * The name of the key whose value comes next, or "" after a string value has been scanned.
-	 */
+	/* The most recently scanned key name. It is reset to "" after the key's string value. */
 	const char *last_name;
 	int depth;
 	bool inside;  /* The scan is inside the list. */

@@ -66,8 +66,9 @@ static void compute_fence_times(const struct config *config, struct config_failo
 	fenced->typical_us += first < FENCE_TYPICAL_US ? first : FENCE_TYPICAL_US;
 	if (tie) {
 		/*
-		 * The priority delay normally applies, because the failed node is usually the one
-		 * that runs more groups.
+		 * Include priority_delay in the typical case too. It delays the fencing of the node
+		 * that runs more groups, and that is usually the node whose failure needs a
+		 * failover.
 		 */
 		fenced->typical_us += config->fencing.priority_us;
 		fenced->worst_us += config->fencing.priority_us + delay;
@@ -107,8 +108,9 @@ static bool qdisk_breaks_tie(const struct config *config)
 }
 
 /*
- * Adds the delays caused by the quorum disk. The node that did not run the groups waits briefly
- * before it claims the disk lock (docs/design/disk.md, B10a).
+ * Adds the time needed to acquire the quorum disk lock to the failover times. This includes two
+ * heartbeat intervals that a standby node waits before claiming the lock, to give the active node
+ * priority (docs/design/disk.md, B10a).
  */
 static void compute_qdisk_times(const struct config *config, struct config_failover_times *times)
 {
@@ -163,7 +165,10 @@ static void compute_arbiter_times(const struct config *config, uint64_t lease,
 	const struct timing_config *t = &config->timing;
 	uint64_t probing = fip_probing_duration_us(t, lease, PAIR_ROUNDS_CLEAN);
 	uint64_t sweep = MAX(PAIR_ROUNDS_CLEAN, PAIR_ROUNDS_A_GROUP * config->n_groups);
-	/* A group without a floating IP to probe must also wait for the timeout (rule A5). */
+	/*
+	 * If a group has no floating IP to probe, its takeover also waits for the heartbeat timeout
+	 * (rule A5).
+	 */
 	uint64_t noticed = all_groups_have_fip(config) ? 0 : t->timeout_us;
 
 	times->lease.best_us = noticed + probing + t->interval_us / 4;

@@ -111,8 +111,8 @@ struct config_slot config_make_slot(const struct config *config, enum config_sec
  */
 unsigned int config_cluster_key_line(const struct config *config, const char *name);
 /*
- * A config_key_guess function writes a hint of at most this many bytes, which is added to the error
- * message about an unknown key.
+ * A config_key_guess callback suggests a correction for an unknown key. Its hint, of at most
+ * CONFIG_HINT_SIZE bytes, is appended to the error message.
  */
 #define CONFIG_HINT_SIZE 100
 typedef void config_key_guess(enum config_section section, const void *object, const char *name,
@@ -162,10 +162,7 @@ bool config_check_cycle(const struct config *config, enum config_section section
 void config_sort_resources(struct config *config, struct config_report *report);
 /* Fills in config->databases. Call it after the resources have been sorted. */
 void config_collect_databases(struct config *config, struct config_report *report);
-/*
- * Derives from timing.detection_us a default for each timing value that the file does not set. The
- * function has no other effects.
- */
+/* Sets each timing value that the file leaves unset to a default derived from `detection_us`. */
 void config_derive_timing(struct timing_config *timing);
 /*
  * Computes the fields `hash`, `safety_hash` and `objects_hash` of the configuration. Returns 0 or

@@ -125,7 +125,7 @@ void config_add_implicit_groups(config_setting_t *root)
 	if (!groups)
 		groups = config_setting_add(root, "groups", CONFIG_TYPE_LIST);
 	if (!groups || config_setting_type(groups) != CONFIG_TYPE_LIST)
-		return; /* The parser reports the error. */
+		return; /* `groups` is not a list; the parser reports that error later. */
 	for (int i = 0; i < config_setting_length(volumes); i++) {
 		const config_setting_t *volume = config_setting_get_elem(volumes, (unsigned int)i);
 

@@ -99,7 +99,9 @@ static size_t count_section_objects(const void *parent, enum config_section sect
 
 void *config_get_object(const void *parent, enum config_section section, size_t i)
 {
-	/* A caller that passes a const parent must not write to the result. */
+	/*
+	 * Cast away const, as strchr() does, so that one function serves both readers and writers.
+	 */
 	char *at = (char *)(uintptr_t)parent;
 
 	return i < count_section_objects(parent, section)
@@ -192,7 +194,10 @@ static const char *lookup_object_name(void *userdata, enum event_name_kind kind,
 	    index < config_count_core_volumes(config))
 		return config->resources[config->databases[index - config->n_volumes].resource]
 			.name;
-	/* Every object starts with its name. */
+	/*
+	 * The name is the first member of every object, so the object pointer also points to its
+	 * name.
+	 */
 	return config_get_object(config, sections[kind], index);
 }
 

@@ -21,7 +21,10 @@ static bool is_default_value(const struct config_key *key, const char *value)
 	return c && !*c;
 }
 
-/* Discards the output since `start` if it shows the key's default value. */
+/*
+ * If the "key = value;" line printed at offset `start` shows the key's default value, rewinds the
+ * stream to drop that line.
+ */
 static void discard_output_if_default(const struct config_printer *p, const struct config_key *key,
 				      long start)
 {

@@ -145,8 +145,8 @@ static struct config_unenforced find_resources_needing_watchdog(const struct con
 			found.programs = true;
 		else if (config->kernel_support == KERNEL_SUPPORT_OFF)
 			/*
-			 * With the BPF datapath, floating IPs are safe, because the lease filter
-			 * drops their packets (rule K3).
+			 * Floating IPs need a watchdog only if BPF is off. Otherwise the lease
+			 * filter drops their packets when the lease expires (rule K3).
 			 */
 			found.addresses = true;
 	}
@@ -167,15 +167,16 @@ bool config_waits_for_watchdogs(const struct config *config)
 		struct config_unenforced found = find_resources_needing_watchdog(config, g);
 
 		/*
-		 * Failover waits for the watchdogs even if the administrator has set
-		 * accept_split_brain_risk, because a watchdog removes that risk.
+		 * This group needs a watchdog. accept_split_brain_risk is deliberately ignored
+		 * here: if a watchdog exists, waiting for it avoids the risk.
 		 */
 		if (found.addresses || found.programs)
 			return true;
 	}
 	/*
-	 * If the BPF lease filter cannot block the floating IPs, only a watchdog reset removes them
-	 * from a hung node (rule K15).
+	 * The wait is skipped only if the configuration uses isolated resources and no group needs
+	 * a watchdog. Otherwise the watchdog remains the fallback for a node on which the BPF lease
+	 * filter is unavailable (rule K15).
 	 */
 	return !isolated;
 }

@@ -245,7 +245,10 @@ void config_read_value(const struct config_slot *slot, const char *label,
 	format_setting_value(setting, shown);
 	if (key->type->hidden && kind == KIND_STRING)
 		(void)snprintf(shown, sizeof shown, "(not shown)");
-	/* A single string is accepted as a list with one element. */
+	/*
+	 * Reject a value of the wrong kind. A single string may stand for a list of one element,
+	 * unless the list needs at least two.
+	 */
 	if (!(kind & key->type->kinds) ||
 	    (kind == KIND_GROUP && !config_setting_is_group(setting)) ||
 	    (kind == KIND_STRING && (key->type->kinds & KIND_LIST) && key->min > 1))

@@ -185,8 +185,8 @@ static const char *resource_name_or_null(const struct config *config, uint16_t i
 }
 
 /*
- * Prints the object that must be online for the monitor to run. A target that is used only for
- * recovery is printed as `recovery` instead.
+ * Prints the `target` key of a monitor: the group or resource that must be online for the checks to
+ * run. Prints nothing for a monitor that always checks.
  */
 static void print_monitor_target(struct config_slot *slot)
 {

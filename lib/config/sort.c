@@ -65,8 +65,8 @@ bool config_check_cycle(const struct config *config, enum config_section section
 		start++;
 	while (left-- > 0)
 		/*
-		 * Following one dependency for each remaining object is guaranteed to lead into the
-		 * cycle.
+		 * `start` may only depend on a cycle without being part of it. After as many steps
+		 * as there are remaining objects, it must be inside the cycle.
 		 */
 		start = first_remaining_dependency(&graph, start);
 	at = start;

@@ -33,9 +33,9 @@ static uint64_t compute_safety_hash(const struct config *config)
 	hash = hash64_u64(hash, config->takeover);
 	hash = hash64_u64(hash, config_fencing_breaks_tie(config));
 	/*
-	 * The ID of the quorum disk is included because, with two different disks, both halves of a
-	 * split cluster could win the disk's vote. The timeout of the disk lock is stored on the
-	 * disk itself, so it need not be hashed.
+	 * All nodes must use the same quorum disk. With two different disks, each half of a split
+	 * cluster could win a disk vote. The timeout of the disk lock is stored on the disk itself,
+	 * so it need not be hashed.
 	 */
 	hash = hash_text(hash, config->quorum_disk.id);
 	/*

@@ -73,7 +73,10 @@ static size_t key_name_distance(const char *name, const char *key)
 	return n > 3 && strncmp(key, name, n) == 0 ? 1 : 1 + edit_distance(name, key);
 }
 
-/* Finds a key table that has this key, preferring another type within the same section. */
+/*
+ * Finds the section in which the misplaced key `name` would be valid. If there are several, prefers
+ * the keys of another resource or monitor type in the current section.
+ */
 static bool find_key_in_other_section(enum config_section section, const char *name,
 				      struct config_keys *ret)
 {
@@ -146,8 +149,8 @@ static void warn_secret_in_command(const struct config_slot *slot, struct config
 }
 
 /*
- * Returns a node that can run groups but has no fence device, and therefore cannot reach its own
- * BMC, or NULL if there is none.
+ * Returns the first non-witness node that has no fence device, or NULL if there is none. Such a
+ * node cannot perform the final actions that use its own BMC.
  */
 static const struct node_config *find_node_without_fencing(const struct config *config)
 {
@@ -194,8 +197,8 @@ static void warn_about_command_or_final_action(const struct config_slot *slot,
 /* ---- groups ---- */
 
 /*
- * Warns if a colocated group may run on a node that is missing from this group's node list (rule
- * G21).
+ * Warns if this group must be colocated with another group, but cannot run on all of that group's
+ * nodes (rule G21).
  */
 static void warn_colocated_group_lacks_node(const struct config *config,
 					    const struct group_config *group,
@@ -399,8 +402,8 @@ static void warn_about_fencing(const struct config *config, struct config_report
 }
 
 /*
- * Warns if lease_margin is longer than the lease, unless this node's watchdog needs such a long
- * margin. This is only a warning, because other nodes may have slower watchdogs.
+ * Warns if lease_margin is longer than the lease although no local watchdog requires a margin. This
+ * is not an error, because other nodes may have watchdogs that do.
  */
 static void warn_long_lease_margin(const struct config *config, struct config_report *report)
 {

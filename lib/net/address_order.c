@@ -78,7 +78,10 @@ static void move_address_to_end(struct net *net, const struct fip *f,
 	if (fip_remove_address_entry(net, entry, entry->flags & IFA_F_SECONDARY) < 0 ||
 	    netlink_address_add(&net->netlink, &f->address, false) >= 0)
 		(void)fip_remove_address_entry(net, &placeholder, true);
-	/* If the address could not be added again, the placeholder stays until the next check. */
+	/*
+	 * If the address was removed but could not be added again, the placeholder is left in
+	 * place, so that the floating IP stays reachable until the next attempt.
+	 */
 }
 
 static const struct net_address *find_fip_entry(const struct net_table *t, const struct fip *f,

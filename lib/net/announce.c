@@ -23,7 +23,10 @@ static const uint16_t series_ms[] = {
 /* clang-format on */
 #define SERIES_STEPS (sizeof(series_ms) / sizeof(series_ms[0]))
 #define EARLY_STEPS  5 /* The number of announcements that make up the first 3 s of a series. */
-/* The retry interval that applies if no announcement of the whole series could be sent. */
+/*
+ * If the whole series has passed without a single announcement being sent, sending is retried at
+ * this interval.
+ */
 #define ANNOUNCE_RETRY_US USEC_PER_SEC
 
 /*

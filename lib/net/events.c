@@ -7,7 +7,10 @@
 
 bool net_event_queue_has_space(const struct net *net)
 {
-	/* Each address that is about to be added produces two events: started and announced. */
+	/*
+	 * Reserve space for the events that are still to come: two (STARTED and ANNOUNCED) for each
+	 * address waiting to be added, and one for each queued packet.
+	 */
 	size_t to_come = 2 * net->n_adding + net->arp.n_queued + net->nd.n_queued;
 
 	return net->events_n + to_come + FIP_EVENTS_MAX <= EVENTS_SIZE;

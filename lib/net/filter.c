@@ -9,8 +9,8 @@
 #include <netinet/in.h>
 
 /*
- * A jump spans at most 255 instructions, so each block of comparisons has its own accept
- * instruction.
+ * The number of address comparisons per block. A conditional jump in classic BPF spans at most 255
+ * instructions, so each block ends with its own accept instruction.
  */
 #define BLOCK_SIZE 200
 #define ACCEPT	   0xffff
@@ -73,7 +73,8 @@ static void emit_address_comparisons(struct filter *f, const uint32_t *tails, si
  */
 static void emit_nd_prologue(struct filter *f)
 {
-	const uint8_t source_size = 4 * 3; /* Length of the loop below, in instructions. */
+	/* The number of BPF instructions that the loop below emits. */
+	const uint8_t source_size = 4 * 3;
 
 	emit_load(f, BPF_B, IPV6_NEXT_AT);
 	emit_jump_if_equal(f, IPV6_NEXT_ICMP, 1, 0);

@@ -287,12 +287,15 @@ int net_fip_stop(struct net *net, uint16_t fip)
 	fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, "");
 	if (f->state == FIP_ADDING)
 		remove_from_add_queue(net, f);
-	/* In this state the address is never restored, even if the removal below fails. */
+	/*
+	 * Entering FIP_STOPPING turns off automatic restoration of the address, even if the removal
+	 * below fails.
+	 */
 	f->state = FIP_STOPPING;
 	f->dirty = false;
 	net->filters_stale = true;
 	routes_remove_all(net, f);
-	/* The link is 0 if the address is absent or no interface was ever chosen. */
+	/* There is nothing to remove if the floating IP has no interface (link is 0). */
 	r = f->address.link ? fip_remove_address_verified(net, f->address.link, &f->address.ip) : 0;
 	if (r < 0)
 		return r;
@@ -487,7 +490,8 @@ int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *co
 static void mark_fip_absent(struct fip *f, int error, const char *text, ha_time again_at)
 {
 	f->absent_error = error;
-	f->running = false; /* This causes an announcement when the address returns. */
+	/* Treat the link as down, so that the address is announced again once it is restored. */
+	f->running = false;
 	f->readd_at = again_at;
 	snprintf(f->absent_reason, sizeof(f->absent_reason), "%s", text);
 }
@@ -545,7 +549,8 @@ static void record_address_added(struct net *net, struct fip *f, ha_time now)
 	f->running = net_link_is_running(link);
 	memcpy(f->mac, link->mac, sizeof(f->mac));
 	announce_new_address(f, now);
-	dad_restart_probes(f, now); /* Keep probing, to detect a duplicate that appears late. */
+	/* Probe again, to detect another host that has taken the address since the first check. */
+	dad_restart_probes(f, now);
 }
 
 /*
@@ -558,8 +563,11 @@ static int handle_add_result(struct net *net, struct fip *f, int r, ha_time now)
 		r = adopt_existing_address(net, f);
 	if (r >= 0)
 		record_address_added(net, f, now);
-	else if (fip_remove_address_verified(net, f->address.link, &f->address.ip) >=
-		 0) /* After a timeout the address may have been added anyway. */
+	else if (fip_remove_address_verified(net, f->address.link, &f->address.ip) >= 0)
+		/*
+		 * The request may have taken effect despite the error, for example after a timeout.
+		 * Forget the interface only now that the address is verified to be gone.
+		 */
 		f->address.link = 0;
 	return r;
 }
@@ -626,8 +634,8 @@ static void report_start_result(struct net *net, struct fip *f, int r, ha_time n
 	if (r < 0) {
 		fail_fip_start(net, f, r, f->absent_reason);
 		/*
-		 * The address may still be on the interface, in which case a later stop must remove
-		 * it.
+		 * fail_fip_start() has cleared the interface index. Restore it, because the address
+		 * may still be on that interface, and a later stop must then remove it.
 		 */
 		f->address.link = left;
 		return;
@@ -743,8 +751,8 @@ static void report_fip_restored(struct net *net, struct fip *f, int was_away)
 
 	if (removed && f->suppress_event) {
 		/*
-		 * Mark the address as announced, so that its next announcement produces no event
-		 * either.
+		 * Also suppress the NET_EVENT_ANNOUNCED event. The announcement packets are still
+		 * sent.
 		 */
 		f->announced = true;
 		return;
@@ -796,7 +804,10 @@ static bool restore_missing_address(struct net *net, struct fip *f, const struct
 	char ip[NET_IP_STRLEN], text[NET_TEXT_SIZE];
 	int r, away;
 
-	/* The cached table does not show yet that the interface is down. */
+	/*
+	 * If the address disappeared because its interface went down, do not count that as a
+	 * removal by another program.
+	 */
 	if (is_link_going_down(net, to->address.link)) {
 		snprintf(text, sizeof(text), "%s: interface %s is down",
 			 net_ip_format(ip, &f->address.ip), to->name);
@@ -890,8 +901,8 @@ void fip_run_state_machine(struct net *net, struct fip *f, ha_time now)
 }
 
 /*
- * Returns whether the guard callback confirms that the BPF lease filter still covers this address,
- * so that the address needs no finite lifetime.
+ * Returns whether the BPF lease filter still protects this address. If not, the caller must give
+ * the address a limited lifetime, so that the kernel removes it if the daemon hangs.
  */
 static bool is_guarded_by_lease_filter(const struct net *net, const struct fip *f)
 {
@@ -903,8 +914,8 @@ static bool is_guarded_by_lease_filter(const struct net *net, const struct fip *
 }
 
 /*
- * Renews the kernel lifetime of the address once a third of the lifetime has passed. A failed
- * renewal is not reported here; it is detected later, when the address expires.
+ * Resets the expiry time (valid_lft) of the address once a third of its lifetime has passed. A
+ * failed renewal is retried on the next call.
  */
 void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now)
 {
@@ -913,7 +924,7 @@ void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now)
 	if (f->state != FIP_HELD || !f->config.lifetime_s ||
 	    ha_time_since(now, f->renewed_at) < third_us ||
 	    !table_find_address(&net->table, f->address.link, &f->address.ip))
-		return; /* A missing address is restored and reported elsewhere. */
+		return; /* If the address is missing, reconcile_fip_address() restores it. */
 	if (is_guarded_by_lease_filter(net, f)) {
 		f->renewed_at = now;
 		return;
@@ -966,7 +977,11 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 
 	if (f->state == FIP_HELD && !claim->probe)
 		is_new = remote_dup_record_claim(f, claim, now);
-	if (f->query.active) { /* The caller of the query decides how to react. */
+	/*
+	 * While a query is running, only report the claim as its result. The code that started the
+	 * query decides how to react.
+	 */
+	if (f->query.active) {
 		fip_query_handle_claim(net, f, claim);
 		return;
 	}

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Handles foreign routes, which are routes that Holdfast did not add (rule G36). A foreign route
- * that has a floating IP as its source address must survive the removal of that address. Foreign
- * routes also serve as templates for the routes that the configuration key `source` adds.
+ * that has a floating IP as its source address must survive the removal of that address. With
+ * `source = true`, the subnet route and the default route are also copied, with the floating IP as
+ * their source address.
  */
 #include "lib/net/internal.h"
 
@@ -66,13 +67,17 @@ void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_
 	const ha_time began = clock_boottime();
 
 	*ret = (struct saved_routes){.address = *ip};
-	/* For IPv6 routes the kernel only clears the source, so nothing needs saving. */
+	/*
+	 * Skip the scan for IPv6, where the kernel keeps the routes and only clears their source.
+	 * Also skip it if a recent scan found no route with this source address.
+	 */
 	if (ip->family != AF_INET || (ha_time_before(began, net->route_sources_until) &&
 				      !(net->route_sources[class / 64] >> class % 64 & 1)))
 		return;
 	/*
-	 * If the scan fails, the caller still removes the address, because having it on two nodes
-	 * would be worse than losing a route.
+	 * Cache the result only for a large routing table. A failed scan is ignored: the caller
+	 * must remove the address anyway, because having it on two nodes is worse than losing a
+	 * route.
 	 */
 	if (netlink_scan_routes(AF_INET, 0, save_route_using_source, ret) < NETLINK_SCAN_SMALL)
 		return;
@@ -189,8 +194,9 @@ int foreign_routes_derive_source(const struct fip *f, struct net_route ret[stati
 		const struct net_route *model = &all[i]->route;
 
 		/*
-		 * A new IPv4 route takes precedence over one of equal metric; IPv6 needs a lower
-		 * metric.
+		 * The copy must take precedence over the original route. For IPv4, the newer of two
+		 * routes with equal metrics wins. For IPv6 the copy needs a lower metric, which is
+		 * impossible if the original's is below 2.
 		 */
 		if (!model->to.family || all[i]->link != f->address.link ||
 		    (v6 && model->metric < 2))

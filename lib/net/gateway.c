@@ -188,7 +188,10 @@ ha_time gateway_deadline(const struct net *net)
 {
 	ha_time at = HA_TIME_NEVER;
 
-	/* Probing waits for the update of the socket filters, which is scheduled separately. */
+	/*
+	 * Set no deadline while the socket filters need updating, because no probe is sent until
+	 * then. The update has its own deadline.
+	 */
 	if (net->filters_stale)
 		return at;
 	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)

@@ -82,8 +82,8 @@ struct remote_dup_state {
 	ha_time at;
 	bool probed, replied;
 	/*
-	 * The rate limiter for the announcements that defend the address. Each announcement
-	 * advances this time.
+	 * State of the rate limiter for announcements sent in response to a conflict. Each one
+	 * advances this time, and sending is delayed when it is too far in the future.
 	 */
 	ha_time rate_limit_until;
 	ha_time last_seen; /* When the duplicate was last seen, or HA_TIME_ZERO if it never was. */
@@ -207,8 +207,9 @@ struct gateway {
 	/* The gateway's address. Its family is 0 if the interface has no gateway. */
 	struct net_ip ip;
 	ha_time looked_up;
-	bool waiting;	     /* The gateway is being probed and has not replied yet. */
-	unsigned int probes; /* The number of probes sent since the time `since`. */
+	bool waiting; /* The gateway is being probed and has not replied yet. */
+	/* The number of probes sent so far; `since` is when the first one was sent. */
+	unsigned int probes;
 	ha_time since, probe_at;
 	/*
 	 * After the gateway has recovered, the duration of its outage. The field is reset to 0 once
@@ -245,16 +246,17 @@ struct net {
 	/* The index of an interface that has just regained its carrier, or 0. */
 	int recovered_link;
 
-	ha_time started_at; /* when a floating IP was last started */
+	ha_time started_at; /* When a floating IP was last started. */
 	/* When the next round of probes for other hosts that have our floating IPs is due. */
 	ha_time watch_at;
 	size_t watch_next; /* The position in `fips` at which the next round of probes starts. */
-	struct removal removals[REMOVALS_MAX]; /* A ring buffer; `n_removals` is the total count. */
+	/* A ring buffer of recent removals. `n_removals` counts all entries ever added. */
+	struct removal removals[REMOVALS_MAX];
 	size_t n_removals;
 
 	/*
-	 * The state of the rate limiter for announcements. Each packet advances this time by a
-	 * fixed amount.
+	 * State of the rate limiter for announcements. Each packet advances this time by a fixed
+	 * amount, and sending is delayed when it is too far in the future.
 	 */
 	ha_time announce_budget_at;
 	struct neighbour neighbours[NEIGHBOURS_MAX];

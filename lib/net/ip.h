@@ -14,7 +14,8 @@
 
 /*
  * The buffer size for an address in text form: at most eight groups of four digits.
- * INET6_ADDRSTRLEN is larger because it allows for a notation that is never used here.
+ * INET6_ADDRSTRLEN is larger because it allows for six full groups followed by a dotted IPv4
+ * address, which inet_ntop() never produces.
  */
 #define NET_IP_STRLEN  40
 #define NET_MAC_SIZE   6

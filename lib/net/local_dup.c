@@ -62,7 +62,10 @@ bool net_kernel_has_ifa_proto(struct net *net)
 	if (net_dump_addresses_to_table(net, &now) < 0)
 		return false;
 	for (size_t i = 0; i < now.n_addresses; i++)
-		/* A kernel that supports IFA_PROTO sets it at least on the loopback address. */
+		/*
+		 * A kernel with IFA_PROTO support marks the addresses that it creates itself, such
+		 * as ::1. Any marked address therefore shows support.
+		 */
 		if (now.addresses[i].proto)
 			return true;
 	return false;
@@ -206,7 +209,8 @@ int net_remove_local_dup(struct net *net, const struct net_fip_config *config, h
 {
 	const struct net_address *entry = NULL;
 
-	(void)net_drain_notifications(net); /* An address may have been added just now. */
+	/* Update the cached table first, so that recently added copies are removed too. */
+	(void)net_drain_notifications(net);
 	while (find_worst_local_dup(net, config, &entry) == NET_LOCAL_DUP_REMOVABLE) {
 		struct removal removal = {.ip = entry->ip, .at = now};
 		int r = fip_remove_address_verified(net, entry->link, &removal.ip);

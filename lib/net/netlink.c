@@ -636,8 +636,9 @@ int netlink_dump_routes(struct netlink *n, const struct net_route *like, netlink
 }
 
 /*
- * The scan uses a temporary socket of its own, because it may stop before the end of the dump, and
- * an unfinished dump blocks its socket.
+ * Passes the unicast routes of a table to `fn`, stopping after about NETLINK_SCAN_MAX routes. A
+ * temporary socket is used, because a dump that is abandoned midway blocks further dumps on its
+ * socket.
  */
 int netlink_scan_routes(int family, uint32_t table, netlink_fn fn, void *arg)
 {
@@ -730,7 +731,10 @@ int netlink_route_copy(struct netlink *n, const struct nlmsghdr *message,
 int netlink_attach_route_filter(int fd)
 {
 	enum { DROP = 0, ALL = UINT32_MAX };
-	/* BPF loads are big-endian, but the message type is in host byte order. */
+	/*
+	 * htons() is needed because BPF loads values as big-endian, while netlink stores the
+	 * message type in host byte order.
+	 */
 	struct sock_filter code[] = {
 		BPF_STMT(BPF_LD | BPF_H | BPF_ABS, offsetof(struct nlmsghdr, nlmsg_type)),
 		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, htons(RTM_NEWROUTE), 5, 0),

@@ -95,7 +95,8 @@ _must_check_ int netlink_route_add(struct netlink *n, const struct net_route *ro
 _must_check_ int netlink_route_delete(struct netlink *n, const struct net_route *route);
 /*
  * Calls `fn` for each of Holdfast's routes or rules that has the address family and routing table
- * of `like`. Table 0 selects all tables. The kernel still walks all routes to find them.
+ * of `like`. Table 0 selects all tables. This can be slow on a router, because the kernel examines
+ * every route to apply the filter.
  */
 _must_check_ int netlink_dump_routes(struct netlink *n, const struct net_route *like, netlink_fn fn,
 				     void *arg);

@@ -101,7 +101,11 @@ static int apply_address_message(struct net *net, const struct nlmsghdr *message
 		net->addresses_changed = true;
 	} else {
 		r = table_put_address(&net->table, &address);
-		if (r > 0) /* The address is new; the message does not merely renew its lifetime. */
+		/*
+		 * Report only new addresses. RTM_NEWADDR is also sent when the lifetime of an
+		 * existing address is renewed.
+		 */
+		if (r > 0)
 			net->addresses_changed = true;
 	}
 	mark_fips_dirty_in_subnet(net, &address);
@@ -201,10 +205,9 @@ int net_resync_table(struct net *net)
 	int r;
 
 	/*
-	 * Process the pending notifications first, because they are older than the dump.
-	 * Notifications that arrive during the dump are applied afterwards, although the dump may
-	 * be newer. At worst this triggers a needless repair, and the last notification always
-	 * restores the current state.
+	 * Apply the pending notifications before the dump, so that they cannot overwrite its newer
+	 * data. A notification that arrives during the dump may still be older than the dump. That
+	 * causes at worst an unnecessary repair, because later notifications correct the table.
 	 */
 	(void)net_drain_notifications(net);
 	r = netlink_dump_links(&net->netlink, collect_dumped_link, &dumped);

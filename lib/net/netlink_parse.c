@@ -175,7 +175,9 @@ int netlink_parse_link(const struct nlmsghdr *message, struct net_link *ret)
 	if (!parse_header_and_attrs(message, &body, sizeof body, tb, IFLA_LINK_NETNSID))
 		return -EBADMSG;
 	if (body.ifi_family != AF_UNSPEC)
-		/* This reports a change of a bridge port, not of the link itself. */
+		/*
+		 * Ignore family-specific messages, such as AF_BRIDGE updates about a bridge port.
+		 */
 		return -ENOMSG;
 	name = tb[IFLA_IFNAME];
 	if (!name || body.ifi_index <= 0 || nla_len(name) < 2 || nla_len(name) > TABLE_NAME_SIZE)

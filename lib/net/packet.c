@@ -269,7 +269,11 @@ int packet_parse_nd(const uint8_t *data, size_t size, struct packet_claim *ret)
 	body = codec_slice(&r, length); /* Any remaining bytes are link-layer padding. */
 	if (r.failed || version != 6)
 		return -EBADMSG;
-	if (next != IPV6_NEXT_ICMP) /* These messages never have extension headers. */
+	/*
+	 * Neighbour discovery messages are expected directly after the IPv6 header, without
+	 * extension headers.
+	 */
+	if (next != IPV6_NEXT_ICMP)
 		return -ENOMSG;
 	if (hops != ND_HOP_LIMIT || nd_checksum(data, IPV6_HEADER_SIZE + length) != 0)
 		return -EBADMSG;

@@ -18,8 +18,9 @@
 #define PACKET_ND_SIZE 72
 
 enum packet_arp_form {
-	PACKET_ARP_PROBE, /* Asks for the owner of an address that we are about to claim. */
-	PACKET_ARP_QUERY, /* Asks for the owner without claiming the address. */
+	/* Asks whether a host has the address, and signals that we are about to take it. */
+	PACKET_ARP_PROBE,
+	PACKET_ARP_QUERY, /* Asks whether a host has the address, with no intent to take it. */
 	/* Gratuitous ARP; some hosts accept only one of the two forms. */
 	PACKET_ARP_ANNOUNCE_REQUEST,
 	PACKET_ARP_ANNOUNCE_REPLY,

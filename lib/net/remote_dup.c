@@ -162,7 +162,7 @@ void net_identify_remote_dup(struct net *net, const struct net_remote_dup *dup, 
 	struct search s = {.mac = dup->mac, .match = match, .userdata = userdata};
 	int r = netlink_dump_neighbours(&net->netlink, match_neighbour_by_mac, &s);
 
-	(void)r; /* On failure the host simply remains unknown. */
+	(void)r; /* If the lookup fails, the host is identified only by its MAC address. */
 }
 
 /* ---- queries: does another host have this address? ---- */

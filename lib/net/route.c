@@ -400,7 +400,7 @@ static int replace_fip_routes(struct net *net, uint16_t fip, const struct net_fi
 		(void)update_source_routes(net, f);
 		routes_schedule_reinstall(f);
 		for_each_route(r, net, f) if (install_route(net, f, r, true) < 0) f->routes_due =
-			true; /* The error is reported when the route is tried again. */
+			true; /* Schedule a retry, which reports the error if it fails too. */
 		for (uint8_t i = 0; i < old.n; i++) {
 			const struct net_route was = fill_route_defaults(net, f, &old.list[i]);
 

@@ -21,7 +21,10 @@
 #include <sys/syscall.h>
 
 #define LINE_SIZE (2 * PATH_MAX)
-/* Symbolic link in the run directory that points to the base directory. */
+/*
+ * The name of a symbolic link in the run directory. It points to the parent cgroup of the
+ * resources' cgroups, so that the next daemon can find them.
+ */
 #define HOME_LINK "cgroups"
 /* The maximum number of processes that are moved to another cgroup in one pass. */
 #define MOVED_MAX 64
@@ -219,7 +222,8 @@ bool cgroup_is_populated(int events)
 	char text[128];
 	ssize_t n = pread(events, text, sizeof text - 1, 0);
 
-	text[n > 0 ? n : 0] = '\0'; /* The read fails once the cgroup has been removed. */
+	/* If the cgroup has been removed, the read fails and the cgroup counts as empty. */
+	text[n > 0 ? n : 0] = '\0';
 	return strstr(text, "populated 1") != NULL;
 }
 
@@ -333,7 +337,10 @@ void cgroup_remove(int home, const char *name)
 	char parent_name[CGROUP_NAME_SIZE];
 	size_t n = strcspn(name, "/");
 
-	/* A cgroup that is still in use stays (EBUSY or ENOTEMPTY). */
+	/*
+	 * Errors are ignored: removal is expected to fail while the cgroup still has processes or
+	 * children.
+	 */
 	(void)unlinkat(home, name, AT_REMOVEDIR);
 	(void)snprintf(parent_name, sizeof parent_name, "%.*s", (int)n, name);
 	if (name[n])

@@ -59,7 +59,8 @@ struct process {
 
 struct helper {
 	int socket, signals;
-	int cgroups;	  /* The base directory; negative if cgroups are unavailable. */
+	/* Descriptor of the parent cgroup of all jobs, or negative if cgroups are unavailable. */
+	int cgroups;
 	int cgroup_epoll; /* An epoll descriptor for the cgroups that we are waiting on. */
 	/* The function that a fork server calls for each job, or NULL if jobs execute programs. */
 	int (*job_main)(int argc, char **argv);

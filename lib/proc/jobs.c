@@ -68,11 +68,11 @@ struct proc_jobs {
 	struct proc_fork_server fork_server;
 	int file; /* A descriptor of the fork server's executable, or -errno. */
 	/*
-	 * The helper's PID, or 0 if there is none. If `socket` is closed, the helper may have
-	 * exited already.
+	 * The helper's PID, or 0 once it has been reaped. The PID is kept after `socket` is closed,
+	 * so that the helper can be reaped later.
 	 */
 	pid_t helper;
-	int cgroups; /* The cgroup base directory, or -errno. */
+	int cgroups; /* Descriptor of the parent cgroup of all jobs, or -errno. */
 	int socket;
 	sd_event_source *source, *timer;
 	struct job *list;
@@ -286,8 +286,9 @@ static void stop_helper(struct proc_jobs *jobs)
 }
 
 /*
- * Fails all jobs after the helper has exited unexpectedly. Their programs may still be running.
- * That is safe, because the failures make the daemon stop the affected resources.
+ * Completes all jobs after the helper has exited unexpectedly. A job whose program had already
+ * exited keeps that result. The other jobs fail, although their programs may still be running; the
+ * daemon reacts by stopping the affected resources.
  */
 static void on_helper_died(struct proc_jobs *jobs)
 {
@@ -306,7 +307,10 @@ static void on_helper_died(struct proc_jobs *jobs)
 	r = fork_server ? 0 : start_helper(jobs);
 	if (r < 0)
 		log_err("cannot start the program launcher: %s", strerror(-r));
-	/* Callbacks may add jobs, but only at the front of the list. */
+	/*
+	 * Iteration is safe although the callbacks may start new jobs, because those are added at
+	 * the front of the list.
+	 */
 	for (struct job *job = jobs->list, *next; job; job = next) {
 		next = job->next;
 		complete_job(jobs, job, &lost);

@@ -32,7 +32,10 @@ static _Noreturn void exit_with_error(int fd, const char *failed_step)
 	char text[PROGRAM_ERRMSG_SIZE];
 	int n = snprintf(text, sizeof text, "%s: %s", failed_step, strerror(errno));
 
-	/* A short write to an empty pipe is atomic. It fails only if the reader is gone. */
+	/*
+	 * A write of less than PIPE_BUF bytes to an empty pipe is atomic, and fails only if the
+	 * reader is gone.
+	 */
 	if (write(fd, text, n < (int)sizeof text ? (size_t)n : sizeof text - 1) < 0)
 		_exit(EXIT_NOT_RUN);
 	_exit(EXIT_NOT_RUN);
@@ -46,7 +49,8 @@ static void lower_rlimit(unsigned int resource, rlim_t max)
 		return;
 	limit.rlim_cur = MIN(limit.rlim_cur, max);
 	limit.rlim_max = MIN(limit.rlim_max, max);
-	(void)setrlimit(resource, &limit); /* Lowering a limit needs no privilege. */
+	/* This cannot fail, because lowering a limit needs no privilege. */
+	(void)setrlimit(resource, &limit);
 }
 
 /*
@@ -83,7 +87,7 @@ void proc_reset_attributes(void)
 	fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
 	if (fd >= 0) {
 		if (write(fd, "0", 1) < 0)
-			/* If the write is not permitted, the value stays unchanged. */
+			/* Ignore the error; this no-op only avoids an unused-result warning. */
 			(void)lseek(fd, 0, SEEK_SET);
 		(void)close(fd);
 	}

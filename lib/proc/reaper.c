@@ -20,13 +20,17 @@
 #define EXIT_NOT_RUN  127
 #define ANCESTORS_MAX 1000
 /*
- * The maximum number of passes over escaped processes. A process may fork while it is being moved.
+ * The maximum number of passes that move escaped processes back into their cgroup. One pass is not
+ * enough, because a process may fork just before it is moved.
  */
 #define RECLAIM_ROUNDS 4
 
 /* ---- the proxy and the reaper ---- */
 
-/* The message that the reaper sends to the proxy when the program has exited. */
+/*
+ * The message with which the reaper passes the program's exit status to its parent, the proxy
+ * process (see reaper.h).
+ */
 struct outcome {
 	int status;	  /* The status from wait(2). */
 	bool descendants; /* Descendants are still running, so the reaper keeps running too. */
@@ -329,7 +333,10 @@ static struct reclaim_counts reclaim_escaped_once(int home, const char *name, in
 	struct reclaim_counts counts = {0};
 
 	if (!read_all_tasks(&tasks))
-		/* The cgroup is known to be populated, so assume one process. */
+		/*
+		 * /proc could not be scanned. The caller has seen that the cgroup is not empty, so
+		 * report one process.
+		 */
 		return (struct reclaim_counts){.owned = 1};
 	cgroup_for_each_process(home, name, mark_cgroup_member, &tasks);
 	mark_escaped_descendants(&tasks);

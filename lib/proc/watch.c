@@ -60,7 +60,8 @@ static void read_program_output(struct proc_watch *watch)
 
 		if (n > 0)
 			proc_output_append(watch->capture, data, (size_t)n);
-		else if (n == 0) /* The program has closed its output but is still running. */
+		/* End of file: the program has closed its output, but may still be running. */
+		else if (n == 0)
 			(void)close(TAKE_FD(watch->output));
 		else if (errno != EINTR)
 			break;
@@ -171,7 +172,8 @@ void proc_watch_start(struct proc_watch *watch, const struct proc_program *progr
 	r = setup_and_spawn(watch, program);
 	if (r >= 0)
 		return;
-	proc_watch_kill(watch); /* The child may exist although we could not get a pidfd for it. */
+	/* Kill the child in case fork() succeeded and only pidfd_open() failed. */
+	proc_watch_kill(watch);
 	watch->result = (struct proc_result){.outcome = PROC_NOT_RUN};
 	(void)snprintf(watch->result.text, sizeof watch->result.text, "cannot create a process: %s",
 		       strerror(-r));

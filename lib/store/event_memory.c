@@ -114,7 +114,10 @@ void event_memory_append(struct event_memory *memory, const struct event_record 
 	__atomic_store_n(&memory->ring->next, memory->next, __ATOMIC_RELEASE);
 }
 
-/* Uses a binary search, which works because event numbers increase with the index. */
+/*
+ * Finds the first record whose event number is above `number`. A binary search works, because
+ * records are stored in ascending order of their numbers.
+ */
 uint64_t event_memory_find_above(const struct event_memory *memory, uint64_t number)
 {
 	uint64_t low = memory->first, high = memory->next;

@@ -82,7 +82,8 @@ static int io_sync_directory(void *userdata)
 
 static void io_close(void *, int fd)
 {
-	(void)close(fd); /* Errors are irrelevant, because all important data has been synced. */
+	/* Ignore errors, because writers have already called fdatasync() and checked its result. */
+	(void)close(fd);
 }
 
 void store_io_init(struct store_io *io, const int *directory_fd)

@@ -194,7 +194,8 @@ static void send_event_batch(struct store *store)
 	n = waiting < STORE_BATCH ? (uint32_t)waiting : STORE_BATCH;
 	if (n == 0 || store->in_flight || store->defer_events)
 		return;
-	struct store_message message; /* Not initialized, because it is large. */
+	/* To save time, only the used part of this large struct is initialized. */
+	struct store_message message;
 	message.kind = STORE_MESSAGE_EVENTS;
 	message.events.records = store->ring_records;
 	message.events.n = n;
@@ -375,7 +376,10 @@ struct store *store_free(struct store *store, uint64_t wait_us)
 		(void)close(store->socket);
 		wait_for_child_exit(&store->child, until);
 		if (store->child > 0) {
-			/* Even SIGKILL may not end a process that waits for a hung disk. */
+			/*
+			 * Wait only briefly after SIGKILL, because a process that is blocked on a
+			 * hung disk may never exit.
+			 */
 			(void)kill(store->child, SIGKILL);
 			wait_for_child_exit(&store->child,
 					    ha_time_add(clock_boottime(), REAP_WAIT_US));

@@ -49,7 +49,7 @@ struct store {
 	uint64_t next_sequence;
 	uint32_t in_flight; /* Number of records in flight, starting at flight_first. */
 	uint64_t flight_first;
-	/* Events are not written yet, because no state has reached the disk so far. */
+	/* Events stay in memory until the state file has been written for the first time. */
 	bool defer_events;
 	uint64_t lost;
 };

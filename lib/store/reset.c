@@ -96,8 +96,8 @@ static int back_up_damaged_state_file(const struct store_io *io)
 }
 
 /*
- * Sets the generation, incarnation and epoch of `state`, and replaces the current state file with
- * it.
+ * Replaces the state file with `state`, after raising its generation, incarnation and epoch above
+ * the values in `options` and in the old file. The old file is kept as a backup.
  */
 static int replace_state_file(const struct store_io *io, const struct state_reset_options *options,
 			      struct durable_state *state, char error[STORE_ERROR_SIZE])

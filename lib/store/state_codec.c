@@ -299,7 +299,11 @@ static void inspect_and_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct s
 		return;
 	info->version = codec_get_u32(&r);
 	if (codec_get_u32(&r) != compute_payload_crc(payload))
-		return; /* The sectors come from two different writes of the same generation. */
+		/*
+		 * Every sector is intact but the overall checksum is wrong, so the slot mixes two
+		 * writes that had the same generation. It stays classified as torn.
+		 */
+		return;
 	r = codec_reader(payload, sizeof payload);
 	state->generation = info->generation;
 	codec_durable_state(&r, state);

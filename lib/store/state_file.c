@@ -247,7 +247,8 @@ int state_file_load(const struct store_io *io, struct durable_state *ret,
 	if (r < 0)
 		return r;
 	r = state_decode_slot(slot_in_image(image, slot), ret);
-	if (r < 0) /* Unexpected: the slot has just been found valid. */
+	/* This should not happen, because choose_newest_slot() has validated the slot. */
+	if (r < 0)
 		return store_error(error, r, "the state file '" STATE_FILE "' is damaged");
 	if (ret_position)
 		*ret_position = (struct state_position){.confirmed = ret->generation, .slot = slot};

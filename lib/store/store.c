@@ -180,7 +180,10 @@ int store_new(const struct store_config *config, struct store **ret,
 	if (r >= 0)
 		r = load_and_resync_state(store, ret_state, error);
 	if (r >= 0) {
-		/* On the first start, write no events until a state file exists. */
+		/*
+		 * On the first start, write no events until a state file exists. After a crash,
+		 * events without a state file would look as if the state file had been deleted.
+		 */
 		store->defer_events = r == 0;
 		r = load_event_ring(store, ret_state, error);
 	}
