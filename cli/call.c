@@ -58,7 +58,7 @@ struct varlink_client *call_connect_agent(struct cli *cli)
 void call_redirect_to_member(struct cli *cli, FILE *notice)
 {
 	struct varlink_member *member = &cli->member;
-	/* A command that polls prints the notice once. A display that is redrawn repeats it. */
+	/* Print the notice to stderr only once, but repeat it in a display that is redrawn. */
 	bool announced = notice == cli->err && cli->host == member->name;
 	int r;
 

@@ -162,8 +162,8 @@ static void print_progress_line(const struct change_request *req, const char *te
 }
 
 /*
- * Prints the agent's answer together with `now`, a description of the current state. That
- * description explains why there is nothing to do, or why the command cannot start yet.
+ * Prints whether the command was accepted. `now` is the agent's explanation, if any, of why there
+ * is nothing to do or why the command has to wait.
  */
 static void print_request_result(const struct change_request *req, const char *result,
 				 const char *now)
@@ -282,10 +282,9 @@ static json_t *build_call_parameters(const struct change_request *req, const str
 }
 
 /*
- * Returns whether the command must be sent to a cluster member. Start commands and fence
- * confirmations go to the local agent even if its node is not a member: a start command may be
- * needed to make this node rejoin, and a fence confirmation applies to the node on which it is
- * entered.
+ * Returns whether to redirect the command to a cluster member when the local node is not one. Two
+ * kinds stay local: start commands, which may be needed to make this node rejoin, and manual fence
+ * confirmations, which a node without quorum must receive itself.
  */
 static bool must_send_to_cluster_member(const struct change *change)
 {

@@ -174,7 +174,7 @@ enum cli_exit cli_run_function_in_child(struct cli *cli, cli_function *run,
 	static const int signals[] = {SIGCHLD, SIGINT, SIGTERM, SIGHUP};
 	pid_t parent = getpid(), pid;
 	sigset_t blocked, old;
-	/* The initial value of `status` is the result if waitpid() fails. */
+	/* Default to failure, in case waitpid() does not set `status`. */
 	int status = W_EXITCODE(CLI_FAILED, 0), last;
 
 	(void)fflush(NULL);

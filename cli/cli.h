@@ -62,7 +62,7 @@ struct cli_option {
 };
 
 #define CLI_OPTIONS_MAX 24
-/* Maximum number of positional arguments: one file per node, plus one. */
+/* Maximum number of positional arguments. `holdfast import` may take one file per node. */
 #define CLI_ARGS_MAX 33
 
 struct cli_args {
@@ -80,7 +80,10 @@ typedef enum cli_exit cli_function(struct cli *cli, const struct cli_args *args)
 
 struct cli_command {
 	const char *name; /* One or two words, such as "status" or "group start". */
-	/* As shown in the help, such as "GROUP [NODE]". complete.c interprets these words. */
+	/*
+	 * The argument synopsis for the help, such as "GROUP [NODE]". Shell completion uses these
+	 * placeholders to decide which names to offer.
+	 */
 	const char *arguments;
 	unsigned int args_min, args_max;
 	const char *summary;		  /* One-line description for the help. */
@@ -218,7 +221,7 @@ cli_function cli_volume_create, cli_volume_resize, cli_volume_snapshot, cli_volu
 cli_function cli_config_check, cli_config_apply, cli_config_export, cli_config_diff,
 	cli_config_show;
 cli_function cli_postgres_create, cli_postgres_promote, cli_postgres_set, cli_postgres_reset;
-/* Descriptors with which cli_list_objects() lists databases and nodes. */
+/* Table formats of `postgres list` and `node list`, passed to cli_list_objects(). */
 extern const struct render_kind cli_databases, cli_nodes;
 cli_function cli_disk_init, cli_disk_show, cli_disk_wipe;
 cli_function cli_import_config, cli_observe_other_cluster, cli_cutover_cluster_manager,

@@ -24,9 +24,9 @@
 #define MIN_DETECTION_US   30000 /* Smallest detection_time that is suggested. */
 
 /*
- * Raises *worst_us to this peer's longest gap between heartbeats, and lowers *for_us to the time
- * over which that gap was measured. Only the peer's best link counts, because one working link is
- * enough.
+ * Accumulates heartbeat statistics over the peers: *worst_us is the longest gap between heartbeats,
+ * and *for_us the shortest measurement period. Only each peer's best link counts, because one
+ * working link keeps the peer alive.
  */
 static void update_worst_heartbeat_gap(const json_t *server, json_int_t *worst_us,
 				       json_int_t *for_us)
@@ -202,7 +202,7 @@ enum cli_exit cli_config_show(struct cli *cli, const struct cli_args *)
 	return CLI_OK;
 }
 
-/* ---- Edits by other commands, and export ---- */
+/* ---- Programmatic configuration edits, and `config export` ---- */
 
 json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const char *key,
 			      const char *value)
@@ -293,8 +293,8 @@ json_t *config_diff_prepared_vs_active(struct cli *cli, const char *hash)
 	if (!to || from)
 		return from ? diff_config_texts(cli, from, to) : NULL;
 	/*
-	 * The text of the active configuration could not be fetched (it is not UTF-8), so compare
-	 * with the settings as the agent prints them.
+	 * Fetching the active configuration file failed, for example because it is not UTF-8. Fall
+	 * back to the normalized form that `config show` prints.
 	 */
 	resolved = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US);
 	return resolved ? diff_config_texts(cli, field_get_string(resolved, "text"), to) : NULL;

@@ -20,9 +20,9 @@ char *config_fetch_text(struct cli *cli, const char *hash);
  */
 json_t *config_diff_prepared_vs_active(struct cli *cli, const char *hash);
 /*
- * Runs `holdfast-tool SUBCOMMAND` to edit a copy of the active configuration. The tool's JSON input
- * holds the configuration text and one more field, named `key`, with the given value. Returns the
- * tool's reply, whose field "text" is the edited configuration.
+ * Returns an edited copy of the active configuration, without applying it. Runs `holdfast-tool
+ * SUBCOMMAND` with the JSON input {"text": configuration, key: value}. The field "text" of the
+ * returned reply holds the result.
  */
 json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const char *key,
 			      const char *value);

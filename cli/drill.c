@@ -61,8 +61,8 @@ struct drill {
 	unsigned int n;
 	bool failed;
 	/*
-	 * The group's replication has not been verified. That makes the cluster degraded, so it
-	 * occurs only with --force.
+	 * Holdfast cannot verify that the group's standby is in sync, so moves must be forced. The
+	 * drill runs in this state only with --force.
 	 */
 	bool unverified;
 };
@@ -146,8 +146,8 @@ static bool check_group_can_move(struct drill *d)
 				  ? ""
 				  : "no other node in the group's node list is available");
 	/*
-	 * Check here that a replica is in sync. The coordinator checks that before a planned move,
-	 * but not before an injected fault (G80).
+	 * Require an in-sync replica. The coordinator enforces this only for planned moves (G80),
+	 * and would treat an injected fault like a real failure.
 	 */
 	if (field_equals(group, "switchover", "not-in-sync"))
 		report_drill_step(d, false, "another replica is in sync",
@@ -311,9 +311,8 @@ static bool is_group_online_elsewhere(struct drill *d, const json_t *status)
 }
 
 /*
- * Polls until the group is online on another node. The outage is measured as an operator would see
- * it: from the last poll that showed the group online, or from the command, until it is online
- * again.
+ * Polls until the group is online on another node, and estimates the outage. The outage starts at
+ * the last poll that showed the group online on its old node, or at `requested_at` if no poll did.
  */
 static bool wait_for_failover(struct drill *d, ha_time requested_at)
 {
@@ -360,8 +359,8 @@ static uint64_t query_recorded_outage(const struct drill *d, struct varlink_clie
 }
 
 /*
- * Waits briefly until the events of the failover have arrived, and then replaces the outage
- * measured by polling (every 50 ms) with the more precise one that the nodes recorded.
+ * Replaces the outage estimated by polling with the exact value from the event log. Waits up to
+ * RECORD_TIMEOUT_US for the other nodes' events to arrive.
  */
 static void wait_for_recorded_outage(struct drill *d)
 {
@@ -506,7 +505,9 @@ static void move_group_back(struct drill *d)
 				  "the group is moving back"))
 		return;
 	copy_string(there, sizeof there, d->from);
-	/* Makes wait_for_failover() wait for the move in the opposite direction. */
+	/*
+	 * wait_for_failover() waits for the group to leave d->from, so set it to the current node.
+	 */
 	copy_string(d->from, sizeof d->from, d->to);
 	if (wait_for_failover(d, requested_at))
 		report_drill_step(d, strcmp(d->to, there) == 0, "the group is back on", d->to);

@@ -243,8 +243,8 @@ static void fetch_newest_events(struct cli *cli, const struct filter *filter,
 				struct event_backlog *past)
 {
 	/*
-	 * With a filter, all matching events are shown. The search cannot end at the first old
-	 * event, because a node that rejoins adds its old events after newer ones.
+	 * With a filter, search the whole log unless --lines limits the output. The log is not
+	 * sorted by time: events of a node that was unreachable are appended when it rejoins.
 	 */
 	bool filtered = filter->severity || filter->from_wall_us;
 	uint64_t wanted = filter->has_lines ? filter->lines : filtered ? UINT64_MAX : PAGE;
@@ -312,8 +312,8 @@ static int stream_new_events(struct cli *cli, struct varlink_client *client,
 }
 
 /*
- * Prints new events as they occur, and reconnects if the connection is lost. If holdfast-manager
- * dies, it is restarted quickly and then delivers the missed events.
+ * Prints new events as they occur. If the connection is lost, for example because holdfast-manager
+ * restarts, reconnects and resumes after the last event received.
  */
 static enum cli_exit follow_events_with_reconnect(struct cli *cli, const struct filter *filter,
 						  uint64_t since)

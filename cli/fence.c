@@ -328,8 +328,8 @@ enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args 
 	if (!cli_has_option(args, CONFIRM_OPTION))
 		print_power_off_checklist_and_exit(cli, server);
 	/*
-	 * If the node still answers on the network, ask once more but do not refuse the
-	 * confirmation, because the answer could be forged.
+	 * A node that answers on the network is probably on, so prompt again. Do not refuse
+	 * outright, or forged packets could block the failover.
 	 */
 	if (alive && cli->interactive)
 		confirm_prompt(cli, "--" CONFIRM_OPTION, "Confirm that it is off anyway");

@@ -66,7 +66,10 @@ const struct cli_option *cli_find_option(const struct cli_option *options, const
 
 /* ---- Help output ---- */
 
-/* Each entry is a command, or a first word whose subcommands are listed on one line. */
+/*
+ * The sections of `holdfast --help`. An entry is a full command, or a command group such as
+ * "volume" whose subcommands are listed on one line.
+ */
 static const struct {
 	const char *title, *entries[16];
 } sections[] = {
@@ -326,8 +329,8 @@ void cli_fail_unknown_command(struct cli *cli, const char *first, const char *se
 	snprintf(both, sizeof both, "%.60s %.60s", first, second ?: "");
 	snprintf(text, sizeof text, "%s", noun ? both : first);
 	/*
-	 * Look up a hint for the subcommand alone only under these commands. Under other commands,
-	 * a verb such as "start" means something else.
+	 * For commands that other cluster tools also have, such as "resource", match hints by the
+	 * subcommand too. For others, such as "volume start", that would give an unrelated hint.
 	 */
 	advice = find_advice(
 		text, noun && is_in_word_list("group|resource|node|cluster|config", cli->command)

@@ -57,7 +57,7 @@ static void print_site_replication(const struct render *render, const json_t *vo
 		render_replica_state(render, pair);
 }
 
-/* Prints a state of the status overview in its color. */
+/* Prints a state in color: good for "online", warning for intended states, otherwise bad. */
 static void print_condition(const struct render *render, const char *text)
 {
 	static const char *const planned[] = {"starting", "stopping",	 "stopped",

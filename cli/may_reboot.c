@@ -39,7 +39,7 @@ add_blocking_reason(struct reboot_check *m, const char *format, ...)
 
 /* ---- Checks ---- */
 
-/* Blocks the reboot if another node holds the lock and has not returned yet. */
+/* Blocks the reboot while another node holds the reboot lock. */
 static void check_reboot_lock_free(struct reboot_check *m, const json_t *status)
 {
 	const json_t *server;

@@ -17,7 +17,10 @@
 #include <string.h>
 
 #define DOWN_CONFIRM_US (30 * USEC_PER_SEC)
-/* Timeout for dropping a purged volume, for which every node validates the new configuration. */
+/*
+ * Timeout for removing a purged volume from the configuration. It is long because every node must
+ * validate the change.
+ */
 #define FORGET_US (120 * USEC_PER_SEC)
 #define POLL_MS	  100
 
@@ -112,7 +115,7 @@ static void check_node_removable(struct cli *cli, const json_t *status, const ch
 
 /* ---- Removal ---- */
 
-/* Waits until the cluster has confirmed that the node runs nothing. */
+/* Waits until the cluster has confirmed that all groups on the node have stopped. */
 static void wait_until_confirmed_down(struct cli *cli, const char *name)
 {
 	ha_time end = ha_time_add(clock_boottime(), DOWN_CONFIRM_US);
@@ -134,9 +137,9 @@ static void wait_until_confirmed_down(struct cli *cli, const char *name)
 }
 
 /*
- * Drops the configuration entries of volumes whose purge is still waiting for the departing node.
- * Those entries would otherwise refer to a node that no longer exists. The volumes are identified
- * by number because their names can be reused.
+ * Removes purged volumes that are still configured only because the departing node has not erased
+ * its replica. Their entries would otherwise refer to a node that no longer exists. The volumes are
+ * addressed by ID, because a new volume may have reused the name.
  */
 static void drop_purged_volumes(struct cli *cli, const json_t *reply)
 {

@@ -2,7 +2,10 @@
 #ifndef HF_CLI_POSTGRES_H
 #define HF_CLI_POSTGRES_H
 
-/* Shared by the commands that run steps on a database's nodes (docs/design/postgres-admin.md). */
+/*
+ * Shared by the `holdfast postgres` commands. They consist of named steps, such as
+ * "check-settings", that the agents run on the database's nodes (docs/design/postgres-admin.md).
+ */
 
 #include "cli/call.h"
 #include "cli/text.h"
@@ -17,7 +20,7 @@ struct postgres_command {
 	const char *self;	      /* The node whose agent `cli` calls. */
 	const char *nodes[NODES_MAX]; /* The database's nodes, primary first. */
 	size_t n_nodes;
-	json_t *input;	  /* The part of the input that all steps receive. */
+	json_t *input;	  /* JSON parameters that are passed to every step. */
 	json_t *problems; /* Array of error messages, each of which includes a node name. */
 };
 
@@ -35,8 +38,9 @@ static inline size_t postgres_count_problems(const struct postgres_command *comm
 	return json_array_size(command->problems);
 }
 /*
- * Runs a step on command->nodes[node], collects its problems and prints its notes. Takes ownership
- * of `input`, which may be NULL. Returns the output, or NULL if the step did not run. The output is
+ * Asks the agent on command->nodes[node] to run the administration step named `step`. Appends the
+ * step's errors to command->problems and prints its progress messages. Takes ownership of `input`,
+ * which may be NULL. Returns the JSON output, or NULL if the step did not run. The output is
  * untrusted, because the step runs as the PostgreSQL user.
  */
 json_t *postgres_run_step(struct postgres_command *command, size_t node, const char *step,

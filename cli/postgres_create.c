@@ -22,8 +22,8 @@ struct creation {
 	const char *user, *read_address;
 	char address[128];
 	bool strict;
-	uint64_t timeout_us; /* How long a failure may persist before the command gives up. */
-	/* For each node, the outputs of its check and of the step save-state. */
+	uint64_t timeout_us; /* Total time in a failed state after which the command gives up. */
+	/* Per node: the result of the preflight check, and the state saved for a rollback. */
 	json_t *checked[NODES_MAX], *saved[NODES_MAX];
 	const char *old_config, *new_config;
 	bool primary_moved;
@@ -392,9 +392,9 @@ static void choose_local_replica(const struct postgres_command *command, const j
 }
 
 /*
- * Waits until all replicas are in sync, and returns the database's status. Returns NULL after a
- * persistent failure, even one that the cluster's retries briefly interrupt. There is no overall
- * timeout, because a checkpoint, a base backup and a recovery can each take hours.
+ * Waits until all replicas are in sync, and returns the database's status. Returns NULL once the
+ * time spent in a failed state adds up to c->timeout_us. Time without a failure is not limited,
+ * because a checkpoint, a base backup and a recovery can each take hours.
  */
 static json_t *wait_for_database(struct creation *c)
 {
@@ -492,8 +492,8 @@ static enum cli_exit print_result(struct cli *cli, const json_t *database)
 }
 
 /*
- * Asks for confirmation that this node's data are to be used, because an administrator who repeats
- * the command may be on the wrong node.
+ * When an interrupted creation is resumed, asks before making this node the primary. The
+ * administrator may have repeated the command on a node that does not have the data.
  */
 static void confirm_local_data(const struct postgres_command *command)
 {

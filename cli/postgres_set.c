@@ -148,9 +148,10 @@ static void restart_server(struct setting_change *change, size_t node)
 }
 
 /*
- * Restarts all servers, standbys first. In this order, the standbys raise limits such as
- * max_connections before the primary does, and a value that prevents startup causes no outage. To
- * lower a limit, the standbys need a second restart after the primary's (U55).
+ * Performs a rolling restart, standbys first. PostgreSQL requires limits such as max_connections to
+ * be at least as high on a standby as on the primary, and a value that prevents startup is caught
+ * before it affects the primary. When a limit is lowered, the standbys are restarted again after
+ * the primary (U55).
  */
 static void restart_all_servers(struct setting_change *change)
 {

@@ -53,7 +53,7 @@ struct render {
 	const json_t *status;
 };
 
-/* Prints the health line and its notes, without the summary block. */
+/* Prints the one-line cluster health summary, followed by any warnings. */
 void render_health_report(const struct render *render, const json_t *status);
 /* Prints the tables of nodes and groups; with `only` or `detail`, also resources and monitors. */
 void render_overview(const struct render *render, const json_t *status);

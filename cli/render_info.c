@@ -95,8 +95,8 @@ static void print_object_settings(const struct render *render, const json_t *row
 /* ---- Nodes and heartbeats ---- */
 
 /*
- * Returns the status entry of link `number` for the first peer that has one. Any peer will do,
- * because every entry contains the local address.
+ * Returns any peer's status entry for link `number`, or NULL. The caller needs only the link's
+ * local address, which is the same in all entries.
  */
 static const json_t *find_link_by_number(const json_t *status, json_int_t number)
 {

@@ -75,7 +75,10 @@ static void start_resources_again(const struct restart *r, const json_t *before,
 	}
 }
 
-/* No group is assigned until all absent nodes are confirmed down (X1). */
+/*
+ * Refuses the restart while a node outside the membership is not confirmed down. The coordinator
+ * starts no group in that state (X1), so the group would stop and stay stopped.
+ */
 static void refuse_unconfirmed_node(const struct restart *r, const json_t *status)
 {
 	const json_t *members = field_get_array(field_get_object(status, "view"), "members"), *node;
@@ -93,7 +96,10 @@ static void refuse_unconfirmed_node(const struct restart *r, const json_t *statu
 	}
 }
 
-/* The stop would wait for such an instance until the timeout, while the service is down (O8). */
+/*
+ * Refuses the restart if the resource has a clone instance on a node in maintenance mode. That
+ * instance would not be stopped (O8), so the restart would hang with the service down.
+ */
 static void refuse_clone_in_maintenance(const struct restart *r, const json_t *status,
 					const json_t *resource)
 {
@@ -133,7 +139,9 @@ enum cli_exit cli_restart(struct cli *cli, const struct cli_args *args)
 	field_each (resource, before, "resources")
 		if (field_equals(resource, whole ? "group" : "name", r.name))
 			refuse_clone_in_maintenance(&r, before, resource);
-	/* Stopping a floating IP may end the user's session; the start must still follow. */
+	/*
+	 * Stopping a floating IP may drop the user's SSH session. Keep running, to issue the start.
+	 */
 	(void)signal(SIGHUP, SIG_IGN);
 	(void)signal(SIGPIPE, SIG_IGN);
 	cli->keep_going = true;

@@ -94,7 +94,7 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 	code = tool_run_and_wait(cli, argv);
 	if (code == CLI_OK && adds)
 		return apply_config_with_new_node(cli);
-	/* Without systemd, holdfast-setup has already told the user what to start. */
+	/* Without systemd the daemon has not been started, so there is no status to wait for. */
 	return code == CLI_OK && access("/run/systemd/system", F_OK) == 0
 		       ? show_status_when_healthy(cli)
 		       : code;

@@ -26,7 +26,7 @@
  * Timeout for listing snapshots. It includes the time in which the agent queries the other nodes.
  */
 #define SNAPSHOTS_TIMEOUT_US (30 * USEC_PER_SEC)
-/* The volume's problem, if it has one, is printed after this many polls without progress. */
+/* After this many polls without progress, print the volume's error message, if any. */
 #define IDLE_POLLS   5
 #define MESSAGE_SIZE 320
 
@@ -433,7 +433,7 @@ enum cli_exit cli_volume_restore(struct cli *cli, const struct cli_args *args)
 	const char *volume = args->arg[0], *name = args->arg[1];
 	const json_t *snapshot = name ? find_snapshot(cli, volume, name) : NULL;
 
-	if (snapshot) /* Warn about the data that will be replaced. */
+	if (snapshot)
 		confirm_unless_yes(
 			cli, args,
 			"Roll volume %.40s back to %s (newer data is kept only in a new snapshot)",

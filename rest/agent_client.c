@@ -58,8 +58,8 @@ json_t *rest_query_agent_throttled(struct gateway *g, const struct operate_call 
 }
 
 /*
- * Tells the agent which user has requested the next call. Errors are ignored: an agent that lacks
- * the Introduce method attributes the call to the API server's own user.
+ * Tells the agent on behalf of which user the following call on this connection is made, for the
+ * event log. Errors are ignored: the call is then attributed to the API server's account.
  */
 static void send_user_name(struct varlink_client *client, const char *user)
 {

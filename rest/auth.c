@@ -48,7 +48,7 @@ struct authenticator {
 	struct gateway *gateway;
 	gnutls_hmac_hd_t hmac;
 	sd_event_source *reply_source;
-	struct pending_login *pending; /* List of pending login checks, oldest first. */
+	struct pending_login *pending; /* Queue of password checks; trusted users come first. */
 	uint32_t last_id;
 	struct login_cache cache;
 	struct lockout lockout;
@@ -253,7 +253,8 @@ static void send_pending_logins(struct authenticator *auth, ha_time now)
 		if (q->sent)
 			continue;
 		/*
-		 * Recheck the lockout, so that parallel guesses gain nothing over sequential ones.
+		 * The user may have been locked out while this check was queued. Test again, so
+		 * that an attacker cannot bypass the lockout by sending guesses in parallel.
 		 */
 		if (lockout_is_active(&auth->lockout, &q->source, q->user, now)) {
 			complete_pending_login(auth, q, 0);
@@ -271,10 +272,9 @@ static void send_pending_logins(struct authenticator *auth, ha_time now)
 }
 
 /*
- * Counts a failed login towards a lockout. If the user does not exist, for example because the
- * directory service is down, no password was guessed. The client is still slowed down, but the
- * failure is counted under a different key, so that the user is not locked out once the account is
- * available again.
+ * Counts a failed login towards a lockout. "No such user" is counted under a separate key, because
+ * it may only mean that the directory service is down. The client is still slowed down, but the
+ * real user is not locked out when the service returns.
  */
 static void record_failed_login(struct authenticator *auth, const struct pending_login *q,
 				uint32_t bits, ha_time now)
@@ -313,8 +313,8 @@ static void handle_login_result(struct authenticator *auth, struct pending_login
 				.until = ha_time_add(now, auth->gateway->config->login_cache_us)});
 	} else if (!q->waiting && !q->abandoned) {
 		/*
-		 * This was a background refresh of a cached login, which does not count as a
-		 * password guess.
+		 * A background refresh failed, for example after a password change. Drop the cached
+		 * login, but do not count a failed attempt.
 		 */
 		login_cache_remove_user(&auth->cache, q->user);
 	} else {
@@ -444,8 +444,8 @@ static void queue_login_check(struct authenticator *auth, struct request *r,
 	struct pending_login *q = find_pending_login(auth, d);
 
 	/*
-	 * Do not queue a login for a connection that is already closing, because nothing would
-	 * cancel its wait.
+	 * Do not queue a password check for a connection that is being closed. Its pending logins
+	 * were already cancelled, so a new one would delay the close.
 	 */
 	if (r->connection->closing) {
 		(void)failure_set(&r->failure, FAILURE_FULL, "too many logins are waiting");

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Serves the APIs of other storage products under their own paths (docs/design/rest.md, Dialects).
- * A helper program (rest/compat/) interprets the requests and calls back for each call to the
- * agent.
+ * Serves APIs compatible with those of other storage products (docs/design/rest.md, Dialects). A
+ * Python helper (rest/compat/) interprets the requests, and asks this process to make the resulting
+ * calls to the agent.
  */
 #include "include/status.h"
 #include "rest/gateway.h"

@@ -29,7 +29,11 @@ struct stream {
 	json_t *parameters; /* Parameters for resubscribing after the last event received. */
 	char *text;	    /* Output buffer. The bytes from `at` to `n` have not been sent yet. */
 	size_t at, n;
-	bool only_new; /* The first event predates the request, so only its ID is sent. */
+	/*
+	 * Send only the ID of the first event: it is a past event, fetched just to give the client
+	 * a position from which to resume.
+	 */
+	bool only_new;
 	/*
 	 * Hangup flags from the latest poll(2) of the client's socket. A client that has closed
 	 * only its sending side may still be reading.
@@ -76,7 +80,7 @@ static void prepare_stream_output(struct stream *s, const char *head, const json
 		write_sse_event(s, event, out);
 	if (!out || fclose(out) != 0) {
 		s->n = 0;
-		/* The client will reconnect with the ID of its last event. */
+		/* Out of memory. Close the stream; the client resumes from its last event ID. */
 		s->connection->closing = true;
 	}
 }
@@ -241,10 +245,7 @@ static struct MHD_Response *start_event_stream(struct request *r, json_t *parame
 	}
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/event-stream");
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-	/*
-	 * The stream ends when this process shuts down, and the client must not reuse the
-	 * connection afterwards.
-	 */
+	/* Disable keep-alive, because the stream normally ends only when this process exits. */
 	(void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
 	return response;
 }

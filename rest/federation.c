@@ -23,10 +23,13 @@
 #define CHANGE_US (600 * USEC_PER_SEC)
 /* Time to wait for this node to learn that the active site has changed. */
 #define SETTLE_US (3 * USEC_PER_SEC)
-/* Polling interval while waiting for this node to learn its site's new role. */
+/* Polling interval during the wait that SETTLE_US limits. */
 #define POLL_US		    (20 * USEC_PER_MSEC)
 #define DATA_LOSS_PARAMETER "accept_data_loss"
-/* HTTP status with which a passive site replies. HTTP defines no suitable one. */
+/*
+ * HTTP status of /tcf/is_active at a passive site. It fails the load balancer's health check, and
+ * is distinguishable from a server error.
+ */
 #define HTTP_STATUS_PASSIVE 418
 /*
  * Methods allowed on read-only paths. OPTIONS is included because some load balancers use it for
@@ -67,8 +70,8 @@ static json_t *fetch_site_roles(struct gateway *g, struct failure *f)
 }
 
 /*
- * Fetches the site roles and stores them in the cache. Their validity is counted from when the
- * request was sent, so the cache never expires too late.
+ * Fetches the site roles and caches them for as long as the agent guarantees them. That time is
+ * counted from sending the request, so a delayed reply cannot extend it.
  */
 static void refresh_role_cache(struct gateway *g)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Startup, main loop and shutdown of the gateway process. */
+/* Startup, main loop and shutdown of the API server's unprivileged HTTP process. */
 #include "rest/gateway.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
@@ -105,8 +105,8 @@ int gateway_init(struct gateway *g, const struct gateway_params *start)
 }
 
 /*
- * Tells the parent that this process is ready to serve. The parent waits for this before it stops
- * the previous gateway process.
+ * Tells the parent that this process is ready to serve. During a reload, the parent stops the old
+ * HTTP process only after this message.
  */
 static int notify_parent_ready(const struct gateway *g)
 {

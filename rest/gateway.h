@@ -90,7 +90,7 @@ enum scheme { SCHEME_HTTP, SCHEME_HTTPS, SCHEME_COUNT_ };
 
 void gateway_lock(void);
 void gateway_unlock(void);
-/* Releases the lock until another thread calls gateway_cond_broadcast(). */
+/* Releases the global lock, waits for gateway_cond_broadcast(), and reacquires the lock. */
 void gateway_cond_wait(void);
 void gateway_cond_timedwait(uint64_t us); /* Like gateway_cond_wait(), with a timeout. */
 void gateway_cond_broadcast(void);
@@ -100,7 +100,10 @@ void gateway_cond_broadcast(void);
  */
 void gateway_arm_timer(struct gateway *g);
 
-/* Callbacks from libmicrohttpd. They are called without the lock, and `cls` is the gateway. */
+/*
+ * Callbacks from libmicrohttpd. They are called without the global lock, and `cls` points to the
+ * struct gateway.
+ */
 struct http_calls {
 	MHD_NotifyConnectionCallback connection;
 	MHD_AccessHandlerCallback request;
@@ -269,11 +272,11 @@ struct authenticator *auth_free(struct authenticator *auth);
  */
 bool auth_authenticate_request(struct authenticator *auth, struct request *r);
 /*
- * Makes the next auth_authenticate_request() use `login`, a token from auth_create_token(), in
- * place of the Authorization header.
+ * Makes auth_authenticate_request() authenticate this request with the token `login`, from
+ * auth_create_token(), instead of the Authorization header.
  */
 void auth_use_session_token(struct request *r, const char *login, const char *user);
-/* Cancels this connection's wait for its login check. */
+/* Fails the connection's request if it is waiting for a password check, and wakes its thread. */
 void auth_cancel_connection_login(struct authenticator *auth, const struct connection *c);
 void auth_expire_pending_logins(struct authenticator *auth, ha_time now);
 /*
@@ -388,7 +391,7 @@ struct MHD_Response *rest_get_events_or_explain(struct request *r);
 
 /* ---- federation.c ---- */
 
-/* The agent's latest reply about the site roles. */
+/* The agent's latest reply about which site is active and which is passive. */
 struct site_role_cache {
 	struct agent_reply;
 	ha_time requested_at, until; /* When the reply was requested, and when it expires. */

@@ -328,8 +328,8 @@ int rest_build_get_reply(const struct route *route, unsigned int version, const 
 }
 
 /*
- * The blank reply is built from a dummy status with one unnamed object, so that it always has the
- * same keys as a normal reply.
+ * An error reply must have the same keys as a successful one, but empty values. To guarantee that,
+ * run the normal reply builder on a dummy status with one unnamed object.
  */
 json_t *rest_build_empty_fields_for_error(const struct route *route, unsigned int version)
 {

@@ -18,9 +18,9 @@
 _must_check_ int rest_build_get_reply(const struct route *route, unsigned int version,
 				      const json_t *status, json_t **ret, struct failure *f);
 /*
- * Returns the blank objects that the API guide puts next to "result" in a failed GET, such as
- * {"cluster": {"name": "", "status": ""}}. The object is empty for endpoints that have none, and
- * NULL if out of memory.
+ * Returns the placeholder fields that the CLUSTERPRO API includes in the reply to a failed GET,
+ * such as {"cluster": {"name": "", "status": ""}}. Returns {} for endpoints without placeholders,
+ * and NULL if out of memory.
  */
 _must_check_ json_t *rest_build_empty_fields_for_error(const struct route *route,
 						       unsigned int version);

@@ -104,8 +104,8 @@ static unsigned int count_connections(const struct gateway *g, bool authenticate
 }
 
 /*
- * Number of hash buckets for counting anonymous connections per client address. After a hash
- * collision with a busy address, an address with few connections may have one evicted too.
+ * Number of hash buckets for counting anonymous connections per client address. Addresses that
+ * collide share a counter, which only makes the choice of a connection to evict less fair.
  */
 #define SOURCE_BUCKETS 1024
 struct source_counts {
@@ -136,7 +136,7 @@ static struct connection *find_anonymous_to_evict(const struct gateway *g,
 	for (const struct connection *c = g->connections; c; c = c->next)
 		if (!c->authenticated && !c->closing)
 			++*get_client_connection_counter(&counts, &c->address);
-	/* The list starts with the newest connection. */
+	/* The list is ordered newest first, so the oldest connection wins a tie. */
 	for (struct connection *c = g->connections; c; c = c->next) {
 		struct client_source source = client_source_from_address(&c->address);
 		unsigned int weight = *get_client_connection_counter(&counts, &c->address) +
@@ -312,9 +312,8 @@ static void register_connection(struct gateway *g, int fd, const struct sockaddr
 }
 
 /*
- * Returns whether there is room for another connection, after waiting briefly for connections that
- * are already closing. Waiting for any other connection would be pointless, because this wait
- * blocks the event loop that serves it.
+ * Returns whether there is room for another connection. At the limit, waits up to CLOSE_WAIT_MS,
+ * but only if some connections are already closing, because the wait blocks the event loop.
  */
 static bool wait_for_free_slot(const struct gateway *g)
 {
@@ -403,7 +402,7 @@ void listener_start_draining(struct gateway *g)
 	for (size_t i = 0; i < REST_PORTS; i++) {
 		g->accept[i] = sd_event_source_disable_unref(g->accept[i]);
 		if (g->listen_fd[i] >= 0)
-			/* The port closes when the last process has closed its descriptor. */
+			/* During a reload, the port stays open in the other processes. */
 			(void)close(g->listen_fd[i]);
 	}
 	for (struct connection *c = g->connections; c; c = c->next)

@@ -58,8 +58,8 @@ bool live_status_equal(const json_t *a, const json_t *b)
 #define POLL_US	    USEC_PER_SEC /* Polling interval while no events arrive. */
 #define POLL_MAX_US (2 * USEC_PER_SEC)
 /*
- * The polling interval is this multiple of the agent's response time, which limits the load on the
- * agent to 1 % of a CPU.
+ * The polling interval is the agent's response time multiplied by this factor, clamped to
+ * POLL_US..POLL_MAX_US. The aim is to use at most 1 % of the agent's time.
  */
 #define POLL_FACTOR 100
 /* Time to wait for past events in the first polling round. */
@@ -245,8 +245,8 @@ static void poll_for_all_viewers(struct gateway *g)
 	l->round++;
 	l->at = clock_boottime();
 	/*
-	 * The web UI shows the replication lag, so send an update regularly even if nothing else
-	 * has changed.
+	 * live_status_equal() ignores the replication lag, but the web UI shows it. If there are
+	 * replicas, force an update every LAG_ROUNDS polls.
 	 */
 	if (!live_status_equal(snapshot, l->snapshot) ||
 	    (l->round % LAG_ROUNDS == 0 && has_replicas(field_get_object(snapshot, "status"))))

@@ -83,8 +83,8 @@ static int on_pam_conversation(int n, const struct pam_message **messages,
 }
 
 /*
- * Disables PAM's delay after a failed login. The gateway process applies its own delay, which does
- * not tie up a process.
+ * Disables PAM's delay after a failed login, which would keep this process occupied. The HTTP
+ * process throttles failed logins instead.
  */
 static void skip_pam_fail_delay(int, unsigned int, void *)
 {

@@ -13,9 +13,9 @@
 uint32_t login_check_password(const struct rest_config *config, struct login_request *question);
 
 /*
- * These functions convert between login result bits and the exit status of the checking process.
- * The status holds the result and its complement, so that an exit caused by a PAM module, a shell
- * or a sanitizer decodes as LOGIN_UNKNOWN.
+ * These functions convert between login result bits and the exit status of the password-checking
+ * process. The status encodes both the result and its bitwise complement, so that a stray exit(0)
+ * or exit(1), for example in a PAM module, decodes as LOGIN_UNKNOWN and never as a success.
  */
 int login_to_exit_status(uint32_t bits);
 uint32_t login_from_exit_status(int status);

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The gateway's own counters. */
+/* Counters of the API server itself. */
 struct metrics_gateway {
 	/* Number of replies per HTTP status class (1xx to 5xx), at indexes 1 to 5. */
 	uint64_t requests[6];

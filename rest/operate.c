@@ -400,8 +400,8 @@ static int find_script_node(const struct plan_input *a, char ret[OPERATE_SERVER_
 		else if (json_array_size(field_get_array(a->status, "servers")) > 1)
 			name = find_node_by_address(a->status, &address);
 		/*
-		 * An address that matches no node is passed on unchanged. The status of a
-		 * single-node cluster lists no addresses, but the proxy knows them.
+		 * The status of a single-node cluster lists no addresses. In that case pass the
+		 * address on unchanged; the TLS proxy resolves it from the configuration.
 		 */
 	}
 	if (!name || strlen(name) >= OPERATE_SERVER_SIZE)

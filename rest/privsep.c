@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The privileged parent: starts, replaces and restarts gateways, and checks logins for them. */
+/*
+ * The privileged parent process of the API server. It supervises the unprivileged child that serves
+ * HTTP (the "gateway" process), and checks passwords with PAM on its behalf.
+ */
 #include "rest/settings.h"
 
 #include "include/proc.h"
@@ -97,8 +100,8 @@ static int drop_privileges(pid_t parent, const struct settings *s)
 		return -errno;
 	(void)umask(077);
 	/*
-	 * Changing the user clears the parent-death signal, so set it again. A gateway that
-	 * outlived its parent could not authenticate any client, and would keep the port occupied.
+	 * Changing the user clears the parent-death signal, so set it again. Without its parent,
+	 * this process could not check passwords, but would keep the port occupied.
 	 */
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
 		return -errno;
@@ -295,8 +298,8 @@ static int spawn_login_process(struct login *login, struct login_request *reques
 }
 
 /*
- * Returns whether a login request is well-formed. The gateway that sent it is exposed to the
- * network and may be compromised.
+ * Returns whether a login request is well-formed. The sender is the HTTP process, which is exposed
+ * to the network and may be compromised.
  */
 static bool is_valid_login_request(const struct login_request *q)
 {
@@ -359,7 +362,7 @@ static void kill_login_processes(struct privsep *k)
 
 /* ---- Gateway processes ---- */
 
-/* A lower priority keeps the gateway from competing with heartbeat processing for the CPU. */
+/* The HTTP process runs at a lower priority, so that API load cannot delay heartbeats. */
 #define GATEWAY_NICENESS 5
 /* Descriptors needed besides one per client, mainly for connections to the agent. */
 #define EXTRA_FDS 128
@@ -436,8 +439,8 @@ static int on_gateway_message(sd_event_source *source, int fd, uint32_t, void *u
 }
 
 /*
- * Enables or disables reading from a gateway's socket. Login requests are read only while a login
- * slot is free. The socket of a starting gateway is always read, so that its ready message arrives.
+ * Applies backpressure to an HTTP process: its socket is read only while another password check can
+ * be started. A starting process is always read, so that its ready message arrives.
  */
 static void pause_or_resume_gateway_socket(struct gateway_process *g)
 {
@@ -493,7 +496,7 @@ static int on_gateway_timeout(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-/* Asks the gateway to stop, and kills it after drain_us. */
+/* Sends SIGTERM to an HTTP process, and SIGKILL if it is still running after drain_us. */
 static void stop_gateway(struct gateway_process *g)
 {
 	if (g->state == GATEWAY_ENDING)
@@ -838,10 +841,7 @@ int privsep_main(const char *config_path, int (*gateway)(const struct gateway_pa
 		.config_path = config_path,
 		.gateway = gateway,
 		.ready_us = 30 * USEC_PER_SEC,
-		/*
-		 * Slightly longer than the 30 s after which a gateway stops waiting for open
-		 * requests.
-		 */
+		/* Slightly longer than DRAIN_US, so that the HTTP process can exit by itself. */
 		.drain_us = 35 * USEC_PER_SEC,
 		.backoff_min_us = USEC_PER_SEC,
 		.backoff_max_us = 60 * USEC_PER_SEC,

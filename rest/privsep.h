@@ -3,8 +3,9 @@
 #define HF_REST_PRIVSEP_H
 
 /*
- * The privileged parent (docs/design/rest.md, Processes). It loads the settings and certificate,
- * opens the listening socket, starts gateways and checks logins.
+ * The privileged parent of the API server (docs/design/rest.md, Processes). It loads the settings
+ * and certificate, opens the listening sockets, starts the unprivileged HTTP process (the
+ * "gateway") and checks passwords for it.
  */
 
 #include "rest/config.h"
@@ -33,7 +34,7 @@ struct login_reply {
 	uint32_t id; /* ID of the request. */
 	uint32_t bits;
 };
-/* The gateway's first message is a reply with ID 0, which signals that it is ready. */
+/* At startup, the HTTP process sends a struct login_reply with ID 0 to signal that it is ready. */
 
 /* Maximum number of logins that are checked in parallel. Further requests wait in the socket. */
 #define PRIVSEP_LOGINS_MAX 4

@@ -74,9 +74,8 @@ struct privsep {
 	struct gateway_process *gateways;
 	struct login logins[PRIVSEP_LOGINS_MAX];
 	/*
-	 * Counts of failed logins. They are kept in the parent so that they survive a restart of
-	 * the gateway process. A successful login by another user from the same address does not
-	 * reset them.
+	 * Counts of failed logins, kept here as well so that a lockout survives a restart of the
+	 * HTTP process. These counts only expire; a successful login does not reset them.
 	 */
 	struct lockout lockout;
 	uint8_t lockout_key[LOCKOUT_KEY_SIZE];
@@ -85,7 +84,7 @@ struct privsep {
 	sd_event_source *certificate_timer; /* Checks the certificate's expiry daily. */
 	uint64_t backoff_us;
 	bool ready; /* At least one gateway has become ready. */
-	/* A reload is pending, because it could not be started when it was requested. */
+	/* A reload was requested during startup or another reload, and will run afterwards. */
 	bool reload;
 	bool stopping;
 };

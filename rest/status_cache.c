@@ -16,8 +16,8 @@
  */
 #define RENEW_FACTOR 20
 /*
- * Maximum lifetime of a cached status. It is needed because the first reply of a starting agent is
- * slow.
+ * Maximum lifetime of a cached status. Without this cap, one slow reply, for example from a
+ * starting agent, would be cached for a long time.
  */
 #define RENEW_MAX_US USEC_PER_SEC
 #define GIVE_UP_US   (5 * USEC_PER_SEC)
@@ -146,9 +146,8 @@ static void refresh_if_stale(struct gateway *g, struct snapshot *s, status_fetch
 }
 
 /*
- * Chooses between the local node's status snapshot and a cluster member's. The member's is used
- * only if this node has no quorum and `local` is false. A request for the local status therefore
- * never waits for the search for a member.
+ * Returns the cache entry to serve: the status fetched from a cluster member if this node has no
+ * quorum and `local` is false, and otherwise the local node's status.
  */
 static struct snapshot *choose_local_or_member_snapshot(struct status_cache *s, bool local)
 {

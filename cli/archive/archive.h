@@ -24,13 +24,13 @@ void archive_fail(int code, const char *error_id, const char *format, ...)
 /* Prints a warning, and remembers it for archive_get_warnings() and the JSON result. */
 void archive_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
 json_t *archive_get_warnings(void);
-/* Prints a line, unless standard output is used for JSON or for the archive. */
+/* Prints a progress line. Does nothing if JSON or the archive itself goes to standard output. */
 void archive_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Prints `result` if JSON was requested. Takes ownership of it. */
 void archive_print_json(json_t *result);
 /* Returns a formatted string that stays valid until the process ends. */
 char *archive_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* Keeps `json` until the process ends, and returns it. */
+/* Takes ownership of `json` and returns it. It stays valid until the process exits. */
 json_t *archive_keep(json_t *json);
 /*
  * Writes the archive and returns its path. The path is taken from the option "file", or else
@@ -43,8 +43,8 @@ const char *archive_save(const char *kind, json_t *files, ssize_t max);
 /* Returns the local daemon's status, or NULL with *ret_problem set. */
 const json_t *archive_get_status(const char **ret_problem);
 /*
- * Calls `method` on all nodes in `status`. Returns an object that maps each node to its "replies",
- * and to an "error" if they are incomplete.
+ * Calls `method` on all nodes listed in `status`. Returns {node name: {"replies": [...]}}. A node
+ * whose call failed also has the field "error".
  */
 json_t *archive_gather(const json_t *status, const char *method);
 

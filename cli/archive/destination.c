@@ -42,7 +42,9 @@ char *destination_resolve(const char *path)
 	if (errno != ENOENT)
 		fail_on_path(path, errno);
 	name = basename(archive_format("%s", path));
-	/* Reject a path whose real location cannot be determined. */
+	/*
+	 * A dangling symbolic link, or ".." after a missing directory, cannot be resolved safely.
+	 */
 	if (exists(path) || strcmp(name, "..") == 0)
 		fail_on_path(path, ENOENT);
 	parent = destination_resolve(get_parent(path));

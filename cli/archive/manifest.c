@@ -10,8 +10,8 @@
 #define MANIFEST_MAX   (8 * 1024 * 1024)
 #define NODE_FILES_MAX 4096
 /*
- * Upper limit for counters. It prevents an overflow in event numbers, which are multiples of the
- * incarnation.
+ * Upper limit for the manifest's epoch, incarnation and timestamp. Event numbers are derived from
+ * the incarnation (the daemon's start count) by multiplication, and must not overflow.
  */
 #define COUNTER_MAX	(1LL << 36)
 #define PATH_LENGTH_MAX 1024

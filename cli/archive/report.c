@@ -31,8 +31,9 @@ static void add_item(json_t *item, void *userdata)
 }
 
 /*
- * Collects this node's diagnostics directly if the daemon could not provide them. Only root can
- * read the secrets that must be redacted from the report.
+ * Collects diagnostics on this node directly: the firewall rules, and with `without_daemon` also
+ * the data that the daemon normally provides. Requires root, to read the secrets that must be
+ * redacted.
  */
 static void collect_locally(struct node_files *target, bool without_daemon)
 {

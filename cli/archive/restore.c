@@ -16,15 +16,16 @@
 
 #define PROBE_US (3 * USEC_PER_SEC)
 /*
- * Margins that are added to the restored counters, because the cluster kept advancing them after
- * the backup (BK7).
+ * The cluster kept increasing its epoch and incarnation numbers after the backup was taken. These
+ * margins are added on restore, so that no number is used twice (BK7).
  */
 #define EPOCH_MARGIN	   (16 * STATE_RESET_EPOCHS)
 #define EPOCHS_PER_SECOND  16
 #define INCARNATION_MARGIN 100000
 /*
- * Upper limit for the backup age from which the epoch increase is computed. Reservation keys are
- * compared as 32-bit serial numbers, so the increase must stay below 2^31.
+ * The backup's age is capped at this value when the epoch is advanced. SCSI reservation keys
+ * contain the epoch and are compared as 32-bit serial numbers, so the increase must stay below
+ * 2^31.
  */
 #define AGE_MAX_S ((1LL << 30) / EPOCHS_PER_SECOND)
 
@@ -311,7 +312,10 @@ static struct state_reset_options choose_counters(const struct restore *r)
 	};
 }
 
-/* Records that every volume and database has been used, but not which replica is in sync (BK8). */
+/*
+ * Marks every volume and database as holding data, with no replica known to be in sync. This keeps
+ * a stale replica from being promoted automatically after the restore (BK8).
+ */
 static void mark_replicas_unverified(const struct config *config, struct durable_state *state)
 {
 	_cleanup_free_ struct core_config *core = check_alloc(calloc(1, sizeof *core));
@@ -355,8 +359,8 @@ static void mark_clones_unverified(const struct restore *r)
 static void write_node(const struct restore *r)
 {
 	/*
-	 * Files that must not remain in place, because they would override the restored
-	 * configuration, or describe other hardware.
+	 * Leftover state files to move aside. They would override the restored configuration, or
+	 * hold fence device test results for the previous hardware.
 	 */
 	static const char *const outdated[] = {"config.applied", "config.managed", "config.pending",
 					       "fence-verification"};

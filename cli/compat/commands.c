@@ -199,7 +199,7 @@ static int run_monitor_control_action(struct compat *c, const char *name, const 
 		return compat_run(c, "monitor", "fail", name, "--node", self);
 	if (compat_has_option(c, 'n'))
 		return compat_run(c, "monitor", "unfail", name, "--node", self);
-	/* Resuming a suspended monitor resets its counters. */
+	/* -c clears the monitor's recovery counters by suspending and then resuming it. */
 	if (compat_has_option(c, 's') || compat_has_option(c, 'c'))
 		code = compat_run(c, "monitor", "suspend", name, "--node", self);
 	if (code == CLI_OK && !compat_has_option(c, 's'))

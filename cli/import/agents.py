@@ -98,9 +98,8 @@ ROOT_ONLY = 'owner root, mode 0600'
 
 
 class NotImportable(Exception):
-    """The reason why a resource is not imported. `harmless` means that its dependents work without
-    it.
-    """
+    """Raised when a resource cannot be imported; the message is the reason. `harmless` means that
+    dependent resources still work without the resource."""
 
     def __init__(self, why, harmless=False):
         super().__init__(why)
@@ -135,7 +134,7 @@ def parse_duration(text):
 
 
 def is_secret_name(name):
-    """Applies the same test as the configuration parser (lib/config/secret.c)."""
+    """Returns whether a parameter name suggests a secret. Must match lib/config/secret.c."""
     name = name.lower()
     if name.endswith(('_file', '_script', '_path', '-file', '-script', '-path')):
         return False
@@ -264,7 +263,8 @@ def convert_filesystem_to_disk(made, options, note):
 
 
 def find_fip_for_ipsrcaddr(made, resources):
-    """The floating IP among `resources` whose key `source` can replace this IPsrcaddr, or None."""
+    """If `made` is an IPsrcaddr resource, returns the floating IP in `resources` that has the same
+    address, or None. The `source` setting of that floating IP replaces the resource."""
     parameters = made.get('parameters', {})
     if (
         made.get('agent') != 'heartbeat:IPsrcaddr'
@@ -365,7 +365,7 @@ def convert_promotable_drbd(name, options):
         type='exec',
         name=name,
         start=['/usr/sbin/drbdadm', 'primary', resource],
-        # Retry until DRBD has noticed that the peer is gone.
+        # start_retries repeats the promotion until DRBD has noticed that the peer is down.
         stop=['/usr/sbin/drbdadm', 'secondary', resource],
         start_retries=20,
     )

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`holdfast observe`: observes the old cluster that runs on this machine, and changes nothing.
-"""
+"""`holdfast observe`: monitors the existing keepalived, Pacemaker or CLUSTERPRO cluster on this
+machine without changing it."""
 import datetime
 import json
 import os
@@ -63,7 +63,8 @@ class HealthCheckAudit:
             2,
             3,
         )
-        # The converted configuration has the future paths of its scripts, not the current ones.
+        # The import rewrites CLUSTERPRO's script paths to a directory that the user has yet to
+        # fill, so the scripts cannot be checked.
         if isinstance(source, Clusterpro):
             return
         for monitor in config.get('monitors', []):
@@ -258,7 +259,7 @@ class Observer:
             return machine
         mac = ':'.join(f'{byte:02x}' for byte in machine)
         address = self.listener.stations.get(machine)
-        if not address:  # a machine that talks to this node is in the ARP table
+        if not address:  # fall back to the kernel's ARP table
             with open('/proc/net/arp', encoding='ascii') as file:
                 known = [line.split()[0] for line in file if line.split()[3] == mac]
             address = next((one for one in known if one not in self.listener.floating), mac)

@@ -29,7 +29,7 @@ from target import UNTIL_CUTOVER, ImportReport, ImportRejected, Commented, mask_
 
 EXIT_DONE, EXIT_NOT_DONE, EXIT_DENIED = 0, 1, 77
 TIMEOUT_S = 60  # the time for either cluster to start or stop a group
-# Allows one cutover at a time, including steps that continue after the command was killed.
+# Serializes cutovers. A step that outlives a killed command keeps holding the lock.
 LOCK_FILE = '/run/holdfast-changeover.lock'
 
 
@@ -131,7 +131,8 @@ class OutageMeter(threading.Thread):
 
 class Changeover:
     def __init__(self, socket, names, lock):
-        # The maintenance flags that a cutover has set in Pacemaker are removed before the import.
+        # Ignore maintenance flags in the CIB. An earlier cutover may have set them, and the
+        # importer would treat the flagged resources as disabled.
         notes = ImportReport()
         loaded = [
             (path, re.sub(rb'<nvpair [^>]*name="maintenance"[^>]*/>', b'', data))

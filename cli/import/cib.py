@@ -98,8 +98,8 @@ class Cib(Constraints):
         }
         self.names, self.of, self.units, self.devices = NameMapper(), {}, [], []
         self.followed = set()
-        # For each node attribute that a ping or link agent sets: the equivalent monitor settings,
-        # and the agent's element.
+        # `watched` maps each node attribute that a ping or ethmonitor resource sets to a pair: the
+        # equivalent Holdfast monitor settings, and the resource's XML element.
         self.watched, self.multipliers = {}, {}
         self.lost = set()  # the elements that were reported as not imported
         self.together, self.apart, self.orders, self.count = [], [], [], 0
@@ -233,9 +233,8 @@ class Cib(Constraints):
         return self.by_id.get(node.get('id-ref'), node) if node.get('id-ref') else node
 
     def read_nvpair_sets(self, node, tag, inner=None):
-        """Returns the nvpairs of all sets with this tag. Sets that depend on a rule are reported
-        instead.
-        """
+        """Merges the nvpairs of all sets with this tag, highest score first. Sets that contain a
+        rule are skipped and reported as not imported."""
         sets = node.all(tag) if node else []
         if inner:
             sets = [child for outer in sets for child in outer.all(inner)]
@@ -339,7 +338,8 @@ class Cib(Constraints):
         self.add_unit(unit)
 
     def read_group(self, unit, node):
-        """Imports a group. A disabled member and its successors become a separate unit."""
+        """Imports a Pacemaker group. If a member is disabled, that member and all later ones are
+        split off into a second group."""
         members = node.all('primitive')
         roles = [
             self.read_resource_nvpairs(one, 'meta_attributes').peek('target-role', '').lower()
@@ -650,9 +650,8 @@ class Cib(Constraints):
             )
 
     def read_anonymous_clone(self, node, name, inner, members, meta):
-        """Imports a clone as one pinned group per node. Units that systemd can start at boot are
-        left to systemd.
-        """
+        """Imports an anonymous clone as one pinned group per node. Members that are systemd units
+        are not imported; the report tells the user to enable them in systemd."""
         clone = Clone(name, node)
         if meta.peek('notify', '').lower() in TRUE_VALUES:
             self.report_not_imported(meta['notify'], 'the agent receives no clone notifications')
@@ -712,7 +711,8 @@ class Cib(Constraints):
             )
 
     def make_instance_monitor(self, made):
-        """Returns a monitor that passes where an instance of this resource runs, or None."""
+        """Returns a script monitor that runs the OCF monitor action of this clone instance, or None
+        if the action cannot be run as a plain command."""
         if made['type'] != 'ocf' or 'secrets' in made:
             return None
         provider, _, agent = made['agent'].partition(':')

@@ -2,7 +2,8 @@
 """Reports every XML attribute of a CIB that the converter is not known to handle."""
 
 IGNORED = {'id', 'id-ref', 'description'}
-# NAME is handled with any value, and NAME=VALUE only with that value.
+# The attributes that the converter handles, by element. "NAME" accepts any value, and "NAME=VALUE"
+# only that value.
 HANDLED = {
     'node': 'uname type',
     'nvpair': 'name value',
@@ -37,7 +38,8 @@ def report_unhandled_attributes(cib):
     stack = list(cib.conf.children)
     while stack:
         node = stack.pop()
-        # A reported monitor operation still runs, so its attributes matter.
+        # Skip elements already reported as not imported, except for operations: Holdfast still
+        # monitors the resource, so the user needs to know which attributes are ignored.
         if node in cib.lost and node.tag != 'op':
             continue
         stack += node.children

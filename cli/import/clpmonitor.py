@@ -78,7 +78,7 @@ def convert_link_monitor(_source, out, node):
 
 def convert_script_monitor(source, out, node):
     normal = node.get('parameters/normalval')
-    # The script's path already implies this setting, so only mark it as imported.
+    # Read the setting only to keep it out of the report. The script path makes it redundant.
     node.get('parameters/default')
     source.convert_command(
         out, 'command', node, 'parameters/path', 'monitor.s', node.name, 'genw.sh'
@@ -155,8 +155,8 @@ def convert_http_monitor(source, out, node):
     return None
 
 
-# For each CLUSTERPRO type: the Holdfast type, whether by default it only checks while its target is
-# active, and the converter.
+# Maps a CLUSTERPRO monitor type to (Holdfast type, active, converter). `active` means that by
+# default the monitor runs only while its target is online.
 MONITOR_TYPES = {
     'fipw': ('fip', True, convert_fip_monitor),
     'ipw': ('ping', False, convert_ping_monitor),
@@ -249,7 +249,7 @@ def convert_recovery_steps(source, out, node, recovers):
         out['final_action_on_last_node'] = True
     before = node.find('emergency/preaction') or EMPTY_ITEM
     before.get('path')
-    # The script's path already implies this setting, so only mark it as imported.
+    # Read the setting only to keep it out of the report. The script path makes it redundant.
     before.get('default')
     reported = False
     for path, key in (

@@ -117,7 +117,8 @@ SECRET = re.compile('password|passwd|encrypwd|secret|community', re.I)
 
 
 class Item:
-    """An element, or an attribute other than name and id, which gets the tag "@attribute"."""
+    """A node of the clp.conf tree. XML attributes other than name and id become child items whose
+    tag is the attribute name prefixed with "@"."""
 
     __slots__ = (
         'tag',

@@ -223,13 +223,12 @@ class Clusterpro:
             out[key] = FINAL_ACTIONS[code]
         elif code is not None:
             self.report_dropped(node, path, f'final action {code} is not supported')
-        elif stop:  # point out CLUSTERPRO's different default
+        elif stop:  # no action is configured, so write CLUSTERPRO's default explicitly
             out[key] = Commented('shutdown', 'CLUSTERPRO\'s default; Holdfast\'s is "none"')
 
     def convert_command(self, out, key, node, path, folder, subfolder, fallback, said=False):
-        """Converts an absolute command with its arguments, or the name of a script that accompanies
-        clp.conf.
-        """
+        """Converts a script setting. An absolute path is kept with its arguments. A bare name
+        refers to a script stored with clp.conf, and becomes a path below SCRIPT_DIR."""
         found, text = node.find(path), node.get(path)
         if text and text.startswith('/'):
             if not is_valid_config_text(text):
@@ -350,9 +349,8 @@ class Clusterpro:
                 out['interval'] = f'{interval}ms'
 
     def convert_arbiter(self, out):
-        """In a two-node cluster, a node that cannot reach the pingnp addresses stops, as with an
-        arbiter.
-        """
+        """Uses the ping targets of CLUSTERPRO's network partition resolution (pingnp) as the
+        arbiter, which is the tie-breaker of a two-node cluster."""
         if len(self.root.all('server')) != 2:
             return
         partition = self.root.find('networkpartition') or EMPTY_ITEM
@@ -384,8 +382,8 @@ class Clusterpro:
                 self.add_report_entry(cluster, path, remark)
 
     def read_last_node_policy(self, cluster):
-        """Reads whether final actions are suppressed when no other node is healthy. CLUSTERPRO
-        enables that with a value of 1 inside the element `survive`."""
+        """Reads the `survive` settings. A value of 1, the default, suppresses final recovery
+        actions such as a reboot when no other node is healthy."""
         survive = cluster.find('survive') or EMPTY_ITEM
         start, stop = self.read_number(survive, 'rscact', 1, 1), self.read_number(
             survive, 'rscdeact', 1, 1
@@ -496,9 +494,8 @@ class Clusterpro:
         return nodes
 
     def find_heartbeat_disk(self):
-        """Returns the partition of the disk heartbeat, under the name that the first node with it
-        uses.
-        """
+        """Returns the device path of the disk heartbeat from the first server that defines one, or
+        the placeholder "DEVICE"."""
         disk = (self.root.find('heartbeat') or EMPTY_ITEM).find('diskhb')
         devices = (
             [server.named('device', disk.peek('device')) for server in self.root.all('server')]
@@ -704,7 +701,8 @@ class Clusterpro:
                     'Holdfast always waits until a start script exits. Make the script exit '
                     'after starting the service, or use type "systemd"',
                 )
-            # CLUSTERPRO stores a second timeout of 180 s next to that of the script.
+            # The script timeout was imported above. Keep the generic resource timeout, which
+            # CLUSTERPRO also stores, out of the report.
             if node.find(f'parameters/timeout/{key}'):
                 node.get(f'{path}/timeout')
 

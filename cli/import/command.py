@@ -114,9 +114,8 @@ def make_pacemaker_converter(files, kinds, notes, own):
 
 
 def select_converter(files, notes, own):
-    """Returns the converter for these files. Every converter has the same interface: it converts,
-    records settings that are not imported, and supplies the header of the result.
-    """
+    """Detects the format of the files and returns the matching converter. `own` means that the
+    files are this node's configuration, so local information may be used."""
     kinds = [detect_file_format(data) for _, data in files]
     if 'pacemaker' in kinds:
         if kinds.count('pacemaker') > 1 or set(kinds) - {'pacemaker', 'corosync'}:

@@ -28,7 +28,8 @@ class Unit:
         # True for a promotable clone, which runs on all nodes and is promoted on one.
         self.roles = False
         self.missing = self.down = None
-        # A group is split at its first disabled member. `head` links the rest to the running part.
+        # A group is split in two at its first disabled member. The running half has `is_partial`
+        # set, and `head` of the disabled half points to the running half.
         self.head, self.is_partial = None, False
         # `stopped` is the reason why the unit starts only on an administrator's command.
         self.harmless, self.stopped = False, None
@@ -97,9 +98,8 @@ class Constraints:
             child.used = True
 
     def is_within_lifetime(self, node):
-        """Returns whether the constraint is within its lifetime, and reports any lifetime that it
-        has.
-        """
+        """Returns False if the constraint's <lifetime> rules exclude the current time. Holdfast has
+        no temporary constraints, so the import report warns about every <lifetime>."""
         for rule in [rule for life in node.all('lifetime') for rule in life.all('rule')]:
             found = evaluate_rule(rule, {}, self.now)
             if found.holds is False:
@@ -130,7 +130,7 @@ class Constraints:
                 found.append(self.of[key])
             else:
                 self.report_not_imported(node, f'there is no resource "{(one or "")[:60]}"')
-        # fencing devices and ping agents need no constraints
+        # Skip fencing devices and ping resources (None), which Holdfast does not place.
         return [one for one in found if one is not None]
 
     def sets(self, node):
@@ -161,7 +161,8 @@ class Constraints:
         return {part.get(name) for part in parts for name in names}
 
     def stop_if_group_is_partial(self, node, dependent, needed):
-        """A constraint on a whole group is not satisfied while one of its members is disabled."""
+        """Disables autostart of `dependent` if it requires the whole group `needed` and that group
+        has a disabled member. Pacemaker would not start `dependent` either."""
         names = self.attribute_values(node, 'with-rsc', 'first')
         names |= {ref.get('id') for ref in node.within('resource_ref')}
         members = {one.get('id') for one in needed.node.all('primitive')}
@@ -324,7 +325,9 @@ class Constraints:
         self.prefer(targets, scores, node)
 
     def make_connectivity_gates(self, node, rule, attribute):
-        """Evaluates a rule for each number of reachable hosts, and returns matching monitors."""
+        """Converts a connectivity rule to monitor settings. The rule is evaluated for every
+        possible count of reachable hosts, to find out whether it requires one host or all of
+        them."""
         keys, _ = self.watched[attribute]
         hosts, score = keys.get('addresses', [None]), parse_score(rule.get('score'))
         named = rule.get('score-attribute')

@@ -3,7 +3,8 @@
 from target import ImportRejected
 
 DEPTH_MAX = 8
-# Logging and the wire format cannot affect placement. quorum/device is reported as a whole.
+# Settings left out of the import report. Logging and the wire format cannot affect placement, and
+# the quorum/device block has its own report entry.
 IGNORED = set(
     'logging quorum/device quorum/provider totem/version totem/config_version totem/cluster_uuid '
     'totem/transport totem/secauth totem/crypto_cipher totem/crypto_hash totem/ip_version'.split()

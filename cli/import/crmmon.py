@@ -24,9 +24,7 @@ def is_attribute_true(node, name):
 
 
 def failed_resource_name(failure):
-    """Returns the resource name from a failure's op_key, where it precedes the operation and the
-    interval.
-    """
+    """Extracts the resource name from a failure's op_key (RESOURCE_OPERATION_INTERVAL)."""
     return (failure.get('op_key') or '').rsplit('_', 2)[0].partition(':')[0]
 
 
@@ -63,11 +61,10 @@ class CrmMonPoller(threading.Thread):
 
 
 class MoveReason:
-    """The reason why a group has left its node.
+    """The reason why a group left its node.
 
-    `ask` is the event to simulate, or None if Holdfast would do the same. `before` holds {group:
-    node} and the online nodes at the last time that the group ran.
-    """
+    `ask` is the event to pass to Holdfast's simulator, or None if no simulation is needed. `before`
+    is the cluster state before the outage: ({group: node}, online nodes)."""
 
     def __init__(self, text, ask, before, more=''):
         self.text, self.ask, self.before, self.more = text, ask, before, more

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compares VRRP's election by priority with Holdfast's placement, which counts failed checks.
+"""Finds cases in which VRRP and Holdfast would choose different nodes. VRRP ranks nodes by weighted
+priority, and Holdfast by the number of failed checks.
 
-Both choose the best available node, so it is sufficient to compare each pair of nodes.
-"""
+Both choose the best available node, so it is sufficient to compare each pair of nodes."""
 import itertools
 
 OWNER_PRIORITY = 255  # the priority of the address owner, which weights never change
@@ -21,7 +21,8 @@ class Router:
         return min(max(self.base + total, 1), OWNER_PRIORITY - 1)
 
     def failure_sets(self):
-        """Returns no failure, all failures, and the combinations of the first six checks."""
+        """Returns the sets of failed checks to evaluate: every subset of the first six checks
+        (limited to bound the run time), plus the set of all checks."""
         names = list(self.weights)
         return [
             failed for size in range(7) for failed in itertools.combinations(names[:6], size)
@@ -37,15 +38,14 @@ def weights_can_reorder(routers):
 
 
 def find_differences(routers, failback):
-    """Returns an example of each kind of state in which Holdfast chooses another node.
-
-    `routers` is in the order of the group's node list.
-    """
+    """Describes situations in which Holdfast and VRRP choose different nodes, with one example per
+    kind of difference. `routers` is in the order of the group's node list."""
     found = {}
     for (rank, owner), (other_rank, other) in itertools.permutations(enumerate(routers), 2):
         for ours, theirs in itertools.product(owner.failure_sets(), other.failure_sets()):
             vrrp_moves = other.preempts and other.priority(theirs) > owner.priority(ours)
-            # Fewer failed checks win (M9). A node with a failed check gets no failback (G9).
+            # Holdfast prefers the node with fewer failed checks (M9), and never fails back to a
+            # node that has a failed check (G9).
             moves = len(theirs) < len(ours) or (failback and other_rank < rank and not theirs)
             if moves != vrrp_moves:
                 kind = moves, ours == theirs

@@ -78,8 +78,8 @@ def describe_prediction(group, found, last):
 
 
 def predict_holdfast_outcomes(tool, config, followed, names):
-    """Returns a list for each group, with a prediction text or None for each change of its
-    owner."""
+    """Predicts how Holdfast would have handled each observed failover. Returns one list per group,
+    with a description (or None) per failover."""
     results, texts = {}, []
     for group in followed:
         texts.append([])

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Local information, for an import on a node of the old cluster. Nothing is queried over the
-network.
-"""
+"""Looks up facts about the local machine, for an import that runs on a node of the old cluster.
+Nothing is queried over the network."""
 import ipaddress
 import pwd
 import socket

@@ -338,13 +338,14 @@ class Keepalived:
         return found
 
     def match_instances(self):
-        """Matches the instances of the same virtual router across nodes, and returns [{node:
-        Instance}]. Rejects configurations that already produce two masters.
-        """
+        """Pairs up the vrrp_instance blocks that describe the same virtual router on different
+        nodes. Returns [{node: Instance}]. Rejects configurations with which keepalived itself can
+        elect two masters."""
         found = []
         for i, instances in enumerate(self.instances):
             unmatched = list(instances)
-            # A virtual router ID can be reused on another network, so the best evidence goes first.
+            # The same virtual router ID can be used on several networks, so it does not identify an
+            # instance. Also match by shared address, then by interface, then by name.
             for same in (
                 lambda a, b: {one[0] for one in a.addresses} & {one[0] for one in b.addresses},
                 lambda a, b: a.interface == b.interface,
@@ -505,7 +506,8 @@ class Keepalived:
         return group
 
     def make_router(self, i, instance):
-        """Reads the checks that the instance tracks on node `i`, and returns its election data."""
+        """Reads the checks that the instance tracks on node `i`, and returns a Router with the
+        instance's priority, preemption mode and check weights."""
         syncs = self.sync_blocks(i, instance)
         weighted = all(sync.all('sync_group_tracking_weight', 'global_tracking') for sync in syncs)
         for block in [
@@ -552,8 +554,8 @@ class Keepalived:
                 self.add_report_entry(lines[0], f'{cause}: {text}', False)
 
     def convert_virtual_addresses(self, one):
-        """Returns the floating IPs of an instance. Routes go to the first address of their
-        family."""
+        """Returns the floating IP resources of an instance. Each virtual route or rule is attached
+        to the first floating IP of the same address family."""
         made, best = [], next(iter(one.values()))
         count = len(best.addresses) + len(best.more)
         for address, prefix, interface, line in best.addresses + best.more:
@@ -589,7 +591,8 @@ class Keepalived:
         return made
 
     def report_node_differences(self, entries):
-        """Takes {value: line} for each node. Only the first node's values are imported."""
+        """Reports entries that only some nodes have, because Holdfast applies the first node's
+        entries to all nodes. `entries` has one {value: line} per node."""
         for own in entries:
             for value, line in own.items():
                 line.used = True
@@ -641,10 +644,9 @@ class Keepalived:
     # ---- checks and notify programs ----
 
     def convert_tracked_checks(self, group, one, decisive):
-        """Converts checks to monitors that run on the nodes whose instance tracks them.
+        """Converts tracked checks to monitors, each restricted to the nodes that track the check.
 
-        `decisive` tells whether the weights can change the election.
-        """
+        `decisive` is true if the weights are large enough to change which node is master."""
         found = {}
         for i, instance in one.items():
             for check in instance.checks:
@@ -923,9 +925,8 @@ def line_identity(line):
 
 
 def convert_route_or_rule(words, kind):
-    """Returns the entry in the syntax of holdfast.conf(5), or None if it has no equivalent, and
-    the omitted words, which do not affect where packets go.
-    """
+    """Converts a virtual route or rule. Returns (text, dropped): the entry in holdfast.conf(5)
+    syntax, or None if unsupported, and the options left out because they do not affect routing."""
     head, options, flags, dropped, words = [], {}, [], [], iter(words)
     for word in words:
         word = ROUTE_ALIASES[kind].get(word, word)
@@ -941,6 +942,7 @@ def convert_route_or_rule(words, kind):
             head.append('default' if word == 'default6' else word)
     if len(head) != (kind == 'routes'):
         return None, []
-    # Unlike keepalived, Holdfast uses the floating IP if these options are omitted.
+    # In Holdfast, `src` and `from` default to the floating IP. Set them explicitly to keep
+    # keepalived's behaviour.
     options.setdefault(*(('src', 'none') if kind == 'routes' else ('from', 'all')))
     return ' '.join([*head, *map(' '.join, options.items()), *flags]), dropped

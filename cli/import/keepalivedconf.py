@@ -10,7 +10,7 @@ import re
 from target import NODES_MAX, ImportRejected
 
 KEEPALIVED_DIR = '/etc/keepalived/'
-# Keywords of the lines that stand for syntax errors which keepalived tolerates.
+# Pseudo-keywords that the parser inserts to record unbalanced braces, which keepalived tolerates.
 MISSING_BRACE, EXTRA_BRACE = 'missing }', 'extra }'
 DEPTH_MAX, LINES_MAX, FILES_MAX, LINE_MAX, REPEATS_MAX = 16, 100000, 64, 4096, 1024
 WORD = re.compile(
@@ -163,9 +163,8 @@ class Reader:
             self.parse_line_words(file, number, full)
 
     def expand_definitions(self, file, number, text):
-        """Substitutes definitions. Stops at a multi-line result, whose lines may define names for
-        later lines.
-        """
+        """Expands $NAME references. Stops as soon as the result has several lines: they must be
+        parsed one by one, because a line may define a name that a later line uses."""
         for _ in range(4):
             text = re.sub(
                 r'\$\{(\w+)\}|\$(\w+)',
@@ -247,7 +246,8 @@ class Reader:
             self.stack[-1].block.append(Line(words, file, number, self.stack[-1]))
 
     def open_block(self, file, number, words):
-        """Opens a block for these words or, without words, for the previous line."""
+        """Starts a block with `words` as its header. A "{" on its own belongs to the previous
+        line."""
         block = self.stack[-1].block
         if words or not block or block[-1].block is not None:
             self.add_line(file, number, words or ['{'])
@@ -273,8 +273,8 @@ def names_in_path(file):
 def parse_keepalived_files(files):
     """Parses [(path, data)] and returns (path, node name or None, root) for each node.
 
-    Each file is one node. Names in @ conditions for which no file is left are further nodes.
-    """
+    Normally each file describes one node. A file with @NAME conditions can be shared by several
+    nodes, so it is parsed again for each NAME that has no file of its own."""
     conditions = [read_as_node(*file, None).nodes[: NODES_MAX + 1] for file in files]
     free = {name: file for file, names in zip(files, conditions) for name in names}
 
@@ -285,5 +285,5 @@ def parse_keepalived_files(files):
     nodes = [(name or claim(names), file) for name, names, file in zip(by_path, conditions, files)]
     nodes += free.items()
     if len(nodes) == 1 and conditions[0]:
-        nodes.append((None, files[0]))  # the node that the only condition does not match
+        nodes.append((None, files[0]))  # a single @NAME implies a second, unnamed node
     return [(file[0], name, read_as_node(*file, name).root) for name, file in nodes]

@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Finds out which machines hold floating IPs, with means that are open to any host.
+"""Detects which machines hold floating IPs, without help from the cluster manager.
 
-It watches the local addresses, listens to ARP and neighbour discovery, and sends ordinary address
-resolution requests. The requests have a local source address. Without one they would look like
-duplicate address detection, and a node that is about to take the address would believe that it is
-in use.
-"""
+This module watches the local addresses, listens to ARP and neighbour discovery, and sends ordinary
+address resolution requests. The requests carry a local source address. Otherwise they would look
+like duplicate address detection, and a node that is about to take over the address would consider
+it in use."""
 import contextlib
 import errno
 import ipaddress
@@ -18,11 +17,11 @@ PROBE_INTERVAL_S = 0.05  # between probes to a known owner of an address
 BROADCAST_INTERVAL_S = 1  # between broadcast probes, which find additional owners
 # An address without an owner is probed by broadcast at the fast rate for this long.
 FAST_BROADCAST_S = 60
-# after this many unanswered probes, the machine no longer has the address
+# After this many unanswered probes, a machine is assumed to have lost the address.
 MISSED_PROBES_MAX = 4
 PROBES_PER_SECOND_MAX = 200  # for all addresses together
-# The limit of owners per address. Each one is probed repeatedly, and an attacker can forge any
-# number.
+# The maximum number of owners tracked per address. It limits the probe traffic that an attacker can
+# cause by forging replies from many MAC addresses.
 MACHINES_MAX = 8
 
 ETH_P_ARP, ARPHRD_ETHER, ICMPV6_FILTER = 0x806, 1, 1
@@ -50,7 +49,7 @@ class NetlinkMonitor:
     """Tracks the addresses and link states of this node through netlink."""
 
     def __init__(self):
-        # indexes of the interfaces without carrier, and of those being tracked
+        # Interface indexes: `down` are without carrier, and `links` are being monitored.
         self.down, self.links = set(), set()
         self.load_addresses()
 
@@ -108,8 +107,8 @@ class NetlinkMonitor:
             self.addresses.pop(key, None)
 
     def read_changes(self):
-        """Yields after each change, because an address may be added and removed between two
-        calls."""
+        """Applies pending netlink messages and yields after each, so that the caller also sees an
+        address that was added and quickly removed again."""
         try:
             while True:
                 self.process_input(self.sock.recv(65536))

@@ -54,9 +54,8 @@ def sort_groups_by_dependency(groups):
 
 
 def format_manual_cutover_steps(groups):
-    """Returns manual instructions for CLUSTERPRO X. They could not be tested, so they rely only on
-    its documentation and never run a group twice.
-    """
+    """Returns instructions for a manual cutover from CLUSTERPRO X. They are untested and based on
+    its documentation, so to be safe they stop one cluster before starting the other."""
     names = sort_groups_by_dependency(groups)
 
     def order(verb, wanted):
@@ -123,9 +122,8 @@ class VrrpAdvertSniffer:
 
 
 class Keepalived:
-    """Moves all groups at once, because keepalived has no command for a single instance. A node on
-    which keepalived is stopped cannot take an address.
-    """
+    """Cutover from keepalived. All groups are handed over together by stopping the service, because
+    keepalived cannot release a single VRRP instance."""
 
     title = 'keepalived'
 
@@ -325,7 +323,8 @@ class Keepalived:
             raise CutoverAborted(f'Holdfast did not restore all addresses on {self.here}')
 
     def restore_keepalived(self, enable):
-        """Undoes a failed cutover. Other nodes restart only after the groups have stopped."""
+        """Undoes a failed cutover. keepalived is restarted on the other nodes only after Holdfast
+        has stopped its groups, so that no address gets two owners."""
         if self.run_systemctl('start'):
             raise CutoverAborted(f'cannot start keepalived on {self.here}')
         known = self.holdfast.groups()
@@ -381,9 +380,8 @@ class Keepalived:
 
 
 class Pacemaker:
-    """Moves one group at a time. Pacemaker never touches a resource in maintenance mode, and that
-    mode persists across reboots.
-    """
+    """Cutover from Pacemaker, one group at a time. The group is put into maintenance mode, so
+    Pacemaker leaves it alone, even after a reboot, and Holdfast can adopt it."""
 
     title = 'Pacemaker'
 
@@ -432,9 +430,8 @@ class Pacemaker:
 
     @staticmethod
     def wait_until_idle():
-        """Waits for pending transitions, because Pacemaker does not know what is running before
-        they end.
-        """
+        """Waits for Pacemaker to finish pending transitions. Until then, the resource locations
+        that it reports are unreliable."""
         if run_command('crm_resource', '--wait', f'--timeout={TIMEOUT_S}s').returncode:
             raise CutoverAborted(
                 f'Pacemaker is not responding, or is still busy after {TIMEOUT_S} s'
@@ -457,10 +454,9 @@ class Pacemaker:
     def make_start_command(node):
         """Returns a shell command that starts a primitive on this node, bypassing Pacemaker.
 
-        crm_resource cannot start systemd units and takes half a second for other resources. It is
-        therefore only used if parameters depend on rules or are stored elsewhere, or the agent is
-        not OCF.
-        """
+        The command calls systemctl or the OCF agent directly, because `crm_resource --force-start`
+        cannot start systemd units and adds half a second of outage. crm_resource is the fallback
+        for other agent classes, and for parameters that are not plain values."""
         kind, agent, sets = node.get('class'), node.get('type'), node.all('instance_attributes')
         if kind == 'systemd':
             return shlex.join(['systemctl', 'start', agent])

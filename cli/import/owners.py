@@ -44,9 +44,8 @@ class OwnershipTracker:
             self.say(since, 'two owners: {} and {}', *list(self.runs)[:2])
 
     def record_owner_change(self, since, until, who):
-        """Records that `who` has the address after a period without an owner, or after another
-        machine.
-        """
+        """Records that machine `who` took over the address, which had no owner from `since` to
+        `until`."""
         seconds, before = max(0, until - since), self.owner
         self.changes.append((since, seconds, before, who))
         self.owner, self.free = who, None

@@ -50,7 +50,7 @@ BMC_AGENTS = re.compile(
     r'holdfast_(ipmi|redfish)|rsa|rsb|amt(_ws)?)'
 )
 
-# Cluster properties with a specific explanation. The next table lists those that are not reported.
+# The report text for specific cluster properties that are not imported.
 PROPERTY_REASONS = {
     'no-quorum-policy': 'a node without quorum always stops its groups',
     'placement-strategy': 'placement ignores utilization. Set "nodes" in each group',
@@ -225,7 +225,7 @@ class Pacemaker:
             return {named[0]: plug}
         if plug or BMC_AGENTS.fullmatch(self.cib.get_class_and_type(device)[1]):
             return {}
-        return {name: name for name in self.cib.nodes}  # the device lists its own plugs
+        return {name: name for name in self.cib.nodes}  # assume plugs are named after the nodes
 
     def convert_fence_device(self, device):
         kind, agent = self.cib.get_class_and_type(device)
@@ -333,8 +333,8 @@ class Pacemaker:
             used = [targets.get(name, (name, {})) for name in names]
             nodes = self.find_fence_level_nodes(level)
             for node in self.cib.nodes if nodes is None else nodes:
-                # An incomplete level, such as one of two power supplies, does not confirm that the
-                # node is off.
+                # Import a level only with all its devices. Switching off one of two power supplies,
+                # for example, would leave the node running.
                 levels.setdefault(node, [])
                 uses = [
                     use for name, its in used for use in expand_device_plugs(name, its.get(node))
@@ -412,7 +412,8 @@ class Pacemaker:
         if down:
             made['autostart'] = Commented(False, down)
             self.cib.report_to_check(first.node, f'the group has autostart = false: {down}')
-        # the promotion score keeps a promoted resource in place
+        # No automatic failback for promotable clones: in Pacemaker, the promotion score keeps the
+        # promoted instance where it is.
         if self.place.would_fail_back(units) and not any(unit.roles for unit in units):
             made['failback'] = 'auto'
         resources, last = [], {}
@@ -438,7 +439,8 @@ class Pacemaker:
         return made
 
     def merge_source_addresses(self, resources):
-        """Replaces each IPsrcaddr by the key `source` of the floating IP that it names."""
+        """Replaces each IPsrcaddr resource with `source = true` on the floating IP that has the
+        same address. Its dependents then depend on that floating IP."""
         for agent in list(resources):
             fip = find_fip_for_ipsrcaddr(agent, resources)
             others = [r for r in resources if r is not agent]

@@ -8,7 +8,7 @@ from target import WAITS_MAX
 
 
 class Group:
-    """Colocated units that also agree on their nodes and on whether they start automatically."""
+    """A Holdfast group: colocated resources with the same allowed nodes and autostart state."""
 
     def __init__(self, units):
         self.units = units
@@ -153,9 +153,8 @@ def total_node_score(units, name):
 
 
 class Placement:
-    """Computes the node that Pacemaker would now choose for each colocation set, and the order of
-    the others.
-    """
+    """Ranks the nodes for each set of colocated resources by Pacemaker's scores. The first node is
+    the one that Pacemaker would choose now."""
 
     def __init__(self, cib, sets):
         self.cib, self.load, self.chosen = cib, dict.fromkeys(cib.nodes, 0), {}
@@ -174,7 +173,8 @@ class Placement:
             self.choose_node_order(units, set())
 
     def find_allowed_nodes(self):
-        """Returns {unit: nodes}. A unit limits its colocated dependents, but not the reverse."""
+        """Returns {unit: allowed nodes}. If A must run with B, then A inherits the bans of B, but B
+        does not inherit those of A."""
         cib = self.cib
         allowed = {
             unit: frozenset(name for name in cib.nodes if cib.is_allowed_on(unit, name))
@@ -195,7 +195,8 @@ class Placement:
         return [name for name in self.cib.nodes if any(name in self.allowed[u] for u in units)]
 
     def location_score(self, units, name):
-        """Returns the combined preference. A node that bans a dependent is the last resort."""
+        """Returns the total location score of colocated units on node `name`. If some of them are
+        banned there, the score is lowered so that the node ranks last."""
         placed = [unit for unit in units if self.allowed[unit]]
         if all(name in self.allowed[unit] for unit in placed):
             return total_node_score(placed, name)
@@ -237,7 +238,8 @@ class Placement:
         position = {name: i for i, name in enumerate(self.cib.nodes)}
 
         def worth(name):
-            # Pacemaker's load also counts resources that are not imported.
+            # Ties go to the current node, then to the node with the fewest resources. The count is
+            # approximate, because it omits resources that are not imported.
             return -scores[name], name not in running, self.load[name], position[name]
 
         order = sorted(nodes, key=worth)

@@ -36,8 +36,8 @@ START_ORDER_KEYS = ('start_after', 'start_after_same_node', 'start_wait', 'start
 
 
 def run_config_check(tool, text):
-    """Returns the result of `config check` for the text alone, or None if the tool cannot be
-    run."""
+    """Runs `config check` on the configuration text, without checks of the local machine. Returns
+    the parsed result, or None if the tool cannot be run."""
     try:
         with tempfile.TemporaryFile() as file:
             file.write(text.encode('utf-8', 'replace'))
@@ -183,9 +183,7 @@ class Repair:
 
 
 def report_known_agent_faults(source, writer, problems):
-    """Reports the known faults of resource agents, which `config check` lists, as settings to
-    check.
-    """
+    """Copies the warnings of `config check` about known resource agent bugs to the report."""
     for line, _, text in problems:
         fault = re.search(r'known fault of agent .*', text)
         if fault and 0 < line <= len(writer.places):
@@ -193,9 +191,10 @@ def report_known_agent_faults(source, writer, problems):
 
 
 def validate_and_repair(tool, source, config):
-    """Returns the writer of the result, and the remaining problems as [(line, "error" or "warning",
-    text)]. The problems are None if the result could not be validated.
-    """
+    """Repeatedly runs `config check` and removes the settings that it rejects.
+
+    Returns (ConfigWriter, remaining problems). Each problem is (line, severity, text). The list is
+    None if `config check` could not be run."""
     repair = Repair(config, source.report_not_imported) if source.repairs else None
     for _ in range(REPAIR_ROUNDS_MAX):
         writer = ConfigWriter(source.head, config)

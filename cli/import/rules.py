@@ -7,7 +7,7 @@ from target import ImportRejected
 
 INFINITY = 1000000
 SCORE = re.compile(r'[+-]?(\d{1,15}|INFINITY)', re.A)
-VARYING = None  # the result is unknown, because it depends on something that changes
+VARYING = None  # a rule result that is neither always true nor always false, or is unknown
 
 
 def parse_score(text, default=0):
@@ -25,9 +25,8 @@ def add_scores(a, b):
 
 
 def compile_name_pattern(text):
-    """Returns a match function. Raises re.error for a pattern that could be slow, or that Python
-    interprets differently.
-    """
+    """Compiles a Pacemaker name pattern into a match function. Raises re.error if the pattern could
+    backtrack excessively, or has different meanings in POSIX and Python syntax."""
     if len(re.findall(r'[*+?{]', text)) > 3 or re.search(r'\)[*+?{]|\[[:.=]|\\\w', text):
         raise re.error('strange')
     try:

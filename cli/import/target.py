@@ -17,7 +17,7 @@ NODES_MAX, LINKS_MAX, GROUPS_MAX, RESOURCES_MAX, EXCLUSIONS_MAX, MONITORS_MAX = 
     512,
 )
 WAITS_MAX = DEPENDS_MAX = 8
-# the comment on groups that the old cluster still runs
+# The comment written next to `autostart = false` for groups that the old cluster still runs.
 UNTIL_CUTOVER = "until 'holdfast cutover'"
 RENAMED = (
     f'renamed to %s, because names can have at most {NAME_MAX} of the characters A-Z a-z 0-9 _ - .'

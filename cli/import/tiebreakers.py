@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Chooses the tiebreaker and the split-brain protection of an imported configuration.
+"""Chooses the tie-breaker and the split-brain protection of an imported configuration.
 
-Only an administrator may accept a risk, so the result never does. A value that the importer cannot
-know gets a placeholder with which no group starts, and a comment that explains it.
-"""
+The importer never sets accept_split_brain_risk; that is the administrator's decision. Unknown
+values get a placeholder and a "to do" comment. No group starts until the placeholder is
+replaced."""
 import ipaddress
 
 from target import Commented, Settings
@@ -13,9 +13,8 @@ DOCUMENTATION_NETWORKS = ('192.0.2.0/24', '198.51.100.0/24', '203.0.113.0/24')
 
 
 class PlaceholderAddresses:
-    """Generates unused addresses as placeholders. It avoids networks that occur in `text`, the
-    source.
-    """
+    """Generates placeholder addresses from a documentation network that the imported configuration,
+    `text`, does not use."""
 
     def __init__(self, text):
         free = [

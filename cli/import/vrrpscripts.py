@@ -10,8 +10,9 @@ from keepalivedconf import KEEPALIVED_DIR
 STATES = {'online': 'MASTER', 'standby': 'BACKUP', 'unavailable': 'FAULT'}
 NOTIFY_KEYWORDS = 'notify_master', 'notify_backup', 'notify_fault', 'notify'
 SCRIPT_BYTES_MAX = 65536
-# While keepalived runs, it alone calls the notify scripts. The call for the new owner waits, so
-# that it follows keepalived's notify_stop. The PID file covers a unit that is still stopping.
+# Shell wrapper that suppresses Holdfast's notify calls while keepalived still runs and calls the
+# same scripts. The "online" call is delayed instead, so that it comes after keepalived's
+# notify_stop. The PID file is checked because systemd reports a stopping unit as not active.
 CUTOVER_GUARD = (
     '[ "$HOLDFAST_REASON$HOLDFAST_OWNER" != none ] || exit 0; '
     'while systemctl --quiet is-active keepalived || '
@@ -43,9 +44,8 @@ def controls_keepalived(command, directory):
 
 
 def format_role_cases(lines, default_account):
-    """Returns a shell statement that runs one node's notify lines. Instances pass $pN as their
-    priority, where N is the number that accompanies the line.
-    """
+    """Returns a shell `case` statement that runs one node's notify scripts for the new role.
+    `lines` holds (N, line) pairs, and the shell variable $pN holds the priority of instance N."""
     cases = {}
     for number, line in lines:
         user, *group = line.words[2:4] or default_account

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Parses XML into a small tree with line numbers, and rejects input that could grow without bound.
-"""
+"""Parses XML into a tree with line numbers. Limits size and depth, and rejects entity
+declarations."""
 import codecs
 import re
 from xml.parsers import expat

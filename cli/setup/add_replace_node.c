@@ -152,7 +152,10 @@ static int check_replacement_addresses(struct new_node *s)
 	return 0;
 }
 
-/* Prints the entry of the new machine, with its address on each heartbeat network. */
+/*
+ * Prints the new machine's entry for the configuration's node list, with its address on each
+ * heartbeat network.
+ */
 static int print_new_node_entry(struct new_node *s, FILE *out)
 {
 	int self = config_find_node(s->config, s->self.name);

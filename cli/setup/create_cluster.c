@@ -23,8 +23,8 @@
 #define CALL_US	       (30 * USEC_PER_SEC)
 #define CLOCK_LIMIT_US (5 * (int64_t)USEC_PER_SEC)
 /*
- * Ping interval for testing the arbiter. It is close to the combined ping rate of both nodes when
- * detection_time is PLAN_FAST_DETECTION.
+ * Ping interval for testing whether the arbiter rate-limits ICMP. It approximates the load that two
+ * nodes generate when detection_time is PLAN_FAST_DETECTION.
  */
 #define FAST_PING_MS	   24
 #define FAST_REPLY_PERCENT 95
@@ -328,8 +328,9 @@ static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
 }
 
 /*
- * Runs `step` on the BMC of `node` from a different machine, because that is where fencing will be
- * executed. For the first machine's own BMC, this calls `method` on the second machine.
+ * Checks the BMC of `node` from another machine, because a node is always fenced by its peers. The
+ * BMCs of joined machines are checked locally, with `step`. The local machine's BMC is checked by
+ * calling `method` on the first joined machine.
  */
 static int run_bmc_check_from_other_node(struct setup_state *setup, uint8_t node, bmc_step_fn *step,
 					 const char *method)

@@ -40,7 +40,7 @@ static int install_one_file(const char *name, const char *text, char errmsg[SETU
 				  "the other machine sent an invalid file");
 	(void)snprintf(path, sizeof path, SETUP_DIRECTORY "/%s", name);
 	r = file_replace_with_backup(path, text, strlen(text));
-	/* The configuration holds no passwords, so any user may read it to prepare a change. */
+	/* Passwords are kept in separate files, so the configuration is world-readable. */
 	if (r >= 0 && chmod(path, strcmp(name, SETUP_CONFIG) == 0 ? 0644 : 0600) < 0)
 		r = -errno;
 	return r < 0 ? set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot write %s: %s", path,

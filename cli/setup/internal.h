@@ -96,7 +96,7 @@ struct machine_address {
 struct bmc {
 	char ip[64]; /* Empty if there is no BMC. */
 	char username[64], password[SETUP_ANSWER_SIZE];
-	char flags[32];	  /* Workarounds that the BMC needs. */
+	char flags[32];	  /* IPMI workaround_flags for the fence agent, or "". */
 	char protocol[8]; /* "redfish", "ipmi", or "" until it is detected */
 	/*
 	 * For Redfish only: the path of the system, the pinned public key and the certificate's
@@ -112,8 +112,8 @@ struct machine {
 	struct machine_address address[ADDRESSES_MAX];
 	struct bmc bmc;
 	/*
-	 * For a machine that has joined: its own IP address in the join connection, and that of the
-	 * first machine.
+	 * The two ends of this machine's join connection, as seen by the machine that runs
+	 * `holdfast setup`.
 	 */
 	char remote_address[INET6_ADDRSTRLEN], local_address[INET6_ADDRSTRLEN];
 	int64_t ahead_us; /* How far the machine's clock is ahead of the local clock. */
@@ -201,8 +201,8 @@ void plan_drop_link(struct cluster_plan *plan, uint8_t link);
 const char *plan_get_link_address(const struct cluster_plan *plan, uint8_t node, uint8_t link);
 bool plan_is_same_network(const struct machine_address *a, const struct machine_address *b);
 /*
- * The detection_time that is configured for floating IPs if the arbiter replies fast enough.
- * With this value, a two-node cluster recovers within 430 ms (A9).
+ * The detection_time that setup configures if the arbiter answers frequent pings reliably. With
+ * this value, a floating IP in a two-node cluster fails over within 430 ms (A9).
  */
 #define PLAN_FAST_DETECTION "240ms"
 /* Returns the text of holdfast.conf, which the caller frees, or NULL if out of memory. */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast join` executes the first machine's requests until it is told to start. */
+/*
+ * `holdfast join` connects to the machine that runs `holdfast setup` (the "first machine") and
+ * serves its requests: describe this machine, test the links, write the files, start the daemon.
+ */
 #include "agent/proxy/internal.h"
 #include "cli/setup/internal.h"
 
@@ -27,7 +30,7 @@ struct joiner {
 	struct relay relay;
 	pid_t tunnel; /* PID of the tunnel process, or 0. */
 	struct machine self;
-	json_t *files; /* Files that are written but not yet in use. */
+	json_t *files; /* Installed files, removed again if setup is aborted. */
 	bool started, refused;
 	char errmsg[SETUP_ERRMSG_SIZE];
 };

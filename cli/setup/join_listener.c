@@ -19,9 +19,8 @@
 #include <sys/wait.h>
 
 /*
- * Maximum number of connections that are not yet authenticated. Any host can connect, including an
- * attacker that only wants to block others. Each connection therefore gets its own process, and the
- * oldest is closed when the limit is reached.
+ * Maximum number of unauthenticated connections. To keep idle connections of an attacker from
+ * blocking a join, handshakes run in parallel, and the oldest connection is closed at the limit.
  */
 
 #define PENDING_MAX 16

@@ -225,8 +225,8 @@ static void describe_group_stop(const struct simulation *p, uint16_t group,
 }
 
 /*
- * Describes how long the group is expected to be out of service. The time that its services need to
- * start and stop is unknown, so the text only says that this time must be added.
+ * Describes the group's predicted outage. The real start and stop times of services are unknown, so
+ * for a group with more than floating IPs the text notes that they must be added.
  */
 static void describe_group_outage(const struct simulation *p, uint16_t group, char *text,
 				  size_t size)
@@ -365,10 +365,7 @@ int simulate_main(int argc, char **argv)
 		json |= strcmp(argv[i], "json") == 0;
 		if (strncmp(argv[i], "config=", strlen("config=")) == 0)
 			path = argv[i] + strlen("config=");
-		/*
-		 * "briefly" limits the CPU time. It is for callers that serve many clients and
-		 * cannot wait long.
-		 */
+		/* The API server passes "briefly", which limits the CPU time of a simulation. */
 		if (strcmp(argv[i], "briefly") == 0)
 			processor = (struct rlimit){CPU_LIMIT_S, CPU_LIMIT_S};
 	}

@@ -23,7 +23,7 @@
 /* The simulation ends after this many heartbeat timeouts pass without a logged event. */
 #define QUIET_ROUNDS 20
 
-/* An event that will be delivered to a core. */
+/* An event queued for delivery to a simulated node. */
 struct scheduled_event {
 	TAILQ_ENTRY(scheduled_event) link;
 	uint64_t at;
@@ -34,8 +34,8 @@ struct scheduled_event {
 	 */
 	uint8_t target;
 	/*
-	 * For a monitor result: how many times the monitor had been started or stopped. A result
-	 * with an outdated count is ignored.
+	 * For a monitor result: the monitor's generation number, which increases at every start and
+	 * stop. A result from an earlier generation is ignored.
 	 */
 	uint64_t round;
 	/*
@@ -253,8 +253,8 @@ static void simulate_state_write(struct simulator *w, uint8_t node)
 }
 
 /*
- * Simulates one action that a node's core has requested. Returns false if the action powers off the
- * node, in which case the caller drops the node's remaining actions.
+ * Simulates one action requested by a node's state machine. Returns false if the action takes the
+ * node down; the caller then drops its remaining actions.
  */
 static bool execute_core_action(struct simulator *w, uint8_t node, const struct core_action *a)
 {
@@ -318,7 +318,7 @@ static bool execute_core_action(struct simulator *w, uint8_t node, const struct 
 	case CORE_ACTION_DISK:
 		simulate_qdisk_write(w, node, a);
 		break;
-	case CORE_ACTION_RESOURCE_KILL: /* Nothing hangs in the simulation. */
+	case CORE_ACTION_RESOURCE_KILL: /* operations never hang here, so ignore it */
 	case CORE_ACTION_FENCE_CANCEL:
 	case CORE_ACTION_LEASE:
 	case CORE_ACTION_DELEGATE:
@@ -592,7 +592,7 @@ static int create_node_cores(struct simulator *w, const struct core_sim_state *s
 		for (uint8_t k = 0; k < core->n_nodes; k++)
 			/* Every fence device works in the simulation. */
 			core->nodes[k].unverified_levels = 0;
-		core->n_volumes = 0; /* The simulation does not know which replicas are in sync. */
+		core->n_volumes = 0; /* Ignore volumes: replica states are not simulated. */
 		r = core_new_from_sim_state(core, seed, w->now, &w->nodes[n].core);
 	}
 	free(core);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Converts a status reply into the initial state of the simulated cores. */
+/* Converts the daemon's status reply into the initial state of the simulated nodes. */
 #include "include/status.h"
 #include "cli/simulate/simulate.h"
 

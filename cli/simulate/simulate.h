@@ -3,10 +3,10 @@
 #define HF_CLI_SIMULATE_SIMULATE_H
 
 /*
- * `holdfast simulate` runs the cores of all nodes on a virtual clock and a perfect network,
- * starting from the current status, and prints their events. Nothing outside this process is
- * affected. Network, disk, program and address operations take assumed times (struct
- * simulate_times), so the order of the decisions is more reliable than their timing.
+ * `holdfast simulate` runs the decision state machine of every node on a virtual clock and a
+ * lossless network, starting from the current status, and prints the resulting events. The real
+ * cluster is not affected. Operations have assumed durations (struct simulate_times), so the order
+ * of the decisions is more reliable than their timing.
  */
 
 #include "include/config.h"
@@ -72,8 +72,8 @@ struct simulate_result {
 };
 
 /*
- * Runs the scenario. Returns -EINVAL if the core rejects the configuration. The caller frees
- * ret->lines.
+ * Runs the scenario from the initial state `seed`. Returns -EINVAL if the state machine rejects the
+ * configuration. The caller frees ret->lines.
  */
 _must_check_ int simulate_run_scenario(const struct config *config,
 				       const struct core_sim_state *seed,

@@ -110,7 +110,7 @@ static void validate_with_fence_and_ocf_agents(const struct config *config, bool
 
 /*
  * Warns about changes that need a restart of holdfastd or of the cluster. They are not errors,
- * because the file may be meant for a local edit or for a stopped cluster.
+ * because the administrator may intend to install the file while the daemon is stopped.
  */
 static void warn_about_restarts(const struct config *active, const struct config *config,
 				struct config_report *report)
@@ -131,7 +131,7 @@ static void warn_about_restarts(const struct config *active, const struct config
 }
 
 /*
- * Reports the changes from this machine's active configuration, which is read from `path`, that are
+ * Compares `config` with the active configuration in the file `path`, and reports changes that are
  * forbidden or need a restart.
  */
 static void check_against_active_config(const char *path, const struct config *config,
@@ -221,8 +221,8 @@ static bool is_agent_running(const struct config *config)
 }
 
 /*
- * Returns `text` combined with the section of the old file at `path` that holdfastd maintains.
- * Returns NULL if out of memory.
+ * holdfastd writes one section of the configuration itself, for example the volumes. Returns `text`
+ * with that section carried over from the old file at `path`, or NULL if out of memory.
  */
 static char *keep_daemon_managed_section(const char *path, const char *text)
 {

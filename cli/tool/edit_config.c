@@ -84,7 +84,7 @@ static void format_move_replica_first_error(const struct config *config,
 
 /*
  * Returns the configuration text without the purged volumes that have a replica on node `name`.
- * This anticipates the removal of those volumes by the agents. Their IDs are appended to `ids`.
+ * Appends their IDs to `ids`, so that `node remove` can have the cluster drop them first.
  */
 static char *drop_purged_volumes(const char *text, const struct config *config, const char *name,
 				 json_t *ids)
