@@ -619,15 +619,15 @@ static int translate_permission_error(const json_t *parameters, struct failure *
 static const char *describe_pairing_key_error(const char *reason)
 {
 	static const char *const problems[][2] = {
-		{"used", "the key was already used: create a new one"},
-		{"old", "the key is older than 24 hours: create a new one"},
-		{"own", "the key was created by this cluster: use it at the other one"},
-		{"other", "this is the wrong type of pairing key"}};
+		{"used", "the key was used already: make a new one"},
+		{"old", "the key is older than 24 hours: make a new one"},
+		{"own", "the key was made by this cluster: use it at the other one"},
+		{"other", "this is a key of another kind"}};
 
 	for (size_t i = 0; i < sizeof problems / sizeof *problems; i++)
 		if (strcmp(problems[i][0], reason) == 0)
 			return problems[i][1];
-	return "the key is damaged, or was created by another program";
+	return "the key is damaged, or was made by another program";
 }
 
 /*

@@ -415,7 +415,7 @@ class Site:
 
     def AccountAdd(self, name):
         if name in self.accounts.values():
-            raise refused('exists', f'account {name} already exists')
+            raise refused('exists', f'there is an account {name} already')
         n = self.number()
         self.accounts[n] = name
         return {'id': n}
