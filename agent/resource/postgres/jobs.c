@@ -386,7 +386,7 @@ static int compare_over_connection(PGconn *conn)
 	if (task.result->action == SYNC_REFUSE)
 		return fail_job("", "this standby has commits that the primary has lost; "
 				    "see \"Lost commits\" in postgresql.md");
-	if (task.result->action > SYNC_STREAM && prepare_repair(conn, &c) != EXIT_SUCCESS)
+	if (task.result->action >= SYNC_REWIND && prepare_repair(conn, &c) != EXIT_SUCCESS)
 		return EXIT_FAILURE;
 	task.result->has_slot = pg_slots_reserve(conn, task.instance->node);
 	return task.result->action == SYNC_STREAM ? skip_partial_wal_record(conn, &c)
