@@ -46,6 +46,19 @@ int config_text_load_input(const char *path, char **ret_text, mode_t *ret_mode,
 	return load_text_file(path, true, ret_text, ret_mode, report);
 }
 
+/* Returns whether any word in the `n` bytes of `line` is the name of a secret. */
+static bool may_contain_secret(const char *line, size_t n)
+{
+	for (size_t at = 0; at < n;) {
+		size_t length = strcspn(line + at, " \t\r\n=:\"'");
+
+		if (config_is_secret_name(line + at, length))
+			return true;
+		at += length + 1;
+	}
+	return config_is_secret_name(line, n);
+}
+
 /*
  * Reports a libconfig syntax error. The message quotes the offending line, unless that line may
  * contain a secret.
@@ -64,7 +77,7 @@ static void report_syntax_error(const char *text, const config_t *tree,
 	}
 	text = text ? text + strspn(text, " \t\r\n") : "";
 	n = strcspn(text, "\r\n");
-	if (config_is_secret_name(text, n)) {
+	if (may_contain_secret(text, n)) {
 		text = "(a line with a secret, which is not shown)";
 		n = strlen(text);
 	}
