@@ -144,8 +144,8 @@ static void poll_agent_events(struct stream *s)
 		prepare_stream_output(s, comment, json_object_get(reply, "events"));
 	if (!reply && r != -ETIMEDOUT)
 		s->client = varlink_client_free(s->client);
-	else if (ha_time_since(clock_boottime(), s->sent_at) > KEEPALIVE_US ||
-		 has_client_hangup_state_changed(s))
+	else if (s->at == s->n && (ha_time_since(clock_boottime(), s->sent_at) > KEEPALIVE_US ||
+				   has_client_hangup_state_changed(s)))
 		prepare_stream_output(s, ":\n\n", NULL);
 	json_decref(reply);
 }
