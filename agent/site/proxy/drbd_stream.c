@@ -260,6 +260,7 @@ static int transfer_data(struct drbd_stream *c)
 static void wait_for_io(const struct drbd_stream *c)
 {
 	struct relay *relay = c->relay;
+	ha_time now = clock_boottime(), due = c->progress_at;
 	size_t space;
 	struct pollfd p[] = {{.fd = relay->local.fd, .events = POLLIN}, {.fd = relay->remote.fd}};
 
@@ -268,9 +269,12 @@ static void wait_for_io(const struct drbd_stream *c)
 		p[0].events |= POLLOUT;
 	if (space > 0)
 		p[1].events |= POLLIN;
-	if (relay_queue_length(&c->to_remote) > 0)
+	if (relay_queue_length(&c->to_remote) > 0) {
 		p[1].events |= POLLOUT;
-	(void)poll(p, 2, ha_time_poll_timeout_ms(c->progress_at, clock_boottime()));
+		/* An overdue progress frame has to wait until the queue is empty. */
+		due = ha_time_add(now, PROGRESS_US);
+	}
+	(void)poll(p, 2, ha_time_poll_timeout_ms(due, now));
 }
 
 void site_forward_drbd(struct relay *relay)
