@@ -511,6 +511,9 @@ static void move_group_back(struct drill *d)
 	copy_string(d->from, sizeof d->from, d->to);
 	if (wait_for_failover(d, requested_at))
 		report_drill_step(d, strcmp(d->to, there) == 0, "the group is back on", d->to);
+	/* The result describes the failover, not the move back. */
+	copy_string(d->to, sizeof d->to, d->from);
+	copy_string(d->from, sizeof d->from, there);
 	d->outage_us = outage_us;
 }
 
