@@ -115,14 +115,23 @@ static void show_quorum_disk(struct cli *cli, const char *action, const char *de
 static void show_all_quorum_disks(struct cli *cli, const char *action, json_t *disks)
 {
 	glob_t links;
+	size_t n = glob(LINKS "/*", GLOB_MARK, NULL, &links) == 0 ? links.gl_pathc : 0;
+	bool found = false;
 
-	if (glob(LINKS "/*", 0, NULL, &links) != 0)
+	for (size_t i = 0; i < n; i++) {
+		const char *path = links.gl_pathv[i];
+
+		/* Skip directories, such as the one that holds the replicated volumes. */
+		if (path[strlen(path) - 1] == '/')
+			continue;
+		found = true;
+		cli->keep_going = true;
+		show_quorum_disk(cli, action, path, disks);
+	}
+	if (!found)
 		cli_fail_exit(cli, CLI_FAILED, "NoDisk",
 			      "there is no quorum disk in " LINKS
 			      ". Name the device, as in 'holdfast disk status /dev/sdb1'");
-	cli->keep_going = true;
-	for (size_t i = 0; i < links.gl_pathc; i++)
-		show_quorum_disk(cli, action, links.gl_pathv[i], disks);
 }
 
 enum cli_exit cli_disk_show(struct cli *cli, const struct cli_args *args)
