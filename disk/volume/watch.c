@@ -86,6 +86,7 @@ struct volume_state {
 	bool link_changed, site_link_changed;
 	/* the replica move (settings.moved) for which the last STEP_UP was started */
 	uint64_t creating_for_move;
+	uint64_t step_bytes; /* the volume size (settings.bytes) when the running step began */
 	struct proc_watch child;
 	struct proc_output output;
 	char printed[OUTPUT_SIZE];
@@ -909,6 +910,7 @@ static void begin_step(struct volume_state *v, enum replica_step step)
 		return;
 	}
 	v->running_step = step;
+	v->step_bytes = v->replica.settings.bytes;
 	v->replica.busy = step != STEP_LIST;
 	v->link_changed = v->site_link_changed = v->pair_changed = v->preempted = false;
 	if (step == STEP_UP)
@@ -1141,7 +1143,7 @@ static void apply_step_success(struct volume_state *v, enum replica_step step)
 		(void)sscanf(v->printed, "sizes %" SCNu64 " %" SCNu64, &c->drbd.size_kib,
 			     &c->pair.drbd.size_kib);
 	if (step == STEP_UP || step == STEP_GROW)
-		c->capacity = c->settings.bytes;
+		c->capacity = v->step_bytes;
 	if (step == STEP_UP)
 		c->created_for_move = v->creating_for_move;
 	if (step == STEP_REMOVE)
