@@ -686,7 +686,7 @@ static bool look_up_last_output(struct resources *r, uint16_t index, const struc
 	struct driver_run *run = &r->runs[index];
 	int job;
 
-	if (config->type != &resource_exec || run->stop || end->aborted ||
+	if (config->type != &resource_exec || run->stop || run->demote || end->aborted ||
 	    end->outcome != PROC_EXITED || end->code == 0)
 		return false;
 	query.user = exec_get_user(config);

@@ -24,7 +24,7 @@ def test_failed_start_shows_last_output(use_cluster):
         """The start is repeated, because a busy journal may store the line too late."""
         return c.wait_for(
             'n1',
-            'holdfast group start web >/dev/null 2>&1 || true\n'
+            'holdfast group start web --wait >/dev/null 2>&1 || true\n'
             f'holdfast {command} >out || true; cat out; grep -q "{pattern}" out',
         )
 
