@@ -41,6 +41,7 @@ void command_issue(struct world *w, const struct sim_command *cmd)
 	w->n_commands++;
 	w->command[index] = *cmd;
 	w->command[index].awaiting_reply = true;
+	w->command[index].replied = false;
 	w->command[index].run_id = n->run_id;
 	w->command[index].issued_at = w->now;
 	w->command[index].issued_local = node_local_time(n, w->now);
@@ -91,6 +92,7 @@ void command_on_reply(struct world *w, struct node *n, const struct core_action 
 	}
 	cmd = &w->command[index];
 	cmd->awaiting_reply = false;
+	cmd->replied = true;
 	if (cmd->kind == REQUEST_FENCE_CONFIRM && action->reply.code == REPLY_ACCEPTED)
 		sim_fence_on_confirm_accepted(w, n, cmd->target);
 	if (action->reply.code == REPLY_ACCEPTED) {

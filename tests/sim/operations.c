@@ -766,8 +766,7 @@ static void check_service_modes(struct world *w, const struct node *n, const str
 	struct core_peer_info peer;
 
 	for (size_t i = 0; i < w->n_commands; i++)
-		if (w->command[i].awaiting_reply &&
-		    request_kind_sets_service_mode(w->command[i].kind))
+		if (!w->command[i].replied && request_kind_sets_service_mode(w->command[i].kind))
 			return;
 	core_get_group_info(n->core, e->group, HA_TIME_ZERO, &group);
 	core_get_peer_info(n->core, e->node, HA_TIME_ZERO, &peer);

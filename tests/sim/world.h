@@ -272,6 +272,7 @@ struct sim_command {
 	uint64_t precondition; /* the newest command that the client knew of, or 0 */
 	uint64_t issued_at, issued_local, run_id;
 	bool awaiting_reply;
+	bool replied; /* stays false if the daemon exited first; the command may still execute */
 };
 
 #include "tests/sim/invariant.h"
