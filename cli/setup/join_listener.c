@@ -204,7 +204,7 @@ int join_invite_machine(const char *target, const char *address, uint16_t port,
 	if (port != SETUP_PORT)
 		(void)snprintf(suffix, sizeof suffix, "/%u", port);
 	(void)printf("\nOn %s, run this as root within 10 minutes:\n\n    holdfast join %s%s\n\n"
-		     "The command asks for this code: %s\n\n",
+		     "It asks for this code: %s\n\n",
 		     target, address, suffix, code);
 	explicit_bzero(code, sizeof code);
 	(void)fflush(stdout);
