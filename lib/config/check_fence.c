@@ -36,7 +36,7 @@ static void check_device_cuts_power(const struct fence_device_config *device,
 		  config_get_fence_parameter(device, "network-fencing")))
 		config_error(report, CONFIG_DEVICE, device,
 			     "network_fencing cuts off only the network, which never proves that a "
-			     "node is off. Without that key, fence_azure_arm switches the power");
+			     "node is off. Without that key fence_azure_arm switches the power");
 }
 
 /*
