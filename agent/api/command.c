@@ -352,8 +352,8 @@ void command_reply_via_manager(struct api *api, struct varlink_call *call,
 
 /*
  * Returns whether the client must get its reply at once instead of through the manager. This
- * applies to accepted commands that may end this daemon or change its configuration, unless the
- * client waits for completion (O2, C2).
+ * applies to accepted commands that may end this daemon or change its configuration. It does not
+ * apply if the client waits for completion (O2, C2).
  */
 static bool needs_immediate_reply(const struct api *api, const struct command *c)
 {

@@ -127,8 +127,8 @@ void config_fetch_if_outdated(struct config_txn *a, ha_time now)
 		return;
 	/*
 	 * The same generation with a different hash has two possible causes. If the local file was
-	 * edited by hand, keep it. Otherwise, two partitions agreed on different configurations,
-	 * and the cluster's current one must be fetched.
+	 * edited by hand, keep it. If the file was not edited, two partitions agreed on different
+	 * configurations, and the cluster's current configuration must be fetched.
 	 */
 	if (info.desired.config_generation == a->generation_max &&
 	    a->generation != a->generation_max)

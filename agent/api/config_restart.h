@@ -7,8 +7,8 @@
 #include "agent/daemon/context.h"
 
 /*
- * Asks the core whether the membership may change to that of `config`. Returns the result of
- * core_check_member_change(), or -ENOMEM.
+ * Asks the core whether the membership may change to the node list of `config`. Returns the result
+ * of core_check_member_change(), or -ENOMEM.
  */
 int config_restart_check_members(const struct daemon_context *ctx, const struct config *config);
 

@@ -133,7 +133,8 @@ static void post_config_ready(struct config_txn *a)
 	event.config_ready.hash = a->pending->hash;
 	event.config_ready.abandoned = a->abandoned;
 	/*
-	 * Treat a hot restart like a membership change: the core allows only one of them at a time.
+	 * Treat a hot restart like a membership change: the core allows only one of the two
+	 * operations at a time.
 	 */
 	event.config_ready.changes_members = r || a->pending_hot_restart;
 	event.config_ready.changes_takeover = a->ctx->config->takeover != a->pending->takeover;
@@ -267,7 +268,8 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 
 /*
  * Returns the configuration text that this node stores; the caller frees it. If the node's local
- * paths differ from those in the distributed `text`, a new text with the local paths is generated.
+ * paths differ from the paths in the distributed `text`, a new text with the local paths is
+ * generated.
  */
 static char *text_with_local_settings(struct config *config, const struct config *local,
 				      const char *text)

@@ -157,9 +157,9 @@ ha_time config_txn_deadline(const struct config_txn *apply);
 _must_check_ bool config_txn_run_timers(struct config_txn *apply, ha_time now);
 
 /*
- * Returns true if `node` runs no resource that `config` changes or removes (C4). Otherwise `errmsg`
- * says what must stop first. With `leave_running`, a resource that failed to stop may be removed,
- * and may keep running.
+ * Returns true if `node` runs no resource that `config` changes or removes (C4). If the result is
+ * false, `errmsg` says what must stop first. With `leave_running`, a resource that failed to stop
+ * may be removed, and may keep running.
  */
 _must_check_ bool config_txn_node_can_apply(const struct daemon_context *ctx,
 					    const struct config *config, uint8_t node,

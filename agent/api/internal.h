@@ -285,8 +285,8 @@ void api_reject_call(struct varlink_call *call, const char *answer, const char *
 /* Replies with the result of a command, as far as it is known without the manager. */
 void command_reply_without_manager(struct varlink_call *call, const struct command *command);
 /*
- * These functions read an optional parameter. If it has the wrong type, they reject the call and
- * return false.
+ * These functions read an optional parameter. If the parameter has the wrong type, they reject the
+ * call and return false.
  */
 bool api_get_number_param(struct varlink_call *call, const json_t *parameters, const char *name,
 			  uint64_t default_value, uint64_t *ret);

@@ -135,8 +135,8 @@ static void resume_call_after_validation(struct queued_request *a, const struct 
 
 /*
  * Ends a request that the manager could not handle. A command that was only waiting for validation
- * proceeds without it. Otherwise, the client gets the core's result code if there is one, or else
- * an error.
+ * proceeds unvalidated. For any other request, the client gets the core's result code if there is
+ * one, or else an error.
  */
 static void fail_request(struct queued_request *a)
 {

@@ -174,7 +174,10 @@ void reload_collect_warnings(struct agent *agent, bool log);
 
 /* agent/daemon/resource_ops.c */
 int resource_ops_init(struct agent *agent);
-/* Enables the built-in health check of each online resource, and disables those of the others. */
+/*
+ * Enables the built-in health check of each online resource, and disables the checks of all other
+ * resources.
+ */
 void resource_update_health_checks(struct agent *agent);
 /* Reports this node's MAC addresses to the core if they have changed (A8). */
 void resource_report_macs(struct agent *agent);

@@ -56,8 +56,9 @@ struct daemon_context {
 	 */
 	void (*post_event)(struct daemon_context *host, const struct core_event *event);
 	/*
-	 * Processes the queued events, unless an iteration is already in progress and will do so.
-	 * Handlers that sd-event calls directly must call this after posting.
+	 * Processes the queued events. If a loop iteration is already in progress, the events are
+	 * left to that iteration. Handlers that sd-event calls directly must call this after
+	 * posting an event.
 	 */
 	void (*run_iteration)(struct daemon_context *host);
 	/* Adds a permanent warning to the status. */

@@ -11,9 +11,9 @@
 #include <string.h>
 
 /*
- * Queue slots in addition to those for configured objects. Each resource may have one result and
- * one loss pending, and each monitor one script result. The extra slots cover fencing, powering on
- * and checking each node, and one batch of monitor results.
+ * Queue slots in addition to the slots for configured objects. Each resource may have one result
+ * and one loss pending, and each monitor one script result. The extra slots cover fencing, powering
+ * on and checking each node, and one batch of monitor results.
  */
 #define QUEUE_EXTRA (64 + MONITOR_RESULTS_MAX + 6 * NODES_MAX)
 

@@ -27,7 +27,7 @@
 #define RESTARTS_WINDOW_US  (600 * USEC_PER_SEC)
 /*
  * If the daemon starts within this time after a clean stop, it assumes that only this node was
- * restarted, and remembers that it was running without its peer (K16a).
+ * restarted. The daemon then also remembers whether the node was running without its peer (K16a).
  */
 #define QUICK_RESTART_US (5 * USEC_PER_SEC)
 /*

@@ -82,8 +82,8 @@ static int validate_and_parse_config(const char *path, const char *text, bool ch
 
 /*
  * Replaces the section of the configuration that Holdfast itself writes with the latest copy from
- * the state directory. Otherwise, volume definitions would be lost if an administrator installed a
- * file in which that section is missing or outdated.
+ * the state directory. Without this step, volume definitions would be lost if an administrator
+ * installed a file in which that section is missing or outdated.
  */
 static int merge_managed_section(const char *path, bool check, struct config **config,
 				 struct config_report *report, char **text)

@@ -257,8 +257,8 @@ int main(int argc, char **argv)
 		return AGENT_EXIT_FAILURE;
 	/*
 	 * holdfast-once implements these options. The daemon invokes them through its own
-	 * executable, so that the search for holdfast-once, which can block on a hung disk, happens
-	 * in this child process.
+	 * executable, so that the search for holdfast-once happens in this child process. The
+	 * search can block on a hung disk.
 	 */
 	if (argc > 1 && strcmp(argv[1], "--script") == 0) {
 		exec_admin_tool(argv);

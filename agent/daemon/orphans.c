@@ -104,8 +104,8 @@ static bool is_daemon_listening(const char *socket_path)
 /*
  * Removes orphaned floating IPs and logs the result. If `config` is NULL, only addresses with
  * Holdfast's protocol mark (IFA_PROTO) are removed. A configuration that has not been validated
- * (`checked` is false) could name any address of this machine, so it is used only if the kernel
- * does not support that mark.
+ * (`checked` is false) could name any address of this machine. An unvalidated configuration is
+ * therefore used only if the kernel does not support that mark.
  */
 static int remove_fips_and_log(const struct config *config, bool checked)
 {

@@ -7,7 +7,8 @@
 /*
  * Cleans up at a cold start: removes the previous daemon's floating IPs and records which of its
  * services may still run. The BPF datapath is started only afterwards, because the previous
- * daemon's BPF programs block those addresses until they are removed (K12). Returns 0 or -errno.
+ * daemon's BPF programs block the leftover addresses until the cleanup has removed them (K12).
+ * Returns 0 or -errno.
  */
 _must_check_ int orphans_clean_at_cold_start(struct agent *agent);
 /* Removes the floating IPs that this daemon does not manage. */

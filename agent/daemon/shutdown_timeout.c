@@ -13,8 +13,8 @@
 #define KILL_STOP_US (PROC_REMAINING_GRACE_US + PROC_KILL_GRACE_US + USEC_PER_SEC)
 
 /*
- * Returns the worst-case time to stop one group. It assumes that the resources stop one after
- * another, and that for each of them a start operation must be aborted first.
+ * Returns the worst-case time to stop one group. The estimate assumes that the resources stop one
+ * after another, and that for each resource a start operation must be aborted first.
  */
 static uint64_t group_stop_time_us(const struct config *config, uint16_t group)
 {

@@ -152,7 +152,7 @@ static void spawn_power_program(struct power *power)
 
 /*
  * Handles the actions watchdog-reset and watchdog-panic (W5). Returns true for watchdog-reset, even
- * if it failed. For all other actions it returns false, and the caller executes them.
+ * if the reset failed. Returns false for any other action, which the caller then executes.
  */
 static bool execute_by_watchdog(struct power *power, const struct core_action *action)
 {
@@ -238,8 +238,8 @@ void power_execute_action(struct power *power, const struct core_action *action)
 	if (!command && execute_by_watchdog(power, action))
 		return;
 	/*
-	 * If a power_command is configured, it handles all actions, including those meant for the
-	 * fence devices.
+	 * If a power_command is configured, it handles all actions, including the actions meant for
+	 * the fence devices.
 	 */
 	if (!command && action_needs_fence_devices(action->power.action)) {
 		execute_by_fence_devices(power, action);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Executes fence requests. The core requests one fencing level at a time and chooses the next one
+ * Executes fence requests. The core requests one fencing level at a time and chooses the next level
  * itself. For manual requests and self-fencing, this module tries the levels in order. A request
- * from the core preempts a manual one.
+ * from the core preempts a manual request.
  */
 #include "agent/fence/fence.h"
 

@@ -111,8 +111,9 @@ static void undo_late_feeding(struct watchdog_policy *g, uint64_t left_us)
 }
 
 /*
- * Compares the device's countdown, if it exposes one, with the system clock before each feeding
- * (W6). A driver may accept a timeout that its hardware does not apply, or its timer may not run.
+ * If the watchdog device exposes a countdown, compares the countdown with the system clock before
+ * each feeding (W6). A driver may accept a timeout that the hardware does not apply, or the timer
+ * may not run.
  */
 static void check_device_countdown(struct watchdog_policy *g)
 {

@@ -2,10 +2,10 @@
 /*
  * Reports the result of a command to its client, after the core has replied (agent/api/command.c).
  * This file changes no state. The entry point is handle_command_result(), near the end. If the
- * command was rejected, it reports why, and what to do about it (part 1,
- * fail_with_rejection_reason()). Otherwise it reports whether the command is done, has failed or is
- * still running (part 2, command_evaluate_progress()). The progress is evaluated once, or until
- * completion if the client waits.
+ * command was rejected, the reply says why, and what to do next (part 1,
+ * fail_with_rejection_reason()). For an accepted command, the reply says whether the command is
+ * done, has failed or is still running (part 2, command_evaluate_progress()). The progress is
+ * evaluated once, or until completion if the client waits.
  */
 #include "agent/manager/command_result.h"
 
@@ -653,8 +653,8 @@ static enum command_outcome evaluate_online_group(const struct request_context *
 					 "group %s failed on %s and is online on %s", group,
 					 node_name(q, c->target), node_name(q, info->current));
 	/*
-	 * The group runs on another node and is no longer moving to the requested one. It may have
-	 * started there and moved away again between two polls (G21).
+	 * The group runs on another node and is no longer moving to the requested node. The group
+	 * may have started on the requested node and moved away again between two polls (G21).
 	 */
 	if (c->target != NODE_NONE && info->current != c->target &&
 	    info->desired.target != c->target)
@@ -959,8 +959,8 @@ static enum command_outcome evaluate_standby(const struct request_context *q,
 
 /*
  * Reports that maintenance mode has ended for the cluster, a node or a group. If a group is still
- * in maintenance because of another such setting, the message names it, so that the administrator
- * does not assume that it can fail over again.
+ * in maintenance because of another maintenance setting, the message names that setting, so that
+ * the administrator does not assume that the group can fail over again.
  */
 static enum command_outcome report_maintenance_ended(const struct request_context *q, char *text)
 {
@@ -1276,8 +1276,8 @@ static json_t *progress_to_json(const struct command *c, enum command_outcome ou
 }
 
 /*
- * Polls the command's progress until it has ended, and returns the final reply. If the client
- * accepts multiple replies, it also gets one whenever the progress message changes.
+ * Polls the command's progress until the command has ended, and returns the final reply. If the
+ * client accepts multiple replies, it also gets a reply whenever the progress message changes.
  */
 static json_t *follow_until_complete(struct request_context *q, struct tracked_command *c)
 {

@@ -109,7 +109,8 @@ static char *build_edited_section(struct config_job *job, config_edit_fn *edit)
 
 /*
  * Validates the configuration with the new daemon-maintained section `managed`, and returns whether
- * it differs from the active one. If it is invalid, fails the request with the first error.
+ * the result differs from the active configuration. If the new configuration is invalid, fails the
+ * request with the first error.
  */
 static bool validate_and_detect_change(const struct request_context *q, const char *managed)
 {

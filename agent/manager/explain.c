@@ -15,9 +15,9 @@
 
 /*
  * Maps each object name to one index that is valid for all events. The indexes stored in an event
- * refer to the configuration that was active when it was logged, so the same object can have
- * several. An object keeps its most recent index unless another object has taken it. An empty name
- * marks an unused index.
+ * refer to the configuration that was active when the event was logged, so the same object can have
+ * several indexes. An object keeps its most recent index unless another object has taken that
+ * index. An empty name marks an unused index.
  */
 struct numbering {
 	char node[NODES_MAX][NAME_SIZE], group[GROUPS_MAX][NAME_SIZE];

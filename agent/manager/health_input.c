@@ -269,8 +269,8 @@ static node_mask find_possible_disk_writers(const struct request_context *q, uin
 
 /*
  * Adds the state of each resource to the health input of its group. This includes resources that an
- * administrator has stopped individually (G12). Only one of those is named per group, and one that
- * failed to stop takes precedence.
+ * administrator has stopped individually (G12). Only one stopped resource is named per group, and a
+ * resource that failed to stop takes precedence.
  */
 static void collect_resource_health(const struct request_context *q)
 {

@@ -88,8 +88,8 @@ static json_t *warnings_to_json(const struct status_shm *shm, const struct healt
 
 /*
  * Returns the cluster's overall status: "Normal" if it is healthy, "Caution" if it is degraded,
- * "Error" if a service is down, and "Suspend" in maintenance mode, in which a service may be down
- * without being recovered.
+ * "Error" if a service is down, and "Suspend" in maintenance mode. In maintenance mode, a service
+ * may be down without being recovered.
  */
 static const char *cluster_status_name(const struct health_report *verdict,
 				       const struct health_input *facts)

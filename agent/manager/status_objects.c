@@ -418,8 +418,8 @@ json_t *status_resource_to_json(const struct request_context *q, size_t index)
 
 		unknown |= q->health->nodes[node].member && !known;
 		/*
-		 * Most resources are offline on most nodes. Listing those would make the status
-		 * megabytes long.
+		 * Most resources are offline on most nodes. Listing the offline states would make
+		 * the status megabytes long.
 		 */
 		if (known && state != RESOURCE_OFFLINE && state != RESOURCE_STANDBY)
 			(void)json_array_append_new(servers,

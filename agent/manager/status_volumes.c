@@ -161,7 +161,7 @@ json_t *status_volume_to_json(const struct request_context *q, size_t index)
 }
 
 /*
- * Returns the status of a database. Its replicas are evaluated like those of a volume
+ * Returns the status of a database. Database replicas are evaluated like volume replicas
  * (docs/design/postgres.md).
  */
 json_t *status_database_to_json(const struct request_context *q, size_t index)

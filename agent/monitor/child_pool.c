@@ -298,8 +298,8 @@ static void reap_child(struct worker *w, const siginfo_t *si)
 	while (child && (child->remains || child->pid != si->si_pid))
 		child = LIST_NEXT(child, link);
 	/*
-	 * Kill the process group, because processes must not outlive their check. Do it while the
-	 * leader is still a zombie, so that its ID cannot have been reused.
+	 * Kill the process group, because processes must not outlive their check. Send the signal
+	 * while the leader is still a zombie, so that its ID cannot have been reused.
 	 */
 	if (child)
 		(void)child_signal_group(child->pid, SIGKILL);

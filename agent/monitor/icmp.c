@@ -79,7 +79,7 @@ static void begin_ping_check(struct monitor *m)
 	size_t n = 0, sent = 0;
 	int r = 0;
 
-	/* Start at a random value, to tell our replies from those for other programs. */
+	/* Start at a random value, to tell our replies from replies meant for other programs. */
 	if (!last_request.cookie &&
 	    getrandom(&last_request, sizeof last_request, GRND_NONBLOCK) < 0)
 		last_request.cookie = (uint64_t)getpid() << 32;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The daemon's side of the monitor process: sends it commands, receives its results, and restarts
- * it when it dies.
+ * The daemon's side of the monitor process. This file sends commands, receives results, and
+ * restarts the process when it dies.
  */
 #include "include/ipc/monitor.h"
 
@@ -72,8 +72,8 @@ static void disconnect_monitor_process(struct monitors *m)
 }
 
 /*
- * Arranges for the next monitor process to be told which monitors to run. Those that were already
- * running are marked as resumed, so that their initial grace period is not repeated.
+ * Arranges for the next monitor process to be told which monitors to run. Monitors that were
+ * already running are marked as resumed, so that their initial grace period is not repeated.
  */
 static void mark_commands_unsent(struct monitors *m)
 {

@@ -67,7 +67,7 @@ static void on_program_output(const char *data, size_t n, void *userdata)
 
 /*
  * Reaps the processes that the program has left behind. Returns true if some are still running;
- * this process must then exit, so that they are killed with it.
+ * this process must then exit, so that the leftover processes are killed too.
  */
 static bool reap_and_check_orphans(void)
 {

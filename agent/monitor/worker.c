@@ -271,7 +271,7 @@ int monitor_run_event_loop(const struct config *config)
 /*
  * Entry point of the monitor process. It reads the configuration from standard input. argv[1] is
  * the daemon's objects_hash. The monitor process exits if it computes a different hash, because its
- * monitor indexes would not match the daemon's.
+ * monitor indexes would not match the daemon's indexes.
  */
 int monitor_process_main(int argc, char **argv)
 {

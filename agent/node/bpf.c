@@ -32,7 +32,7 @@ int datapath_detach_all(void)
 
 /*
  * Loads the BPF programs. For a hot restart, `incarnation` and `number` identify the previous
- * daemon's lease, which is continued. Otherwise both are 0.
+ * daemon's lease, which is continued. For a cold start, both are 0.
  */
 static int load_bpf_programs(struct bpf_datapath *k, uint64_t incarnation, uint64_t number)
 {

@@ -88,8 +88,8 @@ void datapath_ack_wakeup(struct bpf_datapath *kernel);
 void datapath_record_progress(struct bpf_datapath *kernel, ha_time now);
 /*
  * These functions execute CORE_ACTION_LEASE and CORE_ACTION_DELEGATE. datapath_set_lease() returns
- * true if the kernel enforces the lease for all floating IPs on every interface, or will soon do
- * so.
+ * true if the kernel enforces the lease for all floating IPs on every interface, or will soon
+ * enforce it.
  */
 bool datapath_set_lease(struct bpf_datapath *kernel, const struct core_action *action);
 void datapath_update_delegations(struct bpf_datapath *kernel, struct core_event *ret);
@@ -120,8 +120,8 @@ void datapath_unmute_fip(struct bpf_datapath *kernel, const struct net_fip_confi
  */
 void datapath_prune_retired_fips(struct bpf_datapath *kernel, struct resources *resources);
 /*
- * Returns true if the kernel enforces the lease for floating IPs on this interface. Otherwise
- * `errmsg` has the reason.
+ * Returns true if the kernel enforces the lease for floating IPs on this interface. If the result
+ * is false, `errmsg` has the reason.
  */
 bool datapath_enforces_interface(const struct bpf_datapath *kernel, int link,
 				 char errmsg[HB_PROBLEM_SIZE]);
@@ -137,8 +137,8 @@ bool datapath_enforces_group(const struct bpf_datapath *kernel, uint16_t group);
 _must_check_ int datapath_pin_unit_filter(const struct bpf_datapath *kernel,
 					  char ret[static PATH_MAX], char errmsg[HB_ERROR_SIZE]);
 /*
- * Returns true if the lease is enforced on the traffic of `process`. Otherwise `errmsg` has the
- * reason.
+ * Returns true if the lease is enforced on the traffic of `process`. If the result is false,
+ * `errmsg` has the reason.
  */
 bool datapath_enforces_process(const struct bpf_datapath *kernel, pid_t process,
 			       char errmsg[HB_ERROR_SIZE]);

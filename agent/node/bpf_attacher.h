@@ -29,8 +29,8 @@ struct attacher *attacher_new(struct daemon_context *ctx, struct hb_bpf *program
 struct attacher *attacher_free(struct attacher *attacher);
 
 /*
- * Asks the child to check the `n` interfaces in `links` in addition to the usual ones. Restarts the
- * child if it has died or hangs. Call this once per second. It does not block.
+ * Asks the child to check the `n` interfaces in `links` in addition to the usual interfaces.
+ * Restarts the child if it has died or hangs. Call this once per second. The call does not block.
  */
 void attacher_request_check(struct attacher *attacher, const int *links, unsigned int n);
 /*

@@ -100,7 +100,10 @@ void network_report_gateways(struct network *network)
 
 /* ---- problems of this node ---- */
 
-/* Stores the description of a network problem, unless one of this kind has been found already. */
+/*
+ * Stores the description of a network problem, unless a problem of this kind has been found
+ * already.
+ */
 #define RECORD_PROBLEM(found, kind, ...)                                                   \
 	do {                                                                               \
 		if (!(found)->text[kind][0])                                               \

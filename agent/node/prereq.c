@@ -95,8 +95,8 @@ static uint64_t link_loss_grace_us(const struct net_fip_config *fip)
 
 /*
  * Returns whether floating IP `i` counts as unreachable on this node. `here` is true if its group
- * runs here. To keep a flapping link from moving the group, a loss on the group's node counts only
- * after a grace period, and a recovery on a standby node only after `hold_us`.
+ * runs here. To keep a flapping link from moving the group, a link loss on the group's node counts
+ * only after a grace period. A recovery on a standby node counts only after `hold_us`.
  */
 static bool is_fip_unreachable(struct prereqs *o, uint16_t i, bool here, ha_time now)
 {

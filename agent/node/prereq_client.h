@@ -19,7 +19,7 @@ struct prereq_scan {
 	struct worker_client *files;
 	char text[RESOURCES_MAX][EVENT_TEXT_SIZE]; /* per resource: what is missing; "": nothing */
 	/*
-	 * per resource: it is running, so the scan covers its free space instead of its
+	 * per resource: true if the resource is running, so the scan checks free space instead of
 	 * prerequisites
 	 */
 	bool space_checked[RESOURCES_MAX];

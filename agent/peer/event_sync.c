@@ -248,8 +248,8 @@ static bool parse_sync_message(const void *data, size_t n, struct sync_message *
 /* ---- receiving ---- */
 
 /*
- * Arranges for unconfirmed records to be sent again, unless they were sent so recently that they
- * may still be in transit.
+ * Arranges for unconfirmed records to be sent again. Does nothing while recently sent records may
+ * still be in transit.
  */
 static void rewind_after_lost_messages(struct sync_peer *p, ha_time now)
 {
@@ -289,7 +289,7 @@ static void receive_records(struct event_sync *re, uint8_t peer, const struct sy
 
 	/*
 	 * Acknowledge early once several messages have arrived, because the sender may be waiting.
-	 * Otherwise the next regular gossip is soon enough.
+	 * For fewer messages, the next regular gossip is soon enough.
 	 */
 	if (++re->peers[peer].unacked_received >= EVENT_SYNC_BURST)
 		schedule_gossip_reply(re, peer, ha_time_add(now, EVENT_SYNC_PACE_US));
@@ -336,13 +336,16 @@ static void send_gossip(struct event_sync *re, uint8_t peer)
 	if (!re->peers[peer].packs)
 		send_sync_message(re, peer, &b, FORMAT_PLAIN);
 	/*
-	 * Always send a compressed copy. Older versions ignore it, and newer ones learn from it
-	 * that this node supports compression.
+	 * Always send a compressed copy. Older versions ignore the copy, and newer versions learn
+	 * from it that this node supports compression.
 	 */
 	send_sync_message(re, peer, &b, FORMAT_PACKED);
 }
 
-/* Sends one message with records of `origin` that `peer` lacks. Returns false if it lacks none. */
+/*
+ * Sends one message with records of `origin` that `peer` lacks. Returns false if no record is
+ * missing.
+ */
 static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t origin, ha_time now)
 {
 	const struct event_sync_storage *storage = &re->config.storage;

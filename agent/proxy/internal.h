@@ -139,8 +139,8 @@ struct endpoint {
 /* Returns the number of bytes read, 0 at the end of the stream, -EAGAIN or another -errno. */
 _must_check_ ssize_t endpoint_read(struct endpoint *end, char *buf, size_t n);
 /*
- * These read into `end->in` or write from a queue, without blocking. They return 1 on progress or
- * end of stream, 0 if they would block, or -errno.
+ * These functions read into `end->in` or write from a queue, without blocking. They return 1 on
+ * progress or end of stream, 0 if they would block, or -errno.
  */
 int endpoint_fill_queue(struct endpoint *end);
 int endpoint_flush_queue(struct endpoint *end, struct relay_queue *queue);

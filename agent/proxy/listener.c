@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The listener of a network-facing proxy. holdfastd starts it with its settings on standard input,
- * and it exits with holdfastd. It forks a process for each connection.
+ * The listener of a network-facing proxy. holdfastd starts the listener with the settings on
+ * standard input. The listener forks a process for each connection, and exits when holdfastd exits.
  */
 #include "agent/proxy/internal.h"
 
@@ -46,9 +46,9 @@ void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, co
 
 /*
  * In the site proxy, each child process runs as user "nobody", so that an attacker who compromises
- * it gains neither root's files nor root access to holdfastd. Such a child cannot connect to
- * holdfastd itself. It asks the parent over a "broker" socket, and the parent opens one connection,
- * lowers its access level and passes the descriptor to the child.
+ * the child gains neither root's files nor root access to holdfastd. The child cannot connect to
+ * holdfastd itself. It asks the parent over a "broker" socket. The parent opens one connection,
+ * lowers the connection's access level and passes the descriptor to the child.
  */
 
 /*
@@ -159,9 +159,10 @@ static bool switch_to_nobody_user(void)
 }
 
 /*
- * Prepares a newly forked child: `fd` becomes its standard input. If it has a `broker` socket to
- * the parent, that becomes its standard output, and it drops root privileges. All other inherited
- * sockets are closed, because their peers would otherwise never see end-of-file.
+ * Prepares a newly forked child: `fd` becomes its standard input. If the child has a `broker`
+ * socket to the parent, the socket becomes standard output, and the child drops root privileges.
+ * All other inherited sockets are closed, because their peers would otherwise never see
+ * end-of-file.
  */
 static void init_relay_child(int fd, int broker, pid_t parent)
 {

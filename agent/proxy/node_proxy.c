@@ -260,8 +260,8 @@ static int find_node_psk(struct relay *relay, const char *identity, size_t n,
 
 /*
  * Returns whether `node` may open another inbound connection. `open` holds the current number of
- * connections from each node. Each node has some reserved slots. Once those are in use, the node
- * may take only slots that are not reserved for other nodes.
+ * connections from each node. Each node has some reserved slots. Once a node's reserved slots are
+ * in use, the node may take only slots that are not reserved for other nodes.
  */
 bool proxy_admits_node(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self, uint8_t node)
 {

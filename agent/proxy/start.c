@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Startup of the network-facing helpers, which holdfastd runs with their settings on standard
- * input. They drop root's capabilities but keep its UID, by which holdfastd recognizes them on its
- * API socket.
+ * input. The helpers drop root's capabilities but keep UID 0, by which holdfastd recognizes them on
+ * the API socket.
  */
 #include "agent/proxy/internal.h"
 

@@ -171,8 +171,8 @@ static int run_tls_handshake(struct relay *relay, const struct tls_key *key)
 }
 
 /*
- * Performs the TLS handshake: as the client if `key` is set, and as the server if it is NULL, which
- * is how tls_accept() calls it.
+ * Performs the TLS handshake: as the client if `key` is set, and as the server if `key` is NULL.
+ * tls_accept() passes NULL.
  */
 int tls_connect(struct relay *relay, const struct tls_key *key)
 {

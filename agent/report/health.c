@@ -413,7 +413,7 @@ static void check_disk_in_foreign_use(const struct health_input *f, const struct
 
 /*
  * Reports a group whose node is unreachable but still a member. In an even split, the unreachable
- * half is being fenced. Otherwise the cluster can only wait for that node.
+ * half is being fenced. In any other split, the cluster can only wait for that node.
  */
 static void report_group_on_lost_node(const struct health_input *f, const struct health_group *g,
 				      struct health_report *v)
@@ -446,8 +446,8 @@ static void check_group_running(const struct health_input *f, const struct healt
 	if (!f->quorate && g->current >= f->n_nodes)
 		return; /* The group may run on another node. */
 	/*
-	 * If another machine answers for the floating IP, it is probably still serving the clients,
-	 * so the group is reported as at risk rather than down.
+	 * If another machine answers for the floating IP, that machine is probably still serving
+	 * the clients, so the group is reported as at risk rather than down.
 	 */
 	if (f->quorate)
 		health_raise_level(v, g->blocked == GROUP_BLOCK_ADDRESS_IN_USE ? HEALTH_AT_RISK

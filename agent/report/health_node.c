@@ -238,9 +238,9 @@ void health_check_fencing(const struct health_input *f, struct health_report *v)
 /* ---- Even splits ---- */
 
 /*
- * Reports that this node is waiting for a node that it has never seen. Such a node is not fenced,
- * because two booting nodes would otherwise fence each other. It must join, or an administrator
- * must confirm that it is off (X4).
+ * Reports that this node is waiting for a node that it has never seen. The unseen node is not
+ * fenced, because two booting nodes would otherwise fence each other. The unseen node must join, or
+ * an administrator must confirm that it is off (X4).
  */
 static void check_never_seen_nodes(const struct health_input *f, struct health_report *v)
 {

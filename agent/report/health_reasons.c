@@ -6,8 +6,8 @@
 #include <stdio.h>
 
 /*
- * Appends a reason to the report. Callers must add the most important reasons first, because those
- * beyond HEALTH_REASONS_MAX are only counted.
+ * Appends a reason to the report. Callers must add the most important reasons first, because
+ * reasons beyond HEALTH_REASONS_MAX are only counted.
  */
 void health_add_reason(struct health_report *v, const char *format, ...)
 {

@@ -45,8 +45,9 @@ static bool group_needs_admin(const struct core_group_info *group)
 }
 
 /*
- * Returns whether the cluster has quorum and is not in maintenance mode. Otherwise a command must
- * not be refused as "in progress", because that would hide the real reason why it cannot run.
+ * Returns whether the cluster has quorum and is not in maintenance mode. Without quorum or in
+ * maintenance mode, a command must not be refused as "in progress". That reply would hide the real
+ * reason why the command cannot run.
  */
 static bool can_cluster_act(const struct core *core, ha_time now)
 {

@@ -33,9 +33,9 @@ static bool is_from_incarnation(const struct incarnation_clock *incarnation,
 }
 
 /*
- * Updates the estimated offset between this node's clock and that of the node that logged `r`. A
- * sample is the event's arrival time minus its timestamp. That includes the network delay, so the
- * smallest sample is the best estimate.
+ * Updates the estimated offset between this node's clock and the clock of the node that logged `r`.
+ * A sample is the event's arrival time minus its timestamp. Each sample includes the network delay,
+ * so the smallest sample is the best estimate.
  */
 static void measure_clock_lag(struct timeline_clock *clock, const struct event_record *r)
 {
@@ -858,8 +858,8 @@ static int64_t find_previous_activity_us(const struct timeline_context *s, int64
 }
 
 /*
- * Returns whether events with this ID are ignored when looking for the start of a timeline, because
- * they do not explain a placement or they recur regularly.
+ * Returns whether events with this ID are ignored when looking for the start of a timeline. The
+ * ignored events either do not explain a placement or recur regularly.
  */
 static bool is_routine_event(uint16_t id)
 {

@@ -22,8 +22,8 @@
 struct incarnation_clock {
 	uint8_t origin;
 	/*
-	 * True if the offset to the reference clock was measured. Otherwise it is estimated from
-	 * this node's wall clock.
+	 * True if the offset to the reference clock was measured. If false, the offset is estimated
+	 * from this node's wall clock.
 	 */
 	bool related;
 	uint64_t incarnation, local_incarnation;

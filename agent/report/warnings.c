@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Persistent warnings that the status shows: first those about the configuration, then those about
- * this machine.
+ * Persistent warnings that the status shows: first warnings about the configuration, then warnings
+ * about this machine.
  */
 #include "agent/report/warnings.h"
 

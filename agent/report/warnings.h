@@ -3,8 +3,8 @@
 #define HF_AGENT_REPORT_WARNINGS_H
 
 /*
- * Persistent warnings that the status shows: first those about the configuration, then those about
- * this machine.
+ * Persistent warnings that the status shows: first warnings about the configuration, then warnings
+ * about this machine.
  */
 
 #include "include/config.h"

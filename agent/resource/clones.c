@@ -281,8 +281,8 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 			       timed_out ? "the resource agent does not respond" : text);
 	}
 	/*
-	 * Log the problem that the check has found on a promoted instance. For an unpromoted one,
-	 * agent/node/prereq.c reports it as an unmet prerequisite.
+	 * Log the problem that the check has found on a promoted instance. For an unpromoted
+	 * instance, agent/node/prereq.c reports the problem as an unmet prerequisite.
 	 */
 	if (code == RECONCILE_NO_START && s->instance.promoted)
 		r->ctx.log_event(EVENT_RESOURCE_CHECK, index, s->wait_reason, r->ctx.userdata);

@@ -2,9 +2,9 @@
 /*
  * Determines the footprint of a resource: the mounts, addresses and login sessions (items) that
  * belong to it. The kernel does not say which process created a mount or an address. An item
- * therefore belongs to a resource if the resource declares it, or if it appeared during the
- * resource's start and has no other known origin. This file only reads mounts and addresses, and
- * never removes one.
+ * therefore belongs to a resource that declares the item. An item also belongs to a resource if the
+ * item appeared during the resource's start and has no other known origin. This file only reads
+ * mounts and addresses, and never removes one.
  */
 #include "agent/resource/footprint.h"
 
@@ -181,9 +181,9 @@ bool footprint_parse_mount(char *line, struct footprint_item *ret)
 }
 
 /*
- * Lists the login sessions opened by su, runuser or sudo. A resource's processes can escape into
- * such a session: those of a systemd unit leave the unit's cgroup and survive its stop. Those of a
- * script remain descendants of the subreaper that runs the script.
+ * Lists the login sessions opened by su, runuser or sudo. A resource's processes can escape into a
+ * login session. The processes of a systemd unit then leave the unit's cgroup and survive when the
+ * unit stops. The processes of a script remain descendants of the subreaper that runs the script.
  */
 static int read_login_sessions(struct items *ret)
 {
@@ -281,8 +281,8 @@ static uint64_t read_diskseq(uint64_t device)
 
 /*
  * Returns whether the block device of a mount is still held exclusively. A file system that was
- * lazily unmounted, or is mounted in another namespace, is missing from our mount table, but it
- * still holds its device and can still be written to.
+ * lazily unmounted, or is mounted in another namespace, is missing from our mount table. However,
+ * the file system still holds its device and can still be written to.
  */
 static bool is_device_busy(const struct footprint_item *mount)
 {
@@ -790,9 +790,9 @@ static int verify_resource_stopped(const struct query *query)
 	if (r >= 0)
 		r = compute_footprint(query, &record, &kernel, &footprint);
 	/*
-	 * Save the "stopped" flag before reading the footprints of other resources. Otherwise two
-	 * resources that stop at the same time could each leave the check of a shared item to the
-	 * other.
+	 * Save the "stopped" flag before reading the footprints of other resources. In the opposite
+	 * order, two resources that stop at the same time could each leave the check of a shared
+	 * item to the other.
 	 */
 	footprint.stopped = true;
 	if (r >= 0)

@@ -65,8 +65,8 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 	struct env_builder b;
 
 	/*
-	 * An inaccessible device is skipped unless it is required; config_check_quorum_device()
-	 * reports it.
+	 * An inaccessible device is skipped if `must_be_there` is false.
+	 * config_check_quorum_device() reports inaccessible devices.
 	 */
 	if (!disk->device || (!must_be_there && access(disk->device, R_OK) < 0) ||
 	    program_find_executable(DISK_PROGRAM, path) < 0)

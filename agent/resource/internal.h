@@ -155,7 +155,7 @@ struct verification *verify_collect_job(struct resources *r, uint32_t job,
 bool verify_abort_job(struct resources *r, uint16_t index, uint32_t operation);
 /*
  * Postpones the report that the resource has failed while its start is still being verified, so
- * that the core receives the result of the start first. Returns true if it was postponed.
+ * that the core receives the result of the start first. Returns true if the report was postponed.
  */
 bool verify_defer_failure_report(struct resources *r, uint16_t index, const char *text);
 /* Ends the verification job of the resource with this number, without reporting a result. */

@@ -380,8 +380,8 @@ const char *ocf_get_parameter(const struct resource_config *resource, const char
 /*
  * Declares the mount or address that the agent creates, so that its removal can be verified after a
  * stop (G33). The agent's provider is ignored, because users keep modified copies of the standard
- * agents. Many other agents have a parameter `ip` for an address that they only use, so an address
- * is declared only for the agents IPaddr and IPv6addr and their variants.
+ * agents. Many other agents have a parameter `ip` for an address that they only use. An address is
+ * therefore declared only for the agents IPaddr and IPv6addr and their variants.
  */
 static void add_footprint_options(const struct resource_config *resource, const void *,
 				  struct env_builder *options)

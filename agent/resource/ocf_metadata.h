@@ -4,7 +4,7 @@
 
 /*
  * The metadata of an OCF agent: its parameters, and the timeouts and intervals of its actions.
- * Reading it can be slow, so only processes that may block do so.
+ * Reading the metadata can be slow, so only processes that are allowed to block may read it.
  */
 
 #include "include/resource.h"

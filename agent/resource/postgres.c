@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Driver for PostgreSQL. It runs on all nodes of its group, and is the primary on the node that
- * owns the group (docs/design/postgres.md). holdfast-postgres does the work.
+ * Driver for PostgreSQL. The database runs on all nodes of its group, and is the primary on the
+ * node that owns the group (docs/design/postgres.md). holdfast-postgres does the work.
  */
 #include "include/ipc/postgres.h"
 #include "include/ipc/disk.h"

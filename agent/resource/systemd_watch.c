@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Watches running units, and reports those that stop without a request from Holdfast. */
+/* Watches running units, and reports any unit that stops without a request from Holdfast. */
 #include "agent/resource/systemd_internal.h"
 
 #include "include/core.h"

@@ -32,7 +32,7 @@ void resources_report_driver_outcome(struct resources *resources, uint16_t numbe
 void resources_report_lost(struct resources *resources, uint16_t number, const char *text);
 /*
  * Call this when a resource was started or stopped outside Holdfast. The call is ignored for
- * resources that the daemon has started, because those are already being watched.
+ * resources that the daemon has started, because these resources are already being watched.
  */
 void resources_on_external_change(struct resources *resources, uint16_t index);
 /*

@@ -21,8 +21,9 @@
 _must_check_ int unblock_init(struct resources *resources, void **ret_state);
 void unblock_destroy(void *state);
 /*
- * Starts the periodic check of queued I/O. The check repeats until no disk is due to stop, no stop
- * is in progress in a group with a disk, and the multipath queueing settings are all restored.
+ * Starts the periodic check of queued I/O. The check repeats until three conditions hold: no disk
+ * is due to stop, no stop is in progress in a group with a disk, and the multipath queueing
+ * settings are all restored.
  */
 void unblock_schedule_check(void *state);
 

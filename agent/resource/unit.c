@@ -123,10 +123,10 @@ static void on_unit_changed(const char *unit, void *userdata)
 
 /*
  * Returns whether the process has an AF_PACKET or AF_XDP socket, which bypasses the lease filter.
- * RestrictAddressFamilies= does not rule that out: it does not apply to a command with the prefix
- * "+", another drop-in can override it, and the unit may have been started without it. Only the
- * first descriptors are inspected, because servers open such sockets early and the daemon must not
- * spend much time here.
+ * RestrictAddressFamilies= does not rule out these sockets. The setting does not apply to a command
+ * with the prefix "+", another drop-in can override it, and the unit may have been started without
+ * it. Only the first descriptors are inspected, because servers open such sockets early and the
+ * daemon must not spend much time here.
  */
 static bool has_packet_socket(pid_t process, char errmsg[static EVENT_TEXT_SIZE])
 {

@@ -117,9 +117,9 @@ static bool has_mount_resources(const struct unmanaged_scan *o)
 }
 
 /*
- * Starts a helper process that exits when the mount table changes. The daemon cannot wait for that
- * in its event loop: the kernel reports a change to only one poll call, so polling the epoll
- * descriptor would consume it before sd-event sees it.
+ * Starts a helper process that exits when the mount table changes. The daemon cannot wait for mount
+ * changes in its event loop. The kernel reports a change to only one poll call, so polling the
+ * epoll descriptor would consume the notification before sd-event sees it.
  */
 static void start_mount_watcher(struct unmanaged_scan *o)
 {

@@ -102,9 +102,9 @@ static bool is_startup_wait_over(const struct api *api, const struct pair_snapsh
 
 /*
  * Returns whether this site may use the volume. After a forced takeover, both sites may consider
- * themselves the replication source. A site that already uses the volume then continues to do so.
- * But a site that knows of the other site's newer claim (a higher term) must not start using its
- * stale data.
+ * themselves the replication source. A site that already uses the volume then keeps using it. But a
+ * site that knows of the other site's newer claim (a higher term) must not start using its stale
+ * data.
  */
 static bool should_serve_volume(struct api *api, const struct pair_snapshot *snap, ha_time now)
 {
@@ -217,8 +217,8 @@ static void start_next_pair_job(struct api *api, const struct pair_snapshot *sna
 	if (!snap->report || !live->has_remote || manager_is_changing_config(api->manager))
 		return;
 	/*
-	 * Switch over only when the replicas are in sync. Otherwise I/O would be suspended for the
-	 * whole resync (Y6).
+	 * Switch over only when the replicas are in sync. With a stale replica, I/O would be
+	 * suspended for the whole resync (Y6).
 	 */
 	theirs.eligible &= snap->report->in_sync;
 	step = pair_next_step(&snap->local, &theirs);

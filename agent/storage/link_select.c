@@ -94,8 +94,8 @@ bool link_select_update(struct link_selection *l, const struct link_select_input
 	update_working_links(l, f->working, now);
 	if (first || l->preferred != f->links[0]) {
 		/*
-		 * Switch to a newly preferred link at once, unless it is down and the current link
-		 * works.
+		 * Switch to a newly preferred link at once. Exception: a working link is not given
+		 * up for a link that is down.
 		 */
 		l->preferred = f->links[0];
 		l->avoided = 0;

@@ -172,9 +172,9 @@ static bool is_resource_active_here(const struct path_monitor *s, uint16_t resou
 }
 
 /*
- * Returns whether the resource's disk should be present now. If the resource has dependencies, one
- * of them may provide the disk, for example by an iSCSI login, so the disk is expected only while
- * the resource is active.
+ * Returns whether the resource's disk should be present now. A dependency of the resource may
+ * provide the disk, for example by an iSCSI login. The disk of a resource with dependencies is
+ * expected only while the resource is active.
  */
 static bool is_disk_expected(const struct path_monitor *s, uint16_t resource)
 {

@@ -37,8 +37,8 @@ struct path_monitor {
 };
 
 /*
- * Initializes `storage`, which must be zeroed. It keeps the pointers `ctx` and `check_at`, but does
- * not own them.
+ * Initializes `storage`, which must be zeroed. The structure keeps the pointers `ctx` and
+ * `check_at`, but does not own them.
  */
 void path_monitor_init(struct path_monitor *storage, struct daemon_context *ctx, ha_time *check_at);
 void path_monitor_destroy(struct path_monitor *storage);

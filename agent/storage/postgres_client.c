@@ -316,8 +316,8 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 }
 
 /*
- * Fills in the addresses for replication. The peer's addresses on working links come first, and
- * among those the links that clients do not use (U9b).
+ * Fills in the addresses for replication. The peer's addresses on working links come first. Among
+ * the working links, links without client traffic are preferred (U9b).
  */
 static void fill_replication_addresses(const struct daemon_context *ctx, uint8_t other,
 				       uint8_t working_links, struct postgres_directive *ret)

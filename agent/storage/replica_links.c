@@ -16,7 +16,7 @@
 #define STATE_FILE_MAX 4096
 
 /*
- * Returns the volume's slot, reusing that of a removed volume if necessary. There is a slot for
+ * Returns the volume's slot, reusing the slot of a removed volume if necessary. There is a slot for
  * every volume.
  */
 static size_t find_or_add_volume_slot(struct replica_links *links, const struct daemon_context *ctx,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Connects the core with the helper `holdfast-volume watch`. The daemon sends the helper the
- * settings of each local replica, the core's decisions about it, and commands. It posts the
- * helper's reports to the core, logs events for them, and keeps them for the status.
+ * settings of each local replica, the core's decisions about the replica, and commands. The daemon
+ * also posts the helper's reports to the core, logs events for them, and keeps them for the status.
  */
 #include "agent/storage/volume_client.h"
 

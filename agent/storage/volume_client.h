@@ -4,9 +4,9 @@
 
 /*
  * The daemon's side of the local replicas of volumes (docs/design/volumes.md). The helper
- * `holdfast-volume watch` manages the replicas. The daemon sends it their settings and the core's
- * decisions, such as whether a replica may connect to its peer, and the helper reports DRBD's
- * state. Nothing here waits for the helper.
+ * `holdfast-volume watch` manages the replicas. The daemon sends the helper the replica settings
+ * and the core's decisions, such as whether a replica may connect to its peer. The helper reports
+ * DRBD's state. Nothing here waits for the helper.
  */
 
 #include "agent/daemon/context.h"

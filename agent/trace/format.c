@@ -336,8 +336,8 @@ static void serialize_text(struct codec *c, struct trace_scratch *scratch, struc
 }
 
 /*
- * Encodes or decodes a heartbeat. It must be the last field of the entry, because its body does not
- * encode its length.
+ * Encodes or decodes a heartbeat. The heartbeat must be the last field of the entry, because the
+ * length of the body is not encoded.
  */
 static void serialize_heartbeat(struct codec *c, struct trace_scratch *scratch,
 				struct core_event *event, void *)

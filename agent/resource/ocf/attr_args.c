@@ -28,8 +28,8 @@ struct parse_state {
 };
 
 /*
- * Maps an option of attrd_updater to that of crm_attribute. 'V' stands for options that can be
- * ignored.
+ * Maps an option of attrd_updater to the equivalent option of crm_attribute. 'V' stands for options
+ * that can be ignored.
  */
 static int map_updater_option(int option)
 {

@@ -79,8 +79,7 @@ static bool is_node_promoted(const struct ocf *o, const char *node)
 /*
  * Returns whether the node belongs in the list of unpromoted instances that is passed to the agent.
  * During a demotion, every node that could be promoted next is listed, even if its state is unknown
- * here. The reason is that the pgsql agent forgets that it was promoted if it sees no unpromoted
- * instance.
+ * here. With an empty list, the pgsql agent would forget that its instance was promoted.
  */
 static bool is_node_unpromoted(const struct ocf *o, const char *node,
 			       const struct notify_operation *operation)

@@ -72,8 +72,8 @@ typedef int change_fn(struct ocf *o, const void *arg);
  */
 _must_check_ int attr_sync_update_local(struct ocf *o, change_fn *change, const void *arg);
 /*
- * Merges the attributes of the members, applies `change` unless it is NULL, and writes the result
- * to a quorum of them (G71 to G74). Returns 0, -ESTALE if an absent node may hold newer
+ * Merges the attributes of the members, applies `change` (which may be NULL), and writes the result
+ * to a quorum of the members (G71 to G74). Returns 0, -ESTALE if an absent node may hold newer
  * attributes, or another -errno.
  */
 _must_check_ int attr_sync_replicate(struct ocf *o, change_fn *change, const void *arg);

@@ -76,7 +76,7 @@ enum data_evidence {
 enum data_evidence ocf_get_data_evidence(const struct ocf_context *s, const char *node);
 /* Returns a member that may have the newest data but has not published its position, or NULL. */
 const char *ocf_find_unreported_node(const struct ocf_context *s);
-/* Returns a candidate whose data are newer or better verified than those of `node`, or NULL. */
+/* Returns a candidate whose data are newer or better verified than the data on `node`, or NULL. */
 const char *ocf_find_newer_candidate(const struct ocf_context *s, const char *node);
 
 enum promotability {

@@ -228,8 +228,9 @@ static int record_promotion(struct ocf *o, const void *)
 	(void)mark_absent_instances(o, NULL);
 	(void)replication_record_promotion(o, NULL);
 	/*
-	 * Rewrite the stale-data marks and the position record with a new version number. Otherwise
-	 * a returning node could override them with an older update that never reached a quorum.
+	 * Rewrite the stale-data marks and the position record with a new version number. Without a
+	 * new version, a returning node could override them with an older update that never reached
+	 * a quorum.
 	 */
 	json_array_foreach (o->nodes, i, name) {
 		const char *node = json_string_value(name);
@@ -514,8 +515,8 @@ static int stop_instance(struct ocf *o)
 	if (code != AGENT_OK)
 		return code;
 	/*
-	 * Record that the instance no longer replicates. On failure, the next periodic check does
-	 * so.
+	 * Record that the instance no longer replicates. If recording fails, the next periodic
+	 * check tries again.
 	 */
 	(void)ocf_record_followed_node(o, "");
 	if (promoted)
@@ -578,8 +579,8 @@ static int reconcile_stopped_instance(struct ocf *o)
 
 /*
  * Returns whether the agent's monitor action should run now. While no node is promoted, or this
- * node's data are stale, it runs at every opportunity, because agents need several runs on all
- * nodes before they set a promotion score.
+ * node's data are stale, the action runs at every opportunity, because agents need several runs on
+ * all nodes before they set a promotion score.
  */
 static bool is_monitor_due(const struct ocf *o)
 {

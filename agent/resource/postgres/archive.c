@@ -351,8 +351,8 @@ static int track_backlog(const struct maintenance_pass *pass, const char *text)
 	if (r < 0)
 		return r;
 	/*
-	 * Change the archive status files only while the local server runs. Otherwise the data
-	 * directory may hold unrelated data, or a resync may be overwriting it.
+	 * Change the archive status files only while the local server runs. While the server is
+	 * down, the data directory may hold unrelated data, or a resync may be overwriting it.
 	 */
 	if (pass->local)
 		discard_status_files(data);
@@ -601,8 +601,8 @@ static void check_archiver(const struct maintenance_pass *pass, uint32_t timelin
 }
 
 /*
- * Examines the WAL files that are held back from the archiver, and warns about those that are
- * missing. If `retry` is true, queues the others for archiving.
+ * Examines the WAL files that are held back from the archiver, and warns about missing files. If
+ * `retry` is true, queues the remaining files for archiving.
  */
 static void review_held_files(const struct maintenance_pass *pass, bool retry)
 {
@@ -669,8 +669,8 @@ void pg_archive_maintain_primary(const struct maintenance_pass *pass)
 	if (retry)
 		retry_at = pass->number + RETRY_PASSES * ++retries;
 	/*
-	 * Wake the archiver for inherited files. It is not notified when Holdfast changes the
-	 * status files, and it sleeps for a minute after a failure.
+	 * Wake the archiver for inherited files. The archiver is not notified when Holdfast changes
+	 * the status files, and it sleeps for a minute after a failure.
 	 */
 	was_inherited |= inherited;
 	wake = was_inherited &&

@@ -19,7 +19,8 @@ void pg_archive_maintain_standby(const struct maintenance_pass *pass);
 struct archive_backlog {
 	uint64_t system_identifier;
 	/*
-	 * The primary's WAL position. All earlier WAL files are archived, except those in `names`.
+	 * The primary's WAL position. All earlier WAL files are archived, except the files in
+	 * `names`.
 	 */
 	uint32_t timeline;
 	uint64_t lsn;

@@ -21,8 +21,8 @@
 	"s.source IN ('client', 'session', 'global', 'database', 'user', 'database user')"
 
 /*
- * Lists the settings that should be equal on all nodes. It leaves out those that identify a node or
- * its role, and those that the server computes.
+ * Lists the settings that should be equal on all nodes. A setting is left out if it identifies a
+ * node or a role, or if the server computes it.
  */
 static const char settings_query[] =
 	"SELECT s.name, s.reset_val, current_setting(s.name), "

@@ -31,7 +31,7 @@ int pg_files_make_directory(const char *path);
 int pg_files_store(const char *path, const char *data, size_t n);
 /* Copies a file through memory, with the guarantees of pg_files_store(). */
 int pg_files_copy(const char *from, const char *to);
-/* Returns whether `path` is a mount point, including that of a bind mount. */
+/* Returns whether `path` is a mount point. Bind mounts count too. */
 bool pg_files_is_mount_point(const char *path);
 /*
  * Removes the contents of a directory, if it exists. It follows no symbolic link below `path`, and

@@ -291,9 +291,10 @@ static bool query_primary_timeline(PGconn *conn, struct replica_comparison *c)
 }
 
 /*
- * Unblocks a standby whose WAL ends in the middle of a record. Such a standby requests the rest
- * from an LSN that an idle primary may not reach for days, and discards the record only when it
- * receives other data there. Switching the primary to a new WAL segment moves it past that LSN.
+ * Unblocks a standby whose WAL ends in the middle of a record. Such a standby requests the rest of
+ * the record from an LSN that an idle primary may not reach for days. The standby discards the
+ * record only when it receives other data at that LSN. Switching the primary to a new WAL segment
+ * moves the primary past that LSN.
  */
 static int skip_partial_wal_record(PGconn *conn, const struct replica_comparison *c)
 {

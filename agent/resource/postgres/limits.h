@@ -3,8 +3,8 @@
 #define HF_AGENT_RESOURCE_POSTGRES_LIMITS_H
 
 /*
- * The limits are the settings, such as max_connections, that must be at least as high on a hot
- * standby as on the primary whose WAL it replays (U55).
+ * The limits are settings such as max_connections. Each limit must be at least as high on a hot
+ * standby as on the standby's primary (U55).
  */
 
 #include <stdbool.h>

@@ -15,7 +15,8 @@
 /* State in memory that the supervisor shares with the process. */
 struct maintenance_flags {
 	/*
-	 * WAL must be kept: it may be unarchived, and no primary has taken over archiving it (U40).
+	 * WAL must be kept: some files may be unarchived, and no primary has taken over archiving
+	 * (U40).
 	 */
 	atomic_bool hold_wal;
 	atomic_bool failover_slots; /* The primary has logical failover slots (U43). */

@@ -148,8 +148,8 @@ static bool send_probe_query(struct prober *prober, const struct postgres_direct
 	if (prober->prepared)
 		return PQsendQueryPrepared(prober->conn, "probe", 1, values, NULL, NULL, 0);
 	/*
-	 * Prepare the query, because planning it costs more than running it. Do so only after the
-	 * first reply, so as not to delay that reply.
+	 * Prepare the query, because planning it costs more than running it. Prepare it only after
+	 * the first reply, so as not to delay that reply.
 	 */
 	if (prober->answered)
 		return PQsendPrepare(prober->conn, "probe", probe_query, 1, NULL);

@@ -17,8 +17,8 @@ static inline void pg_query_clear(PGresult **result)
 #define _cleanup_rows_ __attribute__((cleanup(pg_query_clear)))
 
 /*
- * Runs one statement, with `parameter` as $1 unless it is NULL. Returns a result that the caller
- * owns, or NULL if the statement fails or `conn` is NULL. libpq treats NULL as an empty result.
+ * Runs one statement, with the optional `parameter` as $1. Returns a result that the caller owns,
+ * or NULL if the statement fails or `conn` is NULL. libpq treats a NULL result as an empty result.
  */
 PGresult *pg_query_rows(PGconn *conn, const char *sql, const char *parameter);
 /* Like pg_query_rows(), but only returns whether the statement has succeeded. */

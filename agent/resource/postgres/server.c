@@ -120,8 +120,8 @@ void pg_server_format_standby_names(const struct postgres_directive *directive,
 
 /*
  * Channel binding is required because any local user can listen on the port while the server is
- * down. Without it, libpq would accept such an impostor as the primary, or would send it the
- * password on request.
+ * down. Without channel binding, libpq would accept such an impostor as the primary, or would send
+ * the impostor the password on request.
  */
 void pg_server_format_conninfo(const struct pg_instance *instance, const char *address, char *ret,
 			       size_t size)
@@ -192,7 +192,7 @@ static char *append_operational_settings(const char *base, const struct pg_insta
 
 /*
  * Builds the generated postgresql.conf, which includes the administrator's file in the middle. The
- * administrator can override the settings before the include, but not those after it.
+ * administrator can override the settings before the include, but not the settings after it.
  */
 static char *build_postgresql_conf(const struct pg_server *server,
 				   const struct pg_instance *instance,
@@ -400,7 +400,8 @@ int pg_server_ensure_certificate(struct pg_server *server, const struct pg_insta
 }
 
 /*
- * Executes the server. It must not run unsupervised, so it gets SIGQUIT when the supervisor exits.
+ * Executes the server. The server must not run unsupervised, so it gets SIGQUIT when the supervisor
+ * exits.
  */
 static int exec_postmaster(int, char **argv)
 {
@@ -544,7 +545,7 @@ static char *drop_managed_settings(const struct pg_instance *, const struct post
 	return ret;
 }
 
-/* Sets start.conf to "manual". Otherwise Debian would start its own server at the next boot. */
+/* Sets start.conf to "manual", so that Debian does not start its own server at the next boot. */
 static char *disable_autostart(const struct pg_instance *, const struct postgres_directive *,
 			       const char *text)
 {

@@ -126,7 +126,7 @@ void pg_server_stop(struct pg_server *server, bool urgent);
 bool pg_server_poll_exit(struct pg_server *server);
 /*
  * Returns the PID of any server running on these data, including one that we did not start, or 0.
- * `ret_sockets` receives its socket directory, or "" while it has none.
+ * `ret_sockets` receives the server's socket directory, or "" while there is none.
  */
 pid_t pg_server_find_postmaster(const struct pg_instance *instance,
 				char ret_sockets[static PATH_MAX]);

@@ -72,7 +72,7 @@ bool pg_slots_reserve(PGconn *primary, const char *node)
 	return pg_query_run(primary, sql, NULL);
 }
 
-/* Drops a slot, and logs that with the given reason unless it is NULL. */
+/* Drops a slot. If `reason` is not NULL, logs the removal with that reason. */
 static void drop_slot(PGconn *conn, const char *name, const char *reason)
 {
 	if (pg_query_run(conn,

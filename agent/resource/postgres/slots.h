@@ -2,7 +2,9 @@
 #ifndef HF_AGENT_RESOURCE_POSTGRES_SLOTS_H
 #define HF_AGENT_RESOURCE_POSTGRES_SLOTS_H
 
-/* Replication slots: one for each standby (U42), and those of applications (U43). */
+/*
+ * Replication slots: one for each standby (U42), and the slots that belong to applications (U43).
+ */
 
 #include "agent/resource/postgres/maintenance.h"
 

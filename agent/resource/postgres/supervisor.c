@@ -48,7 +48,8 @@ enum role { ROLE_STANDBY, ROLE_PROMOTING, ROLE_PRIMARY };
 /* Backoff state of an action that is being retried. */
 struct retry {
 	/*
-	 * `at` is the time of the next attempt, and `since` that of the first failure (zero: none).
+	 * `at` is the time of the next attempt. `since` is the time of the first failure (zero:
+	 * none).
 	 */
 	ha_time at, since;
 	char errmsg[POSTGRES_TEXT_SIZE];
@@ -464,8 +465,8 @@ static void on_compare_done(struct supervisor *k)
 	enum sync_action action = k->job.result->action;
 
 	/*
-	 * Do not stream until the local server answers. It may be failing to start because its WAL
-	 * is damaged (U32).
+	 * Do not stream until the local server answers. The server may be failing to start because
+	 * its WAL is damaged (U32).
 	 */
 	if (action == SYNC_STREAM && is_data_consistent(k) && !k->prober.last.sent_at.us)
 		action = SYNC_UNDECIDED;

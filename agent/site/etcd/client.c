@@ -398,7 +398,7 @@ static int log_in_with_password(struct etcd_client *c, size_t member, uint64_t l
 /*
  * Logs in to etcd with the configured password file. The file holds the password on its first line,
  * and optionally a second password on the next line. To change the password without an outage, the
- * administrator first adds the new one above the old one.
+ * administrator first adds the new password above the old password.
  */
 static int log_in_from_file(struct etcd_client *c, size_t member, uint64_t limit_us,
 			    char errmsg[static ETCD_TEXT_SIZE])

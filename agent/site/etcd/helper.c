@@ -87,8 +87,8 @@ static int execute_txn(struct etcd_helper *etcd, const struct etcd_round *round,
 
 /*
  * Caches the state that was read from etcd. If the record of the active site is missing or invalid,
- * the lease timing from the last valid record is kept, because the previously active site may still
- * be running under that lease.
+ * the lease timing from the last valid record is kept. The previously active site may still be
+ * running under that lease.
  */
 static void update_cached_state(struct etcd_helper *etcd, const struct etcd_state *state)
 {
@@ -111,8 +111,9 @@ static void handle_round_request(struct etcd_helper *etcd, const struct etcd_rou
 	int r = -EKEYREJECTED;
 
 	/*
-	 * Write only if holdfastd based its request on the revision that this process last read.
-	 * Otherwise, for example just after this process has started, only read the record.
+	 * Write only if holdfastd based its request on the revision that this process last read. If
+	 * the revisions differ, for example just after this process has started, only read the
+	 * record.
 	 */
 	if (round.record.revision != etcd->known.version.revision)
 		round.write = false;

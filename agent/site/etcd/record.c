@@ -214,8 +214,8 @@ static const json_t *get_first_kv(const json_t *range)
 }
 
 /*
- * Returns the value if one of the two sites wrote it and it has not been modified since; otherwise
- * returns NULL.
+ * Returns the value if one of the two sites wrote it. Returns NULL for a value that was forged or
+ * modified.
  */
 static json_t *verify_signed_value(const struct etcd_settings *settings, const char *name,
 				   const json_t *range, struct etcd_key_version *ret)

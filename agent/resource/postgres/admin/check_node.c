@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The checks of `postgres create` that apply to every node, and those for a standby (U51). */
+/* The checks of `postgres create` that apply to every node, and the checks for a standby (U51). */
 #include "agent/resource/postgres/admin/step.h"
 #include "agent/resource/postgres/files.h"
 #include "lib/util/file.h"
@@ -153,8 +153,8 @@ void step_check_directories(struct pg_step *step)
 }
 
 /*
- * Checks that the supervisor can edit this file. It does so by replacing the file with a new one
- * that has the same owner and group.
+ * Checks that the supervisor can edit this file. An edit replaces the file with a new file that has
+ * the same owner and group.
  */
 static void check_replaceable(struct pg_step *step, const char *path)
 {
@@ -211,8 +211,8 @@ json_t *step_find_processes(const char *name)
 		char command[32];
 
 		/*
-		 * Match only this user's processes in this network namespace. stat() fails for
-		 * those of other users.
+		 * Match only this user's processes in this network namespace. stat() fails for the
+		 * processes of other users.
 		 */
 		if (stat(step_format("%s/ns/net", process), &theirs) == 0 &&
 		    theirs.st_ino == ours.st_ino &&

@@ -211,9 +211,9 @@ void step_restore_files(struct pg_step *step)
 		step_add_note(step, "the base backup remains in %s, and can be removed",
 			      data->path);
 	/*
-	 * Restore the saved files only if the node had data before (`inode` is not 0). Otherwise
-	 * the base backup stays, and needs its standby.signal so that it cannot start as a second
-	 * primary.
+	 * Restore the saved files only if the node had data before (`inode` is not 0). On a node
+	 * that had no data, the base backup stays, and needs its standby.signal so that it cannot
+	 * start as a second primary.
 	 */
 	for (size_t i = 0; inode && i < SAVED_FILES; i++)
 		mirror_file(step, get_backup_path(step, saved_files[i]),
