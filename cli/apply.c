@@ -215,8 +215,8 @@ static enum cli_exit print_apply_result(struct cli *cli, const struct transactio
 
 /*
  * Returns an array of lines that describe how the new configuration differs from the active one. If
- * the comparison fails, this prints a notice and returns an empty array, because it must remain
- * possible to replace a configuration that this version cannot parse.
+ * the comparison fails, the function prints a notice and returns an empty array. The user must
+ * still be able to replace a configuration that this version cannot parse.
  */
 static json_t *diff_against_active_config(const struct cli *cli, const struct transaction *t)
 {

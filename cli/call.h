@@ -12,9 +12,9 @@
 #define CALL_TIMEOUT_US 5000000ULL /* Timeout for calls that the agent answers from memory. */
 
 /*
- * Directs all further calls to a current cluster member if the local node is not one, and prints a
- * notice about this to `notice`. Cluster-wide commands call this first. If the local agent returns
- * an error, the next call reports it.
+ * Directs all further calls to a current cluster member if the local node is not a member, and
+ * prints a message about the redirection to `notice`. Cluster-wide commands call this first. If the
+ * local agent returns an error, the next call reports that error.
  */
 void call_redirect_to_member(struct cli *cli, FILE *notice);
 struct varlink_client *call_connect_agent(struct cli *cli);

@@ -282,9 +282,9 @@ static json_t *build_call_parameters(const struct change_request *req, const str
 }
 
 /*
- * Returns whether to redirect the command to a cluster member when the local node is not one. Two
- * kinds stay local: start commands, which may be needed to make this node rejoin, and manual fence
- * confirmations, which a node without quorum must receive itself.
+ * Returns whether to redirect the command to a cluster member when the local node is not a member.
+ * Start commands stay local, because they may be needed to make this node rejoin. Manual fence
+ * confirmations also stay local, because a node without quorum must receive them directly.
  */
 static bool must_send_to_cluster_member(const struct change *change)
 {

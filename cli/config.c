@@ -24,8 +24,8 @@
 #define MIN_DETECTION_US   30000 /* Smallest detection_time that is suggested. */
 
 /*
- * Accumulates heartbeat statistics over the peers: *worst_us is the longest gap between heartbeats,
- * and *for_us the shortest measurement period. Only each peer's best link counts, because one
+ * Accumulates heartbeat statistics over the peers. *worst_us is the longest gap between heartbeats,
+ * and *for_us is the shortest measurement period. Only each peer's best link counts, because one
  * working link keeps the peer alive.
  */
 static void update_worst_heartbeat_gap(const json_t *server, json_int_t *worst_us,
@@ -317,8 +317,8 @@ static enum cli_exit diff_against_node(const struct cli *cli, const char *name, 
 }
 
 /*
- * Compares the configuration `local` with that of all other nodes, or only of the node `only`.
- * Returns exit code 0 if there are no differences, and 1 if there are.
+ * Compares the configuration `local` with the configurations of all other nodes, or only of the
+ * node `only`. Returns exit code 0 if there are no differences, and 1 if there are.
  */
 static enum cli_exit diff_against_all_nodes(struct cli *cli, const char *only, const char *local,
 					    const json_t *status, json_t *result)

@@ -10,7 +10,7 @@
 
 /*
  * Returns the text of the configuration with this hash, or of the active one if `hash` is NULL. The
- * caller frees it. Errors are handled as in cli/call.h.
+ * caller frees the text. Errors are handled as in cli/call.h.
  */
 char *config_fetch_text(struct cli *cli, const char *hash);
 /*

@@ -86,7 +86,7 @@ static json_t *filter_events(const json_t *reply, const struct filter *filter)
 /* ---- Sorting by time ---- */
 
 /*
- * An event with its sort key. Events need sorting because those from a temporarily absent node
+ * An event with its sort key. Sorting is needed because events from a temporarily absent node
  * arrive after newer events from other nodes.
  */
 struct timed_event {

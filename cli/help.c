@@ -330,7 +330,8 @@ void cli_fail_unknown_command(struct cli *cli, const char *first, const char *se
 	snprintf(text, sizeof text, "%s", noun ? both : first);
 	/*
 	 * For commands that other cluster tools also have, such as "resource", match hints by the
-	 * subcommand too. For others, such as "volume start", that would give an unrelated hint.
+	 * subcommand too. For other commands, such as "volume start", matching by the subcommand
+	 * would give an unrelated hint.
 	 */
 	advice = find_advice(
 		text, noun && is_in_word_list("group|resource|node|cluster|config", cli->command)

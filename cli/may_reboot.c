@@ -58,7 +58,7 @@ static void check_reboot_lock_free(struct reboot_check *m, const json_t *status)
 
 /*
  * Blocks the reboot if another node's heartbeats are too slow. Such a node can neither take over
- * groups nor renew the leases of others (L21).
+ * groups nor renew the leases of other nodes (L21).
  */
 static void check_heartbeat_delays(struct reboot_check *m, const json_t *status)
 {
@@ -193,9 +193,9 @@ static void evaluate_reboot_safety(struct reboot_check *m)
 /* ---- Acquiring the lock ---- */
 
 /*
- * Sends a request that acquires or releases the reboot lock. If the agent rejects it, the message
- * is recorded as a blocking reason rather than as an error, because the next attempt may succeed.
- * Returns true if the request may have taken effect.
+ * Sends a request that acquires or releases the reboot lock. If the agent rejects the request, the
+ * agent's message is recorded as a blocking reason rather than as an error, because the next
+ * attempt may succeed. Returns true if the request may have taken effect.
  */
 static bool send_reboot_lock_request(struct reboot_check *m, const char *method, uint64_t wait_us)
 {

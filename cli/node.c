@@ -73,7 +73,7 @@ static bool is_node_confirmed_down(const json_t *server)
 /*
  * Returns whether the node has too many votes to be removed in one step. Every majority of the
  * configuration with the node must share a voter with every majority of the configuration without
- * it (J2). The agents check this too, but only after the node has been stopped.
+ * the node (J2). The agents also check this condition, but only after the node has been stopped.
  */
 static bool has_too_many_votes_to_remove(const json_t *status, const json_t *server)
 {

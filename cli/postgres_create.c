@@ -374,7 +374,8 @@ static void print_replica_progress(const struct postgres_command *command, const
 
 /*
  * Asks the cluster to use the local replica as the primary. A refusal may be temporary and is
- * ignored here. If it persists, the group does not start, and that is detected as a failure.
+ * ignored here. If the refusal persists, the group does not start, and the command fails at that
+ * point.
  */
 static void choose_local_replica(const struct postgres_command *command, const json_t *database)
 {

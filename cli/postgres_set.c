@@ -149,9 +149,9 @@ static void restart_server(struct setting_change *change, size_t node)
 
 /*
  * Performs a rolling restart, standbys first. PostgreSQL requires limits such as max_connections to
- * be at least as high on a standby as on the primary, and a value that prevents startup is caught
- * before it affects the primary. When a limit is lowered, the standbys are restarted again after
- * the primary (U55).
+ * be at least as high on a standby as on the primary. With this order, a value that prevents
+ * startup is also caught before it affects the primary. When a limit is lowered, the standbys are
+ * restarted again after the primary (U55).
  */
 static void restart_all_servers(struct setting_change *change)
 {

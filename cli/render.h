@@ -36,7 +36,7 @@ struct render_kind {
 extern const struct render_kind render_kinds[]; /* Terminated by an entry whose part is 0. */
 /*
  * Returns a new array with all objects of the kind, or only the one called `name`. The caller owns
- * it.
+ * the array.
  */
 json_t *render_select_objects(const json_t *status, const struct render_kind *kind,
 			      const char *name);
@@ -58,9 +58,10 @@ void render_health_report(const struct render *render, const json_t *status);
 /* Prints the tables of nodes and groups; with `only` or `detail`, also resources and monitors. */
 void render_overview(const struct render *render, const json_t *status);
 /*
- * Returns a new object with the lists "servers", "groups", "resources" and "monitors", reduced to
- * the objects related to `name`, or complete if it is NULL. `name` may also be the address, unit or
- * mount point of a resource. Returns NULL if nothing matches. The caller owns the result.
+ * Returns a new object with the lists "servers", "groups", "resources" and "monitors". The lists
+ * contain the objects related to `name`, or all objects if `name` is NULL. `name` may also be the
+ * address, unit or mount point of a resource. Returns NULL if nothing matches. The caller owns the
+ * result.
  */
 json_t *render_select_related(const json_t *status, const char *name);
 /* Prints the status summary in the format of clpstat. */

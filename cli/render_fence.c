@@ -215,9 +215,9 @@ static void print_fence_operation(const struct render *render, const json_t *fen
 }
 
 /*
- * Prints whether the node has been confirmed off. Each start of its daemon increases the
- * incarnation number, so a number above the one that was fenced means that the node is running
- * again.
+ * Prints whether the node has been confirmed off. Each start of the node's daemon increases the
+ * incarnation number. A number above the fenced incarnation therefore means that the node is
+ * running again.
  */
 static void print_confirmed_off_state(const struct render *render, const json_t *target)
 {

@@ -23,8 +23,8 @@ _Noreturn void tool_exec(struct cli *cli, char *const argv[], const json_t *inpu
 enum cli_exit tool_run_and_wait(struct cli *cli, char *const argv[]);
 
 /*
- * Runs the program and parses one JSON object from its standard output; it inherits our standard
- * error. An "error" field in the object is reported through cli_report_error().
+ * Runs the program and parses one JSON object from its standard output. The program inherits our
+ * standard error. An "error" field in the object is reported through cli_report_error().
  */
 json_t *tool_run_and_parse_json(struct cli *cli, char *const argv[], const json_t *input);
 

@@ -285,7 +285,10 @@ static const json_t *find_snapshot(struct cli *cli, const char *volume, const ch
 	return snapshot;
 }
 
-/* Mounts a snapshot on the queried node if that node has it, and otherwise on a node that does. */
+/*
+ * Mounts a snapshot on the queried node if that node has the snapshot. If not, uses another node
+ * that has the snapshot.
+ */
 static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args, const char *path)
 {
 	const json_t *snapshot, *nodes;
@@ -369,7 +372,8 @@ static size_t prune_old_snapshots(struct cli *cli, const char *volume, const cha
 /*
  * Creates a snapshot named after the current UTC time, and removes the timestamp-named snapshots
  * that are older than `keep_us`. Old snapshots are removed first, because their number is limited
- * and the thin pool may be full. The newest one is kept until the new snapshot exists.
+ * and the thin pool may be full. The most recent existing snapshot is kept until the new snapshot
+ * exists.
  */
 static enum cli_exit rotate_snapshots(struct cli *cli, const struct cli_args *args,
 				      uint64_t keep_us)

@@ -159,7 +159,7 @@ enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
 
 /*
  * Returns whether a successfully decoded body is a continuation. When a heartbeat spans several
- * datagrams, a continuation is one that follows the first and does not repeat the per-peer entries.
+ * datagrams, a continuation is any later datagram that does not repeat the per-peer entries.
  */
 bool wire_is_continuation(const uint8_t *body, size_t n);
 /*

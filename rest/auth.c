@@ -418,8 +418,8 @@ static struct pending_login *add_pending_login(struct authenticator *auth, const
 
 /*
  * Returns whether one client address has so many pending logins that they occupy more than half of
- * the allowed connections. Logins from one address are checked one at a time, so they could keep
- * other clients from connecting.
+ * the allowed connections. Logins from one address are checked one at a time, so the waiting logins
+ * could keep other clients from connecting.
  */
 static bool source_has_too_many_pending_logins(const struct authenticator *auth,
 					       const struct client_source *source)
@@ -445,7 +445,7 @@ static void queue_login_check(struct authenticator *auth, struct request *r,
 
 	/*
 	 * Do not queue a password check for a connection that is being closed. Its pending logins
-	 * were already cancelled, so a new one would delay the close.
+	 * were already cancelled, so a new login would delay the close.
 	 */
 	if (r->connection->closing) {
 		(void)failure_set(&r->failure, FAILURE_FULL, "too many logins are waiting");

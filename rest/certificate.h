@@ -23,7 +23,7 @@ struct certificate {
  * Loads the certificate, or generates one if none exists. Errors are logged with the file name.
  * Returns -EBADMSG if the certificate or key is invalid or they do not match, or -errno for an I/O
  * error. A generated certificate that is damaged is not replaced, because a changed certificate
- * would look like an attack to clients that trust the old one.
+ * would look like an attack to clients that trust the old certificate.
  */
 _must_check_ int certificate_load(const struct rest_config *config, struct certificate *ret);
 /* Like certificate_load(), but never generates a certificate. */

@@ -13,8 +13,8 @@
 #include <string.h>
 
 /*
- * The HTTP status and message for each kind of failure. The messages for 400 to 405 and 500 are
- * those that chapter 4 of the CLUSTERPRO API guide gives for GET requests.
+ * The HTTP status and message for each kind of failure. The messages for 400 to 405 and 500 follow
+ * the GET replies in chapter 4 of the CLUSTERPRO API guide.
  */
 static const struct {
 	unsigned int http;

@@ -70,8 +70,8 @@ static json_t *fetch_site_roles(struct gateway *g, struct failure *f)
 }
 
 /*
- * Fetches the site roles and caches them for as long as the agent guarantees them. That time is
- * counted from sending the request, so a delayed reply cannot extend it.
+ * Fetches the site roles and caches them for as long as the agent guarantees them. The validity
+ * period is counted from sending the request, so a delayed reply cannot extend the period.
  */
 static void refresh_role_cache(struct gateway *g)
 {
@@ -157,7 +157,7 @@ static struct MHD_Response *handle_list_clusters(struct request *r)
 
 /*
  * Waits briefly until this node reports that its site has the given role. This node may learn of a
- * site switchover slightly later than the node that executed it.
+ * site switchover slightly later than the node that executed the switchover.
  */
 static void wait_for_site_role(struct request *r, const char *role)
 {

@@ -291,8 +291,8 @@ char *auth_format_user_name(const struct request *r, char user[AUTH_USER_SIZE]);
 /* ---- agent_client.c ---- */
 
 /*
- * Connects to the agent of `node`, or the local one if it is "". Blocks, so call it without the
- * lock. Sets *f on failure.
+ * Connects to the agent of `node`, or to the local agent if `node` is "". Blocks, so call this
+ * function without the lock. Sets *f on failure.
  */
 _must_check_ int rest_connect_agent(const struct gateway *g, const char *node,
 				    struct varlink_client **ret, struct failure *f);
@@ -333,8 +333,8 @@ struct status_cache {
 
 /*
  * Returns the current cluster status, or NULL with *f set. The object is valid until the caller
- * next releases the gateway lock. If `local` is set, the status comes from this node even if it is
- * not a cluster member.
+ * next releases the gateway lock. If `local` is set, the status comes from this node even if the
+ * node is not a cluster member.
  */
 const json_t *status_cache_get(struct gateway *g, bool local, struct failure *f);
 /*

@@ -117,8 +117,8 @@ static json_t *build_node_status_entry(json_t *name, json_t *status)
 
 /*
  * Lists a monitor's status on each of its nodes. The agent reports a default status in the field
- * "elsewhere" and lists only the nodes that differ from it, but clients of this API expect an entry
- * for every node.
+ * "elsewhere" and lists only the nodes that differ from the default, but clients of this API expect
+ * an entry for every node.
  */
 static json_t *build_monitor_node_list(struct reply_builder *s, const json_t *monitor)
 {

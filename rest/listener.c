@@ -122,8 +122,8 @@ static uint16_t *get_client_connection_counter(struct source_counts *counts,
 
 /*
  * Chooses the anonymous connection to evict: the oldest one from the client address with the most
- * connections. A connection that is waiting for its login result is chosen only if none is idle,
- * and never in favor of a new connection from the same address.
+ * connections. A connection that is waiting for its login result is chosen only if no connection is
+ * idle. A waiting connection is never evicted in favor of a new connection from the same address.
  */
 static struct connection *find_anonymous_to_evict(const struct gateway *g,
 						  const struct sockaddr_storage *newcomer)

@@ -193,8 +193,8 @@ static json_t *fetch_site_info(struct gateway *g, const char *node)
 
 /*
  * Builds the update for the viewers: the cluster status, the site information, and the name of the
- * local node in the field "node". The status comes from another node if the local one is not a
- * cluster member but can reach one.
+ * local node in the field "node". The status comes from another node if the local node is not a
+ * cluster member but can reach a member.
  */
 static json_t *build_ui_status_snapshot(struct gateway *g, bool any_event)
 {

@@ -158,7 +158,7 @@ static uint32_t get_user_permissions(const struct rest_config *config, pam_handl
 	if (!account)
 		return 0;
 	if (getgrouplist(account->pw_name, account->pw_gid, gids, &n) < 0)
-		/* The user has more groups than the buffer holds; use those that fit. */
+		/* The user has more groups than the buffer holds; use the groups that fit. */
 		n = sizeof gids / sizeof *gids;
 	if (is_in_any_group(config->operate_groups, gids, n))
 		return LOGIN_MAY_READ | LOGIN_MAY_OPERATE;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * The privileged parent process of the API server. It supervises the unprivileged child that serves
- * HTTP (the "gateway" process), and checks passwords with PAM on its behalf.
+ * HTTP (the "gateway" process), and checks passwords with PAM on the child's behalf.
  */
 #include "rest/settings.h"
 

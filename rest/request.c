@@ -23,8 +23,8 @@
 /* ---- replies ---- */
 
 /*
- * Returns the WWW-Authenticate value for a 401 reply. Requests from a browser script get one that
- * opens no password dialog, because the web UI has its own login form.
+ * Returns the WWW-Authenticate value for a 401 reply. Requests from a browser script get a value
+ * that opens no password dialog, because the web UI has its own login form.
  */
 static const char *choose_auth_challenge(const struct request *r)
 {
@@ -157,8 +157,8 @@ static enum MHD_Result handle_post_operation(struct request *r)
 /* ---- Request headers ---- */
 
 /*
- * Rejects a query parameter that is unknown or has no value (an MHD_KeyValueIterator). Otherwise a
- * misspelled filter would silently select everything.
+ * Rejects a query parameter that is unknown or has no value (an MHD_KeyValueIterator). Without this
+ * check, a misspelled filter would silently select everything.
  */
 static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, const char *key,
 					     const char *value)

@@ -47,7 +47,7 @@ static void add_tool_argument(struct tool *t, const char *option, const char *va
 
 /*
  * Builds the command line of holdfast-tool from the query parameters. Returns false and sets
- * r->failure if one is invalid.
+ * r->failure if a parameter is invalid.
  */
 static bool build_simulator_args(struct request *r, struct tool *t)
 {

@@ -146,8 +146,9 @@ static void refresh_if_stale(struct gateway *g, struct snapshot *s, status_fetch
 }
 
 /*
- * Returns the cache entry to serve: the status fetched from a cluster member if this node has no
- * quorum and `local` is false, and otherwise the local node's status.
+ * Returns the cache entry to serve. If this node has no quorum and `local` is false, the result is
+ * the status fetched from a cluster member. In all other cases, the result is the local node's
+ * status.
  */
 static struct snapshot *choose_local_or_member_snapshot(struct status_cache *s, bool local)
 {

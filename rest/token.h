@@ -6,7 +6,7 @@
  * A login token holds the encrypted name and password with an expiry time, so that a browser need
  * not keep the password. The credentials are checked on every request, so the token is useless once
  * the user may no longer log in. The key is derived from the cluster key, so another node accepts
- * the token if this one fails.
+ * the token if this node fails.
  */
 
 #include "lib/util/cleanup.h"

@@ -13,8 +13,8 @@
 #include <string.h>
 
 /*
- * Lifetime of a login token, in seconds. A web UI that stays open renews its token before it
- * expires.
+ * Lifetime of a login token, in seconds. A web UI that stays open renews the token before the
+ * expiry time.
  */
 #define LOGIN_S	    (12 * 3600)
 #define POLICY_SIZE 6000

@@ -226,7 +226,7 @@ static void plan_file(struct restore *r, const char *name, const json_t *entry, 
 	(void)json_object_set_new_nocheck(r->plan, path, check_alloc(json_deep_copy(entry)));
 }
 
-/* A node that has not rebooted still has attributes that could override the restored ones. */
+/* Until the node reboots, it keeps old clone attributes that could override the restored values. */
 static void plan_clone_leftovers(struct restore *r, const char *resource)
 {
 	static const char *const suffixes[] = {"reboot", "unsaved", "memory"};
@@ -335,7 +335,10 @@ static void mark_replicas_unverified(const struct config *config, struct durable
 	}
 }
 
-/* Without the mark, a promotable clone would pass for a new one, which any node may serve (BK8). */
+/*
+ * Marks the promotable clones as restored. An unmarked clone would be treated as newly created, and
+ * could then be promoted on any node (BK8).
+ */
 static void mark_clones_unverified(const struct restore *r)
 {
 	const json_t *values = archive_keep(json_string(OCF_RESTORED_VALUES));

@@ -101,8 +101,8 @@ static int load_cluster_config(struct new_node *s)
 }
 
 /*
- * Checks that the local daemon runs and that the node to be replaced is no longer reachable.
- * Otherwise the old and the new machine would compete for the same addresses.
+ * Checks that the local daemon runs and that the node to be replaced is no longer reachable. If the
+ * old machine were still running, it would compete with the new machine for the same addresses.
  */
 static int check_old_node_is_gone(struct new_node *s)
 {
@@ -187,8 +187,8 @@ static int print_new_node_entry(struct new_node *s, FILE *out)
 }
 
 /*
- * Builds the configuration that includes the new node. It is installed on the new machine first,
- * and then applied on all other nodes.
+ * Builds the configuration that includes the new node. This configuration is installed on the new
+ * machine first, and then applied on all other nodes.
  */
 static int add_node_to_config(struct new_node *s)
 {

@@ -423,8 +423,8 @@ static int generate_config_file(const struct cluster_plan *plan, json_t *files,
 }
 
 /*
- * Adds one password file per BMC to `files`. Every node gets all of them, because it may have to
- * fence any other node.
+ * Adds one password file per BMC to `files`. Every node gets all password files, because each node
+ * may have to fence any other node.
  */
 static void add_bmc_password_files(const struct cluster_plan *plan, json_t *files)
 {

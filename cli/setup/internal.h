@@ -3,9 +3,9 @@
 #define HF_CLI_SETUP_INTERNAL_H
 
 /*
- * Creates a cluster from machines that do not belong to one. `holdfast setup` runs on the first
- * machine, prompts the user and makes the decisions. `holdfast join` runs on each other machine and
- * executes the first machine's requests. See docs/design/channel.md, Joining.
+ * Creates a cluster from machines that do not belong to a cluster yet. `holdfast setup` runs on the
+ * first machine, prompts the user and makes the decisions. `holdfast join` runs on each other
+ * machine and executes the first machine's requests. See docs/design/channel.md, Joining.
  */
 
 #include "include/ipc/proxy.h"
@@ -216,8 +216,8 @@ struct link_probe {
 };
 #define PROBE_US (5 * USEC_PER_SEC)
 /*
- * Tests all `n` links at once by exchanging probe datagrams, and sets `reachable` for those that
- * work. The other machine must call this at the same time.
+ * Tests all `n` links at once by exchanging probe datagrams, and sets `reachable` for each working
+ * link. The other machine must call this function at the same time.
  */
 void network_probe_links(struct link_probe *probe, uint8_t n, uint64_t cookie);
 

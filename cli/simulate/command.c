@@ -225,8 +225,9 @@ static void describe_group_stop(const struct simulation *p, uint16_t group,
 }
 
 /*
- * Describes the group's predicted outage. The real start and stop times of services are unknown, so
- * for a group with more than floating IPs the text notes that they must be added.
+ * Describes the group's predicted outage. The real start and stop times of services are unknown. If
+ * the group has resources other than floating IPs, the text therefore notes that these times must
+ * be added.
  */
 static void describe_group_outage(const struct simulation *p, uint16_t group, char *text,
 				  size_t size)

@@ -17,7 +17,7 @@
 #define WARMUP_HEARTBEATS 6
 /*
  * Number of heartbeat intervals at the start of the simulation during which the arbiter does not
- * reply. Otherwise two nodes would act as separate partitions before their first contact.
+ * reply. Without this delay, two nodes would act as separate partitions before their first contact.
  */
 #define CONNECT_HEARTBEATS 3
 /* The simulation ends after this many heartbeat timeouts pass without a logged event. */

@@ -189,8 +189,8 @@ static void load_group_state(struct reader *r, const json_t *group, uint16_t g)
 }
 
 /*
- * Sets default states. They remain in effect for groups and resources that are new in the simulated
- * configuration, and for anything that the status reply does not include.
+ * Sets default states. The defaults remain in effect for groups and resources that are new in the
+ * simulated configuration, and for anything that the status reply does not include.
  */
 static void set_default_states(struct reader *r)
 {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Activates logical volumes that another node may have changed. `lvchange -ay` leaves the table of
- * an active volume as it is. `lvchange --refresh` reloads it, but thin pools, snapshots, caches and
- * RAID keep their own metadata in the kernel across a reload. Mappings that were active while
- * another node used the volume are therefore removed. That is done with dmsetup, because the volume
- * group's metadata may no longer describe them.
+ * an active volume unchanged. `lvchange --refresh` reloads the table, but thin pools, snapshots,
+ * caches and RAID keep their own metadata in the kernel across a reload. Mappings that were active
+ * while another node used the volume are therefore removed. The removal uses dmsetup, because the
+ * volume group's metadata may no longer describe the mappings.
  */
 #include "disk/fs/logical_volume.h"
 
@@ -194,7 +194,7 @@ static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
 	int n = 0;
 
 	if (!*sysfs_read_text(name, "dm/name", label))
-		return 0; /* The mapping was already removed together with one below it. */
+		return 0; /* The mapping was already removed together with an underlying mapping. */
 	if (!sysfs_dm_uuid_has_prefix(name, "LVM-"))
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EBUSY,
 				  "cannot refresh the logical volume: %.40s is mapped on it",
@@ -378,10 +378,10 @@ static int reload_lvs_recursively(const char *name, char errmsg[static DISK_ERRM
 	if (sysfs_dm_uuid_has_prefix(name, "LVM-")) {
 		(void)snprintf(volume, sizeof volume, "/dev/mapper/%s", mapping);
 		/*
-		 * A plain logical volume is refreshed in place. Only a layered one (thin, RAID,
-		 * cached) is removed and reactivated. That is riskier: if the reactivation fails,
-		 * the device stays missing, because Holdfast does not activate it at the next
-		 * start.
+		 * A plain logical volume is refreshed in place. Only a layered volume (thin, RAID,
+		 * cached) is removed and reactivated. Reactivating is riskier: if the reactivation
+		 * fails, the device stays missing, because Holdfast does not activate it at the
+		 * next start.
 		 */
 		r = has_lvm_layer_below(name) ? lv_activate(volume, errmsg)
 					      : lvchange_with_rescan(volume, "--refresh", errmsg);

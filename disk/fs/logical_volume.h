@@ -35,9 +35,9 @@ int lv_lock_volume_group(const char *volume, const char *beside);
 bool lv_group_has_thin_pool_or_pvmove(const char *volume);
 
 /*
- * Removes the device-mapper mappings of the logical volume, and of any thin pool or pvmove that it
- * may share with other volumes, unless they are in use on this node. Returns the number of mappings
- * removed.
+ * Removes the device-mapper mappings of the logical volume, and of any thin pool or pvmove that the
+ * volume may share with other volumes. Mappings that are in use on this node are kept. Returns the
+ * number of mappings removed.
  */
 _must_check_ int lv_remove_mappings(const char *volume, char errmsg[static DISK_ERRMSG_SIZE]);
 
@@ -52,9 +52,9 @@ _must_check_ int lv_remove_thin_pools_and_pvmoves(const char *volume,
 _must_check_ int lv_activate(const char *volume, char errmsg[static DISK_ERRMSG_SIZE]);
 
 /*
- * Reloads the device-mapper table of `device` if it is a logical volume, and otherwise those of the
- * logical volumes below it. Returns the number of volumes reloaded. Use this for a device that
- * Holdfast does not activate itself.
+ * Reloads the device-mapper table of `device` if it is a logical volume. For any other device,
+ * reloads the tables of the underlying logical volumes. Returns the number of volumes reloaded. Use
+ * this for a device that Holdfast does not activate itself.
  */
 _must_check_ int lv_reload_backing_volumes(const char *device,
 					   char errmsg[static DISK_ERRMSG_SIZE]);

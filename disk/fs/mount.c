@@ -343,8 +343,8 @@ static bool has_mount_option(const char *options, const char *name)
 /* ---- the backing disks (docs/design/disk.md, Reservations) ---- */
 
 /*
- * Finds the disks below the device. With `lvm`, finds those of its volume group instead, which need
- * not be active.
+ * Finds the disks below the device. With `lvm`, finds the disks of the whole volume group instead.
+ * The volume group need not be active.
  */
 static bool find_backing_disks(struct mount_op *w)
 {
@@ -486,7 +486,8 @@ static bool resolve_device_again(struct mount_op *w)
 /*
  * Reserves the disks of a logical volume and activates it. Old mappings are removed before the
  * reservation, because a thin pool or a RAID volume may write its stale metadata when it is
- * removed. The activation comes after the reservation, because it may write too (E31).
+ * removed. The activation comes after the reservation, because activation may also write to the
+ * disks (E31).
  */
 static bool prepare_logical_volume(struct mount_op *w)
 {
@@ -711,9 +712,9 @@ static bool has_mount_failed_with_io_errors(const struct mount_spec *spec)
 }
 
 /*
- * Returns whether a mount that an earlier stop has left behind is unusable. That is so if another
- * node has reserved the disk since then (E6), if the mount's I/O was made to fail (E14), or if
- * another mount hides it (G31).
+ * Returns whether a mount that an earlier stop has left behind is unusable. The mount is unusable
+ * if another node has reserved the disk since then (E6), if the mount's I/O was made to fail (E14),
+ * or if another mount hides it (G31).
  */
 static bool is_stale_mount(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
@@ -954,9 +955,9 @@ static bool deactivate_logical_volume(struct mount_op *w)
 }
 
 /*
- * Returns the disks on which this resource can have I/O queued. These include all disks of a
- * reserved volume group, because an LVM command writes to all of them, not only to those below the
- * file system.
+ * Returns the disks on which this resource can have I/O queued. The list includes all disks of a
+ * reserved volume group, because an LVM command writes to every disk of the group, not only to the
+ * disks below the file system.
  */
 static struct disk_list list_disks_with_possible_io(const struct mount_op *w)
 {
@@ -995,8 +996,8 @@ static bool fail_queued_io(struct mount_op *w)
 
 /*
  * Unmounts the file system and releases its disks. MOUNT_DONE means that this node has no pending
- * write to the disks in any cache or queue (rule E13). That holds because the kernel releases the
- * device only when all I/O of the file system has completed or failed.
+ * write to the disks in any cache or queue (rule E13). This guarantee holds because the kernel
+ * releases the device only when all I/O of the file system has completed or failed.
  */
 static enum mount_result unmount_and_release(struct mount_op *w)
 {
@@ -1005,9 +1006,9 @@ static enum mount_result unmount_and_release(struct mount_op *w)
 	if (!load_mounts_and_device(w))
 		return MOUNT_FAILED;
 	/*
-	 * If another node has taken the disk's reservation, kill the processes that use the file
-	 * system at once. They would read stale data from the cache, and their writes would be
-	 * lost.
+	 * If another node has taken the disk's reservation, immediately kill the processes that use
+	 * the file system. These processes would read stale data from the cache, and their writes
+	 * would be lost.
 	 */
 	w->urgent = w->spec->urgent || (w->mounted_by_us && !is_blocked_by_pathless_map(w) &&
 					check_reservations_readonly(w) == SCSI_PR_TAKEN);
@@ -1039,8 +1040,8 @@ enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 	mount_record_read(spec->record_path, &w.record);
 	if (w.record.device)
 		/*
-		 * Create the file that records changes to multipath queueing. It may be missing if
-		 * an older version of Holdfast mounted the device.
+		 * Create the file that records changes to multipath queueing. The file may be
+		 * missing if an older version of Holdfast mounted the device.
 		 */
 		(void)!queueing_create_journal(spec->record_path);
 	w.device = w.record.device ? strdup(w.record.device) : mnt_resolve_spec(spec->device, NULL);

@@ -4,8 +4,8 @@
 
 /*
  * Mounts, checks and unmounts a file system that one node at a time may use. An unmount also
- * terminates the processes that use the file system. Each call may block as long as the disk does,
- * so the caller of this program must set a timeout.
+ * terminates the processes that use the file system. Each call may block for as long as the disk
+ * hangs, so the caller of this program must set a timeout.
  */
 
 #include "include/ipc/disk.h"

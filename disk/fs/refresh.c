@@ -167,7 +167,7 @@ static bool kernel_has_partition(const char *disk, blkid_partition wanted)
 
 /*
  * Updates the kernel's partitions of a disk from its partition table. partx is run only for the
- * partitions that differ, because it deletes and recreates them.
+ * partitions that differ, because partx deletes and recreates each partition.
  */
 static int refresh_kernel_partitions(const char *disk, char errmsg[static DISK_ERRMSG_SIZE])
 {

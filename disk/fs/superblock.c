@@ -3,8 +3,8 @@
  * Reads the superblocks of ext and btrfs.
  *
  * With the feature `mmp`, a mounted ext4 writes a block with the host name every few seconds.
- * Another host that finds the block in use waits to see whether it changes. The offsets and values
- * are from Documentation/filesystems/ext4 in Linux, "super block" and "MMP".
+ * Another host that finds the block in use waits to see whether the block changes. The offsets and
+ * values are from Documentation/filesystems/ext4 in Linux, "super block" and "MMP".
  */
 #include "disk/fs/mount.h"
 

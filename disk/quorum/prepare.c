@@ -36,7 +36,7 @@ static uint8_t chunk[CHUNK] __attribute__((aligned(QDISK_BLOCK)));
 
 /* ---- is the device in use? ---- */
 
-/* Finds the LVM, RAID or multipath device that this one is a part of. */
+/* Finds the LVM, RAID or multipath device that has `device` as a member. */
 static bool find_holder_device(dev_t device, char ret[static NAME_MAX + 1])
 {
 	char path[64];

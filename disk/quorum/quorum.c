@@ -144,7 +144,7 @@ static int lock_open_and_verify_disk(struct qdisk_worker *w)
 /*
  * Determines the bank and the serial number for the next write of a record. The bank with the last
  * completed write is never overwritten. One serial number is skipped, because an incomplete write
- * may have used it.
+ * may have used that number.
  */
 static int find_next_bank(struct qdisk_worker *w, enum qdisk_record_kind kind, unsigned int node,
 			  struct next_write *next)
@@ -229,7 +229,7 @@ static bool has_lost_writes(const struct qdisk_worker *w, const struct qdisk_new
 /*
  * Reads the disk heartbeats of all nodes. A damaged slot of another node is an error. Damage to
  * this node's own slot is tolerated, but the node must then assume that it held the disk lock
- * before its daemon restarted, and that the lock is still valid (B9).
+ * before its daemon restarted. It must also assume that the lock is still valid (B9).
  */
 static int read_heartbeats(struct qdisk_worker *w, struct qdisk_heartbeat heartbeats[NODES_MAX])
 {

@@ -45,8 +45,8 @@ _must_check_ int qdisk_read(struct qdisk_device *disk, uint64_t at, void *data, 
 _must_check_ int qdisk_write(struct qdisk_device *disk, uint64_t at, const void *data, size_t n);
 
 /*
- * The result of reading a record. Each record has two copies (banks) on the disk; this describes
- * the newer valid one.
+ * The result of reading a record. Each record has two copies (banks) on the disk. This struct
+ * describes the newest valid copy.
  */
 struct qdisk_newest {
 	enum qdisk_record_status status; /* EMPTY: never written; DAMAGED: both banks are damaged */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Shows the contents of a quorum disk, for `holdfast disk status` and `disk dump`. Unreadable parts
- * are shown as such; nothing here makes a decision.
+ * are marked as unreadable; nothing here makes a decision.
  */
 #include "disk/quorum/quorum.h"
 

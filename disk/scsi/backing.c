@@ -242,8 +242,9 @@ static int is_partition_in_use(const char *name, void *userdata)
 }
 
 /*
- * Returns 1 if the device, or one stacked on it, is opened exclusively, as by a mount. A stacked
- * device that is not open, such as an idle logical volume, writes nothing and does not count.
+ * Returns 1 if the device, or any device stacked on it, is opened exclusively, as by a mount. A
+ * stacked device that is not open, such as an idle logical volume, writes nothing and does not
+ * count.
  */
 static int is_device_tree_in_use(const char *name, void *userdata)
 {

@@ -23,7 +23,7 @@ void lvm_volume_group_name(const char *volume, char ret[static LVM_GROUP_SIZE]);
 /*
  * Returns the value for the option --config of LVM commands, in static memory. The value hides
  * Holdfast's replicated volumes from LVM. It also disables LVM's cached list of physical volumes
- * (the hints), because another node may have added or removed one.
+ * (the hints), because another node may have added or removed a physical volume.
  */
 const char *lvm_config_argument(void);
 /* Like disk_list_add_volume_group(), with a timeout in microseconds; 0 means none. */

@@ -24,8 +24,8 @@
 /*
  * Replaces NUL bytes in multipathd's file of reservation keys with newlines. Returns 1 if the file
  * was repaired, 0 if it was intact, or -errno. multipathd appends keys without syncing the file, so
- * after a power failure it may contain zeros. multipathd cannot read past them, and would reject
- * every key from then on.
+ * after a power failure the file may contain zeros. multipathd cannot read past the zeros, and
+ * would reject every key from then on.
  */
 int multipath_repair_prkeys_file(const char *path)
 {

@@ -22,7 +22,7 @@ struct multipath_settings {
 /*
  * Finds the settings of the map `wwid` in the output of `multipath -t` (the files) or of
  * `multipathd show config` (the running daemon). Returns false if the text has no complete section
- * "defaults", which means that it is an error message; `ret` then has the built-in defaults.
+ * "defaults". In that case the text is an error message, and `ret` receives the built-in defaults.
  */
 bool multipath_conf_parse(const char *text, const char *wwid, struct multipath_settings *ret);
 
@@ -38,8 +38,8 @@ enum multipath_queueing {
 
 /*
  * Returns what the multipath map `device` (such as "dm-3") does with I/O when it has no path.
- * *ret_checks receives the N of "no_path_retry N". It is 0 if there is no such limit, or if the map
- * currently has no path, because multipathd then prints the remaining seconds instead.
+ * *ret_checks receives the N of "no_path_retry N". The value is 0 if there is no such limit, or if
+ * the map currently has no path, because multipathd then prints the remaining seconds instead.
  */
 enum multipath_queueing multipath_queueing_parse(const char *text, const char *device,
 						 unsigned int *ret_checks);

@@ -2,7 +2,7 @@
 /*
  * Determines which paths to a disk work (E20). The kernel's view is not enough: on an idle standby
  * a dead path looks active until multipathd checks it, and forever if multipathd is stopped. Each
- * path is therefore probed by a thread, which may block for as long as the path does.
+ * path is therefore probed by a thread, which may block for as long as the path hangs.
  */
 #include "disk/scsi/backing.h"
 #include "disk/scsi/paths.h"
@@ -182,7 +182,7 @@ static void add_path_to_count(const char *name, ha_time now, struct path_count *
 		collect_and_restart_probe(path, now);
 	/*
 	 * A path can only count as slow while a probe from an earlier pass is still outstanding.
-	 * Otherwise a scheduling delay of this process would be blamed on the path.
+	 * Without this condition, a scheduling delay of this process would be blamed on the path.
 	 */
 	probing = path->probe_started.us != now.us;
 	count->total++;

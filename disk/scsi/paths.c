@@ -24,7 +24,7 @@
 
 #define REPORT_MS  1000
 #define INSPECT_US (30 * USEC_PER_SEC)
-/* interval at which the takeover prerequisites are checked again while one is unmet */
+/* interval at which the takeover prerequisites are checked again while any prerequisite is unmet */
 #define INSPECT_SOON_US	 (5 * USEC_PER_SEC)
 #define INSPECT_LIMIT_US (120 * USEC_PER_SEC)
 /* How long multipathd may be absent, as during a restart, before it is reported as stopped. */
@@ -52,8 +52,8 @@ struct target {
 /* The combined path state of a set of disks. */
 struct summary {
 	/*
-	 * `n` is the number of watched disks. `lost` counts those without a working path, and
-	 * `silent` those on which no working path has answered recently.
+	 * `n` is the number of watched disks. `lost` counts the disks without a working path, and
+	 * `silent` counts the disks on which no working path has answered recently.
 	 */
 	unsigned int n, lost, silent;
 	bool multipath;
@@ -220,7 +220,7 @@ static void report_lost_disk(struct report *report, const struct target *t, cons
 
 /*
  * Reports a problem that would prevent or endanger a takeover of the device by this node. Returns
- * whether there is one.
+ * whether a problem was found.
  */
 static bool report_takeover_problem(struct report *report, const struct target *t, bool exists,
 				    bool multipath)

@@ -49,15 +49,15 @@ struct takeover_needs {
 };
 
 /*
- * Checks whether this node could take over the device: that its volume group is complete and that
- * its disks can be reserved. It changes nothing, but runs LVM and multipath-tools, so it can block
- * as long as a disk does.
+ * Checks whether this node could take over the device. The volume group must be complete, and its
+ * disks must be reservable. The check changes nothing, but runs LVM and multipath-tools, so it can
+ * block for as long as a disk hangs.
  */
 void takeover_check_prerequisites(const char *device, bool lvm, bool reservation,
 				  struct takeover_needs *ret);
 /*
- * Returns whether multipathd is running. It does not connect to multipathd's socket, because
- * systemd would then start it.
+ * Returns whether multipathd is running. The function does not connect to multipathd's socket,
+ * because systemd would then start multipathd.
  */
 bool multipathd_is_running(void);
 

@@ -7,9 +7,10 @@
  * administrator's queueing setting afterwards (docs/disk-stop.md, E14 and E15).
  *
  * A journal in the run directory lists the maps whose queueing is off, one kernel name per line.
- * Its path is that of the resource's mount record plus DISK_QUEUEING_SUFFIX. It exists from the
- * beginning of a start to the end of a complete stop, and a lock on it serializes these functions
- * across processes. With an empty `record_path` they do nothing.
+ * The journal's path is the path of the resource's mount record plus DISK_QUEUEING_SUFFIX. The
+ * journal exists from the beginning of a start to the end of a complete stop. A lock on the journal
+ * serializes these functions across processes. With an empty `record_path` the functions do
+ * nothing.
  */
 
 #include "include/scsi_pr.h"
@@ -20,15 +21,15 @@ _must_check_ int queueing_create_journal(const char *record_path);
 /*
  * Turns queueing off on each multipath map in `disks` that has no working path. Does nothing if the
  * resource has no journal. On success, returns the number of maps that this call added to the
- * journal, and `text` names the last one. On failure, returns -errno, and `text` has the reason.
+ * journal, and `text` names the last map. On failure, returns -errno, and `text` has the reason.
  */
 _must_check_ int queueing_disable(const char *record_path, const struct disk_list *disks,
 				  char text[static DISK_ERRMSG_SIZE]);
 
 /*
  * Restores the configured queueing setting of the maps that queueing_disable() has changed. The
- * journal that lists them is then emptied, or removed if `end` is set. On success, returns the
- * number of maps, and `text` names the last one. On failure, returns -errno, `text` has the reason,
+ * journal that lists the maps is then emptied, or removed if `end` is set. On success, returns the
+ * number of maps, and `text` names the last map. On failure, returns -errno, `text` has the reason,
  * and the journal stays for another attempt.
  */
 int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE]);

@@ -263,8 +263,8 @@ static enum scsi_pr_result acquire_reservation(struct pr_operation *op)
 /*
  * Preempts this node's own key and then acquires the reservation again. The preemption removes the
  * registrations of sessions that no longer exist, and moves the reservation to a live session
- * without a gap. It also unregisters this node's other paths for a moment, so it is skipped while
- * the disk is in use.
+ * without a gap. The preemption also unregisters this node's other paths for a moment, so this step
+ * is skipped while the disk is in use.
  */
 static enum scsi_pr_result purge_keys_and_reacquire(struct pr_operation *op)
 {
@@ -415,8 +415,8 @@ static bool is_victim_locked_out(const struct pr_operation *op, uint64_t *ret_ke
 }
 
 /*
- * Determines the next command that is needed to lock the victim out, or returns false if none is.
- * This node registers first, because only a registered node can preempt a key (E12).
+ * Determines the next command that is needed to lock the victim out. Returns false if no command is
+ * needed. This node registers first, because only a registered node can preempt a key (E12).
  */
 static bool next_preempt_command(const struct pr_operation *op, struct scsi_pr_command *ret)
 {
@@ -472,8 +472,8 @@ static enum scsi_pr_result apply_to_each_disk(
 }
 
 /*
- * Checks that the disk's reservation can be read, and that it supports the commands that a failover
- * needs.
+ * Checks that the disk's reservation can be read, and that the disk supports the commands that a
+ * failover needs.
  */
 static enum scsi_pr_result test_disk_support(struct pr_operation *op)
 {

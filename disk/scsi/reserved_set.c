@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 
 #define LVM_BACKUPS "/etc/lvm/backup/"
-/* timeout of an LVM command; well below that of the health check */
+/* timeout of an LVM command; well below the health check's timeout */
 #define LVM_LIMIT_US (UINT64_C(8) * 1000000)
 #define LINE_SIZE    (DISK_NAME_SIZE + SYSFS_TEXT_SIZE + 2)
 #define STAMP_SIZE   64
@@ -152,9 +152,9 @@ static enum scsi_pr_result reserve_new_disk(const struct reserved_set *set, stru
 }
 
 /*
- * Reserves the disks that have joined the volume group, and releases those that have left it. The
- * file system does not use any of these disks, so a failure is only logged and does not fail the
- * health check.
+ * Reserves the disks that have joined the volume group, and releases the disks that have left the
+ * group. The file system does not use any of these disks, so a failure is only logged and does not
+ * fail the health check.
  */
 static void sync_with_volume_group(const struct reserved_set *set, struct record *record,
 				   const struct disk_list *below)

@@ -4,8 +4,9 @@
 
 /*
  * Tracks the disks that a running resource has reserved (docs/storage-changes.md, E34). A disk
- * without a reservation has either lost it, which stops the resource (E7), or has just joined the
- * volume group. A list of the reserved disks in the run directory tells the two cases apart.
+ * without a reservation has either lost the reservation or has just joined the volume group. A lost
+ * reservation stops the resource (E7). A list of the reserved disks in the run directory tells the
+ * two cases apart.
  */
 
 #include "include/scsi_pr.h"

@@ -93,8 +93,8 @@ static bool is_transient_status(int status)
 }
 
 /*
- * Converts the outcome of a SCSI command to one status. That is 0 on success, and otherwise the
- * sense category, the error of a device that accepts no SCSI commands, or NO_REPLY.
+ * Converts the outcome of a SCSI command to one status. The status is 0 on success. On failure, it
+ * is the sense category, the error of a device that accepts no SCSI commands, or NO_REPLY.
  */
 static int classify_command_result(const struct sg_pt_base *command, int n, int category)
 {

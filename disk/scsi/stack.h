@@ -29,7 +29,7 @@ struct stack_stall {
 	char path[STACK_NAME_SIZE];
 };
 
-/* A multipath map, or a disk that is used without one. */
+/* A multipath map, or a disk that is used without multipath. */
 struct stack_lun {
 	char name[STACK_NAME_SIZE];
 	/* name of the multipath map in /dev/mapper; "": the LUN is a plain disk */

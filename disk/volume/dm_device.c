@@ -23,8 +23,9 @@
 #define SYS_BLOCK "/sys/class/block/"
 #define SECTOR	  512
 /*
- * Retry interval and number of attempts for a busy device, after which the processes that hold it
- * are terminated. Retries are needed because udev briefly opens each new device.
+ * Retry interval and number of attempts for a busy device. After the last attempt, the processes
+ * that hold the device are terminated. Retries are needed because udev briefly opens each new
+ * device.
  */
 #define BUSY_PAUSE_NS  20000000L
 #define BUSY_TRIES     10
@@ -92,7 +93,8 @@ static void remove_public_link(const struct volume *v)
 
 /*
  * Builds the device-mapper table that maps the volume onto its DRBD device. The size is limited to
- * that of the DRBD device, which may be smaller while the peer's replica has not been enlarged yet.
+ * the size of the DRBD device, which may be smaller while the peer's replica has not been enlarged
+ * yet.
  */
 static void format_linear_table(const struct volume *v, uint64_t capacity_kib, char ret[static 80])
 {

@@ -513,8 +513,8 @@ static bool wait_for_drbd_state(struct volume_op *w, bool (*condition)(const str
 /*
  * Detaches the local disk and then resumes the suspended writes. The disk must be idle first,
  * because I/O that completes after the detach crashes the kernel. The detach must come before the
- * resume. Otherwise DRBD would record in the disk's metadata that this replica has continued
- * without its peer.
+ * resume. In the opposite order, DRBD would record in the disk's metadata that this replica has
+ * continued without its peer.
  */
 bool drbd_detach_and_resume_io(struct volume_op *w)
 {
@@ -576,7 +576,7 @@ bool drbd_wait_connected(struct volume_op *w)
 
 /*
  * Flushes all writes to the other site by rewriting the first block synchronously. DRBD makes the
- * other site complete all earlier writes before that one (Y3b).
+ * other site complete all earlier writes before this synchronous write (Y3b).
  */
 bool drbd_flush_to_remote_site(struct volume_op *w)
 {

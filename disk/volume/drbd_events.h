@@ -79,7 +79,7 @@ enum drbd_event_result drbd_apply_event_line(char *line,
 
 /*
  * Holds the addresses that DRBD currently uses for a connection. They may differ from the
- * configured ones, and DRBD 8.4 needs the current ones to disconnect.
+ * configured addresses, and DRBD 8.4 needs the current addresses to disconnect.
  */
 struct drbd_path {
 	/* addresses such as "ipv4:10.0.0.1:7507", or "" if not set */

@@ -269,8 +269,8 @@ static bool is_volume_group_missing(struct volume_op *w)
 
 /*
  * Removes the snapshot `name`, or the replica itself if `name` is "". A volume that is already
- * missing counts as removed. That needs a second query, because lvremove exits with the same status
- * whether the volume is missing or in use.
+ * missing counts as removed. Detecting this case needs a second query, because lvremove exits with
+ * the same status whether the volume is missing or in use.
  */
 bool lvm_remove_snapshot(struct volume_op *w, const char *name)
 {

@@ -119,9 +119,9 @@ static bool has_unreplicated_writes(const struct drbd_state *d)
 
 /*
  * Forces a resync of writes that DRBD 8.4 has failed to replicate (U11c). If the peer is connected,
- * a full resync is started. Otherwise a new data generation is created, so that DRBD copies the
- * out-of-sync blocks at the next connection. DRBD's state is queried afresh, because its events
- * report the local and the remote disk at different times.
+ * a full resync is started. If the peer is disconnected, a new data generation is created, so that
+ * DRBD copies the out-of-sync blocks at the next connection. DRBD's state is queried afresh,
+ * because its events report the local and the remote disk at different times.
  */
 static bool resync_writes_that_drbd_missed(struct volume_op *w)
 {
@@ -341,8 +341,8 @@ static int dispatch_action(struct volume_op *w, const char *action, const struct
 	if (strcmp(action, "hold") == 0)
 		return dm_device_suspend_for_snapshot(w);
 	/*
-	 * If the snapshot already exists, creating it fails and the existing one is kept. That is
-	 * intended: an interrupted resync may have overwritten part of the replica since that
+	 * If the snapshot already exists, creating it fails and the existing snapshot is kept. That
+	 * is intended: an interrupted resync may have overwritten part of the replica since that
 	 * snapshot was taken.
 	 */
 	if (strcmp(action, "keep") == 0)

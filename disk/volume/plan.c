@@ -43,9 +43,9 @@ const char *replica_step_to_string(enum replica_step step)
 /* ---- choosing the next step ---- */
 
 /*
- * Returns the step that retries a failed stop of the volume, or STEP_NONE if there was none. No
- * other process would retry it, because the cluster has continued without waiting for the stop
- * (U10).
+ * Returns the step that retries a failed stop of the volume, or STEP_NONE if no stop has failed. No
+ * other process would retry the stop, because the cluster has continued without waiting for the
+ * stop (U10).
  */
 static enum replica_step plan_retry_of_failed_stop(const struct replica *c)
 {
@@ -59,8 +59,8 @@ static enum replica_step plan_retry_of_failed_stop(const struct replica *c)
 static enum replica_step plan_teardown(const struct replica *c)
 {
 	/*
-	 * First make DRBD record that the peer lacks writes. Only this process knows that, and it
-	 * may exit soon.
+	 * First make DRBD record that the peer lacks writes. Only this process knows about the
+	 * missing writes, and the process may exit soon.
 	 */
 	if (c->needs_resync)
 		return STEP_RESYNC;
@@ -83,9 +83,8 @@ static bool may_resume_writes_without_peer(const struct replica *c)
 }
 
 /*
- * Returns the next step towards resuming writes without the peer. DRBD is disconnected first.
- * Otherwise the peer could reconnect and be lost again before the resume command reaches the
- * kernel.
+ * Returns the next step towards resuming writes without the peer. DRBD is disconnected first, so
+ * that the peer cannot reconnect and be lost again before the resume command reaches the kernel.
  */
 static enum replica_step plan_resume_io(const struct replica *c)
 {
@@ -154,7 +153,7 @@ static bool is_replica_too_small(const struct replica *c)
 
 /*
  * Returns whether the local disk may be attached. A promoted replica that has lost its disk may
- * reattach it only while the peer can bring it up to date.
+ * reattach the disk only while the peer can bring the disk up to date.
  */
 static bool may_attach_disk(const struct drbd_state *d)
 {

@@ -74,8 +74,8 @@ struct site_replication {
 	/* a STEP_QUERY has begun since DRBD's state last changed, so no new query is needed */
 	bool queried;
 	/*
-	 * `ahead` is set if this site has writes that the other lacks. It is valid only if
-	 * `ahead_known` is set.
+	 * `ahead` is set if this site has writes that the other site lacks. The flag is valid only
+	 * if `ahead_known` is set.
 	 */
 	bool ahead_known, ahead;
 	bool discarding; /* the last connection attempt told DRBD to discard this site's data */

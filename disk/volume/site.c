@@ -5,9 +5,9 @@
  *   /dev/drbd7207  <-  holdfast-+7  <-  /dev/drbd7463  <-  holdfast-db
  *   within cluster     dm-linear        between sites      the public device
  *
- * The dm-linear layer is needed because DRBD opens its backing device exclusively,
- * while the device mapper shares it. Its size is exactly that of the volume plus the
- * metadata, so the metadata stay in place when the replicas grow.
+ * The dm-linear layer is needed because DRBD opens its backing device exclusively, while the device
+ * mapper allows shared access. The layer has exactly the size of the volume plus the metadata, so
+ * the metadata stay in place when the replicas grow.
  */
 #include "disk/volume/plan.h"
 #include "disk/volume/volume.h"
@@ -356,7 +356,7 @@ bool site_connect_resource(struct volume_op *w)
 	volume_make_site_resource(w->v, &site);
 	/*
 	 * Discard the local data even if DRBD no longer shows local writes, as after an interrupted
-	 * attempt. Otherwise the sites would find the same split brain again.
+	 * attempt. If the data were kept, the sites would find the same split brain again.
 	 */
 	discard = is_flag_set(w->v->discard) && !d.promoted;
 	if (discard && lost)

@@ -27,9 +27,9 @@ static bool check_promotion_preconditions(struct volume_op *w, const struct drbd
 }
 
 /*
- * Starts a full resync if the peer is connected and inconsistent but DRBD 8.4 has not begun one.
- * Otherwise DRBD would not replicate new writes, although the peer considers itself up to date
- * (U11c).
+ * Starts a full resync if the peer is connected and inconsistent but DRBD 8.4 has not begun to
+ * resync. Without the resync, DRBD would not replicate new writes, although the peer considers
+ * itself up to date (U11c).
  */
 static bool restart_stuck_resync(struct volume_op *w, const struct drbd_state *d)
 {

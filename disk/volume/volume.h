@@ -110,15 +110,15 @@ struct volume_op {
 	/*
 	 * Descriptor of a second lock, which is passed instead of `lock` to tools that may block on
 	 * the volume's suspended writes. A step that unblocks those writes (`unfreezes`) does not
-	 * take this lock, because that would deadlock (U9c).
+	 * take this lock, because waiting for the lock would deadlock (U9c).
 	 */
 	int io_lock;
 	bool unfreezes;
 	/*
-	 * Set if this operation releases writes that are waiting for the other site (Y9). It must
-	 * not wait for `io_lock`, whose holder may be blocked in those writes. It still takes the
-	 * lock if it is free, because its own tools can block on the replication within the
-	 * cluster.
+	 * Set if this operation releases writes that are waiting for the other site (Y9). The
+	 * operation must not wait for `io_lock`, whose holder may be blocked in those writes. If
+	 * `io_lock` is free, the operation still takes it, because its own tools can block on the
+	 * replication within the cluster.
 	 */
 	bool unfreezes_site;
 	bool timed_out;		     /* the last tool was killed by its timeout */
@@ -139,8 +139,8 @@ void volume_op_unlock(struct volume_op *work);
 #define TOOL_LONG_TIMEOUT_US (60 * USEC_PER_SEC)
 
 /*
- * The drbdsetup option that passes the shared secret. A command that contains it is sent over
- * netlink instead of running drbdsetup.
+ * The drbdsetup option that passes the shared secret. A command that contains this option is sent
+ * over netlink instead of running drbdsetup.
  */
 #define DRBD_SECRET "--shared-secret="
 /* Runs a tool. Returns its exit status or -errno, like proc_run_command(). */
@@ -198,8 +198,8 @@ bool drbd_take_down(struct volume_op *work);
  */
 bool drbd_connect(struct volume_op *work, bool discard);
 /*
- * Disconnects from the peer. If `force` is set, the peer is not informed. Otherwise the peer may
- * continue standalone, and this replica becomes outdated.
+ * Disconnects from the peer. If `force` is set, the peer is not informed. Without `force`, the peer
+ * may continue standalone, and this replica becomes outdated.
  */
 bool drbd_disconnect(struct volume_op *work, bool force);
 /* Disconnects if the connection uses addresses other than the configured ones. */
@@ -212,8 +212,9 @@ bool drbd_demote(struct volume_op *work);
  */
 bool drbd_has_fresh_metadata(struct volume_op *work);
 /*
- * Sets the DRBD protocol towards the other site. It is synchronous if the site replication is
- * configured so or `force_sync` is set, and asynchronous otherwise.
+ * Sets the DRBD protocol towards the other site. The protocol is synchronous if the configuration
+ * requests synchronous site replication or if `force_sync` is set. In all other cases it is
+ * asynchronous.
  */
 bool drbd_set_protocol(struct volume_op *work, bool force_sync);
 /* Sets whether writes block while the other site is disconnected (Y9). */
@@ -294,8 +295,9 @@ bool dm_device_exists(const struct volume *volume);
 /* Returns whether the link to the volume's device exists in VOLUME_DEVICES. */
 bool dm_device_is_published(const struct volume *volume);
 /*
- * Maps the device that services use onto this DRBD device, even while it is in use, and creates its
- * link in VOLUME_DEVICES. `capacity_kib` is the size of the DRBD device, or 0 if unknown.
+ * Maps the volume's public device, which services open, onto this DRBD device and creates a link in
+ * VOLUME_DEVICES. The mapping can be changed while the public device is in use. `capacity_kib` is
+ * the size of the DRBD device, or 0 if unknown.
  */
 bool dm_device_map_and_publish(struct volume_op *work, uint64_t capacity_kib);
 /* Like dm_device_map_and_publish(), but does not create the link. */

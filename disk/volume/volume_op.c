@@ -220,7 +220,7 @@ bool volume_replication_uuid_matches(const struct volume *v)
 	format_volume_file_path(v, ".pair", path);
 	/*
 	 * If the file is missing, an earlier version of Holdfast has created the resource; assume
-	 * that it matches.
+	 * that the UUID matches.
 	 */
 	return file_load(path, sizeof v->pair, &text, &n, &mode) < 0 || strcmp(text, v->pair) == 0;
 }

@@ -46,7 +46,7 @@
 #define LIST_INTERVAL_US (300 * USEC_PER_SEC) /* maximum age of the reported free space */
 #define PROGRESS_US	 (2 * USEC_PER_SEC)
 #define STOP_CHECK_US	 (5 * USEC_PER_SEC) /* maximum delay in noticing a failed stop */
-/* time that a start gets to set up site replication before the watcher does so */
+/* how long the watcher waits for a starting volume to set up its site replication */
 #define START_US (3 * USEC_PER_SEC)
 
 /* The message with which a command is rejected while the volume's writes are blocked (U9c). */
@@ -108,8 +108,8 @@ struct volume_state {
 	/* the pending command from holdfastd; its `number` is 0 if there is none */
 	struct volume_command command;
 	/*
-	 * A request to abort blocked writes that arrived while `command` was pending, and runs
-	 * next. Its `number` is 0 if there is none.
+	 * A queued request to abort blocked writes. The request arrived while `command` was
+	 * pending, and will run next. Its `number` is 0 if no request is queued.
 	 */
 	struct volume_command pending_abort;
 	bool runs_command;  /* the running step executes `command` */
@@ -348,8 +348,8 @@ static void reset_backoff(struct retry *r)
 }
 
 /*
- * Clears an expired retry delay, even if the delayed step is no longer needed. Otherwise
- * next_volume_deadline() would keep returning a past time, and the main loop would spin.
+ * Clears an expired retry delay, even if the delayed step is no longer needed. If the delay stayed
+ * set, next_volume_deadline() would keep returning a past time, and the main loop would spin.
  */
 static void expire_backoff(struct retry *r)
 {
@@ -694,7 +694,7 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 	}
 	/*
 	 * An incoming resync has completed. Query DRBD's UUIDs again, and list the snapshots, so
-	 * that the one taken before the resync is found and removed.
+	 * that the snapshot taken before the resync is found and removed.
 	 */
 	if (d->resync == RESYNC_ESTABLISHED && before->resync == RESYNC_TARGET)
 		c->queried = c->snapshots_listed = false;
@@ -705,8 +705,8 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 				 d->peer_disk == DRBD_UP_TO_DATE;
 	/*
 	 * A replica that was demoted or attached while disconnected may have been written without
-	 * its peer. Only DRBD's UUIDs show that, so nothing is reported until STEP_QUERY has read
-	 * them.
+	 * its peer. Only DRBD's UUIDs reveal such writes, so nothing is reported until STEP_QUERY
+	 * has read the UUIDs.
 	 */
 	if (!d->promoted && d->link != DRBD_CONNECTED &&
 	    (before->promoted ||
@@ -740,8 +740,8 @@ static void on_site_drbd_state_change(struct volume_state *v, const struct drbd_
 		p->resync_total_kib = d->behind_kib;
 		v->pair_progress = (struct progress){0};
 		/*
-		 * List the snapshots again, because holdfast-drbd takes one before an incoming
-		 * resync.
+		 * List the snapshots again, because holdfast-drbd creates a snapshot before an
+		 * incoming resync.
 		 */
 		v->replica.snapshots_listed &= d->resync != RESYNC_TARGET;
 	}
@@ -1159,9 +1159,9 @@ static void apply_step_success(struct volume_state *v, enum replica_step step)
 	if (step == STEP_SITE_CONNECT && !v->site_link_changed && c->pair.drbd.up)
 		c->pair.drbd.link = DRBD_CONNECTING;
 	/*
-	 * DRBD now knows about the unreplicated writes, unless the connection changed during the
-	 * step or writes are still not reaching the peer. In those cases `needs_resync` stays set,
-	 * so that the step runs again. Clearing `queried` causes DRBD's new UUIDs to be read.
+	 * The resync step has informed DRBD of the unreplicated writes. If the connection changed
+	 * during the step, or if writes still do not reach the peer, `needs_resync` stays set and
+	 * the step runs again. Clearing `queried` causes DRBD's new UUIDs to be read.
 	 */
 	if (step == STEP_RESYNC && c->needs_resync && !v->link_changed &&
 	    !is_withholding_writes(&c->drbd))
@@ -1209,7 +1209,8 @@ static void on_step_exit(struct volume_state *v)
 		(void)snprintf(problem, sizeof v->problem, "%s", ok ? "" : errmsg);
 	/*
 	 * Back off after a failure. Also back off after a successful connect or resync command,
-	 * because the peer may still reject it, and after attaching a disk that keeps failing.
+	 * because the peer may still reject the command. Finally, back off after attaching a disk
+	 * that keeps failing.
 	 */
 	if (!ok || step == STEP_CONNECT || step == STEP_SITE_CONNECT || step == STEP_RESYNC ||
 	    (step == STEP_UP && record_attach_and_check_flapping(v)))

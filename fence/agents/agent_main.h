@@ -133,8 +133,8 @@ struct fence_driver {
 	const char *short_text;
 	const char *long_text;
 	/*
-	 * The driver's own parameters, in addition to the common ones. A parameter with the name of
-	 * a common one replaces it.
+	 * The driver's own parameters, in addition to the common parameters. A driver parameter
+	 * overrides a common parameter of the same name.
 	 */
 	const struct fence_param *params;
 	size_t n_params;
@@ -169,7 +169,8 @@ struct fence_driver {
 	fence_query_fn *list;
 	/*
 	 * Required with FENCE_ACTION_IDENTIFY. Prints the lines uuid=TEXT, serial=TEXT and
-	 * name=TEXT as the device reports them, and omits those that it does not have.
+	 * name=TEXT as the device reports them. A line is omitted if the device does not provide
+	 * the value.
 	 */
 	fence_query_fn *identify;
 	/*
@@ -180,8 +181,9 @@ struct fence_driver {
 	/* Implements the action `monitor`. If this is NULL, that action reads the power state. */
 	int (*monitor)(void *device, ha_time until, struct fence_error *error);
 	/*
-	 * Powers the node off and returns whether that is confirmed. It replaces the usual sequence
-	 * of commands and readings, for devices whose state cannot be read back. May be NULL.
+	 * Powers the node off and returns whether the power-off is confirmed. This callback
+	 * replaces the usual sequence of commands and readings, for devices whose state cannot be
+	 * read back. May be NULL.
 	 */
 	enum fence_confirmation (*off)(void *device, ha_time until, struct fence_error *error);
 	/*

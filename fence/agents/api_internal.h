@@ -20,8 +20,8 @@ struct fence_args {
 };
 
 /*
- * Initializes `args` with the common parameters and those of the driver. Like the following
- * functions, it does no I/O.
+ * Initializes `args` with the common parameters and the driver's parameters. Like the following
+ * functions, this function does no I/O.
  */
 _must_check_ int fence_args_init(struct fence_args *args, const struct fence_driver *driver,
 				 struct fence_error *error);

@@ -63,8 +63,8 @@ static int open_session(struct modbus *m, ha_time until, modbus_t **ret, struct 
 				       get_device_address(m), s->ip ? " port " : "",
 				       s->ip ? s->port : "", modbus_strerror(errno));
 	/*
-	 * Replies on a serial line have no sequence number, so a late one would be mistaken for the
-	 * reply about the next outlet. After a timeout, wait and then flush the line.
+	 * Replies on a serial line have no sequence number, so a late reply would be mistaken for
+	 * the reply about the next outlet. After a timeout, wait and then flush the line.
 	 */
 	if (!s->ip && m->reply_pending)
 		fence_sleep_us(m->settings.shell_us);

@@ -2,9 +2,9 @@
 /*
  * The parameters of the Modbus driver. This file does no I/O.
  *
- * An outlet is given as WRITE[/READ]: the 0-based address that switches it, and optionally the one
- * from which its state is read. The parameter `plug` is a list of outlets and names. The parameter
- * `outlets` defines the names, as a comma-separated list of NAME:OUTLET[+OUTLET...].
+ * An outlet is given as WRITE[/READ]: the 0-based address that switches the outlet, and optionally
+ * the address from which its state is read. The parameter `plug` is a list of outlets and names.
+ * The parameter `outlets` defines the names, as a comma-separated list of NAME:OUTLET[+OUTLET...].
  */
 #include "fence/agents/modbus.h"
 

@@ -3,7 +3,7 @@
  * fence_holdfast_redfish: power control of a computer system through its BMC (docs/redfish.md).
  *
  * Only the system's PowerState "Off" counts as off. The reply to a command and the state of its
- * task can show that the command failed, but never that it succeeded.
+ * task can show that the command failed, but never that the command succeeded.
  */
 #include "fence/agents/redfish_client.h"
 

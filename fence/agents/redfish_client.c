@@ -555,8 +555,8 @@ int redfish_print_certificate(struct redfish_client *client, ha_time until, FILE
 	if (r < 0)
 		return r;
 	/*
-	 * libcurl provides the certificate only after a full TLS handshake, so force one for every
-	 * request, including those after a redirect.
+	 * libcurl provides the certificate only after a full TLS handshake, so force a full
+	 * handshake for every request, including requests after a redirect.
 	 */
 	(void)curl_easy_setopt(client->curl, CURLOPT_CERTINFO, 1L);
 	(void)curl_easy_setopt(client->curl, CURLOPT_FORBID_REUSE, 1L);

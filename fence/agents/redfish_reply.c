@@ -99,8 +99,8 @@ json_t *redfish_parse_body(char *body, size_t n)
 			body[i] = '?';
 	json = json_loadb(body, n, JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
 	/*
-	 * Tolerate duplicate JSON keys, so that they do not prevent fencing, unless the duplicate
-	 * may be the power state.
+	 * Tolerate duplicate JSON keys, so that they do not prevent fencing. However, reject the
+	 * reply if the duplicate key may be PowerState.
 	 */
 	if (!json && json_error_code(&error) == json_error_duplicate_key &&
 	    !occurs_twice(body, n, "\"PowerState\""))
@@ -239,7 +239,10 @@ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 		system.reset[0] = '\0';
 	copy_printable_member(system.uuid, json, "UUID");
 	copy_printable_member(system.name, json, "HostName");
-	/* Dell's SerialNumber is that of the board. The service tag, which DMI shows, is in SKU. */
+	/*
+	 * Dell's SerialNumber identifies the mainboard. The service tag, which DMI shows, is in
+	 * SKU.
+	 */
 	if (has_prefix(redfish_get_string(json, "Manufacturer"), "Dell"))
 		copy_printable_member(system.serial, json, "SKU");
 	if (!system.serial[0])

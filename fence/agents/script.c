@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * fence_holdfast_script runs a custom forced-stop script of CLUSTERPRO X as a fence agent. The
- * script gets CLP_FORCESTOP_MODE (0: check, 1: stop), CLP_SERVER_DOWN and CLP_SERVER_LOCAL. Its
- * exit code 0 is the only confirmation, so it must wait until the server is off.
+ * script gets CLP_FORCESTOP_MODE (0: check, 1: stop), CLP_SERVER_DOWN and CLP_SERVER_LOCAL. The
+ * script's exit code 0 is the only confirmation, so the script must wait until the server is off.
  */
 #include "fence/agents/agent_main.h"
 

@@ -16,7 +16,7 @@
 
 /*
  * Converts a UUID to one of the four byte orders that firmware uses. These are the order of RFC
- * 4122, that of SMBIOS (the first three fields in little-endian order), and each of the two
+ * 4122, the order of SMBIOS (the first three fields in little-endian order), and each of the two
  * reversed. IPMI specifies the reverse of RFC 4122.
  */
 static void reorder_uuid_bytes(const uint8_t uuid[FENCE_UUID_SIZE], unsigned int order,

@@ -280,8 +280,8 @@ static bool send_off_and_confirm(struct level_run *level)
 		return false;
 	/*
 	 * Skip polling if the level has a single device with one of Holdfast's own agents, which
-	 * has already read "off" twice. With several devices, poll them all, because one may have
-	 * been switched on again in the meantime.
+	 * has already read "off" twice. With several devices, poll them all, because a device may
+	 * have been switched on again in the meantime.
 	 */
 	if (runner->n == 1 && runner->unit[0].kind != FENCE_UNIT_THIRD_PARTY) {
 		level->end.power = FENCE_READ_OFF;

@@ -222,8 +222,8 @@ bool fence_metadata_has_option(const struct fence_metadata *meta,
 
 /*
  * Starts the agent in the background to print its metadata. The action is passed both as an
- * argument and on standard input. An agent that reads only its input would otherwise run its
- * default action, which is usually a reboot.
+ * argument and on standard input. Without the input, an agent that ignores its arguments would run
+ * its default action, which is usually a reboot.
  */
 void fence_metadata_read_start(struct fence_metadata_reader *reader, const char *path,
 			       uint64_t limit_us)

@@ -95,7 +95,7 @@ struct fence_metadata_reader {
 };
 void fence_metadata_read_start(struct fence_metadata_reader *reader, const char *path,
 			       uint64_t limit_us);
-/* Waits for the metadata and parses them. The errors are those of fence_metadata_read(). */
+/* Waits for the metadata and parses them. Returns the same errors as fence_metadata_read(). */
 _must_check_ int fence_metadata_read_finish(struct fence_metadata_reader *reader,
 					    struct fence_metadata *ret,
 					    char errmsg[FENCE_METADATA_ERRMSG_SIZE]);

@@ -5,7 +5,7 @@
 /*
  * A fence unit is one device, or one plug of a device, in a fencing level, together with the agent
  * program, parameters and secrets needed to operate it. Preparing a unit reads files, so only
- * processes that may block do so.
+ * processes that may block should prepare units.
  */
 
 #include "include/config.h"

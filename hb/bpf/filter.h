@@ -4,9 +4,10 @@
 
 /*
  * The lease filter (docs/design/kernel.md, rules K3, K12 and K17). While this node has no valid
- * lease, it drops packets to or from the floating IPs. It also always drops ARP and neighbour
- * discovery packets for a muted address, which is one that this node must not answer for. A bitmap
- * of address hashes lets nearly all other packets pass after only two loads and a test.
+ * lease, the filter drops packets to or from the floating IPs. It also always drops ARP and
+ * neighbour discovery packets for a muted address, which is an address that this node must not
+ * answer for. A bitmap of address hashes lets nearly all other packets pass after only two loads
+ * and a test.
  */
 
 #include "hb/bpf/lease.h"

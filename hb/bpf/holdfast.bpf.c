@@ -85,8 +85,8 @@ int hf_unit(struct __sk_buff *skb)
 
 /*
  * The size, in 32-bit words, of the buffer for packet headers on devices without a link-layer
- * header. On these, the position of skb->data varies between tunnel types and kernel versions, so
- * the headers are copied into a buffer, starting at the network header.
+ * header. On these devices, the position of skb->data varies between tunnel types and kernel
+ * versions, so the headers are copied into a buffer, starting at the network header.
  */
 #define L3_HEADER_WORDS ((PACKET_IPV6_BYTES + PACKET_ND_BYTES) / 4)
 

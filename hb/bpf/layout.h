@@ -27,7 +27,7 @@ enum kernel_probe_type { KERNEL_PROBE = 1, KERNEL_REPLY = 2 };
 enum kernel_probe_flag {
 	/*
 	 * The sender grants the receiver a lease of `lease_us`. The lease starts at the time in
-	 * `token` if this is a probe, and at `stamp` if it is a reply.
+	 * `token` if the datagram is a probe, and at `stamp` if the datagram is a reply.
 	 */
 	KERNEL_FLAG_GRANT = 0x01,
 	/* In a probe: the sender has installed a membership view that excludes the receiver. */
@@ -89,9 +89,7 @@ enum kernel_count {
 	KERNEL_COUNT_CLUSTER,
 	KERNEL_COUNT_KEY, /* Dropped: the probe is signed with an unknown key. */
 	KERNEL_COUNT_MAC,
-	/*
-	 * Dropped: the sender is not a configured peer, or the addresses are not those of the link.
-	 */
+	/* Dropped: the sender is not a configured peer, or the addresses do not match the link. */
 	KERNEL_COUNT_SENDER,
 	KERNEL_COUNT_FORMAT, /* Dropped: the probe is correctly signed but malformed. */
 	KERNEL_COUNT_REPLAY,
@@ -133,7 +131,7 @@ struct kernel_peer {
 	__u32 configured;
 	/*
 	 * The peer's address on each link, in network byte order, with IPv4 as ::ffff:a.b.c.d. All
-	 * zeros means that it has no address on that link.
+	 * zeros means that the peer has no address on that link.
 	 */
 	__u8 address[KERNEL_LINKS_MAX][16];
 	/* Fields that the BPF programs write. */
@@ -149,9 +147,9 @@ struct kernel_peer {
 
 /*
  * The size, in 64-bit words, of the hint bitmap, which lets most packets skip the lookup in the map
- * hf_addresses. The last four bytes of an address are hashed to select one of its 1024 bits. The
- * daemon sets that bit before it adds the address to hf_addresses, and clears it only when no
- * address with the same hash remains.
+ * hf_addresses. The last four bytes of an address are hashed to select one of the bitmap's 1024
+ * bits. The daemon sets that bit before it adds the address to hf_addresses, and clears the bit
+ * only when no address with the same hash remains.
  */
 #define KERNEL_HINT_WORDS 16
 

@@ -69,7 +69,7 @@ LEASE_INLINE int lease_has_grant_quorum(const struct kernel_state *s, __u64 gene
 /*
  * Returns whether this node's lease is void because the other nodes have formed a membership view
  * without this node (rule K5). Either this lease generation is marked as ended, or the excluding
- * view is newer than the one that the daemon has installed.
+ * view is newer than the view that the daemon has installed.
  */
 LEASE_INLINE int lease_is_ended_by_newer_view(const struct kernel_state *s, __u64 generation)
 {
@@ -78,9 +78,9 @@ LEASE_INLINE int lease_is_ended_by_newer_view(const struct kernel_state *s, __u6
 }
 
 /*
- * Returns whether this node's lease is valid at the time `now`. It is valid until the expiry time
- * that the daemon has published, and beyond that for as long as grants from a quorum last (rule
- * K3).
+ * Returns whether this node's lease is valid at the time `now`. The lease is valid until the expiry
+ * time that the daemon has published. After that time, the lease stays valid while this node holds
+ * unexpired lease grants from a quorum (rule K3).
  */
 LEASE_GLOBAL int lease_is_valid_at(const struct kernel_state *s, __u64 now);
 LEASE_GLOBAL int lease_is_valid_at(const struct kernel_state *s, __u64 now)
@@ -164,9 +164,9 @@ LEASE_INLINE void lease_apply_grant(struct kernel_state *s, struct kernel_peer *
 		return;
 	}
 	/*
-	 * The token holds the time at which this node issued it, and the peer kept it for `age_us`
-	 * before granting. The grant therefore starts at their sum, but never in the future (rule
-	 * K22).
+	 * The token holds the time at which this node issued the token. The peer kept the token for
+	 * `age_us` before granting. The grant therefore starts at the issue time plus `age_us`, but
+	 * never in the future (rule K22).
 	 */
 	from = p->age_us < now - from ? from + p->age_us : now;
 	until = generation << KERNEL_TIME_BITS | ((from + p->lease_us) & KERNEL_TIME_MASK);
@@ -188,12 +188,12 @@ LEASE_INLINE int lease_epoch_allows_grant(const struct kernel_peer *peer,
 
 /*
  * Decides whether the kernel grants the prober a lease on the daemon's behalf (rules K8, K9), and
- * returns 1 if it does.
+ * returns 1 if the lease is granted.
  *
- * This races with the daemon revoking that permission. The daemon clears grant_incarnation and then
- * reads granted_at, with a full barrier in between. This function writes granted_at and then reads
- * grant_incarnation, with a no-op compare-and-swap as the barrier. So either the daemon sees the
- * new grant, or this function sees the revocation.
+ * The daemon may concurrently revoke the kernel's permission to grant leases. The daemon clears
+ * grant_incarnation and then reads granted_at, with a full barrier in between. This function writes
+ * granted_at and then reads grant_incarnation, with a no-op compare-and-swap as the barrier. So
+ * either the daemon sees the new grant, or this function sees the revocation.
  *
  * The daemon may also have renewed the permission meanwhile, after a view without the prober. Rule
  * L8 is therefore checked again after reading grant_incarnation, which the daemon stores after the

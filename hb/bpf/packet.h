@@ -91,8 +91,8 @@ struct packet_arp {
 
 /*
  * A packet under inspection. For devices without a link-layer header, `headers` is a zero-padded
- * copy that starts at the network header. If it is NULL, the headers are read from the packet
- * itself.
+ * copy that starts at the network header. If `headers` is NULL, the headers are read from the
+ * packet itself.
  */
 struct packet {
 	struct __sk_buff *skb;
@@ -110,8 +110,9 @@ struct packet {
 /*
  * Returns a pointer to `bytes` bytes at `offset` from the start of the packet, or NULL if the
  * packet is too short. The call invalidates earlier pointers into the packet. If a driver has left
- * the bytes in fragments, they are pulled into the linear part of the skb; that is rare, and the IP
- * stack would do it next anyway. Request only headers, because the payload is usually in fragments.
+ * the bytes in fragments, they are pulled into the linear part of the skb. Pulling is rare, and the
+ * IP stack would pull the bytes next anyway. Request only headers, because the payload is usually
+ * in fragments.
  */
 PACKET_INLINE const char *packet_pull_bytes(struct __sk_buff *skb, __u32 offset, __u32 bytes)
 {

@@ -44,9 +44,9 @@ static int on_wakeup_timer(void *map, __u32 *node, struct kernel_wakeup_timer *e
 /*
  * Restarts a peer's wake-up timer, so that it expires after `us` microseconds.
  *
- * The daemon takes `set_at` as proof that the timer is running, so it is written only on success.
- * Its value is read from the clock before the timer starts. With a later value, the daemon could
- * wake up, find the probe not yet overdue, and get no second wake-up.
+ * The daemon takes `set_at` as proof that the timer is running, so `set_at` is written only on
+ * success. Its value is read from the clock before the timer starts. With a later value, the daemon
+ * could wake up, find the probe not yet overdue, and get no second wake-up.
  */
 static __attribute__((noinline)) void arm_wakeup_timer(__u32 node, __u64 us)
 {

@@ -97,8 +97,8 @@ __u32 loader_get_state_map_id(__u32 program)
 /*
  * Returns whether the lease in the previous daemon's state map can stay in force across a hot
  * restart, during which resources keep running (rule K16). The lease must be unexpired and belong
- * to the incarnation that this daemon resumes. Only the first usable state map is reused, so no
- * other qualifies.
+ * to the incarnation that this daemon resumes. Only the first usable state map is reused, so a
+ * lease in any other map cannot be kept.
  */
 static bool can_keep_lease(const struct search *search, const struct kernel_state *s)
 {

@@ -15,8 +15,8 @@
 #define ROTATION_BATCH 4 /* The number of unchanged interfaces that each scan checks. */
 /*
  * The maximum number of times per MOVES_WINDOW_US that our BPF program is moved ahead of other
- * programs on an interface. Other software may also insist on running first, and the two would
- * otherwise displace each other forever.
+ * programs on an interface. Other software may also insist on running first. Without a limit, the
+ * two programs would displace each other forever.
  */
 #define MOVES_MAX	5
 #define MOVES_WINDOW_US (10 * 60 * USEC_PER_SEC)

@@ -43,8 +43,8 @@ struct search {
 };
 
 /*
- * Examines a tc filter that has Holdfast's priority. If its handle and program name also show that
- * it is ours, records it in the hook's state and returns true.
+ * Examines a tc filter that has Holdfast's priority. If the filter's handle and program name also
+ * show that the filter is ours, records the filter in the hook's state and returns true.
  */
 static bool record_our_filter(struct search *search, __u32 handle, __u32 id, const char *name)
 {
@@ -173,8 +173,8 @@ static int check_separate_egress_hook(const struct iface_hook *hook)
 }
 
 /*
- * Attaches a program as a tc filter, replacing our previous one if there is one. Returns 0 or
- * -errno, which is -ENOTUNIQ if the interface has no separate egress hook.
+ * Attaches a program as a tc filter, replacing our previous filter, if any. Returns 0 or -errno,
+ * which is -ENOTUNIQ if the interface has no separate egress hook.
  */
 static int attach_tc_filter(const struct iface_hook *hook, const struct hook_state *state,
 			    int program_fd)
@@ -369,8 +369,8 @@ int loader_attach_tcx(const struct iface_hook *hook, const struct hook_state *st
 /*
  * Moves our program ahead of all others on a tcx hook. The program must be detached first, because
  * it cannot be attached to one hook twice. Meanwhile, a placeholder filters the traffic. Each
- * direction has two programs, for devices with and without a link-layer header, and the unused one
- * serves as the placeholder.
+ * direction has two programs, for devices with and without a link-layer header, and the unused
+ * program serves as the placeholder.
  */
 static int move_tcx_program_first(const struct iface_hook *hook, const struct hook_state *state,
 				  int program_fd, int placeholder_fd)

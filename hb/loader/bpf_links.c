@@ -134,9 +134,9 @@ static int clear_container_port_flag(const struct nlmsghdr *m, void *arg)
 }
 
 /*
- * Marks the veth interfaces that lead to containers. A veth is assumed to do so if it has only
- * link-local addresses. If the addresses cannot be read, no interface is marked, which only makes
- * attaching slower.
+ * Marks the veth interfaces that lead to containers. A veth is assumed to lead to a container if it
+ * has only link-local addresses. If the addresses cannot be read, no interface is marked, which
+ * only makes attaching slower.
  */
 static void find_container_ports(struct kernel_links *links)
 {

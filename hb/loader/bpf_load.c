@@ -101,9 +101,9 @@ static int reuse_map_fd(struct bpf_object *object, const char *name, int fd)
 }
 
 /*
- * Selects the programs that libbpf loads: only the filter for systemd units if `unit` is set, and
- * otherwise all the rest. The unit filter is loaded on demand, because it accounts for a sixth of
- * the verification time and would slow down every start of the daemon.
+ * Selects the programs that libbpf loads. If `unit` is set, only the filter for systemd units is
+ * loaded. If not, all other programs are loaded. The unit filter is loaded on demand, because it
+ * accounts for a sixth of the verification time and would slow down every start of the daemon.
  */
 static void select_programs_to_load(struct bpf_object *object, bool unit)
 {
@@ -196,9 +196,9 @@ static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd
 }
 
 /*
- * Loads the BPF programs with timer support, or without it if that fails. The given maps are
- * reused; a descriptor of -1 requests a new map. Without timers, the kernel cannot wake the daemon
- * when a peer's probes stop, so the daemon must keep waking up to check (rule K21).
+ * Loads the BPF programs with timer support, and retries without timers if loading fails. The given
+ * maps are reused; a descriptor of -1 requests a new map. Without timers, the kernel cannot wake
+ * the daemon when a peer's probes stop, so the daemon must keep waking up to check (rule K21).
  */
 static int load_with_timer_fallback(struct hb_bpf *kernel, int state_fd, int addresses_fd,
 				    char error[HB_ERROR_SIZE])
@@ -306,8 +306,8 @@ int hb_bpf_detach_all(char error[HB_ERROR_SIZE])
 }
 
 /*
- * Replaces the program that a previous daemon has left at a hook, because it may use other maps
- * than ours. If that fails, detaches the old program (rule K10).
+ * Replaces the program that a previous daemon has left at a hook, because that program may use
+ * other maps than ours. If the replacement fails, detaches the old program (rule K10).
  */
 static int replace_or_detach_program(const struct iface_hook *hook, void *arg,
 				     char error[HB_ERROR_SIZE])

@@ -46,8 +46,9 @@ enum kernel_program {
 struct kernel_address {
 	uint8_t key[16]; /* The key in hf_addresses. */
 	/*
-	 * Set while this daemon needs the address in the lease filter. Addresses that were
-	 * inherited from a previous daemon, or have been retired, have it clear and may be pruned.
+	 * Set while this daemon needs the address in the lease filter. The flag is clear for
+	 * addresses that were inherited from a previous daemon, or have been retired. Such
+	 * addresses may be pruned.
 	 */
 	bool ours;
 	bool muted;
@@ -187,8 +188,8 @@ struct hook_state {
 	bool tcx;
 	unsigned int n_ahead; /* The number of other software's programs that run before ours. */
 	/*
-	 * The ID and tc handle of our program. If it is not attached, `id` is 0 and, for tc,
-	 * `handle` is one that is free to use.
+	 * The ID and tc handle of our program. If the program is not attached, `id` is 0 and, for
+	 * tc, `handle` is an unused handle.
 	 */
 	__u32 id, handle;
 	/* The ID and tc handle of a second, redundant program of ours, if one is attached. */
@@ -217,7 +218,7 @@ _must_check_ int loader_for_both_hooks(const struct kernel_link *link, kernel_ho
 				       char error[HB_ERROR_SIZE]);
 /*
  * Calls `f` for both hooks of every interface except loopback. Returns the number of interfaces for
- * which `f` succeeded or, if it failed for any, the first -errno together with its message. An
+ * which `f` succeeded. If any call failed, returns the first -errno together with its message. An
  * interface that has disappeared does not count as a failure.
  */
 _must_check_ int loader_for_each_hook(kernel_hook_f *f, void *arg, char error[HB_ERROR_SIZE]);
@@ -263,8 +264,8 @@ _must_check_ int loader_attach_program(struct hb_bpf *kernel, const struct iface
 /* ---- hb/loader/bpf_adopt.c ---- */
 
 /*
- * Returns the ID of the state map that a program uses, regardless of which process loaded it, or 0
- * if it has none.
+ * Returns the ID of the state map that a program uses, regardless of which process loaded the
+ * program. Returns 0 if the program has no state map.
  */
 __u32 loader_get_state_map_id(__u32 program);
 
@@ -277,10 +278,10 @@ struct inherited_maps {
 
 /*
  * Finds the maps of the BPF programs that previous daemons have left attached. Each state map is
- * reset, which ends the lease stored in it (rule K10), unless it holds a valid lease of the
- * incarnation `keep` (rule K16). If there are several sets of maps, their filtered addresses are
- * merged into the first set. Call this before loading new programs, so that the old leases end even
- * if loading fails.
+ * reset, which ends the lease stored in it (rule K10). The exception is a map that holds a valid
+ * lease of the incarnation `keep` (rule K16). If there are several sets of maps, their filtered
+ * addresses are merged into the first set. Call this before loading new programs, so that the old
+ * leases end even if loading fails.
  */
 _must_check_ int loader_adopt_maps(uint64_t keep, struct inherited_maps *ret,
 				   char error[HB_ERROR_SIZE]);

@@ -61,8 +61,8 @@ static uint32_t sum_votes(const struct hb_bpf_config *config)
 
 /*
  * Writes the nodes, votes and addresses to the state map while the BPF programs may be running. If
- * the total number of votes rises, it is written first; if it falls, it is written last. The
- * programs thus never see a false majority.
+ * the total number of votes rises, the total is written first. If the total falls, it is written
+ * last. The programs thus never see a false majority.
  */
 static void write_cluster_config(struct kernel_state *s, const struct hb_bpf_config *config)
 {
@@ -220,7 +220,7 @@ void hb_bpf_read_lease(const struct hb_bpf *kernel, ha_time now, struct hb_bpf_l
 	ret->refused_by = (uint8_t)LEASE_READ(s->refused_by);
 	/*
 	 * Another CPU's store to refused_epoch may not be visible yet. The view that excludes this
-	 * node is always newer than the installed one, so report at least the next epoch.
+	 * node is always newer than the installed view, so report at least the next epoch.
 	 */
 	if (ret->refused_epoch <= LEASE_READ(s->installed))
 		ret->refused_epoch = LEASE_READ(s->installed) + 1;

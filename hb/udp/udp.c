@@ -30,8 +30,8 @@
 #define PRIORITY 6
 
 /*
- * Copies the address and sets its port. Returns its length, or 0 for AF_UNSPEC and unknown
- * families.
+ * Copies the address and sets its port. Returns the length of the address, or 0 for AF_UNSPEC and
+ * unknown families.
  */
 static socklen_t set_udp_address(union udp_address *a, const struct sockaddr_storage *from,
 				 uint16_t port)
@@ -219,8 +219,8 @@ static int open_bound_socket(const struct udp_link *link)
 
 /*
  * Tries to open the socket of one link. Returns -errno with a message only if the system is out of
- * descriptors or memory. Otherwise returns 0, and either the link's `fd` is open or its `error`
- * says why not.
+ * descriptors or memory. In all other cases, returns 0. If the socket could not be opened, the
+ * link's `error` then holds the reason.
  */
 static int try_open_link(struct hb_udp *udp, uint8_t link, char error[HB_ERROR_SIZE])
 {
@@ -387,9 +387,9 @@ static void read_icmp_rejections(struct hb_udp *udp, ha_time now)
 #define KEY_INFO_OFFLOAD_US USEC_PER_SEC
 
 /*
- * Returns the number of datagram buffers to allocate. That covers the datagrams waiting to be
- * returned to the caller, plus two for each peer, which retain its latest verified and unverified
- * heartbeats.
+ * Returns the number of datagram buffers to allocate. The number covers the datagrams waiting to be
+ * returned to the caller, plus two for each peer. These two buffers retain the peer's latest
+ * verified and unverified heartbeats.
  */
 static size_t rx_slot_count(const struct hb_limits *limits)
 {
@@ -594,8 +594,8 @@ static void add_to_send_batch(struct outgoing *all, struct udp_path *path, struc
 }
 
 /*
- * Sends a batch of datagrams and updates the link statistics. Those from index `probes` on are
- * counted as probes.
+ * Sends a batch of datagrams and updates the link statistics. Datagrams at index `probes` and above
+ * are counted as probes.
  */
 static void send_batch(int fd, struct outgoing *all, unsigned int probes)
 {
@@ -714,7 +714,7 @@ void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, s
 /*
  * Returns whether a link to a peer is currently losing most probes. A result older than the
  * heartbeat timeout is ignored, because an idle node (rule K21) sends no probes that could correct
- * it.
+ * the result.
  */
 static bool is_path_lossy(const struct hb_udp *udp, const struct udp_path *path)
 {

@@ -46,8 +46,8 @@ struct udp_path {
 	ha_time arrived; /* Arrival time of the newest heartbeat on this link. */
 	/*
 	 * Set if the peer has offered to rely on kernel probes instead of heartbeats (heartbeat
-	 * offload). It may then send less often, so its next heartbeat does not count as late (rule
-	 * K20).
+	 * offload). The peer may then send less often, so its next heartbeat does not count as late
+	 * (rule K20).
 	 */
 	bool offload;
 	struct rtt rtt;
@@ -72,7 +72,9 @@ struct heartbeat_id {
 };
 
 struct udp_peer {
-	/* The peer's newest heartbeat, counting only those that echo this node's incarnation. */
+	/*
+	 * The peer's newest heartbeat, counting only heartbeats that echo this node's incarnation.
+	 */
 	struct rx_position newest;
 	ha_time newest_stamp; /* The timestamp of that newest heartbeat, on the peer's clock. */
 	/*
@@ -101,8 +103,8 @@ struct udp_peer {
 	struct udp_slot *last;
 	/*
 	 * A bit mask of the links on which a heartbeat arrived after another link had already
-	 * delivered it. hb_udp_receive() returns `last` again for each of them, so that the caller
-	 * learns that those links work too.
+	 * delivered the same heartbeat. hb_udp_receive() returns `last` again for each of these
+	 * links, so that the caller learns that the link works too.
 	 */
 	uint8_t repeated;
 	/* A bit for each link with a probe reply that has yet to be returned to the caller. */
@@ -143,7 +145,7 @@ struct udp_link {
 	ha_time drained_at;
 	/*
 	 * The encoded probes that will be sent together with the next datagram, indexed by node.
-	 * `probing` is the set of nodes that have one.
+	 * `probing` is the set of nodes that have a queued probe.
 	 */
 	uint8_t probe[NODES_MAX][HB_PROBE_BYTES];
 	node_mask probing;

@@ -3,7 +3,7 @@
  * Sends probes to the peers' BPF responders over the heartbeat sockets, and receives the replies
  * (docs/design/kernel.md). Only the newest reply for each peer and link is kept until the caller
  * fetches it, so a flood of replayed replies can neither consume memory nor displace the genuine
- * one.
+ * reply.
  */
 #include "hb/udp/udp.h"
 

@@ -31,7 +31,7 @@
  */
 #define EVENT_MSGS_MAX 32
 /*
- * The rate limit for unverified heartbeats, which are those that do not echo this node's
+ * The rate limit for unverified heartbeats, which are heartbeats that do not echo this node's
  * incarnation. At most this many per peer are returned to the caller within one heartbeat timeout.
  */
 #define UNVERIFIED_PER_TIMEOUT 32
@@ -68,7 +68,7 @@ static void release_slot(struct hb_udp *udp, struct udp_slot *slot)
 
 /*
  * Copies a received datagram into an unused buffer and returns that buffer. The caller must ensure
- * that one is available.
+ * that an unused buffer is available.
  */
 static struct udp_slot *copy_to_new_slot(struct hb_udp *udp, const struct udp_arrival *a)
 {
@@ -254,10 +254,10 @@ static void count_replay_drop(struct hb_udp *udp, struct udp_peer *peer,
 
 /*
  * Returns whether the peer is reusing an incarnation number, which happens after a restart from an
- * old state directory. Normally the sequence number and the timestamp rise together, so one rising
- * while the other falls reveals the reuse. The peer's heartbeats must then be dropped. Our
- * heartbeats keep echoing the peer's previous run, which tells the peer that it has lost its state
- * (rule P6).
+ * old state directory. Normally the sequence number and the timestamp rise together. If one value
+ * rises while the other falls, the incarnation number was reused. The peer's heartbeats must then
+ * be dropped. Our heartbeats keep echoing the peer's previous run, which tells the peer that it has
+ * lost its state (rule P6).
  */
 static bool peer_reuses_incarnation(const struct udp_peer *peer, const struct datagram_id *id,
 				    ha_time stamp)
@@ -351,8 +351,8 @@ static void receive_heartbeat(struct hb_udp *udp, struct udp_peer *peer,
 
 	if (d->continuation && !matches_heartbeat_id(&d->heartbeat.header, &peer->received_part0))
 		/*
-		 * The first datagram of this heartbeat was lost, so ignore this one. Its records
-		 * will be sent again.
+		 * The first datagram of this heartbeat was lost, so ignore this continuation
+		 * datagram. Its records will be sent again.
 		 */
 		return;
 	if (d->continuation)
@@ -628,8 +628,9 @@ static const struct udp_slot *next_slot_to_deliver(struct hb_udp *udp, ha_time n
 }
 
 /*
- * Fills in the per-peer entries that a continuation datagram omits, using those saved from the
- * first datagram of the heartbeat. Returns false if the saved entries belong to another heartbeat.
+ * Fills in the per-peer entries that a continuation datagram omits, using the entries saved from
+ * the first datagram of the heartbeat. Returns false if the saved entries belong to another
+ * heartbeat.
  */
 static bool fill_in_omitted_peer_entries(const struct hb_udp *udp, struct udp_peer *peer,
 					 struct hb_decoded *d)

@@ -151,7 +151,7 @@ static bool request_has_force_flag(uint8_t kind)
 
 /*
  * Encodes or decodes one 16-bit operand of a request. If the request uses the operand (`named`),
- * its value must be below `limit`; otherwise it must be 0.
+ * its value must be below `limit`. An unused operand must be 0.
  */
 static void codec_request_operand(struct codec *c, bool named, uint16_t *v, unsigned int limit)
 {
@@ -462,7 +462,7 @@ static inline void codec_monitor_entry(struct codec *c, const struct hb_limits *
 
 /*
  * Returns whether the record contains a request to fence the node. A valid request has both an
- * executor and an epoch. Either one suffices here, so that a malformed request is encoded and
+ * executor and an epoch. Either field suffices here, so that a malformed request is encoded and
  * rejected by the receiver rather than silently dropped.
  */
 static bool has_fence_request(const struct fence_target_record *record)
@@ -596,8 +596,8 @@ static inline void codec_record_by_type(struct codec *c, enum wire_section type,
 }
 
 /*
- * Returns whether the heartbeat has a non-empty fencing record. The fence section is omitted
- * otherwise.
+ * Returns whether the heartbeat has a non-empty fencing record. If all records are empty, the fence
+ * section is omitted.
  */
 static bool has_fence_information(const struct heartbeat *v)
 {
@@ -898,9 +898,9 @@ static bool decode_section(const uint8_t *data, size_t n, unsigned int type,
 	if (type == SECTION_MACS)
 		return decode_mac_section(data, n, &ret->header);
 	/*
-	 * Skip sections that cannot be interpreted: those added by a newer minor version, and those
-	 * that refer to nodes or objects that the sender has configured differently. This relies on
-	 * the header section coming first, which decode_all_sections() checks.
+	 * Skip sections that cannot be interpreted. Such a section either comes from a newer minor
+	 * version, or refers to nodes or objects that the sender has configured differently. This
+	 * test relies on the header section coming first, which decode_all_sections() checks.
 	 */
 	if (type >= SECTION_END_ ||
 	    (type > SECTION_PEERS && ret->header.n_peers != limits->n_nodes) ||

@@ -44,7 +44,7 @@ static void hide_known_secret(const struct scan *s, const char *secret)
 			n++;
 		/*
 		 * Also match the start of a secret, because a truncated event text may end in the
-		 * middle of one.
+		 * middle of a secret.
 		 */
 		if (secret[n] ? n >= TRUNCATED_MIN && !isalnum((unsigned char)at[n])
 			      : n >= SUBSTRING_MIN || (!follows_one_of(s, at, ALNUM) &&
@@ -66,7 +66,10 @@ static bool names_secret(const char *name, size_t n)
 	return config_is_secret_name(name, n);
 }
 
-/* Hides a quoted value, or an unquoted one up to one of the characters in `end`. */
+/*
+ * Hides a quoted value. If the value is unquoted, hides the text up to any of the characters in
+ * `end`.
+ */
 static void hide_value(const struct scan *s, const char *value, const char *end)
 {
 	const char *at = value + 1;

@@ -360,8 +360,8 @@ static const char *arbiter_address_problem(const struct config *config, const ch
 }
 
 /*
- * Warns if the heartbeat timeout is so short that only a few pings of the arbiter fit into it. The
- * ping rate has a fixed upper limit (rule A20).
+ * Warns if the heartbeat timeout is so short that only a few pings of the arbiter fit into the
+ * timeout. The ping rate has a fixed upper limit (rule A20).
  */
 static void check_arbiter_ping_rate(const struct config *config, struct config_report *report)
 {
@@ -645,9 +645,9 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 }
 
 /*
- * Checks that admin_group differs from the Unix groups with fewer permissions. Otherwise the API
- * server's network-facing process, which is in the operator group, would get admin permission and
- * thereby root access.
+ * Checks that admin_group differs from the Unix groups with fewer permissions. The API server's
+ * network-facing process is in the operator group. If the groups were the same, that process would
+ * get admin permission and thereby root access.
  */
 static void check_admin_group_is_separate(const struct config *config, struct config_report *report)
 {

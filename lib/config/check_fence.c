@@ -139,8 +139,8 @@ static bool paths_equal(const char *a, const char *b)
 
 /*
  * Returns whether two fence devices at the same address explicitly select different machines. Both
- * devices must set the selecting parameter. If only one does, the result is false, because the
- * other device's default could be the same machine.
+ * devices must set the selecting parameter. If only one device sets it, the result is false,
+ * because the other device's default could be the same machine.
  */
 static bool selects_different_machines(const struct target *a, const struct target *b)
 {

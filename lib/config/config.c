@@ -72,8 +72,9 @@ static void set_default_u32(uint32_t *field, uint32_t v)
  * large cluster.
  *
  * A small cluster with majority quorum that runs only floating IPs gets 250 ms, unless the file
- * sets the interval, timeout or lease. A false failover is cheap in such a cluster. It is also
- * unlikely, because the BPF responder answers heartbeat probes even while the daemon is delayed.
+ * sets the interval, timeout or lease. A false failover is cheap in such a cluster. A false
+ * failover is also unlikely, because the BPF responder answers heartbeat probes even while the
+ * daemon is delayed.
  */
 static uint64_t default_detection_us(const struct config *config)
 {
@@ -111,8 +112,8 @@ void config_derive_timing(struct timing_config *t)
 	set_default_u64(&t->stall_timeout_us, MAX(SECONDS(5), t->timeout_us));
 	/*
 	 * The lease is longer than the heartbeat timeout, so that a node whose heartbeats are late
-	 * is detected as failed before its lease expires. It is only slightly longer, because a
-	 * takeover has to wait for the lease to expire.
+	 * is detected as failed before its lease expires. The lease is only slightly longer,
+	 * because a takeover has to wait for the lease to expire.
 	 */
 	set_default_u64(&t->lease_us, d + MAX(t->interval_us, d / 5));
 	set_default_u64(&t->lease_margin_us, MAX(MS(2), t->lease_us / 20));

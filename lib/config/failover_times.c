@@ -66,9 +66,9 @@ static void compute_fence_times(const struct config *config, struct config_failo
 	fenced->typical_us += first < FENCE_TYPICAL_US ? first : FENCE_TYPICAL_US;
 	if (tie) {
 		/*
-		 * Include priority_delay in the typical case too. It delays the fencing of the node
-		 * that runs more groups, and that is usually the node whose failure needs a
-		 * failover.
+		 * Include priority_delay in the typical case too. This setting delays the fencing
+		 * of the node that runs more groups, and that is usually the node whose failure
+		 * needs a failover.
 		 */
 		fenced->typical_us += config->fencing.priority_us;
 		fenced->worst_us += config->fencing.priority_us + delay;
@@ -157,7 +157,7 @@ static uint64_t fip_probing_duration_us(const struct timing_config *t, uint64_t 
 /*
  * Computes the takeover times of a two-node cluster with an arbiter. Probing for the floating IPs
  * starts when the first heartbeat is overdue (rule A9). In the worst case, only the peer notices
- * the loss of heartbeats, and reports it one timeout later.
+ * the loss of heartbeats, and reports the loss one timeout later.
  */
 static void compute_arbiter_times(const struct config *config, uint64_t lease,
 				  struct config_failover_times *times)

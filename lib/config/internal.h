@@ -93,8 +93,8 @@ struct config_keys {
 /* Stores the i-th key table in *ret. Returns false if `i` is out of range. */
 bool config_get_key_table(size_t i, struct config_keys *ret);
 /*
- * Iterates over the keys of an object: first those of its section, then those of its type. Pass
- * NULL to get the first key. Returns NULL after the last.
+ * Iterates over the keys of an object: first the keys of its section, then the keys of its type.
+ * Pass NULL to get the first key. Returns NULL after the last.
  */
 const struct config_key *config_key_next(enum config_section section, const void *object,
 					 const struct config_key *key);
@@ -138,7 +138,8 @@ struct config_checker {
 };
 /*
  * Builds a configuration from `text` by running all loading stages except the syntax pre-check.
- * `checker` may be NULL to skip validation. The return values are those of config_load_text().
+ * `checker` may be NULL to skip validation. The return values are the same as for
+ * config_load_text().
  */
 _must_check_ int config_build_from_text(const char *text, const struct config_checker *checker,
 					struct config **ret, struct config_report *report);
@@ -156,8 +157,8 @@ _must_check_ int config_parse(const char *text, const struct config_checker *che
 bool config_check_cycle(const struct config *config, enum config_section section, const char *key,
 			struct config_report *report);
 /*
- * Sorts the resources of each group so that every resource follows its dependencies. Otherwise the
- * order of the file is kept.
+ * Sorts the resources of each group so that every resource follows its dependencies. The order of
+ * the file is kept wherever the dependencies allow.
  */
 void config_sort_resources(struct config *config, struct config_report *report);
 /* Fills in config->databases. Call it after the resources have been sorted. */

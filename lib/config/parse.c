@@ -329,8 +329,8 @@ static void derive_monitor_defaults(struct parser *parser, const struct object *
 }
 
 /*
- * Reports an error if the `nodes` key lists only removed nodes. The resulting empty list would
- * otherwise silently be replaced by the default, which is all nodes.
+ * Reports an error if the `nodes` key lists only removed nodes. Without this check, the resulting
+ * empty list would silently be replaced by the default, which is all nodes.
  */
 static void reject_list_of_only_removed_nodes(struct parser *parser, const struct object *object,
 					      bool any)

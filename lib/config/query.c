@@ -112,9 +112,9 @@ uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node
 
 /*
  * Returns whether the kernel's lease filter alone makes a takeover of this resource safe (rule
- * K18). The filter acts only when the node's own lease expires. That is insufficient with an
- * arbiter, where two nodes can hold a lease at once (rule A5), and for groups that must stop when
- * the site lease expires (rule Z3).
+ * K18). The filter acts only when the node's own lease expires. The filter is insufficient with an
+ * arbiter, where two nodes can hold a lease at once (rule A5). It is also insufficient for groups
+ * that must stop when the site lease expires (rule Z3).
  */
 static bool is_cut_off_at_lease_expiry(const struct config *config,
 				       const struct resource_config *resource)
@@ -125,8 +125,8 @@ static bool is_cut_off_at_lease_expiry(const struct config *config,
 }
 
 /*
- * Returns the kinds of resources in a group that need a watchdog: without one, they would keep
- * running after lease expiry if the daemon hung.
+ * Returns the kinds of resources in a group that need a watchdog. Without a watchdog, these
+ * resources would keep running after lease expiry if the daemon hung.
  */
 static struct config_unenforced find_resources_needing_watchdog(const struct config *config,
 								uint16_t group)
@@ -145,7 +145,7 @@ static struct config_unenforced find_resources_needing_watchdog(const struct con
 			found.programs = true;
 		else if (config->kernel_support == KERNEL_SUPPORT_OFF)
 			/*
-			 * Floating IPs need a watchdog only if BPF is off. Otherwise the lease
+			 * Floating IPs need a watchdog only if BPF is off. With BPF, the lease
 			 * filter drops their packets when the lease expires (rule K3).
 			 */
 			found.addresses = true;
@@ -175,8 +175,8 @@ bool config_waits_for_watchdogs(const struct config *config)
 	}
 	/*
 	 * The wait is skipped only if the configuration uses isolated resources and no group needs
-	 * a watchdog. Otherwise the watchdog remains the fallback for a node on which the BPF lease
-	 * filter is unavailable (rule K15).
+	 * a watchdog. In all other configurations, the watchdog remains the fallback for a node on
+	 * which the BPF lease filter is unavailable (rule K15).
 	 */
 	return !isolated;
 }
@@ -213,9 +213,9 @@ struct config_unenforced config_find_unenforced(const struct config *config, uin
 	struct config_unenforced found = find_resources_needing_watchdog(config, group);
 
 	/*
-	 * The watchdog resets a hung node before any takeover (rule W3), which also removes its
-	 * floating IPs. With an arbiter, however, two healthy nodes can lose contact and both run
-	 * the services. A watchdog does not prevent that (rule A1).
+	 * The watchdog resets a hung node before any takeover (rule W3), which also removes the
+	 * node's floating IPs. With an arbiter, however, two healthy nodes can lose contact and
+	 * both run the services. A watchdog does not prevent that (rule A1).
 	 */
 	if (config_watchdog_enforces(config))
 		found = (struct config_unenforced){.programs = found.programs &&
@@ -285,7 +285,7 @@ uint64_t config_site_margin_us(const struct config *config)
 
 /*
  * Returns how long a site waits before it takes over from an unreachable active site. The
- * calculation is that of agent/core/site/site_role.c, with a timeout multiplier of 1.
+ * calculation is the same as in agent/core/site/site_role.c, with a timeout multiplier of 1.
  */
 uint64_t config_site_takeover_wait_us(const struct config *config)
 {

@@ -63,9 +63,9 @@ bool config_contains_secret(const char *text)
 }
 
 /*
- * Returns whether the key holds the parameters or secrets of a fence agent. These follow stricter
- * rules than those of resource agents: some names are reserved for Holdfast, and the values must be
- * shorter.
+ * Returns whether the key holds the parameters or secrets of a fence agent. Fence agents have
+ * stricter rules for parameters than resource agents: some names are reserved for Holdfast, and the
+ * values must be shorter.
  */
 static bool is_fence_agent_key(const struct config_slot *slot)
 {
@@ -179,8 +179,8 @@ static bool has_parameter_named(char *const *entries, const char *entry)
 }
 
 /*
- * Reports each name that appears in both `secrets` and `parameters`. The slot is that of `secrets`,
- * whose auxiliary field holds `parameters`.
+ * Reports each name that appears in both `secrets` and `parameters`. `slot` refers to the key
+ * `secrets`, whose auxiliary field holds `parameters`.
  */
 static void check_secrets_not_duplicated(const struct config_slot *slot,
 					 struct config_report *report)

@@ -103,8 +103,8 @@ static bool are_dependencies_placed(const struct resource_config *resource,
 
 /*
  * Appends to the start order the first resource of the group whose dependencies are already in that
- * order. Returns false if no resource is left. Always taking the first one preserves the order of
- * the file wherever the dependencies allow.
+ * order. Returns false if no resource is left. Always taking the first eligible resource preserves
+ * the order of the file wherever the dependencies allow.
  */
 static bool place_next_resource(const struct config *config, uint16_t group,
 				struct sequence *sequence)
@@ -164,9 +164,9 @@ void config_sort_resources(struct config *config, struct config_report *report)
 
 /*
  * A file system must be mounted before any mounts and programs inside it are started, and unmounted
- * after they have stopped. In the wrong order, the outer mount hides the inner one and data goes to
- * the wrong disk. Within a group, the functions below derive the order from the paths. Between
- * groups, the administrator must configure it (lib/config/check_mounts.c, rule G31).
+ * after they have stopped. In the wrong order, the outer mount hides the inner mount and data goes
+ * to the wrong disk. Within a group, the functions below derive the order from the paths. Between
+ * groups, the administrator must configure the order (lib/config/check_mounts.c, rule G31).
  */
 
 void config_free_mounts(struct config_mounts **m)

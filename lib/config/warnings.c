@@ -106,7 +106,10 @@ void config_suggest_key(enum config_section section, const void *object, const c
 			best = key;
 			best_distance = key_name_distance(name, key->name);
 		}
-	/* An exact match in another section is a better hint than a similar name in this one. */
+	/*
+	 * An exact match in another section is a better hint than a similar name in the current
+	 * section.
+	 */
 	if ((!best || best_distance > 0) && find_key_in_other_section(section, name, &other))
 		(void)snprintf(ret, CONFIG_HINT_SIZE, "This key belongs to %s%s%s%s",
 			       other.location, other.type ? " of type \"" : "",
@@ -403,7 +406,7 @@ static void warn_about_fencing(const struct config *config, struct config_report
 
 /*
  * Warns if lease_margin is longer than the lease although no local watchdog requires a margin. This
- * is not an error, because other nodes may have watchdogs that do.
+ * is not an error, because other nodes may have watchdogs that need the margin.
  */
 static void warn_long_lease_margin(const struct config *config, struct config_report *report)
 {

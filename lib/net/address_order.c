@@ -34,8 +34,8 @@ static void mark_our_addresses(const struct net *net, struct net_table *t)
 
 /*
  * Returns whether `entry` precedes the node's own addresses in the interface's address list. With
- * `in_subnet`, it is compared with the addresses in the same subnet, and otherwise with all primary
- * addresses.
+ * `in_subnet`, `entry` is compared with the addresses in the same subnet. Without `in_subnet`, it
+ * is compared with all primary addresses.
  */
 static bool precedes_node_address(const struct net_table *t, const struct net_address *entry,
 				  bool in_subnet)

@@ -176,8 +176,8 @@ static void refresh_neighbour_cache(struct net *net, const struct fip *f, ha_tim
 		f->announce_step < EARLY_STEPS ? NEIGHBOURS_EARLY_US : NEIGHBOURS_LATER_US;
 
 	/*
-	 * Also refresh a cache that was filled before the floating IP was added, because it lacks
-	 * the neighbours on that address's interface.
+	 * Also refresh a cache that was filled before the floating IP was added, because that cache
+	 * lacks the neighbours on that address's interface.
 	 */
 	if (ha_time_since(now, net->neighbours_at) < valid_us &&
 	    ha_time_before(f->added_at, net->neighbours_at))
@@ -396,7 +396,7 @@ void announce_queue_due(struct net *net, struct fip *f, ha_time now)
 		return;
 	/*
 	 * Look up the gateway and the neighbours only from the second announcement on. The first
-	 * one ends the clients' outage and must not be delayed.
+	 * announcement ends the clients' outage and must not be delayed.
 	 */
 	if (f->announce_step == 1 && f->check_gateway)
 		gateway_start_probing(net, f, now);

@@ -166,7 +166,7 @@ bool fip_is_ignored_on_link(const struct net *net, const struct net_fip_config *
  * Removes one address entry without affecting other addresses. Unless promote_secondaries is
  * enabled, the kernel removes all addresses of a subnet together with its primary address. A
  * floating IP can be the primary, for example after the node's own address was removed and added
- * again, so that setting is enabled for the duration of the removal.
+ * again. This function therefore enables promote_secondaries for the duration of the removal.
  */
 int fip_remove_address_entry(struct net *net, const struct net_address *entry, bool current)
 {
@@ -499,7 +499,7 @@ static void mark_fip_absent(struct fip *f, int error, const char *text, ha_time 
 /*
  * Chooses the interface for a floating IP, and marks the address absent if there is none. Returns 1
  * if an interface was chosen, 0 if none is available at the moment, or -EINVAL if the configuration
- * can never match one.
+ * can never match an interface.
  */
 static int choose_link_or_mark_absent(struct net *net, struct fip *f)
 {
@@ -603,7 +603,7 @@ static void add_address_batch(struct net *net, struct fip *const *fips, size_t n
 
 /*
  * Installs the routes of a floating IP, and removes the address again if that fails. `r` is the
- * result of adding the address; if it is negative, only an error message is recorded. Returns 0 or
+ * result of adding the address. If `r` is negative, only an error message is recorded. Returns 0 or
  * -errno.
  */
 static int add_routes_or_roll_back(struct net *net, struct fip *f, int r)
@@ -634,8 +634,9 @@ static void report_start_result(struct net *net, struct fip *f, int r, ha_time n
 	if (r < 0) {
 		fail_fip_start(net, f, r, f->absent_reason);
 		/*
-		 * fail_fip_start() has cleared the interface index. Restore it, because the address
-		 * may still be on that interface, and a later stop must then remove it.
+		 * fail_fip_start() has cleared the interface index. Restore the index, because the
+		 * address may still be on that interface, and a later stop must then remove the
+		 * address.
 		 */
 		f->address.link = left;
 		return;
@@ -978,8 +979,8 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 	if (f->state == FIP_HELD && !claim->probe)
 		is_new = remote_dup_record_claim(f, claim, now);
 	/*
-	 * While a query is running, only report the claim as its result. The code that started the
-	 * query decides how to react.
+	 * While a query is running, only report the claim as the query's result. The code that
+	 * started the query decides how to react.
 	 */
 	if (f->query.active) {
 		fip_query_handle_claim(net, f, claim);

@@ -14,8 +14,9 @@
 #include <string.h>
 
 /*
- * A scan of the routing table is cached for REUSE_FACTOR times as long as the scan took. Otherwise
- * a router with a large table would repeat the scan for each of hundreds of removed addresses.
+ * A scan of the routing table is cached for REUSE_FACTOR times as long as the scan took. Without
+ * the cache, a router with a large table would repeat the scan for each of hundreds of removed
+ * addresses.
  */
 #define REUSE_FACTOR 10
 
@@ -99,8 +100,8 @@ static int forget_saved_route_if_present(const struct nlmsghdr *message, void *a
 
 /*
  * Adds a saved route again, without the removed address as its source. A subnet route that the
- * kernel had created gets the node's own address in that subnet as its source, and is not restored
- * if there is no such address. For any other route, the kernel chooses the source.
+ * kernel had created gets the node's own address in that subnet as its source. If the node has no
+ * such address, the route is not restored. For any other route, the kernel chooses the source.
  */
 static void restore_foreign_route(struct net *net, const struct nlmsghdr *message,
 				  const struct net_kernel_route *route,

@@ -56,8 +56,8 @@ static struct net_ip find_default_gateway(struct net *net, const struct net_addr
 {
 	/*
 	 * These addresses are deprecated or reserved (RFC 7526, RFC 9637), so only a default route
-	 * leads to them. Looking one up finds the default gateway without dumping a table that may
-	 * have a million routes.
+	 * leads to them. A route lookup for such an address finds the default gateway without
+	 * dumping a table that may have a million routes.
 	 */
 	static const uint8_t remote4[4] = {192, 88, 99, 1}, remote6[16] = {0x3f, 0xff, [15] = 1};
 	const int family = from->ip.family;

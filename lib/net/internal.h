@@ -82,8 +82,9 @@ struct remote_dup_state {
 	ha_time at;
 	bool probed, replied;
 	/*
-	 * State of the rate limiter for announcements sent in response to a conflict. Each one
-	 * advances this time, and sending is delayed when it is too far in the future.
+	 * State of the rate limiter for announcements sent in response to a conflict. Each
+	 * announcement advances this time, and sending is delayed when the time is too far in the
+	 * future.
 	 */
 	ha_time rate_limit_until;
 	ha_time last_seen; /* When the duplicate was last seen, or HA_TIME_ZERO if it never was. */
@@ -256,7 +257,7 @@ struct net {
 
 	/*
 	 * State of the rate limiter for announcements. Each packet advances this time by a fixed
-	 * amount, and sending is delayed when it is too far in the future.
+	 * amount, and sending is delayed when the time is too far in the future.
 	 */
 	ha_time announce_budget_at;
 	struct neighbour neighbours[NEIGHBOURS_MAX];
@@ -410,12 +411,12 @@ void fip_query_finish(struct net *net, struct fip *f, enum net_query_result resu
 		      const char *text);
 
 /* ---- route.c ---- */
-/* Replaces the routes stored for the floating IP with a copy of those in `config`. */
+/* Replaces the routes stored for the floating IP with a copy of the routes in `config`. */
 _must_check_ int routes_copy_from_config(struct net *net, const struct fip *f,
 					 const struct net_fip_config *config);
 /*
- * Installs all routes and routing rules of the floating IP. If one fails, none stays installed, and
- * the function returns -errno with a message in `ret_text`.
+ * Installs all routes and routing rules of the floating IP. If any of them fails, nothing stays
+ * installed, and the function returns -errno with a message in `ret_text`.
  */
 _must_check_ int routes_install_all(struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE]);
 void routes_remove_all(struct net *net, struct fip *f);
@@ -466,7 +467,7 @@ int foreign_routes_derive_source(const struct fip *f, struct net_route ret[stati
 /*
  * Chooses the interface for a floating IP, and sets f->address.link, f->address.prefix and f->name.
  * Returns -ENODEV or -ENETDOWN if no suitable interface is available at the moment, or -EINVAL if
- * the configuration can never match one. On failure, `ret_text` holds a message.
+ * the configuration can never match an interface. On failure, `ret_text` holds a message.
  */
 _must_check_ int fip_choose_link(const struct net *net, struct fip *f,
 				 char ret_text[NET_TEXT_SIZE]);

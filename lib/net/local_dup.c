@@ -135,8 +135,8 @@ static enum net_local_dup classify_local_dup(const struct net *net, const struct
 }
 
 /*
- * Looks for copies of the floating IP on all interfaces. Returns the class of the most severe one,
- * and stores its table entry in *ret.
+ * Looks for copies of the floating IP on all interfaces. Returns the class of the most severe
+ * duplicate, and stores its table entry in *ret.
  */
 static enum net_local_dup find_worst_local_dup(const struct net *net,
 					       const struct net_fip_config *config,

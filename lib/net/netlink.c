@@ -146,7 +146,7 @@ struct reply_state {
 	void *arg;
 	/*
 	 * 0, or the first error that occurred. The reply is read to its end even after an error,
-	 * because an unfinished dump would block the next one.
+	 * because an unfinished dump would block the next dump.
 	 */
 	int result;
 	bool done;
@@ -308,8 +308,8 @@ int netlink_address_add(struct netlink *n, const struct net_address *a, bool rep
 }
 
 /*
- * Concatenates the requests in the buffer and returns their size. Only the last one asks for an
- * acknowledgement; for the others the kernel reports only errors.
+ * Concatenates the requests in the buffer and returns their size. Only the last request asks for an
+ * acknowledgement; for the other requests the kernel reports only errors.
  */
 static int serialize_add_batch(struct netlink *n, const struct net_address *const *addresses,
 			       size_t count)

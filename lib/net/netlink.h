@@ -149,8 +149,8 @@ struct net_next_hop {
 _must_check_ int netlink_next_hop_get(struct netlink *n, const struct net_ip *destination,
 				      const struct net_address *from, struct net_next_hop *ret);
 /*
- * Parses the reply to a route lookup. Returns -EBADMSG if it is malformed, or -ENOMSG unless it is
- * a unicast route with a next hop of the same family.
+ * Parses the reply to a route lookup. Returns -EBADMSG if the reply is malformed. Returns -ENOMSG
+ * if the route is not a unicast route with a next hop of the same family.
  */
 _must_check_ int netlink_parse_next_hop(const struct nlmsghdr *message, struct net_next_hop *ret);
 

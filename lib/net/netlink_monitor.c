@@ -205,9 +205,10 @@ int net_resync_table(struct net *net)
 	int r;
 
 	/*
-	 * Apply the pending notifications before the dump, so that they cannot overwrite its newer
-	 * data. A notification that arrives during the dump may still be older than the dump. That
-	 * causes at worst an unnecessary repair, because later notifications correct the table.
+	 * Apply the pending notifications before the dump, so that they cannot overwrite the dump's
+	 * newer data. A notification that arrives during the dump may still be older than the dump.
+	 * That causes at worst an unnecessary repair, because later notifications correct the
+	 * table.
 	 */
 	(void)net_drain_notifications(net);
 	r = netlink_dump_links(&net->netlink, collect_dumped_link, &dumped);

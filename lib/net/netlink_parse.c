@@ -15,7 +15,7 @@
 
 /*
  * The index of the IPv6 "forwarding" setting in the IFLA_INET6_CONF array. The kernel calls it
- * DEVCONF_FORWARDING, in a header that conflicts with those of libc.
+ * DEVCONF_FORWARDING, in a header that conflicts with the libc headers.
  */
 #define INET6_CONF_FORWARDING 0
 /*
@@ -326,8 +326,8 @@ static uint32_t read_route_mtu(struct nlattr *metrics)
 }
 
 /*
- * Reads the attributes that are specific to a routing rule. The caller reads those that rules share
- * with routes.
+ * Reads the attributes that are specific to a routing rule. The caller reads the attributes that
+ * rules share with routes.
  */
 static void read_rule_attributes(struct nlattr *const tb[], const struct rtmsg *body,
 				 struct net_route *r)

@@ -3,9 +3,10 @@
  * Refreshes the kernel's neighbour entry for a next hop (rule A21).
  *
  * Holdfast broadcasts the ARP request or neighbour solicitation itself, and the kernel updates its
- * entry from the reply. Deleting the entry would also refresh it, but has three drawbacks. It would
- * interrupt client traffic through a router that still forwards but is too busy to answer ARP, it
- * would have to wait for the kernel's RTNL lock, and it would remove a static entry.
+ * entry from the reply. Deleting the entry would also cause a refresh, but has three drawbacks. It
+ * would interrupt client traffic through a router that still forwards but is too busy to answer
+ * ARP. Deletion would also have to wait for the kernel's RTNL lock, and would remove a static
+ * entry.
  */
 #include "lib/net/internal.h"
 

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Manages the routes and routing rules that accompany a floating IP. Adding a route that already
- * exists has no effect, so they are repaired simply by adding them all again after any network
- * change.
+ * exists has no effect, so the routes are repaired simply by adding them all again after any
+ * network change.
  *
  * Routes that Holdfast did not add are never modified. For IPv4, the kernel keeps several routes to
- * one destination: Holdfast's takes precedence, and the others apply again when it is gone. For
- * IPv6, the kernel keeps one route per metric, so Holdfast's route uses a metric of its own.
+ * one destination: Holdfast's takes precedence, and the other routes apply again when Holdfast's
+ * route is gone. For IPv6, the kernel keeps one route per metric, so Holdfast's route uses a metric
+ * of its own.
  */
 #include "lib/net/internal.h"
 

@@ -66,7 +66,7 @@ struct net_address {
 	uint8_t prefix;
 	/*
 	 * The IFA_PROTO value, which identifies the program that added the address, or 0 if the
-	 * kernel does not support it.
+	 * kernel does not support IFA_PROTO.
 	 */
 	uint8_t proto;
 	uint32_t flags; /* the kernel's IFA_F_* address flags */
@@ -140,7 +140,7 @@ bool table_is_local_mac(const struct net_table *t, const uint8_t mac[NET_MAC_SIZ
 bool table_is_sole_address(const struct net_table *t, const struct net_address *address);
 /*
  * Returns whether this is a primary IPv4 address that has secondary addresses. The kernel removes
- * those together with the primary unless promote_secondaries is enabled.
+ * the secondary addresses together with the primary unless promote_secondaries is enabled.
  */
 bool table_has_secondaries(const struct net_table *t, const struct net_address *address);
 

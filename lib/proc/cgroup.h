@@ -5,7 +5,7 @@
 /*
  * Manages cgroups (v2) that track all processes that a program starts, regardless of their session
  * or parent. The cgroups are created in a base directory below the cgroup of this process; the
- * parameter `home` is a descriptor of that directory. They outlive this process and need no
+ * parameter `home` is a descriptor of that directory. The cgroups outlive this process and need no
  * controller. A cgroup's name is "NAME", or "NAME/PART" for a child cgroup.
  */
 

@@ -88,7 +88,7 @@ static bool has_open_file_on_device(const char *path, const struct proc_users *u
 
 /*
  * Returns true if a line of the /proc file `path` contains the device number `number`. The caller
- * supplies it as text, because `maps` prints it in hexadecimal and `mountinfo` in decimal.
+ * supplies the number as text, because `maps` prints it in hexadecimal and `mountinfo` in decimal.
  */
 static bool file_mentions_device(const char *path, const char *number)
 {

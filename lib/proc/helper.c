@@ -265,7 +265,7 @@ static void record_cgroup_members(const struct helper *h, struct process *p)
 /*
  * Returns whether a process has left the job's cgroup and is still running. Normally
  * holdfast-reaper tracks such processes, but the reaper may have been killed, or an older Holdfast
- * version may have started the process without one.
+ * version may have started the process without a reaper.
  */
 static bool has_process_escaped_from_cgroup(const struct process *p)
 {
@@ -468,8 +468,8 @@ static bool poll_job_finished(struct helper *h, struct process *p)
 }
 
 /*
- * Checks every job for completion and frees those that have finished. All are checked because one
- * SIGCHLD or epoll event can stand for many exits.
+ * Checks every job for completion and frees the jobs that have finished. All jobs are checked
+ * because one SIGCHLD or epoll event can stand for many exits.
  */
 static void reap_finished_jobs(struct helper *h)
 {
@@ -493,9 +493,9 @@ static void reap_finished_jobs(struct helper *h)
 /* ---- main loop ---- */
 
 /*
- * Called after the daemon has died, to kill the programs that must not outlive it. The next daemon
- * cleans up after interrupted resource starts and stops. A start or stop program that kept running
- * could undo that cleanup, and a service could then run on two nodes.
+ * Called after the daemon has died, to kill the programs that must not outlive the daemon. The next
+ * daemon cleans up after interrupted resource starts and stops. A start or stop program that kept
+ * running could undo that cleanup, and a service could then run on two nodes.
  */
 static void kill_jobs_that_die_with_daemon(const struct helper *h)
 {

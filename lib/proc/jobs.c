@@ -279,8 +279,8 @@ static void stop_helper(struct proc_jobs *jobs)
 	jobs->socket = -1;
 	if (jobs->helper > 0 && waitpid(jobs->helper, NULL, WNOHANG) != 0)
 		/*
-		 * Forget the PID only if the helper has been reaped. Otherwise reaping is tried
-		 * again when the next helper starts.
+		 * Forget the PID only if the helper has been reaped. If the helper has not exited
+		 * yet, reaping is tried again when the next helper starts.
 		 */
 		jobs->helper = 0;
 }
@@ -302,14 +302,14 @@ static void on_helper_died(struct proc_jobs *jobs)
 	stop_helper(jobs);
 	/*
 	 * Restart holdfast-exec at once. A fork server is restarted only when the next job needs
-	 * it, because it might otherwise exit and be restarted in a tight loop.
+	 * it, because an immediate restart could make a failing fork server run in a tight loop.
 	 */
 	r = fork_server ? 0 : start_helper(jobs);
 	if (r < 0)
 		log_err("cannot start the program launcher: %s", strerror(-r));
 	/*
-	 * Iteration is safe although the callbacks may start new jobs, because those are added at
-	 * the front of the list.
+	 * Iteration is safe although the callbacks may start new jobs, because new jobs are added
+	 * at the front of the list.
 	 */
 	for (struct job *job = jobs->list, *next; job; job = next) {
 		next = job->next;

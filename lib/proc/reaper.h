@@ -34,8 +34,8 @@ pid_t reaper_interpose(pid_t parent, bool ends_with_parent, int failure_fd);
 /*
  * Moves escaped descendants of the processes in the cgroup `name` back into that cgroup, so that
  * signals sent to the cgroup reach them. A process that cannot be moved is sent `signal` directly,
- * unless that is 0. Returns the number of processes that belong to the cgroup, including escaped
- * ones but excluding reaper processes.
+ * unless `signal` is 0. Returns the number of processes that belong to the cgroup, including
+ * escaped processes but excluding reaper processes.
  */
 unsigned int reaper_reclaim_escaped(int home, const char *name, int signal);
 

@@ -20,8 +20,8 @@
 /* ---- system calls on the state directory; tests replace them to simulate disk failures ---- */
 
 /*
- * The file operations through which the store accesses its directory. Those with a result return
- * -errno on failure.
+ * The file operations through which the store accesses its directory. Operations that have a return
+ * value return -errno on failure.
  */
 struct store_io {
 	int (*open)(void *userdata, const char *name, int flags);
@@ -290,8 +290,8 @@ _must_check_ int store_lock_directory(int directory_fd, const char *name, int *r
 				      char error[STORE_ERROR_SIZE]);
 /*
  * Writes the PIDs of the daemon and its store process into the lock file, so that a second daemon
- * can name them in its error message. `child` may be 0. The write can block on the disk, so after
- * start-up only the store process calls this.
+ * can name both processes in its error message. `child` may be 0. The write can block on the disk,
+ * so after start-up only the store process calls this function.
  */
 void store_write_lock_holder(int lock_fd, pid_t agent, pid_t child);
 
@@ -341,7 +341,8 @@ struct store_child {
 };
 /*
  * Forks the store process, which runs store_child_main_loop() with its end of a new socket as
- * `child->socket`. Returns its PID and stores the parent's end in *ret_fd, or returns -errno.
+ * `child->socket`. Returns the child's PID and stores the parent's end in *ret_fd, or returns
+ * -errno.
  */
 _must_check_ pid_t store_spawn_child(const struct store_child *child, int *ret_fd);
 /* Carries out write requests until the parent has exited or shut the socket down. */

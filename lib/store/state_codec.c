@@ -301,7 +301,7 @@ static void inspect_and_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct s
 	if (codec_get_u32(&r) != compute_payload_crc(payload))
 		/*
 		 * Every sector is intact but the overall checksum is wrong, so the slot mixes two
-		 * writes that had the same generation. It stays classified as torn.
+		 * writes that had the same generation. The slot stays classified as torn.
 		 */
 		return;
 	r = codec_reader(payload, sizeof payload);

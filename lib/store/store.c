@@ -85,8 +85,8 @@ static void load_saved_events_into_memory(struct store *store, const struct ring
 }
 
 /*
- * Replaces the event ring file with one of the configured size that holds the newest existing
- * records. All of these are then known to be on disk.
+ * Replaces the event ring file with a new file of the configured size, which holds the newest
+ * existing records. All copied records are then known to be on disk.
  */
 static int recreate_ring_file(struct store *store, struct ring_image *image,
 			      char error[STORE_ERROR_SIZE])

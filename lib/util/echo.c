@@ -162,8 +162,8 @@ int echo_receive_reply(const struct echo_socket *s, struct sockaddr_storage *ret
 	if (n < 0 && errno == EAGAIN)
 		return -EAGAIN;
 	/*
-	 * Other receive errors are caused by an earlier ping. They are ignored, so that ping counts
-	 * as unanswered.
+	 * Other receive errors are caused by an earlier ping. These errors are ignored, and the
+	 * earlier ping counts as unanswered.
 	 */
 	return n >= 0 && echo_parse_reply(data, (size_t)n, s->v6, s->raw && !s->v6, ret) >= 0;
 }

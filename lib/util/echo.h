@@ -15,7 +15,8 @@
 
 struct echo {
 	/*
-	 * The ICMP identifier. On an unprivileged ping socket, the kernel replaces it with its own.
+	 * The ICMP identifier. On an unprivileged ping socket, the kernel replaces this value with
+	 * an identifier that it chooses.
 	 */
 	uint16_t id;
 	uint16_t sequence;
@@ -25,8 +26,9 @@ struct echo {
 	 */
 	uint64_t cookie;
 	/*
-	 * Tells echo_send_request() that the previous request was answered. It then passes
-	 * MSG_CONFIRM, so that the kernel need not verify the neighbour entry of the next hop.
+	 * Tells echo_send_request() that the previous request was answered. The function then
+	 * passes MSG_CONFIRM, so that the kernel need not verify the neighbour entry of the next
+	 * hop.
 	 */
 	bool confirm;
 };

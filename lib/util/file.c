@@ -132,7 +132,7 @@ int file_sync_parent_dir(const char *path)
 
 /* ---- atomic replacement ---- */
 
-/* Attributes that the new file inherits from the old one, if that exists. */
+/* Attributes that the new file inherits from the old file, if there is an old file. */
 struct file_attrs {
 	mode_t mode;
 	uid_t uid;

@@ -25,8 +25,9 @@ _must_check_ int file_read_all(int fd, size_t max, char **ret_text, size_t *ret_
 _must_check_ int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n,
 			   mode_t *ret_mode);
 /*
- * Like file_load(), but for a file that a user has named on a command line. If that is a pipe or a
- * FIFO, the function blocks until the writer closes it, so daemons must not call it.
+ * Like file_load(), but for a file that a user has named on a command line. If the file is a pipe
+ * or a FIFO, the function blocks until the writer closes its end. Daemons must therefore not call
+ * this function.
  */
 _must_check_ int file_load_input(const char *path, size_t max, char **ret_text, size_t *ret_n,
 				 mode_t *ret_mode);
@@ -46,15 +47,15 @@ _must_check_ int file_write_all(int fd, const void *data, size_t n);
  */
 _must_check_ int file_create_memfd(const char *name, const void *data, size_t n);
 /*
- * Syncs the directory that contains `path`, so that its entry survives a power loss. Returns 0 or
- * -errno.
+ * Syncs the directory that contains `path`, so that the file's directory entry survives a power
+ * loss. Returns 0 or -errno.
  */
 _must_check_ int file_sync_parent_dir(const char *path);
 
 /*
  * Atomically replaces the content of a file: a reader never sees a partial or missing file. The new
- * file inherits the mode and owner of the old one, which is kept under the name `previous` unless
- * that is NULL. Returns 0 or -errno.
+ * file inherits the mode and owner of the old file. If `previous` is not NULL, the old file is kept
+ * under that name. Returns 0 or -errno.
  */
 _must_check_ int file_write_atomic(const char *path, const char *text, size_t n,
 				   const char *previous);
@@ -80,7 +81,8 @@ _must_check_ ssize_t file_receive_with_fds(int socket, void *data, size_t size, 
 
 /*
  * Opens /dev/null in place of any closed standard descriptor (0 to 2), so that a socket opened
- * later cannot be mistaken for one. Call it at program start. Returns 0 or -errno.
+ * later cannot be mistaken for a standard descriptor. Call this function at program start. Returns
+ * 0 or -errno.
  */
 _must_check_ int file_ensure_stdio_open(void);
 

@@ -57,7 +57,7 @@ void log_at_level(enum log_level level, const char *format, ...)
 /*
  * Rate limiter for messages that an untrusted peer can trigger: at most LOG_RATELIMIT_BURST lines
  * per LOG_RATELIMIT_INTERVAL_US. log_ratelimit() returns true if the caller may log, and then sets
- * *ret_suppressed to the number of lines suppressed since the last one.
+ * *ret_suppressed to the number of lines suppressed since the last logged line.
  */
 struct log_ratelimit {
 	unsigned long long window_start_us;

@@ -10,9 +10,9 @@
 #include <stdbool.h>
 
 /*
- * Finds one of Holdfast's executables: next to the running one in a build tree, and otherwise where
- * `make install` puts it. Returns 0, -ENOENT, -EACCES if this user may not reach or execute it, or
- * another -errno.
+ * Finds one of Holdfast's executables: next to the running executable in a build tree, and
+ * otherwise where `make install` puts it. Returns 0, -ENOENT, -EACCES if this user may not reach or
+ * execute the file, or another -errno.
  */
 _must_check_ int program_find_executable(const char *name, char ret[PATH_MAX]);
 

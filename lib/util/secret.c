@@ -20,7 +20,7 @@ void secret_harden_process(void)
 	/*
 	 * Set the core size limit to 1 byte. A limit of 0 would not stop core dumps to a pipe (a
 	 * core_pattern that starts with "|"). PR_SET_DUMPABLE alone would not protect child
-	 * programs, because execve() resets it.
+	 * programs, because execve() resets that flag.
 	 */
 	struct rlimit none = {1, 1};
 

@@ -33,7 +33,7 @@ void secret_arena_close(struct secret_arena *arena);
 /*
  * Verifies that only root can modify `path`: the file and all its parent directories must belong to
  * root and must not be writable by others. If `secret` is set, the file must not be readable by
- * others either. On success, it returns 0 and stores the resolved path. Otherwise it returns
+ * others either. On success, it returns 0 and stores the resolved path. On failure, it returns
  * -EINVAL, or the -errno of a failed lookup, with a message that includes the command to fix the
  * problem.
  */
@@ -47,7 +47,7 @@ _must_check_ int secret_check_dir_perms(const char *path, char errmsg[SECRET_ERR
 
 /*
  * Reads a secret from the first line of a file that only root may read or modify. The rest of
- * `value` is wiped, as is the whole buffer on failure. The errors are those of
+ * `value` is wiped, as is the whole buffer on failure. The errors are the same as for
  * secret_check_path_perms().
  */
 _must_check_ int secret_read_file(const char *path, char value[SECRET_SIZE],

@@ -289,7 +289,7 @@ static int receive_line(struct varlink_client *client, ha_time deadline, char *l
 
 /*
  * Reads the line in which the proxy reports whether it has connected to the other node. Returns 0
- * if it has. Otherwise returns -ENXIO for an unknown node or -EREMOTEIO for an unreachable one,
+ * on success. On failure, returns -ENXIO for an unknown node or -EREMOTEIO for an unreachable node,
  * with a message in `error`.
  */
 static int receive_proxy_result(struct varlink_client *client, ha_time deadline,

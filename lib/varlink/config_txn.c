@@ -133,8 +133,8 @@ static bool is_permanent_error(const struct varlink_client *client, int r)
 
 /*
  * Calls a method on the node that the client contacted first. The call uses a new connection,
- * because the existing one may hold the transaction's reservation, or may have been closed by a
- * restart of the daemon.
+ * because the existing connection may hold the transaction's reservation, or may have been closed
+ * by a restart of the daemon.
  */
 static int call_entry_node(struct transaction *t, const char *method, json_t *parameters,
 			   uint64_t timeout_us, json_t **ret)
@@ -202,9 +202,9 @@ static void for_each_node_parallel(struct transaction *t, participant_fn *fn)
 }
 
 /*
- * Returns whether this node must take part in the transaction. Every running node must, or it would
- * miss the change. A node counts as running if it is the entry node (the one that the client
- * contacted), or if the entry node receives its heartbeats.
+ * Returns whether this node must take part in the transaction. Every running node must take part,
+ * so that no node misses the change. A node counts as running if it is the entry node (the one that
+ * the client contacted), or if the entry node receives its heartbeats.
  */
 static bool must_node_take_part_in_txn(const json_t *server)
 {
@@ -493,7 +493,8 @@ static bool is_rejected_with(const struct transaction *t, int r, const char *ans
 
 /*
  * Calls a method, and retries for up to 5 s while the answer is "not-ready". The coordinator learns
- * from heartbeats that the nodes are prepared, so it may find that out later than the client does.
+ * from heartbeats that the nodes are prepared, so the coordinator may get this information later
+ * than the client.
  */
 static int call_retrying_while_not_ready(struct transaction *t, const char *method,
 					 json_t *parameters)

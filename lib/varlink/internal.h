@@ -109,7 +109,7 @@ _must_check_ int varlink_session_add_input(struct varlink_session *session, cons
 bool varlink_session_handle_next(struct varlink_session *session);
 /*
  * Frees the contents of a session after its client has disconnected. If a call is still pending,
- * the code that is handling it is notified.
+ * the call's handler is notified.
  */
 void varlink_session_cleanup(struct varlink_session *session);
 
@@ -142,7 +142,7 @@ _must_check_ int varlink_client_start_connect(const char *path, const char *node
 int varlink_client_fd(const struct varlink_client *client);
 /*
  * Waits until the proxy reports whether the connection to the other node has succeeded. The errors
- * are those of varlink_client_connect_host().
+ * are the same as for varlink_client_connect_host().
  */
 _must_check_ int varlink_client_finish_connect(struct varlink_client *client, uint64_t timeout_us,
 					       char error[VARLINK_HOST_ERROR_SIZE]);

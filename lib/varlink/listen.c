@@ -98,10 +98,10 @@ int varlink_status_address(const char *path, struct sockaddr_un *ret)
 }
 
 /*
- * Takes a lock that serializes the creation of the socket file at `path`. Without it, two daemons
- * that start at the same time could both find a stale socket, and the slower one would remove the
- * other's new socket. The lock file exists only while it is locked. Its mode is 0600, because any
- * user who can open a file can lock it.
+ * Takes a lock that serializes the creation of the socket file at `path`. Without the lock, two
+ * daemons that start at the same time could both find a stale socket, and the slower daemon would
+ * remove the other's new socket. The lock file exists only while it is locked. Its mode is 0600,
+ * because any user who can open a file can lock it.
  */
 static int lock_socket_path(const char *path, struct lock *ret)
 {

@@ -16,8 +16,8 @@
 #include <sys/socket.h>
 
 /*
- * The event priority of client connections. It is lower than that of the daemon's heartbeats and
- * timers.
+ * The event priority of client connections. It is lower than the priority of the daemon's
+ * heartbeats and timers.
  */
 #define VARLINK_PRIORITY   (SD_EVENT_PRIORITY_NORMAL + 10)
 #define ACCEPTS_PER_WAKEUP 16
@@ -388,7 +388,7 @@ static void evict_connection(struct varlink_server *server, const struct varlink
 {
 	/*
 	 * Evict only from a user who has at least two more connections than the new client's user.
-	 * Each candidate scores 2 per connection of its user, plus 1 if it is idle.
+	 * Each candidate scores 2 per connection of its user, plus 1 if the candidate is idle.
 	 */
 	unsigned int most = 2 * count_user_connections(server, peer->uid) + 4;
 	struct varlink_conn *last = NULL, *conn = NULL;
