@@ -102,7 +102,7 @@ enum placement_cause {
 
 /*
  * The desired state of one group. A node may start the group only if the node has a valid lease,
- * the record names it as owner, and the record was written in the node's current view (G1).
+ * the record names the node as owner, and the record was written in the node's current view (G1).
  */
 struct group_desired {
 	struct record_version version;
@@ -300,7 +300,7 @@ enum power_action { POWER_NONE, POWER_SHUTDOWN, POWER_REBOOT, POWER_ACTION_COUNT
 
 /*
  * The desired state of one node. `target_state` and `power` apply only to `incarnation`, so a
- * restarted daemon is not bound by them.
+ * restarted daemon is not bound by these two fields.
  */
 struct node_desired {
 	struct record_version version;
@@ -828,8 +828,8 @@ struct durable_state {
 	uint64_t incarnation; /* incarnation of the daemon that wrote the state */
 	uint64_t
 		/*
-		 * The node may promise epochs up to this one without writing to disk again. After a
-		 * restart, it assumes that it has promised all of them.
+		 * The node may promise epochs up to this value without writing to disk again. After
+		 * a restart, the node assumes that it has promised all these epochs.
 		 */
 		epoch_reserve;
 	/*

@@ -26,7 +26,8 @@ struct redactor {
 };
 
 void redactor_add_secret(struct redactor *redactor, const char *secret, size_t n);
-/* Adds the secrets in CONFIG_DIRECTORY, and those of `config` unless it is NULL. Needs root. */
+/* Adds the secrets in CONFIG_DIRECTORY. If `config` is not NULL, also adds the secrets in `config`.
+ * Needs root. */
 void redactor_load_secrets(struct redactor *redactor, const struct config *config);
 void redactor_cleanup(struct redactor *redactor);
 /* Returns a copy of `text` with each secret replaced by CONFIG_HIDDEN. The caller frees it. */

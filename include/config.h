@@ -539,9 +539,9 @@ void config_check_local_watchdog(const struct config *config, const struct confi
 /* ---- queries, without side effects or I/O ---- */
 
 /*
- * Returns true if this group fails over on lease expiry, but nothing would stop it on the old node
- * if the daemon there hung. Such a group is valid only with accept_split_brain_risk, and even then
- * causes a warning.
+ * Returns true if this group fails over on lease expiry, but nothing would stop the group on the
+ * old node if the daemon there hung. Such a group is valid only with accept_split_brain_risk, and
+ * even then causes a warning.
  */
 bool config_is_group_unenforced(const struct config *config, uint16_t group);
 /*
@@ -691,15 +691,15 @@ bool config_group_is_implicit(const struct group_config *group);
 
 /*
  * The managed part of the file consists of CONFIG_MANAGED and the later sections. The Holdfast
- * daemons write this part, and it is identical on all nodes. Each node appends it to the local
- * file, so that the administrator's comments in that file are preserved.
+ * daemons write this part, and it is identical on all nodes. Each node appends the managed part to
+ * the local file, so that the administrator's comments in that file are preserved.
  */
 
 /* Prints the managed part. The caller frees the result; NULL if out of memory. */
 char *config_print_managed(const struct config *config);
 /*
- * Returns `text` with its managed part replaced by that of `from`, if `from` has one. The caller
- * frees the result; NULL if out of memory.
+ * Returns `text` with its managed part replaced by the managed part of `from`, if there is any. The
+ * caller frees the result; NULL if out of memory.
  */
 char *config_replace_managed_part(const char *text, const char *from);
 /*

@@ -5,9 +5,9 @@
 /*
  * Client side of the transaction that changes the cluster configuration (docs/design/operations.md,
  * C1 to C7). Every node validates the new text, groups whose resources change are stopped, and then
- * either all nodes apply it or none does. Both `holdfast config apply` and the manager's jobs use
- * this code. It blocks and prints nothing. If the caller is killed midway, no group is left
- * stopped.
+ * either all nodes apply the text or none does. Both `holdfast config apply` and the manager's jobs
+ * use this code. The functions block, and they print nothing. If the caller is killed midway, no
+ * group is left stopped.
  */
 
 #include "include/varlink.h"

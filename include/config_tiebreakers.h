@@ -12,8 +12,8 @@
 
 /*
  * The minimum interval between periodic pings to one arbiter, regardless of state and settings
- * (A20). It allows 25 pings per second. Address probes (A5) add further pings, up to a total of 34
- * per second.
+ * (A20). The interval allows 25 pings per second. Address probes (A5) add further pings, up to a
+ * total of 34 per second.
  */
 #define ARBITER_PING_GAP_US (40 * USEC_PER_MSEC)
 

@@ -96,7 +96,7 @@ enum resource_result {
 
 /*
  * The result of an ARP or ND probe for a group's floating IPs. Only ADDRESS_PROBE_NO_REPLY shows
- * that they are free.
+ * that the addresses are free.
  */
 enum address_probe_result {
 	/* the probe could not be sent, or replies may have been missed */
@@ -162,7 +162,7 @@ struct replica_directive {
 	 * Suspended writes may resume without the disconnected replicas. The daemon ignores this
 	 * flag if it has sent a report newer than `report_seq`. For a database, the flag means that
 	 * the cluster has recorded which standbys are in sync, so commits need no longer wait for
-	 * the others.
+	 * the other standbys.
 	 */
 	bool resume_io;
 	/* This node is leaving, so disconnect peers gracefully instead of by force. */
@@ -356,7 +356,8 @@ struct core_event {
 
 /*
  * FENCE_COMMAND_ON_IF_OFF first reads the node's power state. If the node is off, the command
- * reports CORE_EVENT_FENCED and powers the node on. Otherwise it produces no event (X15).
+ * reports CORE_EVENT_FENCED and powers the node on. If the node is not off, the command produces no
+ * event (X15).
  */
 enum core_fence_command { FENCE_COMMAND_OFF, FENCE_COMMAND_ON, FENCE_COMMAND_ON_IF_OFF };
 
@@ -496,9 +497,9 @@ struct core_action {
 			/*
 			 * With `listen`, no probe is sent. With `all`, every address of the group
 			 * is probed. If neither is set, only one address is probed: the first if
-			 * `claim` is set, and otherwise the one selected by `address_index` (modulo
-			 * the number of addresses that can be probed). In every mode, a reply for
-			 * any address of the group is reported.
+			 * `claim` is set, and otherwise the address selected by `address_index`
+			 * (modulo the number of addresses that can be probed). In every mode, a
+			 * reply for any address of the group is reported.
 			 */
 			bool listen, all;
 			/* Also probe the other addresses, but only by unicast to `peer`. */
@@ -526,8 +527,9 @@ struct core_action {
 		} disk;
 		struct replica_directive volume;
 		/*
-		 * An etcd operation on the site record. If `write` is false, read the record.
-		 * Otherwise replace it with `record` by compare-and-swap against `record.revision`.
+		 * An etcd operation on the site record. If `write` is false, read the record. If
+		 * `write` is true, replace the record with `record` by compare-and-swap against
+		 * `record.revision`.
 		 */
 		struct {
 			uint32_t round;
@@ -544,7 +546,7 @@ struct core_action {
 
 /*
  * The maximum number of actions from one core_step(). In the worst case, each resource completes an
- * operation, aborts one and begins one, and all of these are logged.
+ * operation, aborts a second and begins a third, and each of the three is logged.
  */
 #define CORE_ACTIONS_MAX (8 * RESOURCES_MAX + 8 * MONITORS_MAX)
 struct core_actions {
@@ -879,7 +881,8 @@ struct core_group_info {
 	uint16_t waits_for; /* another group that this group waits for (G13), or UINT16_MAX */
 	/*
 	 * For GROUP_BLOCK_UNRESPONSIVE, the member that the group waits for. For
-	 * GROUP_BLOCK_ADDRESS_IN_USE, the node whose MAC address replied. Otherwise NODE_NONE.
+	 * GROUP_BLOCK_ADDRESS_IN_USE, the node whose MAC address replied. NODE_NONE for all other
+	 * reasons.
 	 */
 	uint8_t waits_node;
 	uint8_t blocked; /* enum group_block: why the group is not placed although it should run */
@@ -991,9 +994,9 @@ enum resource_state core_get_resource_state(const struct core *core, uint16_t re
 /* Whether the resource is being stopped on this node, or waits for its dependents to stop. */
 bool core_resource_must_stop(const struct core *core, uint16_t resource);
 /*
- * Returns the other nodes on which the resource is not confirmed to be stopped (E8). These are the
- * members that do not report it offline or run an older Holdfast version, and the absent nodes of
- * its group that are not known to be off.
+ * Returns the other nodes on which the resource is not confirmed to be stopped (E8). A member is
+ * included if it does not report the resource as offline, or if it runs an older Holdfast version.
+ * An absent node of the resource's group is included if it is not known to be off.
  */
 node_mask core_nodes_not_confirmed_stopped(const struct core *core, uint16_t resource);
 

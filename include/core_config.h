@@ -57,20 +57,20 @@ struct core_group_config {
 	uint8_t n_nodes;
 	uint8_t nodes[NODES_MAX]; /* the nodes that may run the group, most preferred first */
 	/*
-	 * Ordering constraints: the groups that must be online before this one starts, and offline
-	 * before it stops (G13).
+	 * Ordering constraints: the groups in `start_after` must be online before this group
+	 * starts, and the groups in `stop_after` must be offline before this group stops (G13).
 	 */
 	uint8_t n_start_after, n_stop_after;
 	uint16_t start_after[GROUP_WAITS_MAX], stop_after[GROUP_WAITS_MAX];
-	/* The groups in `start_after` must be online on the node where this one starts. */
+	/* The groups in `start_after` must be online on the node where this group starts. */
 	bool start_same_node;
 	/* When start_wait_us has passed, start anyway instead of giving up. */
 	bool start_wait_continue;
 	uint8_t stop_wait_when; /* bit mask of enum stop_wait */
 	uint64_t start_wait_us, stop_wait_us;
 	/*
-	 * If the group must run on a node with a standby of a database, this is the database's
-	 * volume index plus 1. Otherwise it is 0 (U34).
+	 * Restricts the group to nodes that host a standby of a given database (U34). The value is
+	 * that database's volume index plus 1, or 0 for no restriction.
 	 */
 	uint8_t standby_of;
 };
@@ -106,7 +106,8 @@ enum final_action {
 /* Returns the action's name in the configuration, as a static string. */
 const char *final_action_to_string(enum final_action action);
 
-/* Whether the instances of a promotable clone hold replicas, and how these are verified (G80). */
+/* Whether the instances of a promotable clone hold replicas, and how the replicas are verified
+ * (G80). */
 enum clone_replication {
 	/* The clone holds no replicas, or is a database that the core handles as a volume. */
 	REPLICATION_NONE,
@@ -124,7 +125,7 @@ struct core_resource_config {
 	bool address;
 	/*
 	 * The resource is a clone, which runs on all nodes of its group (G40). The core's decisions
-	 * do not depend on this.
+	 * do not depend on this flag.
 	 */
 	bool everywhere;
 	uint8_t replication; /* enum clone_replication */
@@ -145,7 +146,8 @@ struct core_resource_config {
 	 */
 	bool reset_if_blocking;
 	uint8_t n_deps;
-	/* Indexes of the resources that this one depends on. They precede it in the same group. */
+	/* Indexes of the resources that this resource depends on. The dependencies precede this
+	 * resource in the same group. */
 	uint16_t deps[DEPS_MAX];
 	uint64_t start_timeout_us;
 	uint64_t stop_timeout_us;
@@ -174,8 +176,8 @@ struct core_monitor_config {
 	 */
 	uint16_t active_group;
 	/*
-	 * The monitor checks only while this resource is online locally. If this and `active_group`
-	 * are both UINT16_MAX, it always checks.
+	 * The monitor checks only while this resource is online locally. If this field and
+	 * `active_group` are both UINT16_MAX, the monitor always checks.
 	 */
 	uint16_t active_resource;
 	uint8_t recovery; /* enum recovery_target */
@@ -207,7 +209,8 @@ struct core_volume_config {
 	/* The volume is replicated between two sites, and may be in use at the other site (Y5). */
 	bool paired;
 	/*
-	 * The volume is a database, whose replicas connect only after one has been promoted (U23).
+	 * The volume is a database, whose replicas connect only after one replica has been promoted
+	 * (U23).
 	 */
 	bool database;
 	bool strict; /* The database never commits without a standby (U33). */

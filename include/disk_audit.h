@@ -8,8 +8,8 @@
 
 /*
  * For `config check`: audits the quorum disk, and each shared disk that this node may mount. On a
- * machine that is not a cluster node, all findings are warnings. A missing disk is also only a
- * warning unless `needs_disks` is set. Waits for about 70 s at most.
+ * machine that is not a cluster node, all findings are warnings. A missing disk can be an error
+ * only if `needs_disks` is set. Waits for about 70 s at most.
  */
 void disk_audit_all(const struct config *config, bool needs_disks, struct config_report *report);
 

@@ -34,8 +34,8 @@ enum event_id {
 	EVENT_AGENT_RESUMED = 116,     /* A hot restart has succeeded. */
 	EVENT_AGENT_NOT_RESUMED = 117, /* A hot restart was not possible. */
 	/*
-	 * This node has lost its saved state: its incarnation number is behind the one that peers
-	 * have seen.
+	 * This node has lost its saved state: its incarnation number is lower than the number that
+	 * peers have seen.
 	 */
 	EVENT_STATE_LOST = 118,
 	EVENT_NO_CGROUPS = 119,	    /* Without cgroups, processes can escape their resource. */

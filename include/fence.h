@@ -69,8 +69,8 @@ struct fence_identity fence_identity_read_dmi(const char *directory);
 bool fence_identity_is_known(const struct fence_identity *identity);
 /*
  * Returns whether a fence device that reports the identity `device` controls node `target`. With
- * FENCE_MATCH_NO, *ret_node is the node that it controls instead, or NODE_NONE for a machine
- * outside the cluster. Does no I/O.
+ * FENCE_MATCH_NO, *ret_node is the node that the device controls instead, or NODE_NONE for a
+ * machine outside the cluster. Does no I/O.
  */
 enum fence_match fence_identity_match(const struct fence_identity *device,
 				      const struct fence_identity nodes[NODES_MAX], uint8_t target,

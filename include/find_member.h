@@ -7,7 +7,8 @@
 /*
  * varlink_find_member() chooses the node to query about the cluster. It returns 0 if the local
  * daemon at `path` can answer, because that daemon is a cluster member or knows that the whole
- * cluster was stopped. Otherwise the function returns 1 with a member's name in `name`, or
+ * cluster was stopped. If the local daemon cannot answer, the function returns 1 with a member's
+ * name in `name`, or
  * -EHOSTUNREACH if no member was found within 2 s. Any other -errno comes from the call to the
  * local daemon.
  */

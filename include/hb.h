@@ -141,10 +141,10 @@ struct hb_cursor {
 size_t hb_wire_body_encode(const struct heartbeat *v, const struct hb_limits *limits,
 			   struct hb_cursor *cursor, uint8_t *out, size_t size);
 /*
- * Decodes a body, with all the checks that hb_wire_decode() applies to it. If it returns false,
+ * Decodes a body, with all the checks that hb_wire_decode() applies to it. If the result is false,
  * *ret and *records are undefined. Records, peers and replies beyond the counts in *ret are left
- * untouched. If the sender's objects_hash differs from ours, its request and its group, resource
- * and monitor records are skipped, because their indexes cannot be interpreted (rule C3).
+ * untouched. If the sender's objects_hash differs from ours, the sender's request and its group,
+ * resource and monitor records are skipped, because their indexes cannot be interpreted (rule C3).
  */
 _must_check_ bool hb_wire_body_decode(const uint8_t *data, size_t n, const struct hb_limits *limits,
 				      struct heartbeat_records *records, struct heartbeat *ret);
@@ -339,10 +339,10 @@ void hb_udp_set_keys(struct hb_udp *udp, const struct hb_keys *keys);
 void hb_udp_send_heartbeat(struct hb_udp *udp, const struct heartbeat *v, node_mask full,
 			   bool periodic, ha_time now);
 /*
- * Queues a probe for the kernel of `peer` on every link, using the heartbeat port and keys. It is
- * sent by the next hb_udp_send_heartbeat() or hb_udp_flush_probes(). probe->stamp must increase: a
- * second probe in the same microsecond is not sent, because the peer's kernel would drop it as a
- * replay.
+ * Queues a probe for the kernel of `peer` on every link, using the heartbeat port and keys. The
+ * probe is sent by the next hb_udp_send_heartbeat() or hb_udp_flush_probes(). probe->stamp must
+ * increase: a second probe in the same microsecond is not sent, because the peer's kernel would
+ * drop it as a replay.
  */
 void hb_udp_queue_probe(struct hb_udp *udp, uint8_t peer, const struct bpf_probe_request *probe,
 			ha_time now);

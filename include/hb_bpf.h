@@ -22,8 +22,8 @@ struct hb_bpf_config {
 	struct sockaddr_storage address[NODES_MAX][LINKS_MAX]; /* as in struct hb_udp_config */
 	const struct hb_keys *keys;			       /* Used only during the call. */
 	/*
-	 * For a hot restart, these identify the previous daemon's incarnation and its lease, which
-	 * the new daemon takes over (rule K16). Both are 0 otherwise.
+	 * For a hot restart, these fields identify the previous daemon's incarnation and its lease,
+	 * which the new daemon takes over (rule K16). Both are 0 for a normal start.
 	 */
 	uint64_t resume_incarnation, resume_number;
 };
@@ -120,17 +120,17 @@ _must_check_ int hb_bpf_get_attach_problem(const struct hb_bpf *kernel, unsigned
  */
 _must_check_ int hb_bpf_next_attach_change(struct hb_bpf *kernel, struct hb_bpf_problem *ret);
 /*
- * Detaches Holdfast's BPF programs, of any cluster, from all interfaces in this namespace. This is
- * used on uninstall. A daemon that starts without BPF also calls it, so that the kernel stops
- * granting leases for the previous daemon (K10); the core's start time must be read afterwards.
- * Returns the number of interfaces checked, or -errno. Needs no struct hb_bpf.
+ * Detaches Holdfast's BPF programs, of any cluster, from all interfaces in this namespace. The
+ * function is used on uninstall. A daemon that starts without BPF also calls this function, so that
+ * the kernel stops granting leases for the previous daemon (K10); the core's start time must be
+ * read afterwards. Returns the number of interfaces checked, or -errno. Needs no struct hb_bpf.
  */
 _must_check_ int hb_bpf_detach_all(char error[HB_ERROR_SIZE]);
 
 /*
- * Clears the lease and the protected addresses in the attached programs, which otherwise keep
- * running. Call it after a daemon has exited and its floating IPs have been removed. Needs no
- * struct hb_bpf.
+ * Clears the lease and the protected addresses in the attached programs. The programs stay
+ * attached. Call this function after a daemon has exited and its floating IPs have been removed.
+ * Needs no struct hb_bpf.
  */
 _must_check_ int hb_bpf_clear_lease_and_fips(char error[HB_ERROR_SIZE]);
 /*
@@ -202,9 +202,9 @@ ha_time hb_bpf_timer_armed_at(const struct hb_bpf *kernel, uint8_t node);
 _must_check_ int hb_bpf_protect_address(struct hb_bpf *kernel, int family, const void *ip);
 void hb_bpf_unprotect_address(struct hb_bpf *kernel, int family, const void *ip);
 /*
- * Suppresses ARP and ND for an address that another program has put on this node (K17). It stays
- * muted until it is protected or unmuted; hb_bpf_unprotect_address() does not affect it. Errors are
- * those of hb_bpf_protect_address(). To unmute all addresses, pass NULL as `ip`.
+ * Suppresses ARP and ND for an address that another program has put on this node (K17). The address
+ * stays muted until it is protected or unmuted; hb_bpf_unprotect_address() does not affect it.
+ * Returns the same errors as hb_bpf_protect_address(). To unmute all addresses, pass NULL as `ip`.
  */
 _must_check_ int hb_bpf_mute_address(struct hb_bpf *kernel, int family, const void *ip);
 void hb_bpf_unmute_address(struct hb_bpf *kernel, int family, const void *ip);
@@ -228,8 +228,8 @@ unsigned int hb_bpf_prune_addresses_except(struct hb_bpf *kernel,
 					   void *userdata);
 
 /*
- * Pins the lease filter for systemd units at `path` in a BPF file system, replacing any previous
- * one. systemd attaches it from there to the cgroup of a unit (rule K18).
+ * Pins the lease filter for systemd units at `path` in a BPF file system, replacing any previously
+ * pinned filter. systemd attaches the filter from there to the cgroup of a unit (rule K18).
  */
 _must_check_ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path,
 					char error[HB_ERROR_SIZE]);
@@ -240,7 +240,8 @@ _must_check_ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path,
 _must_check_ int hb_bpf_is_cgroup_filtered(const struct hb_bpf *kernel, int cgroup_fd);
 /*
  * Lets all traffic of filtered systemd units pass until the next daemon starts, so that the
- * administrator can run them. Call it when the daemon exits after stopping everything.
+ * administrator can run the units. Call this function when the daemon exits after stopping
+ * everything.
  */
 void hb_bpf_release_units(struct hb_bpf *kernel);
 

@@ -4,7 +4,7 @@
 
 /*
  * LVM helpers for processes that may block (lib/proc/lvm.c). LVM scans every disk that it finds, so
- * a replicated volume with suspended writes would hang it (docs/design/volumes.md, U9c).
+ * a replicated volume with suspended writes would hang LVM (docs/design/volumes.md, U9c).
  */
 
 #define LVM_FILTER_SIZE 20480
@@ -14,9 +14,9 @@
 #define LVM_HIDE_OURS "7[2-7][0-9][0-9]"
 
 /*
- * Builds the `--config` argument for an LVM command. It hides the DRBD devices that match `minors`,
- * our devices on top of them, and all devices that the administrator has hidden. Runs `lvmconfig`,
- * which reads no disk.
+ * Builds the `--config` argument for an LVM command. The argument hides the DRBD devices that match
+ * `minors`, our devices on top of them, and all devices that the administrator has hidden. Runs
+ * `lvmconfig`, which reads no disk.
  */
 void lvm_build_filter_config(const char *minors, char ret[static LVM_FILTER_SIZE]);
 

@@ -25,8 +25,8 @@ struct net;
 /* buffer size for the primary name of an interface, including the NUL */
 #define NET_DEVICE_SIZE 16
 /*
- * The protocol (IFA_PROTO, Linux 5.18) that marks our addresses, so that those left by a crashed
- * daemon can be distinguished from other addresses. Older kernels ignore IFA_PROTO; there
+ * The protocol (IFA_PROTO, Linux 5.18) that marks our addresses, so that addresses left by a
+ * crashed daemon can be distinguished from other addresses. Older kernels ignore IFA_PROTO; there
  * net_remove_orphans() relies only on the list that it is passed.
  */
 #define NET_ADDRESS_PROTO 0x48
@@ -77,8 +77,8 @@ struct net_fip_config {
 	uint32_t refresh_s; /* Interval for repeating announcements; 0 for never. */
 	/*
 	 * The address lifetime: the kernel removes the address this many seconds after the last
-	 * net_renew_lifetimes(). 0 disables this. An address that the BPF lease filter protects
-	 * needs no lifetime (see net_guard_fn).
+	 * net_renew_lifetimes(). 0 disables the expiry. An address that the BPF lease filter
+	 * protects needs no lifetime (see net_guard_fn).
 	 */
 	uint32_t lifetime_s;
 	/* Interfaces through which clients reach the floating IP, or NULL for its own interface. */
@@ -90,7 +90,8 @@ struct net_fip_config {
 	 * over the default route.
 	 */
 	bool source;
-	/* The routes and rules of the floating IP. They are copied when it is started. */
+	/* The routes and rules of the floating IP. They are copied when the floating IP is
+	 * started. */
 	struct net_route *routes;
 	uint8_t n_routes;
 };
@@ -160,8 +161,8 @@ struct net_guard_request {
 typedef void net_guard_fn(struct net_guard_request *list, size_t n, void *userdata);
 void net_set_guard(struct net *net, net_guard_fn *guard, void *userdata);
 /*
- * A callback that returns whether this node has a lease. Addresses are announced only while it has
- * one. If no callback is set, announcements are always sent.
+ * A callback that returns whether this node has a lease. Addresses are announced only while the
+ * node has a lease. If no callback is set, announcements are always sent.
  */
 typedef bool net_lease_fn(void *userdata);
 void net_set_lease_check(struct net *net, net_lease_fn *has_lease, void *userdata);
@@ -200,13 +201,14 @@ _must_check_ bool net_add_pending_fips(struct net *net, ha_time now);
  * Parameters of net_fip_start_query(), which checks whether another host has an address. This node
  * may hold the address too. The query ends with one NET_EVENT_QUERY_DONE, as soon as a host replies
  * or the wait is over. Starting or stopping the floating IP aborts the query with
- * NET_QUERY_UNCONFIRMED. Errors are those of net_fip_start(), plus -EALREADY while a query is
- * running; no event follows an error.
+ * NET_QUERY_UNCONFIRMED. The errors are the same as for net_fip_start(), plus -EALREADY while a
+ * query is running; no event follows an error.
  */
 struct net_query {
 	/*
-	 * Send three probes (RFC 5227, duplicate address detection), which signal that we are about
-	 * to take the address. Otherwise send one request that has no effect on other hosts.
+	 * If true, send three probes (RFC 5227, duplicate address detection), which signal that we
+	 * are about to take the address. If false, send one request that has no effect on other
+	 * hosts.
 	 */
 	bool claim;
 	uint64_t wait_us; /* Time to wait for replies. */
@@ -218,8 +220,9 @@ struct net_query {
 	bool unicast; /* with `listen`: one probe is sent to each entry of `peer` */
 	/*
 	 * The MAC addresses of the peer node, if known. Each probe is also sent by unicast to one
-	 * of them, chosen by `peer_index` modulo their count, in case a switch limits broadcasts. A
-	 * reply from any other host results in NET_QUERY_FOREIGN, but does not end the query early.
+	 * of these addresses, chosen by `peer_index` modulo their count, in case a switch limits
+	 * broadcasts. A reply from any other host results in NET_QUERY_FOREIGN, but does not end
+	 * the query early.
 	 */
 	struct mac_list peer;
 	uint16_t peer_index;
@@ -227,8 +230,8 @@ struct net_query {
 /* Whether the interface of this floating IP has a carrier, and uses ARP or ND. */
 bool net_fip_can_probe(const struct net *net, const struct net_fip_config *config);
 /*
- * Adds the MAC address of the floating IP's interface to `list`, if there is one. Returns false if
- * `list` is full.
+ * Adds the MAC address of the floating IP's interface to `list`, if such an address exists. Returns
+ * false if `list` is full.
  */
 bool net_fip_collect_mac(const struct net *net, const struct net_fip_config *config,
 			 struct mac_list *list);
@@ -298,8 +301,8 @@ bool net_is_fip_assigned(const struct net *net, const struct net_fip_config *con
 			 char ret_interface[NET_IFNAME_MAX], bool *ret_foreign);
 /*
  * Classifies a local duplicate: a floating IP that is assigned on this node although
- * net_fip_start() did not add it. If it is on several interfaces, the most severe case applies
- * (rule G24).
+ * net_fip_start() did not add it. If the address is on several interfaces, the most severe case
+ * applies (rule G24).
  */
 enum net_local_dup {
 	NET_LOCAL_DUP_NONE,
@@ -372,7 +375,7 @@ _must_check_ int net_fip_stop(struct net *net, uint16_t fip);
 /*
  * Restarts the announcements for all floating IPs, because clients may have missed the earlier
  * ones. No NET_EVENT_ANNOUNCED follows. Returns the number of addresses affected, which excludes
- * those whose announcements have only just started.
+ * addresses whose announcements have only just started.
  */
 size_t net_reannounce_all(struct net *net, ha_time now);
 
@@ -381,8 +384,8 @@ size_t net_reannounce_all(struct net *net, ha_time now);
 
 /*
  * While floating IPs are announced, the interface's default gateway is probed until it answers. If
- * the first probes go unanswered, the announcements were probably lost too, so they are repeated
- * when the gateway answers.
+ * the first probes go unanswered, the announcements were probably lost too, so the announcements
+ * are repeated when the gateway answers.
  */
 struct net_gateway {
 	char address[INET6_ADDRSTRLEN];
@@ -402,16 +405,16 @@ bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret);
 /*
  * Sends one ARP request or neighbour solicitation for the next hop towards `destination`. Only the
  * family and address of `destination` are used. The reply updates the kernel's neighbour entry,
- * unless that is static. Does not wait. Returns -EOPNOTSUPP if the interface has no neighbours, and
- * another -errno if there is no route or link, or the packet could not be sent.
+ * unless the entry is static. Does not wait. Returns -EOPNOTSUPP if the interface has no
+ * neighbours, and another -errno if there is no route or link, or the packet could not be sent.
  */
 _must_check_ int net_resolve_next_hop(struct net *net, const struct net_fip_config *destination);
 
 /*
  * Resets the expiry time (valid_lft) of each floating IP that has used up a third of its lifetime.
  * Call this function only while the node may keep its addresses. If the daemon hangs or dies, the
- * renewals stop and the kernel removes the addresses. That takes seconds, so it is only a fallback
- * and does not replace the lease.
+ * renewals stop and the kernel removes the addresses. The removal takes seconds, so it is only a
+ * fallback and does not replace the lease.
  */
 void net_renew_lifetimes(struct net *net, ha_time now);
 
@@ -432,7 +435,7 @@ char *net_route_format(char buf[static NET_ROUTE_STRLEN], const struct net_route
 
 /*
  * Cleans up after a previous daemon. Removes all addresses marked with NET_ADDRESS_PROTO, the
- * addresses in `list`, and those of our routes and rules that no active floating IP uses. Addresses
+ * addresses in `list`, and any Holdfast routes and rules that no active floating IP uses. Addresses
  * in `list` are not removed from loopback and similar interfaces, because servers behind a load
  * balancer need them there. Returns the number of addresses removed, or -errno if a removal could
  * not be confirmed.

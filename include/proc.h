@@ -53,14 +53,14 @@ struct proc_program {
 	 */
 	int input, output;
 	/*
-	 * Jobs only: the cgroup to run in, such as "db", or "db/look" for a child cgroup. It
-	 * contains all processes that the program starts, in any session, and aborting the job
-	 * terminates them all. If NULL, only the process group is used.
+	 * Jobs only: the cgroup to run in, such as "db", or "db/look" for a child cgroup. The
+	 * cgroup contains all processes that the program starts, in any session, and aborting the
+	 * job terminates them all. If NULL, only the process group is used.
 	 */
 	const char *cgroup;
 	/*
 	 * After exit status 0, terminate and then kill the processes that remain in the cgroup. The
-	 * result is delivered only after that.
+	 * result is delivered only after this cleanup.
 	 */
 	bool kill_remaining;
 	/*
@@ -169,8 +169,8 @@ typedef void proc_done_fn(uint32_t job, const struct proc_result *end, void *use
 /*
  * Starts a program and returns its job number, which is positive. `done` is called exactly once,
  * and never from within this call. On -errno nothing was started and `done` is not called. A
- * failure to execute the file is reported through `done`, because only the new process accesses it:
- * a hung disk must not block the daemon. All of `program` is copied.
+ * failure to execute the file is reported through `done`, because only the new process accesses the
+ * file. A hung disk must not block the daemon. All of `program` is copied.
  */
 _must_check_ int proc_job_start(struct proc_jobs *jobs, const struct proc_program *program,
 				proc_done_fn *done, void *userdata);
@@ -180,14 +180,14 @@ _must_check_ int proc_job_start(struct proc_jobs *jobs, const struct proc_progra
  */
 void proc_job_abort(struct proc_jobs *jobs, uint32_t number);
 /*
- * Returns 0 if cgroups (v2) are available. Otherwise returns -errno, and processes that leave their
- * session cannot be tracked.
+ * Returns 0 if cgroups (v2) are available, and -errno if not. Without cgroups, processes that leave
+ * their session cannot be tracked.
  */
 int proc_jobs_check_cgroups(const struct proc_jobs *jobs);
 /*
- * Starts a job that completes when a cgroup is empty; otherwise like proc_job_start(). The outcome
- * PROC_NOT_RUN means that the state is unknown. `left_processes` means that some processes moved to
- * another cgroup instead of exiting.
+ * Starts a job that completes when a cgroup is empty. In all other respects, it behaves like
+ * proc_job_start(). The outcome PROC_NOT_RUN means that the state is unknown. `left_processes`
+ * means that some processes moved to another cgroup instead of exiting.
  */
 _must_check_ int proc_job_watch_cgroup(struct proc_jobs *jobs, const char *cgroup,
 				       proc_done_fn *done, void *userdata);
@@ -328,8 +328,8 @@ struct proc_child {
 	/* Ignore the signals that a terminal or service manager sends to the parent. */
 	bool ignore_signals;
 	/*
-	 * Run in a new session and get SIGKILL when the parent dies. Otherwise the child only sees
-	 * EOF on its socket.
+	 * If true, the child runs in a new session and gets SIGKILL when the parent dies. If false,
+	 * the child only sees EOF on its socket.
 	 */
 	bool dies_with_parent;
 };

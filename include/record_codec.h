@@ -28,8 +28,8 @@ static inline void codec_request_id(struct codec *c, struct request_id *id)
 }
 
 /*
- * Returns true if the record uses fields that older formats lack: those for sites and membership
- * changes.
+ * Returns true if the record uses the fields for sites or membership changes, which older formats
+ * lack.
  */
 static inline bool cluster_needs_site_format(const struct cluster_desired *record)
 {

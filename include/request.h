@@ -3,9 +3,9 @@
 #define HF_INCLUDE_REQUEST_H
 
 /*
- * Maps each kind of request to the type of object that it refers to. The core uses this to execute
- * a request, holdfastd to submit it, and the manager to report its result. The heartbeat format
- * depends on it too (docs/design/wire.md).
+ * Maps each kind of request to the type of object that it refers to. The core uses this mapping to
+ * execute a request, holdfastd to submit it, and the manager to report its result. The heartbeat
+ * format depends on the mapping too (docs/design/wire.md).
  */
 
 #include "include/cluster.h"

@@ -129,7 +129,7 @@ struct resource_type {
 
 	/* ---- Configuration ---- */
 	/*
-	 * The type's configuration keys, in addition to those common to all resources
+	 * The type's configuration keys, in addition to the keys common to all resources
 	 * (lib/config/keys.c).
 	 */
 	const struct config_key *keys;
@@ -261,9 +261,9 @@ struct resource_type {
 	bool (*watches_processes)(const struct resource_config *resource);
 	/*
 	 * Adds options (agent/resource/footprint.h) that describe how the running resource is
-	 * visible in the kernel, for example as a mount or a process. They are used to verify that
-	 * a start or stop has taken effect (G33 to G35). `state` is the per-type state while the
-	 * driver is reporting a result, and NULL otherwise. Drivers that query the kernel
+	 * visible in the kernel, for example as a mount or a process. The options are used to
+	 * verify that a start or stop has taken effect (G33 to G35). `state` is the per-type state
+	 * while the driver is reporting a result, and NULL otherwise. Drivers that query the kernel
 	 * themselves leave this callback NULL.
 	 */
 	void (*footprint)(const struct resource_config *resource, const void *state,
@@ -356,8 +356,8 @@ extern const struct resource_type *const resource_types[];
  */
 void resource_check_on_machine(const struct config *config, struct config_report *report);
 /*
- * Checks by its label that the quorum disk is the configured one. Blocks for at most 10 s. A
- * missing disk is reported only if `must_be_there` is set.
+ * Reads the quorum disk's label to verify that the device is the configured disk. Blocks for at
+ * most 10 s. A missing disk is reported only if `must_be_there` is set.
  */
 void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 				struct config_report *report);
@@ -405,7 +405,7 @@ struct resource_context {
 	 * core.
 	 */
 	void (*process_events)(void *userdata);
-	/* Called, unless NULL, when a clone instance's readiness for promotion changes. */
+	/* Optional callback, called when a clone instance's readiness for promotion changes. */
 	void (*readiness_changed)(void *userdata);
 	/* Logs an event of this node about a resource. */
 	void (*log_event)(enum event_id id, uint16_t resource, const char *text, void *userdata);
@@ -421,8 +421,9 @@ struct resource_context {
 	 */
 	void (*unprotect)(const struct net_fip_config *fip, void *userdata);
 	/*
-	 * Returns the path of the BPF program that systemd attaches to a unit to block its traffic
-	 * when the lease expires (K18). Returns -errno and sets `errmsg` if there is none.
+	 * Returns the path of the BPF program that systemd attaches to a unit to block the unit's
+	 * traffic when the lease expires (K18). Returns -errno and sets `errmsg` if there is no
+	 * such program.
 	 */
 	int (*get_lease_filter)(char ret_path[static PATH_MAX], char errmsg[static EVENT_TEXT_SIZE],
 				void *userdata);

@@ -45,7 +45,8 @@ struct site_record_reply {
 	uint32_t round;
 	/* 0 on success. After -errno, the operation may or may not take effect. */
 	int result;
-	/* The requested write succeeded. Otherwise `record` is the current record in etcd. */
+	/* True if the requested write succeeded. If false, `record` is the current record in
+	 * etcd. */
 	bool written;
 	/* Automatic failover from an unreachable site is currently allowed. */
 	bool auto_failover;
@@ -73,7 +74,7 @@ struct core_site_info {
 	uint64_t left_us; /* how long `known` and `serves` are guaranteed to hold, or UINT64_MAX */
 	/* etcd does not answer, so this site needs a lease from the other site (Z12). */
 	bool needs_peer_lease;
-	/* This site is serving under a lease from the other site instead of one from etcd. */
+	/* This site is serving under a lease from the other site instead of a lease from etcd. */
 	bool by_peer_lease;
 	uint64_t peer_lease_us; /* This site is guaranteed not to become active for this long. */
 	bool term_rejected;	/* The other site reports a term that is too far ahead (Z1). */

@@ -21,7 +21,7 @@
 /*
  * ---- state file ----
  *
- * The file has two slots, and a write goes to the one that does not hold the confirmed state. A
+ * The file has two slots, and a write goes to the slot that does not hold the confirmed state. A
  * slot consists of 160 sectors of 512 bytes, each with its own generation and CRC-32C. A write torn
  * by a power cut (a mix of valid old and new sectors) can thus be distinguished from corruption.
  */
@@ -82,7 +82,7 @@ _must_check_ int state_replace(const char *directory, const struct state_reset_o
 #define EVENT_RECORD_BYTES 512
 #define EVENT_NAMES_BYTES  276
 /*
- * The largest time in an event, in microseconds. It ensures that sums and differences never
+ * The largest time in an event, in microseconds. The limit ensures that sums and differences never
  * overflow.
  */
 #define EVENT_TIME_MAX	   (1ULL << 56)
@@ -152,8 +152,8 @@ struct store_config {
 
 /*
  * These constants keep event numbers from being reused after a restart. Numbering skips
- * STORE_NUMBER_GAP, in case the last records reached peers but not the disk. It also starts no
- * lower than STORE_NUMBERS_PER_RUN times the new incarnation, in case the whole ring was lost.
+ * STORE_NUMBER_GAP, in case the last records reached peers but not the disk. Numbering also starts
+ * no lower than STORE_NUMBERS_PER_RUN times the new incarnation, in case the whole ring was lost.
  */
 #define STORE_NUMBER_GAP      1000
 #define STORE_NUMBERS_PER_RUN 10000
@@ -176,8 +176,8 @@ _must_check_ int store_new(const struct store_config *config, struct store **ret
 struct store *store_free(struct store *store, uint64_t wait_us);
 
 /*
- * Returns a descriptor that is readable when the child has replied or died. It stays valid when the
- * child is restarted.
+ * Returns a descriptor that is readable when the child has replied or died. The descriptor stays
+ * valid when the child is restarted.
  */
 int store_fd(const struct store *store);
 /*
@@ -229,8 +229,8 @@ const struct event_record *store_next_from_origin(const struct store *store, uin
 uint64_t store_count_lost_events(const struct store *store);
 
 /*
- * Returns the memfd that holds the in-memory ring, for other processes. It never changes, and the
- * store owns it.
+ * Returns the memfd that holds the in-memory ring, for other processes. The descriptor never
+ * changes, and the store owns it.
  */
 int store_events_fd(const struct store *store);
 /* Wakes the other processes that wait for records. */
@@ -244,7 +244,8 @@ _must_check_ int event_ring_open(int fd, const struct event_ring **ret);
 void event_ring_close(const struct event_ring *ring);
 /*
  * A position is a consecutive record index; unlike event numbers, positions have no gaps. These
- * functions return the position of the oldest record, and that of the next record to be written.
+ * functions return the position of the oldest record, and the position of the next record to be
+ * written.
  */
 uint64_t event_ring_first_position(const struct event_ring *ring);
 uint64_t event_ring_end_position(const struct event_ring *ring);

@@ -104,8 +104,8 @@ struct varlink_server *varlink_server_free(struct varlink_server *server);
 /* Sends the final reply and frees `call`. */
 void varlink_reply(struct varlink_call *call, json_t *parameters);
 /*
- * Sends an error such as "io.holdfast.Agent.NoSuchGroup", or one of org.varlink.service, and frees
- * `call`.
+ * Sends an error such as "io.holdfast.Agent.NoSuchGroup", or an error of org.varlink.service, and
+ * frees `call`.
  */
 void varlink_reply_error(struct varlink_call *call, const char *error, json_t *parameters);
 /* Sends org.varlink.service.InvalidParameter for `parameter` and frees `call`. */
@@ -127,8 +127,8 @@ const void *varlink_call_client(const struct varlink_call *call);
 /* Returns the method name from the method table, for handlers that serve several methods. */
 const char *varlink_call_method(const struct varlink_call *call);
 /*
- * The caller's credentials. For a call from another node, the UID is that of a user there and the
- * PID is 0.
+ * The caller's credentials. For a call from another node, the UID identifies a user on that node,
+ * and the PID is 0.
  */
 uid_t varlink_call_uid(const struct varlink_call *call);
 pid_t varlink_call_pid(const struct varlink_call *call);
@@ -255,7 +255,7 @@ _must_check_ int varlink_client_connect(const char *path, struct varlink_client 
 /*
  * Connects to the daemon of another node through the local proxy; `path` is the local daemon's
  * socket. Returns -EREMOTEIO if the node is unreachable and -ENXIO if it does not exist, with a
- * message in `error`. Other errors are those of varlink_client_connect().
+ * message in `error`. Other errors are the same as for varlink_client_connect().
  */
 _must_check_ int varlink_client_connect_host(const char *path, const char *node,
 					     char error[VARLINK_HOST_ERROR_SIZE],
@@ -283,7 +283,8 @@ _must_check_ int varlink_client_next_reply(struct varlink_client *client, uint64
 /*
  * Reads the GetStatus reply from the manager's status socket, without involving the daemon
  * (docs/design/manager.md). The reply may be 1 s old, so use it for display only. The caller owns
- * it. Returns NULL after at most 0.5 s if it is unavailable; call the daemon in that case.
+ * the reply. Returns NULL after at most 0.5 s if no cached status is available; call the daemon in
+ * that case.
  */
 json_t *varlink_read_cached_status(const char *path);
 

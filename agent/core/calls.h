@@ -87,8 +87,8 @@ bool node_is_out_of_service(const struct core *c, unsigned int node);
 /* Whether the node must give up its groups because it is leaving or in standby. */
 bool node_is_draining(const struct core *c, unsigned int node);
 /*
- * Returns whether any member's daemon is unresponsive. A group that loses its owner now could not
- * start elsewhere until that member reports the group as stopped (K11).
+ * Returns whether any member's daemon is unresponsive. If so, a group that loses its owner cannot
+ * start elsewhere until the unresponsive member reports the group as stopped (K11).
  */
 bool core_has_unresponsive_member(const struct core *c);
 /* Whether this node is the coordinator and may write records now (N2, N3). */

@@ -82,8 +82,8 @@ static bool is_node_config_valid(const struct core_config *cfg, uint8_t i)
 	return n->n_fence_levels <= FENCE_LEVELS_MAX &&
 	       /*
 	        * Fencing can be the tie-breaker only if every node has a vote (X8) and no node is
-	        * fenced merely from its storage (X13). Otherwise a node without a vote could lead
-	        * one half, or a fenced node could keep running.
+	        * fenced merely from its storage (X13). Without these conditions, a node without a
+	        * vote could lead one half, or a fenced node could keep running.
 	        */
 	       !(cfg->fence_tie && (!n->votes || n->storage_levels));
 }
@@ -236,9 +236,9 @@ static void on_node_fenced(struct core *c, const struct core_event *event)
 }
 
 /*
- * Stops this node's cluster service. After CORE_EVENT_LEAVE, it cannot be started again in this
- * process. After CORE_EVENT_STAY_STOPPED, it stays stopped until an administrator runs `node start`
- * or `cluster start`.
+ * Stops this node's cluster service. After CORE_EVENT_LEAVE, the service cannot be started again in
+ * this process. After CORE_EVENT_STAY_STOPPED, the service stays stopped until an administrator
+ * runs `node start` or `cluster start`.
  */
 static void handle_local_stop_event(struct core *c, const struct core_event *event)
 {

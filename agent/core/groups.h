@@ -27,9 +27,9 @@ bool unmanaged_blocks_start(const struct core *c, uint16_t group);
 /*
  * ---- agent/core/group/final_action.c: final actions ----
  *
- * Takes a final action and logs it. Unless `even_if_last` is set, an action that ends the node's
- * service is suppressed when no other node is healthy, and the result is false (F2). Other actions
- * are only logged here; see group_take_final_action().
+ * Takes a final action and logs it. If no other node is healthy, an action that ends the node's
+ * service is suppressed and false is returned (F2). `even_if_last` disables the suppression. Other
+ * actions are only logged here; see group_take_final_action().
  */
 bool final_action_execute(struct core *c, enum final_action action, bool even_if_last,
 			  const struct final_origin *origin);
@@ -52,9 +52,9 @@ void group_on_resource_done(struct core *c, const struct core_event *event);
 void group_on_resource_lost(struct core *c, const struct core_event *event);
 void group_time_out_operations(struct core *c);
 /*
- * Marks the group as failed here. All its resources are stopped, and the coordinator places it
- * elsewhere (G6). `resource` is the one that failed, or UINT16_MAX. `cause` is CAUSE_FAILURE or
- * CAUSE_MONITOR.
+ * Marks the group as failed here. All its resources are stopped, and the coordinator places the
+ * group elsewhere (G6). `resource` is the resource that failed, or UINT16_MAX. `cause` is
+ * CAUSE_FAILURE or CAUSE_MONITOR.
  */
 void group_fail_locally(struct core *c, uint16_t group, uint16_t resource,
 			enum placement_cause cause);

@@ -40,7 +40,8 @@ void connectivity_update_report(struct core *c);
 /* ---- agent/core/membership/member_change.c: changing nodes or votes while the cluster runs (J1 to
  * J9) ---- */
 /*
- * Checks whether the membership can be changed to that of `next`. Returns 1 if so, and otherwise
+ * Checks whether the membership can be changed to the membership in `next`. Returns 1 if so, and
+ * otherwise
  * -EINVAL or -EBUSY, as core_check_member_change() does.
  */
 int member_change_validate(const struct core *c, const struct core_config *next);
@@ -155,8 +156,8 @@ node_mask quarantine_cluster_set(const struct core *c);
 void node_mode_advance(struct core *c);
 void node_mode_start_incarnation(struct core *c);
 /*
- * Cancels this node's graceful leave because a later request wants it online. Has no effect if the
- * node has already reported STOPPED (G17).
+ * Cancels this node's graceful leave because a later request wants the node online. Has no effect
+ * if the node has already reported STOPPED (G17).
  */
 void node_mode_cancel_leave(struct core *c);
 ha_time node_mode_next_deadline(const struct core *c);
@@ -193,8 +194,8 @@ node_mask state_loss_affected_nodes(const struct core *c);
  */
 bool state_loss_has_caught_up(const struct core *c);
 /*
- * Whether `members` may form a view despite any state loss. They may if every request that the
- * cluster has accepted is known to at least one of them.
+ * Whether `members` may form a view despite any state loss. A view is allowed if every request that
+ * the cluster has accepted is known to at least one member.
  */
 bool state_loss_allows_view(const struct core *c, node_mask members);
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 /*
- * Returns the epoch reserve to write: the epoch up to which this node may make promises. It lies
- * well ahead, so that a promise normally needs no disk write (P2).
+ * Returns the epoch reserve to write: the epoch up to which this node may make promises. The
+ * reserve lies well ahead, so that a promise normally needs no disk write (P2).
  */
 static uint64_t epoch_reserve_target(const struct core *c)
 {

@@ -33,8 +33,8 @@ bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned i
 bool placement_lacks_disk_lock(const struct core *c, unsigned int node);
 /*
  * Returns whether a member believes that the current incarnation of `node` is powered off. Such a
- * node must not be given groups, because they would be taken over without fencing as soon as it
- * fell silent (X22).
+ * node must not be given groups, because they would be taken over without fencing as soon as the
+ * node fell silent (X22).
  */
 bool placement_is_recorded_off(const struct core *c, unsigned int node);
 /* Whether a critical monitor or a location constraint bans the group from `node` (M8). */
@@ -136,7 +136,7 @@ uint8_t placement_select_among(const struct core *c, uint16_t group, node_mask n
 uint8_t placement_find_preferred_node(const struct core *c, uint16_t group, uint8_t than);
 /*
  * Returns why a group that should run and has no owner cannot be placed. Sets *ret_for to a group
- * that it waits for.
+ * that `group` waits for.
  */
 enum group_block placement_blocking_reason(const struct core *c, uint16_t group, uint16_t *ret_for);
 

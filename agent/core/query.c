@@ -6,8 +6,9 @@
 #include <string.h>
 
 /*
- * Returns the time until which this node may run its groups: the end of its lease, or the end of
- * the site lease if that is earlier and a local group depends on it.
+ * Returns the time until which this node may run its groups, which is normally the end of the
+ * node's lease. If a local group needs the site lease, the result is capped at the end of the site
+ * lease.
  */
 static ha_time groups_may_run_until(const struct core *c)
 {

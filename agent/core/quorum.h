@@ -24,8 +24,8 @@ bool arbiter_peer_has_left(const struct core *c);
 /* Whether authenticated heartbeats of the peer arrive, verified or not. */
 bool arbiter_receives_peer_heartbeats(const struct core *c);
 /*
- * Returns whether this node must hear from its peer before it may take a group. That is the case
- * after a clean stop, which allowed the peer to run without an arbiter (A12).
+ * Returns whether this node must hear from its peer before it may take a group. The wait is
+ * required after a clean stop, which allowed the peer to run without an arbiter (A12).
  */
 bool arbiter_must_await_peer(const struct core *c);
 bool arbiter_may_announce_stop(const struct core *c);
@@ -123,8 +123,8 @@ bool down_all_confirmed_stopped(const struct core *c, node_mask nodes);
 
 /* ---- agent/core/quorum/even_split.c: even splits ---- */
 /*
- * Whether `mask` has exactly half of the votes, and grants from these nodes are sufficient to keep
- * this node's lease (L9).
+ * Whether `mask` has exactly half of the votes and whether the lease grants of these nodes are
+ * sufficient to keep this node's lease (L9).
  */
 bool split_half_sustains_lease(const struct core *c, node_mask mask);
 void split_discount_down_voters(struct core *c);
@@ -192,7 +192,8 @@ node_mask split_find_local_half(const struct core *c);
  * online.
  */
 bool split_half_can_serve(const struct core *c, node_mask nodes);
-/* Like split_half_can_serve(), but counts only those of `nodes` that write to the quorum disk. */
+/* Like split_half_can_serve(), but counts only the nodes in `nodes` that write to the quorum
+ * disk. */
 bool split_writers_can_serve(const struct core *c, node_mask nodes);
 /* Returns the node that proposes the view of `nodes` (V2). */
 uint8_t split_choose_proposer(const struct core *c, node_mask nodes);
@@ -217,8 +218,8 @@ ha_time split_next_deadline(const struct core *c);
 void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heartbeat *slot);
 void qdisk_evaluate_peer_slots(struct core *c);
 /*
- * Returns when the quorum disk lock recorded in the slot of node `n` expires, after which it no
- * longer blocks a claim by this node (B6, step 1).
+ * Returns when the quorum disk lock recorded in the slot of node `n` expires, after which that lock
+ * no longer blocks a claim by this node (B6, step 1).
  */
 ha_time qdisk_peer_lock_expiry(const struct core *c, unsigned int n);
 /*

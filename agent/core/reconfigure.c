@@ -159,8 +159,8 @@ static void migrate_group_state(const struct core *old, struct core *c, const st
 
 /*
  * Adapts the local replica state of a volume to its new set of nodes. If this node gains or loses
- * its replica, the state is reset. Otherwise the nodes that no longer have a replica are removed
- * from all masks (U17).
+ * its replica, the state is reset. In all other cases, the nodes that no longer have a replica are
+ * removed from all masks (U17).
  */
 static void migrate_replica_state(const struct core *old, struct core *c, uint16_t was, uint16_t v)
 {

@@ -69,7 +69,8 @@ bool replicas_never_assigned(const struct core *c, unsigned int volume);
  * Returns true if a record has changed.
  */
 bool replicas_update_records(struct core *c);
-/* Assigns the group's volumes to its new owner `node`, except those whose records may be stale. */
+/* Assigns the group's volumes to its new owner `node`, except for volumes whose records may be
+ * stale. */
 void replicas_assign_to_node(struct core *c, uint16_t group, uint8_t node);
 uint8_t replicas_handle_promote_request(struct core *c, const struct request *r);
 /*
@@ -82,8 +83,9 @@ bool replicas_request_is_applied(const struct core *c, const struct request *r);
 void replica_on_drbd_report(struct core *c, const struct core_event *event);
 void replica_update_all_local(struct core *c);
 /*
- * Returns whether resource `index` may start now. That is always true unless the resource promotes
- * a volume. If the volume is not ready for promotion, begins to prepare it and returns false (U6).
+ * Returns whether resource `index` may start now. The result is always true for a resource that
+ * promotes no volume. If the volume is not ready for promotion, begins to prepare it and returns
+ * false (U6).
  */
 bool replica_prepare_promotion(struct core *c, uint16_t index);
 /* Sets `standalone` and `force` in the action that starts a volume's resource. */

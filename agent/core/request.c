@@ -21,7 +21,7 @@
 
 /*
  * Executes a request on the coordinator, and returns an enum reply_code. REPLY_NONE means that the
- * record is written, and the reply waits until it is on disk.
+ * record is written, and the reply waits until the record is on disk.
  */
 typedef uint8_t request_handler_fn(struct core *c, const struct request *r);
 
@@ -423,8 +423,8 @@ static void execute_request(struct core *c, const struct request *r)
 
 /*
  * Returns whether every member has stored the request `id` to change the configuration. A member
- * that already runs the new configuration has certainly done so (C1), although its digest no longer
- * matches ours.
+ * that already runs the new configuration has certainly stored the request (C1), although its
+ * digest no longer matches ours.
  */
 static bool is_config_request_durable(const struct core *c, const struct request_id *id)
 {
@@ -477,8 +477,8 @@ static void complete_oldest_request(struct core *c, uint8_t code)
 }
 
 /*
- * Returns the node whose reply we wait for: our coordinator or, without a view, that of the newest
- * reachable view. Returns NODE_NONE if there is none.
+ * Returns the node whose reply we wait for: our coordinator or, without a view, the coordinator of
+ * the newest reachable view. Returns NODE_NONE if there is none.
  */
 static uint8_t find_current_coordinator(const struct core *c)
 {
@@ -540,8 +540,8 @@ static void poll_local_request_reply(struct core *c)
 		return;
 	if (from == NODE_NONE) {
 		/*
-		 * There is no quorum. Reject the request at once, unless it starts nodes and may
-		 * thus restore quorum before its deadline.
+		 * There is no quorum. Reject the request at once. The exception is a request that
+		 * starts nodes, which may restore quorum and therefore waits until its deadline.
 		 */
 		if (!is_node_start_kind(c->requests.queue[0].request.kind) ||
 		    ha_time_reached(c->requests.queue[0].deadline, c->now))
@@ -616,8 +616,8 @@ void request_process_pending(struct core *c)
 	restart_on_peer_request(c);
 	if (is_coordinator(c) && c->desired.recommitted) {
 		/*
-		 * A coordinator that has promised a newer view must not write records in this one
-		 * (N2).
+		 * A coordinator that has promised a newer view must not write records in the
+		 * installed view (N2).
 		 */
 		bool may_write = core_may_write_records(c);
 
@@ -968,8 +968,8 @@ static uint8_t handle_group_stop(struct core *c, const struct request *r)
 	/* Forget the old owner, so that a later start is not logged as a move. */
 	c->groups.entries[r->group].last_owner = NODE_NONE;
 	/*
-	 * Unassign the group, which stops it, unless another group must stop first. In that case
-	 * the scheduler unassigns it later (G13).
+	 * Stop the group by unassigning it. If another group must stop first, the scheduler
+	 * unassigns this group later instead (G13).
 	 */
 	if (record->owner != NODE_NONE && ordering_group_to_stop_first(c, r->group) == UINT16_MAX)
 		record->owner = NODE_NONE;
@@ -981,8 +981,8 @@ static uint8_t handle_group_stop(struct core *c, const struct request *r)
 
 /*
  * Stops the group for a configuration change (C7). Afterwards the group resumes on the same node.
- * It stays there if an administrator had chosen that node, and may otherwise fail back later (G9).
- * A group that was already stopped stays stopped.
+ * If an administrator had chosen that node, the group stays there. If not, the group may fail back
+ * later (G9). A group that was already stopped stays stopped.
  */
 static uint8_t handle_group_pause(struct core *c, const struct request *r)
 {
@@ -1017,8 +1017,8 @@ static uint8_t handle_group_pause(struct core *c, const struct request *r)
 /* ---- groups: move ---- */
 
 /*
- * Returns the next eligible node after `current` in the group's node list, or NODE_NONE. It prefers
- * nodes that have no monitor error and run no group that this group should avoid.
+ * Returns the next eligible node after `current` in the group's node list, or NODE_NONE. The choice
+ * favours nodes that have no monitor error and run no group that this group should avoid.
  */
 static uint8_t choose_next_move_target(const struct core *c, uint16_t group, uint8_t current)
 {
@@ -1105,8 +1105,8 @@ static uint8_t handle_group_move(struct core *c, const struct request *r)
 	if (target == NODE_NONE)
 		return REPLY_NO_TARGET;
 	/*
-	 * A move to the group's current node is redundant, unless an earlier request is moving the
-	 * group away and this one must bring it back.
+	 * A move to the group's current node is normally redundant. However, if an earlier request
+	 * is moving the group away, this request must bring the group back.
 	 */
 	if (target == current && target == c->desired.groups[r->group].owner &&
 	    !colocation_move_is_pending(&c->desired.groups[r->group]))

@@ -121,8 +121,8 @@ static node_mask members_with_config(const struct core *c, uint64_t hash, bool r
 
 /*
  * Returns whether the current view allows the staged membership change. If a tie-breaker lets half
- * of the votes form a quorum, all voters must be members, because an absent voter could otherwise
- * form a quorum without knowing of the change (J3).
+ * of the votes form a quorum, all voters must be members. An absent voter could form a quorum
+ * without knowing of the change (J3).
  */
 static bool may_change_membership(const struct core *c)
 {
@@ -147,8 +147,8 @@ uint8_t cluster_commit_config(struct core *c, const struct request *r)
 		return REPLY_NOTHING_TO_DO;
 	/*
 	 * A configuration is applied on all members or on none, so every member must have validated
-	 * it (C1). Only one membership change may be in progress, because a node could otherwise
-	 * skip a configuration that other nodes use (J4).
+	 * it (C1). Only one membership change may be in progress, so that no node can skip a
+	 * configuration that other nodes use (J4).
 	 */
 	if (c->desired.cluster.changes_members ||
 	    (c->reconfig.changes_members && !may_change_membership(c)) ||
@@ -507,8 +507,8 @@ bool cluster_request_is_applied(const struct core *c, const struct request *r)
 /*
  * Sets or clears a standby or maintenance flag, and gives its record a new version. The record's
  * request ID is left unchanged, because a new ID would be taken for a start command and restart a
- * stopped node. If the flag already has the value, the reply still waits until it is on every
- * member's disk (I5).
+ * stopped node. If the flag already has the value, the reply still waits until the record is on
+ * every member's disk (I5).
  */
 static uint8_t set_record_flag(struct core *c, struct record_version *version, bool *flag, bool on)
 {

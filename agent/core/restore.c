@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Loads desired records from this node's state file at start-up, and from another node's state on
- * the quorum disk. The configuration may have changed since they were written, so stored records
- * and the node numbers in them are matched by name (P5).
+ * the quorum disk. The configuration may have changed since the records were written, so stored
+ * records and the node numbers in them are matched by name (P5).
  */
 #include "agent/core/state.h"
 

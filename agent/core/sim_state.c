@@ -57,7 +57,7 @@ static void load_view_and_lease(struct core *c, const struct core_sim_state *sna
 	c->membership.installed_at = c->membership.proposed_since = c->now;
 	/*
 	 * Treat the start like the end of a stall, since no heartbeat has been read yet. In a
-	 * two-node cluster, a node would otherwise fence its healthy peer before their first
+	 * two-node cluster, this keeps a node from fencing its healthy peer before their first
 	 * contact (X3).
 	 */
 	c->node.gap_end = c->now;

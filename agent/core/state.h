@@ -32,7 +32,7 @@
 #define FAILOVERS_HALTED UINT8_MAX
 /*
  * The largest plausible Unix time, in seconds, in an administrator's confirmation that a node is
- * off. A larger one means that the clock is wrong.
+ * off. A larger value means that the clock is wrong.
  */
 #define CONFIRM_SECONDS_MAX (1ULL << 36)
 /*
@@ -138,7 +138,7 @@ struct peer {
 	uint64_t included;
 	/*
 	 * The number of the first update of the BPF grant table that omitted this peer. The
-	 * kernel's grants to the peer have ended once it confirms that update (K9).
+	 * kernel's grants to the peer have ended once the kernel confirms that update (K9).
 	 */
 	uint64_t revoking_delegation;
 	struct peer_responder responder;
@@ -190,8 +190,8 @@ struct peer {
 };
 
 /*
- * The progress of the final action after a failed start. FINAL_OPEN means that it has not been
- * considered yet. FINAL_NOT_TAKEN means that the action was FINAL_NONE or was suppressed.
+ * The progress of the final action after a failed start. FINAL_OPEN means that the action has not
+ * been considered yet. FINAL_NOT_TAKEN means that the action was FINAL_NONE or was suppressed.
  */
 enum final_progress { FINAL_OPEN, FINAL_NOT_TAKEN, FINAL_TAKEN };
 
@@ -286,8 +286,8 @@ struct probe_count {
 	ha_time since; /* time of the first probe round without a reply; ZERO: none */
 	ha_time next;  /* after a reply, the earliest time for the next round */
 	/*
-	 * The probe rounds after `since`: `valid` counts those in which the arbiter answered the
-	 * ping, and `lost` counts the others.
+	 * The probe rounds after `since`: `valid` counts the rounds in which the arbiter answered
+	 * the ping, and `lost` counts the others.
 	 */
 	uint16_t valid, lost;
 	/* number of groups in the set, and how many of them have a floating IP */
@@ -706,13 +706,13 @@ struct quorum_disk {
 	 */
 	uint64_t epoch;
 	/*
-	 * Digest of the records that this node has stored on the quorum disk, and of those being
-	 * written.
+	 * `digest` covers the records that this node has stored on the quorum disk.
+	 * `digest_in_flight` covers the records that are being written.
 	 */
 	uint64_t digest, digest_in_flight;
 	/*
 	 * `replaces`: the current I/O cycle overwrites this node's records on the quorum disk.
-	 * `replaced`: they have already been overwritten during this incarnation.
+	 * `replaced`: the records have already been overwritten during this incarnation.
 	 */
 	bool replaces, replaced;
 	/*
@@ -786,7 +786,8 @@ struct clique_input {
 	node_mask preferred;	   /* members of the newest installed view */
 };
 
-/* All inputs of the clique search. It is compared with memcmp(), so it must have no padding. */
+/* All inputs of the clique search. The struct is compared with memcmp(), so it must have no
+ * padding. */
 struct clique_cache_key {
 	node_mask reaches[NODES_MAX];	  /* for each node, the candidates that it can reach */
 	node_mask quarantines[NODES_MAX]; /* for each node, the nodes that it has quarantined */
@@ -845,8 +846,8 @@ struct core_node_state {
 	 */
 	struct request_id stop_request;
 	/*
-	 * After CORE_EVENT_STAY_STOPPED, the incarnation that was stopped. A start request for that
-	 * incarnation also applies to the current one. Otherwise 0.
+	 * After CORE_EVENT_STAY_STOPPED, the incarnation that was stopped; 0 without that event. A
+	 * start request for that incarnation also applies to the current incarnation.
 	 */
 	uint64_t stopped_incarnation;
 	/*
@@ -872,7 +873,7 @@ struct core_membership_state {
 	/* The highest epoch that this node has heard of. */
 	uint64_t highest_epoch;
 	/*
-	 * The epoch of the newest view that this node accepted with any of the nodes that its
+	 * The epoch of the newest view accepted by this node that contained a node which the
 	 * currently accepted view excludes (Q5).
 	 */
 	uint64_t left_out_epoch;
@@ -934,7 +935,8 @@ struct core_lease_state {
 	ha_time grants_after;
 	/*
 	 * A counter that is incremented whenever the lease is acquired or lost, and thus identifies
-	 * the current lease. It is even exactly while the lease is valid (K1).
+	 * the current lease. The counter is an even number while the lease is valid, and odd at all
+	 * other times (K1).
 	 */
 	uint64_t number;
 	/* The contents of the last CORE_ACTION_LEASE. */
@@ -1029,8 +1031,8 @@ struct core_ratio_state {
 /* A change of the configuration while the cluster runs. */
 struct core_reconfig_state {
 	/*
-	 * The hash of the configuration that is prepared on this node, or 0. It is announced for as
-	 * long as the change is in progress (C7).
+	 * The hash of the configuration that is prepared on this node, or 0. The hash is announced
+	 * for as long as the change is in progress (C7).
 	 */
 	uint64_t ready_hash;
 	/* The prepared configuration has other nodes or votes (J3). */
@@ -1086,7 +1088,7 @@ struct core_groups_state {
 	ha_time deadline;
 };
 
-/* Monitors on this node, and a summary of those on all nodes. */
+/* Monitors on this node, and a summary of the monitors on all nodes. */
 struct core_monitors_state {
 	struct monitor entries[MONITORS_MAX];
 	/* Nodes on which any monitor reports an error. */
@@ -1119,8 +1121,8 @@ struct core_replicas_state {
 /* The scheduler, which runs on the coordinator. */
 struct core_placement_state {
 	/*
-	 * The epoch of the view in which the whole cluster started, until the coordinator has
-	 * rewritten the records in that view (G8). Otherwise 0.
+	 * The epoch of the view in which the whole cluster started, or 0. Reset to 0 once the
+	 * coordinator has rewritten the records in that view (G8).
 	 */
 	uint64_t cold_start_epoch;
 	ha_time deadline;
@@ -1191,9 +1193,9 @@ struct core {
 	struct site site;
 
 	/*
-	 * The local node has an entry too, so that most queries treat all nodes alike. Its header
-	 * and records are the ones that it sends; core_build_heartbeat() adds the fields that
-	 * differ in each heartbeat. The local entry never counts as reachable.
+	 * The local node has an entry too, so that most queries treat all nodes alike. The local
+	 * entry holds the header and records that this node sends; core_build_heartbeat() adds the
+	 * fields that differ in each heartbeat. The local entry never counts as reachable.
 	 */
 	struct peer peers[NODES_MAX];
 };

@@ -97,8 +97,8 @@ bool etcd_may_fail_over(const struct etcd_settings *settings, const struct etcd_
 
 /*
  * etcd keeps every revision of the site record, which adds about 10 MB a day. A full etcd rejects
- * writes, so the node that renews the record compacts all history older than an hour, unless
- * another client already does so.
+ * writes, so the node that renews the record compacts all history older than an hour. The node
+ * skips this if another etcd client already compacts the history.
  */
 struct etcd_history {
 	uint64_t revision; /* The etcd revision that was written at the time `since`, or 0. */

@@ -78,7 +78,8 @@ struct monitors_config {
 
 #define MONITOR_RESULTS_MAX 64
 
-/* Starts the monitor process. If that fails, on_process_died() reports it. Returns 0 or -ENOMEM. */
+/* Starts the monitor process. A failure to start is reported through on_process_died(). Returns 0
+ * or -ENOMEM. */
 _must_check_ int monitor_new(const struct monitors_config *config, struct monitors **ret);
 /*
  * Asks the monitor process to exit, without waiting for it. No further results are reported. The

@@ -12,8 +12,8 @@
  * The steps "tend" and "tend-stopped" reconcile a running and a stopped instance. CHECK is the
  * replication check (G82).
  *
- * --keep merges the attributes on standard input into those of this node, and prints
- * them all. Both forms get the variables below. A step also gets those of its agent.
+ * --keep merges the attributes on standard input into this node's attributes, and prints
+ * them all. Both forms get the variables below. A step also gets the variables of its OCF agent.
  */
 
 #define OCF_ROLES_PROGRAM "holdfast-ocf"
@@ -43,8 +43,8 @@
 	"{\"era\":0,\"values\":{\"forever//" OCF_ATTR_RESTORED "\":[0,0,\"1\"]}}"
 
 /*
- * The maximum size of one resource's attributes, in bytes. The limit ensures that they fit into one
- * RPC after quoting.
+ * The maximum size of one resource's attributes, in bytes. The limit ensures that the attributes
+ * fit into one RPC after quoting.
  */
 #define OCF_VALUES_MAX (30U * 1024)
 

@@ -145,8 +145,8 @@ int postgres_receive_message(int fd, json_t **ret);
 /* Connects to the supervisor of this database. Returns a non-blocking descriptor or -errno. */
 int postgres_connect_supervisor(const char *run_directory, const char *name);
 /*
- * Creates the listening socket of the supervisor, replacing that of a previous one. Returns a
- * descriptor or -errno.
+ * Creates the listening socket of the supervisor, replacing the socket of a previous supervisor.
+ * Returns a descriptor or -errno.
  */
 int postgres_listen_for_agent(const char *run_directory, const char *name);
 

@@ -90,8 +90,9 @@ void site_derive_secret(const uint8_t seed[SITE_SECRET_BYTES], const uint8_t tag
 void site_encrypt_secret(const struct hb_keys *keys, const uint8_t random[16],
 			 const uint8_t secret[SITE_SECRET_BYTES], char ret[SITE_ENCRYPTED_SIZE]);
 /*
- * Decrypts a site's secret. Returns 0 on success, or 1 if it was encrypted with a key that is being
- * retired and must be re-encrypted. Returns -EINVAL if it is damaged or the key is unknown.
+ * Decrypts a site's secret. Returns 0 on success, or 1 if the secret was encrypted with a key that
+ * is being retired and must be re-encrypted. Returns -EINVAL if the secret is damaged or the key is
+ * unknown.
  */
 _must_check_ int site_decrypt_secret(const struct hb_keys *keys, const char *text,
 				     uint8_t ret[SITE_SECRET_BYTES]);

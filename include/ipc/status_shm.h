@@ -84,7 +84,7 @@ struct fence_summary {
 	char on_failure[FENCE_TEXT];
 };
 
-/* Maximum number of disks reported. If there are more, those with failed paths are preferred. */
+/* Maximum number of disks reported. If there are more, disks with failed paths are preferred. */
 #define NODE_DISKS_MAX 32
 
 /* A node's report about its paths to shared disks (docs/storage-paths.md, E20). */
@@ -261,7 +261,8 @@ struct status_shm {
 	bool changing; /* a local job is changing the configuration */
 	uint64_t late_us_max, events_lost;
 	/*
-	 * When the configuration was applied, and the hash of a pending one (0 if there is none).
+	 * When the configuration was applied, and the hash of a pending configuration (0 if there
+	 * is none).
 	 */
 	uint64_t applied_wall_us, pending_hash;
 	char config_problem[STATUS_SHM_TEXT_SIZE], disk_problem[STATUS_SHM_TEXT_SIZE];

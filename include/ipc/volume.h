@@ -81,8 +81,8 @@ enum volume_target_state {
  * after each change. A volume that is not in the list is taken down, but never removed.
  *
  * A message with n = 0 means that there are no volumes; it is also sent when holdfastd shuts down
- * gracefully. Its reply is a struct volume_done with number 0, once all volumes have disconnected
- * gracefully.
+ * gracefully. The reply to that message is a struct volume_done with number 0, once all volumes
+ * have disconnected gracefully.
  */
 struct volume_settings {
 	uint8_t kind; /* enum volume_message, as in all messages */
@@ -107,8 +107,8 @@ struct volume_settings {
 	uint64_t moved;
 	bool first; /* set on exactly one of the two nodes, to give them different DRBD node IDs */
 	/*
-	 * Number of the link whose addresses are used, from 1. holdfast-volume saves it for the
-	 * next daemon, as a line such as "link=2" in the settings file (U9b).
+	 * Number of the link whose addresses are used, from 1. holdfast-volume saves the number for
+	 * the next daemon, as a line such as "link=2" in the settings file (U9b).
 	 */
 	uint8_t link;
 };
@@ -203,8 +203,8 @@ struct volume_directive {
 	/* the change counter of the volume_report to which this directive responds */
 	uint32_t change;
 	/*
-	 * Writes need not wait for the other replica. This is ignored if there is a newer report,
-	 * or a change that has yet to be reported (U4).
+	 * Writes need not wait for the other replica. The flag is ignored if there is a newer
+	 * report, or a change that has yet to be reported (U4).
 	 */
 	bool allow_standalone;
 	bool link;    /* may connect to the other replica; otherwise disconnect */
@@ -272,7 +272,7 @@ enum volume_command_type {
 	VOLUME_KEEP,
 	/*
 	 * Makes blocked writes fail after this node has lost the group or its lease. Those writes
-	 * can never complete, and processes cannot be stopped while they wait for them (U7).
+	 * can never complete, and a process that waits for such a write cannot be stopped (U7).
 	 */
 	VOLUME_ABORT_IO,
 	/*
@@ -282,7 +282,7 @@ enum volume_command_type {
 	VOLUME_CHECK_SPACE,
 	/* Mounts a snapshot read-only on the local directory `path`. */
 	VOLUME_MOUNT,
-	/* Checks that the local replica has this snapshot, and that it is usable. */
+	/* Checks that the local replica has this snapshot, and that the snapshot is usable. */
 	VOLUME_CHECK_SNAPSHOT,
 };
 #define VOLUME_PATH_SIZE 128

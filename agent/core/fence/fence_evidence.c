@@ -54,7 +54,8 @@ static enum fence_verification next_verification_state(enum fence_verification s
 	/*
 	 * The node is running although this outlet reads "off". If the outlet has read "on" before,
 	 * one of the node's redundant power supplies has probably failed, and the outlet stays
-	 * trusted. Otherwise it may not be connected to the node at all (X17).
+	 * trusted. An outlet that has never read "on" may not be connected to the node at all
+	 * (X17).
 	 */
 	if (reading->power == FENCE_READ_OFF)
 		return fence_verification_is_trusted(state) ? state : FENCE_READS_OFF;

@@ -153,8 +153,8 @@ static void schedule_next_attempt(struct core *c, uint8_t target)
 		return;
 	}
 	/*
-	 * Do not start the next attempt here. run_due_fence_work() starts it once it is certain
-	 * that the target still has to be fenced (X3).
+	 * Do not start the next attempt here. run_due_fence_work() starts the attempt after
+	 * checking that the target still has to be fenced (X3).
 	 */
 	job->state = FENCE_DELAYED;
 	job->due = c->now;
@@ -162,9 +162,9 @@ static void schedule_next_attempt(struct core *c, uint8_t target)
 }
 
 /*
- * Powers the target on again, without waiting for the result (X7b). This is done even if the target
- * was reachable a moment ago, or if its fencing was cancelled for that reason. The power-off may
- * have taken effect anyway, and powering on a running node is harmless.
+ * Powers the target on again, without waiting for the result (X7b). The command is sent even if the
+ * target was reachable a moment ago and its fencing may have been cancelled. The power-off may have
+ * taken effect anyway, and powering on a running node is harmless.
  */
 static void power_target_on(struct core *c, uint8_t target, uint8_t level)
 {
@@ -298,8 +298,8 @@ static bool is_already_fenced(const struct core *c, uint8_t target)
 }
 
 /*
- * Returns whether this daemon has just resumed after a stall. It may then not yet have read the
- * heartbeats that would cancel the fencing (X3).
+ * Returns whether this daemon has just resumed after a stall. If so, the daemon may not yet have
+ * read the heartbeats that would cancel the fencing (X3).
  */
 static bool has_just_stalled(const struct core *c)
 {
@@ -337,8 +337,8 @@ static void run_due_fence_work(struct core *c, uint8_t target)
 
 /*
  * Returns whether this node has failed to fence `target` and the retry is not due yet. This node
- * keeps reporting the failure until the retry is due, even if the job was reassigned. Otherwise two
- * failing executors would pass the job back and forth forever (X5).
+ * keeps reporting the failure until the retry is due, even if the job was reassigned. The report
+ * keeps two failing executors from passing the job back and forth forever (X5).
  */
 static bool is_in_failure_backoff(const struct core *c, uint8_t target)
 {

@@ -70,8 +70,8 @@ static uint64_t max_group_stop_time_us(const struct core *c, unsigned int n)
 
 /*
  * Returns the time from which `n` may be fenced although it is reachable. A reachable node outside
- * the view can stop its groups itself and report that (Q5), so it is given time for its lease to
- * expire and its resources to stop (X3a).
+ * the view can stop its groups itself and report them as stopped (Q5). The node is therefore given
+ * time for its lease to expire and its resources to stop (X3a).
  */
 ha_time fence_grace_period_end(const struct core *c, unsigned int n)
 {
@@ -149,7 +149,7 @@ static bool is_working_executor(const struct core *c, unsigned int executor, uns
 
 /*
  * Returns the lowest-numbered member that has successfully checked the fence devices of `target`
- * and has not failed to fence it, or NODE_NONE.
+ * and has not failed to fence `target`, or NODE_NONE.
  */
 static uint8_t find_working_executor(const struct core *c, unsigned int target)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * The state machine of one clone instance (include/clone.h). An instance needs no lease, and no
- * down confirmation covers it. Both apply only to its promotion, which the core commands.
+ * down confirmation covers it. Leases and down confirmations apply only to the instance's
+ * promotion, which the core commands.
  *              START              PROMOTE, on command
  *   stopped ---------> standby -------------------------> promoted
  *      ^                |   ^                                |
@@ -23,9 +24,9 @@ enum { MARK_UP = 1, MARK_DIRTY = 2, MARK_PROMOTED = 4 };
 
 /*
  * Returns whether this node may start and stop the group's clone instances. The local copy of the
- * group's record must be current, which normally means that it was written in the installed view. A
- * newly configured group has no record yet, so it is then enough to have the same records as the
- * other members.
+ * group's record must be current, which normally means that the record was written in the installed
+ * view. A newly configured group has no record yet. For such a group, this node only needs to have
+ * the same records as the other members.
  */
 static bool may_manage_clones(const struct core *c, uint16_t group)
 {
@@ -111,7 +112,7 @@ static bool is_command_aborted(const struct clone_instance *i)
 }
 
 /*
- * Returns the next step towards promoting the instance. It checks the lease again, because the
+ * Returns the next step towards promoting the instance. The lease is checked again, because the
  * caller may know before the core does that the lease has expired (T3).
  */
 static enum clone_step next_promotion_step(struct clone_instance *i,

@@ -47,9 +47,9 @@ void group_init_all(struct core *c, const bool *orphans)
 /* ---- 1. the goal: what should run here (G1, G2, G12) ---- */
 
 /*
- * Returns whether this node may start the group. That requires an assignment from the installed
- * view, no promise to a newer view, and a valid lease. Otherwise the group may have been assigned
- * to another node since (G1).
+ * Returns whether this node may start the group. A start requires an assignment from the installed
+ * view, no promise to a newer view, and a valid lease. If any condition fails, the group may have
+ * been assigned to another node since (G1).
  */
 static bool may_start_group(const struct core *c, uint16_t group)
 {
@@ -127,7 +127,7 @@ static void overrule_pending_stop(struct core *c, uint16_t group, uint16_t i)
 
 /*
  * Returns whether another member has only just released the group. That member was watching for
- * duplicates of the floating IPs, so this node need not check for them again (G29).
+ * duplicates of the floating IPs, so this node need not check for duplicates again (G29).
  */
 static bool was_just_handed_over(const struct core *c, const struct group *g)
 {
@@ -642,9 +642,9 @@ void group_on_resource_done(struct core *c, const struct core_event *event)
 }
 
 /*
- * Returns whether a resource that has exited unexpectedly may be restarted in place. That is
- * allowed `start_retries` times, but at least once (G18). It does not apply to a floating IP, which
- * its driver has already tried to restore.
+ * Returns whether a resource that has exited unexpectedly may be restarted in place. A restart is
+ * allowed `start_retries` times, but at least once (G18). A floating IP is never restarted in
+ * place, because its driver has already tried to restore the address.
  */
 static bool may_restart_lost_resource(struct core *c, uint16_t index)
 {
@@ -765,9 +765,8 @@ static bool only_addresses_depend_on(const struct core *c, const struct group *g
 }
 
 /*
- * In a planned stop, a database shuts down before its floating IPs are removed,
- so that it can close
- * its clients' connections (U46). Returns true while the addresses have to wait.
+ * In a planned stop, a database shuts down before its floating IPs are removed,  so that the
+ * database can close its clients' connections (U46). Returns true while the addresses have to wait.
  */
 static bool stop_databases_before_addresses(struct core *c, uint16_t group)
 {
@@ -801,7 +800,7 @@ static void stop_group_resources(struct core *c, uint16_t group)
 
 /*
  * After the loss of the lease, removes the floating IPs of all groups before any service is
- * stopped, because launching many service stops would delay them (L3).
+ * stopped, because launching many service stops would delay the removal (L3).
  */
 static void stop_fips_after_lease_loss(struct core *c)
 {
@@ -868,9 +867,9 @@ static bool may_fail_over(const struct core *c, uint16_t group, uint16_t i)
 }
 
 /*
- * Handles a resource that has used up its start retries: fails the group over or, if that is
- * impossible, takes the configured final action once. If no final action was taken, the group still
- * fails over as soon as another node becomes eligible.
+ * Handles a resource that has used up its start retries. The group fails over if possible. If the
+ * group cannot fail over, the configured final action is taken once. If no final action was taken,
+ * the group still fails over as soon as another node becomes eligible.
  */
 static void escalate_start_failure(struct core *c, uint16_t group, uint16_t i)
 {
@@ -1103,9 +1102,9 @@ static void update_group_state(struct core *c, uint16_t group)
 }
 
 /*
- * Returns the resource's next deadline. An overdue retry of a failed stop is ignored, because it is
- * waiting for something else, such as the end of maintenance mode, and a deadline in the past would
- * make the daemon spin.
+ * Returns the resource's next deadline. An overdue retry of a failed stop is ignored, because the
+ * retry is waiting for something else, such as the end of maintenance mode. A deadline in the past
+ * would make the daemon spin.
  */
 static ha_time resource_next_deadline(const struct core *c, const struct resource *r)
 {
@@ -1121,7 +1120,8 @@ static void publish_observed_state(struct core *c)
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		uint8_t unmanaged = unmanaged_group_state(c, i);
 
-		/* Placement depends on these two values, so re-evaluate it if they change. */
+		/* Placement depends on these two values, so re-evaluate placement if either value
+		 * changes. */
 		if (unmanaged != local->groups[i].unmanaged ||
 		    effective_unmet_prereq(c, i) != local->groups[i].unmet_prereq)
 			core_set_pending(c, TODO_PLACE | TODO_AGAIN);

@@ -104,7 +104,8 @@ static bool is_monitor_local(const struct core *c, uint16_t monitor)
 
 /*
  * Returns whether the monitor is a new location constraint that has never passed and applies to a
- * group that runs here. It may be misconfigured, so it must not stop that group (M3).
+ * group that runs here. Such a monitor may be misconfigured, so it must not stop the running group
+ * (M3).
  */
 static bool is_untested_constraint(const struct core *c, uint16_t monitor)
 {

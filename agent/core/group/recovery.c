@@ -286,7 +286,7 @@ static void start_recovery_hook(struct core *c, uint16_t monitor, enum recovery_
 	m->step = (uint8_t)step;
 	/*
 	 * The monitor's driver normally enforces the hook's time limit and reports the result. This
-	 * deadline applies in case it does not.
+	 * deadline applies if the driver reports nothing.
 	 */
 	m->script_deadline =
 		ha_time_add(c->now, c->cfg.monitors[monitor].script_timeout_us + KILL_GRACE_US);

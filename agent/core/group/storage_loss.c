@@ -51,7 +51,7 @@ void storage_loss_on_report(struct core *c, const struct core_event *event)
 	}
 	loss->access = event->storage.access;
 	/*
-	 * Postpone the handover only once. Otherwise a flapping path would keep the group here
+	 * Postpone the handover only once, so that a flapping path cannot keep the group here
 	 * forever.
 	 */
 	if (loss->access == STORAGE_RECOVERING && !loss->extended) {
@@ -75,8 +75,8 @@ static bool peer_has_storage_path(struct core *c, const struct storage_loss *los
 	if (!connectivity_get_report(c, node).checks_paths)
 		at = ha_time_max(at, ha_time_add(loss->since, UNCHECKED_US));
 	/*
-	 * Require a report that the peer sent no earlier than `at`. The local timestamp that its
-	 * heartbeat echoes proves this.
+	 * Require a report that the peer sent no earlier than `at`. The peer's heartbeat echoes one
+	 * of our timestamps, which gives the earliest possible send time.
 	 */
 	return ha_time_reached(at, p->header.peer[c->self].stamp) &&
 	       records_peer_is_complete(c, node);

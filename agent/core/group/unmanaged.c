@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Handles unmanaged resources: those that run on this node although no Holdfast daemon started
- * them, for example because systemd did at boot, or an administrator (G22). Such a resource is
+ * Handles unmanaged resources, which run on this node although no Holdfast daemon started them.
+ * They may have been started by systemd at boot, or by an administrator (G22). Such a resource is
  * adopted on the node where its group is to run, and stopped everywhere else. Leases and down
- * confirmations do not cover it.
+ * confirmations do not cover an unmanaged resource.
  */
 #include "agent/core/state.h"
 
@@ -37,8 +37,8 @@ void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
 	}
 	previous = r->unmanaged;
 	/*
-	 * Ignore the report unless the resource is offline and its state has changed. A disk that
-	 * was in use still counts as in use while it is being checked again.
+	 * Apply the report only if the resource is offline and the reported state is new. A disk
+	 * that was in use still counts as in use while it is being checked again.
 	 */
 	if (r->state != RESOURCE_OFFLINE || previous == state ||
 	    (previous == UNMANAGED_DISK_IN_USE && state == UNMANAGED_PROBING))
@@ -77,10 +77,10 @@ bool unmanaged_disk_in_use(const struct core *c, uint16_t group)
 }
 
 /*
- * Returns whether an unmanaged resource runs although one of its dependencies does not. It may then
- * use the wrong data, such as the files below a mount point that is mounted later. While a
- * dependency is still being checked, the answer is unknown, and unmanaged_blocks_start() delays the
- * group's start.
+ * Returns whether an unmanaged resource runs although one of its dependencies does not. The
+ * resource may then use the wrong data, such as the files below a mount point that is mounted
+ * later. While a dependency is still being checked, the answer is unknown, and
+ * unmanaged_blocks_start() delays the group's start.
  */
 static bool started_before_dependencies(const struct core *c, uint16_t index)
 {

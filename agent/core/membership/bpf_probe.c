@@ -40,8 +40,8 @@ static uint64_t running_time_since(const struct core *c, ha_time stamp)
 }
 
 /*
- * Returns whether a peer's daemon has skipped a heartbeat. `age_us` is the time since it last sent
- * one, as reported by the peer's kernel, so packet loss does not affect the result.
+ * Returns whether a peer's daemon has skipped a heartbeat. `age_us` is the time since that daemon's
+ * last heartbeat, as reported by the peer's kernel, so packet loss does not affect the result.
  */
 static bool is_peer_daemon_late(const struct core *c, uint64_t age_us)
 {
@@ -208,9 +208,10 @@ uint64_t responder_stall_timeout_us(const struct core *c)
 }
 
 /*
- * Returns how long the peer's daemon has been stalled. This is the longer of two times: since the
- * daemon last sent a heartbeat, according to its kernel, and since this node last received one. A
- * daemon whose occasional heartbeats never arrive thus times out as early as a hung daemon.
+ * Returns how long the peer's daemon has been stalled. The result is the age of the daemon's last
+ * sent heartbeat (reported by the peer's kernel) or of the last heartbeat received here, whichever
+ * is greater. A daemon whose occasional heartbeats never arrive thus times out as early as a hung
+ * daemon.
  */
 uint64_t responder_stall_age_us(const struct core *c, unsigned int node)
 {
@@ -250,8 +251,8 @@ bool responder_peer_is_unresponsive(const struct core *c, unsigned int node)
 	node_mask members = local_hb(c)->installed.members | local_hb(c)->accepted.members;
 
 	/*
-	 * With an arbiter, do not wait for a stalled peer that has no lease. It runs no groups, and
-	 * waiting would keep this node from running them (A3).
+	 * With an arbiter, do not wait for a stalled peer that has no lease. Such a peer runs no
+	 * groups, and waiting would keep this node from starting the groups (A3).
 	 */
 	if (c->cfg.arbiter && !p->header.lease_epoch)
 		return false;
@@ -276,10 +277,10 @@ static bool may_grant_by_probe(const struct core *c, uint8_t node)
 }
 
 /*
- * Returns whether a BPF probe should be sent to `node` now. While its heartbeats arrive on time,
- * about three probes per timeout are enough to monitor its links (K6). If its heartbeat is late,
- * its lease may depend on the probes, so it is probed at every opportunity unless the path is
- * congested (D9).
+ * Returns whether a BPF probe should be sent to `node` now. While the peer's heartbeats arrive on
+ * time, about three probes per timeout are enough to monitor its links (K6). If a heartbeat is
+ * late, the peer's lease may depend on the probes. The peer is then probed at every opportunity
+ * unless the path is congested (D9).
  */
 bool core_probe_is_due(const struct core *c, uint8_t node)
 {
@@ -308,7 +309,8 @@ void core_build_probe(struct core *c, uint8_t node, ha_time now, struct bpf_prob
 	p->responder.probed_at = c->now;
 	/*
 	 * Tell the peer's kernel about the installed view, since a newer view without the peer ends
-	 * its lease. This applies only if both nodes have the same cluster configuration (K5, D4).
+	 * the peer's lease. This applies only if both nodes have the same cluster configuration
+	 * (K5, D4).
 	 */
 	if (local_hb(c)->installed.epoch && member_change_grants_count(c, node)) {
 		ret->installed = local_hb(c)->installed.epoch;

@@ -73,7 +73,7 @@ void connectivity_on_ping_reply(struct core *c, const struct core_event *event)
 
 /*
  * Returns how well this node reaches the arbiter. The arbiter is lost after a timeout without a
- * reply. It is unstable for a while afterwards, and under heavy ping loss (A22).
+ * reply. The connection counts as unstable for a while afterwards, and under heavy ping loss (A22).
  */
 static enum arbiter_reach evaluate_arbiter_reach(struct core *c)
 {
@@ -157,9 +157,9 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 
 /*
  * Reports a missing network link for the groups on this node while the node is cut off from the
- * arbiter, so that they move elsewhere (A24, G16). When the arbiter answers again, the report is
- * withdrawn at once for groups that still run here, and for the others once the connection is
- * stable.
+ * arbiter, so that the groups move elsewhere (A24, G16). When the arbiter answers again, the report
+ * is withdrawn at once for groups that still run here. For other groups, it is withdrawn once the
+ * connection is stable.
  */
 static void update_cut_off_groups(struct core *c)
 {
@@ -242,7 +242,7 @@ static uint64_t majority_excess_rtt_us(const struct core *c, enum lease_phase ph
 /*
  * Detects and reports that the network is too slow for this node to hold a lease (L21). Round-trip
  * times are normally compared with the limit for renewing a lease. If the node has lost its lease,
- * they are compared with the stricter limit for acquiring a new one.
+ * the stricter limit for acquiring a lease applies instead.
  */
 static void detect_lease_starvation(struct core *c)
 {

@@ -38,8 +38,8 @@ void quarantine_count_departures(struct core *c, node_mask departed)
 }
 
 /*
- * Ends the quarantine of nodes that have become members because their votes were needed. They keep
- * their count of past quarantines, which lengthens the next one.
+ * Ends the quarantine of nodes that have become members because their votes were needed. These
+ * nodes keep their count of past quarantines, which lengthens the next quarantine.
  */
 void quarantine_end_for_members(struct core *c, node_mask members)
 {
@@ -174,8 +174,8 @@ static uint64_t count_active_groups(const struct core *c, uint8_t node)
 
 /*
  * Marks a member as unresponsive or responsive, and logs the change. A member is unresponsive if
- * its kernel answers probes while its daemon does not run. The cluster waits for it, because it
- * still has its lease and its groups still serve (K11).
+ * its kernel answers probes while its daemon does not run. The cluster waits for such a member,
+ * because the member still has its lease and its groups still serve (K11).
  */
 static void update_unresponsive_state(struct core *c, uint8_t node, bool heartbeats_arrive,
 				      bool unresponsive)

@@ -140,8 +140,9 @@ static void update_peer_echo(struct core *c, uint8_t node, const struct heartbea
 	p->echo_stamp = h->stamp;
 	p->echo_received = c->now;
 	/*
-	 * The peer is running, so revoke the administrator's confirmation that it is off. Otherwise
-	 * the peer would be assumed to be off the next time that it becomes unreachable (A13).
+	 * The peer is running, so revoke the administrator's confirmation that it is off. A
+	 * leftover confirmation would make the peer count as off the next time that it becomes
+	 * unreachable (A13).
 	 */
 	if (c->cfg.arbiter && node_mask_has(c->quorum.admin_confirmed, node)) {
 		c->quorum.admin_confirmed &= ~node_bit(node);
@@ -166,8 +167,8 @@ static void reset_peer_for_incarnation(struct core *c, uint8_t node, uint64_t in
 		p->monitors[i] = (struct monitor_observed){0};
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
 		/*
-		 * The peer's volume reports may arrive after its header. Until then, assume that it
-		 * may have lost its volume records (U11).
+		 * The peer's volume reports may arrive after its header. Until then, assume that
+		 * the peer may have lost its volume records (U11).
 		 */
 		p->volumes[v] = (struct volume_observed){.maybe_stale = MAYBE_STALE_LOCAL};
 	core_set_pending(c, TODO_MONITORS);
@@ -218,8 +219,8 @@ static void apply_peer_mode(struct core *c, uint8_t node, const struct heartbeat
 }
 
 /*
- * Returns whether the new header `a` says when the peer's lease grants to some node expire, while
- * the previous header `b` reported that time as unknown (L4, K9).
+ * Returns whether the new header `a` contains a grant expiry time, for any node, that was still
+ * unknown in the previous header `b` (L4, K9).
  */
 static bool newly_reports_grant_expiry(const struct heartbeat_header *a,
 				       const struct heartbeat_header *b)

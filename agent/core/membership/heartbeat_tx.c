@@ -53,9 +53,9 @@ static uint64_t hash_view(uint64_t h, const struct view *v)
 
 /*
  * Returns whether a change in reachability may be announced with the next periodic heartbeat
- * instead of immediately. That is allowed in a large cluster as long as no member is lost. It
- * avoids a burst of heartbeats when many nodes start together, and costs little, because a view
- * that adds nodes usually waits for a timeout anyway (V3).
+ * instead of immediately. The delay is allowed in a large cluster as long as no member is lost. The
+ * delay avoids a burst of heartbeats when many nodes start together. It costs little, because a
+ * view that adds nodes usually waits for a timeout anyway (V3).
  */
 static bool may_defer_membership_updates(const struct core *c)
 {
@@ -123,8 +123,8 @@ static bool records_differ_from_peer(const struct core *c, unsigned int n)
 }
 
 /*
- * Returns whether all records should be resent to a peer whose records differ. That happens
- * immediately in a new view, and otherwise with exponential backoff.
+ * Returns whether all records should be resent to a peer whose records differ. In a new view, the
+ * records are resent immediately. Further resends use exponential backoff.
  */
 static bool is_full_resend_due(struct core *c, unsigned int n, bool periodic)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Changes nodes, votes or `takeover` while the cluster runs (J1 to J9). For a moment, some nodes
- * use the old configuration and some the new one. They cannot make conflicting decisions, because
- * every majority of one configuration shares a voter with every majority of the other.
+ * use the old configuration and some the new one. The two sets of nodes cannot make conflicting
+ * decisions, because every majority of one configuration shares a voter with every majority of the
+ * other.
  */
 #include "agent/core/state.h"
 
@@ -28,8 +29,8 @@ static bool majorities_intersect(const struct core_config *a, const struct core_
 }
 
 /*
- * Returns whether a node is a majority by itself in `a` but not in `b`. That is not allowed,
- * because such a node has a lease that never expires and that no other node knows of (J2).
+ * Returns whether a node is a majority by itself in `a` but not in `b`. Such a change is not
+ * allowed, because the node has a lease that never expires and that no other node knows of (J2).
  */
 static bool node_loses_sole_majority(const struct core_config *a, const struct core_config *b)
 {
@@ -92,8 +93,9 @@ static bool enough_voters_remain(const struct core_config *a, const struct core_
 
 /*
  * Returns whether the `takeover` setting may change from `a` to `b`. If a node fails while some
- * nodes rely on leases and others on fencing, the survivors must fence it. They use the devices of
- * the configuration that says "fence", so the new configuration must keep those devices.
+ * nodes rely on leases and others on fencing, the survivors must fence the failed node. The
+ * survivors use the devices of the configuration that says "fence", so the new configuration must
+ * keep those devices.
  */
 static bool is_takeover_change_safe(const struct core_config *a, const struct core_config *b)
 {
@@ -221,8 +223,8 @@ static void init_added_peer(struct core *c, uint8_t node)
 }
 
 /*
- * Clears the state of a node that the new configuration removes. Nothing more is received from it,
- * and its earlier reports no longer count.
+ * Clears the state of a node that the new configuration removes. Nothing more is received from that
+ * node, and its earlier reports no longer count.
  */
 static void clear_removed_peer(struct core *c, uint8_t node)
 {
@@ -238,7 +240,7 @@ static void clear_removed_peer(struct core *c, uint8_t node)
 }
 
 /*
- * Drops all grants, so that this node's lease expires and its view ends. If it has no lease,
+ * Drops all grants, so that this node's lease expires and its view ends. If the node has no lease,
  * discards the view immediately (J6).
  */
 static void let_view_expire(struct core *c)
@@ -295,8 +297,8 @@ void member_change_migrate_state(const struct core *old, struct core *c)
 }
 
 /*
- * Returns whether, in the current membership change, one of this node and `node` uses the new
- * configuration and the other still uses the old one (J6).
+ * Returns whether, in the current membership change, this node and `node` are on different sides:
+ * one uses the new configuration and the other still uses the old configuration (J6).
  */
 static bool uses_other_config_of_change(const struct core *c, unsigned int node)
 {
@@ -310,7 +312,7 @@ static bool uses_other_config_of_change(const struct core *c, unsigned int node)
 /*
  * Returns whether lease grants from `node` are accepted. Either both nodes must be configured with
  * the same nodes and votes, or the only difference must be the current membership change, which one
- * of them has not applied yet (J6).
+ * of the two nodes has not applied yet (J6).
  */
 bool member_change_grants_count(const struct core *c, unsigned int node)
 {

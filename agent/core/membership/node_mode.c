@@ -147,8 +147,9 @@ static bool node_has_active_groups(const struct core *c, unsigned int node)
 
 /*
  * Returns whether this node must delay leaving, because other leaving nodes need its vote until
- * they have stopped their groups. Those nodes would otherwise lose their leases and could not stop
- * gracefully (O3). A peer may have been told to leave even if its heartbeats do not show that yet.
+ * they have stopped their groups. Without the vote, those nodes would lose their leases and could
+ * not stop gracefully (O3). A peer may have been told to leave even if its heartbeats do not show
+ * that yet.
  */
 static bool peers_need_local_vote(const struct core *c)
 {

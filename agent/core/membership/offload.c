@@ -288,8 +288,8 @@ static bool is_cluster_quiescent(struct core *c)
 }
 
 /*
- * Returns whether all round trips are short enough for offload. With a longer one, a probing node
- * would consider every reply late.
+ * Returns whether all round trips are short enough for offload. With a longer round trip, a probing
+ * node would consider every reply late.
  */
 static bool are_probe_replies_prompt(const struct core *c)
 {
@@ -305,8 +305,8 @@ static bool are_probe_replies_prompt(const struct core *c)
 
 /*
  * Proposes heartbeat offload if the cluster is quiescent. The lowest-numbered probing node proposes
- * first, and the others repeat its proposal. It waits for two timeouts instead of one, so that the
- * others are ready by then.
+ * first, and the others repeat its proposal. The first proposer waits for two timeouts instead of
+ * one, so that the others are ready by then.
  */
 static void offer_offload_if_ready(struct core *c)
 {

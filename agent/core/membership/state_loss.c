@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Detects and recovers from the loss of a node's durable state, and with it of its promises (P6,
- * P7). This happens when a disk is replaced or an old copy of the state directory is restored.
+ * Detects and recovers from the loss of a node's durable state, which includes the node's epoch
+ * promises (P6, P7). This happens when a disk is replaced or an old copy of the state directory is
+ * restored.
  */
 #include "agent/core/state.h"
 #include "lib/util/hash.h"
@@ -53,10 +54,10 @@ static bool echoes_local_stamp(struct core *c, const struct peer_entry *our_entr
 
 /*
  * Returns whether a peer remembers a run (incarnation) of this node that this node has no record
- * of, which shows that the local state was lost. That is the case if the echoed incarnation is
- * higher than ours, or equal but with a timestamp that this process never sent. It is also the case
- * if this node believes that it has never joined, although the peer knew it before this process
- * started.
+ * of, which shows that the local state was lost. A loss is detected if the echoed incarnation is
+ * higher than ours, or equal but with a timestamp that this process never sent. A loss is also
+ * detected if this node believes that it has never joined, although the peer knew this node before
+ * this process started.
  */
 static bool echoes_unknown_incarnation(struct core *c, const struct peer_entry *our_entry)
 {
@@ -101,9 +102,10 @@ static void assume_worst_case_promises(struct core *c, uint64_t lease_us)
 
 /*
  * Returns whether the sender has lost its state and has not noticed yet: it claims never to have
- * joined a view, although this node remembers it as a member. Its heartbeats are then ignored, so
- * that ours keep echoing its old incarnation until it notices. Incarnation numbers cannot decide
- * this, because a reinstalled node may have restarted many times.
+ * joined a view, although this node remembers it as a member. The sender's heartbeats are then
+ * ignored, so that our heartbeats keep echoing the old incarnation until the sender notices the
+ * loss. Incarnation numbers cannot reveal the loss, because a reinstalled node may have restarted
+ * many times.
  */
 bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h)
 {
@@ -230,7 +232,7 @@ node_mask state_loss_affected_nodes(const struct core *c)
 }
 
 /*
- * Returns whether `nodes` include all members of a view that one of them has installed. Those
+ * Returns whether `nodes` include all members of a view that one of `nodes` has installed. Those
  * members together know every request that was accepted before that view.
  */
 static bool contains_installed_view(const struct core *c, node_mask nodes)

@@ -82,8 +82,8 @@ static void raise_peer_timeouts(struct core *c)
 
 /*
  * Returns the time until a peer that has been silent for `silence_us` times out. After the timeout
- * has been reduced, the old timeout remains in force only for a limited time. Otherwise the failure
- * of a node under a multiplier of 10000 would be detected only days later.
+ * has been reduced, the old timeout remains in force only for a limited time. Without that limit,
+ * the failure of a node under a multiplier of 10000 would be detected only days later.
  */
 static uint64_t remaining_silence_us(const struct core *c, uint64_t silence_us, uint64_t limit_us)
 {
@@ -137,8 +137,8 @@ void timeout_ratio_start_countdown(struct core *c, uint64_t left_us)
 }
 
 /*
- * Adopts the remaining time that a peer reports for the same timeout multiplier, if it is shorter
- * than the local one (R2).
+ * Adopts the remaining time that a peer reports for the same timeout multiplier, if the peer's
+ * value is shorter than the local value (R2).
  */
 void timeout_ratio_sync_countdown(struct core *c, uint64_t left_us)
 {
@@ -233,7 +233,8 @@ void timeout_ratio_update(struct core *c)
 }
 
 /*
- * Lowers the recorded maximum lease to the current one, once all longer grants have expired (P4).
+ * Lowers the recorded maximum lease to the current lease duration, once all longer grants have
+ * expired (P4).
  */
 void timeout_lower_max_lease(struct core *c)
 {

@@ -28,8 +28,8 @@ static bool is_in_config_grace_period(const struct core *c, unsigned int n)
 
 /*
  * Returns whether the joining node `n` has the same groups, resources and monitors configured as
- * this node, and that configuration prevails: a quorum shares it, or no reachable member has a
- * different one (C3).
+ * this node. In addition, either a quorum must share this configuration, or no reachable member may
+ * have a different configuration (C3).
  */
 static bool joiner_has_matching_objects(const struct core *c, unsigned int n)
 {
@@ -238,9 +238,9 @@ static bool is_acceptance_withdrawn(const struct view *accepted)
 
 /*
  * Returns whether view `v` was certainly never installed on any node. The coordinator always
- * installs a view first (V5), so only the coordinator needs to be checked. It must either have
- * withdrawn `v` (V7), or have promised a newer view while its installed view is older than `v`
- * (L8).
+ * installs a view first (V5), so only the coordinator needs to be checked. The coordinator must
+ * either have withdrawn `v` (V7), or have promised a newer view while its installed view is older
+ * than `v` (L8).
  */
 static bool was_view_never_installed(const struct core *c, const struct view *v)
 {
@@ -254,8 +254,8 @@ static bool was_view_never_installed(const struct core *c, const struct view *v)
 }
 
 /*
- * If view `v` was accepted but never installed, allows the leases of the nodes that it excluded to
- * be extended again. This is called in every step, because the evidence that `v` was aborted may
+ * If view `v` was accepted but never installed, lets this node again extend the leases of the nodes
+ * that `v` excluded. This is called in every step, because the evidence that `v` was aborted may
  * arrive late.
  */
 static void undo_aborted_view_exclusions(struct core *c, const struct view *v)
@@ -358,8 +358,8 @@ static ha_time membership_agreed_at(const struct core *c)
 
 /*
  * Returns whether every proposed member proposes the same membership and reports that all others do
- * too (V2). The second condition guards against a node that has just stopped receiving: it still
- * reports its old peers as reachable, but can never confirm a newer proposal.
+ * too (V2). The second condition guards against a node that has just stopped receiving. Such a node
+ * still reports its old peers as reachable, but can never confirm a newer proposal.
  */
 bool view_is_agreed_by_all(const struct core *c)
 {
@@ -374,7 +374,7 @@ bool view_is_agreed_by_all(const struct core *c)
 
 /*
  * Returns whether all members have accepted this node's proposal `v`, and none has restarted since
- * it was made.
+ * the proposal.
  */
 static bool all_members_accepted(const struct core *c, const struct view *v)
 {
@@ -444,8 +444,8 @@ static bool may_propose_view(const struct core *c)
 static ha_time earliest_proposal_time(const struct core *c)
 {
 	/*
-	 * For a single-node view, the delay is measured from this node's start. Otherwise a
-	 * flapping peer could restart the delay and keep this node from running its groups (A3).
+	 * For a single-node view, the delay is measured from this node's start. A flapping peer
+	 * thus cannot restart the delay and keep this node from running its groups (A3).
 	 */
 	bool single_node = c->cfg.arbiter && local_hb(c)->proposed == node_bit(c->self);
 

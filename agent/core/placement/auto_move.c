@@ -54,9 +54,9 @@ static bool is_group_movable(const struct core *c, uint16_t group)
 
 /*
  * Returns whether the group's failover count rules out a failback (G9). Normally any nonzero count
- * does. If a monitor caused the move, the monitor may have recovered since, so a failback is
- * allowed unless the group is within one failover of its limit. That last failover is reserved for
- * a real failure.
+ * rules it out. If a monitor caused the move, the monitor may have recovered since, so a failback
+ * is allowed unless the group is within one failover of its limit. That last failover is reserved
+ * for a real failure.
  */
 static bool failovers_prevent_failback(const struct core *c, uint16_t group)
 {
@@ -69,7 +69,7 @@ static bool failovers_prevent_failback(const struct core *c, uint16_t group)
 
 /*
  * Returns whether all assigned groups of the colocation set of `group` may be moved automatically
- * now. `failback` selects the conditions for a failback instead of those for a failover.
+ * now. `failback` selects the conditions for a failback instead of the conditions for a failover.
  */
 static bool is_colocation_set_movable(const struct core *c, uint16_t group, bool failback)
 {
@@ -115,8 +115,8 @@ static uint64_t preference_settle_time_us(const struct core *c, unsigned int nod
 }
 
 /*
- * Moves the group to a node that its monitors prefer (M9). This counts as a failover, so that
- * flapping checks cannot move it forever. At the limit, the group stays where it is.
+ * Moves the group to a node that its monitors prefer (M9). The move counts as a failover, so that
+ * flapping checks cannot move the group forever. At the limit, the group stays where it is.
  */
 static bool move_to_preferred_node(struct core *c, uint16_t group)
 {

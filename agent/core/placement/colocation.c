@@ -77,8 +77,8 @@ bool colocation_group_stays(const struct core *c, uint16_t group)
 		    c->desired.groups[at].owner != c->desired.groups[group].owner)
 			return false;
 		/*
-		 * A group that can run without the groups in its `start_after` stays when they
-		 * leave.
+		 * A group that can run without the groups in its `start_after` stays on its node
+		 * when those groups leave.
 		 */
 		if (!cfg->start_same_node || cfg->start_wait_continue)
 			continue;
@@ -111,7 +111,7 @@ static bool is_failure_cause(uint8_t cause)
 
 /*
  * Returns whether the group should run and can start without an administrator's request. If so, the
- * other groups of its colocation set must be placed where it can run.
+ * other groups of its colocation set must be placed on a node where this group can run.
  */
 static bool group_constrains_colocation_set(const struct core *c, uint16_t group)
 {

@@ -115,7 +115,8 @@ static bool is_node_available(const struct core *c, uint16_t group, unsigned int
 	return is_available_if_responsive(c, group, node) && !c->peers[node].unresponsive;
 }
 
-/* Whether a node in the group's list could run it if its daemon were responsive. */
+/* Whether some node in the group's node list is ineligible only because its daemon is
+ * unresponsive. */
 bool placement_awaits_unresponsive(const struct core *c, uint16_t group)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
@@ -254,8 +255,8 @@ bool placement_at_failover_limit(const struct core *c, uint16_t group)
 /*
  * Returns whether the group or one of its resources has failed to stop on `node`. The failed stop
  * of a single resource does not show in the group's state (G12). In a single-node view with an
- * arbiter, floating IPs are exempt, because this node checks by ARP or ND whether they are still in
- * use (A5).
+ * arbiter, floating IPs are exempt, because this node checks by ARP or ND whether the addresses are
+ * still in use (A5).
  */
 static bool group_stop_failed_on_node(const struct core *c, uint16_t group, unsigned int node)
 {
@@ -271,8 +272,8 @@ static bool group_stop_failed_on_node(const struct core *c, uint16_t group, unsi
 
 /*
  * Returns whether the group consists only of floating IPs, and the BPF filter of `node` blocks them
- * all (Q6). A missing filter is reported as an unmet prerequisite. Since a node reports only one of
- * those, any unmet prerequisite makes the result false.
+ * all (Q6). A missing filter is reported as an unmet prerequisite. Since a node reports only one
+ * unmet prerequisite, any unmet prerequisite makes the result false.
  */
 static bool are_group_fips_blocked(const struct core *c, uint16_t group, unsigned int node)
 {

@@ -88,8 +88,8 @@ enum group_block ordering_start_block(const struct core *c, uint16_t group, uint
 		return GROUP_BLOCK_NONE;
 	node_mask nodes = nodes_with_predecessors_online(c, group, &missing);
 	/*
-	 * The group also waits if all groups in `start_after` are online, but on a node where it
-	 * cannot run. If it has failed on that node, the failure is reported instead.
+	 * The group also waits if all groups in `start_after` are online, but on a node where this
+	 * group cannot run. If this group has failed on that node, the failure is reported instead.
 	 */
 	if (nodes && cfg->start_same_node && !placement_any_eligible(c, group, nodes) &&
 	    !node_has_failed_group(c, group, node_mask_first(nodes)))
@@ -255,8 +255,8 @@ bool ordering_colocation_violated(const struct core *c, uint16_t group)
 	if (!cfg->start_same_node || !cfg->start_wait_continue)
 		return !colocation_group_stays(c, group);
 	/*
-	 * The group can run without the groups in its `start_after`, but joins them whenever it
-	 * can.
+	 * The group can run without the groups in its `start_after`, but moves to their node
+	 * whenever possible.
 	 */
 	return ordering_can_rejoin_leaders(c, group, c->desired.groups[group].owner);
 }

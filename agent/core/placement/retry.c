@@ -48,7 +48,7 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 
 /*
  * Returns how long the group must be online before the nodes on which it failed become eligible
- * again. There is no wait if the group would otherwise have no in-sync standby to fail over to
+ * again. There is no wait if waiting would leave the group with no in-sync standby to fail over to
  * (G81), provided that a failover limit prevents endless moves. The wait does apply if the group
  * would immediately fail back to the node on which a monitor failed.
  */

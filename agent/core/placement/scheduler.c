@@ -41,7 +41,7 @@ static void log_down_confirmation(struct core *c, unsigned int a,
 
 /*
  * Logs, once per view, that the BPF filter of absent node `a` has confirmed that it blocks its
- * floating IPs. Groups with only floating IPs need not wait for its lease to expire (Q6).
+ * floating IPs. Groups with only floating IPs need not wait for that node's lease to expire (Q6).
  */
 static void log_fips_blocked(struct core *c, unsigned int a)
 {
@@ -95,7 +95,8 @@ static node_mask find_unconfirmed_absent_nodes(struct core *c, node_mask *ret_ne
 			log_down_confirmation(c, a, confirmation);
 			continue;
 		}
-		/* A reachable node gets time to stop its groups itself and report that (X3a). */
+		/* A reachable node gets time to stop its groups itself and report them as stopped
+		 * (X3a). */
 		if (at.us == UINT64_MAX && !ha_time_reached(fence_grace_period_end(c, a), c->now))
 			at = fence_grace_period_end(c, a);
 		log_fips_blocked(c, a);
@@ -147,8 +148,8 @@ static bool are_members_in_sync(struct core *c)
 }
 
 /*
- * Whether groups may be placed yet. After a cold start they wait for all nodes, for at most
- * `startup_wait`, so that they start on their preferred nodes (S2). Sets `startup_done` when the
+ * Whether groups may be placed yet. After a cold start placement waits for all nodes, for at most
+ * `startup_wait`, so that groups start on their preferred nodes (S2). Sets `startup_done` when the
  * wait ends.
  */
 static bool check_startup_wait_done(struct core *c)
@@ -284,8 +285,8 @@ static uint8_t reason_owner_cannot_keep_group(const struct core *c, uint16_t gro
 		return node_mask_has(c->groups.entries[group].banned_on, owner) ? CAUSE_GATE
 										: CAUSE_NONE;
 	/*
-	 * The group has failed on its owner. If a final action halted it, no other node may take it
-	 * (G14).
+	 * The group has failed on its owner. If a final action halted the group, no other node may
+	 * take the group over (G14).
 	 */
 	if (c->peers[owner].groups[group].halted)
 		return CAUSE_NONE;
@@ -313,7 +314,8 @@ static uint8_t reset_cause_after_cold_start(const struct core *c, uint16_t group
 
 /*
  * Rewrites the group's record in the epoch of this view (N3). The group keeps an owner only if a
- * member runs it (G4); otherwise assign_group_to_best_node() places it again.
+ * member runs it (G4). A group that runs on no member is placed again by
+ * assign_group_to_best_node().
  */
 static void recommit_group_record(struct core *c, uint16_t group)
 {
@@ -335,8 +337,9 @@ static void recommit_group_record(struct core *c, uint16_t group)
 	}
 	/*
 	 * If the group runs only on nodes other than its recorded owner, the lowest-numbered of
-	 * them becomes the owner. An unassigned group is not adopted in this way, except with an
-	 * arbiter, where the record may have been written without that node's knowledge (A8).
+	 * those nodes becomes the owner. An unassigned group is not adopted in this way, except
+	 * with an arbiter, where the record may have been written without that node's knowledge
+	 * (A8).
 	 */
 	if (node_mask_has(s.active, record->owner))
 		owner = record->owner;
@@ -389,8 +392,9 @@ static void log_multiple_owners(struct core *c, uint16_t group, node_mask active
 }
 
 /*
- * Notes in the group's record that a final action has stopped it on its owner, so that no other
- * node starts it even after the owner has gone (G14). Returns true if the record has changed.
+ * Notes in the group's record that a final action has stopped the group on its owner, so that no
+ * other node starts the group even after the owner has gone (G14). Returns true if the record has
+ * changed.
  */
 static bool record_group_halt(struct core *c, uint16_t group)
 {
@@ -625,9 +629,9 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 
 /*
  * Reassigns a gracefully unassigned group to the one member that is still stopping it, if the group
- * should run again. The reassignment is immediate, even if the stop hangs (G17). It requires that
- * the member is eligible, that no other node is the target, and that nothing blocks a start.
- * Returns true if the group was reassigned.
+ * should run again. The reassignment is immediate, even if the stop hangs (G17). The reassignment
+ * requires that the member is eligible, that no other node is the target, and that nothing blocks a
+ * start. Returns true if the group was reassigned.
  */
 static bool reassign_to_stopping_node(struct core *c, uint16_t group, const struct group_summary *s)
 {
@@ -677,7 +681,7 @@ static bool recommit_under_arbiter_quorum(struct core *c, uint16_t group, bool *
 
 /*
  * Ends ordering waits that no longer apply: the wait to stop if the group has no owner, and the
- * wait to start if it has one.
+ * wait to start if the group has an owner.
  */
 static void clear_obsolete_waits(struct core *c, uint16_t group)
 {
@@ -731,10 +735,10 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 		c->groups.entries[g].may_run_on =
 			placement_find_blocking_absentee(c, g, unconfirmed);
 		/*
-		 * If the group could otherwise start, request fencing of the absent nodes that
-		 * cannot be confirmed down by waiting. A node whose lease has expired must still be
-		 * fenced if the group failed to stop there, or if the group's disk is in use there
-		 * (Q4, G30).
+		 * If only absent nodes keep the group from starting, request fencing of the absent
+		 * nodes that cannot be confirmed down by waiting. A node whose lease has expired
+		 * must still be fenced if the group failed to stop there, or if the group's disk is
+		 * in use there (Q4, G30).
 		 */
 		if (is_ready_to_assign(c, g))
 			needed |=
@@ -777,8 +781,8 @@ void scheduler_place_groups(struct core *c)
 	if (!core_is_pending(c, TODO_PLACE) && !ha_time_reached(c->placement.deadline, c->now))
 		return;
 	/*
-	 * Re-evaluate the local groups: one that failed to start or was found running here may have
-	 * a better node now (G14, G22).
+	 * Re-evaluate the local groups. A group that failed to start or was found running here may
+	 * have a better node now (G14, G22).
 	 */
 	if (c->groups.start_failed || c->groups.has_unmanaged)
 		core_set_pending(c, TODO_GROUPS);

@@ -98,10 +98,10 @@ bool placement_awaits_last_primary(struct core *c, uint16_t group)
 }
 
 /*
- * Returns the node on which to start the group, or NODE_NONE: the target that a request has named,
- * or otherwise the best eligible node in the group's list (G5). After a configuration change, the
- * group's previous node ranks first, unless the group is already running unmanaged on another one
- * (C7).
+ * Returns the node on which to start the group, or NODE_NONE. The first choice is the target that a
+ * request has named, and the second is the best eligible node in the group's list (G5). After a
+ * configuration change, the group's previous node ranks first, unless the group is already running
+ * unmanaged on another node (C7).
  */
 uint8_t placement_select_node(const struct core *c, uint16_t group)
 {
@@ -247,8 +247,8 @@ enum group_block placement_blocking_reason(const struct core *c, uint16_t group,
 		if (placement_nodes_blocked_by(c, group, left_out[i]))
 			return left_out[i];
 	/*
-	 * Report standby nodes as the reason only if the group has not failed anywhere. Otherwise
-	 * it must be reported as failed, so that it is retried.
+	 * Report standby nodes as the reason only if the group has not failed anywhere. A group
+	 * that has failed must be reported as failed, so that it is retried.
 	 */
 	if (!node_set_where_group_failed(c, group) &&
 	    placement_nodes_blocked_by(c, group, GROUP_BLOCK_STANDBY))

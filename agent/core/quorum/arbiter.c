@@ -2,8 +2,8 @@
 /*
  * Quorum for two nodes with an arbiter (A1 to A9): whether this node may run without its peer, and
  * for how long. Two single-node views do not intersect, so views cannot keep the nodes from running
- * the same group. The network does that instead: agent/core/quorum/arbiter_probe.c probes whether a
- * floating IP is still in use.
+ * the same group. The network provides the mutual exclusion instead:
+ * agent/core/quorum/arbiter_probe.c probes whether a floating IP is still in use.
  */
 #include "agent/core/state.h"
 #include "include/pair.h"
@@ -176,8 +176,9 @@ void arbiter_record_ping_reply(struct core *c, const struct core_event *event)
 }
 
 /*
- * Returns whether this node has a quorum on its own. Unless the node currently needs no arbiter, it
- * must reach an arbiter, and the peer must be unreachable or run nothing (A3).
+ * Returns whether this node has a quorum on its own. Normally two conditions must hold: this node
+ * reaches an arbiter, and the peer is unreachable or runs nothing (A3).
+ * is_quorate_without_arbiter() covers the exceptions.
  */
 bool arbiter_gives_quorum(const struct core *c)
 {
@@ -207,8 +208,8 @@ static bool may_use_stall_timeout_lease(const struct core *c)
 
 /*
  * Returns the duration of a lease that needs no arbiter. The lease must outlast a restart of
- * holdfastd, because there is no peer to renew it. No peer waits for its expiry either, so it may
- * last for the whole stall timeout (K16a).
+ * holdfastd, because there is no peer to renew it. No peer waits for its expiry either, so the
+ * lease may last for the whole stall timeout (K16a).
  */
 static uint64_t stall_timeout_lease_us(const struct core *c)
 {
@@ -255,8 +256,8 @@ ha_time arbiter_lease_until(const struct core *c)
 }
 
 /*
- * Whether this node is the only member of its installed view, in which case the peer may have such
- * a view too. False while nodes, votes or `takeover` are changing (J4, J9).
+ * Whether this node is the only member of its installed view, in which case the peer may have a
+ * single-node view too. False while nodes, votes or `takeover` are changing (J4, J9).
  */
 bool arbiter_in_single_node_view(const struct core *c)
 {
@@ -373,12 +374,12 @@ ha_time arbiter_next_deadline(const struct core *c)
 
 /*
  * Returns whether the peer's newest heartbeat was sent before the local time `at`, however recently
- * it arrived. Its send time is the local timestamp that it echoes, plus the time since the peer
- * received that timestamp.
+ * it arrived. The send time is estimated as the local timestamp that the heartbeat echoes, plus the
+ * time since the peer received that timestamp.
  *
  * That estimate is too early if the peer is a virtual machine whose clock stopped during a pause.
  * The result is therefore always false once heartbeats have been arriving for a whole lease
- * duration, by which time they cannot be leftovers from a node that was cut off.
+ * duration. By then, the heartbeats cannot be leftovers from a node that was cut off.
  */
 static bool peer_heartbeat_predates(const struct core *c, ha_time at)
 {
@@ -430,8 +431,8 @@ static bool has_worse_ping_loss(const struct core *c, uint8_t a, uint8_t b)
 /*
  * Returns whether this node should keep a group that runs on both nodes, because the peer loses
  * more pings to the arbiter and is expected to give the group up. The wait is limited: if the peer
- * does not react, our heartbeats are not reaching it, and this node may have to stop the group
- * instead.
+ * does not react, our heartbeats are not reaching the peer, and this node may have to stop the
+ * group instead.
  */
 static bool should_wait_for_lossy_peer(const struct core *c, uint16_t group)
 {

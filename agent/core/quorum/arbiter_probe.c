@@ -56,7 +56,7 @@ static bool is_without_peer(const struct core *c)
  * Returns whether this node should be probing floating IPs now. Probing begins as soon as a
  * heartbeat from the peer is overdue. A node in a single-node view also probes if the peer is
  * reachable but is configured with different groups, because the peer's records then do not show
- * which addresses it serves (A8, C3).
+ * which addresses the peer serves (A8, C3).
  */
 static bool may_probe_addresses(const struct core *c)
 {
@@ -236,8 +236,8 @@ static uint64_t probe_round_interval_us(const struct core *c)
 }
 
 /*
- * Returns how long a probe round waits for replies. The wait grows with the round trip, because on
- * a slow path no control ping would otherwise return in time.
+ * Returns how long a probe round waits for replies. The wait grows with the round trip, so that the
+ * control ping can return in time even on a slow path.
  */
 static uint64_t probe_reply_wait_us(const struct core *c, bool claim)
 {
@@ -264,7 +264,7 @@ static struct core_action *emit_address_probe(struct core *c, uint16_t group, ui
 	a->address_probe.address_index = q->address_index;
 	/*
 	 * In the final round before a takeover, also probe the peer by unicast, because the earlier
-	 * rounds may have missed the one address that it still serves (A6).
+	 * rounds may have missed the one address that the peer still serves (A6).
 	 */
 	a->address_probe.unicast =
 		!q->assigned && c->arbiter.probing.round.claim && !peer_holds_nothing(c);
@@ -347,8 +347,8 @@ static bool is_address_claim_due(const struct core *c, enum probe_set set)
 }
 
 /*
- * Returns the set to probe in the next round. The peer's groups have priority over those with an
- * unknown holder, because their clients are waiting.
+ * Returns the set to probe in the next round. The peer's groups have priority over groups with an
+ * unknown holder, because the clients of the peer's groups are waiting.
  */
 static enum probe_set choose_next_probe_set(const struct core *c)
 {
@@ -367,9 +367,9 @@ static enum probe_set choose_next_probe_set(const struct core *c)
 }
 
 /*
- * Begins a probe round. Only one address is probed, but the node listens for all that it could take
- * over. It thus notices a late reply to an earlier round, an announcement, or the peer's claim for
- * any of them.
+ * Begins a probe round. Only one address is probed, but the node listens for all addresses that it
+ * could take over. The node thus notices a late reply to an earlier round, an announcement, or the
+ * peer's claim for any of these addresses.
  */
 static void begin_probe_round(struct core *c, enum probe_set set, bool claim)
 {
@@ -651,8 +651,8 @@ static void count_finished_round(struct core *c)
 
 /*
  * Evaluates the final probe round before a takeover. If enough probes went unanswered, allows the
- * probed groups to start here (A6). The round counts only if the arbiter answered its ping, unless
- * the peer has stopped cleanly.
+ * probed groups to start here (A6). The round counts only if the arbiter answered the round's ping.
+ * No answer is needed if the peer has stopped cleanly.
  */
 static void finish_address_claim(struct core *c)
 {

@@ -22,7 +22,7 @@ static ha_time reported_grant_expiry(const struct core *c, unsigned int b, unsig
 
 /*
  * Sets *ret_at to the time at which the grants of all members to `a` have expired. Returns false if
- * a member has not reported that in this view yet (Q1).
+ * a member has not reported its grant expiry in this view yet (Q1).
  */
 static bool get_cluster_grant_expiry(const struct core *c, unsigned int a, ha_time *ret_at)
 {
@@ -48,9 +48,9 @@ static bool get_cluster_grant_expiry(const struct core *c, unsigned int a, ha_ti
 
 /*
  * Returns whether the absent node `a` was powered off at some point after member `b` started.
- * Before its start, `b` may have granted leases to incarnations of `a` that it no longer remembers.
- * Where lease expiry is not accepted as a confirmation, only a later power-off proves that those
- * incarnations have ended (Q4).
+ * Before its start, `b` may have granted leases to incarnations of `a` that `b` no longer
+ * remembers. Where lease expiry is not accepted as a confirmation, only a later power-off proves
+ * that those incarnations have ended (Q4).
  */
 static bool was_off_since_member_start(const struct core *c, unsigned int a, unsigned int b)
 {
@@ -172,9 +172,9 @@ static bool member_confirms_release(const struct core *c, unsigned int a, unsign
 	if (is_self(c, b))
 		return node_mask_has(local_hb(c)->released, a);
 	/*
-	 * Member `b` may have received the report directly from `a`. Otherwise this node must have
-	 * received the report, and the epochs must show that it is newer than any view that `b`
-	 * shared with `a`.
+	 * Member `b` may have received the report directly from `a`. If not, this node must have
+	 * received the report, and the epochs must show that the report is newer than any view that
+	 * `b` shared with `a`.
 	 */
 	return node_mask_has(h->released, a) ||
 	       (node_mask_has(local_hb(c)->released, a) &&
@@ -227,7 +227,7 @@ bool down_fips_are_blocked(const struct core *c, unsigned int a)
 
 /*
  * Returns the evidence that absent node `a` runs nothing. If there is none yet, *ret_at is the time
- * at which lease expiry will provide it, or HA_TIME_NEVER.
+ * at which lease expiry will provide the evidence, or HA_TIME_NEVER.
  */
 enum down_confirmation down_get_confirmation(const struct core *c, unsigned int a, ha_time *ret_at)
 {
@@ -251,7 +251,8 @@ enum down_confirmation down_get_confirmation(const struct core *c, unsigned int 
 	    !get_cluster_grant_expiry(c, a, &at))
 		return DOWN_UNCONFIRMED;
 	/*
-	 * The peer may be extending its own lease through the arbiter, so wait for that too (A5).
+	 * The peer may be extending its own lease through the arbiter, so wait for that lease to
+	 * expire too (A5).
 	 */
 	if (c->cfg.arbiter)
 		at = c->arbiter.quorate_since.us

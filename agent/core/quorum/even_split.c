@@ -8,10 +8,10 @@
 #include "agent/core/state.h"
 
 /*
- * Returns whether `mask` has exactly half of the votes, and grants from these nodes are sufficient
- * to keep this node's lease (L9). Either all other voters must have shared a view with this
- * incarnation, or `mask` must contain all members of the installed view. In the second case, a
- * member has already established that the other voters are down.
+ * Returns whether `mask` has exactly half of the votes and whether the lease grants of these nodes
+ * are sufficient to keep this node's lease (L9). Either all other voters must have shared a view
+ * with this incarnation, or `mask` must contain all members of the installed view. In the second
+ * case, a member has already established that the other voters are down.
  */
 bool split_half_sustains_lease(const struct core *c, node_mask mask)
 {
@@ -45,8 +45,8 @@ static bool is_voter_confirmed_down(const struct core *c, unsigned int n)
 								     : p->fenced_incarnation;
 
 	/*
-	 * `fenced_at` can be set although no incarnation is known. Here, that can only result from
-	 * an administrator's confirmation that the node is off.
+	 * `fenced_at` can be set although no incarnation is known. Here, this combination can only
+	 * result from an administrator's confirmation that the node is off.
 	 */
 	return (ended || p->fenced_at.us) && newest_incarnation_in_clique(c, n) <= ended &&
 	       (!p->reachable || p->left_incarnation == p->header.incarnation);

@@ -146,9 +146,9 @@ static ha_time even_split_lease_until(const struct core *c, const ha_time until_
 }
 
 /*
- * Returns whether to try extending the lease through the tie-breaker. With a quorum disk, that is
- * done only when the cluster is split and the majority's grants are running out. Otherwise the
- * lease would needlessly depend on the disk lock (B10b).
+ * Returns whether to try extending the lease through the tie-breaker. With a quorum disk, the
+ * tie-breaker is used only when the cluster is split and the majority's grants are running out. At
+ * any other time, the lease would needlessly depend on the disk lock (B10b).
  */
 static bool needs_even_split_lease(const struct core *c)
 {
@@ -236,8 +236,9 @@ void lease_apply_heartbeat_grant(struct core *c, uint8_t node,
 }
 
 /*
- * Returns whether the record version `theirs` is newer than `ours`. If it is from an epoch that
- * this node never promised, a view was installed without this node, so its lease ends (L6).
+ * Returns whether the record version `theirs` is newer than `ours`. If `theirs` is from an epoch
+ * that this node never promised, a view was installed without this node, so this node's lease ends
+ * (L6).
  */
 bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_version *theirs,
 			      const struct record_version *ours)
@@ -298,8 +299,8 @@ static void try_acquire_lease(struct core *c)
 	c->lease.valid = true;
 	c->lease.number++;
 	/*
-	 * Ignore all earlier grants. The peers made them while this node reported no lease, so they
-	 * must not extend the new lease (L7).
+	 * Ignore all earlier grants. The peers gave these grants while this node reported no lease,
+	 * so the grants must not extend the new lease (L7).
 	 */
 	c->lease.grants_after = c->now;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
@@ -392,9 +393,10 @@ void lease_apply_bpf_grants(struct core *c, const struct core_event *event, uint
 }
 
 /*
- * Returns the end of the lease that the BPF datapath is to enforce. The datapath does so even if no
- * daemon runs, so the time is capped at the end of the site lease (docs/design/sites.md, Z3). Once
- * the site lease has ended, the cap no longer applies, and the daemon stops the affected groups.
+ * Returns the end of the lease that the BPF datapath is to enforce. The datapath enforces the lease
+ * even if no daemon runs, so the time is capped at the end of the site lease (docs/design/sites.md,
+ * Z3). Once the site lease has ended, the cap no longer applies, and the daemon stops the affected
+ * groups.
  */
 static ha_time lease_end_for_datapath(const struct core *c)
 {

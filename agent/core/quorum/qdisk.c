@@ -26,7 +26,8 @@ static struct qdisk_heartbeat *get_peer_slot(struct core *c, unsigned int n)
 }
 
 /*
- * Starts the next cycle as soon as possible, but not before the retry time if the last one failed.
+ * Starts the next cycle as soon as possible, but not before the retry time if the last cycle
+ * failed.
  */
 static void expedite_next_cycle(struct core *c)
 {
@@ -191,8 +192,8 @@ static void back_off_from_rival(struct core *c)
 }
 
 /*
- * Chooses a new claim (ballot) number for the disk lock that is higher than all those on the disk
- * and unique to this node, and enters `phase` (B6 step 2, B8).
+ * Chooses a new claim (ballot) number for the disk lock that is higher than all claim numbers on
+ * the disk and unique to this node, and enters `phase` (B6 step 2, B8).
  */
 static void raise_lock_claim(struct core *c, enum qdisk_lock_phase phase)
 {
@@ -218,8 +219,8 @@ static void prepare_lock_renewal(struct core *c)
 	if (c->membership.highest_epoch + EPOCHS_AHEAD / 2 > d->slot.epoch)
 		d->slot.epoch = c->membership.highest_epoch + EPOCHS_AHEAD;
 	/*
-	 * The disk lock must last as long as any outstanding lease, including a longer one that was
-	 * granted under an earlier timeout multiplier.
+	 * The disk lock must last as long as any outstanding lease, including a longer lease that
+	 * was granted under an earlier timeout multiplier.
 	 */
 	d->slot.lock_us = qdisk_lock_duration_us(c);
 	if (is_lock_needed(c) && ha_time_since(c->lease.until, c->now) > d->slot.lock_us)
@@ -351,8 +352,8 @@ static void add_poison_pill_to_cycle(struct core *c, struct core_action *round)
 
 /*
  * Returns whether this node must obey a poison pill from `sender`. The pill is ignored if this node
- * has a valid lease or two-way contact with the sender, which shows that it has not been excluded.
- * The pill is also ignored if this node runs nothing and so blocks no takeover.
+ * has a valid lease or two-way contact with the sender, which shows that this node has not been
+ * excluded. The pill is also ignored if this node runs nothing and so blocks no takeover.
  */
 static bool must_obey_poison_pill(const struct core *c, uint8_t sender)
 {
@@ -414,7 +415,8 @@ static void on_slot_conflict(struct core *c, const struct qdisk_heartbeat *slot)
 
 /*
  * Returns whether this node should now overwrite the records that it stored on the quorum disk
- * before it restarted. That is done once, when its records are up to date (B12a).
+ * before it restarted. The stored records are overwritten once, when the node's own records are up
+ * to date (B12a).
  */
 static bool must_replace_stored_records(const struct core *c)
 {
@@ -536,8 +538,8 @@ static void start_observation_period(struct core *c)
 }
 
 /*
- * Handles a failed I/O cycle. -ESTALE means that the disk has lost our writes, and so perhaps those
- * of other nodes.
+ * Handles a failed I/O cycle. -ESTALE means that the disk has lost our writes, and may therefore
+ * have lost other nodes' writes too.
  */
 static void on_disk_cycle_failed(struct core *c, const struct core_event *event)
 {
@@ -611,8 +613,8 @@ void qdisk_on_cycle_done(struct core *c, const struct core_event *event)
 }
 
 /*
- * Merges the records that the other half has stored on the quorum disk. If they are from a view
- * without this node, its lease ends (L6).
+ * Merges the records that the other half has stored on the quorum disk. If the records are from a
+ * view without this node, this node's lease ends (L6).
  */
 void qdisk_on_peer_records(struct core *c, const struct core_event *event)
 {

@@ -84,8 +84,8 @@ bool split_half_has_priority(const struct core *c, node_mask half)
 
 /*
  * Returns how long two-way contact with node `n` has been interrupted. This is the larger of two
- * values: the time since the node's last heartbeat, and the amount by which the timestamp that it
- * echoes is older than usual.
+ * values: the time since the node's last heartbeat, and the excess age of the timestamp that the
+ * node echoes.
  */
 static uint64_t time_without_echo_us(const struct core *c, unsigned int n)
 {

@@ -53,7 +53,7 @@ void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heart
 {
 	struct qdisk_peer_slot *s = &c->qdisk.seen[n];
 
-	/* Ignore a slot that is older than one read before (B3). */
+	/* Ignore a slot that is older than a previously read version of the same slot (B3). */
 	if (slot->incarnation < s->slot.incarnation ||
 	    (slot->incarnation == s->slot.incarnation && slot->number < s->slot.number))
 		return;

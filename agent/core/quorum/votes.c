@@ -89,8 +89,8 @@ bool votes_is_fencing_split(const struct core *c, node_mask mask)
 
 /*
  * Returns whether the quorum disk is currently the tie-breaker. The tie-breaker is disabled during
- * a membership change, unless the change only removes nodes (J4). A change of `takeover` leaves it
- * enabled, because the votes and the disk stay the same (J9).
+ * a membership change, unless the change only removes nodes (J4). A change of `takeover` leaves the
+ * tie-breaker enabled, because the votes and the disk stay the same (J9).
  */
 static bool qdisk_decides_split(const struct core *c)
 {
@@ -129,7 +129,7 @@ bool votes_is_quorate(const struct core *c, node_mask mask)
 }
 
 /*
- * Returns whether `half` could take the quorum disk lock. Every node in it must reach the disk,
+ * Returns whether `half` could take the quorum disk lock. Every node in `half` must reach the disk,
  * because each needs the lock for its lease (B10).
  */
 static bool half_could_take_disk_lock(const struct core *c, node_mask half)

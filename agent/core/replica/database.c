@@ -94,8 +94,9 @@ struct comparison {
 };
 
 /*
- * Compares the WAL position of `candidate` with those of the up-to-date replicas in the view.
- * `current` holds the nodes whose reports are recent enough to use; the others count as pending.
+ * Compares the WAL position of `candidate` with the positions of the up-to-date replicas in the
+ * view. `current` holds the nodes whose reports are recent enough to use; the others count as
+ * pending.
  */
 static struct comparison compare_replicas(const struct core *c, unsigned int v,
 					  unsigned int candidate, node_mask current)
@@ -158,7 +159,7 @@ bool database_rules_out_node(const struct core *c, unsigned int v, unsigned int 
 		return !is_read_quorum(c, v, r.final | r.pending | node_bit(node));
 	/*
 	 * The last owner is still the primary, so its position is not final. Do not rule out a
-	 * standby that may simply not have caught up with it yet.
+	 * standby that may simply not have caught up with the primary yet.
 	 */
 	if (node_mask_has(r.pending, c->desired.volumes[v].last_owner) &&
 	    get_replica(c, v, c->desired.volumes[v].last_owner)->primary)
@@ -191,10 +192,10 @@ static node_mask get_current_reporters(struct core *c, unsigned int v)
 }
 
 /*
- * Returns whether the local replica may be promoted. It must have reached the last acknowledged WAL
- * position. In addition, it must be at least as far ahead as a read quorum of replicas that are
- * known not to have lost WAL, or else as all replicas that report in time, provided that those form
- * a read quorum.
+ * Returns whether the local replica may be promoted. The replica must have reached the last
+ * acknowledged WAL position. In addition, it must be at least as far ahead as a read quorum of
+ * replicas that are known not to have lost WAL. Alternatively, it must be at least as far ahead as
+ * all replicas that report in time, and these replicas must form a read quorum.
  */
 bool database_may_promote(struct core *c, unsigned int v)
 {

@@ -80,10 +80,10 @@ static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 }
 
 /*
- * Tracks the outcome of a standalone promotion, that is, one without the other replicas. If it
- * failed before any data was written, the other replicas must be recorded as up to date again (U6).
- * Data may have been written whenever the resource has been online, even if DRBD never reported the
- * promotion.
+ * Tracks the outcome of a standalone promotion, that is, a promotion without the other replicas. If
+ * the promotion failed before any data was written, the other replicas must be recorded as up to
+ * date again (U6). Data may have been written whenever the resource has been online, even if DRBD
+ * never reported the promotion.
  */
 static void update_standalone_state(struct core *c, unsigned int v)
 {
@@ -189,9 +189,9 @@ static bool update_in_sync_report(struct core *c, unsigned int v)
 /* ---- instructions for DRBD (U4, U8, U16) ---- */
 
 /*
- * Whether this replica may connect to the one on `node` (U8). Connecting is not always safe: DRBD
- * lets the replica that was promoted last overwrite the other, and a suspended replica resumes by
- * itself when its peer returns from a reboot.
+ * Whether this replica may connect to the replica on `node` (U8). Connecting is not always safe:
+ * DRBD lets the replica that was promoted last overwrite the other, and a suspended replica resumes
+ * by itself when its peer returns from a reboot.
  */
 static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigned int node)
 {
@@ -240,8 +240,8 @@ static node_mask compute_allowed_connections(const struct core *c, unsigned int 
 		return replica->report.connected;
 	node_mask_for_each (n, get_volume_config(c, v)->replica_nodes & ~node_bit(c->self)) {
 		/*
-		 * Keep an existing connection, unless this replica is promoted and the peer has
-		 * left the view. Writes would otherwise wait for that peer.
+		 * An existing connection is normally kept. However, a promoted replica disconnects
+		 * from a peer that has left the view, so that writes do not wait for that peer.
 		 */
 		bool stays = is_connected_or_connecting(c, v, n) &&
 			     (!is_promoted_locally(c, v) ||
@@ -286,7 +286,7 @@ static void send_replica_directive(struct core *c, unsigned int v, bool committe
 	replica->disconnected = 0;
 	/*
 	 * Send nothing if the instruction is unchanged. Only the permission to resume I/O must be
-	 * repeated for each new report, because it applies to one report only.
+	 * repeated for each new report, because a permission applies to one report only.
 	 */
 	if (replica->directive_sent && directive.resume_io == replica->directive.resume_io &&
 	    directive.leaving == replica->directive.leaving &&

@@ -72,8 +72,8 @@ void replicas_mark_records_stale(struct core *c)
  * Updates the marks that say that this node's volume records may be stale. A mark is cleared once
  * the record has been rewritten in a view that this node joined after losing its state.
  *
- * With a quorum disk, a member also copies the coordinator's mark, so that it still knows of the
- * doubt if it later continues alone.
+ * With a quorum disk, a member also copies the coordinator's mark, so that the mark survives if the
+ * member later continues alone.
  */
 void replicas_update_staleness(struct core *c)
 {
@@ -96,7 +96,8 @@ void replicas_update_staleness(struct core *c)
 /*
  * Returns whether this node's record of volume `v` may be stale, as an enum record_staleness. On
  * the coordinator, a record with an old epoch means that no member is known to have the newest
- * version (MAYBE_STALE_VIEW), because the record would otherwise have been rewritten.
+ * version (MAYBE_STALE_VIEW). The coordinator would have rewritten a record that is known to be the
+ * newest.
  */
 uint8_t replicas_local_staleness(const struct core *c, unsigned int v)
 {
@@ -180,8 +181,9 @@ static bool is_record_known_newest(const struct core *c, unsigned int v)
 /* ---- which replicas have the data (U5) ---- */
 
 /*
- * Returns whether a replica in this state is consistent according to its own metadata. That
- * includes a split brain, after which the volume's record decides which of the two replicas counts.
+ * Returns whether a replica in this state is consistent according to its own metadata. A replica in
+ * split brain is consistent too. In that case, the volume's record decides which of the two
+ * replicas counts.
  */
 bool replica_is_consistent(uint8_t state)
 {
@@ -245,7 +247,7 @@ static bool is_volume_never_used(const struct core *c, unsigned int v)
 /*
  * Returns whether `node` has not yet reported a replica that the group needs, or is still creating
  * it. Only replicas that the record lists as up to date are considered, because no report could
- * make another one up to date.
+ * make any other replica up to date.
  */
 bool replicas_unreported_on(const struct core *c, uint16_t group, unsigned int node)
 {
@@ -323,7 +325,7 @@ bool replicas_up_to_date_on_any(const struct core *c, uint16_t group, node_mask 
 
 /*
  * Copies a newer report of the volume's last owner into the record (U4). Returns true if there was
- * one.
+ * a newer report.
  */
 static bool apply_owner_report(struct core *c, unsigned int v)
 {
@@ -369,9 +371,9 @@ static bool volume_group_has_owner(const struct core *c, unsigned int v)
 }
 
 /*
- * Replaces a possibly stale record with one that names all replicas (U11b). This requires that the
- * group has no owner, all nodes with a replica are members, and one of them reports that all
- * replicas are identical. Returns true if the record was replaced.
+ * Replaces a possibly stale record with a record that names all replicas (U11b). This requires that
+ * the group has no owner, all nodes with a replica are members, and one of those nodes reports that
+ * all replicas are identical. Returns true if the record was replaced.
  */
 static bool reset_record_if_all_in_sync(struct core *c, unsigned int v)
 {
@@ -439,8 +441,8 @@ bool replicas_update_records(struct core *c)
 			changed = true;
 		} else {
 			/*
-			 * The record may be stale. It keeps its old epoch, or it would supersede an
-			 * absent node's newer record.
+			 * The record may be stale. It keeps its old epoch, so that it cannot
+			 * supersede an absent node's newer record.
 			 */
 			changed |= reset_record_if_all_in_sync(c, v);
 		}

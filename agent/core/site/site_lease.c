@@ -104,8 +104,9 @@ void site_lease_on_heartbeat(struct core *c, const struct heartbeat_header *h)
 		return;
 	}
 	/*
-	 * The peer's heartbeat echoes one of our timestamps and so was sent after it. Counting the
-	 * remaining lease time from that timestamp therefore errs on the safe side (Z3).
+	 * The peer's heartbeat echoes one of our timestamps and so was sent after that time.
+	 * Counting the remaining lease time from that timestamp therefore errs on the safe side
+	 * (Z3).
 	 */
 	if (h->site_lease_left && our_entry->incarnation == local_hb(c)->incarnation &&
 	    ha_time_reached(our_entry->stamp, c->now))

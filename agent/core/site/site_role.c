@@ -167,8 +167,8 @@ static bool should_renew_site_record(const struct core *c)
 
 /*
  * Returns whether this site may renew its etcd record without first waiting for another holder's
- * lease to expire. That is the case if its own site lease is still valid, or if this node made the
- * last write to the record.
+ * lease to expire. No wait is needed if this site's own site lease is still valid, or if this node
+ * made the last write to the record.
  */
 static bool may_continue_as_active(const struct core *c)
 {
@@ -291,8 +291,8 @@ static void on_etcd_reply(struct core *c, const struct core_event *event)
 	log_etcd_availability(c, event);
 	if (event->site_record.result < 0)
 		/*
-		 * It is unknown whether the write reached etcd. That is safe, because the next
-		 * write is conditional and fails if this one took effect (Z2).
+		 * It is unknown whether the write reached etcd. The uncertainty is harmless,
+		 * because the next write is conditional and fails if this write took effect (Z2).
 		 */
 		return;
 	s->auto_failover = event->site_record.auto_failover;
@@ -599,8 +599,8 @@ static bool etcd_allows_site_switchover(const struct core *c, bool forced)
 
 /*
  * Handles `site promote` at a site that is already active. If its site lease has expired because
- * etcd is unavailable, the request allows it to resume with a lease granted by the passive site,
- * even if its daemons have restarted meanwhile (Z12).
+ * etcd is unavailable, the request allows the site to resume with a lease granted by the passive
+ * site, even if its daemons have restarted meanwhile (Z12).
  */
 static uint8_t reactivate_with_peer_lease(struct core *c, const struct request *r)
 {
