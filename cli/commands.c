@@ -446,8 +446,8 @@ const struct cli_command cli_commands[] = {
 	 node_options, cli_run_change_command, CHANGE("MonitorUnfail", "monitor", "monitor")},
 	{"node list", "[NODE]", 0, 1, "list the nodes", NULL, NULL, cli_list_objects, &cli_nodes},
 	{"node standby", "[NODE]", 0, 1, "move all groups off a node and keep them away",
-	 "NODE is this node by default. The node keeps its vote, and its replicas and clone "
-	 "instances keep running. Standby persists across reboots, until 'node unstandby'.",
+	 "NODE is this node by default. It keeps its vote, and its replicas and clone instances "
+	 "keep running. Standby persists across reboots, until 'node unstandby'.",
 	 standby_options, cli_node_standby, CHANGE("ServerStandby", "node", "server")},
 	{"node unstandby", "[NODE]", 0, 1, "let a node in standby run groups again",
 	 "NODE is this node by default. Only groups with automatic failback move back.",
@@ -506,8 +506,8 @@ const struct cli_command cli_commands[] = {
 	 fence_status_options, cli_fence_status, NULL},
 	{"fence test", "[NODE]", 0, 1, "test the fence devices of NODE or of all nodes",
 	 "Checks the connection, password, power state, identity and response time. Only "
-	 "--power-cycle changes the power state. That test verifies that NODE, and no other "
-	 "node, goes down.",
+	 "--power-cycle changes the power state: it verifies that NODE, and no other node, goes "
+	 "down.",
 	 fence_test_options, cli_fence_test,
 	 FENCE("FenceTest", "Normal, all devices answer", NULL, NULL)},
 	{"fence off", "NODE", 1, 1, "fence a node (STONITH) by powering it off",
@@ -695,9 +695,9 @@ const struct cli_command cli_commands[] = {
 	 "Exit status: 0 all nodes were saved, 1 a node is missing or the backup failed.",
 	 backup_options, cli_run_archive_tool, NULL},
 	{"restore", "FILE", 1, 1, "rebuild this node from a backup after all nodes were lost",
-	 "Run this command on every node before you start holdfastd on any of them. All replicas "
-	 "are treated as unverified. To rebuild one node of a running cluster, use 'holdfast "
-	 "node replace'.",
+	 "Run it on every node before you start holdfastd on any of them. "
+	 "All replicas are treated as unverified. To rebuild one node of a "
+	 "running cluster, use 'holdfast node replace'.",
 	 restore_options, cli_run_archive_tool, NULL},
 	{"report", "[FILE]", 0, 1, "collect logs and diagnostics from all nodes for support",
 	 "The archive contains the configuration, status, events, journal, "

@@ -106,11 +106,11 @@ static void check_node_removable(struct cli *cli, const json_t *status, const ch
 			"powered off, run: holdfast fence confirm %s",
 			name, name);
 	if (has_too_many_votes_to_remove(status, server))
-		cli_fail_exit(
-			cli, CLI_FAILED, "TooManyVotes",
-			"%s has %lld votes, too many to be removed in one step. First apply a "
-			"configuration that gives the node one fewer vote: holdfast config apply",
-			name, (long long)field_get_int(server, "votes"));
+		cli_fail_exit(cli, CLI_FAILED, "TooManyVotes",
+			      "%s has %lld votes, too many to be removed in one step. First "
+			      "apply a configuration that gives it one fewer vote: holdfast "
+			      "config apply",
+			      name, (long long)field_get_int(server, "votes"));
 }
 
 /* ---- Removal ---- */
@@ -163,10 +163,11 @@ static void apply_config_without_node(struct cli *cli, const char *name, int fd)
 	code = run_subcommand(cli, "config", "apply", path, NULL);
 	if (code == CLI_OK)
 		return;
-	text_printf(cli->err,
-		    "%s is stopped, but not removed. Repeat this command, or start the node again: "
-		    "holdfast node start %s\n",
-		    name, name);
+	text_printf(
+		cli->err,
+		"%s is stopped, but not removed. Repeat this command, or start it again: holdfast"
+		" node start %s\n",
+		name, name);
 	cli_flush_and_exit(cli, code);
 }
 

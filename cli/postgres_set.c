@@ -215,8 +215,7 @@ static enum cli_exit change_settings(struct cli *cli, const struct cli_args *arg
 						change.restarted, "restart_deferred", deferred));
 	text_printf(cli->out, "database %s: the change is %s on all %zu nodes%s\n", command->name,
 		    deferred ? "stored" : "in effect", command->n_nodes,
-		    deferred ? ". To restart the servers, repeat this command without --no-restart"
-			     : "");
+		    deferred ? ". To restart them, repeat this command without --no-restart" : "");
 	return CLI_OK;
 }
 

@@ -81,7 +81,7 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 			"accept --%s",
 			cli->command, cli->host ? "host" : "json");
 	if (args->arg[1])
-		cli_reject_key_argument(cli, "'holdfast join ADDRESS', which asks for the code");
+		cli_reject_key_argument(cli, "'holdfast join ADDRESS', which asks for it");
 	append_argument(argv, asks ? "address" : "node", args->arg[0]);
 	for (const struct cli_option *o = args->options; o && o->name; o++)
 		append_argument(argv, o->name, cli_option_value(args, o->name));

@@ -100,7 +100,7 @@ int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 	}
 	if (blocker && !old.stopped) {
 		log_warning("the running holdfastd was not replaced, and its groups keep "
-			    "running: %s. To move the groups and use this version: "
+			    "running: %s. To move them and use this version: "
 			    "systemctl restart holdfast",
 			    blocker);
 		return -EBUSY;

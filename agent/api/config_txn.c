@@ -241,11 +241,10 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 
 	if (n < 0 && config_find_node_slot(config, self) >= 0) {
 		if (!config_restart_is_node_stopped(ctx))
-			config_report_error(
-				report, 0,
-				"the new configuration removes node %s, which is running. "
-				"Use: holdfast node remove %s",
-				self, self);
+			config_report_error(report, 0,
+					    "it removes node %s, which is running. Use: holdfast "
+					    "node remove %s",
+					    self, self);
 		return;
 	}
 	if (n < 0) {

@@ -1149,7 +1149,7 @@ static enum command_outcome evaluate_volume_command(const struct request_context
 		core_get_group_info(q->core, c->group, q->now, &group);
 	if (c->group == UINT16_MAX || group.desired.target_state != TARGET_ONLINE ||
 	    group.state == GROUP_ONLINE)
-		return outcome_with_text(text, OUTCOME_DONE, "the replica on %s is now in use",
+		return outcome_with_text(text, OUTCOME_DONE, "the replica on %s is used",
 					 node_name(q, c->target));
 	describe_group_state(q, c, &group, text);
 	return is_group_start_stuck(q, c, &group, text) ? OUTCOME_FAILED : OUTCOME_RUNNING;

@@ -459,7 +459,7 @@ void timeline_format_title(const struct timeline_context *s, struct timeline *x)
 			(void)snprintf(reason, sizeof reason, ": holdfastd on %s did not respond",
 				       from);
 	if (s->cut && s->cut->event.id == EVENT_STORAGE_HANDOVER)
-		(void)snprintf(reason, sizeof reason, ": the node had no path to the disk");
+		(void)snprintf(reason, sizeof reason, ": its node had no path to its disk");
 	/* The group returned to its previous node, because no other node could run it meanwhile. */
 	if (from && s->lost == s->owner) {
 		verb = "started again";

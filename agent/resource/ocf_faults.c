@@ -131,8 +131,8 @@ const struct ocf_fault ocf_faults[] = {
 	 "its start also fails if the gateway has the onlink flag",
 	 "Set source = true in the floating IP instead"},
 	{"iface-vlan", TESTED_VERSIONS, NULL,
-	 "its stop fails whenever its monitor fails, for example without carrier, "
-	 "so no other node takes the group over",
+	 "its stop fails whenever its monitor does, for example without carrier, so no other node "
+	 "takes the group over",
 	 "Create the VLAN in the network configuration of every node"},
 	{"Squid", TESTED_VERSIONS, shares_squid_port,
 	 "it finds its server by port number, so it can kill another Squid that uses the same port "

@@ -120,8 +120,7 @@ int archive_report_main(int, char **argv)
 	path = archive_save("report", files, SSIZE_MAX);
 	archive_print("Wrote the report to %s.", path);
 	archive_print(
-		"Secrets were removed, but the report still contains host names, addresses and "
-		"logs.");
+		"Secrets were removed, but it still contains host names, addresses and logs.");
 	archive_print("Review it before you share it.");
 	archive_print_json(
 		json_pack("{s:o, s:O}", "file", status_string_to_json(path), "nodes", nodes));

@@ -283,7 +283,7 @@ static void require_consent(const struct restore *r)
 	if (json_object_size(r->forbidden))
 		archive_fail(EXIT_FAILURE, "PathNotAllowed",
 			     "nothing was restored: the backup has files outside " CONFIG_DIRECTORY
-			     ". If you expect these files, list their directories with --allow: %s",
+			     ". If you expect them, list their directories with --allow: %s",
 			     directories);
 	if (r->replaced && !archive_get_option("force", NULL))
 		archive_fail(

@@ -176,9 +176,8 @@ static int print_new_node_entry(struct new_node *s, FILE *out)
 		if (!found)
 			return set_errmsg(
 				s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
-				"%s has no address in the network of %s, which heartbeats use. "
-				"Connect the machine to that network, then run 'holdfast join' "
-				"again",
+				"%s has no address in the network of %s, which heartbeats "
+				"use. Connect it, then run 'holdfast join' again",
 				s->machine.name, text);
 		confwrite_print(out, k ? ", \"%s\"" : " \"%s\"", found->text);
 	}

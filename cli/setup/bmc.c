@@ -194,11 +194,10 @@ int bmc_confirm_certificate(const struct setup_options *options, const struct bm
 			      answer) >= 0 &&
 	     (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0)))
 		return 0;
-	return set_errmsg(
-		errmsg, SETUP_ERRMSG_SIZE, -ECANCELED,
-		"the certificate of the BMC of %s was not accepted. The BMC password was not "
-		"sent to %s, and nothing was changed",
-		node, bmc->ip);
+	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ECANCELED,
+			  "the certificate of the BMC of %s was not accepted. Its password was not "
+			  "sent to %s, and nothing was changed",
+			  node, bmc->ip);
 }
 
 static int query_power_state(const struct bmc *bmc, char captured[SETUP_ERRMSG_SIZE])

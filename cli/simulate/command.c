@@ -84,7 +84,7 @@ static void parse_monitor_failure_option(struct simulation *p, const char *optio
 	if (m < 0)
 		errx(EX_DATAERR, "--%s: there is no monitor \"%s\"", option, name);
 	if (q->n_fails == SIMULATE_FAILS_MAX)
-		errx(EX_DATAERR, "--%s names more than %d monitors", option, SIMULATE_FAILS_MAX);
+		errx(EX_DATAERR, "--%s names more than %d", option, SIMULATE_FAILS_MAX);
 	q->fail[q->n_fails].monitor = (uint16_t)m;
 	q->fail[q->n_fails++].node =
 		node ? find_node_or_exit(p, option, node) : find_monitor_node(p, (uint16_t)m);

@@ -263,7 +263,7 @@ int config_install_main(int argc, char **argv)
 	if (r < 0)
 		return r == -EINVAL ? CHECK_EXIT_ERRORS : EX_NOINPUT;
 	if (is_agent_running(config))
-		log_err("holdfastd is running on this node: apply the file without --offline");
+		log_err("holdfastd is running on this node: apply it without --offline");
 	else
 		merged = keep_daemon_managed_section(path, text);
 	if (merged)

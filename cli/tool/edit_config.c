@@ -75,10 +75,10 @@ static void format_move_replica_first_error(const struct config *config,
 	else
 		(void)snprintf(
 			errmsg, ERRMSG_SIZE,
-			"%s has a replica of volume %s, and no other node can store it. Add a "
-			"node: holdfast node add. To replace %s with another machine, power %s "
-			"off and run holdfast node replace %s. Or remove the volume with all its "
-			"data: holdfast volume delete %s --purge",
+			"%s has a replica of volume %s, and no other node can store it. Add one: "
+			"holdfast node add. To replace %s with another machine, power %s off and "
+			"run holdfast node replace %s. Or remove the volume with all its data: "
+			"holdfast volume delete %s --purge",
 			name, volume->name, name, name, name, volume->name);
 }
 
@@ -134,8 +134,8 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 		(void)snprintf(
 			errmsg, ERRMSG_SIZE,
 			"cannot find the entry for %s in the configuration. Copy the file, "
-			"replace the entry with { name = \"%s\"; removed = true; } and apply the "
-			"copy: holdfast config apply COPY",
+			"replace the entry with { name = \"%s\"; removed = true; } and apply it: "
+			"holdfast config apply COPY",
 			name, name);
 	else
 		ok = true;

@@ -540,7 +540,7 @@ static bool verify_backing_disks(struct mount_op *w)
 		return !reserved;
 	for (size_t i = 0; reserved && i < below.n; i++)
 		if (!disk_list_contains(&w->disks, below.name[i])) {
-			set_errmsg(w, "the volume moved to %.32s during the start; try again",
+			set_errmsg(w, "the volume moved to %.32s during the start; start it again",
 				   sysfs_display_name(below.name[i], label));
 			return false;
 		}

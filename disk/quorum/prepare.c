@@ -136,8 +136,8 @@ static int reject_if_a_node_is_writing(struct qdisk_device *m)
 			if (now[node].record.serial != before[node].record.serial)
 				return qdisk_fail(
 					m, -EBUSY,
-					"node %s is using %s. Stop the cluster there, or remove "
-					"quorum_disk from its configuration",
+					"node %s writes to %s. Stop the cluster there, or "
+					"remove quorum_disk from its configuration",
 					now[node].record.writer, m->device);
 	}
 	return 0;

@@ -152,8 +152,8 @@ static int send_pr_in_with_retries(const struct scsi_disk *disk, int service_act
 	n = sg_get_unaligned_be32(ret + 4);
 	return n <= REPLY_SIZE - HEADER_SIZE
 		       ? (int)n
-		       : set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO, "%s has too many registrations",
-				    disk->path);
+		       : set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
+				    "%s: has too many registrations", disk->path);
 }
 
 /*

@@ -24,7 +24,7 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 	{.name = "password_script", .old_name = "passwd_script", .letter = 'S',
 	 .text = "Program, writable by root only, that prints the password"},
 	{.name = "lanplus", .letter = 'P', .kind = FENCE_KIND_BOOLEAN, .default_value = "1",
-	 .text = "IPMI 2.0 (RMCP+); 0 selects IPMI 1.5, whose sessions are not encrypted"},
+	 .text = "IPMI 2.0 (RMCP+); no: IPMI 1.5, whose sessions are not encrypted"},
 	{.name = "cipher", .letter = 'C', .default_value = "auto",
 	 .text = "Cipher suite of IPMI 2.0: a number, or auto (17, then 3)"},
 	{.name = "auth", .letter = 'A', .kind = FENCE_KIND_SELECT, .default_value = "md5",

@@ -443,8 +443,8 @@ static void warn_insecure_etcd(const struct local_site_config *site, struct conf
 	if (site->etcd && !site->etcd_user && !site->etcd_certificate)
 		config_report_warning(
 			report, site->line,
-			"site: etcd has no authentication: anyone who can reach etcd can stop "
-			"the groups of both sites. Create a user there, and set etcd_user and "
+			"site: etcd has no authentication: anyone who can reach it can stop the "
+			"groups of both sites. Create a user there, and set etcd_user and "
 			"etcd_password_file, or etcd_certificate_file");
 }
 

@@ -478,8 +478,8 @@ int config_txn_check_restart(struct transaction *t)
 	t->permanent_error = true;
 	return set_txn_error(
 		t, -EBUSY, "MustStop",
-		"this cannot change while the cluster runs (%s). Run 'holdfast cluster stop', "
-		"then apply the configuration; the cluster service restarts automatically",
+		"this cannot change while the cluster runs (%s). Stop it with 'holdfast cluster "
+		"stop', then apply the configuration; the cluster service restarts automatically",
 		reasons);
 }
 

@@ -556,7 +556,7 @@ static void check_wal_stream(struct supervisor *k)
 		return;
 	k->source[0] = '\0';
 	k->job.starved = ha_time_since(probe->sent_at, k->streamed_at) >= STREAM_US;
-	schedule_retry(&k->jobs, "the standby receives no WAL from the primary. See its journal");
+	schedule_retry(&k->jobs, "it receives no WAL from the primary. See its journal");
 }
 
 static void advance_standby(struct supervisor *k)
