@@ -192,13 +192,13 @@ TEST(multipath_settings, setup, teardown)
 	run_script("sed -i s/36002/36001/ files");
 	AUDIT("/dev/mapper/lun", .reservation = true);
 	expect_single_finding(DISK_FINDING_NOT_READY, "a fixed reservation_key",
-			      "section multipaths");
+			      "multipaths section");
 	run_script("cp multipathd.config files; sed -i 's/reservation_key/# &/' multipathd.config");
 	AUDIT("/dev/mapper/lun", .reservation = true);
 	expect_single_finding(DISK_FINDING_NOT_READY, "has not loaded", "multipathd reconfigure");
 	run_script("cp files good; cp multipathd.config files");
 	AUDIT("/dev/mapper/lun", .reservation = true);
-	expect_single_finding(DISK_FINDING_NOT_READY, "no reservation_key", "section defaults");
+	expect_single_finding(DISK_FINDING_NOT_READY, "no reservation_key", "defaults section");
 	AUDIT("/dev/mapper/lun");
 	assert_string_equal(findings, "");
 
