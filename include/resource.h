@@ -260,6 +260,11 @@ struct resource_type {
 	 */
 	bool (*watches_processes)(const struct resource_config *resource);
 	/*
+	 * Returns the account that runs the resource's programs, or NULL for root. If this callback
+	 * is set, the result of a failed start quotes the program's last line in the journal.
+	 */
+	const char *(*output_user)(const struct resource_config *resource);
+	/*
 	 * Adds options (agent/resource/footprint.h) that describe how the running resource is
 	 * visible in the kernel, for example as a mount or a process. The options are used to
 	 * verify that a start or stop has taken effect (G33 to G35). `state` is the per-type state

@@ -64,7 +64,7 @@ static bool is_promotable(const struct resource_config *resource)
 	return ((const struct exec_priv *)resource->priv)->promote;
 }
 
-const char *exec_get_user(const struct resource_config *resource)
+static const char *get_user(const struct resource_config *resource)
 {
 	return ((const struct exec_priv *)resource->priv)->user;
 }
@@ -124,5 +124,6 @@ const struct resource_type resource_exec = {
 	.error_prefix = {"cannot start a process", "cannot start a process"},
 	.kill = resources_kill_program,
 	.watches_processes = watches_processes,
+	.output_user = get_user,
 	.footprint = add_footprint_options,
 };

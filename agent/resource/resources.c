@@ -10,7 +10,6 @@
 #include "agent/resource/internal.h"
 #include "agent/resource/unmanaged.h"
 #include "agent/resource/last_output.h"
-#include "agent/resource/types.h"
 #include "lib/util/log.h"
 
 #include <assert.h>
@@ -686,10 +685,10 @@ static bool look_up_last_output(struct resources *r, uint16_t index, const struc
 	struct driver_run *run = &r->runs[index];
 	int job;
 
-	if (config->type != &resource_exec || run->stop || run->demote || end->aborted ||
+	if (!config->type->output_user || run->stop || run->demote || end->aborted ||
 	    end->outcome != PROC_EXITED || end->code == 0)
 		return false;
-	query.user = exec_get_user(config);
+	query.user = config->type->output_user(config);
 	job = last_output_start_job(r->ctx.jobs, &query, on_last_output, r);
 	if (job < 0)
 		return false;

@@ -74,7 +74,4 @@ _must_check_ int resources_run_program(const struct resource_command *cmd,
 				       struct proc_program *program);
 int resources_kill_program(const struct resource_command *cmd);
 
-/* Returns the account that runs the commands of a resource of type exec, or NULL for root. */
-const char *exec_get_user(const struct resource_config *resource);
-
 #endif

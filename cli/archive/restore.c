@@ -347,8 +347,9 @@ static void mark_clones_unverified(const struct restore *r)
 	const char *path;
 	json_t *unused;
 
-	json_object_foreach (r->leftovers, path, unused)
+	json_object_foreach (r->leftovers, path, unused) {
 		destination_move_aside(path);
+	}
 	for (uint16_t i = 0; i < r->config->n_resources; i++) {
 		const struct resource_config *resource = &r->config->resources[i];
 
