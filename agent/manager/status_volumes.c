@@ -13,7 +13,7 @@ static json_t *replicas_to_json(const struct request_context *q, const uint8_t *
 {
 	json_t *replicas = json_array();
 
-	for (uint8_t i = 0; i < node_mask_count(fact->replicas); i++) {
+	for (unsigned int i = 0; i < node_mask_count(fact->replicas); i++) {
 		uint8_t node = nodes[i];
 		const char *state = health_replica_state_name(q->health, fact, node);
 		bool copying = strcmp(state, "copying") == 0, lacks = copying || *state == 'o';

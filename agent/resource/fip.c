@@ -35,7 +35,7 @@ static_assert((int)ADDRESS_PROBE_UNCONFIRMED == NET_QUERY_UNCONFIRMED &&
 		      (int)ADDRESS_PROBE_REPLIED == NET_QUERY_IN_USE &&
 		      (int)ADDRESS_PROBE_CLAIMED == NET_QUERY_CLAIMED &&
 		      (int)ADDRESS_PROBE_FOREIGN == NET_QUERY_FOREIGN,
-	      "net/ says it by the same numbers");
+	      "probe results must have the values of lib/net");
 
 static void post_probe_result(struct resources *resources, const struct group_probe *q)
 {

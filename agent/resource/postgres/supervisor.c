@@ -55,6 +55,8 @@ struct retry {
 	char errmsg[POSTGRES_TEXT_SIZE];
 };
 
+/* A process has only one instance, so the fields are ordered by topic rather than by size. */
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding) */
 struct supervisor {
 	struct pg_instance *instance;
 	struct pgdata *data;
