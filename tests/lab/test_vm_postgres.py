@@ -101,6 +101,8 @@ def test_one_command_creates_pair():
     and a standby."""
     wait('both servers', lambda: all('online' in output for output in on_both('pg_lsclusters')))
     guest(1, "cd /; runuser -u postgres -- psql -c 'CREATE TABLE before AS SELECT 1'")
+    # Machines from one image share a system identifier, and `create` refuses a second primary.
+    guest(2, "systemctl stop 'postgresql@*'")
     guest(1, f'holdfast postgres create --address {ADDRESS}/24 --yes')
     assert wait_for_primary() == 1 and run_query('SELECT count(*) FROM before') == [
         '1'
