@@ -12,7 +12,7 @@ export GIT_CONFIG_COUNT := 1
 export GIT_CONFIG_KEY_0 := safe.directory
 export GIT_CONFIG_VALUE_0 := $(CURDIR)
 
-VERSION  := 0.1.0
+include packaging/project.mk
 CC       := gcc
 SAN      :=
 PREFIX   := /usr
@@ -54,20 +54,24 @@ libraries:
 # line of a recipe.
 needs     = $(Q)packaging/install-deps
 
-CPPFLAGS  = -I. -D_GNU_SOURCE -DHOLDFAST_VERSION='"$(VERSION)"' $(PKG_CFLAGS)
+# CPPFLAGS, CFLAGS and LDFLAGS belong to the user or the distribution, and may come from the
+# environment or the command line. They follow our own flags, so they take precedence.
+ALL_CPPFLAGS = -I. -D_GNU_SOURCE -DHOLDFAST_VERSION='"$(VERSION)"' $(PKG_CFLAGS) $(CPPFLAGS)
 WARN     := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wconversion \
             -Wswitch-enum -Wvla -Wformat=2 -Wundef $(if $(findstring clang,$(CC)),-Wno-c2x-extensions -Wno-microsoft-anon-tag) \
             -Werror=implicit-function-declaration -Werror=missing-prototypes $(if $(WERROR),-Werror)
-HARDEN   := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
 OPT      := -O2 -g
-CFLAGS    = -std=gnu17 -fms-extensions $(OPT) $(WARN) $(HARDEN) $(if $(SAN),-fsanitize=$(SAN) -fno-omit-frame-pointer) \
-            $(if $(COV),--coverage -DHF_COVERAGE)
+# A second definition of _FORTIFY_SOURCE would cause a warning, and so would its use with -O0.
+FORTIFY  := $(if $(SAN)$(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS))$(filter -O0,$(OPT) $(CFLAGS)),,-D_FORTIFY_SOURCE=2)
+HARDEN   := $(FORTIFY) -fstack-protector-strong -fPIE
+ALL_CFLAGS = -std=gnu17 -fms-extensions $(OPT) $(WARN) $(HARDEN) $(if $(SAN),-fsanitize=$(SAN) -fno-omit-frame-pointer) \
+            $(if $(COV),--coverage -DHF_COVERAGE) $(CFLAGS)
 # Test code compiles up to four times faster without optimization. _FORTIFY_SOURCE requires
 # optimization, so it is turned off as well.
 $(B)/obj/tests/unit/%.o: OPT := -O0 -g
 $(B)/obj/tests/unit/%.o: HARDEN := $(filter-out -D_FORTIFY_SOURCE=%,$(HARDEN))
 $(B)/obj/tests/fuzz/%.o: OPT := -O1 -g # halves the compile time; fuzz targets have no hot loops
-LDFLAGS   = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV),--coverage)
+ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV),--coverage) $(LDFLAGS)
 
 # ---- modules: one archive for each directory, from every .c file except main.c and main_*.c ----
 archive   = $(B)/lib/lib$(subst /,-,$(1:lib/%=%)).a
@@ -77,7 +81,7 @@ HB       := hb/loader hb/udp hb/wire
 DISK     := disk/fs disk/quorum disk/scsi
 TOOL     := cli/tool cli/simulate cli/archive
 MODULES  := $(addprefix lib/,collect config net proc store util varlink) $(CORE) $(DAEMON) $(HB) $(DISK) $(TOOL) \
-            $(addprefix agent/,manager monitor proxy report resource resource/ocf resource/postgres resource/postgres/admin site/etcd site/proxy) \
+            $(addprefix agent/,manager monitor proxy report resource resource/bgp resource/nfs resource/ocf resource/postgres resource/postgres/admin site/etcd site/proxy tcp) \
             disk/volume fence/agents fence/run cli cli/compat cli/setup rest
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(wildcard $(1)/*.c))
 module_obj = $(patsubst %.c,$(B)/obj/%.o,$(call module_src,$(1)))
@@ -85,13 +89,13 @@ LIBS     := $(foreach m,$(MODULES),$(if $(call module_src,$(m)),$(call archive,$
 
 define module
 $(call archive,$(1)): $(call module_obj,$(1))
-	$$(call say,AR,$$@)mkdir -p $$(@D); rm -f $$@; ar rcs $$@ $$^
+	$$(call say,AR,$$@)mkdir -p $$(@D); rm -f $$@; $(AR) rcs $$@ $$^
 endef
 $(foreach m,$(MODULES),$(eval $(call module,$(m))))
 lib       = $(filter $(foreach m,$(1),$(call archive,$(m))),$(LIBS))
 
 $(B)/obj/%.o: %.c | libraries
-	$(call say,CC,$<)mkdir -p $(@D); $(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+	$(call say,CC,$<)mkdir -p $(@D); $(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
 
 # Text files that are embedded in programs, each as a C array.
 text_array = $(call say,GEN,$@)mkdir -p $(@D); { printf 'extern const char $(1)[];\nconst char $(1)[] = {\n'; \
@@ -107,14 +111,17 @@ $(PAGE:%=$(B)/obj/%.c): $(B)/obj/%.c: %
 	$(call text_array,page_$(subst .,_,$(notdir $<)))
 TEXTS := $(B)/obj/lib/varlink/io.holdfast.Agent.varlink.o $(B)/obj/lib/varlink/org.varlink.service.varlink.o $(B)/obj/rest/openapi.json.o $(PAGE:%=$(B)/obj/%.o)
 $(TEXTS): %.o: %.c | libraries
-	$(call say,CC,$<)$(CC) $(CFLAGS) -c -o $@ $<
+	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libvarlink.a: $(B)/obj/lib/varlink/io.holdfast.Agent.varlink.o $(B)/obj/lib/varlink/org.varlink.service.varlink.o
 $(B)/lib/librest.a: $(B)/obj/rest/openapi.json.o $(PAGE:%=$(B)/obj/%.o)
 
 # The BPF programs. Their object file, including its BTF, is embedded in the daemon as a byte array.
 BPF_CC   := clang
 BPF_STRIP := llvm-strip
-BPF_CFLAGS = -target bpf -mcpu=v3 -O2 -g -Wall -Wextra $(if $(WERROR),-Werror) -I. \
+# In a cross build, the options with which clang sees the types of the target machine.
+BTF_FLAGS :=
+# The BTF names the source files. Relative names keep the build reproducible in any directory.
+BPF_CFLAGS = -target bpf -mcpu=v3 -O2 -g -fdebug-compilation-dir=. -Wall -Wextra $(if $(WERROR),-Werror) -I. \
             -idirafter /usr/include/$(shell gcc -print-multiarch 2>/dev/null) $(call pkg,--cflags libbpf)
 $(B)/obj/hb/bpf/%.bpf.o: hb/bpf/%.bpf.c | libraries
 	$(call say,BPF,$<)mkdir -p $(@D); $(BPF_CC) $(BPF_CFLAGS) -MMD -MP -c -o $@ $< && $(BPF_STRIP) -g $@
@@ -122,7 +129,7 @@ $(B)/obj/hb/bpf/object.c: $(B)/obj/hb/bpf/holdfast.bpf.o
 	$(call say,GEN,$@){ printf '#include "hb/bpf/object.h"\nconst unsigned char hb_bpf_object[] __attribute__((aligned(8))) = {\n'; \
 	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '};\nconst size_t hb_bpf_object_bytes = sizeof(hb_bpf_object);\n'; } >$@
 $(B)/obj/hb/bpf/object.o: $(B)/obj/hb/bpf/object.c hb/bpf/object.h
-	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
+	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libhb-loader.a: $(B)/obj/hb/bpf/object.o
 
 # Type information for the core state, which lets a daemon of a different build read that state in a
@@ -136,33 +143,33 @@ TRANSIENT_ENUMS := core_event_type core_action_type resource_result address_prob
                    event_id event_severity job_kind event_name_kind fence_on_outcome durability
 $(B)/obj/agent/core.btf: agent/core/state.h Makefile | libraries
 	$(call say,BTF,$@)mkdir -p $(@D); set -o pipefail; { printf '#include "agent/core/state.h"\nstruct core core;\n'; \
-	  $(BPF_CC) $(CPPFLAGS) -w -E $< | sed -n 's/^enum \([a-z0-9_]*\) {.*/enum \1 enum_\1;/p' | grep -vw $(TRANSIENT_ENUMS:%=-e %); } | \
-	$(BPF_CC) $(CPPFLAGS) -std=gnu17 -fms-extensions -O2 -g -w -MMD -MP -MF $@.d -MT $@ -emit-llvm -x c -c -o $@.bc - && \
+	  $(BPF_CC) $(BTF_FLAGS) $(ALL_CPPFLAGS) -w -E $< | sed -n 's/^enum \([a-z0-9_]*\) {.*/enum \1 enum_\1;/p' | grep -vw $(TRANSIENT_ENUMS:%=-e %); } | \
+	$(BPF_CC) $(BTF_FLAGS) $(ALL_CPPFLAGS) -std=gnu17 -fms-extensions -O2 -g -w -MMD -MP -MF $@.d -MT $@ -emit-llvm -x c -c -o $@.bc - && \
 	$(BPF_CC) -target bpf -g -Wno-override-module -x ir -c -o $@.o $@.bc && llvm-objcopy --dump-section .BTF=$@ $@.o /dev/null
 $(B)/obj/agent/core_layout.c: $(B)/obj/agent/core.btf
 	$(call say,GEN,$@){ printf '#include "agent/daemon/btf_migrate.h"\nstatic const unsigned char types[] __attribute__((aligned(8))) = {\n'; \
 	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '};\nconst struct struct_layout layout_of_core = {.types = types, .types_size = sizeof(types)};\n'; } >$@
 $(B)/obj/agent/core_layout.o: $(B)/obj/agent/core_layout.c agent/daemon/btf_migrate.h
-	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
+	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libagent-daemon.a: $(B)/obj/agent/core_layout.o
 
 # The ABI hash of the messages between holdfastd and its worker process (agent/worker/worker.h).
 $(B)/obj/agent/work_form.c: lib/proc/helper.h agent/monitor/worker.h agent/daemon/worker_client.h $(addprefix include/,proc.h ipc/monitor.h event.h cluster.h)
 	$(call say,GEN,$@)mkdir -p $(@D); printf '#include "agent/worker/worker.h"\nchar work_form[] = "$(VERSION)-%s";\n' $$(cat $^ | cksum | cut -d' ' -f1) >$@
 $(B)/obj/agent/work_form.o: $(B)/obj/agent/work_form.c agent/worker/worker.h | libraries
-	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
+	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libagent-daemon.a: $(B)/obj/agent/work_form.o
 
 # ---- programs ----
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
-              $(addprefix holdfast-,work https once manager ocf channel site etcd tool import connections postgres \
+              $(addprefix holdfast-,work https once manager ocf channel tcp site etcd tool import connections nfs postgres \
                 replication-redis replication-mariadb \
-                setup compat rest clients disk volume drbd) \
+                bgp setup compat rest clients disk volume drbd) \
               $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(wildcard fence/agents/main_*.c)) \
               $(if $(wildcard tests/sim/main.c),holdfast-sim))
 all: $(PROGRAMS) ##! build the programs (default), into build/bin
 
-link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) \
+link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(PKG_LIBS) $(1)
 $(B)/bin/holdfastd: $(B)/obj/agent/daemon/main.o $(call lib,$(DAEMON) agent/report lib/store lib/config lib/proc agent/resource agent/resource/postgres agent/monitor fence/run agent/site/proxy agent/proxy lib/varlink lib/net $(HB) $(CORE) lib/util) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
 	$(call link,$(EXPAT_LIBS))
@@ -184,10 +191,14 @@ $(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup agent/pr
 	$(call own_link,$(PKG_LIBS) $(TLS_LIBS) $(EXPAT_LIBS))
 $(B)/bin/holdfast-channel: $(B)/obj/agent/proxy/main.o $(call lib,agent/proxy lib/varlink lib/util)
 	$(call link,$(TLS_LIBS))
+$(B)/bin/holdfast-tcp: $(B)/obj/agent/tcp/main.o $(call lib,agent/tcp lib/varlink lib/util)
+	$(call own_link)
 $(B)/bin/holdfast-site: $(B)/obj/agent/site/proxy/main.o $(call lib,agent/site/proxy agent/proxy lib/varlink lib/util)
 	$(call link,$(TLS_LIBS))
 $(B)/bin/holdfast-etcd: $(B)/obj/agent/site/etcd/main.o $(call lib,agent/site/etcd agent/proxy lib/varlink lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd jansson nettle) $(CURL_LIBS))
+$(B)/bin/holdfast-bgp: $(B)/obj/agent/resource/bgp/main.o $(call lib,agent/resource/bgp hb/loader lib/net lib/proc lib/util)
+	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 jansson))
 $(B)/bin/holdfast-https: $(B)/obj/agent/monitor/main_https.o $(call lib,lib/util)
 	$(call own_link,$(CURL_LIBS))
 $(B)/bin/holdfast: $(B)/obj/cli/main.o $(call lib,cli lib/varlink $(HB) $(CORE) lib/util)
@@ -196,7 +207,7 @@ $(B)/bin/holdfast-compat: $(B)/obj/cli/compat/main.o $(call lib,cli/compat cli l
 	$(call link)
 # Programs other than the daemon link only the libraries that they use. This matters for fence
 # agents, which are started once for each action.
-own_link = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) \
+own_link = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(1)
 $(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/config lib/varlink lib/proc lib/events lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libconfig jansson) $(REST_LIBS))
@@ -212,6 +223,8 @@ $(B)/bin/holdfast-volume: $(B)/obj/disk/volume/main.o $(call lib,disk/volume lib
 	$(call own_link,$(call pkg,--libs libnl-3.0))
 $(B)/bin/holdfast-postgres: $(B)/obj/agent/resource/postgres/main.o $(call lib,agent/resource/postgres/admin agent/resource/postgres lib/varlink lib/proc lib/util)
 	$(call own_link,$(PQ_LIBS) $(call pkg,--libs jansson))
+$(B)/bin/holdfast-nfs: $(B)/obj/agent/resource/nfs/main.o $(B)/obj/agent/resource/nfs_export.o $(call lib,agent/resource/nfs lib/proc lib/util)
+	$(call own_link)
 $(B)/bin/holdfast-drbd: $(B)/obj/disk/volume/main_drbd.o $(call lib,disk/volume lib/proc lib/util)
 	$(call own_link)
 $(B)/bin/fence_holdfast_ipmi: $(B)/obj/fence/agents/main_ipmi.o $(call lib,fence/agents lib/proc lib/util)
@@ -232,6 +245,9 @@ include tests/tests.mk
 
 # ---- style and tools ----
 SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*.[ch]) hb/bpf/*.[ch] tests/*/*.[ch])
+# The compiler's dependency files do not cover the version, which comes from the command line.
+$(patsubst %.c,$(B)/obj/%.o,$(shell grep -l HOLDFAST_VERSION $(filter %.c,$(SOURCES)) /dev/null)) \
+  $(B)/obj/agent/work_form.c: packaging/project.mk
 lint: ## run static analysis on changed files: make lint [FULL=1] [BASE=commit] [DEEP=1]
 	$(needs) lint
 	$(Q)tests/lint/run $(if $(filter 1,$(FULL)),--full) $(if $(filter 1,$(DEEP)),--deep) $(if $(BASE),--base '$(BASE)')

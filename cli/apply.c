@@ -57,8 +57,8 @@ static char *read_config_file(struct cli *cli, const char *path)
 		cli_fail_exit(cli, CLI_FAILED, "NoText", "%s:%u: this line is not UTF-8", path,
 			      find_invalid_utf8_line(text, n));
 	if (hostname_replace_in_config(&text, print_host_name_note, cli->err) < 0)
-		cli_fail_exit(cli, CLI_FAILED, "NotResolved", "%s: cannot resolve all host names",
-			      path);
+		cli_fail_exit(cli, CLI_FAILED, "NotResolved",
+			      "%s: some host names cannot be resolved", path);
 	return text;
 }
 
@@ -78,8 +78,8 @@ static void print_validation_problems(const struct cli *cli, const struct transa
 
 		if (field_get_int(problem, "line"))
 			snprintf(line, sizeof line, ":%lld", field_get_int(problem, "line"));
-		text_printf(cli->err, "%s: %s%s: %s: %s\n", field_get_string(problem, "server"),
-			    file, line, field_get_bool(problem, "warning") ? "warning" : "error",
+		text_printf(cli->err, "%s: %s%s: %s: %s\n", field_get_string(problem, "node"), file,
+			    line, field_get_bool(problem, "warning") ? "warning" : "error",
 			    field_get_string(problem, "text"));
 	}
 }
@@ -101,7 +101,7 @@ static void print_apply_plan(const struct cli *cli, const struct transaction *t,
 		fputc('\n', out);
 	}
 	if (json_array_size(t->restart)) {
-		fputs("changes that need a stopped cluster: ", out);
+		fputs("changes that require stopping the cluster: ", out);
 		text_put_joined(out, t->restart, "; ");
 		fputc('\n', out);
 	}
@@ -173,7 +173,8 @@ static enum cli_exit report_apply_failure(struct cli *cli, const struct transact
 	}
 	if (strcmp(t->error_id, "NotPrepared") == 0)
 		return cli_report_error(cli, CLI_FAILED, t->error_id,
-					"nothing was changed: not every node accepts %s", file);
+					"nothing was changed: at least one node did not accept %s",
+					file);
 	return reported ? CLI_FAILED
 			: cli_report_error(cli, r == -ETIMEDOUT ? CLI_TIMEOUT : CLI_FAILED,
 					   t->error_id, "%s", t->errmsg);
@@ -183,7 +184,7 @@ static const char *describe_node_apply_result(const struct transaction *t,
 					      const struct txn_participant *node)
 {
 	if (!node->client)
-		return "away";
+		return "absent";
 	if (!t->commit_sent)
 		return "unchanged";
 	if (field_get_bool(node->prepared, "removed"))
@@ -208,7 +209,7 @@ static enum cli_exit print_apply_result(struct cli *cli, const struct transactio
 			servers, json_pack("{s:s, s:s}", "name", t->nodes[i].name, "result",
 					   describe_node_apply_result(t, &t->nodes[i])));
 	return cli_print_json(cli, json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O}", "hash", t->hash,
-					     "applied", t->commit_sent, "servers", servers,
+					     "applied", t->commit_sent, "nodes", servers,
 					     "differences", differences, "affected", t->affected,
 					     "restart", t->restart, "problems", t->problems));
 }

@@ -114,7 +114,7 @@ static enum cli_exit report_unknown_object(struct cli *cli, const char *error, c
 		const char *error, *parameter, *kind, *shown_by;
 	} entries[] = {
 		{"NoSuchGroup", "group", "group", "group list"},
-		{"NoSuchServer", "server", "node", "node list"},
+		{"NoSuchNode", "node", "node", "node list"},
 		{"NoSuchResource", "resource", "resource", "resource list"},
 		{"NoSuchMonitor", "monitor", "monitor", "monitor list"},
 		{"NoSuchExclusion", "exclusion", "exclusion", "status --xcl"},
@@ -138,25 +138,27 @@ static enum cli_exit report_rejected_pairing_key(struct cli *cli, const json_t *
 	} entries[] = {
 		{"damaged", "it is damaged. Copy it again, as one line"},
 		{"used",
-		 "it has already been used or revoked. To create a new one, run on the other "
+		 "it has already been used or revoked. To create a new key, run on the other "
 		 "cluster: holdfast site pair"},
-		{"old", "it is older than 24 hours. To create a new one, run on the other cluster: "
-			"holdfast site pair"},
-		{"own", "it was created by this cluster. Enter it on the other cluster"},
+		{"expired",
+		 "it is older than 24 hours. To create a new key, run on the other cluster: "
+		 "holdfast site pair"},
+		{"local", "it was created by this cluster. Enter it on the other cluster"},
 		{"other", "it is of the wrong type; sites and volumes use different pairing keys"},
 	};
 
 	for (size_t i = 0; i < sizeof entries / sizeof *entries; i++)
 		if (field_equals(p, "reason", entries[i].reason))
 			return cli_report_error(cli, CLI_FAILED, "KeyRefused",
-						"this key cannot be used: %s", entries[i].text);
-	return cli_report_error(cli, CLI_FAILED, "KeyRefused", "this key cannot be used");
+						"this pairing key cannot be used: %s",
+						entries[i].text);
+	return cli_report_error(cli, CLI_FAILED, "KeyRefused", "this pairing key cannot be used");
 }
 
 static enum cli_exit report_rejected_request(struct cli *cli, const json_t *p)
 {
 	const char *message = field_get_string(p, "message"),
-		   *answer = field_get_string(p, "answer");
+		   *answer = field_get_string(p, "outcome");
 	enum cli_exit code = CLI_FAILED;
 
 	if (strcmp(answer, "timeout") == 0)
@@ -197,8 +199,8 @@ static enum cli_exit report_error_reply(struct cli *cli, const char *error, cons
 	if (strcmp(agent_error, "Busy") == 0)
 		return cli_report_error(
 			cli, CLI_NO_AGENT, agent_error,
-			"this user has too many connections to holdfastd. Stop a command that is "
-			"waiting or following events");
+			"this user has too many connections to holdfastd. Stop another holdfast "
+			"command, such as holdfast events --follow");
 	if (strcmp(other, "InvalidParameter") == 0)
 		return cli_report_error(cli, CLI_FAILED, other,
 					"holdfastd rejected the value of '%s'",
@@ -232,7 +234,9 @@ enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *cl
 	case EBADMSG:
 		return cli_report_error(
 			cli, CLI_NO_AGENT, "BadMessage",
-			"the program at %s is not holdfastd: it does not use Varlink", cli->socket);
+			"the program at %s is not holdfastd: its reply is not a valid Varlink "
+			"message",
+			cli->socket);
 	case EMSGSIZE:
 		return cli_report_error(cli, CLI_USAGE, "TooLong", "the request is too long");
 	default:
@@ -330,6 +334,6 @@ void cli_reject_key_argument(struct cli *cli, const char *option)
 	cli_usage_error(
 		cli,
 		"do not pass a secret on the command line, where every local user can read it. "
-		"Create a new one, and use %s",
+		"Create a new secret, and pass it with %s",
 		option);
 }

@@ -66,7 +66,7 @@ static void print_nodes_to_power_off_or_reboot(struct cli *cli, const json_t *st
 {
 	const json_t *server;
 
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		if (!field_equals(server, "status", "Offline") &&
 		    (!only || field_equals(server, "name", only)))
 			text_printf(cli->err, "  node %s will be %s\n",
@@ -78,9 +78,10 @@ enum cli_exit confirm_prompt(struct cli *cli, const char *option, const char *qu
 	char line[16];
 
 	if (!cli->interactive)
-		return cli_report_error(cli, CLI_USAGE, "NotConfirmed",
-					"'%s' was not confirmed. To do this without a terminal: %s",
-					cli->command, option);
+		return cli_report_error(
+			cli, CLI_USAGE, "NotConfirmed",
+			"'%s' requires confirmation. To run it without a terminal, add %s",
+			cli->command, option);
 	text_printf(cli->err, "%s? [y/N] ", question);
 	fflush(cli->err);
 	if (fgets(line, sizeof(line), cli->in) && (line[0] == 'y' || line[0] == 'Y'))
@@ -111,7 +112,7 @@ static void confirm_disruptive_change(struct cli *cli, const struct cli_args *ar
 	const char *server = args->arg[0];
 	const json_t *status = call_get_status(cli);
 
-	if (server && !field_find_by_name(status, "servers", server))
+	if (server && !field_find_by_name(status, "nodes", server))
 		return; /* The agent will report the unknown node. */
 	if (confirm_print_group_impact(cli, status, server, "leave") == 0 && server &&
 	    !change->power)
@@ -180,16 +181,16 @@ static void print_request_result(const struct change_request *req, const char *r
 
 static enum cli_exit print_final_result(const struct change_request *req, const json_t *reply)
 {
-	const char *result = field_get_string(reply, "answer"), *command = req->cli->command;
+	const char *result = field_get_string(reply, "outcome"), *command = req->cli->command;
 	const char *now = field_get_string(reply, "progress");
 	bool nothing = strcmp(result, "nothing-to-do") == 0, bad = field_get_bool(reply, "failed");
 	bool done = !req->wait || nothing || field_get_bool(reply, "done");
 	enum cli_exit code = !bad && done ? CLI_OK : CLI_FAILED;
 
 	if (req->cli->json) {
-		json_t *json = json_pack("{s:s, s:s, s:b, s:b, s:s*}", "command", command, "answer",
-					 result, "done", req->wait && done, "failed", bad, "reason",
-					 bad ? now : NULL);
+		json_t *json = json_pack("{s:s, s:s, s:b, s:b, s:s*}", "command", command,
+					 "outcome", result, "done", req->wait && done, "failed",
+					 bad, "reason", bad ? now : NULL);
 
 		if (req->change->parameter)
 			(void)json_object_set_new(json, req->change->parameter,
@@ -206,7 +207,8 @@ static enum cli_exit print_final_result(const struct change_request *req, const 
 			    *now ? now : ". For details: holdfast events");
 	else if (!done)
 		fprintf(req->cli->err,
-			"holdfast: %s: holdfastd stopped reporting before the command was done\n",
+			"holdfast: %s: holdfastd stopped reporting progress before the command "
+			"finished\n",
 			command);
 	return code;
 }
@@ -219,10 +221,10 @@ static enum cli_exit report_call_failure(const struct change_request *req,
 	if (r != -ETIMEDOUT)
 		return call_report_error(req->cli, client, r);
 	cli_fail_exit(req->cli, CLI_TIMEOUT, "Timeout",
-		      "%s%s%s%s%s: not %s in time. The command may still be carried out. Check: "
-		      "holdfast status",
+		      "%s%s%s%s%s: timed out waiting for %s. The command may still be carried out. "
+		      "Check: holdfast status",
 		      req->change->kind, *req->name ? " " : "", quote, req->name, quote,
-		      req->wait ? "finished" : "answered");
+		      req->wait ? "the result" : "a reply");
 }
 
 /*
@@ -246,7 +248,7 @@ static enum cli_exit call_and_follow_progress(const struct change_request *req,
 			break;
 		progress = field_get_string(reply, "progress");
 		if (!*progress && !last_progress)
-			progress = describe_request_result(field_get_string(reply, "answer"));
+			progress = describe_request_result(field_get_string(reply, "outcome"));
 		if (req->wait && *progress && !field_get_bool(reply, "failed") &&
 		    (!last_progress || strcmp(last_progress, progress) != 0))
 			print_progress_line(req, progress);
@@ -275,7 +277,7 @@ static json_t *build_call_parameters(const struct change_request *req, const str
 	if (req->change->parameter)
 		(void)json_object_set_new(p, req->change->parameter, json_string(req->name));
 	if (server)
-		(void)json_object_set_new(p, "server", json_string(server));
+		(void)json_object_set_new(p, "node", json_string(server));
 	if (req->wait)
 		(void)json_object_set_new(p, "wait", json_true());
 	return p;
@@ -288,7 +290,7 @@ static json_t *build_call_parameters(const struct change_request *req, const str
  */
 static bool must_send_to_cluster_member(const struct change *change)
 {
-	return strcmp(change->method, "ServerStart") != 0 &&
+	return strcmp(change->method, "NodeStart") != 0 &&
 	       strcmp(change->method, "ClusterStart") != 0 &&
 	       strcmp(change->method, "FenceConfirm") != 0;
 }
@@ -317,6 +319,21 @@ enum cli_exit cli_run_change_command(struct cli *cli, const struct cli_args *arg
 	return change_execute(cli, args, NULL);
 }
 
+/* Runs `holdfast group restart` or `holdfast resource restart`. Both always wait for the result. */
+enum cli_exit cli_restart(struct cli *cli, const struct cli_args *args)
+{
+	uint64_t step_us = cli_option_duration_us(cli, args, "timeout", WAIT_TIMEOUT_US);
+	struct change_request req = {
+		.cli = cli, .change = args->userdata, .name = args->arg[0], .wait = true};
+
+	call_redirect_to_member(cli, cli->err);
+	req.deadline = ha_time_add(clock_boottime(), 2 * step_us + ACCEPT_TIMEOUT_US);
+	return call_and_follow_progress(&req, call_connect_agent(cli),
+					json_pack("{s:o, s:I}", req.change->parameter,
+						  status_string_to_json(req.name), "timeout_us",
+						  (json_int_t)step_us));
+}
+
 /* ---- `holdfast node standby` and `holdfast maintenance` ---- */
 
 enum cli_exit cli_node_standby(struct cli *cli, const struct cli_args *args)
@@ -336,7 +353,7 @@ enum cli_exit cli_set_maintenance_mode(struct cli *cli, const struct cli_args *a
 				.kind = node	? "node"
 					: group ? "group"
 						: "cluster",
-				.parameter = node    ? "server"
+				.parameter = node    ? "node"
 					     : group ? "group"
 						     : NULL};
 	struct cli_args scoped = *args;
@@ -344,7 +361,7 @@ enum cli_exit cli_set_maintenance_mode(struct cli *cli, const struct cli_args *a
 	if (node && group)
 		cli_usage_error(cli, "choose one of --node and --group");
 	snprintf(method, sizeof method, "%s%s",
-		 node	 ? "Server"
+		 node	 ? "Node"
 		 : group ? "Group"
 			 : "Cluster",
 		 (const char *)args->userdata);
@@ -363,8 +380,10 @@ enum cli_exit cli_set_timeout_ratio(struct cli *cli, const struct cli_args *args
 	if (parse_u64(text, 1, RATIO_MAX, &ratio) < 0)
 		cli_usage_error(cli, "'%s' is not a ratio from 1 to %d", text, RATIO_MAX);
 	if (ratio == 1 && time)
-		cli_usage_error(cli,
-				"ratio 1 restores the timeouts immediately and takes no duration");
+		cli_usage_error(
+			cli,
+			"a duration cannot be given with ratio 1, which restores the configured "
+			"timeouts immediately");
 	if (ratio > 1 && !time)
 		cli_usage_error(cli, "a ratio above 1 needs a duration, as in 'timeouts set %s 2m'",
 				text);

@@ -5,6 +5,7 @@
  * word must be listed in a section of help.c. The help wraps long texts itself.
  */
 #include "cli/change.h"
+#include "cli/config.h"
 #include "cli/tool.h"
 
 /* clang-format off */
@@ -13,8 +14,8 @@
 #define WAIT_OPTIONS \
 	{"wait", 0, NULL, "show progress and wait for the result (default on a terminal)"}, \
 	{"no-wait", 0, NULL, "return as soon as the cluster has accepted the command"}, \
-	{"timeout", 0, "TIME", "stop waiting after TIME, without canceling the command " \
-			       "(default 5m, or 1m for acceptance only)"}
+	{"timeout", 0, "TIME", "stop waiting after TIME; the command is not canceled " \
+			       "(default 5m, or 1m with --no-wait)"}
 #define FENCE_TIMEOUT_OPTION \
 	{"timeout", 0, "TIME", "stop waiting after TIME; the operation continues (default 5m)"}
 #define KEY_OPTION \
@@ -24,8 +25,9 @@
 	{"bmc-user", 0, "NAME", "user name for the BMC"}, \
 	{"bmc-password", 0, "FILE", "file with the BMC password, readable only by root"}, \
 	{"bmc-protocol", 0, "redfish|ipmi", "protocol of the BMC (default: detect it)"}, \
-	{"bmc-pin", 0, "PIN", "expected public key of a Redfish BMC"}, \
-	{"bmc-system", 0, "URI", "Redfish system of this machine, if the BMC has several"}, \
+	{"bmc-pin", 0, "PIN", "fingerprint of the public key that a Redfish BMC must present"}, \
+	{"bmc-system", 0, "URI", \
+	 "Redfish URI of this machine, if the BMC manages several systems"}, \
 	{"yes", 'y', NULL, "accept the proposed settings without asking"}
 /* clang-format on */
 
@@ -43,10 +45,11 @@ const struct cli_option cli_common_options[] = {
 static const struct cli_option status_options[] = {
 	WATCH_OPTION,
 	{"detail", 0, NULL, "also show resources, monitors, timers and counters"},
-	{"local", 0, NULL, "show this node's own view, even if it is not a member"},
+	{"local", 0, NULL,
+	 "show the status as this node sees it, even if it is not a cluster member"},
 	{"summary", 's', NULL, "show the status in the layout of clpstat"},
 	{"groups", 'g', NULL, "show the groups of each node"},
-	{"heartbeats", 'n', NULL, "show which links connect which nodes"},
+	{"heartbeats", 'n', NULL, "show the state of the heartbeat links between the nodes"},
 	{"monitors", 'm', NULL, "show the results of the monitors on each node"},
 	{"info", 'i', NULL, "list the active configuration"},
 	{"cl", 0, NULL, "like --info, for the cluster settings only"},
@@ -80,21 +83,22 @@ static const struct cli_option stop_options[] = {
 static const struct cli_option move_options[] = {
 	WAIT_OPTIONS,
 	{"force", 0, NULL,
-	 "move a promotable clone even if its standby cannot be verified to be in sync"},
+	 "move a promotable clone even if Holdfast cannot verify that its standby is in sync"},
 	{0},
 };
 
 static const struct cli_option leave_options[] = {
 	WAIT_OPTIONS,
 	{"force", 0, NULL,
-	 "proceed even if groups will stop, or no standby is verified to be in sync"},
+	 "proceed even if groups will stop, or if Holdfast cannot verify that a standby is in "
+	 "sync"},
 	YES_OPTION,
 	{0},
 };
 
 static const struct cli_option node_options[] = {
 	WAIT_OPTIONS,
-	{"node", 0, "NODE", "act on this node only"},
+	{"node", 0, "NODE", "act only on NODE"},
 	{0},
 };
 
@@ -105,8 +109,8 @@ static const struct cli_option standby_options[] = {
 };
 
 static const struct cli_option maintenance_options[] = {
-	{"node", 0, "NODE", "only for this node and the groups that run on it"},
-	{"group", 0, "GROUP", "only for this group and the groups colocated with it"},
+	{"node", 0, "NODE", "apply only to NODE and the groups that run on it"},
+	{"group", 0, "GROUP", "apply only to GROUP and the groups colocated with it"},
 	WAIT_OPTIONS,
 	{0},
 };
@@ -126,10 +130,10 @@ static const struct cli_option edit_options[] = {
 static const struct cli_option events_options[] = {
 	{"follow", 'f', NULL, "keep printing new events"},
 	{"since", 0, "TIME", "show events since TIME, such as 1h, 2d, 14:30 or 2026-01-31"},
-	{"after", 0, "N", "show events after number N in this node's event log"},
+	{"after", 0, "N", "show the events that follow event number N in this node's log"},
 	{"lines", 'n', "N", "show the last N events (default with --follow: 10)"},
 	{"severity", 0, "info|notice|warning|error", "show events of at least this severity"},
-	{"all", 'a', NULL, "also show intermediate steps and other nodes' duplicate reports"},
+	{"all", 'a', NULL, "also show intermediate steps, and duplicate events from other nodes"},
 	{0},
 };
 
@@ -142,25 +146,27 @@ static const struct cli_option explain_options[] = {
 
 static const struct cli_option simulate_options[] = {
 	{"down", 0, "NODES", "simulate a power failure of these nodes (example: n1,n2)"},
-	{"cut", 0, "A[,B]", "simulate a lost connection between node A and B, or all other nodes"},
+	{"cut", 0, "A[,B]",
+	 "simulate a lost connection between nodes A and B, or between A and all other nodes"},
 	{"leave", 0, "NODES", "simulate a clean stop of these nodes"},
 	{"fail", 0, "MONITORS", "simulate a failure of these monitors (example: web1@n1,db1)"},
 	{"move", 0, "GROUPS", "simulate moving these groups (example: web@n2,db)"},
 	{"start", 0, "GROUPS", "simulate starting these groups (example: web@n2,db)"},
 	{"stop", 0, "GROUPS", "simulate stopping these groups"},
-	{"config", 0, "FILE", "use this configuration instead of the active one"},
-	{"program-time", 0, "TIME",
+	{"config", 0, "FILE", "use this file instead of the active configuration"},
+	{"service-time", 0, "TIME",
 	 "assume that each service takes this long to start or stop (default 0)"},
 	{"for", 0, "TIME", "length of the simulated period (default 1h)"},
-	{"state", 0, "FILE", "start from a state that was written by --save"},
+	{"state", 0, "FILE",
+	 "start the simulation from a cluster state that was written by --save"},
 	{"save", 0, "FILE", "write the current state to FILE and exit"},
 	{0},
 };
 
 static const struct cli_option drill_options[] = {
-	{"by", 0, "move|monitor|node|hand",
-	 "how to cause the failover (default: move); 'hand' waits for you to cause a failure"},
-	{"monitor", 0, "MONITOR", "the monitor to fail, for --by monitor"},
+	{"by", 0, "move|monitor|node|manual",
+	 "how to cause the failover (default: move); 'manual' waits for you to cause a failure"},
+	{"monitor", 0, "MONITOR", "the monitor in which to inject a failure (with --by monitor)"},
 	{"back", 0, NULL, "move the group back afterwards"},
 	{"force", 0, NULL, "run even if the cluster is not healthy"},
 	YES_OPTION,
@@ -169,8 +175,11 @@ static const struct cli_option drill_options[] = {
 };
 
 static const struct cli_option may_options[] = {
-	{"take", 0, NULL, "take the reboot lock and move the node's groups away"},
-	{"release", 0, NULL, "release the reboot lock, even if its holder has not returned"},
+	{"take", 0, NULL,
+	 "acquire the reboot lock, which lets only one node reboot at a time, and move all groups "
+	 "off the node"},
+	{"release", 0, NULL,
+	 "release the reboot lock, even if the node that holds it has not rejoined the cluster"},
 	{"wait", 0, NULL, "wait until the reboot is safe"},
 	{"timeout", 0, "TIME", "time limit for --wait (default 5m)"},
 	{0},
@@ -197,20 +206,23 @@ static const struct cli_option cutover_options[] = {
 
 static const struct cli_option postgres_options[] = {
 	{"address", 0, "IP", "floating IP for clients, such as 10.0.0.100/24 (default: ask)"},
-	{"standby", 0, "NODES", "nodes for up to 4 standbys, such as n2,n3"},
-	{"strict", 0, NULL, "never commit without a standby"},
-	{"read-only-address", 0, "IP", "second floating IP, on a standby"},
+	{"standby", 0, "NODES", "nodes on which to run standby servers, such as n2,n3 (at most 4)"},
+	{"strict", 0, NULL, "suspend commits while no standby is in sync"},
+	{"read-only-address", 0, "IP",
+	 "floating IP for read-only connections; it is assigned to a standby"},
 	{"data-directory", 0, "DIR", "data directory, if it cannot be detected"},
 	{"user", 0, "USER", "system user that owns the data (default: postgres)"},
-	{"dry-run", 0, NULL, "only check all nodes and show the plan"},
-	{"timeout", 0, "TIME", "undo the creation if errors persist for TIME (default: 30s)"},
+	{"dry-run", 0, NULL, "check all nodes and show the plan without changing anything"},
+	{"timeout", 0, "TIME",
+	 "undo the setup of the database if errors persist for TIME (default: 30s)"},
 	YES_OPTION,
 	{0},
 };
 
 static const struct cli_option postgres_set_options[] = {
-	{"database", 0, "DATABASE", "the database, if there are several"},
-	{"no-restart", 0, NULL, "store and reload the change without restarting any server"},
+	{"database", 0, "DATABASE", "name of the database, if there are several"},
+	{"no-restart", 0, NULL,
+	 "save the settings and reload PostgreSQL without restarting any server"},
 	{"timeout", 0, "TIME", "how long a standby may take to catch up (default: 10m)"},
 	YES_OPTION,
 	{0},
@@ -225,8 +237,8 @@ static const struct cli_option observe_options[] = {
 static const struct cli_option script_options[] = {
 	{"timeout", 0, "TIME", "kill the script after TIME (default 3m)"},
 	{"log", 0, "FILE",
-	 "append the output to FILE on that node; without admin rights, the file must belong to "
-	 "the user 'nobody'"},
+	 "append the output to FILE on the node that runs the script; without admin rights, the "
+	 "file must belong to the user 'nobody'"},
 	{0},
 };
 
@@ -248,7 +260,7 @@ static const struct cli_option fence_options[] = {
 };
 
 static const struct cli_option fence_test_options[] = {
-	{"power-cycle", 0, NULL, "power NODE off and on again; it must run no groups"},
+	{"power-cycle", 0, NULL, "power NODE off and on again; no groups may be running on NODE"},
 	{"level", 0, "N", "the fencing level to test with --power-cycle (default 1)"},
 	YES_OPTION,
 	{"timeout", 0, "TIME", "stop waiting after TIME (default 5m, or 20m with --power-cycle)"},
@@ -270,10 +282,12 @@ static const struct cli_option fence_confirm_options[] = {
 static const struct cli_option apply_options[] = {
 	YES_OPTION,
 	{"stop-groups", 0, NULL, "restart groups whose resources change, without asking"},
-	{"leave-running", 0, NULL, "remove resources that failed to stop and may still be running"},
+	{"leave-running", 0, NULL,
+	 "remove resources from the configuration even if they failed to stop and may still be "
+	 "running"},
 	{"dry-run", 0, NULL, "check the file on all nodes and show what would change"},
 	{"offline", 0, NULL, "install the file on this node only, while holdfastd is stopped"},
-	{"config", 0, "PATH", "the file to replace, for --offline"},
+	{"config", 0, "PATH", "the file to replace (with --offline)"},
 	{0},
 };
 
@@ -291,7 +305,7 @@ static const struct cli_option disk_options[] = {
 
 static const struct cli_option create_options[] = {
 	WAIT_OPTIONS,
-	{"nodes", 0, "A,B", "the two nodes that hold a replica (default: the first two)"},
+	{"nodes", 0, "A,B", "the two nodes that store the replicas (default: the first two nodes)"},
 	{"thin", 0, NULL, "use thin provisioning, which allows snapshots"},
 	{"volume-group", 0, "VG[/POOL]",
 	 "LVM volume group and thin pool; needed for the first volume only"},
@@ -315,7 +329,8 @@ static const struct cli_option delete_options[] = {
 
 static const struct cli_option promote_options[] = {
 	WAIT_OPTIONS,
-	{"accept-data-loss", 0, NULL, "discard the writes that only the newer replica has"},
+	{"accept-data-loss", 0, NULL,
+	 "accept the loss of writes that only the newer replica received"},
 	{0},
 };
 
@@ -331,10 +346,13 @@ static const struct cli_option pair_options[] = {
 	WAIT_OPTIONS,
 	KEY_OPTION,
 	{"mode", 0, "Sync|Async|SnapshotsOnly",
-	 "replication mode (default: Async); also changes an existing pair"},
-	{"when-cut", 0, "continue|wait",
-	 "behavior of writes in Sync mode while the other site is unreachable (default: continue)"},
-	{"overwrite", 0, NULL, "allow --key to overwrite all data on this volume"},
+	 "replication mode (default: Async); can also be changed for a volume that is already "
+	 "paired"},
+	{"on-disconnect", 0, "continue|wait",
+	 "whether writes in Sync mode wait while the other site is unreachable (default: "
+	 "continue)"},
+	{"overwrite", 0, NULL,
+	 "with --key, allow replication to overwrite all data on this volume"},
 	{0},
 };
 
@@ -379,10 +397,14 @@ static const struct cli_option backup_options[] = {
 static const struct cli_option restore_options[] = {
 	{"dry-run", 0, NULL, "only verify the backup and list its files"},
 	{"node", 0, "NAME", "node to restore (default: the host name)"},
-	{"allow", 0, "DIR,...", "also write to these directories outside /etc/holdfast"},
+	{"allow", 0, "DIR,...",
+	 "allow files to be restored to these directories outside /etc/holdfast"},
 	{"force", 0, NULL, "replace existing files, and keep a copy of each"},
-	{"partial", 0, NULL, "let the cluster start with a quorum instead of all nodes"},
-	{"epoch", 0, "N", "start above this epoch; needed if a disk has a newer reservation key"},
+	{"partial", 0, NULL,
+	 "let the cluster start as soon as it has quorum, without waiting for all nodes"},
+	{"epoch", 0, "N",
+	 "start with a membership epoch (generation number) higher than N; needed only if a shared "
+	 "disk has a SCSI reservation key that is newer than the restored cluster"},
 	{"config", 0, "FILE", "write the configuration to this file"},
 	{0},
 };
@@ -412,17 +434,19 @@ const struct cli_command cli_commands[] = {
 	{"explain", "[GROUP]", 0, 1, "explain the last failover and its cause", NULL,
 	 explain_options, cli_explain_failover, NULL},
 	{"group list", "[GROUP]", 0, 1, "list the groups", NULL, NULL, cli_list_objects, NULL},
-	{"group start", "GROUP [NODE]", 1, 2, "start a group on NODE or on the best node",
+	{"group start", "GROUP [NODE]", 1, 2,
+	 "start a group on NODE, or on a node that the cluster selects",
 	 "Also clears the recorded failures of the group. " ACCEPTED, wait_options,
 	 cli_run_change_command, CHANGE("GroupStart", "group", "group")},
 	{"group stop", "GROUP", 1, 1, "stop a group", ACCEPTED, wait_options,
 	 cli_run_change_command, CHANGE("GroupStop", "group", "group")},
 	{"group restart", "GROUP", 1, 1, "stop a group and start it again",
-	 "The group starts on the same node if possible. If you interrupt the command, the group "
-	 "may stay stopped.",
-	 restart_options, cli_restart, CHANGE("GroupStop", "group", "group")},
-	{"group move", "GROUP [NODE]", 1, 2, "move a group to NODE or to the next best node",
-	 ACCEPTED, move_options, cli_run_change_command, CHANGE("GroupMove", "group", "group")},
+	 "The group starts on the same node if possible. The restart continues if you interrupt "
+	 "the command or lose your connection.",
+	 restart_options, cli_restart, CHANGE("GroupRestart", "group", "group")},
+	{"group move", "GROUP [NODE]", 1, 2,
+	 "move a group to NODE, or to a node that the cluster selects", ACCEPTED, move_options,
+	 cli_run_change_command, CHANGE("GroupMove", "group", "group")},
 	{"resource list", "[RESOURCE]", 0, 1,
 	 "list the resources with their addresses, units and mount points", NULL, NULL,
 	 cli_list_objects, NULL},
@@ -431,8 +455,8 @@ const struct cli_command cli_commands[] = {
 	{"resource stop", "RESOURCE", 1, 1, "stop a resource and those that depend on it", ACCEPTED,
 	 wait_options, cli_run_change_command, CHANGE("ResourceStop", "resource", "resource")},
 	{"resource restart", "RESOURCE", 1, 1, "restart a resource and those that depend on it",
-	 "If you interrupt the command, the resources may stay stopped.", restart_options,
-	 cli_restart, CHANGE("ResourceStop", "resource", "resource")},
+	 "The restart continues if you interrupt the command or lose your connection.",
+	 restart_options, cli_restart, CHANGE("ResourceRestart", "resource", "resource")},
 	{"monitor list", "[MONITOR]", 0, 1, "list the monitors (health checks)", NULL, NULL,
 	 cli_list_objects, NULL},
 	{"monitor suspend", "MONITOR", 1, 1, "pause a monitor", ACCEPTED, node_options,
@@ -440,47 +464,51 @@ const struct cli_command cli_commands[] = {
 	{"monitor resume", "MONITOR", 1, 1, "resume a paused monitor", ACCEPTED, node_options,
 	 cli_run_change_command, CHANGE("MonitorResume", "monitor", "monitor")},
 	{"monitor fail", "MONITOR", 1, 1, "make a monitor fail, as a test",
-	 "The recovery that follows is real. " ACCEPTED, node_options, cli_run_change_command,
+	 "The failure triggers a real recovery. " ACCEPTED, node_options, cli_run_change_command,
 	 CHANGE("MonitorFail", "monitor", "monitor")},
-	{"monitor unfail", "MONITOR", 1, 1, "end the test failure of a monitor", ACCEPTED,
-	 node_options, cli_run_change_command, CHANGE("MonitorUnfail", "monitor", "monitor")},
+	{"monitor unfail", "MONITOR", 1, 1, "clear a failure that was injected with 'monitor fail'",
+	 ACCEPTED, node_options, cli_run_change_command,
+	 CHANGE("MonitorUnfail", "monitor", "monitor")},
 	{"node list", "[NODE]", 0, 1, "list the nodes", NULL, NULL, cli_list_objects, &cli_nodes},
-	{"node standby", "[NODE]", 0, 1, "move all groups off a node and keep them away",
-	 "NODE is this node by default. It keeps its vote, and its replicas and clone instances "
-	 "keep running. Standby persists across reboots, until 'node unstandby'.",
-	 standby_options, cli_node_standby, CHANGE("ServerStandby", "node", "server")},
-	{"node unstandby", "[NODE]", 0, 1, "let a node in standby run groups again",
-	 "NODE is this node by default. Only groups with automatic failback move back.",
-	 wait_options, cli_node_standby, CHANGE("ServerUnstandby", "node", "server")},
+	{"node standby", "[NODE]", 0, 1, "put a node in standby, which moves all groups off it",
+	 "NODE defaults to this node. The node keeps its vote, and its replicas and clone "
+	 "instances keep running. Standby persists across reboots, until 'node unstandby'.",
+	 standby_options, cli_node_standby, CHANGE("NodeStandby", "node", "node")},
+	{"node unstandby", "[NODE]", 0, 1,
+	 "take a node out of standby, so that it can run groups again",
+	 "NODE defaults to this node. Only groups with automatic failback move back.", wait_options,
+	 cli_node_standby, CHANGE("NodeUnstandby", "node", "node")},
 	{"node start", "NODE", 1, 1, "start the cluster service on a node", ACCEPTED, wait_options,
-	 cli_run_change_command, CHANGE("ServerStart", "node", "server")},
+	 cli_run_change_command, CHANGE("NodeStart", "node", "node")},
 	{"node stop", "NODE", 1, 1, "stop the cluster service on a node",
-	 "Its groups move to other nodes or stop, and the node no longer votes. " ACCEPTED,
+	 "The node's groups move to other nodes or stop, and the node no longer counts toward "
+	 "quorum. " ACCEPTED,
 	 leave_options, cli_run_change_command,
-	 CONFIRMED_CHANGE("ServerStop", "node", "server", "Stop", NULL)},
+	 CONFIRMED_CHANGE("NodeStop", "node", "node", "Stop", NULL)},
 	{"node shutdown", "NODE", 1, 1, "move the groups off a node and power it off", ACCEPTED,
 	 leave_options, cli_run_change_command,
-	 CONFIRMED_CHANGE("ServerShutdown", "node", "server", "Shut down", "powered off")},
+	 CONFIRMED_CHANGE("NodeShutdown", "node", "node", "Shut down", "powered off")},
 	{"node reboot", "NODE", 1, 1, "move the groups off a node and reboot it", ACCEPTED,
 	 leave_options, cli_run_change_command,
-	 CONFIRMED_CHANGE("ServerReboot", "node", "server", "Reboot", "rebooted")},
+	 CONFIRMED_CHANGE("NodeReboot", "node", "node", "Reboot", "rebooted")},
 	{"node add", "", 0, 0, "add a new machine to the cluster",
 	 "Prints the command to run on the new machine. All groups keep running.", NULL,
 	 cli_run_setup_tool, "add"},
 	{"node remove", "NODE", 1, 1, "remove a node from the cluster",
-	 "Its groups move to other nodes first. An unreachable node must first be confirmed off.",
+	 "The node's groups move to other nodes first. If the node is unreachable, you must first "
+	 "confirm that it is powered off.",
 	 yes_options, cli_node_remove, NULL},
 	{"node replace", "NODE", 1, 1, "replace a lost node with a new machine",
 	 "Prints the command to run on the new machine, which must have the name and addresses of "
 	 "the old one. The old machine must stay off.",
 	 NULL, cli_run_setup_tool, "replace"},
-	{"maintenance on", "", 0, 0, "leave services running, but suspend their recovery",
+	{"maintenance on", "", 0, 0, "leave services running, but suspend automatic recovery",
 	 "Applies to the whole cluster, unless --node or --group is given. You can then stop and "
 	 "start the services by hand. Monitors keep reporting, and a node that loses quorum still "
 	 "stops its groups. Maintenance mode persists across reboots.",
 	 maintenance_options, cli_set_maintenance_mode, "Suspend"},
 	{"maintenance off", "", 0, 0, "end maintenance mode",
-	 "Give the same --node or --group as for 'maintenance on'.", maintenance_options,
+	 "Use the same --node or --group option as for 'maintenance on'.", maintenance_options,
 	 cli_set_maintenance_mode, "Resume"},
 	{"cluster start", "", 0, 0, "start the cluster service on all stopped nodes", ACCEPTED,
 	 wait_options, cli_run_change_command, CHANGE("ClusterStart", "cluster", NULL)},
@@ -501,8 +529,8 @@ const struct cli_command cli_commands[] = {
 	 cli_run_change_command,
 	 CONFIRMED_CHANGE("ClusterReboot", "cluster", NULL, "Reboot", "rebooted")},
 	{"fence status", "[NODE]", 0, 1, "show the fence devices and running fence operations",
-	 "Exit status: 0 all devices work and are verified, and no node is being fenced, 1 "
-	 "otherwise, 3 holdfastd is unreachable.",
+	 "Exit status: 0 if all devices work and are verified and no node is being fenced, 3 if "
+	 "holdfastd is unreachable, and 1 otherwise.",
 	 fence_status_options, cli_fence_status, NULL},
 	{"fence test", "[NODE]", 0, 1, "test the fence devices of NODE or of all nodes",
 	 "Checks the connection, password, power state, identity and response time. Only "
@@ -529,11 +557,13 @@ const struct cli_command cli_commands[] = {
 	{"fence history", "[NODE]", 0, 1, "list the fence operations that this node has run", NULL,
 	 fence_history_options, cli_fence_history, NULL},
 	{"fence confirm", "NODE", 1, 1, "confirm manually that a node is powered off",
-	 "Use this command if no fence device can confirm the power state. Without the option, "
-	 "the command explains what to check first. It is refused while the node is reachable.",
+	 "Use this command if no fence device can confirm the power state. Without "
+	 "--i-checked-that-it-is-off, the command explains what to check first. It is refused "
+	 "while the node is reachable.",
 	 fence_confirm_options, cli_fence_confirm_node_off, NULL},
 	{"may reboot", "[NODE]", 0, 1, "check whether a node can safely reboot now",
-	 "The cluster has one reboot lock, so only one node at a time succeeds with --take.\n"
+	 "With --take, the command also acquires a cluster-wide reboot lock, so that only one node "
+	 "reboots at a time.\n"
 	 "Exit status: 0 the reboot is safe, 1 it is not.",
 	 may_options, cli_may_reboot, NULL},
 	{"timeouts set", "RATIO [TIME]", 1, 2, "multiply all timeouts temporarily",
@@ -543,7 +573,7 @@ const struct cli_command cli_commands[] = {
 	 wait_options, cli_set_timeout_ratio, CHANGE("RatioSet", "timeout ratio", NULL)},
 	{"timeouts reset", "", 0, 0, "restore the configured timeouts", ACCEPTED, wait_options,
 	 cli_run_change_command, CHANGE("RatioReset", "timeout ratio", NULL)},
-	{"timeouts show", "", 0, 0, "show the current ratio and its remaining time", NULL, NULL,
+	{"timeouts show", "", 0, 0, "show the timeout multiplier and when it expires", NULL, NULL,
 	 cli_show_timeout_ratio, NULL},
 	{"script run", "SCRIPT", 1, 1, "run a script from the script directory",
 	 "SCRIPT names a file in agent.script_directory, which must be owned and writable only by "
@@ -554,8 +584,8 @@ const struct cli_command cli_commands[] = {
 	 NULL, cli_list_objects, NULL},
 	{"volume create", "NAME SIZE", 2, 2, "create a volume with replicas on two nodes",
 	 "SIZE is a value such as 100G or 1.5T. The volume appears as /dev/holdfast/volume/NAME on "
-	 "the node that uses it. Unless a group in holdfast.conf uses the volume, a group with the "
-	 "same name activates it.",
+	 "the node that uses it. If no group in holdfast.conf uses the volume, it is activated by "
+	 "an automatically created group of the same name.",
 	 create_options, cli_volume_create, NULL},
 	{"volume resize", "VOLUME SIZE", 2, 2, "grow a volume while it is in use",
 	 "Afterwards, grow its file system with resize2fs or xfs_growfs.", wait_options,
@@ -580,28 +610,28 @@ const struct cli_command cli_commands[] = {
 	 "next starts. The current data is kept in a snapshot named 'lost-...'.",
 	 stop_options, cli_volume_restore, NULL},
 	{"volume promote", "VOLUME NODE", 2, 2,
-	 "use a stale replica because the newest one is permanently lost",
+	 "promote a stale replica if the up-to-date replica is permanently lost",
 	 "Without --accept-data-loss, the command only shows what would be lost.", promote_options,
 	 cli_volume_promote_stale_replica, CHANGE("VolumePromote", "volume", "volume")},
 	{"volume heal", "VOLUME", 1, 1, "resolve a split brain by choosing the data to keep",
 	 "If possible, the discarded data is kept in a snapshot named 'lost-...'.", heal_options,
 	 cli_volume_heal_split_brain, NULL},
 	{"volume pair", "VOLUME", 1, 2, "replicate a volume to another site",
-	 "First pair the clusters with 'holdfast site pair'. Run this command at the source to get "
-	 "a pairing key, and then with --key at the other site, where all data on VOLUME is "
-	 "overwritten.",
+	 "First pair the clusters with 'holdfast site pair'. Run this command at the source site "
+	 "to get a pairing key. Then run it with --key at the other site, where all data on "
+	 "VOLUME is overwritten.",
 	 pair_options, cli_volume_pair, NULL},
 	{"volume pause", "VOLUME", 1, 1, "pause replication to the other site", NULL, wait_options,
 	 cli_volume_pause_replication, NULL},
 	{"volume resume", "VOLUME", 1, 1, "resume replication to the other site", NULL,
 	 wait_options, cli_volume_resume_replication, NULL},
 	{"volume switch", "VOLUME", 1, 1, "reverse the direction of replication between sites",
-	 "Run this at either site. The group that uses the volume stops at one site and starts at "
-	 "the other.",
+	 "You can run this command at either site. The group that uses the volume stops at one "
+	 "site and starts at the other.",
 	 switch_options, cli_volume_switch_site, NULL},
 	{"volume unpair", "VOLUME", 1, 1, "end replication to the other site",
-	 "Both volumes are kept. The replica becomes usable after you run this command at its site "
-	 "too.",
+	 "Both volumes are kept. To make the replica usable, also run this command at the "
+	 "replica's site.",
 	 stop_options, cli_volume_unpair, NULL},
 	{"postgres list", "[DATABASE]", 0, 1,
 	 "list the databases with their primaries and standbys", NULL, NULL, cli_list_objects,
@@ -610,7 +640,7 @@ const struct cli_command cli_commands[] = {
 	 "add synchronous standbys and a floating IP to the local PostgreSQL",
 	 "NAME names the group and the database resource (default: db). All nodes are checked "
 	 "first. PostgreSQL then restarts once, and existing standbys are adopted. The command "
-	 "waits until the standbys are in sync, and undoes its work if it fails. If it is "
+	 "waits until the standbys are in sync, and rolls back its changes if it fails. If it is "
 	 "interrupted, run it again.",
 	 postgres_options, cli_postgres_create, NULL},
 	{"postgres set", "NAME=VALUE...", 1, CLI_ARGS_MAX,
@@ -619,12 +649,12 @@ const struct cli_command cli_commands[] = {
 	 "restart one at a time, in the order that PostgreSQL requires.",
 	 postgres_set_options, cli_postgres_set, NULL},
 	{"postgres reset", "NAME...", 1, CLI_ARGS_MAX,
-	 "return PostgreSQL settings to their values in postgresql.conf",
+	 "reset PostgreSQL settings to their values in postgresql.conf",
 	 "Removes the settings from postgresql.auto.conf on all nodes, and otherwise works like "
 	 "'holdfast postgres set'.",
 	 postgres_set_options, cli_postgres_reset, NULL},
 	{"postgres promote", "DATABASE NODE", 2, 2,
-	 "use a stale replica because the newest one is permanently lost",
+	 "promote a stale replica if the up-to-date replica is permanently lost",
 	 "Without --accept-data-loss, the command only shows what would be lost. For a planned "
 	 "switchover, use 'holdfast group move'.",
 	 promote_options, cli_postgres_promote, CHANGE("VolumePromote", "database", "volume")},
@@ -632,15 +662,15 @@ const struct cli_command cli_commands[] = {
 	 cli_site_list, NULL},
 	{"site status", "", 0, 0, "show which of the two sites is active", NULL, NULL,
 	 cli_site_status, NULL},
-	{"site pair", "", 0, 1, "pair this cluster with one at another site",
+	{"site pair", "", 0, 1, "pair this cluster with a cluster at another site",
 	 "Run this command on one cluster to get a pairing key, and then with --key on the other. "
 	 "A key can be used once, within 24 hours.",
 	 site_pair_options, cli_site_pair, NULL},
 	{"site switch", "", 0, 0, "swap the roles of the active and the passive site", ACCEPTED,
 	 wait_options, cli_run_change_command, CHANGE("SiteSwitch", "site", NULL)},
-	{"site promote", "", 0, 0, "make this site the active one", ACCEPTED, switch_options,
+	{"site promote", "", 0, 0, "make this site the active site", ACCEPTED, switch_options,
 	 cli_site_promote, CHANGE("SitePromote", "site", NULL)},
-	{"site demote", "", 0, 0, "make the other site the active one", ACCEPTED, wait_options,
+	{"site demote", "", 0, 0, "make the other site the active site", ACCEPTED, wait_options,
 	 cli_run_change_command, CHANGE("SiteDemote", "site", NULL)},
 	{"site failover", "on|off", 1, 1, "enable or disable automatic failover between sites",
 	 NULL, NULL, cli_site_set_auto_failover, NULL},
@@ -649,7 +679,7 @@ const struct cli_command cli_commands[] = {
 	 cli_site_remove, NULL},
 	{"setup", "", 0, 0, "create a new cluster",
 	 "Asks a few questions, prints the command to run on the other nodes, and tests the "
-	 "connections. Only then does it write the configuration and start the cluster.",
+	 "connections. If the tests pass, it writes the configuration and starts the cluster.",
 	 setup_options, cli_run_setup_tool, "setup"},
 	{"join", "ADDRESS", 1, 2, "join this machine to a cluster",
 	 "'holdfast setup' and 'holdfast node add' print this command and a join code. Enter the "
@@ -661,9 +691,10 @@ const struct cli_command cli_commands[] = {
 	 "Opens a copy of the active configuration in $VISUAL or $EDITOR, and then proceeds like "
 	 "'config apply'. If that fails, the copy is kept.",
 	 edit_options, cli_config_edit, NULL},
-	{"config check", "FILE", 1, 1, "check a configuration file and show its failover times",
-	 "Exit status: 0 the file is valid, 2 it has errors, 66 it cannot be read.", check_options,
-	 cli_config_check, NULL},
+	{"config check", "[FILE]", 0, 1, "check a configuration file and show its failover times",
+	 "The default for FILE is " CLI_DEFAULT_CONFIG
+	 ". Exit status: 0 the file is valid, 2 it has errors, 66 it cannot be read.",
+	 check_options, cli_config_check, NULL},
 	{"config apply", "FILE", 1, 1, "apply a configuration file to the whole cluster",
 	 "Every node checks the file first. Then either all nodes apply it or none does. Unchanged "
 	 "resources keep running.",
@@ -685,8 +716,8 @@ const struct cli_command cli_commands[] = {
 	{"disk wipe", "DEVICE", 1, 1, "remove the label from a quorum disk",
 	 "The command is refused while a node uses the disk.", NULL, cli_disk_wipe, NULL},
 	{"keygen", "FILE", 1, 1, "create a cluster key",
-	 "Copy the file to every node. With --rotate, the old key stays valid, so that the nodes "
-	 "can be updated one at a time.",
+	 "Copy the key file to every node. With --rotate, the old key stays valid, so that the "
+	 "nodes can be updated one at a time.",
 	 keygen_options, cli_generate_cluster_key, NULL},
 	{"backup", "[FILE]", 0, 1, "save the configuration, keys and scripts of all nodes",
 	 "The archive contains secrets, but no application data. FILE may be"
@@ -695,9 +726,9 @@ const struct cli_command cli_commands[] = {
 	 "Exit status: 0 all nodes were saved, 1 a node is missing or the backup failed.",
 	 backup_options, cli_run_archive_tool, NULL},
 	{"restore", "FILE", 1, 1, "rebuild this node from a backup after all nodes were lost",
-	 "Run it on every node before you start holdfastd on any of them. "
-	 "All replicas are treated as unverified. To rebuild one node of a "
-	 "running cluster, use 'holdfast node replace'.",
+	 "Run this command on every node before you start holdfastd on any of them. After a "
+	 "restore, no replica is assumed to be in sync. To rebuild one node of a running cluster, "
+	 "use 'holdfast node replace'.",
 	 restore_options, cli_run_archive_tool, NULL},
 	{"report", "[FILE]", 0, 1, "collect logs and diagnostics from all nodes for support",
 	 "The archive contains the configuration, status, events, journal, "
@@ -722,17 +753,17 @@ const struct cli_command cli_commands[] = {
 	 "Exit status: 0 the result is ready to use, 1 it must be completed by hand.",
 	 import_options, cli_import_config, NULL},
 	{"observe", "[FILE...]", 0, CLI_ARGS_MAX,
-	 "watch another cluster manager without changing it",
-	 "Reports when a floating IP was on no node or on two, how long each failover took, which "
-	 "health checks do not work, and the configuration that Holdfast would use.\n"
+	 "observe another cluster manager without changing anything",
+	 "Reports when a floating IP was unassigned or active on two nodes, how long each "
+	 "failover took, which health checks do not work, and the configuration that Holdfast "
+	 "would use.\n"
 	 "Exit status: 0 no problem was seen, 1 a problem was seen, 2 the configuration is "
 	 "invalid, 66 it cannot be read.",
 	 observe_options, cli_observe_other_cluster, NULL},
-	{"cutover", "[GROUP...]", 0, CLI_ARGS_MAX,
-	 "take services over from keepalived or Pacemaker",
+	{"cutover", "[GROUP...]", 0, CLI_ARGS_MAX, "migrate services from keepalived or Pacemaker",
 	 "Run 'holdfast import --stopped' first. The command shows its plan, and afterwards how "
 	 "long each floating IP was unavailable. If it is interrupted, run it again.\n"
-	 "Exit status: 0 done, 1 not done, and the services keep running.",
+	 "Exit status: 0 done, 1 the cutover failed, but the services keep running.",
 	 cutover_options, cli_cutover_cluster_manager, NULL},
 	{"version", "", 0, 0, "print the version", NULL, NULL, cli_print_version, NULL},
 	{"help", "[COMMAND]", 0, 2, "show the help for a command", NULL, NULL, cli_print_help,

@@ -39,7 +39,7 @@ static void update_worst_heartbeat_gap(const json_t *server, json_int_t *worst_u
 
 		if (gap_us > 0 && (!best_us || gap_us < best_us)) {
 			best_us = gap_us;
-			heard_us = field_get_int(link, "heard_us");
+			heard_us = field_get_int(link, "connected_us");
 		}
 	}
 	*worst_us = best_us > *worst_us ? best_us : *worst_us;
@@ -51,7 +51,7 @@ void config_suggest_detection_time(FILE *out, const json_t *status)
 	json_int_t worst_us = 0, for_us = INT64_MAX, could_us;
 	const json_t *server;
 
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		if (!field_get_bool(server, "self"))
 			update_worst_heartbeat_gap(server, &worst_us, &for_us);
 	could_us = (MARGIN * worst_us + STEP_US - 1) / STEP_US * STEP_US;
@@ -61,7 +61,7 @@ void config_suggest_detection_time(FILE *out, const json_t *status)
 		return;
 	fprintf(out,
 		"In the last %s, the longest gap between heartbeats was %s.\n"
-		"Failures could be detected faster: detection_time = \"%lldms\"\n\n",
+		"Failures could be detected faster with detection_time = \"%lldms\"\n\n",
 		text_duration(for_us), text_duration(worst_us), (long long)could_us / 1000);
 }
 
@@ -124,7 +124,8 @@ enum cli_exit cli_config_check(struct cli *cli, const struct cli_args *args)
 	const char *how = cli->json ? "--json" : cli_has_option(args, "print") ? "--print" : NULL;
 	const char *verb =
 		cli_has_option(args, "allow-missing-disks") ? "check-without-disks" : "check";
-	char *argv[] = {(char *)TOOL, (char *)verb, tool_escape_file_arg(cli, args->arg[0]),
+	const char *file = args->arg[0] ? args->arg[0] : CLI_DEFAULT_CONFIG;
+	char *argv[] = {(char *)TOOL, (char *)verb, tool_escape_file_arg(cli, file),
 			(char *)how,  NULL,	    NULL};
 	int fd = open_active_config(cli);
 	char present[32];
@@ -183,13 +184,12 @@ enum cli_exit cli_observe_other_cluster(struct cli *cli, const struct cli_args *
 
 	(void)snprintf(seconds, sizeof seconds, "%.3f", (double)us / 1e6);
 	exec_import_tool(cli, args,
-			 (const char *[]){"--beside", us ? "--for" : NULL, seconds, NULL});
+			 (const char *[]){"--observe", us ? "--for" : NULL, seconds, NULL});
 }
 
 enum cli_exit cli_cutover_cluster_manager(struct cli *cli, const struct cli_args *args)
 {
-	exec_import_tool(cli, args,
-			 (const char *[]){"--changeover", "--socket", cli->socket, NULL});
+	exec_import_tool(cli, args, (const char *[]){"--cutover", "--socket", cli->socket, NULL});
 }
 
 enum cli_exit cli_config_show(struct cli *cli, const struct cli_args *)
@@ -327,7 +327,7 @@ static enum cli_exit diff_against_all_nodes(struct cli *cli, const char *only, c
 	enum cli_exit worst = CLI_OK;
 	const char *name;
 
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		const char *server_name = field_get_string(server, "name");
 		enum cli_exit code;
 
@@ -348,8 +348,8 @@ enum cli_exit cli_config_diff(struct cli *cli, const struct cli_args *args)
 	const char *only = args->arg[0];
 	enum cli_exit code;
 
-	if (only && !field_find_by_name(status, "servers", only))
-		cli_fail_exit(cli, CLI_FAILED, "NoSuchServer", "there is no node '%s'", only);
+	if (only && !field_find_by_name(status, "nodes", only))
+		cli_fail_exit(cli, CLI_FAILED, "NoSuchNode", "there is no node '%s'", only);
 	local = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US);
 	if (field_get_bool(local, "hidden"))
 		fputs("holdfast: settings that may contain secrets are not compared, because "

@@ -6,6 +6,9 @@
 
 #include "cli/cli.h"
 
+/* The file that `config check` reads if it has no argument. */
+#define CLI_DEFAULT_CONFIG "/etc/holdfast/holdfast.conf"
+
 #define CONFIG_TEXT_MAX (1024 * 1024)
 
 /*

@@ -34,7 +34,7 @@ static json_t *run_disk_helper(struct cli *cli, const char *action, const char *
 			cli,
 			"--host cannot be used with disk commands; run them on the node itself");
 	if (geteuid() != 0)
-		cli_fail_exit(cli, CLI_DENIED, "Denied", "only root may read and write disks");
+		cli_fail_exit(cli, CLI_DENIED, "Denied", "disk commands must be run as root");
 	(void)snprintf(which, sizeof which, "device=%s", device);
 	for (size_t i = 0; more && more[i]; i++)
 		argv[3 + i] = (char *)more[i];

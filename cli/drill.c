@@ -33,10 +33,10 @@ static const struct {
 } drill_methods[DRILL_METHOD_COUNT_] = {
 	[DRILL_MOVE] = {"move", NULL, "GroupMove", "the group is moving", NULL, NULL},
 	[DRILL_MONITOR] = {"monitor", "fail", "MonitorFail", "the monitor reports an error",
-			   "MonitorUnfail", "the test failure has ended"},
-	[DRILL_SERVER] = {"node", "leave", "ServerStop", "the node is stopping", "ServerStart",
+			   "MonitorUnfail", "the injected failure was cleared"},
+	[DRILL_SERVER] = {"node", "leave", "NodeStop", "the node is stopping", "NodeStart",
 			  "the node is starting"},
-	[DRILL_MANUAL] = {"hand", "down", NULL, NULL, NULL, NULL},
+	[DRILL_MANUAL] = {"manual", "down", NULL, NULL, NULL, NULL},
 };
 
 struct drill {
@@ -95,8 +95,8 @@ static size_t count_failover_targets(const struct drill *d, const json_t *group)
 	const json_t *server;
 	size_t n = 0;
 
-	field_each (server, d->before, "servers")
-		n += string_array_contains(field_get_array(group, "servers"),
+	field_each (server, d->before, "nodes")
+		n += string_array_contains(field_get_array(group, "nodes"),
 					   field_get_string(server, "name")) &&
 		     !field_equals(server, "name", d->from) &&
 		     field_equals(server, "status", "Online") &&
@@ -107,19 +107,23 @@ static size_t count_failover_targets(const struct drill *d, const json_t *group)
 static bool check_cluster_healthy(struct drill *d)
 {
 	const json_t *health = field_get_object(d->before, "verdict");
-	bool healthy = field_equals(health, "level", "healthy") || cli_has_option(d->args, "force");
+	/* A group without automatic failover does not make the drill any riskier. */
+	bool limited = field_get_bool(health, "config_limited");
+	bool healthy = field_equals(health, "level", "healthy") || limited ||
+		       cli_has_option(d->args, "force");
 
-	report_drill_step(d, healthy, "the cluster is healthy", field_get_string(health, "text"));
+	report_drill_step(d, healthy, limited ? "nothing has failed" : "the cluster is healthy",
+			  field_get_string(health, "text"));
 	if (field_equals(d->before, "mode", "suspended"))
 		report_drill_step(
 			d, false, "maintenance mode is off",
-			"there is no failover in maintenance mode. To end it: holdfast cluster "
-			"resume");
+			"groups do not fail over in maintenance mode. To leave maintenance mode: "
+			"holdfast maintenance off");
 	if (field_get_int(d->before, "ratio") > 1)
 		report_drill_step(
 			d, false, "timeouts are as configured",
-			"a timeout ratio would distort the measured times. To remove it: holdfast "
-			"timeouts reset");
+			"the timeouts are temporarily extended, which would distort the measured "
+			"times. To restore them: holdfast timeouts reset");
 	return !d->failed;
 }
 
@@ -138,7 +142,7 @@ static bool check_group_can_move(struct drill *d)
 		return false;
 	if (d->args->arg[1] && strcmp(d->args->arg[1], d->from) == 0) {
 		report_drill_step(d, false, "the group can move to the given node",
-				  "the group already runs there");
+				  "the group is already running on that node");
 		return false;
 	}
 	report_drill_step(d, count_failover_targets(d, group) > 0, "another node can run the group",
@@ -173,9 +177,11 @@ static bool find_monitor_that_recovers_group(struct drill *d)
 			continue;
 		copy_string(d->monitor, sizeof d->monitor, field_get_string(m, "name"));
 	}
-	report_drill_step(d, d->monitor[0], "a monitor recovers the group",
-			  d->monitor[0] ? d->monitor
-					: "no monitor watches this group or one of its resources");
+	report_drill_step(
+		d, d->monitor[0], "a monitor can recover the group",
+		d->monitor[0]
+			? d->monitor
+			: "no monitor is configured to recover this group or any of its resources");
 	return !d->failed;
 }
 
@@ -214,9 +220,10 @@ static bool predict_target_node(struct drill *d)
 
 static bool confirm_drill(struct drill *d)
 {
-	d->failed |=
-		confirm_unless_yes(d->cli, d->args, "Group %s will be interrupted on %s. Continue",
-				   d->group, d->from) != CLI_OK;
+	d->failed |= confirm_unless_yes(
+			     d->cli, d->args,
+			     "The services of group %s on node %s will be interrupted. Continue",
+			     d->group, d->from) != CLI_OK;
 	return !d->failed;
 }
 
@@ -225,7 +232,7 @@ static bool confirm_drill(struct drill *d)
 static bool report_agent_reply_as_step(struct drill *d, bool ok, const json_t *reply,
 				       const char *step)
 {
-	report_drill_step(d, ok, step, ok ? field_get_string(reply, "answer") : "refused");
+	report_drill_step(d, ok, step, ok ? field_get_string(reply, "outcome") : "refused");
 	return ok;
 }
 
@@ -242,7 +249,7 @@ static bool connect_to_source_node(struct drill *d)
 	char error[VARLINK_HOST_ERROR_SIZE] = "";
 	int r = 0;
 
-	if (field_get_bool(field_find_by_name(d->before, "servers", d->from), "self"))
+	if (field_get_bool(field_find_by_name(d->before, "nodes", d->from), "self"))
 		d->client = call_connect_agent(d->cli);
 	else
 		r = varlink_client_connect_host(d->cli->socket, d->from, error, &d->client);
@@ -258,13 +265,13 @@ static bool connect_to_source_node(struct drill *d)
  */
 static json_t *build_fault_parameters(const struct drill *d)
 {
-	return json_pack("{s:s, s:s*}", "server", d->from, "monitor",
+	return json_pack("{s:s, s:s*}", "node", d->from, "monitor",
 			 d->method == DRILL_MONITOR ? d->monitor : NULL);
 }
 
 static json_t *build_move_parameters(const struct drill *d, const char *node)
 {
-	return json_pack("{s:s, s:s*, s:o*}", "group", d->group, "server", node, "force",
+	return json_pack("{s:s, s:s*, s:o*}", "group", d->group, "node", node, "force",
 			 d->unverified ? json_true() : NULL);
 }
 
@@ -351,7 +358,7 @@ static uint64_t query_recorded_outage(const struct drill *d, struct varlink_clie
 		return 0;
 	field_each (row, reply, "failovers") /* The newest failover is listed first. */
 		if (field_equals(row, "group", d->group))
-			return field_get_int(row, "began_wall_us") >
+			return field_get_int(row, "started_wall_us") >
 					       field_get_int(d->before, "now_wall_us")
 				       ? (uint64_t)field_get_int(row, "outage_us")
 				       : 0;
@@ -399,10 +406,10 @@ static void check_other_groups_unmoved(struct drill *d, const json_t *status)
 static void check_clients_can_reach_group(struct drill *d, const json_t *status)
 {
 	const json_t *group = field_find_by_name(status, "groups", d->group);
-	const json_t *from = field_find_by_name(d->before, "servers", d->from);
-	const json_t *to = field_find_by_name(status, "servers", d->to);
+	const json_t *from = field_find_by_name(d->before, "nodes", d->from);
+	const json_t *to = field_find_by_name(status, "nodes", d->to);
 
-	if (field_equals(group, "service", "unreached") ||
+	if (field_equals(group, "service", "unreachable") ||
 	    (field_equals(from, "arbiter", "good") && field_equals(to, "arbiter", "lost")))
 		report_drill_step(d, false, "clients can reach the group",
 				  "for details: holdfast status");
@@ -418,7 +425,7 @@ static void verify_failover_result(struct drill *d)
 	report_drill_step(d, true, "the group is online again", detail);
 	if (d->expected[0])
 		report_drill_step(d, strcmp(d->expected, d->to) == 0,
-				  "it runs on the expected node", d->expected);
+				  "the group runs on the expected node", d->expected);
 	status = call_get_status(d->cli);
 	if (!status)
 		return;
@@ -435,7 +442,7 @@ static bool wait_for_node_online(struct drill *d)
 	while (ha_time_before(clock_boottime(), until)) {
 		_cleanup_json_ json_t *status = call_get_status(d->cli);
 
-		if (field_equals(field_find_by_name(status, "servers", d->from), "status",
+		if (field_equals(field_find_by_name(status, "nodes", d->from), "status",
 				 "Online")) {
 			report_drill_step(d, true, "the node is online", d->from);
 			return true;
@@ -524,7 +531,7 @@ static enum drill_method parse_drill_method(struct cli *cli, const char *by)
 	for (enum drill_method method = DRILL_MOVE; method < DRILL_METHOD_COUNT_; method++)
 		if (strcmp(by ? by : "move", drill_methods[method].name) == 0)
 			return method;
-	cli_usage_error(cli, "--by must be move, monitor, node or hand, not '%s'", by);
+	cli_usage_error(cli, "--by must be move, monitor, node or manual, not '%s'", by);
 }
 
 static void run_drill_steps(struct drill *d)

@@ -61,7 +61,7 @@ static void print_event(struct cli *cli, const json_t *event)
 	enum text_color color = level < SEVERITIES ? severities[level].color : TEXT_BAD;
 
 	fprintf(cli->out, "%6lld  %s  ", field_get_int(event, "number"),
-		text_timestamp_ms(field_get_int(event, "here_wall_us")));
+		text_timestamp_ms(field_get_int(event, "local_wall_us")));
 	text_printf_color(cli->out, cli->color, color, "%-7s", severity);
 	text_printf(cli->out, "  %-10s  %s\n", field_get_string(event, "origin"),
 		    field_get_string(event, "message"));
@@ -69,7 +69,7 @@ static void print_event(struct cli *cli, const json_t *event)
 
 static bool is_too_old(const json_t *event, const struct filter *filter)
 {
-	return filter->from_wall_us && field_get_int(event, "here_wall_us") < filter->from_wall_us;
+	return filter->from_wall_us && field_get_int(event, "local_wall_us") < filter->from_wall_us;
 }
 
 static json_t *filter_events(const json_t *reply, const struct filter *filter)
@@ -128,7 +128,7 @@ static void track_node_clock_skew(struct origin origins[ORIGINS_MAX], struct tim
 	origins[i] = (struct origin){
 		.name = name,
 		.wall_us = dated->wall_us,
-		.ahead_us = time_diff_saturated_us(field_get_int(dated->event, "here_wall_us"),
+		.ahead_us = time_diff_saturated_us(field_get_int(dated->event, "local_wall_us"),
 						   field_get_int(dated->event, "wall_us")),
 	};
 }
@@ -157,7 +157,7 @@ static void print_events_by_time(struct cli *cli, const json_t *events)
 
 	for (size_t i = 0; dated && i < n; i++) {
 		dated[i].event = json_array_get(events, i);
-		dated[i].wall_us = field_get_int(dated[i].event, "here_wall_us");
+		dated[i].wall_us = field_get_int(dated[i].event, "local_wall_us");
 		dated[i].i = i;
 		track_node_clock_skew(origins, &dated[i]);
 	}
@@ -233,7 +233,7 @@ static void fetch_events_since(struct cli *cli, const struct filter *filter,
 
 		(void)json_array_extend(past->events, chosen);
 		past->has_more = json_array_size(field_get_array(reply, "events")) > 0 &&
-				 field_get_bool(reply, "left_out");
+				 field_get_bool(reply, "truncated");
 		past->newest = get_last_event_number(reply, past->newest);
 	} while (past->has_more);
 }
@@ -262,7 +262,7 @@ static void fetch_newest_events(struct cli *cli, const struct filter *filter,
 		(void)json_array_extend(chosen, past->events);
 		json_decref(past->events);
 		past->events = chosen;
-		past->has_more = before > 0 && field_get_bool(reply, "left_out");
+		past->has_more = before > 0 && field_get_bool(reply, "truncated");
 	} while (past->has_more && json_array_size(past->events) < wanted);
 }
 

@@ -18,7 +18,8 @@ static void print_timeline_steps(FILE *out, const json_t *reply)
 	field_each (step, reply, "steps")
 		text_printf(out, "%12.3f %+10.3f  %-*s  %s\n", field_get_double(step, "at_ms"),
 			    field_get_double(step, "step_ms"), width,
-			    field_get_string(step, "origin"), field_get_string(step, "what"));
+			    field_get_string(step, "origin"),
+			    field_get_string(step, "description"));
 }
 
 /* Prints the time at which the failover began, according to the clock of the queried node. */
@@ -28,7 +29,7 @@ static void print_failover_start_time(FILE *out, const json_t *reply)
 	size_t n = json_array_size(steps);
 	const json_t *last = n ? json_array_get(steps, n - 1) : NULL;
 	double ms = field_get_double(last, "at_ms");
-	int64_t wall_us = field_get_int(field_get_object(last, "event"), "here_wall_us");
+	int64_t wall_us = field_get_int(field_get_object(last, "event"), "local_wall_us");
 
 	if (wall_us > 0 && ms >= 0 && ms < 1e12)
 		fprintf(out, "%s  ",
@@ -56,7 +57,7 @@ static enum cli_exit list_failovers(struct cli *cli, const char *group)
 
 		if (!group || field_equals(row, "group", group))
 			text_printf(cli->out, "%6lld  %s  %s\n", field_get_int(row, "number"),
-				    text_timestamp(field_get_int(row, "began_wall_us")),
+				    text_timestamp(field_get_int(row, "started_wall_us")),
 				    field_get_string(row, "title"));
 	}
 	return CLI_OK;

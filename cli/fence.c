@@ -23,8 +23,8 @@ static json_t *fetch_fence_status(struct cli *cli, const char *name)
 {
 	json_t *fencing = call_read_only_method(cli, "FenceStatus");
 
-	if (name && !field_find_by_name(fencing, "servers", name))
-		cli_fail_exit(cli, CLI_FAILED, "NoSuchServer",
+	if (name && !field_find_by_name(fencing, "nodes", name))
+		cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
 			      "there is no node '%s'. To list them: holdfast node list", name);
 	return fencing;
 }
@@ -51,9 +51,9 @@ static enum cli_exit show_fence_status(struct cli *cli, const struct cli_args *a
 	/* Reduce the reply to the named node. This function owns the reply and may modify it. */
 	if (name)
 		(void)json_object_set_new(
-			fencing, "servers",
-			json_pack("[O]", field_find_by_name(fencing, "servers", name)));
-	field_each (row, fencing, "servers")
+			fencing, "nodes",
+			json_pack("[O]", field_find_by_name(fencing, "nodes", name)));
+	field_each (row, fencing, "nodes")
 		code = has_fencing_problem(row) ? CLI_FAILED : code;
 	if (cli->json)
 		cli_print_json(cli, fencing);
@@ -74,7 +74,7 @@ enum cli_exit cli_fence_history(struct cli *cli, const struct cli_args *args)
 	const struct render render = {
 		.out = cli->out, .color = cli->color, .detail = cli_has_option(args, "detail")};
 	json_int_t lines = (json_int_t)cli_option_number(cli, args, "lines");
-	json_t *parameters = json_pack("{s:s*, s:o*}", "server", args->arg[0], "limit",
+	json_t *parameters = json_pack("{s:s*, s:o*}", "node", args->arg[0], "limit",
 				       cli_has_option(args, "lines") ? json_integer(lines) : NULL);
 	json_t *reply = call_agent(cli, "FenceHistory", parameters, CALL_TIMEOUT_US);
 
@@ -146,7 +146,7 @@ static enum cli_exit execute_fence_command(struct cli *cli, const struct cli_arg
 	if (!client)
 		return cli->failure;
 	r = varlink_client_call_more(client, command->method,
-				     json_pack("{s:s, s:o*}", "server", server, "level", level));
+				     json_pack("{s:s, s:o*}", "node", server, "level", level));
 	while (r >= 0 && !*field_get_string(last, "result")) {
 		r = varlink_client_next_reply(client, ha_time_since(deadline, clock_boottime()),
 					      &reply);
@@ -159,8 +159,8 @@ static enum cli_exit execute_fence_command(struct cli *cli, const struct cli_arg
 	if (r == -ETIMEDOUT)
 		return cli_report_error(
 			cli, CLI_TIMEOUT, "Timeout",
-			"node '%s': not finished in time. The command may still be carried out. "
-			"Check: holdfast fence history",
+			"node '%s': the fence operation has not finished in time, but may still "
+			"complete. Check: holdfast fence history",
 			server);
 	if (r < 0)
 		return call_report_error(cli, client, r);
@@ -170,7 +170,7 @@ static enum cli_exit execute_fence_command(struct cli *cli, const struct cli_arg
 
 static json_t *fence_result_to_json(const char *server, const json_t *last)
 {
-	return json_pack("{s:s, s:s, s:s, s:I, s:s}", "server", server, "result",
+	return json_pack("{s:s, s:s, s:s, s:I, s:s}", "node", server, "result",
 			 field_get_string(last, "result"), "power", field_get_string(last, "power"),
 			 "took_us", field_get_int(last, "took_us"), "text",
 			 field_get_string(last, "text"));
@@ -198,7 +198,7 @@ static enum cli_exit test_fence_devices_of_all_nodes(struct cli *cli, const stru
 	const json_t *row;
 	size_t n = 0;
 
-	field_each (row, fencing, "servers") {
+	field_each (row, fencing, "nodes") {
 		const char *server = field_get_string(row, "name");
 		json_t *last = NULL;
 
@@ -213,7 +213,7 @@ static enum cli_exit test_fence_devices_of_all_nodes(struct cli *cli, const stru
 	}
 	if (n == 0)
 		cli_fail_exit(cli, CLI_FAILED, "NoDevice",
-			      "no other node has a fencing device in the configuration");
+			      "no fence device is configured for any of the other nodes");
 	if (cli->json)
 		cli_print_json(cli, json_pack("{s:O}", "tests", results));
 	return code;
@@ -239,8 +239,7 @@ static void confirm_fence_command(struct cli *cli, const struct cli_args *args)
 {
 	const struct fence_command *command = args->userdata;
 	const char *server = args->arg[0];
-	const json_t *target =
-		field_find_by_name(fetch_fence_status(cli, server), "servers", server);
+	const json_t *target = field_find_by_name(fetch_fence_status(cli, server), "nodes", server);
 	const json_t *status = call_get_status(cli);
 
 	text_printf(cli->err, "  node %s will be %s immediately, without stopping its services\n",
@@ -269,8 +268,8 @@ static enum cli_exit test_fencing_by_power_cycle(struct cli *cli, const struct c
 	if (!args->arg[0])
 		cli_fail_exit(
 			cli, CLI_USAGE, "Usage",
-			"--power-cycle needs the name of a standby node: holdfast fence test NODE "
-			"--power-cycle");
+			"--power-cycle needs the name of a node that runs no groups: holdfast "
+			"fence test NODE --power-cycle");
 	test.userdata = &power_test;
 	if (!cli_has_option(args, "yes"))
 		fputs("  If the fence devices are miswired, a different machine will lose power,\n"
@@ -316,7 +315,7 @@ enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args 
 {
 	const char *server = args->arg[0];
 	bool alive = field_get_bool(
-		field_find_by_name(fetch_fence_status(cli, NULL), "servers", server), "alive");
+		field_find_by_name(fetch_fence_status(cli, NULL), "nodes", server), "alive");
 	const json_t *reply;
 
 	if (alive) /* Show the administrator any evidence that the node is still on. */
@@ -332,16 +331,18 @@ enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args 
 	 * outright, or forged packets could block the failover.
 	 */
 	if (alive && cli->interactive)
-		confirm_prompt(cli, "--" CONFIRM_OPTION, "Confirm that it is off anyway");
-	reply = call_agent(cli, "FenceConfirm", json_pack("{s:s}", "server", server),
+		confirm_prompt(cli, "--" CONFIRM_OPTION,
+			       "Do you still want to confirm that the node is off");
+	reply = call_agent(cli, "FenceConfirm", json_pack("{s:s}", "node", server),
 			   60 * USEC_PER_SEC);
-	text_printf(cli->err,
-		    "holdfast: commands that %s accepted since it lost contact with this node are "
-		    "lost\n",
-		    server);
+	text_printf(
+		cli->err,
+		"holdfast: any commands that %s accepted after losing contact with this node are "
+		"lost\n",
+		server);
 	if (cli->json)
-		return cli_print_json(cli, json_pack("{s:s, s:s}", "server", server, "answer",
-						     field_get_string(reply, "answer")));
+		return cli_print_json(cli, json_pack("{s:s, s:s}", "node", server, "outcome",
+						     field_get_string(reply, "outcome")));
 	text_printf(cli->out, "%s: manually confirmed off\n", server);
 	return CLI_OK;
 }

@@ -22,7 +22,7 @@ unsigned int heartbeat_link_count(const json_t *status)
 	const json_t *server;
 	unsigned int n = 0;
 
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		for (unsigned int link = n; link < HEARTBEATS_MAX; link++)
 			if (find_link(server, link))
 				n = link + 1;
@@ -61,7 +61,7 @@ static struct links count_peer_link_states(const json_t *status, const json_t *e
 	struct links n = {0};
 	const json_t *peer;
 
-	field_each (peer, status, "servers") {
+	field_each (peer, status, "nodes") {
 		if (peer == except || field_get_bool(peer, "self") || is_node_offline(peer))
 			continue;
 		n.peers++;
@@ -80,7 +80,7 @@ static const char *get_link_socket_status(const json_t *status, unsigned int lin
 	const json_t *server;
 	bool used = false;
 
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		if (peer_link_has_status(server, link, "Unused"))
 			continue;
 		if (field_get_bool(find_link(server, link), "open"))
@@ -146,13 +146,13 @@ static const char *get_bpf_responder_status(const json_t *status, const json_t *
 					    unsigned int link)
 {
 	const json_t *row = find_link(server, link);
-	const char *state = row ? field_get_string(row, "kernel_status") : "Unused";
+	const char *state = row ? field_get_string(row, "responder_status") : "Unused";
 
 	if (is_node_offline(server) && strcmp(state, "Normal") != 0)
 		return render_normalize_status(field_get_string(server, "status"));
 	if (field_get_bool(server, "self"))
-		return field_equals(field_get_object(status, "kernel"), "state", "on") ? "Normal"
-										       : "Error";
+		return field_equals(field_get_object(status, "ebpf"), "state", "on") ? "Normal"
+										     : "Error";
 	return render_normalize_status(state);
 }
 
@@ -177,7 +177,7 @@ bool heartbeat_get_by_index(const json_t *status, unsigned int number,
 		 .comment = "Kernel Mode LAN Heartbeat"},
 		{.kind = HEARTBEAT_DISK, .type = "diskhb", .comment = "DISK Heartbeat"},
 	};
-	const json_t *kernel = field_get_object(status, "kernel");
+	const json_t *kernel = field_get_object(status, "ebpf");
 	const unsigned int links = heartbeat_link_count(status);
 	const unsigned int n[] = {links,
 				  kernel && !field_equals(kernel, "state", "off") ? links : 0,

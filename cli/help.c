@@ -215,8 +215,8 @@ static const struct {
 	{"move|migrate|relocate|failover|failback|switchover|takeover|ban|promote|demote",
 	 "resources move with their group: holdfast group move GROUP [NODE]"},
 	{"clear|unmove|unmigrate|unban",
-	 "a move leaves no constraint to clear. To move a group back: holdfast group move GROUP "
-	 "NODE"},
+	 "moving a group creates no constraint, so there is nothing to clear. To move a group "
+	 "back: holdfast group move GROUP NODE"},
 	{"cleanup|refresh|reprobe|failcount",
 	 "to clear the failures of a group and try again: holdfast group start GROUP"},
 	{"cluster enable|cluster disable", "to start Holdfast at boot: systemctl enable holdfast"},
@@ -246,7 +246,7 @@ static const struct {
 	 "to see which node has a floating IP (VIP): holdfast status [ADDRESS]"},
 	{"mon|crm_mon|watch|top", "to watch the cluster: holdfast status --watch"},
 	{"status|show|state|list|ls|info|health|quorum|corosync|members|nodes|groups|resources",
-	 "to see what runs where: holdfast status [NAME]"},
+	 "to see where groups and resources are running: holdfast status [NAME]"},
 };
 
 static bool is_in_word_list(const char *list, const char *word)

@@ -13,7 +13,7 @@
 const struct render_kind cli_databases = {0, "Database", "database", "databases",
 					  fields_of_database};
 
-const struct render_kind cli_nodes = {0, "Server", "node", "servers", fields_of_server};
+const struct render_kind cli_nodes = {0, "Server", "node", "nodes", fields_of_node};
 
 /* Prints the monitor's status on each node, separated by commas. */
 static void print_monitor_status_per_node(const struct render *render, const json_t *monitor)
@@ -21,7 +21,7 @@ static void print_monitor_status_per_node(const struct render *render, const jso
 	const json_t *server;
 	size_t n = 0;
 
-	field_each (server, render->status, "servers") {
+	field_each (server, render->status, "nodes") {
 		const char *state = render_get_monitor_status(monitor, server, NULL);
 
 		if (!*state)
@@ -37,9 +37,9 @@ static void print_replica_states(const struct render *render, const json_t *volu
 {
 	const json_t *replica;
 
-	field_each (replica, volume, "copies") {
+	field_each (replica, volume, "replicas") {
 		text_printf(render->out, "%s%s=", replica_i ? "," : "",
-			    field_get_string(replica, "server"));
+			    field_get_string(replica, "node"));
 		render_replica_state(render, replica);
 	}
 }
@@ -75,9 +75,9 @@ static void print_cell(const struct render *render, const struct status_field *c
 {
 	if (!row)
 		fputs(column->column, render->out);
-	else if (json_object_get(row, "elsewhere") && strcmp(column->name, "servers") == 0)
+	else if (json_object_get(row, "default_status") && strcmp(column->name, "nodes") == 0)
 		print_monitor_status_per_node(render, row);
-	else if (strcmp(column->name, "copies") == 0)
+	else if (strcmp(column->name, "replicas") == 0)
 		print_replica_states(render, row);
 	else if (strcmp(column->name, "mode") == 0 &&
 		 (field_get_bool(row, "standby") || field_get_bool(row, "maintenance")))
@@ -88,7 +88,7 @@ static void print_cell(const struct render *render, const struct status_field *c
 		print_site_replication(render, row);
 	else
 		render_field_value(render, column, row, ",");
-	if (row && strcmp(column->name, "hosts") == 0 && field_get_bool(row, "self"))
+	if (row && strcmp(column->name, "can_host") == 0 && field_get_bool(row, "self"))
 		fputs(",self", render->out);
 }
 

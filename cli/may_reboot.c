@@ -44,15 +44,16 @@ static void check_reboot_lock_free(struct reboot_check *m, const json_t *status)
 {
 	const json_t *server;
 
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		const char *name = field_get_string(server, "name");
 
-		if (strcmp(name, m->node) != 0 && field_get_bool(server, "permit"))
-			add_blocking_reason(m,
-					    "node %s holds the reboot lock and has not returned. "
-					    "If it does not come "
-					    "back: holdfast may reboot %s --release",
-					    name, name);
+		if (strcmp(name, m->node) != 0 && field_get_bool(server, "reboot_lock"))
+			add_blocking_reason(
+				m,
+				"node %s holds the reboot lock and has not rejoined the cluster. "
+				"If it stays down, release the lock with: holdfast may reboot %s "
+				"--release",
+				name, name);
 	}
 }
 
@@ -64,11 +65,13 @@ static void check_heartbeat_delays(struct reboot_check *m, const json_t *status)
 {
 	const json_t *server;
 
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		if (!field_equals(server, "name", m->node) &&
 		    field_get_int(server, "lease_delay_us") > 0)
-			add_blocking_reason(m, "the heartbeats of node %s are too slow for a lease",
-					    field_get_string(server, "name"));
+			add_blocking_reason(
+				m,
+				"the heartbeat latency of node %s is too high for it to run groups",
+				field_get_string(server, "name"));
 }
 
 /*
@@ -84,7 +87,8 @@ static void check_no_group_pending(struct reboot_check *m, const json_t *status)
 					    field_get_string(group, "name"));
 		else if (field_equals(group, "current", m->node) &&
 			 json_is_false(json_object_get(group, "managed")))
-			add_blocking_reason(m, "group %s is in maintenance mode and does not move",
+			add_blocking_reason(m,
+					    "group %s is in maintenance mode and cannot be moved",
 					    field_get_string(group, "name"));
 }
 
@@ -96,13 +100,13 @@ static void check_target_reaches_arbiter(struct reboot_check *m, const json_t *s
 					 const json_t *group)
 {
 	const char *name = field_get_string(group, "after");
-	const json_t *from = field_find_by_name(status, "servers", m->node);
-	const json_t *to = field_find_by_name(status, "servers", name);
+	const json_t *from = field_find_by_name(status, "nodes", m->node);
+	const json_t *to = field_find_by_name(status, "nodes", name);
 
 	if (field_equals(from, "arbiter", "good") &&
 	    (field_equals(to, "arbiter", "unstable") || field_equals(to, "arbiter", "lost")))
 		add_blocking_reason(
-			m, "group %s would move to %s, which does not reach the arbiter reliably",
+			m, "group %s would move to %s, which cannot reach the arbiter reliably",
 			field_get_string(group, "name"), name);
 }
 
@@ -118,10 +122,11 @@ static void check_replicas_in_sync(struct reboot_check *m, const json_t *status)
 		const char *name = field_get_string(group, "name");
 
 		if (string_array_contains(field_get_array(group, "needed_for_commits"), m->node))
-			add_blocking_reason(m,
-					    "group %s would have no standby in sync, and "
-					    "synchronous_strict would suspend its commits",
-					    name);
+			add_blocking_reason(
+				m,
+				"group %s would have no standby in sync, so commits would block "
+				"because synchronous_strict is set",
+				name);
 		if (!field_equals(group, "current", m->node))
 			continue;
 		if (field_equals(group, "switchover", "not-in-sync"))
@@ -129,8 +134,8 @@ static void check_replicas_in_sync(struct reboot_check *m, const json_t *status)
 		if (field_equals(group, "switchover", "unverified"))
 			add_blocking_reason(
 				m,
-				"the replication of group %s is not verified. Check the "
-				"replicas, then: holdfast group move %s --force",
+				"cannot verify that the replicas of group %s are in sync. Check "
+				"the replicas, then run: holdfast group move %s --force",
 				name, name);
 	}
 }
@@ -160,14 +165,15 @@ static void evaluate_reboot_safety(struct reboot_check *m)
 	json_array_clear(m->reasons);
 	call_redirect_to_member(m->cli, m->cli->err);
 	status = call_get_status(m->cli);
-	server = field_find_by_name(status, "servers", m->node);
+	server = field_find_by_name(status, "nodes", m->node);
 	if (!server)
-		cli_fail_exit(m->cli, CLI_FAILED, "NoSuchServer",
+		cli_fail_exit(m->cli, CLI_FAILED, "NoSuchNode",
 			      "there is no node '%s'. To list them: holdfast node list", m->node);
-	m->holds_lock = field_get_bool(server, "permit") && field_equals(server, "mode", "stopped");
+	m->holds_lock =
+		field_get_bool(server, "reboot_lock") && field_equals(server, "mode", "stopped");
 	if (m->holds_lock)
 		return;
-	if (field_get_bool(server, "permit")) {
+	if (field_get_bool(server, "reboot_lock")) {
 		add_blocking_reason(
 			m,
 			"node %s is still stopping, or has not fully rejoined since it was stopped",
@@ -182,8 +188,8 @@ static void evaluate_reboot_safety(struct reboot_check *m)
 	else if (field_equals(status, "mode", "suspended"))
 		add_blocking_reason(
 			m,
-			"groups do not move in maintenance mode. To end it: holdfast maintenance "
-			"off");
+			"groups cannot be moved while the cluster is in maintenance mode. To end "
+			"it: holdfast maintenance off");
 	else
 		check_no_group_pending(m, status);
 	if (!json_array_size(m->reasons))
@@ -205,10 +211,10 @@ static bool send_reboot_lock_request(struct reboot_check *m, const char *method,
 
 	if (!client)
 		return false;
-	r = varlink_client_call(
-		client, method,
-		json_pack("{s:s, s:b, s:b}", "server", m->node, "permit", 1, "wait", wait_us > 0),
-		wait_us ?: TIMEOUT_US, &reply);
+	r = varlink_client_call(client, method,
+				json_pack("{s:s, s:b, s:b}", "node", m->node, "reboot_lock", 1,
+					  "wait", wait_us > 0),
+				wait_us ?: TIMEOUT_US, &reply);
 	if (r == -EREMOTEIO &&
 	    strcmp(varlink_client_error(client), VARLINK_INTERFACE "Refused") == 0)
 		add_blocking_reason(
@@ -221,16 +227,21 @@ static bool send_reboot_lock_request(struct reboot_check *m, const char *method,
 	return r != -EREMOTEIO;
 }
 
-static size_t count_groups_not_back_online(const json_t *before, const json_t *now)
+/* A member's status can lag, and then still shows a group as online on the stopped `node`. */
+static size_t count_groups_not_back_online(const json_t *before, const json_t *now,
+					   const char *node)
 {
 	const json_t *group;
 	size_t n = 0;
 
-	field_each (group, before, "groups")
+	field_each (group, before, "groups") {
+		const json_t *later =
+			field_find_by_name(now, "groups", field_get_string(group, "name"));
+
 		n += field_equals(group, "status", "Online") &&
-		     !field_equals(
-			     field_find_by_name(now, "groups", field_get_string(group, "name")),
-			     "status", "Online");
+		     (!field_equals(later, "status", "Online") ||
+		      field_equals(later, "current", node));
+	}
 	return n;
 }
 
@@ -249,23 +260,23 @@ static void take_reboot_lock_and_move_groups(struct reboot_check *m)
 
 	/* Errors must not exit the process here, because that would leave the node stopped. */
 	cli->keep_going = true;
-	requested = send_reboot_lock_request(m, "ServerStop", ha_time_since(until, now));
+	requested = send_reboot_lock_request(m, "NodeStop", ha_time_since(until, now));
 	while (requested && !cli->failure && !json_array_size(m->reasons) && !moved &&
 	       !ha_time_reached(until, clock_boottime())) {
 		_cleanup_json_ json_t *status = NULL;
 
 		call_redirect_to_member(cli, cli->err);
 		status = call_get_status(cli);
-		moved = status && count_groups_not_back_online(before, status) == 0;
+		moved = status && count_groups_not_back_online(before, status, m->node) == 0;
 		if (!moved)
 			(void)usleep(100000);
 	}
 	if (requested && !moved) {
-		(void)send_reboot_lock_request(m, "ServerStart", 0);
+		(void)send_reboot_lock_request(m, "NodeStart", 0);
 		cli_fail_exit(
 			cli, CLI_FAILED, "NotMoved",
-			"a group of node %s did not stop, or did not start on another node, so the "
-			"node was started again. For details: holdfast status",
+			"not all groups could be moved off node %s, so the node was returned to "
+			"service. For details: holdfast status",
 			m->node);
 	}
 	if (cli->failure)
@@ -282,8 +293,8 @@ static enum cli_exit print_reboot_decision(struct reboot_check *m)
 
 	if (m->cli->json) {
 		cli_print_json(m->cli,
-			       json_pack("{s:s, s:b, s:b, s:O}", "server", m->node, "may", may,
-					 "permit", m->holds_lock, "reasons", m->reasons));
+			       json_pack("{s:s, s:b, s:b, s:O}", "node", m->node, "safe", may,
+					 "reboot_lock", m->holds_lock, "reasons", m->reasons));
 		return may ? CLI_OK : CLI_FAILED;
 	}
 	text_printf(m->cli->out,
@@ -329,12 +340,13 @@ enum cli_exit cli_may_reboot(struct cli *cli, const struct cli_args *args)
 	if (!cli_has_option(args, "release"))
 		return check_or_wait_until_reboot_allowed(&m, args);
 	call_redirect_to_member(cli, cli->err);
-	(void)send_reboot_lock_request(&m, "ServerStart", 0);
+	(void)send_reboot_lock_request(&m, "NodeStart", 0);
 	if (json_array_size(m.reasons))
 		cli_fail_exit(cli, CLI_FAILED, "Refused", "refused: %s",
 			      json_string_value(json_array_get(m.reasons, 0)));
 	if (cli->json)
-		return cli_print_json(cli, json_pack("{s:s, s:b}", "server", m.node, "permit", 0));
+		return cli_print_json(cli,
+				      json_pack("{s:s, s:b}", "node", m.node, "reboot_lock", 0));
 	text_printf(cli->out, "node %s no longer holds the reboot lock\n", m.node);
 	return CLI_OK;
 }

@@ -59,7 +59,8 @@ static enum cli_exit run_subcommand(struct cli *cli, const char *a, const char *
 
 static bool is_node_reachable_in_status(const json_t *server)
 {
-	return !field_equals(server, "state", "left") && !field_equals(server, "state", "silent") &&
+	return !field_equals(server, "state", "left") &&
+	       !field_equals(server, "state", "unreachable") &&
 	       !field_equals(server, "state", "unknown") &&
 	       !field_equals(server, "state", "mismatch");
 }
@@ -67,7 +68,7 @@ static bool is_node_reachable_in_status(const json_t *server)
 static bool is_node_confirmed_down(const json_t *server)
 {
 	return !is_node_reachable_in_status(server) &&
-	       !field_equals(server, "proof", "not-confirmed");
+	       !field_equals(server, "down_confirmation", "not-confirmed");
 }
 
 /*
@@ -84,12 +85,12 @@ static bool has_too_many_votes_to_remove(const json_t *status, const json_t *ser
 
 static void check_node_removable(struct cli *cli, const json_t *status, const char *name)
 {
-	const json_t *server = field_find_by_name(status, "servers", name);
+	const json_t *server = field_find_by_name(status, "nodes", name);
 
 	if (!server)
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
 			      "there is no node %s. To list them: holdfast node list", name);
-	if (json_array_size(json_object_get(status, "servers")) < 3)
+	if (json_array_size(json_object_get(status, "nodes")) < 3)
 		cli_fail_exit(
 			cli, CLI_FAILED, "TooFewNodes",
 			"cannot remove %s: only one node would be left. To replace it with another "
@@ -106,11 +107,11 @@ static void check_node_removable(struct cli *cli, const json_t *status, const ch
 			"powered off, run: holdfast fence confirm %s",
 			name, name);
 	if (has_too_many_votes_to_remove(status, server))
-		cli_fail_exit(cli, CLI_FAILED, "TooManyVotes",
-			      "%s has %lld votes, too many to be removed in one step. First "
-			      "apply a configuration that gives it one fewer vote: holdfast "
-			      "config apply",
-			      name, (long long)field_get_int(server, "votes"));
+		cli_fail_exit(
+			cli, CLI_FAILED, "TooManyVotes",
+			"%s has %lld votes, too many to be removed in one step. First reduce its "
+			"votes by one in the configuration, and run: holdfast config apply",
+			name, (long long)field_get_int(server, "votes"));
 }
 
 /* ---- Removal ---- */
@@ -123,10 +124,10 @@ static void wait_until_confirmed_down(struct cli *cli, const char *name)
 	do {
 		_cleanup_json_ json_t *status = call_get_status(cli);
 
-		if (!field_find_by_name(status, "servers", name))
+		if (!field_find_by_name(status, "nodes", name))
 			cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
 				      "%s was already removed by another command", name);
-		if (is_node_confirmed_down(field_find_by_name(status, "servers", name)))
+		if (is_node_confirmed_down(field_find_by_name(status, "nodes", name)))
 			return;
 		(void)poll(NULL, 0, POLL_MS);
 	} while (ha_time_before(clock_boottime(), end));
@@ -163,11 +164,10 @@ static void apply_config_without_node(struct cli *cli, const char *name, int fd)
 	code = run_subcommand(cli, "config", "apply", path, NULL);
 	if (code == CLI_OK)
 		return;
-	text_printf(
-		cli->err,
-		"%s is stopped, but not removed. Repeat this command, or start it again: holdfast"
-		" node start %s\n",
-		name, name);
+	text_printf(cli->err,
+		    "%s is stopped, but not removed. Repeat this command, or start the node again: "
+		    "holdfast node start %s\n",
+		    name, name);
 	cli_flush_and_exit(cli, code);
 }
 
@@ -175,7 +175,7 @@ enum cli_exit cli_node_remove(struct cli *cli, const struct cli_args *args)
 {
 	const char *name = args->arg[0], *text;
 	const json_t *status = call_get_status(cli), *reply;
-	bool present = is_node_reachable_in_status(field_find_by_name(status, "servers", name));
+	bool present = is_node_reachable_in_status(field_find_by_name(status, "nodes", name));
 	enum cli_exit code;
 	int fd;
 

@@ -37,22 +37,25 @@ static void choose_nodes(struct postgres_command *command, const json_t *status,
 	_cleanup_free_ char *copy = list ? strdup(list) : NULL;
 	const json_t *node;
 
-	if (!field_get_bool(field_find_by_name(status, "servers", command->self), "hosts"))
-		cli_fail_exit(cli, CLI_FAILED, "IsWitness",
-			      "%s runs no groups. Run this on the node that has the data",
-			      command->self);
+	if (!field_get_bool(field_find_by_name(status, "nodes", command->self), "can_host"))
+		cli_fail_exit(
+			cli, CLI_FAILED, "IsWitness",
+			"node %s cannot run groups. Run this command on the node that has the data",
+			command->self);
 	postgres_add_node(command, command->self);
 	for (char *rest = copy, *name; (name = strsep(&rest, ","));) {
-		node = field_find_by_name(status, "servers", name);
-		if (!field_get_bool(node, "hosts") ||
+		node = field_find_by_name(status, "nodes", name);
+		if (!field_get_bool(node, "can_host") ||
 		    string_array_contains(field_get_array(command->input, "nodes"), name))
-			cli_usage_error(cli,
-					"--standby: '%s' is not another node that can run groups",
-					name);
+			cli_usage_error(
+				cli,
+				"--standby: '%s' must name a node that can run groups, is not the "
+				"primary, and is listed only once",
+				name);
 		postgres_add_node(command, field_get_string(node, "name"));
 	}
-	field_each (node, status, "servers")
-		if (!list && field_get_bool(node, "hosts") && !field_get_bool(node, "self"))
+	field_each (node, status, "nodes")
+		if (!list && field_get_bool(node, "can_host") && !field_get_bool(node, "self"))
 			postgres_add_node(command, field_get_string(node, "name"));
 	if (command->n_nodes < 2 || command->n_nodes > (list ? POSTGRES_PEERS_MAX + 1 : 2))
 		cli_usage_error(
@@ -177,7 +180,7 @@ static json_t *copy_fields(json_t *to, const json_t *from, const char *const nam
 
 static bool is_node_online(const json_t *status, const char *name)
 {
-	const json_t *node = field_find_by_name(status, "servers", name);
+	const json_t *node = field_find_by_name(status, "nodes", name);
 
 	return field_equals(node, "state", "member") && field_equals(node, "mode", "online");
 }
@@ -210,7 +213,7 @@ static void print_plan(const struct creation *c, FILE *out)
 	const json_t *primary = c->checked[0], *table;
 
 	text_printf(out,
-		    "On %s, PostgreSQL %lld restarts as the primary.\n"
+		    "On %s, PostgreSQL %lld will be restarted as the primary.\n"
 		    "  data directory  %s\n"
 		    "  configuration   %s\n  user            %s\n  floating IP     %s, port %lld\n",
 		    c->command.self, field_get_int(primary, "version"),
@@ -223,13 +226,13 @@ static void print_plan(const struct creation *c, FILE *out)
 		text_printf(
 			out, "On %s, %s.\n", c->command.nodes[n],
 			field_get_bool(c->checked[n], "adopt")
-				? "the existing standby is adopted with its data, and restarts"
+				? "the existing standby will keep its data and will be restarted"
 			: field_get_bool(c->checked[n], "empty")
-				? "a base backup is taken"
-				: "the data directory is renamed, and replaced by a base backup");
-	text_printf(
-		out,
-		"From then on Holdfast starts these servers, and they listen on all addresses.\n");
+				? "a standby will be created from a base backup"
+				: "the data directory will be renamed and replaced by a base "
+				  "backup");
+	text_printf(out, "Holdfast will then manage these servers, and they will listen on all "
+			 "addresses.\n");
 	if (c->strict)
 		text_printf(out,
 			    "In strict mode, commits wait until the first standby is ready.\n");
@@ -281,7 +284,9 @@ static void check_primary_is_newest(struct postgres_command *command)
 		if (field_get_bool(output, "usable") &&
 		    field_get_int(output, "timeline") > timeline)
 			postgres_add_problem(
-				command, "%s: the standby was promoted, and has the newest data",
+				command,
+				"%s: this standby has been promoted and now has newer data than "
+				"the original primary",
 				command->nodes[n]);
 	}
 }
@@ -333,26 +338,26 @@ static _Noreturn void undo_creation(struct creation *c)
 static bool find_failure(const json_t *status, const json_t *database, const json_t *group,
 			 char ret[static LINE_SIZE])
 {
-	const json_t *obstacle = json_array_get(field_get_array(group, "obstacles"), 0), *replica;
+	const json_t *obstacle = json_array_get(field_get_array(group, "unmet_prerequisites"), 0),
+		     *replica;
 
 	if (!database)
 		(void)snprintf(ret, LINE_SIZE, "the status of the database is not available");
 	else if (obstacle)
-		(void)snprintf(ret, LINE_SIZE, "%s: %s", field_get_string(obstacle, "server"),
-			       field_get_string(obstacle, "what"));
+		(void)snprintf(ret, LINE_SIZE, "%s: %s", field_get_string(obstacle, "node"),
+			       field_get_string(obstacle, "reason"));
 	else if (!field_equals(group, "status", "Online") &&
 		 !field_equals(group, "status", "Online Pending"))
 		(void)snprintf(ret, LINE_SIZE, "group %s has not started",
 			       field_get_string(group, "name"));
-	field_each (replica, database, "copies")
+	field_each (replica, database, "replicas")
 		if (*field_get_string(replica, "problem") && !field_get_int(replica, "percent"))
-			(void)snprintf(ret, LINE_SIZE, "%s: %s",
-				       field_get_string(replica, "server"),
+			(void)snprintf(ret, LINE_SIZE, "%s: %s", field_get_string(replica, "node"),
 				       field_get_string(replica, "problem"));
 		else if (!*ret && (field_equals(replica, "state", "unknown") ||
-				   !is_node_online(status, field_get_string(replica, "server"))))
-			(void)snprintf(ret, LINE_SIZE, "%s: the replica does not report its state",
-				       field_get_string(replica, "server"));
+				   !is_node_online(status, field_get_string(replica, "node"))))
+			(void)snprintf(ret, LINE_SIZE, "%s: the replica is not reporting its state",
+				       field_get_string(replica, "node"));
 	return *ret;
 }
 
@@ -361,14 +366,14 @@ static void print_replica_progress(const struct postgres_command *command, const
 {
 	const json_t *replica;
 
-	field_each (replica, database, "copies") {
+	field_each (replica, database, "replicas") {
 		json_int_t percent = field_get_int(replica, "percent");
 
 		if (replica_i >= NODES_MAX || percent <= shown[replica_i])
 			continue;
 		shown[replica_i] = percent;
 		postgres_print_progress(command, "copying to %s: %lld %%\n",
-					field_get_string(replica, "server"), percent);
+					field_get_string(replica, "node"), percent);
 	}
 }
 
@@ -382,13 +387,13 @@ static void choose_local_replica(const struct postgres_command *command, const j
 	struct cli quiet = cli_copy_quiet(command->cli);
 	const json_t *replica;
 
-	field_each (replica, database, "copies")
-		if (field_equals(replica, "server", command->self) &&
-		    field_equals(replica, "state", "old"))
+	field_each (replica, database, "replicas")
+		if (field_equals(replica, "node", command->self) &&
+		    field_equals(replica, "state", "stale"))
 			json_decref(call_agent(&quiet, "VolumePromote",
 					       json_pack("{s:s, s:s, s:b}", "volume", command->name,
-							 "server", command->self,
-							 "accept_data_loss", true),
+							 "node", command->self, "accept_data_loss",
+							 true),
 					       COMMAND_TIMEOUT_US));
 }
 
@@ -448,7 +453,7 @@ static void start_creation(struct creation *c)
 	code = config_try_apply_text(command->cli, c->new_config, false);
 	if (code != CLI_OK)
 		cli_fail_exit(command->cli, code, "NotApplied",
-			      "the configuration was not applied. PostgreSQL was not touched");
+			      "the configuration was not applied. PostgreSQL was not changed");
 	c->new_config = config_fetch_text(command->cli, NULL);
 	postgres_print_progress(command, "starting the primary and waiting for the standbys\n");
 }
@@ -476,9 +481,9 @@ static enum cli_exit print_result(struct cli *cli, const json_t *database)
 
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:O}", "database", database));
-	field_each (replica, database, "copies")
-		if (!field_equals(replica, "server", primary))
-			(void)json_array_append(standbys, json_object_get(replica, "server"));
+	field_each (replica, database, "replicas")
+		if (!field_equals(replica, "node", primary))
+			(void)json_array_append(standbys, json_object_get(replica, "node"));
 	text_printf(cli->out, "database %s runs on %s, with %s on ",
 		    field_get_string(database, "name"), primary,
 		    json_array_size(standbys) > 1 ? "synchronous standbys"
@@ -500,7 +505,7 @@ static void confirm_local_data(const struct postgres_command *command)
 {
 	text_printf(
 		command->cli->err,
-		"Database %s will have the data of %s. On the other nodes, the data directory is "
+		"Database %s will use the data on %s. On the other nodes, the data directory is "
 		"renamed, and replaced by a base backup.\n",
 		command->name, command->self);
 	confirm_prompt(command->cli, "--yes", "Use these data");
@@ -514,7 +519,8 @@ enum cli_exit cli_postgres_create(struct cli *cli, const struct cli_args *args)
 	const json_t *status, *database;
 
 	if (cli->host)
-		cli_usage_error(cli, "run this on the node that has the data, without --host");
+		cli_usage_error(cli,
+				"run this command on the node that has the data, without --host");
 	if (parse_object_name(name) < 0)
 		cli_usage_error(cli, "'%s' is not a valid group name", name);
 	status = call_get_status(cli);

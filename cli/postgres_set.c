@@ -91,8 +91,8 @@ static void revert_and_exit_on_problem(struct setting_change *change)
 	if (postgres_count_problems(command) > problems)
 		postgres_fail_exit(
 			command, "Incomplete",
-			"the change failed and could not be reverted on all nodes. Repeat it "
-			"when they are available");
+			"the change failed and could not be reverted on all nodes. Repeat the "
+			"command when all nodes are available");
 	postgres_fail_exit(
 		command, "Reverted",
 		json_array_size(change->restarted)
@@ -122,7 +122,7 @@ static bool wait_until_in_sync(struct setting_change *change)
 			return true;
 		(void)poll(NULL, 0, POSTGRES_POLL_MS);
 	} while (ha_time_before(clock_boottime(), end));
-	postgres_add_problem(command, "the replicas are not in sync after %s",
+	postgres_add_problem(command, "timed out after %s waiting for the replicas to be in sync",
 			     text_duration((int64_t)change->timeout_us));
 	return false;
 }
@@ -193,9 +193,9 @@ static enum cli_exit change_settings(struct cli *cli, const struct cli_args *arg
 			      "database %s has no primary. For the reason: holdfast status",
 			      command->name);
 	postgres_add_node(command, primary);
-	field_each (replica, database, "copies")
-		if (!field_equals(replica, "server", primary))
-			postgres_add_node(command, field_get_string(replica, "server"));
+	field_each (replica, database, "replicas")
+		if (!field_equals(replica, "node", primary))
+			postgres_add_node(command, field_get_string(replica, "node"));
 	restart = check_all_nodes(&change);
 	deferred = restart && cli_has_option(args, "no-restart");
 	if (restart && !deferred)
@@ -215,7 +215,8 @@ static enum cli_exit change_settings(struct cli *cli, const struct cli_args *arg
 						change.restarted, "restart_deferred", deferred));
 	text_printf(cli->out, "database %s: the change is %s on all %zu nodes%s\n", command->name,
 		    deferred ? "stored" : "in effect", command->n_nodes,
-		    deferred ? ". To restart them, repeat this command without --no-restart" : "");
+		    deferred ? ". To restart the servers, repeat this command without --no-restart"
+			     : "");
 	return CLI_OK;
 }
 

@@ -58,7 +58,7 @@ void render_health_report(const struct render *render, const json_t *status);
 /* Prints the tables of nodes and groups; with `only` or `detail`, also resources and monitors. */
 void render_overview(const struct render *render, const json_t *status);
 /*
- * Returns a new object with the lists "servers", "groups", "resources" and "monitors". The lists
+ * Returns a new object with the lists "nodes", "groups", "resources" and "monitors". The lists
  * contain the objects related to `name`, or all objects if `name` is NULL. `name` may also be the
  * address, unit or mount point of a resource. Returns NULL if nothing matches. The caller owns the
  * result.
@@ -139,7 +139,7 @@ void render_item_name(const struct render *render, const char *name);
 void render_item_status(const struct render *render, const char *name, const char *status);
 
 /*
- * Prints the state of a local or remote replica, such as "complete" or "copying 43 %, 2 min left".
+ * Prints the state of a local or remote replica, such as "in-sync" or "copying 43 %, 2 min left".
  */
 void render_replica_state(const struct render *render, const json_t *replica);
 

@@ -113,8 +113,8 @@ void render_field_value(const struct render *render, const struct status_field *
 static enum text_color get_replica_color(const char *state)
 {
 	static const struct status_style states[] = {
-		{"complete", TEXT_GOOD},   {"active", TEXT_GOOD},	{"idle", TEXT_GOOD},
-		{"copying", TEXT_WARNING}, {"unknown", TEXT_WARNING},	{"waiting", TEXT_WARNING},
+		{"in-sync", TEXT_GOOD},	   {"active", TEXT_GOOD},	{"idle", TEXT_GOOD},
+		{"syncing", TEXT_WARNING}, {"unknown", TEXT_WARNING},	{"waiting", TEXT_WARNING},
 		{"paused", TEXT_WARNING},  {"switching", TEXT_WARNING},
 	};
 
@@ -132,7 +132,7 @@ void render_replica_state(const struct render *render, const json_t *replica)
 	enum text_color color = get_replica_color(state);
 
 	text_printf_color(render->out, render->color, color, "%s", state);
-	if (strcmp(state, "copying") != 0)
+	if (strcmp(state, "syncing") != 0)
 		return;
 	fprintf(render->out, " %d %%", (int)percent);
 	if (left > 0)
@@ -164,7 +164,7 @@ void render_server_list(const struct render *render, const json_t *status)
 {
 	const json_t *server;
 
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		text_printf(render->out, "   %cserver%zu : %s\n",
 			    field_get_bool(server, "self") ? '*' : ' ', server_i,
 			    field_get_string(server, "name"));

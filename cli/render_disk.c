@@ -47,10 +47,10 @@ static void print_node_line(FILE *out, const json_t *disk, const json_t *node)
 	fputs("  ", out);
 	text_put_padded(out, field_get_string(node, "name"), NAME_WIDTH - 1, NAME_WIDTH);
 	if (field_equals(node, "condition", "damaged")) {
-		fputs("damaged, until this node writes again\n", out);
+		fputs("damaged; the node's next write repairs it\n", out);
 		return;
 	}
-	if (!field_equals(node, "condition", "whole")) {
+	if (!field_equals(node, "condition", "valid")) {
 		fputs("cannot be read\n", out);
 		return;
 	}
@@ -58,8 +58,8 @@ static void print_node_line(FILE *out, const json_t *disk, const json_t *node)
 			 field_get_int(node, "written_wall_us"));
 	text_printf(out, "  %-8s  %-7s  ", field_get_string(node, "mode"),
 		    describe_disk_vote_state(disk, node));
-	if (json_array_size(field_get_array(node, "reaches")) > 0)
-		text_put_joined(out, field_get_array(node, "reaches"), ", ");
+	if (json_array_size(field_get_array(node, "reachable_nodes")) > 0)
+		text_put_joined(out, field_get_array(node, "reachable_nodes"), ", ");
 	else
 		fputc('-', out);
 	fputc('\n', out);
@@ -89,10 +89,10 @@ static void print_group_placement(FILE *out, const json_t *slot)
 	const json_t *group;
 
 	field_each (group, slot, "groups")
-		text_printf(out, "%s%s %s%s", group_i > 0 ? ", " : "",
-			    field_get_string(group, "name"),
-			    field_get_bool(group, "wanted") ? "on " : "stopped",
-			    field_get_bool(group, "wanted") ? field_get_string(group, "node") : "");
+		text_printf(
+			out, "%s%s %s%s", group_i > 0 ? ", " : "", field_get_string(group, "name"),
+			field_get_bool(group, "should_run") ? "on " : "stopped",
+			field_get_bool(group, "should_run") ? field_get_string(group, "node") : "");
 }
 
 static void print_dump_value(FILE *out, const char *name, const json_t *value)
@@ -118,17 +118,17 @@ static void print_dump_label(FILE *out, const char *name)
 
 	n -= ends_with(name, "_wall_us") ? 8 : ends_with(name, "_us") ? 3 : 0;
 	fputs("  ", out);
-	text_put_padded(out, name, n, 14);
+	text_put_padded(out, name, n, 17);
 }
 
 static void print_disk_slot(FILE *out, const json_t *slot)
 {
-	static const char *const in_heading[] = {"what", "node", "place", "condition"};
+	static const char *const in_heading[] = {"kind", "node", "bank", "condition"};
 	const json_t *value;
 	const char *name;
 
-	text_printf(out, "\n%s of %s, place %d: %s\n", field_get_string(slot, "what"),
-		    field_get_string(slot, "node"), (int)field_get_int(slot, "place"),
+	text_printf(out, "\n%s of %s, bank %d: %s\n", field_get_string(slot, "kind"),
+		    field_get_string(slot, "node"), (int)field_get_int(slot, "bank"),
 		    field_get_string(slot, "condition"));
 	json_object_foreach ((json_t *)(uintptr_t)slot, name, value) {
 		size_t i = 0;
@@ -156,8 +156,8 @@ void render_quorum_disk(const struct render *render, const json_t *disk)
 		    field_get_string(disk, "cluster"), field_get_string(disk, "id"));
 	if (json_array_size(field_get_array(disk, "nodes")) > 0)
 		print_node_table(render->out, disk);
-	else if (json_array_size(field_get_array(disk, "places")) == 0)
+	else if (json_array_size(field_get_array(disk, "records")) == 0)
 		fputs("  No node has written to it yet.\n", render->out);
-	field_each (slot, disk, "places")
+	field_each (slot, disk, "records")
 		print_disk_slot(render->out, slot);
 }

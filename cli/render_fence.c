@@ -40,7 +40,7 @@ bool render_fence_operation_state(const struct render *render, const json_t *row
 		text_printf(out, "being fenced by %s", by);
 		if (field_get_int(row, "level") > 0)
 			fprintf(out, ", level %lld, attempt %lld", field_get_int(row, "level"),
-				field_get_int(row, "try"));
+				field_get_int(row, "attempt"));
 	} else if (strcmp(state, "failed") == 0) {
 		text_printf(out, "fencing by %s failed%s%s", by,
 			    wait_us > 0 ? ", next attempt in " : "", wait);
@@ -59,7 +59,7 @@ const json_t *render_find_node_fencing(const json_t *status, const char *server)
 	const json_t *row;
 
 	field_each (row, status, "fencing")
-		if (field_equals(row, "server", server))
+		if (field_equals(row, "node", server))
 			break;
 	return row;
 }
@@ -85,7 +85,7 @@ void render_fence_checks_and_watchdog(const struct render *render, const json_t 
 	const json_t *server;
 	size_t n = 0;
 
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		const json_t *row =
 			render_find_node_fencing(status, field_get_string(server, "name"));
 
@@ -157,7 +157,7 @@ static void print_fence_devices(const struct render *render, const json_t *fenci
 			print_device_check(render, fencing, row, label);
 		}
 	field_each (row, target, "checks") {
-		snprintf(label, sizeof(label), "from %.100s", field_get_string(row, "server"));
+		snprintf(label, sizeof(label), "from %.100s", field_get_string(row, "node"));
 		render_summary_item(render, label, field_get_string(row, "status"), "");
 	}
 }
@@ -169,13 +169,15 @@ static void print_fence_devices(const struct render *render, const json_t *fenci
 static void print_verification_state(const struct render *render, const json_t *target)
 {
 	static const char *const meanings[][2] = {
-		{"unverified", "no, so its devices confirm nothing"},
+		{"unverified", "no, so the fence devices cannot confirm that the node is off"},
 		{"reads-off", "no, a device reports power off for the running node"},
-		{"wrong-machine", "no, a device controls another machine"},
+		{"wrong-machine", "no, a fence device controls the wrong machine"},
 		{"test-failed", "no, fencing or the power-cycle test failed"},
-		{"script", "only by the check of its script"},
-		{"seen-on", "reported power on while the node was running"},
-		{"identified", "reported power on, and the identity matches"},
+		{"script",
+		 "not independently; Holdfast relies on the result of the fencing script"},
+		{"seen-on", "yes, the devices reported power on while the node was running"},
+		{"identified",
+		 "yes, the devices reported power on and the correct machine identity"},
 		{"power-cycled", "by a power-cycle test"},
 	};
 
@@ -201,7 +203,7 @@ static void print_fence_operation(const struct render *render, const json_t *fen
 	FILE *out = render->out;
 
 	if (*state && strcmp(state, "idle") != 0) {
-		render_item_name(render, "order");
+		render_item_name(render, "operation");
 		if (!render_fence_operation_state(render, target))
 			text_put_escaped(out, state);
 		fputc('\n', out);
@@ -228,11 +230,12 @@ static void print_confirmed_off_state(const struct render *render, const json_t 
 	if (off > 0) {
 		render_item_name(render, "state");
 		fprintf(out, "%s%s%s\n", off >= incarnation ? "" : "was ",
-			field_get_bool(target, "by_person") ? "confirmed off by an administrator"
-							    : "fenced by its devices",
+			field_get_bool(target, "confirmed_by_admin")
+				? "confirmed off by an administrator"
+				: "fenced by its devices",
 			off >= incarnation ? "" : ", runs again");
 	}
-	if (field_get_bool(target, "waived")) {
+	if (field_get_bool(target, "votes_discounted")) {
 		render_item_name(render, "quorum");
 		fputs("the remaining half has quorum\n", out);
 	}
@@ -246,8 +249,9 @@ static void print_failure_advice(const struct render *render, const json_t *targ
 	if (!field_equals(target, "state", "failed"))
 		return;
 	snprintf(text, sizeof(text),
-		 "No device confirmed power off (attempts: %lld). Its groups stay down. Repair a "
-		 "device, or make sure it has no power and run: holdfast fence confirm %.64s",
+		 "No device confirmed power off (attempts: %lld). The groups of the node stay "
+		 "down. Repair a fence device, or make sure the node is off and run: holdfast "
+		 "fence confirm %.64s",
 		 field_get_int(target, "rounds"), field_get_string(target, "name"));
 	print_indented_text(render->out, text, TEXT_LEFT);
 }
@@ -257,15 +261,15 @@ static void print_takeover_policy(FILE *out, const json_t *fencing)
 	fprintf(out, "  Takeover: %s\n",
 		field_equals(fencing, "takeover", "fence")
 			? "only from a node that is confirmed off or has stopped cleanly"
-			: "when the lease of a node has expired, or it is fenced");
+			: "after the failed node's lease has expired or the node is fenced");
 	if (field_get_bool(fencing, "tie_breaking"))
-		fputs("  Halves  : if the cluster is split into equal halves, one fences "
-		      "the other\n",
+		fputs("  Halves  : if the cluster is split into equal halves, one half fences the "
+		      "other\n",
 		      out);
-	if (field_get_bool(fencing, "tie"))
+	if (field_get_bool(fencing, "even_split"))
 		fprintf(out, "  Now     : split into equal halves%s\n",
-			field_get_bool(fencing, "lease_by_half")
-				? "; groups that run here keep running"
+			field_get_bool(fencing, "lease_by_even_split")
+				? "; the groups on this node keep running"
 				: "");
 }
 
@@ -277,7 +281,7 @@ void render_fence_status(const struct render *render, const json_t *fencing)
 	render_cluster_line(render, fencing);
 	print_takeover_policy(render->out, fencing);
 	fputs("  <server>\n", render->out);
-	field_each (target, fencing, "servers") {
+	field_each (target, fencing, "nodes") {
 		if (render->only && !field_equals(target, "name", render->only))
 			continue;
 		render_summary_heading(render, target, field_get_string(target, "check"));
@@ -295,15 +299,15 @@ void render_fence_status(const struct render *render, const json_t *fencing)
 static void print_history_entry(const struct render *render, const json_t *row)
 {
 	bool ok = field_get_bool(row, "ok");
-	const char *result = !ok				 ? "failed"
-			     : field_equals(row, "order", "off") ? "confirmed"
-								 : "done";
+	const char *result = !ok				     ? "failed"
+			     : field_equals(row, "operation", "off") ? "confirmed"
+								     : "done";
 	FILE *out = render->out;
 	const json_t *step;
 
 	text_printf(out, "%s  %-8s  %-6s  %-9s  %s, level %lld, %s\n",
-		    text_timestamp(field_get_int(row, "wall_us")), field_get_string(row, "server"),
-		    field_get_string(row, "order"), result,
+		    text_timestamp(field_get_int(row, "wall_us")), field_get_string(row, "node"),
+		    field_get_string(row, "operation"), result,
 		    text_duration(field_get_int(row, "took_us")), field_get_int(row, "level"),
 		    field_get_string(row, "by"));
 	if (render->detail || !ok)
@@ -320,7 +324,7 @@ static void print_history_entry(const struct render *render, const json_t *row)
 /* Prints the fence operations with the oldest first, like the event log. */
 void render_fence_history(const struct render *render, const json_t *reply)
 {
-	const json_t *rows = field_get_array(reply, "orders");
+	const json_t *rows = field_get_array(reply, "operations");
 
 	for (size_t i = json_array_size(rows); i-- > 0;)
 		print_history_entry(render, json_array_get(rows, i));

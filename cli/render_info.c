@@ -13,7 +13,7 @@
 
 const struct render_kind render_kinds[] = {
 	{RENDER_CLUSTER, "Cluster", "cluster", NULL, fields_of_cluster},
-	{RENDER_SERVERS, "Server", "server", "servers", fields_of_server},
+	{RENDER_SERVERS, "Server", "node", "nodes", fields_of_node},
 	{RENDER_HEARTBEATS, "HB", NULL, NULL, NULL},
 	{RENDER_GROUPS, "Group", "group", "groups", fields_of_group},
 	{RENDER_RESOURCES, "Resource", "resource", "resources", fields_of_resource},
@@ -102,7 +102,7 @@ static const json_t *find_link_by_number(const json_t *status, json_int_t number
 {
 	const json_t *server, *link;
 
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		field_each (link, server, "links")
 			if (field_get_int(link, "link") == number)
 				return link;

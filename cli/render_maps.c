@@ -10,10 +10,10 @@
 
 static bool is_monitor_on_node(const json_t *monitor, const json_t *server)
 {
-	const json_t *nodes = field_get_array(monitor, "nodes");
+	const json_t *nodes = field_get_array(monitor, "configured_nodes");
 
 	return nodes ? string_array_contains(nodes, field_get_string(server, "name"))
-		     : field_get_bool(server, "hosts");
+		     : field_get_bool(server, "can_host");
 }
 
 const char *render_get_monitor_status(const json_t *monitor, const json_t *server,
@@ -21,14 +21,15 @@ const char *render_get_monitor_status(const json_t *monitor, const json_t *serve
 {
 	const json_t *row;
 
-	field_each (row, monitor, "servers")
-		if (field_equals(row, "server", field_get_string(server, "name")))
+	field_each (row, monitor, "nodes")
+		if (field_equals(row, "node", field_get_string(server, "name")))
 			break;
 	if (ret_row)
 		*ret_row = row;
 	if (row)
 		return field_get_string(row, "status");
-	return is_monitor_on_node(monitor, server) ? field_get_string(monitor, "elsewhere") : "";
+	return is_monitor_on_node(monitor, server) ? field_get_string(monitor, "default_status")
+						   : "";
 }
 
 static void print_counter(FILE *out, const json_t *entry, const char *member, const char *noun)
@@ -55,7 +56,7 @@ void render_monitor_state(const struct render *render, const json_t *monitor, co
 {
 	const json_t *server, *row, *checks = field_get_object(monitor, "statistics");
 
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		const char *state = render_get_monitor_status(monitor, server, &row);
 		char label[96];
 
@@ -111,7 +112,7 @@ void render_group_map(const struct render *render, const json_t *status)
 	render_cluster_line(render, status);
 	render_server_list(render, status);
 	print_map_separator(render);
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		fprintf(render->out, "    server%zu [%c] : ", server_i,
 			render_get_node_status_symbol(server));
 		field_each (group, status, "groups") {
@@ -162,7 +163,7 @@ void render_monitor_map(const struct render *render, const json_t *status)
 		render_colored_status(render, field_get_string(monitor, "status"), 0);
 		fputs("]\n", render->out);
 		print_map_separator(render);
-		field_each (server, status, "servers") {
+		field_each (server, status, "nodes") {
 			fprintf(render->out, "    server%zu [%c] : ", server_i,
 				render_get_node_status_symbol(server));
 			print_monitor_cell(render, monitor, server);
@@ -179,7 +180,7 @@ void render_monitor_map(const struct render *render, const json_t *status)
 static void print_heartbeat_matrix(const struct render *render, const json_t *status,
 				   const json_t *from, unsigned int n)
 {
-	bool many = json_array_size(field_get_array(status, "servers")) > 10;
+	bool many = json_array_size(field_get_array(status, "nodes")) > 10;
 	int width = many ? NAME_WIDTH + 1 : NAME_WIDTH;
 	const json_t *to;
 
@@ -189,7 +190,7 @@ static void print_heartbeat_matrix(const struct render *render, const json_t *st
 	fputs("\n  ", render->out);
 	text_put_repeated(render->out, '-', (size_t)width + 5 + 5 * (size_t)n);
 	fputc('\n', render->out);
-	field_each (to, status, "servers") {
+	field_each (to, status, "nodes") {
 		char name[32];
 
 		snprintf(name, sizeof(name), "server%zu", to_i);
@@ -204,8 +205,8 @@ static void print_heartbeat_matrix(const struct render *render, const json_t *st
 /* Prints the number and name of each heartbeat path, and returns the number of paths. */
 static unsigned int print_heartbeat_legend(const struct render *render, const json_t *status)
 {
-	const char *reason = field_get_string(field_get_object(status, "kernel"), "reason");
-	bool on = field_equals(field_get_object(status, "kernel"), "state", "on");
+	const char *reason = field_get_string(field_get_object(status, "ebpf"), "reason");
+	bool on = field_equals(field_get_object(status, "ebpf"), "state", "on");
 	unsigned int n = 0;
 
 	for (struct heartbeat_resource h; heartbeat_get_by_index(status, n, &h); n++)
@@ -236,19 +237,20 @@ static void print_link_counters(const struct render *render, const json_t *serve
 		field_get_double(link, "rtt_us_p50") / 1000,
 		field_get_double(link, "rtt_us_p99") / 1000,
 		field_get_double(link, "rtt_us_max") / 1000);
-	if (!json_object_get(link, "kernel_status"))
+	if (!json_object_get(link, "responder_status"))
 		return;
 	fprintf(out, "    kernel : probes %.0f, answers %.0f",
-		field_get_double(link, "kernel_probes"), field_get_double(link, "kernel_answers"));
-	if (field_get_int(server, "kernel_rtt_us") > 0)
+		field_get_double(link, "responder_probes"),
+		field_get_double(link, "responder_replies"));
+	if (field_get_int(server, "responder_rtt_us") > 0)
 		fprintf(out, ", newest round trip %.3f ms",
-			field_get_double(server, "kernel_rtt_us") / 1000);
+			field_get_double(server, "responder_rtt_us") / 1000);
 	fputc('\n', out);
 }
 
 static void print_bpf_counters(const struct render *render, const json_t *status)
 {
-	const json_t *kernel = field_get_object(status, "kernel"), *value, *p;
+	const json_t *kernel = field_get_object(status, "ebpf"), *value, *p;
 	FILE *out = render->out;
 	const char *name;
 
@@ -280,7 +282,7 @@ void render_heartbeat_map(const struct render *render, const json_t *status)
 	render_cluster_line(render, status);
 	render_server_list(render, status);
 	n = print_heartbeat_legend(render, status);
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		double stalled_us = field_get_double(server, "stalled_us");
 
 		fprintf(render->out, "\n  [on server%zu : ", server_i);
@@ -292,7 +294,7 @@ void render_heartbeat_map(const struct render *render, const json_t *status)
 		print_heartbeat_matrix(render, status, server, n);
 	}
 	render_fence_checks_and_watchdog(render, status);
-	field_each (server, render->detail ? status : NULL, "servers")
+	field_each (server, render->detail ? status : NULL, "nodes")
 		field_each (link, server, "links")
 			print_link_counters(render, server, server_i, link);
 	if (render->detail)

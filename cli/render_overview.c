@@ -61,7 +61,7 @@ json_t *render_select_related(const json_t *status, const char *name)
 	static const struct {
 		const char *list;
 		bool (*is_selected)(const json_t *status, const json_t *object, const char *name);
-	} kinds[] = {{"servers", is_node_selected},
+	} kinds[] = {{"nodes", is_node_selected},
 		     {"groups", is_group_selected},
 		     {"resources", is_resource_selected},
 		     {"monitors", is_monitor_selected}};
@@ -110,13 +110,10 @@ static const char *translate_word(const char *const texts[][2], const char *word
 
 static const char *describe_node_state(const json_t *status, const json_t *node)
 {
-	static const char *const texts[][2] = {{"heard", "not a member"},
-					       {"silent", "unreachable"},
-					       {"left", "stopped"},
-					       {"mismatch", "misconfigured"},
-					       {"stalled", "not responding"},
-					       {"cut-off", "cut off"},
-					       {NULL, NULL}};
+	static const char *const texts[][2] = {
+		{"reachable", "not a member"}, {"left", "stopped"},
+		{"mismatch", "misconfigured"}, {"stalled", "not responding"},
+		{"cut-off", "cut off"},	       {NULL, NULL}};
 
 	if (field_get_bool(node, "self") && !field_get_bool(status, "quorate") &&
 	    !field_equals(node, "state", "left"))
@@ -160,7 +157,7 @@ static void add_node_rows(json_t *rows, const json_t *status, const json_t *node
 						    "address", address ?: "-", "links",
 						    describe_links(node), "fencing",
 						    translate_word(fencing_texts, fencing)));
-	if (!field_get_bool(node, "hosts"))
+	if (!field_get_bool(node, "can_host"))
 		append_list_item(rows, "(witness)");
 	field_each (group, status, "groups")
 		if (field_equals(group, "current", name))
@@ -169,10 +166,9 @@ static void add_node_rows(json_t *rows, const json_t *status, const json_t *node
 
 static const char *describe_group_state(const json_t *group)
 {
-	static const char *const texts[][2] = {{"partly", "partly stopped"},
+	static const char *const texts[][2] = {{"partial", "partly stopped"},
 					       {"full", "disk full"},
-					       {"answered", "address in use"},
-					       {"unreached", "unreachable"},
+					       {"address-in-use", "address in use"},
 					       {"elsewhere", "at other site"},
 					       {"off", "stopped"},
 					       {NULL, NULL}};
@@ -191,21 +187,22 @@ static const char *describe_group_state(const json_t *group)
 static void add_replica_row(json_t *rows, const json_t *object, const char *where,
 			    const json_t *replica, const json_t *lag)
 {
-	static const char *const texts[][2] = {{"complete", "in sync"}, {"copying", "syncing"},
-					       {"old", "stale"},	{"split", "split brain"},
-					       {"cut", "disconnected"}, {NULL, NULL}};
+	static const char *const texts[][2] = {{"in-sync", "in sync"},
+					       {"split", "split brain"},
+					       {"rolled-back", "rolled back"},
+					       {NULL, NULL}};
 	const char *state = translate_word(texts, field_get_string(replica, "state"));
-	json_int_t bytes = field_get_int(lag, "behind_bytes");
+	json_int_t bytes = field_get_int(lag, "lag_bytes");
 	char detail[2 * TEXT_VALUE_SIZE] = "";
 
-	if (field_equals(replica, "state", "copying"))
+	if (field_equals(replica, "state", "syncing"))
 		snprintf(detail, sizeof detail, " %lld %%", field_get_int(replica, "percent"));
-	else if (field_get_int(lag, "behind_us") > 0)
+	else if (field_get_int(lag, "lag_us") > 0)
 		snprintf(detail, sizeof detail, ", lag %s",
-			 text_duration(field_get_int(lag, "behind_us")));
+			 text_duration(field_get_int(lag, "lag_us")));
 	else if (bytes >= 1 << 20)
 		snprintf(detail, sizeof detail, ", lag %s", text_bytes(bytes));
-	else if (json_is_integer(json_object_get(lag, "behind_bytes")))
+	else if (json_is_integer(json_object_get(lag, "lag_bytes")))
 		snprintf(detail, sizeof detail, ", lag %lld bytes", bytes);
 	(void)json_array_append_new(rows, json_pack("{s:o}", "list",
 						    json_sprintf("replica of %s on %s: %s%s",
@@ -227,14 +224,14 @@ static void add_replica_rows(json_t *rows, const json_t *status, const char *lis
 
 		if (!field_equals(object, "group", group))
 			continue;
-		field_each (replica, object, "copies") {
-			const char *node = field_get_string(replica, "server");
+		field_each (replica, object, "replicas") {
+			const char *node = field_get_string(replica, "node");
 
 			if (!field_equals(object, "current", node) ||
-			    !field_equals(replica, "state", "complete"))
+			    !field_equals(replica, "state", "in-sync"))
 				add_replica_row(rows, object, node, replica,
-						field_equals(replica, "state", "complete") ? object
-											   : NULL);
+						field_equals(replica, "state", "in-sync") ? object
+											  : NULL);
 		}
 		if (*field_get_string(pair, "site"))
 			add_replica_row(rows, object, field_get_string(pair, "site"), pair, pair);
@@ -294,7 +291,7 @@ void render_overview(const struct render *render, const json_t *status)
 	const json_t *object;
 
 	table.status = status;
-	field_each (object, selection, "servers")
+	field_each (object, selection, "nodes")
 		add_node_rows(nodes, status, object);
 	field_each (object, selection, "groups")
 		add_group_rows(groups, status, object);

@@ -39,7 +39,7 @@ static void print_node_section(const struct render *render, const json_t *status
 	struct heartbeat_resource h;
 
 	fputs("  <server>\n", render->out);
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		render_summary_heading(render, server, field_get_string(server, "status"));
 		for (unsigned int i = 0; heartbeat_get_by_index(status, i, &h); i++)
 			render_summary_item(render, h.name, heartbeat_get_status(status, server, i),
@@ -82,8 +82,8 @@ static void print_volume_section(const struct render *render, const json_t *stat
 		fputs("  <volume>\n", render->out);
 	field_each (volume, status, "volumes") {
 		render_summary_heading(render, volume, field_get_string(volume, "status"));
-		field_each (replica, volume, "copies") {
-			render_item_name(render, field_get_string(replica, "server"));
+		field_each (replica, volume, "replicas") {
+			render_item_name(render, field_get_string(replica, "node"));
 			render_replica_state(render, replica);
 			fputc('\n', render->out);
 		}
@@ -106,17 +106,17 @@ static void print_database_section(const struct render *render, const json_t *st
 		fputs("  <database>\n", render->out);
 	field_each (database, status, "databases") {
 		render_summary_heading(render, database, field_get_string(database, "status"));
-		field_each (replica, database, "copies") {
-			const char *server = field_get_string(replica, "server");
+		field_each (replica, database, "replicas") {
+			const char *server = field_get_string(replica, "node");
 			bool primary = field_equals(database, "current", server);
 
 			render_item_name(render, server);
 			render_replica_state(render, replica);
 			if (primary)
 				fputs(", primary", render->out);
-			else if (json_is_integer(json_object_get(database, "behind_bytes")))
+			else if (json_is_integer(json_object_get(database, "lag_bytes")))
 				fprintf(render->out, ", standby, lag %lld bytes",
-					field_get_int(database, "behind_bytes"));
+					field_get_int(database, "lag_bytes"));
 			fputc('\n', render->out);
 		}
 	}
@@ -235,7 +235,7 @@ static void print_arbiter_lines(const struct render *render, const json_t *statu
 				text_timestamp(field_get_int(arbiter, "since_wall_us")));
 		if (render->detail)
 			fprintf(out, " (%lld of %lld pings answered, round trip %.1f ms)",
-				field_get_int(arbiter, "answered"), field_get_int(arbiter, "asked"),
+				field_get_int(arbiter, "replies"), field_get_int(arbiter, "pings"),
 				field_get_double(arbiter, "rtt_us") / 1000);
 		fputc('\n', out);
 	}
@@ -260,7 +260,7 @@ static void print_quorum_disk_line(const struct render *render, const json_t *st
 		text_put_joined(out, voted_for, ", ");
 	}
 	if (render->detail)
-		fprintf(out, " (last write and read %.1f ms, timeout %g ms)",
+		fprintf(out, " (last write and read took %.1f ms, timeout %g ms)",
 			field_get_double(disk, "round_us") / 1000,
 			field_get_double(disk, "timeout_us") / 1000);
 	fputc('\n', out);
@@ -272,7 +272,7 @@ static void print_quorum_disk_line(const struct render *render, const json_t *st
  */
 static void print_bpf_support_line(const struct render *render, const json_t *status)
 {
-	const json_t *kernel = field_get_object(status, "kernel"), *problem;
+	const json_t *kernel = field_get_object(status, "ebpf"), *problem;
 	const char *reason = field_get_string(kernel, "reason");
 	bool on = field_equals(kernel, "state", "on"),
 	     refused = field_equals(kernel, "state", "refused");

@@ -17,26 +17,35 @@
 #define POLL_US		   (USEC_PER_SEC / 2)
 
 /*
- * Returns whether the agent reports a healthy cluster. Errors are not printed, because the agent
- * takes a moment to start.
+ * Returns whether the cluster is as healthy as its configuration allows. Errors are not printed,
+ * because the agent takes a moment to start.
  */
 static bool is_cluster_healthy(const struct cli *cli)
 {
 	struct cli quiet = cli_copy_quiet(cli);
 	_cleanup_json_ json_t *status = call_get_status(&quiet);
+	const json_t *verdict = field_get_object(status, "verdict");
 
-	return field_equals(field_get_object(status, "verdict"), "level", "healthy");
+	return field_equals(verdict, "level", "healthy") ||
+	       field_get_bool(verdict, "config_limited");
 }
 
 static enum cli_exit show_status_when_healthy(struct cli *cli)
 {
 	ha_time until = ha_time_add(clock_boottime(), HEALTHY_TIMEOUT_US);
 	char *argv[] = {(char *)"holdfast", (char *)"status", NULL};
+	bool healthy;
+	pid_t pid;
 
 	fputs("waiting until the cluster is healthy\n\n", cli->out);
 	fflush(cli->out);
-	while (!is_cluster_healthy(cli) && !ha_time_reached(until, clock_boottime()))
+	while (!(healthy = is_cluster_healthy(cli)) && !ha_time_reached(until, clock_boottime()))
 		(void)usleep(POLL_US);
+	/* `status` exits with 1 if a group has no failover, which is no failure of this command. */
+	if (healthy && (pid = fork()) > 0) {
+		(void)waitpid(pid, NULL, 0);
+		return CLI_OK;
+	}
 	(void)execv("/proc/self/exe", argv);
 	cli_fail_exit(cli, CLI_FAILED, "Error", "to see the cluster: holdfast status");
 }
@@ -81,16 +90,15 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 			"accept --%s",
 			cli->command, cli->host ? "host" : "json");
 	if (args->arg[1])
-		cli_reject_key_argument(cli, "'holdfast join ADDRESS', which asks for it");
+		cli_reject_key_argument(cli, "'holdfast join ADDRESS', which prompts for it");
 	append_argument(argv, asks ? "address" : "node", args->arg[0]);
 	for (const struct cli_option *o = args->options; o && o->name; o++)
 		append_argument(argv, o->name, cli_option_value(args, o->name));
 	if (asks && !cli->interactive && !cli_has_option(args, "yes"))
-		cli_usage_error(
-			cli,
-			"'%s' needs a terminal for its questions. To accept the proposed settings "
-			"instead: --yes",
-			cli->command);
+		cli_usage_error(cli,
+				"'%s' is interactive and needs a terminal. To accept the proposed "
+				"settings without prompting, use --yes",
+				cli->command);
 	code = tool_run_and_wait(cli, argv);
 	if (code == CLI_OK && adds)
 		return apply_config_with_new_node(cli);
@@ -111,7 +119,8 @@ enum cli_exit cli_generate_cluster_key(struct cli *cli, const struct cli_args *a
 
 	if (r == -EEXIST)
 		cli_fail_exit(cli, CLI_FAILED, "Exists",
-			      "'%s' exists. To add a new key to it: --rotate", file);
+			      "'%s' already exists. To add a new key to the file, use --rotate",
+			      file);
 	if (r < 0)
 		cli_fail_exit(cli, r == -EACCES || r == -EPERM ? CLI_DENIED : CLI_FAILED, "Error",
 			      "%s", *error ? error : strerror(-r));
@@ -119,7 +128,7 @@ enum cli_exit cli_generate_cluster_key(struct cli *cli, const struct cli_args *a
 		return cli_print_json(cli,
 				      json_pack("{s:s, s:b}", "file", file, "rotated", rotate));
 	text_put_escaped(cli->out, file);
-	fputs(rotate ? ": new key added, the old one is still accepted. Copy the file to every "
+	fputs(rotate ? ": new key added; the old key is still accepted. Copy the file to every "
 		       "node\n"
 		     : ": key written, readable by its owner only. Copy the file to every node\n",
 	      cli->out);

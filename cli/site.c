@@ -113,7 +113,9 @@ enum cli_exit cli_site_remove(struct cli *cli, const struct cli_args *args)
 			   ACCEPT_TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, reply);
-	text_printf(cli->out, "site %s: removed here. Also remove it on the other cluster\n",
+	text_printf(cli->out,
+		    "site %s: removed from this cluster. Also remove the pairing on the other "
+		    "cluster\n",
 		    args->arg[0]);
 	return CLI_OK;
 }
@@ -133,7 +135,7 @@ enum cli_exit cli_site_status(struct cli *cli, const struct cli_args *)
 			    field_get_bool(site, "self") ? " (this site)" : "");
 	if (*field_get_string(reply, "message"))
 		text_printf(cli->out, "%s\n", field_get_string(reply, "message"));
-	text_printf(cli->out, "If a site is lost, the other one becomes active %s\n",
+	text_printf(cli->out, "If a site fails, the other site becomes active %s\n",
 		    field_get_bool(reply, "failover") ? "automatically" : "only by command");
 	return field_equals(reply, "status", "unknown") ? CLI_FAILED : CLI_OK;
 }
@@ -157,6 +159,7 @@ enum cli_exit cli_site_set_auto_failover(struct cli *cli, const struct cli_args 
 	if (cli->json)
 		return cli_print_json(cli, reply);
 	text_printf(cli->out, "automatic site failover is %s\n",
-		    on ? "enabled, provided that site.failover allows it" : "disabled");
+		    on ? "enabled, but only if site.failover is \"auto\" in the configuration"
+		       : "disabled");
 	return CLI_OK;
 }

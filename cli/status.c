@@ -139,8 +139,9 @@ static const struct view_option *parse_view_option(struct cli *cli, const struct
 	if (!chosen)
 		return &views[0];
 	if (args->arg[0] && !get_object_kind_listed_by_view(chosen)->member)
-		cli_usage_error(cli, "--%s takes no name: unexpected argument '%s'", chosen->name,
-				args->arg[0]);
+		cli_usage_error(cli,
+				"--%s does not accept an object name: unexpected argument '%s'",
+				chosen->name, args->arg[0]);
 	return chosen;
 }
 
@@ -182,11 +183,11 @@ static void print_protection_advice(FILE *out, const json_t *status)
 	bool fencing = json_array_size(field_get_array(status, "fencing")) > 0;
 	/* True for a two-node cluster without fencing, whose tie-breaker is an arbiter. */
 	bool arbiter = json_array_size(field_get_array(status, "arbiters")) > 0 && !fencing &&
-		       json_array_size(field_get_array(status, "servers")) == 2;
+		       json_array_size(field_get_array(status, "nodes")) == 2;
 	const char *programs = arbiter ? "fencing, a third node or a quorum disk" : NULL;
 	bool link = heartbeat_link_count(status) == 1;
 
-	if (json_array_size(field_get_array(status, "servers")) < 2)
+	if (json_array_size(field_get_array(status, "nodes")) < 2)
 		return;
 	if (!arbiter && !fencing && strcmp(watchdog, "off") == 0)
 		programs = "fencing or a watchdog";

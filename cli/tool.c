@@ -16,8 +16,8 @@
 static enum cli_exit report_exec_failure(struct cli *cli, const char *name, int r)
 {
 	return cli_report_error(cli, CLI_FAILED, "NoTool",
-				"cannot run %s (part of the package, in libexec/holdfast): %s",
-				name, strerror(-r));
+				"cannot run the helper program %s from libexec/holdfast: %s", name,
+				strerror(-r));
 }
 
 static int create_input_memfd(const json_t *input)

@@ -131,8 +131,8 @@ static enum cli_exit wait_for_job(const struct volume_job *ctx)
 		if (!ha_time_before(clock_boottime(), ctx->deadline))
 			cli_fail_exit(
 				ctx->cli, CLI_TIMEOUT, "Timeout",
-				"volume %s: not finished in time; the operation continues. Check: "
-				"holdfast volume list",
+				"volume %s: timed out waiting; the operation continues in the "
+				"background. Check: holdfast volume list",
 				ctx->name);
 	}
 }
@@ -170,7 +170,11 @@ static json_int_t parse_size_argument(struct cli *cli, const char *text)
 	uint64_t bytes;
 
 	if (parse_size(text, &bytes) < 0 || bytes == 0)
-		cli_usage_error(cli, "'%s' is not a size; give a unit, as in 100G or 1.5T", text);
+		cli_usage_error(
+			cli,
+			"'%s' is not a valid size. Specify a number and a unit, such as 100G or "
+			"1.5T",
+			text);
 	return (json_int_t)bytes;
 }
 
@@ -197,7 +201,7 @@ enum cli_exit cli_volume_create(struct cli *cli, const struct cli_args *args)
 	return submit_job_wait_if_requested(cli, args, "VolumeCreate",
 					    json_pack("{s:s, s:I, s:b, s:o*}", "name", args->arg[0],
 						      "bytes", bytes, "thin",
-						      cli_has_option(args, "thin"), "servers",
+						      cli_has_option(args, "thin"), "nodes",
 						      nodes ? split_node_list(nodes) : NULL));
 }
 
@@ -252,7 +256,7 @@ enum cli_exit cli_volume_list_snapshots(struct cli *cli, const struct cli_args *
 			    field_get_string(snapshot, "name"),
 			    text_timestamp(field_get_int(snapshot, "created_wall_us")),
 			    bytes > 0 ? text_bytes(bytes) : "-");
-		text_put_joined(cli->out, field_get_array(snapshot, "servers"), ",");
+		text_put_joined(cli->out, field_get_array(snapshot, "nodes"), ",");
 		fputc('\n', cli->out);
 	}
 	if (json_array_size(field_get_array(reply, "missing"))) {
@@ -272,10 +276,9 @@ static const json_t *find_snapshot(struct cli *cli, const char *volume, const ch
 		if (other != snapshot && field_equals(other, "name", name))
 			cli_fail_exit(
 				cli, CLI_FAILED, "AmbiguousSnapshot",
-				"volume %s has two snapshots named %s with different times (or the "
-				"nodes' clocks differed); see: holdfast volume snapshots %s. To "
-				"use one, first stop the node that has the other: holdfast node "
-				"stop NODE",
+				"volume %s has two snapshots named %s with different timestamps "
+				"(see 'holdfast volume snapshots %s'). First stop the node that "
+				"has the unwanted snapshot: holdfast node stop NODE",
 				volume, name, volume);
 	if (!snapshot)
 		cli_fail_exit(
@@ -300,7 +303,7 @@ static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args
 	snapshot = find_snapshot(cli, args->arg[0], args->arg[1]);
 	/* Copy `cli` only now, because find_snapshot() may have redirected it to another node. */
 	target = *cli;
-	nodes = field_get_array(snapshot, "servers");
+	nodes = field_get_array(snapshot, "nodes");
 	on = field_get_string(call_get_status(cli), "self");
 	if (!string_array_contains(nodes, on))
 		target.host = on = json_string_value(json_array_get(nodes, 0));
@@ -310,12 +313,12 @@ static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args
 			 ACCEPT_TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s, s:s, s:s, s:s}", "volume", args->arg[0],
-						     "snapshot", args->arg[1], "server", on, "path",
+						     "snapshot", args->arg[1], "node", on, "path",
 						     path));
 	text_printf(
 		cli->out,
-		"snapshot %s is mounted read-only on %s at %s. To unmount it, run there: umount "
-		"%s\n",
+		"snapshot %s is mounted read-only on %s at %s. To unmount it, run on that node: "
+		"umount %s\n",
 		args->arg[1], on, path, path);
 	return CLI_OK;
 }
@@ -440,7 +443,8 @@ enum cli_exit cli_volume_restore(struct cli *cli, const struct cli_args *args)
 	if (snapshot)
 		confirm_unless_yes(
 			cli, args,
-			"Roll volume %.40s back to %s (newer data is kept only in a new snapshot)",
+			"Roll volume %.40s back to %s (the current data will be saved as a new "
+			"snapshot)",
 			volume, text_timestamp(field_get_int(snapshot, "created_wall_us")));
 	submit_job(cli, args, "VolumeRestore",
 		   json_pack("{s:s, s:s*}", "volume", volume, "snapshot", name), name != NULL);
@@ -487,8 +491,8 @@ static enum cli_exit create_volume_pairing_key(struct cli *cli, const struct cli
 		json_pack("{s:s, s:s*}", "volume", args->arg[0], "mode",
 			  cli_option_value(args, "mode")),
 		ACCEPT_TIMEOUT_US,
-		"Run at the other site, for the volume that will become the replica: holdfast "
-		"volume pair NAME --key --overwrite");
+		"At the other site, run this command, where NAME is the volume that will become "
+		"the replica: holdfast volume pair NAME --key --overwrite");
 }
 
 static enum cli_exit pair_volume_with_key(struct cli *cli, const struct cli_args *args,
@@ -507,13 +511,13 @@ static enum cli_exit pair_volume_with_key(struct cli *cli, const struct cli_args
 enum cli_exit cli_volume_pair(struct cli *cli, const struct cli_args *args)
 {
 	const char *mode = cli_option_value(args, "mode"),
-		   *when_cut = cli_option_value(args, "when-cut");
+		   *when_cut = cli_option_value(args, "on-disconnect");
 	bool overwrite = cli_has_option(args, "overwrite");
 
 	if (args->arg[1])
 		cli_reject_key_argument(cli, "--key");
 	if (cli_has_option(args, "key") && (mode || when_cut))
-		cli_usage_error(cli, "--mode and --when-cut cannot be combined with --key");
+		cli_usage_error(cli, "--mode and --on-disconnect cannot be combined with --key");
 	if (cli_has_option(args, "key"))
 		return pair_volume_with_key(cli, args, overwrite);
 	call_redirect_to_member(cli, cli->err);
@@ -523,9 +527,10 @@ enum cli_exit cli_volume_pair(struct cli *cli, const struct cli_args *args)
 		return submit_job_wait_if_requested(cli, args, "PairModify",
 						    json_pack("{s:s, s:s*, s:s*}", "volume",
 							      args->arg[0], "mode", mode,
-							      "when_cut", when_cut));
+							      "on_disconnect", when_cut));
 	if (when_cut)
-		cli_usage_error(cli, "--when-cut applies only to a volume that is already paired");
+		cli_usage_error(cli,
+				"--on-disconnect applies only to a volume that is already paired");
 	return create_volume_pairing_key(cli, args);
 }
 

@@ -182,7 +182,8 @@ static void raise_priority_and_lock_memory(void)
 {
 	if (mlockall(MCL_CURRENT | MCL_FUTURE) < 0 || setpriority(PRIO_PROCESS, 0, -20) < 0 ||
 	    syscall(SYS_ioprio_set, IOPRIO_PROCESS, 0, IOPRIO_FIRST) < 0)
-		log_warning("quorum disk I/O may be delayed under load: %m");
+		log_warning("cannot raise the priority or lock memory, so quorum disk I/O may be "
+			    "delayed under load: %m");
 	lower_oom_score();
 }
 

@@ -234,6 +234,25 @@ struct volume_desired {
 	 * advances without a new `version`; each node keeps the highest value for this `history`.
 	 */
 	struct log_position acknowledged;
+	/*
+	 * For a DRBD volume, the highest stamp that each replica is known to have stored, in the
+	 * order of the volume's `nodes` setting (U18a). Stamps advance without a new `version`.
+	 */
+	uint64_t stamps[2];
+};
+
+/* The steps by which a replica's stamp grows while the replica is written (U18). */
+#define STAMP_STEP_STANDALONE 1ULL
+#define STAMP_STEP_CONNECTED  (1ULL << 24)
+/* A jump that exceeds any stamp which only an absent node remembers (U18c). */
+#define STAMP_MARGIN (1ULL << 40)
+
+/* What holdfast-volume does about a replica's stamp. */
+enum stamp_action {
+	STAMP_ADVANCE,	    /* The stamp is not behind, and grows while the replica is written. */
+	STAMP_HOLD,	    /* The stamp is behind, and stays as it is. */
+	STAMP_REINITIALIZE, /* Recreate DRBD's metadata, then raise the stamp (U18c). */
+	STAMP_ACCEPT,	    /* Keep the replica's data, and raise the stamp (U18d). */
 };
 
 /* The state of a replica according to its own metadata. */
@@ -245,6 +264,8 @@ enum replica_state {
 	REPLICA_PARTIAL,  /* partly overwritten by an unfinished resync */
 	REPLICA_FAILED,	  /* The replica's disk has failed. */
 	REPLICA_SPLIT_BRAIN, /* This replica and another one were written independently (U13). */
+	/* The replica's stamp is behind (U18b). Only the core derives this state. */
+	REPLICA_ROLLED_BACK,
 	REPLICA_STATE_COUNT_
 };
 
@@ -339,15 +360,22 @@ enum group_state {
 	GROUP_STATE_COUNT_
 };
 
-/* A condition that prevents or impairs a group on a node, as that node reports it (G16). */
+/*
+ * A condition that prevents or impairs a group on a node, in order of increasing severity. The node
+ * reports only the most severe one (G16).
+ */
 enum unmet_prereq {
 	PREREQ_OK,
+	/*
+	 * The group runs on the node, and a resource has a problem that causes no recovery. Either
+	 * a route or rule of a floating IP cannot be added (G25), or a built-in check warns.
+	 */
+	PREREQ_WARNING,
 	/*
 	 * The group can run, but only the daemon can stop it when the lease expires. If the daemon
 	 * hung, the group would keep running.
 	 */
 	PREREQ_LEASE_UNENFORCED,
-	PREREQ_NO_ROUTE,  /* A route or rule of an assigned floating IP cannot be added (G25). */
 	PREREQ_DISK_FULL, /* The group runs on the node, and its file system is full. */
 	/* The group's floating IP is already in use, on this node or on the network. */
 	PREREQ_ADDRESS_CONFLICT,

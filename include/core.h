@@ -148,6 +148,8 @@ struct replica_report {
 	struct database_observed database;
 	/* The WAL position that a write quorum has stored, as reported by a primary (U30). */
 	struct log_position acknowledged;
+	/* For DRBD volumes only: the stamp on the replica's disk; 0: none or unreadable (U18). */
+	uint64_t stamp;
 };
 
 /*
@@ -172,6 +174,9 @@ struct replica_directive {
 	uint32_t number;
 	uint32_t report_seq;   /* `seq` of the replica_report to which this instruction refers */
 	node_mask may_connect; /* the peers that may be connected; all others are disconnected */
+	uint8_t stamp_action;  /* enum stamp_action */
+	/* the stamp that the cluster remembers of this replica; 0 with STAMP_ADVANCE */
+	uint64_t required_stamp;
 };
 
 struct core_event {

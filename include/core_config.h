@@ -33,6 +33,8 @@ struct core_node_config {
 
 #define GROUP_WAITS_MAX 8
 #define EXCLUSIONS_MAX	32
+/* The highest priority of a node, and the highest stickiness of a group (M10). */
+#define PRIORITY_MAX 1000000U
 /* A special failover limit that allows as many failovers as the group has nodes. */
 #define FAILOVERS_NODES UINT8_MAX
 
@@ -56,6 +58,13 @@ struct core_group_config {
 	uint64_t failover_window_us;
 	uint8_t n_nodes;
 	uint8_t nodes[NODES_MAX]; /* the nodes that may run the group, most preferred first */
+	/*
+	 * If `has_priorities` is set, a node's score is its entry in `priorities`, which is indexed
+	 * by node, minus the weights of its failed preference monitors. A running group moves only
+	 * to a node whose score exceeds that of its owner by more than `stickiness` (M10).
+	 */
+	bool has_priorities;
+	uint32_t priorities[NODES_MAX], stickiness;
 	/*
 	 * Ordering constraints: the groups in `start_after` must be online before this group
 	 * starts, and the groups in `stop_after` must be offline before this group stops (G13).
@@ -187,8 +196,9 @@ struct core_monitor_config {
 	uint8_t failovers;
 	uint8_t final; /* enum final_action, taken after the failovers */
 	bool final_alone;
-	bool critical; /* A node on which the monitor fails is assigned no group (G5). */
-	uint8_t gate;  /* enum location_constraint, applied to `gated_group` */
+	bool critical;	/* A node on which the monitor fails is assigned no group (G5). */
+	uint8_t gate;	/* enum location_constraint, applied to `gated_group` */
+	uint8_t weight; /* The cost of a failure with LOCATION_PREFERRED; 0 counts as 1 (M9). */
 	/* the group that the monitor constrains, or UINT16_MAX for all groups */
 	uint16_t gated_group;
 	/*
@@ -214,6 +224,11 @@ struct core_volume_config {
 	 */
 	bool database;
 	bool strict; /* The database never commits without a standby (U33). */
+	/*
+	 * The `nodes` setting of a DRBD volume lists the node with the higher index first. A
+	 * replica keeps its place in that list when the other replica is moved (U17).
+	 */
+	bool descending;
 	uint32_t id; /* never reused for another volume */
 };
 

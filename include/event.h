@@ -203,6 +203,11 @@ enum event_id {
 	EVENT_QUEUEING_FAILED = 447, /* Queueing could not be turned off or restored. */
 	/* A resource agent reports "running" after a successful stop. */
 	EVENT_MONITOR_UNRELIABLE = 449,
+	/* TCP connections of floating IPs (docs/design/tcp.md) */
+	EVENT_TCP_RESET = 470,	 /* Connections were reset before their address was removed. */
+	EVENT_TCP_TICKLED = 471, /* The clients of a previous owner were sent tickle ACKs. */
+	EVENT_TCP_PROBLEM = 472, /* Connections cannot be listed, shared or reset. */
+	EVENT_TCP_HELPER_EXITED = 473,
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
 	EVENT_REQUEST_ANSWERED = 501,
@@ -242,6 +247,7 @@ enum event_id {
 	EVENT_VOLUME_IN_SYNC = 701,
 	EVENT_VOLUME_STALE_PROMOTED = 702, /* An administrator has promoted a stale replica. */
 	EVENT_VOLUME_BLOCKED = 703,	   /* Writes have been suspended for a long time. */
+	EVENT_VOLUME_DISK_ROLLBACK = 704,  /* A replica's disk went back in time (U18b). */
 	EVENT_VOLUME_PROBLEM = 720,	   /* A node's replica does not work. */
 	EVENT_VOLUME_RECOVERED = 721,
 	EVENT_VOLUME_SPLIT = 722, /* Both replicas were written independently. */

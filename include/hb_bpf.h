@@ -202,6 +202,13 @@ ha_time hb_bpf_timer_armed_at(const struct hb_bpf *kernel, uint8_t node);
 _must_check_ int hb_bpf_protect_address(struct hb_bpf *kernel, int family, const void *ip);
 void hb_bpf_unprotect_address(struct hb_bpf *kernel, int family, const void *ip);
 /*
+ * Gives a protected address a virtual MAC address on the interface with index `link`, until the
+ * address is unprotected or retired (docs/design/virtual-mac.md). Idempotent. Returns 0, -EINVAL if
+ * the address is not protected, or another -errno.
+ */
+_must_check_ int hb_bpf_set_virtual_mac(struct hb_bpf *kernel, int family, const void *ip, int link,
+					const uint8_t mac[6]);
+/*
  * Suppresses ARP and ND for an address that another program has put on this node (K17). The address
  * stays muted until it is protected or unmuted; hb_bpf_unprotect_address() does not affect it.
  * Returns the same errors as hb_bpf_protect_address(). To unmute all addresses, pass NULL as `ip`.

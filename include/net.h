@@ -81,6 +81,13 @@ struct net_fip_config {
 	 * protects needs no lifetime (see net_guard_fn).
 	 */
 	uint32_t lifetime_s;
+	/* If not 0, a protected address gets this lifetime instead of none. */
+	uint32_t protected_lifetime_s;
+	/*
+	 * A routing daemon announces the address, which is on the loopback interface
+	 * (docs/design/bgp.md). A missing routed address is restored only during a lease.
+	 */
+	bool routed;
 	/* Interfaces through which clients reach the floating IP, or NULL for its own interface. */
 	char **uplinks;
 	/* The group moves away after the link has been down this long; 0 for never. */
@@ -90,10 +97,18 @@ struct net_fip_config {
 	 * over the default route.
 	 */
 	bool source;
+	/* End the TCP connections of the address when it moves (docs/design/tcp.md). */
+	bool reset_connections;
 	/* The routes and rules of the floating IP. They are copied when the floating IP is
 	 * started. */
 	struct net_route *routes;
 	uint8_t n_routes;
+	/*
+	 * A MAC address that moves with the floating IP (docs/design/virtual-mac.md). The guard
+	 * callback must install it in the BPF programs, or return -ENOPROTOOPT.
+	 */
+	bool has_virtual_mac;
+	uint8_t virtual_mac[6];
 };
 
 enum net_event_type {
@@ -315,6 +330,11 @@ enum net_local_dup {
 	 * node.
 	 */
 	NET_LOCAL_DUP_SOLE_ADDRESS,
+	/*
+	 * The duplicate is on an interface that has the floating IP's virtual MAC address, such as
+	 * keepalived's macvlan during a cutover. It is left to the owner of that interface.
+	 */
+	NET_LOCAL_DUP_VIRTUAL_MAC,
 	NET_LOCAL_DUP_REMOVABLE, /* The duplicate should be removed. */
 	NET_LOCAL_DUP_RECURRING, /* The duplicate keeps coming back after it is removed. */
 };
@@ -441,6 +461,11 @@ char *net_route_format(char buf[static NET_ROUTE_STRLEN], const struct net_route
  * not be confirmed.
  */
 _must_check_ int net_remove_orphans(struct net *net, const struct net_fip_config *list, size_t n);
+/*
+ * Removes the virtual MAC address of a floating IP from its interface's unicast filter, where a
+ * previous daemon may have left it. Does nothing if a held floating IP uses that MAC address.
+ */
+void net_remove_orphaned_virtual_mac(struct net *net, const struct net_fip_config *config);
 /* An address on an interface of this node. */
 struct net_local_address {
 	int family;		     /* AF_INET or AF_INET6 */

@@ -175,4 +175,11 @@ static inline void codec_database_record(struct codec *c, struct volume_desired 
 	codec_log_position(c, &record->acknowledged);
 }
 
+/* The fields of a volume record that only a DRBD volume uses. */
+static inline void codec_replica_stamps(struct codec *c, struct volume_desired *record)
+{
+	codec_u64(c, &record->stamps[0]);
+	codec_u64(c, &record->stamps[1]);
+}
+
 #endif

@@ -47,8 +47,8 @@ struct status_field {
 #define STATUS_ALSO SIZE_MAX
 
 /*
- * These macros declare a struct (such as struct status_server) and a field table
- * (fields_of_server[]) for each object.
+ * These macros declare a struct (such as struct status_node) and a field table
+ * (fields_of_node[]) for each object.
  */
 #define STATUS_C_TEXT	const char *
 #define STATUS_C_STATE	const char *
@@ -75,7 +75,7 @@ struct status_field {
 #undef END
 
 /*
- * Encodes an object as JSON, as in status_json(server, .name = "n1", .id = 0, ...). Returns NULL if
+ * Encodes an object as JSON, as in status_json(node, .name = "n1", .id = 0, ...). Returns NULL if
  * out of memory.
  */
 #define status_json(object, ...) \

@@ -33,20 +33,26 @@ FIELD(cluster, STATE, status, .label = "Status", .detail = true,
       .words = "Normal|Caution|Error|Suspend",
       METRIC("cluster_status", "State of the cluster, as this node sees it."))
 FIELD(cluster, TEXT, mode, .label = "Mode", .detail = true, .words = "suspended",
-      METRIC("suspended", "Whether the cluster is in maintenance mode: no automatic action."))
+      METRIC("suspended",
+             "Whether the cluster is in maintenance mode, which suspends automatic actions."))
 FIELD(cluster, FLAG, quorate, METRIC("quorate", "Whether this node has quorum."))
-FIELD(cluster, NUMBER, votes_view, METRIC("votes_present", "Votes of the members of the cluster."))
-FIELD(cluster, FLAG, tie, METRIC("tie", "Whether the cluster is split into equal halves."))
-FIELD(cluster, FLAG, lease_by_half)
-FIELD(cluster, FLAG, alone,
-      METRIC("alone", "Whether this node runs without the other one."))
+FIELD(cluster, NUMBER, votes_view,
+      METRIC("votes_present", "Total votes of the current cluster members."))
+FIELD(cluster, FLAG, even_split,
+      METRIC("even_split", "Whether the cluster is split into equal halves."))
+FIELD(cluster, FLAG, lease_by_even_split)
+FIELD(cluster, FLAG, arbiter_quorum,
+      METRIC("arbiter_quorum",
+             "Whether this node has lost its peer and keeps quorum with the arbiter as "
+             "tie-breaker."))
 FIELD(cluster, FLAG, lease_valid, METRIC("lease_valid", "Whether this node may run groups."))
 FIELD(cluster, US, lease_left_us,
       METRIC("lease_left_seconds", "Time until the lease of this node ends if it is not renewed."))
 FIELD(cluster, NUMBER, ratio, .label = "Timeout Ratio", .detail = true,
-      METRIC("timeout_ratio", "Factor that multiplies all timeouts at present."))
+      METRIC("timeout_ratio", "Factor by which all timeouts are currently multiplied."))
 FIELD(cluster, LEFT, ratio_left_us, .label = "Timeout Ratio Left", .detail = true,
-      METRIC("timeout_ratio_left_seconds", "Time until timeouts are as configured again."))
+      METRIC("timeout_ratio_left_seconds",
+             "Time until the timeouts return to their configured values."))
 FIELD(cluster, US, timeout_in_force_us, .label = "Heartbeat Timeout in Force (ms)", .detail = true,
       METRIC("timeout_seconds",
              "Time without heartbeats after which a node is considered unreachable."))
@@ -56,12 +62,12 @@ FIELD(cluster, NUMBER, config_generation, .label = "Configuration Generation", .
       METRIC("config_generation", "Generation of the most recently applied configuration."))
 FIELD(cluster, WALL, config_applied_wall_us, .label = "Configuration Applied", .detail = true,
       METRIC("config_applied_timestamp_seconds",
-             "When the present configuration was applied on this node."))
+             "Time at which the current configuration was applied on this node."))
 FIELD(cluster, TEXT, config_pending)
 FIELD(cluster, TEXT, config_problem,
       METRIC("config_problem",
-             "Whether this node cannot use the new configuration of the cluster."))
-FIELD(cluster, FLAG, warm)
+             "1 if the new cluster configuration is unusable on this node, otherwise 0."))
+FIELD(cluster, FLAG, startup_done)
 FIELD(cluster, FLAG, store_ok,
       METRIC("store_ok", "Whether this node can write its state directory."))
 FIELD(cluster, FLAG, realtime, METRIC("realtime", "Whether holdfastd has real-time priority."))
@@ -74,15 +80,19 @@ FIELD(cluster, JSON, arbiters)
 FIELD(cluster, JSON, quorum_disk)
 FIELD(cluster, JSON, fencing)
 FIELD(cluster, JSON, watchdog)
-FIELD(cluster, JSON, kernel)
+FIELD(cluster, JSON, ebpf)
 FIELD(cluster, JSON, counters)
 END
 
 OBJECT(verdict)
 FIELD(verdict, TEXT, level, .words = "healthy|maintenance|degraded|down|no quorum",
-      METRIC("verdict", "Result of holdfast status in one word."))
+      METRIC("verdict", "Overall cluster health, as reported by holdfast status."))
 FIELD(verdict, FLAG, at_risk,
-      METRIC("at_risk", "Whether the cluster is degraded so that one more failure stops a group."))
+      METRIC("at_risk",
+             "Whether the cluster has lost redundancy, so that a failure would stop a group."))
+FIELD(verdict, FLAG, config_limited,
+      METRIC("config_limited",
+             "Whether the cluster is degraded only because it is configured without failover."))
 FIELD(verdict, TEXT, text)
 FIELD(verdict, JSON, reasons)
 END
@@ -93,57 +103,58 @@ FIELD(view, TEXT, coordinator)
 FIELD(view, JSON, members, METRIC("view_members", "Number of cluster members."))
 END
 
-OBJECT(server)
-FIELD(server, TEXT, name, .column = "NAME", .rest = 1)
-FIELD(server, NUMBER, id, .label = "Number")
-FIELD(server, FLAG, self)
-FIELD(server, JSON, addresses)
-FIELD(server, STATE, status, .column = "STATUS", .rest = 1,
+OBJECT(node)
+FIELD(node, TEXT, name, .column = "NAME", .rest = 1)
+FIELD(node, NUMBER, id, .label = "Number")
+FIELD(node, FLAG, self)
+FIELD(node, JSON, addresses)
+FIELD(node, STATE, status, .column = "STATUS", .rest = 1,
       .words = "Online|Offline|Online Pending|Offline Pending|Caution|Unknown",
-      METRIC("server_status", "State of a node."))
-FIELD(server, TEXT, state, .column = "STATE",
-      .words = "member|heard|silent|left|isolated|quarantined|mismatch|stalled|cut-off|unknown",
-      METRIC("server_state",
-             "State of a node as seen by this node; left means that it stopped cleanly."))
-ALSO(server, state, .words = "member",
-     METRIC("server_member", "Whether a node is a cluster member."))
-FIELD(server, TEXT, mode, .column = "MODE")
-FIELD(server, FLAG, hosts, .label = "Role", .column = "ROLE", .words = "host|witness")
-FIELD(server, NUMBER, votes, .label = "Votes")
-FIELD(server, NUMBER, incarnation,
-      METRIC("server_incarnation", "Number of starts of holdfastd on a node."))
-FIELD(server, US, silence_us,
-      METRIC("server_silence_seconds", "Time since the last heartbeat of a node."))
-FIELD(server, US, stalled_us,
-      METRIC("server_stalled_seconds",
-             "Time for which holdfastd on a node has not responded, while the node runs."))
-FIELD(server, US, quarantine_us,
-      METRIC("server_quarantine_seconds",
+      METRIC("node_status", "State of a node."))
+FIELD(node, TEXT, state, .column = "STATE",
+      .words = "member|reachable|unreachable|left|isolated|quarantined|mismatch|stalled|cut-off|"
+	       "unknown",
+      METRIC("node_state",
+             "State of a node as seen by the local node. The state 'left' means a clean stop."))
+ALSO(node, state, .words = "member",
+     METRIC("node_member", "Whether a node is a cluster member."))
+FIELD(node, TEXT, mode, .column = "MODE")
+FIELD(node, FLAG, can_host, .label = "Role", .column = "ROLE", .words = "host|witness")
+FIELD(node, NUMBER, votes, .label = "Votes")
+FIELD(node, NUMBER, incarnation,
+      METRIC("node_incarnation", "Number of times that holdfastd has started on a node."))
+FIELD(node, US, heartbeat_age_us,
+      METRIC("node_heartbeat_age_seconds", "Time since the last heartbeat of a node."))
+FIELD(node, US, stalled_us,
+      METRIC("node_stalled_seconds",
+             "Time for which holdfastd has been unresponsive on a node that is still up."))
+FIELD(node, US, quarantine_us,
+      METRIC("node_quarantine_seconds",
              "Remaining quarantine time of a node."))
-FIELD(server, US, kernel_rtt_us,
-      METRIC("server_kernel_rtt_seconds",
+FIELD(node, US, responder_rtt_us,
+      METRIC("node_responder_rtt_seconds",
              "Latest round-trip time to the eBPF heartbeat responder of a node."))
-FIELD(server, FLAG, config_differs,
-      METRIC("server_config_differs",
-             "Whether a node uses a different configuration than this one."))
-FIELD(server, TEXT, disk_status, .words = "Normal",
-      METRIC("server_disk_up", "Whether a node writes to the quorum disk."))
-FIELD(server, FLAG, grants_us)
-FIELD(server, FLAG, permit)
-FIELD(server, FLAG, standby, METRIC("server_standby", "Whether a node is in standby."))
-FIELD(server, FLAG, maintenance,
-      METRIC("server_maintenance", "Whether a node is in maintenance mode."))
-FIELD(server, TEXT, arbiter)
-FIELD(server, US, lease_delay_us)
-FIELD(server, TEXT, proof)
-FIELD(server, JSON, hears)
-FIELD(server, JSON, paths)
-FIELD(server, JSON, monitors_in_error, .label = "Monitors in Error", .detail = true,
-      METRIC("server_monitors_in_error", "Number of monitors in error on a node."))
-FIELD(server, JSON, critical_in_error,
-      METRIC("server_critical_monitors_in_error",
-             "Number of failed monitors that ban groups from a node."))
-FIELD(server, JSON, links)
+FIELD(node, FLAG, config_differs,
+      METRIC("node_config_differs",
+             "Whether a node uses a different configuration than the local node."))
+FIELD(node, TEXT, disk_status, .words = "Normal",
+      METRIC("node_disk_up", "Whether a node writes to the quorum disk."))
+FIELD(node, FLAG, grants_lease)
+FIELD(node, FLAG, reboot_lock)
+FIELD(node, FLAG, standby, METRIC("node_standby", "Whether a node is in standby."))
+FIELD(node, FLAG, maintenance,
+      METRIC("node_maintenance", "Whether a node is in maintenance mode."))
+FIELD(node, TEXT, arbiter)
+FIELD(node, US, lease_delay_us)
+FIELD(node, TEXT, down_confirmation)
+FIELD(node, JSON, reachable_nodes)
+FIELD(node, JSON, paths)
+FIELD(node, JSON, monitors_in_error, .label = "Monitors in Error", .detail = true,
+      METRIC("node_monitors_in_error", "Number of monitors in error on a node."))
+FIELD(node, JSON, critical_in_error,
+      METRIC("node_critical_monitors_in_error",
+             "Number of failed critical monitors, which prevent groups from running on a node."))
+FIELD(node, JSON, links)
 END
 
 OBJECT(link)
@@ -152,33 +163,35 @@ FIELD(link, TEXT, address)
 FIELD(link, TEXT, peer_address)
 FIELD(link, FLAG, open)
 FIELD(link, TEXT, status, .words = "Normal",
-      METRIC("link_up", "Whether heartbeats of a node arrive on this link."))
-FIELD(link, MS, last_heard_ms,
-      METRIC("link_silence_seconds", "Time since the last heartbeat on this link."))
+      METRIC("link_up", "Whether heartbeats from a node are received on this link."))
+FIELD(link, MS, heartbeat_age_ms,
+      METRIC("link_heartbeat_age_seconds", "Time since the last heartbeat on this link."))
 FIELD(link, NUMBER, sent, METRIC("link_sent_datagrams_total", "Heartbeats sent."))
 FIELD(link, NUMBER, received, METRIC("link_received_datagrams_total", "Heartbeats received."))
 FIELD(link, NUMBER, lost, METRIC("link_lost_datagrams_total", "Heartbeats that were lost."))
 FIELD(link, NUMBER, late, METRIC("link_late_datagrams_total", "Heartbeats that were late."))
 FIELD(link, US, gap_us_max, .rare = true,
       METRIC("link_gap_max_seconds", "Longest gap between two heartbeats, excluding outages."))
-FIELD(link, US, heard_us)
+FIELD(link, US, connected_us)
 FIELD(link, NUMBER, duplicate,
       METRIC("link_duplicate_datagrams_total", "Heartbeats that were received twice."))
 FIELD(link, NUMBER, send_errors,
       METRIC("link_send_errors_total", "Heartbeats that could not be sent."))
 FIELD(link, US, rtt_us_p50, .rare = true,
-      METRIC("link_rtt_median_seconds", "Median of the last 128 round trips."))
+      METRIC("link_rtt_median_seconds", "Median round-trip time of the last 128 heartbeats."))
 FIELD(link, US, rtt_us_p99, .rare = true,
-      METRIC("link_rtt_p99_seconds", "99th percentile of the last 128 round trips."))
+      METRIC("link_rtt_p99_seconds", "99th percentile of the last 128 round-trip times."))
 FIELD(link, US, rtt_us_max, .rare = true,
-      METRIC("link_rtt_max_seconds", "Longest of the last 128 round trips."))
-FIELD(link, TEXT, kernel_status, .words = "Normal",
-      METRIC("link_kernel_up",
+      METRIC("link_rtt_max_seconds", "Maximum of the last 128 round-trip times."))
+FIELD(link, TEXT, responder_status, .words = "Normal",
+      METRIC("link_responder_up",
              "Whether the eBPF heartbeat responder of a node answers on this link."))
-FIELD(link, NUMBER, kernel_probes,
-      METRIC("link_kernel_probes_total", "Probes sent to the eBPF heartbeat responder of a node."))
-FIELD(link, NUMBER, kernel_answers,
-      METRIC("link_kernel_answers_total", "Replies from the eBPF heartbeat responder of a node."))
+FIELD(link, NUMBER, responder_probes,
+      METRIC("link_responder_probes_total",
+             "Probes sent to the eBPF heartbeat responder of a node."))
+FIELD(link, NUMBER, responder_replies,
+      METRIC("link_responder_replies_total",
+             "Replies from the eBPF heartbeat responder of a node."))
 END
 
 OBJECT(group)
@@ -187,45 +200,47 @@ FIELD(group, STATE, status, .column = "STATUS", .rest = 1,
       .words = "Online|Offline|Online Pending|Offline Pending|Error|Unknown",
       METRIC("group_status", "State of a group."))
 FIELD(group, TEXT, service, .label = "Service", .detail = true,
-      .words = "online|partly|full|stopped|answered|starting|unreached|unknown|down|elsewhere|off",
+      .words = "online|partial|full|stopped|address-in-use|starting|unreachable|unknown|down|"
+	       "elsewhere|off",
       METRIC("group_service", "Availability of a group to clients, as seen by this node."))
-FIELD(group, FLAG, served, METRIC("group_online", "Whether clients are served by a group."))
+FIELD(group, FLAG, served, METRIC("group_online", "Whether a group is serving its clients."))
 FIELD(group, TEXT, current, .column = "CURRENT", .none = "None", .rest = 1)
-FIELD(group, TEXT, wanted, .column = "WANTED", .words = "online",
-      METRIC("group_wanted", "Whether a group should run."))
+FIELD(group, TEXT, target_state, .column = "TARGET", .words = "online",
+      METRIC("group_should_run", "Whether a group should run."))
 FIELD(group, TEXT, owner)
 FIELD(group, FLAG, maintenance)
 FIELD(group, FLAG, managed,
-      METRIC("group_managed", "0 while maintenance mode suspends the recovery of a group."))
+      METRIC("group_managed", "Whether recovery of a group is enabled; 0 in maintenance mode."))
 FIELD(group, TEXT, comment, .label = "Comment")
 FIELD(group, TEXT, start, .label = "Startup Attribute")
 FIELD(group, TEXT, failover, .label = "Failover Attribute")
 FIELD(group, TEXT, failback, .label = "Failback Attribute")
-FIELD(group, JSON, servers, .label = "Startup Order", .column = "NODES")
+FIELD(group, JSON, nodes, .label = "Startup Order", .column = "NODES")
 FIELD(group, JSON, resources, .label = "Resources", .rest = 2)
 FIELD(group, JSON, start_after, .label = "Starts After", .rare = true)
 FIELD(group, JSON, stop_after, .label = "Stops After", .rare = true)
 FIELD(group, JSON, exclusions, .label = "Exclusion Rules", .rare = true)
 FIELD(group, TEXT, enforcement, .label = "Lease Enforced By", .rare = true)
 FIELD(group, US, uptime_us,
-      METRIC("group_uptime_seconds", "Time since a group went online; 0 if it is not."))
+      METRIC("group_uptime_seconds",
+             "Time since a group came online; 0 if the group is not online."))
 FIELD(group, NUMBER, failovers, .label = "Failovers Counted", .detail = true,
       METRIC("group_failovers",
              "Failovers that count towards failover_limit; node failures are excluded."))
 FIELD(group, NUMBER, failovers_total,
       METRIC("group_failovers_total",
-             "Failovers of a group since holdfastd started here, including those after node "
-	     "failures."))
+             "Failovers of a group since holdfastd started on this node, including those caused "
+	     "by node failures."))
 FIELD(group, NUMBER, failover_limit, .label = "Failover Limit", .detail = true,
       METRIC("group_failover_limit", "Maximum number of failovers; 0 means unlimited."))
 FIELD(group, JSON, blocked, .label = "Not Started", .detail = true, .rare = true,
       METRIC("group_blocked", "Whether a group that should run is blocked from starting."))
 FIELD(group, TEXT, waits_for, .label = "Waits for", .detail = true, .rare = true)
 FIELD(group, JSON, failed_on,
-      METRIC("group_failed_servers", "Number of nodes on which a group has failed."))
+      METRIC("group_failed_nodes", "Number of nodes on which a group has failed."))
 FIELD(group, TEXT, may_run_on)
 FIELD(group, TEXT, cause)
-FIELD(group, JSON, obstacles)
+FIELD(group, JSON, unmet_prerequisites)
 FIELD(group, TEXT, switchover)
 FIELD(group, JSON, standbys_in_sync)
 FIELD(group, JSON, needed_for_commits)
@@ -234,7 +249,6 @@ END
 OBJECT(resource)
 FIELD(resource, TEXT, name, .column = "NAME", .rest = 1)
 FIELD(resource, STATE, status, .column = "STATUS", .rest = 1,
-
       .words = "Online|Offline|Online Pending|Offline Pending|Online Failure|Offline Failure|"
                "Unknown",
       METRIC("resource_status", "State of a resource."))
@@ -243,11 +257,13 @@ FIELD(resource, TEXT, type, .label = "Type", .column = "TYPE", .rest = 1)
 FIELD(resource, TEXT, comment, .label = "Comment")
 FIELD(resource, TEXT, group, .label = "Group", .column = "GROUP", .rest = 2)
 FIELD(resource, TEXT, provides, .column = "PROVIDES", .none = "-")
-FIELD(resource, US, found_us, .label = "Last Found Running (ms ago)", .detail = true, .rare = true,
-      METRIC("resource_found_seconds",
-             "Time since the built-in check of a resource last found it running."))
+FIELD(resource, TEXT, virtual_mac, .label = "Virtual MAC", .rare = true)
+FIELD(resource, US, check_age_us, .label = "Last Found Running (ms ago)", .detail = true,
+      .rare = true,
+      METRIC("resource_check_age_seconds",
+             "Time since the last successful built-in check of a resource."))
 FIELD(resource, FLAG, stopped)
-FIELD(resource, JSON, servers)
+FIELD(resource, JSON, nodes)
 FIELD(resource, JSON, standby, .label = "Standby On", .rare = true)
 END
 
@@ -255,20 +271,20 @@ OBJECT(monitor)
 FIELD(monitor, TEXT, name, .column = "NAME", .rest = 1)
 FIELD(monitor, STATE, status, .label = "Status", .column = "STATUS", .detail = true, .rest = 1,
       .words = "Normal|Caution|Error|Unknown|Suspend|Offline",
-      METRIC("monitor_status", "State of a monitor over all nodes."))
+      METRIC("monitor_status", "Combined state of a monitor on all nodes."))
 FIELD(monitor, TEXT, type, .label = "Type", .column = "TYPE", .rest = 1)
 FIELD(monitor, TEXT, comment, .label = "Comment")
 FIELD(monitor, TEXT, recovery, .label = "Recovery Target", .column = "RECOVERS", .none = "-")
 FIELD(monitor, FLAG, critical, .label = "Critical", .rare = true, .words = "yes")
-FIELD(monitor, JSON, nodes)
-FIELD(monitor, JSON, servers, .column = "NODES", .rest = 1)
-FIELD(monitor, TEXT, elsewhere)
+FIELD(monitor, JSON, configured_nodes)
+FIELD(monitor, JSON, nodes, .column = "NODES", .rest = 1)
+FIELD(monitor, TEXT, default_status)
 FIELD(monitor, JSON, statistics)
 END
 
 OBJECT(statistics)
 FIELD(statistics, NUMBER, checks, .label = "Checks",
-      METRIC("monitor_checks_total", "Checks of a monitor by this node."))
+      METRIC("monitor_checks_total", "Number of checks that a monitor has run on this node."))
 FIELD(statistics, NUMBER, failures, .label = "Failed Checks",
       METRIC("monitor_check_failures_total", "Checks that failed."))
 FIELD(statistics, NUMBER, timeouts, .label = "Timed Out Checks",
@@ -302,7 +318,7 @@ FIELD(volume, BYTES, bytes, .label = "Size", .column = "SIZE",
       METRIC("volume_size_bytes", "Size of a volume."))
 FIELD(volume, TEXT, device, .label = "Device")
 FIELD(volume, TEXT, group, .label = "Group")
-FIELD(volume, JSON, copies, .column = "REPLICAS")
+FIELD(volume, JSON, replicas, .column = "REPLICAS")
 FIELD(volume, FLAG, thin, .label = "Thin", .rare = true, .words = "yes")
 FIELD(volume, FLAG, target, .label = "Replication Target", .rare = true, .words = "yes")
 FIELD(volume, JSON, snapshots,
@@ -321,8 +337,8 @@ FIELD(database, STATE, status, .column = "STATUS", .words = "Normal|Caution|Erro
       METRIC("database_status", "State of a replicated PostgreSQL database."))
 FIELD(database, TEXT, current, .column = "PRIMARY", .none = "None")
 FIELD(database, TEXT, group)
-FIELD(database, JSON, copies, .column = "REPLICAS")
-FIELD(database, NUMBER, behind_bytes, .column = "LAG_BYTES", .none = "-", .rare = true,
+FIELD(database, JSON, replicas, .column = "REPLICAS")
+FIELD(database, NUMBER, lag_bytes, .column = "LAG_BYTES", .none = "-", .rare = true,
       METRIC("database_lag_bytes", "Replication lag of the standby, as seen by this node."))
 FIELD(database, FLAG, created)
 FIELD(database, TEXT, message)
@@ -335,33 +351,34 @@ FIELD(pair, NUMBER, site_id)
 FIELD(pair, NUMBER, remote_id)
 FIELD(pair, TEXT, remote_name)
 FIELD(pair, TEXT, mode)
-FIELD(pair, TEXT, when_cut)
+FIELD(pair, TEXT, on_disconnect)
 FIELD(pair, FLAG, source)
 FIELD(pair, TEXT, state,
-      .words = "waiting|copying|active|idle|paused|cut|slow|full|switching|taken-over|split|broken",
-      METRIC("volume_pair", "State of a volume and its replica at another site."))
+      .words = "waiting|syncing|active|idle|paused|disconnected|slow|full|switching|taken-over|"
+	       "split|broken",
+      METRIC("volume_pair", "State of the replication of a volume to another site."))
 FIELD(pair, WALL, since_wall_us)
 FIELD(pair, TEXT, paused)
-FIELD(pair, US, behind_us,
-      METRIC("volume_pair_behind_seconds", "Replication lag of the other site."))
-FIELD(pair, BYTES, behind_bytes)
-FIELD(pair, WALL, complete_wall_us)
+FIELD(pair, US, lag_us,
+      METRIC("volume_pair_lag_seconds", "Time by which the replica at the other site lags behind."))
+FIELD(pair, BYTES, lag_bytes)
+FIELD(pair, WALL, synced_wall_us)
 FIELD(pair, NUMBER, percent)
 FIELD(pair, US, left_us)
 FIELD(pair, TEXT, message)
 FIELD(pair, TEXT, notes)
 END
 
-OBJECT(copy)
-FIELD(copy, TEXT, server)
-FIELD(copy, TEXT, state, .words = "complete|copying|old|failed|split|missing|unknown",
-      METRIC("volume_copy", "State of one replica of a volume."))
-FIELD(copy, NUMBER, percent,
-      METRIC("volume_copied_percent", "Resync progress of a replica."))
-FIELD(copy, US, left_us,
-      METRIC("volume_copy_left_seconds", "Estimated time until a replica is in sync."))
-FIELD(copy, TEXT, problem)
-FIELD(copy, WALL, old_since_wall_us)
+OBJECT(replica)
+FIELD(replica, TEXT, node)
+FIELD(replica, TEXT, state, .words = "in-sync|syncing|stale|failed|split|missing|unknown",
+      METRIC("volume_replica_state", "State of one replica of a volume."))
+FIELD(replica, NUMBER, percent,
+      METRIC("volume_resync_percent", "Resync progress of a replica."))
+FIELD(replica, US, left_us,
+      METRIC("volume_resync_left_seconds", "Estimated time until a replica is in sync."))
+FIELD(replica, TEXT, problem)
+FIELD(replica, WALL, stale_since_wall_us)
 END
 
 OBJECT(site)
@@ -386,7 +403,7 @@ FIELD(job, NUMBER, id)
 FIELD(job, TEXT, user)
 FIELD(job, TEXT, state)
 FIELD(job, NUMBER, percent)
-FIELD(job, WALL, began_wall_us)
+FIELD(job, WALL, started_wall_us)
 FIELD(job, WALL, ended_wall_us)
 FIELD(job, TEXT, error)
 FIELD(job, TEXT, message)
@@ -395,13 +412,13 @@ END
 OBJECT(arbiter)
 FIELD(arbiter, TEXT, address)
 FIELD(arbiter, STATE, status, .words = "Normal|Error|Unknown",
-      METRIC("arbiter_status", "Whether an arbiter answers this node."))
+      METRIC("arbiter_status", "Whether an arbiter responds to pings from this node."))
 FIELD(arbiter, WALL, since_wall_us)
 FIELD(arbiter, US, rtt_us, METRIC("arbiter_rtt_seconds", "Latest round-trip time to an arbiter."))
-FIELD(arbiter, NUMBER, asked,
-      METRIC("arbiter_questions_total", "Pings sent to an arbiter since holdfastd started."))
-FIELD(arbiter, NUMBER, answered,
-      METRIC("arbiter_answers_total", "Ping replies from an arbiter since holdfastd started."))
+FIELD(arbiter, NUMBER, pings,
+      METRIC("arbiter_pings_total", "Pings sent to an arbiter since holdfastd started."))
+FIELD(arbiter, NUMBER, replies,
+      METRIC("arbiter_replies_total", "Ping replies from an arbiter since holdfastd started."))
 END
 
 OBJECT(quorum_disk)
@@ -412,40 +429,41 @@ FIELD(quorum_disk, STATE, status, .words = "Normal|Error|Unknown",
 FIELD(quorum_disk, TEXT, problem)
 FIELD(quorum_disk, JSON, voted_for)
 FIELD(quorum_disk, FLAG, vote,
-      METRIC("quorum_disk_vote", "Whether this node has the vote of the quorum disk."))
+      METRIC("quorum_disk_vote", "Whether this node holds the vote of the quorum disk."))
 FIELD(quorum_disk, LEFT, vote_left_us)
 FIELD(quorum_disk, US, timeout_us,
       METRIC("quorum_disk_timeout_seconds",
-             "Time without an answer after which the quorum disk counts as lost."))
-FIELD(quorum_disk, US, answered_us,
-      METRIC("quorum_disk_silence_seconds", "Time since the quorum disk last answered."))
+             "I/O timeout after which the quorum disk is considered unavailable."))
+FIELD(quorum_disk, US, response_age_us,
+      METRIC("quorum_disk_response_age_seconds", "Time since the quorum disk last responded."))
 FIELD(quorum_disk, US, round_us,
       METRIC("quorum_disk_round_seconds",
              "Duration of the latest write and read cycle on the quorum disk."))
 END
 
 OBJECT(fencing)
-FIELD(fencing, TEXT, server)
+FIELD(fencing, TEXT, node)
 FIELD(fencing, TEXT, check, .words = "Normal|Caution|Error|Unknown|Unused",
       METRIC("fencing_check", "State of the devices that fence a node."))
 FIELD(fencing, TEXT, check_text)
 FIELD(fencing, TEXT, verification,
       .words = "unverified|reads-off|wrong-machine|test-failed|script|seen-on|identified|"
 	       "power-cycled",
-      METRIC("fencing_verification", "Verification level of the fencing devices of a node."))
+      METRIC("fencing_verification",
+	     "Result of verifying that the fencing devices control the correct node."))
 FIELD(fencing, TEXT, state, .words = "idle|delayed|running|failed|confirmed",
-      METRIC("fencing_state", "State of the fencing of a node."))
+      METRIC("fencing_state", "State of the current fencing operation for a node."))
 FIELD(fencing, TEXT, executor)
 FIELD(fencing, US, wait_us)
 FIELD(fencing, NUMBER, rounds,
       METRIC("fencing_failed_rounds", "Fencing attempts in which all devices of a node failed."))
 FIELD(fencing, FLAG, off)
-FIELD(fencing, FLAG, by_person)
-FIELD(fencing, FLAG, waived)
+FIELD(fencing, FLAG, confirmed_by_admin)
+FIELD(fencing, FLAG, votes_discounted)
 END
 
 OBJECT(watchdog)
-FIELD(watchdog, TEXT, state, .words = "armed|silent|refused|off",
+FIELD(watchdog, TEXT, state, .words = "armed|expiring|refused|off",
       METRIC("watchdog", "State of the watchdog of this node."))
 FIELD(watchdog, TEXT, device)
 FIELD(watchdog, TEXT, identity)
@@ -454,18 +472,18 @@ FIELD(watchdog, US, timeout_us, .rare = true,
 FIELD(watchdog, TEXT, text)
 END
 
-OBJECT(kernel)
-FIELD(kernel, TEXT, state, .words = "on|off|refused",
-      METRIC("kernel_path", "State of the eBPF programs on this node."))
-FIELD(kernel, TEXT, reason)
-FIELD(kernel, NUMBER, interfaces,
-      METRIC("kernel_interfaces", "Number of interfaces with the eBPF programs attached."))
-FIELD(kernel, JSON, unenforced)
-FIELD(kernel, FLAG, lease_valid,
-      METRIC("kernel_lease_valid",
+OBJECT(ebpf)
+FIELD(ebpf, TEXT, state, .words = "on|off|refused",
+      METRIC("ebpf_state", "State of the eBPF programs on this node."))
+FIELD(ebpf, TEXT, reason)
+FIELD(ebpf, NUMBER, interfaces,
+      METRIC("ebpf_interfaces", "Number of interfaces with the eBPF programs attached."))
+FIELD(ebpf, JSON, unenforced)
+FIELD(ebpf, FLAG, lease_valid,
+      METRIC("ebpf_lease_valid",
              "Whether the eBPF lease filter of this node passes floating IP traffic."))
-FIELD(kernel, JSON, counters)
-FIELD(kernel, JSON, programs)
+FIELD(ebpf, JSON, counters)
+FIELD(ebpf, JSON, programs)
 END
 
 OBJECT(counters)

@@ -136,7 +136,7 @@ pid_t varlink_call_pid(const struct varlink_call *call);
 
 /*
  * Describes the requester for display: "root", "user 1000", "user 1000 on n2", or the name set by
- * Introduce.
+ * SetRequester.
  */
 char *varlink_call_format_requester(const struct varlink_call *call,
 				    char requester[VARLINK_REQUESTER_SIZE]);
@@ -158,14 +158,14 @@ int varlink_call_get_socket(const struct varlink_call *call);
  */
 void varlink_finish_delegated_call(struct varlink_call *call, bool complete);
 /*
- * Handles the Lower method, with which a root client drops its privileges: all later calls on the
- * connection are made on behalf of the given user, at that user's access level. Register the method
- * with VARLINK_ACCESS_NONE.
+ * Handles the DropPrivileges method, with which a root client drops its privileges: all later calls
+ * on the connection are made on behalf of the given user, at that user's access level. Register the
+ * method with VARLINK_ACCESS_NONE.
  */
 void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, void *userdata);
 /*
- * Handles the Introduce method, with which the API server says on whose behalf it makes its later
- * calls. The user name is recorded as the requester, and does not change the access level.
+ * Handles the SetRequester method, with which the API server says on whose behalf it makes its
+ * later calls. The user name is recorded as the requester, and does not change the access level.
  */
 void varlink_handle_introduce(struct varlink_call *call, json_t *parameters, void *userdata);
 

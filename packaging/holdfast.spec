@@ -1,34 +1,40 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # For RHEL 9 and 10 (libmodbus comes from EPEL) and openSUSE. `make rpm` builds in place, and also
-# works on Debian, whose rpm lacks the systemd macros.
+# works on Debian, whose rpm lacks the systemd macros. This is a template: packaging/project fills
+# in the names between at signs.
 %{!?_unitdir: %global _unitdir /usr/lib/systemd/system}
-%{!?version_: %global version_ 0.1.0}
 %global debug_package %{nil}
 %global __os_install_post %{nil}
 %global _build_id_links none
 %global libexec %{_prefix}/libexec/holdfast
+# Only optional helpers need Python and libpq (docs/decisions/050-optional-dependencies.md).
+%global __requires_exclude ^(/usr/bin/python3|libpq[.]so.*)$
 
 Name:           holdfast
-Version:        %{version_}
+Version:        @VERSION@
 Release:        1%{?dist}
 Summary:        High-availability agent for server clusters
 License:        GPL-3.0-or-later
-URL:            https://holdfast.invalid/
+Group:          System Environment/Daemons
+Packager:       @MAINTAINER@
+URL:            @URL@
+Source0:        @URL@holdfast-%{version}.tar.gz
 # Dependencies are named by capability, because package names differ between distributions.
 BuildRequires:  gcc make clang llvm pkgconfig pam-devel (sg3_utils-devel or libsgutils-devel)
 BuildRequires:  pkgconfig(libsystemd) pkgconfig(libnl-3.0) pkgconfig(libconfig) pkgconfig(jansson) pkgconfig(expat) pkgconfig(zlib) pkgconfig(gnutls)
 BuildRequires:  pkgconfig(nettle) pkgconfig(libbpf) pkgconfig(libfreeipmi) pkgconfig(libmodbus) pkgconfig(libmicrohttpd) pkgconfig(mount)
 BuildRequires:  pkgconfig(blkid) pkgconfig(libcurl) pkgconfig(libpq)
-Recommends:     python3
+Suggests:       python3 libpq
 Requires:       systemd
 
 %description
-One agent runs on each server. Together they agree on who runs what, and move
+One agent runs on each node. The agents agree on where services run, and move
 floating IPs and services when a node is lost.
-After the installation "holdfast setup" makes a cluster of two servers.
+After installation, "holdfast setup" creates a cluster.
 
 %package rest
 Summary:        API server and web UI for a Holdfast cluster
+Group:          System Environment/Daemons
 Requires:       holdfast >= %{version}-%{release}
 Recommends:     python3
 %description rest
@@ -37,12 +43,18 @@ CLUSTERPRO X, with metrics for Prometheus. It is not started by itself.
 
 %package compat
 Summary:        CLUSTERPRO X compatible commands for a Holdfast cluster
+Group:          System Environment/Daemons
 Requires:       holdfast >= %{version}-%{release}
 %description compat
-clpstat, clpgrp and others, for scripts that use them.
+Provides clpstat, clpgrp and other commands of CLUSTERPRO X, so that existing
+scripts can show and control a Holdfast cluster.
+
+%prep
+%setup -q
 
 %build
-make %{?_smp_mflags} shipped
+%{?set_build_flags}
+make %{?_smp_mflags} V=1 shipped
 
 %install
 DESTDIR=%{buildroot} PREFIX=/usr SYSTEM=%{?suse_version:suse}%{!?suse_version:rhel} packaging/install-files
@@ -59,8 +71,8 @@ systemd-sysusers holdfast.conf || :
 %preun
 if [ $1 -eq 0 ]; then
 	%{libexec}/remove-node || exit 1
-	[ ! -d /run/systemd/system ] || systemctl disable --now holdfast.service || :
-	/usr/sbin/holdfastd --kernel-detach || :
+	[ ! -d /run/systemd/system ] || systemctl disable --now holdfast.service holdfast-nfs.service || :
+	/usr/sbin/holdfastd --ebpf-detach || :
 fi
 
 %postun
@@ -84,6 +96,7 @@ systemd-sysusers holdfast-rest.conf || :
 %files
 %dir /etc/holdfast
 %{_unitdir}/holdfast-drill.*
+%{_unitdir}/holdfast-nfs.service
 %{_unitdir}/holdfast-notify.service
 %{_unitdir}/holdfast-reboot.*
 %{_unitdir}/holdfast.service
@@ -136,3 +149,7 @@ systemd-sysusers holdfast-rest.conf || :
 /opt/nec/clusterpro
 /usr/share/man/man8/clp*
 /usr/share/man/man8/holdfast-compat.8.gz
+
+%changelog
+* @RPM_DATE@ @MAINTAINER@ - @VERSION@-1
+- Release @VERSION@. CHANGELOG.md lists the changes.

@@ -3,14 +3,22 @@
 shipped: $(filter-out %/holdfast-sim,$(PROGRAMS))
 build-shipped: libraries
 	+$(Q)tests/build shipped
-install: all ## install into DESTDIR and PREFIX
+install: shipped ## install into DESTDIR and PREFIX
 	$(Q)DESTDIR=$(DESTDIR) PREFIX=$(PREFIX) BUILD=$(B) packaging/install-files
 deb: build-shipped ##! build the Debian packages, into build/
 	$(needs) packages
-	$(Q)BUILD=$(B) packaging/make-deb $(VERSION)
+	$(Q)BUILD=$(B) packaging/make-deb
 rpm: build-shipped ## build the RHEL packages, into build/
 	$(needs) packages
-	$(Q)BUILD=$(B) packaging/make-rpm $(VERSION)
+	$(Q)BUILD=$(B) packaging/make-rpm
 packages: ## build an APT repository for Debian 12 and 13, each in a root of its release: make packages [KEY=ID] [RELEASES=13] (root, 5 min a release)
 	$(Q)KEY=$(KEY) packaging/make-packages $(B)/packages $(RELEASES)
-.PHONY: shipped build-shipped install deb rpm packages
+dist: ## build the reproducible source tarball, into build/
+	$(Q)packaging/make-dist $(B)
+release: ## build the tarball, all packages, checksums and a signed APT repository, into build/release: make release [KEY=ID] [PREVIOUS=DIR] (root)
+	$(Q)KEY=$(KEY) PREVIOUS=$(PREVIOUS) packaging/make-release $(B)/release $(RELEASES)
+publish: ## verify build/release and copy it to the download site: make publish TO=HOST:DIR
+	$(Q)packaging/publish $(B)/release $(TO)
+check-packages: ## build the packages twice from the tarball and compare them; lintian, autopkgtest: make check-packages [RELEASES=13] (root)
+	$(Q)tests/lab/source-packages $(RELEASES)
+.PHONY: dist release publish check-packages shipped build-shipped install deb rpm packages

@@ -66,7 +66,7 @@ static void send_user_name(struct varlink_client *client, const char *user)
 	json_t *reply = NULL;
 
 	if (user && *user &&
-	    varlink_client_call(client, "Introduce", json_pack("{s:s}", "user", user),
+	    varlink_client_call(client, "SetRequester", json_pack("{s:s}", "user", user),
 				INTRODUCE_TIMEOUT_US, &reply) >= 0)
 		json_decref(reply);
 }

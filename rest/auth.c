@@ -235,7 +235,7 @@ static void complete_pending_login(struct authenticator *auth, struct pending_lo
 	for (struct request *r = q->waiting; r; r = r->next) {
 		if (bits & LOGIN_UNKNOWN)
 			(void)failure_set(&r->failure, FAILURE_PROCESSING,
-					  "this node cannot check passwords now");
+					  "this node cannot check passwords at the moment");
 		else if (bits & LOGIN_PASSWORD_OK)
 			r->login = bits;
 		r->login_pending = false;
@@ -301,7 +301,7 @@ static void handle_login_result(struct authenticator *auth, struct pending_login
 	ha_time now = clock_boottime();
 
 	if (bits & LOGIN_UNKNOWN) {
-		log_warning("PAM could not check a login");
+		log_warning("cannot verify a login: PAM failed or did not respond");
 	} else if (bits & LOGIN_PASSWORD_OK) {
 		lockout_clear(&auth->lockout, &q->source, q->user);
 		login_cache_add(
@@ -374,7 +374,8 @@ void auth_cancel_connection_login(struct authenticator *auth, const struct conne
 			 * wrong.
 			 */
 			q->abandoned = true;
-			(void)failure_set(&r->failure, FAILURE_FULL, "too many logins are waiting");
+			(void)failure_set(&r->failure, FAILURE_FULL,
+					  "too many login attempts are pending");
 			r->login_pending = false;
 			gateway_cond_broadcast();
 			return;
@@ -448,7 +449,7 @@ static void queue_login_check(struct authenticator *auth, struct request *r,
 	 * were already cancelled, so a new login would delay the close.
 	 */
 	if (r->connection->closing) {
-		(void)failure_set(&r->failure, FAILURE_FULL, "too many logins are waiting");
+		(void)failure_set(&r->failure, FAILURE_FULL, "too many login attempts are pending");
 		return;
 	}
 	if (!credentials_fit_login_request(c) ||
@@ -456,7 +457,7 @@ static void queue_login_check(struct authenticator *auth, struct request *r,
 		return;
 	if (!q && source_has_too_many_pending_logins(auth, &source)) {
 		(void)failure_set(&r->failure, FAILURE_FULL,
-				  "too many logins from your address are waiting");
+				  "too many login attempts from your address are pending");
 		return;
 	}
 	if (!q)

@@ -400,8 +400,9 @@ int certificate_load(const struct rest_config *config, struct certificate *ret)
 	if (lstat(certificate, &st) >= 0 || errno != ENOENT) {
 		r = load_cert_and_key(certificate, key, ret);
 		if (r < 0)
-			log_err("holdfast-rest generated this certificate. To get a new one, "
-				"which clients must accept again, remove %s",
+			log_err("cannot load the certificate that holdfast-rest generated. To "
+				"generate a new one, remove %s. Clients will then have to accept "
+				"the new certificate",
 				certificate);
 		return r;
 	}

@@ -151,9 +151,10 @@ static json_t *create_session_token(struct request *r, uint64_t until_s)
 
 	if (!header || strncasecmp(header, "Basic ", strlen("Basic ")) != 0)
 		(void)failure_set(&r->failure, FAILURE_LOGIN,
-				  "a session begins with a name and a password");
+				  "a user name and a password are required to create a session");
 	else if (auth_create_token(r, until_s, login) < 0)
-		(void)failure_set(&r->failure, FAILURE_URL, "the name or the password is too long");
+		(void)failure_set(&r->failure, FAILURE_URL,
+				  "the user name or the password is too long");
 	else
 		reply = json_pack("{s:s}", "login", login);
 	explicit_bzero(login, sizeof login);

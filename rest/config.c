@@ -74,7 +74,7 @@ static bool validate_account_name(const char *text, struct config_errmsg *errmsg
 {
 	if (*text && strlen(text) <= NAME_MAX_ && !strpbrk(text, "/:"))
 		return true;
-	return config_set_errmsg(errmsg, "must be a name without '/' and ':'") >= 0;
+	return config_set_errmsg(errmsg, "must be a name without '/' or ':'") >= 0;
 }
 
 static int parse_name(const struct config_slot *slot, const char *text,
@@ -169,7 +169,7 @@ static void check_cert_and_key_set(const struct rest_config *config, struct conf
 	if (certificate != key)
 		config_report_error(
 			report, 0,
-			"gateway: %s is given without %s: give both, or neither to have them "
+			"gateway: %s is set without %s: set both, or omit both to have them "
 			"generated",
 			key ? "key" : "certificate", key ? "certificate" : "key");
 }

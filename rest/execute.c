@@ -119,7 +119,7 @@ bool rest_check_may_operate(struct request *r)
 	if (r->login & LOGIN_MAY_OPERATE)
 		return true;
 	(void)failure_set(&r->failure, FAILURE_RIGHT,
-			  "this user is not in any of the operate_groups");
+			  "this user is not a member of any group in operate_groups");
 	return false;
 }
 
@@ -159,7 +159,8 @@ void rest_log_operation(const struct request *r, const char *operation)
 		return;
 	if (suppressed)
 		log_info("%u more commands from %s were refused", suppressed, source);
-	log_info("%s by %s%s from %s: %s%s%s", operation, known ? "user " : "anybody",
+	log_info("%s by %s%s from %s: %s%s%s", operation,
+		 known ? "user " : "an unauthenticated client",
 		 known ? auth_format_user_name(r, user) : "", source,
 		 r->failure.kind == FAILURE_NONE ? "accepted" : "refused",
 		 *r->failure.detail ? ": " : "", r->failure.detail);

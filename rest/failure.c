@@ -27,7 +27,7 @@ static const struct {
 	[FAILURE_METHOD] = {405, "The request has an error."},
 	[FAILURE_REFUSED] = {409, NULL},
 	[FAILURE_BODY_SIZE] = {413, "The request body is too large."},
-	[FAILURE_HEAD_SIZE] = {431, "The request head is too large."},
+	[FAILURE_HEAD_SIZE] = {431, "The request headers are too large."},
 	[FAILURE_SENDING] = {500, "An error occurred while sending the request."},
 	[FAILURE_PROCESSING] = {500, "An error occurred while processing the request."},
 	[FAILURE_ANALYZING] = {500, "An error occurred while analyzing the response data."},

@@ -264,7 +264,8 @@ static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, cons
 	if (find_federation_route(r->path)->run == handle_promote_site &&
 	    strcmp(key, DATA_LOSS_PARAMETER) == 0)
 		return MHD_YES;
-	(void)failure_set(&r->failure, FAILURE_URL, "there is no parameter \"%s\" here", key);
+	(void)failure_set(&r->failure, FAILURE_URL,
+			  "this endpoint does not accept the parameter \"%s\"", key);
 	return MHD_NO;
 }
 
@@ -304,8 +305,8 @@ static void route_federation_request(struct request *r)
 static struct MHD_Response *reply_federation_request(struct request *r)
 {
 	struct MHD_Response *response = NULL;
-	const char *error = r->failure.kind == FAILURE_LOGIN ? "the login is not valid"
-							     : "the state is not known";
+	const char *error = r->failure.kind == FAILURE_LOGIN ? "authentication failed"
+							     : "the state of the site is not known";
 
 	if (r->failure.kind == FAILURE_NONE)
 		response = find_federation_route(r->path)->run(r);

@@ -95,9 +95,9 @@ static json_t *map_nodes_to_monitor_status(struct reply_builder *s, const json_t
 	json_t *by_name = json_object();
 	const json_t *on;
 
-	(void)require_field(s, monitor, "servers", JSON_ARRAY);
-	field_each (on, monitor, "servers")
-		(void)json_object_set(by_name, require_string(s, on, "server"),
+	(void)require_field(s, monitor, "nodes", JSON_ARRAY);
+	field_each (on, monitor, "nodes")
+		(void)json_object_set(by_name, require_string(s, on, "node"),
 				      require_field(s, on, "status", JSON_STRING));
 	return by_name;
 }
@@ -117,27 +117,27 @@ static json_t *build_node_status_entry(json_t *name, json_t *status)
 
 /*
  * Lists a monitor's status on each of its nodes. The agent reports a default status in the field
- * "elsewhere" and lists only the nodes that differ from the default, but clients of this API expect
- * an entry for every node.
+ * "default_status" and lists only the nodes that differ from the default, but clients of this API
+ * expect an entry for every node.
  */
 static json_t *build_monitor_node_list(struct reply_builder *s, const json_t *monitor)
 {
 	_cleanup_(cleanup_json) json_t *by_node = map_nodes_to_monitor_status(s, monitor);
-	json_t *elsewhere = require_field(s, monitor, "elsewhere", JSON_STRING);
-	bool all = json_is_null(json_object_get(monitor, "nodes"));
-	const json_t *nodes = all ? require_field(s, s->status, "servers", JSON_ARRAY)
-				  : require_field(s, monitor, "nodes", JSON_ARRAY);
+	json_t *elsewhere = require_field(s, monitor, "default_status", JSON_STRING);
+	bool all = json_is_null(json_object_get(monitor, "configured_nodes"));
+	const json_t *nodes = all ? require_field(s, s->status, "nodes", JSON_ARRAY)
+				  : require_field(s, monitor, "configured_nodes", JSON_ARRAY);
 	json_t *rows = json_array();
 
 	for (size_t i = 0; i < json_array_size(nodes); i++) {
 		json_t *name = json_array_get(nodes, i), *status;
 
-		if (all && !json_is_true(json_object_get(name, "hosts")))
+		if (all && !json_is_true(json_object_get(name, "can_host")))
 			continue;
 		if (all)
 			name = json_object_get(name, "name");
 		if (!json_is_string(name)) {
-			s->missing_field = "nodes";
+			s->missing_field = "configured_nodes";
 			break;
 		}
 		status = json_object_get(by_node, json_string_value(name));
@@ -161,6 +161,12 @@ static const char *to_clusterpro_monitor_type(const char *type)
 		if (strcmp(types[i].ours, type) == 0)
 			return types[i].theirs;
 	return type;
+}
+
+/* Translates a key of the status to its name in the CLUSTERPRO API, which calls nodes "servers". */
+static const char *to_api_key(const char *key)
+{
+	return strcmp(key, "nodes") == 0 ? "servers" : key;
 }
 
 static json_t *build_field_value(struct reply_builder *s, const struct status_field *field,
@@ -190,7 +196,8 @@ static json_t *build_object_fields(struct reply_builder *s, const struct status_
 
 	for (const struct status_field *f = fields; f->name; f++)
 		if (f->rest && f->rest <= s->version + 1)
-			(void)json_object_set_new(row, f->name, build_field_value(s, f, source));
+			(void)json_object_set_new(row, to_api_key(f->name),
+						  build_field_value(s, f, source));
 	if (json_is_null(json_object_get(row, "type")))
 		(void)json_object_del(row, "type");
 	return row;
@@ -229,7 +236,7 @@ static json_t *build_config_applied_date(struct reply_builder *s, const json_t *
 /* ---- Assembling the reply ---- */
 
 static const struct shape {
-	const char *key; /* Key in the reply. */
+	const char *key; /* Key in the status, and through to_api_key() in the reply. */
 	/* Object type if the reply is an array; NULL if it describes the whole cluster. */
 	const char *object;
 	json_t *(*value)(struct reply_builder *s, const json_t *source);
@@ -239,7 +246,7 @@ static const struct shape {
 } shapes[ENDPOINT_COUNT_] = {
 	[ENDPOINT_CLUSTER] = {"cluster", NULL, build_cluster_reply, NULL, true},
 	[ENDPOINT_RATIO] = {"cluster", NULL, build_timeout_ratio_reply, NULL, true},
-	[ENDPOINT_SERVERS] = {"servers", "server", NULL, fields_of_server, true},
+	[ENDPOINT_SERVERS] = {"nodes", "node", NULL, fields_of_node, true},
 	[ENDPOINT_GROUPS] = {"groups", "group", NULL, fields_of_group, true},
 	[ENDPOINT_RESOURCES] = {"resources", "resource", NULL, fields_of_resource, true},
 	[ENDPOINT_MONITORS] = {"monitors", "monitor", NULL, fields_of_monitor, true},
@@ -297,7 +304,8 @@ static int build_health_reply(const json_t *status, json_t **ret, struct failure
 	if (!json_is_true(json_object_get(status, "quorate")))
 		return failure_set(f, FAILURE_PROCESSING, "this node has no quorum");
 	if (!json_is_true(json_object_get(status, "lease_valid")))
-		return failure_set(f, FAILURE_PROCESSING, "this node may not run groups");
+		return failure_set(f, FAILURE_PROCESSING,
+				   "this node has no valid lease and cannot run groups");
 	*ret = json_pack("{s:o, s:s}", "result", build_success_result(), "status", "ok");
 	return *ret ? 0 : -ENOMEM;
 }
@@ -315,12 +323,13 @@ int rest_build_get_reply(const struct route *route, unsigned int version, const 
 	value = build_reply_body(&s, shape);
 	if (s.missing_field)
 		return failure_set(f, FAILURE_ANALYZING,
-				   "the status of holdfastd has no valid \"%s\"", s.missing_field);
+				   "the status reply from holdfastd has no valid field \"%s\"",
+				   s.missing_field);
 	if (value && *route->name && json_array_size(value) == 0)
-		return failure_set(f, FAILURE_URL, "there is no %s \"%s\"",
-				   strcmp(shape->object, "server") == 0 ? "node" : shape->object,
+		return failure_set(f, FAILURE_URL, "there is no %s \"%s\"", shape->object,
 				   route->name);
-	reply = json_pack("{s:o, s:O}", "result", build_success_result(), shape->key, value);
+	reply = json_pack("{s:o, s:O}", "result", build_success_result(), to_api_key(shape->key),
+			  value);
 	if (!reply)
 		return -ENOMEM;
 	*ret = reply;
@@ -337,8 +346,8 @@ json_t *rest_build_empty_fields_for_error(const struct route *route, unsigned in
 	struct reply_builder s = {.route = &all, .version = version};
 	_cleanup_(cleanup_json) json_t *nothing =
 		json_pack("{s:s, s:s, s:s, s:s, s:s, s:[], s:[], s:[], s:s}", "name", "", "type",
-			  "", "status", "", "current", "", "group", "", "resources", "nodes",
-			  "servers", "elsewhere", "");
+			  "", "status", "", "current", "", "group", "", "resources",
+			  "configured_nodes", "nodes", "default_status", "");
 	_cleanup_(cleanup_json) json_t *status = NULL;
 	const struct shape *shape = &shapes[route->endpoint];
 
@@ -349,5 +358,5 @@ json_t *rest_build_empty_fields_for_error(const struct route *route, unsigned in
 	if (shape->object)
 		(void)json_object_set_new(status, shape->key, json_pack("[O]", nothing));
 	s.status = status;
-	return json_pack("{s:o}", shape->key, build_reply_body(&s, shape));
+	return json_pack("{s:o}", to_api_key(shape->key), build_reply_body(&s, shape));
 }

@@ -17,15 +17,44 @@
 
 static bool is_constantly_changing_field(const char *key)
 {
-	static const char *const keys[] = {
-		"now_wall_us",	 "lease_left_us", "ratio_left_us", "silence_us",     "stalled_us",
-		"kernel_rtt_us", "quarantine_us", "sent",	   "received",	     "lost",
-		"late",		 "duplicate",	  "send_errors",   "rtt_us_p50",     "rtt_us_p99",
-		"rtt_us_max",	 "last_heard_ms", "kernel_probes", "kernel_answers", "uptime_us",
-		"found_us",	 "statistics",	  "counters",	   "asked",	     "answered",
-		"rtt_us",	 "vote_left_us",  "answered_us",   "round_us",	     "wait_us",
-		"latency_us",	 "behind_us",	  "behind_bytes",  "left_us",	     "valid_ms",
-		"since_us",	 "heard_us",	  "gap_us_max"};
+	static const char *const keys[] = {"now_wall_us",
+					   "lease_left_us",
+					   "ratio_left_us",
+					   "heartbeat_age_us",
+					   "stalled_us",
+					   "responder_rtt_us",
+					   "quarantine_us",
+					   "sent",
+					   "received",
+					   "lost",
+					   "late",
+					   "duplicate",
+					   "send_errors",
+					   "rtt_us_p50",
+					   "rtt_us_p99",
+					   "rtt_us_max",
+					   "heartbeat_age_ms",
+					   "responder_probes",
+					   "responder_replies",
+					   "uptime_us",
+					   "check_age_us",
+					   "statistics",
+					   "counters",
+					   "pings",
+					   "replies",
+					   "rtt_us",
+					   "vote_left_us",
+					   "response_age_us",
+					   "round_us",
+					   "wait_us",
+					   "latency_us",
+					   "lag_us",
+					   "lag_bytes",
+					   "left_us",
+					   "valid_ms",
+					   "since_us",
+					   "connected_us",
+					   "gap_us_max"};
 
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
 		if (strcmp(key, keys[i]) == 0)

@@ -88,11 +88,11 @@ static const char usage[] = "Usage: holdfast-rest [--config FILE] [--debug]\n"
 			    "       holdfast-rest --check [--json] [--config FILE]\n"
 			    "       holdfast-rest --print [--json] [--config FILE]\n\n"
 			    "The API server of Holdfast.\n\n"
-			    "  -c, --config FILE  settings (default " REST_CONFIG_PATH ")\n"
+			    "  -c, --config FILE  settings file (default " REST_CONFIG_PATH ")\n"
 			    "      --debug        enable debug logging\n"
 			    "      --check        check the settings\n"
 			    "      --print        print all settings\n"
-			    "      --json         with --check and --print: as JSON\n"
+			    "      --json         use JSON output for --check and --print\n"
 			    "  -V, --version      print the version\n"
 			    "  -h, --help         print this help\n";
 

@@ -118,7 +118,7 @@ static void collect_info_labels(struct metric_rows *rows, const json_t *status,
 	struct metric_row *row = add_metric_row(rows, json_true());
 
 	add_row_label(row, "cluster", field_get_string(status, "cluster"));
-	add_row_label(row, "server", field_get_string(status, "self"));
+	add_row_label(row, "node", field_get_string(status, "self"));
 	add_row_label(row, "version", field_get_string(status, "version"));
 	add_row_label(row, "config_hash", field_get_string(status, "config_hash"));
 }
@@ -134,7 +134,7 @@ static void collect_link_rows(struct metric_rows *rows, const json_t *status,
 	const json_t *server, *link;
 
 	static_assert(LINKS_MAX <= sizeof digits / sizeof *digits, "a name for each link");
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		field_each (link, server, "links") {
 			struct metric_row *row;
 
@@ -142,7 +142,7 @@ static void collect_link_rows(struct metric_rows *rows, const json_t *status,
 			    field_equals(link, "status", "Unused"))
 				continue;
 			row = add_metric_row(rows, link);
-			add_row_label(row, "server", field_get_string(server, "name"));
+			add_row_label(row, "node", field_get_string(server, "name"));
 			add_row_label(row, "link", digits[link_i]);
 		}
 }
@@ -152,11 +152,11 @@ static void collect_failed_monitors(struct metric_rows *rows, const json_t *stat
 {
 	const json_t *server, *monitor;
 
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		field_each (monitor, server, "monitors_in_error") {
 			struct metric_row *row = add_metric_row(rows, json_true());
 
-			add_row_label(row, "server", field_get_string(server, "name"));
+			add_row_label(row, "node", field_get_string(server, "name"));
 			add_row_label(row, "monitor", json_string_value(monitor));
 		}
 }
@@ -167,12 +167,12 @@ static void collect_unmet_prerequisites(struct metric_rows *rows, const json_t *
 	const json_t *group, *obstacle;
 
 	field_each (group, status, "groups")
-		field_each (obstacle, group, "obstacles") {
+		field_each (obstacle, group, "unmet_prerequisites") {
 			struct metric_row *row = add_metric_row(rows, json_true());
 
 			add_row_label(row, "group", field_get_string(group, "name"));
-			add_row_label(row, "server", field_get_string(obstacle, "server"));
-			add_row_label(row, "what", field_get_string(obstacle, "what"));
+			add_row_label(row, "node", field_get_string(obstacle, "node"));
+			add_row_label(row, "reason", field_get_string(obstacle, "reason"));
 		}
 }
 
@@ -188,13 +188,13 @@ static void collect_group_owners(struct metric_rows *rows, const json_t *status,
 	if (!field_get_bool(status, "quorate") || !field_get_bool(status, "lease_valid"))
 		return;
 	field_each (group, status, "groups")
-		field_each (name, group, "servers") {
+		field_each (name, group, "nodes") {
 			const json_t *owner = json_object_get(group, "owner");
 			struct metric_row *row =
 				add_metric_row(rows, json_boolean(json_equal(name, owner)));
 
 			add_row_label(row, "group", field_get_string(group, "name"));
-			add_row_label(row, "server", json_string_value(name));
+			add_row_label(row, "node", json_string_value(name));
 		}
 }
 
@@ -223,11 +223,11 @@ static void collect_replica_rows(struct metric_rows *rows, const json_t *status,
 	const json_t *volume, *replica;
 
 	field_each (volume, status, "volumes")
-		field_each (replica, volume, "copies") {
+		field_each (replica, volume, "replicas") {
 			struct metric_row *row = add_metric_row(rows, replica);
 
 			add_row_label(row, "volume", field_get_string(volume, "name"));
-			add_row_label(row, "server", field_get_string(replica, "server"));
+			add_row_label(row, "node", field_get_string(replica, "node"));
 		}
 }
 
@@ -284,7 +284,7 @@ static void collect_monitor_statistics(struct metric_rows *rows, const json_t *s
 static void collect_bpf_counters(struct metric_rows *rows, const json_t *status,
 				 const struct section *section)
 {
-	collect_counter_map(rows, json_object_get(status, "kernel"), section);
+	collect_counter_map(rows, json_object_get(status, "ebpf"), section);
 }
 
 static void collect_dropped_datagrams(struct metric_rows *rows, const json_t *status,
@@ -303,43 +303,46 @@ static void collect_dropped_datagrams(struct metric_rows *rows, const json_t *st
 	(const struct status_field[]){METRIC("", text, meaning), {.name = NULL}}
 static const struct section status_sections[] = {
 	{collect_info_labels, VALUE("info",
-	 "Always 1; the labels identify this node and its version."), NULL,
+	 "Node information. The value is always 1; the labels identify this node and its "
+	 "version."), NULL,
 	 NULL},
 	{collect_single_object, fields_of_cluster, NULL, NULL},
 	{collect_single_object, fields_of_verdict, "verdict", NULL},
 	{collect_single_object, fields_of_view, "view", NULL},
-	{collect_named_objects, fields_of_server, "servers", "server"},
+	{collect_named_objects, fields_of_node, "nodes", "node"},
 	{collect_link_rows, fields_of_link, NULL, NULL},
 	{collect_named_objects, fields_of_group, "groups", "group"},
 	{collect_group_owners, VALUE("group_owner",
-		       "Whether a group is assigned to a node; absent if this node is not in the "
-		       "cluster."),
+		       "Whether the group is assigned to the node. Not exported while the local "
+		       "node is not a cluster member."),
 	 NULL, NULL},
 	{collect_locally_served_groups,
-	 VALUE("group_here", "Whether this node itself serves a group."), NULL, NULL},
-	{collect_unmet_prerequisites, VALUE("group_obstacle",
-			  "1 for each unmet prerequisite of a group on a node, such as an "
-			  "address conflict. Absent if there is none."),
+	 VALUE("group_online_local", "Whether a group is online on this node."), NULL, NULL},
+	{collect_unmet_prerequisites, VALUE("group_unmet_prerequisite",
+			  "Set to 1 for each problem that affects a group on a node, such as an "
+			  "address conflict. Not exported if there is no problem."),
 	 NULL, NULL},
 	{collect_resource_rows, fields_of_resource, NULL, NULL},
 	{collect_resource_info,
-	 VALUE("resource_info", "Always 1; the labels give the address, unit or mount point."),
+	 VALUE("resource_info", "Resource information. The value is always 1; the labels contain "
+				"the address, unit or mount point."),
 	 NULL, NULL},
 	{collect_named_objects, fields_of_monitor, "monitors", "monitor"},
 	{collect_failed_monitors, VALUE("monitor_in_error",
-				  "1 for each monitor in error on a node; absent if it is not."),
+				  "Set to 1 for each monitor that reports an error on a node. Not "
+				  "exported for other monitors."),
 	 NULL, NULL},
 	{collect_monitor_statistics, fields_of_statistics, "monitors", "monitor"},
 	{collect_named_objects, fields_of_volume, "volumes", "volume"},
-	{collect_replica_rows, fields_of_copy, NULL, NULL},
+	{collect_replica_rows, fields_of_replica, NULL, NULL},
 	{collect_site_replication_rows, fields_of_pair, NULL, NULL},
 	{collect_named_objects, fields_of_database, "databases", "database"},
 	{collect_named_objects, fields_of_arbiter, "arbiters", "address"},
 	{collect_single_object, fields_of_quorum_disk, "quorum_disk", NULL},
-	{collect_named_objects, fields_of_fencing, "fencing", "server"},
+	{collect_named_objects, fields_of_fencing, "fencing", "node"},
 	{collect_single_object, fields_of_watchdog, "watchdog", NULL},
-	{collect_single_object, fields_of_kernel, "kernel", NULL},
-	{collect_bpf_counters, VALUE("kernel_events_total", "Counters of the eBPF programs."),
+	{collect_single_object, fields_of_ebpf, "ebpf", NULL},
+	{collect_bpf_counters, VALUE("ebpf_events_total", "Counters of the eBPF programs."),
 	 "counters", "event"},
 	{collect_single_object, fields_of_counters, "counters", NULL},
 	{collect_dropped_datagrams,
@@ -350,16 +353,16 @@ static const struct section status_sections[] = {
 static const struct section gateway_sections[] = {
 	{collect_single_object, (const struct status_field[]){
 		METRIC("up", "up",
-		       "Whether holdfastd answers; if not, only holdfast_rest_ metrics are "
-		       "exported."),
+		       "Whether holdfastd is responding. If it is not, only the holdfast_rest_* "
+		       "metrics are exported."),
 		METRIC("connections", "rest_connections", "Open connections to the API server."),
 		METRIC("refused", "rest_refused_connections_total",
-		       "Connections that were refused because there were too many."),
+		       "Connections that were refused because a connection limit was reached."),
 		METRIC("logins_failed", "rest_failed_logins_total", "Logins that failed."),
 		{.name = NULL},
 	 }, NULL, NULL},
 	{collect_counter_map, VALUE("rest_replies_total",
-			"Replies of the API server by the class of their HTTP status."),
+			"HTTP responses sent by the API server, by status code class."),
 	 "replies", "class"},
 	{.collect = NULL},
 };

@@ -152,7 +152,8 @@ static int check_parameters(const struct parameter *known, const json_t *body, s
 		for (p = known; p->name && strcmp(p->name, key) != 0; p++)
 			;
 		if (!p->name)
-			return failure_set(f, FAILURE_URL, "there is no parameter \"%s\" here",
+			return failure_set(f, FAILURE_URL,
+					   "this endpoint does not accept the parameter \"%s\"",
 					   key);
 		if (!json_is_null(value) && json_typeof(value) != p->type &&
 		    !(json_is_false(value) && p->type == JSON_TRUE))
@@ -208,7 +209,7 @@ static int add_call_to_plan(struct operate_plan *plan, const char *method, json_
  */
 static int plan_single_command(const struct plan_input *a, struct operate_plan *plan)
 {
-	json_t *parameters = json_pack("{s:s*}", "server", a->target);
+	json_t *parameters = json_pack("{s:s*}", "node", a->target);
 
 	if (a->operation->object)
 		(void)json_object_set_new(parameters, a->operation->object,
@@ -256,8 +257,8 @@ static int plan_timeout_ratio(const struct plan_input *a, struct operate_plan *p
 	    parse_duration_us(time, &us) < 0 || us == 0 || us > RATIO_TIME_MAX_US)
 		return failure_set(
 			a->f, FAILURE_URL,
-			"\"time\" must be a whole number with m, h or d (2m, 3h, 4d), at "
-			"least 1m and at most 30d");
+			"\"time\" must be a whole number followed by m, h or d (such as 3h), "
+			"between 1m and 30d");
 	return add_call_to_plan(plan, a->operation->method,
 				json_pack("{s:I, s:I}", "ratio", ratio, "time_us", (json_int_t)us));
 }
@@ -270,7 +271,7 @@ static bool can_group_start_on(const json_t *group, const char *server)
 	if (*field_get_string(group, "current") &&
 	    (!field_equals(group, "current", server) || !field_equals(group, "status", "Error")))
 		return false;
-	return string_array_contains(field_get_array(group, "servers"), server);
+	return string_array_contains(field_get_array(group, "nodes"), server);
 }
 
 static int plan_start_or_stop_of_node_groups(const struct plan_input *a, struct operate_plan *plan)
@@ -281,14 +282,15 @@ static int plan_start_or_stop_of_node_groups(const struct plan_input *a, struct 
 
 	if (!field_get_array(a->status, "groups"))
 		return failure_set(a->f, FAILURE_ANALYZING,
-				   "the status of holdfastd has no groups");
-	if (!field_find_by_name(a->status, "servers", a->target))
+				   "the status reply from holdfastd contains no group list");
+	if (!field_find_by_name(a->status, "nodes", a->target))
 		return failure_set(a->f, FAILURE_URL, "there is no node \"%s\"", a->target);
 	if (!field_get_bool(a->status, "quorate")) {
-		(void)failure_set(a->f, FAILURE_REFUSED,
-				  "this node has no quorum, so it does not know what runs on "
-				  "\"%s\"",
-				  a->target);
+		(void)failure_set(
+			a->f, FAILURE_REFUSED,
+			"this node has no quorum, so it cannot determine which groups run on "
+			"\"%s\"",
+			a->target);
 		(void)snprintf(a->f->reason, sizeof a->f->reason, "no-quorum");
 		return -EINVAL;
 	}
@@ -299,11 +301,11 @@ static int plan_start_or_stop_of_node_groups(const struct plan_input *a, struct 
 			continue;
 		r = add_call_to_plan(plan, a->operation->method,
 				     json_pack("{s:s, s:s, s:b}", "group",
-					       field_get_string(group, "name"), "server", a->target,
+					       field_get_string(group, "name"), "node", a->target,
 					       "idle", 1));
 		if (r >= 0)
 			plan->calls[plan->n - 1].already_requested =
-				field_equals(group, "wanted", start ? "online" : "offline");
+				field_equals(group, "target_state", start ? "online" : "offline");
 	}
 	return r;
 }
@@ -327,16 +329,16 @@ static int plan_test_failure_of_node_monitors(const struct plan_input *a, struct
 	const json_t *monitor;
 	int r = 0;
 
-	if (!field_find_by_name(a->status, "servers", name))
+	if (!field_find_by_name(a->status, "nodes", name))
 		return failure_set(a->f, FAILURE_URL, "there is no node \"%s\"", name);
 	plan->any = true;
 	field_each (monitor, a->status, "monitors") {
-		const json_t *nodes = field_get_array(monitor, "nodes");
+		const json_t *nodes = field_get_array(monitor, "configured_nodes");
 
 		if (r >= 0 && (!nodes || string_array_contains(nodes, name)))
 			r = add_call_to_plan(plan, a->operation->method,
 					     json_pack("{s:s, s:s}", "monitor",
-						       field_get_string(monitor, "name"), "server",
+						       field_get_string(monitor, "name"), "node",
 						       name));
 	}
 	return r;
@@ -376,7 +378,7 @@ static const char *find_node_by_address(const json_t *status, const struct in6_a
 {
 	const json_t *server, *link;
 
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		field_each (link, server, "links") {
 			if (link_has_address(link, "peer_address", address))
 				return field_get_string(server, "name");
@@ -392,12 +394,12 @@ static int find_script_node(const struct plan_input *a, char ret[OPERATE_SERVER_
 	const char *target = json_string_value(get_parameter(a->body, "target")), *name = target;
 	struct in6_addr address;
 
-	if (!field_find_by_name(a->status, "servers", target)) {
+	if (!field_find_by_name(a->status, "nodes", target)) {
 		if (!parse_ip_address(target, &address))
 			name = NULL;
 		else if (is_loopback(&address))
 			name = field_get_string(a->status, "self");
-		else if (json_array_size(field_get_array(a->status, "servers")) > 1)
+		else if (json_array_size(field_get_array(a->status, "nodes")) > 1)
 			name = find_node_by_address(a->status, &address);
 		/*
 		 * The status of a single-node cluster lists no addresses. In that case pass the
@@ -429,8 +431,9 @@ static int parse_log_path(const struct plan_input *a, char ret[PATH_MAX])
 	if (windows)
 		path += 2;
 	else if (*path != '/')
-		return failure_set(a->f, FAILURE_URL,
-				   "\"logdir\" must be the full path of a file: /tmp/script.log");
+		return failure_set(
+			a->f, FAILURE_URL,
+			"\"logdir\" must be the full path of a file, such as /tmp/script.log");
 	size = strlen(path);
 	if (size >= PATH_MAX)
 		return failure_set(a->f, FAILURE_URL, "\"logdir\" is too long");
@@ -438,9 +441,10 @@ static int parse_log_path(const struct plan_input *a, char ret[PATH_MAX])
 		size_t k = utf8_printable_length(path + n, size - n);
 
 		if (k == 0)
-			return failure_set(a->f, FAILURE_URL,
-					   "\"logdir\" has a control character: in JSON a "
-					   "backslash is written \\\\");
+			return failure_set(
+				a->f, FAILURE_URL,
+				"\"logdir\" contains a control character. In JSON, a backslash "
+				"must be written as \\\\");
 		memcpy(ret + n, path + n, k);
 		if (windows && path[n] == '\\')
 			ret[n] = '/';
@@ -491,14 +495,12 @@ static const struct operation operations[ENDPOINT_COUNT_] = {
 				     false},
 	[ENDPOINT_RATIO_SET] = {"RatioSet", ratio_parameters, plan_timeout_ratio, NULL, false},
 	[ENDPOINT_RATIO_RESET] = {"RatioReset", no_parameters, plan_single_command, NULL, false},
-	[ENDPOINT_SERVER_START] = {"ServerStart", no_parameters, plan_single_command, "server",
-				   true},
-	[ENDPOINT_SERVER_STOP] = {"ServerStop", force_optional, plan_single_command, "server",
-				  true},
-	[ENDPOINT_SERVER_REBOOT] = {"ServerReboot", force_optional, plan_single_command, "server",
+	[ENDPOINT_SERVER_START] = {"NodeStart", no_parameters, plan_single_command, "node", true},
+	[ENDPOINT_SERVER_STOP] = {"NodeStop", force_optional, plan_single_command, "node", true},
+	[ENDPOINT_SERVER_REBOOT] = {"NodeReboot", force_optional, plan_single_command, "node",
 				    true},
-	[ENDPOINT_SERVER_SHUTDOWN] = {"ServerShutdown", force_optional, plan_single_command,
-				      "server", true},
+	[ENDPOINT_SERVER_SHUTDOWN] = {"NodeShutdown", force_optional, plan_single_command, "node",
+				      true},
 	[ENDPOINT_GROUPS_START] = {"GroupStart", target_required, plan_start_or_stop_of_node_groups,
 				   NULL, true},
 	[ENDPOINT_GROUPS_STOP] = {"GroupStop", target_required, plan_start_or_stop_of_node_groups,
@@ -524,20 +526,20 @@ static const struct operation operations[ENDPOINT_COUNT_] = {
 	[ENDPOINT_SERVER_UNFAIL] = {"MonitorUnfail", no_parameters,
 				    plan_test_failure_of_node_monitors, NULL, false},
 	[ENDPOINT_SCRIPT_RUN] = {"ScriptRun", script_parameters, plan_script_run, NULL, false},
-	[ENDPOINT_FENCE_TEST] = {"FenceTest", no_parameters, plan_fence_command, "server", false},
-	[ENDPOINT_FENCE_OFF] = {"FenceOff", no_parameters, plan_fence_command, "server", false},
-	[ENDPOINT_FENCE_CONFIRM] = {"FenceConfirm", no_parameters, plan_fence_command, "server",
+	[ENDPOINT_FENCE_TEST] = {"FenceTest", no_parameters, plan_fence_command, "node", false},
+	[ENDPOINT_FENCE_OFF] = {"FenceOff", no_parameters, plan_fence_command, "node", false},
+	[ENDPOINT_FENCE_CONFIRM] = {"FenceConfirm", no_parameters, plan_fence_command, "node",
 				    false},
 };
 
 json_t *operate_build_status_query(const struct route *route)
 {
 	if (operations[route->endpoint].plan == plan_start_or_stop_of_node_groups)
-		return json_pack("{s:[s, s]}", "lists", "servers", "groups");
+		return json_pack("{s:[s, s]}", "lists", "nodes", "groups");
 	if (operations[route->endpoint].plan == plan_test_failure_of_node_monitors)
-		return json_pack("{s:[s, s]}", "lists", "servers", "monitors");
+		return json_pack("{s:[s, s]}", "lists", "nodes", "monitors");
 	if (operations[route->endpoint].plan == plan_script_run)
-		return json_pack("{s:[s]}", "lists", "servers");
+		return json_pack("{s:[s]}", "lists", "nodes");
 	return NULL;
 }
 
@@ -554,7 +556,7 @@ int operate_build_plan(const struct route *route, const json_t *body, const json
 	int r;
 
 	if (!input.operation->plan)
-		return failure_set(f, FAILURE_METHOD, "this path accepts no commands");
+		return failure_set(f, FAILURE_METHOD, "this endpoint does not accept commands");
 	r = check_parameters(input.operation->parameters, body, f);
 	if (r >= 0)
 		r = input.operation->plan(&input, &plan);
@@ -580,11 +582,12 @@ void operate_plan_cleanup(struct operate_plan *plan)
 
 static int translate_refusal(const json_t *parameters, struct failure *f)
 {
-	const char *reason = field_get_string(parameters, "answer");
+	const char *reason = field_get_string(parameters, "outcome");
 	const char *message = field_get_string(parameters, "message");
 
 	if (!*reason || !*message)
-		return failure_set(f, FAILURE_ANALYZING, "holdfastd refused without a reason");
+		return failure_set(f, FAILURE_ANALYZING,
+				   "holdfastd refused the command without giving a reason");
 	(void)failure_set(f, FAILURE_REFUSED, "%s", message);
 	(void)snprintf(f->reason, sizeof f->reason, "%s", reason);
 	return -EINVAL;
@@ -593,7 +596,7 @@ static int translate_refusal(const json_t *parameters, struct failure *f)
 /* Translates the name of an agent method's parameter to the name that the API guide uses. */
 static const char *to_api_parameter_name(const char *parameter)
 {
-	static const char *const names[][2] = {{"server", "target"},
+	static const char *const names[][2] = {{"node", "target"},
 					       {"log", "logdir"},
 					       {"timeout_s", "timeout"},
 					       {"time_us", "time"}};
@@ -619,15 +622,16 @@ static int translate_permission_error(const json_t *parameters, struct failure *
 static const char *describe_pairing_key_error(const char *reason)
 {
 	static const char *const problems[][2] = {
-		{"used", "the key was used already: make a new one"},
-		{"old", "the key is older than 24 hours: make a new one"},
-		{"own", "the key was made by this cluster: use it at the other one"},
-		{"other", "this is a key of another kind"}};
+		{"used", "the pairing key was already used: create a new one"},
+		{"expired", "the pairing key is older than 24 hours: create a new one"},
+		{"local",
+		 "the pairing key was created by this cluster: use it on the other cluster"},
+		{"other", "the pairing key is of the wrong type"}};
 
 	for (size_t i = 0; i < sizeof problems / sizeof *problems; i++)
 		if (strcmp(problems[i][0], reason) == 0)
 			return problems[i][1];
-	return "the key is damaged, or was made by another program";
+	return "the pairing key is damaged, or was created by another program";
 }
 
 /*
@@ -679,7 +683,7 @@ int operate_translate_error(const char *varlink_error, const json_t *parameters,
 	static const struct {
 		const char *error, *parameter, *kind;
 	} missing[] = {{AGENT "NoSuchGroup", "group", "group"},
-		       {AGENT "NoSuchServer", "server", "node"},
+		       {AGENT "NoSuchNode", "node", "node"},
 		       {AGENT "NoSuchResource", "resource", "resource"},
 		       {AGENT "NoSuchMonitor", "monitor", "monitor"}};
 
@@ -714,7 +718,7 @@ int operate_check_fence_reply(const json_t *reply, struct failure *f)
 {
 	if (!field_equals(reply, "result", "failed"))
 		return 0;
-	(void)failure_set(f, FAILURE_REFUSED, "no fencing device has confirmed it: %s",
+	(void)failure_set(f, FAILURE_REFUSED, "no fencing device confirmed the operation: %s",
 			  field_get_string(reply, "text"));
 	(void)snprintf(f->reason, sizeof f->reason, "failed");
 	return -EINVAL;
@@ -727,7 +731,7 @@ int operate_check_script_reply(const json_t *reply, struct failure *f)
 
 	if (!json_is_integer(code))
 		return failure_set(f, FAILURE_ANALYZING,
-				   "holdfastd reported no exit code of the script");
+				   "holdfastd did not report the exit code of the script");
 	if (json_integer_value(code) == 0 && !timed_out)
 		return 0;
 	if (timed_out)

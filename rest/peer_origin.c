@@ -44,7 +44,7 @@ static bool equals_ignoring_case(const char *text, const char *part, size_t n)
 static const char *find_peer_address(const json_t *status, const char *node, const char *name,
 				     size_t n)
 {
-	const json_t *server = field_find_by_name(status, "servers", node), *link;
+	const json_t *server = field_find_by_name(status, "nodes", node), *link;
 
 	field_each (link, server, "links")
 		if (equals_ignoring_case(field_get_string(link, "address"), name, n))
@@ -90,7 +90,7 @@ enum origin_kind peer_origin_classify(const json_t *status, const char *scheme, 
 	/* Ignore the scheme, which a TLS-terminating proxy changes. */
 	if (from && strcasecmp(from + strlen("://"), host) == 0)
 		return ORIGIN_SELF;
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		if (peer_origin_build_url(status, scheme, host, field_get_string(server, "name"),
 					  url) &&
 		    strcasecmp(url, origin) == 0)

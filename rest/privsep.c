@@ -214,7 +214,7 @@ static int on_login_process_exit(sd_event_source *, const siginfo_t *info, void 
 	if (info->si_code == CLD_EXITED)
 		bits = login_from_exit_status(info->si_status);
 	else if (!login->timed_out)
-		log_warning("the process that checks a login was killed by signal %d (%s)",
+		log_warning("the PAM authentication process was killed by signal %d (%s)",
 			    info->si_status, strsignal(info->si_status));
 	if (bits == 0)
 		(void)lockout_record_failure(&k->lockout, &login->source, login->user, login->guess,
@@ -230,10 +230,11 @@ static int on_login_timeout(sd_event_source *, uint64_t, void *userdata)
 	struct login *login = userdata;
 
 	login->timed_out = true;
-	log_warning("PAM (service \"%s\") has not answered for %u s: is a PAM module waiting for "
-		    "a server?",
-		    login->parent->settings->config->pam_service,
-		    (unsigned int)(login->parent->options->login_us / USEC_PER_SEC));
+	log_warning(
+		"PAM (service \"%s\") has not answered for %u s. A PAM module may be waiting for "
+		"a remote server",
+		login->parent->settings->config->pam_service,
+		(unsigned int)(login->parent->options->login_us / USEC_PER_SEC));
 	/*
 	 * Kill all descendants, not just the process group, because a pam_exec script runs in its
 	 * own session.
@@ -609,7 +610,8 @@ static void start_reload(struct privsep *k)
 		r = spawn_gateway(k, k->successor);
 	if (r >= 0)
 		return;
-	log_err("cannot reload: the old settings stay in use (%s)", strerror(-r));
+	log_err("cannot reload the settings: %s. The previous settings remain in effect",
+		strerror(-r));
 	finish_reload(k);
 }
 
@@ -700,8 +702,8 @@ static void handle_gateway_exit(struct privsep *k, const struct gateway_process 
 		return;
 	}
 	if (was->successor) {
-		log_err("cannot reload: the old settings stay in use. To see why: "
-			"holdfast-rest --check");
+		log_err("cannot reload the settings. The previous settings remain in effect. "
+			"To find the cause, run: holdfast-rest --check");
 		finish_reload(k);
 	}
 	if (ha_time_since(clock_boottime(), was->started) >= k->options->backoff_max_us)

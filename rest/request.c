@@ -168,7 +168,7 @@ static enum MHD_Result check_query_parameter(void *cls, enum MHD_ValueKind, cons
 	if (value && route_accepts_parameter(r->route.endpoint, key))
 		return MHD_YES;
 	(void)failure_set(&r->route_failure, FAILURE_URL,
-			  value ? "there is no parameter \"%s\" here"
+			  value ? "this endpoint does not accept the parameter \"%s\""
 				: "the parameter \"%s\" has no value",
 			  key);
 	r->routed = false;
@@ -297,10 +297,11 @@ static void check_permission(struct request *r)
 	if (!r->routed)
 		r->failure = r->route_failure;
 	else if (!(r->login & needed))
-		(void)failure_set(&r->failure, FAILURE_RIGHT,
-				  r->route.right == PERMISSION_OPERATE
-					  ? "this user is not in any of the operate_groups"
-					  : "this user is not in any of the read_groups");
+		(void)failure_set(
+			&r->failure, FAILURE_RIGHT,
+			r->route.right == PERMISSION_OPERATE
+				? "this user is not a member of any group in operate_groups"
+				: "this user is not a member of any group in read_groups");
 }
 
 static void set_body_too_large(struct request *r)

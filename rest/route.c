@@ -111,9 +111,10 @@ static const struct endpoint_row *find_route_entry(const char *method, const cha
 
 static int reject_newer_api_feature(struct failure *f, unsigned int since, unsigned int version)
 {
-	return failure_set(f, FAILURE_URL,
-			   "this requires version 1.%u of the API, but version 1.%u is configured",
-			   since, version);
+	return failure_set(
+		f, FAILURE_URL,
+		"this request requires version 1.%u of the API, but version 1.%u is configured",
+		since, version);
 }
 
 static int parse_route_object_name(const struct route_part *part, struct route *route,

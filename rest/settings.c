@@ -64,8 +64,8 @@ static int bind_with_freebind(int fd, const struct sockaddr_storage *endpoint, c
 	if (r >= 0)
 		r = try_bind(fd, endpoint);
 	if (r >= 0)
-		log_warning("no interface has the address of %s. Listening starts when the address "
-			    "appears",
+		log_warning("cannot accept connections on %s until this IP address is "
+			    "assigned to an interface",
 			    name);
 	return r;
 }
@@ -122,7 +122,8 @@ static int listen_on_port(const struct rest_config *config, uint32_t port, int o
 		r = create_listen_socket(&endpoint, old, name, ret);
 	}
 	if (r == -EADDRINUSE)
-		log_err("another program already listens on port %u of %s", port, config->address);
+		log_err("another program is already listening on port %u of %s", port,
+			config->address);
 	else if (r < 0)
 		log_err("cannot listen on %s: %s", name, strerror(-r));
 	return r;

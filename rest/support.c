@@ -23,9 +23,10 @@ void rest_handle_config(struct request *r)
 	if (field_get_bool(reply, "hidden"))
 		r->result = json_pack("{s:s}", "text", field_get_string(reply, "text"));
 	else if (reply)
-		(void)failure_set(&r->failure, FAILURE_RIGHT,
-				  "the API server is a member of admin_group, so the configuration "
-				  "would include secrets");
+		(void)failure_set(
+			&r->failure, FAILURE_RIGHT,
+			"the configuration is not shown because it would include secrets: the API "
+			"server's user is a member of admin_group");
 	json_decref(reply);
 }
 

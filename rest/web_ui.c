@@ -77,7 +77,7 @@ static void add_security_headers(struct request *r, struct MHD_Response *respons
 				    "frame-ancestors 'none'; require-trusted-types-for 'script'; "
 				    "trusted-types 'none'; connect-src 'self'");
 
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		if (!field_get_bool(server, "self") &&
 		    peer_origin_build_url(status, get_url_scheme(r),
 					  get_header_or_empty(r, MHD_HTTP_HEADER_HOST),
@@ -127,7 +127,7 @@ static json_t *list_node_ui_urls(struct request *r)
 	json_t *rows = json_array();
 	char url[PEER_URL_SIZE];
 
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		const char *name = field_get_string(server, "name");
 
 		if (peer_origin_build_url(status, get_url_scheme(r),

@@ -11,6 +11,9 @@ import pytest
 
 from harness import SESSION_VARIABLE, cmocka, environment, scheduler
 
+# Tests at idle priority get almost no CPU time while the other tests keep the machine busy.
+COMPUTE_TIMEOUT_S = 3600
+
 os.umask(0o022)  # some tests run programs as other users, which must be able to read their files
 
 
@@ -47,6 +50,8 @@ def pytest_collect_file(file_path, parent):
 
 def pytest_collection_modifyitems(items):
     for item in items:
+        if item.get_closest_marker('compute') and not item.get_closest_marker('timeout'):
+            item.add_marker(pytest.mark.timeout(COMPUTE_TIMEOUT_S))
         for marker in ('root', 'netns'):
             reason = item.get_closest_marker(marker) and environment.skip_reason(marker)
             if reason:

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Test targets. `check` runs every kind of test, and each part can also be run alone.
 
+# The modules that the wire and disk formats need. They contain no eBPF program.
+FORMAT_LIBS := $(call lib,hb/wire disk/quorum lib/store lib/config agent/resource lib/proc lib/net lib/varlink $(CORE) lib/util)
 TEST_LIBS := $(LIBS) $(B)/lib/libtest.a
 $(B)/lib/libtest.a: $(B)/obj/tests/unit/core_fixture.o
-	$(call say,AR,$@)mkdir -p $(@D); rm -f $@; ar rcs $@ $^
+	$(call say,AR,$@)mkdir -p $(@D); rm -f $@; $(AR) rcs $@ $^
 # Optimize the only test code that has hot loops of its own.
 $(patsubst %,$(B)/obj/tests/unit/%.o,core_fixture test_store_anomaly test_bpf_lease test_site_terms): OPT := -O2 -g
 # Strip debug information, which more than doubles the link time. DEBUG=1 and sanitizer builds keep
 # it.
-$(B)/test/%: private LDFLAGS += $(if $(SAN)$(DEBUG),,-Wl$(comma)--strip-debug)
+$(B)/test/%: private ALL_LDFLAGS += $(if $(SAN)$(DEBUG),,-Wl$(comma)--strip-debug)
 
 # Most tests wait for timeouts, so there are more workers than processors.
 JOBS ?= $(shell n=$$((2 + 4 * $$(nproc))); echo $$((n < 20 ? n : 20)))
@@ -29,7 +31,7 @@ $(STORIES:%=$(B)/obj/tests/unit/%.c): $(B)/obj/tests/unit/test_story_%.c: tests/
 	$(call say,GEN,$@)mkdir -p $(@D); tests/stories/translate $< >$@
 $(STORIES:%=$(B)/obj/tests/unit/%.o): WARN += -Wno-conversion -Wno-sign-conversion -Wno-override-init -Wno-shadow -Wno-parentheses
 $(STORIES:%=$(B)/obj/tests/unit/%.o): %.o: %.c | cmocka
-	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
 # The linker options for each FAKE() in a rule's first prerequisite (tests/unit/fake.h).
 wrap_fakes = $$(nm $< | sed -n 's/.* T __wrap_/-Wl,--wrap=/p')
 $(B)/test/test_%: $(B)/obj/tests/unit/test_%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
@@ -42,6 +44,26 @@ check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 
 state-schema: $(B)/test/test_btf_migrate ## record additions to the core state in tests/golden/core-state.txt
 	$(Q)GOLDEN_UPDATE=1 $< '*schema_matches_golden_file'
+
+# The compatibility snapshots (tests/compat/README.md).
+COMPAT_TESTS := $(B)/test/compat_formats $(B)/test/compat_tables
+$(B)/test/compat_formats: $(B)/obj/tests/compat/formats.o $(FORMAT_LIBS)
+	$(call link,$(EXPAT_LIBS))
+$(B)/test/compat_tables: $(B)/obj/tests/compat/tables.o $(call lib,cli rest $(HB)) $(FORMAT_LIBS)
+	$(call link,$(EXPAT_LIBS))
+check-compat: $(PROGRAMS) $(COMPAT_TESTS) ## the compatibility snapshots, and a rolling upgrade and rollback (root)
+	$(needs) check
+	$(call pytest,tests/compat tests/e2e/test_json_output.py tests/e2e/test_rolling_upgrade.py)
+compat-snapshot: $(PROGRAMS) $(COMPAT_TESTS) ## regenerate tests/golden/compat, and print the incompatible changes (root)
+	$(needs) check
+	$(call pytest_with,GOLDEN_UPDATE=1,tests/compat/test_compatibility.py tests/e2e/test_json_output.py)
+check-rhel9: ## build and run the unit tests with the compiler and C library versions of RHEL 9 [TESTS=FILES] (root, micromamba)
+check-arm64: ## cross-build for arm64, and run the unit tests under qemu-user [TESTS=FILES] (root)
+check-big-endian: ## the wire and disk formats on s390x, under qemu-user (root)
+check-rhel9 check-arm64 check-big-endian: check-%:
+	$(needs) check
+	+$(Q)tests/portability/run $(subst big-endian,s390x,$*) $(TESTS)
+.PHONY: check-compat compat-snapshot check-rhel9 check-arm64 check-big-endian
 
 $(B)/test/ocf-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/ocf/*.c)) $(call lib,agent/resource/ocf lib/varlink lib/util)
 	$(call own_link,$(call pkg,--libs jansson))
@@ -121,6 +143,10 @@ stress-partitions: $(PROGRAMS) $(B)/test/fence_pdu ## every one-way partition of
 stress-two-node: $(PROGRAMS) ## random faults of two nodes with an arbiter, under load: make stress-two-node [RUNS=200] [CASES="frozen:n1 cut:n2"]
 	$(needs) check
 	$(call pytest,-n 3 -rP -m stress tests/e2e/test_arbiter.py)
+stress-cutover: $(PROGRAMS) ## kills the cutover from keepalived and from Pacemaker at each step (root)
+	$(needs) check
+	$(call pytest,-m root tests/e2e/test_cutover.py -k killed_at_each_step)
+.PHONY: stress-cutover
 stress-explain: $(PROGRAMS) ## compares explain with a client's measurement in random faults: make stress-explain [FAULTS=300] [SEED=1]
 	$(needs) check
 	$(call pytest_with,FAULTS=$(or $(FAULTS),300),tests/e2e/test_explain.py::test_timeline_matches_client)
@@ -146,7 +172,7 @@ soak-faults: $(PROGRAMS) $(B)/test/fence_pdu ## random faults, faulty fence devi
 	$(needs) check
 	$(Q)BUILD=$(B) tests/soak/run --rounds $(or $(ROUNDS),500) --seed $(or $(SEED),0) --jobs $(or $(CLUSTERS),10) $(if $(REPLAY),--replay $(REPLAY))
 .PHONY: soak-faults
-DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel $(if $(filter 1,$(KEEP)),holdfast-rest holdfast-tool))
+DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel holdfast-tcp $(if $(filter 1,$(KEEP)),holdfast-rest holdfast-tool))
 demo: ##! show a failover in a cluster on this machine; KEEP=1 leaves the cluster running
 	$(needs) demo
 	+$(Q)tests/build $(DEMO)
@@ -159,6 +185,13 @@ bench: $(PROGRAMS) $(B)/test/bench_probe $(B)/test/bench_beats $(B)/test/bench_l
 bench-outage: $(PROGRAMS) $(B)/test/bench_probe ## the shortest outage, compared with keepalived and bfdd: make bench-outage [REPS=200]
 	$(needs) check bench
 	$(Q)BUILD=$(B) tests/bench/cut
+# The parts run one after another even with `make -j`, because each needs an idle machine.
+CLIENT_PARTS := $(or $(PARTS),tcp cost bgp nfs)
+bench-clients: $(PROGRAMS) ## time until real TCP, BGP and NFS clients work again, compared with keepalived and Pacemaker (root): make bench-clients [PARTS="tcp cost bgp nfs"] [REPS=3] [ONLY=NAME]
+	$(needs) check $(if $(filter tcp,$(CLIENT_PARTS)),databases portblock) $(if $(filter nfs,$(CLIENT_PARTS)),lab)
+	$(Q)set -e; export BUILD=$(B); for part in $(CLIENT_PARTS); do case $$part in \
+	  nfs) tests/lab/bench-nfs;; bgp) tests/bench/bgp;; *) tests/bench/clients $$part;; esac; done
+.PHONY: bench-clients
 bench-overload: $(PROGRAMS) ## behaviour under overload, with and without the BPF datapath: make bench-overload [REPS=1]
 	$(needs) check
 	$(Q)BUILD=$(B) REPS=$(or $(REPS),1) tests/bench/overload
@@ -207,6 +240,13 @@ check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup
 check-ansible: deb ## create, reconfigure and upgrade a cluster of virtual machines with Ansible, with rolling reboots (root, 10 min)
 	$(needs) check
 	$(call pytest_vm,ansible)
+check-release: ## install build/release on virtual machines; power cut, upgrade, rollback and purge (root, after make release)
+	$(needs) check
+	$(call pytest_vm,release)
+.PHONY: check-release
+check-nfs: $(PROGRAMS) ## the NFS server with kernel clients in virtual machines: make check-nfs [FAULTS=30] (root, 30 min)
+	$(needs) check
+	$(call pytest_vm,nfs)
 check-setup: deb ## create a cluster on new virtual machines, then add, change and remove nodes under client load (root, 4 min)
 	$(needs) check
 	$(call pytest_vm,setup)
@@ -249,7 +289,7 @@ endef
 check: ##! run every kind of test, in about 5 minutes; for one kind: make check-unit, ...
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite,slow)
-check-all: ##! all tests that need no virtual machine, in about 20 minutes
+check-all: ##! all tests that need no virtual machine, in about 45 minutes on two cores
 	$(needs) lint || [ $$? = 77 ] # the tests of the lint tools are skipped without them
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite)
@@ -257,7 +297,9 @@ check-slow: ## the tests that check-all adds to check; run it after check
 	$(needs) lint || [ $$? = 77 ]
 	$(call check_suite,not slow)
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim $(B)/test/ocf-sim
+build-tests: $(COMPAT_TESTS)
 
 .PHONY: state-schema bench-churn soak-san bench-san
+.PHONY: check-nfs
 .PHONY: check-guides check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-redfish bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch
 .SECONDARY:

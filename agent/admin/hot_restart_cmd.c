@@ -10,6 +10,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
+#include "lib/util/pidfd.h"
 #include "lib/util/program.h"
 
 #include <errno.h>
@@ -18,7 +19,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/pidfd.h>
 
 #define SIGNAL_INTERVAL_MS   500
 #define HAND_OVER_TIMEOUT_US (60 * USEC_PER_SEC)
@@ -99,9 +99,9 @@ int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 		return 0;
 	}
 	if (blocker && !old.stopped) {
-		log_warning("the running holdfastd was not replaced, and its groups keep "
-			    "running: %s. To move them and use this version: "
-			    "systemctl restart holdfast",
+		log_warning("the running holdfastd was not replaced, and its groups keep running: "
+			    "%s. To move the groups to another node and start the new version, "
+			    "run: systemctl restart holdfast",
 			    blocker);
 		return -EBUSY;
 	}
@@ -112,17 +112,18 @@ int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 		return -EBUSY;
 	}
 	if (!old.stopped && hot_restart_lease_needs_daemon(run_directory)) {
-		log_warning("the running holdfastd was not replaced, because a restart could "
-			    "interrupt its groups: the other node is unreachable and did not stop "
-			    "cleanly, so they run only while holdfastd keeps pinging the arbiter. "
-			    "When that node is back, run: holdfastd --hand-over. To restart the "
-			    "groups and use this version now: systemctl restart holdfast");
+		log_warning(
+			"the running holdfastd was not replaced, because a restart could interrupt "
+			"its groups. The other node is unreachable and did not stop cleanly, so "
+			"this node keeps quorum only while holdfastd pings the arbiter. When the "
+			"other node is back, run: holdfastd --hand-over. To restart the groups and "
+			"use this version now: systemctl restart holdfast");
 		return -EBUSY;
 	}
 	if (program_find_executable(WORKER_PROGRAM, (char[PATH_MAX]){0}) < 0) {
 		log_warning("the running holdfastd was not replaced: " WORKER_PROGRAM
-			    " is missing, "
-			    "so the new one could not run monitors. Reinstall Holdfast");
+			    " is missing, so the new version could not run monitors. Reinstall "
+			    "Holdfast");
 		return -EBUSY;
 	}
 	r = signal_daemon_until_exit(old.pid, deadline);
@@ -141,8 +142,8 @@ int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 		return -ECHILD;
 	}
 	if (old.stopped) {
-		log_notice("version %s of holdfastd has taken over. This node stays stopped, as "
-			   "requested",
+		log_notice("version %s of holdfastd has taken over. The cluster service on this "
+			   "node was stopped before the restart and remains stopped",
 			   HOLDFAST_VERSION);
 		return 0;
 	}

@@ -39,10 +39,10 @@ static uint8_t request_kind_from_method(const char *method)
 		[REQUEST_MONITOR_RESUME] = "MonitorResume",
 		[REQUEST_MONITOR_FAIL] = "MonitorFail",
 		[REQUEST_MONITOR_UNFAIL] = "MonitorUnfail",
-		[REQUEST_NODE_START] = "ServerStart",
-		[REQUEST_NODE_STOP] = "ServerStop",
-		[REQUEST_NODE_SHUTDOWN] = "ServerShutdown",
-		[REQUEST_NODE_REBOOT] = "ServerReboot",
+		[REQUEST_NODE_START] = "NodeStart",
+		[REQUEST_NODE_STOP] = "NodeStop",
+		[REQUEST_NODE_SHUTDOWN] = "NodeShutdown",
+		[REQUEST_NODE_REBOOT] = "NodeReboot",
 		[REQUEST_FENCE_CONFIRM] = "FenceConfirm",
 		[REQUEST_CLUSTER_START] = "ClusterStart",
 		[REQUEST_CLUSTER_STOP] = "ClusterStop",
@@ -52,10 +52,10 @@ static uint8_t request_kind_from_method(const char *method)
 		[REQUEST_CLUSTER_RESUME] = "ClusterResume",
 		[REQUEST_VOLUME_PROMOTE] = "VolumePromote",
 		[REQUEST_GROUP_PAUSE] = "GroupPause",
-		[REQUEST_NODE_STANDBY] = "ServerStandby",
-		[REQUEST_NODE_UNSTANDBY] = "ServerUnstandby",
-		[REQUEST_NODE_SUSPEND] = "ServerSuspend",
-		[REQUEST_NODE_RESUME] = "ServerResume",
+		[REQUEST_NODE_STANDBY] = "NodeStandby",
+		[REQUEST_NODE_UNSTANDBY] = "NodeUnstandby",
+		[REQUEST_NODE_SUSPEND] = "NodeSuspend",
+		[REQUEST_NODE_RESUME] = "NodeResume",
 		[REQUEST_GROUP_SUSPEND] = "GroupSuspend",
 		[REQUEST_GROUP_RESUME] = "GroupResume",
 		[REQUEST_RATIO_RESET] = "RatioReset",
@@ -90,7 +90,7 @@ static bool resolve_replica_params(struct api *api, struct varlink_call *call,
 {
 	const struct config *config = api->ctx->config;
 	int i = resolve_volume_param(config, call, parameters);
-	int node = i < 0 ? -1 : api_get_object_param(config, call, parameters, "server");
+	int node = i < 0 ? -1 : api_get_object_param(config, call, parameters, "node");
 	struct core_volume_info info;
 	bool consent;
 
@@ -117,7 +117,7 @@ static bool resolve_command_object(struct api *api, struct varlink_call *call,
 	static const char *const names[] = {[REQUEST_ON_GROUP] = "group",
 					    [REQUEST_ON_RESOURCE] = "resource",
 					    [REQUEST_ON_MONITOR] = "monitor",
-					    [REQUEST_ON_NODE] = "server"};
+					    [REQUEST_ON_NODE] = "node"};
 	const struct daemon_context *ctx = api->ctx;
 	enum request_object_type object = command_object_type(command);
 	int i;
@@ -272,7 +272,7 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 	if (!api_get_flag_param(call, parameters, "idle", &idle) ||
 	    !api_get_flag_param(call, parameters, "force", &force) ||
 	    !api_get_flag_param(call, parameters, "while_connected", &while_connected) ||
-	    !api_get_flag_param(call, parameters, "permit", &permit))
+	    !api_get_flag_param(call, parameters, "reboot_lock", &permit))
 		return;
 	if (command.kind == REQUEST_GROUP_MOVE ||
 	    (command.kind >= REQUEST_NODE_STOP && command.kind <= REQUEST_NODE_REBOOT) ||
@@ -403,8 +403,8 @@ void api_on_config_change(struct api *api)
 			continue;
 		api_reject_call(
 			e->call, reply_code_to_string(REPLY_TIMEOUT),
-			"not confirmed before the configuration changed. The command may still "
-			"take effect. Check: holdfast status");
+			"the configuration changed before the command was confirmed. The command "
+			"may still take effect. Check: holdfast status");
 		*e = (struct pending_command){0};
 	}
 }

@@ -59,7 +59,7 @@ static void on_config_fetched(void *userdata, bool ok, const char *reply, size_t
 		config_txn_discard(a); /* the peer has a different configuration by now */
 	else if (r >= 0 && a->pending_restart)
 		config_txn_report_problem(a, a->fetch_generation, a->fetch_hash,
-					  "the changed keys require a restart: run `holdfast "
+					  "the changed settings require a restart: run `holdfast "
 					  "config apply --offline`, then restart");
 	if (r < 0 || a->state == CONFIG_TXN_NONE || a->pending_restart)
 		back_off_fetching(a);

@@ -83,11 +83,11 @@ static const char *takeover_change_error(const struct config *from, const struct
 	for (uint8_t n = 0; from->takeover == TAKEOVER_FENCE && n < from->n_nodes; n++)
 		if (n < to->n_nodes && from->nodes[n].n_fence_levels &&
 		    !to->nodes[n].n_fence_levels)
-			return "takeover can be changed online only if the nodes keep their "
-			       "fencing devices. Remove the devices in a separate holdfast "
+			return "the takeover setting can be changed online only if the nodes keep "
+			       "their fencing devices. Remove the devices in a separate holdfast "
 			       "config apply";
-	return "takeover cannot be changed online together with nodes or votes. Apply the "
-	       "changes separately";
+	return "the takeover setting cannot be changed online together with nodes or votes. Apply "
+	       "the changes separately";
 }
 
 const char *config_restart_find_blocker(const struct daemon_context *ctx,
@@ -102,8 +102,8 @@ const char *config_restart_find_blocker(const struct daemon_context *ctx,
 	if (context_restart_blocker(ctx))
 		return context_restart_blocker(ctx);
 	if (!survives_restart)
-		return "groups would stop: the eBPF lease filter does not protect all floating "
-		       "IPs here";
+		return "groups would stop: the eBPF lease filter does not protect all floating IPs "
+		       "on this node";
 	r = config_restart_check_members(ctx, config);
 	if (r == -EBUSY)
 		return "the nodes that are up now would not have a majority of the votes";
@@ -114,9 +114,9 @@ const char *config_restart_find_blocker(const struct daemon_context *ctx,
 	if (r < 0 && config->takeover != ctx->config->takeover)
 		return takeover_change_error(ctx->config, config);
 	if (config->takeover != ctx->config->takeover && absent_node_may_have_power(ctx))
-		return "a node is unreachable and may still be running. Start it; or, if it is "
-		       "off: holdfast fence confirm NODE";
-	return r < 0 ? "this change is not possible online. Change one vote or node at a time; "
-		       "no single node may hold the majority"
+		return "a node is unreachable and may still be running. Start it, or if it is "
+		       "off, run: holdfast fence confirm NODE";
+	return r < 0 ? "this change is not possible online. Add or remove only one node or one "
+		       "vote at a time, and do not give a single node the majority of the votes"
 		     : NULL;
 }

@@ -90,16 +90,18 @@ bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct co
 		if (fate == CONFIG_RESOURCE_UNCHANGED)
 			continue;
 		if (!is_resource_stop_stuck(ctx, i, node))
-			(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE,
-				       "group %s must be stopped first: its resource %s is changed "
-				       "or removed, and runs on %s",
-				       group, r->name, at);
+			(void)snprintf(
+				errmsg, CONFIG_TXN_ERROR_SIZE,
+				"group %s must be stopped first: the new configuration changes or "
+				"removes its resource %s, which runs on %s",
+				group, r->name, at);
 		else if (fate == CONFIG_RESOURCE_REMOVED && !leave_running)
-			(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE,
-				       "resource %s of group %s has not stopped on %s, and may "
-				       "still run there afterwards. Stop it by hand, or use "
-				       "--leave-running",
-				       r->name, group, at);
+			(void)snprintf(
+				errmsg, CONFIG_TXN_ERROR_SIZE,
+				"resource %s of group %s has not stopped on %s, and may still "
+				"run there. Stop it by hand, or use "
+				"--leave-running",
+				r->name, group, at);
 		else
 			continue;
 		return false;

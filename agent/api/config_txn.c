@@ -241,18 +241,18 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 
 	if (n < 0 && config_find_node_slot(config, self) >= 0) {
 		if (!config_restart_is_node_stopped(ctx))
-			config_report_error(report, 0,
-					    "it removes node %s, which is running. Use: holdfast "
-					    "node remove %s",
-					    self, self);
+			config_report_error(
+				report, 0,
+				"the new configuration removes node %s, which is running. Use: "
+				"holdfast node remove %s",
+				self, self);
 		return;
 	}
 	if (n < 0) {
-		config_report_error(
-			report, 0,
-			"nodes: \"%s\" is missing. To remove it: holdfast node remove %s. To "
-			"rename it: remove it, and add it under its new name",
-			self, self);
+		config_report_error(report, 0,
+				    "nodes: \"%s\" is missing. To remove it: holdfast node remove "
+				    "%s. To rename a node, remove it and add it under its new name",
+				    self, self);
 		return;
 	}
 	config_check_local_watchdog(config, ctx->config, report);
@@ -434,8 +434,9 @@ static void on_config_file_written(void *userdata, bool ok, const char *reply, s
 		return;
 	}
 	if (ok) {
-		log_notice("the new configuration is in %s, the old one in %s.previous", a->path,
-			   a->path);
+		log_notice("the new configuration was written to %s; the old file was saved as "
+			   "%s.previous",
+			   a->path, a->path);
 		if (!a->install_due)
 			clear_problem(a);
 		return;
@@ -683,7 +684,7 @@ bool config_txn_run_timers(struct config_txn *a, ha_time now)
 		if (is_pending_config_agreed(a)) {
 			a->pending_until = ha_time_add(now, CONFIG_TXN_PENDING_US);
 		} else {
-			log_notice("discarding a new configuration that was never applied");
+			log_notice("discarding a pending configuration that was never applied");
 			config_txn_discard(a);
 		}
 	}
@@ -1282,10 +1283,11 @@ static bool may_change_arbiter(const struct api *api, struct varlink_call *call)
 		if (n == api->ctx->self || config->nodes[n].removed || info.state == PEER_MEMBER ||
 		    info.state == PEER_LEFT || down_implies_stopped(info.down_confirmation))
 			continue;
-		api_reject_call(call, "unproven",
-				"node %s is unreachable, and may still use the previous arbiter. "
-				"Start it; or, if it is powered off: holdfast fence confirm %s",
-				config->nodes[n].name, config->nodes[n].name);
+		api_reject_call(
+			call, "not-confirmed-down",
+			"node %s is unreachable, and may still use the previous arbiter. Start "
+			"it, or if it is powered off, run: holdfast fence confirm %s",
+			config->nodes[n].name, config->nodes[n].name);
 		return false;
 	}
 	return true;
@@ -1304,7 +1306,7 @@ void method_config_commit(struct varlink_call *call, json_t *parameters, void *u
 		return;
 	if (a->state != CONFIG_TXN_READY || a->pending->hash != hash || a->pending_restart) {
 		api_reject_call(call, "not-ready",
-				"the new configuration is not prepared on this node");
+				"this node has not received and validated the new configuration");
 		return;
 	}
 	if (!all_members_can_apply(api, call, leave_running) || !may_change_arbiter(api, call))
@@ -1366,15 +1368,14 @@ void method_config_install(struct varlink_call *call, json_t *parameters, void *
 	}
 	core_get_self_info(api->ctx->core, clock_boottime(), &self);
 	if (self.mode != NODE_MODE_STOPPED) {
-		api_reject_call(
-			call, "running",
-			"the cluster service is running here. Stop it first: holdfast cluster "
-			"stop");
+		api_reject_call(call, "running",
+				"the cluster service is running on this node. Stop it first: "
+				"holdfast cluster stop");
 		return;
 	}
 	if (a->state != CONFIG_TXN_READY || a->pending->hash != hash) {
 		api_reject_call(call, "not-ready",
-				"the new configuration is not prepared on this node");
+				"this node has not received and validated the new configuration");
 		return;
 	}
 	r = write_pending_config_file(api->config_txn, generation, send_install_reply, api);
@@ -1406,7 +1407,7 @@ void method_config_get(struct varlink_call *call, json_t *parameters, void *user
 										: NULL;
 	if (!text) {
 		api_reject_call(call, "no-such-configuration",
-				"this node does not have that configuration");
+				"this node does not have the requested configuration");
 		return;
 	}
 	n = strlen(text);

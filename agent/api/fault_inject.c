@@ -43,8 +43,8 @@ void fault_inject_start(struct api *api, struct varlink_call *call, const struct
 	struct fault_injection *t = api->injections;
 
 	if (command->kind == REQUEST_NODE_STOP && command->target != api->ctx->self) {
-		api_reject_call(call, "elsewhere",
-				"a drill can stop a node only if the command is sent to that node");
+		api_reject_call(call, "wrong-node",
+				"a drill can stop only the node that receives the command");
 		return;
 	}
 	while (t < api->injections + INJECTIONS_MAX && t->undo)

@@ -98,7 +98,7 @@ void method_fence_action(struct varlink_call *call, json_t *parameters, void *us
 		.step = on_fence_step,
 		.end = on_fence_finished,
 		.userdata = w};
-	int target = api_get_object_param(api->ctx->config, call, parameters, "server"), r;
+	int target = api_get_object_param(api->ctx->config, call, parameters, "node"), r;
 	char errmsg[FENCE_ERRMSG_SIZE] = "";
 	uint64_t level;
 
@@ -124,7 +124,7 @@ void method_fence_action(struct varlink_call *call, json_t *parameters, void *us
 	api_reject_call(call,
 			r == -EBUSY    ? "busy"
 			: r == -ENODEV ? "no-device"
-				       : "not-begun",
+				       : "not-started",
 			"%s", *errmsg ? errmsg : strerror(-r));
 }
 
@@ -142,8 +142,8 @@ static json_t *fence_record_to_json(const struct fence_record *r)
 	}
 	return json_pack(
 		"{s:I, s:s, s:s, s:i, s:s, s:o, s:b, s:s, s:I, s:o, s:o}", "wall_us",
-		(json_int_t)r->wall_us, "server", r->target, "order", fence_op_to_string(r->action),
-		"level", r->level + 1, "by", r->by, "uid",
+		(json_int_t)r->wall_us, "node", r->target, "operation",
+		fence_op_to_string(r->action), "level", r->level + 1, "by", r->by, "uid",
 		r->uid == (uid_t)-1 ? json_null() : json_integer((json_int_t)r->uid), "ok", r->ok,
 		"power", fence_power_state_to_string((enum fence_power_reading)r->power), "took_us",
 		(json_int_t)r->took_us, "text", status_string_to_json(r->text), "steps", steps);
@@ -175,6 +175,6 @@ void method_fence_history(struct varlink_call *call, json_t *parameters, void *u
 
 	if (api_get_number_param(call, parameters, "limit", HISTORY_LIMIT, &max) &&
 	    api_get_node_param(api->ctx->config, call, parameters, &target))
-		api_reply_or_oom(call, json_pack("{s:o}", "orders",
+		api_reply_or_oom(call, json_pack("{s:o}", "operations",
 						 fence_history_to_json(api, target, max)));
 }

@@ -221,7 +221,7 @@ void pair_parse_remote_list(struct remote_site_state *site_state, const json_t *
  */
 json_t *pair_list_to_json(const struct api *api, const struct site_config *site);
 /*
- * Handles a PeerTalk call about volume `id`. Such calls are exchanged between this node and the
+ * Handles a PeerExchange call about volume `id`. Such calls are exchanged between this node and the
  * node that uses the volume at the other site.
  */
 void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t id,
@@ -296,12 +296,12 @@ void api_reply_no_such_object(struct varlink_call *call, const struct object_typ
 			      const char *name);
 /*
  * Returns the index of the object that the parameter `name` ("group", "resource", "monitor" or
- * "server") refers to. If there is none, rejects the call and returns -1.
+ * "node") refers to. If there is none, rejects the call and returns -1.
  */
 int api_get_object_param(const struct config *config, struct varlink_call *call,
 			 const json_t *parameters, const char *name);
 /*
- * Stores the node named by the optional parameter "server" in `ret`, or NODE_NONE if the parameter
+ * Stores the node named by the optional parameter "node" in `ret`, or NODE_NONE if the parameter
  * is absent. If it is invalid, rejects the call and returns false.
  */
 bool api_get_node_param(const struct config *config, struct varlink_call *call,

@@ -161,11 +161,11 @@ static void fail_request(struct queued_request *a)
 	else if (a->call)
 		api_reject_call(
 			a->call, "failed",
-			"holdfast-manager does not answer on %s. Groups keep running. For the "
+			"holdfast-manager is not responding on %s. Groups keep running. For the "
 			"reason, run on that node: journalctl -u holdfast",
 			ctx->config->nodes[ctx->self].name);
 	else if (a->is_job)
-		log_warning("%s was not executed: holdfast-manager does not answer", a->method);
+		log_warning("%s was not executed: holdfast-manager is not responding", a->method);
 	free_request(a);
 }
 
@@ -239,6 +239,9 @@ static void handle_process_message(struct queued_request *a, const struct manage
 	struct api *api = a->manager->api;
 
 	switch ((enum manager_msg_kind)msg->kind) {
+	case MANAGER_MSG_EFFECTS_BEGIN:
+		a->has_effects = true;
+		break;
 	case MANAGER_MSG_REPLY_BEGINS:
 		a->has_effects = a->replying = true;
 		break;
@@ -412,7 +415,8 @@ static void kill_unresponsive_process(struct queued_request *a, ha_time now)
 	a->overdue = true;
 	a->due = ha_time_add(now, PROGRESS_TIMEOUT_US);
 	if (a->pid > 0) {
-		log_warning("the process for %s stopped responding; killing it", a->method);
+		log_warning("the process handling the %s request stopped responding; killing it",
+			    a->method);
 		(void)kill(a->pid, SIGKILL);
 	} else {
 		restart_hung_manager(m);

@@ -60,7 +60,7 @@ static void forward_status_query(struct varlink_call *call, json_t *parameters, 
  */
 static void forward_snapshots_query(struct varlink_call *call, json_t *parameters, void *userdata)
 {
-	if (field_get_bool(parameters, "own"))
+	if (field_get_bool(parameters, "local"))
 		forward_short_query(call, parameters, userdata);
 	else
 		forward_call_to_manager(userdata, call, parameters, QUEUE_LONG);
@@ -96,8 +96,8 @@ static void method_alert_record(struct varlink_call *call, json_t *parameters, v
 /* ---- method table ---- */
 
 static const struct varlink_method methods[] = {
-	{METHOD("Lower"), VARLINK_ACCESS_NONE, varlink_handle_lower_access},
-	{METHOD("Introduce"), VARLINK_ACCESS_VIEW, varlink_handle_introduce},
+	{METHOD("DropPrivileges"), VARLINK_ACCESS_NONE, varlink_handle_lower_access},
+	{METHOD("SetRequester"), VARLINK_ACCESS_VIEW, varlink_handle_introduce},
 	{METHOD("GetStatus"), VARLINK_ACCESS_VIEW, forward_status_query},
 	{METHOD("GetConfig"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("GetEvents"), VARLINK_ACCESS_VIEW, forward_long_query},
@@ -109,28 +109,30 @@ static const struct varlink_method methods[] = {
 	{METHOD("RatioGet"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("GroupStart"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("GroupStop"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("GroupRestart"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("GroupPause"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("GroupMove"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ResourceStart"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ResourceStop"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("ResourceRestart"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("MonitorSuspend"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("MonitorResume"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("MonitorFail"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("MonitorUnfail"), VARLINK_ACCESS_OPERATE, method_core_command},
-	{METHOD("ServerStart"), VARLINK_ACCESS_OPERATE, method_core_command},
-	{METHOD("ServerStop"), VARLINK_ACCESS_OPERATE, method_core_command},
-	{METHOD("ServerShutdown"), VARLINK_ACCESS_OPERATE, method_core_command},
-	{METHOD("ServerReboot"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("NodeStart"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("NodeStop"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("NodeShutdown"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("NodeReboot"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ClusterStart"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ClusterStop"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ClusterShutdown"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ClusterReboot"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ClusterSuspend"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ClusterResume"), VARLINK_ACCESS_OPERATE, method_core_command},
-	{METHOD("ServerStandby"), VARLINK_ACCESS_OPERATE, method_core_command},
-	{METHOD("ServerUnstandby"), VARLINK_ACCESS_OPERATE, method_core_command},
-	{METHOD("ServerSuspend"), VARLINK_ACCESS_OPERATE, method_core_command},
-	{METHOD("ServerResume"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("NodeStandby"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("NodeUnstandby"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("NodeSuspend"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("NodeResume"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("GroupSuspend"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("GroupResume"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("RatioSet"), VARLINK_ACCESS_OPERATE, method_ratio_set},
@@ -171,7 +173,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("SiteDemote"), VARLINK_ACCESS_OPERATE, method_site_change_role},
 	{METHOD("SiteSwitch"), VARLINK_ACCESS_OPERATE, method_site_change_role},
 	{METHOD("SiteFailover"), VARLINK_ACCESS_OPERATE, method_site_set_failover},
-	{METHOD("PeerTalk"), VARLINK_ACCESS_NONE, method_peer_talk},
+	{METHOD("PeerExchange"), VARLINK_ACCESS_NONE, method_peer_talk},
 	{METHOD("PeerDemote"), VARLINK_ACCESS_NONE, method_peer_demote},
 	{METHOD("PeerPair"), VARLINK_ACCESS_NONE, method_peer_pair},
 	{METHOD("PeerHello"), VARLINK_ACCESS_NONE, method_peer_hello},
@@ -182,7 +184,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("AccountRemove"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("AccountList"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("DatabaseStep"), VARLINK_ACCESS_ADMIN, method_database_step},
-	{METHOD("OcfLook"), VARLINK_ACCESS_ADMIN, method_ocf_get_context},
+	{METHOD("OcfGetContext"), VARLINK_ACCESS_ADMIN, method_ocf_get_context},
 	{METHOD("OcfExchange"), VARLINK_ACCESS_ADMIN, method_ocf_exchange},
 	{METHOD("ConfigState"), VARLINK_ACCESS_VIEW, method_config_state},
 	{METHOD("ConfigPut"), VARLINK_ACCESS_ADMIN, method_config_put},

@@ -17,7 +17,7 @@
 
 #define EXCHANGE_TIMEOUT_US (10 * USEC_PER_SEC)
 
-/* ---- OcfLook: the status of one resource, with the field names of GetStatus ---- */
+/* ---- OcfGetContext: the status of one resource, with the field names of GetStatus ---- */
 
 static json_t *ocf_nodes_to_json(const struct daemon_context *ctx, ha_time now)
 {
@@ -44,7 +44,7 @@ static json_t *ocf_nodes_to_json(const struct daemon_context *ctx, ha_time now)
 			servers,
 			json_pack("{s:s, s:i, s:I, s:s, s:b}", "name", node->name, "votes",
 				  node->votes, "incarnation", (json_int_t)info.incarnation, "mode",
-				  node_mode_to_string((enum node_mode)info.phase), "unfit",
+				  node_mode_to_string((enum node_mode)info.phase), "ineligible",
 				  node_mask_has(unfit, n) || info.standby || info.maintenance));
 	}
 	return servers;
@@ -57,11 +57,11 @@ static json_t *ocf_group_to_json(const struct daemon_context *ctx, uint16_t g, h
 
 	core_get_group_info(ctx->core, g, now, &info);
 	return json_pack("{s:s, s:s, s:s?, s:o, s:o, s:o}", "name", config->groups[g].name,
-			 "wanted",
+			 "target_state",
 			 info.desired.target_state == TARGET_ONLINE ? "online" : "offline", "owner",
-			 config_node_name(config, info.desired.owner), "servers",
+			 config_node_name(config, info.desired.owner), "nodes",
 			 status_group_nodes_json(config, g), "failed_on",
-			 status_node_names_json(config, info.failed_on), "obstacles",
+			 status_node_names_json(config, info.failed_on), "unmet_prerequisites",
 			 status_unmet_prereqs_json(config, g, &info));
 }
 
@@ -92,7 +92,7 @@ void method_ocf_get_context(struct varlink_call *call, json_t *parameters, void 
 	struct core_self_info self;
 
 	if (i < 0) {
-		api_reply_or_oom(call, json_pack("{s:{}}", "scene"));
+		api_reply_or_oom(call, json_pack("{s:{}}", "context"));
 		return;
 	}
 	core_get_self_info(ctx->core, now, &self);
@@ -101,12 +101,12 @@ void method_ocf_get_context(struct varlink_call *call, json_t *parameters, void 
 	core_get_disk_info(ctx->core, now, &disk);
 	api_reply_or_oom(call,
 			 json_pack("{s:{s:s, s:b, s:b, s:b, s:b, s:{s:I, s:o}, s:o, s:[o], s:[o]}}",
-				   "scene", "self", config->nodes[ctx->self].name, "suspended",
+				   "context", "self", config->nodes[ctx->self].name, "suspended",
 				   group.in_maintenance || node.maintenance, "lease_valid",
-				   self.lease_valid, "alone", self.arbiter_quorum, "has_disk",
-				   disk.state != QDISK_STATE_NONE, "view", "epoch",
+				   self.lease_valid, "arbiter_quorum", self.arbiter_quorum,
+				   "has_disk", disk.state != QDISK_STATE_NONE, "view", "epoch",
 				   (json_int_t)self.view.epoch, "members",
-				   status_node_names_json(config, self.view.members), "servers",
+				   status_node_names_json(config, self.view.members), "nodes",
 				   ocf_nodes_to_json(ctx, now), "groups",
 				   ocf_group_to_json(ctx, config->resources[i].group, now),
 				   "resources", ocf_resource_to_json(ctx, (uint16_t)i, now)));

@@ -15,7 +15,7 @@ void api_reject_call(struct varlink_call *call, const char *answer, const char *
 	(void)vsnprintf(message, sizeof message, format, args);
 	va_end(args);
 	varlink_reply_error(call, "io.holdfast.Agent.Refused",
-			    json_pack("{s:s, s:o}", "answer", answer, "message",
+			    json_pack("{s:s, s:o}", "outcome", answer, "message",
 				      status_string_to_json(message)));
 }
 
@@ -24,7 +24,8 @@ void api_reply_or_oom(struct varlink_call *call, json_t *parameters)
 	if (parameters)
 		varlink_reply(call, parameters);
 	else
-		api_reject_call(call, "no-memory", "holdfastd ran out of memory for this reply");
+		api_reject_call(call, "no-memory",
+				"holdfastd ran out of memory while building the reply");
 }
 
 bool api_get_number_param(struct varlink_call *call, const json_t *parameters, const char *name,
@@ -75,11 +76,11 @@ int api_get_object_param(const struct config *config, struct varlink_call *call,
 bool api_get_node_param(const struct config *config, struct varlink_call *call,
 			const json_t *parameters, uint8_t *ret)
 {
-	const json_t *value = json_object_get(parameters, "server");
+	const json_t *value = json_object_get(parameters, "node");
 	int n = NODE_NONE;
 
 	if (value && !json_is_null(value))
-		n = api_get_object_param(config, call, parameters, "server");
+		n = api_get_object_param(config, call, parameters, "node");
 	*ret = (uint8_t)n;
 	return n >= 0;
 }
@@ -91,12 +92,12 @@ void command_reply_without_manager(struct varlink_call *call, const struct comma
 	if (command->code != REPLY_ACCEPTED && command->code != REPLY_NOTHING_TO_DO)
 		api_reject_call(call, code_name,
 				"the command returned \"%s\". No details are available because "
-				"holdfast-manager does not answer",
+				"holdfast-manager is not responding",
 				code_name);
 	else if (command->wait)
 		api_reject_call(call, reply_code_to_string(REPLY_TIMEOUT),
 				"the command was accepted, but its result is unknown because "
-				"holdfast-manager does not answer");
+				"holdfast-manager is not responding");
 	else
-		api_reply_or_oom(call, json_pack("{s:s}", "answer", code_name));
+		api_reply_or_oom(call, json_pack("{s:s}", "outcome", code_name));
 }

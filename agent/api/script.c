@@ -19,10 +19,10 @@ const char *script_error_to_string(int code)
 	case SCRIPT_ERROR_MISSING:
 		return "there is no such script in the script directory of that node";
 	case SCRIPT_ERROR_UNSAFE:
-		return "it must be a regular file, owned by root and writable only by root";
+		return "the script must be a regular file, owned by root and writable only by root";
 	case SCRIPT_ERROR_DIRECTORY:
 		return "the script directory of that node is writable by users other than root. "
-		       "See the node's journal for the fix";
+		       "The journal on that node explains how to correct the permissions";
 	case SCRIPT_ERROR_LOG:
 		return "the log file cannot be opened";
 	case SCRIPT_ERROR_EXEC:

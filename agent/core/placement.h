@@ -123,7 +123,12 @@ bool config_pause_is_active(const struct core *c, uint16_t group);
 uint8_t placement_select_node(const struct core *c, uint16_t group);
 /* Whether a start should wait, for a limited time, for the last primary's first report (U47). */
 bool placement_awaits_last_primary(struct core *c, uint16_t group);
-/* Returns a fully eligible node that precedes the owner in the group's list, or NODE_NONE (G9). */
+/* Whether the group, or a colocated group that should run, has priorities (M10). */
+bool placement_uses_priorities(const struct core *c, uint16_t group);
+/*
+ * Returns a fully eligible node that precedes the owner in the group's list (G9) or, with
+ * priorities, has a higher score (M10). Returns NODE_NONE if there is none.
+ */
 uint8_t placement_find_failback_node(const struct core *c, uint16_t group);
 /*
  * Returns the best of `nodes` on which the group and its colocated groups could run, or NODE_NONE.

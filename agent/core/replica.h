@@ -72,6 +72,9 @@ bool replicas_update_records(struct core *c);
 /* Assigns the group's volumes to its new owner `node`, except for volumes whose records may be
  * stale. */
 void replicas_assign_to_node(struct core *c, uint16_t group, uint8_t node);
+/* Overwrites the volume's record, except for the remembered stamps, which never go back (U18a). */
+void replicas_replace_record(struct core *c, unsigned int volume,
+			     const struct volume_desired *record);
 uint8_t replicas_handle_promote_request(struct core *c, const struct request *r);
 /*
  * Returns whether the volume's record was already written for this request, which must not be
@@ -91,16 +94,39 @@ bool replica_prepare_promotion(struct core *c, uint16_t index);
 /* Sets `standalone` and `force` in the action that starts a volume's resource. */
 void replica_set_promotion_flags(const struct core *c, uint16_t index, struct core_action *start);
 
+/* ---- agent/core/replica/stamp.c: detecting a DRBD replica that was rolled back (U18) ---- */
+/* Raises the remembered stamps to those of `record`, whatever its version. */
+void stamp_merge_record(struct core *c, unsigned int volume, const struct volume_desired *record);
+/* Notes that a heartbeat of `node` has carried `record`. */
+void stamp_on_peer_record(struct core *c, unsigned int volume, unsigned int node,
+			  const struct volume_desired *record);
+/* Whether the local replica's stamp is lower than the remembered one. False for a database. */
+bool stamp_is_behind(const struct core *c, unsigned int volume);
+/* Whether the local replica's stamp is not behind the one that any member remembers. */
+bool stamp_is_verified(const struct core *c, unsigned int volume);
+/* Returns the reported enum replica_state of the local replica, or REPLICA_ROLLED_BACK. */
+uint8_t stamp_adjust_replica_state(const struct core *c, unsigned int volume);
+/* Publishes the local replica's stamp, and logs a rollback that is not yet published. */
+void stamp_update_local(struct core *c, unsigned int volume);
+/* Sets `stamp_action` and `required_stamp`. `durable`: the records are safely stored (U4a). */
+void stamp_fill_directive(const struct core *c, unsigned int volume, bool durable,
+			  struct replica_directive *directive);
+/*
+ * Makes the peer of the replica on `chosen` count as rolled back, so that it needs a full resync.
+ * DRBD's bitmap does not cover the differences to a replica that was rolled back (U18d).
+ */
+void stamp_invalidate_other_replica(struct core *c, unsigned int volume, unsigned int chosen);
+
 /* ---- agent/core/replica/database.c: the WAL positions of a database's replicas ---- */
 /*
  * Stores the peer's `record` if `newer` is true. In either case, keeps the higher of the two
- * acknowledged WAL positions.
+ * acknowledged WAL positions, and the higher stamps.
  */
 void database_merge_record(struct core *c, unsigned int volume, const struct volume_desired *record,
 			   bool newer);
 /*
- * Schedules a write of the state file if an acknowledged WAL position has advanced. Such writes
- * happen at most once a second.
+ * Schedules a write of the state file if an acknowledged WAL position or a stamp has advanced. Such
+ * writes happen at most once a second.
  */
 void database_store_positions(struct core *c);
 /*

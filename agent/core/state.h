@@ -390,8 +390,8 @@ struct group {
 	 */
 	node_mask banned_on, unchecked;
 	/*
-	 * Results of the group's preference monitors (M9): the number of failing monitors on each
-	 * node, and the set of nodes on which a monitor has no result yet.
+	 * Results of the group's preference monitors (M9): the total weight of the failing monitors
+	 * on each node, and the set of nodes on which a monitor has no result yet.
 	 */
 	uint16_t failed_preferences[NODES_MAX];
 	node_mask preference_unchecked;
@@ -506,6 +506,10 @@ struct local_replica {
 	bool behind_logged;
 	bool comparing;	  /* `comparing_since` is valid. */
 	bool position_ok; /* the last result of database_may_promote() */
+	/* DRBD volumes only (agent/core/replica/stamp.c). */
+	node_mask stamps_heard; /* the nodes whose remembered stamps have arrived */
+	/* the remembered stamp with which the other replica's node has compared its own */
+	uint64_t peer_checked_stamp;
 	struct replica_report report;
 	struct replica_directive directive;
 };

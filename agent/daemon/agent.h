@@ -18,6 +18,7 @@
 #include "agent/node/network.h"
 #include "agent/node/prereq.h"
 #include "agent/node/port_conflict.h"
+#include "agent/node/tcp_client.h"
 #include "agent/daemon/event_queue.h"
 #include "agent/daemon/event_log.h"
 #include "agent/daemon/role_notify.h"
@@ -71,6 +72,7 @@ struct agent {
 	struct daemon_watchdog watchdog;
 	struct power power;
 	struct proxy_client *proxy;
+	struct tcp_client *tcp;
 	struct arbiters *arbiters;
 	struct mac_list macs; /* this node's MAC addresses, as last reported to the core */
 	struct qdisk_client *qdisk;

@@ -26,10 +26,10 @@ const char *context_restart_blocker(const struct daemon_context *ctx)
 {
 	if (!getenv("INVOCATION_ID"))
 		return "this change requires a restart of holdfastd, which is not managed by "
-		       "systemd here";
+		       "systemd on this node";
 	if (is_executable_replaced())
-		return "this change requires a restart of holdfastd, but an upgrade is pending "
-		       "here. First run: holdfastd --hand-over";
+		return "this change requires a restart of holdfastd, but an upgrade is pending on "
+		       "this node. First run: holdfastd --hand-over";
 	if (core_lease_needs_daemon(ctx->core))
 		return "this change requires a restart of holdfastd, and groups could stop while "
 		       "the other node is unreachable";

@@ -147,8 +147,8 @@ bool event_log_publish(struct event_log *r, ha_time now,
 void event_log_housekeeping(struct event_log *r)
 {
 	if (r->dropped)
-		log_warning("the journal could not keep up and missed %llu events. To see them: "
-			    "holdfast events",
+		log_warning("%llu events were not written to the journal because it was too slow. "
+			    "To see them: holdfast events",
 			    r->dropped);
 	r->dropped = 0;
 	detect_wall_clock_step(r);

@@ -100,8 +100,9 @@ static int merge_managed_section(const char *path, bool check, struct config **c
 	joined = config_replace_managed_part(*text, managed);
 	if (!joined || strcmp(joined, *text) == 0)
 		return joined ? 0 : -ENOMEM;
-	log_notice("%s lacks the latest section written by Holdfast; using the one in %s", path,
-		   file);
+	log_notice(
+		"the managed section of %s is missing or outdated; using the managed section of %s",
+		path, file);
 	r = validate_and_parse_config(path, joined, check, &merged, report);
 	if (r < 0)
 		return r;

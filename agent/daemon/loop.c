@@ -118,12 +118,12 @@ static void execute_resource_action(struct agent *agent, const struct core_actio
 		.type = CORE_EVENT_RESOURCE_DONE,
 		.resource_done = {.operation = action->resource.operation,
 				  .result = RESOURCE_RESULT_FAILED,
-				  .text = "the node lost quorum before it was started"}};
+				  .text = "the node lost quorum before the resource started"}};
 
 	if (action->type == CORE_ACTION_RESOURCE_START &&
 	    !ha_time_before(clock_boottime(), agent->bpf.lease_until))
 		event_queue_push(&agent->queue, &too_late);
-	else
+	else if (!tcp_client_postpone_stop(agent->tcp, action))
 		resources_execute_action(agent->resources, action);
 }
 
@@ -315,6 +315,7 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 		break;
 	case CORE_ACTION_LEASE:
 		agent->config_txn->survives_restart = datapath_set_lease(&agent->bpf, action);
+		bgp_client_publish_lease(agent->prereqs.bgp);
 		hot_restart_record_lease(agent->hot_restart, action->lease.number,
 					 action->lease.until, agent->config_txn->survives_restart);
 		break;
@@ -503,6 +504,7 @@ static void settle_pending_work(struct agent *agent)
 		roles_notify_changes(&agent->roles);
 		resources_advance_clones(agent->resources);
 		process_queued_events(agent);
+		tcp_client_update(agent->tcp);
 		exit_if_shutdown_done(agent);
 	}
 	core_get_self_info(agent->ctx.core, now, &self);
@@ -551,7 +553,7 @@ static void handle_peer_message(struct agent *agent, const struct hb_udp_message
 			break;
 		if (event_sync_receive(agent->event_log.sync, d->from, d->event_msg.data,
 				       d->event_msg.n, now) < 0)
-			log_debug("malformed event records from node %u, ignoring", d->from);
+			log_debug("ignoring malformed event records from node %u", d->from);
 		break;
 	}
 }
@@ -638,7 +640,7 @@ static void log_dropped_datagrams(struct agent *agent, ha_time now)
 	for (unsigned int r = 0; r < HB_DROP_REASON_COUNT_; r++)
 		counts[r] = hb_udp_get_drop_count(agent->lan, (enum hb_drop_reason)r);
 	if (drop_log_format_if_due(&agent->drop_log, counts, now, text))
-		log_warning("%s. If a node is missing, see holdfast status", text);
+		log_warning("%s. If a node cannot join the cluster, check: holdfast status", text);
 }
 
 static void run_housekeeping(struct agent *agent, ha_time now)
@@ -893,6 +895,8 @@ void loop_reload_if_due(struct agent *agent)
 	begin_iteration(agent);
 	process_queued_events(agent);
 	serve_overdue_deadlines(agent);
+	while (tcp_client_execute_stops(agent->tcp))
+		process_queued_events(agent);
 	if (reload_apply_if_due(agent, clock_boottime()))
 		process_event_and_queue(agent, &tick);
 	finish_iteration(agent);

@@ -45,7 +45,7 @@ static const char usage[] =
 	"Usage: holdfastd [--config FILE] [--node NAME] [--trace FILE] [--debug]\n"
 	"       holdfastd --cleanup [--config FILE]\n"
 	"       holdfastd --hand-over [--config FILE]\n"
-	"       holdfastd --kernel-detach\n"
+	"       holdfastd --ebpf-detach\n"
 	"       holdfastd --reset-state --epoch N --incarnation N --lease TIME [--config "
 	"FILE]\n\n"
 	"The Holdfast cluster daemon, which runs on every node.\n"
@@ -57,10 +57,11 @@ static const char usage[] =
 	"      --trace FILE     record all decision inputs for later replay\n"
 	"      --cleanup        remove floating IPs that holdfastd left behind\n"
 	"      --hand-over      hot restart into this version without stopping groups\n"
-	"      --kernel-detach  remove the eBPF programs from all interfaces (uninstall)\n"
+	"      --ebpf-detach    remove the eBPF programs from all interfaces (uninstall)\n"
 	"      --reset-state    replace a damaged or lost state file; read holdfastd(8) first\n"
 	"      --epoch N        with --reset-state: highest epoch that other nodes show\n"
-	"      --incarnation N  with --reset-state: highest incarnation of this node they show\n"
+	"      --incarnation N  with --reset-state: this node's highest incarnation on other "
+	"nodes\n"
 	"      --lease TIME     with --reset-state: longest lease that was ever configured\n"
 	"  -V, --version        print the version\n"
 	"  -h, --help           print this help\n";
@@ -243,7 +244,7 @@ static const struct {
 } tools[] = {
 	{"--power", power_main},
 	{"--fence", fence_level_main},
-	{"--kernel-detach", bpf_detach_main},
+	{"--ebpf-detach", bpf_detach_main},
 };
 
 int main(int argc, char **argv)

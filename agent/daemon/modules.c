@@ -55,6 +55,21 @@ static void set_bpf_keys(struct agent *agent, const struct hb_keys *keys)
 	datapath_set_keys(&agent->bpf, keys);
 }
 
+static ha_time get_bgp_deadline(const struct agent *agent)
+{
+	return bgp_client_deadline(agent->prereqs.bgp);
+}
+
+static void run_bgp_timers(struct agent *agent, ha_time now)
+{
+	bgp_client_run_timers(agent->prereqs.bgp, now);
+}
+
+static void reload_bgp_config(struct agent *agent)
+{
+	bgp_client_reload(agent->prereqs.bgp);
+}
+
 static ha_time get_proxy_deadline(const struct agent *agent)
 {
 	return proxy_client_deadline(agent->proxy);
@@ -73,6 +88,16 @@ static void reload_proxy_config(struct agent *agent)
 static void set_proxy_keys(struct agent *agent, const struct hb_keys *keys)
 {
 	proxy_client_set_keys(agent->proxy, keys);
+}
+
+static ha_time get_tcp_deadline(const struct agent *agent)
+{
+	return tcp_client_deadline(agent->tcp);
+}
+
+static void run_tcp_timers(struct agent *agent, ha_time now)
+{
+	tcp_client_run_timers(agent->tcp, now);
 }
 
 static ha_time get_site_deadline(const struct agent *agent)
@@ -234,10 +259,12 @@ static const struct module_ops module_table[] = {
 	 .run_timers = run_arbiter_timers,
 	 .reload = reload_arbiter_config},
 	{.deadline = get_bpf_deadline, .run_timers = run_bpf_timers, .set_keys = set_bpf_keys},
+	{.deadline = get_bgp_deadline, .run_timers = run_bgp_timers, .reload = reload_bgp_config},
 	{.deadline = get_proxy_deadline,
 	 .run_timers = run_proxy_timers,
 	 .reload = reload_proxy_config,
 	 .set_keys = set_proxy_keys},
+	{.deadline = get_tcp_deadline, .run_timers = run_tcp_timers},
 	{.deadline = get_site_deadline,
 	 .run_timers = run_site_timers,
 	 .reload = reload_site_config,

@@ -43,6 +43,9 @@ static int remove_orphaned_fips(struct net *net, const struct config *config)
 	list = calloc(config->n_resources + 1U, sizeof *list);
 	if (!list)
 		return -ENOMEM;
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].fip)
+			net_remove_orphaned_virtual_mac(net, config->resources[i].fip);
 	n = list_fips_to_remove(net, config, list);
 	return net_remove_orphans(net, list, n);
 }
@@ -155,7 +158,8 @@ int agent_cleanup_fips(const char *config_path)
 	 * adopt them
 	 */
 	if (resumes && checked >= 0) {
-		log_notice("the floating IPs stay until the next holdfastd takes them over");
+		log_notice("leaving the floating IPs configured; holdfastd will manage them again "
+			   "when it restarts");
 	} else {
 		r = remove_fips_and_log(config, checked >= 0);
 		if (r >= 0)
@@ -166,14 +170,14 @@ int agent_cleanup_fips(const char *config_path)
 	return r < 0 ? r : loaded < 0 ? loaded : 0;
 }
 
-/* ---- holdfastd --kernel-detach ---- */
+/* ---- holdfastd --ebpf-detach ---- */
 
 int bpf_detach_main(int argc, char **)
 {
 	int r;
 
 	if (argc > 1) {
-		(void)fprintf(stderr, "Usage: holdfastd --kernel-detach\n");
+		(void)fprintf(stderr, "Usage: holdfastd --ebpf-detach\n");
 		return AGENT_EXIT_USAGE;
 	}
 	if (is_daemon_listening(VARLINK_SOCKET_PATH)) {

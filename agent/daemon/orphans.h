@@ -15,7 +15,7 @@ _must_check_ int orphans_clean_at_cold_start(struct agent *agent);
 void orphans_remove_unowned_fips(struct agent *agent);
 
 /*
- * `holdfastd --kernel-detach`: detaches the BPF programs from all interfaces. Returns the exit
+ * `holdfastd --ebpf-detach`: detaches the BPF programs from all interfaces. Returns the exit
  * code.
  */
 int bpf_detach_main(int argc, char **argv);

@@ -53,10 +53,11 @@ static int check_changed_are_stopped(struct agent *agent, const struct config *c
 		    config_classify_change(ctx->config, config, i) == CONFIG_RESOURCE_UNCHANGED)
 			continue;
 		resources_abort_stop(agent->resources, i);
-		(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE,
-			       "resource %s is changed or removed, but still stopping. Its stop "
-			       "is being aborted",
-			       ctx->config->resources[i].name);
+		(void)snprintf(
+			errmsg, CONFIG_TXN_ERROR_SIZE,
+			"the new configuration changes or removes resource %s, which is still "
+			"stopping. The stop operation is being aborted",
+			ctx->config->resources[i].name);
 		return -EBUSY;
 	}
 	return 0;

@@ -195,7 +195,9 @@ int resource_ops_init(struct agent *agent)
 		log_err("cannot use the run directory %s: %s", agent->ctx.config->run_directory,
 			strerror(-r));
 	agent->prereqs.conflicts.resources = agent->resources;
-	return r;
+	if (r < 0)
+		return r;
+	return tcp_client_new(&agent->ctx, agent->resources, &agent->bpf.lease_until, &agent->tcp);
 }
 
 void resource_update_health_checks(struct agent *agent)

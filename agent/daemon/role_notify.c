@@ -63,7 +63,7 @@ static enum role determine_role(const struct roles *roles, uint16_t group,
 	else if (node_mask_has(info.failed_on, ctx->self))
 		change->reason = "failure";
 	else if (info.unmet_prereq[ctx->self] >= PREREQ_NO_LINK)
-		change->reason = "obstacle";
+		change->reason = "unmet-prerequisite";
 	else
 		return ROLE_STANDBY;
 	return ROLE_UNAVAILABLE;

@@ -117,9 +117,11 @@ static int start_helper_processes(struct agent *agent)
 		r = proc_jobs_new_fork_server(agent->ctx.event, AGENT_PRIORITY_EXEC, &work,
 					      &agent->ctx.worker);
 	if (r < 0)
-		log_err("cannot start the program launcher: %s", strerror(-r));
+		log_err("cannot start the helper process that runs external programs: %s",
+			strerror(-r));
 	else
 		r = recovery_hook_start_monitors(&agent->ctx, &agent->monitors);
+	agent->prereqs.monitors = agent->monitors;
 	if (r >= 0)
 		r = fencing_new(&agent->ctx, &agent->fencing);
 	return r;
@@ -283,9 +285,10 @@ static void enable_realtime(struct agent *agent)
 	agent->api.realtime = agent->ctx.config->realtime && r >= 0;
 	if (r < 0) {
 		context_log_event(&agent->ctx, EVENT_NO_REALTIME, (uint64_t)-r, 0, strerror(-r));
-		agent->ctx.warn(&agent->ctx,
-				"no real-time priority (%s): heartbeats may be late under load",
-				strerror(-r));
+		agent->ctx.warn(
+			&agent->ctx,
+			"cannot set real-time priority (%s): heartbeats may be late under load",
+			strerror(-r));
 	}
 	r = agent->ctx.config->realtime ? realtime_lock_memory() : 0;
 	agent->api.memory_locked = agent->ctx.config->realtime && r >= 0;
@@ -311,7 +314,7 @@ static void log_daemon_started(struct agent *agent)
 	event.arg[0] = agent->event_log.incarnation;
 	event.arg[1] = (uint64_t)getpid();
 	(void)snprintf(event.text, sizeof event.text, "%sversion %s",
-		       agent->stays_stopped    ? "the node stays stopped, as requested; "
+		       agent->stays_stopped    ? "the cluster service remains stopped; "
 		       : !agent->hot_restarted ? ""
 		       : agent->handed_over    ? "replaced by "
 					       : "it was killed; ",
@@ -447,6 +450,9 @@ static int start_all_modules(struct agent *agent)
 	if (r >= 0)
 		r = arbiters_new(&agent->ctx, agent->net, &agent->arbiters);
 	if (r >= 0)
+		r = bgp_client_new(&agent->ctx, &agent->bpf, &agent->prereqs.check_at,
+				   &agent->prereqs.bgp);
+	if (r >= 0)
 		r = qdisk_client_new(&agent->ctx, &agent->qdisk);
 	qdisk_client_set_local_state(agent->qdisk, state);
 	if (r >= 0)
@@ -557,9 +563,11 @@ struct agent *agent_free(struct agent *agent)
 	agent->monitors = monitor_free(agent->monitors);
 	agent->fencing = fencing_free(agent->fencing);
 	agent->proxy = proxy_client_free(agent->proxy);
+	agent->tcp = tcp_client_free(agent->tcp);
 	agent->sites = site_client_free(agent->sites);
 	agent->etcd = etcd_client_process_free(agent->etcd);
 	agent->arbiters = arbiters_free(agent->arbiters);
+	agent->prereqs.bgp = bgp_client_free(agent->prereqs.bgp);
 	agent->qdisk = qdisk_client_free(agent->qdisk);
 	path_monitor_destroy(&agent->prereqs.storage);
 	agent->volumes = volumes_free(agent->volumes, agent->left);

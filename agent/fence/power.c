@@ -349,7 +349,7 @@ int power_main(int argc, char **argv)
 	} else if (strcmp(name, "panic") == 0) {
 		r = trigger_kernel_panic();
 	} else {
-		log_err("--power %s: not one of shutdown, reboot, panic", name);
+		log_err("--power %s: the action must be shutdown, reboot or panic", name);
 		return EX_USAGE;
 	}
 	if (r < 0)

@@ -182,10 +182,10 @@ static void start_power_switch_job(struct fencing *fencing, enum fence_op action
 		enter_test_phase(test, action == FENCE_OP_OFF ? POWER_TEST_OFF : POWER_TEST_ON);
 		return;
 	}
-	record_test_failure(fencing, false, "cannot switch node %s %s: %s",
-			    get_node_name(fencing, test->request.target),
-			    fence_op_to_string(action),
-			    level < 0 ? "the settings of its devices have changed" : strerror(-r));
+	record_test_failure(
+		fencing, false, "cannot switch node %s %s: %s",
+		get_node_name(fencing, test->request.target), fence_op_to_string(action),
+		level < 0 ? "the settings of its fencing devices have changed" : strerror(-r));
 	finish_power_test(fencing);
 }
 
@@ -199,14 +199,14 @@ static int check_cluster_can_lose_target(const struct fencing *fencing, uint8_t 
 	for (uint8_t n = 0; n < config->n_nodes; n++) {
 		(void)fence_peer_is_reachable(fencing, n, &info);
 		if (!config->nodes[n].removed && info.state != PEER_MEMBER)
-			return fail_with(
-				errmsg, EBUSY,
-				"node %s is not online. The power-cycle test needs all nodes",
-				get_node_name(fencing, n));
+			return fail_with(errmsg, EBUSY,
+					 "node %s is not online. The power-cycle test requires all "
+					 "nodes to be online",
+					 get_node_name(fencing, n));
 	}
 	if (fence_node_runs_group(fencing, target, &group))
 		return fail_with(errmsg, EBUSY,
-				 "node %s runs group %s. Only a standby node is tested: move the "
+				 "node %s runs group %s. Only an idle node can be tested: move the "
 				 "group first",
 				 get_node_name(fencing, target), config->groups[group].name);
 	return 0;
@@ -307,9 +307,9 @@ static void watch_power_off_effect(struct fencing *fencing, ha_time now)
 		record_test_failure(fencing, true, "node %s went down together with node %s",
 				    get_node_name(fencing, other), name);
 	else if (other == NODE_NONE && (survived || (reachable && late)))
-		record_test_failure(fencing, true,
-				    "the devices report power off, but node %s is still running",
-				    name);
+		record_test_failure(
+			fencing, true,
+			"the fencing devices report power off, but node %s is still running", name);
 	else if (other == NODE_NONE && !reachable)
 		confirm_target_went_down(fencing);
 	else
@@ -332,7 +332,8 @@ static void wait_for_target_restart(struct fencing *fencing, ha_time now)
 				    "node %s was switched off and on, but has not come back", name);
 	else if (info.incarnation == test->incarnations[test->request.target])
 		record_test_failure(fencing, true,
-				    "node %s did not restart: the devices cut only its network",
+				    "node %s did not restart: the fencing devices disconnected it "
+				    "from the network but did not power it off",
 				    name);
 	else
 		report_test_step(fencing, "restart",
@@ -382,7 +383,7 @@ void fence_power_test_job_ended(struct fencing *fencing, const struct fence_job 
 		enter_test_phase(test, POWER_TEST_RETURNING);
 	} else if (!test->problem[0] && level_has_script_device(fencing, job)) {
 		report_test_step(fencing, "wait",
-				 "a script cannot switch the node on; power it on by hand");
+				 "a fencing script cannot power the node on; power it on manually");
 		enter_test_phase(test, POWER_TEST_RETURNING);
 	} else {
 		if (!job->end.ok && !job->stale)
@@ -431,7 +432,9 @@ static int check_level_is_testable(const struct fencing *fencing, uint8_t target
 		return fail_with(errmsg, EINVAL, "node %s has no fencing level %u",
 				 get_node_name(fencing, target), l + 1U);
 	if (config_storage_fence_levels(fencing->ctx->config, target) & 1U << l)
-		return fail_with(errmsg, EINVAL, "level %u of node %s cuts off storage, not power",
+		return fail_with(errmsg, EINVAL,
+				 "fencing level %u of node %s only blocks storage access and "
+				 "cannot be power-cycle tested",
 				 l + 1U, get_node_name(fencing, target));
 	evidence = &fencing->targets[target].levels[l].evidence;
 	for (uint8_t i = 0; i < evidence->n_devices; i++)
@@ -439,8 +442,8 @@ static int check_level_is_testable(const struct fencing *fencing, uint8_t target
 	if (!any_trusted || fence_evidence_grade(evidence) == FENCE_WRONG_MACHINE)
 		return fail_with(
 			errmsg, EINVAL,
-			"level %u of node %s is not verified, and could switch off another "
-			"machine. Check: holdfast fence test %s",
+			"fencing level %u of node %s is not verified, and could switch off "
+			"another machine. Check: holdfast fence test %s",
 			l + 1U, get_node_name(fencing, target), get_node_name(fencing, target));
 	return 0;
 }

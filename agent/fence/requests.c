@@ -415,7 +415,7 @@ static void confirm_manual_power_off(struct fencing *fencing, struct fence_job *
 	job->end.ok = false;
 	job->end.power = FENCE_READ_UNKNOWN;
 	(void)snprintf(job->end.text, sizeof job->end.text,
-		       "the devices report power off, but they are not verified. Check the "
+		       "the fencing devices report power off, but they are not verified. Check the "
 		       "machine, then run: holdfast fence confirm %s",
 		       config_node_name(fencing->ctx->config, job->target));
 }
@@ -469,7 +469,7 @@ int fencing_start_manual_request(struct fencing *fencing,
 	int r;
 
 	if (!name || request->action >= FENCE_OP_DIAG)
-		return fail_with(errmsg, EINVAL, "there is no such node or command");
+		return fail_with(errmsg, EINVAL, "unknown node or fencing action");
 	if (request->target == fencing->ctx->self &&
 	    (!action_queries_all_levels(request->action) || request->power_test))
 		return fail_with(
@@ -488,8 +488,8 @@ int fencing_start_manual_request(struct fencing *fencing,
 	if (job.level == fencing->ctx->config->nodes[request->target].n_fence_levels)
 		return fail_with(
 			errmsg, ENODEV,
-			"no fencing device of %s is trusted, and they could switch off another "
-			"machine. Check: holdfast fence status %s",
+			"the fencing devices of %s are not trusted, because they could switch off "
+			"another machine. Check: holdfast fence status %s",
 			name, name);
 	r = start_first_level(fencing, &job, errmsg);
 	if (r >= 0)

@@ -153,7 +153,7 @@ bool fencing_receive_report(struct fencing *fencing, uint8_t from, const void *d
 	if (n == 0 || *(const uint8_t *)data != FENCE_REPORT_FORMAT)
 		return false;
 	if (fence_report_decode(data, n, &report) < 0) {
-		log_debug("malformed fencing report from node %u, ignoring", from);
+		log_debug("ignoring a malformed fencing report from node %u", from);
 		return true;
 	}
 	peer->report = report;
@@ -178,11 +178,12 @@ static void format_finding_fault(const struct config *config, uint8_t target,
 	const char *other = config_node_name(config, finding->controls);
 
 	if (finding->fault == FENCE_WRONG_MACHINE)
-		(void)snprintf(ret, FENCE_TEXT, "a device controls %s%s, not node %s",
+		(void)snprintf(ret, FENCE_TEXT, "a fencing device controls %s%s, not node %s",
 			       other ? "node " : "another machine", other ? other : "", name);
 	else if (finding->fault == FENCE_READS_OFF)
 		(void)snprintf(ret, FENCE_TEXT,
-			       "a device reports power off although node %s is running", name);
+			       "a fencing device reports power off although node %s is running",
+			       name);
 	else if (finding->fault == FENCE_TEST_FAILED)
 		(void)snprintf(ret, FENCE_TEXT, "fencing or the power-cycle test of node %s failed",
 			       name);

@@ -289,7 +289,7 @@ void fence_verify_check_survival(struct fencing *fencing, uint8_t target, ha_tim
 		(void)fence_evidence_add_test(&level->evidence, level->evidence.test_number + 1,
 					      FENCE_TEST_NOT_PASSED);
 		(void)snprintf(level->fault, sizeof level->fault,
-			       "node %s kept running although its devices confirmed off",
+			       "node %s kept running although its devices reported power off",
 			       fencing->ctx->config->nodes[target].name);
 		fence_verify_on_evidence_change(fencing, target, l, level->fault);
 	}
@@ -457,16 +457,16 @@ static void describe_device_verification(const struct fencing *fencing, const st
 			       "controls node %s, not node %s. Correct its address",
 			       config->nodes[controls].name, name);
 	else if (state == FENCE_WRONG_MACHINE)
-		(void)snprintf(
-			ret, FENCE_TEXT,
-			"controls another machine (%.80s), not node %s. Correct its address, "
-			"or see check_identity",
-			*job->observed[i].machine ? job->observed[i].machine : "now unidentified",
-			name);
+		(void)snprintf(ret, FENCE_TEXT,
+			       "controls another machine (%.80s), not node %s. Correct its "
+			       "address, or see check_identity in holdfast.conf(5)",
+			       *job->observed[i].machine ? job->observed[i].machine
+							 : "now unidentified",
+			       name);
 	else if (grade == FENCE_TEST_FAILED)
 		(void)snprintf(ret, FENCE_TEXT,
 			       "fencing or the power-cycle test of node %s failed. Correct the "
-			       "fault and run the test",
+			       "fault and repeat the test",
 			       name);
 	else if (state == FENCE_READS_OFF && !fence_verification_is_trusted(grade))
 		(void)snprintf(
@@ -485,7 +485,9 @@ static void describe_device_verification(const struct fencing *fencing, const st
 			       name);
 	else if (off && target_was_alive_after_job(fencing, job) &&
 		 !is_off_reading_plausible(fencing, job))
-		(void)snprintf(ret, FENCE_TEXT, "off; node %s runs on another power supply", name);
+		(void)snprintf(ret, FENCE_TEXT,
+			       "reports power off; node %s is running on another power supply",
+			       name);
 }
 
 /*

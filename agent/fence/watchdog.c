@@ -311,7 +311,7 @@ void watchdog_keep_across_exec(struct daemon_watchdog *watchdog)
 	(void)snprintf(number, sizeof number, "%d", watchdog->policy->device.fd);
 	if (fcntl(watchdog->policy->device.fd, F_SETFD, 0) < 0 ||
 	    setenv(WATCHDOG_FD_VARIABLE, number, 1) < 0)
-		log_err("cannot hand the watchdog over: %s", strerror(errno));
+		log_err("cannot pass the watchdog to the new holdfastd: %s", strerror(errno));
 	free(watchdog->policy);
 	watchdog->policy = NULL;
 }

@@ -138,7 +138,7 @@ static enum watchdog_change record_feed_failure(struct watchdog_policy *g, int r
 	g->failure = r;
 	(void)snprintf(g->error, sizeof g->error,
 		       r == -ERANGE  ? "the device's minimum timeout of %u s is too long"
-		       : r == -ETIME ? "the device does not count down from its timeout of %u s"
+		       : r == -ETIME ? "the device's timer is not counting down (timeout %u s)"
 				     : "the device does not respond within %u s: %s",
 		       g->device.timeout_s, strerror(-r));
 	return logged ? WATCHDOG_UNCHANGED : WATCHDOG_FAILING;

@@ -176,10 +176,24 @@ void agent_conn_reply_to_client(json_t *parameters)
 	send_final_message(json_pack("{s:o}", "parameters", exit_if_null(parameters)));
 }
 
+static bool send_partial_reply(json_t *parameters)
+{
+	return send_json_to_client(
+		json_pack("{s:o, s:b}", "parameters", parameters, "continues", 1));
+}
+
 void agent_conn_reply_partial(json_t *parameters)
 {
-	if (!send_json_to_client(json_pack("{s:o, s:b}", "parameters", parameters, "continues", 1)))
+	if (!send_partial_reply(parameters))
 		_exit(EXIT_FAILURE);
+}
+
+void agent_conn_report_progress(json_t *parameters)
+{
+	if (conn.replied || send_partial_reply(parameters))
+		return;
+	/* The client may have received half a message, so it must get no further one. */
+	conn.replied = true;
 }
 
 bool request_client_disconnected(const struct request_context *q)
@@ -230,7 +244,7 @@ void fail_exit(const char *answer, const char *format, ...)
 		log_notice("%s: %s", answer, message);
 		(void)poll(NULL, 0, FAILURE_DELAY_MS);
 	}
-	fail_exit_with_error("Refused", json_pack("{s:s, s:o}", "answer", answer, "message",
+	fail_exit_with_error("Refused", json_pack("{s:s, s:o}", "outcome", answer, "message",
 						  status_string_to_json(message)));
 }
 

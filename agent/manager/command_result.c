@@ -60,35 +60,40 @@ static const struct {
 	const char *text, *after_node;
 } rejection_texts[REPLY_CODE_COUNT_] = {
 	[REPLY_NO_QUORUM] = {": command refused, this node has no quorum", NULL},
-	[REPLY_BAD_TARGET] = {": node ", " is not in its node list, or is a witness, "
-					 "or lacks the standby that it follows"},
+	[REPLY_BAD_TARGET] =
+		{": node ",
+		 " is not in the group's node list, is a witness, or lacks the database standby "
+		 "that the group needs"},
 	[REPLY_TARGET_DOWN] = {": node ", " is not in the cluster, or is stopping"},
 	[REPLY_NO_TARGET] = {": no other node can run it", NULL},
-	[REPLY_OFFLINE] = {" is stopped: start it instead", NULL},
-	[REPLY_STORE_FAILED] = {": not confirmed, a node cannot write its state directory. The "
-				"command may have taken effect. Check: holdfast status",
-				NULL},
+	[REPLY_OFFLINE] = {" is stopped. Use the start command instead", NULL},
+	[REPLY_STORE_FAILED] =
+		{": not confirmed, because a node cannot write its state directory. The command "
+		 "may have taken effect. Check: holdfast status",
+		 NULL},
 	[REPLY_TIMEOUT] = {": not confirmed in time. The command may still take effect. Check: "
 			   "holdfast status",
 			   NULL},
 	[REPLY_SUSPENDED] = {": refused in maintenance mode. To end it: holdfast cluster resume",
 			     NULL},
-	[REPLY_EXCLUDED] = {": an exclusion rule forbids it on node ", ""},
+	[REPLY_EXCLUDED] = {": an exclusion rule prevents the group from running on node ", ""},
 	[REPLY_UNMET_PREREQ] = {": cannot run on node ", ""},
 	[REPLY_COLOCATION] = {": cannot run on node ", " without its colocated groups"},
 	[REPLY_MONITOR_ERROR] = {": a monitor reports an error on node ", ""},
-	[REPLY_BAD_VALUE] = {": the ratio must be 1 to 10000, the time up to 30 days", NULL},
+	[REPLY_BAD_VALUE] = {": the timeout ratio must be between 1 and 10000, and the duration "
+			     "must not exceed 30 days",
+			     NULL},
 	[REPLY_NOT_CONFIRMED_DOWN] =
-		{": not moved or stopped, because it might not start again. A node is "
-		 "unreachable and not confirmed off. Find it with 'holdfast fence status', then "
-		 "run 'holdfast fence off NODE'",
+		{": refused, because the group might not be able to start again until an "
+		 "unreachable node has been fenced. Identify that node with 'holdfast fence "
+		 "status', then run 'holdfast fence off NODE'",
 		 NULL},
 	[REPLY_STALE_REPLICA] = {": the replica of its data on node ",
 				 " is not in sync. Check: holdfast status"},
 	[REPLY_OLD_VERSION] = {": refused, because a node runs an older version of Holdfast. "
 			       "Upgrade all nodes first",
 			       NULL},
-	[REPLY_TARGET_UP] = {" is reachable, so it is not off", NULL},
+	[REPLY_TARGET_UP] = {" is reachable, so it cannot be confirmed as off", NULL},
 };
 
 /*
@@ -137,9 +142,9 @@ static void fail_if_reboot_lock_held(const struct request_context *q, const stru
 		core_get_peer_info(q->core, n, q->now, &info);
 		if (n != c->target && !config->nodes[n].removed && info.has_reboot_lock)
 			fail_exit(reply_code_to_string(REPLY_BUSY),
-				  "%s must stay up: node %s holds the reboot lock and has not "
-				  "returned. If it will not return: holdfast may reboot %s "
-				  "--release",
+				  "%s must not be rebooted yet: node %s holds the reboot lock and "
+				  "has not returned. If that node is permanently down, release the "
+				  "lock with 'holdfast may reboot %s --release'",
 				  name, config->nodes[n].name, config->nodes[n].name);
 	}
 }
@@ -157,8 +162,8 @@ static _Noreturn void fail_with_competing_command(const struct request_context *
 
 	fail_if_reboot_lock_held(q, c, name);
 	fail_exit(reply_code_to_string(REPLY_BUSY),
-		  "%s: a conflicting command, issued %s%s%sat the same time, came first. Repeat "
-		  "this command to override it",
+		  "%s: a conflicting command, issued %s%s%sat the same time, was accepted first. "
+		  "Repeat this command to override it",
 		  name, node ? "on node " : "", node ? node : "", node ? " " : "");
 }
 
@@ -171,8 +176,9 @@ static _Noreturn void fail_with_node_unreachable(const struct command *c, const 
 	bool start = c->kind == REQUEST_NODE_START;
 
 	fail_exit(reply_code_to_string(REPLY_TARGET_DOWN), "%s is unreachable%s", name,
-		  start ? ". If it is on, start holdfastd there: systemctl start holdfast"
-			: ", so it cannot be told to stop");
+		  start ? ". If the node is powered on, start holdfastd on it: "
+			  "systemctl start holdfast"
+			: ", so the command cannot be sent to it");
 }
 
 /*
@@ -214,9 +220,9 @@ static _Noreturn void fail_with_quorum_needed(const struct request_context *q,
 		if (n != c->target && facts->nodes[n].votes && !facts->nodes[n].usable)
 			away |= node_bit(n);
 	fail_exit(reply_code_to_string(REPLY_NEEDED_FOR_QUORUM),
-		  "%s is needed: without it the other nodes lose quorum and all groups stop%s%s%s. "
-		  "For all nodes at once: holdfast cluster %s. To accept the outage, repeat the "
-		  "command with --force",
+		  "%s is needed for quorum: without it the other nodes lose quorum and all groups "
+		  "stop%s%s%s. To apply the command to all nodes, run: holdfast cluster %s. To "
+		  "accept the outage, repeat the command with --force",
 		  name, away ? ". Start " : "", health_format_node_names(facts, away, names),
 		  away ? " first" : "", verb);
 }
@@ -245,13 +251,13 @@ static _Noreturn void fail_with_config_not_ready(const struct request_context *q
 			  node->name, node->name);
 	if (info.desired.changes_members)
 		fail_exit(code,
-			  "configuration: the last change of nodes, votes or takeover is not "
-			  "complete on %s. Start that node, or replace it: holdfast node replace "
-			  "%s",
+			  "configuration: the previous change to the nodes, votes or takeover "
+			  "setting is not complete on %s. Start that node, or replace it: holdfast "
+			  "node replace %s",
 			  node->name, node->name);
 	fail_exit(code,
-		  "configuration: this change needs %s, which cannot be reached. Start "
-		  "it; or, if it is off: holdfast fence confirm %s",
+		  "configuration: this change requires node %s, which is unreachable. Start it, or "
+		  "if it is off, run: holdfast fence confirm %s",
 		  node->name, node->name);
 }
 
@@ -281,19 +287,18 @@ static void explain_site_rejection(const struct request_context *q, const struct
 	if (c->code == REPLY_NOT_READY)
 		fail_exit(code_name,
 			  "cannot read the active site from etcd, so nothing was changed: %s",
-			  *q->shm->etcd.text ? q->shm->etcd.text : "it has not answered yet");
+			  *q->shm->etcd.text ? q->shm->etcd.text : "etcd has not responded yet");
 	if (c->code == REPLY_TARGET_UP)
-		fail_exit(code_name,
-			  "the other site is active and unreachable from here. Run 'holdfast "
-			  "site demote' there. If it has only just failed, try again in a few "
-			  "seconds");
+		fail_exit(code_name, "the other site is active and unreachable from this site. Run "
+				     "'holdfast site demote' at the other site. If that site has "
+				     "only just failed, try again in a few seconds");
 	if (c->code == REPLY_TARGET_DOWN && c->kind == REQUEST_SITE_DEMOTE)
 		fail_exit(code_name, "the other site is unreachable, so it cannot become active");
 	if (c->code == REPLY_TARGET_DOWN)
 		fail_exit(code_name,
-			  "the other site is unreachable. Its latest writes may be missing here, "
-			  "and if it is still running, both sites could be active. To proceed "
-			  "anyway: holdfast site promote --accept-data-loss");
+			  "the other site is unreachable. Its latest writes may be missing at this "
+			  "site, and if it is still running, both sites could be active. To "
+			  "proceed anyway: holdfast site promote --accept-data-loss");
 }
 
 /*
@@ -306,6 +311,12 @@ static void explain_volume_rejection(const struct request_context *q, const stru
 	const struct health_volume *fact = &q->health->volumes[c->object];
 	char since[DURATION_STRLEN];
 
+	if (c->code == REPLY_STALE_REPLICA && !c->submitted &&
+	    fact->on[c->target].replica_state == REPLICA_ROLLED_BACK)
+		fail_exit("data-loss",
+			  "the replica of %s on %s was rolled back to a snapshot, so all later "
+			  "writes would be lost. To proceed anyway: --accept-data-loss",
+			  name, q->config->nodes[c->target].name);
 	if (c->code == REPLY_STALE_REPLICA && !c->submitted)
 		fail_exit("data-loss",
 			  "the replica of %s on %s %s%s%s: newer writes would be lost. To "
@@ -329,13 +340,11 @@ static void explain_volume_rejection(const struct request_context *q, const stru
 static void explain_node_rejection(const struct command *c, const char *name)
 {
 	if (c->code == REPLY_NOT_CONFIRMED_DOWN)
-		fail_exit(
-			reply_code_to_string(REPLY_NOT_CONFIRMED_DOWN),
-			"%s was left as it is: its groups could not start on another node, since "
-			"an "
-			"unreachable node cannot be fenced. Find it with 'holdfast fence status'. "
-			"To accept the outage, repeat the command with --force",
-			name);
+		fail_exit(reply_code_to_string(REPLY_NOT_CONFIRMED_DOWN),
+			  "%s was not stopped: its groups could not start on another node, because "
+			  "an unreachable node cannot be fenced. Identify that node with 'holdfast "
+			  "fence status'. To accept the outage, repeat the command with --force",
+			  name);
 	if (c->code == REPLY_TARGET_DOWN)
 		fail_with_node_unreachable(c, name);
 }
@@ -397,7 +406,8 @@ static void explain_service_mode_rejection(const struct request_context *q, cons
 				  : "maintenance mode. To end it: holdfast maintenance off --node",
 			  node->name);
 	if (c->code == REPLY_NO_TARGET && c->kind == REQUEST_NODE_SUSPEND)
-		fail_exit(code, "%s: a group is moving to this node. Try again when it is online",
+		fail_exit(code,
+			  "%s: a group is moving to this node. Try again when the group is online",
 			  name);
 	if (c->code == REPLY_NO_TARGET && request_kind_object_type(c->kind) == REQUEST_ON_NODE)
 		fail_exit(
@@ -411,11 +421,10 @@ static void explain_service_mode_rejection(const struct request_context *q, cons
 
 		if (group->in_maintenance &&
 		    (command_concerns_group(c) ? g == c->group : group->owner == c->target))
-			fail_exit(
-				code,
-				"%s: refused, because maintenance mode covers group %s. To see how "
-				"to end it: holdfast status",
-				name, group->name);
+			fail_exit(code,
+				  "%s: refused, because group %s is in maintenance mode. For "
+				  "details: holdfast status",
+				  name, group->name);
 	}
 }
 
@@ -885,7 +894,8 @@ static enum command_outcome evaluate_node_transition(const struct request_contex
 	 */
 	if (condition_held_for(q, c, !is_start_command(c) && !leaves, STUCK_US))
 		return outcome_with_text(text, OUTCOME_FAILED,
-					 "holdfastd on %s restarted before it had stopped", name);
+					 "holdfastd on %s restarted before the stop was complete",
+					 name);
 	if (!group)
 		return OUTCOME_RUNNING;
 	return outcome_with_text(text, OUTCOME_FAILED, "group %s did not stop on %s", group, name);
@@ -971,8 +981,8 @@ static enum command_outcome report_maintenance_ended(const struct request_contex
 		if (info.in_maintenance)
 			return outcome_with_text(
 				text, OUTCOME_DONE,
-				"maintenance mode is off, but another maintenance setting "
-				"still covers group %s. See: holdfast status",
+				"maintenance mode is off, but group %s remains in maintenance mode "
+				"because of a cluster, node or group setting",
 				q->config->groups[g].name);
 	}
 	return outcome_with_text(text, OUTCOME_DONE, "maintenance mode is off");
@@ -992,7 +1002,7 @@ static enum command_outcome evaluate_service_mode_command(const struct request_c
 	core_get_peer_info(q->core, c->target, q->now, &info);
 	if (!info.standby)
 		return outcome_with_text(text, OUTCOME_REPLACED,
-					 "a later command has ended standby");
+					 "a later command has taken the node out of standby");
 	return evaluate_standby(q, c, text);
 }
 
@@ -1064,7 +1074,8 @@ static enum command_outcome evaluate_ratio_command(const struct tracked_command 
 	char left[DURATION_STRLEN];
 
 	if (ratio == 1)
-		(void)snprintf(text, COMMAND_TEXT_SIZE, "timeouts have their configured values");
+		(void)snprintf(text, COMMAND_TEXT_SIZE,
+			       "the timeouts are back to their configured values");
 	else
 		(void)snprintf(text, COMMAND_TEXT_SIZE, "timeouts are multiplied by %u for %s",
 			       ratio, format_time_span(left, info->ratio_left_us));
@@ -1149,7 +1160,7 @@ static enum command_outcome evaluate_volume_command(const struct request_context
 		core_get_group_info(q->core, c->group, q->now, &group);
 	if (c->group == UINT16_MAX || group.desired.target_state != TARGET_ONLINE ||
 	    group.state == GROUP_ONLINE)
-		return outcome_with_text(text, OUTCOME_DONE, "the replica on %s is used",
+		return outcome_with_text(text, OUTCOME_DONE, "the replica on %s is now in use",
 					 node_name(q, c->target));
 	describe_group_state(q, c, &group, text);
 	return is_group_start_stuck(q, c, &group, text) ? OUTCOME_FAILED : OUTCOME_RUNNING;
@@ -1187,7 +1198,7 @@ static enum command_outcome evaluate_site_command(const struct request_context *
 
 	core_get_site_info(q->core, q->now, &info);
 	(void)snprintf(text, COMMAND_TEXT_SIZE,
-		       "this site is %s, the other one %s; %u of %u groups online",
+		       "this site is %s, the other site is %s; %u of %u groups online",
 		       site_role_to_string((enum site_role)info.role),
 		       site_role_to_string((enum site_role)info.peer_report.role), online, n);
 	if (promote ? info.serves && online == n
@@ -1256,20 +1267,20 @@ static json_t *build_immediate_reply(struct request_context *q, struct tracked_c
 		state_copy_refresh(q);
 	}
 	if (has_stale_indexes(q))
-		return json_pack("{s:s}", "answer", code_name);
+		return json_pack("{s:s}", "outcome", code_name);
 	if (command_evaluate_progress(q, c, text) == OUTCOME_REPLACED)
 		fail_exit(reply_code_to_string(REPLY_BUSY), "%s: %s",
 			  command_object_name(q->config, &q->command), text);
 	if (c->code == REPLY_ACCEPTED && !is_start_blocked(q, &q->command))
 		text[0] = '\0';
-	return json_pack("{s:s, s:o*}", "answer", code_name, "progress",
+	return json_pack("{s:s, s:o*}", "outcome", code_name, "progress",
 			 *text ? status_string_to_json(text) : NULL);
 }
 
 static json_t *progress_to_json(const struct command *c, enum command_outcome outcome,
 				const char *text)
 {
-	return json_pack("{s:s, s:o, s:b, s:b}", "answer",
+	return json_pack("{s:s, s:o, s:b, s:b}", "outcome",
 			 reply_code_to_string((enum reply_code)c->code), "progress",
 			 status_string_to_json(text), "done", outcome == OUTCOME_DONE, "failed",
 			 outcome >= OUTCOME_FAILED);

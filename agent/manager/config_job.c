@@ -140,7 +140,7 @@ static bool commit_to_cluster(struct request_context *q, const char *managed, bo
 {
 	char base[17], errmsg[CONFIG_TXN_ERRMSG_SIZE];
 	json_t *status = json_pack(
-		"{s:o, s:o}", "servers",
+		"{s:o, s:o}", "nodes",
 		status_list_to_json(q, config_count_nodes(q->config), status_node_to_json),
 		"groups", status_list_to_json(q, q->config->n_groups, status_group_to_json));
 	struct transaction t = {.socket = q->config->socket_path,

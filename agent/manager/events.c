@@ -35,7 +35,7 @@ json_t *event_to_json(const struct event_record *record)
 		status_string_to_json(origin ? origin : ""), "id", (int)event->id, "name",
 		info ? info->name : "unknown", "severity",
 		event_severity_to_string(event_get_severity(event)), "wall_us",
-		(json_int_t)record->wall_us, "here_wall_us", (json_int_t)record->local_wall_us,
+		(json_int_t)record->wall_us, "local_wall_us", (json_int_t)record->local_wall_us,
 		"boot_us", (json_int_t)event->at.us, "epoch", (json_int_t)event->epoch, "node",
 		status_string_to_json(event_resolve_object_name(&names, NAMED_NODE, event->node)),
 		"group",
@@ -118,6 +118,6 @@ json_t *handle_get_events(struct request_context *q)
 	left_out = since == UINT64_MAX ? at > first : end > at + limit;
 	if (end > at + limit)
 		end = at + limit;
-	return json_pack("{s:o, s:b}", "events", event_range_to_json(ring, at, end), "left_out",
+	return json_pack("{s:o, s:b}", "events", event_range_to_json(ring, at, end), "truncated",
 			 left_out);
 }

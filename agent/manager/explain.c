@@ -187,7 +187,7 @@ static json_t *timeline_steps_to_json(const struct event_history *events,
 			steps,
 			json_pack("{s:f, s:f, s:o, s:o, s:o}", "at_ms", (double)step->at_us / 1000,
 				  "step_ms", (double)(step->at_us - before_us) / 1000, "origin",
-				  status_string_to_json(origin ? origin : ""), "what",
+				  status_string_to_json(origin ? origin : ""), "description",
 				  status_string_to_json(step->label), "event",
 				  event_to_json(original)));
 	}
@@ -274,7 +274,7 @@ json_t *handle_get_failovers(struct request_context *q)
 			json_pack("{s:I, s:o, s:I, s:I, s:o, s:b, s:o, s:o, s:o}", "number",
 				  (json_int_t)entry->number, "origin",
 				  status_string_to_json(entry->origin), "wall_us",
-				  (json_int_t)entry->wall_us, "began_wall_us",
+				  (json_int_t)entry->wall_us, "started_wall_us",
 				  (json_int_t)entry->began_wall_us, "group",
 				  status_string_to_json(entry->group), "planned", entry->planned,
 				  "took_us", duration_or_null_json(entry->took_us), "outage_us",

@@ -321,6 +321,8 @@ static void collect_monitor_health(const struct request_context *q, uint16_t m)
 	};
 	(void)snprintf(fact->name, sizeof fact->name, "%s", config->name);
 	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
+		if (info.on[n].status == MONITOR_CAUTION)
+			fact->in_caution |= node_bit(n);
 		if (info.on[n].status != MONITOR_ERROR)
 			continue;
 		fact->in_error |= node_bit(n);
@@ -477,8 +479,8 @@ static void collect_qdisk_health(const struct request_context *q)
 	 */
 	if (info.state == QDISK_STATE_STARTING && info.since_success_us != UINT64_MAX) {
 		facts->disk.state = QDISK_STATE_LOST;
-		facts->disk.problem = "the state directory of this node was recreated. To use "
-				      "the disk, restart holdfastd here";
+		facts->disk.problem = "the state directory of this node was recreated. Restart "
+				      "holdfastd to use the disk";
 	}
 	for (uint8_t n = 0; n < NODES_MAX && n < facts->n_nodes; n++) {
 		facts->nodes[n].on_disk = node_mask_has(info.writers, n);

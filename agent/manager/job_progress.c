@@ -33,8 +33,10 @@ static struct job_progress progress_always_done(const struct request_context *, 
 static struct job_progress progress_of_step_job(const struct request_context *,
 						const struct job *job)
 {
-	return job->process_running ? job_progress_make(false, 0)
-				    : job_progress_failed("interrupted because its process exited");
+	return job->process_running
+		       ? job_progress_make(false, 0)
+		       : job_progress_failed(
+				 "the operation was interrupted because its worker process exited");
 }
 
 static const struct {
@@ -111,7 +113,7 @@ static json_t *job_to_json(const struct request_context *q, const struct job *jo
 			   .object = job->object, .id = job->id, .user = user,
 			   .state = names[job->state],
 			   .percent = job->state == JOB_SUCCEEDED ? 100 : percent,
-			   .began_wall_us = job->began_wall_us,
+			   .started_wall_us = job->began_wall_us,
 			   .ended_wall_us = job->ended_wall_us ? job->ended_wall_us : STATUS_NONE,
 			   .error = job->state == JOB_FAILED ? "failed" : NULL,
 			   .message = *job->message ? job->message : NULL);
@@ -161,7 +163,7 @@ static void send_health_to_daemon(const struct request_context *q)
 	struct health_report verdict;
 
 	health_evaluate(q->health, &verdict);
-	msg.number = verdict.level;
+	msg.number = verdict.config_limited ? HEALTH_HEALTHY : verdict.level;
 	memcpy(msg.text, verdict.text, sizeof msg.text);
 	(void)agent_conn_send(msg);
 }

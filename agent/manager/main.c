@@ -46,6 +46,8 @@ static const struct {
 	{"GetFailovers", .handle = handle_get_failovers},
 	{"GetReport", .handle = handle_get_report},
 	{"GetBackup", .handle = handle_get_backup},
+	{"GroupRestart", .handle = handle_group_restart},
+	{"ResourceRestart", .handle = handle_resource_restart},
 	{"JobGet", .handle = handle_job_get},
 	{"JobList", .handle = handle_job_list},
 	{"VolumeList", .handle = handle_volume_list},

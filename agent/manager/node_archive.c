@@ -152,7 +152,7 @@ json_t *handle_get_backup(struct request_context *q)
 
 	require_streaming(q);
 	refuse_pending_overwrites(q->config);
-	field_each (node, status, "servers")
+	field_each (node, status, "nodes")
 		if (field_get_int(node, "incarnation") > incarnation)
 			incarnation = field_get_int(node, "incarnation");
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, q->config->hash);

@@ -84,7 +84,7 @@ const char *param_required_string(const struct request_context *q, const char *n
 uint64_t param_optional_number(const struct request_context *q, const char *name,
 			       uint64_t default_value);
 bool param_optional_flag(const struct request_context *q, const char *name);
-/* Returns the index of the "group", "server" or "volume" that the parameter `name` refers to. */
+/* Returns the index of the "group", "node" or "volume" that the parameter `name` refers to. */
 uint16_t param_required_object(const struct request_context *q, const char *name, const char *kind);
 const struct volume_config *param_required_volume(const struct request_context *q);
 
@@ -141,6 +141,8 @@ void agent_conn_end_job(uint64_t number, const char *errmsg);
 void agent_conn_reply_to_client(json_t *parameters);
 /* Sends one of several replies. The process exits if the client does not read it. */
 void agent_conn_reply_partial(json_t *parameters);
+/* Like agent_conn_reply_partial(), but the process continues if the client has gone away. */
+void agent_conn_report_progress(json_t *parameters);
 
 /* Returns true if the client has closed the connection on which it waited for the reply. */
 bool request_client_disconnected(const struct request_context *q);
@@ -204,6 +206,9 @@ status_entry_fn status_volume_to_json, status_database_to_json;
 
 /* agent/manager/node_archive.c */
 manager_handler_fn handle_get_report, handle_get_backup;
+
+/* agent/manager/restart.c */
+manager_handler_fn handle_group_restart, handle_resource_restart;
 
 /* agent/manager/peer_check.c */
 manager_handler_fn handle_peer_check;

@@ -48,8 +48,7 @@ static struct site_config *find_or_add_site(struct config_job *job, struct confi
 		if (!site_is_paired_or_pending(&config->sites[i], clock_wall_us()))
 			CONFIG_LIST_REMOVE(config->sites, config->n_sites, &config->sites[i]);
 	if (config->n_sites == SITES_MAX)
-		fail_exit("busy",
-			  "another site has just been paired, and the site limit is reached");
+		fail_exit("busy", "the maximum number of paired sites has been reached");
 	site = &config->sites[config->n_sites++];
 	*site = (struct site_config){.line = 1, .id = config_job_allocate_id(config)};
 	job->id = site->id;
@@ -97,8 +96,8 @@ static void parse_site_identity(struct config_job *job, const struct config *con
 
 	if (parse_object_name(name) < 0 || !site_is_valid_uuid(uuid) ||
 	    !parse_site_addresses(msg, site))
-		fail_exit("bad-value", "the reply from the other cluster cannot be read. Do both "
-				       "have the same version of Holdfast?");
+		fail_exit("bad-value", "the reply from the other cluster cannot be read. Check "
+				       "that both clusters run the same version of Holdfast");
 	same = config_find_object(config, CONFIG_SITE, name);
 	if (same >= 0 && &config->sites[same] != site)
 		(void)snprintf(site->name, sizeof site->name, "%.20s-%" PRIu32, name, site->id);
@@ -144,11 +143,12 @@ void site_edit_replace_secret(struct config_job *job, struct config *config)
 static void check_pairing_permission(const struct request_context *q)
 {
 	if (!q->admin && !q->config->site.operators_pair)
-		fail_exit("not-ready",
-			  "only an administrator may pair sites, because a paired site can gain "
-			  "root access here. As root: holdfast site pair. To let operators and "
-			  "storage clients do it, set accept_pairing_by_operators = true in the "
-			  "site section of holdfast.conf");
+		fail_exit(
+			"not-ready",
+			"only an administrator may pair sites, because a paired site can gain root "
+			"access to this cluster. Run 'holdfast site pair' as root. To let "
+			"operators and storage clients pair sites, set accept_pairing_by_operators "
+			"= true in the site section of holdfast.conf");
 }
 
 /*
@@ -160,8 +160,9 @@ static void check_can_add_site(const struct config *config)
 
 	if (!config->site.address)
 		fail_exit("not-ready",
-			  "this cluster has no address for other sites. Add to holdfast.conf, and "
-			  "apply it: site = { address = \"ADDRESS\"; };");
+			  "no address is configured at which other sites can reach this cluster. "
+			  "Add this line to holdfast.conf and apply the file: site = { address = "
+			  "\"ADDRESS\"; };");
 	for (uint8_t i = 0; i < config->n_sites; i++)
 		n += site_is_paired_or_pending(&config->sites[i], clock_wall_us());
 	if (n == SITES_MAX)
@@ -222,7 +223,7 @@ json_t *handle_site_check_key(struct request_context *q)
 	if (r < 0)
 		fail_key_rejected(r == -EBADMSG ? "other" : "damaged");
 	if (config->managed.uuid && strcmp(msg.key.cluster, config->managed.uuid) == 0)
-		fail_key_rejected("own");
+		fail_key_rejected("local");
 	for (uint8_t i = 0; i < config->n_sites; i++)
 		if (strcmp(config->sites[i].uuid, msg.key.uuid) == 0)
 			fail_key_rejected("used");
@@ -238,7 +239,7 @@ json_t *handle_site_check_key(struct request_context *q)
 json_t *handle_site_pairing_failed(struct request_context *q)
 {
 	const json_t *talk = param_get(q, "talk");
-	const json_t *answer = field_get_object(field_get_object(talk, "heard"), "parameters");
+	const json_t *answer = field_get_object(field_get_object(talk, "reply"), "parameters");
 	const char *error = field_get_string(talk, "error");
 
 	if (field_get_bool(talk, "unknown"))
@@ -326,8 +327,8 @@ static const char *describe_site_state(const struct site_config *site,
 	}
 	if (remote->unknown)
 		(void)snprintf(message, 320,
-			       "the other site has removed the pairing. To remove it here: "
-			       "holdfast site remove %s",
+			       "the other site has removed the pairing. To remove it at this site "
+			       "too: holdfast site remove %s",
 			       site->name);
 	else
 		(void)snprintf(message, 320, "%s", remote->problem);

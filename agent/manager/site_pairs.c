@@ -65,8 +65,8 @@ void pair_check_remote_size(const struct request_context *q, const struct volume
 
 	if (remote && remote->bytes < bytes)
 		fail_exit("too-small",
-			  "the replica at site %s has only %s. Enlarge it at that site first: "
-			  "holdfast volume resize %s SIZE",
+			  "the replica at site %s is only %s in size. Enlarge it at that site "
+			  "first: holdfast volume resize %s SIZE",
 			  pair->site, format_size(size, remote->bytes), remote->name);
 }
 
@@ -127,7 +127,7 @@ static struct pair_config *add_pair_to_config(struct config_job *change, struct 
 	struct pair_config *pair = &config->pairs[config->n_pairs];
 
 	if (config->n_pairs == VOLUMES_MAX)
-		fail_exit("busy", "there are too many pairs");
+		fail_exit("busy", "there are too many paired volumes");
 	*pair = (struct pair_config){.line = 1, .since_s = change->wall_s, .term = 1};
 	memcpy(pair->name, volume->name, NAME_SIZE);
 	config->n_pairs++;
@@ -183,13 +183,13 @@ json_t *handle_pair_start(struct request_context *q)
 		fail_already_paired(volume);
 	if (volume->target)
 		fail_exit("not-ready",
-			  "volume %s is a replication target of another site. To use it here, "
-			  "first run: holdfast volume unpair %s",
+			  "volume %s is a replication target of another site. To use it at this "
+			  "site, first run: holdfast volume unpair %s",
 			  volume->name, volume->name);
 	if (config->n_sites == 0 || !config->site.address)
 		fail_exit("not-ready",
 			  "volume %s cannot be paired yet: this cluster is not paired with another "
-			  "one. To do that: holdfast site pair",
+			  "one. To pair the clusters: holdfast site pair",
 			  volume->name);
 	(void)json_object_set_new(q->parameters, "uuid", json_string(config_job_new_uuid()));
 	config_job_apply(q, &change, edit_offer_pair);
@@ -244,8 +244,8 @@ static void check_volume_can_join_pair(const struct request_context *q,
 		fail_key_rejected("used");
 	if (remote->bytes > volume->bytes)
 		fail_exit("too-small",
-			  "volume %s is too small: the one at the other site has %s. To enlarge "
-			  "it: holdfast volume resize",
+			  "volume %s is too small: the volume at the other site has a size of %s. "
+			  "To enlarge it: holdfast volume resize",
 			  volume->name, format_size(size, remote->bytes));
 	if (!overwrite && !volume->target)
 		fail_exit("data-loss",
@@ -292,7 +292,7 @@ static struct pair_key get_pairing_key_param(const struct request_context *q)
 		fail_key_rejected(r == -EBADMSG ? "other" : "damaged");
 	for (uint8_t i = 0; i < q->config->n_pairs; i++)
 		if (strcmp(pairs[i].uuid, key.uuid) == 0)
-			fail_key_rejected(pairs[i].source && !pairs[i].site[0] ? "own" : "used");
+			fail_key_rejected(pairs[i].source && !pairs[i].site[0] ? "local" : "used");
 	return key;
 }
 
@@ -349,15 +349,15 @@ static void edit_modify_pair(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = find_pair_or_fail(change, config);
 	const json_t *paused = param_get(change->q, "paused");
-	const char *cut = config_job_string_param(change, "when_cut");
+	const char *cut = config_job_string_param(change, "on_disconnect");
 	bool wait = cut && strcmp(cut, "wait") == 0;
 	uint8_t mode = get_mode_param(change->q, pair->mode);
 
 	if (cut && !wait && strcmp(cut, "continue") != 0)
-		fail_exit("bad-value", "when_cut must be wait or continue");
+		fail_exit("bad-value", "on_disconnect must be 'wait' or 'continue'");
 	wait = cut ? wait : pair->wait_when_cut && mode == PAIR_SYNC;
 	if (wait && mode != PAIR_SYNC)
-		fail_exit("bad-value", "writes can wait for the other site only in Sync mode");
+		fail_exit("bad-value", "on_disconnect can be 'wait' only in Sync mode");
 	if (mode != pair->mode || wait != pair->wait_when_cut)
 		pair->changes++;
 	pair->mode = mode;
@@ -374,7 +374,7 @@ json_t *handle_pair_modify(struct request_context *q)
 	const json_t *paused = param_get(q, "paused");
 
 	if (json_is_false(paused) && !pair->paused && status->paused_remotely)
-		fail_exit("elsewhere",
+		fail_exit("wrong-node",
 			  "replication of volume %s was paused at site %s. Resume it there",
 			  volume->name, pair->site);
 	if (json_is_true(paused) && status->state == PAIR_STATE_SPLIT)
@@ -566,8 +566,8 @@ json_t *handle_pair_switch(struct request_context *q)
 						  edit_begin_switch, JOB_PAIR_SWITCH);
 	if (state == PAIR_STATE_SPLIT)
 		fail_exit("busy",
-			  "volume %s was written at both sites. First decide which data to keep: "
-			  "holdfast volume heal %s --keep SITE",
+			  "volume %s was modified at both sites (split brain). First decide which "
+			  "data to keep: holdfast volume heal %s --keep SITE",
 			  volume->name, volume->name);
 	if (state == PAIR_STATE_IDLE)
 		fail_exit("busy",
@@ -576,7 +576,7 @@ json_t *handle_pair_switch(struct request_context *q)
 			  volume->name, volume->name);
 	if (pair->source)
 		fail_exit("target-down",
-			  "site %s is not in sync for volume %s: see 'holdfast volume list'",
+			  "site %s has no in-sync replica of volume %s. See 'holdfast volume list'",
 			  pair->site, volume->name);
 	return check_and_force_takeover(q, volume, pair);
 }
@@ -725,7 +725,7 @@ void pair_edit_advance_switch(struct config_job *change, struct config *config)
 	const json_t *p = change->q->parameters;
 	struct pair_remote_state theirs = {.term = {.number = (uint64_t)field_get_int(p, "term"),
 						    .source = field_get_bool(p, "source"),
-						    .overrides = field_get_bool(p, "over")}};
+						    .overrides = field_get_bool(p, "overwrite")}};
 	enum pair_step step = (enum pair_step)field_get_int(p, "step");
 	struct pair_local_state local;
 
@@ -764,13 +764,13 @@ void pair_edit_adopt_remote_mode(struct config_job *change, struct config *confi
 /* ---- status ---- */
 
 static const char *const pair_state_names[PAIR_STATE_COUNT_] = {
-	[PAIR_STATE_NONE] = "cut",
+	[PAIR_STATE_NONE] = "disconnected",
 	[PAIR_STATE_WAITING] = "waiting",
-	[PAIR_STATE_COPYING] = "copying",
+	[PAIR_STATE_COPYING] = "syncing",
 	[PAIR_STATE_ACTIVE] = "active",
 	[PAIR_STATE_IDLE] = "idle",
 	[PAIR_STATE_PAUSED] = "paused",
-	[PAIR_STATE_CUT] = "cut",
+	[PAIR_STATE_CUT] = "disconnected",
 	[PAIR_STATE_SLOW] = "slow",
 	[PAIR_STATE_FULL] = "full",
 	[PAIR_STATE_SWITCHING] = "switching",
@@ -786,25 +786,28 @@ static void describe_pair_state(const struct pair_config *pair, enum pair_state 
 {
 	text[0] = '\0';
 	if (remote && pair_report_is_too_far_ahead(pair, remote))
-		(void)snprintf(text, 320,
-			       "site %s reports an implausible switchover count. Unpair the "
-			       "volume at both sites, then pair it again: holdfast volume unpair "
-			       "%s",
-			       pair->site, pair->name);
+		(void)snprintf(
+			text, 320,
+			"site %s reports an invalid switchover count for this volume. Unpair the "
+			"volume at both sites, then pair it again: holdfast volume unpair %s",
+			pair->site, pair->name);
 	else if (state == PAIR_STATE_WAITING)
 		(void)snprintf(text, 320,
 			       "its pairing key has not been used yet. At the other site, run: "
 			       "holdfast volume pair NAME --key");
 	else if (state == PAIR_STATE_SPLIT)
 		(void)snprintf(text, 320,
-			       "split brain: written at both sites independently. To keep one "
-			       "site's data: holdfast volume heal %s --keep SITE",
+			       "split brain: the volume was modified at both sites independently. "
+			       "To keep one site's data: holdfast volume heal %s --keep SITE",
 			       pair->name);
 	else if (state == PAIR_STATE_PAUSED && pair->paused)
-		(void)snprintf(text, 320, "to continue: holdfast volume resume %s", pair->name);
+		(void)snprintf(text, 320, "to resume replication: holdfast volume resume %s",
+			       pair->name);
 	else if (state == PAIR_STATE_TAKEN_OVER)
-		(void)snprintf(text, 320, "forcibly promoted; site %s has not been informed yet",
-			       pair->site);
+		(void)snprintf(
+			text, 320,
+			"the volume was forcibly promoted; site %s has not been informed yet",
+			pair->site);
 	else if (report)
 		(void)snprintf(text, 320, "%s", report->problem);
 }
@@ -830,15 +833,15 @@ json_t *pair_status_json_for_volume(const struct request_context *q, uint8_t vol
 		.site_id = site < 0 ? 0 : config->sites[site].id, .remote_id = pair->remote_id,
 		.remote_name = pair->remote_name ? pair->remote_name : "",
 		.mode = pair_mode_name(pair->mode),
-		.when_cut = pair->wait_when_cut ? "wait" : "continue", .source = pair->source,
+		.on_disconnect = pair->wait_when_cut ? "wait" : "continue", .source = pair->source,
 		.state = pair_state_names[state],
 		.since_wall_us = status->since_us ? status->since_us : pair->since_s * USEC_PER_SEC,
 		.paused = state != PAIR_STATE_PAUSED ? NULL
 			  : pair->paused	     ? "here"
 						     : "there",
-		.behind_us = complete_us && complete_us < now ? now - complete_us : STATUS_NONE,
-		.behind_bytes = report ? report->behind_bytes : STATUS_NONE,
-		.complete_wall_us = complete_us ? complete_us : STATUS_NONE,
+		.lag_us = complete_us && complete_us < now ? now - complete_us : STATUS_NONE,
+		.lag_bytes = report ? report->behind_bytes : STATUS_NONE,
+		.synced_wall_us = complete_us ? complete_us : STATUS_NONE,
 		.percent = copies ? report->percent : STATUS_NONE,
 		.left_us = copies && report->left_us ? report->left_us : STATUS_NONE,
 		.message = *message ? message : NULL, .notes = pair->notes ? pair->notes : "");

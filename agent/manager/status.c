@@ -46,7 +46,7 @@ static json_t *bpf_status_to_json(const struct shm_bpf *kernel)
 			problems,
 			json_pack("{s:s, s:o}", "interface", kernel->problems[i].interface,
 				  "reason", status_string_to_json(kernel->problems[i].text)));
-	return status_json(kernel,
+	return status_json(ebpf,
 			   .state = kernel->on	      ? "on"
 				    : kernel->refused ? "refused"
 						      : "off",
@@ -59,7 +59,7 @@ static json_t *bpf_status_to_json(const struct shm_bpf *kernel)
 static json_t *watchdog_to_json(const struct shm_watchdog *w)
 {
 	const char *state = !*w->device	  ? "off"
-			    : w->expiring ? "silent"
+			    : w->expiring ? "expiring"
 			    : w->armed	  ? "armed"
 					  : "refused";
 
@@ -110,7 +110,8 @@ static json_t *health_to_json(const struct health_report *verdict)
 	for (size_t i = 0; i < verdict->n_reasons; i++)
 		(void)json_array_append_new(reasons, status_string_to_json(verdict->reasons[i]));
 	return status_json(verdict, .level = health_level_to_string(verdict->level),
-			   .at_risk = verdict->level == HEALTH_AT_RISK, .text = verdict->text,
+			   .at_risk = verdict->level == HEALTH_AT_RISK,
+			   .config_limited = verdict->config_limited, .text = verdict->text,
 			   .reasons = reasons);
 }
 
@@ -137,7 +138,7 @@ static json_t *arbiters_to_json(const struct request_context *q)
 			status_json(arbiter, .address = a->address, .status = state_names[a->state],
 				    .since_wall_us = a->since_wall_us,
 				    .rtt_us = a->n_replies ? a->rtt_us : STATUS_NONE,
-				    .asked = a->n_probes, .answered = a->n_replies));
+				    .pings = a->n_probes, .replies = a->n_replies));
 	return arbiters;
 }
 
@@ -163,7 +164,7 @@ static json_t *qdisk_to_json(const struct request_context *q)
 		.problem = health_qdisk_problem(q->health),
 		.voted_for = status_node_names_json(q->config, voted_for), .vote = info.locked,
 		.vote_left_us = info.locked ? info.lock_left_us : 0, .timeout_us = disk->timeout_us,
-		.answered_us =
+		.response_age_us =
 			info.since_success_us == UINT64_MAX ? STATUS_NONE : info.since_success_us,
 		.round_us = info.round_us ? info.round_us : STATUS_NONE);
 }
@@ -203,9 +204,9 @@ static json_t *cluster_summary_to_json(const struct request_context *q)
 		.verdict = health_to_json(&verdict), .warnings = warnings_to_json(shm, q->health),
 		.view = view_to_json(config, &self.view), .quorate = self.quorate,
 		.votes_total = self.votes_total, .votes_view = self.votes_view,
-		.tie = self.even_split, .lease_by_half = self.lease_by_even_split,
+		.even_split = self.even_split, .lease_by_even_split = self.lease_by_even_split,
 		.lease_valid = self.lease_valid, .lease_left_us = lease_left_us(&self, q),
-		.warm = self.startup_done, .interval_us = timing->interval_us,
+		.startup_done = self.startup_done, .interval_us = timing->interval_us,
 		.timeout_us = timing->timeout_us, .lease_us = timing->lease_us,
 		.stall_timeout_us = timing->stall_timeout_us,
 		.ratio = cluster.desired.ratio > 1 ? cluster.desired.ratio : 1,
@@ -217,9 +218,9 @@ static json_t *cluster_summary_to_json(const struct request_context *q)
 		.config_problem = null_if_empty(shm->config_problem),
 		.store_ok = !self.store_failed, .realtime = shm->realtime,
 		.arbiters = arbiters_to_json(q), .quorum_disk = qdisk_to_json(q),
-		.alone = self.arbiter_quorum, .memory_locked = shm->memory_locked,
+		.arbiter_quorum = self.arbiter_quorum, .memory_locked = shm->memory_locked,
 		.fencing = status_fencing_to_json(q), .watchdog = watchdog_to_json(&shm->watchdog),
-		.kernel = bpf_status_to_json(&shm->bpf),
+		.ebpf = bpf_status_to_json(&shm->bpf),
 		.counters = status_json(counters, .refused = counters_to_json(&shm->dropped),
 					.events_lost = shm->events_lost,
 					.loop_late_us_max = shm->late_us_max));
@@ -236,7 +237,7 @@ json_t *handle_get_status(struct request_context *q)
 		size_t n;
 		status_entry_fn *to_json;
 	} lists[] = {
-		{"servers", config_count_nodes(config), status_node_to_json},
+		{"nodes", config_count_nodes(config), status_node_to_json},
 		{"groups", config->n_groups, status_group_to_json},
 		{"resources", config->n_resources, status_resource_to_json},
 		{"monitors", config->n_monitors, status_monitor_to_json},

@@ -155,7 +155,7 @@ json_t *status_fencing_to_json(const struct request_context *q)
 			continue;
 		(void)json_array_append_new(
 			entries,
-			status_json(fencing, .server = q->config->nodes[n].name,
+			status_json(fencing, .node = q->config->nodes[n].name,
 				    .check = fence_check_name(fence_combined_check(q, n, &info)),
 				    .check_text = describe_first_device_error(q, n, text),
 				    .verification = verification_name(q, n),
@@ -163,8 +163,8 @@ json_t *status_fencing_to_json(const struct request_context *q)
 				    .executor = config_node_name(q->config, info.executor),
 				    .wait_us = info.wait_us, .rounds = info.rounds,
 				    .off = fence_is_recorded_off(q, n, &info),
-				    .by_person = info.confirmed_by_admin,
-				    .waived = info.votes_discounted));
+				    .confirmed_by_admin = info.confirmed_by_admin,
+				    .votes_discounted = info.votes_discounted));
 	}
 	return entries;
 }
@@ -241,8 +241,7 @@ static json_t *member_checks_to_json(const struct request_context *q, uint8_t n,
 		if (by < q->config->n_nodes && info->check_by[by] != FENCE_CHECK_NONE)
 			(void)json_array_append_new(
 				entries,
-				json_pack("{s:s, s:s}", "server", q->config->nodes[by].name,
-					  "status",
+				json_pack("{s:s, s:s}", "node", q->config->nodes[by].name, "status",
 					  fence_check_name((enum fence_check)info->check_by[by])));
 	}
 	return entries;
@@ -266,13 +265,13 @@ static json_t *fence_target_to_json(const struct request_context *q, uint8_t n)
 		fence_check_name(fence_combined_check(q, n, &info)), "checks",
 		member_checks_to_json(q, n, &info, checking_nodes(q)), "off",
 		(json_int_t)info.off_incarnation, "incarnation", (json_int_t)peer.incarnation,
-		"by_person", info.confirmed_by_admin, "waived", info.votes_discounted, "with",
-		info.was_synced_member, "member",
+		"confirmed_by_admin", info.confirmed_by_admin, "votes_discounted",
+		info.votes_discounted, "was_member", info.was_synced_member, "member",
 		peer.state == PEER_MEMBER || peer.state == PEER_UNRESPONSIVE, "self", n == q->self,
 		"alive", health_node_has_power(&q->health->nodes[n]), "state",
 		fence_state_to_string((enum fence_state)info.state), "executor",
 		status_string_to_json(config_node_name(q->config, info.executor)), "level",
-		here ? json_integer(info.level + 1) : json_null(), "try",
+		here ? json_integer(info.level + 1) : json_null(), "attempt",
 		here ? json_integer(info.try_number + 1) : json_null(), "rounds",
 		(json_int_t)info.rounds, "wait_us", (json_int_t)info.wait_us, "failure_wall_us",
 		failed ? json_integer((json_int_t)node->fence_failed_wall_us) : json_null(),
@@ -297,6 +296,6 @@ json_t *handle_fence_status(struct request_context *q)
 			 config->nodes[q->self].name, "takeover",
 			 config->takeover == TAKEOVER_FENCE ? "fence" : "lease", "tie_breaking",
 			 config_fencing_breaks_tie(config), "action",
-			 config->fencing.off ? "off" : "reboot", "tie", self.even_split,
-			 "lease_by_half", self.lease_by_even_split, "servers", servers);
+			 config->fencing.off ? "off" : "reboot", "even_split", self.even_split,
+			 "lease_by_even_split", self.lease_by_even_split, "nodes", servers);
 }

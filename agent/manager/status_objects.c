@@ -7,6 +7,7 @@
 
 #include "include/resource.h"
 #include "agent/report/command.h"
+#include "lib/util/mac.h"
 
 #include <string.h>
 
@@ -45,14 +46,14 @@ static json_t *link_to_json(const struct request_context *q, uint8_t peer, uint8
 	return status_json(link, .link = link, .address = config_format_link(ours, own_text),
 			   .peer_address = config_format_link(theirs, peer_text), .open = s.open,
 			   .status = link_status_name(used, (info->paths & bit) != 0),
-			   .last_heard_ms = silent_ms, .sent = s.sent, .received = s.received,
+			   .heartbeat_age_ms = silent_ms, .sent = s.sent, .received = s.received,
 			   .lost = s.lost, .late = s.late, .gap_us_max = s.gap_us_max,
-			   .heard_us = heard_us, .duplicate = s.duplicate,
+			   .connected_us = heard_us, .duplicate = s.duplicate,
 			   .send_errors = s.send_errors, .rtt_us_p50 = s.rtt_us_p50,
 			   .rtt_us_p99 = s.rtt_us_p99, .rtt_us_max = s.rtt_us_max,
-			   .kernel_status = link_status_name(used && info->kernel_known,
-							     (info->kernel_paths & bit) != 0),
-			   .kernel_probes = s.probes, .kernel_answers = s.probe_replies);
+			   .responder_status = link_status_name(used && info->kernel_known,
+								(info->kernel_paths & bit) != 0),
+			   .responder_probes = s.probes, .responder_replies = s.probe_replies);
 }
 
 static json_t *node_links_to_json(const struct request_context *q, uint8_t node,
@@ -212,26 +213,28 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 	stalled = info.state == PEER_UNRESPONSIVE && info.unresponsive_us;
 	starved = q->health->nodes[n].reachable && info.connectivity.starved;
 	return status_json(
-		server, .name = config->name, .id = n, .self = n == q->self, .votes = config->votes,
-		.hosts = !config->witness, .addresses = node_addresses_to_json(q->config, config),
+		node, .name = config->name, .id = n, .self = n == q->self, .votes = config->votes,
+		.can_host = !config->witness,
+		.addresses = node_addresses_to_json(q->config, config),
 		.status = cut_off ? "Caution"
 				  : node_status_name(&info, are_all_links_up(q->health, n)),
 		.state = cut_off ? "cut-off" : peer_state_to_string((enum peer_state)info.state),
 		.mode = node_mode_to_string((enum node_mode)info.phase),
-		.incarnation = info.incarnation, .silence_us = seen ? info.silence_us : STATUS_NONE,
+		.incarnation = info.incarnation,
+		.heartbeat_age_us = seen ? info.silence_us : STATUS_NONE,
 		.stalled_us = stalled ? info.unresponsive_us : STATUS_NONE,
-		.kernel_rtt_us =
+		.responder_rtt_us =
 			info.kernel_known && info.kernel_rtt_us ? info.kernel_rtt_us : STATUS_NONE,
 		.quarantine_us = info.quarantine_us, .config_differs = info.config_differs,
-		.disk_status = qdisk_status_name(q, n), .grants_us = info.grants_us,
-		.permit = info.has_reboot_lock, .standby = info.standby,
+		.disk_status = qdisk_status_name(q, n), .grants_lease = info.grants_us,
+		.reboot_lock = info.has_reboot_lock, .standby = info.standby,
 		.maintenance = info.maintenance,
-		.proof =
+		.down_confirmation =
 			down_confirmation_to_string((enum down_confirmation)info.down_confirmation),
 		.arbiter = arbiter_reachability_name(&q->health->nodes[n]),
 		.lease_delay_us =
 			starved ? info.connectivity.delay_ms * USEC_PER_MSEC : STATUS_NONE,
-		.hears = status_node_names_json(q->config, info.reachable_peers),
+		.reachable_nodes = status_node_names_json(q->config, info.reachable_peers),
 		.paths = heartbeat_paths_to_json(q, n),
 		.monitors_in_error = failed_monitors_to_json(q, n, false),
 		.critical_in_error = failed_monitors_to_json(q, n, true),
@@ -331,7 +334,7 @@ static json_t *group_block_to_json(const struct request_context *q,
 
 	if (block == GROUP_BLOCK_NONE)
 		return json_null();
-	return json_pack("{s:s, s:s}", "word", group_block_to_string(block), "text",
+	return json_pack("{s:s, s:s}", "code", group_block_to_string(block), "text",
 			 health_format_block_reason(block, other, text));
 }
 
@@ -359,13 +362,13 @@ json_t *status_group_to_json(const struct request_context *q, size_t index)
 	return status_json(
 		group, .name = config->name, .status = group_status_name(q, &info),
 		.service = health_service_name(service), .served = health_is_serving(service),
-		.wanted = info.desired.target_state == TARGET_ONLINE ? "online" : "offline",
+		.target_state = info.desired.target_state == TARGET_ONLINE ? "online" : "offline",
 		.current = config_node_name(q->config, info.current),
 		.owner = config_node_name(q->config, info.desired.owner),
 		.comment = config->comment, .start = config->autostart ? "auto" : "manual",
 		.failover = config->failover_manual ? "manual" : "auto",
 		.failback = config->failback ? "auto" : "manual",
-		.servers = status_group_nodes_json(q->config, g),
+		.nodes = status_group_nodes_json(q->config, g),
 		.resources = resource_names_to_json(q, g),
 		.start_after = group_names_to_json(q, config->start_after, config->n_start_after),
 		.stop_after = group_names_to_json(q, config->stop_after, config->n_stop_after),
@@ -381,7 +384,7 @@ json_t *status_group_to_json(const struct request_context *q, size_t index)
 		.standbys_in_sync = status_node_names_json(q->config, info.standbys_in_sync),
 		.may_run_on = config_node_name(q->config, info.may_run_on),
 		.cause = placement_cause_to_string((enum placement_cause)info.desired.cause),
-		.obstacles = status_unmet_prereqs_json(q->config, g, &info));
+		.unmet_prerequisites = status_unmet_prereqs_json(q->config, g, &info));
 }
 
 /* ---- resources ---- */
@@ -407,8 +410,10 @@ json_t *status_resource_to_json(const struct request_context *q, size_t index)
 	struct resource_summary all = status_summarize_resource(q->config, q->core, i, q->known);
 	json_t *servers = json_array();
 	bool unknown = !is_cluster_state_known(q);
-	char provides[RESOURCE_DESCRIPTION_SIZE] = "";
+	char provides[RESOURCE_DESCRIPTION_SIZE] = "", mac[MAC_TEXT_SIZE] = "";
 
+	if (config->fip && config->fip->has_virtual_mac)
+		mac_format(mac, config->fip->virtual_mac);
 	if (config->type->describe)
 		config->type->describe(q->config, config, provides);
 	for (uint8_t k = 0; k < group->n_nodes; k++) {
@@ -423,7 +428,7 @@ json_t *status_resource_to_json(const struct request_context *q, size_t index)
 		 */
 		if (known && state != RESOURCE_OFFLINE && state != RESOURCE_STANDBY)
 			(void)json_array_append_new(servers,
-						    json_pack("{s:s, s:s}", "server",
+						    json_pack("{s:s, s:s}", "node",
 							      q->config->nodes[node].name, "status",
 							      resource_state_display_name(state)));
 	}
@@ -434,9 +439,10 @@ json_t *status_resource_to_json(const struct request_context *q, size_t index)
 				  : resource_state_display_name(all.state),
 		.current = config_node_name(q->config, all.current), .type = config->type->name,
 		.provides = provides, .comment = config->comment, .group = group->name,
-		.found_us = time_since_check_passed_us(q, i),
+		.virtual_mac = mac[0] ? mac : NULL,
+		.check_age_us = time_since_check_passed_us(q, i),
 		.stopped = is_resource_stopped_by_admin(q->config, q->core, i, q->now),
-		.servers = servers, .standby = status_node_names_json(q->config, all.standby));
+		.nodes = servers, .standby = status_node_names_json(q->config, all.standby));
 }
 
 /* ---- monitors ---- */
@@ -476,7 +482,7 @@ static json_t *monitor_on_node_to_json(const struct request_context *q,
 				       const struct core_monitor_info *info, unsigned int node)
 {
 	const struct monitor_observed *on = &info->on[node];
-	json_t *json = json_pack("{s:s, s:s}", "server", q->config->nodes[node].name, "status",
+	json_t *json = json_pack("{s:s, s:s}", "node", q->config->nodes[node].name, "status",
 				 monitor_status_name_on_node(info, node));
 
 	if (json && on->restarts)
@@ -560,7 +566,7 @@ static const char *recovery_target_name(const struct config *config,
 	case RECOVER_GROUP:
 		return config->groups[monitor->target].name;
 	case RECOVER_NODE:
-		return "server";
+		return "node";
 	case RECOVER_NOTHING:
 	default:
 		return NULL;
@@ -596,9 +602,9 @@ json_t *status_monitor_to_json(const struct request_context *q, size_t index)
 		.comment = config->comment,
 		.status = is_cluster_state_known(q) ? monitor_status_name(info.status) : "Unknown",
 		.critical = config->critical, .recovery = recovery_target_name(q->config, config),
-		.nodes = monitor_nodes_to_json(q->config, config->nodes),
-		.servers = monitor_exceptions_to_json(q, &info, config->nodes, elsewhere),
-		.elsewhere = elsewhere, .statistics = monitor_statistics_to_json(q, m));
+		.configured_nodes = monitor_nodes_to_json(q->config, config->nodes),
+		.nodes = monitor_exceptions_to_json(q, &info, config->nodes, elsewhere),
+		.default_status = elsewhere, .statistics = monitor_statistics_to_json(q, m));
 }
 
 /* ---- exclusion rules ---- */

@@ -16,18 +16,19 @@ static json_t *replicas_to_json(const struct request_context *q, const uint8_t *
 	for (unsigned int i = 0; i < node_mask_count(fact->replicas); i++) {
 		uint8_t node = nodes[i];
 		const char *state = health_replica_state_name(q->health, fact, node);
-		bool copying = strcmp(state, "copying") == 0, lacks = copying || *state == 'o';
+		bool syncing = strcmp(state, "syncing") == 0;
+		bool stale = syncing || strcmp(state, "stale") == 0;
 		uint64_t lost_s = fact->desired.lost_s;
 
 		(void)json_array_append_new(
 			replicas,
-			status_json(copy, .server = q->config->nodes[node].name, .state = state,
-				    .percent = copying ? fact->on[node].percent : STATUS_NONE,
+			status_json(replica, .node = q->config->nodes[node].name, .state = state,
+				    .percent = syncing ? fact->on[node].percent : STATUS_NONE,
 				    .left_us =
-					    copying && fact->left_us ? fact->left_us : STATUS_NONE,
+					    syncing && fact->left_us ? fact->left_us : STATUS_NONE,
 				    .problem = fact->problem[node],
-				    .old_since_wall_us =
-					    lacks && lost_s ? lost_s * USEC_PER_SEC : STATUS_NONE));
+				    .stale_since_wall_us =
+					    stale && lost_s ? lost_s * USEC_PER_SEC : STATUS_NONE));
 	}
 	return replicas;
 }
@@ -71,8 +72,8 @@ static void describe_pending_move(const struct config *config, const struct volu
 		if (strcmp(config->nodes[volume->nodes[i]].name, volume->from) != 0)
 			(void)snprintf(
 				message, HEALTH_TEXT_SIZE,
-				"its replica on %s will move to %s once the group of volume %s "
-				"runs on %s",
+				"the replica on %s will be moved to %s once the group that uses "
+				"volume %s is running on %s",
 				volume->from, volume->to, volume->name,
 				config->nodes[volume->nodes[i]].name);
 }
@@ -89,13 +90,13 @@ static const char *evaluate_volume_status(const struct request_context *q,
 	message[0] = '\0';
 	if (q->config->volumes[fact - facts->volumes].purged_s) {
 		(void)snprintf(message, HEALTH_TEXT_SIZE,
-			       "its data is being removed from all replicas");
+			       "the volume's data is being removed from all replicas");
 		return "Suspend";
 	}
 	if (fact->deleted) {
 		(void)snprintf(message, HEALTH_TEXT_SIZE,
-			       "deleted, and kept for 8 hours. To restore it: holdfast volume "
-			       "restore %s",
+			       "the volume was deleted; its data is kept for 8 hours. To restore "
+			       "it: holdfast volume restore %s",
 			       fact->name);
 		return "Suspend";
 	}
@@ -109,13 +110,13 @@ static const char *evaluate_volume_status(const struct request_context *q,
 			       facts->nodes[troubled].name, fact->problem[troubled]);
 	else if (q->config->volumes[fact - facts->volumes].target && !fact->pair)
 		(void)snprintf(message, HEALTH_TEXT_SIZE,
-			       "it is a replication target that the other site no longer "
-			       "updates. To use it here: holdfast volume unpair %s",
+			       "the volume is a replication target that the other site no longer "
+			       "updates. To use it at this site: holdfast volume unpair %s",
 			       fact->name);
 	else if (fact->restore_snapshot && fact->group < facts->n_groups)
 		(void)snprintf(message, HEALTH_TEXT_SIZE,
-			       "it will be rolled back to snapshot %s when its group starts: "
-			       "holdfast group start %s",
+			       "the volume will be rolled back to snapshot %s when its group "
+			       "starts. To start the group: holdfast group start %s",
 			       fact->restore_snapshot, facts->groups[fact->group].name);
 	if (!*message)
 		describe_pending_move(q->config, &q->config->volumes[fact - facts->volumes],
@@ -151,7 +152,7 @@ json_t *status_volume_to_json(const struct request_context *q, size_t index)
 		.message = *message ? message : NULL, .bytes = volume->bytes, .device = device,
 		.current = group ? config_node_name(config, group->current) : NULL,
 		.group = group ? group->name : "",
-		.copies = replicas_to_json(q, volume->nodes, fact), .thin = volume->thin,
+		.replicas = replicas_to_json(q, volume->nodes, fact), .thin = volume->thin,
 		.snapshots = snapshots_to_json(&q->shm->volumes[index]),
 		.created_wall_us = seconds_to_status_time(volume->created_s),
 		.deleted_wall_us = seconds_to_status_time(volume->deleted_s),
@@ -191,8 +192,8 @@ json_t *status_database_to_json(const struct request_context *q, size_t index)
 			   .message = verdict.n_reasons ? verdict.reasons[0] : NULL,
 			   .current = config_node_name(config, group->current),
 			   .group = group->name,
-			   .copies = replicas_to_json(q, config->groups[fact->group].nodes, fact),
-			   .behind_bytes = behind >= 0 ? (uint64_t)behind : STATUS_NONE,
+			   .replicas = replicas_to_json(q, config->groups[fact->group].nodes, fact),
+			   .lag_bytes = behind >= 0 ? (uint64_t)behind : STATUS_NONE,
 			   .created = !health_is_new_database(fact));
 }
 

@@ -23,7 +23,7 @@ static void edit_add_account(struct config_job *job, struct config *config)
 		    strcmp(config->accounts[i].name, name) == 0)
 			return; /* the first attempt of this job has already added the account */
 		if (strcmp(config->accounts[i].name, name) == 0)
-			fail_exit("exists", "there is an account %s already", name);
+			fail_exit("exists", "account %s already exists", name);
 	}
 	if (config->n_accounts == ACCOUNTS_MAX)
 		fail_exit("too-long", "a cluster can have at most %d accounts", ACCOUNTS_MAX);

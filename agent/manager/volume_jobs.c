@@ -60,8 +60,8 @@ static void check_new_volume_name(const struct config *config, const char *name)
 	if (i >= 0 && !config->volumes[i].purged_s)
 		fail_exit("exists", "volume %s already exists%s%s", name,
 			  config->volumes[i].deleted_s
-				  ? ". It is deleted; to remove its data: holdfast volume "
-				    "delete --purge "
+				  ? ". It was deleted, but its data is still kept. To erase the "
+				    "data: holdfast volume delete --purge "
 				  : "",
 			  config->volumes[i].deleted_s ? name : "");
 	if (config_find_group(config, name) >= 0 || config_find_resource(config, name) >= 0)
@@ -72,7 +72,7 @@ static void check_new_volume_name(const struct config *config, const char *name)
 static void choose_replica_nodes(struct config_job *change, const struct config *config,
 				 struct volume_config *volume)
 {
-	const json_t *names = param_get(change->q, "servers");
+	const json_t *names = param_get(change->q, "nodes");
 	const char *name;
 
 	for (uint8_t n = 0; !names && n < config->n_nodes && volume->n_nodes < VOLUME_REPLICAS; n++)
@@ -84,12 +84,14 @@ static void choose_replica_nodes(struct config_job *change, const struct config 
 		if (n < 0 || config->nodes[n].witness || i >= VOLUME_REPLICAS ||
 		    memchr(volume->nodes, n, volume->n_nodes))
 			fail_exit("bad-target",
-				  "a volume needs two nodes that run groups; %.40s %s", name,
-				  n < 0 ? "is not a node" : "cannot be one of them");
+				  "a volume needs two nodes that can run groups; %.40s %s", name,
+				  n < 0 ? "is not a node"
+					: "is a witness or is listed twice, or more than two nodes "
+					  "were specified");
 		volume->nodes[volume->n_nodes++] = (uint8_t)n;
 	}
 	if (volume->n_nodes < VOLUME_REPLICAS)
-		fail_exit("no-target", "a volume needs two nodes that run groups");
+		fail_exit("no-target", "a volume needs two nodes that can run groups");
 }
 
 /* Returns true if this job's first attempt created the volume, but its reply was lost. */
@@ -147,8 +149,8 @@ static void edit_create_volume(struct config_job *change, struct config *config)
 	if (config_has_arbiter(config))
 		fail_exit("no-device",
 			  "an arbiter alone cannot prevent split brain on a volume. Add a third "
-			  "node, which can be small and needs no downtime: holdfast node add. For "
-			  "alternatives, see holdfast-two-nodes(7)");
+			  "node with 'holdfast node add'; a small machine is sufficient, and no "
+			  "downtime is required. For alternatives, see holdfast-two-nodes(7)");
 	if (!config->storage.volume_group)
 		fail_exit("no-device",
 			  "the cluster has no storage for volumes. Specify an LVM volume group "
@@ -189,7 +191,7 @@ static void fail_if_volume_paired(const struct config *config, const struct volu
 				  const char *hint)
 {
 	if (config_find_object(config, CONFIG_PAIR, volume->name) >= 0)
-		fail_exit("paired", "volume %s is paired with one at another site. %s",
+		fail_exit("paired", "volume %s is paired with a volume at another site. %s",
 			  volume->name, hint);
 }
 
@@ -462,7 +464,7 @@ static struct job_progress evaluate_create_job(const struct request_context *q,
 	}
 	node_mask_for_each (n, fact->replicas)
 		complete +=
-			strcmp(health_replica_state_name(facts, fact, (uint8_t)n), "complete") == 0;
+			strcmp(health_replica_state_name(facts, fact, (uint8_t)n), "in-sync") == 0;
 	online = fact->group >= facts->n_groups || !facts->groups[fact->group].wanted ||
 		 facts->suspended || facts->groups[fact->group].state == GROUP_ONLINE;
 	return job_progress_make(complete == node_mask_count(fact->replicas) && online,

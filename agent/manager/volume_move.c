@@ -231,7 +231,7 @@ static void check_move_can_be_reversed(const struct request_context *q, uint8_t 
 	    is_replica_active_and_in_sync(q, i, stays))
 		return;
 	fail_exit("data-loss",
-		  "the replica of volume %s on %s is in sync and must be kept until the group "
+		  "the replica of volume %s on %s is in sync, and must be kept until the group "
 		  "runs on %s",
 		  volume->name, name, config->nodes[stays].name);
 }
@@ -252,8 +252,8 @@ static void check_move_target(const struct request_context *q, uint8_t i, uint8_
 		fail_exit("target-down", "node %s is not in the cluster", name);
 	if (!group_can_run_on(config, group, to))
 		fail_exit("bad-target",
-			  "group %s uses volume %s and cannot run on %s. First add %s to its "
-			  "nodes in holdfast.conf: holdfast config apply",
+			  "group %s uses volume %s and cannot run on %s. First add %s to the "
+			  "group's node list in holdfast.conf, then run: holdfast config apply",
 			  config->groups[group].name, volume->name, name, name);
 }
 
@@ -273,12 +273,14 @@ static void check_move_source(const struct request_context *q, uint8_t i, uint8_
 	if (is_replica_active_and_in_sync(q, i, remaining_replica_node(config, volume, name))) {
 		if (previous < 0 || !q->health->nodes[previous].member)
 			return;
-		fail_exit("busy", "volume %s is already moving: see holdfast volume list",
+		fail_exit("busy",
+			  "a replica of volume %s is already being moved. Check: holdfast "
+			  "volume list",
 			  volume->name);
 	} else if (!node_mask_has(fact->up_to_date, remaining_replica_node(config, volume, name))) {
 		fail_exit("data-loss",
-			  "the replica of volume %s on %s is not in sync, so the one on %s must "
-			  "be kept: see holdfast volume list",
+			  "the replica of volume %s on %s is not in sync, so the replica on %s "
+			  "must be kept. See holdfast volume list",
 			  volume->name, stays, name);
 	} else {
 		fail_exit("in-use",
@@ -292,8 +294,8 @@ static void check_move_source(const struct request_context *q, uint8_t i, uint8_
 json_t *handle_volume_move(struct request_context *q)
 {
 	uint8_t i = (uint8_t)param_required_object(q, "volume", "volume");
-	uint8_t from = (uint8_t)param_required_object(q, "from", "server");
-	uint8_t to = (uint8_t)param_required_object(q, "to", "server");
+	uint8_t from = (uint8_t)param_required_object(q, "from", "node");
+	uint8_t to = (uint8_t)param_required_object(q, "to", "node");
 	const struct config *config = q->config;
 
 	if (reverses_current_move(&config->volumes[i], config->nodes[from].name,

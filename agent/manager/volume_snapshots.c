@@ -39,8 +39,8 @@ static void merge_snapshot(json_t *found, json_t *snapshot)
 		existing = NULL;
 	}
 	if (existing)
-		(void)json_array_extend(json_object_get(existing, "servers"),
-					json_object_get(snapshot, "servers"));
+		(void)json_array_extend(json_object_get(existing, "nodes"),
+					json_object_get(snapshot, "nodes"));
 	else
 		(void)json_object_set(found, key, snapshot);
 }
@@ -62,7 +62,7 @@ static json_t *list_local_snapshots(const struct request_context *q)
 				json_pack("{s:s, s:I, s:s, s:I, s:I, s:[s]}", "volume",
 					  volume->name, "id", (json_int_t)s->id, "name", s->name,
 					  "created_wall_us", (json_int_t)s->created_wall_us,
-					  "bytes", (json_int_t)s->bytes, "servers",
+					  "bytes", (json_int_t)s->bytes, "nodes",
 					  q->config->nodes[q->self].name));
 		}
 	}
@@ -81,7 +81,7 @@ static json_t *fetch_node_snapshots(const struct request_context *q, uint8_t nod
 	if (!q->health->nodes[node].member ||
 	    varlink_client_connect_host(q->config->socket_path, q->config->nodes[node].name, error,
 					&client) < 0 ||
-	    varlink_client_call(client, "VolumeSnapshots", json_pack("{s:b}", "own", 1),
+	    varlink_client_call(client, "VolumeSnapshots", json_pack("{s:b}", "local", 1),
 				QUERY_TIMEOUT_US, &reply) < 0)
 		reply = NULL;
 	(void)varlink_client_free(client);
@@ -140,7 +140,7 @@ json_t *handle_volume_snapshots(struct request_context *q)
 	const char *key;
 	unsigned int n;
 
-	if (param_optional_flag(q, "own"))
+	if (param_optional_flag(q, "local"))
 		return list_local_snapshots(q);
 	if (param_get(q, "volume"))
 		l.volume = param_required_volume(q)->name;

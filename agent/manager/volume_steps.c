@@ -83,7 +83,7 @@ static void compare_snapshot_times(struct step_run *run, const struct running_st
 	json_int_t before = run->checked_wall_us;
 	const json_t *snapshot;
 	json_t *reply = NULL;
-	int r = varlink_client_call(b->client, "VolumeSnapshots", json_pack("{s:b}", "own", 1),
+	int r = varlink_client_call(b->client, "VolumeSnapshots", json_pack("{s:b}", "local", 1),
 				    STEP_TIMEOUT_US, &reply);
 
 	if (r < 0)
@@ -220,7 +220,7 @@ static void add_step_for_replicas(const struct request_context *q, struct volume
 	node_mask_for_each (n, fact->replicas)
 		if (q->health->nodes[n].member &&
 		    (kind == VOLUME_SNAPSHOT_REMOVE ||
-		     strcmp(health_replica_state_name(q->health, fact, (uint8_t)n), "complete") ==
+		     strcmp(health_replica_state_name(q->health, fact, (uint8_t)n), "in-sync") ==
 			     0))
 			(void)volume_steps_add(steps, q->health->nodes[n].name, kind, name);
 }
@@ -325,7 +325,7 @@ void snapshot_check_can_restore(const struct request_context *q, uint32_t id)
 			  volume->name, volume->name);
 	if (config_find_object(q->config, CONFIG_PAIR, volume->name) >= 0 || volume->target)
 		fail_exit("paired",
-			  "volume %s is paired with one at another site. First run: holdfast "
+			  "volume %s is paired with a volume at another site. First run: holdfast "
 			  "volume unpair %s",
 			  volume->name, volume->name);
 	if (group && (group->wanted || group->current != NODE_NONE))
@@ -377,7 +377,7 @@ static uint8_t find_non_member_replica(const struct request_context *q,
 static void check_split_can_be_healed(const struct request_context *q, uint32_t id)
 {
 	uint8_t index = volume_index_or_fail(q, id),
-		keep = (uint8_t)param_required_object(q, "keep", "server");
+		keep = (uint8_t)param_required_object(q, "keep", "node");
 	const struct volume_config *volume = &q->config->volumes[index];
 	const struct health_volume *fact = &q->health->volumes[index];
 	const char *name = q->config->nodes[keep].name;
@@ -386,7 +386,8 @@ static void check_split_can_be_healed(const struct request_context *q, uint32_t 
 	unsigned int n;
 
 	node_mask_for_each (n, fact->replicas)
-		split |= fact->on[n].replica_state == REPLICA_SPLIT_BRAIN;
+		split |= fact->on[n].replica_state == REPLICA_SPLIT_BRAIN ||
+			 fact->on[n].replica_state == REPLICA_ROLLED_BACK;
 	if (!node_mask_has(fact->replicas, keep))
 		fail_exit("bad-target", "node %s has no replica of volume %s", name, volume->name);
 	if (!split)
@@ -396,11 +397,17 @@ static void check_split_can_be_healed(const struct request_context *q, uint32_t 
 			  "node %s has a replica of volume %s but is not in the cluster. Retry "
 			  "when it has rejoined",
 			  q->config->nodes[out].name, volume->name);
+	if (fact->on[keep].replica_state == REPLICA_ROLLED_BACK)
+		fail_exit("data-loss",
+			  "the replica of volume %s on %s is marked as rolled back to an earlier "
+			  "state. To use it anyway: stop its group, run holdfast volume promote %s "
+			  "%s --accept-data-loss, then repeat this command",
+			  volume->name, name, volume->name, name);
 	if (!node_mask_has(fact->desired.up_to_date, keep))
 		fail_exit("in-use",
-			  "volume %s is using the replica of another node. To use the one on %s "
-			  "instead: holdfast group stop %s, then holdfast volume promote %s %s "
-			  "--accept-data-loss, then repeat this command",
+			  "volume %s is using the replica of another node. To use the replica on "
+			  "%s instead, run 'holdfast group stop %s' and 'holdfast volume promote "
+			  "%s %s --accept-data-loss', then repeat this command",
 			  volume->name, name,
 			  fact->group < q->health->n_groups ? q->health->groups[fact->group].name
 							    : volume->name,
@@ -429,7 +436,7 @@ json_t *handle_volume_heal(struct request_context *q)
 	if (config_find_node(q->config, keep) < 0 &&
 	    (theirs || strcmp(keep, q->config->cluster_name) == 0))
 		return pair_resolve_split_brain(q, volume, !theirs);
-	node = (uint8_t)param_required_object(q, "keep", "server");
+	node = (uint8_t)param_required_object(q, "keep", "node");
 	check_split_can_be_healed(q, volume->id);
 	make_timestamp_name("lost-", lost);
 	for (uint8_t k = 0; k < volume->n_nodes; k++)

@@ -50,9 +50,16 @@ void check_clean_up(struct monitor *m)
 		m->driver->end(m);
 }
 
+/* The status shows the warning of a built-in check, so each new reason must be reported (G16). */
+static bool is_new_warning(const struct monitor *m, enum monitor_outcome outcome, const char *text)
+{
+	return m->index >= m->worker->config->n_monitors && outcome != MONITOR_GOOD &&
+	       m->plan.status == MONITOR_CAUTION && strcmp(text, m->update.text) != 0;
+}
+
 void check_finish(struct monitor *m, enum monitor_outcome outcome, const char *format, ...)
 {
-	char text[EVENT_TEXT_SIZE] = "test failure";
+	char text[EVENT_TEXT_SIZE] = "test failure", clean[EVENT_TEXT_SIZE] = "";
 	ha_time now = clock_boottime();
 	va_list ap;
 
@@ -68,11 +75,12 @@ void check_finish(struct monitor *m, enum monitor_outcome outcome, const char *f
 	if (outcome == MONITOR_GOOD)
 		m->durations.stats.last_good_at = now;
 	m->stats_dirty = true;
-	if (monitor_plan_end_check(&m->plan, outcome, now)) {
+	(void)utf8_sanitize(clean, sizeof clean, text, strlen(text));
+	if (monitor_plan_end_check(&m->plan, outcome, now) || is_new_warning(m, outcome, clean)) {
 		m->update.has_result = m->worker->has_results = true;
 		m->update.status = (uint8_t)m->plan.status;
 		m->update.seq = m->seq;
-		(void)utf8_sanitize(m->update.text, sizeof m->update.text, text, strlen(text));
+		memcpy(m->update.text, clean, sizeof m->update.text);
 	}
 	check_clean_up(m);
 	check_update_timer(m);

@@ -150,8 +150,8 @@ static void abandon_stuck_child(struct child *child)
 		return;
 	m->durations.stats.stuck++;
 	m->stats_dirty = true;
-	log_err("monitor %s: process %d hangs in the kernel and cannot be killed. No other check "
-		"is started until it exits",
+	log_err("monitor %s: process %d is stuck in the kernel and cannot be killed. This monitor "
+		"runs no further checks until the process exits",
 		m->config->name, (int)child->pid);
 }
 
@@ -513,7 +513,7 @@ static void dispatch_or_enqueue_job(struct monitor *m)
 {
 	struct worker *w = m->worker;
 
-	check_set_timeout_text(m, "no worker process was free");
+	check_set_timeout_text(m, "no worker process was available");
 	if (TAILQ_EMPTY(&w->queue)) {
 		if (try_dispatch_job(m) != -EAGAIN)
 			return;
@@ -557,7 +557,7 @@ void child_pool_start_job(struct monitor *m, const struct check_job *job)
 	if (job->begun)
 		job->begun(m);
 	if (m->child->phase == CHILD_GIVEN_UP) {
-		check_time_out(m, "process %d of an earlier check hangs and cannot be killed",
+		check_time_out(m, "process %d of an earlier check is stuck and cannot be killed",
 			       (int)m->child->pid);
 	} else {
 		m->waits_for_old_child = true;

@@ -76,7 +76,7 @@ static const char *write_test_file(int directory, const char *name)
 
 	/* Remove the file of an aborted check. O_EXCL ensures that no symbolic link is followed. */
 	if (unlinkat(directory, name, 0) < 0 && errno != ENOENT)
-		return "cannot remove the file of the last check";
+		return "cannot remove the previous test file";
 	fd = openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return "cannot create a file";

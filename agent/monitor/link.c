@@ -100,7 +100,7 @@ static void run_fip_check(struct monitor *m)
 		return;
 	}
 	if (foreign)
-		fault = "another host has the address";
+		fault = "another host is using the address";
 	else if (m->config->check_link)
 		fault = net_describe_link_fault(net, interface);
 	if (fault)

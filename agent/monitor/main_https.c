@@ -72,7 +72,7 @@ int main(void)
 	}
 	(void)fputs(error  ? strerror((int)error)
 		    : code ? curl_easy_strerror(code)
-			   : "closed before the response was complete",
+			   : "connection closed before the response was complete",
 		    stdout);
 	return EXIT_FAILURE;
 }

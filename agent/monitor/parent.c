@@ -38,6 +38,8 @@
 struct monitor_slot {
 	struct monitor_command cmd;
 	struct monitor_stats stats;
+	bool warns; /* the last result since the monitor started is a warning */
+	char warning[EVENT_TEXT_SIZE];
 };
 
 struct monitors {
@@ -168,6 +170,7 @@ void monitor_set_running(struct monitors *monitors, uint16_t monitor, bool run, 
 	if (o->run != run) {
 		o->seq = ++monitors->seq;
 		o->resumed = false;
+		monitors->slots[monitor].warns = false;
 	}
 	o->run = run;
 	o->failing = failing;
@@ -194,10 +197,19 @@ static void apply_monitor_update(struct monitors *m, struct monitor_update *upda
 	if (!update->has_result || !o->cmd.run || o->cmd.seq != update->seq)
 		return; /* the result may have been in flight when the monitor was stopped */
 	update->text[sizeof update->text - 1] = '\0';
+	o->warns = update->status == MONITOR_CAUTION;
+	memcpy(o->warning, update->text, sizeof o->warning);
 	if (update->status == MONITOR_NORMAL || update->status == MONITOR_CAUTION ||
 	    update->status == MONITOR_ERROR)
 		m->config.on_result(update->monitor, update->status, update->text,
 				    m->config.userdata);
+}
+
+const char *monitor_get_warning(const struct monitors *monitors, uint16_t monitor)
+{
+	return monitor < monitors->n && monitors->slots[monitor].warns
+		       ? monitors->slots[monitor].warning
+		       : NULL;
 }
 
 static int on_process_socket(sd_event_source *source, int fd, uint32_t events, void *userdata)

@@ -5,6 +5,7 @@
 #include "agent/monitor/parse.h"
 #include "lib/util/clock.h"
 #include "lib/util/parse.h"
+#include "lib/util/pidfd.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -14,7 +15,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
 
 #define COMM_SIZE     16 /* the kernel's limit on a process name, including the NUL */

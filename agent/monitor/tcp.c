@@ -66,7 +66,7 @@ static void read_http_reply(struct monitor *m, int fd)
 	if (n < 0 && errno != EAGAIN && errno != EINTR)
 		fail_endpoint(m, lowercase_strerror(errno));
 	else if (n == 0)
-		fail_endpoint(m, "closed before the response was complete");
+		fail_endpoint(m, "connection closed before the response was complete");
 	else if (r < 0)
 		fail_endpoint(m, r == -EMSGSIZE ? "the response header is too long"
 						: "the response is not HTTP");

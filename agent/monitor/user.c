@@ -55,7 +55,7 @@ static const char *test_fork(void)
 		return "cannot create a process";
 	if (pid == 0)
 		_exit(0);
-	return waitpid(pid, NULL, 0) < 0 ? "cannot wait for a process" : NULL;
+	return waitpid(pid, NULL, 0) < 0 ? "cannot wait for the test process" : NULL;
 }
 
 static const char *test_write_and_read_back(int fd)
@@ -64,13 +64,13 @@ static const char *test_write_and_read_back(int fd)
 
 	(void)snprintf(mark, sizeof mark, "%d", (int)getpid());
 	if (write(fd, mark, sizeof mark) != sizeof mark)
-		return "cannot write a file in the run directory";
+		return "cannot write a test file in the run directory";
 	if (pread(fd, back, sizeof back, 0) != sizeof back)
-		return "cannot read a file in the run directory";
+		return "cannot read a test file in the run directory";
 	errno = EIO;
 	return memcmp(mark, back, sizeof mark) == 0
 		       ? NULL
-		       : "a file in the run directory has the wrong content";
+		       : "a test file in the run directory has the wrong content";
 }
 
 static const char *test_run_directory_file(const struct monitor *m)
@@ -87,10 +87,10 @@ static const char *test_run_directory_file(const struct monitor *m)
 	(void)unlinkat(directory, name, 0);
 	fd = openat(directory, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
-		return "cannot create a file in the run directory";
+		return "cannot create a test file in the run directory";
 	fault = test_write_and_read_back(fd);
 	if (!fault && unlinkat(directory, name, 0) < 0)
-		fault = "cannot remove a file in the run directory";
+		fault = "cannot remove a test file in the run directory";
 	return fault;
 }
 
@@ -136,7 +136,7 @@ static int open_watchdog(struct monitor *m, char error[EVENT_TEXT_SIZE])
 
 	if (times.timeout_s < times.min_s) {
 		(void)snprintf(error, EVENT_TEXT_SIZE,
-			       "a timeout of %u s is too short for the watchdog: at least %u s",
+			       "a timeout of %u s is too short: the watchdog needs at least %u s",
 			       times.timeout_s, times.min_s);
 		return -EINVAL;
 	}
@@ -176,7 +176,7 @@ static void on_userspace_tests_passed(struct monitor *m, const struct job_result
 
 static const struct check_job user_job = {.run = run_userspace_tests,
 					  .done = on_userspace_tests_passed,
-					  .timeout_text = "user space made no progress"};
+					  .timeout_text = "the user space check timed out"};
 
 static void open_watchdog_and_check(struct monitor *m);
 

@@ -142,7 +142,7 @@ static int on_daemon_socket(sd_event_source *, int fd, uint32_t events, void *us
 	if (events & EPOLLOUT) {
 		w->congested = false;
 		if (sd_event_source_set_io_events(w->socket_source, EPOLLIN) < 0)
-			log_err("cannot wait for holdfastd in the monitor process");
+			log_err("the monitor process cannot poll its connection to holdfastd");
 	}
 	n = recv(fd, &commands, sizeof commands, MSG_DONTWAIT);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))

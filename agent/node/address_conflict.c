@@ -150,6 +150,7 @@ bool conflicts_has_duplicate(const struct address_conflicts *c, uint16_t resourc
 	case NET_LOCAL_DUP_REMOVABLE:
 	case NET_LOCAL_DUP_RECURRING:
 	case NET_LOCAL_DUP_SOLE_ADDRESS:
+	case NET_LOCAL_DUP_VIRTUAL_MAC:
 		return !group_stopped;
 	case NET_LOCAL_DUP_NONE:
 	default:
@@ -258,6 +259,7 @@ static void describe_fip_conflict(struct address_conflicts *c, uint16_t resource
 		[NET_LOCAL_DUP_NOARP] = {" on ", " answers ARP. Run: sysctl "
 						 "net.ipv4.conf.all.arp_ignore=1"},
 		[NET_LOCAL_DUP_REMOVABLE] = {" is on ", ", but Holdfast did not add it"},
+		[NET_LOCAL_DUP_VIRTUAL_MAC] = {" is on ", ". Is keepalived still running?"},
 		[NET_LOCAL_DUP_RECURRING] = {" on ", ": another program keeps adding it"},
 		[NET_LOCAL_DUP_SOLE_ADDRESS] = {" is the only address of ",
 						", so it is not removed"},

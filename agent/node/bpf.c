@@ -4,6 +4,7 @@
 
 #include "include/hb_bpf.h"
 #include "include/resource.h"
+#include "lib/net/loopback.h"
 #include "lib/util/clock.h"
 #include "lib/util/hash.h"
 #include "lib/util/log.h"
@@ -307,6 +308,13 @@ void datapath_protect_fips(struct bpf_datapath *k, struct net_guard_request *lis
 			enforced = k->programs &&
 				   attacher_wait_for_interface(k->attacher, list[i].link) &&
 				   datapath_enforces_interface(k, list[i].link, errmsg);
+		/* Without the programs on its interface, a virtual MAC address receives nothing. */
+		if (r >= 0 && fip->has_virtual_mac)
+			r = datapath_enforces_interface(k, list[i].link, errmsg)
+				    ? hb_bpf_set_virtual_mac(k->programs, fip->family,
+							     &fip->address, list[i].link,
+							     fip->virtual_mac)
+				    : -ENOPROTOOPT;
 		list[i].result = r < 0 ? r : enforced;
 	}
 }
@@ -366,7 +374,8 @@ bool datapath_enforces_interface(const struct bpf_datapath *k, int link,
 	if (!k->programs)
 		return false;
 	for (unsigned int i = 0; (problem = attacher_get_problem(k->attacher, i)); i++) {
-		if (problem->index != link)
+		/* The traffic of an address on loopback can arrive on any interface. */
+		if (problem->index != link && link != LOOPBACK_INDEX)
 			continue;
 		memcpy(errmsg, problem->text, HB_PROBLEM_SIZE);
 		return false;
@@ -423,6 +432,6 @@ bool datapath_enforces_process(const struct bpf_datapath *k, pid_t process,
 			       strerror(-r));
 	else if (r == 0)
 		(void)snprintf(errmsg, HB_ERROR_SIZE,
-			       "the eBPF lease filter cannot isolate it on quorum loss");
+			       "the eBPF lease filter cannot isolate the unit on quorum loss");
 	return r > 0;
 }

@@ -299,7 +299,7 @@ static bool send_attach_request(struct attacher *a, const int *links, unsigned i
 void attacher_request_check(struct attacher *a, const int *links, unsigned int n)
 {
 	if (a->fd >= 0 && ++a->missed_reports > MISSED_REPORTS_MAX) {
-		log_warning("holdfast-attach has not reported for %d s; starting it again",
+		log_warning("holdfast-attach has not responded for %d s; restarting it",
 			    MISSED_REPORTS_MAX);
 		stop_child(a);
 	}

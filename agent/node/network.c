@@ -118,7 +118,7 @@ static void check_bonds(const struct net *net, int interface, struct network_pro
 		return;
 	if (bond.working < bond.ports)
 		RECORD_PROBLEM(found, NETWORK_BOND_PORT_FAILED,
-			       "port %s of bond %s is down (%u of %u work)", bond.failed_port,
+			       "port %s of bond %s is down (%u of %u are up)", bond.failed_port,
 			       bond.name, bond.working, bond.ports);
 	else
 		RECORD_PROBLEM(found, NETWORK_BOND_SINGLE_PORT, "bond %s has %s port", bond.name,
@@ -202,7 +202,7 @@ void network_check_problems(struct network *network)
 	check_heartbeat_links(network, &found);
 	check_client_interfaces(network, &found);
 	if (net_find_unresponsive_gateway(network->net, clock_boottime(), &gateway))
-		RECORD_PROBLEM(&found, NETWORK_GATEWAY_SILENT, "gateway %s on %s does not answer",
+		RECORD_PROBLEM(&found, NETWORK_GATEWAY_SILENT, "gateway %s on %s is not responding",
 			       gateway.address, gateway.interface);
 	for (unsigned int kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++) {
 		char *before = network->reported.text[kind];

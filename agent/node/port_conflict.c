@@ -53,8 +53,8 @@ int port_conflict_detect(struct port_conflicts *ports)
 				ports->ctx->config->port, description);
 			return -EADDRINUSE;
 		}
-		log_err("UDP port %u is in use by %s: no heartbeat on link %u until the port is "
-			"free. Trying again every second",
+		log_err("UDP port %u is in use by %s, so link %u has no heartbeats until the port "
+			"is free. Trying again every second",
 			ports->ctx->config->port, description, k + 1U);
 		ports->in_use |= (uint8_t)(1U << k);
 		(void)snprintf(ports->holder, sizeof ports->holder, "%s", description);

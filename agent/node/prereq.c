@@ -25,6 +25,12 @@
 #define LINK_HOLD_MIN_US (300 * USEC_PER_MSEC)
 #define FLAP_WINDOW_US	 (60 * USEC_PER_SEC)
 #define LINK_HOLD_MAX_US (300 * USEC_PER_SEC)
+/*
+ * The minimum grace period and hold time of a routed address. When a router fails or returns, the
+ * nodes lose or regain their BGP sessions at different times, which must not move the group.
+ */
+#define ROUTED_GRACE_MIN_US USEC_PER_SEC
+#define ROUTED_HOLD_MIN_US  (5 * USEC_PER_SEC)
 
 struct finding {
 	enum unmet_prereq obstacle;
@@ -35,10 +41,12 @@ struct finding {
 	uint64_t lost_us, outage_us;
 	char text[EVENT_TEXT_SIZE];
 	/*
-	 * Checksum of `text` while a clone cannot be promoted here, otherwise 0. It is used to
-	 * notice and report a change of the reason.
+	 * Checksum of `text` while a clone cannot be promoted here, a routed address is
+	 * unreachable or a resource has a warning, otherwise 0. It is used to notice and report a
+	 * change of the reason.
 	 */
 	uint32_t wait_checksum;
+	bool recovering; /* `text` is about a floating IP that only waits for its hold time */
 };
 
 static void record_finding(struct finding *finding, enum unmet_prereq obstacle, const char *text)
@@ -74,7 +82,8 @@ static void describe_link_loss(const struct fip_reachability *reach,
 
 	if (place->text[0] || !reach->lost) {
 		(void)snprintf(text, EVENT_TEXT_SIZE, "%s",
-			       reach->lost ? place->text : "its floating IP has just been lost");
+			       reach->lost ? place->text
+					   : "the group's floating IP was recently lost");
 		return;
 	}
 	n = snprintf(text, EVENT_TEXT_SIZE, "%.40s: no link on", r->name);
@@ -90,6 +99,8 @@ static void describe_link_loss(const struct fip_reachability *reach,
  */
 static uint64_t link_loss_grace_us(const struct net_fip_config *fip)
 {
+	if (fip->routed && fip->link_timeout_us < ROUTED_GRACE_MIN_US)
+		return ROUTED_GRACE_MIN_US;
 	return fip->link_timeout_us ? fip->link_timeout_us : LINK_HOLD_MIN_US;
 }
 
@@ -140,6 +151,8 @@ static void update_fip_reachability(struct fip_reachability *reach,
 		record_reachability_change(reach, !linked, now);
 	if (refused && ha_time_since(now, reach->since) >= link_loss_grace_us(fip))
 		reach->hold_us = LINK_HOLD_MAX_US;
+	if (fip->routed && reach->lost && reach->hold_us < ROUTED_HOLD_MIN_US)
+		reach->hold_us = ROUTED_HOLD_MIN_US;
 }
 
 /*
@@ -156,6 +169,28 @@ static void record_outage_duration(struct fip_reachability *reach, bool here, ha
 	if (here && reach->outage_us > finding->outage_us)
 		finding->outage_us = reach->outage_us;
 	reach->outage_us = 0;
+}
+
+/*
+ * Records that floating IP `i` is unreachable. A present fault takes precedence over a past one.
+ * The reason of a routed address changes, for example while its routing daemon starts, and each new
+ * reason is reported.
+ */
+static void record_unreachable(const struct prereqs *o, uint16_t i, const char *text,
+			       struct finding *finding)
+{
+	const struct resource_config *r = &o->ctx->config->resources[i];
+	const bool lost = o->reach[i].lost;
+
+	if (lost && finding->recovering && finding->obstacle == PREREQ_NO_LINK)
+		finding->obstacle = PREREQ_OK;
+	if (finding->obstacle >= PREREQ_NO_LINK)
+		return;
+	record_finding(finding, PREREQ_NO_LINK, text);
+	finding->recovering = !lost;
+	if (r->fip->routed)
+		finding->wait_checksum =
+			lost ? crc32c(0, text, strlen(text)) : o->wait_checksum[r->group];
 }
 
 /*
@@ -180,7 +215,7 @@ static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time 
 	const struct resource_config *r = &ctx->config->resources[i];
 	char text[EVENT_TEXT_SIZE], errmsg[HB_PROBLEM_SIZE];
 	struct net_fip_location place;
-	int error = net_fip_locate(o->net, r->fip, &place);
+	int error = net_fip_locate(o->net, r->fip, &place), fault = error;
 
 	/*
 	 * Do not report a missing interface yet, because one of the floating IP's dependencies may
@@ -191,15 +226,37 @@ static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time 
 		return;
 	if (error < 0 && !here)
 		record_finding(finding, PREREQ_MISSING, place.text);
-	update_fip_reachability(&o->reach[i], r->fip, error >= 0 && fip_has_link(o, r->fip, &place),
-				error, now);
+	if (error >= 0 && r->fip->routed)
+		fault = bgp_client_check_address(o->bgp, r, here, place.text);
+	if (r->fip->routed && bgp_client_has_stale_route(o->bgp, r->fip, text))
+		record_finding(finding, PREREQ_ADDRESS_CONFLICT, text);
+	if (r->fip->routed && bgp_client_get_failure(o->bgp))
+		record_finding(finding, PREREQ_LEASE_UNENFORCED, bgp_client_get_failure(o->bgp));
+	/*
+	 * Without the programs, frames for a virtual MAC address are not received. A hot restart
+	 * attaches them before the first check, so it does not count as a loss.
+	 */
+	if (error >= 0 && r->fip->has_virtual_mac &&
+	    !datapath_enforces_interface(o->bpf, place.link, errmsg)) {
+		(void)snprintf(place.text, sizeof place.text,
+			       "virtual_mac needs the eBPF lease filter");
+		if (here)
+			fault = -ENETDOWN;
+		else
+			record_finding(finding, PREREQ_MISSING, place.text);
+	}
+	update_fip_reachability(&o->reach[i], r->fip, fault >= 0 && fip_has_link(o, r->fip, &place),
+				fault, now);
 	record_outage_duration(&o->reach[i], here, now, finding);
 	if (is_fip_unreachable(o, i, here, now)) {
 		describe_link_loss(&o->reach[i], r, &place, text);
-		record_finding(finding, PREREQ_NO_LINK, text);
+		record_unreachable(o, i, text, finding);
 	}
-	if (here && net_fip_get_missing_route(o->net, i))
-		record_finding(finding, PREREQ_NO_ROUTE, net_fip_get_missing_route(o->net, i));
+	if (here && net_fip_get_missing_route(o->net, i)) {
+		(void)snprintf(text, sizeof text, "missing %s",
+			       net_fip_get_missing_route(o->net, i));
+		record_finding(finding, PREREQ_WARNING, text);
+	}
 	if (error >= 0 && group_relies_on_lease_filter(ctx->config, r->group) &&
 	    !datapath_enforces_interface(o->bpf, place.link, errmsg))
 		record_finding(finding, PREREQ_LEASE_UNENFORCED, errmsg);
@@ -219,7 +276,7 @@ static void record_instance_not_running(const struct prereqs *o, uint16_t i,
 {
 	char text[EVENT_TEXT_SIZE];
 
-	(void)snprintf(text, sizeof text, "resource %s is not running there: %.50s",
+	(void)snprintf(text, sizeof text, "resource %s is not running: %.50s",
 		       o->ctx->config->resources[i].name,
 		       resources_clone_failure_reason(o->conflicts.resources, i));
 	record_finding(finding, PREREQ_MISSING, text);
@@ -233,6 +290,20 @@ static void record_instance_waiting(const struct prereqs *o, uint16_t i, struct 
 	(void)snprintf(text, sizeof text, "resource %s: %s", o->ctx->config->resources[i].name,
 		       resources_clone_wait_reason(o->conflicts.resources, i));
 	record_finding(finding, PREREQ_MISSING, text);
+}
+
+/* Records the warning of the built-in check of resource `i`, so that every node shows it. */
+static void record_check_warning(const struct prereqs *o, uint16_t i, struct finding *finding)
+{
+	const struct config *config = o->ctx->config;
+	const char *warning =
+		monitor_get_warning(o->monitors, monitor_index_of_resource(config, i));
+	char text[2 * EVENT_TEXT_SIZE];
+
+	if (!warning)
+		return;
+	(void)snprintf(text, sizeof text, "resource %s: %s", config->resources[i].name, warning);
+	record_finding(finding, PREREQ_WARNING, text);
 }
 
 /*
@@ -285,6 +356,7 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 		else if (prereq_scan_get_message(&o->scan, i, here))
 			record_finding(&finding, here ? PREREQ_DISK_FULL : PREREQ_MISSING,
 				       prereq_scan_get_message(&o->scan, i, here));
+		record_check_warning(o, i, &finding);
 		if (resources_clone_storage_warning(o->conflicts.resources, i))
 			record_finding(&finding, PREREQ_DISK_FULL,
 				       resources_clone_storage_warning(o->conflicts.resources, i));
@@ -295,6 +367,8 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 	}
 	if (listed)
 		check_watchdog_prereq(o, g, &finding);
+	if (finding.obstacle == PREREQ_WARNING)
+		finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
 	bool outage_ended = finding.obstacle == PREREQ_OK && !finding.lost_us && finding.outage_us;
 	if (finding.obstacle == info.local_unmet_prereq && !outage_ended &&
 	    finding.wait_checksum == o->wait_checksum[g] &&
@@ -307,7 +381,7 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 	uint64_t unreached_us = outage_ended ? finding.outage_us : 0;
 	if (finding.obstacle == PREREQ_NO_LINK)
 		unreached_us = finding.lost_us;
-	if (finding.obstacle == PREREQ_ADDRESS_CONFLICT)
+	if (finding.obstacle == PREREQ_ADDRESS_CONFLICT && !finding.text[0])
 		conflicts_describe_group(&o->conflicts, g, finding.text);
 	o->ctx->post_event(o->ctx,
 			   &(struct core_event){.type = CORE_EVENT_PREREQ,

@@ -8,9 +8,11 @@
  */
 
 #include "agent/node/address_conflict.h"
+#include "agent/node/bgp_client.h"
 #include "agent/node/bpf.h"
 #include "agent/node/prereq_client.h"
 #include "agent/storage/path_monitor.h"
+#include "include/ipc/monitor.h"
 #include "include/ipc/status_shm.h"
 #include "include/store.h"
 
@@ -30,13 +32,15 @@ struct prereqs {
 	struct daemon_context *ctx;
 	struct net *net;
 	const struct bpf_datapath *bpf;
+	const struct monitors *monitors;
 	const char *watchdog_error; /* why the watchdog cannot be trusted; "" if it can */
 	struct prereq_scan scan;
 	struct path_monitor storage;
 	struct address_conflicts conflicts;
+	struct bgp_client *bgp;
 	bool reported; /* the results were reported since the last configuration change */
 	struct fip_reachability reach[RESOURCES_MAX]; /* indexed by resource */
-	/* per group: checksum of the last reported reason why a clone cannot be promoted here */
+	/* per group: checksum of the last reported reason, if that reason can change */
 	uint32_t wait_checksum[GROUPS_MAX];
 	ha_time check_at; /* time of an additional check; the periodic checks run regardless */
 	struct prereq_message messages[PREREQ_MESSAGES_MAX];

@@ -53,6 +53,8 @@
 
 #define PROXY_LINE_MAX 512 /* Maximum line length, including the newline. */
 #define PROXY_VERSION  1
+/* Sent between proxies instead of an "open" line, to reach holdfast-tcp (include/ipc/tcp.h). */
+#define PROXY_TCP_REQUEST "tcp 1"
 
 /* The user on whose behalf a connection is opened. */
 struct proxy_open_request {
@@ -197,10 +199,11 @@ struct relay {
 	struct conn_slot *slot;
 	ha_time deadline;		/* Deadline of the current operation. */
 	struct proxy_open_request open; /* The user on whose behalf the connection is opened. */
-	const char *origin;		/* The node on which that user's client runs. */
-	tls_find_key_fn *find_key;	/* Looks up the TLS key for an inbound connection. */
-	char errmsg[128];		/* Message for the latest failure. */
-	char attempts[PROXY_LINE_MAX];	/* Outbound only: the failure for each address tried. */
+	bool to_tcp_helper; /* Node proxy only: the target is holdfast-tcp, and not holdfastd. */
+	const char *origin; /* The node on which that user's client runs. */
+	tls_find_key_fn *find_key;     /* Looks up the TLS key for an inbound connection. */
+	char errmsg[128];	       /* Message for the latest failure. */
+	char attempts[PROXY_LINE_MAX]; /* Outbound only: the failure for each address tried. */
 	struct endpoint local, remote;
 };
 

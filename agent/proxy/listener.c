@@ -52,14 +52,14 @@ void proxy_log_ratelimited(struct log_ratelimit *limit, enum log_level level, co
  */
 
 /*
- * Connects to holdfastd and calls the method Lower, which reduces the connection's access level.
- * The reply to that call is the first message on the socket. Returns the socket or -errno.
+ * Connects to holdfastd and calls the method DropPrivileges, which reduces the connection's access
+ * level. The reply to that call is the first message on the socket. Returns the socket or -errno.
  */
 static int connect_agent_lowered(const struct proxy *proxy, const struct proxy_open_request *open,
 				 const char *origin)
 {
 	json_auto_t *call =
-		json_pack("{s:s, s:{s:s, s:s, s:I}}", "method", VARLINK_INTERFACE "Lower",
+		json_pack("{s:s, s:{s:s, s:s, s:I}}", "method", VARLINK_INTERFACE "DropPrivileges",
 			  "parameters", "access", varlink_access_to_string(open->access) ?: "none",
 			  "origin", origin, "uid", (json_int_t)open->uid);
 	_cleanup_free_ char *text = call ? json_dumps(call, JSON_COMPACT) : NULL;
@@ -138,12 +138,13 @@ bool relay_connect_agent(struct relay *relay, struct endpoint *end)
 		relay_send_error(relay, "agent", "cannot reach holdfastd on %s: %s", proxy->name,
 				 strerror(-r));
 	else if (r == -ETIMEDOUT)
-		relay_send_error(relay, "timeout", "holdfastd on %s does not answer", proxy->name);
+		relay_send_error(relay, "timeout", "holdfastd on %s is not responding",
+				 proxy->name);
 	else if (r < 0)
 		relay_send_error(relay, "agent", "holdfastd on %s closed the connection",
 				 proxy->name);
 	else
-		relay_send_error(relay, "agent", "holdfastd on %s refuses the connection: %s",
+		relay_send_error(relay, "agent", "holdfastd on %s refused the connection: %s",
 				 proxy->name, dot ? dot + 1 : "invalid Varlink reply");
 	return false;
 }
@@ -321,8 +322,8 @@ static void try_open_port(const struct proxy *proxy, struct proxy_port *port, ha
 			    port->log_suffix, strerror(-r));
 	} else { /* We can see which user owns the conflicting socket, but not which process. */
 		port_describe_holder(&holder, holder_text);
-		log_err("TCP port %s is in use by %s: %s until the port is free. Trying again "
-			"every 2 s. To find it: ss -ltnp",
+		log_err("TCP port %s is in use by %s: %s until the port is free. Retrying every 2 "
+			"s. To find the process: ss -ltnp",
 			strrchr(text, ':') + 1, holder_text, port->impact);
 	}
 }
@@ -364,7 +365,7 @@ static void accept_connections(struct proxy *proxy, size_t i)
 		return;
 	port->paused_until = ha_time_add(clock_boottime(), PROXY_RETRY_US);
 	if (port->address.ss_family == AF_UNIX) {
-		log_warning("%s: cannot accept local clients for now: %s", proxy->label,
+		log_warning("%s: temporarily unable to accept local connections: %s", proxy->label,
 			    strerror(-r));
 		return;
 	}

@@ -6,6 +6,7 @@
  */
 #include "agent/proxy/internal.h"
 
+#include "include/ipc/tcp.h"
 #include "lib/util/address.h"
 
 #include <errno.h>
@@ -57,7 +58,7 @@ static int connect_via_link(struct relay *relay, uint8_t link, const struct prox
 	 * address.
 	 */
 	struct sockaddr_storage from = s->node[s->self].link[link], to = server->link[link];
-	struct tls_key key = {.unknown = "it rejected the cluster key. Check that both nodes "
+	struct tls_key key = {.unknown = "the peer rejected the cluster key. Check that both nodes "
 					 "have the same key file and node names"};
 	char address[PROXY_ADDRESS_SIZE], target[2 * PROXY_ADDRESS_SIZE];
 	int r;
@@ -130,6 +131,13 @@ static bool read_target_name(struct relay *relay, char name[PROXY_TARGET_SIZE])
 	char *line = NULL;
 	ssize_t n = relay_read_line(relay, &relay->local, '\n', &line);
 
+	/* For other users the prefix remains, and makes the name invalid. */
+	if (n >= 0 && relay->open.uid == 0 &&
+	    strncmp(line, TCP_TARGET_PREFIX, strlen(TCP_TARGET_PREFIX)) == 0) {
+		relay->to_tcp_helper = true;
+		line += strlen(TCP_TARGET_PREFIX);
+		n -= (ssize_t)strlen(TCP_TARGET_PREFIX);
+	}
 	if (n == -ETIMEDOUT)
 		relay_send_error(relay, "protocol", "timed out waiting for the request");
 	else if (n == -EMSGSIZE)
@@ -137,7 +145,9 @@ static bool read_target_name(struct relay *relay, char name[PROXY_TARGET_SIZE])
 	else if (n >= 0 && line_parse_target(line, (size_t)n, name) < 0)
 		relay_send_error(relay, "protocol", "invalid node name or address");
 	else if (n >= 0 && relay_queue_length(&relay->local.in) > 0)
-		relay_send_error(relay, "protocol", "unexpected data before the reply");
+		relay_send_error(relay, "protocol",
+				 "the client sent more data "
+				 "without waiting for the reply");
 	else
 		return n >= 0;
 	return false;
@@ -154,10 +164,11 @@ static void open_remote_session(struct relay *relay, const char *name)
 	int r;
 
 	(void)line_format_open_request(&relay->open, line);
-	n = relay_exchange_line(relay, line, &reply);
+	n = relay_exchange_line(relay, relay->to_tcp_helper ? PROXY_TCP_REQUEST "\n" : line,
+				&reply);
 	r = n < 0 ? (int)n : line_parse_reply(reply, (size_t)n);
 	if (r == -ETIMEDOUT) {
-		relay_send_error(relay, "timeout", "holdfastd on %s does not answer", name);
+		relay_send_error(relay, "timeout", "holdfastd on %s is not responding", name);
 	} else if (n < 0) {
 		relay_send_error(relay, "unreachable", "%s closed the connection", name);
 	} else if (r == -EINVAL) {
@@ -183,7 +194,7 @@ static void run_outbound_relay(struct relay *relay)
 	if (!read_target_name(relay, name))
 		return;
 	node = find_target_node(&channel->settings, name);
-	if (node < 0) {
+	if (node < 0 || (relay->to_tcp_helper && node == channel->settings.self)) {
 		relay_send_error(relay, "no-such-node",
 				 "there is no node with the name or address '%s'", name);
 		return;
@@ -193,7 +204,7 @@ static void run_outbound_relay(struct relay *relay)
 		if (relay_connect_agent(relay, &relay->remote))
 			relay_forward_until_closed(relay);
 	} else if (is_reader_limit_reached(relay)) {
-		relay_send_error(relay, "busy", "too many connections to %s by read-only users",
+		relay_send_error(relay, "busy", "read-only users have too many connections to %s",
 				 name);
 	} else if (connect_to_node(relay, get_node_name(channel, relay->slot->node))) {
 		open_remote_session(relay, get_node_name(channel, relay->slot->node));
@@ -235,7 +246,8 @@ static void describe_unknown_identity(struct relay *relay, const char *identity,
 			       id);
 	else
 		(void)snprintf(relay->errmsg, sizeof relay->errmsg,
-			       "it uses the key %08lx, which is not in the local key file", id);
+			       "the peer uses the key %08lx, which is not in the local key file",
+			       id);
 }
 
 static int find_node_psk(struct relay *relay, const char *identity, size_t n,
@@ -308,23 +320,46 @@ static bool read_open_request(struct relay *relay)
 {
 	char *line = NULL;
 	ssize_t n = relay_read_line(relay, &relay->remote, '\n', &line);
-	int r = n < 0 ? (int)n : line_parse_open_request(line, (size_t)n, &relay->open);
-	const char *errmsg = r == -EMSGSIZE	     ? "its request line is too long"
+	bool tcp = n == (ssize_t)strlen(PROXY_TCP_REQUEST) && strcmp(line, PROXY_TCP_REQUEST) == 0;
+	int r = n < 0 ? (int)n : tcp ? 0 : line_parse_open_request(line, (size_t)n, &relay->open);
+	const char *errmsg = r == -EMSGSIZE	     ? "the request line is too long"
 			     : r == -EPROTONOSUPPORT ? "protocol version mismatch"
-			     : n >= 0 && r < 0	     ? "its request line is malformed"
+			     : n >= 0 && r < 0	     ? "the request line is malformed"
 						     : NULL;
 
+	relay->to_tcp_helper = tcp;
 	if (errmsg) {
 		log_rejected_connection(relay, errmsg);
 		relay_send_error(relay, "protocol", "%s", errmsg);
 	} else if (n == -ETIMEDOUT) {
 		log_rejected_connection(relay, "timed out waiting for the request");
 	} else if (n >= 0 && relay_queue_length(&relay->remote.in) > 0) {
-		relay_send_error(relay, "protocol", "unexpected data before the reply");
+		relay_send_error(relay, "protocol",
+				 "the client sent more data "
+				 "without waiting for the reply");
 	} else {
 		return n >= 0;
 	}
 	return false;
+}
+
+/* Connects to the local holdfast-tcp, and tells it which node is at the other end. */
+static bool connect_tcp_helper(struct relay *relay)
+{
+	char path[PROXY_PATH_SIZE + sizeof TCP_SOCKET_SUFFIX];
+	struct sockaddr_un address;
+	int r;
+
+	(void)snprintf(path, sizeof path, "%s" TCP_SOCKET_SUFFIX, relay->proxy->agent_socket);
+	r = varlink_make_address(path, &address);
+	if (r >= 0)
+		r = relay->local.fd = endpoint_start_connect(NULL, &address, sizeof address);
+	if (r >= 0)
+		r = relay_send_all(relay, &relay->local, (const char *)&relay->slot->node, 1);
+	if (r < 0)
+		relay_send_error(relay, "agent", "cannot reach " TCP_PROGRAM " on %s: %s",
+				 relay->proxy->name, strerror(-r));
+	return r >= 0;
 }
 
 static void run_inbound_relay(struct relay *relay)
@@ -339,7 +374,9 @@ static void run_inbound_relay(struct relay *relay)
 				 relay->proxy->name, relay->origin);
 	} else {
 		relay_set_timeout(relay, PROXY_LINE_US);
-		if (read_open_request(relay) && relay_connect_agent(relay, &relay->local))
+		if (read_open_request(relay) &&
+		    (relay->to_tcp_helper ? connect_tcp_helper(relay)
+					  : relay_connect_agent(relay, &relay->local)))
 			relay_forward_until_closed(relay);
 	}
 }

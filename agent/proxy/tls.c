@@ -142,9 +142,9 @@ static void describe_handshake_error(struct relay *relay, const struct tls_key *
 		message = "the peer does not support TLS 1.3";
 	else if (code == GNUTLS_E_NO_CIPHER_SUITES || code == GNUTLS_E_NO_COMMON_KEY_SHARE ||
 		 code == GNUTLS_E_INSUFFICIENT_CREDENTIALS || code == GNUTLS_E_MISSING_EXTENSION)
-		message = "it does not offer TLS 1.3 with a pre-shared key";
+		message = "the peer does not offer TLS 1.3 with a pre-shared key";
 	else if (code == GNUTLS_E_PREMATURE_TERMINATION || code == GNUTLS_E_PULL_ERROR)
-		message = "it closed the connection during the handshake";
+		message = "the peer closed the connection during the handshake";
 	(void)snprintf(relay->errmsg, sizeof relay->errmsg, "%s",
 		       message ? message : gnutls_strerror(code));
 }

@@ -41,17 +41,17 @@ static const struct {
 	[SERVICE_ELSEWHERE] = {"elsewhere", "runs at the other site", "run at the other site",
 			       false},
 	[SERVICE_ONLINE] = {"online", "is online", "are online", true},
-	[SERVICE_PARTLY] = {"partly", "is partly stopped by command",
+	[SERVICE_PARTLY] = {"partial", "is partly stopped by command",
 			    "are partly stopped by command", true},
 	[SERVICE_FULL] = {"full", "is affected by a full disk", "are affected by a full disk",
 			  true},
 	[SERVICE_STOPPED] = {"stopped", "is stopped by command", "are stopped by command", false},
-	[SERVICE_ANSWERED] = {"answered", "is served by another machine",
-			      "are served by another machine", false},
+	[SERVICE_ANSWERED] = {"address-in-use", "has an IP address conflict",
+			      "have an IP address conflict", false},
 	[SERVICE_STARTING] = {"starting", "is starting", "are starting", false},
-	[SERVICE_UNREACHED] = {"unreached", "cannot be reached by clients",
+	[SERVICE_UNREACHED] = {"unreachable", "cannot be reached by clients",
 			       "cannot be reached by clients", false},
-	[SERVICE_UNKNOWN] = {"unknown", "does not answer", "do not answer", false},
+	[SERVICE_UNKNOWN] = {"unknown", "is in an unknown state", "are in an unknown state", false},
 	[SERVICE_DOWN] = {"down", "is down", "are down", false},
 	[SERVICE_FAILED] = {"down", "has failed", "have failed", false},
 };
@@ -118,7 +118,7 @@ enum group_service health_classify_group(const struct health_input *f, const str
 }
 
 /*
- * Formats a text such as "2 of 3 groups do not answer, 1 is starting", with the worst state first.
+ * Formats a text such as "2 of 3 groups are down, 1 is starting", with the worst state first.
  * Returns the number of distinct states in the text. If all groups that should run are online,
  * returns 0 and an empty text.
  */
@@ -183,12 +183,12 @@ static const char *describe_preferred_gate(const struct health_input *f,
 	const struct health_group *g = m->group < f->n_groups ? &f->groups[m->group] : NULL;
 
 	if (!g)
-		return ": groups run on other nodes if they can";
+		return ": other nodes are preferred for all groups";
 	if (g->state == GROUP_ONLINE && node_mask_has(m->in_error, g->current))
 		(void)snprintf(text, CONSEQUENCE_SIZE, ": group %s keeps running on %s", g->name,
 			       f->nodes[g->current].name);
 	else
-		(void)snprintf(text, CONSEQUENCE_SIZE, ": group %s runs on another node if it can",
+		(void)snprintf(text, CONSEQUENCE_SIZE, ": other nodes are preferred for group %s",
 			       g->name);
 	return text;
 }
@@ -203,7 +203,7 @@ static const char *describe_monitor_effect(const struct health_input *f,
 		return describe_preferred_gate(f, m, text);
 	if (m->group >= f->n_groups)
 		return ": no group runs there";
-	(void)snprintf(text, CONSEQUENCE_SIZE, ": group %s does not run there",
+	(void)snprintf(text, CONSEQUENCE_SIZE, ": group %s cannot run there",
 		       f->groups[m->group].name);
 	return text;
 }
@@ -220,8 +220,14 @@ static void check_monitor(const struct health_input *f, const struct health_moni
 				  health_format_node_names(f, m->in_error, nodes),
 				  describe_monitor_effect(f, m, text));
 	}
+	/* A warning triggers no recovery, but the last check has not passed. */
+	if (m->in_caution)
+		health_add_problem(v, HEALTH_DEGRADED,
+				   "monitor %s reports a warning on %s. For the reason: holdfast "
+				   "events",
+				   m->name, health_format_node_names(f, m->in_caution, nodes));
 	if (m->failing)
-		health_add_reason(v, "monitor %s has a test failure on %s", m->name,
+		health_add_reason(v, "monitor %s has an injected failure on %s", m->name,
 				  health_format_node_names(f, m->failing, nodes));
 	if (m->suspended)
 		health_add_reason(v, "monitor %s is paused on %s", m->name,
@@ -246,7 +252,7 @@ char *health_format_block_reason(enum group_block block, const char *other,
 		(void)snprintf(text, HEALTH_TEXT_SIZE, "it waits for group %s", other);
 	else if (other && block == GROUP_BLOCK_ADDRESS_IN_USE)
 		(void)snprintf(text, HEALTH_TEXT_SIZE,
-			       "another machine answers for its floating IP (%s)", other);
+			       "its floating IP is in use by another machine (%s)", other);
 	else if (other && block == GROUP_BLOCK_WAIT_FAILED)
 		(void)snprintf(text, HEALTH_TEXT_SIZE, "group %s did not come online in time",
 			       other);
@@ -268,8 +274,8 @@ static void report_blocked_group(const struct health_input *f, const struct heal
 		other = f->nodes[g->waits_node].name;
 		health_add_reason(
 			v,
-			"group %s is not started: the MAC of node %s (%.17s) answers for its IP. "
-			"If that node has no power: holdfast fence confirm %s",
+			"group %s is not started: its floating IP is in use by node %s (MAC "
+			"%.17s). If that node is powered off, run: holdfast fence confirm %s",
 			g->name, other, g->address_holder, other);
 		return;
 	}
@@ -290,7 +296,7 @@ static void report_pending_retry(const struct health_group *g, struct health_rep
 	char when[DURATION_STRLEN];
 
 	if (g->retry_us)
-		health_add_reason(v, "group %s will be tried again in %s", g->name,
+		health_add_reason(v, "the next attempt to start group %s is in %s", g->name,
 				  format_time_span(when, g->retry_us));
 }
 
@@ -303,11 +309,10 @@ static void report_failed_resource(const struct health_group *g, struct health_r
 			  *g->failed_service ? ")" : "", g->failure);
 	/* The failure has at most one line of the program's output. The journal has the rest. */
 	if (strstr(g->failure, "exit status") || strstr(g->failure, "killed by signal"))
-		health_add_reason(
-			v,
-			"group %s: for the program's output, run on the node where it failed: "
-			"journalctl -t holdfast-%s",
-			g->name, g->failed_resource);
+		health_add_reason(v,
+				  "group %s: to see the program's output, run this command on the "
+				  "node where it failed: journalctl -t holdfast-%s",
+				  g->name, g->failed_resource);
 }
 
 static bool runs_at_other_site(const struct health_input *f, const struct health_group *g)
@@ -364,7 +369,9 @@ static void check_startup_wait(const struct health_input *f, struct health_repor
 
 	if (f->quorate && f->starting && f->startup_left_us)
 		health_add_reason(
-			v, "groups start when all nodes have joined, or in %s (startup_wait)",
+			v,
+			"groups will start when all nodes have joined, or in %s at the latest "
+			"(startup_wait)",
 			format_time_span(time, f->startup_left_us));
 }
 
@@ -377,17 +384,18 @@ static void check_site_role(const struct health_input *f, struct health_report *
 	if (f->by_peer_lease)
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"etcd does not answer. This site stays active because the other site has "
-			"promised to stay passive. If the link between the sites fails too, the "
-			"groups stop");
+			"etcd is not responding. This site stays active because the other site has "
+			"confirmed that it stays passive. If the link between the sites fails too, "
+			"the groups will stop");
 	if (f->unconfirmed)
 		health_add_reason(
-			v, "this site was active, but neither etcd nor the other site can confirm "
-			   "that now. For the next steps: holdfast site status");
+			v,
+			"this site cannot confirm that it is still the active site: neither etcd "
+			"nor the other site answers. For the next steps: holdfast site status");
 	for (uint16_t g = 0; g < f->n_groups; g++)
 		n += f->groups[g].wanted && runs_at_other_site(f, &f->groups[g]);
 	if (n)
-		health_add_reason(v, "this site is passive: %u %s only at the active one", n,
+		health_add_reason(v, "this site is passive: %u %s only at the active site", n,
 				  n == 1 ? "group runs" : "groups run");
 }
 
@@ -403,8 +411,8 @@ static void check_disk_in_foreign_use(const struct health_input *f, const struct
 			continue;
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"a disk of group %s is in use on %s, but not by Holdfast%s. To free "
-			"it there: %s",
+			"a disk of group %s is in use on %s, but not by Holdfast%s. To release it "
+			"on that node: %s",
 			g->name, f->nodes[n].name,
 			is_group_online(f, g) ? "; writes from two nodes would corrupt it" : "",
 			g->prereq_text[n] ?: "umount");
@@ -424,7 +432,9 @@ static void report_group_on_lost_node(const struct health_input *f, const struct
 		health_report_may_still_run(f, g->name, g->current, v);
 	else
 		health_add_reason(
-			v, "group %s does not answer: node %s, which ran it, does not respond",
+			v,
+			"the state of group %s is unknown: it was running on node %s, which is "
+			"unreachable",
 			g->name, node);
 }
 
@@ -473,7 +483,7 @@ static void check_group_running(const struct health_input *f, const struct healt
 				  g->prereq_text[g->current] ?: "");
 	else if (g->state == GROUP_STARTING && g->stopping && g->current < f->n_nodes)
 		health_add_reason(
-			v, "group %s is waiting for resource %s to stop on %s, to restart it",
+			v, "group %s is waiting for resource %s to stop on %s before restarting it",
 			g->name, g->stopping, f->nodes[g->current].name);
 	else if (g->state == GROUP_STARTING && g->current < f->n_nodes)
 		health_add_reason(v, "group %s is starting on %s", g->name,
@@ -491,8 +501,11 @@ static void check_group_running(const struct health_input *f, const struct healt
 	else if (g->may_run_on < f->n_nodes)
 		health_report_may_still_run(f, g->name, g->may_run_on, v);
 	else if (g->state == GROUP_UNKNOWN && g->current < f->n_nodes)
-		health_add_reason(v, "group %s may still run on %s, which is checking its state",
-				  g->name, f->nodes[g->current].name);
+		health_add_reason(
+			v,
+			"group %s may still run on %s, which is still checking the state of its "
+			"resources",
+			g->name, f->nodes[g->current].name);
 	else if (!f->starting || !f->startup_left_us)
 		health_add_reason(v, "group %s is not online", g->name);
 	report_failed_resource(g, v);
@@ -552,13 +565,13 @@ static void check_arbiter_replies(const struct health_input *f, struct health_re
 			"Set arbiter to an address outside both nodes",
 			unreachable);
 	else if (f->arbiter_answers)
-		health_add_reason(v, "arbiter %s does not answer. Test it: ping %s", unreachable,
+		health_add_reason(v, "arbiter %s is not responding. Test it: ping %s", unreachable,
 				  unreachable);
 	else
 		health_add_reason(
 			v,
-			"arbiter %s does not answer: if a node fails now, all groups stop. "
-			"Test it: ping %s",
+			"arbiter %s is not responding: if a node fails now, all groups stop. Test "
+			"it: ping %s",
 			unreachable, unreachable);
 }
 
@@ -582,8 +595,8 @@ static bool check_unreachable_members(const struct health_input *f, struct healt
 		return false;
 	health_add_problem(
 		v, HEALTH_AT_RISK,
-		"no failover or command is possible: holdfastd does not respond on %s (%u "
-		"of %u votes present). Check the network, and whether holdfastd is running there",
+		"no failover or command is possible: holdfastd is not responding on %s (%u of %u "
+		"votes present). Check the network, and whether holdfastd is running there",
 		health_format_node_names(f, unreachable, names), present, f->votes_total);
 	return true;
 }
@@ -596,8 +609,22 @@ static bool are_all_absences_planned(const struct health_input *f)
 	return true;
 }
 
+static unsigned int count_configured_nodes(const struct health_input *f)
+{
+	unsigned int count = 0;
+
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		count += !f->nodes[n].removed;
+	return count;
+}
+
 static void check_quorum_redundancy(const struct health_input *f, struct health_report *v)
 {
+	if (count_configured_nodes(f) == 1) {
+		health_add_reason(v, "the cluster has only one node: if it fails, all groups stop. "
+				     "To add a node: holdfast node add");
+		return;
+	}
 	if (f->arbiter) {
 		check_arbiter_replies(f, v);
 		return;
@@ -624,6 +651,12 @@ static void check_quorum_redundancy(const struct health_input *f, struct health_
 	}
 }
 
+/* Returns true if the group's settings, or the nodes of its replicas, rule out a failover. */
+static bool lacks_automatic_failover(const struct health_group *g)
+{
+	return g->failover_manual || node_mask_count(g->allowed) < 2;
+}
+
 static void check_failover_target(const struct health_input *f, const struct health_group *g,
 				  struct health_report *v)
 {
@@ -645,21 +678,19 @@ static void check_failover_target(const struct health_input *f, const struct hea
 		    f->nodes[n].standby || f->nodes[n].maintenance ||
 		    g->unmet_prereq[n] == PREREQ_NO_LINK || g->unmet_prereq[n] == PREREQ_MISSING)
 			spare &= ~node_bit(n);
-	if (g->failover_manual)
+	/* Both settings raise the level later, in raise_level_for_missing_failover(). */
+	if (node_mask_count(g->allowed) < 2 && count_configured_nodes(f) > 1)
+		health_add_reason(v,
+				  "if node %s fails, group %s stops: it can run on that node only",
+				  f->nodes[g->current].name, g->name);
+	else if (g->failover_manual && count_configured_nodes(f) > 1)
 		health_add_reason(
-			v, "group %s does not fail over automatically: its failover is manual",
-			g->name);
-	if (spare || g->failover_manual)
-		/*
-		 * The group is restricted to one node by its configuration or by where its replicas
-		 * are. That does not raise the level here; health_check_all_volumes() reports
-		 * missing replicas.
-		 */
+			v,
+			"if node %s fails, group %s stays down until you start it: its failover "
+			"is manual",
+			f->nodes[g->current].name, g->name);
+	if (spare || lacks_automatic_failover(g))
 		return;
-	if (node_mask_count(g->allowed) < 2) {
-		health_add_reason(v, "group %s can run on one node only", g->name);
-		return;
-	}
 	health_add_problem(v, planned ? HEALTH_MAINTENANCE : HEALTH_AT_RISK,
 			   "if node %s fails, group %s stops: no other node can run it",
 			   f->nodes[g->current].name, g->name);
@@ -676,7 +707,7 @@ static void check_stopped_resources(const struct health_input *f, const struct h
 	if (g->still_runs) {
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"resource %s of group %s was told to stop and may still run on %s",
+			"resource %s of group %s was asked to stop but may still be running on %s",
 			g->stopped, g->name, f->nodes[g->current].name);
 		return;
 	}
@@ -695,12 +726,11 @@ static void check_stopped_resources(const struct health_input *f, const struct h
 static void check_always_running_agent(const struct health_group *g, struct health_report *v)
 {
 	if (g->blind_monitor)
-		health_add_problem(
-			v, HEALTH_DEGRADED,
-			"the resource agent of %s reports it as running here after a stop, "
-			"so a crash may go unnoticed. Correct the agent or its parameters, "
-			"then restart holdfastd here",
-			g->blind_monitor);
+		health_add_problem(v, HEALTH_DEGRADED,
+				   "the resource agent reports %s as running even after it was "
+				   "stopped, so a crash may go unnoticed. Correct the agent or its "
+				   "parameters, then restart the local holdfastd",
+				   g->blind_monitor);
 }
 
 /* Reports the unmet prerequisites of the group on each member (G16). */
@@ -732,21 +762,12 @@ static const char *get_all_online_text(enum health_level level)
 		[HEALTH_HEALTHY] = "all groups are online",
 		[HEALTH_MAINTENANCE] = "all groups are online",
 		[HEALTH_NO_QUORUM] = "all groups are online",
-		[HEALTH_DEGRADED] = "all groups are online, but something needs attention",
-		[HEALTH_DOWN] = "all groups are online, but not all of them work",
+		[HEALTH_DEGRADED] = "all groups are online, but there are warnings",
+		[HEALTH_DOWN] = "all groups are online, but some are not working",
 		[HEALTH_AT_RISK] = "all groups are online, but one more failure can stop them",
 	};
 
 	return level < HEALTH_LEVEL_COUNT_ ? texts[level] : "unknown";
-}
-
-static unsigned int count_configured_nodes(const struct health_input *f)
-{
-	unsigned int count = 0;
-
-	for (uint8_t n = 0; n < f->n_nodes; n++)
-		count += !f->nodes[n].removed;
-	return count;
 }
 
 /*
@@ -766,7 +787,7 @@ static void format_non_member_headline(const struct health_input *f, struct heal
 			     : "this node has no quorum and runs no groups");
 	if (f->self_mode != NODE_MODE_STOPPED)
 		(void)snprintf(v->text + n, sizeof v->text - (size_t)n,
-			       " (it reaches %u of %u other nodes)", reached,
+			       " (%u of %u other nodes reachable)", reached,
 			       count_configured_nodes(f) - 1);
 }
 
@@ -796,8 +817,10 @@ static void format_headline(const struct health_input *f, struct health_report *
 		(void)snprintf(
 			v->text, sizeof v->text, "%s (groups %u of %u, nodes %u of %u)",
 			f->by_peer_lease && v->level == HEALTH_AT_RISK
-				? "all groups are online without etcd, but will stop if the link "
-				  "between the sites fails"
+				? "all groups are online, but etcd is unavailable, so they will "
+				  "stop if the link between the sites fails"
+			: v->config_limited
+				? "all groups are online, but a single failure can cause an outage"
 				: get_all_online_text(v->level),
 			online, online, members, count_configured_nodes(f));
 }
@@ -830,6 +853,23 @@ static void raise_level_for_settings(const struct health_input *f, struct health
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		if (is_node_always_required(f, n))
 			health_raise_level(v, HEALTH_AT_RISK);
+}
+
+/*
+ * "Healthy" promises that any single failure would be survived, which a single node or a group
+ * without automatic failover cannot do. Because nothing has failed, any other level takes
+ * precedence. The other checks have already added the reasons to the report.
+ */
+static void raise_level_for_missing_failover(const struct health_input *f, struct health_report *v)
+{
+	if (v->level != HEALTH_HEALTHY)
+		return;
+	v->config_limited = count_configured_nodes(f) == 1;
+	for (const struct health_group *g = f->groups; g < f->groups + f->n_groups; g++)
+		v->config_limited |= g->wanted && g->state == GROUP_ONLINE &&
+				     g->current < f->n_nodes && lacks_automatic_failover(g);
+	if (v->config_limited)
+		health_raise_level(v, HEALTH_DEGRADED);
 }
 
 void health_evaluate(const struct health_input *input, struct health_report *ret)
@@ -867,6 +907,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 	check_all_monitors(input, ret);
 	ret->all_working = ret->level == HEALTH_HEALTHY;
 	raise_level_for_settings(input, ret);
+	raise_level_for_missing_failover(input, ret);
 	format_headline(input, ret);
 	summarize_excess_reasons(ret);
 }

@@ -14,7 +14,7 @@
 
 #include <netinet/in.h>
 
-#define HEALTH_TEXT_SIZE 256
+#define HEALTH_TEXT_SIZE 384
 
 /* The levels in order of severity. health_level_to_string() returns the verdict that users see. */
 enum health_level {
@@ -161,7 +161,7 @@ struct health_monitor {
 	bool critical;
 	uint8_t gate;	/* enum location_constraint */
 	uint16_t group; /* The monitor's group, or UINT16_MAX. */
-	node_mask in_error, suspended, failing;
+	node_mask in_error, in_caution, suspended, failing;
 };
 
 #define HEALTH_WARNINGS_MAX 8
@@ -252,6 +252,11 @@ struct health_report {
 	 * risky setting.
 	 */
 	bool all_working;
+	/*
+	 * `level` is HEALTH_DEGRADED only because the cluster has a single node, or a group is
+	 * configured without automatic failover.
+	 */
+	bool config_limited;
 	char text[HEALTH_TEXT_SIZE];
 	size_t n_reasons;
 	char reasons[HEALTH_REASONS_MAX][HEALTH_TEXT_SIZE];
@@ -286,7 +291,7 @@ const char *health_qdisk_problem(const struct health_input *facts);
 const char *health_volume_type_name(const struct health_volume *volume);
 /* Returns true if no node has been chosen yet to provide the database's data. */
 bool health_is_new_database(const struct health_volume *volume);
-/* Returns the state of one replica: "complete", "copying", "old", and so on. */
+/* Returns the state of one replica: "in-sync", "syncing", "stale", and so on. */
 const char *health_replica_state_name(const struct health_input *facts,
 				      const struct health_volume *volume, uint8_t node);
 /* Reports the problems of a single volume. */

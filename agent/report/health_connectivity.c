@@ -41,16 +41,17 @@ static void check_arbiter_lost(const struct health_input *f, struct health_repor
 		return;
 	health_raise_level(v, f->arbiter ? HEALTH_AT_RISK : HEALTH_DEGRADED);
 	if (answered)
-		health_add_reason(
-			v,
-			"the arbiter answers %.32s but not %.32s, so clients probably cannot "
-			"reach %.32s either. Check the cable, switch port and firewall there",
-			health_format_node_names(f, answered, others),
-			health_format_node_names(f, lost, names), names);
+		health_add_reason(v,
+				  "the arbiter is reachable from %.32s but not from %.32s, so "
+				  "clients probably cannot reach %.32s either. Check its cable, "
+				  "switch port and firewall",
+				  health_format_node_names(f, answered, others),
+				  health_format_node_names(f, lost, names), names);
 	/* Avoid a duplicate message if the arbiter has already been reported as unreachable. */
 	else if (!f->arbiter || f->arbiter_answers)
-		health_add_reason(v, "the arbiter does not answer %s. Test it there with ping",
-				  health_format_node_names(f, lost, names));
+		health_add_reason(
+			v, "the arbiter is unreachable from %s. Check the connection with ping",
+			health_format_node_names(f, lost, names));
 }
 
 static void report_unstable_arbiter(const struct health_input *f, uint8_t node,
@@ -63,14 +64,15 @@ static void report_unstable_arbiter(const struct health_input *f, uint8_t node,
 	if (n->connectivity.loss_percent >= NOTABLE_LOSS_PERCENT)
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"node %s loses %u %% of its pings to the arbiter%s. Check its network, "
+			"node %s is losing %u %% of its pings to the arbiter%s. Check its network, "
 			"and the ICMP rate limit of the arbiter",
 			n->name, n->connectivity.loss_percent,
-			f->arbiter ? ", and may be unable to run groups alone" : "");
+			f->arbiter ? ", and may lose quorum if the other node fails" : "");
 	else
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"node %s lost the arbiter a moment ago; the connection is not stable yet",
+			"node %s recently lost contact with the arbiter; the connection is not "
+			"stable yet",
 			n->name);
 }
 
@@ -105,7 +107,7 @@ static void check_heartbeat_delay(const struct health_input *f, const struct hea
 			"node %s %s: its heartbeats take %s for a round trip. Check whether "
 			"its network link is saturated",
 			n->name,
-			n->lacks_lease ? "cannot get a lease and is given no groups"
+			n->lacks_lease ? "cannot get a lease, so it cannot run groups"
 				       : "lost its lease recently",
 			format_time_span(delay, n->connectivity.delay_ms * USEC_PER_MSEC));
 	else if (n->delay_us && !f->nodes[f->self].connectivity.starved)

@@ -22,9 +22,9 @@ const char *health_qdisk_problem(const struct health_input *f)
 	if (!is_qdisk_unusable(f))
 		return NULL;
 	if (f->disk.state == QDISK_STATE_SLOT_CONFLICT)
-		return "another machine writes to it under this node's name. Stop that machine, "
-		       "then restart holdfastd";
-	return *f->disk.problem ? f->disk.problem : "it does not answer";
+		return "another machine uses this node's name on the disk. Stop that machine, then "
+		       "restart holdfastd";
+	return *f->disk.problem ? f->disk.problem : "it is not responding";
 }
 
 /* Returns true if losing one other node would leave `node` with exactly half of the votes. */
@@ -45,8 +45,8 @@ static void check_peer_qdisk_writes(const struct health_input *f, struct health_
 		if (f->nodes[n].off_disk)
 			health_add_problem(
 				v, would_need_qdisk_vote(f, n) ? HEALTH_AT_RISK : HEALTH_DEGRADED,
-				"node %s does not write to the quorum disk: it has lost the "
-				"disk, or uses a copy of it, and cannot take over if half of "
+				"node %s is not writing to the quorum disk: it has lost access or "
+				"is using a copy of the disk. The node cannot take over if half of "
 				"the nodes fail. Run on %s: holdfast status",
 				name, name);
 	}
@@ -54,7 +54,7 @@ static void check_peer_qdisk_writes(const struct health_input *f, struct health_
 
 bool health_check_qdisk(const struct health_input *f, struct health_report *v)
 {
-	const char *then = ". Groups keep running while the nodes reach each other";
+	const char *then = ". Groups keep running as long as the nodes can reach each other";
 	bool needed = would_need_qdisk_vote(f, f->self);
 
 	check_peer_qdisk_writes(f, v);
@@ -64,7 +64,7 @@ bool health_check_qdisk(const struct health_input *f, struct health_report *v)
 		then = ", and will stop its groups unless the disk recovers immediately";
 		needed = true;
 	} else if (needed) {
-		then = ". Groups keep running, but if another node fails now, they stop";
+		then = ". Groups keep running, but will stop if another node fails";
 	}
 	health_add_problem(v, needed ? HEALTH_AT_RISK : HEALTH_DEGRADED,
 			   "this node cannot use the quorum disk (%.95s)%s",
@@ -84,17 +84,15 @@ static bool report_missing_qdisk_vote(const struct health_input *f, struct healt
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		writing |= f->nodes[n].on_disk ? node_bit(n) : 0;
 	if (is_qdisk_unusable(f))
-		health_add_reason(
-			v,
-			"no quorum: this node reaches neither a majority of the cluster nor "
-			"the quorum disk (%.95s)",
-			health_qdisk_problem(f));
+		health_add_reason(v,
+				  "no quorum: this node can reach neither a majority of the "
+				  "cluster nor the quorum disk (%.95s)",
+				  health_qdisk_problem(f));
 	else if (f->disk.holders & writing)
-		health_add_reason(
-			v,
-			"no quorum: %s has the vote of the quorum disk and runs without this "
-			"node. Check the network between them",
-			health_format_node_names(f, f->disk.holders & writing, names));
+		health_add_reason(v,
+				  "no quorum: %s has the vote of the quorum disk and is in another "
+				  "partition. Check the network between the nodes",
+				  health_format_node_names(f, f->disk.holders & writing, names));
 	else if (f->disk.holders)
 		health_add_reason(
 			v,
@@ -126,7 +124,7 @@ void health_report_may_still_run(const struct health_input *f, const char *group
 		health_add_reason(
 			v,
 			"group %s is down: node %s may still run it and cannot be fenced. Start "
-			"%s, or make sure it has no power and run: holdfast fence confirm %s",
+			"%s, or make sure it is off and run: holdfast fence confirm %s",
 			group, n->name, n->name, n->name);
 	else
 		health_add_reason(
@@ -186,12 +184,12 @@ static void check_fence_devices(const struct health_input *f, uint8_t node, stru
 		n->fence_check == FENCE_CHECK_NORMAL || n->fence_check == FENCE_CHECK_DEGRADED;
 
 	if (n->fence_survived && n->member)
-		health_add_problem(
-			v, HEALTH_AT_RISK,
-			"node %s was confirmed off but is still a member. If it keeps running, "
-			"reboot it: until then it gets no groups, and counts as off whenever it is "
-			"unreachable",
-			n->name);
+		health_add_problem(v, HEALTH_AT_RISK,
+				   "node %s was confirmed as powered off but is still a cluster "
+				   "member. If the node is running, reboot it. Until then, it "
+				   "cannot start groups and is assumed to be powered off whenever "
+				   "it is unreachable",
+				   n->name);
 	if (n->fence_on_failure && !n->member)
 		health_add_problem(v, HEALTH_DEGRADED,
 				   "node %s was fenced and could not be powered on again: %.200s",
@@ -257,9 +255,9 @@ static void check_never_seen_nodes(const struct health_input *f, struct health_r
 		else
 			health_add_reason(
 				v,
-				"waiting for node %s: it has been unreachable since holdfastd "
-				"started here, and no groups start without it. Start %s; if it has "
-				"no power: holdfast fence confirm %s",
+				"waiting for node %s: it has been unreachable since the local "
+				"holdfastd started, and no groups start without it. Start %s, or "
+				"if it is off, run: holdfast fence confirm %s",
 				n->name, n->name, n->name);
 		return;
 	}
@@ -268,10 +266,11 @@ static void check_never_seen_nodes(const struct health_input *f, struct health_r
 void health_check_even_split(const struct health_input *f, struct health_report *v)
 {
 	if (f->even_split)
-		health_add_problem(
-			v, HEALTH_AT_RISK,
-			"the cluster is split into equal halves. This half is fencing the other%s",
-			f->lease_by_even_split ? "; groups that run here keep running" : "");
+		health_add_problem(v, HEALTH_AT_RISK,
+				   "the cluster is split into equal halves. This half is fencing "
+				   "the other half%s",
+				   f->lease_by_even_split ? "; the groups in this half keep running"
+							  : "");
 	else if (f->fence_tie && !f->quorate && f->self_mode == NODE_MODE_ONLINE)
 		check_never_seen_nodes(f, v);
 }
@@ -335,19 +334,18 @@ static void report_no_quorum(const struct health_input *f, struct health_report 
 				  node_mask_count(f->elsewhere) > 1 ? "have quorum without it"
 								    : "has quorum alone");
 	else if (f->awaited)
-		health_add_reason(
-			v,
-			"this node was stopped cleanly and has had no contact since with %s, which "
-			"may be running the groups. If %s is powered off: holdfast fence confirm "
-			"%s",
-			f->awaited, f->awaited, f->awaited);
+		health_add_reason(v,
+				  "this node was stopped cleanly and has since had no contact with "
+				  "%s, which may be running the groups. If %s is powered off: "
+				  "holdfast fence confirm %s",
+				  f->awaited, f->awaited, f->awaited);
 	else if (f->arbiter && !f->arbiter_answers)
 		health_add_reason(
 			v,
 			"this node %s arbiter %s, so it runs no groups. Check its network: "
 			"ping %s",
 			receives ? "cannot form a cluster with the other node and cannot reach"
-				 : "reaches neither the other node nor",
+				 : "can reach neither the other node nor",
 			f->arbiter_silent, f->arbiter_silent);
 	else if (report_missing_qdisk_vote(f, v))
 		return;
@@ -373,11 +371,11 @@ static void check_state_loss(const struct health_input *f, struct health_report 
 {
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		if (f->nodes[n].lost_state)
-			health_add_reason(
-				v,
-				"node %s lost its state directory and has no vote until it has "
-				"caught up. Start nodes that are down",
-				f->nodes[n].name);
+			health_add_reason(v,
+					  "node %s lost its state directory and has no vote until "
+					  "it has resynchronized with the other nodes. Start any "
+					  "nodes that are down",
+					  f->nodes[n].name);
 }
 
 void health_check_quorum(const struct health_input *f, struct health_report *v)
@@ -392,8 +390,8 @@ void health_check_quorum(const struct health_input *f, struct health_report *v)
 	else if (!f->quorate)
 		report_no_quorum(f, v);
 	else
-		health_add_reason(
-			v, "this node may not run groups: too few other nodes renew its lease");
+		health_add_reason(v, "this node cannot run groups: its lease has not been renewed "
+				     "by a quorum of nodes");
 	if (!f->quorate)
 		check_state_loss(f, v);
 }
@@ -409,11 +407,11 @@ static void report_key_mismatch(const struct health_input *f, const struct healt
 {
 	const char *self = f->nodes[f->self].name;
 
-	health_add_reason(
-		v,
-		"node %s signs its heartbeats with another key. Copy %.80s from %s to %s, then "
-		"run there: systemctl reload holdfast",
-		n->name, f->key_file, f->quorate ? self : n->name, f->quorate ? n->name : self);
+	health_add_reason(v,
+			  "node %s signs its heartbeats with another key. Copy %.80s from %s to "
+			  "%s, and on that node run: systemctl reload holdfast",
+			  n->name, f->key_file, f->quorate ? self : n->name,
+			  f->quorate ? n->name : self);
 }
 
 static void report_config_mismatch(const struct health_input *f, const struct health_node *n,
@@ -455,12 +453,11 @@ static bool report_dropped_heartbeats(const struct health_input *f, const struct
 	else if (n->refused == HB_DROP_VERSION || n->refused == HB_DROP_OLD_VERSION)
 		report_version_mismatch(f, n, v);
 	else if (n->refused == HB_DROP_REPLAY)
-		health_add_reason(
-			v,
-			"node %s has an old copy of its state directory, and will join once it "
-			"receives heartbeats from this node. Check the network, and its firewall "
-			"(UDP port %u)",
-			n->name, f->port);
+		health_add_reason(v,
+				  "node %s has an outdated state directory, and will join once it "
+				  "receives heartbeats from this node. Check the network and that "
+				  "node's firewall (UDP port %u)",
+				  n->name, f->port);
 	else if (n->refused == HB_DROP_ADDRESS)
 		health_add_reason(
 			v,
@@ -559,13 +556,13 @@ static void report_unreachable_node(const struct health_input *f, const struct h
 	else if (n->cut_off)
 		health_add_reason(
 			v,
-			"node %s is up, but is cut off: it writes to the quorum disk, but no "
-			"heartbeats arrive. Check the network, and its firewall (UDP port %u)",
+			"node %s is up and writes to the quorum disk, but its heartbeats do not "
+			"arrive. Check the network and that node's firewall (UDP port %u)",
 			n->name, f->port);
 	else
 		health_add_reason(v, "node %s %s", n->name,
 				  n->state == PEER_UNKNOWN
-					  ? "has been unreachable since holdfastd started here"
+					  ? "has been unreachable since the local holdfastd started"
 					  : "is unreachable");
 }
 
@@ -596,8 +593,8 @@ static void report_non_member(const struct health_input *f, uint8_t node, struct
 		if (n->reachable)
 			health_add_reason(
 				v,
-				"node %s is quarantined because it dropped out repeatedly. To "
-				"admit it now: holdfast node start %s",
+				"node %s is quarantined because it dropped out repeatedly. To let "
+				"it rejoin the cluster now: holdfast node start %s",
 				n->name, n->name);
 		else
 			report_unreachable_node(f, n, v);
@@ -632,8 +629,8 @@ static void check_node_membership(const struct health_input *f, uint8_t node,
 	} else if (n->keeps_us_out) {
 		health_add_reason(
 			v,
-			"node %s has quarantined this node because it dropped out repeatedly. To "
-			"admit it now, run on %s: holdfast node start %s",
+			"node %s has quarantined this node, which dropped out repeatedly. To "
+			"rejoin the cluster now, run on %s: holdfast node start %s",
 			n->name, n->name, f->nodes[f->self].name);
 	} else if (f->self_mode != NODE_MODE_STOPPED) {
 		report_non_member(f, node, v);
@@ -647,12 +644,11 @@ void health_check_unresponsive(const struct health_node *n, struct health_report
 	char time[DURATION_STRLEN];
 
 	if (n->member && n->unresponsive_us)
-		health_add_problem(
-			v, HEALTH_DEGRADED,
-			"holdfastd on %s has not responded for %s, but the node still runs its "
-			"groups. No failover or command is possible until it responds or "
-			"stall_timeout ends",
-			n->name, format_time_span(time, n->unresponsive_us));
+		health_add_problem(v, HEALTH_DEGRADED,
+				   "holdfastd on %s has not responded for %s, but the node still "
+				   "runs its groups. No failover or command is possible until it "
+				   "responds or stall_timeout expires",
+				   n->name, format_time_span(time, n->unresponsive_us));
 }
 
 /*
@@ -676,8 +672,8 @@ static void check_command_port(const struct health_input *f, uint8_t node, struc
 	if (n->member && n->command_error && !n->unresponsive_us && !n->leaving)
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"commands do not reach node %s: %s. Groups are not affected. Open TCP "
-			"port %u between the nodes",
+			"commands cannot be forwarded to node %s: %s. Groups are not affected. "
+			"Open TCP port %u between the nodes",
 			n->name, n->command_error, f->channel_port);
 }
 
@@ -697,24 +693,25 @@ static void check_config_differs(const struct health_input *f, uint8_t node,
 	else if (f->elsewhere)
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"this node cannot join the cluster: its configuration differs from "
-			"that of node %s. To compare: holdfast config diff %s. Stop holdfastd "
-			"here, install that file (holdfast config apply --offline FILE) and "
-			"start it",
+			"this node cannot join the cluster: its configuration differs from that of "
+			"node %s. To compare: holdfast config diff %s. Stop holdfastd, install "
+			"that node's file (holdfast config apply --offline FILE), then start "
+			"holdfastd again",
 			n->name, n->name);
 	else if (f->quorate)
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"node %s cannot join the cluster: it uses a different configuration. "
-			"To compare: holdfast config diff %s. Then, on the node with the right "
-			"one: holdfast config apply /etc/holdfast/holdfast.conf",
+			"node %s cannot join the cluster: it uses a different configuration. To "
+			"compare: holdfast config diff %s. Then, on the node with the correct "
+			"file: holdfast config apply /etc/holdfast/holdfast.conf",
 			n->name, n->name);
 	else
 		health_add_problem(
 			v, HEALTH_AT_RISK,
 			"node %s and this node cannot form a cluster: their configurations differ. "
-			"To compare: holdfast config diff %s. Stop holdfastd on one, install the "
-			"other's file (holdfast config apply --offline FILE) and start it",
+			"To compare: holdfast config diff %s. Stop holdfastd on one node, install "
+			"the other node's file there (holdfast config apply --offline FILE), then "
+			"start holdfastd again",
 			n->name, n->name);
 }
 
@@ -724,8 +721,8 @@ static const struct {
 } network_problems[NETWORK_PROBLEM_COUNT_] = {
 	[NETWORK_INTERFACE_DOWN] = {true, "Before you take down the last link of a node, run: "
 					  "holdfast node stop"},
-	[NETWORK_GATEWAY_SILENT] = {true, "Clients may not reach the floating IPs there. Check the "
-					  "gateway and the switch port"},
+	[NETWORK_GATEWAY_SILENT] = {true, "Clients may be unable to reach its floating IPs. Check "
+					  "the gateway and the switch port"},
 	[NETWORK_BOND_PORT_FAILED] = {true, "Check the cable and the switch port"},
 	[NETWORK_BOND_SINGLE_PORT] = {false, "It provides no redundancy"},
 	[NETWORK_SHARED_DEVICE] = {false, "Move one of the links to another device for redundancy"},
@@ -784,8 +781,8 @@ static void check_node_state(const struct health_input *f, uint8_t node, struct 
 	if (n->maintenance)
 		health_add_problem(
 			v, HEALTH_MAINTENANCE,
-			"node %s is in maintenance mode: its services are not recovered, and it "
-			"gets no new groups. To end it: holdfast maintenance off --node %s",
+			"node %s is in maintenance mode: its services are not recovered, and no "
+			"groups move to it. To end it: holdfast maintenance off --node %s",
 			n->name, n->name);
 	health_check_unresponsive(n, v);
 	check_config_differs(f, node, v);
@@ -853,7 +850,7 @@ static void check_lossy_link(const struct health_input *f, uint8_t link, struct 
 	if (peers)
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"link %u between %s and %s loses most packets. Check the cables, the "
+			"link %u between %s and %s is losing most packets. Check the cables, the "
 			"switch ports and their load",
 			link + 1U, f->nodes[f->self].name,
 			health_format_node_names(f, peers, names));

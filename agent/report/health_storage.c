@@ -36,7 +36,7 @@ static void check_disk_paths(const struct health_input *f, const struct health_n
 {
 	const struct disk_paths *worst = NULL;
 	unsigned int count = 0;
-	char more[48] = "";
+	char more[64] = "";
 
 	for (const struct disk_paths *d = n->disks; d && d < n->disks + n->n_disks; d++) {
 		if (d->working >= d->total &&
@@ -49,18 +49,18 @@ static void check_disk_paths(const struct health_input *f, const struct health_n
 	if (!worst)
 		return;
 	if (count > 1)
-		(void)snprintf(more, sizeof more, ", and lacks paths to %u more %s", count - 1,
-			       count == 2 ? "disk" : "disks");
+		(void)snprintf(more, sizeof more, ", and paths to %u more %s are missing",
+			       count - 1, count == 2 ? "disk" : "disks");
 	if (worst->working < worst->total)
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"node %s has %u of %u paths to disk %s%s. Check there: multipath -ll",
+			"node %s has %u of %u paths to disk %s%s. On that node, run: multipath -ll",
 			n->name, worst->working, worst->total, worst->name, more);
 	else
 		health_add_problem(
 			v, HEALTH_DEGRADED,
 			"node %s has only one path to disk %s, while %s has several%s. Check "
-			"there: multipath -ll",
+			"the paths with multipath -ll",
 			n->name, worst->name, find_node_with_multipath(f, worst->id)->name, more);
 }
 

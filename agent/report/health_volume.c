@@ -39,18 +39,20 @@ const char *health_replica_state_name(const struct health_input *f,
 		current &= node_mask_has(volume->up_to_date, node);
 
 	if (!f->nodes[node].member || f->nodes[node].state == PEER_UNREACHABLE)
-		return current || volume->never_used ? "unknown" : "old";
+		return current || volume->never_used ? "unknown" : "stale";
 	switch ((enum replica_state)on->replica_state) {
 	case REPLICA_CONSISTENT:
-		return current || volume->never_used ? "complete" : "old";
+		return current || volume->never_used ? "in-sync" : "stale";
 	case REPLICA_PARTIAL:
-		return "copying";
+		return "syncing";
 	case REPLICA_OUTDATED:
-		return on->percent ? "copying" : "old";
+		return on->percent ? "syncing" : "stale";
 	case REPLICA_FAILED:
 		return "failed";
 	case REPLICA_SPLIT_BRAIN:
 		return "split";
+	case REPLICA_ROLLED_BACK:
+		return "rolled-back";
 	case REPLICA_NONE:
 		return "missing";
 	case REPLICA_UNKNOWN:
@@ -67,15 +69,15 @@ static bool can_node_host_groups(const struct health_input *f, uint8_t node)
 	return f->nodes[node].usable && f->nodes[node].hosts;
 }
 
-static node_mask get_split_brain_replicas(const struct health_volume *volume)
+static node_mask get_replicas_in_state(const struct health_volume *volume, enum replica_state state)
 {
-	node_mask split = 0;
+	node_mask found = 0;
 	unsigned int n;
 
 	node_mask_for_each (n, volume->replicas)
-		if (volume->on[n].replica_state == REPLICA_SPLIT_BRAIN)
-			split |= node_bit(n);
-	return split;
+		if (volume->on[n].replica_state == state)
+			found |= node_bit(n);
+	return found;
 }
 
 /* Formats a text such as "syncing, 43 %, 2 min left", to go in parentheses. */
@@ -102,7 +104,7 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
 
 	if (!f->nodes[node].member)
 		return; /* An absent node is reported elsewhere. */
-	if (strcmp(state, "complete") == 0) {
+	if (strcmp(state, "in-sync") == 0) {
 		/*
 		 * A database standby with a problem may be unable to take over, although it is in
 		 * sync.
@@ -112,9 +114,9 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
 					   volume->name, name, volume->problem[node]);
 		return;
 	}
-	if (strcmp(state, "old") == 0)
+	if (strcmp(state, "stale") == 0)
 		state = "stale";
-	else if (strcmp(state, "copying") == 0)
+	else if (strcmp(state, "syncing") == 0)
 		state = "syncing";
 	format_resync_progress(volume, node, state, how);
 	health_add_problem(v, HEALTH_AT_RISK, "%s %s %s: the replica on %s cannot be used (%s)%s%s",
@@ -140,7 +142,7 @@ static void report_unusable_newest_data(const struct health_input *f,
 		health_add_problem(
 			v, HEALTH_DOWN,
 			"database %s: the data on %s was replaced, for example by a restore. To "
-			"use it: holdfast postgres promote %s %s --accept-data-loss",
+			"use that data, run: holdfast postgres promote %s %s --accept-data-loss",
 			volume->name, f->nodes[node].name, volume->name, f->nodes[node].name);
 		return;
 	}
@@ -238,12 +240,12 @@ static void report_no_usable_replica(const struct health_input *f,
 	if (!newest && volume->maybe_stale) {
 		health_add_problem(
 			v, HEALTH_DOWN,
-			"%s %s: it is unknown which replica is the newest. It starts when its "
-			"replicas %s. To choose one now: holdfast %s promote %s NODE "
-			"--accept-data-loss",
+			"%s %s: it is unknown which replica is the newest. The group will start "
+			"once the replicas %s. To choose a replica now: holdfast %s promote %s "
+			"NODE --accept-data-loss",
 			health_volume_type_name(volume), volume->name,
 			volume->database ? "are found to be identical"
-					 : "have been compared, which happens automatically",
+					 : "have been compared automatically",
 			get_cli_command_name(volume), volume->name);
 		return;
 	}
@@ -256,32 +258,95 @@ static void report_no_usable_replica(const struct health_input *f,
 		report_stale_replica(f, volume, newest, (uint8_t)other, v);
 }
 
+/*
+ * Reports the replicas whose stamps are behind, and the way to continue (U18). Returns false if
+ * there are none.
+ */
+static bool report_rolled_back_replicas(const struct health_input *f,
+					const struct health_volume *volume,
+					const struct health_group *g, struct health_report *v)
+{
+	node_mask behind = get_replicas_in_state(volume, REPLICA_ROLLED_BACK),
+		  others = volume->replicas & ~behind;
+	char names[HEALTH_NAMES_SIZE], other[HEALTH_NAMES_SIZE];
+	bool in_use = g && node_mask_has(behind, g->current);
+	const char *problem;
+
+	if (!behind)
+		return false;
+	(void)health_format_node_names(f, behind, names);
+	(void)health_format_node_names(f, others, other);
+	problem = volume->problem[node_mask_first(behind)];
+	if (problem)
+		health_add_problem(v, HEALTH_AT_RISK,
+				   "volume %s: cannot check or repair the replica on %s: %s",
+				   volume->name, f->nodes[node_mask_first(behind)].name, problem);
+	if (in_use)
+		health_add_problem(
+			v, HEALTH_AT_RISK,
+			"volume %s is in use on %s, whose disk was rolled back and may lack "
+			"acknowledged writes. Stop group %s, then choose a replica: "
+			"holdfast volume heal %s --keep NODE",
+			volume->name, f->nodes[g->current].name, g->name, volume->name);
+	else if ((volume->up_to_date & others) && volume->desired.request.number)
+		health_add_problem(
+			v, HEALTH_AT_RISK,
+			"volume %s: the replica on %s differs from the replica that an "
+			"administrator chose after a disk rollback. To overwrite it: holdfast "
+			"volume heal %s --keep %s",
+			volume->name, names, volume->name, other);
+	else if (volume->up_to_date & others)
+		health_add_problem(
+			v, HEALTH_AT_RISK,
+			"volume %s has only one replica in sync: the disk of %s was rolled "
+			"back. A full resync follows, unless that disk has writes that %s "
+			"lacks. In that case, run: holdfast volume heal %s --keep NODE",
+			volume->name, names, other, volume->name);
+	else if ((others & volume->desired.up_to_date) && !(f->quorate && volume->maybe_stale))
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"volume %s: the disk of %s was rolled back and may lack acknowledged "
+			"writes. Start %s, or, if it is permanently lost: "
+			"holdfast volume promote %s %s --accept-data-loss",
+			volume->name, names, other, volume->name, names);
+	else
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"volume %s: the disk of %s was rolled back, and no replica is known to "
+			"have all acknowledged writes. Choose a replica: holdfast volume "
+			"promote %s NODE --accept-data-loss",
+			volume->name, names, volume->name);
+	return true;
+}
+
 static void check_site_replication(const struct health_volume *volume, struct health_report *v)
 {
 	static const char *const reasons[PAIR_STATE_COUNT_] = {
-		[PAIR_STATE_PAUSED] =
-			"replication is paused. To continue: holdfast volume resume NAME",
+		[PAIR_STATE_PAUSED] = "replication is paused. To continue: holdfast volume resume ",
 		[PAIR_STATE_CUT] = "the replication link is down",
 		[PAIR_STATE_SLOW] = "the link cannot keep up with the writes",
-		[PAIR_STATE_TAKEN_OVER] = "it was taken over, and that site has not returned yet",
-		[PAIR_STATE_BROKEN] = "the volume there has a different size",
+		[PAIR_STATE_TAKEN_OVER] =
+			"this site took over the volume, and the other site has not reconnected",
+		[PAIR_STATE_BROKEN] = "the volume has a different size at that site",
 	};
 	char old[DURATION_STRLEN];
 
 	if (volume->pair == PAIR_STATE_SPLIT)
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"volume %s has different data here and at site %s: both were written "
-			"independently (split brain). Decide which site has the right data, and "
-			"replace the other replica: holdfast volume heal %s --keep SITE",
+			"volume %s has different data at this site and at site %s: both were "
+			"written independently (split brain). Decide which site has the right "
+			"data, and replace the other replica: holdfast volume heal %s --keep "
+			"SITE",
 			volume->name, volume->site, volume->name);
 	else if (reasons[volume->pair])
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"volume %s and its replica at another site (%s) are out of sync%s%s: %s",
+			"volume %s and its replica at another site (%s) are out of sync%s%s: %s%s",
 			volume->name, volume->site, volume->pair_old_us ? " for " : "",
 			volume->pair_old_us ? format_time_span(old, volume->pair_old_us) : "",
-			reasons[volume->pair]);
+			reasons[volume->pair],
+			volume->pair == PAIR_STATE_PAUSED ? volume->name : "");
 }
 
 /*
@@ -368,12 +433,17 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 {
 	const struct health_group *g =
 		volume->group < f->n_groups ? &f->groups[volume->group] : NULL;
-	node_mask split = get_split_brain_replicas(volume);
+	node_mask split = get_replicas_in_state(volume, REPLICA_SPLIT_BRAIN);
 	char names[HEALTH_NAMES_SIZE];
 	unsigned int n;
 
-	if (!f->quorate || volume->deleted)
+	if (volume->deleted)
 		return;
+	/* A node without quorum fences no peer for a rolled-back replica (U5), and must say why. */
+	if (!f->quorate) {
+		(void)report_rolled_back_replicas(f, volume, g, v);
+		return;
+	}
 	check_site_replication(volume, v);
 	if (volume->restore_snapshot && g && g->wanted)
 		health_add_problem(
@@ -382,11 +452,12 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 			"afterwards",
 			volume->name, volume->restore_snapshot);
 	if (volume->lacks_standby)
-		health_add_problem(v, HEALTH_DOWN,
-				   "commits of database %s wait for a standby, because "
-				   "synchronous_strict is set. Start a standby, or "
-				   "turn that setting off",
-				   volume->name);
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"commits in database %s are blocked until a standby is available, "
+			"because synchronous_strict is set. Start a standby, or turn that "
+			"setting off",
+			volume->name);
 	else if (volume->frozen)
 		health_add_problem(
 			v, HEALTH_DOWN,
@@ -402,6 +473,8 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 			volume->name, health_format_node_names(f, split, names), volume->name);
 		return;
 	}
+	if (report_rolled_back_replicas(f, volume, g, v))
+		return;
 	if (volume->database && !check_database_initialized(volume, g, v))
 		return;
 	if (g && health_group_awaits_volume(f, g)) {
@@ -435,9 +508,9 @@ void health_check_all_volumes(const struct health_input *f, struct health_report
 	if (f->pool_used >= FULL_PERCENT)
 		health_add_problem(
 			v, HEALTH_AT_RISK,
-			"the thin pool of volumes on this node is %u %% full. When it is full, the "
-			"replicas here fail. Enlarge it with lvextend, or remove snapshots: "
-			"holdfast volume snapshot NAME SNAPSHOT --delete",
+			"the LVM thin pool for volumes on this node is %u %% full. If it fills "
+			"up, the local replicas will fail. Enlarge it with lvextend, or remove "
+			"snapshots: holdfast volume snapshot NAME SNAPSHOT --delete",
 			f->pool_used);
 	for (uint8_t i = 0; i < f->n_volumes; i++)
 		health_check_volume(f, &f->volumes[i], v);

@@ -10,7 +10,7 @@ const struct object_type *object_type_find(const char *name)
 		{"group", "io.holdfast.Agent.NoSuchGroup", CONFIG_GROUP},
 		{"resource", "io.holdfast.Agent.NoSuchResource", CONFIG_RESOURCE},
 		{"monitor", "io.holdfast.Agent.NoSuchMonitor", CONFIG_MONITOR},
-		{"server", "io.holdfast.Agent.NoSuchServer", CONFIG_NODE},
+		{"node", "io.holdfast.Agent.NoSuchNode", CONFIG_NODE},
 		{"exclusion", "io.holdfast.Agent.NoSuchExclusion", CONFIG_EXCLUSION},
 		{"volume", "io.holdfast.Agent.NoSuchVolume", CONFIG_VOLUME},
 		{"cluster", NULL, CONFIG_CLUSTER},

@@ -26,7 +26,7 @@ json_t *status_group_nodes_json(const struct config *config, uint16_t group)
 static void add_unmet_prerequisite(json_t *obstacles, const char *server, const char *what)
 {
 	(void)json_array_append_new(obstacles,
-				    json_pack("{s:s, s:s}", "server", server, "what", what));
+				    json_pack("{s:s, s:s}", "node", server, "reason", what));
 }
 
 json_t *status_unmet_prereqs_json(const struct config *config, uint16_t group,
@@ -42,7 +42,7 @@ json_t *status_unmet_prereqs_json(const struct config *config, uint16_t group,
 		if (obstacle != PREREQ_OK)
 			add_unmet_prerequisite(obstacles, name, unmet_prereq_to_string(obstacle));
 		if (node_mask_has(info->banned_on, n))
-			add_unmet_prerequisite(obstacles, name, "gate");
+			add_unmet_prerequisite(obstacles, name, "monitor");
 	}
 	return obstacles;
 }

@@ -16,7 +16,7 @@
 json_t *status_node_names_json(const struct config *config, node_mask nodes);
 /* Returns the names of the nodes that may run the group, in order of preference. */
 json_t *status_group_nodes_json(const struct config *config, uint16_t group);
-/* Returns the group's unmet prerequisites as an array of {"server", "what"}. */
+/* Returns the group's unmet prerequisites as an array of {"node", "reason"}. */
 json_t *status_unmet_prereqs_json(const struct config *config, uint16_t group,
 				  const struct core_group_info *info);
 /* Returns true if an error of this monitor keeps groups off the node. */

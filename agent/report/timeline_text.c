@@ -38,9 +38,11 @@ static const struct timeline_event_info events[] = {
 	{EVENT_FENCE_STARTED, "fencing started", SCOPE_ABOUT_LOST, false},
 	{EVENT_FENCE_CONFIRMED, "confirmed off", SCOPE_ABOUT_LOST, true},
 	{EVENT_FENCE_FAILED, "fencing attempt failed", SCOPE_ABOUT_LOST, true},
-	{EVENT_FENCE_EXHAUSTED, "no fencing device confirmed power off", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_EXHAUSTED, "no fencing device confirmed that the node is off",
+	 SCOPE_ABOUT_LOST, true},
 	{EVENT_FENCE_CANCELLED, "fencing cancelled", SCOPE_ABOUT_LOST, false},
-	{EVENT_FENCE_MANUAL_CONFIRM, "confirmed off by an administrator", SCOPE_ABOUT_LOST, true},
+	{EVENT_FENCE_MANUAL_CONFIRM, "administrator confirmed that the node is off",
+	 SCOPE_ABOUT_LOST, true},
 	{EVENT_VOTES_WAIVED, "remaining half has quorum", SCOPE_ABOUT_LOST, false},
 
 	{EVENT_VIEW_PROPOSED, "new membership proposed", SCOPE_ANCHOR, false},
@@ -58,16 +60,16 @@ static const struct timeline_event_info events[] = {
 	{EVENT_DISK_LOCK_ACQUIRED, "quorum disk lock acquired", SCOPE_NEW_OWNER, true},
 	{EVENT_DISK_LOCK_LOST, "quorum disk lock lost", SCOPE_BOTH_OWNERS, true},
 	{EVENT_QUORUM_DISK_LOST, "quorum disk not usable", SCOPE_BOTH_OWNERS, false},
-	{EVENT_DISK_HEARTBEAT_ONLY, "node unreachable, disk heartbeat alive",
+	{EVENT_DISK_HEARTBEAT_ONLY, "node unreachable, but writing to the quorum disk",
 	 SCOPE_ANCHOR_ABOUT_LOST, true},
 	{EVENT_DISK_HEARTBEAT_LOST, "node no longer writes to the quorum disk",
 	 SCOPE_ANCHOR_ABOUT_LOST, false},
 	{EVENT_POISON_PILL_SENT, "poison pill sent", SCOPE_ABOUT_LOST, true},
 	{EVENT_POISON_PILL_RECEIVED, "poison pill received", SCOPE_ABOUT_LOST, false},
 	{EVENT_ETCD_LOST, "etcd not responding", SCOPE_BOTH_OWNERS, true},
-	{EVENT_SITE_PEER_LEASE, "other site confirms that it stays passive", SCOPE_BOTH_OWNERS,
+	{EVENT_SITE_PEER_LEASE, "other site confirmed that it remains passive", SCOPE_BOTH_OWNERS,
 	 true},
-	{EVENT_SITE_LEASE_LOST, "not confirmed as the active site", SCOPE_BOTH_OWNERS, true},
+	{EVENT_SITE_LEASE_LOST, "site lease lost", SCOPE_BOTH_OWNERS, true},
 	{EVENT_AGENT_STALLED, "holdfastd got no CPU time", SCOPE_ALWAYS, false},
 	{EVENT_AGENT_STOPPED, "cluster service stopped", SCOPE_ALWAYS, false},
 
@@ -80,10 +82,10 @@ static const struct timeline_event_info events[] = {
 	{EVENT_GROUP_NO_TARGET, "no node can run the group", SCOPE_GROUP, true},
 	{EVENT_GROUP_CONFLICT, "group runs on more than one node", SCOPE_GROUP, true},
 	{EVENT_GROUP_FAILOVER_LIMIT, "failover_limit reached", SCOPE_GROUP, true},
-	{EVENT_PREREQUISITE_UNMET, "group cannot run there", SCOPE_GROUP, true},
-	{EVENT_PREREQUISITE_MET, "group can run there again", SCOPE_GROUP, false},
-	{EVENT_STORAGE_HANDOVER, "no path to the disk, another node has one", SCOPE_GROUP, true},
-	{EVENT_STORAGE_WAIT, "no path to the disk, waiting", SCOPE_GROUP, false},
+	{EVENT_PREREQUISITE_UNMET, "group cannot run on the node", SCOPE_GROUP, true},
+	{EVENT_PREREQUISITE_MET, "group can run on the node again", SCOPE_GROUP, false},
+	{EVENT_STORAGE_HANDOVER, "disk reachable only from another node", SCOPE_GROUP, true},
+	{EVENT_STORAGE_WAIT, "disk unreachable, waiting for a path", SCOPE_GROUP, false},
 	{EVENT_DISK_IN_USE, "disk in use outside Holdfast", SCOPE_GROUP, false},
 	{EVENT_DISK_FREE, "disk released", SCOPE_GROUP, false},
 	{EVENT_REQUEST_ANSWERED, "command answered", SCOPE_GROUP, false},
@@ -91,7 +93,7 @@ static const struct timeline_event_info events[] = {
 	{EVENT_GROUP_RETRY_WAIT, "group failed, retry scheduled", SCOPE_GROUP, true},
 	{EVENT_GROUP_RETRY, "retrying group start", SCOPE_GROUP, true},
 	{EVENT_GROUP_WAITING, "waiting for another group", SCOPE_GROUP, false},
-	{EVENT_GROUP_WAIT_TIMEOUT, "other group not ready in time", SCOPE_GROUP, false},
+	{EVENT_GROUP_WAIT_TIMEOUT, "timed out waiting for another group", SCOPE_GROUP, false},
 	{EVENT_GROUP_RESTARTING, "group restarting", SCOPE_GROUP, false},
 	{EVENT_RESOURCE_STARTING, "resource starting", SCOPE_GROUP, false},
 	{EVENT_RESOURCE_ONLINE, "resource online", SCOPE_GROUP, false},
@@ -296,10 +298,10 @@ static void describe_placement_cause(const struct event *e, const char *from, co
 		[CAUSE_RESTART] = {"moved", ": restart"},
 		[CAUSE_GATE] = {"moved", ": a placement monitor reported an error"},
 		[CAUSE_COLOCATION] = {"moved", ": it is colocated with another group"},
-		[CAUSE_LINK] = {"failed over", ": clients could not reach it there"},
+		[CAUSE_LINK] = {"failed over", ": clients could not reach it on that node"},
 		[CAUSE_SITE] = {"moved", ": this site became the active one"},
 		[CAUSE_CONFIG_CHANGE] = {"moved", ": its configuration was changed"},
-		[CAUSE_FOLLOW_STANDBY] = {"moved", ": it follows a usable standby"},
+		[CAUSE_FOLLOW_STANDBY] = {"moved", ": it must run on a usable database standby"},
 	};
 	uint64_t cause = e->arg[0] < CAUSE_COUNT_ ? e->arg[0] : CAUSE_NONE;
 	bool of_node = *texts[cause].why == ' ';
@@ -459,7 +461,7 @@ void timeline_format_title(const struct timeline_context *s, struct timeline *x)
 			(void)snprintf(reason, sizeof reason, ": holdfastd on %s did not respond",
 				       from);
 	if (s->cut && s->cut->event.id == EVENT_STORAGE_HANDOVER)
-		(void)snprintf(reason, sizeof reason, ": its node had no path to its disk");
+		(void)snprintf(reason, sizeof reason, ": the node had lost all paths to the disk");
 	/* The group returned to its previous node, because no other node could run it meanwhile. */
 	if (from && s->lost == s->owner) {
 		verb = "started again";

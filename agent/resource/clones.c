@@ -37,7 +37,7 @@ static int save_instance_state(struct resources *r, uint16_t index)
 		s->marker = mark;
 	else
 		log_warning(
-			"cannot save the state of resource %s in the run directory: %s, ignoring",
+			"cannot save the state of resource %s in the run directory: %s; continuing",
 			resources_config_at(r, index)->name, strerror(-k));
 	return k;
 }
@@ -85,7 +85,7 @@ static void begin_instance_step(struct resources *r, uint16_t index, enum clone_
 	 */
 	if (save_instance_state(r, index) < 0 && step == CLONE_PROMOTE)
 		clones_on_step_done(r, index, RESOURCE_RESULT_FAILED,
-				    "cannot save its state in the run directory");
+				    "cannot save the resource state in the run directory");
 	else if (cmd.role_change && !is_promotable(cmd.config))
 		clones_on_step_done(r, index, RESOURCE_RESULT_OK, NULL);
 	else
@@ -102,7 +102,7 @@ static void report_operation_result(struct resources *r, uint16_t index, bool ok
 	if (ok && !s->instance.promoted)
 		r->orphans[index] = false;
 	if (!ok && !s->text[0])
-		record_result_text(s, false, "the node lost quorum before it was promoted");
+		record_result_text(s, false, "the node lost quorum before the promotion");
 	resources_post_result(r, s->operation, result, s->text);
 }
 
@@ -222,7 +222,7 @@ void clones_on_step_done(struct resources *r, uint16_t index, uint8_t result, co
 	if (step == CLONE_DEMOTE) {
 		s->ready = s->storage_full = false;
 		(void)snprintf(s->wait_reason, sizeof s->wait_reason,
-			       "demoted, and not checked yet");
+			       "the instance was demoted and has not been monitored since");
 	}
 	clone_on_operation_done(&s->instance, result == RESOURCE_RESULT_OK, clock_boottime());
 	(void)save_instance_state(r, index);
@@ -278,7 +278,7 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 		s->ready = code == RECONCILE_READY || s->storage_full;
 		s->may_start = s->ready || code == RECONCILE_NO_PROMOTION;
 		(void)snprintf(s->wait_reason, sizeof s->wait_reason, "%s",
-			       timed_out ? "the resource agent does not respond" : text);
+			       timed_out ? "the resource agent is not responding" : text);
 	}
 	/*
 	 * Log the problem that the check has found on a promoted instance. For an unpromoted
@@ -351,7 +351,7 @@ const char *resources_clone_wait_reason(const struct resources *r, uint16_t inde
 	if (!config->everywhere || !config->type->reconcile || !is_promotable(config) ||
 	    (s->ready && s->instance.up))
 		return NULL;
-	return s->wait_reason[0] ? s->wait_reason : "it has not started yet";
+	return s->wait_reason[0] ? s->wait_reason : "the instance has not started yet";
 }
 
 const char *resources_clone_storage_warning(const struct resources *r, uint16_t index)

@@ -42,7 +42,7 @@ static void check_connections_config(const struct config *config, uint16_t index
 
 	if (values->wait_us >= resource->start_timeout_us)
 		config_error(report, CONFIG_RESOURCE, resource,
-			     "wait must be shorter than start_timeout");
+			     "\"wait\" must be shorter than \"start_timeout\"");
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
 

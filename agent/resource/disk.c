@@ -93,7 +93,7 @@ static const struct config_key keys[] = {
 	{.name = "device", .type = &device, PRIV_AT(disk_priv, device), .required = true,
 	 .help = "device with the file system, such as /dev/vg1/data or UUID=..."},
 	{.name = "mount_point", .type = &mount_point, PRIV_AT(disk_priv, mount_point),
-	 .required = true, .help = "directory where it is mounted"},
+	 .required = true, .help = "directory where the file system is mounted"},
 	{.name = "filesystem", .type = &option_word, PRIV_AT(disk_priv, filesystem)},
 	{.name = "options", .type = &option_word, PRIV_AT(disk_priv, options)},
 	{KEY("lvm", bool), PRIV_AT(disk_priv, lvm), .default_value = "false"},
@@ -161,10 +161,11 @@ static void check_mount_hides_no_system_dir(const struct config *config,
 	for (size_t i = 0; i < sizeof needed / sizeof *needed; i++) {
 		if (strncmp(needed[i], path, n) != 0 || (needed[i][n] && needed[i][n] != '/'))
 			continue;
-		config_error(report, CONFIG_RESOURCE, r,
-			     "mount_point \"%.100s\" would hide %.100s, which the node needs. Use "
-			     "a directory of its own, such as \"/srv/%s\"",
-			     path, needed[i], r->name);
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"mount_point \"%.100s\" would hide %.100s, which the node needs. Use a "
+			"dedicated directory, such as \"/srv/%s\"",
+			path, needed[i], r->name);
 		return;
 	}
 }
@@ -180,7 +181,8 @@ static void check_disk_config(const struct config *config, uint16_t index,
 			  strncmp(priv->device, "/dev/disk/", 10) == 0))
 		config_error(report, CONFIG_RESOURCE, r,
 			     "lvm: device must be the path of the logical volume, such as "
-			     "\"/dev/vg1/data\": other names exist only after activation");
+			     "\"/dev/vg1/data\", because its other device names exist only while "
+			     "it is active");
 	if (priv->reservation)
 		check_node_key_collisions(config, r, report);
 	for (uint16_t i = 0; i < index; i++) {
@@ -194,10 +196,12 @@ static void check_disk_config(const struct config *config, uint16_t index,
 				     "resource \"%s\" has the same device", other->name);
 		if ((priv->reservation || other_priv->reservation) && other->group != r->group &&
 		    in_same_volume_group(priv, other_priv))
-			config_error(report, CONFIG_RESOURCE, r,
-				     "reservation: resource \"%s\" of another group uses the "
-				     "same volume group, whose disks only one node can reserve",
-				     other->name);
+			config_error(
+				report, CONFIG_RESOURCE, r,
+				"reservation: resource \"%s\" of another group uses the same "
+				"LVM volume group, but only one node at a time can reserve its "
+				"disks",
+				other->name);
 	}
 }
 

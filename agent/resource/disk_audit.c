@@ -118,7 +118,8 @@ static void add_finding(const struct config *config, const struct audit_job *job
 	const struct resource_config *r = job->resource;
 	enum audit_mode mode = job->mode;
 	bool warning = !is_finding_fatal(config, r, kind, mode);
-	const char *where = mode == CHECK_ELSEWHERE ? "if this machine is a node: " : "";
+	const char *where =
+		mode == CHECK_ELSEWHERE ? "applies only if this machine is a cluster node: " : "";
 
 	if (r)
 		config_report_add(report, warning, r->line, "resource \"%s\": %s%s", r->name, where,

@@ -51,7 +51,8 @@ static void check_exec_config(const struct config *config, uint16_t index,
 	const struct exec_priv *priv = r->priv;
 
 	if (!priv->promote != !priv->demote)
-		config_error(report, CONFIG_RESOURCE, r, "%s is missing: set both or neither",
+		config_error(report, CONFIG_RESOURCE, r,
+			     "%s is missing: set both promote and demote, or neither",
 			     priv->promote ? "demote" : "promote");
 	else if (priv->promote && !r->everywhere)
 		config_error(report, CONFIG_RESOURCE, r,

@@ -2,6 +2,8 @@
 /* Driver for floating IPs. */
 #include "agent/resource/types.h"
 
+#include "agent/resource/fip_routed.h"
+#include "agent/resource/fip_virtual_mac.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 #include "lib/util/parse.h"
@@ -138,7 +140,7 @@ void resources_probe_addresses(struct resources *resources, const struct core_ac
 	}
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): only this drops the initial count */
 	merge_probe_reply(resources, q, n ? ADDRESS_PROBE_NO_REPLY : ADDRESS_PROBE_UNCONFIRMED,
-			  n ? "" : "no address can be probed");
+			  n ? "" : "none of the floating IPs can be probed");
 }
 
 /* Adds the reply for one floating IP (NET_EVENT_QUERY_DONE) to the result for its group. */
@@ -338,6 +340,9 @@ static const struct config_key keys[] = {
 	{.name = "address", .type = &address, PRIV_AT(net_fip_config, family), .required = true,
 	 .help = "floating IP, such as 10.0.0.100/24"},
 	{KEY("interface", interface_name), PRIV_AT(net_fip_config, interface)},
+	{KEY("virtual_mac", virtual_mac), PRIV_AT(net_fip_config, virtual_mac),
+	 AUX_AT(net_fip_config, has_virtual_mac)},
+	{.name = "routed", .type = &fip_routed_type, PRIV_AT(net_fip_config, routed)},
 	{KEY("check", duration_ms), PRIV_AT(net_fip_config, check_ms), .live = true,
 	 .max = SECONDS(10), .default_value = "300ms"},
 	{KEY("refresh", duration_s), PRIV_AT(net_fip_config, refresh_s), .live = true,
@@ -348,6 +353,8 @@ static const struct config_key keys[] = {
 	 .max = HOURS(1), .default_value = "300ms"},
 	{KEY("source", bool), PRIV_AT(net_fip_config, source), .live = true,
 	 .default_value = "false"},
+	{KEY("reset_connections", bool), PRIV_AT(net_fip_config, reset_connections), .live = true,
+	 .default_value = "true"},
 	{.name = "routes", .type = &routes, PRIV_AT(net_fip_config, routes),
 	 AUX_AT(net_fip_config, n_routes), .live = true, .min = 1, .max = NET_ROUTES_MAX},
 	{.name = "rules", .type = &rules, PRIV_AT(net_fip_config, routes),
@@ -407,7 +414,8 @@ static void check_fip_config(const struct config *config, uint16_t i, struct con
 		config_report_error(
 			report, resource->line,
 			"resource \"%s\": start_timeout = \"%s\" must be at least \"%s\", which "
-			"is check (%" PRIu32 " ms) plus one second",
+			"is the duration of the duplicate address check (%" PRIu32
+			" ms) plus one second",
 			resource->name, format_duration(is, resource->start_timeout_us),
 			format_duration(must, min_us), fip->check_ms);
 }
@@ -426,6 +434,7 @@ static int start_fip(const struct resource_command *cmd)
 	 * duration plus one to two seconds.
 	 */
 	fip.lifetime_s = (uint32_t)(ctx->config->timing.lease_us / USEC_PER_SEC) + 2;
+	fip.protected_lifetime_s = fip_routed_lifetime_s(ctx->config, &fip);
 	r = net_fip_start(ctx->net, cmd->number, &fip, cmd->exclusive, clock_boottime());
 	return r < 0 ? r : 0;
 }
@@ -482,18 +491,23 @@ static int abort_fip_start(const struct resource_command *cmd)
 	if (!cmd->pending)
 		return 0; /* the result of the start is already queued */
 	if (stop_fip(cmd) < 0)
-		log_debug("an address stays until the stop that follows a failed start");
+		log_debug("cannot remove the address of an aborted start; the following stop will "
+			  "remove it");
 	return RESOURCE_DONE;
 }
 
 static void reload_fip(const struct resource_command *cmd)
 {
-	int r = net_fip_reconfigure(resources_get_context(cmd->resources)->net, cmd->number,
-				    cmd->priv, clock_boottime());
+	const struct resource_context *ctx = resources_get_context(cmd->resources);
+	struct net_fip_config fip = *(const struct net_fip_config *)cmd->priv;
+	int r;
 
+	fip.protected_lifetime_s = fip_routed_lifetime_s(ctx->config, &fip);
+	r = net_fip_reconfigure(ctx->net, cmd->number, &fip, clock_boottime());
 	if (r < 0)
-		log_warning("cannot change the routes of resource %s: %s. It keeps the old ones",
-			    cmd->config->name, strerror(-r));
+		log_warning(
+			"cannot change the routes of resource %s: %s. The old routes stay in place",
+			cmd->config->name, strerror(-r));
 }
 
 /*

@@ -582,7 +582,8 @@ static void describe_item(const struct footprint_item *item, char ret[static PRO
 		(void)snprintf(ret, PROC_TEXT_SIZE, "%s is running in %.40s", process,
 			       strrchr(item->name, '/') + 1);
 	} else if (item->kind == FOOTPRINT_ADDRESS) {
-		(void)snprintf(ret, PROC_TEXT_SIZE, "the node has the address %.45s", item->name);
+		(void)snprintf(ret, PROC_TEXT_SIZE, "address %.45s is assigned on this node",
+			       item->name);
 	} else {
 		(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is mounted on %.47s",
 			       unescape_octal(item->source, source),
@@ -619,7 +620,8 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 	if (shared || !same_device || !is_device_busy(item) ||
 	    belongs_to_other_resource(query, item))
 		return false;
-	(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is in use (lazy unmount, or another namespace)",
+	(void)snprintf(ret, PROC_TEXT_SIZE,
+		       "%.32s is in use (lazy unmount, or a mount in another namespace)",
 		       unescape_octal(item->source, source));
 	return true;
 }
@@ -712,7 +714,7 @@ static bool declared_item_exists(const struct query *query, const struct items *
 	if (found)
 		describe_item(found, ret);
 	else if (*cgroup && proc_cgroup_is_populated(cgroup, process))
-		(void)snprintf(ret, PROC_TEXT_SIZE, "%s is in the unit's cgroup", process);
+		(void)snprintf(ret, PROC_TEXT_SIZE, "process %s is in the unit's cgroup", process);
 	else
 		return false;
 	return true;
@@ -733,7 +735,7 @@ static void report_escaped_session(const struct footprint_item *session)
 	char process[PROC_NAME_SIZE];
 
 	if (session && proc_cgroup_is_populated(session->name, process))
-		report("%s has left the unit for %s; use User= instead of su", process,
+		report("%s has moved to cgroup %s; use User= instead of su", process,
 		       strrchr(session->name, '/') + 1);
 }
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Periodic health checks of running resources. They run in holdfast-work and may block. */
 #include "include/ipc/disk.h"
+#include "include/ipc/nfs.h"
 #include "agent/resource/disk.h"
+#include "agent/resource/nfs.h"
 #include "agent/resource/ocf.h"
 #include "agent/resource/ocf_metadata.h"
 #include "agent/resource/types.h"
@@ -16,6 +18,8 @@
 #define RESERVATION_INTERVAL_S 1
 #define READ_INTERVAL_S	       60
 #define CHECK_TIMEOUT_S	       20
+/* The check of a busy NFS server waits in the same queue as the requests of its clients. */
+#define NFS_TIMEOUT_S 30
 
 /* ---- disks and volumes ---- */
 
@@ -85,6 +89,26 @@ static enum resource_probe_result run_volume_check(const struct resource_config 
 				 runner, text);
 }
 
+/* ---- NFS servers ---- */
+
+static int list_nfs_checks(const struct resource_config *,
+			   struct resource_check ret[static RESOURCE_CHECKS_MAX],
+			   char[static EVENT_TEXT_SIZE])
+{
+	ret[0] =
+		(struct resource_check){.interval_s = CHECK_INTERVAL_S, .timeout_s = NFS_TIMEOUT_S};
+	return 1;
+}
+
+static enum resource_probe_result run_nfs_check(const struct resource_config *r,
+						const struct resource_check *,
+						const struct resource_runner *runner,
+						char text[static EVENT_TEXT_SIZE])
+{
+	return run_storage_check(NFS_PROGRAM, nfs_build_argv(r, "check", runner->config), runner,
+				 text);
+}
+
 /* ---- OCF agents ---- */
 
 static int list_ocf_checks(const struct resource_config *r,
@@ -131,10 +155,12 @@ const struct resource_monitor_ops *resource_get_monitor_ops(const struct resourc
 {
 	static const struct resource_monitor_ops disk = {list_disk_checks, run_disk_check},
 						 volume = {list_volume_checks, run_volume_check},
+						 nfs = {list_nfs_checks, run_nfs_check},
 						 ocf = {list_ocf_checks, run_ocf_monitor};
 
 	return type == &resource_disk	  ? &disk
 	       : type == &resource_volume ? &volume
+	       : type == &resource_nfs	  ? &nfs
 	       : type == &resource_ocf	  ? &ocf
 					  : NULL;
 }

@@ -4,6 +4,8 @@
 #include "agent/resource/disk.h"
 #include "agent/resource/disk_timeout.h"
 #include "agent/resource/env.h"
+#include "agent/resource/fip_routed.h"
+#include "agent/resource/nfs.h"
 #include "agent/resource/ocf.h"
 #include "agent/resource/types.h"
 #include "lib/util/file.h"
@@ -101,11 +103,12 @@ static void check_disk_io_timeout(const struct resource_config *r, struct config
 		return;
 	if (timeout.longest_s != DISK_TIMEOUT_INFINITE)
 		(void)snprintf(time, sizeof time, "for %u s", (unsigned int)timeout.longest_s);
-	config_warning(report, CONFIG_RESOURCE, r,
-		       "if this node loses the disk, reads and writes wait %s, longer than "
-		       "stop_timeout (%u s). The group could not stop here, and no other node "
-		       "would start it. Raise stop_timeout, or limit the wait: echo %u >%s",
-		       time, stop_s, stop_s / 2 / timeout.tries + 1, timeout.setting);
+	config_warning(
+		report, CONFIG_RESOURCE, r,
+		"if this node loses the disk, I/O blocks %s, which is longer than stop_timeout "
+		"(%u s). The group would then fail to stop and could not fail over. Raise "
+		"stop_timeout, or limit the wait: echo %u >%s",
+		time, stop_s, stop_s / 2 / timeout.tries + 1, timeout.setting);
 }
 
 static void inspect_disks(const struct config *config, struct config_report *report)
@@ -158,6 +161,29 @@ static void inspect_connections(const struct config *config, struct config_repor
 				       "a failover from or to this node would drop all "
 				       "connections: %s",
 				       errmsg);
+}
+
+/* ---- NFS servers ---- */
+
+/* Warns about the settings of the local node that would harm the NFS server. */
+static void inspect_nfs_server(const struct config *config, const struct resource_config *r,
+			       struct config_report *report)
+{
+	char printed[4096], *rest = printed;
+	char **argv = nfs_build_argv(r, "inspect", config);
+	const struct proc_program program = {
+		.argv = argv, .timeout_us = TEST_US, .dies_with_parent = true};
+	struct proc_output output = {.data = printed, .size = sizeof printed - 1};
+	const char *line;
+
+	if (!argv)
+		return;
+	(void)proc_run_and_wait(&program, &output);
+	(void)exec_env_free(argv);
+	printed[output.n] = '\0';
+	while ((line = strsep(&rest, "\n")))
+		if (*line)
+			config_warning(report, CONFIG_RESOURCE, r, "%.400s", line);
 }
 
 /* ---- DRBD resources that were set up for Pacemaker and are started by a command ---- */
@@ -217,7 +243,7 @@ void resource_check_drbd_config(const struct config *config, const char *directo
 			config_report_warning(
 				report, r->line,
 				"resource \"%s\": DRBD may take 10 s to notice that the other "
-				"node has failed, and refuses to start until then. Add "
+				"node has failed, and the resource cannot start until then. Add "
 				"start_retries = %d",
 				r->name, RETRIES);
 		if (found[0])
@@ -225,8 +251,8 @@ void resource_check_drbd_config(const struct config *config, const char *directo
 				report, r->line,
 				"resource \"%s\": DRBD calls crm-fence-peer when a node is lost "
 				"(%.200s), which fails without Pacemaker. Then DRBD stops all "
-				"writes, and no failover works. Use holdfast-fence-peer instead: "
-				"man holdfast-from-pacemaker. Or use a Holdfast volume",
+				"writes, and no failover works. Use holdfast-fence-peer (see "
+				"holdfast-from-pacemaker(7)) or a Holdfast volume instead",
 				r->name, found);
 	}
 }
@@ -235,6 +261,10 @@ void resource_check_on_machine(const struct config *config, struct config_report
 {
 	resource_check_drbd_config(config, "/etc/drbd.d", report);
 	ocf_check_agents(config, report);
+	fip_routed_check_on_machine(config, report);
 	inspect_disks(config, report);
 	inspect_connections(config, report);
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].type == &resource_nfs)
+			inspect_nfs_server(config, &config->resources[i], report);
 }

@@ -60,9 +60,9 @@ static int parse_agent_name(const struct config_slot *slot, const char *text,
 	char path[OCF_PATH_SIZE];
 
 	if (ocf_agent_path(text, path) < 0)
-		return config_set_errmsg(err,
-					 "must be provider and name of a resource agent, such as "
-					 "\"heartbeat:IPaddr2\" or \"ocf:heartbeat:Dummy\"");
+		return config_set_errmsg(
+			err, "must be the provider and name of a resource agent, such as "
+			     "\"heartbeat:IPaddr2\" or \"ocf:heartbeat:Dummy\"");
 	return config_set_text(slot, strncmp(text, "ocf:", 4) == 0 ? text + 4 : text);
 }
 
@@ -78,7 +78,7 @@ static void check_agent_installed(const struct config_slot *slot, struct config_
 			       agent, path, strerror(errno));
 }
 
-static const struct config_type agent_name = {.expect = "the name of an agent in quotes",
+static const struct config_type agent_name = {.expect = "the name of a resource agent in quotes",
 					      .kinds = KIND_STRING,
 					      .parse = parse_agent_name,
 					      .check_local = check_agent_installed,

@@ -105,8 +105,9 @@ static void check_roles_and_monitor(const struct agent_check *check)
 	const struct ocf_priv *priv = check->resource->priv;
 
 	if (check->resource->everywhere && priv->promotable && !check->meta->promotes)
-		warn(check, "the resource agent cannot promote, so its group would never start. "
-			    "Set promotable = false");
+		warn(check,
+		     "the resource agent has no promote action, so the group would never start. "
+		     "Set promotable = false");
 	if (check->resource->everywhere)
 		return;
 	if (check->meta->by_role)
@@ -185,9 +186,9 @@ void ocf_check_agents(const struct config *config, struct config_report *report)
 		r = ocf_metadata_read(path, meta, errmsg);
 		if (r < 0)
 			warn(&check,
-			     "the resource agent returns no metadata (%s), so the resource is "
-			     "not checked while it is online. To test it: OCF_ROOT=%s %s "
-			     "meta-data",
+			     "the resource agent returned no metadata (%s), so the resource is "
+			     "not monitored while it is online. To test the agent, run: "
+			     "OCF_ROOT=%s %s meta-data",
 			     errmsg, OCF_ROOT, path);
 		for (uint16_t k = i; k < config->n_resources; k++) {
 			if (strcmp(get_agent_name(&config->resources[k]), get_agent_name(first)) !=

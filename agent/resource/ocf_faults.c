@@ -115,8 +115,8 @@ static bool is_default_postfix(const struct config *, const struct resource_conf
 
 const struct ocf_fault ocf_faults[] = {
 	{"Filesystem", TESTED_VERSIONS, is_block_mount,
-	 "depending on the other mounts of the node, it overlooks its own mount and does not "
-	 "unmount it. Holdfast then fails the stop, and the group cannot move",
+	 "depending on the node's other mounts, the agent may overlook its own mount and leave it "
+	 "mounted. The stop then fails, and the group cannot move",
 	 USE_DISK},
 	{"Filesystem", TESTED_VERSIONS, is_prefix_of_other_device,
 	 "stopping it also unmounts every device whose name has this device as a prefix, such as "
@@ -127,26 +127,26 @@ const struct ocf_fault ocf_faults[] = {
 	 "after the resource stops",
 	 "Use a systemd mount unit"},
 	{"IPsrcaddr", TESTED_VERSIONS, NULL,
-	 "it rewrites the routes of the node, which are lost if the address expires. In 4.12.0 "
-	 "its start also fails if the gateway has the onlink flag",
+	 "it rewrites the routes of the node, and these routes are lost if the address expires. "
+	 "In version 4.12.0, the agent also fails to start if the gateway has the onlink flag",
 	 "Set source = true in the floating IP instead"},
 	{"iface-vlan", TESTED_VERSIONS, NULL,
-	 "its stop fails whenever its monitor does, for example without carrier, so no other node "
-	 "takes the group over",
+	 "its stop action fails whenever its monitor action fails, for example when the link is "
+	 "down, so the group cannot fail over",
 	 "Create the VLAN in the network configuration of every node"},
 	{"Squid", TESTED_VERSIONS, shares_squid_port,
-	 "it finds its server by port number, so it can kill another Squid that uses the same port "
-	 "on another address",
+	 "it identifies the Squid process by port number, so it can kill another Squid that "
+	 "uses the same port on another address",
 	 "Use type = \"systemd\" with one unit for each instance"},
 	{"Squid", "4.16.0", NULL,
-	 "with the defaults of Debian 13, it misjudges whether its server is running",
+	 "with the defaults of Debian 13, it does not detect correctly whether Squid is running",
 	 "Use type = \"systemd\" with unit = \"squid.service\""},
 	{"named", "4.16.0", NULL,
 	 "with the defaults of Debian 13, its monitor fails although the server is healthy",
 	 "Use type = \"systemd\" with unit = \"named.service\""},
 	{"postfix", TESTED_VERSIONS, is_default_postfix,
 	 "for the default instance, its commands apply to all instances on the node, so it can "
-	 "stop the wrong instance or leave its own running",
+	 "stop the wrong instance or fail to stop the right instance",
 	 "Use type = \"systemd\" with the unit of the instance"},
 	{"rsyncd", TESTED_VERSIONS, NULL,
 	 "after a crash of the server or the node, the stale PID file makes every start fail",

@@ -180,7 +180,7 @@ static void record_resource_stopped(struct resources *r, uint16_t index)
 	int k = config->type->is_address ? 0 : run_marker_remove(r->marker_dir_fd, config->name);
 
 	if (k < 0) /* a stale marker only causes an unnecessary stop after a crash */
-		log_warning("cannot remove the run marker of %s: %s, ignoring", config->name,
+		log_warning("cannot remove the run marker of %s: %s; continuing", config->name,
 			    strerror(-k));
 	if (r->orphans[index])
 		r->ctx.log_event(EVENT_ORPHAN_STOPPED, index, "", r->ctx.userdata);
@@ -224,7 +224,7 @@ static void complete_operation(struct resources *r, uint32_t operation, uint8_t 
 			handle_probe_result(r, index, result, text);
 		if (is_failed_stop_harmless(r, index, result)) {
 			(void)snprintf(left, sizeof left,
-				       "incomplete stop, but safe for other nodes: %.52s",
+				       "stop incomplete, but failover is safe: %.52s",
 				       text ? text : "");
 			text = left;
 			result = RESOURCE_RESULT_OK;
@@ -384,7 +384,7 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 		k = run_marker_create(r->marker_dir_fd, cmd->config->name);
 	if (k < 0) {
 		fail_operation(r, cmd->operation,
-			       "cannot write its marker file in the run directory", k);
+			       "cannot write the resource's marker file in the run directory", k);
 		return;
 	}
 	if (!verify_before_start(r, index, cmd))
@@ -518,11 +518,13 @@ static void on_last_process_exit(uint32_t job, const struct proc_result *end, vo
 		 * that a restarted daemon does not mistake the empty cgroup for a crash.
 		 */
 		if (run_marker_create(r->marker_dir_fd, resources_config_at(r, i)->name) < 0)
-			log_warning("cannot record in the run directory that %s is not watched",
+			log_warning("cannot save the process monitoring state of %s in the run "
+				    "directory",
 				    resources_config_at(r, i)->name);
 		resources_log_event(
 			r, r->runs[i].number, EVENT_RESOURCE_CHECK,
-			"its processes have moved to another cgroup, as happens with su(1)");
+			"its processes have moved to another cgroup, for example because su(1) "
+			"was used");
 		return;
 	}
 	handle_resource_lost(r, i, "its last process has exited");
@@ -535,7 +537,7 @@ static void start_process_watch(struct resources *r, uint16_t index)
 	int k = proc_job_watch_cgroup(r->ctx.jobs, name, on_last_process_exit, r);
 
 	if (k < 0)
-		log_warning("cannot watch the processes of %s: %s, ignoring", name, strerror(-k));
+		log_warning("cannot watch the processes of %s: %s; continuing", name, strerror(-k));
 	r->runs[index].watch_job = k < 0 ? 0 : (uint32_t)k;
 }
 
@@ -552,12 +554,13 @@ static const char *watch_started_processes(struct resources *r, uint16_t index,
 	if (!watches_processes(config) || proc_jobs_check_cgroups(r->ctx.jobs) < 0)
 		return end->text;
 	if (!end->left_processes)
-		return "not watched, because its start program left no process running";
+		return "its processes are not monitored, because the start program left no "
+		       "process running";
 	k = run_marker_set_processes(r->marker_dir_fd, config->name);
 	if (k < 0)
-		log_warning(
-			"cannot record in the run directory that %s has processes: %s, ignoring",
-			config->name, strerror(-k));
+		log_warning("cannot save the process monitoring state of %s in the run directory: "
+			    "%s; continuing",
+			    config->name, strerror(-k));
 	start_process_watch(r, index);
 	return "";
 }
@@ -600,7 +603,7 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	k = cmd.config->type->probe(&cmd);
 	if (k == 0)
 		return;
-	log_warning("cannot probe %s: %s, ignoring", cmd.config->name, strerror(-k));
+	log_warning("cannot probe %s: %s; continuing", cmd.config->name, strerror(-k));
 	r->runs[index].operation = 0;
 	if (!background)
 		resources_post_found(r, index, UNMANAGED_NONE, NULL);

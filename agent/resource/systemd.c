@@ -134,7 +134,7 @@ static int on_job_removed(sd_bus_message *m, void *userdata, sd_bus_error *error
 
 	(void)error;
 	if (sd_bus_message_read(m, "uoss", &id, &job, &unit, &result) < 0) {
-		log_warning("systemd sent a JobRemoved signal that cannot be read, ignoring");
+		log_warning("systemd sent a JobRemoved signal that cannot be read; continuing");
 		return 0;
 	}
 	for (struct unit_operation *op = systemd->operations; op; op = op->next) {
@@ -309,8 +309,7 @@ static void query_remaining_cgroup(struct unit_operation *op, const char *state)
 	if (!suffix || strcmp(suffix, ".service") == 0) {
 		if (systemd_get_property(op->systemd, op->unit, SERVICE_INTERFACE, "ControlGroup",
 					 &call) < 0)
-			systemd_fail_operation(op, "%s: cannot ask systemd for its cgroup",
-					       op->unit);
+			systemd_fail_operation(op, "%s: cannot query the unit's cgroup", op->unit);
 	} else if (op->probe_only) {
 		systemd_fail_operation(op, "%s is %s", op->unit, state);
 	} else {
@@ -326,7 +325,8 @@ static void finish_start_after_isolation_check(struct unit_operation *op)
 	if (!op->program)
 		complete_operation(op, RESOURCE_RESULT_OK, NULL);
 	else if (systemd_get_main_pid(op->systemd, op->unit, &call) < 0)
-		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
+		systemd_fail_operation(op,
+				       "the unit cannot be isolated: systemd is not responding");
 }
 
 static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error *error)
@@ -350,8 +350,8 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 		systemd_fail_operation(op, "%s: invalid reply from systemd", op->unit);
 		return 0;
 	}
-	(void)snprintf(help, sizeof help, "to prevent its start at boot: systemctl disable %.40s",
-		       op->unit);
+	(void)snprintf(help, sizeof help,
+		       "to prevent it from starting at boot: systemctl disable %.40s", op->unit);
 	if (op->probe_only && !systemd_is_stopped(state))
 		complete_operation(op, RESOURCE_RESULT_OK, help);
 	else if ((op->probe_only || op->stop) && systemd_is_stopped(state))
@@ -360,7 +360,9 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 		finish_start_after_isolation_check(op);
 	else if (op->program && strcmp(state, "failed") == 0)
 		systemd_fail_operation(
-			op, "%.28s has failed: see its journal. Isolation denies it packet sockets",
+			op,
+			"%.24s has failed; see its journal. Isolated units cannot use packet "
+			"sockets",
 			op->unit);
 	else if (strcmp(state, "failed") == 0 && strlen(op->unit) <= MAX_UNIT_IN_HINT)
 		systemd_fail_operation(op, "%s has failed: journalctl -u %s", op->unit, op->unit);
@@ -470,7 +472,7 @@ static void reset_failed_unit(struct systemd *systemd, const char *unit)
 	if (sd_bus_call_method_async(systemd->bus, NULL, MANAGER_NAME, MANAGER_PATH,
 				     MANAGER_INTERFACE, "ResetFailedUnit", NULL, NULL, "s",
 				     unit) < 0)
-		log_warning("cannot reset the failed state of %s, ignoring", unit);
+		log_warning("cannot reset the failed state of %s; continuing", unit);
 }
 
 static int send_start_stop_call(struct unit_operation *op)
@@ -485,7 +487,7 @@ void systemd_continue_operation(struct unit_operation *op)
 	if (op->probe_only)
 		query_active_state(op);
 	else if (send_start_stop_call(op) < 0)
-		systemd_fail_operation(op, "%s: cannot ask systemd to start it", op->unit);
+		systemd_fail_operation(op, "%s: cannot send the request to systemd", op->unit);
 }
 
 static int link_or_free_operation(struct unit_operation *op, int r)
@@ -558,7 +560,7 @@ void systemd_cancel_operation(struct systemd *systemd, uint32_t operation)
 	if (op->job[0] && !op->result[0] && systemd->bus &&
 	    sd_bus_call_method_async(systemd->bus, NULL, MANAGER_NAME, op->job, MANAGER_NAME ".Job",
 				     "Cancel", systemd_log_reply_error, NULL, NULL) < 0)
-		log_warning("cannot cancel the job of %s, ignoring", op->unit);
+		log_warning("cannot cancel the job of %s; continuing", op->unit);
 	(void)snprintf(text, sizeof text, "%.60s: its systemd job timed out", op->unit);
 	complete_operation(op, RESOURCE_RESULT_TIMEOUT, text);
 }

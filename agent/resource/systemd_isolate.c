@@ -123,9 +123,10 @@ static int on_filter_path_reply(sd_bus_message *m, void *userdata, sd_bus_error 
 		systemd_continue_operation(op);
 	else if (reloaded)
 		systemd_fail_operation(
-			op, "cannot be isolated: its unit already sets other IP filters");
+			op, "the unit cannot be isolated: it already sets other IP filters");
 	else if (request_daemon_reload(op->systemd, &call) < 0)
-		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
+		systemd_fail_operation(op,
+				       "the unit cannot be isolated: systemd is not responding");
 	return 0;
 }
 
@@ -143,7 +144,8 @@ static int on_daemon_reloaded(sd_bus_message *, void *userdata, sd_bus_error *)
 
 	op->call = sd_bus_slot_unref(op->call);
 	if (query_filter_path(op) < 0)
-		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
+		systemd_fail_operation(op,
+				       "the unit cannot be isolated: systemd is not responding");
 	return 0;
 }
 
@@ -162,7 +164,8 @@ static int on_triggered_by_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	else if (by[0])
 		systemd_fail_operation(op, "cannot be isolated: it is socket-activated by %s", by);
 	else if (query_filter_path(op) < 0)
-		systemd_fail_operation(op, "cannot be isolated: systemd does not answer");
+		systemd_fail_operation(op,
+				       "the unit cannot be isolated: systemd is not responding");
 	return 0;
 }
 

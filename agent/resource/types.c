@@ -2,7 +2,9 @@
 /* The table of all resource types. */
 #include "agent/resource/types.h"
 
+#include "agent/resource/nfs.h"
+
 const struct resource_type *const resource_types[] = {
 	&resource_fip,	  &resource_exec,	 &resource_systemd,  &resource_ocf, &resource_disk,
-	&resource_volume, &resource_connections, &resource_postgres, NULL,
+	&resource_volume, &resource_connections, &resource_postgres, &resource_nfs, NULL,
 };

@@ -2,6 +2,7 @@
 /* Driver for resources of type systemd. */
 #include "agent/resource/env.h"
 #include "agent/resource/mounts.h"
+#include "agent/resource/nfs.h"
 #include "agent/resource/systemd.h"
 #include "agent/resource/types.h"
 
@@ -52,19 +53,21 @@ static void check_unit_config(const struct config *config, uint16_t index,
 			report, CONFIG_RESOURCE, r,
 			"unit \"holdfast.service\" is Holdfast itself, which systemd starts on "
 			"each node. Remove this resource");
+	nfs_check_unit_resource(config, r, unit, report);
 	if (is_isolated(r) && config->kernel_support == KERNEL_SUPPORT_OFF)
 		config_error(report, CONFIG_RESOURCE, r,
 			     "isolate_on_quorum_loss requires the eBPF lease filter. Remove "
-			     "kernel_support = \"off\"");
+			     "ebpf = \"off\"");
 	if (is_isolated(r) && r->everywhere)
 		config_error(report, CONFIG_RESOURCE, r,
 			     "isolate_on_quorum_loss cannot be used with a clone, which runs on "
 			     "all nodes. Remove one of the two settings");
 	if (is_isolated(r) && !is_service_unit(unit))
-		config_error(report, CONFIG_RESOURCE, r,
-			     "isolate_on_quorum_loss is for services: unit \"%.100s\" has no "
-			     "processes of its own",
-			     unit);
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"isolate_on_quorum_loss applies only to service units: unit \"%.100s\" "
+			"has no processes of its own",
+			unit);
 	for (uint16_t k = 0; k < index; k++) {
 		const struct resource_config *other = &config->resources[k];
 
@@ -143,9 +146,10 @@ static bool has_packet_socket(pid_t process, char errmsg[static EVENT_TEXT_SIZE]
 		    getxattr(path, "system.sockprotoname", protocol, sizeof protocol - 1) < 0 ||
 		    (strcmp(protocol, "PACKET") != 0 && strcmp(protocol, "XDP") != 0))
 			continue;
-		(void)snprintf(errmsg, EVENT_TEXT_SIZE,
-			       "it has a socket of family AF_%.6s, which bypasses the lease filter",
-			       protocol);
+		(void)snprintf(
+			errmsg, EVENT_TEXT_SIZE,
+			"the service has an AF_%.6s socket, which bypasses isolate_on_quorum_loss",
+			protocol);
 		return true;
 	}
 	return false;

@@ -151,7 +151,8 @@ static void evaluate_stage_result(const struct resource_config *config, struct v
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 	} else if (v->stage == STAGE_BEFORE && v->aborted) {
 		v->result = RESOURCE_RESULT_TIMEOUT;
-		(void)snprintf(v->text, sizeof v->text, "it was cancelled before it began");
+		(void)snprintf(v->text, sizeof v->text,
+			       "the operation was cancelled before it began");
 	} else if (v->stage == STAGE_AFTER && proc_succeeded(end) && end->has_reason) {
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 		log_warning("resource %s: %s", config->name, end->text);

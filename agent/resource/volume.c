@@ -16,7 +16,8 @@
 /* clang-format off */
 static const struct config_key keys[] = {
 	{KEY("volume", volume), AT(resource_config, volume), .required = true,
-	 .help = "name of the replicated volume: /dev/holdfast/volume/NAME where the group runs"},
+	 .help = "name of the replicated volume, which appears as /dev/holdfast/volume/NAME on "
+		 "the active node"},
 	RESOURCE_TIMEOUT_KEYS(SECONDS(5), HOURS(24), "1m"),
 	{.name = NULL},
 };
@@ -56,9 +57,9 @@ char **volume_build_argv(const struct resource_config *r, const char *action,
 	env_add(&b, "%s", action);
 	env_add(&b, "id=%" PRIu32, volume->id);
 	env_add(&b, "name=%s", volume->name);
-	env_add(&b, "folder=%s/" VOLUME_RUN_SUBDIR, config->run_directory);
+	env_add(&b, "directory=%s/" VOLUME_RUN_SUBDIR, config->run_directory);
 	if (context && context->standalone)
-		env_add(&b, "alone=true");
+		env_add(&b, "standalone=true");
 	if (context && context->force)
 		env_add(&b, "force=true");
 	if (context && context->urgent)

@@ -218,7 +218,7 @@ int etcd_client_process_new(struct daemon_context *ctx, const struct site_client
 						.fd = -1};
 	*ret = l;
 	if (program_find_executable(ETCD_PROGRAM, l->program) < 0 && ctx->config->site.etcd)
-		ctx->warn(ctx, ETCD_PROGRAM " is not installed: this site can never be active");
+		ctx->warn(ctx, ETCD_PROGRAM " is not installed, so this site cannot become active");
 	return 0;
 }
 

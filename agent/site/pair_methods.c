@@ -118,7 +118,7 @@ static struct varlink_call *end_pairing(struct api *api)
 
 /*
  * Ends a failed pairing and asks the manager to report the reason to the client. `parameters` comes
- * from the PeerTalk call that delivered the other site's reply. It is NULL after a timeout.
+ * from the PeerExchange call that delivered the other site's reply. It is NULL after a timeout.
  */
 static void fail_pairing(struct api *api, const json_t *parameters)
 {
@@ -130,7 +130,7 @@ static void fail_pairing(struct api *api, const json_t *parameters)
 
 void site_on_pairing_reply(struct api *api, const json_t *parameters)
 {
-	json_t *theirs = json_object_get(json_object_get(parameters, "heard"), "parameters");
+	json_t *theirs = json_object_get(json_object_get(parameters, "reply"), "parameters");
 	const char *text = get_string_param(theirs, "secret"),
 		   *uuid = get_string_param(theirs, "uuid");
 	const struct site_key *key = &api->site_pairing.key;

@@ -228,7 +228,8 @@ static void start_next_pair_job(struct api *api, const struct pair_snapshot *sna
 					    "until", (json_int_t)pair->until_s, "from",
 					    (json_int_t)snap->local.term.number, "term",
 					    (json_int_t)theirs.term.number, "source",
-					    theirs.term.source, "over", theirs.term.overrides));
+					    theirs.term.source, "overwrite",
+					    theirs.term.overrides));
 	else if (is_local_mode_outdated(snap))
 		manager_start_job(api->manager, "pair-mode", snap->id,
 				  json_pack("{s:i, s:b, s:I}", "mode", live->remote_config.mode,

@@ -46,11 +46,11 @@ static json_t *pair_config_to_json(const struct api *api, const struct pair_conf
 		"{s:s, s:s, s:I, s:I, s:s, s:b, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:s*, s:s*}",
 		"uuid", pair->site[0] ? pair->uuid : offered, "name", volume->name, "id",
 		(json_int_t)volume->id, "bytes", (json_int_t)volume->bytes, "mode",
-		pair_mode_name(pair->mode), "wait_when_cut", pair->wait_when_cut, "changes",
+		pair_mode_name(pair->mode), "wait_on_disconnect", pair->wait_when_cut, "changes",
 		(json_int_t)pair->changes, "paused", pair->paused, "waiting", !pair->site[0],
-		"serves", pair->source && group.current != NODE_NONE, "term",
-		(json_int_t)pair->term, "source", pair->source, "over", pair->over, "refresh",
-		pair->refresh, "kept", pair->kept);
+		"serving", pair->source && group.current != NODE_NONE, "term",
+		(json_int_t)pair->term, "source", pair->source, "overwrite", pair->over,
+		"transfer_snapshot", pair->refresh, "common_snapshot", pair->kept);
 }
 
 static bool parse_number_member(const json_t *msg, const char *name, uint64_t max, uint64_t *ret)
@@ -75,12 +75,12 @@ bool pair_parse_remote(const json_t *msg, struct pair_report *ret)
 	const char *name = json_string_value(json_object_get(msg, "name"));
 	const char *mode = json_string_value(json_object_get(msg, "mode"));
 	struct pair_report remote = {
-		.wait_when_cut = field_get_bool(msg, "wait_when_cut"),
+		.wait_when_cut = field_get_bool(msg, "wait_on_disconnect"),
 		.paused = field_get_bool(msg, "paused"),
 		.waiting = field_get_bool(msg, "waiting"),
-		.serves = field_get_bool(msg, "serves"),
+		.serves = field_get_bool(msg, "serving"),
 		.term = {.source = field_get_bool(msg, "source"),
-			 .overrides = field_get_bool(msg, "over")},
+			 .overrides = field_get_bool(msg, "overwrite")},
 	};
 	uint64_t id;
 
@@ -94,9 +94,9 @@ bool pair_parse_remote(const json_t *msg, struct pair_report *ret)
 	    !parse_number_member(msg, "term", INT64_MAX, &remote.term.number))
 		return false;
 	(void)parse_number_member(msg, "complete_us", INT64_MAX, &remote.complete_us);
-	(void)parse_number_member(msg, "behind", INT64_MAX, &remote.behind);
-	parse_name_member(msg, "refresh", remote.refresh);
-	parse_name_member(msg, "kept", remote.kept);
+	(void)parse_number_member(msg, "lag_bytes", INT64_MAX, &remote.behind);
+	parse_name_member(msg, "transfer_snapshot", remote.refresh);
+	parse_name_member(msg, "common_snapshot", remote.kept);
 	remote.id = (uint32_t)id;
 	(void)snprintf(remote.uuid, sizeof remote.uuid, "%s", uuid);
 	(void)snprintf(remote.name, sizeof remote.name, "%s", name);
@@ -291,13 +291,15 @@ static json_t *pair_status_to_json(struct api *api, const struct pair_config *pa
 	if (!msg || !pair_get_local_side(api, pair, &local))
 		return msg; /* this node does not know the replica's state yet */
 	(void)json_object_update_new(
-		msg, json_pack("{s:b, s:b, s:b, s:b, s:b}", "able", report->consistent, "wants",
-			       !pair->source && pair->until_s, "alone", local.diverged, "written",
-			       report->written || report->split, "resigns", pair->resigns));
+		msg, json_pack("{s:b, s:b, s:b, s:b, s:b}", "consistent", report->consistent,
+			       "wants_source", !pair->source && pair->until_s, "diverged",
+			       local.diverged, "written", report->written || report->split,
+			       "discard_local", pair->resigns));
 	if (!pair->source && report->in_sync && carried)
-		(void)json_object_update_new(msg, json_pack("{s:I, s:I}", "complete_us",
-							    (json_int_t)carried->complete_us,
-							    "behind", (json_int_t)carried->behind));
+		(void)json_object_update_new(msg,
+					     json_pack("{s:I, s:I}", "complete_us",
+						       (json_int_t)carried->complete_us,
+						       "lag_bytes", (json_int_t)carried->behind));
 	return msg;
 }
 
@@ -311,14 +313,14 @@ static void apply_remote_pair_status(struct api *api, const struct pair_config *
 	    pair_report_is_too_far_ahead(pair, &remote))
 		return;
 	live->remote_config = remote;
-	if (!json_is_boolean(json_object_get(msg, "alone")))
+	if (!json_is_boolean(json_object_get(msg, "diverged")))
 		return; /* the remote node does not know its replica's state yet */
 	live->remote = (struct pair_remote_state){
 		.term = remote.term,
-		.eligible = json_is_true(json_object_get(msg, "able")),
-		.wants_source = json_is_true(json_object_get(msg, "wants")),
-		.diverged = json_is_true(json_object_get(msg, "alone")),
-		.resigns = json_is_true(json_object_get(msg, "resigns"))};
+		.eligible = json_is_true(json_object_get(msg, "consistent")),
+		.wants_source = json_is_true(json_object_get(msg, "wants_source")),
+		.diverged = json_is_true(json_object_get(msg, "diverged")),
+		.resigns = json_is_true(json_object_get(msg, "discard_local"))};
 	live->remote_written = json_is_true(json_object_get(msg, "written"));
 	live->has_remote = true;
 	live->remote_at = clock_boottime();
@@ -328,7 +330,7 @@ void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t 
 			   const json_t *parameters)
 {
 	const struct pair_config *pair = pair_find_by_volume_id(api->ctx->config, id);
-	const json_t *reply = json_object_get(json_object_get(parameters, "heard"), "parameters");
+	const json_t *reply = json_object_get(json_object_get(parameters, "reply"), "parameters");
 	json_t *msg;
 
 	if (pair && json_object_get(reply, "pair"))
@@ -337,8 +339,8 @@ void pair_handle_peer_talk(struct api *api, struct varlink_call *call, uint32_t 
 							    : NULL;
 	if (msg)
 		api_reply_or_oom(call, json_pack("{s:s, s:{s:o}, s:i}", "method",
-						 VARLINK_INTERFACE "PeerTerm", "say", "pair", msg,
-						 "wait_ms", MESSAGE_INTERVAL_MS));
+						 VARLINK_INTERFACE "PeerTerm", "request", "pair",
+						 msg, "wait_ms", MESSAGE_INTERVAL_MS));
 	else
 		varlink_reply(call, NULL); /* nothing more to send */
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * The RPCs between sites (docs/design/volumes.md, Y2). The site proxy asks this daemon for the next
- * message (PeerTalk), sends it to a daemon of the other site (PeerPair, PeerHello), and returns the
- * reply with its next PeerTalk. Another site can call only the Peer methods, and only on its own
- * behalf.
+ * message (PeerExchange), sends it to a daemon of the other site (PeerPair, PeerHello), and returns
+ * the reply with its next PeerExchange. Another site can call only the Peer methods, and only on
+ * its own behalf.
  */
 #include "agent/api/internal.h"
 
@@ -52,11 +52,11 @@ static json_t *cluster_identity_to_json(const struct config *config)
 			 local_addresses_to_json(config), "port", config->site.port);
 }
 
-/* ---- PeerTalk ---- */
+/* ---- PeerExchange ---- */
 
 static void handle_hello_reply(struct api *api, uint32_t id, const json_t *parameters)
 {
-	const json_t *reply = json_object_get(parameters, "heard");
+	const json_t *reply = json_object_get(parameters, "reply");
 	const char *error = get_string_param(reply, "error");
 	struct remote_site_state *h = site_get_remote_state(api, id);
 
@@ -114,8 +114,8 @@ static json_t *build_hello_message(struct api *api, const struct site_config *si
 static void reply_with_next_message(const struct api *api, struct varlink_call *call,
 				    const char *method, json_t *msg)
 {
-	api_reply_or_oom(call, json_pack("{s:s, s:o, s:i}", "method", method, "say", msg, "wait_ms",
-					 (int)site_role_message_interval_ms(api)));
+	api_reply_or_oom(call, json_pack("{s:s, s:o, s:i}", "method", method, "request", msg,
+					 "wait_ms", (int)site_role_message_interval_ms(api)));
 }
 
 /*
@@ -138,7 +138,7 @@ void method_peer_talk(struct varlink_call *call, json_t *parameters, void *userd
 {
 	struct api *api = userdata;
 	const struct config *config;
-	bool first = !json_object_get(parameters, "heard") && !json_object_get(parameters, "error");
+	bool first = !json_object_get(parameters, "reply") && !json_object_get(parameters, "error");
 	uint64_t id, volume;
 	json_t *demote;
 	int i;
@@ -196,12 +196,12 @@ void method_peer_pair(struct varlink_call *call, json_t *, void *userdata)
 		return;
 	if (config->sites[i].key_until_s * USEC_PER_SEC < clock_wall_us()) {
 		varlink_reply_error(call, VARLINK_INTERFACE "KeyRefused",
-				    json_pack("{s:s}", "reason", "old"));
+				    json_pack("{s:s}", "reason", "expired"));
 		return;
 	}
 	if (site_client_decrypt_secret(api->sites, config->sites[i].secret, seed) < 0 ||
 	    getrandom(tag, sizeof tag, 0) != sizeof tag) {
-		api_reject_call(call, "failed", "the secret of this key cannot be read");
+		api_reject_call(call, "failed", "the secret of this pairing key cannot be read");
 		return;
 	}
 	site_derive_secret(seed, tag, secret);

@@ -90,7 +90,7 @@ void site_role_add_to_message(struct api *api, const struct site_config *site, j
 	role = json_pack("{s:I, s:s}", "term", (json_int_t)info.term, "is",
 			 site_role_to_string((enum site_role)info.role));
 	if (info.serves && !info.needs_peer_lease)
-		(void)json_object_set_new(role, "serves", json_true());
+		(void)json_object_set_new(role, "serving", json_true());
 	if (info.needs_peer_lease) {
 		format_lease_request(api, now.us, request);
 		(void)json_object_set_new(role, "asks", json_string(request));
@@ -158,7 +158,7 @@ void site_role_on_message(struct api *api, const struct site_config *site, const
 		return;
 	event.site_report.term = (uint32_t)term;
 	event.site_report.has_all_data = are_site_volumes_released(api->ctx->config);
-	event.site_report.has_etcd_lease = json_is_true(json_object_get(role, "serves"));
+	event.site_report.has_etcd_lease = json_is_true(json_object_get(role, "serving"));
 	parse_peer_site_lease(api, site, role, &event.site_report);
 	api->ctx->post_event(api->ctx, &event);
 	api->ctx->run_iteration(api->ctx);
@@ -211,7 +211,7 @@ json_t *site_role_demote_params(struct api *api, const struct site_config *site)
 bool site_role_on_demote_reply(struct api *api, const struct site_config *site,
 			       const json_t *parameters)
 {
-	const json_t *reply = json_object_get(parameters, "heard");
+	const json_t *reply = json_object_get(parameters, "reply");
 	const char *error = json_string_value(json_object_get(reply, "error"));
 	const struct command command = {.kind = REQUEST_SITE_PROMOTE,
 					.target = NODE_NONE,
@@ -277,7 +277,7 @@ static void on_remote_demotion_timeout(struct api *api)
 						.wait = request.wait});
 	else
 		api_reject_call(request.call, reply_code_to_string(REPLY_TARGET_DOWN),
-				"the other site does not answer. Check: holdfast site list");
+				"the other site is not responding. Check: holdfast site list");
 }
 
 void site_role_run_timers(struct api *api, ha_time now)
@@ -327,7 +327,7 @@ void method_site_change_role(struct varlink_call *call, json_t *parameters, void
 	if (!config_get_paired_site(ctx->config)) {
 		api_reject_call(
 			call, reply_code_to_string(REPLY_NO_TARGET),
-			"this cluster is not paired with one at another site. To pair them: "
+			"this cluster is not paired with a cluster at another site. To pair them: "
 			"holdfast site pair");
 		return;
 	}
@@ -368,7 +368,7 @@ void method_peer_demote(struct varlink_call *call, json_t *parameters, void *use
 	if (&api->ctx->config->sites[i] != config_get_paired_site(api->ctx->config) ||
 	    info.role != SITE_ACTIVE || (term && info.term != term)) {
 		api_reject_call(call, reply_code_to_string(REPLY_BUSY),
-				"another site switchover came first");
+				"a conflicting site switchover was accepted first");
 		return;
 	}
 	command.value = core_get_request_revision(api->ctx->core, (const struct request *)&command);
@@ -444,15 +444,17 @@ static const char *etcd_outage_advice(const struct core_site_info *info)
 			       ? "This site stays active because the other site confirms that it "
 				 "is passive. If the link between the sites also fails, the "
 				 "groups stop"
-			       : "Another node of this site can reach etcd, or could a moment ago";
+			       : "Another node of this site has recently reached etcd";
 	if (info->role == SITE_PASSIVE)
 		return info->peer_lease_us
-			       ? "This site has confirmed to the other site that it stays passive"
+			       ? "This site remains passive, and has confirmed this to the "
+				 "other site"
 			       : "The other site may be active";
 	return passive ? "The other site confirms that it is passive. To run the "
 			 "groups here: holdfast site promote"
 		       : "The other site has not confirmed that it is passive. Restore access to "
-			 "it or to etcd; if etcd is permanently lost, set up a new one";
+			 "that site or to etcd. If etcd is permanently lost, set up a new "
+			 "etcd server";
 }
 
 #define MESSAGE_SIZE (ETCD_TEXT_SIZE + 200)
@@ -479,7 +481,7 @@ static const char *describe_site_problem(const struct api *api, const struct cor
 			return "etcd has not answered this node yet";
 		if (info->renewed_by_other)
 			return "another cluster with the same identity is active. Stop the "
-			       "duplicate";
+			       "duplicate cluster";
 	}
 	if (info->term_rejected)
 		return "the other site reports an implausible switchover count. Remove the "

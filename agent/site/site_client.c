@@ -240,7 +240,8 @@ int site_client_new(struct daemon_context *ctx, const struct hb_keys *keys,
 						.fd = -1};
 	*ret = p;
 	if (program_find_executable(SITE_PROGRAM, p->program) < 0 && ctx->config->site.address)
-		ctx->warn(ctx, SITE_PROGRAM " is not installed: no connection to other sites");
+		ctx->warn(ctx, SITE_PROGRAM
+			  " is not installed, so this node cannot connect to other sites");
 	return 0;
 }
 

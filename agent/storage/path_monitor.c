@@ -313,7 +313,7 @@ void path_monitor_update(struct path_monitor *s, ha_time now)
 	if (!stale)
 		log_changed_disk_paths(s);
 	log_storage_problem_change(s, stale ? "the paths to its disks are unknown: " DISK_PROGRAM
-					      " does not respond"
+					      " is not responding"
 					    : find_unreported_problem(s));
 	for (uint16_t g = 0; g < s->ctx->config->n_groups; g++)
 		report_group_storage_access(s, g, now);

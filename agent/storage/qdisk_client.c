@@ -97,7 +97,7 @@ static void post_peer_state(struct qdisk_client *l)
 		l->ctx->post_event(l->ctx, &event);
 		return;
 	}
-	(void)snprintf(errmsg, sizeof errmsg, "the slot of node %s is unreadable",
+	(void)snprintf(errmsg, sizeof errmsg, "the heartbeat slot of node %s is unreadable",
 		       name ? name : "?");
 	fail_io_cycle(l, -EBADMSG, errmsg);
 }

@@ -371,6 +371,7 @@ static void post_replica_state(struct volumes *v, uint8_t index, const struct vo
 			   .connected = r->connected ? other : 0,
 			   .in_sync = r->in_sync ? other : 0,
 			   .promoted = (r->promoted ? self : 0) | (r->peer_promoted ? other : 0),
+			   .stamp = r->stamp,
 			   .wall_s = clock_wall_us() / USEC_PER_SEC}};
 
 	if (local_replica_position(v->ctx, volume) < 0)
@@ -631,7 +632,7 @@ int volumes_new(struct daemon_context *ctx, const struct hb_keys *keys, struct v
 		return -ENOMEM;
 	*ret = v;
 	v->ctx = ctx;
-	(void)snprintf(v->directory_arg, sizeof v->directory_arg, "folder=%s/" VOLUME_RUN_SUBDIR,
+	(void)snprintf(v->directory_arg, sizeof v->directory_arg, "directory=%s/" VOLUME_RUN_SUBDIR,
 		       ctx->config->run_directory);
 	v->argv[0] = v->program;
 	v->argv[1] = (char *)"watch";
@@ -849,6 +850,8 @@ void volumes_apply_directive(struct volumes *v, const struct core_action *action
 		.link = action->volume.may_connect != 0,
 		.leaving = action->volume.leaving,
 		.never_used = action->volume.never_used,
+		.stamp_action = action->volume.stamp_action,
+		.required_stamp = action->volume.required_stamp,
 	};
 
 	replica_links_allow_connect(&v->links, v->ctx, volume->id, directive.link);

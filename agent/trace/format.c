@@ -123,7 +123,10 @@ static void serialize_group_config(struct codec *c, struct core_group_config *g)
 	codec_bool(c, &g->site);
 	codec_bool(c, &g->autostart);
 	codec_bool(c, &g->failover_manual);
-	codec_bool(c, &g->failback);
+	struct codec_bits flags = codec_bits_begin(c);
+	codec_bit(c, &flags, &g->failback);
+	codec_bit(c, &flags, &g->has_priorities);
+	codec_bits_end(c, &flags);
 	codec_u8(c, &g->standby_of);
 	codec_u8(c, &g->failover_limit);
 	codec_u64(c, &g->failover_window_us);
@@ -136,6 +139,11 @@ static void serialize_group_config(struct codec *c, struct core_group_config *g)
 	codec_u8(c, &g->stop_wait_when);
 	codec_u64(c, &g->start_wait_us);
 	codec_u64(c, &g->stop_wait_us);
+	if (!g->has_priorities)
+		return;
+	for (size_t i = 0; i < NODES_MAX; i++)
+		codec_u32(c, &g->priorities[i]);
+	codec_u32(c, &g->stickiness);
 }
 
 static void serialize_resource_config(struct codec *c, struct core_resource_config *r, bool *orphan)
@@ -171,7 +179,13 @@ static void serialize_monitor_config(struct codec *c, struct core_monitor_config
 	codec_u8(c, &m->failovers);
 	codec_u8(c, &m->final);
 	codec_bool(c, &m->final_alone);
-	codec_bool(c, &m->critical);
+	bool has_weight = m->weight;
+	struct codec_bits flags = codec_bits_begin(c);
+	codec_bit(c, &flags, &m->critical);
+	codec_bit(c, &flags, &has_weight);
+	codec_bits_end(c, &flags);
+	if (has_weight)
+		codec_u8(c, &m->weight);
 	codec_u8(c, &m->gate);
 	codec_u16(c, &m->gated_group);
 	codec_u64(c, &m->lag_us);
@@ -193,6 +207,7 @@ static void serialize_volume_config(struct codec *c, struct core_volume_config *
 	codec_bool(c, &v->paired);
 	codec_bool(c, &v->database);
 	codec_bool(c, &v->strict);
+	codec_bool(c, &v->descending);
 	codec_u32(c, &v->id);
 }
 
@@ -512,7 +527,7 @@ static const struct {
 	TRACED_FIELD(VOLUME, volume.database.diverged),
 	TRACED_FIELD(VOLUME, volume.database.readable),
 	TRACED_FIELD(VOLUME, volume.acknowledged.lsn),
-	TRACED_FIELD(VOLUME, volume.acknowledged.timeline),
+	TRACED_FIELD(VOLUME, volume.acknowledged.timeline), TRACED_FIELD(VOLUME, volume.stamp),
 	TRACED_FIELD(SITE_REPORT, site_report.term), TRACED_FIELD(SITE_REPORT, site_report.role),
 	TRACED_FIELD(SITE_REPORT, site_report.has_all_data),
 	TRACED_FIELD(SITE_REPORT, site_report.needs_peer_lease),

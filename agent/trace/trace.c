@@ -110,7 +110,7 @@ struct trace *trace_free(struct trace *trace)
 	if (!trace)
 		return NULL;
 	if (fclose(trace->file) != 0 && !trace->failed)
-		log_err("cannot write the end of the trace: %s", strerror(errno));
+		log_err("cannot finish writing the trace file: %s", strerror(errno));
 	free(trace);
 	return NULL;
 }

@@ -138,8 +138,8 @@ static void probe_tiebreakers(const struct config *config, unsigned int tiebreak
 	if (tiebreakers & TIEBREAKER_ETCD && !etcd_is_reachable(config, errmsg))
 		config_report_error(
 			report, 0,
-			"site: etcd does not answer this node, so this site could not be "
-			"active: %s",
+			"site: etcd is not reachable from this node, so this site could not "
+			"become active: %s",
 			errmsg);
 	n_before = report->n;
 	resource_check_quorum_disk(config, tiebreakers & TIEBREAKER_DISK, report);
@@ -195,9 +195,9 @@ static void warn_if_change_reverted(const struct config *config,
 	if (n)
 		config_report_warning(
 			report, 0,
-			"it reverts changes made by configuration %s (%u of the differences, "
-			"such as: %.*s). If the file is outdated, start from a current one: "
-			"holdfast config export",
+			"the file reverts changes made by configuration %s (%u differences, "
+			"such as: %.*s). If the file is outdated, start from the active "
+			"configuration: holdfast config export",
 			history->generation, n, (int)strcspn(first, "\n"), first);
 	(void)config_free(active);
 	(void)config_free(previous);
@@ -490,7 +490,7 @@ static int job_fetch_config(char *const *args, char *)
 	if (fclose(out) != 0 && r >= 0)
 		r = -ENOMEM;
 	if (r == -EREMOTEIO)
-		return reply_error("%s does not have that configuration (%s)", args[1],
+		return reply_error("%s does not have the requested configuration (%s)", args[1],
 				   varlink_client_error(client));
 	if (r < 0)
 		return reply_error("%s: %s", args[1], strerror(-r));

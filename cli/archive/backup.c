@@ -79,7 +79,7 @@ static const char *find_problem(const struct backup *b, const json_t *result)
 		if (field_equals(reply, "path", field_get_string(summary, "key_file")) &&
 		    json_object_get(reply, "data"))
 			return NULL;
-	return archive_format("the cluster key %s is missing or not protected",
+	return archive_format("the cluster key %s is missing or has unsafe permissions",
 			      field_get_string(summary, "key_file"));
 }
 

@@ -33,7 +33,8 @@ void archive_init(char **argv)
 	if (is_output_piped() && (isatty(STDOUT_FILENO) || archive_get_option("json", NULL)))
 		archive_fail(
 			EX_USAGE, "Usage",
-			"to write the archive to standard output, redirect it and omit --json");
+			"the archive cannot be written to a terminal or mixed with JSON output. "
+			"Redirect standard output to a file or pipe, and omit --json");
 }
 
 const char *archive_get_option(const char *name, const char *fallback)

@@ -104,7 +104,8 @@ static int set_owner_and_mode(int fd, const char *path, const json_t *entry)
 	const struct group *group = getgrnam(field_get_string(entry, "group"));
 
 	if (!user || !group)
-		archive_warn("%s belonged to %s:%s, which does not exist here; using root instead",
+		archive_warn("%s was owned by %s:%s, but that user or group does not exist on "
+			     "this node; using root instead",
 			     path, field_get_string(entry, "user"),
 			     field_get_string(entry, "group"));
 	if (fchown(fd, user ? user->pw_uid : 0, group ? group->gr_gid : 0) < 0 ||

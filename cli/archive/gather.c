@@ -110,7 +110,7 @@ static json_t *finish_call(struct call call)
 
 json_t *archive_gather(const json_t *status, const char *method)
 {
-	const json_t *nodes = field_get_array(status, "servers");
+	const json_t *nodes = field_get_array(status, "nodes");
 	json_t *results = archive_keep(json_object());
 	struct call calls[PARALLEL_CALLS] = {0};
 	size_t n = json_array_size(nodes), started = 0;

@@ -41,7 +41,7 @@ static const char *check_node(const json_t *node, const json_t *files)
 	    strlen(json_string_value(config)) != json_string_length(config))
 		return "the configuration of a node is missing or invalid";
 	if (json_array_size(field_get_array(node, "files")) > NODE_FILES_MAX)
-		return "it contains more than 4096 files of one node";
+		return "it contains more than 4096 files for one node";
 	field_each (entry, node, "files") {
 		const json_t *content = json_object_get(files, field_get_string(entry, "member"));
 

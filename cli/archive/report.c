@@ -70,7 +70,8 @@ static void collect_from_nodes(const json_t *status, json_t *files, json_t *comp
 			add_item(json_incref(item), &target);
 		}
 		if (json_object_get(result, "error"))
-			archive_warn("node %s is %s: %s. Run holdfast report on that node too",
+			archive_warn("the data of node %s is %s: %s. Run holdfast report on that "
+				     "node too",
 				     node, json_array_size(replies) ? "incomplete" : "not included",
 				     field_get_string(result, "error"));
 		else
@@ -112,15 +113,17 @@ int archive_report_main(int, char **argv)
 		archive_warn("%s, so the report covers only this node and has no status", problem);
 		collect_locally(&(struct node_files){files, "local"}, true);
 	} else {
-		archive_fail(ARCHIVE_EXIT_NO_DAEMON, "NoAgent",
-			     "%s. To create a report without it, run holdfast report as root",
-			     problem);
+		archive_fail(
+			ARCHIVE_EXIT_NO_DAEMON, "NoAgent",
+			"%s. To create a report of this node only, run holdfast report as root",
+			problem);
 	}
 	add_readme(files);
 	path = archive_save("report", files, SSIZE_MAX);
 	archive_print("Wrote the report to %s.", path);
 	archive_print(
-		"Secrets were removed, but it still contains host names, addresses and logs.");
+		"Secrets were removed, but the report still contains host names, addresses and "
+		"logs.");
 	archive_print("Review it before you share it.");
 	archive_print_json(
 		json_pack("{s:o, s:O}", "file", status_string_to_json(path), "nodes", nodes));

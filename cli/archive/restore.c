@@ -80,13 +80,13 @@ static void select_node(struct restore *r)
 	for (size_t i = 0; (node = config_get_present_node(r->config, i)); i++)
 		names = archive_format("%s%s%s", names, i ? ", " : "", node->name);
 	if (config_find_node(r->config, r->node) < 0)
-		archive_fail(EXIT_FAILURE, "NoSuchServer",
+		archive_fail(EXIT_FAILURE, "NoSuchNode",
 			     "the backup has no node named %s. Set the host name to one of %s, "
 			     "or use --node",
 			     r->node, names);
 	if (!field_equals(r->source, "name", r->node))
-		archive_warn("node %s was not included in the backup, so it gets the files of %s. "
-			     "Check its device paths and fencing passwords",
+		archive_warn("node %s was not included in the backup, so the files of node %s are "
+			     "used instead. Check the device paths and fencing passwords",
 			     r->node, field_get_string(r->source, "name"));
 }
 
@@ -102,8 +102,8 @@ static void refuse_local_daemon(const char *socket)
 		archive_fail(
 			EXIT_FAILURE, "ClusterRunning",
 			"holdfastd is running on this node. A backup can only be restored while "
-			"it is stopped on all nodes. To change a running cluster, use: holdfast "
-			"config apply");
+			"holdfastd is stopped on all nodes. To change a running cluster, use: "
+			"holdfast config apply");
 }
 
 static int start_probe(struct sockaddr_storage address, uint16_t port)
@@ -283,7 +283,7 @@ static void require_consent(const struct restore *r)
 	if (json_object_size(r->forbidden))
 		archive_fail(EXIT_FAILURE, "PathNotAllowed",
 			     "nothing was restored: the backup has files outside " CONFIG_DIRECTORY
-			     ". If you expect them, list their directories with --allow: %s",
+			     ". To restore these files, list their directories with --allow: %s",
 			     directories);
 	if (r->replaced && !archive_get_option("force", NULL))
 		archive_fail(

@@ -41,7 +41,7 @@ static int start_stop_or_move_all_groups(struct compat *c, const char *self, con
 		const char *current = field_get_string(group, "current");
 
 		if (start ? *current ||
-				    !string_array_contains(field_get_array(group, "servers"), self)
+				    !string_array_contains(field_get_array(group, "nodes"), self)
 			  : strcmp(current, self) != 0)
 			continue;
 		one = compat_run(c, "group", verb, name, "--wait",
@@ -144,7 +144,7 @@ static int start_or_stop_service(struct compat *c, const char *title)
 		code = compat_run(c, "cluster", "start", wait);
 	else
 		code = compat_run(c, "node", "start", self, wait);
-	field_each (server, code == CLI_OK ? c->status : NULL, "servers")
+	field_each (server, code == CLI_OK ? c->status : NULL, "nodes")
 		if (compat_has_option(c, 'a') || field_equals(server, "name", self))
 			text_printf(stdout, "%s %s : Command succeeded.\n", title,
 				    field_get_string(server, "name"));
@@ -178,7 +178,7 @@ static int run_clpcl(struct compat *c)
 
 static int run_clpdown(struct compat *c)
 {
-	return compat_report_success(compat_run(c, "server",
+	return compat_report_success(compat_run(c, "node",
 						compat_has_option(c, 'r') ? "reboot" : "shutdown",
 						get_target_node(c), "--yes"));
 }
@@ -216,8 +216,8 @@ static void print_monitor_counters(const json_t *monitor, const char *self)
 	const json_t *row;
 
 	text_printf(stdout, " Resource : %s\n", field_get_string(monitor, "name"));
-	field_each (row, monitor, "servers")
-		if (field_equals(row, "server", self))
+	field_each (row, monitor, "nodes")
+		if (field_equals(row, "node", self))
 			fprintf(stdout, "   restart count : %lld\n   failover count : %lld\n",
 				field_get_int(row, "restarts"), field_get_int(row, "failovers"));
 }
@@ -281,7 +281,7 @@ static int run_clprexec(struct compat *c)
 		return compat_report_success(compat_run(c, "group", "move", group));
 	if (!script)
 		cli_fail_exit(&c->cli, CLI_FAILED, "NotSupported",
-			      "there are no monitors that wait for messages. Use a monitor of "
+			      "Holdfast has no message receive monitors. Use a monitor of "
 			      "type script, or: holdfast monitor fail NAME");
 	if (timeout && log)
 		return compat_report_success(

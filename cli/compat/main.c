@@ -81,9 +81,10 @@ int main(int argc, char **argv)
 	while (command->name && strcmp(command->name, c.command) != 0)
 		command++;
 	if (!command->name) {
-		(void)fputs("holdfast-compat is started by the names clpstat, clpgrp and others: "
-			    "holdfast-compat(8)\n",
-			    stderr);
+		(void)fputs(
+			"holdfast-compat must be called as clpstat, clpgrp or a similar name; see "
+			"holdfast-compat(8)\n",
+			stderr);
 		return CLI_USAGE;
 	}
 	cli_use_compat_exit_codes();

@@ -29,7 +29,7 @@ static void print_tiebreaker_matrix(const struct render *render, const json_t *s
 	}
 	if (disk)
 		fprintf(out, "  NP%zu : disknp1\n", json_array_size(arbiters));
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		if (field_get_bool(server, "self"))
 			fprintf(out, "\n  [on server%zu : %s]\n", server_i,
 				good ? "Normal" : "Caution");
@@ -37,7 +37,7 @@ static void print_tiebreaker_matrix(const struct render *render, const json_t *s
 	for (size_t i = 0; i < json_array_size(arbiters) + !!disk; i++)
 		fprintf(out, "%5zu", i);
 	fputs("\n  ----------------------\n", out);
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		bool self = field_get_bool(server, "self");
 
 		fprintf(out, "    server%zu :", server_i);
@@ -71,7 +71,7 @@ static void render_fencing_status(const struct render *render, const json_t *sta
 	render_server_list(render, status);
 	print_tiebreaker_matrix(render, status);
 	fputs("\n  [forced stop]\n", render->out);
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		const json_t *row =
 			render_find_node_fencing(status, field_get_string(server, "name"));
 		bool works = field_equals(row, "check", "Normal") ||

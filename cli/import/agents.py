@@ -70,7 +70,8 @@ UNSUPPORTED_AGENTS = {
             'ifspeed',
             'Stateful-attribute',
         ),
-        'this agent only sets attributes that Pacemaker uses. Use a monitor',
+        'this agent only sets node attributes for Pacemaker. Use a Holdfast monitor (health check) '
+        'instead',
     ),
     'ClusterMon': "use 'holdfast events' or a group's notify program instead",
     'remote': (
@@ -324,7 +325,7 @@ def convert_lsb_resource(made, name, options, note):
 
 
 REFUSED_CLASSES = {
-    'upstart': 'upstart is not supported. Where it was replaced by systemd, use type "systemd"',
+    'upstart': 'upstart is not supported. If the service has a systemd unit, use type "systemd"',
     'nagios': 'nagios plugins are not supported as resources. Use a monitor of type "script"',
     'heartbeat': 'Heartbeat 1 scripts are not supported. Use type "exec"',
 }

@@ -35,7 +35,7 @@ MULTI_PROMOTED_REASON = (
 )
 UNIQUE_CLONE_REASON = 'globally unique clones are not supported'
 TRUE_VALUES = ('on', 'true', 'yes', 'y', '1')
-NOT_MANAGED = 'unmanaged in Pacemaker, and possibly still running'
+NOT_MANAGED = 'a resource is unmanaged in Pacemaker and may still be running'
 UNMANAGED_HINT = (
     'unmanaged resources keep running when Pacemaker stops. Make them managed before the '
     'migration, and import again'
@@ -77,7 +77,7 @@ class Cib(Constraints):
         if root.tag == 'configuration':  # the output of cibadmin --query --scope configuration
             cib = self.conf = root
         if not self.conf:
-            raise ImportRejected(root.line, 'there is no <configuration> in this CIB')
+            raise ImportRejected(root.line, 'this CIB has no <configuration> element')
         self.status = cib.find('status')
         schema = re.search(r'-(\d+)', cib.get('validate-with', ''), re.A)
         self.strict = cib.get('validate-with') != 'none'
@@ -133,8 +133,8 @@ class Cib(Constraints):
             if attribute not in self.followed:
                 self.report_not_imported(
                     node,
-                    "no constraint uses this resource's attribute. To move a group when "
-                    'connectivity fails, add a monitor with controls_placement = true',
+                    'no constraint uses the node attribute that this resource sets. To move a '
+                    'group when connectivity fails, add a monitor with controls_placement = true',
                 )
 
     # ---- import report ----
@@ -275,8 +275,8 @@ class Cib(Constraints):
             if own.take('standby', 'false').lower() in TRUE_VALUES:
                 self.report_not_imported(
                     own['standby'],
-                    'the node will be able to run groups. To keep it on standby, run: holdfast '
-                    f'node standby {name}',
+                    'the node will not be in standby in Holdfast. To put it in standby, run: '
+                    f'holdfast node standby {name}',
                 )
             if own.take('maintenance', 'false').lower() in TRUE_VALUES:
                 self.report_not_imported(
@@ -356,8 +356,9 @@ class Cib(Constraints):
             self.together.append((rest, unit, INFINITY, node))
             self.report_to_check(
                 rest.node,
-                'this disabled member and the members after it form a separate group. Resources '
-                f'that depend on {unit.id} must also be started manually',
+                'this resource is disabled, so it and the resources that follow it are imported as '
+                f'a separate group. Resources that depend on {unit.id} must also be started '
+                'manually',
             )
 
     def add_unit(self, unit):
@@ -403,7 +404,9 @@ class Cib(Constraints):
             self.of[name] = None
             for operation in self.read_operations(node).values():
                 if operation.get('name') == 'monitor':
-                    self.report_not_imported(operation, 'connectivity is checked every 5 seconds')
+                    self.report_not_imported(
+                        operation, 'Holdfast checks connectivity every 5 seconds instead'
+                    )
                 operation.used = True
         else:
             return False
@@ -474,15 +477,15 @@ class Cib(Constraints):
         if made['name'] != name and not unit.at:
             self.report_to_check(
                 member,
-                f'renamed to {made["name"]}, because names can have at most 31 of the characters '
-                'A-Z a-z 0-9 _ - .',
+                f'renamed to {made["name"]}, because names are limited to 31 ASCII letters, '
+                'digits, "_", "-" and "."',
             )
         for option in options.values():
             if not option.used:
                 self.report_not_imported(
                     option,
-                    f'resources of type {made["type"]} have no equivalent, so the resource '
-                    'runs without this parameter',
+                    f'Holdfast resources of type {made["type"]} have no equivalent parameter, so '
+                    'this parameter is ignored',
                 )
         operations = self.read_operations(member)
         convert_operation_timeouts(
@@ -514,8 +517,8 @@ class Cib(Constraints):
         if priority:
             self.report_not_imported(
                 next(o['priority'] for o in (meta, own, self.defaults) if 'priority' in o),
-                'groups have no priorities, so a different group may stay down when not all can '
-                'run',
+                'Holdfast has no group priorities. If not all groups can run, Holdfast may stop '
+                'different groups than Pacemaker would',
             )
         unit.priority = max(unit.priority, priority)
         if get('migration-threshold') is not None:
@@ -532,18 +535,19 @@ class Cib(Constraints):
 
     def convert_migration_threshold(self, unit, made, pair):
         limit = parse_score(pair.get('value'), INFINITY) or INFINITY
-        unit.limit = min(unit.limit, limit if limit > 0 else INFINITY)
+        unit.limit = min(unit.limit, max(limit, 1))
         if limit < 0:
             self.report_not_imported(
                 pair,
-                'a negative threshold is ignored, as in Pacemaker 3. Pacemaker 2.1 moves the '
-                'resource after a failure',
+                'Pacemaker 2.1 treats a negative threshold as 1, and Pacemaker 3 ignores it. '
+                'Holdfast restarts a failed resource once on the same node before its group fails '
+                'over',
             )
         elif limit == 1:
             self.report_not_imported(
                 pair,
                 'a failed resource is restarted once on the same node before its group fails over. '
-                'Pacemaker moves it at the first failure',
+                'Pacemaker moves the resource at the first failure',
             )
         elif limit > 10:
             self.report_not_imported(
@@ -638,7 +642,7 @@ class Cib(Constraints):
         self.report_to_check(
             node,
             "the agent's state in Pacemaker, such as which replicas are stale, is not imported. "
-            'Cut over while all replicas are in sync; see PROMOTABLE CLONES in '
+            'Run the cutover only while all replicas are in sync; see PROMOTABLE CLONES in '
             'holdfast-from-pacemaker(7)',
         )
         limit = meta.peek('clone-max', '')
@@ -660,8 +664,8 @@ class Cib(Constraints):
         if len(clone.nodes) < len(self.nodes):
             self.report_to_check(
                 meta['clone-max'],
-                'the instances do not move, and are imported only for: '
-                f'{", ".join(clone.nodes) or "none"}',
+                'clone instances do not move between nodes in Holdfast, and are imported only for '
+                f'these nodes: {", ".join(clone.nodes) or "none"}',
             )
         for one in [node, inner, *members]:
             self.of[one.get('id')] = clone
@@ -676,8 +680,8 @@ class Cib(Constraints):
             )['unit']
             self.report_not_imported(
                 member,
-                'let systemd start this unit on each node of the clone: systemctl enable '
-                f'--now {unit}',
+                'Holdfast does not start this unit. Enable it on each node of the clone: systemctl '
+                f'enable --now {unit}',
             )
             clone.gates.append({'type': 'systemd', 'unit': unit})
             self.mark_subtree_used(member)

@@ -25,8 +25,10 @@ HANDLED = {
 CONSEQUENCES = {
     'enabled': 'the operation runs anyway',
     'influence': 'a failure of the dependent resource also moves the primary resource',
-    'kind': 'the kind of the enclosing constraint applies',
-    'require-all': 'dependent resources wait for all members, not just for one',
+    'kind': 'the "kind" of the enclosing constraint is used instead',
+    'require-all': (
+        'dependent resources wait for all resources in the set, not just for one of them'
+    ),
     'resource-discovery': 'the resource is probed on all nodes of its group',
     'start-delay': 'the operation runs without a delay',
     'symmetrical': 'resources of the same group always stop in reverse order',
@@ -47,6 +49,6 @@ def report_unhandled_attributes(cib):
         for name, value in node.attrs.items():
             if not handled & {name, f'{name}={value.lower()}'}:
                 consequence = CONSEQUENCES.get(
-                    name, 'the element is imported as if it were not set'
+                    name, 'the element is imported without this attribute'
                 )
                 cib.report_not_imported(node, f'attribute {name[:40]}: {consequence}')

@@ -13,9 +13,12 @@ USE_TCP_REASON = (
 UNSUPPORTED_MONITORS = {
     'pidw': 'the process of a start script cannot be monitored. Use type "pid" with the PID file '
     'of the program, or type "process" with its name',
-    'volmgrw': 'this type is not supported. Use type "script" with a program',
+    'volmgrw': 'this monitor type is not supported. Use type "script" with your own check',
     **dict.fromkeys(('mdw', 'mdnw', 'hdw', 'hdnw'), MIRROR_DISK_REASON),
-    'arpw': 'floating IPs are announced automatically. See the key "refresh"',
+    'arpw': (
+        'Holdfast sends gratuitous ARP for floating IPs automatically. See "refresh" in '
+        'holdfast.conf(5)'
+    ),
     **dict.fromkeys(('ftpw', 'smtpw', 'pop3w', 'imap4w'), USE_TCP_REASON),
 }
 UNSUPPORTED_MONITOR_REASON = (
@@ -41,7 +44,7 @@ def convert_fip_monitor(source, out, node):
             out['resource'] = source.map_name('resource', found.name)
             out['check_link'] = source.read_number(node, 'parameters/monmii', 1, 0) == 1
             return None
-    return 'the floating IP (target) is not imported'
+    return 'the floating IP that this monitor checks is not imported'
 
 
 def convert_ping_monitor(source, out, node):
@@ -91,7 +94,9 @@ def convert_script_monitor(source, out, node):
             'of type "process"',
         )
     if normal and normal != '0':
-        source.report_dropped(node, 'parameters/normalval', 'only exit code 0 means healthy')
+        source.report_dropped(
+            node, 'parameters/normalval', 'Holdfast treats only exit code 0 as success'
+        )
     return None
 
 
@@ -102,7 +107,10 @@ def convert_process_monitor(source, out, node):
     if re.search(r'[ *?]', name):
         return 'arguments and patterns are not supported. Give only the name of the program'
     if not name.startswith('/') and (len(name.encode()) > 15 or '/' in name):
-        return 'for a name of more than 15 bytes, give the full path of the program'
+        return (
+            'the process name is longer than 15 bytes or is a relative path. Specify the full path '
+            'of the program'
+        )
     out['process'] = node.get('parameters/processname')
     source.convert_numeric_settings(
         out, node, [('parameters/processnum', 'minimum', NUMBER, 1, 100000)]
@@ -116,8 +124,8 @@ def convert_userspace_monitor(source, out, node):
         source.add_report_entry(
             node,
             'parameters/method',
-            'this monitor uses no watchdog unless you uncomment its "watchdog" line in the '
-            'output',
+            'to use a watchdog with this monitor, uncomment its "watchdog" line in the generated '
+            'configuration',
         )
     return None
 
@@ -125,12 +133,16 @@ def convert_userspace_monitor(source, out, node):
 def convert_disk_monitor(source, out, node):
     path = node.peek('parameters/object')
     if not path or not path.startswith('/') or not is_valid_config_text(path):
-        return 'no path of a device or file is given'
+        return 'the path of the device or file to check is missing or invalid'
     method = (node.get('parameters/method') or '').lower()
     out['path'] = node.get('parameters/object')
     out['method'] = 'write' if method.startswith('write') else 'read'
     if method and not method.startswith(('write', 'read')):
-        source.add_report_entry(node, 'parameters/method', 'imported as a read check')
+        source.add_report_entry(
+            node,
+            'parameters/method',
+            'this check method is not supported, so the monitor uses method "read"',
+        )
     return None
 
 
@@ -143,7 +155,7 @@ def convert_http_monitor(source, out, node):
     if not parse_unicast_address(host):
         return 'host names are not supported. Give the IP address'
     if uri and re.search(r'[^!-~]|[#"\\]', uri):
-        return 'some characters of the path must be written as %XX'
+        return 'the request URI contains characters that must be percent-encoded (%XX)'
     for name in ('requesturi', 'servername', 'https'):
         node.get(f'parameters/{name}')
     port = source.read_number(node, 'parameters/port', 65535, default_port) or default_port
@@ -204,7 +216,7 @@ def convert_recovery_target(source, out, node):
     """Returns the kind of recovery target: "rsc", "grp", "cls", or None if there is none."""
     kind, name = node.get('relation/type'), node.get('relation/name')
     if kind == 'cls':
-        out['recovery'] = 'server'
+        out['recovery'] = 'node'
         return kind
     if (kind == 'grp' and source.find_group(name)) or (
         kind == 'rsc' and source.find_resource(name)
@@ -233,16 +245,23 @@ def convert_recovery_steps(source, out, node, recovers):
         source.report_dropped(
             node,
             'emergency/threshold/script',
-            'a script cannot be a separate recovery step. Use before_restart',
+            'a recovery script is not supported as a separate step. To run a script before each '
+            'restart, set before_restart',
         )
     if action and not recovers:
         source.report_dropped(
             node,
             'emergency/action',
-            'without restarts and failovers, the first error would cause this action',
+            'this final action is not imported, because the monitor has no restart or failover '
+            'step and a single error would trigger the action',
         )
     elif (action == '2' and not recovered) or (action == '16' and recovers != 'rsc'):
-        source.report_dropped(node, 'emergency/action', 'the recovery target has nothing to stop')
+        source.report_dropped(
+            node,
+            'emergency/action',
+            'this final action (stop resource or stop group) does not match the type of the '
+            "monitor's recovery target",
+        )
     else:
         source.convert_final_action(out, node, 'emergency/action', 'final_action')
     if source.monitors_alone:
@@ -278,7 +297,7 @@ def convert_monitors(source, nodes, most):
         node.why = (
             'the name is missing'
             if node.name is None
-            else 'too many monitors for Holdfast'
+            else "the number of monitors exceeds Holdfast's limit"
             if len(made) == most
             else put(source, own, node)
             if put

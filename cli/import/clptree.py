@@ -17,8 +17,10 @@ SECONDS, NUMBER, BOOL, NOT, AUTO = (
 )
 
 CLUSTERPRO_ONLY_REASON = 'this setting is specific to CLUSTERPRO and is not applied'
-EVENTS_REASON = 'events are in the journal of each node. See holdfast-events(7)'
-SHUTDOWN_REASON = "shutdowns are not monitored. If one hangs, use 'holdfast fence off'"
+EVENTS_REASON = 'Holdfast logs events to the systemd journal of each node. See holdfast-events(7)'
+SHUTDOWN_REASON = (
+    "Holdfast does not monitor shutdowns. If a shutdown hangs, use 'holdfast fence off'"
+)
 LOG_REASON = 'program output goes to the holdfastd log'
 LOCAL_SCRIPT_REASON = 'scripts run only on the node that owns the group'
 LAN_ONLY_REASON = 'only heartbeats over LAN are supported'
@@ -37,31 +39,36 @@ REASONS = [
         ('webmgr', 'WebManager settings are not applied. Use holdfast(8) or the Holdfast web UI'),
         ('webalert', EVENTS_REASON),
         ('cluster/messages', EVENTS_REASON),
-        ('cluster/mail', 'no email is sent until you configure holdfast-notify(7)'),
+        ('cluster/mail', 'email alerts must be configured separately. See holdfast-notify(7)'),
         ('cluster/snmp', "SNMP is not supported. Use 'holdfast events'"),
-        ('cluster/cialert', "chassis signals are not supported. Use 'holdfast events'"),
+        ('cluster/cialert', "chassis identify lamps are not supported. Use 'holdfast events'"),
         (
             'cluster/account',
-            'Holdfast uses system accounts. See operate_group and view_group',
+            'Holdfast uses the accounts of the operating system. See operate_group and view_group '
+            'in holdfast.conf(5)',
         ),
-        ('cluster/heartbeat', 'this value is derived from detection_time'),
+        ('cluster/heartbeat', 'Holdfast derives this value from its detection_time setting'),
         (
             'cluster/networkpartition',
-            'a node without quorum stops its groups. See takeover and on_quorum_loss',
+            'in Holdfast, a node without quorum stops its groups. See "takeover" and '
+            '"on_quorum_loss" in holdfast.conf(5)',
         ),
         (
             'cluster/rsctimeout',
-            'a start or stop that hangs fails after its timeout. See on_start_failure and '
+            'Holdfast treats a start or stop that times out as a failure. See on_start_failure and '
             'on_stop_failure',
         ),
-        ('cluster/survive', 'final_action_on_last_node sets this for starts and stops together'),
+        (
+            'cluster/survive',
+            'Holdfast uses final_action_on_last_node for both start and stop failures',
+        ),
         ('cluster/toratio', "use the command 'holdfast timeouts set' instead"),
         ('cluster/haltp', SHUTDOWN_REASON),
         ('haltp', SHUTDOWN_REASON),
         ('cluster/forcestop', FORCED_STOP_REASON),
         ('forcestop', FORCED_STOP_REASON),
-        ('cluster', 'the cluster has no such setting'),
-        ('pm', 'systemd restarts holdfastd if it fails'),
+        ('cluster', 'Holdfast has no equivalent cluster setting'),
+        ('pm', 'this setting is not needed, because systemd restarts holdfastd after a failure'),
         (
             'networkpartition/disknp',
             "use a quorum disk instead. See 'holdfast disk init' and QUORUM DISK in "
@@ -74,22 +81,34 @@ REASONS = [
         ),
         (
             'heartbeat/diskhb',
-            "the partition can be a quorum disk. Use 'holdfast disk init', and see QUORUM DISK in "
-            "holdfast.conf(5)",
+            "to use this partition as a quorum disk, run 'holdfast disk init'. See QUORUM DISK in "
+            'holdfast.conf(5)',
         ),
         ('heartbeat/bmchb', LAN_ONLY_REASON),
         ('heartbeat/comhb', LAN_ONLY_REASON),
-        ('heartbeat/witnesshb', 'the witness must be a node. Add it to nodes with witness = true'),
-        ('heartbeat', 'heartbeats have no such setting'),
+        (
+            'heartbeat/witnesshb',
+            'in Holdfast, a witness must be a cluster node. Add it to "nodes" with witness = true',
+        ),
+        ('heartbeat', 'Holdfast has no equivalent heartbeat setting'),
         ('server/device', 'only heartbeat addresses are imported'),
         ('server/survive', 'final_action_on_last_node applies to all nodes'),
-        ('server', 'nodes have no such setting'),
-        ('servergroup', 'each group has its own list of nodes'),
-        ('group/gid', 'the order in the file is used instead'),
-        ('group', 'groups have no such setting'),
-        ('resource/*/server', 'a resource has the same settings on every node'),
-        ('resource/*/act', 'resources of this type have no equivalent start setting'),
-        ('resource/*/deact', 'resources of this type have no equivalent stop setting'),
+        ('server', 'Holdfast has no equivalent node setting'),
+        (
+            'servergroup',
+            'server groups are not supported. In Holdfast, each group has its own list of nodes',
+        ),
+        (
+            'group/gid',
+            'Holdfast has no group IDs, and uses the order of the groups in the file instead',
+        ),
+        ('group', 'Holdfast has no equivalent group setting'),
+        (
+            'resource/*/server',
+            'per-server settings are not supported; a resource has the same settings on every node',
+        ),
+        ('resource/*/act', 'Holdfast has no equivalent start setting for this resource type'),
+        ('resource/*/deact', 'Holdfast has no equivalent stop setting for this resource type'),
         ('resource/*/parameters/userlog', LOG_REASON),
         ('resource/*/parameters/logrotate', LOG_REASON),
         ('resource/exec/parameters/act/postrunothers', LOCAL_SCRIPT_REASON),
@@ -97,20 +116,20 @@ REASONS = [
         ('resource/exec/parameters/timeout', LOCAL_SCRIPT_REASON),
         (
             'resource/fip/parameters',
-            'Holdfast finds duplicate addresses with ARP or neighbour discovery. See check and '
-            'refresh',
+            'Holdfast finds duplicate addresses with ARP or neighbour discovery. See "check" and '
+            '"refresh" in holdfast.conf(5)',
         ),
-        ('resource', 'resources of this type have no such setting'),
+        ('resource', 'Holdfast has no equivalent setting for this resource type'),
         (
             'monitor/*/server',
-            'a monitor has the same settings on every node. Write one monitor for each node',
+            'per-server settings are not supported. Define a separate monitor for each node',
         ),
         ('monitor/*/parameters/userlog', LOG_REASON),
         ('monitor/*/parameters/logrotate', LOG_REASON),
         ('monitor/*/emergency/dumpcollect', 'dumps are not supported'),
-        ('monitor/*/emergency', 'recovery has no such step or setting'),
+        ('monitor/*/emergency', 'Holdfast has no equivalent recovery step or setting'),
         ('monitor/userw/parameters', 'the checks of this monitor are not configurable'),
-        ('monitor', 'monitors of this type have no such setting'),
+        ('monitor', 'Holdfast has no equivalent setting for this monitor type'),
     )
 ]
 SECRET = re.compile('password|passwd|encrypwd|secret|community', re.I)

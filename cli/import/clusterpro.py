@@ -28,16 +28,17 @@ NEEDS_FENCING_REASON = (
     'this action needs a fencing device for each node (FENCING in holdfast.conf(5))'
 )
 QUORUM_LOSS = [
-    ('stop-groups', 'the value is 0 (no action), but Holdfast always stops the groups'),
+    ('stop-groups', '0 (no action) is not supported; a node without quorum stops its groups'),
     ('stop-service', None),
     ('shutdown', None),
     ('reboot', None),
     ('panic', None),
     (
         'watchdog-reset',
-        'this action needs a watchdog. Set watchdog in agent (WATCHDOG in holdfast.conf(5))',
+        'this action needs a watchdog. Set "watchdog" in the "agent" section (see WATCHDOG in '
+        'holdfast.conf(5))',
     ),
-    ('panic', 'imported as a kernel panic, without the watchdog'),
+    ('panic', 'this action is imported as a kernel panic that does not use the watchdog'),
     ('bmc-reset', NEEDS_FENCING_REASON),
     ('bmc-off', NEEDS_FENCING_REASON),
     ('bmc-cycle', NEEDS_FENCING_REASON),
@@ -68,7 +69,10 @@ RESOURCE_TYPES = {
     'disk': None,
     'md': MIRROR_DISK_REASON,
     'hd': MIRROR_DISK_REASON,
-    'volmgr': 'a resource of type disk with lvm = true activates its logical volume itself',
+    'volmgr': (
+        'volume manager resources are not needed. To activate a logical volume, set lvm = true in '
+        'the disk resource'
+    ),
     'nas': (
         'this type is not supported. To mount a network file system, use type "ocf" with agent '
         'heartbeat:Filesystem'
@@ -141,12 +145,12 @@ class Clusterpro:
             else node
         )
         if not node.parent:
-            self.report_dropped(node, '', 'this text is outside of any setting')
+            self.report_dropped(node, '', 'this text is not part of any setting and is ignored')
         else:
             self.report_dropped(
                 node,
                 '',
-                'the same setting is already imported'
+                'duplicate setting; only the first occurrence is imported'
                 if first is not node and first.used and node.name is None
                 else node.reason(),
             )
@@ -186,7 +190,7 @@ class Clusterpro:
             fit = min(max(value, low), high)
             if fit != value:
                 self.add_report_entry(
-                    node, path, f'{value} is not allowed for {key}, so the value is now {fit}'
+                    node, path, f'{value} is out of range for {key}, so {fit} is used instead'
                 )
             out[key] = make(fit)
 
@@ -239,7 +243,8 @@ class Clusterpro:
                 self.add_report_entry(
                     found,
                     '',
-                    'imported as a shell command, because of quotes or other special characters',
+                    'imported as a shell command, because it contains quotes or other special '
+                    'characters',
                 )
             return
         parts = [folder, subfolder, text or fallback]
@@ -328,7 +333,9 @@ class Clusterpro:
             ] = '#detection_time = "90s"; # CLUSTERPRO\'s default; Holdfast\'s is "1s"'
         elif not 30 <= timeout <= 600000:
             self.report_dropped(
-                cluster, 'heartbeat/timeout', f'{timeout} ms is not allowed for detection_time'
+                cluster,
+                'heartbeat/timeout',
+                f'{timeout} ms is out of range for detection_time (30 ms to 10 minutes)',
             )
         else:
             out['detection_time'] = f'{timeout}ms'
@@ -343,7 +350,8 @@ class Clusterpro:
                 self.report_dropped(
                     cluster,
                     'heartbeat/interval',
-                    f'{interval} ms is not allowed, or more than a third of the timeout',
+                    f'the heartbeat interval ({interval} ms) must be from 10 ms to 60 s, and at '
+                    'most a third of the heartbeat timeout',
                 )
             elif interval is not None:
                 out['interval'] = f'{interval}ms'
@@ -392,8 +400,8 @@ class Clusterpro:
             self.add_report_entry(
                 survive,
                 'rscact' if survive.peek('rscact') else 'rscdeact',
-                'Holdfast has one setting for starts and stops. Final '
-                'actions of resources are not carried out if no other node is healthy',
+                'Holdfast uses one setting for both start and stop failures. The final action of a '
+                'resource is skipped if no other node is healthy',
             )
         self.resources_alone = not start and not stop
         self.monitors_alone = not self.read_number(survive, 'monitor', 1, 1)
@@ -518,9 +526,11 @@ class Clusterpro:
         found = []
         for wait in parent.all('depend'):
             if not self.find_group(wait.name):
-                self.report_dropped(wait, '', 'the group itself is not imported')
+                self.report_dropped(wait, '', 'this entry refers to a group that is not imported')
             elif len(found) == WAITS_MAX:
-                self.report_dropped(wait, '', f'a group can wait for at most {WAITS_MAX} others')
+                self.report_dropped(
+                    wait, '', f'a group can wait for at most {WAITS_MAX} other groups'
+                )
             else:
                 wait.used = True
                 if self.read_number(wait, 'sameserver', 1, 0):
@@ -528,8 +538,8 @@ class Clusterpro:
                         wait,
                         'sameserver',
                         'CLUSTERPRO waits only if both groups start on the same server, but '
-                        'Holdfast always waits. With '
-                        'start_after_same_node = true, the group also starts only on that node',
+                        'Holdfast always waits. With start_after_same_node = true, the group can '
+                        'start only on the node that runs the other group',
                     )
                 found.append(self.map_name('group', wait.name))
         return found
@@ -539,13 +549,13 @@ class Clusterpro:
             word
             for path, word, fallback in (
                 ('cluster/use', 'cluster', 1),
-                ('server/use', 'server', 0),
+                ('server/use', 'node', 0),
                 ('other/use', 'group', 0),
             )
             if self.read_number(deact, path, 1, fallback)
         ]
         if not words:
-            deact.why = 'this dependency is disabled for all kinds of stop'
+            deact.why = 'this stop dependency has no effect, because all of its conditions are off'
             return
         found = self.convert_group_dependencies(deact)
         if found:
@@ -579,7 +589,8 @@ class Clusterpro:
             self.add_report_entry(
                 group,
                 '',
-                'some resources of this group are not imported, so it has autostart = false',
+                'some resources of this group are not imported, so the group does not start '
+                'automatically (autostart = false)',
             )
         else:
             self.convert_numeric_settings(out, group, [('start', 'autostart', BOOL, 0, 1)])
@@ -616,11 +627,12 @@ class Clusterpro:
                 self.report_dropped(
                     depend,
                     '',
-                    'the resource itself is not imported. Check the order of starts and stops',
+                    'this dependency refers to a resource that is not imported into this group. '
+                    'Check the start and stop order',
                 )
             elif len(found) == DEPENDS_MAX:
                 self.report_dropped(
-                    depend, '', f'a resource can depend on at most {DEPENDS_MAX} others'
+                    depend, '', f'a resource can depend on at most {DEPENDS_MAX} other resources'
                 )
             else:
                 found.append(self.map_name('resource', depend.name))
@@ -740,15 +752,17 @@ class Clusterpro:
                     group.used = True
                     groups.append(name)
                 else:
-                    self.report_dropped(group, '', 'the group itself is not imported')
+                    self.report_dropped(
+                        group, '', 'this entry refers to a group that is not imported'
+                    )
             node.used = True
             if not put(node.name, kind in ('2', 'absolute'), groups):
                 self.report_dropped(
                     node,
                     '',
-                    'fewer than two of the groups are imported'
+                    'fewer than two of the groups in this exclusion rule are imported'
                     if len(groups) < 2
-                    else 'too many exclusion rules for Holdfast',
+                    else "the number of exclusion rules exceeds Holdfast's limit",
                 )
         for absolute in (True, False):
             groups = [
@@ -764,7 +778,8 @@ class Clusterpro:
                 self.report_dropped(
                     groups[-1],
                     'exclusive',
-                    f'no other group has an {"absolute " if absolute else ""}exclusion',
+                    f'{"absolute " if absolute else ""}exclusion is set only for this group, so it '
+                    'has no effect',
                 )
         return made
 
@@ -782,7 +797,8 @@ class Clusterpro:
                 self.add_report_entry(
                     self.root,
                     'networkpartition/pingnp',
-                    'an arbiter is sufficient for floating IPs, but not for services',
+                    'a ping target (arbiter) is a safe tie-breaker only for floating IPs, and this '
+                    'cluster also runs services',
                 )
         config['nodes'], config['groups'] = nodes, groups
         config['exclusions'] = self.make_exclusions()

@@ -80,7 +80,9 @@ class Constraints:
                 else 'unknown kind of constraint; it is not enforced',
             )
             for target in self.resolve_location_targets(node) if node.tag == 'rsc_ticket' else []:
-                block_autostart(target, 'requires a ticket, and may be running at another site')
+                block_autostart(
+                    target, 'a resource requires a ticket and may be running at another site'
+                )
         elif self.is_within_lifetime(node):
             kind(node)
             if len(self.together) + len(self.apart) + len(self.orders) > PAIRS_MAX:
@@ -105,8 +107,8 @@ class Constraints:
             if found.holds is False:
                 self.report_not_imported(
                     node,
-                    'the constraint is outside its lifetime now, and will never apply in '
-                    'Holdfast',
+                    'the constraint has expired or is not active yet, so Holdfast will never apply '
+                    'it',
                 )
                 return False
             self.report_to_check(
@@ -223,14 +225,16 @@ class Constraints:
         if left:
             self.report_to_check(
                 node,
-                f'{left}. It is imported as permanent, so remove it first if it is not ' 'needed',
+                f'{left}. It is imported as a permanent constraint. If it is not needed, remove it '
+                'and import again',
             )
         member = self.by_id.get(node.get('rsc'))
         if member and member in member.parent.all('primitive')[1:] and member.parent.tag == 'group':
             self.report_to_check(
                 node,
-                'applied to the whole group. Pacemaker can run the preceding members on a node '
-                'where this member is not allowed',
+                'Holdfast applies this constraint to the whole group. In Pacemaker, the resources '
+                'that precede this resource in the group can still run on a node from which it is '
+                'banned',
             )
         roles = self.attribute_values(node, 'role')
         if roles & OTHER_ROLES:
@@ -240,13 +244,15 @@ class Constraints:
                 'enforced',
             )
             for target in targets if '-INFINITY' in self.attribute_values(node, 'score') else []:
-                block_autostart(target, 'a ban of this group is not imported')
+                block_autostart(
+                    target, 'a constraint that bans this group from a node is not imported'
+                )
             return
         if roles & PROMOTED_ROLES and any(getattr(target, 'roles', False) for target in targets):
             self.report_to_check(
                 node,
-                'applied to the whole group: the clone does not run on nodes where it must not '
-                'be promoted',
+                'Holdfast applies this constraint to the whole group, so the clone runs only on '
+                'nodes where it may be promoted',
             )
         for rule in node.all('rule'):
             self.read_location_rule(node, self.resolve_id_ref(rule), targets)
@@ -288,7 +294,7 @@ class Constraints:
         if watched:
             self.convert_connectivity_rule(node, rule, targets, watched)
             return
-        scores, attributes = {}, set()
+        scores, attributes, changes = {}, set(), False
         for name in self.nodes:
             found = evaluate_rule(rule, self.attributes[name], self.now)
             attributes |= found.attributes
@@ -308,19 +314,20 @@ class Constraints:
                         'never applies',
                     )
                 return
-            if found.changes:
-                self.report_to_check(
-                    node,
-                    'this rule starts or ends at a future date, but its current result is imported '
-                    'as permanent. Update "nodes" of the group on that date',
-                )
+            changes |= found.changes
             if found.holds:
                 scores[name] = parse_score(self.attributes[name].get(named)) if named else score
+        if changes:
+            self.report_to_check(
+                node,
+                'this rule starts or ends at a future date, but is imported as it applies today. '
+                'On that date, update the "nodes" setting of the group',
+            )
         if attributes | ({named} if named else set()):
             self.report_to_check(
                 node,
-                'Holdfast has no node attributes, so the rule is fixed to the nodes that match '
-                f'now: {", ".join(sorted(scores)) or "none"}',
+                'Holdfast has no node attributes, so the rule is replaced by the nodes that '
+                f'currently match: {", ".join(sorted(scores)) or "none"}',
             )
         self.prefer(targets, scores, node)
 
@@ -413,7 +420,9 @@ class Constraints:
         for members, sequential, one in self.sets(node):
             if parse_score(one.get('score'), score) != score:
                 self.report_not_imported(
-                    one, f'the score of the constraint ({score}) is used instead'
+                    one,
+                    'the score of this resource set is ignored, and the score of the constraint '
+                    f'({score}) is used instead',
                 )
             if sequential and score < 0:
                 pairs += [(b, a) for i, a in enumerate(members) for b in members[i + 1 :]]
@@ -428,7 +437,10 @@ class Constraints:
             if score == INFINITY and a is not b:
                 self.stop_if_group_is_partial(node, a, b)
             if {a.id, b.id} & self.promotable and not roles & PROMOTED_ROLES:
-                self.report_to_check(node, 'applied only to the promoted instance of the clone')
+                self.report_to_check(
+                    node,
+                    'Holdfast applies this constraint only to the promoted instance of the clone',
+                )
             if a is not b and 0 < score < INFINITY and getattr(b, 'roles', False):
                 self.report_to_check(
                     node,

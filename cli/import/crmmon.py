@@ -156,8 +156,8 @@ class GroupTracker:
         )
         interval = news[-1].get('interval') or ''
         more = (
-            f'. The monitor interval is {int(interval) / 1000:g} s, so the outage may have been '
-            'that much longer'
+            f'. The monitor interval is {int(interval) / 1000:g} s, so the outage may have begun '
+            'up to that much earlier'
             if news[-1].get('task') == 'monitor' and interval.isdecimal() and int(interval)
             else ''
         )

@@ -18,21 +18,21 @@ def make_simulated_status(groups, names, before, up):
         node = before[group.name] and names.get(before[group.name])
         return {
             'name': group.name,
-            'wanted': 'online' if node else 'offline',
+            'target_state': 'online' if node else 'offline',
             'status': 'Online' if node else 'Offline',
             'current': node,
             'owner': node,
             'resources': [
                 {
                     'name': made['name'],
-                    'servers': [{'server': node, 'status': 'Online'}] if node else [],
+                    'nodes': [{'node': node, 'status': 'Online'}] if node else [],
                 }
                 for made in group.made['resources']
             ],
         }
 
     return {
-        'servers': [{'name': node, 'state': 'member'} for node in up],
+        'nodes': [{'name': node, 'state': 'member'} for node in up],
         'view': {'members': up, 'coordinator': up[0]},
         'groups': [row(group) for group in groups],
     }
@@ -71,7 +71,7 @@ def describe_prediction(group, found, last):
     programs = any(made['type'] != 'fip' for made in group.made['resources'])
     return f'would {"stay" if node == last and not seconds else "run"} on {node}' + (
         f' after {format_duration(seconds)}'
-        f'{" plus the time that its services take" if programs else ""}'
+        f'{" plus the time to stop and start its services" if programs else ""}'
         if seconds
         else ''
     )

@@ -6,8 +6,9 @@ import collections
 import os
 import re
 
-from election import OWNER_PRIORITY, Router, find_differences, weights_can_reorder
+from election import OWNER_PRIORITY, Candidate, Router, find_differences
 from keepalivedconf import EXTRA_BRACE, MISSING_BRACE, names_in_path
+from virtualmac import convert_virtual_mac, report_virtual_mac_lines
 from vrrpscripts import NOTIFY_KEYWORDS, controls_keepalived, format_role_cases, select_by_node
 from tiebreakers import PlaceholderAddresses
 from target import (
@@ -25,7 +26,9 @@ from target import (
     format_config_duration,
 )
 
-TWO_MASTERS = 'keepalived can have two masters with this configuration, so correct it first'
+TWO_MASTERS = (
+    'With this configuration, keepalived can elect two masters. Correct it and import again'
+)
 CHECK_USER = 'keepalived_script'  # keepalived's default for script_user, if this user exists
 # A tracked check on one node. `weight` is None if keepalived ignores the check's result.
 Check = collections.namedtuple('Check', 'name line settings definition weight')
@@ -38,40 +41,53 @@ ROUTE_ALIASES = {
     'routes': {'gw': 'via', 'oif': 'dev', 'priority': 'metric', 'preference': 'metric'},
     'rules': {'lookup': 'table', 'dev': 'iif', 'preference': 'priority', 'pref': 'priority'},
 }
+# The report entries for the causes that election.find_differences() returns.
+ELECTION_DIFFERENCES = {
+    'preemption': (
+        'only some nodes have nopreempt, but Holdfast uses one failback setting for all nodes: {}'
+    ),
+    'clamping': 'keepalived limits weighted priorities to 1..254, and Holdfast does not: {}',
+    'sync': 'the instances of this sync group differ in their priorities or weights: {}',
+    'tie': (
+        '{}. keepalived then elects the node that starts first or has the highest IP address, '
+        'whereas Holdfast uses the order of "nodes"'
+    ),
+}
+SYMLINK_ADVICE = (
+    '. keepalived 2.3 and later ignore this script because its path contains a symbolic link, but '
+    'Holdfast runs the script'
+)
 TRACK_KEYWORDS = 'track_script', 'track_interface', 'track_process'
 
 NO_FILE = (
-    "there is no such file. Copy the node's whole /etc/keepalived directory, and import the "
-    'keepalived.conf in the copy'
+    "there is no such file. Copy the node's whole /etc/keepalived directory, and import "
+    'keepalived.conf from the copied directory'
 )
 
 # The reasons for not importing a line, by its keyword or that of the nearest enclosing block.
 REASONS = {
-    'authentication': 'the cluster key authenticates heartbeats instead. See holdfast keygen',
+    'authentication': (
+        "Holdfast authenticates heartbeats with the cluster key instead. See 'holdfast keygen'"
+    ),
     'advert_int': (
-        'failures are detected after detection_time instead: by default 1 s with an arbiter, '
-        'otherwise 250 ms'
+        'Holdfast uses detection_time instead, which defaults to 1 s with an arbiter (a ping '
+        'target) and to 250 ms without'
     ),
     'preempt_delay': (
-        'the group fails back without delay once the preferred node is healthy. To choose the '
-        'time yourself, set failback = "manual"'
+        'the group fails back without delay once the preferred node is healthy. To control when '
+        'the group fails back, set failback = "manual"'
     ),
-    'use_vmac': (
-        'virtual MAC addresses are not supported: the MAC address changes at each failover, '
-        "which breaks static ARP entries. Remove use_vmac before 'holdfast cutover'"
-    ),
-    'vmac_xmit_base': 'addresses keep the MAC address of the interface',
     'use_ipvlan': (
         "addresses are added directly to the interface. Remove use_ipvlan before 'holdfast "
         "cutover'"
     ),
     'virtual_server': (
-        'load balancing (LVS) is not supported. Keep it in keepalived without vrrp_instance, or '
-        'use HAProxy or ldirectord'
+        'load balancing (LVS) is not supported. Continue to run keepalived for LVS only (without '
+        'vrrp_instance), or use HAProxy or ldirectord'
     ),
     'virtual_server_group': 'load balancing (LVS) is not supported',
     'lvs_sync_daemon': 'load balancing (LVS) is not supported',
-    'smtp_alert': 'no email is sent until you configure holdfast-notify(7)',
+    'smtp_alert': 'email alerts must be configured separately. See holdfast-notify(7)',
     'static_ipaddress': (
         "these addresses disappear when keepalived stops. Add them to the node's network "
         'configuration'
@@ -85,10 +101,10 @@ REASONS = {
         'configuration'
     ),
     'track_file': (
-        'the file no longer affects placement. Use a monitor of type "script" that reads it'
+        'tracked files are not supported. Use a monitor of type "script" that reads the file'
     ),
     'vrrp_track_file': (
-        'the file no longer affects placement. Use a monitor of type "script" that reads it'
+        'tracked files are not supported. Use a monitor of type "script" that reads the file'
     ),
     'track_bfd': 'BFD is not supported. Use a monitor of type "ping"',
     'bfd_instance': 'BFD is not supported. Use a monitor of type "ping"',
@@ -104,7 +120,8 @@ REASONS = {
     ),
     **dict.fromkeys(
         ('garp_master_delay', 'garp_master_refresh', 'garp_master_repeat'),
-        'addresses are announced for two minutes after a move, and then as "refresh" specifies',
+        'Holdfast sends gratuitous ARP for two minutes after a move, and then at the interval set '
+        'by "refresh"',
     ),
     **dict.fromkeys(
         ('vrrp_strict', 'no_accept'), 'the node always accepts packets for its floating IPs'
@@ -114,10 +131,12 @@ REASONS = {
     'include': NO_FILE,
     'net_namespace': "addresses are added in the node's default network namespace",
     'global_defs': 'Holdfast has no equivalent, so this setting no longer applies',
-    'vrrp_script': 'monitors have no equivalent, so the check runs without this setting',
-    'vrrp_track_process': 'monitors have no equivalent, so the check runs without this setting',
-    'vrrp_sync_group': 'groups have no equivalent, so this setting no longer applies',
-    'vrrp_instance': 'groups have no equivalent, so this setting no longer applies',
+    'vrrp_script': 'Holdfast has no equivalent monitor setting, so the check runs without it',
+    'vrrp_track_process': (
+        'Holdfast has no equivalent monitor setting, so the check runs without it'
+    ),
+    'vrrp_sync_group': 'Holdfast has no equivalent group setting, so this setting is ignored',
+    'vrrp_instance': 'Holdfast has no equivalent group setting, so this setting is ignored',
 }
 # Keywords that are not reported, because Holdfast behaves the same way or they have no effect.
 IGNORED_KEYWORDS = {
@@ -154,6 +173,12 @@ def parse_clamped_int(text, low, high, default):
     )
 
 
+def parse_int_in_range(text, low, high, default):
+    """Returns the default for a number outside the range, as keepalived does for some settings."""
+    number = parse_clamped_int(text, low - 1, high + 1, default)
+    return number if low <= number <= high else default
+
+
 class Instance:
     """A vrrp_instance in the file of one node."""
 
@@ -162,12 +187,12 @@ class Instance:
         self.id = line.value('virtual_router_id', '')
         self.interface = line.value('interface', '')
         self.version = line.value('version', version)
-        self.priority = parse_clamped_int(line.value('priority'), 1, 255, 100)
+        self.priority = parse_int_in_range(line.value('priority'), 1, OWNER_PRIORITY, 100)
         self.state = line.value('state', 'BACKUP')
         self.preempts = (
             not line.first('nopreempt') or self.state == 'MASTER' or self.priority == OWNER_PRIORITY
         )
-        self.checks = []
+        self.checks = {}
         self.unicast = line.first('unicast_peer')
         self.addresses = [
             self.parse_virtual_address(one)
@@ -214,7 +239,8 @@ class Keepalived:
     def __init__(self, files, notes, here=None):
         """`files` is a list of (file, node name or None, root)."""
         self.notes, self.here, self.roots = notes, here, [root for _, _, root in files]
-        self.names, self.monitor_names, self.monitors, self.put = NameMapper(), NameMapper(), [], []
+        self.names, self.monitor_names = NameMapper(), NameMapper()
+        self.monitors, self.monitored = [], []
         self.free = PlaceholderAddresses(
             ' '.join(' '.join(line.words) for root in self.roots for line in walk_lines(root))
         )
@@ -231,14 +257,14 @@ class Keepalived:
         self.report_unbalanced_braces()
         if not any(self.instances):
             raise ImportRejected(
-                1, 'there is no vrrp_instance, so no address moves between nodes', self.files[0]
+                1, 'there is no vrrp_instance, so there are no addresses to import', self.files[0]
             )
 
     def report_unbalanced_braces(self):
         for root, instances in zip(self.roots, self.instances):
             for line in root.all(MISSING_BRACE, EXTRA_BRACE):
                 if line.key == EXTRA_BRACE:
-                    text = 'this brace closes no block and is ignored'
+                    text = 'this closing brace has no matching opening brace and is ignored'
                 elif any(instance.addresses for instance in instances):
                     text = 'this block is not closed, so it extends to the end of the file'
                 else:
@@ -390,9 +416,8 @@ class Keepalived:
             mine, its = ({one[0] for one in x.addresses} for x in (b, a))
             raise ImportRejected(
                 b.line.number,
-                f'vrrp_instance {b.name[:40]}: its addresses are not the same {where} (only in '
-                'one of them: '
-                f'{", ".join(sorted(mine ^ its)[:5])}). {TWO_MASTERS}',
+                f'vrrp_instance {b.name[:40]}: its addresses are not the same {where} (present in '
+                f'only one definition: {", ".join(sorted(mine ^ its)[:5])}). {TWO_MASTERS}',
                 b.line.file,
             )
         if a.version != b.version:
@@ -405,8 +430,8 @@ class Keepalived:
         if bool(a.unicast) != bool(b.unicast):
             raise ImportRejected(
                 b.line.number,
-                f'vrrp_instance {b.name[:40]}: one has unicast_peer, the other uses multicast, '
-                f'{where}. {TWO_MASTERS}',
+                f'vrrp_instance {b.name[:40]}: its transport (unicast_peer or multicast) is not '
+                f'the same {where}. {TWO_MASTERS}',
                 b.line.file,
             )
 
@@ -448,6 +473,8 @@ class Keepalived:
             raise ImportRejected(
                 1, f'there are more than {GROUPS_MAX} groups or {RESOURCES_MAX} addresses'
             )
+        for group in made:
+            self.drop_redundant_priorities(group)
         cluster = Settings(name='keepalived')
         if len(self.nodes) == 2:
             gateway = self.here.default_gateway() if self.here else None
@@ -477,20 +504,20 @@ class Keepalived:
         ]
 
     def make_group(self, name, sync, members):
+        first = members[0]
         routers = [{i: self.make_router(i, one[i]) for i in one} for one in members]
-        first, ranks = members[0], routers[0]
-        order = sorted(first, key=lambda i: (-ranks[i].priority(), first[i].state != 'MASTER', i))
-        best = first[order[0]]
-        group = Settings(name=self.names.get(name), at=best.line)
+        ranks = {i: Candidate([its[i] for its in routers if i in its]) for i in first}
+        scores = {i: ranks[i].merged.score() for i in first}
+        order = sorted(first, key=lambda i: (-scores[i], first[i].state != 'MASTER', i))
+        group = Settings(name=self.names.get(name), at=first[order[0]].line)
         group['nodes'] = [self.nodes[i] for i in order]
-        if best.preempts and len(order) > 1:
-            if ranks[order[0]].priority() > ranks[order[1]].priority():
-                group['failback'] = 'auto'
+        group['priorities'] = [f'{self.nodes[i]}:{scores[i]}' for i in order]
+        self.convert_election(group, sync, members, [ranks[i] for i in order])
         notify = self.convert_notify_scripts(order, members)
         if notify:
             group['notify'] = notify
         group['resources'] = [fip for one in members for fip in self.convert_virtual_addresses(one)]
-        for one, its in zip(members, routers):
+        for one in members:
             if sync and (
                 set(one) != set(first) or not all(self.sync_blocks(*x) for x in one.items())
             ):
@@ -500,58 +527,92 @@ class Keepalived:
                     f'together between {", ".join(group["nodes"])}',
                     False,
                 )
-            decisive = len(self.nodes) == 1 or weights_can_reorder(its.values())
-            self.convert_tracked_checks(group, one, decisive)
-            self.report_election(group, one, [its[i] for i in order if i in its], decisive)
+            self.convert_tracked_checks(group, one, ranks)
         return group
+
+    def drop_redundant_priorities(self, group):
+        """Removes the priorities if the node list has the same effect. Without priorities, Holdfast
+        also avoids a node on which a monitor of another group fails (G5, G9)."""
+        distinct = {text.rpartition(':')[2] for text in group['priorities']}
+        needed = 'failback' in group and len(distinct) < len(group['nodes'])
+        needed |= any(one['target'] != group['name'] or 'weight' in one for one in self.monitors)
+        if not needed or len(group['nodes']) == 1:
+            del group['priorities']
 
     def make_router(self, i, instance):
         """Reads the checks that the instance tracks on node `i`, and returns a Router with the
         instance's priority, preemption mode and check weights."""
         syncs = self.sync_blocks(i, instance)
-        weighted = all(sync.all('sync_group_tracking_weight', 'global_tracking') for sync in syncs)
-        for block in [
-            one for owner in [instance.line, *syncs] for one in owner.all(*TRACK_KEYWORDS)
-        ]:
-            block.used, block.unread = True, block.words[1:]
-            for line in block.block or []:
-                settings, definition, weight = self.resolve_tracked_check(i, line, block.key)
-                if weight and (not weighted or instance.priority == OWNER_PRIORITY):
-                    weight = None
-                if settings:
+        for owner in [instance.line, *syncs]:
+            seen = set()
+            for block in owner.all(*TRACK_KEYWORDS):
+                block.used, block.unread = True, block.words[1:]
+                for line in block.block or []:
+                    settings, definition, weight = self.resolve_tracked_check(i, line, block.key)
                     name = line.key if definition else f'link-{line.key}'
-                    instance.checks.append(Check(name, line, settings, definition, weight))
-        weights = {check.name: check.weight for check in instance.checks if check.weight}
+                    earlier = instance.checks.get((block.key, name))
+                    # keepalived uses the first entry of a block. The entry of a sync group replaces
+                    # that of the instance, unless the instance tracks the check without a weight.
+                    if settings and (block.key, name) not in seen:
+                        seen.add((block.key, name))
+                        weight = weight and self.effective_weight(i, instance, line, weight)
+                        if not earlier or earlier.weight != 0:
+                            check = Check(name, line, settings, definition, weight)
+                            instance.checks[block.key, name] = check
+        weights = {check.name: check.weight for check in instance.checks.values() if check.weight}
         return Router(self.nodes[i], instance.priority, instance.preempts, weights)
 
-    def report_election(self, group, one, routers, decisive):
-        """Reports the states in which keepalived and Holdfast choose different nodes."""
-        first = next(iter(one.values())).line
-        line = first.first('priority') or first
-        for instance in one.values():
+    def effective_weight(self, i, instance, line, weight):
+        """Returns the weight that keepalived 2.2.7 gives to a weighted check: 0 if a failure puts
+        the instance into the FAULT state, or None if the check has no effect."""
+        kind, syncs = line.parent.key, self.sync_blocks(i, instance)
+        weighted = all(sync.all('sync_group_tracking_weight', 'global_tracking') for sync in syncs)
+        if line.parent.parent.key == 'vrrp_sync_group':
+            members = [one for one in self.instances[i] if self.sync_blocks(i, one) == syncs]
+            reason = any(one.priority == OWNER_PRIORITY for one in members) and 'at priority 255'
+        elif kind == 'track_interface' and line.key == instance.interface:
+            reason = "for the instance's own interface"
+        elif instance.priority == OWNER_PRIORITY or (kind == 'track_script' and not weighted):
+            return None
+        else:
+            # See findings/keepalived-applies-ignored-weight.sh.
+            if kind == 'track_interface' and not weighted:
+                text = (
+                    'keepalived logs that this weight is ignored in a sync group, but actually '
+                    'applies it'
+                )
+                self.add_report_entry(line, f'{text}. Holdfast applies it too', False)
+            return weight
+        if not reason:
+            return weight
+        text = f'keepalived ignores this weight {reason}, so any failure moves the addresses'
+        self.add_report_entry(line, f'{text}. Holdfast does the same', False)
+        return 0
+
+    def convert_election(self, group, sync, members, candidates):
+        """Chooses the failback mode, and reports the states in which keepalived and Holdfast choose
+        different nodes. `candidates` is in the order of the group's node list."""
+        instances = [instance for one in members for instance in one.values()]
+        for instance in instances:
             if instance.preempts and instance.line.first('nopreempt'):
                 text = 'keepalived ignores nopreempt with state MASTER or priority 255'
                 self.add_report_entry(instance.line.first('nopreempt'), text, False)
-        if len({router.priority() for router in routers}) < len(routers):
-            self.add_report_entry(
-                line,
-                'among nodes with equal priority, keepalived elects the first to start or the '
-                'highest IP address. Holdfast uses the order of "nodes"',
-                False,
-            )
-        healthy = [Router(r.name, r.priority(), r.preempts, {}) for r in routers]
-        known = find_differences(healthy, 'failback' in group)
-        for text in known:
-            self.add_report_entry(line, f'failback applies to all nodes or none: {text}', False)
-        lines = [check.line for i in one for check in one[i].checks if check.weight]
-        cause = (
-            'weights are lost, because Holdfast counts failed checks'
-            if all(router.preempts for router in routers)
-            else 'weighted checks now move the group despite nopreempt, and are counted equally'
-        )
-        for text in find_differences(routers, 'failback' in group) if decisive else []:
-            if text not in known:
-                self.add_report_entry(lines[0], f'{cause}: {text}', False)
+        manual, auto = (find_differences(candidates, failback) for failback in (False, True))
+        found = manual
+        if manual != auto and (
+            'preemption' not in auto or ('preemption' in manual and candidates[0].preempts)
+        ):
+            group['failback'], found = 'auto', auto
+        weighted = [c.line for one in instances for c in one.checks.values() if c.weight]
+        lines = {
+            'preemption': [one.line.first('nopreempt') for one in instances if not one.preempts],
+            'clamping': weighted,
+            'sync': [sync],
+            'tie': [group.at.first('priority')],
+        }
+        for cause, example in found.items():
+            line = next(filter(None, lines[cause]), group.at)
+            self.add_report_entry(line, ELECTION_DIFFERENCES[cause].format(example), False)
 
     def convert_virtual_addresses(self, one):
         """Returns the floating IP resources of an instance. Each virtual route or rule is attached
@@ -579,11 +640,13 @@ class Keepalived:
                     'set "interface"',
                     False,
                 )
+            convert_virtual_mac(one.values(), fip, address, self.add_report_entry)
             made.append(fip)
         self.report_node_differences(
             [{entry[:2]: entry[3] for entry in x.addresses + x.more} for x in one.values()]
         )
         for instance in one.values():
+            report_virtual_mac_lines(instance, self.add_report_entry)
             for *_, line in instance.addresses + instance.more:
                 self.report_address_options(line)
         for kind in ROUTE_KEYWORDS:
@@ -598,18 +661,22 @@ class Keepalived:
                 line.used = True
                 if value not in entries[0]:
                     text = (
-                        'the first node lacks this entry, so Holdfast does not add it on any node'
+                        'this entry is missing from the configuration of the first node, so '
+                        'Holdfast does not add it on any node'
                     )
                     self.add_report_entry(line, text, True)
                 elif not all(value in other for other in entries):
-                    text = 'only some nodes have this entry, but Holdfast adds it on any owner'
+                    text = (
+                        'only some nodes have this entry, but Holdfast adds it on whichever node '
+                        'is active'
+                    )
                     self.add_report_entry(line, text, False)
 
     def report_address_options(self, line):
         words = iter(line.words[1:])
         for word in words:
             option = word if word in ADDRESS_FLAGS else f'{word} {next(words, "")}'.strip()
-            if word != 'dev' and option != 'scope global':
+            if word not in ('dev', 'use_vmac') and option != 'scope global':
                 self.add_report_entry(line, f'the address is added without "{option}"', True)
 
     def convert_routes(self, one, kind, fips):
@@ -636,52 +703,46 @@ class Keepalived:
             if dropped:
                 self.add_report_entry(
                     line,
-                    f'imported without "{" ".join(dropped)}": Holdfast uses protocol 72 and the '
-                    'default scope, and restores the entry if it is deleted',
+                    f'imported without "{" ".join(dropped)}": Holdfast always uses routing '
+                    'protocol number 72 and the default scope, and restores the entry if it is '
+                    'deleted',
                     False,
                 )
 
     # ---- checks and notify programs ----
 
-    def convert_tracked_checks(self, group, one, decisive):
+    def convert_tracked_checks(self, group, one, ranks):
         """Converts tracked checks to monitors, each restricted to the nodes that track the check.
-
-        `decisive` is true if the weights are large enough to change which node is master."""
+        `ranks` has the Candidate of each node."""
         found = {}
         for i, instance in one.items():
-            for check in instance.checks:
-                placement = check.weight == 0 or ('prefer' if check.weight and decisive else False)
-                key = check.name, repr(check.settings), placement
+            for check in instance.checks.values():
+                weight = check.weight and (ranks[i].weights[check.name] if i in ranks else None)
+                key = check.name, repr(check.settings), weight and abs(weight)
                 found.setdefault(key, (check, []))[1].append(i)
-        for (_, _, placement), (check, nodes) in found.items():
-            script = 'command' in check.settings
-            if script:
+        for (_, _, weight), (check, nodes) in found.items():
+            if 'command' in check.settings and weight is not None:
                 self.warn_about_check_script(check.definition.first('script'), nodes)
-            if check.weight is None:
+            if weight is None:
                 self.add_report_entry(
                     check.line,
-                    'keepalived ignores weighted checks at priority 255, and in a sync group '
-                    'without sync_group_tracking_weight. Holdfast does not run this check',
+                    'Holdfast does not run this check, because keepalived ignores its result. This '
+                    'applies to weighted checks at priority 255, and to weighted scripts in a sync '
+                    'group without sync_group_tracking_weight',
                     True,
                 )
-                continue
-            if not placement:
-                text = 'even the sum of all weights is too small to move the addresses'
-                if script:
-                    text += '. The script still runs; a failure is reported and can delay failback'
-                self.add_report_entry(check.line, text, not script)
-            if placement or script:  # a script can have side effects, such as restarting a service
-                self.add_check_monitor(
-                    group, check.name, check.settings, placement, nodes, check.line
-                )
+            else:
+                self.add_check_monitor(group, check, weight, nodes)
 
-    def add_check_monitor(self, group, name, made, placement, nodes, line):
-        own = [self.nodes[i] for i in sorted(set(nodes))]
-        key = made, group['name'], own, placement
-        if key in self.put:  # all instances of a sync group share its checks
+    def add_check_monitor(self, group, check, weight, nodes):
+        own = [self.nodes[i] for i in sorted(nodes)]
+        key = check.name, check.settings, group['name'], weight
+        # All instances of a sync group share its checks.
+        own = [node for node in own if (key, node) not in self.monitored]
+        if not own:
             return
-        self.put.append(key)
-        made = Settings(made)
+        self.monitored += [(key, node) for node in own]
+        made, name = Settings(check.settings), check.name
         taken = {monitor['name'] for monitor in self.monitors}
         name = next(
             new
@@ -691,16 +752,17 @@ class Keepalived:
             )
             if new not in taken
         )
-        monitor = Settings(name=name, type=made.pop('type'), at=line, **made)
-        if len(set(nodes)) < len(group['nodes'] if placement else self.nodes):
+        monitor = Settings(name=name, type=made.pop('type'), at=check.line, **made)
+        if len(own) < len(group['nodes']):
             monitor['nodes'] = own
-        if placement:
-            monitor.update(target=group['name'], controls_placement=placement)
+        monitor.update(target=group['name'], controls_placement='prefer' if weight else True)
+        if weight:
+            monitor['weight'] = weight
         self.monitors.append(monitor)
 
     def resolve_tracked_check(self, i, line, kind):
         """Returns (monitor settings or None, the block that defines the check, its weight)."""
-        definition, options, line.used = None, line.words[1:], True
+        definition, default, options, line.used = None, None, line.words[1:], True
         if kind == 'track_interface':
             made = Settings(type='link', interface=line.key, interval='500ms', timeout='1s')
         else:
@@ -738,7 +800,13 @@ class Keepalived:
             return None, None, 0
         weight = dict(zip(options, options[1:])).get('weight')
         line.unread = [w for w in options if w not in ('weight', weight, 'reverse', 'noreverse')]
-        return made, definition, parse_clamped_int(weight, -254, 254, 0)
+        # keepalived ignores a weight that is out of range, and reduces 254 to 253.
+        fallback = parse_int_in_range(default and default.rest(), -254, 254, 0)
+        number = parse_int_in_range(weight, -254, 254, fallback)
+        if weight and parse_clamped_int(weight, -255, 255, None) != number:
+            text = f'the weight is not a number from -253 to 253, so {number} is used instead'
+            self.add_report_entry(line, text, False)
+        return made, definition, min(max(number, -253), 253)
 
     def convert_check_timing(self, definition, made):
         interval = definition.value('interval', '1')
@@ -776,10 +844,13 @@ class Keepalived:
         if user != 'root':
             made['user'] = user
         if group not in ([], [user]):
-            text = f'the check runs with the groups of user {user}, not with group {group[0]}'
+            text = f'the check runs with the Unix groups of user {user}, not with group {group[0]}'
             self.add_report_entry(own or line, text, False)
         if len(line.words) > 2:
-            text = 'Holdfast passes the unquoted arguments, which keepalived may have ignored'
+            text = (
+                'the arguments of this script are not quoted. Holdfast passes them to the script, '
+                'whereas keepalived may have ignored them'
+            )
             self.add_report_entry(line, text, False)
         return self.convert_check_timing(definition, made)
 
@@ -802,13 +873,13 @@ class Keepalived:
     def warn_about_check_script(self, line, nodes):
         advice = [self.inspect_script(i, line, line.parent.all('user')) for i in nodes]
         text = line.rest()
-        said = 'run this check on each node before the cutover, because a failure moves the group'
+        said = (
+            'test this check on each node before the cutover, because the group moves if the check '
+            'fails'
+        )
         if re.match(r'/(bin|sbin|lib)/', text):
-            said += (
-                '. keepalived 2.3 and later ignore it, because its path contains a symbolic '
-                'link; Holdfast does not'
-            )
-        elif 'pidof' in text:
+            said += SYMLINK_ADVICE
+        if 'pidof' in text:
             said += '. pidof always fails under keepalived 2.2, but works under Holdfast'
         self.add_report_entry(line, said + advice[0], False)
 
@@ -821,8 +892,8 @@ class Keepalived:
         ):
             self.add_report_entry(
                 line or definition,
-                'the process is not monitored. Arguments are not supported, and a name of more '
-                'than 15 bytes must be a full path',
+                'the process is not monitored. Specify the process without arguments, and use its '
+                'full path if the name is longer than 15 bytes',
                 True,
             )
             return None
@@ -859,15 +930,19 @@ class Keepalived:
         text = '; '.join(filter(None, map(select_by_node, (priorities, cases))))
         for line, advice in reported.values():
             if line.key == 'notify':
-                advice += '. It is not called with STOP, and its priority argument excludes weights'
+                advice += (
+                    '. The script is never called with the state STOP, and its priority argument '
+                    'does not include tracking weights'
+                )
             if re.match(r'/(bin|sbin|lib)/', line.rest()):
-                advice += '. keepalived 2.3 and later ignore it, because of a symbolic link'
+                advice += SYMLINK_ADVICE
             if '$HOLDFAST_NODE' in text:
                 advice += '. If you rename a node, also rename it in "notify"'
             self.add_report_entry(
                 line,
                 'imported into the notify program of the group. Failovers do not wait for this '
-                f'script, so make any service that it starts a resource instead{advice}',
+                'script. If it starts a service, define that service as a resource '
+                f'instead{advice}',
                 False,
             )
         return ['/bin/sh', '-c', text]
@@ -898,7 +973,7 @@ def explain_unused_line(line):
     if line.key in ('vrrp_instance', 'vrrp_sync_group', 'vrrp_script') and line.parent.words:
         return 'this whole block is ignored, because it is inside another block. Check the braces'
     if line.key in ('vrrp_script', 'vrrp_track_process'):
-        return 'no later instance tracks this check, so it does not run'
+        return 'this check does not run, because no vrrp_instance defined after it refers to it'
     if line.key in NOTIFY_KEYWORDS:
         return 'this script does not run, because the line is empty, repeated or misplaced'
     while line.parent and line.key not in REASONS:

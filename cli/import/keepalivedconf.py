@@ -192,7 +192,10 @@ class Reader:
             iterations = []
         if not 0 < len(iterations) <= REPEATS_MAX:
             raise ImportRejected(
-                number, f'~{kind} needs a name and must produce 1 to {REPEATS_MAX} values', file
+                number,
+                f'~{kind} needs a variable name and must generate between 1 and {REPEATS_MAX} '
+                'values',
+                file,
             )
         for iteration in iterations:
             self.definitions.update(iteration)

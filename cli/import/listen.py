@@ -28,6 +28,7 @@ ETH_P_ARP, ARPHRD_ETHER, ICMPV6_FILTER = 0x806, 1, 1
 SO_TIMESTAMPNS = 35
 NEWLINK, GETLINK, NEWADDR, DELADDR, GETADDR = 16, 18, 20, 21, 22
 LINK, IPV4, IPV6 = 0x1, 0x10, 0x100  # netlink multicast groups
+IFLA_LINK, IFLA_LINKINFO, IFLA_INFO_KIND = 5, 18, 1
 LOWER_UP = 0x10000
 HERE = 'here'
 
@@ -45,6 +46,16 @@ def receive_timestamped(sock):
             yield data, at
 
 
+def parse_attributes(data):
+    """Returns {type: payload} for a sequence of netlink attributes."""
+    found, at = {}, 0
+    while at + 4 <= len(data):
+        size, kind = struct.unpack_from('=HH', data, at)
+        found[kind & 0x3FFF] = data[at + 4 : at + size]
+        at += max(4, (size + 3) & ~3)
+    return found
+
+
 class NetlinkMonitor:
     """Tracks the addresses and link states of this node through netlink."""
 
@@ -60,10 +71,12 @@ class NetlinkMonitor:
         self.sock = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)
         self.sock.bind((0, LINK | IPV4 | IPV6))
         self.addresses = {}  # (address, interface index): prefix length
-        self.sock.sendall(struct.pack('=IHHIIBBBBI', 24, GETADDR, 0x301, 1, 0, 0, 0, 0, 0, 0))
+        self.parents = {}  # the underlying interface of each macvlan and ipvlan interface
         try:
-            while self.process_input(self.sock.recv(65536)):
-                pass
+            for request, size in ((GETLINK, 32), (GETADDR, 24)):
+                self.sock.sendall(struct.pack('=IHHI', size, request, 0x301, 1).ljust(size, b'\0'))
+                while self.process_input(self.sock.recv(65536)):
+                    pass
         except OSError as error:
             if error.errno != errno.ENOBUFS:
                 raise
@@ -88,17 +101,17 @@ class NetlinkMonitor:
             if kind == NEWLINK:
                 index, flags = struct.unpack_from('=iI', body, 4)
                 (self.down.discard if flags & LOWER_UP else self.down.add)(index)
+                found = parse_attributes(body[16:])
+                link_kind = parse_attributes(found.get(IFLA_LINKINFO, b'')).get(IFLA_INFO_KIND)
+                if link_kind in (b'macvlan\0', b'ipvlan\0') and IFLA_LINK in found:
+                    self.parents[index] = struct.unpack('=i', found[IFLA_LINK])[0]
             elif kind in (NEWADDR, DELADDR):
                 self.apply_address_message(kind, body)
         return True
 
     def apply_address_message(self, kind, body):
         _, prefix, _, _, index = struct.unpack_from('=BBBBI', body)
-        found, at = {}, 8
-        while at + 4 <= len(body):
-            size, what = struct.unpack_from('=HH', body, at)
-            found[what] = body[at + 4 : at + size]
-            at += max(4, (size + 3) & ~3)
+        found = parse_attributes(body[8:])
         # Prefer IFA_LOCAL, because IFA_ADDRESS is the remote end of a point-to-point link.
         key = str(ipaddress.ip_address(found.get(2, found.get(1)))), index
         if kind == NEWADDR:
@@ -119,6 +132,12 @@ class NetlinkMonitor:
             self.sock.close()
             self.load_addresses()
             yield
+
+    def has_address(self, address, index):
+        """Returns whether the address is on the interface, or on one that keepalived has created
+        on top of it for use_vmac or use_ipvlan."""
+        children = [child for child, parent in self.parents.items() if parent == index]
+        return any((address, one) in self.addresses for one in [index, *children])
 
     def find_interface_for(self, address):
         """Returns the index of the interface whose subnet contains `address`, or None."""
@@ -310,7 +329,7 @@ class Listener:
                     if dark
                     else "this node's link is up again",
                 )
-            one.here = (address, one.index) in self.kernel.addresses and not dark
+            one.here = self.kernel.has_address(address, one.index) and not dark
             if one.here:
                 one.owners.record_seen(HERE, at)
             elif HERE in one.owners.runs:

@@ -3,10 +3,13 @@
 
 Both follow docs/design/cutover.md, so that a group never runs on two machines at once.
 """
+import contextlib
 import ctypes
+import glob
 import os
 import re
 import shlex
+import signal
 import socket
 import struct
 import subprocess
@@ -14,9 +17,13 @@ import time
 
 import here
 import listen
-from keepalived import walk_lines
+from keepalived import REASONS, walk_lines
+from keepalivedconf import KEEPALIVED_DIR
 from owners import format_duration
-from target import Commented, sanitize_name
+from reachability import find_duplicate
+from target import Commented, parse_unicast_address, sanitize_name, split_command_line
+from virtualmac import find_virtual_mac
+from vrrpscripts import controls_keepalived
 
 TIMEOUT_S = 60
 ADDRESS_REPAIR_S = 10  # the time for Holdfast to restore an address that keepalived removed
@@ -27,6 +34,11 @@ STOP_SCRIPT_KEYWORDS = (
     'notify_fifo_script',
     'vrrp_notify_fifo_script',
 )
+# Settings that take effect only while keepalived runs, and that Holdfast does not replace.
+LOST_KEYWORDS = 'virtual_server', 'static_ipaddress', 'static_routes', 'static_rules'
+# The exit status of scripts/keepalived-status is STATUS_BASE plus these flags.
+STATUS_BASE, RUNNING, ENABLED = 10, 1, 2
+RESET_WARNING = 'resets the open TCP connections of floating IPs, unless reset_connections = false'
 OCF_ROOT_DIR = '/usr/lib/ocf'
 VRRP, OUTGOING, ALL_PACKETS, ATTACH_FILTER = 112, 4, 3, 26
 
@@ -83,6 +95,42 @@ def run_command(*words):
     )
 
 
+@contextlib.contextmanager
+def undo_on_failure(undo, outcome, command):
+    """Calls `undo` if the block fails for any reason, and then raises CutoverAborted. `outcome`
+    describes the restored state, and `command` restores it by hand."""
+    try:
+        yield
+    except Exception as error:
+        try:
+            undo()
+        except Exception as second:  # pylint: disable=broad-except
+            raise CutoverAborted(
+                f'{error}. The rollback also failed: {second}. Correct this, and then run: '
+                f'{command}'
+            ) from None
+        raise CutoverAborted(f'{error}. {outcome}') from None
+
+
+def find_processes(*words):
+    """Returns the /proc directories of the processes whose arguments include `words` in order."""
+    found, wanted = [], os.fsencode('\0'.join(['', *words, '']))
+    for directory in glob.glob('/proc/[0-9]*'):
+        with contextlib.suppress(OSError), open(f'{directory}/cmdline', 'rb') as file:
+            found += [directory] if wanted in b'\0' + file.read() else []
+    return found
+
+
+def find_waiting_notify_calls(group):
+    """Returns the pids of the group's notify calls that wait in vrrpscripts.CUTOVER_GUARD."""
+    found = []
+    for directory in find_processes('until-cutover'):
+        with contextlib.suppress(OSError), open(f'{directory}/environ', 'rb') as file:
+            if f'HOLDFAST_GROUP={group}'.encode() in file.read().split(b'\0'):
+                found.append(int(os.path.basename(directory)))
+    return found
+
+
 class VrrpAdvertSniffer:
     """Detects from outgoing VRRP advertisements which virtual routers this node is the master
     of."""
@@ -130,7 +178,8 @@ class Keepalived:
     def __init__(self, holdfast, source, groups, partly, _lock):
         if partly:
             raise CutoverAborted(
-                'keepalived can only hand over all groups at once. Name all groups or none'
+                'a cutover from keepalived must include all groups. Repeat the command without '
+                'group names'
             )
         self.holdfast, self.groups, self.here = (
             holdfast,
@@ -146,32 +195,40 @@ class Keepalived:
             node
             for name, group in holdfast.groups().items()
             if name in groups
-            for node in group['servers']
+            for node in group['nodes']
         }
         if self.here not in nodes:
             raise CutoverAborted(
                 f'{self.here} is not a node of these groups. Run this command on '
                 f'{" or ".join(sorted(nodes))}'
             )
-        self.others = sorted(nodes - {self.here})
+        self.others, self.started = sorted(nodes - {self.here}), []
+        self.has_foreign_master = False
         self.probe_keepalived_nodes()
 
     def probe_keepalived_nodes(self):
-        """Finds out on which nodes keepalived runs."""
-        exit_codes = {
-            node: self.holdfast.run_remote_script(node, 'keepalived-look') for node in self.others
+        """Finds out on which nodes keepalived runs, and on which it is enabled at boot."""
+        states = {
+            node: self.holdfast.run_remote_script(node, 'keepalived-status') for node in self.others
         }
-        exit_codes[self.here] = self.run_systemctl('is-active')
-        # systemctl exits with 3 if the unit is inactive, and with 4 if it does not exist.
-        unknown = [node for node, status in exit_codes.items() if status not in (0, 3, 4)]
-        if unknown:
-            raise CutoverAborted(
-                f'cannot determine whether keepalived is running on {unknown[0]}: systemctl '
-                f'exited with status {exit_codes[unknown[0]]}'
-            )
-        self.runs, self.runs_here = [
-            node for node in self.others if exit_codes[node] == 0
-        ], exit_codes[self.here] == 0
+        script = os.path.join(os.path.dirname(__file__), 'scripts', 'keepalived-status')
+        states[self.here] = run_command('sh', script).returncode
+        for node, status in states.items():
+            if status not in range(STATUS_BASE, STATUS_BASE + RUNNING + ENABLED + 1):
+                raise CutoverAborted(
+                    f'cannot determine whether keepalived is running on {node}: the script '
+                    f'keepalived-status exited with status {status}'
+                )
+        self.runs = [node for node in self.others if states[node] - STATUS_BASE & RUNNING]
+        self.runs_here = bool(states[self.here] - STATUS_BASE & RUNNING)
+        self.enabled = [node for node, status in states.items() if status - STATUS_BASE & ENABLED]
+
+    def nodes_to_stop(self):
+        """Returns the other nodes on which keepalived runs, or would run after a reboot."""
+        return [node for node in self.others if node in self.runs or node in self.enabled]
+
+    def choose_node(self, _current):
+        return self.here if self.runs_here else None
 
     @staticmethod
     def run_systemctl(*verbs):
@@ -194,9 +251,9 @@ class Keepalived:
 
     def is_cutover_complete(self, back):
         return (
-            self.runs_here and self.runs == self.others
+            self.runs_here and self.runs == self.others and len(self.enabled) > len(self.others)
             if back
-            else not self.runs_here and not self.runs
+            else not self.runs_here and not self.runs and not self.enabled
         )
 
     def takeover_seconds(self):
@@ -234,8 +291,10 @@ class Keepalived:
                 'stop the groups in Holdfast (outage: about '
                 f'{format_duration(self.takeover_seconds() + 0.05)})',
                 *(f'start keepalived on {node}' for node in self.others),
+                f'warning: stopping the groups {RESET_WARNING}',
             ]
-        self.reject_virtual_interfaces()
+        self.check_addresses()
+        self.check_unicast_peers()
         missing = (
             sorted(self.addresses - self.local_virtual_addresses())
             if self.runs_here and self.runs
@@ -243,11 +302,11 @@ class Keepalived:
         )
         if missing and len(missing) == len(self.addresses):
             raise CutoverAborted(
-                f'another node is the keepalived master for {missing[0]}. Run this command on '
-                'that node to avoid an outage'
+                f'{self.here} is not the keepalived master for {missing[0]}. Nothing was changed. '
+                'Run this command on the master to avoid an outage'
             )
         return [
-            *(f'stop and disable keepalived on {node}' for node in self.runs),
+            *(f'stop and disable keepalived on {node}' for node in self.nodes_to_stop()),
             *(
                 [
                     f'wait until keepalived moves {", ".join(missing)} to {self.here} (outage: '
@@ -258,23 +317,92 @@ class Keepalived:
             ),
             f'start the groups in Holdfast on {self.here} (no outage)',
             *([f'stop keepalived on {self.here} (outage: about 50 ms)'] if self.runs_here else []),
-            *(
-                f'warning: keepalived runs {line.rest()} ({line.key}) when it stops, which may '
-                'interrupt the service. Holdfast then runs the MASTER script on this node, but no '
-                'script on the other nodes'
-                for line in self.lines
-                if line.key in STOP_SCRIPT_KEYWORDS
-            ),
+            *(f'warning: {text}' for text in self.list_warnings()),
         ]
 
-    def reject_virtual_interfaces(self):
-        """Holdfast cannot adopt an address from an interface that keepalived has created."""
+    def list_warnings(self):
+        if self.runs_here:
+            yield f'undoing a failed cutover {RESET_WARNING}'
+        for line in self.lines:
+            if line.key in STOP_SCRIPT_KEYWORDS:
+                yield (
+                    f'keepalived runs {line.rest()} ({line.key}) when it stops, which may '
+                    'interrupt the service. Afterwards, Holdfast runs the MASTER script (if any) '
+                    'on this node. No script is run on the other nodes'
+                )
+            if line.key in LOST_KEYWORDS:
+                yield f'{line.key} in {line.file}:{line.number}: {REASONS[line.key]}'
+            is_script = line.key == 'script' or line.key.startswith('notify')
+            if is_script and controls_keepalived(line.rest(), KEEPALIVED_DIR):
+                yield (
+                    f'{line.rest()} refers to keepalived. Review this script: after the cutover, '
+                    'stopping keepalived no longer moves the addresses, and starting keepalived '
+                    'makes them active on two nodes'
+                )
+
+    def check_addresses(self):
+        """Checks that Holdfast has each of keepalived's addresses, with the same virtual MAC."""
         for line in self.lines if self.runs_here else []:
-            for word in {'use_vmac', 'use_vmac_addr', 'use_ipvlan'} & set(line.words):
+            if line.key == 'use_ipvlan':
                 raise CutoverAborted(
-                    f'{line.file}:{line.number}: {word} is not supported. Nothing was changed. '
+                    f'{line.file}:{line.number}: use_ipvlan is not supported. Nothing was changed. '
                     'Remove it on all nodes, restart keepalived, and run this command again'
                 )
+        ours = {
+            one['provides']: one.get('virtual_mac') for one in self.holdfast.status()['resources']
+        }
+        for instance in self.instances:
+            for entry in instance.addresses + instance.more:
+                mac, address = find_virtual_mac(instance, entry), entry[0]
+                if address not in ours:
+                    raise CutoverAborted(
+                        f'Holdfast has no floating IP {address}. Nothing was changed. Import the '
+                        'current keepalived.conf'
+                    )
+                if mac and ours[address] != mac:
+                    raise CutoverAborted(
+                        f'keepalived uses a virtual MAC address for {address}. Nothing was '
+                        f'changed. Set virtual_mac = "{mac}" for this floating IP'
+                    )
+
+    def check_unicast_peers(self):
+        """Refuses a peer on which the cutover cannot stop keepalived. Holdfast knows only the
+        heartbeat addresses of a node, so each node may account for one unknown address."""
+        node_of = {
+            parse_unicast_address(address): node['name']
+            for node in self.holdfast.status()['nodes']
+            for address in node['addresses']
+        }
+        kernel = listen.NetlinkMonitor()
+        kernel.sock.close()
+        node_of.update({address: self.here for address, _ in kernel.addresses})
+        for instance in self.instances if self.runs_here else []:
+            peers = {
+                parse_unicast_address(line.words[0])
+                for block in instance.line.all('unicast_peer')
+                for line in block.block or []
+            } - {None}
+            unknown = sorted(peers - set(node_of))
+            unmatched = set(self.others) - {node_of.get(peer) for peer in peers}
+            foreign = sorted(
+                peer for peer in peers if node_of.get(peer) not in (None, self.here, *self.others)
+            ) or (unknown if len(unknown) > len(unmatched) else [])
+            if foreign:
+                raise CutoverAborted(
+                    f'vrrp_instance {instance.name}: unicast_peer {" or ".join(foreign)} is not a '
+                    'node of the groups, and would become master. Nothing was changed. Add that '
+                    'host to the groups, or stop keepalived there and remove it from unicast_peer'
+                )
+
+    def require_single_owner(self):
+        """Waits until any remaining VRRP backup has become master, which takes less than four
+        advertisement intervals, and raises CutoverAborted if one has."""
+        if address := find_duplicate(self.addresses, 4 * max(map(self.interval, self.instances))):
+            self.has_foreign_master = True
+            raise CutoverAborted(
+                f'{address} is also active on another host after keepalived stopped on '
+                f'{self.here}. Stop keepalived on the VRRP backups that are not nodes of the groups'
+            )
 
     def wait_for_local_addresses(self, seconds):
         end = time.monotonic() + seconds
@@ -286,91 +414,155 @@ class Keepalived:
         if self.holdfast.run_remote_script(node, script):
             raise CutoverAborted(f'script {script} failed on {node}. See the journal of that node')
 
-    def cut_over(self, state):
-        was_enabled = self.run_systemctl('is-enabled') == 0
-        try:
-            self.transfer_addresses(state)
-        except CutoverAborted as error:
-            if not self.runs_here:
-                raise
-            try:
-                self.restore_keepalived(was_enabled)
-            except CutoverAborted as second:
-                raise CutoverAborted(
-                    f'{error}. The rollback also failed: {second}. Correct this, and then run: '
-                    'holdfast cutover --back'
-                ) from None
-            raise CutoverAborted(f'{error}. The cutover was rolled back to keepalived') from None
-        self.probe_keepalived_nodes()
+    def cut_over(self, state, require_answers):
+        with undo_on_failure(
+            self.restore_keepalived,
+            'The cutover was rolled back to keepalived'
+            if self.runs_here
+            else 'The groups that this command started have been stopped',
+            'holdfast cutover --back',
+        ):
+            for node in self.nodes_to_stop():
+                self.run_script_or_abort(node, 'keepalived-stop')
+            if self.runs_here and not self.wait_for_local_addresses(self.election_seconds()):
+                raise CutoverAborted(f'keepalived did not move all addresses to {self.here}')
+            self.replace_local_keepalived(state)
+            if self.runs_here:
+                self.require_single_owner()
+            require_answers(ADDRESS_REPAIR_S)
+        self.runs, self.runs_here = [], False
 
-    def transfer_addresses(self, state):
-        for node in self.runs:
-            self.run_script_or_abort(node, 'keepalived-stop')
-        if self.runs_here and not self.wait_for_local_addresses(3 * self.takeover_seconds() + 5):
-            raise CutoverAborted(f'keepalived did not move all addresses to {self.here}')
+    def election_seconds(self):
+        """Returns how long to wait for the local keepalived to become master."""
+        return 5 + 5 * max(map(self.interval, self.instances))
+
+    def replace_local_keepalived(self, state):
         # Disable keepalived before Holdfast starts a group, so that a sudden reboot cannot start
         # both.
-        if self.run_systemctl('disable') and self.runs_here:
+        if self.run_systemctl('disable') and self.here in self.enabled:
             raise CutoverAborted(f'cannot disable keepalived on {self.here}')
         node = [self.here] if self.runs_here else []
+        # The MASTER call of an interrupted cutover may have timed out since. After a failed
+        # rollback, keepalived's BACKUP or FAULT script has run after that call.
+        not_notified = [
+            name
+            for name in self.groups
+            if state[name][0] == 'both' and not find_waiting_notify_calls(name)
+        ]
         for name in sort_groups_by_dependency(self.groups):
             if state[name][0] in ('old', 'nobody'):
+                self.started.append(name)
                 self.holdfast.run_group_command('start', name, *node)
         self.holdfast.require_online(self.groups, *node)
+        if not self.runs_here:
+            return
         if self.run_systemctl('stop'):
             raise CutoverAborted(f'cannot stop keepalived on {self.here}')
-        if self.runs_here and not self.wait_for_local_addresses(ADDRESS_REPAIR_S):
+        if not self.wait_for_local_addresses(ADDRESS_REPAIR_S):
             raise CutoverAborted(f'Holdfast did not restore all addresses on {self.here}')
+        self.run_master_scripts_last(not_notified)
 
-    def restore_keepalived(self, enable):
-        """Undoes a failed cutover. keepalived is restarted on the other nodes only after Holdfast
-        has stopped its groups, so that no address gets two owners."""
-        if self.run_systemctl('start'):
-            raise CutoverAborted(f'cannot start keepalived on {self.here}')
-        known = self.holdfast.groups()
-        for name in reversed(sort_groups_by_dependency(self.groups)):
-            if known[name]['current'] or known[name]['wanted'] != 'offline':
-                self.holdfast.run_group_command('stop', name)
-        if enable:
-            self.run_systemctl('enable')
-        for node in self.runs:
-            self.run_script_or_abort(node, 'keepalived-start')
+    def run_master_scripts_last(self, not_notified):
+        """Runs the MASTER scripts where a script of keepalived would otherwise run last.
+        keepalived does not wait for its stop scripts, so they can outlast Holdfast's own call."""
+        commands = [
+            split_command_line(line.words[1])[0]
+            + (['INSTANCE', line.parent.rest(), 'STOP'] if line.key == 'notify' else [])
+            for line in self.lines
+            if line.key in STOP_SCRIPT_KEYWORDS and line.rest().strip()
+        ]
+        names, end = not_notified, time.monotonic() + TIMEOUT_S
+        while any(find_processes(*words) for words in commands) and time.monotonic() < end:
+            names = self.groups
+            time.sleep(0.05)
+        for name in names:
+            if notify := self.groups[name].get('notify'):
+                variables = 'HOLDFAST_TO=online', f'HOLDFAST_NODE={self.here}'
+                # No pipes, because a service that the script starts would keep them open.
+                subprocess.call(['env', *variables, 'timeout', str(TIMEOUT_S), *notify], cwd='/')
 
-    def roll_back_cutover(self, state):
+    def start_local_keepalived(self):
+        """Starts keepalived beside Holdfast, and waits until it is the master of all instances."""
         adverts = VrrpAdvertSniffer()
-        for name, (manager, node) in state.items():
-            if manager == 'holdfast' and node != self.here:
-                self.holdfast.run_group_command('move', name, self.here)
         wanted = {
             (6 if one.addresses and ':' in one.addresses[0][0] else 4, int(one.id))
             for one in self.instances
             if one.id.isdigit()
         }
-        if self.run_systemctl('start') or not adverts.wait(
-            wanted, 5 + 5 * max(map(self.interval, self.instances))
-        ):
-            if not self.runs_here:
-                self.run_systemctl('stop')
+        if self.run_systemctl('start') or not adverts.wait(wanted, self.election_seconds()):
             raise CutoverAborted(
-                f'keepalived did not become master on {self.here}, so Holdfast keeps the groups. '
-                'See: journalctl -u keepalived'
+                f'keepalived did not become master on {self.here} (see: journalctl -u keepalived)'
             )
+
+    def stop_groups(self, names):
+        known = self.holdfast.groups()
         for name in reversed(sort_groups_by_dependency(self.groups)):
-            if state[name][0] in ('holdfast', 'both'):
+            group = known[name]
+            if name in names and (group['current'] or group['target_state'] != 'offline'):
                 self.holdfast.run_group_command('stop', name)
-        # Enable keepalived last, so that a sudden reboot cannot start both it and Holdfast's
-        # groups.
-        self.run_systemctl('enable')
+                # A delayed MASTER call would otherwise run whenever keepalived next stops.
+                for pid in find_waiting_notify_calls(name):
+                    with contextlib.suppress(ProcessLookupError):
+                        os.kill(pid, signal.SIGUSR1)
+
+    def restart_keepalived(self, running, enabled):
+        """Starts and enables keepalived on the given nodes. Holdfast must have stopped its groups,
+        or an address could get two owners, at once or after a reboot."""
+        if self.here in enabled and self.run_systemctl('enable'):
+            raise CutoverAborted(f'cannot enable keepalived on {self.here}')
         for node in self.others:
-            self.run_script_or_abort(node, 'keepalived-start')
-        self.wait_for_local_addresses(3 * self.takeover_seconds() + 5)
+            if node in running:
+                self.run_script_or_abort(node, 'keepalived-start')
+            if node in enabled:
+                self.run_script_or_abort(node, 'keepalived-enable')
+
+    def restore_keepalived(self):
+        """Undoes a failed cutover."""
+        if self.has_foreign_master:
+            # The local keepalived may remain a backup, and waiting would prolong the conflict.
+            self.stop_groups(self.groups)
+            if self.run_systemctl('start'):
+                raise CutoverAborted(f'cannot start keepalived on {self.here}')
+        elif self.runs_here and self.run_systemctl('is-active'):
+            self.start_local_keepalived()
+        self.stop_groups(self.groups if self.runs_here else self.started)
+        self.restart_keepalived(self.runs, self.enabled)
+
+    def roll_back_cutover(self, state, require_answers):
+        ours = [name for name in self.groups if state[name][0] in ('holdfast', 'both')]
+
+        def restore_holdfast():
+            self.probe_keepalived_nodes()
+            for node in self.nodes_to_stop():
+                self.run_script_or_abort(node, 'keepalived-stop')
+            known, manager = self.holdfast.groups(), 'both' if self.runs_here else 'holdfast'
+            self.replace_local_keepalived(
+                {name: (manager if known[name]['current'] else 'old',) for name in self.groups}
+            )
+
+        with (
+            undo_on_failure(restore_holdfast, 'Holdfast keeps the groups', 'holdfast cutover')
+            if len(ours) == len(self.groups) and not self.runs_here
+            else contextlib.nullcontext()
+        ):
+            for name in ours:
+                if state[name][1] != self.here:
+                    self.holdfast.run_group_command('move', name, self.here)
+            # Beside a running peer, the local keepalived may rightly remain a backup.
+            if ours or not self.runs:
+                self.start_local_keepalived()
+            self.stop_groups(self.groups)
+            if not self.runs and not self.wait_for_local_addresses(self.election_seconds()):
+                raise CutoverAborted(f'keepalived did not add all addresses on {self.here}')
+            require_answers(self.election_seconds())
+            self.restart_keepalived(self.others, [self.here, *self.others])
         self.probe_keepalived_nodes()
 
     @staticmethod
     def closing_message(back):
         return (
-            "Now run 'systemctl disable --now holdfast' on every node. If Holdfast is restarted "
-            'instead, it stops the resources that it finds running'
+            "Now run 'systemctl disable --now holdfast' on every node. Do not restart Holdfast: "
+            'it would stop the resources that it finds running'
             if back
             else (
                 'keepalived is stopped and disabled on all nodes. To roll back, run: holdfast '
@@ -386,13 +578,8 @@ class Pacemaker:
     title = 'Pacemaker'
 
     def __init__(self, holdfast, source, groups, _partly, lock):
-        self.lock, self.holdfast, self.groups, self.ids, self.starters = (
-            lock,
-            holdfast,
-            groups,
-            {},
-            {},
-        )
+        self.lock = lock
+        self.holdfast, self.groups, self.ids, self.starters = holdfast, groups, {}, {}
         self.multiple = set()  # the ids of top-level resources that run on several nodes
         for group in source.groups:
             name = unwrap_value(group.made['name'])
@@ -536,27 +723,40 @@ class Pacemaker:
             for name in sort_groups_by_dependency(self.groups)
         ]
 
-    def cut_over(self, state):
-        for name in sort_groups_by_dependency(self.groups):
-            if state[name][0] == 'holdfast':
-                continue
-            for one in self.ids[name]:
-                if self.run_crm_resource(
-                    one, '--meta', '--set-parameter', 'maintenance', '--parameter-value', 'true'
-                ).returncode:
-                    raise CutoverAborted(
-                        f'cannot put {one} into maintenance mode: crm_resource failed'
-                    )
-            try:
-                self.wait_until_idle()
-                node = self.locate_in_pacemaker(name)
-                self.holdfast.run_group_command('start', name, *[node] if node else [])
-            except CutoverAborted as error:
+    @staticmethod
+    def choose_node(current):
+        return current
+
+    def cut_over(self, state, require_answers):
+        begun = []
+
+        def restore_pacemaker():
+            for name in reversed(begun):
                 self.return_group_to_pacemaker(name)
-                raise CutoverAborted(f'{error}. Group {name} was returned to Pacemaker') from None
+            self.wait_until_idle()
+
+        with undo_on_failure(
+            restore_pacemaker, 'The cutover was rolled back to Pacemaker', 'holdfast cutover --back'
+        ):
+            for name in sort_groups_by_dependency(self.groups):
+                if state[name][0] != 'holdfast':
+                    begun.append(name)
+                    self.adopt_group(name)
+            self.holdfast.require_online(self.groups)
+            require_answers(ADDRESS_REPAIR_S)
+
+    def adopt_group(self, name):
+        for one in self.ids[name]:
+            if self.run_crm_resource(
+                one, '--meta', '--set-parameter', 'maintenance', '--parameter-value', 'true'
+            ).returncode:
+                raise CutoverAborted(f'cannot put {one} into maintenance mode: crm_resource failed')
+        self.wait_until_idle()
+        node = self.locate_in_pacemaker(name)
+        self.holdfast.run_group_command('start', name, *[node] if node else [])
 
     def return_group_to_pacemaker(self, name):
-        """Hands a group back to Pacemaker, with a script that continues if this command is killed.
+        """Hands a group back to Pacemaker, with a script that continues if this process is killed.
 
         The group is down between the stop and the start, and Pacemaker would need seconds to start
         it. The script therefore runs the resource agents on this node while the group is in
@@ -600,7 +800,7 @@ class Pacemaker:
         ]
         # Pass the script in a memory file, because it may contain a password and command lines are
         # public.
-        script = os.memfd_create('changeover')
+        script = os.memfd_create('cutover')
         os.write(script, '\n'.join(steps).encode())
         with subprocess.Popen(
             ['sh', '-e', f'/dev/fd/{script}'],
@@ -617,17 +817,27 @@ class Pacemaker:
                     f'group list {name}'
                 )
 
-    def roll_back_cutover(self, _state):
-        for name in reversed(sort_groups_by_dependency(self.groups)):
-            if self.is_in_maintenance(name) or self.holdfast.groups()[name]['current']:
-                self.return_group_to_pacemaker(name)
-        self.wait_until_idle()
+    def roll_back_cutover(self, state, require_answers):
+        begun = []
+
+        def restore_holdfast():
+            for name in reversed(begun):
+                if state[name][0] == 'holdfast' and not self.holdfast.groups()[name]['current']:
+                    self.adopt_group(name)
+
+        with undo_on_failure(restore_holdfast, 'Holdfast keeps the groups', 'holdfast cutover'):
+            for name in reversed(sort_groups_by_dependency(self.groups)):
+                if self.is_in_maintenance(name) or self.holdfast.groups()[name]['current']:
+                    begun.append(name)
+                    self.return_group_to_pacemaker(name)
+            self.wait_until_idle()
+            require_answers(ADDRESS_REPAIR_S)
 
     @staticmethod
     def closing_message(back):
         return (
-            "Now run 'systemctl disable --now holdfast' on every node. If Holdfast is restarted "
-            'instead, it stops the resources that it finds running'
+            "Now run 'systemctl disable --now holdfast' on every node. Do not restart Holdfast: "
+            'it would stop the resources that it finds running'
             if back
             else 'Pacemaker is still running, but no longer manages these groups. To roll back, '
             "run 'holdfast cutover --back'. To finish the migration, run on every node: "

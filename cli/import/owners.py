@@ -86,7 +86,7 @@ class OwnershipTracker:
         self.both.append((self.dual_since, until - self.dual_since, *machines[:2]))
         self.say(
             until,
-            f'one owner again, after two owners for {format_duration(until - self.dual_since)}',
+            f'address conflict ended after {format_duration(until - self.dual_since)}',
         )
         self.dual_since = None
 

@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Converts a parsed CIB to a Holdfast configuration: nodes, fencing, groups, exclusions, monitors.
 """
+import contextlib
 import re
 
 import corosync
 from agents import convert_parameters, parse_duration, find_fip_for_ipsrcaddr
 from cib import Cib
 from cibattributes import report_unhandled_attributes
+from comparison import Coordinator, find_placement_differences
 from tiebreakers import PlaceholderAddresses, has_movable_services, add_split_brain_protection
-from place import form_groups_from_units, resolve_group_ordering, total_node_score
+from place import form_groups_from_units, resolve_group_ordering, total_node_score, total_stickiness
 from rules import INFINITY, compile_name_pattern
+from scheduler import TooComplex
 from xmltree import Node
 from target import (
     DEPENDS_MAX,
@@ -261,7 +264,7 @@ class Pacemaker:
             if several or not targets:
                 self.cib.report_not_imported(
                     device,
-                    'a BMC controls one node, but this device lists several: '
+                    'a BMC can fence only one node, but this device has several target nodes: '
                     f'{", ".join(targets)}'
                     if several
                     else "the device's target node is unknown. Set pcmk_host_list",
@@ -288,13 +291,14 @@ class Pacemaker:
                         pair.used = True
                     elif name.startswith('pcmk_delay'):
                         self.cib.report_not_imported(
-                            pair, 'to choose which of two nodes survives, set its fence_delay'
+                            pair,
+                            'to choose which of two nodes survives, set fence_delay for that node',
                         )
                     elif not pair.used:
                         self.cib.report_not_imported(
                             pair,
-                            'Holdfast controls the fence agent without this parameter. See '
-                            'FENCING in holdfast.conf(5)',
+                            'Holdfast does not use this fencing parameter. See FENCING in '
+                            'holdfast.conf(5)',
                         )
             for name in [name for name in options if options[name].used]:
                 del options[name]
@@ -395,27 +399,25 @@ class Pacemaker:
         )
         name = first.id if first.node.tag == 'group' and not first.at else f'{first.id}-group'
         made = Settings(name=self.cib.names.get(name), at=first.node)
-        units = next(units for units in self.place.set_of.values() if group.units[0] in units)
-        order = [n for n in self.place.chosen[id(units)][0] if n in self.place.allowed[first]]
-        for text in self.place.describe_differences(units):
-            self.cib.report_to_check(first.node, text)
+        units = self.place.set_of[id(first)]
+        group.order = [n for n in self.place.orders[id(units)] if n in self.place.allowed[first]]
+        group.at, order = first.node, group.order
         made['nodes'] = [self.names.get(node) for node in order]
         preferred = max(order, key=lambda name: total_node_score(units, name))
         if total_node_score(units, preferred) > total_node_score(units, order[0]):
             self.cib.report_to_check(
                 first.node,
-                f'the group prefers {order[0]}, where Pacemaker would place it now, although the '
-                f'constraints prefer {preferred}',
+                f'the group prefers {order[0]}, because Pacemaker would currently place it there. '
+                f'The location constraints prefer {preferred}',
             )
         down = next((unit.down for unit in group.units if unit.down), None)
         down = down or next((unit.stopped for unit in group.units if unit.stopped), None)
         if down:
             made['autostart'] = Commented(False, down)
-            self.cib.report_to_check(first.node, f'the group has autostart = false: {down}')
-        # No automatic failback for promotable clones: in Pacemaker, the promotion score keeps the
-        # promoted instance where it is.
-        if self.place.would_fail_back(units) and not any(unit.roles for unit in units):
-            made['failback'] = 'auto'
+            self.cib.report_to_check(
+                first.node, f'the group is imported with autostart = false: {down}'
+            )
+        self.convert_failback(group, made, units)
         resources, last = [], {}
         for unit in group.units:
             for resource in unit.resources:
@@ -437,6 +439,41 @@ class Pacemaker:
                 resources.append(resource)
         made['resources'] = self.merge_source_addresses(resources)
         return made
+
+    def convert_failback(self, group, made, units):
+        failback, priorities = self.place.choose_failback(units)
+        if failback:
+            made['failback'] = 'auto'
+        # Holdfast adds up the priorities of colocated groups, so only one of them gets the total.
+        leader = next((one for one in self.groups if self.leads_set(one, group)), None)
+        if priorities and group is leader:
+            group.priorities = {node: priorities[node] for node in group.order}
+            group.stickiness = max(total_stickiness(units), 0)
+            made['priorities'] = [f'{self.names.get(n)}:{p}' for n, p in group.priorities.items()]
+            if group.stickiness:
+                made['stickiness'] = group.stickiness
+
+    def leads_set(self, leader, group):
+        return not leader.same_node and self.place.are_colocated(leader, group)
+
+    def report_placement_differences(self, exclusions):
+        scheduler, found = self.place.scheduler, None
+        if scheduler.is_exact:
+            coordinator = Coordinator(self.groups, exclusions, self.place)
+            with contextlib.suppress(TooComplex):
+                found = find_placement_differences(scheduler, coordinator, self.groups)
+        for unit, text in (found or {}).items():
+            self.cib.report_to_check(unit.node, text)
+        for group in self.groups:
+            units = self.place.set_of[id(group.units[0])]
+            for text in self.place.describe_possible_differences(units) if found is None else []:
+                self.cib.report_to_check(group.at, text)
+            if any(-INFINITY < score < 0 for unit in group.units for score in unit.scores.values()):
+                self.cib.report_to_check(
+                    group.at,
+                    'a negative score is imported as a ban. In Pacemaker, stickiness or colocation '
+                    'can outweigh it',
+                )
 
     def merge_source_addresses(self, resources):
         """Replaces each IPsrcaddr resource with `source = true` on the floating IP that has the
@@ -463,7 +500,7 @@ class Pacemaker:
                         del resource['depends']
             fip['source'] = True
             self.report_to_check(
-                agent, f'imported as source = true of the floating IP {fip["name"]}'
+                agent, f'imported by setting source = true on the floating IP {fip["name"]}'
             )
             resources = others
         return resources
@@ -510,11 +547,11 @@ class Pacemaker:
             names = [ours.made['name'], other.made['name']]
             if ours is other:
                 self.cib.report_not_imported(
-                    node, 'other constraints colocate these resources, so they share a node'
+                    node, 'other constraints force these resources onto the same node'
                 )
             elif len(made) == EXCLUSIONS_MAX:
                 self.cib.report_not_imported(
-                    node, f'there can be at most {EXCLUSIONS_MAX} exclusions'
+                    node, f'at most {EXCLUSIONS_MAX} anti-colocation constraints are supported'
                 )
             elif not any(set(names) <= set(one['groups']) for one in made):
                 kind = 'absolute' if score == -INFINITY else 'normal'
@@ -562,10 +599,11 @@ class Pacemaker:
             self.make_exclusions(),
             self.monitors,
         )
+        self.report_placement_differences(config['exclusions'])
         self.report_unused_settings()
         report_unhandled_attributes(cib)
         for line, path in self.corosync.unread_settings():
-            text = 'Holdfast uses its own membership and quorum rules, without this setting'
+            text = 'Holdfast uses its own membership and quorum rules, and ignores this setting'
             cib.notes.add(self.corosync_file, line, path, text, True)
         return config
 
@@ -669,21 +707,21 @@ class Pacemaker:
                 )
         reasons = {
             'acls': (
-                'ACLs are not enforced; system groups grant permissions instead. See ' 'holdfast(8)'
+                'ACLs are not enforced; system groups grant permissions instead. See holdfast(8)'
             ),
             'alerts': (
-                "alert agents are not called. Use holdfast-notify(7) or a group's notify " 'program'
+                "alert agents are not called. Use holdfast-notify(7) or a group's notify program"
             ),
             'utilization': 'placement ignores utilization. Set "nodes" in each group',
             'failure-timeout': (
-                'failures expire after failure_expiry in the cluster section instead'
+                'to make failures expire, set failure_expiry in the cluster section instead'
             ),
             'allow-migrate': (
                 'live migration is not supported, so a move stops and restarts the resource'
             ),
             'priority': (
-                'groups have no priorities, so a different group may stay down when not all '
-                'can run'
+                'Holdfast has no group priorities. If not all groups can run, Holdfast may stop '
+                'different groups than Pacemaker would'
             ),
             'critical': (
                 'if this resource fails, its whole group fails over. To prevent that, put it '
@@ -727,8 +765,6 @@ class Pacemaker:
                 other = (
                     'Holdfast has no node attributes, so agents and rules cannot read this value'
                     if around and around.tag == 'node'
-                    else 'Holdfast has no equivalent, so this setting no longer applies'
-                    if around and around.tag.endswith('_defaults')
                     else 'Holdfast has no equivalent, so this setting no longer applies'
                 )
                 cib.report_not_imported(node, reasons.get(key, other))

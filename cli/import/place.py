@@ -1,10 +1,16 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Forms Holdfast groups from Pacemaker units, and derives their node order and start order."""
+import contextlib
+import functools
 import itertools
 
 from constraints import Clone, Unit, block_autostart
 from rules import INFINITY, add_scores
+from scheduler import Scheduler, TooComplex
 from target import WAITS_MAX
+
+# The number of nodes in a group's order that the scheduler model chooses. Scores order the rest.
+MODELLED_FAILOVERS = 3
 
 
 class Group:
@@ -13,6 +19,9 @@ class Group:
     def __init__(self, units):
         self.units = units
         self.after, self.same_node, self.before, self.optional = [], False, [], False
+        # The group's nodes, priorities and stickiness, with the node names of the CIB.
+        self.order, self.priorities, self.stickiness = [], {}, 0
+        self.at = None  # the XML element that names the group
 
     def waits_for(self, other):
         """Returns whether this group waits for `other`, directly or indirectly."""
@@ -112,7 +121,8 @@ def convert_clone_constraints(cib):
             elif mandatory:
                 cib.report_not_imported(
                     node,
-                    f'{then.id} can also run where {first.id} does not, and does not wait for it',
+                    f'{then.id} does not wait for {first.id}, and can run on nodes without '
+                    f'{first.id}',
                 )
         else:
             rest.append((first, then, mandatory, node))
@@ -152,25 +162,22 @@ def total_node_score(units, name):
     return total
 
 
+def total_stickiness(units):
+    return functools.reduce(add_scores, (unit.stickiness for unit in units), 0)
+
+
 class Placement:
-    """Ranks the nodes for each set of colocated resources by Pacemaker's scores. The first node is
-    the one that Pacemaker would choose now."""
+    """Ranks the nodes for each set of colocated resources. The first node is the one that Pacemaker
+    would choose now, and each further node is its choice after the previous ones have failed."""
 
     def __init__(self, cib, sets):
-        self.cib, self.load, self.chosen = cib, dict.fromkeys(cib.nodes, 0), {}
+        self.cib, self.sets, self.scheduler = cib, sets, Scheduler(cib)
         self.set_of = {id(unit): units for units in sets for unit in units}
-        self.allowed = self.find_allowed_nodes()
-        self.finite = [
-            (self.set_of[id(a)], self.set_of[id(b)], score)
-            for a, b, score, _ in cib.together + cib.apart
-            if score != INFINITY and id(a) in self.set_of and id(b) in self.set_of
-        ]
-        self.ties = {}
-        for tie in self.finite:
-            for side in {id(tie[0]): tie, id(tie[1]): tie}:
-                self.ties.setdefault(side, []).append(tie)
-        for units in sorted(sets, key=lambda units: -max(unit.priority for unit in units)):
-            self.choose_node_order(units, set())
+        self.allowed, self.schedules = self.find_allowed_nodes(), {}
+        self.orders = {id(units): self.choose_node_order(units) for units in sets}
+
+    def are_colocated(self, group, other):
+        return self.set_of[id(group.units[0])] is self.set_of[id(other.units[0])]
 
     def find_allowed_nodes(self):
         """Returns {unit: allowed nodes}. If A must run with B, then A inherits the bans of B, but B
@@ -203,80 +210,68 @@ class Placement:
         own = total_node_score([unit for unit in placed if name in self.allowed[unit]], name)
         return min(own, INFINITY // 4) - INFINITY // 2
 
-    def describe_differences(self, units):
-        """Yields the ways in which a fixed node order differs from Pacemaker's scores."""
-        order, _ = self.chosen[id(units)]
+    def describe_possible_differences(self, units):
+        """Yields what can differ in principle. The report uses these texts if the exact comparison
+        (comparison.py) is not possible."""
+        order = self.orders[id(units)]
         scores = [self.location_score(units, name) for name in order]
-        stickiness = sum(unit.stickiness for unit in units)
+        stickiness = total_stickiness(units)
         movable = scores[1:] if stickiness > 0 else scores
-        if len(set(movable)) < len(movable) and len(self.chosen) > 1:
+        if len(set(movable)) < len(movable) and len(self.sets) > 1:
             yield (
                 'Pacemaker balances resources across nodes with equal scores. Holdfast always uses '
                 f'the order {", ".join(order)}'
             )
-        if len({abs(a - b) > stickiness for a, b in itertools.combinations(scores, 2)}) > 1:
+        moves = {abs(a - b) > stickiness for a, b in itertools.combinations(scores, 2)}
+        failback, priorities = self.choose_failback(units)
+        if len(moves) > 1 and not priorities:
             yield (
-                'with these scores and this stickiness, Pacemaker fails back between some nodes '
-                f'only. Holdfast {"always" if self.would_fail_back(units) else "never"} fails back'
-            )
-        if any(-INFINITY < score < 0 for unit in units for score in unit.scores.values()):
-            yield (
-                'a negative score is imported as a ban. In Pacemaker, stickiness or colocation can '
-                'outweigh it'
+                'because of the location scores and the stickiness, Pacemaker fails back only '
+                f'between certain nodes. Holdfast {"always" if failback else "never"} fails back'
             )
 
-    def choose_node_order(self, units, above):
-        if id(units) in self.chosen or id(units) in above:
-            return
-        above = above | {id(units)}
-        for a, b, _ in self.ties.get(id(units), []):
-            if a is units and len(above) < 200:
-                self.choose_node_order(b, above)
-        nodes = self.eligible_nodes(units)
-        scores = {name: self.effective_score(units, name) for name in nodes}
-        running = {name for unit in units for name in unit.runs_on}
-        position = {name: i for i, name in enumerate(self.cib.nodes)}
+    def schedule_after(self, failed):
+        """Returns Pacemaker's placement after the nodes in `failed` have failed in turn."""
+        if failed not in self.schedules:
+            up = [name for name in self.cib.nodes if name in self.cib.usable and name not in failed]
+            before = self.schedule_after(failed[:-1]) if failed else self.scheduler.running_now
+            self.schedules[failed] = self.scheduler.schedule(up, before)
+        return self.schedules[failed]
 
-        def worth(name):
-            # Ties go to the current node, then to the node with the fewest resources. The count is
-            # approximate, because it omits resources that are not imported.
-            return -scores[name], name not in running, self.load[name], position[name]
+    def choose_node_order(self, units):
+        nodes, order = self.eligible_nodes(units), ()
+        with contextlib.suppress(TooComplex):
+            while len(order) < min(len(nodes) - 1, MODELLED_FAILOVERS):
+                placed = self.schedule_after(order)
+                node = next((placed[unit] for unit in units if placed[unit] in nodes), None)
+                if not node:
+                    break
+                order += (node,)
 
-        order = sorted(nodes, key=worth)
-        usable = [name for name in order if name in self.cib.usable and scores[name] > -INFINITY]
-        order = usable + [name for name in order if name not in usable]
-        self.chosen[id(units)] = order, usable
-        if usable:
-            self.load[usable[0]] += sum(len(unit.resources) for unit in units)
+        def rank(name):
+            running = [unit for unit in units if name in unit.runs_on]
+            banned = any(unit.failed_on.get(name, 0) >= unit.limit for unit in units)
+            score = add_scores(self.location_score(units, name), total_stickiness(running))
+            return banned or name not in self.cib.usable, -score, not running
 
-    def effective_score(self, units, name):
-        total = self.location_score(units, name)
-        for unit in units:
-            if name in unit.runs_on:
-                total = add_scores(total, unit.stickiness)
-            if unit.failed_on.get(name, 0) >= unit.limit:
-                return -INFINITY
-        for a, b, score in self.ties.get(id(units), []):
-            if a is units and id(b) in self.chosen and self.chosen[id(b)][1][:1] == [name]:
-                total = add_scores(total, score)
-            elif b is units and a is not units and id(a) not in self.chosen:
-                part = score / INFINITY * total_node_score(a, name)
-                total = (
-                    add_scores(total, int(part - 0.5 if part < 0 else part + 0.5))
-                    if abs(part) < INFINITY
-                    else total
-                )
-        return total
+        return [*order, *sorted((name for name in nodes if name not in order), key=rank)]
 
-    def would_fail_back(self, units):
-        """Returns whether Pacemaker would move these units back to a preferred node."""
-        node_scores = sorted(
-            (self.location_score(units, name) for name in self.eligible_nodes(units)), reverse=True
-        )
-        stickiness = 0
-        for unit in units:
-            stickiness = add_scores(stickiness, unit.stickiness)
-        return len(node_scores) > 1 and node_scores[0] > add_scores(node_scores[1], stickiness)
+    def choose_failback(self, units):
+        """Returns (whether the units fail back, {node: priority}). Priorities are needed only if
+        stickiness or equal scores prevent some failbacks, but not all of them (M10)."""
+        # The promotion score keeps the promoted instance of a clone where it is.
+        if any(unit.roles for unit in units):
+            return False, {}
+        scores = {name: self.location_score(units, name) for name in self.orders[id(units)]}
+        ranked, stickiness = sorted(scores.values(), reverse=True), total_stickiness(units)
+        moves = [a > add_scores(b, stickiness) for a, b in itertools.combinations(ranked, 2)]
+        # Priorities would override a node order that does not follow the scores, and would
+        # outweigh the monitor of a connectivity rule.
+        has_preference = any(gate['gate'] == 'prefer' for unit in units for gate in unit.gates)
+        if len(set(moves)) < 2 or ranked != list(scores.values()) or has_preference:
+            return any(moves[:1]), {}
+        offset = 1 - min(ranked[-1], 1)
+        return True, {name: min(score + offset, INFINITY) for name, score in scores.items()}
 
 
 # ---- ordering ----
@@ -354,7 +349,7 @@ def report_colocation_differences(cib, place):
             cib.report_to_check(
                 node,
                 f'{a.id} is allowed on fewer nodes than {b.id}, so it forms a separate group. '
-                f'{b.id} prefers these nodes regardless of scores, and runs alone elsewhere',
+                f'{b.id} prefers the nodes of {a.id}, and runs without {a.id} on other nodes',
             )
         if primaries.setdefault(a, b) is not b:
             cib.report_to_check(

@@ -21,6 +21,8 @@ def parse_score(text, default=0):
 def add_scores(a, b):
     if -INFINITY in (a, b):
         return -INFINITY
+    if INFINITY in (a, b):
+        return INFINITY
     return max(-INFINITY, min(INFINITY, a + b))
 
 

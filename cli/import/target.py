@@ -20,7 +20,8 @@ WAITS_MAX = DEPENDS_MAX = 8
 # The comment written next to `autostart = false` for groups that the old cluster still runs.
 UNTIL_CUTOVER = "until 'holdfast cutover'"
 RENAMED = (
-    f'renamed to %s, because names can have at most {NAME_MAX} of the characters A-Z a-z 0-9 _ - .'
+    f'renamed to %s, because names are limited to {NAME_MAX} ASCII letters, digits, '
+    '"_", "-" and "."'
 )
 
 

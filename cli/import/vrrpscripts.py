@@ -12,9 +12,13 @@ NOTIFY_KEYWORDS = 'notify_master', 'notify_backup', 'notify_fault', 'notify'
 SCRIPT_BYTES_MAX = 65536
 # Shell wrapper that suppresses Holdfast's notify calls while keepalived still runs and calls the
 # same scripts. The "online" call is delayed instead, so that it comes after keepalived's
-# notify_stop. The PID file is checked because systemd reports a stopping unit as not active.
+# notify_stop. The PID file is checked because systemd reports a stopping unit as not active. A
+# keepalived that is stopped but enabled has not been through the cutover, which disables it.
+# SIGUSR1 cancels a delayed call.
 CUTOVER_GUARD = (
+    'trap "exit 0" USR1; '
     '[ "$HOLDFAST_REASON$HOLDFAST_OWNER" != none ] || exit 0; '
+    '[ -z "$HOLDFAST_OWNER" ] && systemctl --quiet is-enabled keepalived 2>/dev/null && exit 0; '
     'while systemctl --quiet is-active keepalived || '
     'grep -qx keepalived "/proc/$(cat /run/keepalived.pid)/comm"; '
     'do [ "$HOLDFAST_TO" = online ] || exit 0; sleep 0.1; done 2>/dev/null; exec "$@"'

@@ -92,9 +92,9 @@ def decode_xml_bytes(data):
     except UnicodeDecodeError as error:
         line = 1 + data.count(b'\n', 0, error.start)
         if codec == 'utf-8':
-            raise ImportRejected(line, 'this is not XML: not well-formed (invalid token)') from None
+            raise ImportRejected(line, 'the file contains bytes that are not valid UTF-8') from None
         raise ImportRejected(
-            line, f'the encoding is not {name}, which the XML declaration specifies'
+            line, f'the file is not valid {name}, although it declares that encoding'
         ) from None
 
 

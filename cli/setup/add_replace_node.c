@@ -94,9 +94,10 @@ static int load_cluster_config(struct new_node *s)
 				  "there is no node %.31s. To list them: holdfast node list",
 				  s->name);
 	if (strcmp(s->name, s->self.name) == 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "%s is this machine. Run this on one of the remaining nodes",
-				  s->name);
+		return set_errmsg(
+			s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"%s is this machine. Run this command on one of the remaining nodes",
+			s->name);
 	return 0;
 }
 
@@ -114,15 +115,15 @@ static int check_old_node_is_gone(struct new_node *s)
 
 	if (r >= 0)
 		r = varlink_client_call(client, AGENT "GetStatus", NULL, CALL_US, &reply);
-	json_array_foreach (json_object_get(json_object_get(reply, "status"), "servers"), i, server)
+	json_array_foreach (json_object_get(json_object_get(reply, "status"), "nodes"), i, server)
 		if (!s->is_addition &&
 		    strcmp(json_string_value(json_object_get(server, "name")), s->name) == 0)
 			state = json_string_value(json_object_get(server, "state"));
 	if (r < 0)
-		r = set_errmsg(
-			s->errmsg, SETUP_ERRMSG_SIZE, r,
-			"holdfastd is not running on this machine. Run this on a working node");
-	else if (strcmp(state, "silent") != 0 && strcmp(state, "unknown") != 0 &&
+		r = set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
+			       "holdfastd is not running on this machine. Run this command on a "
+			       "working node");
+	else if (strcmp(state, "unreachable") != 0 && strcmp(state, "unknown") != 0 &&
 		 strcmp(state, "left") != 0)
 		r = set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
 			       "%s is still running. Power it off first: holdfast node "
@@ -145,8 +146,8 @@ static int check_replacement_addresses(struct new_node *s)
 		    !machine_has_address(&s->machine, address))
 			return set_errmsg(
 				s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				"%s has the address %s in the configuration. Assign it to the "
-				"new machine, then run 'holdfast join' again",
+				"%s has the address %s in the configuration. Assign this address "
+				"to the new machine, then run 'holdfast join' again",
 				s->name, address);
 	}
 	return 0;
@@ -176,8 +177,8 @@ static int print_new_node_entry(struct new_node *s, FILE *out)
 		if (!found)
 			return set_errmsg(
 				s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
-				"%s has no address in the network of %s, which heartbeats "
-				"use. Connect it, then run 'holdfast join' again",
+				"%s has no address in the heartbeat network of %s. Connect the "
+				"machine to that network, then run 'holdfast join' again",
 				s->machine.name, text);
 		confwrite_print(out, k ? ", \"%s\"" : " \"%s\"", found->text);
 	}

@@ -69,7 +69,7 @@ static int prompt_bmc_password(const struct setup_options *options, struct bmc *
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			"the BMC password is missing. Write it to a file that only root can "
-			"read: --bmc-password FILE");
+			"read, and use --bmc-password FILE");
 	if (r >= 0)
 		r = copy_setting_if_safe(line, "password", bmc->password, sizeof bmc->password);
 	if (r == -EINVAL && !*errmsg)
@@ -112,12 +112,13 @@ int bmc_prompt_settings(const struct setup_options *options, struct bmc *ret,
 		return -EINVAL;
 	if (prompt_bmc_field(options, "bmc", "BMC address of this machine", ret->ip,
 			     sizeof ret->ip) < 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "this machine's BMC address is missing: --bmc ADDRESS");
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"this machine's BMC address is missing. Specify it with --bmc ADDRESS");
 	if (prompt_bmc_field(options, "bmc-user", "BMC user", ret->username, sizeof ret->username) <
 	    0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "the BMC user name is missing: --bmc-user NAME");
+				  "the BMC user name is missing. Specify it with --bmc-user NAME");
 	return prompt_bmc_password(options, ret, errmsg);
 }
 
@@ -190,14 +191,16 @@ int bmc_confirm_certificate(const struct setup_options *options, const struct bm
 		     node, bmc->ip, bmc->fingerprint, bmc->pin);
 	(void)fflush(stdout);
 	if (!options->interactive ||
-	    (prompt_read_line("Compare it with the one that the BMC shows. Trust it? [y/N]", false,
-			      answer) >= 0 &&
+	    (prompt_read_line("Compare the fingerprint with the one that the BMC shows. Trust this "
+			      "certificate? [y/N]",
+			      false, answer) >= 0 &&
 	     (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0)))
 		return 0;
-	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ECANCELED,
-			  "the certificate of the BMC of %s was not accepted. Its password was not "
-			  "sent to %s, and nothing was changed",
-			  node, bmc->ip);
+	return set_errmsg(
+		errmsg, SETUP_ERRMSG_SIZE, -ECANCELED,
+		"the certificate of the BMC of %s was not accepted. The BMC password was not sent "
+		"to %s, and nothing was changed",
+		node, bmc->ip);
 }
 
 static int query_power_state(const struct bmc *bmc, char captured[SETUP_ERRMSG_SIZE])
@@ -234,15 +237,15 @@ int bmc_test_access(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 	if (r == IS_OFF)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EIO,
-			"the BMC at %s reports power off, but its node is running. It must "
-			"belong to another machine; check --bmc%s",
+			"the BMC at %s reports power off, but its node is running. The BMC "
+			"probably controls another machine; check --bmc%s",
 			bmc->ip, bmc_is_redfish(bmc) ? " and --bmc-system" : "");
 	return set_errmsg(
 		errmsg, SETUP_ERRMSG_SIZE, -EIO, "the BMC at %s cannot be used: %.300s. %s",
 		bmc->ip, captured,
 		bmc_is_redfish(bmc)
-			? "The option --bmc-system sets systems_uri, --bmc-pin sets ssl_pin, "
-			  "and --bmc-protocol ipmi selects IPMI instead"
+			? "To set systems_uri or ssl_pin, use --bmc-system or --bmc-pin. To use "
+			  "IPMI instead of Redfish, use --bmc-protocol ipmi"
 			: "Check its address, user and password, and that Redfish or IPMI over "
 			  "LAN is enabled and reachable from the other node");
 }

@@ -47,8 +47,8 @@ static int parse_cluster_name(struct cluster_plan *plan, const char *answer,
 	if (parse_object_name(answer) < 0)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"\"%.100s\" is not a valid name: use 1 to 31 of the characters A-Z a-z "
-			"0-9 _ - .",
+			"\"%.100s\" is not a valid name: use 1 to 31 letters, digits, '_', '-' or "
+			"'.'",
 			answer);
 	memcpy(plan->cluster, answer, strlen(answer) + 1);
 	return 0;
@@ -81,22 +81,23 @@ static int parse_and_test_arbiter(struct cluster_plan *plan, const char *answer,
 	if (!*answer)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-			"no gateway answers ping. Specify another always-reachable address "
-			"outside both nodes (--arbiter ADDRESS), or the BMC of this machine "
-			"(--bmc ADDRESS)");
+			"no gateway responded to ping, so the cluster has no tie-breaker. Specify "
+			"the address of a third device that is always reachable (--arbiter "
+			"ADDRESS), or the BMC of this machine (--bmc ADDRESS)");
 	plan->fence = strcmp(answer, "bmc") == 0;
 	plan->arbiter[0] = '\0';
 	if (plan->fence)
 		return 0;
 	if (address_parse(answer, &to) < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "\"%.100s\" is neither an address nor bmc", answer);
+				  "\"%.100s\" is neither an address nor the word 'bmc'", answer);
 	for (uint8_t i = 0; i < plan->node[0].n_addresses; i++)
 		if (strcmp(plan->node[0].address[i].text, answer) == 0)
-			return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-					  "%s is an address of this machine. The arbiter must be "
-					  "outside both nodes",
-					  answer);
+			return set_errmsg(
+				errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				"%s is an address of this machine. The arbiter must be a third "
+				"device, such as the gateway",
+				answer);
 	percent = echo_measure_reply_rate(&to, FAST_PING_MS);
 	if (percent == 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
@@ -147,7 +148,7 @@ static int prompt_arbiter(struct setup_state *setup)
 	const char *bmc = setup_get_option(setup->options, "bmc") ? "bmc" : NULL;
 	struct setup_prompt q = {
 		"arbiter",
-		"Arbiter: an address outside both nodes that always answers ping, or bmc to "
+		"Arbiter: the address of a third device that always answers ping, or 'bmc' to "
 		"fence nodes through their BMCs",
 		bmc, "", parse_and_test_arbiter};
 	struct sockaddr_storage gateway;
@@ -320,7 +321,7 @@ static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
 			return set_errmsg(
 				setup->errmsg, SETUP_ERRMSG_SIZE, -EHOSTUNREACH,
 				"heartbeats are blocked between %s and %s. Open UDP port %d in "
-				"the firewalls of both machines, then run this again",
+				"the firewalls of both machines, then run this command again",
 				probe[k].local, probe[k].remote, SETUP_HEARTBEAT_PORT);
 		plan_drop_link(plan, k);
 	}
@@ -476,9 +477,10 @@ static int start_all_nodes(struct setup_state *setup)
 
 		if (call_joined_node(setup, n, SETUP_INTERFACE "Start", NULL, &reply) < 0) {
 			r = -EIO;
-			log_err("%s. If " SETUP_DIRECTORY "/" SETUP_CONFIG " is missing there, "
-				"copy it and " SETUP_DIRECTORY "/" SETUP_KEY " from this "
-				"machine. Then run there: systemctl enable --now holdfast",
+			log_err("%s. If " SETUP_DIRECTORY "/" SETUP_CONFIG
+				" is missing on that node, copy it and " SETUP_DIRECTORY
+				"/" SETUP_KEY " from this "
+				"machine. Then run on that node: systemctl enable --now holdfast",
 				setup->errmsg);
 		}
 		json_decref(reply);

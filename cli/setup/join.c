@@ -295,8 +295,8 @@ static int join_cluster(struct joiner *joiner)
 	if (joiner->files)
 		install_undo_files(joiner->files);
 	if (!joiner->refused)
-		log_err("the connection to the first machine was closed, and nothing was changed "
-			"here. See the output of 'holdfast setup' there: %s",
+		log_err("the connection to the first machine was closed (%s). Nothing was changed "
+			"on this machine. See the output of 'holdfast setup' on the first machine",
 			strerror(-r));
 	joiner->errmsg[0] = '\0';
 	return -ECANCELED;

@@ -77,8 +77,8 @@ static int open_join_listener(struct join_listener *listener, uint16_t port,
 	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
 			  r == -EADDRINUSE
 				  ? "TCP port %d is in use by %s. Stop that program and run this "
-				    "again"
-				  : "cannot listen on TCP port %d, which %s may hold",
+				    "command again"
+				  : "cannot listen on TCP port %d, which may be in use by %s",
 			  port, holder_text);
 }
 
@@ -157,29 +157,26 @@ static int poll_join_listener(struct join_listener *listener, ha_time until,
 }
 
 /*
- * Waits for the first machine that authenticates with `key`. Returns 0 on success. Otherwise
- * returns -ETIMEDOUT or another -errno, with a message in `errmsg`.
+ * Waits for the first machine that authenticates with the listener's key. Returns 0 on success.
+ * Otherwise returns -ETIMEDOUT or another -errno, with a message in `errmsg`.
  */
-static int wait_for_joiner(uint16_t port, const uint8_t key[PROXY_SECRET_BYTES],
-			   struct join_connection *ret, char errmsg[SETUP_ERRMSG_SIZE])
+static int wait_for_joiner(struct join_listener *listener, struct join_connection *ret,
+			   char errmsg[SETUP_ERRMSG_SIZE])
 {
 	ha_time until = ha_time_add(clock_boottime(), SETUP_CODE_US);
-	struct join_listener listener = {.key = key, .listen_fd = -1};
-	int r;
+	int r = 0;
 
 	for (size_t i = 0; i < PENDING_MAX; i++)
-		listener.pending[i].fd = -1;
-	r = open_join_listener(&listener, port, errmsg);
+		listener->pending[i].fd = -1;
 	while (r == 0 && !ha_time_reached(until, clock_boottime()))
-		r = poll_join_listener(&listener, until, ret);
-	cleanup_closep(&listener.listen_fd);
+		r = poll_join_listener(listener, until, ret);
 	for (size_t i = 0; i < PENDING_MAX; i++)
-		close_pending_conn(&listener.pending[i]);
+		close_pending_conn(&listener->pending[i]);
 	if (r == 0)
 		return set_errmsg(
 			errmsg, SETUP_ERRMSG_SIZE, -ETIMEDOUT,
 			"no node has joined within 10 minutes. Nothing was changed. Run this "
-			"again for a new code");
+			"command again to get a new code");
 	return r < 0 ? r : 0;
 }
 
@@ -192,6 +189,7 @@ int join_invite_machine(const char *target, const char *address, uint16_t port,
 			struct join_connection *ret, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	uint8_t key[PROXY_SECRET_BYTES];
+	struct join_listener listener = {.key = key, .listen_fd = -1};
 	char code[CODE_SIZE], suffix[8] = "";
 	uint64_t random;
 	int r;
@@ -201,14 +199,20 @@ int join_invite_machine(const char *target, const char *address, uint16_t port,
 				  "cannot generate random numbers");
 	join_code_format(random, code);
 	join_code_derive_key(code, key);
+	/* Open the port before showing the code, which a script may use at once. */
+	r = open_join_listener(&listener, port, errmsg);
 	if (port != SETUP_PORT)
 		(void)snprintf(suffix, sizeof suffix, "/%u", port);
-	(void)printf("\nOn %s, run this as root within 10 minutes:\n\n    holdfast join %s%s\n\n"
-		     "It asks for this code: %s\n\n",
-		     target, address, suffix, code);
+	if (r == 0)
+		(void)printf(
+			"\nOn %s, run this as root within 10 minutes:\n\n    holdfast join %s%s\n\n"
+			"When prompted, enter this code: %s\n\n",
+			target, address, suffix, code);
 	explicit_bzero(code, sizeof code);
 	(void)fflush(stdout);
-	r = wait_for_joiner(port, key, ret, errmsg);
+	if (r == 0)
+		r = wait_for_joiner(&listener, ret, errmsg);
+	cleanup_closep(&listener.listen_fd);
 	explicit_bzero(key, sizeof key);
 	return r;
 }
@@ -261,7 +265,7 @@ static int validate_joiner(const struct machine *machine, const struct machine *
 			"machine");
 	if (!version || strcmp(version, HOLDFAST_VERSION) != 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "%s has version %.32s of Holdfast, %s has " HOLDFAST_VERSION
+				  "%s has version %.32s of Holdfast, but %s has " HOLDFAST_VERSION
 				  ". Install the same version on both",
 				  machine->name, version ? version : "?", self->name);
 	if (!machine_has_address(machine, machine->remote_address))

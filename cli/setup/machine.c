@@ -164,7 +164,7 @@ int machine_inspect_local(bool require_unconfigured, struct machine *ret,
 	*ret = (struct machine){0};
 	if (geteuid() != 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EPERM,
-				  "permission denied: run this as root");
+				  "permission denied: run this command as root");
 	if (require_unconfigured && access(SETUP_DIRECTORY "/" SETUP_CONFIG, F_OK) == 0 &&
 	    !was_removed_from_cluster())
 		return set_errmsg(

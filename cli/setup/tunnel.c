@@ -82,8 +82,8 @@ static int connect_to_first_machine(struct tunnel *tunnel, const struct sockaddr
 	if (r == -ECONNREFUSED)
 		relay_send_error(
 			relay, "unreachable",
-			"no setup is waiting for nodes at %s: a join code can be used once, "
-			"within 10 minutes. " CODE_USED_WARNING,
+			"'holdfast setup' is not listening at %s. A join code can be used only "
+			"once, and expires after 10 minutes. " CODE_USED_WARNING,
 			address);
 	else if (r < 0)
 		relay_send_error(
@@ -98,7 +98,8 @@ static int connect_to_first_machine(struct tunnel *tunnel, const struct sockaddr
 		relay_send_error(
 			relay, "denied",
 			"%s rejected this code: it was mistyped, already used, or is older than "
-			"10 minutes. Use the code currently shown there. " CODE_USED_WARNING,
+			"10 minutes. Use the code currently shown on that "
+			"machine. " CODE_USED_WARNING,
 			address);
 	else if (r < 0)
 		relay_send_error(

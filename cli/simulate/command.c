@@ -132,7 +132,7 @@ static void parse_scenario_option(struct simulation *p, char *argument)
 		{"move", true, parse_group_command_option},
 		{"stop", true, parse_group_command_option},
 		{"start", true, parse_group_command_option},
-		{"program-time", false, parse_duration_option},
+		{"service-time", false, parse_duration_option},
 		{"for", false, parse_duration_option},
 	};
 	char *value = argument, *option = strsep(&value, "=");
@@ -154,12 +154,13 @@ static json_t *read_state_from_stdin(void)
 	json_t *root = json_loadf(stdin, JSON_REJECT_DUPLICATES | JSON_DISABLE_EOF_CHECK, &error);
 
 	if (!root)
-		errx(EX_DATAERR, "the state on standard input, line %d: %s", error.line,
-		     error.text);
+		errx(EX_DATAERR, "cannot parse the cluster state on standard input: line %d: %s",
+		     error.line, error.text);
 	if (!json_is_string(json_object_get(root, "config")) ||
 	    !json_is_object(json_object_get(root, "status")))
-		errx(EX_DATAERR, "the state on standard input needs a string \"config\" and an "
-				 "object \"status\"");
+		errx(EX_DATAERR,
+		     "the JSON on standard input must contain the fields \"config\" (a string) "
+		     "and \"status\" (an object)");
 	return root;
 }
 
@@ -220,7 +221,7 @@ static void describe_group_stop(const struct simulation *p, uint16_t group,
 		(void)snprintf(text, PREDICTION_SIZE,
 			       "group %s will stop: no other node can run it", name);
 	else
-		(void)snprintf(text, PREDICTION_SIZE, "group %s will stop on %s, too", name,
+		(void)snprintf(text, PREDICTION_SIZE, "group %s will also stop on %s", name,
 			       get_node_name(p, node));
 }
 
@@ -239,7 +240,7 @@ static void describe_group_outage(const struct simulation *p, uint16_t group, ch
 		programs |= p->config->resources[i].group == group && !p->config->resources[i].fip;
 	(void)snprintf(text, size, ", out of service for %s%s",
 		       format_time_span(time, p->result.outage_us[group]),
-		       programs ? " plus the time that its services take" : "");
+		       programs ? " plus the time to stop and start its services" : "");
 }
 
 /*
@@ -306,7 +307,8 @@ static void print_result_text(const struct simulation *p, const char *budget)
 	}
 	if (!a->settled)
 		(void)printf(
-			"\nStill changing after %.0f s. Use --for to simulate a longer period\n",
+			"\nThe cluster is still changing after %.0f s. Use --for to simulate a "
+			"longer period\n",
 			(double)a->end_us / 1e6);
 	(void)printf("\n%s", budget);
 }
@@ -382,7 +384,7 @@ int simulate_main(int argc, char **argv)
 	for (int i = 1; i < argc; i++)
 		parse_scenario_option(&p, argv[i]);
 	if (simulate_run_scenario(p.config, p.seed, &p.scenario, &p.result) < 0)
-		errx(EX_DATAERR, "the configuration and the state do not match");
+		errx(EX_DATAERR, "the saved state does not match the configuration");
 	budget = check_alloc(config_format_failover_times(p.config));
 	(json ? print_result_json : print_result_text)(&p, budget);
 	return fflush(stdout) == 0 ? EX_OK : EX_IOERR;

@@ -54,6 +54,7 @@ struct sim_node {
 
 struct simulator {
 	const struct config *config;
+	const struct core_sim_state *seed;
 	const struct simulate_scenario *scenario;
 	struct simulate_result *result;
 	ha_time now, zero;
@@ -197,6 +198,10 @@ static bool is_monitor_failing(const struct simulator *w, uint8_t node, uint16_t
 {
 	const struct simulate_scenario *q = w->scenario;
 
+	/* No recovery step repairs a check that controls placement, so its error persists. */
+	if (w->config->monitors[monitor].gate &&
+	    w->seed->observed_monitors[node][monitor].status == MONITOR_ERROR)
+		return true;
 	for (uint8_t i = 0; w->faults_active && i < q->n_fails; i++)
 		if (q->fail[i].monitor == monitor && q->fail[i].node == node)
 			return true;
@@ -623,6 +628,7 @@ int simulate_run_scenario(const struct config *config, const struct core_sim_sta
 	int r;
 
 	*w = (struct simulator){.config = config,
+				.seed = seed,
 				.scenario = scenario,
 				.result = ret,
 				.arbiter_lost = seed->arbiter_lost,

@@ -65,12 +65,13 @@ static void load_node_states(struct reader *r, const json_t *status)
 	 * A node whose daemon is unresponsive ("stalled") counts as up, on the assumption that the
 	 * daemon will resume.
 	 */
-	static const struct state_mapping up[] = {{"member", 1},   {"stalled", 1},     {"heard", 1},
-						  {"isolated", 1}, {"quarantined", 1}, {NULL, 0}};
+	static const struct state_mapping up[] = {{"member", 1},      {"stalled", 1},
+						  {"reachable", 1},   {"isolated", 1},
+						  {"quarantined", 1}, {NULL, 0}};
 	static const struct state_mapping offline[] = {{"stopped", 1}, {"stopping", 1}, {NULL, 0}};
 	const json_t *server;
 
-	field_each (server, status, "servers") {
+	field_each (server, status, "nodes") {
 		uint8_t n = find_node_index(r, field_get_string(server, "name"));
 
 		if (n == NODE_NONE)
@@ -137,8 +138,8 @@ static void load_resource_state(struct reader *r, const json_t *resource, uint16
 	if (field_get_bool(resource, "stopped"))
 		r->seed->desired_groups[group].stopped[(index - first) / 8] |=
 			(uint8_t)(1U << (index - first) % 8);
-	field_each (server, resource, "servers") {
-		uint8_t n = find_node_index(r, field_get_string(server, "server"));
+	field_each (server, resource, "nodes") {
+		uint8_t n = find_node_index(r, field_get_string(server, "node"));
 
 		if (n != NODE_NONE)
 			r->seed->resource_states[n][index] =
@@ -150,11 +151,11 @@ static void load_unmet_prerequisites(struct reader *r, const json_t *group, uint
 {
 	const json_t *row;
 
-	field_each (row, group, "obstacles") {
-		uint8_t n = find_node_index(r, field_get_string(row, "server"));
+	field_each (row, group, "unmet_prerequisites") {
+		uint8_t n = find_node_index(r, field_get_string(row, "node"));
 
 		for (unsigned int o = 0; n != NODE_NONE && o < PREREQ_COUNT_; o++)
-			if (strcmp(field_get_string(row, "what"),
+			if (strcmp(field_get_string(row, "reason"),
 				   unmet_prereq_to_string((enum unmet_prereq)o)) == 0)
 				r->seed->observed_groups[n][g].unmet_prereq = (uint8_t)o;
 	}
@@ -167,7 +168,7 @@ static void load_group_state(struct reader *r, const json_t *group, uint16_t g)
 	uint8_t current = find_node_index(r, field_get_string(group, "current"));
 	bool pending = strstr(field_get_string(group, "status"), "Pending") != NULL;
 
-	row->target_state = strcmp(field_get_string(group, "wanted"), "offline") == 0
+	row->target_state = strcmp(field_get_string(group, "target_state"), "offline") == 0
 				    ? TARGET_OFFLINE
 				    : TARGET_ONLINE;
 	row->owner = find_node_index(r, field_get_string(group, "owner"));
@@ -219,8 +220,8 @@ static void load_monitor_state(struct reader *r, const json_t *monitor, uint16_t
 	};
 	const json_t *server;
 
-	field_each (server, monitor, "servers") {
-		uint8_t n = find_node_index(r, field_get_string(server, "server"));
+	field_each (server, monitor, "nodes") {
+		uint8_t n = find_node_index(r, field_get_string(server, "node"));
 
 		if (n == NODE_NONE)
 			continue;
@@ -269,9 +270,9 @@ const char *simulate_load_status(const struct config *config, const json_t *stat
 	if (!json_is_object(status))
 		return "status: not an object";
 	if (!ret->up)
-		return "status.servers: no node of the configuration is up";
+		return "status.nodes: no node of the configuration is up";
 	if (!ret->view.members)
-		return "the queried node has no quorum, so it starts nothing. Query a cluster "
-		       "member: --host NODE";
+		return "the queried node has no quorum, so it cannot start groups. Query a "
+		       "cluster member with --host NODE";
 	return NULL;
 }

@@ -126,8 +126,11 @@ static void warn_about_restarts(const struct config *active, const struct config
 		config_report_warning(report, watchdog->problem[i].line, "%s",
 				      watchdog->problem[i].text);
 	for (char *s = strtok_r(reasons, "\n", &save); s; s = strtok_r(NULL, "\n", &save))
-		config_report_warning(report, 0, "this change needs 'holdfast cluster stop': %s",
-				      s);
+		config_report_warning(
+			report, 0,
+			"this change requires stopping the cluster first ('holdfast cluster "
+			"stop'): %s",
+			s);
 }
 
 /*
@@ -263,7 +266,7 @@ int config_install_main(int argc, char **argv)
 	if (r < 0)
 		return r == -EINVAL ? CHECK_EXIT_ERRORS : EX_NOINPUT;
 	if (is_agent_running(config))
-		log_err("holdfastd is running on this node: apply it without --offline");
+		log_err("holdfastd is running on this node: repeat the command without --offline");
 	else
 		merged = keep_daemon_managed_section(path, text);
 	if (merged)

@@ -75,10 +75,10 @@ static void format_move_replica_first_error(const struct config *config,
 	else
 		(void)snprintf(
 			errmsg, ERRMSG_SIZE,
-			"%s has a replica of volume %s, and no other node can store it. Add one: "
-			"holdfast node add. To replace %s with another machine, power %s off and "
-			"run holdfast node replace %s. Or remove the volume with all its data: "
-			"holdfast volume delete %s --purge",
+			"%s has a replica of volume %s, and no other node can store it. Add a "
+			"node: holdfast node add. To replace %s with another machine, power %s "
+			"off and run holdfast node replace %s. Or remove the volume with all its "
+			"data: holdfast volume delete %s --purge",
 			name, volume->name, name, name, name, volume->name);
 }
 
@@ -183,8 +183,8 @@ static char *set_volume_storage(const char *text, const char *location, json_t *
 		 (from->storage.thin_pool && strcmp(from->storage.thin_pool, pool) == 0)));
 	if (!same)
 		(void)snprintf(errmsg, ERRMSG_SIZE,
-			       "the configuration has volume group \"%s\" for volumes. To change "
-			       "storage, edit a copy of it: holdfast config apply COPY",
+			       "the configuration already uses volume group \"%s\" for volumes. To "
+			       "change the storage section: holdfast config edit",
 			       from->storage.volume_group);
 	(void)config_free(from);
 	if (!same || !needs)

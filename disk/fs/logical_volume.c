@@ -197,8 +197,7 @@ static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
 		return 0; /* The mapping was already removed together with an underlying mapping. */
 	if (!sysfs_dm_uuid_has_prefix(name, "LVM-"))
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EBUSY,
-				  "cannot refresh the logical volume: %.40s is mapped on it",
-				  label);
+				  "cannot refresh the logical volume: %.40s still uses it", label);
 	for (int i = 0; i < above.n; i++) {
 		int r = remove_mapping_and_holders(above.entry[i]->d_name, rest, errmsg);
 
@@ -210,9 +209,9 @@ static int remove_mapping_and_holders(const char *name, struct disk_list *rest,
 		if (sysfs_dm_uuid_has_prefix(below.entry[i]->d_name, "LVM-"))
 			(void)disk_list_add(rest, below.entry[i]->d_name);
 	if (run_command((const char *[]){"dmsetup", "remove", "--retry", label, NULL}) != 0)
-		return set_errmsg(
-			errmsg, DISK_ERRMSG_SIZE, -EBUSY,
-			"cannot remove the old LVM mapping %.32s: is it open in a program?", label);
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EBUSY,
+				  "cannot remove the old LVM mapping %.32s: it may still be in use",
+				  label);
 	return n + 1;
 }
 

@@ -373,8 +373,7 @@ static bool shares_quorum_disk(struct mount_op *w)
 		return false;
 	same = disk_list_find_common(&w->disks, &quorum);
 	if (same)
-		set_errmsg(w, "the quorum disk, which all nodes write to, is on the same disk (%s)",
-			   same);
+		set_errmsg(w, "cannot reserve %s, because it also holds the quorum disk", same);
 	return same;
 }
 
@@ -393,7 +392,8 @@ static bool reserve_backing_disks(struct mount_op *w)
 	if (w->device)
 		(void)try_exclusive_open_and_flush(w->device);
 	if (w->device && btrfs_is_multi_device(w->device)) {
-		set_errmsg(w, "reservation does not support multi-device btrfs. Use LVM");
+		set_errmsg(w, "SCSI reservations are not supported for multi-device btrfs. Use "
+			      "LVM instead");
 		return false;
 	}
 	return (w->spec->lvm ? lv_find_disks(w->spec->device, &w->disks, w->errmsg) >= 0
@@ -441,12 +441,12 @@ static void release_backing_disks(struct mount_op *w)
 	if (!*w->spec->node.cluster || (!w->spec->lvm && !w->device))
 		return;
 	if (unconfirmed && *unconfirmed)
-		set_errmsg(w, "its reservation is kept, because %.32s may still write to it",
+		set_errmsg(w, "the disk stays reserved, because %.32s may still write to it",
 			   unconfirmed);
 	else if (w->no_path)
-		set_errmsg(
-			w,
-			"its reservation is left to the next owner: a multipath map has no path");
+		set_errmsg(w,
+			   "the disk reservation was not released, because a multipath map has no "
+			   "working path");
 	else if (find_backing_disks(w))
 		(void)scsi_pr_release(&w->disks, &w->spec->node, w->errmsg);
 }
@@ -540,7 +540,8 @@ static bool verify_backing_disks(struct mount_op *w)
 		return !reserved;
 	for (size_t i = 0; reserved && i < below.n; i++)
 		if (!disk_list_contains(&w->disks, below.name[i])) {
-			set_errmsg(w, "the volume moved to %.32s during the start; start it again",
+			set_errmsg(w,
+				   "the volume was moved to disk %.32s while starting; try again",
 				   sysfs_display_name(below.name[i], label));
 			return false;
 		}
@@ -649,7 +650,8 @@ static enum mount_result fsck_and_mount(struct mount_op *w)
 	if (strcmp(filesystem, "ext4") == 0 &&
 	    ext_clear_mmp_if_safe(w->device, w->disks.n ? NULL : w->spec->node.fenced) < 0)
 		(void)fprintf(stderr,
-			      "%s may be mounted elsewhere: mounting takes up to a minute\n",
+			      "%s may be mounted on another node; checking this can take up to a "
+			      "minute\n",
 			      w->device);
 	if (!run_fsck_if_needed(w, filesystem) || !save_mount_record(w) ||
 	    mount_filesystem(w, filesystem) != MOUNT_DONE)
@@ -678,17 +680,19 @@ static enum mount_result prepare_storage_and_mount(struct mount_op *w)
 	if (is_mount_of_our_device(w, existing))
 		return save_mount_record(w) ? MOUNT_DONE : MOUNT_FAILED;
 	if (existing) {
-		set_errmsg(w, "%.32s is already mounted on it", mnt_fs_get_source(existing));
+		set_errmsg(w, "%.32s is already mounted on the mount point",
+			   mnt_fs_get_source(existing));
 		return MOUNT_FAILED;
 	}
 	existing = find_mount_of_our_device(w);
 	if (existing) {
-		set_errmsg(w, "it is already mounted on %.64s", mnt_fs_get_target(existing));
+		set_errmsg(w, "the device is already mounted on %.60s",
+			   mnt_fs_get_target(existing));
 		return MOUNT_FAILED;
 	}
 	r = create_mount_point(w->spec->mount_point);
 	if (r < 0) {
-		set_errmsg(w, "cannot create its mount point: %.48s", strerror(-r));
+		set_errmsg(w, "cannot create the mount point: %.48s", strerror(-r));
 		return MOUNT_FAILED;
 	}
 	return fsck_and_mount(w);
@@ -756,7 +760,7 @@ enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static 
 static void report_killed_users(struct mount_op *w, const struct proc_users *users)
 {
 	if (users->names[0])
-		set_errmsg(w, "killed %.56s%s, which still used it", users->names,
+		set_errmsg(w, "killed %.56s%s to allow the unmount", users->names,
 			   users->n > 2 ? " and others" : "");
 }
 
@@ -903,7 +907,7 @@ static bool unmount_all_of_device(struct mount_op *w)
 	while ((top = find_mount_of_our_device(w))) {
 		if (!w->mounted_by_us &&
 		    !mnt_fs_match_target(top, w->spec->mount_point, w->cache)) {
-			set_errmsg(w, "it is mounted on %.40s, but not by Holdfast",
+			set_errmsg(w, "the device is mounted on %.40s, but not by Holdfast",
 				   mnt_fs_get_target(top));
 			return false;
 		}
@@ -1131,7 +1135,7 @@ enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
 	if (ours != SCSI_PR_OK)
 		return ours == SCSI_PR_TAKEN ? MOUNT_GONE : MOUNT_FAILED;
 	if (has_gone_read_only(spec, fs)) {
-		set_errmsg(&w, "it has become read-only, possibly after a disk error");
+		set_errmsg(&w, "the file system has become read-only, possibly after a disk error");
 		return MOUNT_GONE;
 	}
 	if (is_filesystem_shut_down(spec->mount_point)) {

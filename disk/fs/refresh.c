@@ -76,10 +76,9 @@ static int refresh_disk_size(const char *disk, char errmsg[static DISK_ERRMSG_SI
 		actual = sysfs_read_number(paths.name[0], "size");
 	stale = find_size_mismatch(&paths, actual);
 	if (stale)
-		return set_errmsg(
-			errmsg, DISK_ERRMSG_SIZE, -ESTALE,
-			"%.24s has changed its size, and rescanning its path %.12s failed", label,
-			stale);
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ESTALE,
+				  "%.24s was resized, and rescanning its path %.12s failed", label,
+				  stale);
 	if (sysfs_read_number(disk, "size") != actual)
 		(void)run_command((const char *[]){"multipathd", "resize", "map", label, NULL});
 	if (sysfs_read_number(disk, "size") != actual)

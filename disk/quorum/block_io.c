@@ -23,7 +23,7 @@ static const char *describe_io_error(int r)
 {
 	switch (-r) {
 	case EBADE:
-		return "another node has reserved it";
+		return "another node has reserved the disk";
 	case ENODATA:
 		return "a sector is unreadable";
 	case EBUSY:
@@ -90,8 +90,10 @@ int qdisk_read_label(struct qdisk_device *disk)
 	if (r < 0)
 		return qdisk_fail(disk, r, "the label of %.48s is damaged", disk->device);
 	if (size < 0 || (uint64_t)size < disk->label.bytes)
-		return qdisk_fail(disk, -ENOSPC, "%.48s is smaller than its label says",
-				  disk->device);
+		return qdisk_fail(
+			disk, -ENOSPC,
+			"%.48s is smaller than the size recorded in its quorum disk label",
+			disk->device);
 	return 0;
 }
 

@@ -136,8 +136,8 @@ static int reject_if_a_node_is_writing(struct qdisk_device *m)
 			if (now[node].record.serial != before[node].record.serial)
 				return qdisk_fail(
 					m, -EBUSY,
-					"node %s writes to %s. Stop the cluster there, or "
-					"remove quorum_disk from its configuration",
+					"node %s is still writing to %s. Stop the cluster on that "
+					"node, or remove quorum_disk from its configuration",
 					now[node].record.writer, m->device);
 	}
 	return 0;
@@ -169,7 +169,8 @@ static int reject_found_signature(struct qdisk_device *m, blkid_probe probe, boo
 				  "the table: wipefs -a %s",
 				  m->device, table, m->device);
 	if (!force)
-		return qdisk_fail(m, -EEXIST, "%s contains data: %s%s%s. To overwrite it: --force",
+		return qdisk_fail(m, -EEXIST,
+				  "%s contains data: %s%s%s. To overwrite it, use --force",
 				  m->device, type ? type : "unnamed signature", label ? " " : "",
 				  label ? label : "");
 	if (at && strtoull(at, NULL, 10) >= QDISK_BYTES)
@@ -193,8 +194,9 @@ static int reject_known_signatures(struct qdisk_device *m, bool force)
 		while (r >= 0 && (more = blkid_do_probe(probe)) == 0)
 			r = reject_found_signature(m, probe, force);
 	blkid_free_probe(probe);
-	return r >= 0 && more < 0 ? qdisk_fail(m, -EIO, "cannot look for data on %s", m->device)
-				  : r;
+	return r >= 0 && more < 0
+		       ? qdisk_fail(m, -EIO, "cannot check whether %s contains data", m->device)
+		       : r;
 }
 
 /*
@@ -214,7 +216,7 @@ static int reject_unknown_data(struct qdisk_device *m)
 			if (memcmp(chunk + i, "HF", 2) != 0 &&
 			    memcmp(chunk + i, zeros, SECTOR) != 0)
 				return qdisk_fail(m, -EEXIST,
-						  "%s is not empty. To overwrite it: --force",
+						  "%s is not empty. To overwrite it, use --force",
 						  m->device);
 	}
 	return 0;
@@ -227,14 +229,15 @@ static int reject_if_not_empty(struct qdisk_device *m, bool force)
 	if (r >= 0 && !force)
 		return qdisk_fail(
 			m, -EEXIST,
-			"%s is already a quorum disk: %s of cluster %s. To reinitialize it: "
+			"%s is already a quorum disk: %s of cluster %s. To reinitialize it, use "
 			"--force",
 			m->device, m->label.name, m->label.cluster);
 	if (r == -EBADMSG && !force)
-		return qdisk_fail(m, -EEXIST,
-				  "%s has a damaged or incompatible quorum disk label. To "
-				  "reinitialize it: --force",
-				  m->device);
+		return qdisk_fail(
+			m, -EEXIST,
+			"%s has a damaged or incompatible quorum disk label. To reinitialize it, "
+			"use --force",
+			m->device);
 	if (r >= 0)
 		r = reject_if_a_node_is_writing(m);
 	else if (r == -ENOENT || r == -EBADMSG)
@@ -274,9 +277,10 @@ int qdisk_format(struct qdisk_device *disk, struct qdisk_label *label, bool forc
 	off_t size = r < 0 ? 0 : lseek(disk->fd, 0, SEEK_END);
 
 	if (r >= 0 && size < QDISK_BYTES)
-		r = qdisk_fail(disk, -ENOSPC,
-			       "%s is too small: a quorum disk needs %u MiB, it has %lld",
-			       disk->device, QDISK_BYTES >> 20, (long long)size >> 20);
+		r = qdisk_fail(
+			disk, -ENOSPC,
+			"%s is too small: a quorum disk needs %u MiB, but the device has %lld MiB",
+			disk->device, QDISK_BYTES >> 20, (long long)size >> 20);
 	if (r >= 0)
 		r = reject_if_not_empty(disk, force);
 	if (r >= 0)

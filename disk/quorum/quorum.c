@@ -106,7 +106,7 @@ int qdisk_verify_identity(struct qdisk_device *disk, const struct qdisk_settings
 		return qdisk_fail(disk, -EPERM, "%.40s belongs to cluster %s", disk->device,
 				  disk->label.cluster);
 	if (disk->label.id != q->id)
-		return qdisk_fail(disk, -EPERM, "%.40s is another quorum disk: its id is %s",
+		return qdisk_fail(disk, -EPERM, "%.40s is a different quorum disk: its id is %s",
 				  disk->device, qdisk_format_id(id, disk->label.id));
 	return 0;
 }
@@ -125,7 +125,7 @@ static int verify_label(struct qdisk_worker *w)
 	 */
 	if (r == -ENOENT)
 		return qdisk_fail(&w->disk, r,
-				  "%.40s is another disk, or its label was overwritten",
+				  "%.40s is a different disk, or its label was overwritten",
 				  w->disk.device);
 	return r < 0 ? r : qdisk_verify_identity(&w->disk, w->quorum);
 }

@@ -43,8 +43,8 @@ static json_t *heartbeat_to_json(const struct qdisk_heartbeat *b, const struct n
 	node_mask_for_each (node, b->reachable)
 		(void)json_array_append_new(reachable, json_string(names->by_node[node]));
 	return json_pack("{s:s, s:o, s:b, s:b, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "mode",
-			 modes[b->mode], "reaches", reachable, "runs_nothing", b->empty, "fit",
-			 b->eligible, "vote_us", (json_int_t)b->lock_us, "claim",
+			 modes[b->mode], "reachable_nodes", reachable, "no_groups", b->empty,
+			 "eligible", b->eligible, "vote_us", (json_int_t)b->lock_us, "claim",
 			 (json_int_t)b->claim, "renewal", (json_int_t)b->renewal, "incarnation",
 			 (json_int_t)b->incarnation, "number", (json_int_t)b->number, "epoch",
 			 (json_int_t)b->epoch, "installed", (json_int_t)b->installed);
@@ -63,9 +63,9 @@ static json_t *state_to_json(const uint8_t bytes[STATE_SLOT_BYTES])
 		bool owned = record->owner < state.n_nodes;
 
 		(void)json_array_append_new(
-			groups, json_pack("{s:s, s:b, s:s}", "name", state.group_names[g], "wanted",
-					  record->target_state == TARGET_ONLINE, "node",
-					  owned ? state.node_names[record->owner] : ""));
+			groups, json_pack("{s:s, s:b, s:s}", "name", state.group_names[g],
+					  "should_run", record->target_state == TARGET_ONLINE,
+					  "node", owned ? state.node_names[record->owner] : ""));
 	}
 	return json_pack("{s:o, s:I, s:I}", "groups", groups, "generation",
 			 (json_int_t)state.generation, "incarnation",
@@ -75,7 +75,7 @@ static json_t *state_to_json(const uint8_t bytes[STATE_SLOT_BYTES])
 static json_t *record_to_json(enum qdisk_record_kind kind, const struct qdisk_record *record,
 			      const uint8_t *bank, const struct names *names)
 {
-	json_t *o = json_pack("{s:s, s:s, s:I, s:I, s:I}", "condition", "whole", "written_by",
+	json_t *o = json_pack("{s:s, s:s, s:I, s:I, s:I}", "condition", "valid", "written_by",
 			      record->writer, "written_wall_us", (json_int_t)record->wall_us,
 			      "timeout_us", (json_int_t)record->timeout_us, "serial",
 			      (json_int_t)record->serial);
@@ -86,7 +86,7 @@ static json_t *record_to_json(enum qdisk_record_kind kind, const struct qdisk_re
 	else if (kind == QDISK_KIND_STATE)
 		more = state_to_json(bank + QDISK_BLOCK);
 	else
-		more = json_pack("{s:s, s:I}", "ends_by", names->by_node[record->pill.by],
+		more = json_pack("{s:s, s:I}", "sent_by", names->by_node[record->pill.by],
 				 "incarnation", (json_int_t)record->pill.incarnation);
 	(void)json_object_update(o, more);
 	json_decref(more);
@@ -117,7 +117,7 @@ static json_t *bank_to_json(struct qdisk_device *m, enum qdisk_record_kind kind,
 static json_t *all_banks_to_json(struct qdisk_device *m, const struct names *names)
 {
 	static const char *const what[] = {[QDISK_KIND_SLOT] = "slot",
-					   [QDISK_KIND_PILL] = "order",
+					   [QDISK_KIND_PILL] = "poison-pill",
 					   [QDISK_KIND_STATE] = "state"};
 	json_t *banks = json_array();
 
@@ -129,8 +129,8 @@ static json_t *all_banks_to_json(struct qdisk_device *m, const struct names *nam
 		if (!o)
 			continue;
 		(void)json_object_set_new(o, "node", json_string(names->by_node[node]));
-		(void)json_object_set_new(o, "what", json_string(what[kind]));
-		(void)json_object_set_new(o, "place", json_integer(i % 2 + 1));
+		(void)json_object_set_new(o, "kind", json_string(what[kind]));
+		(void)json_object_set_new(o, "bank", json_integer(i % 2 + 1));
 		(void)json_array_append_new(banks, o);
 	}
 	return banks;
@@ -181,7 +181,7 @@ static int read_disk_as_json(struct qdisk_device *m, bool all, json_t **ret)
 	*ret = json_pack("{s:s, s:s, s:s, s:I, s:I, s:o}", "name", m->label.name, "cluster",
 			 m->label.cluster, "id", qdisk_format_id(id, m->label.id), "bytes",
 			 (json_int_t)m->label.bytes, "now_wall_us", (json_int_t)clock_wall_us(),
-			 all ? "places" : "nodes",
+			 all ? "records" : "nodes",
 			 all ? all_banks_to_json(m, &names)
 			     : node_slots_to_json(slots, result, &names));
 	return *ret ? 0 : -ENOMEM;

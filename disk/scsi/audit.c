@@ -112,10 +112,10 @@ static void check_path_stall(const struct audit *a, const struct stack_lun *lun)
 	if (stall->detect_s > STALL_ADVISED_S / 2)
 		report_finding(
 			a, DISK_FINDING_ADVICE,
-			"if iSCSI path %s of map %s fails, I/O stalls %s, because NOP-Outs are off "
-			"or slow. Run iscsiadm -m node -o update -n "
-			"'node.conn[0].timeo.noop_out_interval' "
-			"-v 5, the same for noop_out_timeout, and log in again",
+			"if iSCSI path %s of map %s fails, I/O stalls %s, because NOP-Outs are "
+			"off or slow. Run iscsiadm -m node -o update -n "
+			"'node.conn[0].timeo.noop_out_interval' -v 5, repeat it for "
+			"noop_out_timeout, and log in again",
 			stall->path, lun->map, time);
 	if (stall->seconds == STACK_FOREVER ||
 	    stall->seconds - stall->detect_s > STALL_ADVISED_S / 2)
@@ -139,8 +139,8 @@ static void check_quorum_timeout(const struct audit *a, unsigned int stall_s)
 			       propose_quorum_timeout_s(stall_s));
 	report_finding(
 		a, DISK_FINDING_ADVICE,
-		"the timeout is too short for %s: the failure of one path stalls I/O %s, and a "
-		"node that runs alone would lose quorum and stop its groups or be reset. %s",
+		"the timeout is too short for %s: the failure of one path stalls I/O %s, and the "
+		"last remaining node would lose quorum and stop its groups or be reset. %s",
 		a->device, format_stall_duration(time, stall_s), fix);
 }
 
@@ -171,8 +171,8 @@ static void check_lun_paths(const struct audit *a, const struct stack_lun *lun)
 		report_finding(
 			a, DISK_FINDING_ADVICE,
 			"%s uses %s, one of %u paths to a LUN that has no multipath map, so it "
-			"fails with that path. Start multipathd, run "
-			"\"multipath -a /dev/%s; multipath\", and use the map",
+			"fails if that path fails. Start multipathd, run \"multipath -a /dev/%s; "
+			"multipath\", and use the map",
 			a->device, lun->name, lun->n_paths, lun->name);
 	if (!*lun->map)
 		return;
@@ -185,8 +185,8 @@ static void check_lun_paths(const struct audit *a, const struct stack_lun *lun)
 	if (has_unstable_name(a->device))
 		report_finding(
 			a, DISK_FINDING_ADVICE,
-			"%s can be a different LUN on another node. Give the map an alias in "
-			"/etc/multipath.conf on every node, or use "
+			"the name %s may refer to a different LUN on another node. Give the map "
+			"an alias in /etc/multipath.conf on every node, or use "
 			"/dev/disk/by-id/dm-uuid-mpath-%s",
 			a->device, lun->wwid);
 	check_path_stall(a, lun);
@@ -204,7 +204,8 @@ static void add_and_check_device(const struct audit *a, struct stack *stack)
 			a->device);
 	else if (r == -ENOTBLK)
 		report_finding(a, DISK_FINDING_UNUSABLE,
-			       "%s is not a block device. Name a disk that lsblk lists", a->device);
+			       "%s is not a block device. Specify a disk that is listed by lsblk",
+			       a->device);
 	else if (r < 0)
 		report_finding(a, DISK_FINDING_UNKNOWN,
 			       "cannot examine %s: %s. Run the check as root", a->device,
@@ -214,7 +215,7 @@ static void add_and_check_device(const struct audit *a, struct stack *stack)
 		report_finding(
 			a, DISK_FINDING_ADVICE,
 			"%s is on a logical volume that stays active on every node, where its "
-			"mapping becomes stale after lvextend or pvmove. Name the volume as "
+			"mapping becomes stale after lvextend or pvmove. Specify the volume as "
 			"/dev/GROUP/NAME and set lvm = true",
 			a->device);
 }
@@ -248,8 +249,8 @@ static void check_map_queueing(const struct audit *a, const struct stack_lun *lu
 	if (queueing == MULTIPATH_MAP_UNKNOWN)
 		report_finding(
 			a, a->reservation ? DISK_FINDING_NOT_READY : DISK_FINDING_ADVICE,
-			"multipathd does not manage map %s, so a failed path never returns. Run: "
-			"multipath -a %s; multipathd reconfigure",
+			"multipathd does not manage map %s, so a failed path is never restored. "
+			"Run: multipath -a %s; multipathd reconfigure",
 			lun->map, lun->wwid);
 	else if (a->quorum)
 		return; /* on the quorum disk, I/O that hangs is as safe as I/O that fails (B1) */
@@ -268,11 +269,12 @@ static void check_map_queueing(const struct audit *a, const struct stack_lun *lu
 			"of " RECONFIGURE,
 			lun->map, advised);
 	else if (must_stop && queue_s > limit_s)
-		report_finding(a, DISK_FINDING_ADVICE,
-			       "map %s queues I/O for %llu s when it has no path, longer than "
-			       "stop_timeout. Set \"no_path_retry %u\" in the overrides section "
-			       "of " RECONFIGURE,
-			       lun->map, (unsigned long long)queue_s, advised);
+		report_finding(
+			a, DISK_FINDING_ADVICE,
+			"map %s queues I/O for %llu s when it has no path. That is longer than "
+			"stop_timeout. Set \"no_path_retry %u\" in the overrides section "
+			"of " RECONFIGURE,
+			lun->map, (unsigned long long)queue_s, advised);
 }
 
 /*
@@ -289,8 +291,8 @@ static void check_reservation_key(const struct audit *a, const struct stack_lun 
 	if (!has_files)
 		report_finding(
 			a, DISK_FINDING_UNKNOWN,
-			"cannot read the reservation_key of map %s. Find out why this command "
-			"fails: multipath -t",
+			"cannot read the reservation_key of map %s. To diagnose the problem, run: "
+			"multipath -t",
 			lun->map);
 	else if (files.key != MULTIPATH_KEY_FILE)
 		report_finding(a, DISK_FINDING_NOT_READY,
@@ -323,11 +325,11 @@ static void check_multipath_settings(const struct audit *a, const struct stack *
 		return;
 	}
 	if (r != 0)
-		report_finding(
-			a, kind,
-			"multipathd does not answer, so a failed path of map %s never returns%s. "
-			"Run: systemctl enable multipathd; systemctl restart multipathd",
-			first_map, a->reservation ? " and the map cannot be reserved" : "");
+		report_finding(a, kind,
+			       "multipathd is not responding, so a failed path of map %s is never "
+			       "restored%s. Run: systemctl enable multipathd; "
+			       "systemctl restart multipathd",
+			       first_map, a->reservation ? " and the map cannot be reserved" : "");
 	else if (!a->quorum)
 		(void)capture_command_output(a, daemon, &output.daemon);
 	if (a->reservation)
@@ -403,11 +405,10 @@ static void check_logical_volume(const struct audit *a, const struct logical_vol
 	if (r > 0)
 		r = query_lvm(a, volume, "lvs", "lv_name", &rows);
 	if (r != 0) {
-		report_finding(
-			a, DISK_FINDING_UNKNOWN,
-			"cannot list the logical volumes of %s. Find out why this command fails or "
-			"hangs: lvs %s",
-			volume->group, volume->group);
+		report_finding(a, DISK_FINDING_UNKNOWN,
+			       "cannot list the logical volumes of %s. To diagnose the problem, "
+			       "run: lvs %s",
+			       volume->group, volume->group);
 		return;
 	}
 	row = find_lvs_row(rows, volume->name);
@@ -448,13 +449,13 @@ static void add_and_check_volume_group(const struct audit *a, struct stack *stac
 	else if (r > 0)
 		report_finding(
 			a, DISK_FINDING_MISSING,
-			"volume group %s of %s is not found. Correct the name, or connect its "
+			"volume group %s of %s was not found. Correct the name, or connect its "
 			"disks; to list the volume groups: vgs",
 			volume.group, a->device);
 	else if (r < 0)
 		report_finding(
 			a, DISK_FINDING_UNKNOWN,
-			"cannot check %s, because LVM does not answer. It may be waiting for a "
+			"cannot check %s, because LVM is not responding. It may be waiting for a "
 			"disk without a working path; to find that disk: multipath -ll",
 			a->device);
 	if (r != 0)

@@ -237,7 +237,7 @@ static bool report_takeover_problem(struct report *report, const struct target *
 		text = t->takeover.lvm_problem;
 	} else if (t->inspector && ha_time_since(report->now, t->inspected) >= INSPECT_LIMIT_US) {
 		kind = "warning";
-		text = "an LVM command hangs. Check: multipath -ll";
+		text = "an LVM command is hung. Check the disk paths with: multipath -ll";
 	}
 	if (*text)
 		(void)fprintf(report->out, "%s %" PRIu64 " %s\n", kind, t->number, text);

@@ -179,7 +179,7 @@ static int restore_map_queueing(const char *name, char text[static DISK_ERRMSG_S
 	if (!map.queueing)
 		(void)send_dm_message("queue_if_no_path", &map);
 	return set_errmsg(text, DISK_ERRMSG_SIZE, -EIO,
-			  "multipathd does not restore queueing on map %.48s", map.alias);
+			  "multipathd did not restore queueing on map %.48s", map.alias);
 }
 
 int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE])

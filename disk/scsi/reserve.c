@@ -237,7 +237,7 @@ static bool is_preempted_but_in_use(const struct pr_operation *op)
 	    !disk_is_in_use(op->name))
 		return false;
 	(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE,
-		       "%s was taken by another node, but is still in use here", op->disk.path);
+		       "%s is still in use on this node, but is reserved elsewhere", op->disk.path);
 	return true;
 }
 
@@ -358,8 +358,9 @@ static enum scsi_pr_result check_disk_reservation(struct pr_operation *op)
 	    is_same_node_key(state->holder, local_node_key(op->node)))
 		return SCSI_PR_OK;
 	if (state->type == SCSI_FREE)
-		(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE,
-			       "its reservation was lost, possibly in a storage restart");
+		(void)snprintf(
+			op->errmsg, DISK_ERRMSG_SIZE,
+			"the disk reservation was lost, possibly because the storage restarted");
 	else
 		(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE, "%s has taken the disk",
 			       describe_key_owner(op->node, state->holder, name));
@@ -514,7 +515,8 @@ enum scsi_pr_result scsi_pr_extend_to_disk(const struct disk_list *held, const c
 	struct scsi_pr_node owner = *node;
 	struct disk_list one = {0};
 
-	(void)snprintf(errmsg, DISK_ERRMSG_SIZE, "the disks that were reserved for it are gone");
+	(void)snprintf(errmsg, DISK_ERRMSG_SIZE,
+		       "the disks that were reserved for this resource no longer exist");
 	for (size_t i = 0; result != SCSI_PR_OK && i < held->n; i++) {
 		struct pr_operation op = {
 			.node = node, .name = held->name[i], .disk.fd = -1, .errmsg = errmsg};

@@ -182,9 +182,10 @@ static void sync_with_volume_group(const struct reserved_set *set, struct record
 		if (disk_list_contains(&group, name) || disk_list_contains(below, name))
 			(void)disk_list_add(&kept, name);
 		else if (scsi_pr_release(&one, set->node, errmsg) == SCSI_PR_OK)
-			(void)fprintf(stderr,
-				      "released %s, which has left the volume group of %s\n",
-				      sysfs_display_name(name, label), set->volume);
+			(void)fprintf(
+				stderr,
+				"released %s, which was removed from the volume group of %s\n",
+				sysfs_display_name(name, label), set->volume);
 		else
 			(void)fprintf(stderr, "cannot release %s: %s\n",
 				      sysfs_display_name(name, label), errmsg);

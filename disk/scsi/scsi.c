@@ -222,7 +222,7 @@ int scsi_test_preempt_abort(const struct scsi_disk *disk, uint64_t key,
 	    is_unsupported_status(send_pr_out(disk, &cmd, PREEMPT_WITHOUT_ABORT)))
 		return 0;
 	return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EOPNOTSUPP,
-			  "%s lacks PREEMPT AND ABORT, which a failover needs", disk->path);
+			  "%s does not support SCSI PREEMPT AND ABORT for takeovers", disk->path);
 }
 
 /* ---- checks before a mount ---- */

@@ -165,7 +165,8 @@ static bool create_mapper_link(struct volume_op *w)
 	/* udev may have created the link first */
 	if (*node && symlink(node, path) < 0 && errno != EEXIST)
 		return volume_op_fail(w, "cannot create %.48s: %.32s", path, strerror(errno));
-	return dm_device_exists(w->v) || volume_op_fail(w, "its device file is missing");
+	return dm_device_exists(w->v) ||
+	       volume_op_fail(w, "the device file of the volume is missing");
 }
 
 /*
@@ -260,7 +261,7 @@ int dm_device_suspend_for_snapshot(struct volume_op *w)
 		released = poll(&input, 1, SUSPEND_MAX_MS) > 0;
 	if (fd >= 0 && !dm_device_exists(w->v)) {
 		(void)unlink(path);
-		(void)volume_op_fail(w, "it was stopped or moved in the meantime");
+		(void)volume_op_fail(w, "the volume was stopped or moved during the operation");
 		return DISK_FAILED;
 	}
 	if (fd < 0 || !RUN_TOOL(w, "writes remain suspended", "dmsetup", "resume", w->v->dm_name))
@@ -278,7 +279,7 @@ int dm_device_suspend_for_snapshot(struct volume_op *w)
  */
 static bool make_busy_device_fail_all_io(struct volume_op *w)
 {
-	static const char error_prefix[] = "its device is in use, and cannot be removed";
+	static const char error_prefix[] = "cannot remove the busy volume device";
 	char name[80];
 
 	(void)snprintf(name, sizeof name, "%s-lost-%d", w->v->dm_name, (int)getpid());
@@ -305,7 +306,7 @@ bool dm_device_retry_killing_users(struct volume_op *w, const char *path, bool u
 	}
 	if (users.names[0])
 		(void)snprintf(w->killed_text, sizeof w->killed_text,
-			       "killed %s%s, which still used it", users.names,
+			       "killed %s%s to free the volume", users.names,
 			       users.n > 2 ? " and others" : "");
 	return true;
 }

@@ -191,7 +191,8 @@ bool drbd_was_written_without_peer(struct volume_op *w, const struct drbd_state 
 		return true; /* without a disk there are no UUIDs */
 	bitmap = strchr(read_generation_uuids(w), ':');
 	if (!bitmap)
-		return volume_op_fail(w, "cannot read whether DRBD was written while disconnected");
+		return volume_op_fail(w,
+				      "cannot tell whether the replica changed while disconnected");
 	*ret = bitmap[1 + strspn(bitmap + 1, "0")] != ':';
 	return true;
 }
@@ -215,10 +216,10 @@ static bool create_peer_and_path(struct volume_op *w)
 	char name[48];
 
 	(void)snprintf(name, sizeof name, "--_name=%s", v->peer);
-	return RUN_TOOL(w, "cannot set up its DRBD connection", "drbdsetup", "new-peer",
+	return RUN_TOOL(w, "cannot set up the DRBD connection", "drbdsetup", "new-peer",
 			v->resource, peer_node_id(v), name, protocol_option(v, false),
 			fencing_option(v), "--cram-hmac-alg=sha256", TIMING_OF(v)) &&
-	       RUN_TOOL(w, "cannot set up its DRBD connection", "drbdsetup", "new-path",
+	       RUN_TOOL(w, "cannot set up the DRBD connection", "drbdsetup", "new-path",
 			v->resource, peer_node_id(v), v->here, v->there);
 }
 
@@ -273,7 +274,7 @@ int drbd_check_site_metadata_uuid(struct volume_op *w)
 		return strncasecmp(w->output, mark, strlen(mark)) == 0;
 	if (r == NO_METADATA || r == 255)
 		return 0;
-	(void)volume_op_fail(w, "cannot read the DRBD metadata for the other site");
+	(void)volume_op_fail(w, "cannot read the DRBD metadata for site replication");
 	return -1;
 }
 
@@ -328,8 +329,8 @@ bool drbd_bring_up(struct volume_op *w)
 	if (d.up && d.disk != DRBD_DISKLESS)
 		return true;
 	if (d.promoted && (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
-		return volume_op_fail(w,
-				      "its disk has failed, and the peer replica is not connected");
+		return volume_op_fail(
+			w, "the backing disk has failed, and the peer replica is not connected");
 	if (d.promoted)
 		return attach_backing_disk(w);
 	if (d.up && !drbd_take_down(w))
@@ -382,7 +383,7 @@ static bool has_configured_addresses(const struct volume *v, const struct drbd_p
  */
 static bool update_peer_settings(struct volume_op *w)
 {
-	static const char error_prefix[] = "cannot change the addresses of its connection";
+	static const char error_prefix[] = "cannot change the DRBD connection addresses";
 	const struct volume *v = w->v;
 	struct drbd_path path;
 	char secret[96];
@@ -519,7 +520,7 @@ static bool wait_for_drbd_state(struct volume_op *w, bool (*condition)(const str
 bool drbd_detach_and_resume_io(struct volume_op *w)
 {
 	return wait_for_drbd_state(w, has_no_pending_disk_io,
-				   "its disk does not answer: reboot this node") &&
+				   "the backing disk is not responding: reboot this node") &&
 	       RUN_TOOL(w, "cannot detach its disk", "drbdsetup", "detach", w->v->minor,
 			"--force") &&
 	       wait_for_drbd_state(w, is_diskless, "DRBD cannot detach its disk") &&
@@ -535,12 +536,13 @@ static bool is_disconnected(const struct drbd_state *d)
 
 bool drbd_wait_disconnected(struct volume_op *w)
 {
-	return wait_for_drbd_state(w, is_disconnected, "it is still connected to the other site");
+	return wait_for_drbd_state(w, is_disconnected,
+				   "the volume is still connected to the other site");
 }
 
 bool drbd_set_protocol(struct volume_op *w, bool force_sync)
 {
-	static const char error_prefix[] = "cannot set whether writes wait for the other site";
+	static const char error_prefix[] = "cannot change the DRBD protocol for site replication";
 	const struct volume *v = w->v;
 
 	if (is_drbd_9())
@@ -552,7 +554,7 @@ bool drbd_set_protocol(struct volume_op *w, bool force_sync)
 
 bool drbd_set_fencing_policy(struct volume_op *w)
 {
-	static const char error_prefix[] = "cannot set whether writes wait for the other site";
+	static const char error_prefix[] = "cannot change the DRBD protocol for site replication";
 	const struct volume *v = w->v;
 	const char *policy =
 		*v->wait == '1' ? "--fencing=resource-and-stonith" : "--fencing=dont-care";
@@ -570,8 +572,9 @@ static bool is_connected(const struct drbd_state *d)
 
 bool drbd_wait_connected(struct volume_op *w)
 {
-	return wait_for_drbd_state(w, is_connected,
-				   "the other site is unreachable, and writes must wait for it");
+	return wait_for_drbd_state(
+		w, is_connected,
+		"the other site is unreachable, and synchronous replication requires a connection");
 }
 
 /*
@@ -586,7 +589,7 @@ bool drbd_flush_to_remote_site(struct volume_op *w)
 	(void)snprintf(from, sizeof from, "if=%s", w->v->device);
 	(void)snprintf(to, sizeof to, "of=%s", w->v->device);
 	return (!changes || drbd_set_protocol(w, true)) &&
-	       RUN_TOOL(w, "the other site does not have all writes yet", "dd", from, to, "bs=4096",
+	       RUN_TOOL(w, "cannot flush writes to the other site", "dd", from, to, "bs=4096",
 			"count=1", "iflag=direct", "oflag=direct,dsync", "conv=notrunc",
 			"status=none") &&
 	       (!changes || drbd_set_protocol(w, false));

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The logical volumes of a replica: "hf-7", and its snapshots "hf-7.NAME" if it is thin. */
+/*
+ * The logical volumes of a replica: "hf-7", its stamp "hf-7-stamp", and its snapshots "hf-7.NAME"
+ * if it is thin.
+ */
+#include "disk/volume/stamp.h"
 #include "disk/volume/volume.h"
 
 #include "lib/util/parse.h"
@@ -10,7 +14,7 @@
 
 /*
  * LVM tag that marks a replica whose creation has not finished. Such a replica holds no valid data,
- * so its DRBD metadata may be recreated.
+ * so its DRBD metadata may be recreated. On a stamp, the tag means that it is not zeroed yet.
  */
 #define TAG_UNFINISHED "holdfast_making"
 /*
@@ -25,6 +29,8 @@
  * for at each earlier size.
  */
 #define TAG_SIZE "holdfast_size_"
+/* LVM tag that tells an administrator the purpose of a stamp's logical volume. */
+#define TAG_STAMP "holdfast_stamp"
 /* LVM's exit status for a missing volume, and also for any other failure */
 #define LVM_EXIT_FAILED 5
 #define SECTOR		512
@@ -42,11 +48,20 @@ uint64_t volume_size_with_metadata(uint64_t bytes)
 	return total * SECTOR;
 }
 
-/* Formats GROUP/hf-7, or the path of one of its snapshots. */
-static void format_lv_path(const struct volume *v, const char *snapshot, char ret[static 192])
+/*
+ * Returns the text between the replica's name and `name`, which is "" for the replica itself,
+ * STAMP_SUFFIX, or the name of a snapshot. No snapshot's name begins with a hyphen.
+ */
+static const char *get_name_separator(const char *name)
 {
-	(void)snprintf(ret, 192, "%s/%s%s%s", v->group, v->resource, *snapshot ? "." : "",
-		       snapshot);
+	return *name && strcmp(name, STAMP_SUFFIX) != 0 ? "." : "";
+}
+
+/* Formats GROUP/hf-7, or the path of its stamp or of one of its snapshots. */
+static void format_lv_path(const struct volume *v, const char *name, char ret[static 192])
+{
+	(void)snprintf(ret, 192, "%s/%s%s%s", v->group, v->resource, get_name_separator(name),
+		       name);
 }
 
 struct lv_info {
@@ -97,7 +112,7 @@ static bool query_logical_volume(struct volume_op *w, const char *name, struct l
 
 	*ret = (struct lv_info){0};
 	(void)snprintf(select, sizeof select, "lv_name=\"%s%s%s\"", w->v->resource,
-		       *name ? "." : "", name);
+		       get_name_separator(name), name);
 	r = volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
 			       ARGV("lvs", "--noheadings", "--nosuffix", "--units", "b",
 				    "--separator", " ", "--options", "lv_size,lv_tags", "--select",
@@ -143,7 +158,7 @@ static bool has_size_tag(const struct lv_info *lv, uint64_t size)
 
 /* ---- the replica ---- */
 
-static bool create_replica_lv(struct volume_op *w, const char *size)
+static bool create_lv(struct volume_op *w, const char *name, const char *size)
 {
 	static const char error_prefix[] = "cannot create the replica";
 	const struct volume *v = w->v;
@@ -151,9 +166,49 @@ static bool create_replica_lv(struct volume_op *w, const char *size)
 	if (*v->pool)
 		return RUN_TOOL(w, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y",
 				"--addtag", TAG_UNFINISHED, "--virtualsize", size, "--thinpool",
-				v->pool, "--name", v->resource, v->group);
+				v->pool, "--name", name, v->group);
 	return RUN_TOOL(w, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y", "--addtag",
-			TAG_UNFINISHED, "--size", size, "--name", v->resource, v->group);
+			TAG_UNFINISHED, "--size", size, "--name", name, v->group);
+}
+
+/*
+ * Activates the logical volume of the replica's stamp, or creates it (U18). A new one may get the
+ * extent of a removed stamp, of which lvcreate zeroes at most the first slot.
+ */
+static bool ensure_stamp_lv(struct volume_op *w)
+{
+	char path[192], size[16];
+	struct lv_info lv;
+
+	format_lv_path(w->v, STAMP_SUFFIX, path);
+	(void)snprintf(size, sizeof size, "%db", STAMP_BYTES);
+	if (!query_logical_volume(w, STAMP_SUFFIX, &lv))
+		return false;
+	if (!lv.exists && !create_lv(w, strchr(path, '/') + 1, size))
+		return false;
+	if (lv.exists &&
+	    !RUN_TOOL(w, "cannot activate the replica", "lvchange", "--activate", "y", path))
+		return false;
+	if (lv.exists && !lv.unfinished)
+		return true;
+	return stamp_erase(w) && RUN_TOOL(w, "cannot create the replica", "lvchange", "--deltag",
+					  TAG_UNFINISHED, "--addtag", TAG_STAMP, path);
+}
+
+static bool may_have_unfinished_stamp(struct volume_op *w)
+{
+	struct lv_info lv;
+
+	return !query_logical_volume(w, STAMP_SUFFIX, &lv) || lv.unfinished;
+}
+
+bool lvm_mark_replica_unfinished(struct volume_op *w)
+{
+	char path[192];
+
+	format_lv_path(w->v, "", path);
+	return RUN_TOOL(w, "cannot prepare the replica", "lvchange", "--addtag", TAG_UNFINISHED,
+			path);
 }
 
 /*
@@ -164,16 +219,12 @@ static bool create_replica_lv(struct volume_op *w, const char *size)
  */
 bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
 {
-	char path[192];
 	struct lv_info lv;
 
-	format_lv_path(w->v, "", path);
 	if (!query_replica_lv(w, &lv))
 		return false;
 	*ret = lv.exists && (lv.predates_move || lv.unfinished);
-	return !*ret || lv.unfinished ||
-	       RUN_TOOL(w, "cannot prepare the replica", "lvchange", "--addtag", TAG_UNFINISHED,
-			path);
+	return !*ret || lv.unfinished || lvm_mark_replica_unfinished(w);
 }
 
 /*
@@ -203,8 +254,16 @@ bool lvm_ensure_replica(struct volume_op *w)
 
 	(void)snprintf(size, sizeof size, "%" PRIu64 "b", bytes);
 	format_lv_path(w->v, "", path);
-	if (!query_replica_lv(w, &lv) || (!lv.exists && !create_replica_lv(w, size)))
+	if (!query_replica_lv(w, &lv) || (!lv.exists && !create_lv(w, w->v->resource, size)))
 		return false;
+	/*
+	 * A replica from before the stamps were introduced stays usable if there is no space for
+	 * one. The watcher reports that it cannot open the stamp. An unfinished stamp is never
+	 * tolerated, because the watcher would read whatever its extent held before.
+	 */
+	if (!ensure_stamp_lv(w) && (!lv.exists || lv.unfinished || may_have_unfinished_stamp(w)))
+		return false;
+	w->errmsg[0] = '\0';
 	if (lv.exists &&
 	    !RUN_TOOL(w, "cannot activate the replica", "lvchange", "--activate", "y", path))
 		return false;
@@ -284,7 +343,7 @@ bool lvm_remove_snapshot(struct volume_op *w, const char *name)
 	    (r == LVM_EXIT_FAILED &&
 	     (query_logical_volume(w, name, &left) ? !left.exists : is_volume_group_missing(w))))
 		return true;
-	return volume_op_fail(w, "cannot remove %.60s: is it in use?", path);
+	return volume_op_fail(w, "cannot remove %.56s: it may still be in use", path);
 }
 
 struct snapshot {
@@ -341,7 +400,7 @@ static bool remove_listed_snapshot(struct volume_op *w, const struct snapshot *s
 bool lvm_remove_replica(struct volume_op *w)
 {
 	return (!*w->v->pool || for_each_snapshot(w, remove_listed_snapshot)) &&
-	       lvm_remove_snapshot(w, "");
+	       lvm_remove_snapshot(w, "") && lvm_remove_snapshot(w, STAMP_SUFFIX);
 }
 
 bool lvm_get_free_space(struct volume_op *w, uint64_t *ret_bytes, uint64_t *ret_free)
@@ -382,13 +441,13 @@ bool lvm_has_space_to_grow(struct volume_op *w, uint64_t bytes)
 	if (!query_replica_lv(w, &lv))
 		return false;
 	if (!lv.exists)
-		return volume_op_fail(w, "its replica does not exist");
+		return volume_op_fail(w, "the local replica does not exist");
 	if (*w->v->pool || lv.bytes >= needed)
 		return true;
 	if (!lvm_get_free_space(w, &all, &left))
 		return volume_op_fail(w, "cannot inspect the volume group %.40s", w->v->group);
 	return needed - lv.bytes <= left ||
-	       volume_op_fail(w, "volume group %.40s has %s left, and %s more are needed",
+	       volume_op_fail(w, "volume group %.40s has only %s free, but %s is needed",
 			      w->v->group, format_size(rest, left),
 			      format_size(more, needed - lv.bytes));
 }

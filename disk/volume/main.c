@@ -6,6 +6,7 @@
  *   watch                    runs continuously and chooses the steps (watch.c)
  *   make, connect, ...       executes one such step (this file)
  *   hold                     suspends writes for a snapshot (dm_device.c)
+ *   stamp                    reads and advances the replica's stamp (stamp.c)
  *   start, stop, find, look  operations of a resource of type volume (start.c)
  *   keep, keep-site          for holdfast-drbd, before a replica is overwritten
  *
@@ -14,6 +15,7 @@
  * "sizes KIB SITE_KIB".
  */
 #include "disk/volume/plan.h"
+#include "disk/volume/stamp.h"
 #include "disk/volume/volume.h"
 
 #include "lib/util/log.h"
@@ -35,13 +37,13 @@
 #define PAIR_WAIT_TRIES 1000
 
 static const char usage[] =
-	"Usage: holdfast-volume start|stop|find|look id=ID name=NAME folder=DIRECTORY "
+	"Usage: holdfast-volume start|stop|find|look id=ID name=NAME directory=DIRECTORY "
 	"NAME=VALUE...\n"
 	"start promotes a replicated volume on this node; stop kills its users and demotes it.\n"
 	"find and look check whether it is primary here (exit status 0, otherwise 7).\n"
 	"Names: alone, force (start without the peer replica), urgent (stop at once).\n"
 	"holdfastd runs it for resources of type volume: see holdfast.conf(5).\n\n"
-	"       holdfast-volume watch folder=DIRECTORY\n"
+	"       holdfast-volume watch directory=DIRECTORY\n"
 	"Manages all volumes for holdfastd, which is connected to standard input.\n";
 
 /* ---- steps in the life cycle of a replica ---- */
@@ -83,13 +85,34 @@ static bool release_obsolete_replica(struct volume_op *w)
 	if (!lvm_invalidate_old_replica(w, &recreate) || !drbd_query_state(w, &d))
 		return false;
 	if (recreate && d.promoted)
-		return volume_op_fail(w, "its previous replica is in use here");
+		return volume_op_fail(
+			w, "the previous replica of the volume is still in use on this node");
 	return !recreate || !d.up || drbd_take_down(w);
 }
 
 static bool create_and_attach_replica(struct volume_op *w)
 {
 	return release_obsolete_replica(w) && lvm_ensure_replica(w) && drbd_bring_up(w);
+}
+
+/*
+ * Gives a rolled-back replica new metadata, so that DRBD copies all data to it (U18c). The stamp is
+ * raised only afterwards: after an interruption, the replica must still count as rolled back.
+ */
+static bool reinitialize_replica(struct volume_op *w)
+{
+	const struct stamp_request raise = {.minimum = w->required_stamp + STAMP_MARGIN};
+	struct drbd_state d;
+	uint64_t stamp;
+
+	if (!stamp_update(w, (struct stamp_request){0}, &stamp) || !drbd_query_state(w, &d))
+		return false;
+	if (stamp >= w->required_stamp)
+		return true;
+	if (d.promoted)
+		return volume_op_fail(w, "the volume is in use on this node");
+	return (!d.up || drbd_take_down(w)) && lvm_mark_replica_unfinished(w) &&
+	       lvm_ensure_replica(w) && stamp_update(w, raise, &stamp) && drbd_bring_up(w);
 }
 
 static bool connect_to_peer(struct volume_op *w)
@@ -151,7 +174,8 @@ static bool enlarge_all_layers(struct volume_op *w)
 		/* only the node where the volume is promoted resizes the DRBD device */
 		return true;
 	if (d.size_kib * 1024 < needed && d.link != DRBD_CONNECTED)
-		return volume_op_fail(w, "it will be resized when the peer replica is connected");
+		return volume_op_fail(
+			w, "the volume will be resized when the peer replica is connected");
 	if (d.size_kib * 1024 < needed && (!drbd_resize(w) || !drbd_query_state(w, &d)))
 		return false;
 	return d.size_kib * 1024 >= needed
@@ -210,7 +234,8 @@ static bool check_snapshot_usable(struct volume_op *w, const char *name)
 	uint64_t bytes;
 
 	return lvm_get_snapshot_size(w, name, &bytes) &&
-	       (bytes || volume_op_fail(w, "the volume size at snapshot %s is unknown", name));
+	       (bytes ||
+		volume_op_fail(w, "cannot determine the size of the volume in snapshot %s", name));
 }
 
 /* Lets the peer overwrite the local replica, after saving the local data as the snapshot `name`. */
@@ -221,7 +246,9 @@ static bool discard_local_data(struct volume_op *w, const char *name)
 	if ((!lvm_create_snapshot(w, name) && !w->force) || !drbd_query_state(w, &d))
 		return false;
 	if (d.promoted)
-		return volume_op_fail(w, "it is in use here");
+		return volume_op_fail(w, "the volume is in use on this node");
+	if (w->required_stamp)
+		return reinitialize_replica(w);
 	return (d.link == DRBD_STANDALONE || drbd_disconnect(w, true)) && drbd_connect(w, true);
 }
 
@@ -250,6 +277,7 @@ static const struct {
 	[STEP_GROW] = {.run = enlarge_and_print_sizes},
 	[STEP_SKIP_INITIAL_SYNC] = {.run = drbd_skip_initial_sync},
 	[STEP_RESYNC] = {.run = resync_writes_that_drbd_missed},
+	[STEP_REINITIALIZE] = {.run = reinitialize_replica},
 	[STEP_CONNECT] = {.run = connect_to_peer},
 	[STEP_READDRESS] = {.run = drbd_disconnect_if_readdressed},
 	[STEP_FORCE_DISCONNECT] = {.run = force_disconnect, .locks = LOCKS_UNFREEZE},
@@ -282,7 +310,7 @@ static bool run_step_with_locks(struct volume_op *w, enum replica_step step, con
 /* ---- the command line ---- */
 
 struct arguments {
-	const char *id, *name, *directory, *snapshot, *path;
+	const char *id, *name, *directory, *snapshot, *path, *stamp;
 	struct start_stop_options options;
 };
 
@@ -295,10 +323,11 @@ static bool parse_argument(const char *arg, struct arguments *a)
 	} all[] = {
 		{"id=", &a->id, NULL},
 		{"name=", &a->name, NULL},
-		{"folder=", &a->directory, NULL},
+		{"directory=", &a->directory, NULL},
 		{"snapshot=", &a->snapshot, NULL},
 		{"path=", &a->path, NULL},
-		{"alone=", NULL, &a->options.standalone},
+		{"stamp=", &a->stamp, NULL},
+		{"standalone=", NULL, &a->options.standalone},
 		{"force=", NULL, &a->options.force},
 		{"urgent=", NULL, &a->options.urgent},
 	};
@@ -340,6 +369,8 @@ static int dispatch_action(struct volume_op *w, const char *action, const struct
 		return volume_check_health(w);
 	if (strcmp(action, "hold") == 0)
 		return dm_device_suspend_for_snapshot(w);
+	if (strcmp(action, "stamp") == 0)
+		return stamp_serve_requests(w);
 	/*
 	 * If the snapshot already exists, creating it fails and the existing snapshot is kept. That
 	 * is intended: an interrupted resync may have overwritten part of the replica since that
@@ -394,6 +425,8 @@ static int run_volume_action(const char *action, const struct arguments *a)
 			      .path = a->path};
 	int r = load_volume_settings(action, a, &volume);
 
+	if (parse_u64(a->stamp, 0, UINT64_MAX, &w.required_stamp) < 0)
+		return -1;
 	add_drbd_dir_to_path();
 	if (r < 0 && r != -ENOENT) {
 		(void)fprintf(stderr, DISK_REASON "cannot read %.40s: %s\n", a->directory,
@@ -409,7 +442,7 @@ static int run_volume_action(const char *action, const struct arguments *a)
 
 int main(int argc, char **argv)
 {
-	struct arguments a = {.name = "", .snapshot = ""};
+	struct arguments a = {.name = "", .snapshot = "", .stamp = "0"};
 	int r = -1;
 
 	log_set_name("holdfast-volume");

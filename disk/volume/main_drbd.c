@@ -23,7 +23,7 @@
  */
 static void snapshot_before_resync(const char *directory, uint32_t id, bool site)
 {
-	char program[PATH_MAX], id_arg[24], path[PATH_MAX + 8];
+	char program[PATH_MAX], id_arg[24], path[PATH_MAX + sizeof "directory="];
 	char keep_copy[] = "keep", keep_site[] = "keep-site";
 	char *argv[] = {program, site ? keep_site : keep_copy, id_arg, path, NULL};
 	const struct proc_program keep = {
@@ -33,7 +33,7 @@ static void snapshot_before_resync(const char *directory, uint32_t id, bool site
 	if (program_find_executable(VOLUME_PROGRAM, program) < 0)
 		return;
 	(void)snprintf(id_arg, sizeof id_arg, "id=%u", id);
-	(void)snprintf(path, sizeof path, "folder=%s", directory);
+	(void)snprintf(path, sizeof path, "directory=%s", directory);
 	proc_watch_start(&watch, &keep, NULL);
 	proc_watch_wait(&watch);
 }

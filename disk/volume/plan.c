@@ -35,9 +35,42 @@ const char *replica_step_to_string(enum replica_step step)
 		[STEP_MOUNT] = "mount",
 		[STEP_CHECK_SNAPSHOT] = "check",
 		[STEP_RESYNC] = "resync",
+		[STEP_REINITIALIZE] = "reinitialize",
 	};
 
 	return step < STEP_COUNT_ ? names[step] : "?";
+}
+
+/* ---- the stamp (U18) ---- */
+
+bool plan_needs_stamp(const struct replica *c)
+{
+	return c->listed && c->settings.target_state == VOLUME_IN_USE && c->drbd.up &&
+	       c->drbd.disk >= DRBD_INCONSISTENT;
+}
+
+/*
+ * The small step of a standalone replica keeps it from catching up with the stamp that an absent
+ * peer remembers.
+ */
+uint64_t plan_stamp_step(const struct replica *replica)
+{
+	if (replica->drbd.link == DRBD_CONNECTED)
+		return STAMP_STEP_CONNECTED;
+	return replica->drbd.promoted ? STAMP_STEP_STANDALONE : 0;
+}
+
+static bool is_stamp_action_due(const struct replica *c, enum stamp_action action)
+{
+	return c->directive.stamp_action == action && c->stamp_state == STAMP_READ &&
+	       c->stamp < c->directive.required_stamp;
+}
+
+uint64_t plan_stamp_minimum(const struct replica *replica)
+{
+	return is_stamp_action_due(replica, STAMP_ACCEPT)
+		       ? replica->directive.required_stamp + STAMP_MARGIN
+		       : 0;
 }
 
 /* ---- choosing the next step ---- */
@@ -215,6 +248,8 @@ enum replica_step plan_next_replica_step(const struct replica *replica)
 		return plan_disconnect(replica);
 	if (plan_retry_of_failed_stop(replica) != STEP_NONE)
 		return plan_retry_of_failed_stop(replica);
+	if (is_stamp_action_due(replica, STAMP_REINITIALIZE) && !replica->drbd.promoted)
+		return STEP_REINITIALIZE;
 	if (replica->needs_resync)
 		return STEP_RESYNC;
 	return replica->queried ? plan_maintenance_step(replica) : STEP_QUERY;
@@ -361,6 +396,7 @@ void plan_build_replica_report(const struct replica *replica, struct volume_repo
 		.percent = resync_percent(d, replica->resync_total_kib),
 		.behind_bytes = d->behind_kib * 1024,
 		.bytes = usable_volume_size(replica),
+		.stamp = replica->stamp,
 	};
 }
 
@@ -412,7 +448,8 @@ enum report_change plan_compare_reports(const struct volume_report *a,
 	    a->ahead != b->ahead || a->connected != b->connected || a->in_sync != b->in_sync)
 		return REPORT_STATE_CHANGED;
 	return a->directive != b->directive || a->percent != b->percent || a->bytes != b->bytes ||
-			       a->pool_free != b->pool_free || strcmp(a->problem, b->problem) != 0
+			       a->pool_free != b->pool_free || a->stamp != b->stamp ||
+			       strcmp(a->problem, b->problem) != 0
 		       ? REPORT_PROGRESS
 		       : REPORT_UNCHANGED;
 }

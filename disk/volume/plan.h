@@ -26,6 +26,7 @@ enum replica_step {
 	STEP_GROW,		/* enlarge the replica as far as the peer's size allows */
 	STEP_SKIP_INITIAL_SYNC, /* declare two empty replicas consistent */
 	STEP_RESYNC,		/* send the peer the writes that DRBD has not replicated (U11c) */
+	STEP_REINITIALIZE, /* give a rolled-back replica new metadata, for a full resync (U18c) */
 	STEP_CONNECT,
 	STEP_READDRESS, /* disconnect if the addresses differ from the configured ones */
 	STEP_FORCE_DISCONNECT,
@@ -85,6 +86,9 @@ struct site_replication {
 	struct volume_pair_report last_report;
 };
 
+/* What is known about the stamp of the attached replica (U18). */
+enum stamp_state { STAMP_UNREAD, STAMP_READ, STAMP_UNREADABLE };
+
 /* The state of the replica on this node. */
 struct replica {
 	struct volume_settings settings;
@@ -124,6 +128,8 @@ struct replica {
 	uint32_t executed_directive;
 	uint32_t change;	/* counts the state changes that were reported to holdfastd */
 	uint8_t reported_state; /* enum replica_state in the newest report */
+	enum stamp_state stamp_state;
+	uint64_t stamp; /* the stamp that was last read or written; 0: none */
 };
 
 /*
@@ -131,6 +137,12 @@ struct replica {
  * resync (U11c).
  */
 bool plan_is_resync_stuck(const struct drbd_state *d);
+/* Returns whether the replica is attached, so that a report about it needs its stamp (U18). */
+bool plan_needs_stamp(const struct replica *replica);
+/* Returns by how much the stamp grows in DRBD's present state; 0 if the replica is not in use. */
+uint64_t plan_stamp_step(const struct replica *replica);
+/* Returns the value to which the stamp must be raised (U18d), or 0. */
+uint64_t plan_stamp_minimum(const struct replica *replica);
 enum replica_step plan_next_replica_step(const struct replica *replica);
 /*
  * Returns the next step for the replication to another site. It is run only when the replica itself
@@ -149,8 +161,8 @@ bool plan_build_site_report(const struct replica *replica, struct volume_pair_re
 void plan_build_replica_report(const struct replica *replica, struct volume_report *ret);
 /*
  * How a report differs from the previous one. REPORT_PROGRESS means that the changes are limited to
- * `directive`, sizes, percentages and the problem text. REPORT_STATE_CHANGED means that the state
- * of the replicas differs.
+ * `directive`, sizes, percentages, the stamp and the problem text. REPORT_STATE_CHANGED means that
+ * the state of the replicas differs.
  */
 enum report_change { REPORT_UNCHANGED, REPORT_PROGRESS, REPORT_STATE_CHANGED };
 enum report_change plan_compare_reports(const struct volume_report *a,

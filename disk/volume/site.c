@@ -474,7 +474,7 @@ bool site_restore_snapshot(struct volume_op *w)
 	       (volume_op_run_tool(w, RESTORE_US,
 				   ARGV("dd", out, in, count, "bs=1M", "iflag=direct,count_bytes",
 					"oflag=direct", "conv=notrunc", "status=none")) == 0 ||
-		volume_op_fail(w, "cannot restore the consistent state: %.58s", w->output));
+		volume_op_fail(w, "cannot roll back the replica: %.58s", w->output));
 }
 
 /* ---- size ---- */
@@ -491,7 +491,8 @@ bool site_grow_resource(struct volume_op *w)
 	if (d.size_kib * 1024 < w->v->size) {
 		/* The metadata must move, which DRBD does only while the sites are in sync. */
 		if (d.link != DRBD_CONNECTED || d.resync != RESYNC_ESTABLISHED)
-			return volume_op_fail(w, "it will be resized when both sites are in sync");
+			return volume_op_fail(
+				w, "the volume will be resized when both sites are in sync");
 		if (!map_site_backing_device(w, &site, w->v->size) ||
 		    !run_on_site_resource(w, &site, drbd_resize) ||
 		    !query_site_resource(w, &site, &d))

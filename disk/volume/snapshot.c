@@ -63,17 +63,6 @@ bool snapshot_mount_readonly(struct volume_op *w, const char *name)
 
 /* ---- rolling back ---- */
 
-/*
- * Opens a file with O_DIRECT, so that copying does not evict the service's data from the page
- * cache. Falls back to a normal open on in-memory file systems, which do not support O_DIRECT.
- */
-static int open_direct(const char *path, int flags)
-{
-	int fd = open(path, flags | O_CLOEXEC | O_DIRECT);
-
-	return fd < 0 && errno == EINVAL ? open(path, flags | O_CLOEXEC) : fd;
-}
-
 /* Reads all `n` bytes. Returns 0 or -errno. */
 static int read_chunk(int fd, char *data, size_t n, uint64_t at)
 {
@@ -122,14 +111,15 @@ static int copy_changed_blocks(int from, int to, uint64_t bytes)
 	return r >= 0 && fsync(to) < 0 ? -errno : r;
 }
 
+/* O_DIRECT keeps the copy from evicting the service's data from the page cache. */
 static bool write_snapshot_to_volume(struct volume_op *w, const char *from, uint64_t bytes)
 {
-	_cleanup_close_ int in = open_direct(from, O_RDONLY), out = -1;
+	_cleanup_close_ int in = volume_open_direct(from, O_RDONLY), out = -1;
 	char to[DM_PATH_SIZE];
 	int r;
 
 	dm_device_path(w->v, to);
-	out = open_direct(to, O_RDWR);
+	out = volume_open_direct(to, O_RDWR);
 	r = in < 0 || out < 0 ? -errno : copy_changed_blocks(in, out, bytes);
 	return r >= 0 ||
 	       volume_op_fail(w, "cannot write the data of the snapshot: %s", strerror(-r));
@@ -155,8 +145,9 @@ bool snapshot_roll_back_volume(struct volume_op *w, const char *name)
 	if (!lvm_get_snapshot_size(w, name, &bytes))
 		return false;
 	if (!d.promoted || !bytes || bytes > w->v->size)
-		return volume_op_fail(w, d.promoted ? "its previous size is unknown"
-						    : "it is not in use here");
+		return volume_op_fail(
+			w, d.promoted ? "cannot determine the size of the volume in the snapshot"
+				      : "the volume is not in use on this node");
 	return lvm_activate_snapshot(w, name, from) && dm_device_map(w, d.size_kib) &&
 	       write_snapshot_to_volume(w, from, bytes) && dm_device_map_and_publish(w, d.size_kib);
 }

@@ -19,11 +19,15 @@ static bool check_promotion_preconditions(struct volume_op *w, const struct drbd
 		return volume_op_fail(w, "the local replica is not ready");
 	if (options->standalone)
 		return d->link == DRBD_STANDALONE ||
-		       volume_op_fail(w, "the peer replica may be connected");
+		       volume_op_fail(
+			       w,
+			       "cannot start the volume in standalone mode: the peer replica may "
+			       "still be connected");
 	if (d->link != DRBD_CONNECTED || d->resync == RESYNC_OFF || d->disk != DRBD_UP_TO_DATE)
 		return volume_op_fail(
-			w, "the peer replica disconnected, or the local one is not in sync");
-	return !d->peer_promoted || volume_op_fail(w, "it is still in use on the other node");
+			w, "the peer replica disconnected, or the local replica is not in sync");
+	return !d->peer_promoted ||
+	       volume_op_fail(w, "the volume is still in use on the other node");
 }
 
 /*
@@ -53,7 +57,8 @@ int volume_start_resource(struct volume_op *w, const struct start_stop_options *
 
 	volume_set_stop_marker(w->v, false);
 	if (*w->v->told != '1')
-		(void)volume_op_fail(w, "cannot determine whether another site is using it");
+		(void)volume_op_fail(w,
+				     "cannot determine whether another site is using the volume");
 	if (*w->v->told != '1' || !drbd_query_state_fast(w, &d))
 		return DISK_FAILED;
 	if (!d.promoted && (!check_promotion_preconditions(w, &d, options) ||
@@ -117,7 +122,7 @@ static int remove_devices_and_demote(struct volume_op *w, const struct start_sto
 	if (!drbd_query_state(w, &d))
 		return DISK_FAILED;
 	if (d.promoted || dm_device_exists(w->v))
-		(void)volume_op_fail(w, "it is still in use");
+		(void)volume_op_fail(w, "the volume is still in use");
 	return d.promoted || dm_device_exists(w->v) ? DISK_FAILED : 0;
 }
 
@@ -168,9 +173,9 @@ int volume_check_health(struct volume_op *w)
 	if (!drbd_query_state_fast(w, &d))
 		return DISK_FAILED;
 	if (!d.promoted)
-		(void)volume_op_fail(w, "it was demoted outside Holdfast");
+		(void)volume_op_fail(w, "the volume was demoted outside Holdfast");
 	else if (is_public_device_missing(w->v))
-		(void)volume_op_fail(w, "its device was removed outside Holdfast");
+		(void)volume_op_fail(w, "the volume's device was removed outside Holdfast");
 	else if (d.disk < DRBD_CONSISTENT &&
 		 (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
 		(void)volume_op_fail(w, "the local replica is inconsistent, and the peer is not "

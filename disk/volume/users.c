@@ -111,8 +111,9 @@ bool volume_kill_users(struct volume_op *w)
 		return true;
 	if (has_stacked_devices(st.st_rdev) || is_exported_as_scsi_target(st.st_rdev) ||
 	    has_nfs_exported_mount(st.st_rdev))
-		return volume_op_fail(w, "writes are blocked and the kernel uses it (NFS, iSCSI, "
-					 "LVM): reboot this node");
+		return volume_op_fail(
+			w, "writes are blocked, and NFS, iSCSI or LVM is holding the volume open. "
+			   "Reboot this node");
 	users[0].device = users[1].device = st.st_rdev;
 	for (size_t i = 0; i < sizeof users / sizeof *users; i++)
 		for (int k = 0; k < KILL_ROUNDS && proc_evict_device_users(&users[i]); k++)

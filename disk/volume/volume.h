@@ -121,8 +121,10 @@ struct volume_op {
 	 * replication within the cluster.
 	 */
 	bool unfreezes_site;
-	bool timed_out;		     /* the last tool was killed by its timeout */
-	bool force;		     /* proceed even if data are lost */
+	bool timed_out; /* the last tool was killed by its timeout */
+	bool force;	/* proceed even if data are lost */
+	/* the stamp that the cluster remembers, if the replica's is lower; otherwise 0 */
+	uint64_t required_stamp;
 	const char *path;	     /* where to mount a snapshot; may be NULL */
 	char errmsg[PROC_TEXT_SIZE]; /* describes the last failure */
 	/* A message that names the processes that a stop has terminated; "": there were none. */
@@ -156,6 +158,12 @@ bool volume_op_run_checked(struct volume_op *work, const char *error_prefix,
 /* Formats `errmsg`, and returns false. */
 bool volume_op_fail(struct volume_op *work, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
+
+/*
+ * Opens a file with O_DIRECT, or without it on in-memory file systems, which do not support it.
+ * Returns the descriptor, or -1 with errno set.
+ */
+int volume_open_direct(const char *path, int flags);
 
 /* ---- DRBD commands over netlink ---- */
 
@@ -260,8 +268,14 @@ uint64_t volume_size_with_metadata(uint64_t bytes);
 /* Stores in `ret` the sizes in bytes that the volume has had, and their number in *ret_n. */
 bool lvm_get_size_history(struct volume_op *work, uint64_t ret[static LVM_SIZES], size_t *ret_n);
 
-/* Creates the replica, completes an interrupted creation, or enlarges it. */
+/* The logical volume with a replica's stamp has the replica's name plus this suffix (U18). */
+#define STAMP_SUFFIX "-stamp"
+#define STAMP_BYTES  8192
+
+/* Creates the replica and its stamp's volume, completes an interrupted creation, or enlarges it. */
 bool lvm_ensure_replica(struct volume_op *work);
+/* Makes the next lvm_ensure_replica() write new DRBD metadata. DRBD must be down by then. */
+bool lvm_mark_replica_unfinished(struct volume_op *work);
 /*
  * Marks a logical volume that is left from an earlier replica for reinitialization. Sets *ret if
  * lvm_ensure_replica() will write new metadata over it.
@@ -270,7 +284,7 @@ bool lvm_invalidate_old_replica(struct volume_op *work, bool *ret);
 /* Returns whether the volume group has enough space to enlarge the volume to `bytes`. */
 bool lvm_has_space_to_grow(struct volume_op *w, uint64_t bytes);
 #define LVM_PATH 200
-/* Removes the replica with all its snapshots. */
+/* Removes the replica with its stamp and all its snapshots. */
 bool lvm_remove_replica(struct volume_op *work);
 bool lvm_create_snapshot(struct volume_op *work, const char *name);
 bool lvm_remove_snapshot(struct volume_op *work, const char *name);

@@ -335,6 +335,13 @@ void volume_op_unlock(struct volume_op *w)
 	w->lock = w->io_lock = -1;
 }
 
+int volume_open_direct(const char *path, int flags)
+{
+	int fd = open(path, flags | O_CLOEXEC | O_DIRECT);
+
+	return fd < 0 && errno == EINVAL ? open(path, flags | O_CLOEXEC) : fd;
+}
+
 /* ---- tools ---- */
 
 static bool is_lvm_tool(const char *program)

@@ -12,6 +12,7 @@
  * The sections from "messages from holdfastd" on follow this order. The loop is last.
  */
 #include "disk/volume/plan.h"
+#include "disk/volume/stamp.h"
 #include "disk/volume/volume.h"
 
 #include "lib/util/backoff.h"
@@ -118,6 +119,7 @@ struct volume_state {
 	ha_time listed_at;	 /* when the last STEP_LIST ended */
 	ha_time stop_checked_at; /* when the last check for an incomplete stop was made */
 	uint64_t pool_bytes, pool_free;
+	struct stamp_watch stamp;
 };
 
 /* A process that suspends the writes of one volume for a snapshot. */
@@ -176,6 +178,7 @@ static struct volume_state *find_or_add_volume_state(struct volume_watcher *w, u
 		v->replica.settings.id = id;
 		v->directory = w->directory;
 		v->daemon_fd = w->daemon_fd;
+		stamp_watch_init(&v->stamp);
 		return v;
 	}
 	return v;
@@ -231,13 +234,15 @@ static void report_replica_if_changed(struct volume_state *v)
 	struct volume_report report;
 	enum report_change difference;
 
-	if (!c->ever_queried || c->ahead_unknown)
+	if (!c->ever_queried || c->ahead_unknown ||
+	    (plan_needs_stamp(c) && c->stamp_state == STAMP_UNREAD))
 		return;
 	plan_build_replica_report(c, &report);
 	report.left_us = report.percent < 100 ? v->progress.left_us : 0;
 	report.pool_bytes = v->pool_bytes;
 	report.pool_free = v->pool_free;
-	(void)snprintf(report.problem, sizeof report.problem, "%s", v->problem);
+	(void)snprintf(report.problem, sizeof report.problem, "%s",
+		       *v->problem ? v->problem : v->stamp.problem);
 	difference = v->last_report.kind ? plan_compare_reports(&v->last_report, &report)
 					 : REPORT_STATE_CHANGED;
 	if (difference == REPORT_UNCHANGED)
@@ -429,12 +434,12 @@ static void start_suspend_process(struct volume_watcher *w, const struct volume_
 
 	if (!h || pipe2(fds, O_CLOEXEC) < 0) {
 		reply_to_command(w->daemon_fd, cmd->number,
-				 "busy with another snapshot: try again");
+				 "another snapshot is in progress: try again");
 		return;
 	}
 	(void)snprintf(id, sizeof id, "id=%u", cmd->id);
 	(void)snprintf(named, sizeof named, "name=%s", name);
-	(void)snprintf(directory, sizeof directory, "folder=%s", w->directory);
+	(void)snprintf(directory, sizeof directory, "directory=%s", w->directory);
 	program.input = fds[0];
 	h->id = cmd->id;
 	h->resume_fd = fds[1];
@@ -531,7 +536,8 @@ static void on_settings_message(struct volume_watcher *w, const struct volume_se
 	if (v)
 		apply_volume_settings(v, s);
 	else if (s->n)
-		log_err("volume %s: too many volumes are still being taken down", s->name);
+		log_err("cannot set up volume %s: too many other volumes are still shutting down",
+			s->name);
 	if (s->index + 1 >= s->n)
 		finish_settings_list(w);
 }
@@ -611,7 +617,7 @@ static void on_command_message(struct volume_watcher *w, const struct volume_com
 	if (cmd->type == VOLUME_RESUME_IO) {
 		on_resume_command(w, cmd);
 	} else if (!v || cmd->type > VOLUME_CHECK_SNAPSHOT) {
-		reply_to_command(w->daemon_fd, cmd->number, "there is no such volume here");
+		reply_to_command(w->daemon_fd, cmd->number, "there is no such volume on this node");
 	} else if (cmd->type == VOLUME_SUSPEND_IO &&
 		   (v->replica.drbd.frozen || v->replica.pair.drbd.frozen)) {
 		/*
@@ -849,8 +855,8 @@ static void poll_event_reader(struct volume_watcher *w)
 		if (w->events.pid > 0)
 			return;
 		if (!w->has_drbd_state && !w->events.result.aborted)
-			report_all_unavailable(w,
-					       "DRBD does not answer on this node: modprobe drbd");
+			report_all_unavailable(
+				w, "DRBD is not responding on this node. Run: modprobe drbd");
 		restart_event_reader(w, w->events.result.aborted ? 0 : EVENTS_PAUSE_US);
 	} else if (ha_time_reached(w->events_at, clock_boottime())) {
 		start_event_reader(w);
@@ -871,7 +877,7 @@ static void spawn_step_process(const struct volume_state *v, enum replica_step s
 {
 	const struct volume_settings *s = &v->replica.settings;
 	char id[24], name[NAME_SIZE + 8], directory[PATH_MAX], snapshot[NAME_SIZE + 16];
-	char path[VOLUME_PATH_SIZE + 8];
+	char path[VOLUME_PATH_SIZE + 8], stamp[32];
 	char force[] = "force=true";
 	char *argv[] = {(char[]){"/proc/self/exe"},
 			(char *)(uintptr_t)replica_step_to_string(step),
@@ -880,6 +886,7 @@ static void spawn_step_process(const struct volume_state *v, enum replica_step s
 			directory,
 			snapshot,
 			path,
+			stamp,
 			v->runs_command && v->command.force ? force : NULL,
 			NULL};
 	const struct proc_program program = {
@@ -892,9 +899,10 @@ static void spawn_step_process(const struct volume_state *v, enum replica_step s
 
 	(void)snprintf(id, sizeof id, "id=%" PRIu32, s->id);
 	(void)snprintf(name, sizeof name, "name=%s", s->name);
-	(void)snprintf(directory, sizeof directory, "folder=%s", v->directory);
+	(void)snprintf(directory, sizeof directory, "directory=%s", v->directory);
 	(void)snprintf(snapshot, sizeof snapshot, "snapshot=%s", snapshot_name_for_step(v, step));
 	(void)snprintf(path, sizeof path, "path=%s", v->runs_command ? v->command.path : "");
+	(void)snprintf(stamp, sizeof stamp, "stamp=%" PRIu64, v->replica.directive.required_stamp);
 	proc_watch_start(child, &program, output);
 }
 
@@ -902,7 +910,7 @@ static void begin_step(struct volume_state *v, enum replica_step step)
 {
 	if (step == STEP_SITE_RESTORE || step == STEP_ROLL_BACK) {
 		(void)snprintf(v->pair_problem, sizeof v->pair_problem,
-			       "its last consistent state is being restored");
+			       "the replica is being restored to its last consistent state");
 		(void)snprintf(v->restored, sizeof v->restored, "%s",
 			       step == STEP_ROLL_BACK ? v->replica.pair.desired.rollback : "");
 		v->replica.pair.restoring = true;
@@ -1185,6 +1193,9 @@ static void on_step_exit(struct volume_state *v)
 		(void)snprintf(errmsg, sizeof errmsg, "%s", v->child.result.text);
 	v->running_step = STEP_NONE;
 	v->replica.busy = false;
+	/* These steps may have raised the stamp. */
+	if (step == STEP_REINITIALIZE || step == STEP_DISCARD)
+		stamp_watch_reset(&v->stamp, &v->replica);
 	if (step == STEP_QUERY && (v->preempted || !ok))
 		v->replica.queried = v->replica.pair.queried = false;
 	/*
@@ -1236,7 +1247,7 @@ static void poll_restore_process(struct volume_state *v)
 	}
 	(void)snprintf(v->pair_problem, sizeof v->pair_problem, "%s: %.48s",
 		       *v->restored ? "cannot restore its snapshot"
-				    : "cannot roll back to its last consistent state",
+				    : "cannot roll back to the last consistent state",
 		       v->restorer.result.text);
 	delay_step_retry(v, *v->restored ? STEP_ROLL_BACK : STEP_SITE_RESTORE);
 }
@@ -1257,6 +1268,7 @@ static void poll_volume_and_begin_next_step(struct volume_state *v, bool known)
 	}
 	if (!known)
 		return;
+	stamp_watch_poll(&v->stamp, &v->replica, v->directory);
 	report_replica_if_changed(v);
 	report_site_if_changed(v);
 	preempt_blocking_query(v);
@@ -1286,7 +1298,7 @@ static ha_time next_volume_deadline(const struct volume_state *v, bool known)
 static bool is_volume_unlisted_and_idle(const struct volume_state *v)
 {
 	return !v->replica.listed && v->running_step == STEP_NONE && !v->replica.pair.restoring &&
-	       plan_next_replica_step(&v->replica) == STEP_NONE;
+	       v->stamp.child.pid <= 0 && plan_next_replica_step(&v->replica) == STEP_NONE;
 }
 
 static void free_unlisted_volumes(struct volume_watcher *w)
@@ -1313,7 +1325,7 @@ static void free_unlisted_volumes(struct volume_watcher *w)
 
 static void wait_for_events(const struct volume_watcher *w)
 {
-	struct pollfd fds[3 + 2 * SUSPENDS_MAX + 4 * SLOTS_MAX];
+	struct pollfd fds[3 + 2 * SUSPENDS_MAX + 7 * SLOTS_MAX];
 	ha_time due = w->events.pid > 0 ? w->events.deadline : w->events_at;
 	nfds_t n = 0;
 
@@ -1331,6 +1343,13 @@ static void wait_for_events(const struct volume_watcher *w)
 			continue;
 		due = ha_time_min(due,
 				  next_volume_deadline(v, w->has_drbd_state && w->has_settings));
+		if (w->has_drbd_state && w->has_settings) {
+			due = ha_time_min(due, stamp_watch_deadline(&v->stamp, &v->replica));
+			fds[n++] = (struct pollfd){.fd = v->stamp.waiting ? v->stamp.fd : -1,
+						   .events = POLLIN};
+			fds[n++] = (struct pollfd){.fd = v->stamp.child.pidfd, .events = POLLIN};
+			fds[n++] = (struct pollfd){.fd = v->stamp.child.output, .events = POLLIN};
+		}
 		if (v->replica.pair.restoring) {
 			fds[n++] = (struct pollfd){.fd = v->restorer.pidfd, .events = POLLIN};
 			fds[n++] = (struct pollfd){.fd = v->restorer.output, .events = POLLIN};

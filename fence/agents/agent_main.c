@@ -44,7 +44,7 @@ static int store_secret_value(struct fence_args *args, struct secret_arena *aren
 		n--;
 	text[n] = '\0';
 	if (strlen(text) != n || strchr(text, '\n'))
-		return fence_set_error(error, true, "%s is more than one line", name);
+		return fence_set_error(error, true, "%s must be a single line", name);
 	args->values[i] = text;
 	arena->used += n + 1;
 	return 0;
@@ -384,7 +384,7 @@ static int run_off_action(struct fence_agent_state *p, enum fence_power_command 
 {
 	if (power_off_and_confirm(p, how, error) != FENCE_CONFIRMED_OFF)
 		return -EIO;
-	(void)puts(how == FENCE_CMD_CYCLE ? "Success: Cycled, power was seen off"
+	(void)puts(how == FENCE_CMD_CYCLE ? "Success: Power cycled (power off was confirmed)"
 					  : "Success: Powered OFF");
 	return FENCE_EXIT_OK;
 }

@@ -23,15 +23,15 @@ static const struct fence_param common_params[] = {
 	{.name = "power_timeout", .kind = FENCE_KIND_SECOND, .default_value = "20",
 	 .text = "Wait up to X seconds for the power state to change after a command"},
 	{.name = "power_wait", .kind = FENCE_KIND_SECOND, .default_value = "0",
-	 .text = "Wait X seconds after a command before the state is read"},
+	 .text = "Wait X seconds after a command before reading the power state"},
 	{.name = "login_timeout", .kind = FENCE_KIND_SECOND, .default_value = "5",
-	 .text = "Wait X seconds for a session with the device"},
+	 .text = "Wait up to X seconds to log in to the device"},
 	{.name = "shell_timeout", .kind = FENCE_KIND_SECOND, .default_value = "3",
-	 .text = "Wait X seconds for the answer to a command"},
+	 .text = "Wait up to X seconds for the reply to a command"},
 	{.name = "stonith_status_sleep", .kind = FENCE_KIND_SECOND, .default_value = "0.25",
-	 .text = "Sleep X seconds between readings of the state"},
+	 .text = "Wait X seconds between readings of the power state"},
 	{.name = "confirm_wait", .kind = FENCE_KIND_SECOND, .default_value = "0.5",
-	 .text = "Sleep X seconds between the two readings that confirm off"},
+	 .text = "Wait X seconds between the two readings that confirm power off"},
 	{.name = "retry_on", .kind = FENCE_KIND_INTEGER, .default_value = "1", .max = 100,
 	 .text = "Number of power-on retries"},
 	{.name = "deadline", .kind = FENCE_KIND_SECOND,
@@ -98,7 +98,8 @@ int fence_args_init(struct fence_args *args, const struct fence_driver *driver,
 {
 	*args = (struct fence_args){.driver = driver};
 	if (FENCE_LENGTH(common_params) + driver->n_params > FENCE_PARAMS_MAX)
-		return fence_set_error(error, true, "too many parameters in the driver's table");
+		return fence_set_error(
+			error, true, "internal error: the fence agent defines too many parameters");
 	for (size_t i = 0; i < FENCE_LENGTH(common_params); i++)
 		args->params[args->n++] = &common_params[i];
 	for (size_t i = 0; i < driver->n_params; i++) {
@@ -244,8 +245,8 @@ static int check_param_value(const struct fence_param *p, const char *value,
 		return 0;
 	case FENCE_KIND_BOOLEAN:
 		if (parse_boolean(value, &flag) < 0)
-			return fence_set_error(error, true, "%s=%.64s is neither yes nor no",
-					       p->name, value);
+			return fence_set_error(error, true, "%s=%.64s must be yes or no", p->name,
+					       value);
 		return 0;
 	case FENCE_KIND_INTEGER:
 		if (parse_u64(value, p->min, p->max, &v) < 0)
@@ -255,9 +256,10 @@ static int check_param_value(const struct fence_param *p, const char *value,
 		return 0;
 	case FENCE_KIND_SECOND:
 		if (fence_parse_seconds(value, &v) < 0 || v > 86400 * USEC_PER_SEC)
-			return fence_set_error(error, true,
-					       "%s=%.64s is not a number of seconds up to a day",
-					       p->name, value);
+			return fence_set_error(
+				error, true,
+				"%s=%.64s must be a number of seconds, at most one day", p->name,
+				value);
 		return 0;
 	case FENCE_KIND_SELECT:
 		if (find_choice_index(p->options, value) < 0)
@@ -291,8 +293,10 @@ int fence_args_validate(struct fence_args *args, struct fence_error *error)
 	 * forgetting the parameter must not power a node off.
 	 */
 	if (!text)
-		return fence_set_error(error, true,
-				       "action is missing (off, on, reboot, status, ...)");
+		return fence_set_error(
+			error, true,
+			"the parameter action is missing. Specify an action such as off, on, "
+			"reboot or status");
 	while (a < FENCE_ACTION_COUNT && strcasecmp(text, action_names[a]) != 0)
 		a++;
 	if (a == FENCE_ACTION_COUNT ||
@@ -351,7 +355,8 @@ static int parse_input_line(struct fence_args *args, char *line, unsigned int nu
 	for (const char *at = value; *at; at++) {
 		if (iscntrl((unsigned char)*at) && *at != '\t')
 			return fence_set_error(error, true,
-					       "%.64s has a control character in its value", line);
+					       "%.64s contains a control character in its value",
+					       line);
 	}
 	/* The interface requires that unrecognized names are ignored. */
 	if (fence_args_set(args, line, value) == -ENOENT && !is_cluster_manager_param(line))
@@ -365,7 +370,7 @@ int fence_args_parse_stdin(struct fence_args *args, char *text, size_t n, struct
 	unsigned int number = 0;
 
 	if (memchr(text, '\0', n))
-		return fence_set_error(error, true, "the standard input has a NUL byte");
+		return fence_set_error(error, true, "the standard input contains a NUL byte");
 	text[n] = '\0';
 	while (at) {
 		char *end = strchr(at, '\n');
@@ -467,7 +472,7 @@ int fence_args_parse_argv(struct fence_args *args, int argc, char **argv, bool *
 			break;
 		if (!p) /* do not print the argument: it may be a misplaced password */
 			return fence_set_error(error, true,
-					       "argument %d is not an option, see --help", i);
+					       "argument %d is not an option; see --help", i);
 		/* `verbose` is the only option without a value. -vv is the same as -v. */
 		value = strcmp(p->name, "verbose") == 0 ? yes : get_inline_option_value(argv[i]);
 		if (!value && i + 1 == argc)

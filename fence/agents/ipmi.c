@@ -293,9 +293,9 @@ const struct fence_driver fence_ipmi_driver = {
 	.short_text = "Fence agent for IPMI, using libfreeipmi",
 	.long_text =
 		"Switches the power of a server through its BMC (IPMI 1.5 and 2.0, LAN or in "
-		"band). off succeeds only after the BMC has reported power off twice; it fails "
-		"if the BMC does not respond. reset and diag do not confirm that the node was "
-		"off.",
+		"band). The off action succeeds only after the BMC has reported power off twice; "
+		"it fails if the BMC does not respond. The reset and diag actions do not confirm "
+		"that the node was off.",
 	.params = fence_ipmi_params,
 	.n_params = FENCE_IPMI_PARAMS,
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_STATUS) | FENCE_ACTION_BIT(FENCE_ACTION_LIST) |

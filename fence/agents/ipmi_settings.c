@@ -14,27 +14,28 @@
 /* clang-format off */
 const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 	{.name = "ip", .old_name = "ipaddr", .letter = 'a',
-	 .text = "IP address (4 or 6) or hostname of the BMC"},
+	 .text = "IPv4 address, IPv6 address or hostname of the BMC"},
 	{.name = "ipport", .letter = 'u', .kind = FENCE_KIND_INTEGER, .default_value = "623",
 	 .min = 1, .max = 65535, .text = "UDP port of the BMC"},
 	{.name = "username", .old_name = "login", .letter = 'l', .text = "Login name"},
 	{.name = "password", .old_name = "passwd", .letter = 'p', .secret = true,
 	 .text = "Login password"},
-	{.name = "password_file", .text = "File, readable by root only, that holds the password"},
+	{.name = "password_file", .text = "File that holds the password; must be readable only "
+					  "by root"},
 	{.name = "password_script", .old_name = "passwd_script", .letter = 'S',
-	 .text = "Program, writable by root only, that prints the password"},
+	 .text = "Program that prints the password; must be writable only by root"},
 	{.name = "lanplus", .letter = 'P', .kind = FENCE_KIND_BOOLEAN, .default_value = "1",
-	 .text = "IPMI 2.0 (RMCP+); no: IPMI 1.5, whose sessions are not encrypted"},
+	 .text = "Use IPMI 2.0 (RMCP+) instead of the unencrypted IPMI 1.5"},
 	{.name = "cipher", .letter = 'C', .default_value = "auto",
-	 .text = "Cipher suite of IPMI 2.0: a number, or auto (17, then 3)"},
+	 .text = "IPMI 2.0 cipher suite number, or auto to try suite 17 and then suite 3"},
 	{.name = "auth", .letter = 'A', .kind = FENCE_KIND_SELECT, .default_value = "md5",
 	 .options = "md5|md2|password|none", .text = "Authentication of IPMI 1.5"},
 	{.name = "privlvl", .letter = 'L', .kind = FENCE_KIND_SELECT,
 	 .default_value = "administrator", .options = "user|operator|administrator",
-	 .text = "Privilege level; switching power needs operator"},
+	 .text = "Privilege level; switching power requires at least operator"},
 	{.name = "hexadecimal_kg", .secret = true, .text = "K_g key in hexadecimal digits"},
 	{.name = "hexadecimal_kg_file",
-	 .text = "File, readable by root only, that holds the K_g key"},
+	 .text = "File that holds the K_g key; must be readable only by root"},
 	{.name = "workaround_flags", .letter = 'W',
 	 .text = "Workarounds for this BMC, using the FreeIPMI names, comma-separated "
 		 "(opensesspriv, supermicro20, intel20, sun20, authcap, ...)"},
@@ -43,7 +44,7 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 	{.name = "device", .default_value = "/dev/ipmi0", .text = "Device file for inband"},
 	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .default_value = "onoff",
 	 .options = "onoff|cycle",
-	 .text = "How to reboot: off and on, or a power cycle"},
+	 .text = "Reboot method: power off and then on, or one power-cycle command"},
 };
 /* clang-format on */
 
@@ -104,7 +105,8 @@ static int parse_workaround_flags(const char *text, struct fence_ipmi_settings *
 		if (i < FENCE_LENGTH(flags) && get_workaround_bit(&flags[i], s->interface) == 0)
 			return fence_set_error(
 				error, true,
-				"workaround_flags: %s does not apply to this kind of connection",
+				"workaround_flags: %s does not apply to the selected IPMI "
+				"interface",
 				flags[i].name);
 		if (i < FENCE_LENGTH(flags))
 			s->workarounds |= get_workaround_bit(&flags[i], s->interface);
@@ -127,7 +129,8 @@ static int parse_kg_key(const char *text, struct fence_ipmi_settings *s, struct 
 	n = strlen(text);
 	if (n == 0 || n % 2 || n > (size_t)2 * FENCE_IPMI_KG_MAX)
 		return fence_set_error(error, true,
-				       "hexadecimal_kg is not 2 to %d hexadecimal digits",
+				       "hexadecimal_kg must be an even number of hexadecimal "
+				       "digits, from 2 to %d",
 				       2 * FENCE_IPMI_KG_MAX);
 	for (size_t i = 0; i < n; i += 2) {
 		if (!isxdigit((unsigned char)text[i]) || !isxdigit((unsigned char)text[i + 1]))
@@ -161,8 +164,8 @@ static int parse_cipher_suite(const char *text, struct fence_ipmi_settings *s,
 	if (s->cipher < 0)
 		return fence_set_error(
 			error, true,
-			"cipher=%.64s is neither auto nor a cipher suite (17, 3, 1, 2, 6, 7, "
-			"8, 11, 12, 15, 16)",
+			"cipher=%.64s must be auto or a supported cipher suite (17, 3, 1, 2, 6, "
+			"7, 8, 11, 12, 15, 16)",
 			text);
 	return 0;
 }
@@ -186,7 +189,8 @@ static int parse_host(const struct fence_args *args, struct fence_ipmi_settings 
 		return 0;
 	}
 	if (!ip)
-		return fence_set_error(error, true, "ip is missing: the address of the BMC");
+		return fence_set_error(error, true,
+				       "ip is missing: specify the address of the BMC");
 	n = strlen(ip);
 	brackets = ip[0] == '[' && n > 2 && ip[n - 1] == ']';
 	for (size_t i = 0; i < n; i++) {

@@ -144,8 +144,8 @@ static int modbus_read_power_state(void *device, ha_time until, enum fence_power
 		if (power == FENCE_POWER_UNKNOWN)
 			return fence_set_error(
 				error, false,
-				"%.100s: address %u reads %u, neither on (%u) nor off "
-				"(%u)",
+				"%.100s: address %u has the value %u, which is neither on (%u) "
+				"nor off (%u)",
 				get_device_address(m), address, value, m->settings.read_on,
 				m->settings.read_off);
 		if (all != FENCE_POWER_ON)
@@ -236,9 +236,10 @@ static int modbus_check_reachable(void *device, ha_time until, struct fence_erro
 const struct fence_driver fence_modbus_driver = {
 	.name = "fence_holdfast_modbus",
 	.short_text = "Fence agent for Modbus PDUs and relays",
-	.long_text = "Switches outlets of a PDU or relay board through Modbus TCP or RTU. off "
-		     "succeeds only after the device has reported all outlets of the node as off "
-		     "twice; reboot waits for this confirmation before it restores power.",
+	.long_text =
+		"Switches outlets of a PDU or relay board through Modbus TCP or RTU. The off "
+		"action succeeds only after the device has reported all outlets of the node as "
+		"off twice; reboot waits for this confirmation before it restores power.",
 	.params = fence_modbus_params,
 	.n_params = FENCE_MODBUS_PARAMS,
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_STATUS) | FENCE_ACTION_BIT(FENCE_ACTION_LIST) |

@@ -16,24 +16,24 @@
 /* clang-format off */
 const struct fence_param fence_modbus_params[FENCE_MODBUS_PARAMS] = {
 	{.name = "ip", .old_name = "ipaddr", .letter = 'a',
-	 .text = "IP address (4 or 6) or hostname of the device (Modbus TCP)"},
+	 .text = "IPv4 address, IPv6 address or hostname of the device (Modbus TCP)"},
 	{.name = "ipport", .letter = 'u', .kind = FENCE_KIND_INTEGER, .default_value = "502",
 	 .min = 1, .max = 65535, .text = "TCP port of the device"},
-	{.name = "device", .text = "Serial line, in place of ip (Modbus RTU)"},
+	{.name = "device", .text = "Serial device for Modbus RTU, used instead of ip"},
 	{.name = "baud", .kind = FENCE_KIND_SELECT, .default_value = "19200",
 	 .options = "1200|2400|4800|9600|19200|38400|57600|115200",
 	 .text = "Baud rate of the serial line"},
 	{.name = "parity", .kind = FENCE_KIND_SELECT, .default_value = "even",
 	 .options = "even|odd|none", .text = "Parity of the line"},
 	{.name = "data_bits", .kind = FENCE_KIND_INTEGER, .default_value = "8", .min = 7, .max = 8,
-	 .text = "Data bits of the line"},
+	 .text = "Data bits of the serial line"},
 	{.name = "stop_bits", .kind = FENCE_KIND_INTEGER, .default_value = "1", .min = 1, .max = 2,
-	 .text = "Stop bits of the line"},
+	 .text = "Stop bits of the serial line"},
 	{.name = "unit", .kind = FENCE_KIND_INTEGER, .default_value = "1", .max = 255,
 	 .text = "Unit ID (1 to 247 on a serial line)"},
 	{.name = "plug", .old_name = "port", .letter = 'n',
-	 .text = "Comma-separated outlets of the node: zero-based addresses, WRITE[/READ], or "
-		 "names"},
+	 .text = "Comma-separated outlets of the node; each is a zero-based address, a pair of "
+		 "write and read addresses (WRITE/READ), or a name defined in outlets"},
 	{.name = "outlets", .text = "Names for plug: NAME:OUTLET[+OUTLET...],..."},
 	{.name = "table", .kind = FENCE_KIND_SELECT, .default_value = "coil",
 	 .options = "coil|holding", .text = "Modbus table to write: coils or holding registers"},
@@ -42,17 +42,18 @@ const struct fence_param fence_modbus_params[FENCE_MODBUS_PARAMS] = {
 	{.name = "off_value", .kind = FENCE_KIND_INTEGER, .default_value = "0", .max = 65535,
 	 .text = "Value that switches an outlet off"},
 	{.name = "read_table", .kind = FENCE_KIND_SELECT, .options = "coil|discrete|holding|input",
-	 .text = "Modbus table to read the state from (default: table)"},
+	 .text = "Modbus table to read the state from (default: the table that is written)"},
 	{.name = "read_offset", .kind = FENCE_KIND_INTEGER, .default_value = "0", .max = 65535,
-	 .text = "Added to the address of an outlet without /READ to read it back"},
+	 .text = "Offset from an outlet's write address to its read address; not used for outlets "
+		 "that are given as WRITE/READ"},
 	{.name = "read_on_value", .kind = FENCE_KIND_INTEGER, .max = 65535,
-	 .text = "Value that reads as on (default: on_value)"},
+	 .text = "Value that the device reports for an outlet that is on (default: on_value)"},
 	{.name = "read_off_value", .kind = FENCE_KIND_INTEGER, .max = 65535,
-	 .text = "Value that reads as off (default: off_value)"},
+	 .text = "Value that the device reports for an outlet that is off (default: off_value)"},
 	{.name = "read_mask", .kind = FENCE_KIND_INTEGER, .default_value = "65535", .min = 1,
 	 .max = 65535, .text = "Bit mask applied to the value read back"},
 	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .default_value = "onoff",
-	 .options = "onoff", .text = "How to reboot: off and on"},
+	 .options = "onoff", .text = "Reboot method: power off and then on"},
 };
 /* clang-format on */
 
@@ -107,7 +108,8 @@ static int parse_outlet_list(struct fence_modbus_settings *s, const char **at, u
 		if (r < 0)
 			return fence_set_error(error, true,
 					       "%.40s is not an outlet: use an address from 0 to "
-					       "65535, or WRITE/READ",
+					       "65535, or a pair of write and read addresses "
+					       "(WRITE/READ)",
 					       *at);
 		for (size_t i = 0; i < s->n; i++) {
 			if (s->outlets[i].write == outlet.write)
@@ -231,12 +233,13 @@ static int parse_on_off_values(const struct fence_args *args, struct fence_modbu
 	if (fence_modbus_value_to_power(s, s->read_on) != FENCE_POWER_ON)
 		return fence_set_error(
 			error, true,
-			"read_on_value and read_off_value are the same under read_mask");
+			"read_on_value and read_off_value are the same after read_mask is applied");
 	if (s->write_table == FENCE_MODBUS_COIL && (s->write_on > 1 || s->write_off > 1))
 		return fence_set_error(error, true, "a coil accepts only the values 0 and 1");
 	bits = s->read_table == FENCE_MODBUS_COIL || s->read_table == FENCE_MODBUS_DISCRETE;
 	if (bits && (s->read_on > 1 || s->read_off > 1 || !(s->read_mask & 1)))
-		return fence_set_error(error, true, "a coil or discrete input reads as 0 or 1");
+		return fence_set_error(error, true,
+				       "a coil or discrete input can report only 0 or 1");
 	return 0;
 }
 
@@ -248,7 +251,8 @@ static int parse_transport(const struct fence_args *args, struct fence_modbus_se
 	if (!s->ip == !s->serial)
 		return fence_set_error(error, true,
 				       s->ip ? "ip and device are mutually exclusive"
-					     : "ip (or device, a serial line) is missing");
+					     : "ip is missing: specify ip for Modbus TCP, or "
+					       "device for Modbus RTU");
 	if (s->serial && s->serial[0] != '/')
 		return fence_set_error(error, true, "device=%.64s is not an absolute path",
 				       s->serial);
@@ -284,7 +288,8 @@ int fence_modbus_parse_settings(const struct fence_args *args, struct fence_modb
 		return r;
 	if (s.n == 0 && action != FENCE_ACTION_MONITOR && action != FENCE_ACTION_LIST &&
 	    action != FENCE_ACTION_VALIDATE)
-		return fence_set_error(error, true, "plug is missing: the outlets of the node");
+		return fence_set_error(error, true,
+				       "plug is missing: specify the outlets of the node");
 	s.login_us = fence_args_get_duration_us(args, "login_timeout");
 	s.shell_us = fence_args_get_duration_us(args, "shell_timeout");
 	*ret = s;

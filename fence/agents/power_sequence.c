@@ -174,19 +174,20 @@ static void describe_unconfirmed_off(const struct off_attempt *off, struct fence
 	if (off->flipped > 0)
 		(void)fence_set_error(
 			error, false,
-			"not confirmed off: power read off, then on again, %u time%s in %g s",
+			"not confirmed off: the device reported off, then on again, %u time%s in "
+			"%g s",
 			off->flipped, off->flipped == 1 ? "" : "s", seconds);
 	else if (off->accepted && last[0] == '\0' && off->how == FENCE_CMD_CYCLE)
 		(void)fence_set_error(
 			error, false,
-			"not confirmed: the cycle was accepted, but power was never read as "
-			"off in %g s",
+			"power-off not confirmed: the power-cycle command was accepted, but the "
+			"device did not report power off within %g s",
 			seconds);
 	else if (off->accepted && last[0] == '\0')
 		(void)fence_set_error(
 			error, false,
 			"not confirmed off: the command was accepted, but power %s after %g s",
-			off->off_readings > 0 ? "read off only once" : "is on", seconds);
+			off->off_readings > 0 ? "was reported off only once" : "is on", seconds);
 	else
 		(void)fence_set_error(error, false, "not confirmed off after %g s: %.250s", seconds,
 				      last[0] ? last : "no command was accepted");
@@ -265,7 +266,9 @@ static int attempt_power_on(struct fence_sequence *seq, struct fence_error *erro
 			return r;
 		if (ha_time_reached(until, get_current_time(seq)))
 			return r < 0 ? r
-				     : fence_set_error(error, false, "power is off after %g s",
+				     : fence_set_error(error, false,
+						       "power is still off after %g "
+						       "s",
 						       (double)seq->timing.power_timeout_us /
 							       USEC_PER_SEC);
 		sleep_within_deadline(seq,

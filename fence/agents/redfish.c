@@ -254,8 +254,7 @@ static int check_reset_type_offered(const struct redfish *rf, enum redfish_reset
 	const char *host = rf->client.settings.host;
 
 	if (!rf->system.reset[0])
-		return fence_set_error(error, true,
-				       "BMC %.80s offers no reset action that belongs to %.100s",
+		return fence_set_error(error, true, "BMC %.80s offers no reset action for %.100s",
 				       host, rf->path);
 	if (!offers_reset_type(rf, reset))
 		return fence_set_error(error, true,
@@ -354,7 +353,8 @@ static int redfish_send_power_command(void *device, enum fence_power_command typ
 	if (command->maybe_delivered >= MAYBE_DELIVERED_MAX ||
 	    (command->maybe_delivered > 0 && rf->system.state == REDFISH_STATE_POWERING_OFF))
 		return fence_set_error(
-			error, false, "%.280s; %s may be pending and is not repeated",
+			error, false,
+			"%.280s; the %s request was not sent again because it may still be pending",
 			command->last_error.text, redfish_reset_name(command->reset));
 	r = rf->has_system ? 0 : read_computer_system(rf, until, error);
 	if (r < 0)
@@ -444,10 +444,11 @@ static int redfish_show_certificate(void *device, ha_time until, FILE *out,
 const struct fence_driver fence_redfish_driver = {
 	.name = "fence_holdfast_redfish",
 	.short_text = "Fence agent for Redfish, using libcurl",
-	.long_text = "Switches the power of a computer system through its BMC (Redfish over "
-		     "HTTPS). off succeeds only after the BMC has reported PowerState Off twice; "
-		     "a transitional state or an error never counts as off. reset and diag do not "
-		     "confirm that the node was off.",
+	.long_text =
+		"Switches the power of a computer system through its BMC (Redfish over HTTPS). "
+		"The off action succeeds only after the BMC has reported PowerState Off twice; a "
+		"transitional state or an error never counts as off. The reset and diag actions "
+		"do not confirm that the node was off.",
 	.params = fence_redfish_params,
 	.n_params = FENCE_REDFISH_PARAMS,
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_STATUS) | FENCE_ACTION_BIT(FENCE_ACTION_LIST) |

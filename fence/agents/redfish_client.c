@@ -148,15 +148,17 @@ static int fail_transfer(const struct redfish_client *client, CURLcode code,
 	if (code == CURLE_SSL_PINNEDPUBKEYNOTMATCH)
 		return fence_set_error(
 			error, true,
-			"the certificate of BMC %.80s does not match ssl_pin: it was replaced, "
-			"or another device has this address; the certificate action shows it",
+			"the certificate of BMC %.80s does not match ssl_pin. Either the "
+			"certificate has changed or another device has this address. To show the "
+			"current pin, run the fence agent with -o certificate",
 			s->host);
 	if (code == CURLE_PEER_FAILED_VERIFICATION)
-		return fence_set_error(error, true,
-				       "the certificate of BMC %.80s is not trusted (%s); %s",
-				       s->host, text,
-				       s->ca_file ? "check ssl_ca_file, and the name in ip"
-						  : "set ssl_pin or ssl_ca_file");
+		return fence_set_error(
+			error, true, "the certificate of BMC %.80s is not trusted (%s); %s",
+			s->host, text,
+			s->ca_file ? "check ssl_ca_file, and make sure that the ip parameter "
+				     "matches the certificate"
+				   : "set ssl_pin or ssl_ca_file");
 	if (code == CURLE_SSL_CACERT_BADFILE)
 		return fence_set_error(error, true,
 				       "cannot load the CA certificates for BMC %.80s: %s", s->host,
@@ -405,7 +407,9 @@ static int open_login_session(struct redfish_client *client, ha_time until,
 	if (!body)
 		return fence_set_error(
 			error, true,
-			"BMC %.80s: a session needs a username and a password in UTF-8", s->host);
+			"BMC %.80s: cannot log in because the username or password is not valid "
+			"UTF-8",
+			s->host);
 	r = send_following_redirects(
 		client, &(struct redfish_request){.path = path, .body = body, .until = until},
 		CREDENTIALS_NONE, &reply, error);

@@ -276,8 +276,8 @@ int redfish_get_only_system(const json_t *json, const char *host, char ret[REDFI
 				 ret) < 0)
 		return fence_set_error(
 			error, true,
-			"BMC %.80s lists its system under the unusable link \"%.100s\"", host,
-			first);
+			"BMC %.80s returned an unusable link to its computer system: \"%.100s\"",
+			host, first);
 	return 0;
 }
 

@@ -10,39 +10,44 @@
 /* clang-format off */
 const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS] = {
 	{.name = "ip", .old_name = "ipaddr", .letter = 'a',
-	 .text = "IP address (4 or 6) or hostname of the BMC"},
+	 .text = "IPv4 address, IPv6 address or hostname of the BMC"},
 	{.name = "ipport", .letter = 'u', .kind = FENCE_KIND_INTEGER, .default_value = "443",
 	 .min = 1, .max = 65535, .text = "HTTPS port of the BMC"},
 	{.name = "username", .old_name = "login", .letter = 'l', .text = "Login name"},
 	{.name = "password", .old_name = "passwd", .letter = 'p', .secret = true,
 	 .text = "Login password"},
-	{.name = "password_file", .text = "File, readable by root only, that holds the password"},
+	{.name = "password_file", .text = "File that holds the password; must be readable only "
+					  "by root"},
 	{.name = "password_script", .old_name = "passwd_script", .letter = 'S',
-	 .text = "Program, writable by root only, that prints the password"},
+	 .text = "Program that prints the password; must be writable only by root"},
 	{.name = "systems_uri",
 	 .text = "Path of the computer system, such as /redfish/v1/Systems/1; required if the BMC "
-		 "has several"},
-	{.name = "redfish_uri", .default_value = "/redfish/v1", .text = "Path of the service root"},
+		 "manages more than one system"},
+	{.name = "redfish_uri", .default_value = "/redfish/v1", .text = "Path of the Redfish "
+						"service root"},
 	{.name = "ssl_pin",
-	 .text = "Public key of the BMC, as printed by the certificate action (sha256//BASE64); "
-		 "separate several with semicolons"},
+	 .text = "Hash of the BMC's public key (sha256//BASE64), as printed by -o certificate; "
+		 "separate multiple hashes with semicolons"},
 	{.name = "ssl_ca_file",
 	 .text = "PEM file of the CA that signed the certificate of the BMC"},
 	{.name = "ssl_insecure", .kind = FENCE_KIND_BOOLEAN,
-	 .text = "Do not verify the certificate; an impostor can then report power off"},
+	 .text =
+		 "Do not verify the certificate; an attacker could then fake a successful "
+		 "power-off"},
 	{.name = "auth", .kind = FENCE_KIND_SELECT, .default_value = "auto",
 	 .options = "auto|basic|session",
-	 .text = "Authentication; auto opens a session only if the BMC rejects HTTP Basic"},
+	 .text = "Authentication method; auto opens a session only if the BMC rejects HTTP Basic"},
 	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .default_value = "onoff",
-	 .options = "onoff|cycle", .text = "How to reboot: off and on, or a power cycle"},
+	 .options = "onoff|cycle", .text = "Reboot method: power off and then on, or one "
+					   "power-cycle command"},
 	/*
 	 * The next two parameters override common defaults, because Redfish replies are slower than
 	 * IPMI's, and polling the power state needs no new login.
 	 */
 	{.name = "shell_timeout", .kind = FENCE_KIND_SECOND, .default_value = "10",
-	 .text = "Wait X seconds for the reply to a request"},
+	 .text = "Wait up to X seconds for the reply to a request"},
 	{.name = "stonith_status_sleep", .kind = FENCE_KIND_SECOND, .default_value = "0.05",
-	 .text = "Sleep X seconds between readings of the state"},
+	 .text = "Wait X seconds between readings of the power state"},
 };
 /* clang-format on */
 
@@ -83,7 +88,8 @@ static int parse_host(const struct fence_args *args, char ret[REDFISH_HOST_SIZE]
 	unsigned int port = (unsigned int)fence_args_get_integer(args, "ipport");
 
 	if (!ip)
-		return fence_set_error(error, true, "ip is missing: the address of the BMC");
+		return fence_set_error(error, true,
+				       "ip is missing: specify the address of the BMC");
 	if (strlen(ip) > 255)
 		return fence_set_error(error, true, "ip is longer than 255 characters");
 	if (consists_of(ip, strlen(ip), ALPHANUMERIC ".-_"))
@@ -91,7 +97,7 @@ static int parse_host(const struct fence_args *args, char ret[REDFISH_HOST_SIZE]
 	else if (strchr(ip, ':') == strrchr(ip, ':') || !format_ipv6_authority(ip, port, ret))
 		return fence_set_error(
 			error, true,
-			"ip=%.64s is not an address or a hostname; give a port in ipport", ip);
+			"ip=%.64s is not an address or a hostname; use ipport for the port", ip);
 	return 0;
 }
 
@@ -142,20 +148,23 @@ static int check_settings_consistent(const struct fence_args *args,
 	if (s->pin && !is_pin_list(s->pin))
 		return fence_set_error(
 			error, true,
-			"ssl_pin=%.64s is not of the form sha256//BASE64; the certificate action "
-			"prints the pin of a BMC",
+			"ssl_pin=%.64s is not of the form sha256//BASE64. To show the pin of a "
+			"BMC, run the fence agent with -o certificate",
 			s->pin);
 	if (s->insecure && (s->pin || s->ca_file))
-		return fence_set_error(error, true,
-				       "ssl_insecure contradicts %s; remove one of them",
-				       s->pin ? "ssl_pin" : "ssl_ca_file");
+		return fence_set_error(
+			error, true,
+			"ssl_insecure cannot be used together with %s; remove one of them",
+			s->pin ? "ssl_pin" : "ssl_ca_file");
 	if (fence_args_get_action(args) == FENCE_ACTION_CERTIFICATE)
 		return 0;
 	if (!s->username || !s->password)
 		return fence_set_error(error, true, "%s is missing for BMC %.100s",
 				       s->username ? "password" : "username", s->host);
 	if (strchr(s->username, ':') && s->auth != REDFISH_AUTH_SESSION)
-		return fence_set_error(error, true, "a username with a colon needs auth=session");
+		return fence_set_error(error, true,
+				       "a username that contains a colon requires "
+				       "auth=session");
 	return 0;
 }
 

@@ -42,7 +42,7 @@ static int script_init_settings(const struct fence_args *args, void *device,
 	if (!down)
 		down = fence_args_get_string(args, "nodename");
 	if (!down && fence_args_get_action(args) == FENCE_ACTION_OFF)
-		return fence_set_error(error, true, "plug is missing: the node to stop");
+		return fence_set_error(error, true, "plug is missing: specify the node to stop");
 	if (!local) {
 		if (gethostname(host, sizeof host - 1) < 0)
 			return fence_set_error(error, true, "no hostname: %s", strerror(errno));
@@ -90,9 +90,9 @@ static int script_run_check_mode(void *device, ha_time until, struct fence_error
 const struct fence_driver fence_script_driver = {
 	.name = "fence_holdfast_script",
 	.short_text = "Fence agent that runs a forced-stop script",
-	.long_text =
-		"Runs a custom forced-stop script of CLUSTERPRO X: CLP_FORCESTOP_MODE is 1 for "
-		"off and 0 for monitor. Exit code 0 is trusted; the power state is not verified.",
+	.long_text = "Runs a custom forced-stop script written for CLUSTERPRO X. The variable "
+		     "CLP_FORCESTOP_MODE is set to 1 for the off action and to 0 for the monitor "
+		     "action. Exit code 0 counts as success; the power state is not verified.",
 	.params = params,
 	.n_params = FENCE_LENGTH(params),
 	.actions = FENCE_ACTION_BIT(FENCE_ACTION_OFF),

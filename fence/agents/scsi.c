@@ -55,7 +55,8 @@ static int scsi_init_settings(const struct fence_args *args, void *device,
 		(void)snprintf(s->local, sizeof s->local, "%s", local);
 	/* A monitor action need not name a node. */
 	if (!target && (on || off || action == FENCE_ACTION_STATUS))
-		return fence_set_error(error, true, "plug is missing: the name of the node");
+		return fence_set_error(error, true,
+				       "plug is missing: specify the name of the node");
 	(void)snprintf(s->target, sizeof s->target, "%s", target ? target : s->local);
 	s->node = (struct scsi_pr_node){
 		.cluster = cluster, .name = s->local, .nodes = s->target, .fenced = ""};

@@ -515,8 +515,8 @@ static bool power_off_then_on(struct level_run *level)
 	if (level->task->self == level->task->target)
 		return fail_with_text(
 			level, 0,
-			"a node cannot switch itself on again: this needs a single device whose "
-			"agent has the reset action, or a reboot with method=cycle");
+			"a node cannot switch itself on again. To reboot itself, it needs a "
+			"single fencing device that supports the reset action or method=cycle");
 	return power_off_level(level) && power_on_level(level);
 }
 
@@ -525,7 +525,9 @@ static bool reset_cycle_or_diag(struct level_run *level, enum fence_meta_action 
 	struct fence_agent_call action;
 
 	if (level->runner->n > 1 && wanted == FENCE_META_DIAG)
-		return fail_with_text(level, 0, "diag requires a level with a single device");
+		return fail_with_text(level, 0,
+				      "the diag action requires a fencing level with a "
+				      "single device");
 	if (level->runner->n > 1)
 		return power_off_then_on(level);
 	if (!read_unit_metadata(level, 0))
@@ -534,12 +536,14 @@ static bool reset_cycle_or_diag(struct level_run *level, enum fence_meta_action 
 		if (!fence_runner_run_action(level->runner, &action))
 			return fail_with_unit_errors(level, 1, action.name);
 		if (action.extra[0])
-			append_result_text(level, 0,
-					   "the agent reports success, which was not confirmed");
+			append_result_text(
+				level, 0,
+				"the fence agent reported success, but the power state was not "
+				"verified");
 		return true;
 	}
 	if (wanted == FENCE_META_DIAG)
-		return fail_with_text(level, 0, "its fence agent has no action diag");
+		return fail_with_text(level, 0, "the fence agent does not support the diag action");
 	return power_off_then_on(level);
 }
 

@@ -182,16 +182,16 @@ const char *fence_metadata_unusable_reason(const struct fence_metadata *meta,
 	plug = plug || config_get_fence_parameter(device, "plug") ||
 	       config_get_fence_parameter(device, "port");
 	if (plug && agent_ignores_plug(meta, device))
-		return "the fence agent ignores plugs, and could switch off another machine. "
-		       "Remove the plug, and select the machine with a parameter (Redfish: "
-		       "systems_uri)";
+		return "the fence agent ignores the plug parameter and could switch off another "
+		       "machine. Remove the plug, and select the machine with a parameter "
+		       "(Redfish: systems_uri)";
 	if (meta->isolates && device->cuts == FENCE_CUTS_POWER)
-		return "the fence agent cuts off storage or network, not power, which never proves "
-		       "that a node is off. Use one that switches power, or set cuts = "
-		       "\"storage\" if it cuts off storage";
+		return "the fence agent blocks storage or network access and cannot confirm that "
+		       "a node is off. Use a power fencing agent, or set mechanism = \"storage\" "
+		       "for storage fencing";
 	if (!meta->isolates && device->cuts == FENCE_CUTS_STORAGE)
 		return "the fence agent does not declare unfencing (on automatic=\"1\" in its "
-		       "metadata). Remove cuts = \"storage\"";
+		       "metadata). Remove mechanism = \"storage\"";
 	return NULL;
 }
 

@@ -159,8 +159,8 @@ static void check_required_parameters(struct param_check *check)
 		if (strcmp(param->name, "plug") == 0)
 			report_param_problem(
 				check,
-				"the fence agent needs a plug. Write \"%s:PLUG\" in the node's "
-				"devices",
+				"the fence agent needs a plug (outlet or VM name). Write "
+				"\"%s:PLUG\" in the node's devices",
 				check->device->name);
 		else
 			report_param_problem(check, "the fence agent needs the parameter %s",

@@ -157,7 +157,8 @@ static int read_secret_file(const char *path, struct secret_arena *arena, const 
 	int r;
 
 	if (arena->size - arena->used < SECRET_SIZE)
-		return fail_invalid(errmsg, "there are too many secrets");
+		return fail_invalid(errmsg, "too many secrets are configured for the fencing "
+					    "device");
 	r = secret_read_file(path, value, errmsg);
 	if (r < 0)
 		return r;
@@ -181,7 +182,8 @@ static int load_secrets(const struct fence_unit *unit, struct secret_arena *aren
 		const char *file = strchr(pairs[i], '=');
 
 		if (!file || i == FENCE_PARAMETERS_MAX || secrets->n == FENCE_SECRETS_MAX)
-			return fail_invalid(errmsg, "there are too many secrets");
+			return fail_invalid(errmsg, "too many secrets are configured for the "
+						    "fencing device");
 		r = read_secret_file(file + 1, arena, &values[i], errmsg);
 		if (r < 0)
 			return r;
@@ -213,7 +215,7 @@ int fence_unit_prepare(struct fence_unit *unit, const struct fence_unit_target *
 	}
 	append_input_bytes(&lines, "", 1);
 	if (lines.full || arena->used - lines.begin > FENCE_INPUT_MAX - 64)
-		return fail_invalid(errmsg, "its parameters are too long");
+		return fail_invalid(errmsg, "the device parameters are too long");
 	unit->body = arena->data + lines.begin;
 	return 0;
 }

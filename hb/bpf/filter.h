@@ -63,7 +63,7 @@ PACKET_GLOBAL int filter_is_arp_nd_blocked(const struct kernel_state *s, __u32 a
 	const __u32 *rule;
 
 	if (s && lease_is_valid_at(s, filter_now_us())) {
-		if (!LEASE_READ(s->muted))
+		if (!(LEASE_READ(s->features) & KERNEL_FEATURE_MUTED))
 			return 0;
 		min_rule = KERNEL_ADDRESS_MUTED;
 	}

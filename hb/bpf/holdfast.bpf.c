@@ -16,6 +16,7 @@
 #endif
 
 #include "hb/bpf/probe.h"
+#include "hb/bpf/virtual_mac.h"
 
 char LICENSE[] SEC("license") = "GPL";
 
@@ -42,6 +43,9 @@ int hf_ingress(struct __sk_buff *skb)
 
 	if (!s || !packet_parse_ethernet(skb, &p))
 		return TC_ACT_UNSPEC;
+	if (skb->pkt_type == PACKET_OTHERHOST &&
+	    LEASE_READ(s->features) & KERNEL_FEATURE_VIRTUAL_MAC)
+		virtual_mac_receive(s, skb, p.network);
 	/*
 	 * Do not filter frames for other MAC addresses, because they never reach this node's IP
 	 * stack.
@@ -59,9 +63,14 @@ int hf_egress(struct __sk_buff *skb)
 	struct kernel_state *s = lookup_node_state();
 	struct packet p;
 
-	if (!s || !packet_parse_ethernet(skb, &p) || !filter_drops_packet(s, FILTER_OUT, &p))
+	if (!s || !packet_parse_ethernet(skb, &p))
 		return TC_ACT_UNSPEC;
-	return count_and_drop_packet(s, KERNEL_COUNT_DROPPED_OUT);
+	if (filter_drops_packet(s, FILTER_OUT, &p))
+		return count_and_drop_packet(s, KERNEL_COUNT_DROPPED_OUT);
+	if (LEASE_READ(s->features) & KERNEL_FEATURE_VIRTUAL_MAC &&
+	    p.network == PACKET_ETHERNET_BYTES)
+		virtual_mac_send(skb, p.type);
+	return TC_ACT_UNSPEC;
 }
 
 /*

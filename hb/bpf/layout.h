@@ -166,6 +166,30 @@ enum kernel_address_rule {
 	KERNEL_ADDRESS_MUTED = 2,
 };
 
+/* Features that at least one address uses. The programs skip the lookups for the others. */
+enum kernel_feature {
+	KERNEL_FEATURE_MUTED = 0x01, /* KERNEL_ADDRESS_MUTED */
+	KERNEL_FEATURE_VIRTUAL_MAC = 0x02,
+};
+
+/* A virtual MAC address on one interface. These are the values in the map hf_virtual_macs. */
+struct kernel_virtual_mac {
+	__u32 link; /* the interface index */
+	__u8 mac[6];
+	__u8 pad[2];
+};
+
+/*
+ * Writes the key under which incoming frames find a virtual MAC address. It begins like an IPv6
+ * multicast address, and so cannot equal the key of a floating IP.
+ */
+static inline __attribute__((always_inline, unused)) void kernel_virtual_mac_key(
+	const struct kernel_virtual_mac *entry, __u8 ret[16])
+{
+	__builtin_memset(ret, 0xff, 4);
+	__builtin_memcpy(ret + 4, entry, sizeof *entry);
+}
+
 struct kernel_key {
 	__u64 k0, k1;
 	__u32 id;
@@ -182,12 +206,8 @@ struct kernel_state {
 	/* Configuration, which the daemon writes. */
 	__u64 cluster_id;
 	__u8 self, n_nodes, n_links;
-	/*
-	 * Nonzero if ARP and neighbour discovery are suppressed for any address
-	 * (KERNEL_ADDRESS_MUTED, rule K17).
-	 */
-	__u8 muted;
-	__u16 port; /* The UDP port for probes, in host byte order. */
+	__u8 features; /* bit mask of enum kernel_feature */
+	__u16 port;    /* The UDP port for probes, in host byte order. */
 	/*
 	 * Nonzero if the daemon has stopped all resources and exited. The traffic of systemd units
 	 * is then no longer filtered (rule K18).

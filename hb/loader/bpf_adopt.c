@@ -16,7 +16,7 @@
 
 /* The maps of one attached program. */
 struct maps {
-	int state_fd, addresses_fd;
+	int state_fd, addresses_fd, virtual_macs_fd;
 	__u32 state_id;
 	bool usable; /* The state map has the type and size that this daemon expects. */
 };
@@ -36,13 +36,15 @@ static void close_maps(struct maps *maps)
 {
 	cleanup_closep(&maps->state_fd);
 	cleanup_closep(&maps->addresses_fd);
+	cleanup_closep(&maps->virtual_macs_fd);
 }
 
 void loader_close_inherited_maps(struct inherited_maps *inherited)
 {
 	cleanup_closep(&inherited->state_fd);
 	cleanup_closep(&inherited->addresses_fd);
-	inherited->state_fd = inherited->addresses_fd = -1;
+	cleanup_closep(&inherited->virtual_macs_fd);
+	inherited->state_fd = inherited->addresses_fd = inherited->virtual_macs_fd = -1;
 }
 
 static int classify_program_map(__u32 id, struct maps *maps)
@@ -62,6 +64,10 @@ static int classify_program_map(__u32 id, struct maps *maps)
 	} else if (strcmp(info.name, KERNEL_ADDRESS_NAME) == 0 && maps->addresses_fd < 0 &&
 		   info.type == BPF_MAP_TYPE_HASH && info.key_size == 16 && info.value_size == 4) {
 		maps->addresses_fd = TAKE_FD(fd);
+	} else if (strcmp(info.name, KERNEL_VIRTUAL_MAC_NAME) == 0 && maps->virtual_macs_fd < 0 &&
+		   info.type == BPF_MAP_TYPE_HASH && info.key_size == 16 &&
+		   info.value_size == sizeof(struct kernel_virtual_mac)) {
+		maps->virtual_macs_fd = TAKE_FD(fd);
 	}
 	return 0;
 }
@@ -73,7 +79,7 @@ static int open_program_maps(__u32 program, struct maps *ret)
 	struct bpf_prog_info info = {.nr_map_ids = PROGRAM_MAPS_MAX, .map_ids = (uintptr_t)ids};
 	__u32 size = sizeof info;
 
-	*ret = (struct maps){.state_fd = -1, .addresses_fd = -1};
+	*ret = (struct maps){.state_fd = -1, .addresses_fd = -1, .virtual_macs_fd = -1};
 	if (fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &size) < 0)
 		return -errno;
 	for (__u32 i = 0; i < info.nr_map_ids && i < PROGRAM_MAPS_MAX; i++) {
@@ -172,6 +178,10 @@ static void adopt_or_merge_maps(struct search *search, struct maps *maps)
 		cleanup_closep(&inherited->addresses_fd);
 		inherited->state_fd = TAKE_FD(maps->state_fd);
 		inherited->addresses_fd = TAKE_FD(maps->addresses_fd);
+		inherited->virtual_macs_fd = TAKE_FD(maps->virtual_macs_fd);
+		/* The next lease must not revive the virtual MAC addresses of this one. */
+		if (!inherited->kept && inherited->virtual_macs_fd >= 0)
+			loader_empty_virtual_mac_map(inherited->virtual_macs_fd);
 		return;
 	}
 	inherited->others = true;
@@ -204,7 +214,7 @@ int loader_adopt_maps(uint64_t keep, struct inherited_maps *ret, char error[HB_E
 	struct search search = {.inherited = ret, .keep = keep};
 	int r;
 
-	*ret = (struct inherited_maps){.state_fd = -1, .addresses_fd = -1};
+	*ret = (struct inherited_maps){.state_fd = -1, .addresses_fd = -1, .virtual_macs_fd = -1};
 	r = loader_for_each_hook(adopt_maps_at_hook, &search, error);
 	return r < 0 ? r : 0;
 }

@@ -113,7 +113,7 @@ static void explain_permission_error(char ret[CAUSE_SIZE])
 	}
 	(void)file_read_line("/proc/sys/kernel/unprivileged_bpf_disabled", setting, sizeof setting);
 	(void)snprintf(ret, CAUSE_SIZE,
-		       "in a container, or refused by a security module "
+		       "not permitted in this container or by a security module "
 		       "(kernel.unprivileged_bpf_disabled is %s)",
 		       setting);
 }
@@ -129,7 +129,8 @@ static void explain_kernel_version(char ret[CAUSE_SIZE])
 	major = strtoul(name.release, &rest, 10);
 	minor = *rest == '.' ? strtoul(rest + 1, NULL, 10) : 0;
 	if (major > OLDEST_MAJOR || (major == OLDEST_MAJOR && minor >= OLDEST_MINOR))
-		(void)snprintf(ret, CAUSE_SIZE, "kernel %s does not support it", name.release);
+		(void)snprintf(ret, CAUSE_SIZE, "kernel %s does not support this operation",
+			       name.release);
 	else
 		(void)snprintf(ret, CAUSE_SIZE, "kernel %s is older than %d.%d", name.release,
 			       OLDEST_MAJOR, OLDEST_MINOR);

@@ -478,7 +478,8 @@ static int format_hook_error(const struct iface_hook *hook, int r, const char *s
 			     char error[HB_ERROR_SIZE])
 {
 	const char *direction = hook->egress ? "out" : "in";
-	const char *others = r == -EBUSY ? "another program keeps putting its packet filter first"
+	const char *others = r == -EBUSY ? "another program keeps inserting a packet filter ahead "
+					   "of Holdfast's"
 			     : r == -ENOTUNIQ
 				     ? "only incoming packets are filtered, due to an ingress qdisc"
 				     : NULL;
@@ -575,7 +576,8 @@ int loader_attach_hook(const struct iface_hook *hook, const struct hook_programs
 	if (r < 0)
 		return format_hook_error(hook, r,
 					 r == -EEXIST
-						 ? "another program occupies the packet filter slot"
+						 ? "other programs use the tc filter handles that "
+						   "Holdfast needs"
 						 : "cannot read the packet filters",
 					 error);
 	r = state.tcx ? attach_choosing_tc_or_tcx(hook, &state, programs)

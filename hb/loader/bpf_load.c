@@ -138,7 +138,8 @@ static int load_unit_program(struct hb_bpf *kernel, char error[HB_ERROR_SIZE])
 		r = kernel->unit_fd < 0 ? -errno : 0;
 	}
 	bpf_object__close(object);
-	return r < 0 ? loader_format_error(error, r, "the kernel refused the BPF program for units")
+	return r < 0 ? loader_format_error(error, r,
+					   "the kernel refused the BPF program for systemd units")
 		     : 0;
 }
 
@@ -146,7 +147,9 @@ static int find_maps_and_programs(struct hb_bpf *kernel, uint64_t load_us)
 {
 	kernel->state_fd = bpf_object__find_map_fd_by_name(kernel->object, KERNEL_STATE_NAME);
 	kernel->addresses_fd = bpf_object__find_map_fd_by_name(kernel->object, KERNEL_ADDRESS_NAME);
-	if (kernel->state_fd < 0 || kernel->addresses_fd < 0)
+	kernel->virtual_macs_fd =
+		bpf_object__find_map_fd_by_name(kernel->object, KERNEL_VIRTUAL_MAC_NAME);
+	if (kernel->state_fd < 0 || kernel->addresses_fd < 0 || kernel->virtual_macs_fd < 0)
 		return -ENOENT;
 	for (unsigned int p = 0; p < PROGRAM_COUNT_; p++) {
 		const struct bpf_program *program =
@@ -167,7 +170,7 @@ static int enable_bpf_timers(struct bpf_object *object)
 	return map ? bpf_map__set_initial_value(map, &(__u32){1}, sizeof(__u32)) : -ENOENT;
 }
 
-static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd, bool timers,
+static int load_bpf_object(struct hb_bpf *kernel, const struct inherited_maps *maps, bool timers,
 			   char error[HB_ERROR_SIZE])
 {
 	ha_time start = clock_boottime();
@@ -176,9 +179,11 @@ static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd
 	kernel->object = bpf_object__open_mem(hb_bpf_object, hb_bpf_object_bytes, NULL);
 	if (!kernel->object)
 		return loader_format_error(error, -errno, "cannot read the BPF object");
-	r = reuse_map_fd(kernel->object, KERNEL_STATE_NAME, state_fd);
+	r = reuse_map_fd(kernel->object, KERNEL_STATE_NAME, maps->state_fd);
 	if (r >= 0)
-		r = reuse_map_fd(kernel->object, KERNEL_ADDRESS_NAME, addresses_fd);
+		r = reuse_map_fd(kernel->object, KERNEL_ADDRESS_NAME, maps->addresses_fd);
+	if (r >= 0)
+		r = reuse_map_fd(kernel->object, KERNEL_VIRTUAL_MAC_NAME, maps->virtual_macs_fd);
 	if (r < 0)
 		return loader_format_error(error, r,
 					   "cannot take over the BPF maps of the previous "
@@ -200,15 +205,14 @@ static int load_bpf_object(struct hb_bpf *kernel, int state_fd, int addresses_fd
  * maps are reused; a descriptor of -1 requests a new map. Without timers, the kernel cannot wake
  * the daemon when a peer's probes stop, so the daemon must keep waking up to check (rule K21).
  */
-static int load_with_timer_fallback(struct hb_bpf *kernel, int state_fd, int addresses_fd,
+static int load_with_timer_fallback(struct hb_bpf *kernel, const struct inherited_maps *maps,
 				    char error[HB_ERROR_SIZE])
 {
-	if (!getenv(KERNEL_NO_TIMERS) &&
-	    load_bpf_object(kernel, state_fd, addresses_fd, true, error) >= 0)
+	if (!getenv(KERNEL_NO_TIMERS) && load_bpf_object(kernel, maps, true, error) >= 0)
 		return 0;
 	bpf_object__close(kernel->object);
 	loader_reset_libbpf_log();
-	return load_bpf_object(kernel, state_fd, addresses_fd, false, error);
+	return load_bpf_object(kernel, maps, false, error);
 }
 
 int hb_bpf_get_program_info(const struct hb_bpf *kernel, unsigned int index,
@@ -338,8 +342,7 @@ static int adopt_maps_and_load(struct hb_bpf *kernel, const struct hb_bpf_config
 	if (r >= 0 && config->resume_incarnation && !inherited.kept)
 		r = -ESTALE;
 	if (r >= 0)
-		r = load_with_timer_fallback(kernel, inherited.state_fd, inherited.addresses_fd,
-					     error);
+		r = load_with_timer_fallback(kernel, &inherited, error);
 	if (r >= 0)
 		r = loader_mmap_state(kernel, error);
 	if (r >= 0 && inherited.kept) /* The map is already configured and in use. */

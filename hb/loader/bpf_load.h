@@ -24,12 +24,13 @@
 /* If this environment variable is set, the loader behaves as if the kernel had no tcx. */
 #define KERNEL_NO_TCX "HOLDFAST_NO_TCX"
 /* If this environment variable is set, the loader behaves as if the kernel had no BPF timers. */
-#define KERNEL_NO_TIMERS     "HOLDFAST_NO_TIMERS"
-#define KERNEL_TOUCHED_MAX   32
-#define KERNEL_ADDRESSES_MAX 512 /* The capacity of the BPF map hf_addresses. */
-#define KERNEL_STATE_NAME    "hf_state"
-#define KERNEL_ADDRESS_NAME  "hf_addresses"
-#define KERNEL_PROGRAM_NAME  "hf_" /* Prefix of the names of all our programs. */
+#define KERNEL_NO_TIMERS	"HOLDFAST_NO_TIMERS"
+#define KERNEL_TOUCHED_MAX	32
+#define KERNEL_ADDRESSES_MAX	512 /* The capacity of the BPF map hf_addresses. */
+#define KERNEL_STATE_NAME	"hf_state"
+#define KERNEL_ADDRESS_NAME	"hf_addresses"
+#define KERNEL_VIRTUAL_MAC_NAME "hf_virtual_macs"
+#define KERNEL_PROGRAM_NAME	"hf_" /* Prefix of the names of all our programs. */
 
 _Static_assert(HB_KEYS_MAX == KERNEL_KEYS_MAX && LINKS_MAX == KERNEL_LINKS_MAX &&
 		       NODES_MAX == KERNEL_NODES_MAX,
@@ -52,6 +53,7 @@ struct kernel_address {
 	 */
 	bool ours;
 	bool muted;
+	struct kernel_virtual_mac virtual_mac; /* All zeros if the address has none. */
 };
 
 /* An interface that existed at the last scan. */
@@ -86,7 +88,8 @@ struct kernel_interfaces {
 
 struct hb_bpf {
 	struct bpf_object *object;
-	int state_fd, addresses_fd; /* These descriptors belong to `object`, which closes them. */
+	/* These descriptors belong to `object`, which closes them. */
+	int state_fd, addresses_fd, virtual_macs_fd;
 	int program_fd[PROGRAM_COUNT_];
 	struct ring_buffer *wakeup_ring; /* NULL if BPF timers are not available. */
 	int timers_fd, wakeup_fd; /* These descriptors belong to `object`, which closes them. */
@@ -171,6 +174,16 @@ _must_check_ int loader_list_links(struct kernel_links *ret);
 void loader_free_links(struct kernel_links *links);
 /* Opens the netlink socket that hb_bpf_read_iface_changes() reads. */
 _must_check_ int loader_open_notifications(void);
+
+/* ---- hb/loader/bpf_virtual_mac.c ---- */
+
+/* Replaces the virtual MAC address of `a`. Returns 0, or -errno and leaves `a` without one. */
+_must_check_ int loader_set_virtual_mac(struct hb_bpf *kernel, struct kernel_address *a,
+					const struct kernel_virtual_mac *entry);
+void loader_clear_virtual_mac(struct hb_bpf *kernel, struct kernel_address *a);
+/* Reads the virtual MAC address that a previous daemon has given to `a`, if any. */
+void loader_inherit_virtual_mac(struct hb_bpf *kernel, struct kernel_address *a);
+void loader_empty_virtual_mac_map(int fd);
 
 /* ---- hb/loader/bpf_hook.c ---- */
 
@@ -271,7 +284,7 @@ __u32 loader_get_state_map_id(__u32 program);
 
 /* The BPF maps of the programs that previous daemons have left attached. */
 struct inherited_maps {
-	int state_fd, addresses_fd; /* The maps to reuse; -1 if there are none. */
+	int state_fd, addresses_fd, virtual_macs_fd; /* The maps to reuse; -1 if there are none. */
 	bool others; /* Some attached programs use maps other than these, and must be replaced. */
 	bool kept;   /* The state map was not reset, so the lease in it continues. */
 };

@@ -244,15 +244,18 @@ static __u32 address_hint_class(const uint8_t key[16])
 static void write_hint_bitmap(struct hb_bpf *kernel)
 {
 	__u64 hint[KERNEL_HINT_WORDS] = {};
-	bool muted = false;
+	__u8 features = 0;
 
 	for (unsigned int i = 0; i < kernel->n_addresses; i++) {
 		__u32 class = address_hint_class(kernel->address[i].key);
 
 		hint[class / 64] |= 1ULL << class % 64;
-		muted |= kernel->address[i].muted;
+		if (kernel->address[i].muted)
+			features |= KERNEL_FEATURE_MUTED;
+		if (kernel->address[i].virtual_mac.link)
+			features |= KERNEL_FEATURE_VIRTUAL_MAC;
 	}
-	LEASE_WRITE(kernel->state->muted, muted);
+	LEASE_WRITE(kernel->state->features, features);
 	for (unsigned int i = 0; i < KERNEL_HINT_WORDS; i++)
 		LEASE_WRITE(kernel->state->hint[i], hint[i]);
 	LEASE_BARRIER();
@@ -269,6 +272,7 @@ static struct kernel_address *find_protected_address(struct hb_bpf *kernel, cons
 
 static void remove_cached_address(struct hb_bpf *kernel, struct kernel_address *a)
 {
+	loader_clear_virtual_mac(kernel, a);
 	*a = kernel->address[--kernel->n_addresses];
 	write_hint_bitmap(kernel);
 }
@@ -313,6 +317,8 @@ static int set_address_rule(struct hb_bpf *kernel, int family, const void *ip,
 		 */
 		write_hint_bitmap(kernel);
 	}
+	if (rule == KERNEL_ADDRESS_MUTED)
+		loader_clear_virtual_mac(kernel, a);
 	a->ours = true;
 	r = bpf_map_update_elem(kernel->addresses_fd, key, &value, BPF_ANY);
 	if (r >= 0 && a->muted == (rule == KERNEL_ADDRESS_MUTED))
@@ -331,6 +337,25 @@ int hb_bpf_protect_address(struct hb_bpf *kernel, int family, const void *ip)
 	return set_address_rule(kernel, family, ip, KERNEL_ADDRESS_LEASED);
 }
 
+int hb_bpf_set_virtual_mac(struct hb_bpf *kernel, int family, const void *ip, int link,
+			   const uint8_t mac[6])
+{
+	struct kernel_virtual_mac entry = {.link = (__u32)link};
+	uint8_t key[16];
+	struct kernel_address *a =
+		make_address_key(family, ip, key) ? find_protected_address(kernel, key) : NULL;
+	int r;
+
+	if (!a || a->muted || link <= 0)
+		return -EINVAL;
+	memcpy(entry.mac, mac, sizeof entry.mac);
+	if (!memcmp(&a->virtual_mac, &entry, sizeof entry))
+		return 0;
+	r = loader_set_virtual_mac(kernel, a, &entry);
+	write_hint_bitmap(kernel);
+	return r;
+}
+
 int hb_bpf_mute_address(struct hb_bpf *kernel, int family, const void *ip)
 {
 	return set_address_rule(kernel, family, ip, KERNEL_ADDRESS_MUTED);
@@ -338,8 +363,11 @@ int hb_bpf_mute_address(struct hb_bpf *kernel, int family, const void *ip)
 
 static void delete_address_entry(struct hb_bpf *kernel, struct kernel_address *a)
 {
-	int r = bpf_map_delete_elem(kernel->addresses_fd, a->key);
+	int r;
 
+	/* Only the lease filter keeps a virtual MAC address off the network without a lease. */
+	loader_clear_virtual_mac(kernel, a);
+	r = bpf_map_delete_elem(kernel->addresses_fd, a->key);
 	/*
 	 * If the deletion failed with an error other than ENOENT, the filter still covers the
 	 * address, so keep the address in the cached list and the hint bitmap.
@@ -379,8 +407,10 @@ void hb_bpf_retire_address(struct hb_bpf *kernel, int family, const void *ip)
 	struct kernel_address *a =
 		make_address_key(family, ip, key) ? find_protected_address(kernel, key) : NULL;
 
-	if (a && !a->muted)
-		a->ours = false;
+	if (!a || a->muted)
+		return;
+	a->ours = false;
+	loader_clear_virtual_mac(kernel, a);
 }
 
 unsigned int hb_bpf_prune_addresses_except(struct hb_bpf *kernel,
@@ -396,6 +426,7 @@ unsigned int hb_bpf_prune_addresses_except(struct hb_bpf *kernel,
 
 		if (a->ours)
 			continue;
+		loader_clear_virtual_mac(kernel, a);
 		if (keep && keep(v4 ? AF_INET : AF_INET6, v4 ? a->key + 12 : a->key, userdata))
 			kept++;
 		else
@@ -423,6 +454,7 @@ static void load_protected_addresses(struct hb_bpf *kernel)
 			break;
 		last = a->key;
 		kernel->n_addresses++;
+		loader_inherit_virtual_mac(kernel, a);
 	}
 	write_hint_bitmap(kernel);
 }

@@ -85,7 +85,8 @@ static int check_link_address(const struct hb_udp_config *config, uint8_t node, 
 		return 0;
 	if (set_udp_address(&a, &config->address[node][link], 0) == 0)
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-				  "link %u of node %u: neither IPv4 nor IPv6", link, node);
+				  "link %u of node %u: the address is neither IPv4 nor IPv6", link,
+				  node);
 	if (is_not_host_address(&a))
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
 				  "link %u of node %u: %s is not a unicast address", link, node,
@@ -95,10 +96,8 @@ static int check_link_address(const struct hb_udp_config *config, uint8_t node, 
 	if (a.any.sa_family != own.any.sa_family ||
 	    is_loopback_address(&a) != is_loopback_address(&own))
 		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-				  "link %u: the local address %s and that of node %u, %s, cannot "
-				  "reach each other",
-				  link, address_format(&own, own_text), node,
-				  address_format(&a, text));
+				  "link %u: the local address %s cannot reach node %u at %s", link,
+				  address_format(&own, own_text), node, address_format(&a, text));
 	return 0;
 }
 
@@ -122,10 +121,11 @@ static int check_address_unique(const struct hb_udp_config *config, uint8_t node
 			if (set_udp_address(&b, &config->address[n][k], 0) == 0 ||
 			    !address_equal(&a, &b))
 				continue;
-			return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-					  "%s is the address of node %u, link %u, and of node %u, "
-					  "link %u",
-					  address_format(&a, text), n, k, node, link);
+			return set_errmsg(
+				error, HB_ERROR_SIZE, -EINVAL,
+				"address %s is used twice: by node %u on link %u, and by node %u "
+				"on link %u",
+				address_format(&a, text), n, k, node, link);
 		}
 	}
 	return 0;
@@ -143,9 +143,10 @@ static int check_udp_config(const struct hb_udp_config *config, char error[HB_ER
 	    (config->n_links < 1 && config->limits.n_nodes > 1) || config->n_links > LINKS_MAX ||
 	    config->timeout_us == 0 || config->port == 0 || config->keys.n < 1 ||
 	    config->keys.n > HB_KEYS_MAX)
-		return set_errmsg(error, HB_ERROR_SIZE, -EINVAL,
-				  "heartbeat: a number of nodes, links, groups, resources or keys, "
-				  "the port or the timeout is out of range");
+		return set_errmsg(
+			error, HB_ERROR_SIZE, -EINVAL,
+			"heartbeat: the port, the timeout, or the number of nodes, links, groups, "
+			"resources or keys is out of range");
 	for (uint8_t node = 0; node < config->limits.n_nodes; node++) {
 		for (uint8_t link = 0; link < config->n_links; link++) {
 			int r = check_link_address(config, node, link, error);

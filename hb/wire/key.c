@@ -140,7 +140,8 @@ static int check_key_file_perms(int fd, const char *path, char error[HB_ERROR_SI
 	if (st.st_uid != geteuid())
 		return set_errmsg(
 			error, HB_ERROR_SIZE, -EPERM,
-			"%s: the key file belongs to user %u, not to user %u, the current user",
+			"%s: the key file belongs to user %u, but must belong to the current user "
+			"(%u)",
 			path, st.st_uid, geteuid());
 	if (st.st_mode & 077)
 		return set_errmsg(error, HB_ERROR_SIZE, -EPERM,

@@ -530,6 +530,7 @@ static inline void codec_volume_entry(struct codec *c, const struct hb_limits *l
 				      struct volume_observed *observed)
 {
 	bool database = !c->is_reader && has_database_fields(desired, observed);
+	bool stamps = !c->is_reader && (desired->stamps[0] || desired->stamps[1]);
 	struct codec_bits flags;
 
 	if (c->is_reader) {
@@ -549,9 +550,14 @@ static inline void codec_volume_entry(struct codec *c, const struct hb_limits *l
 	codec_bits_u8(c, &flags, 3, &observed->replica_state);
 	codec_bits_u8(c, &flags, 2, &observed->maybe_stale);
 	codec_bit(c, &flags, &database);
+	codec_bit(c, &flags, &stamps);
 	codec_bits_end(c, &flags);
 	if (database)
 		codec_database_fields(c, desired, observed);
+	if (stamps) {
+		codec_replica_stamps(c, desired);
+		codec_validate(c, !database && (desired->stamps[0] || desired->stamps[1]));
+	}
 	codec_validate(
 		c,
 		wire_is_valid_record_header(&desired->version, &desired->request, limits) &&

@@ -80,9 +80,10 @@ struct manager_request {
  * the process by closing the socket, and sees the socket close when the process exits.
  */
 enum manager_msg_kind {
-	MANAGER_MSG_ACCEPTED,	  /* the process is working on the request */
-	MANAGER_MSG_REPLY_BEGINS, /* from now on, the client may have received part of the reply */
-	MANAGER_MSG_REPLY_ENDS,	  /* the reply is complete */
+	MANAGER_MSG_ACCEPTED,	   /* the process is working on the request */
+	MANAGER_MSG_EFFECTS_BEGIN, /* from now on, the request must not be retried */
+	MANAGER_MSG_REPLY_BEGINS,  /* from now on, the client may have received part of the reply */
+	MANAGER_MSG_REPLY_ENDS,	   /* the reply is complete */
 	/*
 	 * Reports the cluster's health. `text` is for `systemctl status`, and `number` is 0 if the
 	 * cluster is healthy.

@@ -101,6 +101,12 @@ _must_check_ int monitor_reconfigure(struct monitors *monitors, const struct con
 void monitor_set_running(struct monitors *monitors, uint16_t monitor, bool run, bool failing);
 void monitor_set_timeout_ratio(struct monitors *monitors, uint16_t ratio);
 
+/*
+ * Returns the text of a running monitor's warning, or NULL if its last result is not a warning. The
+ * text is borrowed, and valid until the event loop runs or the monitors are reconfigured.
+ */
+const char *monitor_get_warning(const struct monitors *monitors, uint16_t monitor);
+
 /* Returns the statistics of one monitor, which are at most a few seconds old. */
 void monitor_get_stats(const struct monitors *monitors, uint16_t monitor,
 		       struct monitor_stats *ret);

@@ -174,7 +174,7 @@ static inline bool pair_may_serve(const struct pair_local_state *own, bool peer_
 
 /*
  * Proxy processes poll the daemon for messages to send to the other site. They identify themselves
- * with this name when they call the Varlink method Lower.
+ * with this name when they call the Varlink method DropPrivileges.
  */
 #define SITE_SYNC_ORIGIN "talk"
 

@@ -215,6 +215,9 @@ struct volume_directive {
 	 * loss.
 	 */
 	bool never_used;
+	uint8_t stamp_action; /* enum stamp_action */
+	/* the stamp that the cluster remembers of this replica; 0 with STAMP_ADVANCE (U18) */
+	uint64_t required_stamp;
 };
 
 /*
@@ -250,6 +253,7 @@ struct volume_report {
 	uint64_t bytes;
 	/* size and free space of the volume group or thin pool; 0: unknown */
 	uint64_t pool_bytes, pool_free;
+	uint64_t stamp; /* the stamp that the replica's disk has stored; 0: none or unreadable */
 	char problem[VOLUME_PROBLEM_SIZE]; /* a problem to show to the administrator; "": none */
 };
 

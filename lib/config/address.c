@@ -198,8 +198,8 @@ static int parse_http_url(const struct config_slot *slot, const char *text,
 	if (r >= 0 && hostname_is_valid(host))
 		return config_set_errmsg(
 			errmsg,
-			"a health check must not depend on DNS. Put the IP address "
-			"in url, and set host = \"%s\"",
+			"a health check must not depend on DNS. Use an IP address in the URL, and "
+			"set host = \"%s\"",
 			host);
 	if (r >= 0)
 		r = parse_host_address(host, &address, errmsg);
@@ -208,8 +208,8 @@ static int parse_http_url(const struct config_slot *slot, const char *text,
 	if (r < 0)
 		return r;
 	if (*at && *at != '/')
-		return config_set_errmsg(errmsg,
-					 "the address must be followed by a path, " URL_EXAMPLE);
+		return config_set_errmsg(
+			errmsg, "unexpected text after the address. Write a URL " URL_EXAMPLE);
 	for (const char *p = at; *p; p++)
 		if (*p <= ' ' || *p > '~' || *p == '#')
 			return config_set_errmsg(errmsg,

@@ -240,9 +240,9 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 		(void)fputs("id of quorum_disk\n", out);
 	else if (!hot_restart && !takeover &&
 		 config_fencing_breaks_tie(from) != config_fencing_breaks_tie(to))
-		(void)fputs(
-			"fencing as the tie-breaker: a node gained or lost its fencing devices\n",
-			out);
+		(void)fputs("whether fencing is the tie-breaker: a node gained or lost its fencing "
+			    "devices\n",
+			    out);
 	/*
 	 * A restart is required if the change affects whether or how long a failover waits for
 	 * watchdogs. This matters only in takeover modes that rely on lease expiry, because the
@@ -254,13 +254,13 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 		(void)fputs("use of watchdogs, or their lease_margin\n", out);
 	for (uint8_t n = 0; r >= 0 && same && n < from->n_nodes; n++) {
 		if (config_storage_fence_levels(from, n) != config_storage_fence_levels(to, n))
-			(void)fprintf(out, "fence of node %s: the set of storage-only levels\n",
+			(void)fprintf(out, "the storage-only fencing levels of node %s\n",
 				      to->nodes[n].name);
 		if (!hot_restart)
 			r = print_restart_key_changes(from, to, CONFIG_NODE, n, out);
 	}
 	if (!same)
-		(void)fputs("names or order of the nodes\n", out);
+		(void)fputs("the names or the order of the nodes\n", out);
 	if (r >= 0)
 		r = print_restart_key_changes(from, to, CONFIG_AGENT, 0, out);
 	if (fclose(out) == 0 && r >= 0)
@@ -300,8 +300,8 @@ void config_check_storage_change(const struct config *from, const struct config 
 		config_report_error(
 			report, to->storage.line,
 			"storage: volume_group = \"%s\" would hide the data of volume \"%s\", "
-			"which is in volume group \"%s\". It can be changed only when no volumes "
-			"exist",
+			"which is in volume group \"%s\". The setting can be changed only when no "
+			"volumes exist",
 			is, volume->name, was);
 		return;
 	}

@@ -55,11 +55,12 @@ static void check_colocation_has_node(const struct config *config, uint16_t grou
 			continue;
 		common &= group_node_mask(&config->groups[i]);
 		if (!common)
-			config_error(report, CONFIG_GROUP, at,
-				     "can never start, because no node can run this group and all "
-				     "groups that it waits for (\"%s\" has no node in common). "
-				     "Change nodes, or remove start_after_same_node",
-				     config->groups[i].name);
+			config_error(
+				report, CONFIG_GROUP, at,
+				"can never start, because no single node can run both this group "
+				"and the groups that it waits for (it shares no node with \"%s\"). "
+				"Change the node lists, or remove start_after_same_node",
+				config->groups[i].name);
 	}
 }
 
@@ -146,10 +147,11 @@ static void check_monitor_nodes(const struct config *config, const struct monito
 	node_mask_for_each (node, monitor->nodes) {
 		if (node_mask_has(group_node_mask(&config->groups[index]), node))
 			continue;
-		config_error(report, CONFIG_MONITOR, monitor,
-			     "node \"%s\" cannot run group \"%s\", which is monitored. Remove "
-			     "the node from the monitor's node list, or add it to the group's",
-			     config->nodes[node].name, config->groups[index].name);
+		config_error(
+			report, CONFIG_MONITOR, monitor,
+			"node \"%s\" cannot run group \"%s\", which this monitor watches. Remove "
+			"the node from the monitor's node list, or add it to the group's node list",
+			config->nodes[node].name, config->groups[index].name);
 	}
 }
 
@@ -179,10 +181,14 @@ static void check_placement_monitor(const struct monitor_config *monitor,
 {
 	if (monitor->gate && (monitor->timing || monitor->type == MONITOR_FIP))
 		config_error(report, CONFIG_MONITOR, monitor,
-			     "controls_placement needs a check that also works where the group "
-			     "does not run. %s",
+			     "controls_placement needs a check that also works on nodes where the "
+			     "group is not running. %s",
 			     monitor->timing ? "Remove timing = \"active\""
 					     : "A floating IP exists only on the active node");
+	if (monitor->weight && monitor->gate != LOCATION_PREFERRED)
+		config_error(report, CONFIG_MONITOR, monitor,
+			     "weight has no effect without controls_placement = \"prefer\". Set "
+			     "that key, or remove weight");
 }
 
 /* ---- monitor targets ---- */
@@ -232,10 +238,11 @@ static void check_monitor_settings(const struct config *config, uint16_t i,
 	check_placement_monitor(monitor, report);
 	check_monitor_watchdog(config, i, report);
 	if (monitor->http_status > 0 && monitor->http_status < 100)
-		config_error(report, CONFIG_MONITOR, monitor,
-			     "status = %u is not an HTTP status. Use 100 to 599, or 0 for any "
-			     "below 400",
-			     monitor->http_status);
+		config_error(
+			report, CONFIG_MONITOR, monitor,
+			"status = %u is not an HTTP status. Use 100 to 599, or 0 to accept any "
+			"status below 400",
+			monitor->http_status);
 }
 
 static void check_all_monitors(const struct config *config, struct config_report *report)
@@ -276,8 +283,8 @@ static void check_qdisk_votes(const struct config *config, struct config_report 
 	if (voters == 2)
 		config_report_error(
 			report, line,
-			"quorum_disk: both nodes need the same number of votes, or one of them can "
-			"never run groups alone. Remove votes");
+			"quorum_disk: both nodes need the same number of votes, or one of them "
+			"can never run groups alone. Remove the votes setting from both nodes");
 	else
 		config_report_warning(
 			report, line,
@@ -324,9 +331,11 @@ static void check_arbiter_applicable(const struct config *config, struct config_
 		config_report_warning(report, line,
 				      "cluster: arbiter has no effect with one node. Remove it");
 	else if (config_count_nodes(config) == 2 && config->takeover == TAKEOVER_LEASE)
-		config_report_error(report, line,
-				    "cluster: arbiter needs two nodes that can both run groups and "
-				    "have the same number of votes. Remove witness and votes");
+		config_report_error(
+			report, line,
+			"cluster: arbiter needs two nodes that can both run groups and have the "
+			"same number of votes. Remove the witness and votes settings from both "
+			"nodes");
 }
 
 /*
@@ -340,7 +349,7 @@ static const char *arbiter_address_problem(const struct config *config, const ch
 
 	*name = "";
 	if (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0)
-		return "a loopback address, which every node answers itself";
+		return "a loopback address";
 	for (uint8_t n = 0; n < config->n_nodes; n++)
 		for (uint8_t k = 0; k < config->nodes[n].n_links; k++) {
 			*name = config->nodes[n].name;
@@ -388,10 +397,11 @@ static void check_arbiter(const struct config *config, struct config_report *rep
 		const char *name, *fault = arbiter_address_problem(config, *a, &name);
 
 		if (fault)
-			config_report_error(report, config_cluster_key_line(config, "arbiter"),
-					    "cluster: arbiter = \"%s\" is %s%s. It must be outside "
-					    "both nodes and always answer, such as the gateway",
-					    *a, fault, name);
+			config_report_error(
+				report, config_cluster_key_line(config, "arbiter"),
+				"cluster: arbiter = \"%s\" is %s%s. Use an address outside the "
+				"cluster that always answers pings, such as the gateway",
+				*a, fault, name);
 	}
 }
 
@@ -437,13 +447,15 @@ static void check_node_links(const struct config *config, const struct node_conf
 	char text[INET6_ADDRSTRLEN];
 
 	if (node->n_links != first->n_links)
-		config_error(report, CONFIG_NODE, node,
-			     "the number of addresses in links is %u, but node \"%s\" has %u. "
-			     "Every node needs one address for each link",
-			     node->n_links, first->name, first->n_links);
+		config_error(
+			report, CONFIG_NODE, node,
+			"the number of addresses in links (%u) differs from that of node \"%s\" "
+			"(%u). Every node needs one address for each link",
+			node->n_links, first->name, first->n_links);
 	if (node->n_links == 0 && config_count_nodes(config) > 1)
-		config_error(report, CONFIG_NODE, node,
-			     "links has no address, so other nodes cannot reach this node");
+		config_error(
+			report, CONFIG_NODE, node,
+			"the links setting has no address, so other nodes cannot reach this node");
 	for (uint8_t k = 0; k < node->n_links; k++) {
 		const struct node_config *duplicate = find_duplicate_link(config, node, k);
 
@@ -453,8 +465,9 @@ static void check_node_links(const struct config *config, const struct node_conf
 				     config_format_link(&node->link[k], text), duplicate->name);
 		if (k < first->n_links && node->link[k].ss_family != first->link[k].ss_family)
 			config_error(report, CONFIG_NODE, node,
-				     "address %s of link %u does not match that of node \"%s\". "
-				     "All addresses of a link must be IPv4, or all IPv6",
+				     "address %s of link %u is not in the same address family as "
+				     "that of node \"%s\". A link cannot mix IPv4 and IPv6 "
+				     "addresses",
 				     config_format_link(&node->link[k], text), k + 1U, first->name);
 	}
 }
@@ -464,9 +477,11 @@ static void check_node_settings(const struct config *config, const struct node_c
 {
 	if (node->removed) {
 		if (node->n_links || node->n_fence_levels)
-			config_error(report, CONFIG_NODE, node,
-				     "a removed node can only have a name. Delete links and "
-				     "fence, or delete removed = true to restore the node");
+			config_error(
+				report, CONFIG_NODE, node,
+				"a node with removed = true cannot have links or fence settings. "
+				"Delete these settings, or delete removed = true to restore the "
+				"node");
 		return;
 	}
 	check_node_links(config, node, report);
@@ -542,15 +557,16 @@ static void check_quorum_votes(const struct config *config, struct config_report
 		config_report_error(
 			report, line,
 			"nodes: two nodes have no majority when the connection between them "
-			"fails. For floating IPs, set arbiter in cluster to an address outside "
-			"both that always answers, such as the gateway. Otherwise use a shared "
+			"fails. For floating IPs, set cluster.arbiter to an external address "
+			"that always answers pings, such as the gateway. Otherwise use a shared "
 			"disk (quorum_disk), add a third node (witness = true if it runs no "
 			"groups), or configure fencing for both and set takeover = \"fence\"");
 	else if (votes.voters > 2 && votes.max * 2 > votes.total)
 		config_report_warning(
 			report, votes.biggest->line,
 			"node \"%s\": this node alone has a majority (%" PRIu32 " of %" PRIu32
-			" votes). If it fails, all other nodes stop their groups. Set votes lower",
+			" votes). If it fails, all other nodes stop their groups. Give it "
+			"fewer votes",
 			votes.biggest->name, votes.max, votes.total);
 	else if (votes.total % 2 == 0 && !has_even_split_tiebreaker(config))
 		config_report_warning(
@@ -593,6 +609,23 @@ static bool could_use_clones(const struct config *config, uint16_t group)
 	return has_fip;
 }
 
+static void check_group_priorities(const struct config *config, const struct group_config *group,
+				   struct config_report *report)
+{
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		if (group->priorities[n] && !node_mask_has(group_node_mask(group), n))
+			config_error(
+				report, CONFIG_GROUP, group,
+				"node \"%s\" has a priority, but cannot run this group. Add the "
+				"node to the group's node list, or remove its entry from "
+				"priorities",
+				config->nodes[n].name);
+	if (group->stickiness && !group->has_priorities)
+		config_error(report, CONFIG_GROUP, group,
+			     "stickiness has no effect without priorities. Set priorities, or "
+			     "remove stickiness");
+}
+
 static void check_lease_enforcement(const struct config *config, uint16_t i,
 				    struct config_report *report)
 {
@@ -616,14 +649,15 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 	 * when the lease expires, without waiting for the services to stop.
 	 */
 	if (found.programs)
-		when = "a node loses its network and they stop slowly, or if holdfastd hangs";
+		when = "a node loses its network connection and is slow to stop the group, or if "
+		       "holdfastd hangs";
 	if (found.programs && config_has_arbiter(config)) {
 		when = "the nodes cannot reach each other";
 		remedy = "Set takeover = \"fence\" with fencing devices, or use a quorum_disk "
 			 "instead of the arbiter, with a watchdog on every node";
 	}
 	if (!found.programs && config->takeover == TAKEOVER_LEASE)
-		remedy = "Remove kernel_support = \"off\", set takeover = \"fence\" with fencing "
+		remedy = "Remove ebpf = \"off\", set takeover = \"fence\" with fencing "
 			 "devices, or configure a watchdog on every node";
 	if (group->accept_split_brain_risk)
 		config_warning(report, CONFIG_GROUP, group,
@@ -633,9 +667,9 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 	else if (!found.addresses && could_use_clones(config, i))
 		config_error(report, CONFIG_GROUP, group,
 			     "its services could be active on two nodes at once. For a stateless "
-			     "service such as HAProxy or nginx, set clone = true: it runs on all "
-			     "nodes, and only the IP moves. For others: %s. To accept the risk: "
-			     "accept_split_brain_risk = true",
+			     "service such as HAProxy or nginx, set clone = true to run the "
+			     "service on all nodes and move only the floating IP. For other "
+			     "services: %s. To accept the risk: accept_split_brain_risk = true",
 			     remedy);
 	else
 		config_error(report, CONFIG_GROUP, group,
@@ -659,8 +693,9 @@ static void check_admin_group_is_separate(const struct config *config, struct co
 		if (config->access_group[i] && strcmp(config->access_group[i], admin) == 0)
 			config_report_error(
 				report, 0,
-				"agent: admin_group = \"%s\" is also %s, whose members could then "
-				"become root. Use another group, or remove admin_group",
+				"agent: admin_group = \"%s\" is also used as %s, so its members "
+				"could gain root privileges. Use another group, or remove "
+				"admin_group",
 				admin, keys[i]);
 }
 
@@ -724,8 +759,10 @@ static void check_parsed_parts(const struct config *config, unsigned int parts,
 	check_unique_names(config, CONFIG_RESOURCE, report);
 	check_unique_names(config, CONFIG_EXCLUSION, report);
 	check_unique_names(config, CONFIG_VOLUME, report);
-	for (uint16_t i = 0; i < config->n_groups; i++)
+	for (uint16_t i = 0; i < config->n_groups; i++) {
+		check_group_priorities(config, &config->groups[i], report);
 		check_lease_enforcement(config, i, report);
+	}
 	config_check_each_field(config, CONFIG_RESOURCE, validate_field_by_value_type, report);
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type->check)

@@ -28,15 +28,18 @@ static void check_device_cuts_power(const struct fence_device_config *device,
 				    struct config_report *report)
 {
 	if (config_fence_agent_is(device, "fence_aws_vpc_net"))
-		config_error(report, CONFIG_DEVICE, device,
-			     "fence_aws_vpc_net cuts off only the network, which never proves that "
-			     "a node is off. Use fence_aws");
+		config_error(
+			report, CONFIG_DEVICE, device,
+			"fence_aws_vpc_net only blocks network access and cannot confirm that a "
+			"node is off. Use fence_aws");
 	else if (config_fence_agent_is(device, "fence_azure_arm") &&
 		 (config_get_fence_parameter(device, "network_fencing") ||
 		  config_get_fence_parameter(device, "network-fencing")))
-		config_error(report, CONFIG_DEVICE, device,
-			     "network_fencing cuts off only the network, which never proves that a "
-			     "node is off. Without that key fence_azure_arm switches the power");
+		config_error(
+			report, CONFIG_DEVICE, device,
+			"network_fencing only blocks network access and cannot confirm that a "
+			"node is off. Remove that parameter, so that fence_azure_arm powers the "
+			"node off");
 }
 
 /*
@@ -71,9 +74,10 @@ static void check_proxmox_host_set(const struct fence_device_config *device,
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
 		if (config_get_fence_parameter(device, keys[i]))
 			return;
-	config_error(report, CONFIG_DEVICE, device,
-		     "fence_pve must know the Proxmox host that runs the virtual machine. Set the "
-		     "parameter pve_node, or pve_node_auto = \"1\"");
+	config_error(
+		report, CONFIG_DEVICE, device,
+		"fence_pve needs the name of the Proxmox host that runs the virtual machine. Set "
+		"the parameter pve_node, or pve_node_auto = \"1\"");
 }
 
 static void check_fence_device(const struct config *config, uint8_t i, struct config_report *report)
@@ -245,10 +249,11 @@ static void check_outlet_limits(const struct config *config, const struct node_c
 	for (uint8_t l = 0; l < node->n_fence_levels; l++)
 		if (node->fence[l].n_devices &&
 		    config_list_fence_outlets(config, &node->fence[l], outlets) == 0)
-			config_report_error(report, node->fence[l].line,
-					    "node \"%s\": a level has at most %d outlets, and each "
-					    "entry in a list of plugs has 1 to %d bytes",
-					    node->name, FENCE_LEVEL_DEVICES_MAX, FENCE_PLUG_MAX);
+			config_report_error(
+				report, node->fence[l].line,
+				"node \"%s\": a fencing level can have at most %d outlets, and "
+				"each plug must be 1 to %d bytes long",
+				node->name, FENCE_LEVEL_DEVICES_MAX, FENCE_PLUG_MAX);
 }
 
 /* ---- entry point ---- */
@@ -266,7 +271,7 @@ static void check_nodes_have_fencing(const struct config *config, struct config_
 			continue;
 		config_error(report, CONFIG_NODE, node,
 			     "without a fencing device, the groups of this node could never fail "
-			     "over (takeover = \"fence\"). Set fence for this node");
+			     "over (takeover = \"fence\"). Add a fence setting to this node");
 	}
 }
 

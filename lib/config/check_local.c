@@ -64,10 +64,10 @@ static void check_bpf_available(const struct config *config, struct config_repor
 	r = needed ? try_load_bpf_program() : 0;
 	if (r < 0)
 		config_report_warning(
-			report, config_cluster_key_line(config, "kernel_support"),
-			"cluster: this machine refuses BPF programs (%s). If it is a node, its "
-			"floating IPs could be active on two nodes at once if holdfastd hangs. "
-			"Allow BPF programs, or configure a watchdog",
+			report, config_cluster_key_line(config, "ebpf"),
+			"cluster: BPF programs cannot be loaded on this machine (%s). If this "
+			"machine is a node, its floating IPs could be active on two nodes at once "
+			"if holdfastd hangs. Allow BPF programs, or configure a watchdog",
 			strerror(-r));
 }
 
@@ -77,7 +77,7 @@ void config_check_quorum_device(const struct config *config, struct config_repor
 		config_report_warning(
 			report, config->quorum_disk.line,
 			"quorum_disk: device = \"%.150s\" cannot be used on this machine: %s. "
-			"Connect the disk. If it was initialised on another node, this name "
+			"Connect the disk. If it was initialised on another node, the device "
 			"appears when holdfastd starts",
 			config->quorum_disk.device, strerror(errno));
 }
@@ -90,19 +90,6 @@ void config_check_quorum_device(const struct config *config, struct config_repor
  */
 #define CHECK_PING_GAP_MS 70
 
-static bool is_local_address(const struct sockaddr_storage *to)
-{
-	struct ifaddrs *all = NULL;
-	bool found = false;
-
-	if (getifaddrs(&all) < 0)
-		return false;
-	for (const struct ifaddrs *i = all; i && !found; i = i->ifa_next)
-		found = i->ifa_addr && address_equal(i->ifa_addr, to);
-	freeifaddrs(all);
-	return found;
-}
-
 void config_ping_arbiters(const struct config *config, bool must_answer,
 			  struct config_report *report)
 {
@@ -114,10 +101,11 @@ void config_ping_arbiters(const struct config *config, bool must_answer,
 
 		if (address_parse(*a, &to) < 0)
 			continue; /* Parsing has already validated the address. */
-		percent =
-			is_local_address(&to) ? 0 : echo_measure_reply_rate(&to, CHECK_PING_GAP_MS);
+		percent = config_is_local_address(&to)
+				  ? 0
+				  : echo_measure_reply_rate(&to, CHECK_PING_GAP_MS);
 		any |= percent > 0;
-		if (is_local_address(&to))
+		if (config_is_local_address(&to))
 			config_report_warning(
 				report, 0,
 				"cluster: arbiter = \"%s\" is an address of this machine. If "
@@ -126,9 +114,9 @@ void config_ping_arbiters(const struct config *config, bool must_answer,
 		else if (percent == 0)
 			config_report_warning(
 				report, 0,
-				"cluster: arbiter = \"%s\" does not answer this machine. "
-				"If this machine is a node, its groups stop when it loses "
-				"the other node. Test it: ping %s",
+				"cluster: arbiter = \"%s\" does not answer pings from this "
+				"machine. If this machine is a cluster node, its groups stop when "
+				"the other node fails. To test the arbiter: ping %s",
 				*a, *a);
 		else if (percent < ECHO_GOOD_PERCENT)
 			config_report_warning(
@@ -186,18 +174,6 @@ void config_check_fips_probeable(const struct config *config, struct config_repo
 }
 
 /* ---- network interfaces ---- */
-
-int config_find_local_node(const struct config *config)
-{
-	char name[HOSTNAME_SIZE];
-	int found = hostname_get_node_name(name) < 0 ? -1 : config_find_node(config, name);
-
-	for (uint8_t n = 0; n < config->n_nodes && found < 0; n++)
-		for (uint8_t k = 0; k < config->nodes[n].n_links; k++)
-			if (is_local_address(&config->nodes[n].link[k]))
-				found = n;
-	return found;
-}
 
 static void check_interface(const char *name, enum config_section section, const void *object,
 			    struct config_report *report)
@@ -336,7 +312,8 @@ static void check_script_dir_perms(const struct config *config, struct config_re
 
 	if (secret_check_dir_perms(config->script_directory, errmsg) == -EINVAL)
 		config_report_warning(
-			report, 0, "script_directory: %s. No script can be run from there", errmsg);
+			report, 0, "script_directory: %s. Scripts in this directory cannot be run",
+			errmsg);
 }
 
 /* ---- entry points ---- */
@@ -347,13 +324,14 @@ void config_check_local_machine(const struct config *config, mode_t mode,
 	if (mode & (S_IWGRP | S_IWOTH))
 		config_report_warning(
 			report, 0,
-			"other users can change this file, which names programs that run as "
-			"root. Fix this with chmod go-w");
+			"other users can change this file, which specifies programs that run as "
+			"root. Remove their write permission with chmod go-w");
 	if (config->power_command)
 		config_report_warning(
 			report, 0,
-			"agent: power_command = \"%.200s\" is run instead of power off and reboot, "
-			"so the node keeps running. Remove power_command, which is only for tests",
+			"agent: power_command = \"%.200s\" replaces the real power-off and reboot "
+			"commands, so the node would keep running. Remove power_command, which is "
+			"only for tests",
 			config->power_command);
 	check_bpf_available(config, report);
 	check_script_dir_perms(config, report);

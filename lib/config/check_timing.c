@@ -45,7 +45,8 @@ static void check_late_heartbeat_threshold(const struct config *config,
 		return;
 	config_report_error(report, config_cluster_key_line(config, "late_warning"),
 			    "cluster: late_warning = \"%" PRIu32 "%%\" must be at least "
-			    "\"%" PRIu64 "%%\", or punctual heartbeats are reported as late",
+			    "\"%" PRIu64
+			    "%%\", or heartbeats that arrive on time are reported as late",
 			    t->late_percent, minimum);
 }
 
@@ -62,20 +63,20 @@ void config_check_timing(const struct config *config, struct config_report *repo
 		{"stall_timeout", "timeout", t->stall_timeout_us, t->timeout_us, t->timeout_us,
 		 false, "other nodes cannot detect an unresponsive holdfastd any sooner"},
 		{"lease", "timeout", t->lease_us, t->timeout_us, t->timeout_us, false,
-		 "a node must not stop its groups before it counts as failed"},
+		 "a node must not stop its groups before it is considered failed"},
 		{"lease", "timeout", t->lease_us, 10 * t->timeout_us, t->timeout_us, true,
 		 "every failover waits until the lease has expired"},
 		{"startup_wait", "timeout", t->startup_wait_us, 3 * t->timeout_us, t->timeout_us,
 		 false, "nodes that start together need that long to find each other"},
 		{"request_timeout", "lease", t->request_timeout_us, 2 * t->lease_us, t->lease_us,
-		 false, "commands must not fail because one node fails"},
+		 false, "otherwise a command could time out while a node failure is being handled"},
 		{"flap_window", "timeout", t->flap_window_us, t->flap_limit * 2 * t->timeout_us,
-		 t->timeout_us, false, "a node cannot fail flap_limit times in a shorter time"},
+		 t->timeout_us, false, "flap_limit could never be reached within a shorter window"},
 		{"quarantine", "timeout", t->quarantine_us, t->timeout_us, t->timeout_us, false,
 		 "a shorter quarantine has no effect"},
 		{"quarantine_max", "quarantine", t->quarantine_max_us, t->quarantine_us,
 		 t->quarantine_us, false,
-		 "the longest quarantine cannot be shorter than the first"},
+		 "the maximum quarantine cannot be shorter than the initial quarantine"},
 	};
 
 	for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)

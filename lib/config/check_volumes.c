@@ -16,11 +16,14 @@ static void check_volume_id(const struct config *config, const struct volume_con
 			    struct config_report *report)
 {
 	if (volume->id > config->managed.last_id)
-		config_error(report, CONFIG_VOLUME, volume, "id is above last_id in managed");
+		config_error(report, CONFIG_VOLUME, volume,
+			     "id must not be greater than last_id in the managed section");
 	for (const struct volume_config *other = config->volumes; other < volume; other++)
 		if (other->id % VOLUME_PORTS == volume->id % VOLUME_PORTS)
 			config_error(report, CONFIG_VOLUME, volume,
-				     "id maps to the same TCP port as volume \"%s\"", other->name);
+				     "the replication port, which is derived from id, is already "
+				     "used by volume \"%s\"",
+				     other->name);
 }
 
 static void check_volume_storage(const struct config *config, const struct volume_config *volume,
@@ -34,7 +37,7 @@ static void check_volume_storage(const struct config *config, const struct volum
 			     "volume_group = \"vg0\"; };");
 	else if (volume->thin && !storage->thin_pool)
 		config_error(report, CONFIG_VOLUME, volume,
-			     "needs a thin pool. Set thin_pool in storage");
+			     "needs a thin pool. Set thin_pool in the storage section");
 }
 
 static void check_site_replication(const struct config *config, const struct pair_config *pair,
@@ -107,12 +110,12 @@ static void check_mount_depends_on_volume(const struct config *config, uint16_t 
 			return;
 	if (backing->group == r->group)
 		config_error(report, CONFIG_RESOURCE, r,
-			     "it is on volume \"%s\", which must start first. Set depends = "
-			     "\"%s\"",
+			     "the device is on volume \"%s\", which must start first. Set depends "
+			     "= \"%s\"",
 			     volume->name, backing->name);
 	else
 		config_error(report, CONFIG_RESOURCE, r,
-			     "it is on volume \"%s\". Add { name = \"%s-volume\"; type = "
+			     "the device is on volume \"%s\". Add { name = \"%s-volume\"; type = "
 			     "\"volume\"; volume = \"%s\"; } to its group, and set depends = "
 			     "\"%s-volume\"",
 			     volume->name, r->name, volume->name, r->name);
@@ -128,7 +131,8 @@ void config_check_volumes(const struct config *config, struct config_report *rep
 		check_site_replication(config, &config->pairs[i], report);
 	if (config->storage.volume_group && config->storage.link > config->n_links)
 		config_report_error(report, config->storage.line,
-				    "storage: replication_link = %u, but nodes have %u links",
+				    "storage: replication_link = %u, but the number of links per "
+				    "node is only %u",
 				    config->storage.link, config->n_links);
 	check_no_arbiter_with_volumes(config, report);
 	for (uint16_t i = 0; i < config->n_resources; i++) {

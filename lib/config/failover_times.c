@@ -261,29 +261,29 @@ static void print_node_failure_times(const struct config *config,
 {
 	char label[80], text[DURATION_STRLEN];
 
-	(void)fprintf(out, "%-48s %11s %11s %11s\n", "A node fails: ms after the failure", "best",
+	(void)fprintf(out, "%-48s %11s %11s %11s\n", "Time after a node failure (ms)", "best",
 		      "typical", "worst");
-	(void)snprintf(label, sizeof label, "other nodes detect it (timeout %s)",
+	(void)snprintf(label, sizeof label, "failure is detected (timeout %s)",
 		       format_duration(text, config->timing.timeout_us));
 	print_best_typical_worst_line(label, &times->detection, out);
-	print_best_typical_worst_line("a new membership is formed without it", &times->view, out);
+	print_best_typical_worst_line("remaining nodes form a new membership", &times->view, out);
 	if (config->takeover == TAKEOVER_FENCE) {
-		print_best_typical_worst_line("its first fencing level has confirmed it off",
+		print_best_typical_worst_line("first fencing level confirms power off",
 					      &times->fenced, out);
-		print_best_typical_worst_line("or its last level, if all others fail",
+		print_best_typical_worst_line("last fencing level confirms (if others fail)",
 					      &times->last_level, out);
 	} else {
 		print_best_typical_worst_line(config_has_arbiter(config)
-						      ? "probes for its IPs have gone unanswered"
-						      : "its lease has expired",
+						      ? "floating IPs have not answered probes"
+						      : "lease of the failed node expires",
 					      &times->lease, out);
 	}
-	print_best_typical_worst_line("its groups start on other nodes", &times->takeover, out);
+	print_best_typical_worst_line("groups start on other nodes", &times->takeover, out);
 	if (config->takeover == TAKEOVER_FENCE)
 		(void)fprintf(
 			out,
-			"  best and typical assume common devices; the groups stay down while no "
-			"level works\n");
+			"  the best and typical times assume common fencing devices; groups stay "
+			"down until fencing succeeds\n");
 }
 
 static void print_group_downtime(const struct config *config, uint16_t i,
@@ -300,7 +300,7 @@ static void print_group_downtime(const struct config *config, uint16_t i,
 	}
 	print_best_typical_worst(group->name, &times->takeover, out);
 	if (programs)
-		(void)fprintf(out, "  + start of its services, at most %s",
+		(void)fprintf(out, "  + service start time, at most %s",
 			      format_duration(text, limit));
 	(void)fputc('\n', out);
 }
@@ -342,7 +342,10 @@ static void print_stop_waits(const struct config *config, FILE *out)
 	for (size_t i = 0; (group = config_get_object(config, CONFIG_GROUP, i)); i++) {
 		if (group->n_stop_after == 0)
 			continue;
-		(void)fprintf(out, "  %s stops after these groups, if they stop too:", group->name);
+		(void)fprintf(out,
+			      "  %s waits for these groups to stop first, if they are also "
+			      "stopping:",
+			      group->name);
 		print_group_names(config, group->stop_after, group->n_stop_after, out);
 		(void)fprintf(out, "; after %s it stops anyway\n",
 			      format_duration(text, group->stop_wait_us));
@@ -377,8 +380,7 @@ static void print_qdisk_times(const struct config *config, FILE *out)
 		      format_time_span(text, times.solo_start_us));
 	(void)fprintf(
 		out,
-		"  if a node fails while it runs alone with the quorum disk, its groups start "
-		"%s later\n",
+		"  if a node fails while it holds the quorum disk lock, failover takes %s longer\n",
 		format_time_span(text, times.disk_lock_wait_us));
 }
 
@@ -390,15 +392,15 @@ static void print_site_times(const struct config *config, FILE *out)
 	if (!site->address || !site->etcd)
 		return;
 	(void)fprintf(out,
-		      "  this site stays active for %s after etcd and the other site have last "
-		      "answered; the other site can take over after %s\n",
+		      "  this site stays active for %s after losing contact with both etcd and the "
+		      "other site; the other site can take over after %s\n",
 		      format_duration(a, site->lease_us),
 		      format_time_span(b, config_site_takeover_wait_us(config)));
 	if (!site->failover_manual)
 		(void)fprintf(
 			out,
-			"  if a site is lost, the groups of the active site start at the other "
-			"one within %s\n",
+			"  if the active site fails, its groups start at the other site within "
+			"%s\n",
 			format_time_span(a, site->failover_after_us + site->lease_us));
 }
 
@@ -416,7 +418,8 @@ static void print_other_timeouts(const struct config *config, FILE *out)
 		      format_duration(a, t->interval_us),
 		      format_duration(b, t->timeout_us * t->late_percent / 100));
 	(void)fprintf(out,
-		      "  a lease lasts %s; clocks may differ by %" PRIu32 " ppm; lease_margin %s\n",
+		      "  a lease lasts %s; clocks may differ by %" PRIu32 " ppm; lease_margin is "
+		      "%s\n",
 		      format_duration(a, t->lease_us), t->drift_ppm,
 		      format_duration(b, t->lease_margin_us));
 	if (config->kernel_support != KERNEL_SUPPORT_OFF)
@@ -426,7 +429,8 @@ static void print_other_timeouts(const struct config *config, FILE *out)
 			      format_duration(a, t->stall_timeout_us));
 	if (config->watchdog.device)
 		(void)fprintf(
-			out, "  if holdfastd is not back within %s, the watchdog resets the node\n",
+			out,
+			"  if holdfastd does not recover within %s, the watchdog resets the node\n",
 			format_duration(a, config->watchdog.timeout_us));
 	(void)fprintf(out, "  when the cluster starts, it waits up to %s for missing nodes\n",
 		      format_duration(a, t->startup_wait_us));
@@ -437,8 +441,8 @@ static void print_other_timeouts(const struct config *config, FILE *out)
 	if (check_ms)
 		(void)fprintf(
 			out,
-			"  duplicate address detection delays other starts of a floating IP by "
-			"%" PRIu32 " ms\n",
+			"  except during a failover, duplicate address detection delays the start "
+			"of a floating IP by %" PRIu32 " ms\n",
 			check_ms);
 	print_start_waits(config, out);
 	print_stop_waits(config, out);
@@ -469,7 +473,7 @@ char *config_format_failover_times(const struct config *config)
 	else
 		(void)fprintf(out, "One node: no failover is possible.\n");
 	if (config->n_groups)
-		(void)fprintf(out, "\nGroups: ms without service when their node fails\n");
+		(void)fprintf(out, "\nDowntime of each group when its node fails (ms)\n");
 	for (uint16_t i = 0; i < config->n_groups; i++)
 		print_group_downtime(config, i, &times, out);
 	(void)fputc('\n', out);

@@ -45,6 +45,11 @@ extern const struct config_type config_type_name, config_type_comment, config_ty
 	config_type_failover, config_type_failback, config_type_failovers, config_type_wait_end,
 	config_type_stop_wait, config_type_exclusion, config_type_method, config_type_timing,
 	config_type_gate, config_type_resource, config_type_monitor;
+/*
+ * These types print nothing while their key is not set. A configuration that does not use them
+ * therefore keeps the hash that it had before the keys existed.
+ */
+extern const struct config_type config_type_priorities, config_type_stickiness, config_type_weight;
 extern const struct config_type config_type_disk_id, config_type_endpoints, config_type_group_site;
 extern const struct config_type config_type_size, config_type_instant, config_type_lvm_name,
 	config_type_text, config_type_notes, config_type_sealed, config_type_pair_mode,
@@ -242,5 +247,8 @@ struct config_unenforced {
 	bool addresses, programs;
 };
 struct config_unenforced config_find_unenforced(const struct config *config, uint16_t group);
+
+/* Returns whether an interface of this machine has the address. The port is ignored. */
+bool config_is_local_address(const struct sockaddr_storage *to);
 
 #endif

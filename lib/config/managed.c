@@ -40,16 +40,22 @@ char *config_replace_managed_part(const char *text, const char *from)
 	return asprintf(&ret, "%.*s%s%s", (int)n, text, open ? "\n" : "", theirs) < 0 ? NULL : ret;
 }
 
+/*
+ * Text that is stored in a file omits default values. Otherwise it would name every key of this
+ * version, and an older version would reject it in a mixed cluster or after a rollback.
+ */
 char *config_print_managed(const struct config *config)
 {
-	return config_print_with_options(
-		&(struct config_printer){.config = config, .managed_only = true}, CONFIG_FILE,
-		config);
+	struct config_printer printer = {
+		.config = config, .managed_only = true, .omit_defaults = true};
+
+	return config_print_with_options(&printer, CONFIG_FILE, config);
 }
 
 char *config_print_file(const struct config *config)
 {
-	struct config_printer printer = {.config = config, .omit_implicit = true};
+	struct config_printer printer = {
+		.config = config, .omit_implicit = true, .omit_defaults = true};
 	_cleanup_free_ char *all = config_print_with_options(&printer, CONFIG_FILE, config);
 	_cleanup_free_ char *managed = config_print_managed(config);
 

@@ -5,7 +5,7 @@
 /* clang-format off */
 static const struct config_key fip_keys[] = {
 	{KEY("resource", watched), .required = true,
-	 .help = "resource of type fip that is checked"},
+	 .help = "name of the floating IP resource to check"},
 	{KEY("check_link", bool), AT(monitor_config, check_link), .default_value = "true"},
 	{.name = NULL},
 };
@@ -13,13 +13,13 @@ static const struct config_key fip_keys[] = {
 static const struct config_key ping_keys[] = {
 	{KEY("addresses", addresses), AT(monitor_config, addresses), .min = 1,
 	 .max = CONFIG_ADDRESSES_MAX, .required = true,
-	 .help = "addresses to ping; one must answer"},
+	 .help = "addresses to ping; at least one must answer"},
 	{.name = NULL},
 };
 
 static const struct config_key link_keys[] = {
 	{KEY("interface", interface), AT(monitor_config, interface), .required = true,
-	 .help = "interface that must have a link"},
+	 .help = "network interface whose link must be up"},
 	{.name = NULL},
 };
 
@@ -34,7 +34,7 @@ static const struct config_key script_keys[] = {
 
 static const struct config_key pid_keys[] = {
 	{KEY("pid_file", path), AT(monitor_config, pid_file), .required = true,
-	 .help = "file with the PID of a process that must run"},
+	 .help = "file with the PID of a process that must be running"},
 	{.name = NULL},
 };
 
@@ -67,7 +67,7 @@ static const struct config_key tcp_keys[] = {
 
 static const struct config_key http_keys[] = {
 	{KEY("url", url), AT(monitor_config, url), .required = true,
-	 .help = "page to request, such as http://10.0.0.9:8080/health"},
+	 .help = "URL to request, such as http://10.0.0.9:8080/health"},
 	{KEY("host", host_name), AT(monitor_config, http_host)},
 	{KEY("status", number16), AT(monitor_config, http_status), .max = 599,
 	 .default_value = "0"},

@@ -74,7 +74,8 @@ static void handle_missing_keys(struct parser *parser, const struct object *obje
 
 		if (alias && get_member_setting(object, key->name))
 			config_report_error(parser->report, setting_line(alias),
-					    "%s: %s is a former name of %s. Remove one of them",
+					    "%s: %s is a former name of %s, and both are set. "
+					    "Remove one of them",
 					    object->label, key->alias, key->name);
 		if (alias || get_member_setting(object, key->name))
 			continue;
@@ -267,7 +268,7 @@ static void set_default_socket_path(struct parser *parser)
 	if (!path || key->type->parse(&slot, path, &errmsg) < 0)
 		config_report_error(
 			parser->report, 0,
-			"agent: run_directory cannot contain the socket (%s). Set socket to a "
+			"agent: the socket path in run_directory is invalid (%s). Set socket to a "
 			"shorter path",
 			errmsg.text);
 }
@@ -315,10 +316,11 @@ static void derive_monitor_defaults(struct parser *parser, const struct object *
 	if (!timing)
 		m->timing = followed && !m->gate;
 	if (m->timing && !followed)
-		config_report_error(parser->report, setting_line(timing),
-				    "%s: timing = \"active\": also needs target, the resource or "
-				    "group that must be online",
-				    object->label);
+		config_report_error(
+			parser->report, setting_line(timing),
+			"%s: timing = \"active\" requires a target. Set target to the resource or "
+			"group that must be online",
+			object->label);
 	if (m->timing && !get_member_setting(object, "first_wait"))
 		m->first_wait_us = config_monitor_types[m->type].first_wait_us;
 	if (!m->timing)
@@ -339,8 +341,9 @@ static void reject_list_of_only_removed_nodes(struct parser *parser, const struc
 
 	if (!any && nodes && config_setting_length(nodes) > 0)
 		config_report_error(parser->report, setting_line(nodes),
-				    "%s: nodes lists only removed nodes. Add a node, or delete "
-				    "the key to allow all nodes",
+				    "%s: all nodes in the node list have been removed from the "
+				    "cluster. Add a node to the list, or delete the list to allow "
+				    "all nodes",
 				    object->label);
 }
 

@@ -15,9 +15,12 @@ static bool is_default_value(const struct config_key *key, const char *value)
 {
 	const char *c = key->default_value;
 
-	for (; c && *value != ';'; value++)
-		if (!strchr("\"[] ", *value) && *c++ != *value)
+	for (bool quoted = false; c && (quoted || *value != ';'); value++) {
+		if (*value == '"')
+			quoted = !quoted;
+		else if ((quoted || !strchr("[] ", *value)) && *c++ != *value)
 			return false;
+	}
 	return c && !*c;
 }
 

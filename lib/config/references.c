@@ -5,6 +5,8 @@
  */
 #include "lib/config/internal.h"
 
+#include "lib/util/parse.h"
+
 #include <errno.h>
 #include <string.h>
 
@@ -105,6 +107,50 @@ static void print_references(struct config_slot *slot)
 			config_put_list_element(slot, name);
 }
 
+/* ---- priorities of a group's nodes (rule M10) ---- */
+
+/* Parses one "NODE:PRIORITY" element. */
+static int parse_node_priority(const struct config_slot *slot, const char *text,
+			       struct config_errmsg *errmsg)
+{
+	struct group_config *group = slot->object;
+	const char *colon = strchr(text, ':');
+	char name[NAME_SIZE];
+	uint64_t priority;
+	int node;
+
+	if (!colon || colon - text >= NAME_SIZE ||
+	    parse_u64(colon + 1, 1, PRIORITY_MAX, &priority) < 0)
+		return config_set_errmsg(
+			errmsg, "must be a node and a number from 1 to %u, such as \"n1:100\"",
+			PRIORITY_MAX);
+	(void)snprintf(name, sizeof name, "%.*s", (int)(colon - text), text);
+	node = config_find_node(slot->config, name);
+	if (node < 0 && config_find_node_slot(slot->config, name) >= 0)
+		return 0; /* Silently drop a removed node, as in the group's node list. */
+	if (node < 0)
+		return config_set_errmsg(errmsg, "there is no such node");
+	if (group->priorities[node])
+		return config_set_errmsg(errmsg, "this node is listed twice");
+	group->priorities[node] = (uint32_t)priority;
+	group->has_priorities = true;
+	return 0;
+}
+
+static void print_node_priorities(struct config_slot *slot)
+{
+	const struct group_config *group = slot->object;
+	char text[NAME_SIZE + sizeof ":4294967295"];
+
+	for (uint8_t i = 0; i < slot->config->n_nodes; i++) {
+		if (!group->priorities[i])
+			continue;
+		(void)snprintf(text, sizeof text, "%s:%u", slot->config->nodes[i].name,
+			       group->priorities[i]);
+		config_put_list_element(slot, text);
+	}
+}
+
 /* ---- target and recovery target of a monitor ---- */
 
 /* Returns the index of the resource or group and stores its kind in *ret, or returns -EINVAL. */
@@ -118,8 +164,9 @@ static int find_resource_or_group(const struct config *config, const char *name,
 			errmsg, "a resource and a group have this name. Rename one of them");
 	if (resource < 0 && group < 0 && config_find_node(config, name) >= 0)
 		return config_set_errmsg(
-			errmsg, "this is a node, not a resource or group. For the node that "
-				"reports the error, set recovery = \"server\"");
+			errmsg,
+			"this is a node, not a resource or group. To recover the whole node that "
+			"reports the error, set recovery = \"node\"");
 	if (resource < 0 && group < 0)
 		return config_set_errmsg(errmsg,
 					 config_find_monitor(config, name) >= 0
@@ -148,17 +195,17 @@ static int parse_recovery_target(const struct config_slot *slot, const char *tex
 {
 	struct monitor_config *monitor = slot->object;
 	enum recovery_target kind = RECOVER_NOTHING;
-	bool server = strcmp(text, "server") == 0, none = strcmp(text, "none") == 0;
+	bool node = strcmp(text, "node") == 0, none = strcmp(text, "none") == 0;
 	int i = 0;
 
-	if (!server && !none)
+	if (!node && !none)
 		i = find_resource_or_group(slot->config, text, &kind, errmsg);
 	else if (config_find_resource(slot->config, text) >= 0 ||
 		 config_find_group(slot->config, text) >= 0)
 		return config_set_errmsg(errmsg,
 					 "this is a reserved word. Rename the resource or group "
 					 "with this name");
-	else if (server)
+	else if (node)
 		kind = RECOVER_NODE;
 	monitor->recovery = (uint8_t)kind;
 	monitor->target = (uint16_t)i;
@@ -201,7 +248,7 @@ static void print_monitor_target(struct config_slot *slot)
 static void print_recovery_target(struct config_slot *slot)
 {
 	const struct monitor_config *monitor = slot->object;
-	const char *text = monitor->recovery == RECOVER_NODE ? "server" : "none";
+	const char *text = monitor->recovery == RECOVER_NODE ? "node" : "none";
 
 	if (monitor->recovery == RECOVER_RESOURCE)
 		text = slot->config->resources[monitor->target].name;
@@ -293,12 +340,14 @@ TYPE(groups, NAMES(CONFIG_GROUP, 2, "groups, such as [ \"web\" ]"));
 TYPE(depends, NAMES(CONFIG_RESOURCE, 2, "resources, such as [ \"ip\" ]"));
 TYPE(node_mask, NAMES(CONFIG_NODE, sizeof(node_mask), "nodes, such as [ \"n1\", \"n2\" ]"));
 TYPE(group_bits, NAMES(CONFIG_GROUP, 0, "groups, such as [ \"g1\", \"g2\" ]"));
+TYPE(priorities, STRINGS("a list of nodes with priorities, such as [ \"n1:150\", \"n2:100\" ]"),
+     .parse = parse_node_priority, .print = print_node_priorities);
 TYPE(target, STRING("a name in quotes"), .parse = parse_monitor_target,
      .print = print_monitor_target);
 TYPE(recovery, STRING("a name in quotes"), .parse = parse_recovery_target,
      .print = print_recovery_target);
 TYPE(watched, STRING("a name in quotes"), .parse = parse_monitored_fip,
      .print = print_monitored_fip);
-TYPE(uses, STRINGS("a list of names of devices, such as [ \"bmc1\" ] or [ \"pdu:3\", \"pdu:4\" ]"),
+TYPE(uses, STRINGS("a list of device names, such as [ \"bmc1\" ] or [ \"pdu:3\", \"pdu:4\" ]"),
      .parse = parse_fence_device_ref, .print = print_fence_device_refs,
      .free = free_fence_device_refs);

@@ -92,8 +92,9 @@ void config_collect_databases(struct config *config, struct config_report *repor
 		    config->groups[r->group].n_nodes > DATABASE_REPLICAS_MAX) {
 			config_error(
 				report, CONFIG_RESOURCE, r,
-				"a database has a primary and one to four standbys. Name two to "
-				"five nodes in group \"%s\": nodes = [ \"n1\", \"n2\" ];",
+				"a database needs a primary and one to four standbys. List two to "
+				"five nodes in group \"%s\", for example nodes = [ \"n1\", \"n2\" "
+				"];",
 				config->groups[r->group].name);
 		} else if (config_find_object(config, CONFIG_VOLUME, r->name) >= 0) {
 			config_error(report, CONFIG_RESOURCE, r, "a volume has the same name");

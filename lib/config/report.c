@@ -74,7 +74,7 @@ const char *config_report_first_error(const struct config_report *report,
 	if (p < end)
 		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "line %u: %.150s", p->line, p->text);
 	else
-		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "it cannot be used here");
+		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "it cannot be used on this node");
 	return ret;
 }
 

@@ -200,11 +200,11 @@ static void check_secrets_not_duplicated(const struct config_slot *slot,
 #define NAMED                                                                 \
 	.kinds = KIND_GROUP, .hidden = true, .print = print_name_value_group, \
 	.free = config_free_string_list
-#define PARAMETERS                                                                          \
-	.expect = "parameters by name, such as { ip = \"10.0.0.11\"; username = \"ha\"; }", \
+#define PARAMETERS                                                                                 \
+	.expect = "a set of named parameters, such as { ip = \"10.0.0.11\"; username = \"ha\"; }", \
 	.parse = parse_parameter, NAMED
-#define SECRETS                                                                            \
-	.expect = "names of files, such as { password = \"/etc/holdfast/bmc1.secret\"; }", \
+#define SECRETS                                                                                 \
+	.expect = "a set of file names, such as { password = \"/etc/holdfast/bmc1.secret\"; }", \
 	.parse = parse_secret_path, .check = check_secrets_not_duplicated, NAMED
 
 const struct config_type config_type_parameters = {PARAMETERS, .any_text = true};

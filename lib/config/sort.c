@@ -265,15 +265,17 @@ static void add_mount_dependency(struct config *config, const struct config_moun
 	if (enclosing == UINT16_MAX || resource_depends_on(r, enclosing))
 		return;
 	if (resource_depends_on(&config->resources[enclosing], index))
-		config_error(report, CONFIG_RESOURCE, r,
-			     "%.100s is on the file system of resource \"%s\", which must be "
-			     "mounted first. Remove \"%s\" from its depends",
-			     path, config->resources[enclosing].name, r->name);
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"%.100s is on the file system of resource \"%s\", which must be mounted "
+			"first. Remove \"%s\" from the depends list of that resource",
+			path, config->resources[enclosing].name, r->name);
 	else if (r->n_deps == DEPS_MAX)
-		config_error(report, CONFIG_RESOURCE, r,
-			     "depends has too many entries to add \"%s\", whose file system "
-			     "contains %.100s",
-			     config->resources[enclosing].name, path);
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"cannot add a dependency on resource \"%s\", whose file system contains "
+			"%.100s: the depends list has too many entries",
+			config->resources[enclosing].name, path);
 	else
 		r->deps[r->n_deps++] = enclosing;
 }

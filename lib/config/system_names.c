@@ -119,8 +119,8 @@ static int parse_process_name(const struct config_slot *slot, const char *text,
 	if (n > COMM_LEN_MAX)
 		return config_set_errmsg(
 			errmsg,
-			"the name has %zu bytes, but the kernel keeps only %d. Use the full path "
-			"of the program",
+			"the name has %zu bytes, but the kernel truncates process names to %d "
+			"bytes. Use the full path of the program",
 			n, COMM_LEN_MAX);
 	return config_set_text(slot, text);
 }

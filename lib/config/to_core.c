@@ -187,6 +187,7 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 		ret->volumes[i].resource = config_get_volume_resource(config, i);
 		ret->volumes[i].paired =
 			volume->target || volume->back || config_get_volume_pair(config, i);
+		ret->volumes[i].descending = volume->nodes[0] > volume->nodes[1];
 		ret->volumes[i].id = volume->id;
 	}
 	for (uint8_t i = 0; i < config->n_databases; i++) {

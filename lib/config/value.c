@@ -175,8 +175,8 @@ static int parse_name_value(const struct config_slot *slot, const char *text,
 	if (parse_object_name(text) < 0)
 		return config_set_errmsg(
 			errmsg,
-			"a name must have 1 to %d of the characters A-Z a-z 0-9 _ - . and must not "
-			"begin with - or .",
+			"a name must be 1 to %d characters long, may contain only ASCII letters, "
+			"digits, '_', '-' and '.', and must not begin with '-' or '.'",
 			NAME_SIZE - 1);
 	(void)snprintf(slot->field, NAME_SIZE, "%s", text);
 	return 0;
@@ -223,8 +223,8 @@ static int parse_disk_id(const struct config_slot *slot, const char *text,
 	if (strlen(text) != DISK_ID_SIZE - 1 ||
 	    strspn(text, "0123456789abcdef") != DISK_ID_SIZE - 1)
 		return config_set_errmsg(
-			errmsg, "must be the 16 digits that 'holdfast disk init' prints, and "
-				"'holdfast disk status' shows");
+			errmsg, "must be the 16-digit disk ID, as shown by 'holdfast disk init' or "
+				"'holdfast disk status'");
 	(void)snprintf(slot->field, DISK_ID_SIZE, "%s", text);
 	return 0;
 }
@@ -324,7 +324,7 @@ static int parse_failover_count(const struct config_slot *slot, const char *text
 	if (strcmp(text, "nodes") != 0 && parse_u64(text, key->min, key->max, &v) < 0)
 		return config_set_errmsg(errmsg,
 					 "must be a number from %" PRIu64 " to %" PRIu64
-					 ", or \"nodes\" for the number of nodes of the group",
+					 ", or \"nodes\" to use the number of nodes in the group",
 					 key->min, key->max);
 	store_slot_number(slot, v);
 	return 0;
@@ -347,6 +347,12 @@ static int parse_bool(const struct config_slot *slot, const char *text,
 	(void)errmsg;
 	*(bool *)slot->field = strcmp(text, "true") == 0;
 	return 0;
+}
+
+static void print_nonzero_number(struct config_slot *slot)
+{
+	if (load_slot_number(slot))
+		print_number(slot);
 }
 
 static void print_bool(struct config_slot *slot)
@@ -496,6 +502,9 @@ static void print_final_action(struct config_slot *slot)
 #define NUMBER(w)                                                                \
 	.expect = "a number without quotes", .kinds = KIND_NUMBER, .width = (w), \
 	.parse = parse_number, .print = print_number
+#define OPTIONAL_NUMBER(w)                                                       \
+	.expect = "a number without quotes", .kinds = KIND_NUMBER, .width = (w), \
+	.parse = parse_number, .print = print_nonzero_number
 #define PERCENT(w)                                                                    \
 	.expect = "a percentage such as \"80%\"", .kinds = KIND_STRING | KIND_NUMBER, \
 	.width = (w), .parse = parse_percent, .print = print_percent
@@ -520,12 +529,13 @@ TYPE(comment, STRING("a string in quotes"), .parse = parse_comment, .print = pri
 TYPE(path, STRING("a path in quotes"), .parse = parse_path, TEXT);
 TYPE(socket, STRING("a path in quotes"), .parse = parse_path, TEXT);
 TYPE(account, STRING("a name in quotes"), .parse = parse_system_account, TEXT);
-TYPE(disk_id, STRING("the identity of a disk in quotes"), .parse = parse_disk_id,
-     .print = print_char_array);
+TYPE(disk_id, STRING("a disk ID in quotes"), .parse = parse_disk_id, .print = print_char_array);
 TYPE(number8, NUMBER(1));
 TYPE(number16, NUMBER(2));
 TYPE(number32, NUMBER(4));
 TYPE(number64, NUMBER(8));
+TYPE(stickiness, OPTIONAL_NUMBER(4));
+TYPE(weight, OPTIONAL_NUMBER(1));
 TYPE(percent, PERCENT(4));
 TYPE(percent8, PERCENT(1));
 TYPE(duration, DURATION(8, 1));
@@ -549,10 +559,10 @@ TYPE(timing, WORD(1, "always", "active"));
 TYPE(wait_end, WORD(1, "cancel", "continue"));
 TYPE(exclusion, WORD(1, "normal", "absolute"));
 TYPE(method, WORD(sizeof(enum disk_method), "space", "read", "write"));
-TYPE(stop_wait, .expect = "a list of the words \"cluster\", \"server\" and \"group\"",
+TYPE(stop_wait, .expect = "a list of the words \"cluster\", \"node\" and \"group\"",
      .kinds = KIND_LIST | KIND_STRING, .width = 1, .parse = parse_keyword_set,
      .print = print_keyword_set,
-     .choices = (const char *const[]){"cluster", "server", "group", NULL});
+     .choices = (const char *const[]){"cluster", "node", "group", NULL});
 TYPE(quorum_loss, FINAL);
 TYPE(start_final, FINAL);
 TYPE(stop_final, FINAL);

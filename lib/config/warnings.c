@@ -177,7 +177,8 @@ static void warn_unusable_final_action(const struct config_slot *slot, struct co
 		(void)snprintf(reason, sizeof reason, "this version does not support this action");
 	else if (action >= FINAL_BMC_RESET && action <= FINAL_BMC_NMI && unfenced)
 		(void)snprintf(reason, sizeof reason,
-			       "node \"%s\" has no fencing device. Set fence for this node",
+			       "node \"%s\" has no fencing device. Add a fence setting to that "
+			       "node",
 			       unfenced->name);
 	if (*reason)
 		config_warning(report, slot->section, slot->object,
@@ -214,12 +215,12 @@ static void warn_colocated_group_lacks_node(const struct config *config,
 		/* Having no node in common is already reported as an error. */
 		if (!exclusive || exclusive == group_node_mask(other))
 			continue;
-		config_warning(report, CONFIG_GROUP, group,
-			       "cannot run while group \"%s\" is on node \"%s\", because the "
-			       "groups are colocated. Add that node to nodes, or remove it from "
-			       "\"%s\"",
-			       other->name, config->nodes[node_mask_first(exclusive)].name,
-			       other->name);
+		config_warning(
+			report, CONFIG_GROUP, group,
+			"cannot run while group \"%s\" is on node \"%s\", because the groups are "
+			"colocated. Add that node to the node list of this group, or remove the "
+			"node from the node list of group \"%s\"",
+			other->name, config->nodes[node_mask_first(exclusive)].name, other->name);
 	}
 }
 
@@ -272,10 +273,11 @@ static void warn_groups_not_spread(const struct config *config, struct config_re
 		if (config->groups[i].n_nodes < 2 || config->groups[i].nodes[0] != first->nodes[0])
 			return;
 	if (config->n_groups >= many)
-		config_warning(report, CONFIG_GROUP, first,
-			       "this group and the %u others start on node \"%s\". To spread "
-			       "them, give each group a different order in nodes",
-			       config->n_groups - 1U, config->nodes[first->nodes[0]].name);
+		config_warning(
+			report, CONFIG_GROUP, first,
+			"this group and the other %u groups all start on node \"%s\". To "
+			"distribute them, list the nodes in a different order for each group",
+			config->n_groups - 1U, config->nodes[first->nodes[0]].name);
 }
 
 static void warn_exclusion_too_few_nodes(const struct config *config,
@@ -329,12 +331,11 @@ static void warn_about_monitor(const struct config *config, const struct monitor
 	if (monitor->recovery == RECOVER_NOTHING && monitor->restarts)
 		config_warning(report, CONFIG_MONITOR, monitor,
 			       "restarts has no effect without recovery. Set recovery to a group, "
-			       "a resource or \"server\"");
+			       "a resource or \"node\"");
 	if (monitor->gate && (monitor->restarts || monitor->final != FINAL_NONE))
 		config_warning(report, CONFIG_MONITOR, monitor,
-			       "restarts and final_action have no effect with "
-			       "controls_placement: the group "
-			       "leaves the node instead");
+			       "restarts and final_action have no effect with controls_placement, "
+			       "which moves the group to another node instead");
 }
 
 /* ---- fencing ---- */
@@ -388,7 +389,8 @@ static void warn_mutual_fencing_race(const struct config *config, struct config_
 	config_report_warning(
 		report, config->fencing.line,
 		"fencing: nodes \"%s\" and \"%s\" can power each other off at the same time. Set "
-		"priority_delay longer than a device needs to cut the power, for example \"5s\"",
+		"priority_delay to more than the time that a device needs to cut the power, for "
+		"example \"5s\"",
 		config->nodes[at[0]].name, config->nodes[at[1]].name);
 }
 
@@ -418,7 +420,7 @@ static void warn_long_lease_margin(const struct config *config, struct config_re
 		config_report_warning(
 			report, config_cluster_key_line(config, "lease_margin"),
 			"cluster: lease_margin = \"%s\" is longer than lease and delays every "
-			"failover. Only watchdogs need such a long time",
+			"failover. Such a long margin is needed only with a watchdog",
 			format_duration(text, t->lease_margin_us));
 }
 
@@ -444,7 +446,7 @@ static void warn_insecure_etcd(const struct local_site_config *site, struct conf
 		config_report_warning(
 			report, site->line,
 			"site: etcd has no authentication: anyone who can reach it can stop the "
-			"groups of both sites. Create a user there, and set etcd_user and "
+			"groups of both sites. Create an etcd user, then set either etcd_user and "
 			"etcd_password_file, or etcd_certificate_file");
 }
 

@@ -10,7 +10,7 @@
 static const struct event_info catalogue[] = {
 	/* ---- the daemon, nodes, views and leases ---- */
 	{EVENT_AGENT_STARTED, EVENT_NOTICE, "agent-started",
-	 {"incarnation", "pid; 0 if only the cluster service was started"},
+	 {"incarnation", "process ID; 0 if holdfastd was already running"},
 	 "{1?the cluster service|holdfastd} has started on {origin}{text}"},
 	{EVENT_AGENT_STOPPED, EVENT_NOTICE, "agent-stopped", {"incarnation"},
 	 "the cluster service on {origin} has stopped cleanly{text}. No groups run there now"},
@@ -31,8 +31,7 @@ static const struct event_info catalogue[] = {
 	 "its systemd unit"},
 	{EVENT_ORPHAN_STOPPED, EVENT_NOTICE, "orphan-stopped", {NULL},
 	 "{origin} stopped resource {resource} of group {group}, which an earlier run of "
-	 "holdfastd had left running{text}. Holdfast starts the group on the node where it "
-	 "should run"},
+	 "holdfastd had left running{text}. The group will be started on its assigned node"},
 	{EVENT_UNSAFE_CONFIG, EVENT_WARNING, "unsafe-config", {NULL},
 	 "the configuration is unsafe{text}"},
 	{EVENT_MONITORS_DIED, EVENT_WARNING, "monitors-died", {"time until the restart"},
@@ -63,7 +62,8 @@ static const struct event_info catalogue[] = {
 	 "holdfastd on {origin} could not resume after a crash, so the node's groups are being "
 	 "restarted{text}"},
 	{EVENT_STATE_LOST, EVENT_WARNING, "state-lost",
-	 {"newest incarnation known to other nodes", "incarnation in the local state file"},
+	 {"highest start count (incarnation) of this node that other nodes have "
+	  "seen", "start count (incarnation) in the local state file"},
 	 "the state directory of {origin} is empty or outdated, for example after a disk "
 	 "replacement or a restore{text}. The node rejoins and recovers its state from the other "
 	 "nodes"},
@@ -82,22 +82,22 @@ static const struct event_info catalogue[] = {
 	 "UDP port {0} is available on {origin} again; heartbeats on link {1link} have "
 	 "resumed{text}"},
 	{EVENT_ARBITER_UNREACHABLE, EVENT_WARNING, "arbiter-unreachable",
-	 {"1 if the arbiter has no vote"},
+	 {"1 if the arbiter affects only group placement, not quorum"},
 	 "{origin} cannot ping the arbiter{named}. {0?Groups keep running, but if one of the two "
-	 "nodes fails while no arbiter is reachable, all groups stop|If only other nodes reach "
-	 "an arbiter, groups move there}"},
+	 "nodes fails while no arbiter is reachable, all groups stop|Its groups will move to "
+	 "another node if that node can still reach an arbiter}"},
 	{EVENT_ARBITER_REACHABLE, EVENT_NOTICE, "arbiter-reachable", {NULL},
 	 "{origin} can ping the arbiter{named} again"},
 	{EVENT_QUORUM_DISK_LOST, EVENT_WARNING, "quorum-disk-lost",
 	 {"time since the last successful I/O"},
-	 "{origin} cannot read or write the quorum disk{text}. Its groups keep running, but stop "
-	 "if half of the nodes fail before this is repaired"},
+	 "{origin} cannot read or write the quorum disk{text}. Its groups keep running, but will "
+	 "stop if half of the nodes fail before disk access is restored"},
 	{EVENT_QUORUM_DISK_RECOVERED, EVENT_NOTICE, "quorum-disk-recovered", {NULL},
 	 "{origin} can use the quorum disk again{text}"},
 	{EVENT_DISK_LOCK_ACQUIRED, EVENT_NOTICE, "disk-lock-acquired", {"nodes"},
 	 "{origin} acquired the quorum disk lock. The cluster continues without {0nodes}{text}"},
 	{EVENT_DISK_LOCK_LOST, EVENT_ERROR, "disk-lock-lost",
-	 {"0 the lock was not renewed in time, 1 another node holds it"},
+	 {"0 if the lock was not renewed in time, 1 if another node holds it"},
 	 "{origin} lost quorum and is stopping its groups: the quorum disk {0?did not respond in "
 	 "time|is locked by another node}{text}"},
 	{EVENT_DISK_LOCK_RELEASED, EVENT_INFO, "disk-lock-released", {NULL},
@@ -109,19 +109,21 @@ static const struct event_info catalogue[] = {
 	 {"time since the last disk heartbeat"},
 	 "node {node} has not written to the quorum disk for {0time}{text}. The node is down or "
 	 "hung, or cannot access the disk"},
-	{EVENT_DUPLICATE_NODE, EVENT_ERROR, "duplicate-node", {"incarnation found on the disk"},
-	 "two machines run as node {node}: both write to the quorum disk{text}. Stop the wrong "
-	 "one, then restart holdfastd on the other. Until then {origin} does not use the disk"},
+	{EVENT_DUPLICATE_NODE, EVENT_ERROR, "duplicate-node", {"start count (incarnation) found on "
+							       "the quorum disk"},
+	 "two machines are writing to the quorum disk as node {node}{text}. Stop the duplicate "
+	 "machine, then restart holdfastd on the real node. Until then, {origin} does not use "
+	 "the disk"},
 	{EVENT_POISON_PILL_SENT, EVENT_WARNING, "poison-pill-sent", {"incarnation"},
-	 "node {node} is unreachable but may still run a group; sent it a poison pill through "
-	 "the quorum disk{text}"},
+	 "node {node} is unreachable but may still be running a group; a poison pill was sent to "
+	 "it through the quorum disk{text}"},
 	{EVENT_POISON_PILL_RECEIVED, EVENT_ERROR, "poison-pill-received", {"action", "incarnation"},
 	 "{origin} is self-fencing ({0final}): {node} cannot reach it and sent a poison pill "
 	 "through the quorum disk{text}. Check the network between the two nodes"},
 	{EVENT_QUORUM_DISK_MISMATCH, EVENT_ERROR, "quorum-disk-mismatch", {NULL},
-	 "{origin} and {node} do not use the same quorum disk: one of them has a copy, such as a "
-	 "snapshot{text}. Give that node the real disk, then restart holdfastd there. Until then "
-	 "the disk cannot act as a tie-breaker"},
+	 "{origin} and {node} do not use the same quorum disk: one of the nodes is connected to "
+	 "a copy, such as a snapshot{text}. Connect that node to the original disk, then restart "
+	 "holdfastd there. Until then the disk cannot act as a tie-breaker"},
 	{EVENT_QUORUM_DISK_REVERTED, EVENT_WARNING, "quorum-disk-reverted", {NULL},
 	 "the quorum disk of {origin} has reverted to an older state, for example after a "
 	 "snapshot restore{text}. {origin} is rewriting the current state. Never restore a "
@@ -130,20 +132,21 @@ static const struct event_info catalogue[] = {
 	 "{origin} is announcing {0} floating {0?IPs|IP|IPs} again{text}"},
 	{EVENT_GATEWAY_RECOVERED, EVENT_NOTICE, "gateway-recovered", {"time without a response"},
 	 "the gateway{named} did not respond to {origin} for {0time}, so clients may have been "
-	 "unable to reach the floating IPs. Announcing them again"},
+	 "unable to reach the floating IPs. The floating IPs are being announced again"},
 	{EVENT_NETWORK_PROBLEM, EVENT_WARNING, "network-problem", {"kind of problem"},
-	 "{origin} has a network problem{text}. For advice: holdfast status"},
+	 "{origin} has a network problem{text}. For details, run: holdfast status"},
 	{EVENT_NETWORK_RESTORED, EVENT_NOTICE, "network-restored", {"kind of problem"},
 	 "a network problem on {origin} is resolved{text}"},
 	{EVENT_NODE_REACHABLE, EVENT_NOTICE, "node-reachable", {"incarnation"},
 	 "node {node} is reachable{text}"},
 	{EVENT_NODE_UNREACHABLE, EVENT_WARNING, "node-unreachable",
-	 {"time since the last heartbeat", "timeout", "links with the last heartbeat, mask",
+	 {"time since the last heartbeat", "timeout", "bit mask of the links that delivered the "
+						"last heartbeat",
 	  "heartbeat interval"},
 	 "node {node} is unreachable: no heartbeat for {0time} on any link{text}"},
 	{EVENT_NODE_LATE, EVENT_WARNING, "node-late", {"time since the last heartbeat", "timeout"},
-	 "heartbeats of node {node} are late: none for {0time}. The node is declared unreachable "
-	 "after {1time}{text}. The network or the node may be overloaded"},
+	 "heartbeats of node {node} are late: none received for {0time}. The node is declared "
+	 "unreachable after {1time}{text}. The network or the node may be overloaded"},
 	{EVENT_NODE_RESTARTED, EVENT_NOTICE, "node-restarted",
 	 {"new incarnation", "old incarnation"},
 	 "holdfastd on {node} was restarted{text}"},
@@ -152,22 +155,22 @@ static const struct event_info catalogue[] = {
 	{EVENT_LINK_UP, EVENT_NOTICE, "link-up", {"link", "duration of the outage"},
 	 "network link {0link} to node {node} is up{text}"},
 	{EVENT_NODE_ISOLATED, EVENT_WARNING, "node-isolated",
-	 {"nodes whose heartbeats it receives, mask"},
+	 {"bit mask of the peers from which the affected node receives heartbeats"},
 	 "node {node} cannot join the cluster because it cannot reach all members{text}. It "
 	 "reaches only {0nodes}. Check its network"},
 	{EVENT_NODE_QUARANTINED, EVENT_WARNING, "node-quarantined",
 	 {"quarantine", "number of recent failures"},
 	 "node {node} is quarantined for {0time} because it is flapping: it became unreachable "
-	 "{1} {1?times|time|times} in a short period{text}. To admit it now: holdfast node "
+	 "{1} {1?times|time|times} in a short period{text}. To let it rejoin now: holdfast node "
 	 "start {node}"},
 	{EVENT_NODE_RELEASED, EVENT_NOTICE, "node-released", {NULL},
 	 "the quarantine of node {node} has ended; the node can rejoin the cluster{text}"},
 	{EVENT_CONFIG_MISMATCH, EVENT_WARNING, "config-mismatch",
-	 {"hash on that node", "hash on the reporting node"},
+	 {"hash on that node", "configuration hash of the reporting node"},
 	 "node {node} uses a different configuration than {origin}{text}. Running services are not "
 	 "affected. To compare: holdfast config diff {node}"},
 	{EVENT_CONFIG_MATCH, EVENT_INFO, "config-match",
-	 {"hash on that node", "hash on the reporting node"},
+	 {"hash on that node", "configuration hash of the reporting node"},
 	 "node {node} uses the same configuration as {origin} again{text}"},
 	{EVENT_NODE_LEAVING, EVENT_NOTICE, "node-leaving", {"incarnation"},
 	 "the cluster service on node {node} is stopping; its groups will move to other nodes or "
@@ -176,10 +179,10 @@ static const struct event_info catalogue[] = {
 	 "the cluster service on node {node} has stopped cleanly{text}. The node runs no groups "
 	 "until it is started again"},
 	{EVENT_NODE_POWER, EVENT_NOTICE, "node-power", {"0 nothing, 1 shutdown, 2 reboot"},
-	 "Holdfast has stopped cleanly on node {node}, and the machine {0?stays on|is shutting "
-	 "down|is rebooting}{text}"},
+	 "Holdfast has stopped cleanly on node {node}, and the machine {0?remains powered on|is "
+	 "shutting down|is rebooting}{text}"},
 	{EVENT_NODE_STALLED, EVENT_WARNING, "node-stalled",
-	 {"time since the last heartbeat", "stall_timeout", "number of groups that it runs"},
+	 {"time since the last heartbeat", "stall_timeout", "number of groups on the node"},
 	 "holdfastd on {node} is not responding, but the node is up. Its groups will fail over "
 	 "unless holdfastd responds within {1time}{text}"},
 	{EVENT_NODE_RESUMED, EVENT_NOTICE, "node-resumed", {"time without a heartbeat"},
@@ -197,73 +200,78 @@ static const struct event_info catalogue[] = {
 	{EVENT_NODE_STOP_CANCELLED, EVENT_NOTICE, "node-stop-cancelled", {NULL},
 	 "node {node} remains in the cluster: a start command cancelled its pending stop{text}"},
 	{EVENT_VIEW_PROPOSED, EVENT_INFO, "view-proposed",
-	 {"members, mask", "former members, mask"},
+	 {"bit mask of the members", "bit mask of the former members"},
 	 "{node} proposed a new cluster membership: {0nodes}{text}"},
 	{EVENT_VIEW_ACCEPTED, EVENT_INFO, "view-accepted",
-	 {"members, mask", "former members, mask"},
+	 {"bit mask of the members", "bit mask of the former members"},
 	 "{origin} accepted the cluster membership proposed by {node}: {0nodes}{text}"},
 	{EVENT_VIEW_INSTALLED, EVENT_NOTICE, "view-installed",
-	 {"members, mask", "former members, mask"},
+	 {"bit mask of the members", "bit mask of the former members"},
 	 "{1change} now consists of {0nodes}{text}"},
-	{EVENT_VIEW_LOST, EVENT_WARNING, "view-lost", {"former members, mask"},
+	{EVENT_VIEW_LOST, EVENT_WARNING, "view-lost", {"bit mask of the former members"},
 	 "{origin} lost contact with the other nodes: it is no longer a cluster member and is "
 	 "stopping its groups{text}"},
 	{EVENT_LEASE_VALID, EVENT_INFO, "lease-valid",
-	 {"time left", "nodes that granted the lease, mask"},
+	 {"time left", "bit mask of the nodes that granted the lease"},
 	 "{origin} has quorum and may run groups{text}"},
 	{EVENT_LEASE_EXPIRED, EVENT_ERROR, "lease-expired",
-	 {"time since the lease expired", "nodes that still grant the lease, mask"},
+	 {"time since the lease expired", "bit mask of the nodes that still grant the lease"},
 	 "{origin} lost quorum and is stopping its groups{text}. Check its network connection to "
 	 "the other nodes"},
-	{EVENT_LEASE_REFUSED, EVENT_ERROR, "lease-refused", {"epoch of the other node"},
-	 "{origin} is stopping its groups: {node} reports that a new cluster membership was "
-	 "formed without it{text}"},
+	{EVENT_LEASE_REFUSED, EVENT_ERROR, "lease-refused", {"membership number (epoch) reported "
+							     "by the other node"},
+	 "{origin} is stopping its groups: {node} reports that a new cluster membership was formed "
+	 "without {origin}{text}"},
 	{EVENT_TAKEOVER_SAFE, EVENT_NOTICE, "takeover-safe",
 	 {"reason: 1 lease expired, 2 confirmed off, 3 stopped cleanly, 4 released its groups, 5 "
 	  "never runs groups, 6 lease expired and arbiter reachable, 8 floating IPs blocked by "
 	  "the lease filter (groups with other resources still wait)",
-	  "time waited", "nodes that granted the lease, mask", "time since the last heartbeat"},
+	  "time waited", "bit mask of the nodes that granted the lease", "time since the last "
+						"heartbeat"},
 	 "the groups of node {node} can now fail over safely: {0proof}{text}"},
 	{EVENT_TAKEOVER_WAITING, EVENT_NOTICE, "takeover-waiting", {"maximum wait; 0 if unknown"},
 	 "the groups of node {node} cannot fail over yet because they may still be running "
 	 "there. Waiting until {0?the node is fenced or returns. If you have verified that it is "
 	 "powered off, run 'holdfast fence confirm NODE'|its lease expires}{text}"},
-	{EVENT_STARTUP_WAIT, EVENT_NOTICE, "startup-wait", {"maximum wait", "missing nodes, mask"},
+	{EVENT_STARTUP_WAIT, EVENT_NOTICE, "startup-wait", {"maximum wait", "bit mask of the "
+						"missing nodes"},
 	 "waiting up to {0time} for all nodes to join before starting groups. Missing: "
 	 "{1nodes}{text}"},
-	{EVENT_STARTUP_DONE, EVENT_NOTICE, "startup-done", {"members, mask", "time waited"},
+	{EVENT_STARTUP_DONE, EVENT_NOTICE, "startup-done", {"bit mask of the "
+						"members", "time waited"},
 	 "the cluster has started with {0nodes} after {1time}. Groups can start{text}"},
 	{EVENT_LEASE_KEPT, EVENT_NOTICE, "lease-kept",
-	 {"length of the pause", "part of the pause bridged by the eBPF heartbeat responder",
-	  "nodes that granted the lease, mask"},
+	 {"length of the pause",
+	  "time for which the eBPF heartbeat responder answered in place of holdfastd",
+	  "bit mask of the nodes that granted the lease"},
 	 "holdfastd on {origin} was paused for {0time}. Its groups kept running{text}"},
-	{EVENT_ADDRESS_ANSWERED, EVENT_ERROR, "address-answered",
-	 {"0 the group does not run here, 1 it is kept here, 2 it is stopped here",
-	  "1 if the MAC address is the other node's"},
-	 "{1?another machine|the MAC address of the other node} answers for a floating IP of "
-	 "group {group}. {origin} {0?does not start the group|keeps the group running|stops the "
+	{EVENT_ADDRESS_ANSWERED, EVENT_ERROR, "address-in-use",
+	 {"local action: 0 group not started, 1 group kept running, 2 group stopped",
+	  "1 if the MAC address belongs to the other node"},
+	 "{1?another machine|the MAC address of the other node} answers for a floating IP of group "
+	 "{group}. {origin} {0?will not start the group|keeps the group running|is stopping the "
 	 "group}{text}. {1?If that machine is not a cluster node, remove the address from it|If "
-	 "that node is powered off, a switch answers for it; then run holdfast fence confirm}"},
+	 "that node is powered off, the reply comes from a switch: run holdfast fence confirm}"},
 	{EVENT_AWAITING_PEER, EVENT_ERROR, "awaiting-peer", {NULL},
-	 "{origin} is not starting groups: {node} has been unreachable since {origin} was "
-	 "stopped, and may be running them{text}. Start or reconnect {node}; or, if it is "
-	 "powered off, run holdfast fence confirm {node}"},
+	 "{origin} is not starting groups: {node} may be running the groups, and has been "
+	 "unreachable since {origin} was stopped{text}. Start or reconnect {node}. If it is "
+	 "powered off, run: holdfast fence confirm {node}"},
 	{EVENT_PROBES_UNANSWERED, EVENT_INFO, "probes-unanswered",
 	 {"probe rounds in which the arbiter replied",
 	  "probe rounds in which the arbiter did not reply", "duration"},
-	 "{node} has not replied to address probes for {2time} ({0} rounds with the arbiter "
-	 "reachable, {1} without); {origin} may take over{text}"},
+	 "the floating IPs of {node} have not answered ARP or ND probes for {2time} (arbiter "
+	 "reachable in {0} rounds, unreachable in {1}); {origin} may take over the groups{text}"},
 	{EVENT_LEASE_STARVED, EVENT_WARNING, "lease-starved", {"round-trip time", "lease"},
-	 "{origin} cannot get a lease: the heartbeat round-trip time is {0time}, and a lease "
-	 "lasts only {1time}{text}. Its groups move to other nodes. Check whether its network "
-	 "link is saturated"},
+	 "{origin} cannot obtain the lease that it needs to run groups: the heartbeat round-trip "
+	 "time is {0time}, and a lease lasts only {1time}{text}. Its groups move to other nodes. "
+	 "Check whether its network link is saturated"},
 	{EVENT_LEASE_STARVED_END, EVENT_NOTICE, "lease-starved-end", {NULL},
 	 "the heartbeats of {origin} are no longer delayed{text}. It can run groups again"},
 	/* ---- fencing and the watchdog (docs/design/fencing.md) ---- */
 	{EVENT_FENCE_REQUESTED, EVENT_WARNING, "fence-requested",
 	 {"node that fences", "reason: 0 group failover, 1 even split",
 	  "time since the last heartbeat",
-	  "members, mask"},
+	  "bit mask of the members"},
 	 "{0node} will fence node {node} {1?so that its groups can fail over|to resolve an even "
 	 "split of the cluster}. The last heartbeat was {2time} ago{text}"},
 	{EVENT_FENCE_DELAYED, EVENT_NOTICE, "fence-delayed",
@@ -281,18 +289,18 @@ static const struct event_info catalogue[] = {
 	 "fencing of node {node} failed at level {0}, attempt {1}{text}. Its groups cannot fail "
 	 "over until fencing succeeds. Retrying"},
 	{EVENT_FENCE_EXHAUSTED, EVENT_ERROR, "fence-exhausted",
-	 {"levels", "rounds through all levels", "time until the next round"},
+	 {"levels", "rounds through all levels", "time until the next fencing attempt"},
 	 "node {node} cannot be fenced: no device confirmed power off (attempts: {1}){text}. Its "
-	 "groups cannot fail over. Next attempt in {2time}. If you have verified that it is "
-	 "powered off: holdfast fence confirm {node}"},
+	 "groups cannot fail over. Next attempt in {2time}. If you have verified that the node is "
+	 "powered off, run: holdfast fence confirm {node}"},
 	{EVENT_FENCE_CANCELLED, EVENT_NOTICE, "fence-cancelled", {"reason"},
 	 "fencing of node {node} was cancelled: {0?it is reachable again|fencing is no longer "
 	 "needed|it is already confirmed off|the cluster is in maintenance mode}{text}"},
 	{EVENT_FENCE_ON, EVENT_NOTICE, "fence-on",
 	 {"power: 0 in progress, 1 done, 2 failed; storage: 3 done, 4 failed", "level, from 1"},
 	 "node {node} {0?is being powered on again|was powered on again|could not be powered on "
-	 "again|can write to its disks again|is cut off from its disks and cannot restore its "
-	 "own access}{text}"},
+	 "again|can write to its disks again|is still fenced from its disks: unfencing "
+	 "failed}{text}"},
 	{EVENT_FENCE_MANUAL_CONFIRM, EVENT_WARNING, "fence-manual-confirm",
 	 {"incarnation", "request number"},
 	 "an administrator confirmed that node {node} is off{text}. Its groups can fail over"},
@@ -301,15 +309,15 @@ static const struct event_info catalogue[] = {
 	 "the fencing devices of node {node} {0?are not configured|are not verified yet|are all "
 	 "working|are partly unavailable, but fencing is still possible|are not working, so its "
 	 "groups cannot fail over} (checked from {origin}){text}"},
-	{EVENT_VOTES_WAIVED, EVENT_NOTICE, "votes-waived",
+	{EVENT_VOTES_WAIVED, EVENT_NOTICE, "votes-discounted",
 	 {"reason, as in takeover-safe", "incarnation"},
 	 "the remaining half of the cluster has quorum without node {node}: {0proof}{text}"},
 	{EVENT_QUORUM_BY_TIE_BREAKER, EVENT_NOTICE, "quorum-by-tie-breaker",
-	 {"1 with half of the votes, 2 alone with an arbiter, 0 majority restored"},
+	 {"quorum: 0 majority restored, 1 half of the votes, 2 one node with an arbiter"},
 	 "{origin} {0?has regained a majority of the votes|lost contact with half of the cluster "
 	 "but keeps its groups running|lost contact with the other node but keeps its groups "
-	 "running}{0?|. The other half cannot start them in the meantime|. The arbiter is the "
-	 "tie-breaker}{text}"},
+	 "running}{0?|. The other half cannot start these groups in the meantime|. The arbiter is "
+	 "the tie-breaker}{text}"},
 	{EVENT_FENCE_COMMAND, EVENT_WARNING, "fence-command", {"command", "result", "duration"},
 	 "command 'fence {0?off|on|reset|cycle|test|test --power-cycle}' for node {node}: "
 	 "{1?started|done|confirmed|failed}{text}"},
@@ -332,13 +340,14 @@ static const struct event_info catalogue[] = {
 	 "{0time}{text}. If the node is off and has a fencing device, Holdfast powers it on. "
 	 "Otherwise check its power and network"},
 	{EVENT_FENCE_VERIFICATION, EVENT_NOTICE, "fence-verification",
-	 {"0 not verified, 1 reads off, 2 wrong machine, 3 test failed, 4 script, 5 seen on, "
-	  "6 identified, 7 power-cycled",
+	 {"result: 0 not verified, 1 wrongly reports off, 2 controls another machine, 3 test "
+	  "failed, 4 script, 5 reports on, 6 identity matches, 7 power cycle passed",
 	  "level, from 1"},
 	 "fencing level {1} of node {node} is {0?not verified|not trusted|not trusted|not "
 	 "trusted|trusted|verified|verified|verified}{0?|: it reports the running node as off|: "
-	 "it controls another machine|: it failed the power-cycle test| because it is a script| "
-	 "by its power status| by the machine identity| by a power-cycle test}{text}"},
+	 "it controls another machine|: it failed the power-cycle test| without verification "
+	 "because it is a script| by its power status| by the machine identity| by a power-cycle "
+	 "test}{text}"},
 	/* ---- groups and resources ---- */
 	{EVENT_GROUP_PLACED, EVENT_NOTICE, "group-placed",
 	 {"reason", "previous node, 255 for none", "version counter"},
@@ -353,11 +362,13 @@ static const struct event_info catalogue[] = {
 	 "group {group} has stopped on {node} (took {1time}){text}"},
 	{EVENT_GROUP_FAILED, EVENT_ERROR, "group-failed", {"index of the resource"},
 	 "{target} failed on {node}{text}. The group fails over if another node can run it"},
-	{EVENT_GROUP_NO_TARGET, EVENT_ERROR, "group-no-target", {"nodes where it failed, mask"},
-	 "group {group} is down: {0?none of its allowed nodes is available. To list them|it "
-	 "failed on every available node. Fix the cause, then run}: holdfast group "
-	 "{0?list|start} {group}{text}"},
-	{EVENT_GROUP_CONFLICT, EVENT_ERROR, "group-conflict", {"nodes that run it, mask"},
+	{EVENT_GROUP_NO_TARGET, EVENT_ERROR, "group-no-target", {"bit mask of the nodes where the "
+						"group failed"},
+	 "group {group} is down: {0?none of its allowed nodes is available. To list these nodes|it "
+	 "failed on every available node. Fix the cause, then run}: holdfast group {0?list|start} "
+	 "{group}{text}"},
+	{EVENT_GROUP_CONFLICT, EVENT_ERROR, "group-conflict", {"bit mask of the nodes that run "
+						"the group"},
 	 "group {group} is active on multiple nodes ({0nodes}) but should run only on "
 	 "{node}{text}. Holdfast is stopping it elsewhere. Check the data of {group} for "
 	 "corruption"},
@@ -366,10 +377,10 @@ static const struct event_info catalogue[] = {
 	  "monitor error, 7 a group that did not start in time, 8 holdfastd not responding, 9 "
 	  "missing interface or program, 10 another machine has its floating IP, 12 final action, "
 	  "15 its disk is in use on another node",
-	  "nodes that cannot run it for this reason, mask"},
+	  "bit mask of the nodes that cannot run the group for this reason"},
 	 "group {group} is not started: {0block}{text}"},
 	{EVENT_GROUP_WAITING, EVENT_NOTICE, "group-waiting",
-	 {"group that it waits for", "0 start, 1 stop", "maximum wait"},
+	 {"group that is being waited for", "0 start, 1 stop", "maximum wait"},
 	 "group {group} is waiting up to {2time} for group {0group} to {1?start|stop} first{text}"},
 	{EVENT_RESOURCE_STARTING, EVENT_INFO, "resource-starting", {"operation", "duration"},
 	 "resource {resource} of group {group} is starting on {node}{text}"},
@@ -410,7 +421,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_GROUP_RESTARTING, EVENT_NOTICE, "group-restarting", {"monitor, 65535 for none"},
 	 "group {group} is being restarted on {node}{0found}{text}"},
 	{EVENT_GROUP_WAIT_TIMEOUT, EVENT_WARNING, "group-wait-timeout",
-	 {"group that it waited for", "0 start, 1 stop", "time waited",
+	 {"group that was waited for", "0 start, 1 stop", "time waited",
 	  "0 cancelled, 1 continued anyway"},
 	 "group {group} {3?is not|is} being {1?started|stopped}{3?| without waiting any longer}: "
 	 "group {0group} was not {1?online|offline} within {2time}{text}"},
@@ -419,16 +430,16 @@ static const struct event_info catalogue[] = {
 	 "group {group} is down: it reached its failover_limit of {1}{text}. Fix the cause, then "
 	 "run: holdfast group start {group}"},
 	{EVENT_PREREQUISITE_UNMET, EVENT_WARNING, "prerequisite-unmet",
-	 {"problem: 1 not protected, 2 a route is missing, 3 full disk, 4 address conflict, 5 not "
-	  "reachable, 6 something else is missing",
+	 {"problem: 1 resource warning, 2 not protected, 3 full disk, 4 address conflict, 5 not "
+	  "reachable, 6 another prerequisite is missing",
 	  "time unreachable for clients"},
 	 "{0obstacle}{text}"},
 	{EVENT_PREREQUISITE_MET, EVENT_NOTICE, "prerequisite-met",
-	 {"previous problem, as in prerequisite-unmet; 0 the start failed",
+	 {"previous problem, as in prerequisite-unmet; 0 for a failed start",
 	  "time unreachable for clients"},
-	 "group {group} {0?can run|can run|has all its routes|has free disk space|has no address "
-	 "conflict|can be reached|can run} on {node} {0?again|again|again|again|any "
-	 "more|again}{text}"},
+	 "group {group} {0?can run|has no warning|can run|has free disk space|no longer has an "
+	 "address conflict|can be reached|can run} on {node}{0? again|| again| again|| "
+	 "again}{text}"},
 	{EVENT_GROUP_RETRY_WAIT, EVENT_ERROR, "group-retry-wait",
 	 {"time until the retry", "previous retries"},
 	 "group {group} is down after a failure and will be started again in {0time}{text}. To "
@@ -440,7 +451,7 @@ static const struct event_info catalogue[] = {
 	 "{node} {0action} because recovery failed (resource: "
 	 "{resource}, monitor: {1monitor}){text}"},
 	{EVENT_FINAL_SUPPRESSED, EVENT_ERROR, "final-suppressed",
-	 {"final action", "monitor, 65535 for none", "other members, mask"},
+	 {"final action", "monitor, 65535 for none", "bit mask of the other members"},
 	 "recovery failed on {node} (resource: {resource}, monitor: {1monitor}){text}. The final "
 	 "action '{0final}' is skipped because no other node could take over. Manual repair is "
 	 "required"},
@@ -453,20 +464,19 @@ static const struct event_info catalogue[] = {
 	 "node {node} is going down (final action '{0final}') because recovery failed (resource: "
 	 "{resource}, monitor: {1monitor}){text}"},
 	{EVENT_RESOURCE_CHECK, EVENT_WARNING, "resource-check", {NULL},
-	 "the state of resource {resource} of group {group} on {node} is unknown{text}. Holdfast "
-	 "will not start or stop it until a probe succeeds"},
+	 "the check of resource {resource} of group {group} on {node} reported a warning{text}"},
 	{EVENT_RESOURCE_FOUND, EVENT_WARNING, "resource-found", {"operation", "duration"},
-	 "resource {resource} of group {group} is running on {node}, but Holdfast did not start "
-	 "it there{text}. Holdfast stops it unless the group is assigned to {node}. Make sure "
-	 "that it is not started at boot"},
+	 "resource {resource} of group {group} is running on {node}, but Holdfast did not start it "
+	 "there{text}. Holdfast stops the resource unless the group is assigned to {node}. Make "
+	 "sure that the resource is not started at boot"},
 	{EVENT_NOTIFY_FAILED, EVENT_WARNING, "notify-failed", {NULL},
 	 "the notify program of group {group} failed on {origin}{text}. The group is not affected"},
 	{EVENT_ROUTE_RESTORED, EVENT_WARNING, "route-restored", {NULL},
 	 "a route or routing rule of resource {resource} was missing on {node} and has been "
 	 "restored{text}"},
 	{EVENT_ROUTE_MISSING, EVENT_ERROR, "route-missing", {NULL},
-	 "a route or routing rule of resource {resource} is missing on {node}{text}. Some "
-	 "clients may be unreachable. Holdfast keeps trying to add it"},
+	 "a route or routing rule of resource {resource} is missing on {node}{text}. Some clients "
+	 "may be unreachable. Holdfast keeps trying to add the route or rule"},
 	{EVENT_POWER_FAILED, EVENT_ERROR, "power-failed",
 	 {"final action", "monitor, 65535 for none", "time until the next attempt"},
 	 "{node} has stopped its groups, but its final action '{0final}' failed{text}. Retrying "
@@ -477,7 +487,7 @@ static const struct event_info catalogue[] = {
 	 "prevent data corruption, the group will not start on another node. To release the "
 	 "disk{text}"},
 	{EVENT_DISK_FREE, EVENT_NOTICE, "disk-free", {"operation", "duration"},
-	 "disk {resource} is free again on {node}: group {group} can start there{text}"},
+	 "disk {resource} is no longer in use on {node}: group {group} can start there{text}"},
 	{EVENT_INSTANCE_STARTED, EVENT_INFO, "instance-started", {NULL},
 	 "resource {resource} of group {group} is running on {node}{text}"},
 	{EVENT_INSTANCE_STOPPED, EVENT_INFO, "instance-stopped", {NULL},
@@ -486,24 +496,38 @@ static const struct event_info catalogue[] = {
 	 "the clone instance of resource {resource} of group {group} failed on {node}{text}. The "
 	 "group is not moved. Holdfast retries within 5 minutes"},
 	{EVENT_QUEUEING_DISABLED, EVENT_WARNING, "queueing-disabled", {NULL},
-	 "{origin} is failing the queued I/O of disk {resource}, which must stop and has no "
-	 "working path{text}. Queueing is restored after the stop. Repair the paths of {origin}"},
+	 "{origin} disabled multipath queueing to stop disk {resource}, which has no working "
+	 "path{text}. Queued I/O will fail. Queueing is restored after the stop. Repair the "
+	 "storage paths of {origin}"},
 	{EVENT_QUEUEING_RESTORED, EVENT_NOTICE, "queueing-restored", {NULL},
 	 "{origin} restored the configured multipath queueing of disk {resource}{text}"},
 	{EVENT_QUEUEING_FAILED, EVENT_ERROR, "queueing-failed", {NULL},
-	 "{origin} cannot change the multipath queueing of disk {resource}{text}. It keeps trying. "
-	 "Check that multipathd runs there"},
+	 "{origin} cannot change the multipath queueing of disk {resource}{text}. Retrying. "
+	 "Check that multipathd is running on that node"},
 	{EVENT_MONITOR_UNRELIABLE, EVENT_WARNING, "monitor-unreliable", {NULL},
-	 "the resource agent of {resource} reports it as running on {node} right after a "
+	 "the resource agent reports {resource} as running on {node} right after a "
 	 "successful stop, so a crash of the service may go unnoticed{text}. Check the agent's "
 	 "monitor action and its parameters"},
+	{EVENT_TCP_RESET, EVENT_INFO, "tcp-reset", {"number of connections"},
+	 "{node} reset {0} TCP {0?connections|connection|connections} of the floating IP of "
+	 "resource {resource}{text}"},
+	{EVENT_TCP_TICKLED, EVENT_INFO, "tcp-tickled", {"number of connections"},
+	 "{node} sent tickle ACKs to end {0} stale TCP {0?connections|connection|connections} of "
+	 "the floating IP of resource {resource}{text}"},
+	{EVENT_TCP_PROBLEM, EVENT_WARNING, "tcp-problem", {NULL},
+	 "{origin} may fail to reset TCP connections when a floating IP moves{text}. Services "
+	 "and failovers are not affected"},
+	{EVENT_TCP_HELPER_EXITED, EVENT_WARNING, "tcp-helper-exited", {"restart delay"},
+	 "{origin} cannot reset TCP connections because holdfast-tcp exited{text}. Restarting it "
+	 "in {0time}. Services and failovers are not affected"},
 	{EVENT_REQUEST_RECEIVED, EVENT_NOTICE, "request-received",
 	 {"request kind", "request number",
-	  "index of the resource or monitor, ratio, or configuration hash"},
+	  "index of the resource or monitor, timeout multiplier, or configuration hash"},
 	 "command received on {origin}{from}: {2command}"},
 	{EVENT_REQUEST_ANSWERED, EVENT_NOTICE, "request-answered",
 	 {"request kind", "request number", "result code",
-	  "index of the resource or monitor, ratio, configuration hash, or 1 with --force"},
+	  "index of the resource or monitor, timeout multiplier, configuration hash, or 1 with "
+	  "--force"},
 	 "command '{3command}': {2answer}{text}"},
 	{EVENT_CLUSTER_SUSPENDED, EVENT_WARNING, "cluster-suspended", {"request number"},
 	 "the cluster is in maintenance mode: no automatic start, stop or failover{text}. To end "
@@ -514,7 +538,8 @@ static const struct event_info catalogue[] = {
 	 "timeouts on {origin} are multiplied by {0} for the next {1time}, as requested by an "
 	 "administrator{text}"},
 	{EVENT_RATIO_ENDED, EVENT_NOTICE, "ratio-ended",
-	 {"previous multiplier", "remaining time; 0 if it expired"},
+	 {"previous multiplier", "time for which the multiplier would still have applied; 0 if it "
+				 "expired"},
 	 "timeouts on {origin} are back to their configured values{text}"},
 	{EVENT_CONFIG_READY, EVENT_INFO, "config-ready",
 	 {"generation of the active configuration", "hash of the new configuration"},
@@ -535,18 +560,19 @@ static const struct event_info catalogue[] = {
 	{EVENT_SCRIPT_ENDED, EVENT_NOTICE, "script-ended",
 	 {"exit code, or 128 plus the signal number", "duration"},
 	 "script{named} on {origin} finished with exit code {0} after {1time}"},
-	{EVENT_CONFIG_UNWRITTEN, EVENT_WARNING, "config-unwritten",
+	{EVENT_CONFIG_UNWRITTEN, EVENT_WARNING, "config-write-failed",
 	 {"configuration generation", "hash"},
-	 "{origin} uses the new configuration, but could not write it to its file{text}. Retrying"},
+	 "{origin} uses the new configuration, but could not save it to the configuration "
+	 "file{text}. Retrying"},
 	{EVENT_GROUP_MAINTENANCE, EVENT_NOTICE, "group-maintenance",
-	 {"1 at the start, 0 at the end"},
+	 {"1 if maintenance begins, 0 if it ends"},
 	 "automatic recovery of group {group} on {node} is {0?active again|suspended for "
 	 "maintenance}{text}"},
 	{EVENT_ALERT_SENT, EVENT_INFO, "alert-sent", {"0 problem, 1 recovery"},
 	 "{origin} sent {0?an alert|a recovery notice}{text}"},
 	{EVENT_ALERT_FAILED, EVENT_WARNING, "alert-failed", {"0 problem, 1 recovery"},
-	 "{origin} could not send {0?an alert|a recovery notice}{text}. For the reason, run there: "
-	 "journalctl -u holdfast-notify"},
+	 "{origin} could not send {0?an alert|a recovery notice}{text}. For details, run on that "
+	 "node: journalctl -u holdfast-notify"},
 	{EVENT_MONITOR_NORMAL, EVENT_NOTICE, "monitor-normal", {"monitor", "previous status"},
 	 "monitor {0monitor} passed on {node} (previous status: {1status}){text}"},
 	{EVENT_MONITOR_CAUTION, EVENT_WARNING, "monitor-caution", {"monitor", "previous status"},
@@ -569,17 +595,17 @@ static const struct event_info catalogue[] = {
 	{EVENT_MONITOR_FAILING_ENDED, EVENT_NOTICE, "monitor-failing-ended", {"monitor"},
 	 "the injected failure of monitor {0monitor} on {node} was cleared{text}"},
 	{EVENT_MONITOR_RESTART, EVENT_WARNING, "monitor-restart",
-	 {"monitor", "restart", "restarts before the next step"},
+	 {"monitor", "restart", "number of restarts allowed before a failover"},
 	 "monitor {0monitor} is restarting {target} on {node}, restart {1} of {2}{text}"},
 	{EVENT_MONITOR_FAILOVER, EVENT_WARNING, "monitor-failover",
-	 {"monitor", "failover", "failovers before the final action"},
+	 {"monitor", "failover", "number of failovers allowed before the final action"},
 	 "monitor {0monitor} is moving {target} away from {node}, failover {1} of {2}{text}"},
 	{EVENT_MONITOR_SCRIPT, EVENT_NOTICE, "monitor-script",
 	 {"monitor", "step: 0 restart, 1 failover, 2 final action",
-	  "0 started, 1 finished, 2 failed or timed out"},
-	 "the {1?before_restart|before_failover|before_final} hook of monitor {0monitor} on "
-	 "{node} {2?is running|has finished|has failed}; the {1?restart|failover|final action} "
-	 "{2?waits for it|starts now|starts anyway}{text}"},
+	  "hook state: 0 started, 1 finished, 2 failed or timed out"},
+	 "the {1?before_restart|before_failover|before_final} hook of monitor {0monitor} on {node} "
+	 "{2?is running|has finished|has failed}; the {1?restart|failover|final action} {2?waits "
+	 "for the hook to finish|starts now|starts anyway}{text}"},
 	{EVENT_MONITOR_SKIPPED, EVENT_NOTICE, "monitor-skipped",
 	 {"monitor",
 	  "reason: 0 not running, 1 maintenance mode, 2 another recovery, 3 node not online, 4 "
@@ -590,8 +616,9 @@ static const struct event_info catalogue[] = {
 	 "the fail count of monitor {0monitor} on {node} has expired and was reset{text}"},
 	{EVENT_VOLUME_DEGRADED, EVENT_WARNING, "volume-degraded",
 	 {"volume", "nodes", "time for which writes were blocked"},
-	 "volume {0volume} is degraded: it continues without its replica on {1nodes}. Writes "
-	 "were blocked for {2time}{text}. It cannot fail over until that replica is in sync again"},
+	 "volume {0volume} is degraded: it continues without its replica on {1nodes}. Writes were "
+	 "blocked for {2time}{text}. The volume cannot fail over until that replica is in sync "
+	 "again"},
 	{EVENT_VOLUME_IN_SYNC, EVENT_NOTICE, "volume-in-sync", {"volume"},
 	 "all replicas of volume {0volume} are in sync again{text}"},
 	{EVENT_VOLUME_STALE_PROMOTED, EVENT_WARNING, "volume-stale-promoted",
@@ -601,6 +628,9 @@ static const struct event_info catalogue[] = {
 	{EVENT_VOLUME_BLOCKED, EVENT_ERROR, "volume-blocked", {"volume", "time blocked"},
 	 "writes to volume {0volume} on {node} have been blocked for {1time}{text}. They resume "
 	 "when the peer replica reconnects or the cluster marks it as stale"},
+	{EVENT_VOLUME_DISK_ROLLBACK, EVENT_ERROR, "volume-disk-rollback", {"volume"},
+	 "the replica of volume {0volume} on {node} is older than its last recorded state{text}. "
+	 "Its disk was rolled back or restored, so it needs a full resync from the other replica"},
 	{EVENT_VOLUME_PROBLEM, EVENT_WARNING, "volume-problem", {"volume"},
 	 "the replica of volume {0volume} on {node} is unusable{text}. Holdfast keeps retrying. "
 	 "The volume remains available while another replica is in sync"},
@@ -613,7 +643,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_VOLUME_HEALED, EVENT_NOTICE, "volume-healed", {"volume"},
 	 "the split brain of volume {0volume} is resolved and replication has resumed{text}"},
 	{EVENT_VOLUME_GROWN, EVENT_NOTICE, "volume-grown", {"volume", "size in bytes"},
-	 "volume {0volume} was resized to {1bytes}{text}. Enlarge the file system on it as well"},
+	 "volume {0volume} was resized to {1bytes}{text}. Now grow its file system"},
 	{EVENT_VOLUME_LINK, EVENT_NOTICE, "volume-link", {"volume", "link"},
 	 "volume {0volume} now replicates over network link {1}{text}"},
 	{EVENT_VOLUME_ROLLED_BACK, EVENT_NOTICE, "volume-rolled-back", {"volume"},
@@ -622,7 +652,7 @@ static const struct event_info catalogue[] = {
 	 "holdfast-volume on {origin} exited{text}. Restarting it in {0time}. Volumes in use are "
 	 "not affected"},
 	{EVENT_JOB_STARTED, EVENT_NOTICE, "job-started",
-	 {"job type", "id of the volume or site", "target value, such as a size",
+	 {"job type", "id of the volume or site", "requested value, such as the new size",
 	  "user id"},
 	 "job started: {0job}{named}"},
 	{EVENT_JOB_DONE, EVENT_NOTICE, "job-done", {"job type", "job number"},
@@ -638,26 +668,26 @@ static const struct event_info catalogue[] = {
 	 "{origin} has no connection to site{named}. Services are not affected, but volumes are "
 	 "not replicated to that site"},
 	{EVENT_PAIR_ACTIVE, EVENT_NOTICE, "pair-active",
-	 {"volume", "state", "time up to which the replica is in sync",
+	 {"volume", "state", "time up to which the replica has all writes",
 	  "1 if the replica is usable"},
 	 "volume {0volume} is in sync between the site of {origin} and site{named}"},
-	{EVENT_PAIR_COPYING, EVENT_NOTICE, "pair-copying",
-	 {"volume", "state", "time up to which the replica is in sync",
+	{EVENT_PAIR_COPYING, EVENT_NOTICE, "pair-syncing",
+	 {"volume", "state", "time up to which the replica has all writes",
 	  "1 if the replica is usable"},
 	 "volume {0volume} is resynchronising between the site of {origin} and site{named}. The "
 	 "target replica is inconsistent until the resync finishes"},
-	{EVENT_PAIR_BEHIND, EVENT_WARNING, "pair-behind",
-	 {"volume", "state", "time up to which the replica is in sync",
+	{EVENT_PAIR_BEHIND, EVENT_WARNING, "pair-interrupted",
+	 {"volume", "state", "time up to which the replica has all writes",
 	  "1 if the replica is usable"},
 	 "replication of volume {0volume} to the remote site is interrupted{text}. If this site "
 	 "fails now, the latest writes are lost"},
 	{EVENT_PAIR_SWITCHING, EVENT_NOTICE, "pair-switching",
-	 {"volume", "state", "time up to which the replica is in sync",
+	 {"volume", "state", "time up to which the replica has all writes",
 	  "1 if the replica is usable"},
 	 "a switchover of volume {0volume} between the site of {origin} and site{named} is in "
 	 "progress. For its status: holdfast volume list"},
 	{EVENT_PAIR_SPLIT, EVENT_ERROR, "pair-split",
-	 {"volume", "state", "time up to which the replica is in sync",
+	 {"volume", "state", "time up to which the replica has all writes",
 	  "1 if the replica is usable"},
 	 "split brain on volume {0volume}: it was modified independently at the site of {origin} "
 	 "and at site{named}. Choose the site whose data to keep, and stop the volume's group at "
@@ -677,22 +707,24 @@ static const struct event_info catalogue[] = {
 	 {"site term", "1 if automatic"},
 	 "the site of {origin} is now passive{text}"},
 	{EVENT_SITE_LEAVING, EVENT_NOTICE, "site-leaving", {"site term"},
-	 "the site of {origin} is stopping its active-site groups for a switchover to the other "
-	 "site{text}"},
+	 "the site of {origin} is stopping the groups with site = \"active\" for a switchover to "
+	 "the other site{text}"},
 	{EVENT_SITE_TAKEOVER, EVENT_WARNING, "site-takeover",
-	 {"site term", "1 if automatic; 2 if no site was active"},
+	 {"site term", "1 if the takeover is automatic, 2 if no site was active"},
 	 "the site of {origin} is taking over as the active site{1?: an administrator forced the "
 	 "promotion|: the lease of the other site has expired|: no site was active}{text}"},
 	{EVENT_SITE_SWITCH_ABORTED, EVENT_WARNING, "site-switch-aborted", {"why"},
 	 "the site switchover was rolled back, and the active site is unchanged: {0?unknown "
 	 "reason|an administrator cancelled it|the other site is unreachable|a group did not "
-	 "stop|replication did not catch up|the other site is active|etcd does not answer}{text}"},
+	 "stop|replication did not catch up|the other site is active|etcd is not "
+	 "responding}{text}"},
 	{EVENT_SITE_LEASE_LOST, EVENT_ERROR, "site-lease-lost", {NULL},
-	 "{origin} is stopping its active-site groups: neither etcd nor the other site confirms "
-	 "that this site is active{text}. They restart when either is reachable again"},
+	 "{origin} is stopping the groups with site = \"active\": neither etcd nor the other "
+	 "site confirms that this site is active{text}. The groups restart when etcd or the "
+	 "other site is reachable again"},
 	{EVENT_ETCD_LOST, EVENT_WARNING, "etcd-lost", {NULL},
 	 "{origin} cannot reach etcd{text}. Services keep running, but may stop if the other "
-	 "site cannot be reached either. Check etcd and the network to it"},
+	 "site cannot be reached either. Check etcd and the network connection to it"},
 	{EVENT_ETCD_RECOVERED, EVENT_NOTICE, "etcd-recovered", {NULL},
 	 "{origin} can reach etcd again{text}"},
 	{EVENT_ETCD_HELPER_EXITED, EVENT_WARNING, "etcd-helper-exited", {"restart delay"},
@@ -703,19 +735,21 @@ static const struct event_info catalogue[] = {
 	{EVENT_DATABASE_DEGRADED, EVENT_WARNING, "database-degraded",
 	 {"index of the database", "nodes", "time for which commits were blocked"},
 	 "database {resource} runs on {node} without its standby on {1nodes}. Commits waited for "
-	 "{2time}{text}. It cannot fail over to that standby until it is in sync again"},
+	 "{2time}{text}. Failover to that standby is not possible until the standby is in sync "
+	 "again"},
 	{EVENT_DATABASE_IN_SYNC, EVENT_NOTICE, "database-in-sync",
 	 {"index of the database"},
 	 "the standby of database {resource} is in sync, and commits are synchronous{text}"},
-	{EVENT_DATABASE_CHOSEN, EVENT_WARNING, "database-chosen",
+	{EVENT_DATABASE_CHOSEN, EVENT_WARNING, "database-selected",
 	 {"index of the database", "command number"},
-	 "an administrator selected the data on {node} for database {resource}{text}. The other "
-	 "replicas are rebuilt from it, and their data directories are kept under another name"},
+	 "an administrator selected the replica on {node} as the authoritative copy of database "
+	 "{resource}{text}. The other replicas are rebuilt from it; their old data directories "
+	 "are renamed and kept"},
 	{EVENT_DATABASE_BLOCKED, EVENT_ERROR, "database-blocked",
 	 {"index of the database", "time blocked"},
 	 "commits of database {resource} on {node} have been blocked for {1time}{text}. They "
 	 "resume when a standby reconnects or the cluster continues without it"},
-	{EVENT_DATABASE_BEHIND, EVENT_WARNING, "database-behind",
+	{EVENT_DATABASE_BEHIND, EVENT_WARNING, "database-stale",
 	 {"timeline", "WAL position in bytes"},
 	 "the replica of database {resource} on {node} is not promoted: its WAL ends at byte {1} "
 	 "of timeline {0}, and it may lack acknowledged commits{text}"},
@@ -728,25 +762,27 @@ static const struct event_info catalogue[] = {
 	{EVENT_DATABASE_WARNING_CLEARED, EVENT_NOTICE, "database-warning-cleared", {"topic"},
 	 "a warning about database {resource} on {node} no longer applies{text}"},
 	{EVENT_DATABASE_ACTION, EVENT_NOTICE, "database-action", {NULL},
-	 "automatic action for database {resource} on {node}{text}"},
+	 "Holdfast took an automatic action for database {resource} on {node}{text}"},
 	/* ---- paths to shared disks ---- */
 	{EVENT_DISK_PATHS, EVENT_INFO, "disk-paths",
-	 {"working paths", "paths; 0 if the disk is no longer checked", "identity of the disk"},
+	 {"working paths", "number of paths; 0 if the disk is no longer checked", "identity of "
+						"the disk"},
 	 "{origin} has {0} working {0?paths|path|paths} to disk{named}"},
 	{EVENT_DISK_PATHS_FAILED, EVENT_WARNING, "disk-paths-failed",
 	 {"working paths", "paths", "identity of the disk"},
-	 "{origin} has {0} of {1} {1?paths|path|paths} to disk{named}. Check there: multipath -ll"},
+	 "{origin} has {0} of {1} {1?paths|path|paths} to disk{named}. For details, run on that "
+	 "node: multipath -ll"},
 	{EVENT_STORAGE_PROBLEM, EVENT_WARNING, "storage-problem", {NULL},
 	 "{origin} has a storage problem{text}"},
 	{EVENT_STORAGE_RESTORED, EVENT_NOTICE, "storage-restored", {NULL},
-	 "a storage problem of {origin} has ended{text}"},
+	 "a storage problem on {origin} is resolved{text}"},
 	{EVENT_STORAGE_HANDOVER, EVENT_ERROR, "storage-handover",
-	 {"node that has a path", "time without a response"},
-	 "{origin} has had no path to a disk of group {group} for {1time}, and {0node} has one. "
-	 "The group fails over{text}"},
+	 {"node that still has a path to the disk", "time without a response"},
+	 "{origin} has had no path to a disk of group {group} for {1time}, but {0node} can still "
+	 "access the disk. The group fails over{text}"},
 	{EVENT_STORAGE_WAIT, EVENT_ERROR, "storage-wait", {"time without a response"},
 	 "{origin} has had no path to a disk of group {group} for {0time}, and no other node can "
-	 "take the group over now. The group waits there for a path{text}"},
+	 "take the group over now. The group stays on {origin} until a path is restored{text}"},
 };
 /* clang-format on */
 

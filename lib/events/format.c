@@ -339,7 +339,8 @@ static void append_table_entry(struct message_buffer *out, uint64_t value, const
 		append_table_entry(out, value, words, count);            \
 	}
 DEFINE_TABLE_APPENDER(
-	append_down_confirmation, DOWN_COUNT_, [DOWN_UNCONFIRMED] = "it is not confirmed off",
+	append_down_confirmation,
+	DOWN_COUNT_, [DOWN_UNCONFIRMED] = "it is not confirmed to be powered off",
 	[DOWN_LEASE_EXPIRED] = "its lease has expired", [DOWN_FENCED] = "it is confirmed off",
 	[DOWN_STORAGE_FENCED] = "it was fenced from storage and its lease has expired",
 	[DOWN_LEFT] = "it stopped cleanly", [DOWN_RELEASED] = "it has released its groups",
@@ -354,18 +355,18 @@ DEFINE_TABLE_APPENDER(
 	[CAUSE_MONITOR] = "monitor error", [CAUSE_FAILBACK] = "failback",
 	[CAUSE_RESTART] = "restart", [CAUSE_GATE] = "placement monitor failed",
 	[CAUSE_COLOCATION] = "colocation with another group",
-	[CAUSE_LINK] = "its node lost the link to its clients or its disk",
+	[CAUSE_LINK] = "its node lost the client network link or disk access",
 	[CAUSE_SITE] = "this site became the active one",
 	[CAUSE_CONFIG_CHANGE] = "configuration change",
-	[CAUSE_FOLLOW_STANDBY] = "it follows a usable standby")
+	[CAUSE_FOLLOW_STANDBY] = "the group must run on a usable database standby")
 DEFINE_TABLE_APPENDER(
 	append_reply_text, REPLY_CODE_COUNT_, [REPLY_ACCEPTED] = "accepted",
 	[REPLY_OLD_VERSION] = "refused, a node runs an older version of Holdfast",
 	[REPLY_NOTHING_TO_DO] = "nothing to do", [REPLY_NO_QUORUM] = "refused, no quorum",
-	[REPLY_BUSY] = "refused, a conflicting command came first",
+	[REPLY_BUSY] = "refused, a concurrent command changed the same object",
 	[REPLY_BAD_TARGET] = "refused, the group is not allowed on that node",
 	[REPLY_TARGET_DOWN] = "refused, the node is not in the cluster",
-	[REPLY_NO_TARGET] = "refused, no other node can run it",
+	[REPLY_NO_TARGET] = "refused, no other node can run the group",
 	[REPLY_OFFLINE] = "refused, the group is stopped",
 	[REPLY_STORE_FAILED] = "not confirmed, a node cannot write its state directory",
 	[REPLY_TIMEOUT] = "not confirmed in time",
@@ -373,21 +374,22 @@ DEFINE_TABLE_APPENDER(
 	[REPLY_EXCLUDED] = "refused by an exclusion rule",
 	[REPLY_MONITOR_ERROR] = "refused, a monitor reports an error",
 	[REPLY_BAD_VALUE] = "refused, the value is out of range",
-	[REPLY_NOT_READY] = "refused, a node does not have the configuration",
+	[REPLY_NOT_READY] = "refused, a node has not received the new configuration",
 	[REPLY_TARGET_UP] = "refused, the node is reachable",
-	[REPLY_NOT_CONFIRMED_DOWN] = "refused, a node is unreachable and not confirmed off",
-	[REPLY_UNMET_PREREQ] = "refused, the group cannot run there",
-	[REPLY_COLOCATION] = "refused, a colocated group cannot run there",
-	[REPLY_RUNS_ELSEWHERE] = "refused, it runs on another node",
+	[REPLY_NOT_CONFIRMED_DOWN] = "refused, a node is unreachable and has not been fenced",
+	[REPLY_UNMET_PREREQ] = "refused, the group cannot run on that node",
+	[REPLY_COLOCATION] = "refused, a colocated group cannot run on that node",
+	[REPLY_RUNS_ELSEWHERE] = "refused, the group is running on another node",
 	[REPLY_NEEDED_FOR_QUORUM] = "refused, the other nodes would lose quorum",
 	[REPLY_STALE_REPLICA] = "refused, the replica on that node is not in sync")
-DEFINE_TABLE_APPENDER(append_skip_reason,
-		      MONITOR_SKIP_COUNT_, [SKIP_INACTIVE] = "its target is not running there",
-		      [SKIP_SUSPENDED] = "the cluster is in maintenance mode",
-		      [SKIP_BUSY] = "another recovery of the group is in progress",
-		      [SKIP_LEAVING] = "the node is not online",
-		      [SKIP_DONE] = "its final action was already taken",
-		      [SKIP_NEW] = "the monitor is new and has never passed. Check its settings")
+DEFINE_TABLE_APPENDER(
+	append_skip_reason,
+	MONITOR_SKIP_COUNT_, [SKIP_INACTIVE] = "its recovery target is not running on that node",
+	[SKIP_SUSPENDED] = "the cluster is in maintenance mode",
+	[SKIP_BUSY] = "another recovery of the group is in progress",
+	[SKIP_LEAVING] = "the node is not online",
+	[SKIP_DONE] = "the monitor's final action has already been executed",
+	[SKIP_NEW] = "the monitor is new and has never passed. Check its settings")
 
 DEFINE_TABLE_APPENDER(
 	append_job_description,
@@ -410,7 +412,7 @@ static void append_unmet_prereq(struct message_buffer *out, uint64_t value)
 {
 	static const char *const words[PREREQ_COUNT_][2] = {
 		[PREREQ_LEASE_UNENFORCED] = {"group ", " is not protected if holdfastd hangs on "},
-		[PREREQ_NO_ROUTE] = {"group ", " lacks a route to some clients on "},
+		[PREREQ_WARNING] = {"group ", " is running with a warning on "},
 		[PREREQ_DISK_FULL] = {"a full disk affects group ", ", which runs on "},
 		[PREREQ_ADDRESS_CONFLICT] = {"group ", " has an address conflict on "},
 		[PREREQ_NO_LINK] = {"clients could not reach group ", " if it ran on "},
@@ -437,7 +439,7 @@ static void append_block_reason(struct message_buffer *out, uint64_t value)
 
 	append_string(out, group_block_description(block));
 	if (block == GROUP_BLOCK_MONITOR_ERROR)
-		append_string(out, ". To see which: holdfast monitor list");
+		append_string(out, ". To find the monitor: holdfast monitor list");
 	if (block == GROUP_BLOCK_MISSING || block == GROUP_BLOCK_DATA ||
 	    block == GROUP_BLOCK_IN_USE)
 		append_string(out, ". Details: holdfast status");

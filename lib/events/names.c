@@ -26,17 +26,17 @@ DEFINE_ENUM_TO_STRING(event_severity_to_string, event_severity, severity, EVENT_
 		      "unknown", "info", "notice", "warning", "error")
 
 DEFINE_ENUM_TO_STRING(down_confirmation_to_string, down_confirmation, proof, DOWN_COUNT_, "unknown",
-		      "not-confirmed", "lease", "fenced", "left", "released", "never-held",
-		      "silent", "cut-off", "dark")
+		      "not-confirmed", "lease", "fenced", "left", "released", "never-hosts",
+		      "arbiter", "cut-off", "fips-blocked")
 
 DEFINE_ENUM_TO_STRING(placement_cause_to_string, placement_cause, cause, CAUSE_COUNT_, "unknown",
 		      "none", "start", "admin", "failover", "failure", "leave", "conflict",
-		      "monitor", "failback", "restart", "gate", "together", "link", "site",
-		      "change", "follow-standby")
+		      "monitor", "failback", "restart", "location-constraint", "colocation", "link",
+		      "site", "change", "follow-standby")
 
 DEFINE_ENUM_TO_STRING(peer_state_to_string, peer_state, state, PEER_STATE_COUNT_, "?", "unknown",
-		      "heard", "member", "stalled", "silent", "left", "isolated", "quarantined",
-		      "mismatch")
+		      "reachable", "member", "stalled", "unreachable", "left", "isolated",
+		      "quarantined", "mismatch")
 
 DEFINE_ENUM_TO_STRING(node_mode_to_string, node_mode, mode, NODE_MODE_COUNT_, "?", "unknown",
 		      "starting", "online", "stopping", "stopped")
@@ -45,29 +45,29 @@ DEFINE_ENUM_TO_STRING(group_state_to_string, group_state, state, GROUP_STATE_COU
 		      "offline", "starting", "online", "stopping", "stop-failed")
 
 DEFINE_ENUM_TO_STRING(group_block_to_string, group_block, block, GROUP_BLOCK_COUNT_, "?", "none",
-		      "suspended", "manual", "limit", "excluded", "unfit", "wait", "wait-failed",
-		      "stalled", "missing", "answered", "unchecked", "halted", "data", "site",
-		      "in-use", "change", "standby")
+		      "suspended", "manual", "limit", "excluded", "monitor-error", "wait",
+		      "wait-failed", "stalled", "missing", "address-in-use", "unchecked", "halted",
+		      "data", "site", "in-use", "change", "standby")
 
 const char *group_block_description(enum group_block block)
 {
 	static const char *const reasons[GROUP_BLOCK_COUNT_] = {
 		[GROUP_BLOCK_NONE] = "",
 		[GROUP_BLOCK_SUSPENDED] = "maintenance mode is on",
-		[GROUP_BLOCK_STANDBY] = "its available nodes are in standby or maintenance mode",
+		[GROUP_BLOCK_STANDBY] = "all available nodes are in standby or maintenance mode",
 		[GROUP_BLOCK_MANUAL] = "its failover is manual",
 		[GROUP_BLOCK_LIMIT] = "it has failed over too often (failover_limit)",
-		[GROUP_BLOCK_EXCLUDED] = "an exclusion rule forbids it on every available node",
+		[GROUP_BLOCK_EXCLUDED] = "an exclusion rule bans it from every available node",
 		[GROUP_BLOCK_MONITOR_ERROR] = "a monitor reports an error on every available node",
-		[GROUP_BLOCK_WAIT] = "it waits for another group",
+		[GROUP_BLOCK_WAIT] = "it is waiting for another group",
 		[GROUP_BLOCK_WAIT_FAILED] = "a group that it depends on did not start in time",
 		[GROUP_BLOCK_UNRESPONSIVE] = "holdfastd on another node is not responding",
 		[GROUP_BLOCK_MISSING] = "a prerequisite is missing on every available node",
-		[GROUP_BLOCK_ADDRESS_IN_USE] = "another machine answers for its floating IP",
-		[GROUP_BLOCK_UNCHECKED] = "an available node has not been checked yet",
-		[GROUP_BLOCK_HALTED] = "its final action stopped it after a failure",
-		[GROUP_BLOCK_DATA] = "no available node is known to have its latest data",
-		[GROUP_BLOCK_SITE] = "this site is not the active one",
+		[GROUP_BLOCK_ADDRESS_IN_USE] = "its floating IP is in use by another machine",
+		[GROUP_BLOCK_UNCHECKED] = "a placement monitor or replica check is still pending",
+		[GROUP_BLOCK_HALTED] = "it was stopped by the final action of a failed recovery",
+		[GROUP_BLOCK_DATA] = "no available node is known to have up-to-date data",
+		[GROUP_BLOCK_SITE] = "this site is not the active site",
 		[GROUP_BLOCK_IN_USE] = "its disk is mounted on another node",
 		[GROUP_BLOCK_CONFIG_CHANGE] = "its configuration is being changed",
 	};
@@ -86,20 +86,20 @@ bool group_block_is_error(enum group_block block)
 }
 
 DEFINE_ENUM_TO_STRING(unmet_prereq_to_string, unmet_prereq, obstacle, PREREQ_COUNT_, "?", "none",
-		      "lease", "route", "full", "conflict", "link", "missing", "in-use")
+		      "warning", "lease", "full", "conflict", "link", "missing", "in-use")
 
 const char *unmet_prereq_description(enum unmet_prereq obstacle)
 {
 	static const char *const reasons[PREREQ_COUNT_] = {
 		[PREREQ_OK] = "can run",
 		[PREREQ_LEASE_UNENFORCED] = "is not protected if holdfastd hangs",
-		[PREREQ_NO_ROUTE] = "lacks a route to some clients",
+		[PREREQ_WARNING] = "is running with a warning",
 		/* The disk can belong to another node, such as the witness of a clone (G87). */
-		[PREREQ_DISK_FULL] = "is affected by a full disk while it runs",
+		[PREREQ_DISK_FULL] = "is affected by a full disk while running",
 		[PREREQ_ADDRESS_CONFLICT] = "has an address conflict",
 		[PREREQ_NO_LINK] = "cannot be reached",
 		[PREREQ_MISSING] = "cannot run",
-		[PREREQ_DISK_IN_USE] = "has its disk in use",
+		[PREREQ_DISK_IN_USE] = "cannot run because its disk is in use",
 	};
 	return NAME_OR(reasons, obstacle, "cannot run");
 }
@@ -178,8 +178,9 @@ const char *event_request_command_name(uint64_t kind)
 DEFINE_ENUM_TO_STRING(reply_code_to_string, reply_code, code, REPLY_CODE_COUNT_, "?", "none",
 		      "accepted", "nothing-to-do", "no-quorum", "busy", "bad-target", "target-down",
 		      "no-target", "offline", "store-failed", "timeout", "suspended", "excluded",
-		      "unfit", "bad-value", "not-ready", "target-up", "unproven", "obstacle",
-		      "together", "elsewhere", "needed", "old-copy", "old-version")
+		      "monitor-error", "bad-value", "not-ready", "target-up", "not-confirmed-down",
+		      "unmet-prerequisite", "colocated", "wrong-node", "needed", "stale-replica",
+		      "old-version")
 
 DEFINE_ENUM_TO_STRING(switchover_state_to_string, switchover_state, state, SWITCHOVER_STATE_COUNT_,
 		      "?", "safe", "not-in-sync", "unverified")
@@ -188,7 +189,8 @@ DEFINE_ENUM_TO_STRING(site_role_to_string, site_role, role, SITE_ROLE_COUNT_, "?
 		      "taking", "active", "leaving")
 
 DEFINE_ENUM_TO_STRING(replica_state_to_string, replica_state, state, REPLICA_STATE_COUNT_, "?",
-		      "unknown", "none", "whole", "old", "partial", "failed", "split")
+		      "unknown", "none", "whole", "old", "partial", "failed", "split",
+		      "rolled-back")
 
 DEFINE_ENUM_TO_STRING(fence_state_to_string, fence_state, state, FENCE_STATE_COUNT_, "?", "idle",
 		      "delayed", "running", "failed", "confirmed")

@@ -70,20 +70,32 @@ static struct sock_packet init_multicast_packet(const struct net *net, const str
 	return pkt;
 }
 
+/*
+ * Returns the MAC address to announce. The BPF programs send a packet that names a virtual MAC
+ * address from that address, so that switches learn it. A second packet names the interface's
+ * address: it leaves from that address, which identifies this node to its peer (A8), and the BPF
+ * programs correct its content.
+ */
+static const uint8_t *announced_mac(const struct fip *f, const struct net_link *link)
+{
+	return f->config.has_virtual_mac ? f->config.virtual_mac : link->mac;
+}
+
 static struct sock_packet make_arp_packet(const struct net *net, const struct fip *f,
 					  const struct net_link *link, enum packet_arp_form form)
 {
 	struct sock_packet pkt = init_multicast_packet(net, f, link);
 
 	pkt.size = PACKET_ARP_SIZE;
-	packet_build_arp(pkt.packet, form, &f->address.ip, link->mac);
+	packet_build_arp(pkt.packet, form, &f->address.ip,
+			 form == PACKET_ARP_ANNOUNCE_REQUEST ? announced_mac(f, link) : link->mac);
 	return pkt;
 }
 
 /*
  * Builds the packets of one announcement and returns their number. For IPv4 these are a gratuitous
  * ARP request and a gratuitous ARP reply, because some hosts accept only one of the two. For IPv6
- * it is one neighbour advertisement.
+ * it is one neighbour advertisement, or two with a virtual MAC address.
  */
 static size_t build_announcement_packets(const struct net *net, const struct fip *f,
 					 const struct net_link *link, struct sock_packet ret[2])
@@ -95,8 +107,13 @@ static size_t build_announcement_packets(const struct net *net, const struct fip
 	}
 	ret[0] = init_multicast_packet(net, f, link);
 	ret[0].size = PACKET_ND_SIZE;
-	packet_build_advertisement(ret[0].packet, &f->address.ip, link->mac, link->router);
-	return 1;
+	packet_build_advertisement(ret[0].packet, &f->address.ip, announced_mac(f, link),
+				   link->router);
+	if (!f->config.has_virtual_mac)
+		return 1;
+	ret[1] = ret[0];
+	packet_build_advertisement(ret[1].packet, &f->address.ip, link->mac, link->router);
+	return 2;
 }
 
 int announce_send_now(struct net *net, const struct fip *f, const struct net_link *link)
@@ -252,7 +269,7 @@ static size_t queue_announcement_packets(struct net *net, struct fip *f,
 	struct sock_packet *packets;
 	size_t n;
 
-	if (s->n_queued + (f->announce_step > 0 ? STEP_PACKETS_MAX : 1) > SOCK_BATCH_MAX)
+	if (s->n_queued + (f->announce_step > 0 ? STEP_PACKETS_MAX : 2) > SOCK_BATCH_MAX)
 		flush_socket_queue(net, s);
 	packets = &s->queue[s->n_queued];
 	if (f->announce_step == 0 && f->address.ip.family == AF_INET) {

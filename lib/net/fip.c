@@ -93,7 +93,7 @@ static int find_target_link(const struct net *net, const struct fip *f, struct n
 	if (!configured[0] && f->address.ip.family == AF_INET6 &&
 	    net_ip_is_link_local(&f->address.ip)) {
 		snprintf(ret_text, NET_TEXT_SIZE,
-			 "%s: a link-local address needs the key interface", ip);
+			 "%s: a link-local address requires the interface setting", ip);
 		return -EINVAL;
 	}
 	if (current && current->port)
@@ -112,7 +112,8 @@ static int find_target_link(const struct net *net, const struct fip *f, struct n
 		snprintf(ret_text, NET_TEXT_SIZE, "%s: there is no interface %.*s", ip,
 			 FIP_NAME_SIZE - 1, configured);
 	else
-		snprintf(ret_text, NET_TEXT_SIZE, "%s: no active interface is in its subnet", ip);
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: no active interface is in the same subnet",
+			 ip);
 	return -ENODEV;
 }
 
@@ -299,9 +300,10 @@ int net_fip_stop(struct net *net, uint16_t fip)
 	r = f->address.link ? fip_remove_address_verified(net, f->address.link, &f->address.ip) : 0;
 	if (r < 0)
 		return r;
+	virtual_mac_remove_from_filter(net, &f->config, f->address.link);
 	if (net->routes_restored != restored && net_event_queue_has_space(net)) {
 		snprintf(net_queue_event(net, f, NET_EVENT_ROUTE_RESTORED, 0), NET_TEXT_SIZE,
-			 "restored %u of the node's routes, which had this address as their source",
+			 "restored %u route(s) that used this address as the source address",
 			 net->routes_restored - restored);
 		/* Request an immediate dispatch, so that the caller fetches the event. */
 		net->unfinished = true;
@@ -311,6 +313,12 @@ int net_fip_stop(struct net *net, uint16_t fip)
 }
 
 /* ---- 3. start ---- */
+
+/* Returns the lifetime for the address, or 0 for none. `guarded`: the lease filter protects it. */
+static uint32_t choose_lifetime_s(const struct fip *f, bool guarded)
+{
+	return guarded ? f->config.protected_lifetime_s : f->config.lifetime_s;
+}
 
 static void set_fip_state(struct net *net, struct fip *f, enum fip_state state)
 {
@@ -351,9 +359,12 @@ static int remove_from_other_links(struct net *net, const struct fip *f,
 		struct net_address copy = *entry;
 
 		link = table_find_link(&net->table, copy.link);
+		if (virtual_mac_is_on_link(&f->config, link))
+			break; /* keepalived serves the address here until the cutover stops it */
 		net_ip_format(ip, &copy.ip);
 		if (copy.proto != NET_ADDRESS_PROTO && table_is_sole_address(&net->table, &copy)) {
-			snprintf(ret_text, NET_TEXT_SIZE, "%s is already on %s of this node", ip,
+			snprintf(ret_text, NET_TEXT_SIZE,
+				 "%s is already configured on %s of this node", ip,
 				 link ? link->name : "another interface");
 			return -EADDRINUSE;
 		}
@@ -561,6 +572,8 @@ static int handle_add_result(struct net *net, struct fip *f, int r, ha_time now)
 {
 	if (r == -EEXIST)
 		r = adopt_existing_address(net, f);
+	if (r >= 0 && virtual_mac_add_to_filter(net, f) < 0)
+		r = -EMEDIUMTYPE;
 	if (r >= 0)
 		record_address_added(net, f, now);
 	else if (fip_remove_address_verified(net, f->address.link, &f->address.ip) >= 0)
@@ -591,7 +604,7 @@ static void add_address_batch(struct net *net, struct fip *const *fips, size_t n
 		net->guard(guarded, n, net->guard_userdata);
 	for (size_t i = 0; i < n; i++) {
 		ret[i] = guarded[i].result;
-		fips[i]->address.lifetime_s = ret[i] > 0 ? 0 : fips[i]->config.lifetime_s;
+		fips[i]->address.lifetime_s = choose_lifetime_s(fips[i], ret[i] > 0);
 		if (ret[i] >= 0)
 			addresses[n_requests++] = &fips[i]->address;
 	}
@@ -599,6 +612,13 @@ static void add_address_batch(struct net *net, struct fip *const *fips, size_t n
 	for (size_t i = 0; i < n; i++)
 		if (ret[i] >= 0)
 			ret[i] = handle_add_result(net, fips[i], answers[n_results++], now);
+}
+
+static const char *describe_add_error(int r)
+{
+	if (r == -ENOPROTOOPT)
+		return "virtual_mac needs the eBPF lease filter";
+	return r == -EMEDIUMTYPE ? "the interface rejects virtual_mac" : strerrordesc_np(-r);
 }
 
 /*
@@ -613,7 +633,7 @@ static int add_routes_or_roll_back(struct net *net, struct fip *f, int r)
 	if (r < 0) {
 		snprintf(f->absent_reason, sizeof(f->absent_reason),
 			 "%s: cannot be added to %s: %s", net_ip_format(ip, &f->address.ip),
-			 f->name, strerrordesc_np(-r));
+			 f->name, describe_add_error(r));
 		return r;
 	}
 	r = routes_install_all(net, f, f->absent_reason);
@@ -704,6 +724,8 @@ bool net_add_pending_fips(struct net *net, ha_time now)
  */
 #define REMOVALS_REPORTED 5
 #define QUIET_US	  (60 * USEC_PER_SEC)
+/* How often a withdrawn routed address checks whether the lease has returned. */
+#define LEASE_RECHECK_US (100 * USEC_PER_MSEC)
 
 /*
  * Adds the address to the interface chosen in `to`. The guard callback runs first, so that the BPF
@@ -719,7 +741,7 @@ static int add_address_with_lease_filter(struct net *net, struct fip *f, const s
 	if (one.result < 0)
 		return one.result;
 	f->address = to->address;
-	f->address.lifetime_s = one.result > 0 ? 0 : f->config.lifetime_s;
+	f->address.lifetime_s = choose_lifetime_s(f, one.result > 0);
 	memcpy(f->name, to->name, sizeof(f->name));
 	return handle_add_result(net, f, netlink_address_add(&net->netlink, &f->address, false),
 				 now);
@@ -740,7 +762,7 @@ static void record_external_removal(struct fip *f, ha_time now)
 	f->removals += !same;
 	f->backoff_us = same ? backoff_next_us(f->backoff_us, BACKOFF_MIN_US, BACKOFF_MAX_US) : 0;
 	f->suppress_event = same || f->removals > REMOVALS_REPORTED;
-	snprintf(text, sizeof(text), "%s: another program keeps removing it from %s",
+	snprintf(text, sizeof(text), "another program keeps removing %s from %s",
 		 net_ip_format(ip, &f->address.ip), f->name);
 	mark_fip_absent(f, -EADDRNOTAVAIL, text, ha_time_add(now, f->backoff_us));
 }
@@ -775,6 +797,7 @@ static bool remove_from_old_link(struct net *net, struct fip *f, ha_time now)
 	routes_remove_all(net, f);
 	r = fip_remove_address_verified(net, f->address.link, &f->address.ip);
 	if (r >= 0) {
+		virtual_mac_remove_from_filter(net, &f->config, f->address.link);
 		f->address.link = 0;
 		f->absent_error = -ENODEV; /* Do not count this as a removal by another program. */
 		f->readd_at = HA_TIME_ZERO;
@@ -815,6 +838,13 @@ static bool restore_missing_address(struct net *net, struct fip *f, const struct
 		mark_fip_absent(f, -ENETDOWN, text, HA_TIME_ZERO);
 		return false;
 	}
+	/* Restoring a routed address would announce a route on which the traffic is dropped. */
+	if (f->config.routed && !net_has_lease(net)) {
+		snprintf(text, sizeof(text), "%s was withdrawn because this node has no lease",
+			 net_ip_format(ip, &f->address.ip));
+		mark_fip_absent(f, -ENETDOWN, text, ha_time_add(now, LEASE_RECHECK_US));
+		return false;
+	}
 	if (!f->absent_error)
 		record_external_removal(f, now);
 	if (!ha_time_reached(f->readd_at, now))
@@ -826,7 +856,7 @@ static bool restore_missing_address(struct net *net, struct fip *f, const struct
 		return true;
 	}
 	snprintf(text, sizeof(text), "%s: cannot be added to %s: %s",
-		 net_ip_format(ip, &f->address.ip), to->name, strerrordesc_np(-r));
+		 net_ip_format(ip, &f->address.ip), to->name, describe_add_error(r));
 	f->backoff_us = backoff_next_us(away == r ? f->backoff_us : 0, BACKOFF_MIN_US,
 					REFUSED_BACKOFF_MAX_US);
 	mark_fip_absent(f, r, text, ha_time_add(now, f->backoff_us));
@@ -874,6 +904,7 @@ static void maintain_held_fip(struct net *net, struct fip *f, ha_time now)
 		dad_restart_probes(f, now);
 	}
 	f->running = running;
+	(void)!virtual_mac_add_to_filter(net, f); /* A failure is retried on the next call. */
 	routes_repair_if_due(net, f, now);
 	announce_queue_due(net, f, now);
 	dad_send_due_probe(net, f, now);
@@ -909,7 +940,7 @@ static bool is_guarded_by_lease_filter(const struct net *net, const struct fip *
 {
 	struct net_guard_request one = {.config = &f->config, .link = f->address.link};
 
-	if (!f->address.lifetime_s && net->guard)
+	if ((!f->address.lifetime_s || f->config.routed) && net->guard)
 		net->guard(&one, 1, net->guard_userdata);
 	return one.result > 0;
 }
@@ -921,16 +952,18 @@ static bool is_guarded_by_lease_filter(const struct net *net, const struct fip *
 void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now)
 {
 	uint64_t third_us = f->config.lifetime_s * USEC_PER_SEC / 3;
+	uint32_t lifetime_s;
 
 	if (f->state != FIP_HELD || !f->config.lifetime_s ||
 	    ha_time_since(now, f->renewed_at) < third_us ||
 	    !table_find_address(&net->table, f->address.link, &f->address.ip))
 		return; /* If the address is missing, reconcile_fip_address() restores it. */
-	if (is_guarded_by_lease_filter(net, f)) {
+	lifetime_s = choose_lifetime_s(f, is_guarded_by_lease_filter(net, f));
+	if (!lifetime_s) {
 		f->renewed_at = now;
 		return;
 	}
-	f->address.lifetime_s = f->config.lifetime_s;
+	f->address.lifetime_s = lifetime_s;
 	if (netlink_address_add(&net->netlink, &f->address, true) >= 0)
 		f->renewed_at = now;
 }
@@ -990,7 +1023,7 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 	net_mac_format(mac, claim->mac);
 	if (f->state == FIP_CHECKING) {
 		snprintf(text, sizeof(text),
-			 claim->probe ? "%s is also probed on %s by %s"
+			 claim->probe ? "%s is being claimed on %s by %s"
 				      : "%s is in use on %s by %s",
 			 ip, f->name, mac);
 		fail_fip_start(net, f, -EADDRINUSE, text);
@@ -1012,10 +1045,14 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 		 "%s is also claimed on %s by %s", ip, f->name, mac);
 }
 
-static void dispatch_received_arp_or_nd(struct net *net, const struct packet_claim *claim, int link,
+static void dispatch_received_arp_or_nd(struct net *net, struct packet_claim *claim, int link,
 					ha_time now)
 {
-	if (table_is_local_mac(&net->table, claim->mac))
+	/* Every owner has the same virtual MAC address, so only the frame names the sender (A8). */
+	if (virtual_mac_is_in_claim(net, claim))
+		memcpy(claim->mac, claim->frame_source, NET_MAC_SIZE);
+	/* A backup keepalived has a local interface with the MAC address of the remote master. */
+	if (table_is_local_mac(&net->table, claim->mac) && !virtual_mac_is_in_claim(net, claim))
 		/* Ignore a packet from another interface of this node on the same network. */
 		return;
 	if (gateway_handle_reply(net, claim, link, now))

@@ -410,6 +410,18 @@ void fip_query_handle_claim(struct net *net, struct fip *f, const struct packet_
 void fip_query_finish(struct net *net, struct fip *f, enum net_query_result result,
 		      const char *text);
 
+/* ---- virtual_mac.c ---- */
+/* Returns whether `link`, which may be NULL, has the floating IP's virtual MAC as its address. */
+bool virtual_mac_is_on_link(const struct net_fip_config *config, const struct net_link *link);
+/*
+ * Makes the floating IP's interface receive frames for the virtual MAC address, if there is one.
+ * Idempotent. Returns 0 or -errno.
+ */
+_must_check_ int virtual_mac_add_to_filter(struct net *net, const struct fip *f);
+void virtual_mac_remove_from_filter(struct net *net, const struct net_fip_config *config, int link);
+/* Returns whether a claim for a floating IP names its virtual MAC address instead of a host. */
+bool virtual_mac_is_in_claim(const struct net *net, const struct packet_claim *claim);
+
 /* ---- route.c ---- */
 /* Replaces the routes stored for the floating IP with a copy of the routes in `config`. */
 _must_check_ int routes_copy_from_config(struct net *net, const struct fip *f,

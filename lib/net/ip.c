@@ -2,6 +2,8 @@
 /* Helpers for IPv4 and IPv6 addresses. */
 #include "lib/net/ip.h"
 
+#include "lib/util/mac.h"
+
 #include <arpa/inet.h>
 #include <stdio.h>
 
@@ -56,7 +58,5 @@ char *net_ip_format(char buf[NET_IP_STRLEN], const struct net_ip *ip)
 
 char *net_mac_format(char buf[NET_MAC_STRLEN], const uint8_t mac[NET_MAC_SIZE])
 {
-	snprintf(buf, NET_MAC_STRLEN, "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2],
-		 mac[3], mac[4], mac[5]);
-	return buf;
+	return mac_format(buf, mac);
 }

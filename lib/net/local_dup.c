@@ -23,6 +23,7 @@ static bool may_be_leftover_fip(const struct net *net, const struct net_table *n
 	const struct net_link *link = table_find_link(&net->table, entry->link);
 
 	return !fip_is_ignored_on_link(net, config, link) &&
+	       !virtual_mac_is_on_link(config, link) &&
 	       (!table_is_sole_address(now, entry) ||
 		link == table_find_link_by_name(&net->table, config->interface));
 }
@@ -123,6 +124,8 @@ static enum net_local_dup classify_local_dup(const struct net *net, const struct
 	if (!link || entry->flags & (IFA_F_TENTATIVE | IFA_F_DADFAILED))
 		/* The kernel does not use this address, so it is harmless. */
 		return NET_LOCAL_DUP_NONE;
+	if (virtual_mac_is_on_link(config, link))
+		return NET_LOCAL_DUP_VIRTUAL_MAC;
 	if (link == configured)
 		return NET_LOCAL_DUP_REMOVABLE;
 	if (entry->ip.family == AF_INET6 && net_ip_is_link_local(&entry->ip))

@@ -217,6 +217,14 @@ int net_fip_locate(const struct net *net, const struct net_fip_config *config,
 	return 0;
 }
 
+void net_remove_orphaned_virtual_mac(struct net *net, const struct net_fip_config *config)
+{
+	struct net_fip_location place;
+
+	if (config->has_virtual_mac && net_fip_locate(net, config, &place) >= 0)
+		virtual_mac_remove_from_filter(net, config, place.link);
+}
+
 bool net_has_interface(const struct net *net, const char *interface)
 {
 	return table_find_link_by_name(&net->table, interface) != NULL;

@@ -483,6 +483,21 @@ int netlink_link_get(struct netlink *n, int index, struct net_link *ret)
 	return 0;
 }
 
+int netlink_link_filter_mac(struct netlink *n, int index, const uint8_t mac[NET_MAC_SIZE], bool add)
+{
+	struct ndmsg body = {.ndm_family = AF_BRIDGE,
+			     .ndm_ifindex = index,
+			     .ndm_state = NUD_PERMANENT,
+			     .ndm_flags = NTF_SELF};
+	_cleanup_msg_ struct nl_msg *msg =
+		alloc_message(add ? RTM_NEWNEIGH : RTM_DELNEIGH,
+			      NLM_F_ACK | (add ? NLM_F_CREATE : 0), &body, sizeof body);
+
+	if (!msg || put_attribute(msg, NDA_LLADDR, mac, NET_MAC_SIZE) < 0)
+		return -ENOMEM;
+	return netlink_request(n, msg, NULL, NULL);
+}
+
 int netlink_link_set_promote(struct netlink *n, int index, bool on)
 {
 	_cleanup_msg_ struct nl_msg *msg = build_link_message(RTM_SETLINK, NLM_F_ACK, index);

@@ -11,7 +11,13 @@
 #include "include/net.h"
 #include "lib/net/table.h"
 
+#include <linux/if_addr.h>
 #include <linux/netlink.h>
+#include <linux/version.h>
+
+#if LINUX_VERSION_CODE < KERNEL_VERSION(5, 18, 0)
+#define IFA_PROTO 11 /* The headers of RHEL 9 may lack this enum constant. */
+#endif
 
 struct nl_sock;
 
@@ -71,6 +77,12 @@ _must_check_ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void 
  * interface.
  */
 _must_check_ int netlink_link_get(struct netlink *n, int index, struct net_link *ret);
+/*
+ * Adds a MAC address to the unicast filter of an interface, or removes it, like "bridge fdb add MAC
+ * dev INTERFACE self". Returns 0 or -errno, which is -EEXIST if the filter already has the address.
+ */
+_must_check_ int netlink_link_filter_mac(struct netlink *n, int index,
+					 const uint8_t mac[NET_MAC_SIZE], bool add);
 /* Sets the IPv4 option promote_secondaries on one interface. */
 _must_check_ int netlink_link_set_promote(struct netlink *n, int index, bool on);
 

@@ -23,8 +23,9 @@ static void mark_fips_dirty_on_link(struct net *net, int link, bool named)
 
 		if (f->address.link == link)
 			f->query.disturbed = true;
+		/* A macvlan interface takes its entry in the unicast filter with it. */
 		f->dirty |= f->address.link == link || f->absent_error ||
-			    (named && *f->config.interface);
+			    f->config.has_virtual_mac || (named && *f->config.interface);
 	}
 }
 

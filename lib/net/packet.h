@@ -42,6 +42,7 @@ struct packet_claim {
 	 */
 	bool has_mac;
 	uint8_t mac[NET_MAC_SIZE];
+	uint8_t frame_source[NET_MAC_SIZE]; /* Set by sock_receive_claim(), not by the parsers. */
 };
 
 void packet_build_arp(uint8_t ret[PACKET_ARP_SIZE], enum packet_arp_form form,

@@ -421,6 +421,7 @@ int net_fip_reconfigure(struct net *net, uint16_t fip, const struct net_fip_conf
 
 	if (f->state == FIP_IDLE || f->state == FIP_STOPPING)
 		return 0; /* The next start uses the new configuration. */
+	f->config.protected_lifetime_s = config->protected_lifetime_s;
 	f->config.check_ms = config->check_ms;
 	f->config.refresh_s = config->refresh_s;
 	if (other && f->state == FIP_HELD)

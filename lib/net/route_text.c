@@ -53,8 +53,7 @@ static int parse_prefix(const char *text, struct net_prefix *ret,
 	(void)snprintf(host, sizeof host, "%.*s", (int)n, text);
 	if (inet_pton(p.family, host, p.bytes) != 1 ||
 	    (text[n] && parse_u64(text + n + 1, 0, length, &length) < 0))
-		return reject_route(errmsg,
-				    "\"%s\" is not an IPv4 or IPv6 address with or without prefix",
+		return reject_route(errmsg, "\"%s\" is not a valid IPv4 or IPv6 address or prefix",
 				    text);
 	p.length = (uint8_t)length;
 	net = mask_host_bits(&p);
@@ -166,7 +165,8 @@ static int parse_fwmark_option(const char *text, struct net_route *r,
 		mask = strtoul(end + 1, &end, 0);
 	if (!strchr("0123456789", *text) || *end || mark == 0 || mark > UINT32_MAX || mask == 0 ||
 	    mask > UINT32_MAX)
-		return reject_route(errmsg, "\"%s\" is not a mark, such as 1 or 0x10/0xf0", text);
+		return reject_route(errmsg, "\"%s\" is not a valid fwmark, such as 1 or 0x10/0xf0",
+				    text);
 	r->mark = (uint32_t)mark;
 	r->mark_mask = (uint32_t)mask;
 	return 0;

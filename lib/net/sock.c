@@ -162,6 +162,7 @@ int sock_receive_claim(struct sock *s, struct packet_claim *ret_claim, int *ret_
 			return 1;
 		memcpy(claim.mac, from.sll_addr, NET_MAC_SIZE);
 	}
+	memcpy(claim.frame_source, from.sll_addr, NET_MAC_SIZE);
 	*ret_claim = claim;
 	*ret_link = from.sll_ifindex;
 	return 1;

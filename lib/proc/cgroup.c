@@ -6,6 +6,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
+#include "lib/util/pidfd.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -16,7 +17,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 

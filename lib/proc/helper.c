@@ -6,6 +6,7 @@
 #include "lib/proc/program.h"
 #include "lib/proc/reaper.h"
 #include "lib/util/file.h"
+#include "lib/util/pidfd.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +16,6 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/mman.h>
-#include <sys/pidfd.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>

@@ -155,7 +155,7 @@ static void arm_job_timer(struct proc_jobs *jobs)
 	if (sd_event_source_set_time(jobs->timer, due.us) < 0 ||
 	    sd_event_source_set_enabled(
 		    jobs->timer, due.us == HA_TIME_NEVER.us ? SD_EVENT_OFF : SD_EVENT_ONESHOT) < 0)
-		log_err("cannot set the program timeout timer");
+		log_err("cannot set the timer that enforces program timeouts");
 }
 
 static void terminate_job(struct proc_jobs *jobs, struct job *job, ha_time now)
@@ -286,9 +286,10 @@ static void stop_helper(struct proc_jobs *jobs)
 }
 
 /*
- * Completes all jobs after the helper has exited unexpectedly. A job whose program had already
- * exited keeps that result. The other jobs fail, although their programs may still be running; the
- * daemon reacts by stopping the affected resources.
+ * Completes all jobs after the helper has exited unexpectedly. Every job fails, because its
+ * processes may still be running. That includes a stop program that has succeeded, since the
+ * processes that it left have not been seen to exit. The daemon reacts by stopping the affected
+ * resources.
  */
 static void on_helper_died(struct proc_jobs *jobs)
 {
@@ -313,6 +314,7 @@ static void on_helper_died(struct proc_jobs *jobs)
 	 */
 	for (struct job *job = jobs->list, *next; job; job = next) {
 		next = job->next;
+		job->exited = false;
 		complete_job(jobs, job, &lost);
 	}
 }

@@ -118,7 +118,7 @@ static const char *switch_to_user(const char *name)
 	}
 	if (initgroups(user->pw_name, user->pw_gid) < 0 || setgid(user->pw_gid) < 0 ||
 	    setuid(user->pw_uid) < 0)
-		return "cannot switch to its user";
+		return "cannot switch to the configured user";
 	return NULL;
 }
 
@@ -192,14 +192,14 @@ void program_exec(const struct proc_program *program, pid_t parent, const int fd
 		drop_daemon_limits();
 	}
 	if (!redirect_stdio(fds))
-		exit_with_error(failure_fd, "cannot open its input and output");
+		exit_with_error(failure_fd, "cannot set up standard input and output");
 	if ((failure_fd != FAILURE_FD && dup3(failure_fd, FAILURE_FD, O_CLOEXEC) < 0) ||
 	    close_range(FAILURE_FD + 1, ~0U, 0) < 0)
 		exit_with_error(failure_fd, "cannot close descriptors");
 	if (chdir("/") < 0)
 		exit_with_error(FAILURE_FD, "cannot change directory to /");
 	if (!build_environment(program, &env))
-		exit_with_error(FAILURE_FD, "cannot read its secrets; see the journal");
+		exit_with_error(FAILURE_FD, "cannot read the secret files; see the journal");
 	failed_step = program->user ? switch_to_user(program->user) : NULL;
 	if (failed_step)
 		exit_with_error(FAILURE_FD, failed_step);

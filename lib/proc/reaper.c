@@ -6,6 +6,7 @@
 #include "lib/proc/program.h"
 #include "lib/util/file.h"
 #include "lib/util/parse.h"
+#include "lib/util/pidfd.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -13,7 +14,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 

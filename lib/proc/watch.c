@@ -7,6 +7,7 @@
 
 #include "lib/proc/program.h"
 #include "lib/util/clock.h"
+#include "lib/util/pidfd.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +15,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/wait.h>
 #include <time.h>
 

@@ -202,12 +202,13 @@ static int format_lock_busy_error(const struct holder *holder, const char *name,
 	if (is_process_alive(holder->agent) || holder->store == 0)
 		return store_error(error, -EBUSY,
 				   "another holdfastd (process %" PRId64
-				   ") runs on this node and locks '%s'",
+				   ") is running on this node and holds the lock on '%s'",
 				   holder->agent, name);
-	return store_error(error, -EBUSY,
-			   "the disk is hung: holdfastd (process %" PRId64 ") has exited, but "
-			   "its child %" PRId64 " is still blocked on I/O and locks '%s'",
-			   holder->agent, holder->store, name);
+	return store_error(
+		error, -EBUSY,
+		"the disk is not responding: holdfastd (process %" PRId64 ") has exited, but "
+		"its child process %" PRId64 " is still blocked on I/O and holds the lock on '%s'",
+		holder->agent, holder->store, name);
 }
 
 int store_lock_directory(int directory_fd, const char *name, int *ret_fd,

@@ -22,17 +22,17 @@ static int check_reset_options(const struct state_reset_options *options,
 	const char *bad = NULL;
 
 	if (options->epoch == 0 || options->epoch > EPOCH_MAX - 2 * STATE_RESET_EPOCHS)
-		bad = "the highest epoch that the other nodes show";
+		bad = "the highest epoch reported by the other nodes";
 	else if (options->incarnation == 0 ||
 		 options->incarnation > EPOCH_MAX - 2 * STATE_RESET_INCARNATIONS)
-		bad = "the highest incarnation of this node that the other nodes show";
+		bad = "the highest incarnation number of this node reported by the other nodes";
 	else if (options->lease_max_us == 0)
-		bad = "the longest lease";
+		bad = "the maximum lease duration";
 	if (!bad)
 		return 0;
 	return store_error(error, -EINVAL,
 			   "%s is missing or out of range: the state cannot be reset safely "
-			   "without it (RECOVERY in holdfastd(8))",
+			   "without it (see RECOVERY in holdfastd(8))",
 			   bad);
 }
 
@@ -114,7 +114,8 @@ static int replace_state_file(const struct store_io *io, const struct state_rese
 	r = found ? back_up_damaged_state_file(io) : 0;
 	if (r < 0)
 		return store_fail(error, r,
-				  "cannot keep the damaged file as '" STATE_FILE ".damaged-N'");
+				  "cannot back up the damaged state file as '" STATE_FILE
+				  ".damaged-N'");
 	r = state_file_create(io, state, 0);
 	if (r < 0)
 		return store_fail(error, r, "cannot write the state file '" STATE_FILE "'");

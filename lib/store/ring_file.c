@@ -21,9 +21,9 @@
 /* The highest valid sequence number, chosen so that additions to it cannot overflow. */
 #define SEQUENCE_MAX (UINT64_MAX / 2)
 
-#define HISTORY_ONLY                                                                       \
-	"It contains only the history of events. Move it away and start holdfastd again, " \
-	"which creates a new one (RECOVERY in holdfastd(8))"
+#define HISTORY_ONLY                                                                     \
+	"The file contains only the event history. Rename it and start holdfastd again " \
+	"to create a new file (see RECOVERY in holdfastd(8))"
 
 static uint32_t slot_for_sequence(uint64_t sequence, uint32_t records)
 {
@@ -197,9 +197,11 @@ static int load_confirmed_records(const struct scan *scan, struct ring_image *im
 		if (decode_ring_slot(scan, slot, &record) != RING_SLOT_VALID)
 			return format_damage_error(error, slot, "wrong checksum");
 		if (record.sequence != sequence)
-			return format_damage_error(error, slot, "it is in the wrong position");
+			return format_damage_error(error, slot,
+						   "the record is in the wrong position");
 		if (image->n && record.record.number <= image->items[image->n - 1].number)
-			return format_damage_error(error, slot, "its number is out of sequence");
+			return format_damage_error(error, slot,
+						   "the event number is out of sequence");
 		image->items[image->n++] = record.record;
 	}
 	image->last = scan->confirmed;
@@ -251,9 +253,10 @@ static int check_unwritten_slots(const struct scan *scan, char error[STORE_ERROR
 
 		if (condition == RING_SLOT_VALID && record.sequence > batch_end)
 			return format_damage_error(error, slot,
-						   "it is newer than the end of the log");
+						   "the record is newer than the end of the log");
 		if (slot >= batch_end && condition != RING_SLOT_EMPTY)
-			return format_damage_error(error, slot, "it is beyond the end of the log");
+			return format_damage_error(error, slot,
+						   "the record is beyond the end of the log");
 	}
 	return 0;
 }

@@ -19,6 +19,9 @@
 #define MONITOR_BYTES  (NAME_SIZE + 12 + 13 + 8)
 #define VOLUME_BYTES   (NAME_SIZE + 4 + 12 + 13 + 22 + 20)
 
+/* This timeline marks the database fields of a volume record as holding stamps. */
+#define TIMELINE_OF_STAMPS UINT32_MAX
+
 _Static_assert(HEADER_BYTES + GROUPS_MAX * (GROUP_BYTES + RESOURCES_MAX / 8) +
 			       NODES_MAX * NODE_BYTES + RESOURCES_MAX * RESOURCE_BYTES +
 			       MONITORS_MAX * MONITOR_BYTES + 1 + NODES_MAX * 17 + 2 +
@@ -57,6 +60,35 @@ static unsigned int codec_record_count(struct codec *c, uint16_t *n, unsigned in
 	return *n <= max ? *n : 0;
 }
 
+/*
+ * A record has either the fields of a database or the stamps of a DRBD volume (U18a). They share
+ * their bytes, because a full state has no room for both.
+ */
+static void codec_volume_positions(struct codec *c, struct volume_desired *record)
+{
+	struct volume_desired stored = *record;
+
+	if (!c->is_reader && (record->stamps[0] || record->stamps[1])) {
+		stored.history = record->stamps[0];
+		stored.acknowledged = (struct log_position){.timeline = TIMELINE_OF_STAMPS,
+							    .lsn = record->stamps[1]};
+	}
+	codec_database_record(c, &stored);
+	if (!c->is_reader)
+		return;
+	if (stored.acknowledged.timeline == TIMELINE_OF_STAMPS) {
+		record->history = record->acknowledged.lsn = record->acknowledged.timeline = 0;
+		record->stamps[0] = stored.history;
+		record->stamps[1] = stored.acknowledged.lsn;
+		codec_validate(c, record->stamps[0] || record->stamps[1]);
+	} else {
+		record->history = stored.history;
+		record->acknowledged.timeline = stored.acknowledged.timeline;
+		record->acknowledged.lsn = stored.acknowledged.lsn;
+		record->stamps[0] = record->stamps[1] = 0;
+	}
+}
+
 static void codec_volume_records(struct codec *c, struct durable_state *state)
 {
 	unsigned int volumes = codec_record_count(c, &state->n_volumes, VOLUMES_MAX);
@@ -67,11 +99,11 @@ static void codec_volume_records(struct codec *c, struct durable_state *state)
 		codec_volume_record(c, &state->volumes[i].desired);
 	}
 	/*
-	 * The database fields were added later. They come last, where older state files have zero
+	 * The positions were added later. They come last, where older state files have zero
 	 * padding.
 	 */
 	for (unsigned int i = 0; i < volumes; i++)
-		codec_database_record(c, &state->volumes[i].desired);
+		codec_volume_positions(c, &state->volumes[i].desired);
 }
 
 void codec_durable_state(struct codec *c, struct durable_state *state)
@@ -270,7 +302,7 @@ void state_encode_slot(const struct durable_state *state, uint64_t base,
 static void inspect_and_decode_slot(const uint8_t in[STATE_SLOT_BYTES], struct slot_info *info,
 				    struct durable_state *state)
 {
-	uint8_t payload[STATE_PAYLOAD_BYTES];
+	uint8_t payload[STATE_PAYLOAD_BYTES] = {0};
 	struct codec r = codec_reader(payload, sizeof payload);
 	bool mixed = false, damaged = false;
 

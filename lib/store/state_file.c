@@ -171,16 +171,19 @@ static int choose_newest_slot(const uint8_t *image, unsigned int *ret, char erro
 			return r;
 	}
 	if (info[0].condition == SLOT_TORN && info[1].condition == SLOT_TORN)
-		return store_error(error, -EBADMSG,
-				   "the state file '" STATE_FILE "' is damaged: both slots hold "
-				   "parts of several writes." HOW_TO_RECOVER);
+		return store_error(
+			error, -EBADMSG,
+			"the state file '" STATE_FILE
+			"' is damaged: both slots contain incomplete writes." HOW_TO_RECOVER);
 	if (info[0].condition == SLOT_VALID && info[1].condition == SLOT_VALID) {
 		if (info[0].generation == info[1].generation &&
 		    memcmp(slot_in_image(image, 0), slot_in_image(image, 1), STATE_SLOT_BYTES) != 0)
-			return store_error(error, -EBADMSG,
-					   "the state file '" STATE_FILE "' is damaged: two states "
-					   "of generation %" PRIu64 "." HOW_TO_RECOVER,
-					   info[0].generation);
+			return store_error(
+				error, -EBADMSG,
+				"the state file '" STATE_FILE
+				"' is damaged: the two slots differ but both have generation "
+				"%" PRIu64 "." HOW_TO_RECOVER,
+				info[0].generation);
 		*ret = info[1].generation > info[0].generation;
 		return 0;
 	}
@@ -188,7 +191,8 @@ static int choose_newest_slot(const uint8_t *image, unsigned int *ret, char erro
 	if (info[valid_slot ^ 1U].base > info[valid_slot].generation)
 		return store_error(error, -EBADMSG,
 				   "the state file '" STATE_FILE "' is damaged: generation "
-				   "%" PRIu64 " is lost, slot %u holds %" PRIu64 "." HOW_TO_RECOVER,
+				   "%" PRIu64 " is lost, and slot %u contains generation %" PRIu64
+				   "." HOW_TO_RECOVER,
 				   info[valid_slot ^ 1U].base, valid_slot,
 				   info[valid_slot].generation);
 	*ret = valid_slot;

@@ -133,7 +133,8 @@ static int check_ring_size(const struct store_config *config, char error[STORE_E
 	if (config->ring_records == 0 ||
 	    (config->ring_records >= STORE_RING_MIN && config->ring_records <= STORE_RING_MAX))
 		return 0;
-	return store_error(error, -EINVAL, "an event ring of %" PRIu32 " records: must be %d to %u",
+	return store_error(error, -EINVAL,
+			   "invalid event log size of %" PRIu32 " records: must be %d to %u",
 			   config->ring_records, STORE_RING_MIN, STORE_RING_MAX);
 }
 
@@ -160,7 +161,7 @@ static int lock_and_start_child(struct store *store, const struct store_config *
 	store_write_lock_holder(store->lock_fd, getpid(), 0);
 	r = store_create_poll_fds(store);
 	if (r < 0)
-		return store_fail(error, r, "descriptors");
+		return store_fail(error, r, "cannot create file descriptors");
 	r = store_start_child(store);
 	return r < 0 ? store_fail(error, r, "cannot start the store process") : 0;
 }

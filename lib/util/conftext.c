@@ -93,10 +93,9 @@ static int check_number_token(struct scan *scan, const char *at, size_t n)
 	if (n > DIGITS_MAX && memchr(at, '.', n))
 		return reject_text(scan, at, "an address must be in double quotes");
 	if (n > DIGITS_MAX)
-		return reject_text(
-			scan, at,
-			"number %.*s%s is too long: no number here has more than %d digits",
-			n > 20 ? 20 : (int)n, at, n > 20 ? "..." : "", DIGITS_MAX);
+		return reject_text(scan, at,
+				   "number %.*s%s is too long: at most %d digits are allowed",
+				   n > 20 ? 20 : (int)n, at, n > 20 ? "..." : "", DIGITS_MAX);
 	if (n > 1 && at[0] == '0' && strchr(DIGITS, at[1]))
 		return reject_text(scan, at,
 				   "number %.*s must not begin with 0: it could be read as octal",
@@ -122,7 +121,7 @@ static int check_token(struct scan *scan, const char *at, const char *end)
 		scan->depth--;
 	if (strchr("=:", *at) && ++scan->keys[scan->depth] > KEYS_MAX)
 		return reject_text(scan, at,
-				   "more than %d keys in one group: is a '}' missing above?",
+				   "more than %d keys in one { } block: a '}' may be missing above",
 				   KEYS_MAX);
 	return 0;
 }
@@ -195,13 +194,14 @@ static const char *diagnose_token(const char *before, const char *at)
 	if (is_word && is_value)
 		return starts_with_any(next_token(at), "=")
 			       ? "a value or '{' is missing"
-			       : "a string needs double quotes, and a boolean is true or false";
+			       : "invalid value: a string needs double quotes, and a boolean must "
+				 "be true or false";
 	if (is_word && !starts_with_any(next_token(at), "=:"))
 		return "'=' is missing after the key";
 	if (*at == '{' && *before == '}')
 		return "a comma is missing between two list entries";
 	if (*at == '{' && *before == '[')
-		return "a list of { } entries needs round brackets, not square ones";
+		return "a list of { } entries must be enclosed in ( ), not in [ ]";
 	if (*before == '}' && *at == ';' && starts_with_any(next_token(at), "{)"))
 		return "list entries are separated by commas, not semicolons";
 	return NULL;

@@ -141,7 +141,7 @@ static bool replace_string(struct rewrite *w, const char *value, size_t n)
 	(void)fprintf(w->out, "\"%s\"", name);
 	(void)snprintf(message, sizeof message,
 		       "'holdfast config apply' shortens this node name to \"%s\" (at most %d "
-		       "characters). The host name can stay as it is",
+		       "characters). The host name does not need to be changed",
 		       name, NODE_NAME_MAX);
 	if (defines)
 		w->report(false, w->line, message, w->userdata);

@@ -22,7 +22,7 @@ const char *program_strerror(int error, char ret[PROGRAM_REASON_SIZE])
 		*p = '\0';
 		if (faccessat(AT_FDCWD, self, X_OK, AT_EACCESS) < 0 && errno == EACCES) {
 			(void)snprintf(ret, PROGRAM_REASON_SIZE,
-				       "this user may not enter the directory %s", self);
+				       "this user is not allowed to access the directory %s", self);
 			break;
 		}
 		*p = '/';

@@ -126,7 +126,7 @@ static int configure_device(struct watchdog *w, const char *path, struct watchdo
 			       w->timeout_s, times.min_s);
 	else if (times.max_s && w->timeout_s > times.max_s)
 		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
-			       "%.30s: minimum timeout %u s exceeds the safe %u s", path,
+			       "%.26s: minimum timeout %u s exceeds the safe limit of %u s", path,
 			       w->timeout_s, times.max_s);
 	else
 		return 0;
@@ -162,8 +162,7 @@ int watchdog_open(const struct watchdog_io *io, const char *path, struct watchdo
 		return r;
 	}
 	if (!w.has_magic_close || w.nowayout)
-		log_warning("%s cannot be disarmed: it resets the machine when it is no longer "
-			    "fed",
+		log_warning("%s cannot be disarmed: it resets the machine when the keepalives stop",
 			    path);
 	*ret = w;
 	return 0;

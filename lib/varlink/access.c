@@ -21,8 +21,8 @@ static bool resolve_group_id(const char *name, gid_t *ret_gid)
 	errno = 0;
 	group = getgrnam(name);
 	if (!group) {
-		log_warning("there is no system group %s%s%s. It is configured to grant access "
-			    "to the cluster. To create it: groupadd --system %s",
+		log_warning("there is no system group %s%s%s. The configuration uses this group to "
+			    "grant access to the cluster. To create it: groupadd --system %s",
 			    name, errno ? ": " : "", errno ? strerror(errno) : "", name);
 		return false;
 	}

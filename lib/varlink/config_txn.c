@@ -126,9 +126,9 @@ static bool is_permanent_error(const struct varlink_client *client, int r)
 {
 	const json_t *p = client ? varlink_client_error_parameters(client) : NULL;
 
-	return client && r == -EREMOTEIO && !field_equals(p, "answer", "busy") &&
-	       !field_equals(p, "answer", "not-ready") && !field_equals(p, "answer", "timeout") &&
-	       !field_equals(p, "answer", "no-quorum");
+	return client && r == -EREMOTEIO && !field_equals(p, "outcome", "busy") &&
+	       !field_equals(p, "outcome", "not-ready") && !field_equals(p, "outcome", "timeout") &&
+	       !field_equals(p, "outcome", "no-quorum");
 }
 
 /*
@@ -208,7 +208,7 @@ static void for_each_node_parallel(struct transaction *t, participant_fn *fn)
  */
 static bool must_node_take_part_in_txn(const json_t *server)
 {
-	static const char *const states[] = {"member", "stalled", "heard", "isolated",
+	static const char *const states[] = {"member", "stalled", "reachable", "isolated",
 					     "quarantined"};
 
 	for (size_t i = 0; i < sizeof(states) / sizeof(*states); i++)
@@ -239,7 +239,7 @@ static void connect_all_nodes(struct transaction *t)
 {
 	const json_t *server;
 
-	field_each (server, t->status, "servers") {
+	field_each (server, t->status, "nodes") {
 		struct txn_participant *node = &t->nodes[t->n];
 
 		if (t->n == CONFIG_TXN_NODES_MAX)
@@ -337,7 +337,7 @@ static void add_validation_problem(struct transaction *t, const struct txn_parti
 		if (field_get_int(existing, "line") == line && field_equals(existing, "text", text))
 			return;
 	(void)json_array_append_new(t->problems,
-				    json_pack("{s:s, s:I, s:b, s:s}", "server", node->name, "line",
+				    json_pack("{s:s, s:I, s:b, s:s}", "node", node->name, "line",
 					      line, "warning", warning, "text", text));
 	if (!warning && !*t->errmsg)
 		(void)set_txn_error(t, -EINVAL, "NotPrepared", "%s: %s", node->name, text);
@@ -383,7 +383,7 @@ static void find_affected_running_groups(struct transaction *t)
 			field_find_by_name(t->status, "groups", json_string_value(name));
 
 		if (!field_equals(group, "status", "Offline") ||
-		    field_equals(group, "wanted", "online"))
+		    field_equals(group, "target_state", "online"))
 			(void)json_array_append(t->running, name);
 	}
 }
@@ -478,8 +478,9 @@ int config_txn_check_restart(struct transaction *t)
 	t->permanent_error = true;
 	return set_txn_error(
 		t, -EBUSY, "MustStop",
-		"this cannot change while the cluster runs (%s). Stop it with 'holdfast cluster "
-		"stop', then apply the configuration; the cluster service restarts automatically",
+		"this change cannot be applied while the cluster is running (%s). Stop the "
+		"cluster with 'holdfast cluster stop', then apply the configuration; the cluster "
+		"service restarts automatically",
 		reasons);
 }
 
@@ -488,7 +489,7 @@ int config_txn_check_restart(struct transaction *t)
 static bool is_rejected_with(const struct transaction *t, int r, const char *answer)
 {
 	return r == -EREMOTEIO && t->client &&
-	       field_equals(varlink_client_error_parameters(t->client), "answer", answer);
+	       field_equals(varlink_client_error_parameters(t->client), "outcome", answer);
 }
 
 /*
@@ -557,8 +558,8 @@ static int stop_affected_groups(struct transaction *t)
 
 	for (size_t i = 0; i < json_array_size(t->running) && r >= 0 && !t->interrupted; i++) {
 		const char *name = json_string_value(json_array_get(t->running, i));
-		bool online = field_equals(field_find_by_name(t->status, "groups", name), "wanted",
-					   "online");
+		bool online = field_equals(field_find_by_name(t->status, "groups", name),
+					   "target_state", "online");
 
 		if (online)
 			r = call_retrying_while_not_ready(t, "GroupPause",
@@ -573,8 +574,8 @@ static int stop_affected_groups(struct transaction *t)
 	if (r >= 0 && t->interrupted)
 		return set_txn_error(
 			t, -EINTR, "Interrupted",
-			"interrupted: the configuration is not changed, and groups that were "
-			"stopped for it start again");
+			"interrupted: the configuration was not changed. Groups that were stopped "
+			"for the change are being restarted");
 	return r;
 }
 
@@ -618,7 +619,7 @@ static int wait_until_all_applied(struct transaction *t)
 		(void)poll(NULL, 0, POLL_MS);
 	} while (ha_time_before(clock_boottime(), end));
 	return set_txn_error(t, -ETIMEDOUT, "NotApplied",
-			     "node %s does not use the new configuration yet: %s%s", missing->name,
+			     "node %s is not using the new configuration yet: %s%s", missing->name,
 			     missing->error, field_get_string(missing->state, "problem"));
 }
 

@@ -36,7 +36,7 @@ static int query_status(struct varlink_client *client, bool servers, uint64_t ti
 {
 	json_t *reply = NULL;
 	json_t *lists =
-		servers ? json_pack("{s:[s]}", "lists", "servers") : json_pack("{s:[]}", "lists");
+		servers ? json_pack("{s:[s]}", "lists", "nodes") : json_pack("{s:[]}", "lists");
 	int r = varlink_client_call(client, "GetStatus", lists, timeout_us, &reply);
 
 	if (r < 0)
@@ -65,7 +65,7 @@ struct candidate {
 
 static bool is_node_reachable(const json_t *server)
 {
-	return !field_equals(server, "state", "silent") &&
+	return !field_equals(server, "state", "unreachable") &&
 	       !field_equals(server, "state", "unknown");
 }
 
@@ -77,7 +77,7 @@ static size_t start_connecting_to_other_nodes(const char *path, const json_t *st
 	size_t n = 0;
 
 	for (int unreachable = 0; unreachable < 2; unreachable++)
-		field_each (server, status, "servers") {
+		field_each (server, status, "nodes") {
 			struct candidate *t = &candidates[n];
 
 			if (n == CANDIDATES_MAX || field_get_bool(server, "self") ||
@@ -151,7 +151,7 @@ static bool have_all_nodes_left(const json_t *status)
 {
 	const json_t *server;
 
-	field_each (server, status, "servers")
+	field_each (server, status, "nodes")
 		if (!field_equals(server, "state", "left"))
 			return false;
 	return true;

@@ -75,11 +75,11 @@ struct varlink_session {
 	struct varlink_peer peer;
 	/*
 	 * For a forwarded connection, the node that the user is on, as passed to the Varlink method
-	 * Lower. Empty for a local user.
+	 * DropPrivileges. Empty for a local user.
 	 */
 	char origin[VARLINK_ORIGIN_SIZE];
 	uid_t origin_uid;
-	/* The user name that the client has given in a call of the method Introduce, or "". */
+	/* The user name that the client has given in a call of the method SetRequester, or "". */
 	char requester[VARLINK_REQUESTER_SIZE];
 	struct varlink_buffer in, out;
 	size_t scanned;

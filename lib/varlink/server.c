@@ -91,9 +91,10 @@ static void conn_log_and_close(struct varlink_conn *conn, const char *reason)
 	unsigned int suppressed;
 
 	if (log_ratelimit(&conn->server->log_limit, clock_boottime().us, &suppressed))
-		log_notice("closed the connection of a client (process %d, user %u): %s (%u others "
-			   "were not logged)",
-			   (int)peer->pid, (unsigned int)peer->uid, reason, suppressed);
+		log_notice(
+			"closed the connection of a client (process %d, user %u): %s (%u similar "
+			"messages were suppressed)",
+			(int)peer->pid, (unsigned int)peer->uid, reason, suppressed);
 	conn_free(conn);
 }
 
@@ -217,7 +218,7 @@ static void conn_process_requests(struct varlink_conn *conn)
 		}
 		progress = progress || r > 0;
 		if (conn->session.overrun) {
-			conn_log_and_close(conn, "it reads its replies too slowly");
+			conn_log_and_close(conn, "the client reads replies too slowly");
 			return;
 		}
 		again = conn_handle_request(conn, &slice);
@@ -273,7 +274,7 @@ static int on_conn_deferred(sd_event_source *, void *userdata)
 
 static int on_slow_client_timeout(sd_event_source *, uint64_t, void *userdata)
 {
-	conn_log_and_close(userdata, "it does not read its replies");
+	conn_log_and_close(userdata, "the client does not read replies");
 	return 0;
 }
 
@@ -459,7 +460,7 @@ static int on_accept(sd_event_source *source, int, uint32_t, void *userdata)
 	 * The process is out of descriptors or memory, so stop accepting for a while. The client is
 	 * still in the backlog and keeps the socket readable, which would make the event loop spin.
 	 */
-	log_warning("cannot accept client connections for now: %s", strerror(-r));
+	log_warning("temporarily unable to accept client connections: %s", strerror(-r));
 	r = sd_event_source_set_enabled(source, SD_EVENT_OFF);
 	if (r >= 0)
 		r = sd_event_source_set_time_relative(server->accept_pause, ACCEPT_PAUSE_US);

@@ -84,7 +84,7 @@ void varlink_reply_invalid_param(struct varlink_call *call, const char *paramete
 void varlink_finish_delegated_call(struct varlink_call *call, bool complete)
 {
 	if (!complete)
-		call->session->close_reason = "the process that served it has exited";
+		call->session->close_reason = "the process that handled the request has exited";
 	finish_call(call);
 }
 

@@ -7,7 +7,7 @@ groups:
     rules:
       - alert: HoldfastGroupDown
         expr: |
-          max by (job, group) (holdfast_group_wanted) == 1
+          max by (job, group) (holdfast_group_should_run) == 1
           unless max by (job, group) (holdfast_group_online) == 1
           unless max by (job, group) (holdfast_group_service{service=~"stopped|elsewhere"}) == 1
           unless max by (job, group) (holdfast_group_managed) == 0
@@ -16,58 +16,58 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "group {{ $labels.group }} serves no clients"
-          description: "On a node of the cluster: holdfast status"
+          description: "For details, run on a cluster node: holdfast status"
       - alert: HoldfastGroupTwice
-        expr: sum by (job, group) (holdfast_group_here) > 1
+        expr: sum by (job, group) (holdfast_group_online_local) > 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "group {{ $labels.group }} is served by more than one node"
-          description: "On both nodes: holdfast status. Stop holdfastd on the one that is cut off."
+          description: "Run holdfast status on both nodes. Stop holdfastd on the isolated one."
       - alert: HoldfastNodeLost
         expr: |
-          max by (job, server) (
-            holdfast_server_state{state=~"silent|cut-off|stalled|isolated|quarantined"} == 1
+          max by (job, node) (
+            holdfast_node_state{state=~"unreachable|cut-off|stalled|isolated|quarantined"} == 1
             and on (job, instance) holdfast_quorate == 1)
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "node {{ $labels.server }} is not in the cluster, and was not stopped by command"
-          description: "On another node: holdfast status"
+          summary: "node {{ $labels.node }} is not in the cluster, and was not stopped by command"
+          description: "For details, run on another node: holdfast status"
       - alert: HoldfastFailover
         expr: max by (job, group) (increase(holdfast_group_failovers_total[10m])) > 0
         labels: {severity: info}
         annotations:
           summary: "group {{ $labels.group }} has failed over"
-          description: "Why, and how long it took: holdfast explain {{ $labels.group }}"
+          description: "For the cause and the duration: holdfast explain {{ $labels.group }}"
       - alert: HoldfastAtRisk
         expr: |
           max by (job) (holdfast_at_risk == 1 and on (job, instance) holdfast_quorate == 1)
           unless on (job) max by (job) (holdfast_suspended) == 1
-          unless on (job) max by (job) (holdfast_server_state{state="left"}) == 1
+          unless on (job) max by (job) (holdfast_node_state{state="left"}) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "one more failure can stop groups of {{ $labels.job }}"
-          description: "What helps: holdfast status"
+          description: "For the cause and the remedy: holdfast status"
       - alert: HoldfastFencingFails
-        expr: max by (job, server) (holdfast_fencing_check{check="Error"}) == 1
+        expr: max by (job, node) (holdfast_fencing_check{check="Error"}) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "no fencing device of node {{ $labels.server }} responds"
-          description: "Check: holdfast fence status {{ $labels.server }}"
+          summary: "no fencing device of node {{ $labels.node }} responds"
+          description: "Check: holdfast fence status {{ $labels.node }}"
       - alert: HoldfastStateNotWritten
         expr: holdfast_store_ok == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot write its state directory, such as on a full disk"
-          description: "The reason: holdfast events"
+          summary: "{{ $labels.instance }} cannot write its state directory; the disk may be full"
+          description: "For the reason: holdfast events"
       - alert: HoldfastLinkDown
-        expr: holdfast_link_up == 0 and on (job, instance, server) holdfast_server_member == 1
+        expr: holdfast_link_up == 0 and on (job, instance, node) holdfast_node_member == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "heartbeat link {{ $labels.link }} of {{ $labels.instance }} to {{ $labels.server }} is down"
+          summary: "heartbeat link {{ $labels.link }} of {{ $labels.instance }} to {{ $labels.node }} is down"
           description: "Check the cable, the switch and the firewall of both nodes."

@@ -96,6 +96,6 @@ def encode_notes(notes):
     n = len(data.encode())
     if n > NOTES_MAX:
         raise Failure(
-            'url', f'names and attributes are too long: {n} bytes, at most {NOTES_MAX} are kept'
+            'url', f'the names and attributes are too long: {n} bytes, but the limit is {NOTES_MAX}'
         )
     return data

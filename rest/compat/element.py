@@ -79,11 +79,11 @@ ZERO_COUNTERS = (
     'zeroBlocks',
 )
 PAIR_STATES = {
-    'copying': 'ResumingDataTransfer',
+    'syncing': 'ResumingDataTransfer',
     'active': 'Active',
     'idle': 'Idle',
     'paused': 'PausedManual',
-    'cut': 'PausedDisconnected',
+    'disconnected': 'PausedDisconnected',
     'slow': 'PausedSlowLink',
     'full': 'PausedClusterFull',
     'taken-over': 'PausedDisconnected',
@@ -136,7 +136,7 @@ class Parameters:
         if isinstance(value, str) and re.fullmatch('[0-9]+', value):
             value = int(value)
         if name in self.given and (type(value) is not int or not 0 <= value < 2**63):
-            raise Failure('url', f'"{name}" must be a number that is not negative', 'bad-value')
+            raise Failure('url', f'"{name}" must be a non-negative number', 'bad-value')
         return value
 
     def get_enum(self, name, words, default=None):
@@ -196,7 +196,7 @@ def get_cluster_version_info(r, p):
     version = get_str(status, 'version')
     nodes = [
         {'nodeID': s['id'] + 1, 'nodeVersion': version, 'nodeInternalRevision': version}
-        for s in status['servers']
+        for s in status['nodes']
     ]
     return {
         'clusterAPIVersion': API_VERSION,
@@ -303,7 +303,7 @@ def remove_account(r, p):
 
 
 def format_volume_pair(pair):
-    copying = get_str(pair, 'mode') == 'SnapshotsOnly' and get_str(pair, 'state') == 'copying'
+    copying = get_str(pair, 'mode') == 'SnapshotsOnly' and get_str(pair, 'state') == 'syncing'
     state = PAIR_STATES.get(get_str(pair, 'state'), 'PausedMisconfigured')
     if get_str(pair, 'state') == 'paused' and get_str(pair, 'paused') == 'there':
         state = 'PausedManualRemote'
@@ -381,7 +381,7 @@ def format_volume(volume):
         'status': 'deleted'
         if volume.get('deleted_wall_us')
         else 'active'
-        if volume.get('copies')
+        if volume.get('replicas')
         else 'init',
         'totalSize': get_int(volume, 'bytes'),
         'virtualVolumeID': None,
@@ -766,7 +766,8 @@ def complete_volume_pairing(r, p):
     if get_str(decode_notes(volume), PAIRING_KEY_NOTE) == key:
         raise Failure(
             'refused',
-            'the volume has this key: set its access to replicationTarget, and the two are paired',
+            'the volume already has this pairing key: set its access to replicationTarget to '
+            'complete the pairing',
             'already-paired',
         )
     try:

@@ -60,7 +60,7 @@ class Request:
         """Returns the volume with this name or id."""
         volumes = self.query_daemon('VolumeList', volume=str(about))['volumes']
         if not volumes:
-            raise Failure('analyzing', 'the answer of holdfastd has no volume')
+            raise Failure('analyzing', 'the reply from holdfastd contains no volume')
         return volumes[0]
 
     def wait_for_job(self, job, seconds):

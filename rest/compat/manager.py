@@ -123,7 +123,7 @@ def format_job(c, job, link=None):
         'userId': get_str(job, 'user'),
         'status': status,
         'state': state,
-        'createdTime': format_timestamp(job.get('began_wall_us')),
+        'createdTime': format_timestamp(job.get('started_wall_us')),
         'updatedTime': ended or format_timestamp(now_us()),
         **({'completedTime': ended} if ended else {}),
         'request': {'requestUrl': link, 'requestMethod': method, 'requestBody': ''},
@@ -172,7 +172,7 @@ def synthesize_job(c, job):
         'number': job,
         'user': c.r.user,
         'state': 'succeeded' if finished else 'running',
-        'began_wall_us': now_us(),
+        'started_wall_us': now_us(),
         'ended_wall_us': now_us() if finished else 0,
     }
 
@@ -353,8 +353,8 @@ def register_remote_storage(c):
     )
     if not address or not re.fullmatch('[0-9]{12}', storage) or not 0 <= port < 65536:
         raise bad_request_error(
-            '"storageDeviceId" must have 12 digits, "restServerIp" an address or name, '
-            '"restServerPort" a port'
+            '"storageDeviceId" must have 12 digits, "restServerIp" must be an address or a host '
+            'name, and "restServerPort" must be a port number'
         )
     sites, where = c.r.query_daemon('SiteList'), make_endpoint(storage, address, port or PORT)
     if any(site_storage_id(s) == storage for s in sites['sites']):
@@ -390,7 +390,7 @@ def serve_remote_site_call(c):
         if method == 'SiteRemove':
             return {'reply': remove_site(c.r, get_str(given, 'uuid'))}
         if method not in ('SiteComplete', 'PairComplete'):
-            raise bad_request_error('there is no such command between API servers')
+            raise bad_request_error('the other API server sent an unknown command')
         return {'reply': c.r.run_job(method, 30, **given)}
     except Failure as f:
         return {'reason': f.reason, 'message': f.message}
@@ -458,7 +458,7 @@ def parse_capacity(given, size, blocks):
         int(n) * BLOCK if type(n) in (int, float) and 1 <= n < 2**54 else 0
     )
     if not value:
-        raise bad_request_error(f'"{size}" must be a size like "10G", or "{blocks}" a number')
+        raise bad_request_error(f'"{size}" must be a size such as "10G", or "{blocks}" a number')
     return value
 
 
@@ -541,11 +541,11 @@ def get_pools(c):
 # Maps Holdfast's state of a volume pair to the Hitachi status codes of its primary and secondary
 # volume.
 PAIR_STATES = {
-    'copying': ('COPY', 'COPY'),
+    'syncing': ('COPY', 'COPY'),
     'active': ('PAIR', 'PAIR'),
     'idle': ('PSUS', 'SSUS'),
     'paused': ('PSUS', 'SSUS'),
-    'cut': ('PSUE', 'PSUE'),
+    'disconnected': ('PSUE', 'PSUE'),
     'slow': ('PSUE', 'PSUE'),
     'full': ('PSUE', 'PSUE'),
     'switching': ('PSUS', 'SSUS'),
@@ -583,7 +583,7 @@ def format_copy_pair(volume, here, there):
         'pvolStorageDeviceId': here if first else there,
         'svolStorageDeviceId': there if first else here,
         'fenceLevel': 'DATA'
-        if get_str(pair, 'when_cut') == 'wait'
+        if get_str(pair, 'on_disconnect') == 'wait'
         else 'NEVER'
         if sync
         else 'ASYNC',
@@ -727,8 +727,8 @@ def create_copy_pair(c):
         or re.search('[,/]', group + name)
     ):
         raise bad_request_error(
-            'needed are "pvolLdevId", "svolLdevId", "replicationType" (TC or UR), "copyGroupName" '
-            'and "copyPairName" (without \',\' and \'/\')'
+            'the request must contain "pvolLdevId", "svolLdevId", "replicationType" (TC or UR), '
+            '"copyGroupName" and "copyPairName" (without \',\' and \'/\')'
         )
     local, other = (
         get_str(c.body, 'localDeviceGroupName') or group,
@@ -765,7 +765,7 @@ def create_copy_pair(c):
         c.r.send_command('PairRemove', volume=own)
         raise
     if c.body.get('fenceLevel') == 'DATA':
-        c.r.send_command('PairModify', volume=own, when_cut='wait')
+        c.r.send_command('PairModify', volume=own, on_disconnect='wait')
     return make_finished_job(DONE_PAIR, c.body['pvolLdevId'])
 
 
@@ -859,13 +859,14 @@ def get_auth_requirements(r):
 
 def dispatch_route(c):
     if not c.row and find_route(c.resource)[0]:
-        raise Failure('method', f'this path does not take {c.r.method}')
+        raise Failure('method', f'this path does not support {c.r.method}')
     if not c.row or len(c.object) > 255 or not c.object.isprintable():
         raise refusal_error('no-object', f'there is no path "{c.r.path}"')
     # The storage id "instance" stands for whichever storage system receives the request.
     if c.storage not in ('', 'instance') and c.storage != local_storage_id(c.r):
         raise refusal_error(
-            'no-site', f'storage {c.storage} is not served here: this is {local_storage_id(c.r)}'
+            'no-site',
+            f'storage {c.storage} is not served here. The local ID is {local_storage_id(c.r)}',
         )
     return c.row[3](c)
 

@@ -87,7 +87,7 @@ def call_remote_site(r, where, method, **parameters):
     )
     if not token:
         raise Failure(
-            'url', 'the header Remote-Authorization must have a session of the other storage'
+            'url', 'the Remote-Authorization header must contain a session of the remote storage'
         )
     try:
         response = verify_peer_and_send(
@@ -100,8 +100,8 @@ def call_remote_site(r, where, method, **parameters):
     if not response:
         raise Failure(
             'refused',
-            f'{where["restServerIp"]} port {where["restServerPort"]} did not answer as the '
-            'gateway of a Holdfast cluster that knows this session',
+            f'{where["restServerIp"]} port {where["restServerPort"]} is not a Holdfast API server, '
+            'or does not accept this session',
             'no-answer',
         )
     if 'reply' not in response:

@@ -82,8 +82,8 @@ def create_session(c):
         ):
             raise Failure(
                 'refused',
-                f'there can be no more than {MAX_SESSIONS} sessions, and {MAX_SESSIONS_PER_USER} '
-                'of one user',
+                f'the session limit is reached: at most {MAX_SESSIONS} sessions, and '
+                f'{MAX_SESSIONS_PER_USER} for each user',
                 'too-many',
             )
         last, now = last + 1, time.monotonic()

@@ -9,7 +9,7 @@ from common import Failure, get_str
 WAIT_S = 25  # How long to wait for a switchover. Clients time out after 30 s.
 HANDOVER_TIMEOUT_S = 10  # The other site is considered lost if it does not react within this time.
 POLL_INTERVAL_S = 0.2
-SWITCHING_MESSAGE = 'the volume is still changing to the other site'
+SWITCHING_MESSAGE = 'the volume is still being switched over to the other site'
 
 
 def retry_later_error(why):
@@ -59,7 +59,7 @@ def switch_pair_source(r, volume, there):
     # the other site for the volume.
     while not there and get_str(poll_volume(r, volume).get('pair'), 'state') == 'active':
         if time.monotonic() >= end:
-            raise retry_later_error('the link to the other site is not known to be cut yet')
+            raise retry_later_error('the other site is not yet known to be unreachable')
     r.run_job('PairSwitch', WAIT_S, volume=str(volume['id']), accept_data_loss=not there)
     # The switchover has not finished within WAIT_S.
     if bool(poll_volume(r, volume).get('target')) != there:

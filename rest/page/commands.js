@@ -14,33 +14,33 @@ import {canPredict, currentPrediction, stateOf, statusLabel} from './view.js';
 const named = (list, name) => list?.find(one => one.name === name);
 const path = (kind, name, verb) => `${kind}/${encodeURIComponent(name)}/${verb}`;
 const fact = (name, value) => value != null && value !== '' && value !== 'none' && [h('dt', {key: name}, name), h('dd', {key: `${name}:`}, value)];
-const upFor = (status, nodes) => nodes.filter(n => named(status.servers, n)?.status === 'Online');
+const upFor = (status, nodes) => nodes.filter(n => named(status.nodes, n)?.status === 'Online');
 const takesGroups = node => !node.standby && !node.maintenance;
 
 // ---- groups ----
 
-function groupCommands({name, current, servers}, status) {
+function groupCommands({name, current, nodes}, status) {
 	const command = (verb, node, title, label, isDone) => ({title, label, path: path('groups', name, verb), body: node ? {target: node} : {},
 		scenario: {[verb]: node ? `${name}@${node}` : name}, isDone: s => isDone(named(s.groups, name))});
 	const isOn = node => group => group?.status === 'Online' && group.current === node;
-	const nodes = upFor(status, servers).filter(n => n !== current && takesGroups(named(status.servers, n)));
+	const targets = upFor(status, nodes).filter(n => n !== current && takesGroups(named(status.nodes, n)));
 	if (!current)
-		return nodes.map(n => command('start', n, `Start ${name} on ${n}`, `Start on ${n}`, isOn(n)));
-	return [...nodes.map(n => command('move', n, `Move ${name} to ${n}`, `Move to ${n}`, isOn(n))),
+		return targets.map(n => command('start', n, `Start ${name} on ${n}`, `Start on ${n}`, isOn(n)));
+	return [...targets.map(n => command('move', n, `Move ${name} to ${n}`, `Move to ${n}`, isOn(n))),
 		command('stop', '', `Stop ${name}`, 'Stop', group => group?.status === 'Offline')];
 }
 
-const groupFacts = g => [fact('Status', statusLabel(g.status)), fact('Node', g.current), fact('Cannot start', g.blocked?.text), fact('Preferred nodes', g.servers.join(', ')),
+const groupFacts = g => [fact('Status', statusLabel(g.status)), fact('Node', g.current), fact('Cannot start', g.blocked?.text), fact('Preferred nodes', g.nodes.join(', ')),
 	fact('Failover', g.failover), fact('Failback', g.failback), fact('Failed on', g.failed_on.join(', ')), fact('Comment', g.comment)];
 
 // ---- resources ----
 
 function resourceCommands({name, group, status: word}, status) {
-	const {current, servers} = named(status.groups, group) ?? {servers: []};
+	const {current, nodes} = named(status.groups, group) ?? {nodes: []};
 	const is = wanted => s => named(s.resources, name)?.status === wanted;
 	if (word === 'Online')
 		return [{title: `Stop ${name}`, label: 'Stop', path: path('resources', name, 'stop'), note: 'Resources that depend on this one are also stopped. The rest of the group keeps running.', isDone: is('Offline')}];
-	return upFor(status, current ? [current] : servers).map(n => ({title: `Start ${name} on ${n}`, label: `Start on ${n}`, path: path('resources', name, 'start'),
+	return upFor(status, current ? [current] : nodes).map(n => ({title: `Start ${name} on ${n}`, label: `Start on ${n}`, path: path('resources', name, 'start'),
 		body: {target: n}, note: 'The resources that this one depends on are also started.', isDone: is('Online')}));
 }
 
@@ -50,9 +50,9 @@ const resourceFacts = r => [fact('Status', statusLabel(r.status)), fact('Type', 
 
 // Returns the monitor's status on a node, or null if the monitor does not run there.
 export function monitorOn(monitor, node) {
-	if (monitor.nodes ? !monitor.nodes.includes(node.name) : !node.hosts)
+	if (monitor.configured_nodes ? !monitor.configured_nodes.includes(node.name) : !node.can_host)
 		return null;
-	return monitor.servers.find(s => s.server === node.name)?.status ?? monitor.elsewhere;
+	return monitor.nodes.find(s => s.node === node.name)?.status ?? monitor.default_status;
 }
 
 // A monitor is idle on a node where the resource that it checks is not running.
@@ -64,7 +64,7 @@ export function monitorLabel(word, node) {
 
 function monitorCommands(monitor, status) {
 	const {name} = monitor;
-	return status.servers.filter(n => n.status === 'Online' && monitorOn(monitor, n)).map(n => {
+	return status.nodes.filter(n => n.status === 'Online' && monitorOn(monitor, n)).map(n => {
 		const paused = monitorOn(monitor, n) === 'Suspend', [verb, label] = paused ? ['resume', 'Resume'] : ['suspend', 'Pause'];
 		return {title: `${label} ${name} on ${n.name}`, label: `${label} on ${n.name}`, path: path('monitors', name, verb), body: {target: n.name},
 			note: paused ? '' : 'The monitor will not detect failures on this node until you resume it.',
@@ -73,27 +73,27 @@ function monitorCommands(monitor, status) {
 }
 
 const monitorFacts = (m, status) => [fact('Type', typeLabel(m.type)), fact('Recovery target', m.recovery),
-	status.servers.map(n => fact(n.name, monitorLabel(monitorOn(m, n), n))), fact('Comment', m.comment)];
+	status.nodes.map(n => fact(n.name, monitorLabel(monitorOn(m, n), n))), fact('Comment', m.comment)];
 
 // ---- nodes ----
 
 function nodeCommands({name, state, status: word}, status) {
 	const command = (verb, label, more) => ({title: `${label}: ${name}`, label, path: path('servers', name, verb), ...more});
-	const is = wanted => s => named(s.servers, name)?.status === wanted;
+	const is = wanted => s => named(s.nodes, name)?.status === wanted;
 	const up = ['Online', 'Caution', 'Online Pending'].includes(word), leave = {scenario: {leave: name}, isDone: is('Offline')};
 	const commands = up ? [command('stop', 'Stop', leave), command('reboot', 'Reboot', leave), command('shutdown', 'Shut down', leave)]
 		: [command('start', 'Start', {isDone: is('Online')})];
-	if (status.fencing?.some(f => f.server === name))
+	if (status.fencing?.some(f => f.node === name))
 		commands.push(command('fence/test', 'Test fencing', {note: 'Checks that the fence devices of this node respond. The node keeps running.'}),
 			command('fence/off', 'Power off', {note: 'The fence devices power the node off immediately, without a clean shutdown. Its groups then start on other nodes.', scenario: up && {down: name}}));
 	if (!up && state !== 'left')
-		commands.push(command('fence/confirm', 'Confirm power off', {note: 'The groups of this node will start on other nodes. If the node is still running, they will run twice, which can destroy data.',
+		commands.push(command('fence/confirm', 'Confirm power off', {note: 'The groups of this node will start on other nodes. If the node is still running, they will run on two nodes at once, which can destroy data.',
 			consent: `I have verified that ${name} is powered off.`}));
 	return commands;
 }
 
 function nodeFacts(n, status) {
-	const fencing = status.fencing?.find(f => f.server === n.name);
+	const fencing = status.fencing?.find(f => f.node === n.name);
 	const seen = currentPrediction(), texts = seen.node === n.name ? seen.groups?.map(g => g.text).filter(Boolean) : null;
 	return [fact('Status', stateOf(n, status).word), fact('Votes', n.votes), fact('Addresses', n.addresses?.join(', ')),
 		fact('Failed monitors', n.monitors_in_error.join(', ')), fact('Fence devices', fencing?.check_text ?? statusLabel(fencing?.check)),
@@ -115,5 +115,5 @@ export const kinds = {
 	group: {find: (s, name) => named(s.groups, name), facts: groupFacts, commands: groupCommands},
 	resource: {find: (s, name) => named(s.resources, name), facts: resourceFacts, commands: resourceCommands},
 	monitor: {find: (s, name) => named(s.monitors, name), facts: monitorFacts, commands: monitorCommands},
-	node: {find: (s, name) => named(s.servers, name), facts: nodeFacts, commands: nodeCommands},
+	node: {find: (s, name) => named(s.nodes, name), facts: nodeFacts, commands: nodeCommands},
 	cluster: {find: s => ({...s, name: s.cluster}), facts: clusterFacts, commands: clusterCommands}};

@@ -37,9 +37,9 @@ function matches(event) {
 // Combines a message that several nodes reported at the same time into one row, newest first.
 function combine(list) {
 	const rows = [], byMessage = new Map();
-	for (const event of list.sort((a, b) => a.here_wall_us - b.here_wall_us)) {
+	for (const event of list.sort((a, b) => a.local_wall_us - b.local_wall_us)) {
 		const row = byMessage.get(event.message);
-		if (row && !row.nodes.includes(event.origin) && event.here_wall_us - row.here_wall_us < SAME_FACT_US) {
+		if (row && !row.nodes.includes(event.origin) && event.local_wall_us - row.local_wall_us < SAME_FACT_US) {
 			row.nodes.push(event.origin);
 			continue;
 		}
@@ -63,14 +63,14 @@ function setFilter({target}) {
 const select = (name, label, choices) => h('label', null, label, h('select', {name, onchange: setFilter},
 	choices.map(([value, text]) => h('option', {key: value, value, selected: value === filter[name]}, text))));
 
-function filters({servers}) {
+function filters({nodes}) {
 	return h('div', {key: 'filters', class: 'filters', role: 'search', 'aria-label': 'Event filters'},
 		h('label', null, 'Search', h('input', {name: 'text', type: 'search', value: filter.text, oninput: setFilter})),
-		select('node', 'Reported by', [['', 'All nodes'], ...servers.map(n => [n.name, n.name])]),
+		select('node', 'Reported by', [['', 'All nodes'], ...nodes.map(n => [n.name, n.name])]),
 		select('severity', 'Severity', Object.entries(SEVERITIES)));
 }
 
-function eventRow({number, severity, here_wall_us: us, nodes, group, message}) {
+function eventRow({number, severity, local_wall_us: us, nodes, group, message}) {
 	return h('li', {key: number, class: severity}, h('time', null, when(us / 1000)), ' ',
 		h('span', {class: 'origin'}, nodes.sort().join(', ')), ' ',
 		h('span', {class: 'message'}, rank(severity) >= rank('warning') && h('b', null, `${severity}: `),

@@ -37,8 +37,8 @@ const link = f => `#failover/${encodeURIComponent(f.origin)}/${f.wall_us}`;
 const kind = f => f.took_us == null ? 'bad' : f.planned ? 'planned' : 'failover';
 
 function chart(list) {
-	const first = Math.min(...list.map(f => f.began_wall_us)), last = Math.max(first + 1, ...list.map(f => f.began_wall_us));
-	const x = f => `${16 + 82 * (f.began_wall_us - first) / (last - first)}%`;
+	const first = Math.min(...list.map(f => f.started_wall_us)), last = Math.max(first + 1, ...list.map(f => f.started_wall_us));
+	const x = f => `${16 + 82 * (f.started_wall_us - first) / (last - first)}%`;
 	const dates = list.length > 1 ? [[first, '16%', ''], [last, '98%', 'last']] : [[first, '16%', '']];
 	return h('svg', {class: 'chart', height: 120, width: '100%', 'aria-hidden': 'true'},
 		[[1e5, '100 ms'], [1e6, '1 s'], [1e7, '10 s'], [1e8, '100 s']].map(([us, text]) => h('g', {key: text, class: 'line'},
@@ -46,7 +46,7 @@ function chart(list) {
 		dates.map(([us, at, name]) => h('text', {key: `at ${at}`, class: `date ${name}`, x: at, y: 116}, when(us / 1000))),
 		[...list].sort((a, b) => b.planned - a.planned).map(f => h('circle', {key: f.number, class: kind(f), cx: x(f), cy: height(f.took_us ?? MAX), r: 5, onclick: () => {
 			location.hash = link(f);
-		}}, h('title', null, `${when(f.began_wall_us / 1000)} ${f.title}`))));
+		}}, h('title', null, `${when(f.started_wall_us / 1000)} ${f.title}`))));
 }
 
 export function failovers(state) {
@@ -57,7 +57,7 @@ export function failovers(state) {
 		list.length === 0 ? h('p', {class: 'faint'}, rows ? 'No group has failed over or moved yet.' : '\u2026') : [
 			h('small', null, 'Each dot shows the duration of a failover. Hollow dots are planned moves.'), chart(list),
 			h('ol', null, list.slice(0, all ? list.length : NEWEST).map(f => h('li', {key: f.number, class: kind(f)},
-				h('time', null, when(f.began_wall_us / 1000)), ' ', h('a', {href: link(f)}, f.title)))),
+				h('time', null, when(f.started_wall_us / 1000)), ' ', h('a', {href: link(f)}, f.title)))),
 			list.length > NEWEST && h('button', {class: 'quiet', 'aria-expanded': String(all), onclick: () => {
 				all = !all;
 				redraw();
@@ -98,7 +98,7 @@ function lanes({steps, down_ms, up_ms}) {
 		ticks.map(ms => h('text', {key: ms, class: 'tick', x: at(ms, end), y: bottom + 16}, span(ms))),
 		nodes.map((node, i) => h('g', {key: node}, h('text', {x: 0, y: 26 + 34 * i}, node), h('line', {x1: '10%', x2: '98%', y1: 22 + 34 * i, y2: 22 + 34 * i}))),
 		steps.map((s, i) => h('circle', {key: `${i}`, class: s.event.severity, cx: at(s.at_ms, end), cy: 22 + 34 * nodes.indexOf(s.origin), r: 5.5},
-			h('title', null, `${span(s.at_ms)}, ${s.origin}: ${s.what}`))));
+			h('title', null, `${span(s.at_ms)}, ${s.origin}: ${s.description}`))));
 }
 
 function outageSummary({down_ms, up_ms}) {
@@ -111,12 +111,12 @@ function steps(incident) {
 	return h('details', null, h('summary', null, `All steps (${incident.steps.length})`), h('div', {class: 'wide', tabindex: 0, role: 'region', 'aria-label': 'All steps'}, h('table', {class: 'steps'},
 		h('tr', null, ['Elapsed', 'Node', 'Event'].map(t => h('th', {key: t, scope: 'col'}, t))),
 		incident.steps.map((s, i) => h('tr', {key: i, class: s.event.severity}, h('td', null, span(s.at_ms)), h('td', null, s.origin),
-			h('td', null, i === 0 && s.what.startsWith('last heartbeat') ? s.what : s.event.message))))));
+			h('td', null, i === 0 && s.description.startsWith('last heartbeat') ? s.description : s.event.message))))));
 }
 
 function startTime(incident) {
 	const last = incident.steps.at(-1);
-	const ms = last && last.event.here_wall_us / 1000 - last.at_ms;
+	const ms = last && last.event.local_wall_us / 1000 - last.at_ms;
 	return ms ? `${day(ms)} ${clock(ms)}` : '';
 }
 

@@ -162,7 +162,7 @@ form.onsubmit = async event => {
 		pendingFocus = 'h1';
 		followStatus();
 	} catch (error) {
-		showLogin(error instanceof net.Refused ? error.message : 'The API server does not respond.');
+		showLogin(error instanceof net.Refused ? error.message : 'The API server is not responding.');
 	}
 	button.disabled = false;
 	button.textContent = 'Log in';

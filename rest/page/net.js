@@ -148,7 +148,7 @@ export async function follow(tell, lost) {
 				throw error;
 			if (url === currentUrl)
 				switchServer(url);
-			lost(nodeOf(url), error instanceof Refused && error.status === 0 ? error.message : 'its API server does not respond');
+			lost(nodeOf(url), error instanceof Refused && error.status === 0 ? error.message : 'its API server is not responding');
 			if (!urls.length)
 				await new Promise(done => setTimeout(done, PAUSE_MS));
 		}

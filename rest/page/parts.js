@@ -39,30 +39,30 @@ export function groups({status}) {
 const cell = (word, node) => h('td', {key: node.name, 'data-label': node.name}, word && [dot(word), monitorLabel(word, node)]);
 
 export function monitors({status}) {
-	const {servers} = status;
+	const {nodes} = status;
 	return status.monitors.length > 0 && h('section', {'aria-label': 'Monitors'}, h('h2', null, 'Monitors'),
 		h('div', {class: 'wide'}, h('table', {class: 'monitors'},
-			h('tr', null, h('th', {scope: 'col'}, 'Monitor'), servers.map(n => h('th', {key: n.name, scope: 'col'}, n.name)), h('th', {scope: 'col'}, 'Recovery target')),
+			h('tr', null, h('th', {scope: 'col'}, 'Monitor'), nodes.map(n => h('th', {key: n.name, scope: 'col'}, n.name)), h('th', {scope: 'col'}, 'Recovery target')),
 			status.monitors.map(m => h('tr', {key: m.name}, h('th', {scope: 'row'}, h('button', {class: 'plain', onclick: () => openDialog('monitor', m.name)}, m.name), ' ', h('small', null, typeLabel(m.type))),
-				servers.map(n => cell(monitorOn(m, n), n)),
+				nodes.map(n => cell(monitorOn(m, n), n)),
 				h('td', {'data-label': 'Recovery target'}, m.recovery ?? ''))))));
 }
 
 // ---- volumes ----
 
-const REPLICATION = {complete: 'in sync', copying: 'syncing', old: 'stale', split: 'split brain', cut: 'disconnected', 'taken-over': 'taken over'};
+const REPLICATION = {'in-sync': 'in sync', split: 'split brain', 'taken-over': 'taken over'};
 const replicationLabel = state => REPLICATION[state] ?? state;
 
 function replica(c) {
-	const part = c.percent != null && c.state === 'copying';
-	return h('li', {key: c.server}, dot(c.state === 'complete' ? 'Normal' : /copying|old/.test(c.state) ? 'Caution' : 'Error'), c.server, ' ',
+	const part = c.percent != null && c.state === 'syncing';
+	return h('li', {key: c.node}, dot(c.state === 'in-sync' ? 'Normal' : /syncing|stale/.test(c.state) ? 'Caution' : 'Error'), c.node, ' ',
 		h('small', null, replicationLabel(c.state), part && ` ${c.percent} %`, part && c.left_us && `, ${span(c.left_us / 1000)} left`),
-		part && h('progress', {max: 100, value: c.percent, 'aria-label': `Synchronization of ${c.server}`}));
+		part && h('progress', {max: 100, value: c.percent, 'aria-label': `Synchronization of ${c.node}`}));
 }
 
 function sitePair(p) {
 	return h('p', null, p.source ? 'Replicated to ' : 'Replica of ', `${p.remote_name} at ${p.site}: ${replicationLabel(p.state)}`,
-		p.behind_us > 0 && `, ${span(p.behind_us / 1000)} behind`, p.message && [': ', p.message]);
+		p.lag_us > 0 && `, ${span(p.lag_us / 1000)} behind`, p.message && [': ', p.message]);
 }
 
 export function volumes({status}) {
@@ -70,15 +70,15 @@ export function volumes({status}) {
 		h('ul', {class: 'cards'}, status.volumes.map(v => h('li', {key: v.name, class: `card ${statusClass(v.status)}`},
 			h('h3', null, dot(v.status), v.name, ' ', h('small', null, size(v.bytes))),
 			h('p', null, statusLabel(v.status), v.current && ` on ${v.current}`), v.message && h('p', {class: 'bad'}, v.message),
-			h('ul', null, v.copies.map(replica)), v.pair && sitePair(v.pair)))));
+			h('ul', null, v.replicas.map(replica)), v.pair && sitePair(v.pair)))));
 }
 
 export function databases({status}) {
 	return status.databases?.length > 0 && h('section', {'aria-label': 'Databases'}, h('h2', null, 'Databases'),
 		h('ul', {class: 'cards'}, status.databases.map(d => h('li', {key: d.name, class: `card ${statusClass(d.status)}`},
 			h('h3', null, dot(d.status), d.name, ' ', h('small', null, 'PostgreSQL')),
-			h('p', null, statusLabel(d.status), d.current && `, primary on ${d.current}`, d.behind_bytes != null && `, lag ${size(d.behind_bytes)}`),
-			d.message && h('p', {class: 'bad'}, d.message), h('ul', null, d.copies.map(replica))))));
+			h('p', null, statusLabel(d.status), d.current && `, primary on ${d.current}`, d.lag_bytes != null && `, lag ${size(d.lag_bytes)}`),
+			d.message && h('p', {class: 'bad'}, d.message), h('ul', null, d.replicas.map(replica))))));
 }
 
 // ---- sites, quorum disk, arbiters and fencing ----
@@ -99,6 +99,6 @@ export function siteTable({status, sites, roles}) {
 	const rows = [...siteRows(sites, roles),
 		disk && row(`Quorum disk ${disk.device}`, disk.status, disk.problem ?? (disk.voted_for.length ? `votes for ${disk.voted_for.join(', ')}` : '')),
 		...(status.arbiters ?? []).map(a => row(`Arbiter ${a.address}`, a.status)),
-		...(status.fencing ?? []).map(f => row(`Fencing of ${f.server}`, f.check, f.state !== 'idle' ? f.state : f.check_text ?? f.verification))];
+		...(status.fencing ?? []).map(f => row(`Fencing of ${f.node}`, f.check, f.state !== 'idle' ? f.state : f.check_text ?? f.verification))];
 	return rows.some(Boolean) && h('section', {'aria-label': 'Fencing, tie-breakers and sites'}, h('h2', null, 'Fencing, tie-breakers and sites'), h('ul', {class: 'rows'}, rows));
 }

@@ -62,8 +62,8 @@ export const statusLabel = word => LABELS[word] ?? word;
 export const dot = word => h('span', {class: `dot ${['good', 'warn', 'bad', 'off'].includes(word) ? word : statusClass(word)}`, 'aria-hidden': 'true'});
 
 // Labels and styles of node states. They distinguish a failed node from one that was stopped.
-const STATES = {silent: ['Unreachable', 'bad'], unknown: ['Not seen yet', 'bad'], 'cut-off': ['Disconnected', 'bad'], isolated: ['Cannot join', 'bad'],
-	mismatch: ['Configuration differs', 'bad'], quarantined: ['Quarantined', 'warn'], stalled: ['Not responding', 'warn'], heard: ['Joining', 'warn'],
+const STATES = {unreachable: ['Unreachable', 'bad'], unknown: ['Not seen yet', 'bad'], 'cut-off': ['Disconnected', 'bad'], isolated: ['Cannot join', 'bad'],
+	mismatch: ['Configuration differs', 'bad'], quarantined: ['Quarantined', 'warn'], stalled: ['Not responding', 'warn'], reachable: ['Joining', 'warn'],
 	left: ['Stopped', 'off']};
 
 export function stateOf({state, status, self}, {verdict}) {
@@ -122,7 +122,7 @@ function card(node, cluster) {
 	};
 	return h('li', {key: name, class: `node ${state.look}${lost ? ' lost' : ''}`,
 		onmouseenter: () => predictable && predictOnHover(name), onmouseleave: () => predictOnHover('')},
-	h('h3', null, h('button', {onclick: open, onfocus: () => predictable && predictOnHover(name), onblur: () => predictOnHover('')}, dot(state.look), name), ' ', h('small', null, state.word, !node.hosts && ', witness',
+	h('h3', null, h('button', {onclick: open, onfocus: () => predictable && predictOnHover(name), onblur: () => predictOnHover('')}, dot(state.look), name), ' ', h('small', null, state.word, !node.can_host && ', witness',
 		node.standby && ', standby', node.maintenance && ', in maintenance')),
 	h('small', null, node.addresses?.join(', ')),
 	h('div', {class: 'pills'}, groups.filter(g => g.current === name).map(pill), !lost && ghosts(name)),
@@ -138,9 +138,9 @@ function predictionText() {
 }
 
 export function map({status}) {
-	const nowhere = status.groups.filter(g => !status.servers.some(n => n.name === g.current));
+	const nowhere = status.groups.filter(g => !status.nodes.some(n => n.name === g.current));
 	return h('section', {class: 'map', 'aria-label': 'Nodes'}, h('h2', null, 'Nodes'),
-		h('ul', {class: 'nodes'}, status.servers.map(n => card(n, status))),
+		h('ul', {class: 'nodes'}, status.nodes.map(n => card(n, status))),
 		h('div', {id: 'cables', key: 'cables'}),
 		nowhere.length > 0 && h('div', {class: 'nowhere'}, h('span', null, status.quorate ? 'Not running: ' : 'Location unknown: '), h('div', {class: 'pills'}, nowhere.map(pill))),
 		h('p', {class: 'faint future'}, !prediction.node && status.quorate && 'Select a node to see what would happen if it failed.',
@@ -150,7 +150,7 @@ export function map({status}) {
 
 // ---- heartbeat links ----
 
-const AWAY = ['unknown', 'silent', 'left', 'cut-off'];
+const AWAY = ['unknown', 'unreachable', 'left', 'cut-off'];
 const hears = (a, b, link) => a.paths?.[b.name]?.includes(link) ?? false;
 const together = (a, b, link) => hears(a, b, link) && hears(b, a, link);
 
@@ -160,12 +160,12 @@ const together = (a, b, link) => hears(a, b, link) && hears(b, a, link);
  * 'off' if the node is absent.
  */
 export function cables(status) {
-	const count = Math.max(0, ...status.servers.flatMap(n => [n.links?.length ?? 0, ...Object.values(n.paths ?? {}).flat().map(k => k + 1)]));
-	const there = status.servers.filter(n => !AWAY.includes(n.state));
+	const count = Math.max(0, ...status.nodes.flatMap(n => [n.links?.length ?? 0, ...Object.values(n.paths ?? {}).flat().map(k => k + 1)]));
+	const there = status.nodes.filter(n => !AWAY.includes(n.state));
 	return Array.from({length: count}, (_, link) => {
 		const cut = there.filter(n => there.length > 1 && !there.some(m => m !== n && together(n, m, link)));
 		const whole = there.filter(n => !cut.includes(n));
-		return status.servers.map(n => !there.includes(n) ? 'off' : cut.includes(n) ? 'cut'
+		return status.nodes.map(n => !there.includes(n) ? 'off' : cut.includes(n) ? 'cut'
 			: whole.every(m => m === n || together(n, m, link)) ? 'good' : 'part');
 	});
 }
@@ -198,6 +198,6 @@ export function drawLinks(status) {
 		const here = of.map((how, n) => how === 'off' ? null : x(n, link)).filter(v => v != null);
 		return h('g', {key: link}, h('path', {class: 'bus', d: `M${Math.min(...here)} ${y(link)}H${Math.max(...here)}`}),
 			h('text', {x: 2, y: y(link) + 4}, `link ${link + 1}`),
-			of.map((how, n) => drop(x(n, link), y(link), how, `${status.servers[n].name}, link ${link + 1}: ${WORDS[how]}`)));
+			of.map((how, n) => drop(x(n, link), y(link), how, `${status.nodes[n].name}, link ${link + 1}: ${WORDS[how]}`)));
 	})));
 }

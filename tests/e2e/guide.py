@@ -99,10 +99,12 @@ class Guide:
                 machines.write(node, path, before + block.text)
         elif block.action == 'edit':
             (node,) = block.arguments
-            config = apply_diff(machines.path(node, CONFIG).read_text(), block.text)
-            machines.write(node, '/root/edited', config)
+            before = machines.path(node, CONFIG).read_text()
+            machines.write(node, '/root/edited', apply_diff(before, block.text))
             self.output = machines.run(node, 'EDITOR="cp /root/edited" holdfast config edit')
             print(self.output)
+            # The daemon writes the file only after the command has returned.
+            machines.wait('the new file', lambda: machines.path(node, CONFIG).read_text() != before)
         else:
             assert block.action == 'output', f'the test does not handle "{block.action}"'
             for line in block.text.splitlines():

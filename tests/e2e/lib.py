@@ -116,7 +116,7 @@ def record_states(part):
             record_states(p)
     elif isinstance(part, dict):
         for key, value in part.items():
-            if key in ('status', 'elsewhere') and isinstance(value, str):
+            if key in ('status', 'default_status') and isinstance(value, str):
                 if value not in STATES:
                     raise Failure(f'"{value}" is no status: {part}')
                 seen_states.add(value)
@@ -849,13 +849,13 @@ groups = {self.groups or self.default_groups()};
             m = s and next((m for m in s['monitors'] if m['name'] == name), None)
             if not m:
                 return None
-            # The field `elsewhere` holds a monitor's default state. The status lists only the nodes
+            # The field `default_status` is a monitor's default. The status lists only the nodes
             # on which the monitor has a different state.
             seen = (
                 m['status']
                 if not server
                 else next(
-                    (x['status'] for x in m['servers'] if x['server'] == server), m['elsewhere']
+                    (x['status'] for x in m['nodes'] if x['node'] == server), m['default_status']
                 )
             )
             return m if seen == status else None
@@ -989,7 +989,7 @@ groups = {self.groups or self.default_groups()};
         """
         try:
             with Varlink(self.socket(node)) as agent:
-                targets = agent.call('FenceStatus')['parameters']['servers']
+                targets = agent.call('FenceStatus')['parameters']['nodes']
         except (OSError, KeyError, ValueError):
             return None
         return [
@@ -1189,4 +1189,4 @@ def other_node(c, node):
 
 
 def node_state(c, at, node):
-    return next(s['state'] for s in c.status(at)['servers'] if s['name'] == node)
+    return next(s['state'] for s in c.status(at)['nodes'] if s['name'] == node)

@@ -28,6 +28,7 @@ ENVIRONMENT = {
     'DEBIAN_FRONTEND': 'noninteractive',
 }
 CONFIRMATION = r'\[(y/N|Y/n)\]'
+PROMPTS_MAX = 30
 CONFIG = '/etc/holdfast/holdfast.conf'
 
 
@@ -49,12 +50,13 @@ class Terminal:
 
     def expect(self, pattern):
         """Reads the output up to `pattern`, and returns the match."""
-        while True:
+        for _ in range(PROMPTS_MAX):
             is_prompt = self.child.expect([pattern, CONFIRMATION])
             self.output += self.child.before.replace('\r', '')
             if not is_prompt:
                 return self.child.match
             self.child.sendline('y')
+        raise AssertionError(f'the command keeps prompting:\n{self.output[-3000:]}')
 
     def finish(self):
         """Waits for the commands to end, and returns their exit status."""

@@ -140,6 +140,7 @@ class Databases(Cluster):
             self.start(node)
         for node in self.names:
             self.wait_members(node, self.names)
+        self.wait_forwarding()  # `postgres create` runs steps on the other nodes.
         return self
 
     def create(self, *more):
@@ -187,7 +188,7 @@ class Databases(Cluster):
     def database(self, node):
         return next(iter((self.status(node) or {}).get('databases', [])), None) or {
             'status': None,
-            'copies': [],
+            'replicas': [],
             'message': None,
         }
 

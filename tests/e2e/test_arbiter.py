@@ -379,7 +379,7 @@ def test_pair_reports_unreachable_arbiter(use_cluster):
     checked = c.run_in(
         'n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf'
     ).stderr
-    check(f'arbiter = "{GATEWAY}" does not answer this machine' in checked, checked)
+    check(f'arbiter = "{GATEWAY}" does not answer pings' in checked, checked)
     c.mend('g')
     c.wait(
         'the end of it',

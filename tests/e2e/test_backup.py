@@ -114,6 +114,8 @@ fencing = {{ devices = ( {{ name = "bmc"; agent = "/bin/false";
     owner = c.wait_stable()
     c.wait_forwarding()
     c.wait('a leak', lambda: any('CANARY' in e['text'] for e in c.events('n1')))
+    for node in c.names:
+        c.wait(f'{node} to list the start', lambda n=node: c.events(n, 'group-online'))
 
     def create_report(node):
         options = ['--force', '--json', '--config', f'{c.dir}/{node}/conf']
@@ -134,7 +136,7 @@ fencing = {{ devices = ( {{ name = "bmc"; agent = "/bin/false";
     assert f'inet {VIP}' in files[f'{owner}/network.txt']
     for access, method in (('view', 'GetReport'), ('operate', 'GetBackup')):
         with Varlink(c.socket('n1')) as client:
-            client.call('Lower', access=access, origin='n2', uid=1000)
+            client.call('DropPrivileges', access=access, origin='n2', uid=1000)
             assert client.call(method)['error'].endswith('PermissionDenied')
 
     c.kill_agent('n3')
@@ -180,7 +182,7 @@ def test_backup_and_restore(use_cluster):
     restore(c, 'n1', '--force')
     c.boot('n1')
     c.boot('n2')
-    c.wait('n1 to hear n2', lambda: (s := c.status('n1')) and s['servers'][1]['incarnation'])
+    c.wait('n1 to hear n2', lambda: (s := c.status('n1')) and s['nodes'][1]['incarnation'])
     time.sleep(2)
     assert not c.status('n1')['quorate'], 'the old n3 could still be running'
     c.boot('n3')
@@ -188,7 +190,7 @@ def test_backup_and_restore(use_cluster):
     c.wait_monitor('n1', 'check', 'Normal')
     after = c.status('n3')
     assert after['view']['epoch'] > before['view']['epoch']
-    for old, new in zip(before['servers'], after['servers']):
+    for old, new in zip(before['nodes'], after['nodes']):
         assert new['incarnation'] > old['incarnation']
 
 
@@ -263,7 +265,7 @@ def test_restore_does_not_trust_stale_volume(use_cluster):
     back_up(c)
     c.cli('n1', 'volume', 'restore', 'db', '--wait')
     c.write(c.wait_group('n1', 'db')['current'], 'db', b'old')
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     c.power_off('n1')
     c.wait_group('n2', 'db', current=['n2'])
     c.write('n2', 'db', b'new')
@@ -295,11 +297,11 @@ def test_restore_does_not_serve_empty_volume(use_cluster):
         for node in c.names:
             action(node)
     c.wait_group('n1', 'web')
-    c.wait('new replicas', lambda: set(c.copies('n1', 'db').values()) <= {'old', 'copying'})
+    c.wait('new replicas', lambda: set(c.copies('n1', 'db').values()) <= {'stale', 'syncing'})
     time.sleep(5)
     assert not c.group('n1', 'db')['current']
     c.cli('n1', 'volume', 'promote', 'db', 'n1', '--accept-data-loss', '--wait')
-    c.wait_replicas('n1', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n1', 'db', n1='in-sync', n2='in-sync')
 
 
 @pytest.mark.slow
@@ -332,6 +334,9 @@ def test_restore_preempts_newer_reservation(use_cluster):
     shutil.rmtree(f'{c.dir}/n2/state')  # raises the epoch by a million
     c.boot('n2')
     c.wait_members('n2', c.names)
+    # A node that has joined is refused as a target until it has stopped its orphans (S1).
+    for node in c.names:
+        c.wait('n2 to be online', lambda n=node: c.status(n)['nodes'][1]['mode'] == 'online')
     c.cli('n2', 'group', 'start', 'db', 'n2', '--wait')
     assert c.writers() == ['n2']
     lose_all_nodes(c)

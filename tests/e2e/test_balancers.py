@@ -102,6 +102,10 @@ def test_is_active_follows_site_role(use_cluster):
     ends, seen = threading.Event(), []
     watcher = threading.Thread(target=poll_for_two_active, args=(w, ends, seen), daemon=True)
     watcher.start()
+    w.there.wait(
+        'm2 to reach the active site',
+        lambda: site_roles(w.ask('m2', 'clusters')[0]) == ['passive', 'active'],
+    )
     begin = time.monotonic()
     toggled = w.ask('m2', 'toggle', 'POST', 'user')
     check(toggled == ('active', 200), f'not toggled: {toggled}')
@@ -122,7 +126,7 @@ def test_is_active_follows_site_role(use_cluster):
     w.freeze_etcd(['here', 'third'])
     w.here.wait(
         'the site to go on without etcd',
-        lambda: 'without etcd' in w.here.cli('n1', 'status', check=False).stdout,
+        lambda: 'etcd is unavailable' in w.here.cli('n1', 'status', check=False).stdout,
     )
     w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
     w.freeze_etcd(['here', 'third'], False)
@@ -130,7 +134,7 @@ def test_is_active_follows_site_role(use_cluster):
     # whether etcd is back.
     w.here.wait(
         'the site to hold its lease in etcd again',
-        lambda: 'without etcd' not in w.here.cli('n1', 'status', check=False).stdout,
+        lambda: 'etcd is unavailable' not in w.here.cli('n1', 'status', check=False).stdout,
     )
     w.wait_is_active(n1=200, n2=200, m1=418, m2=418)
     run_documented_examples(w)
@@ -216,7 +220,10 @@ def test_haproxy_routes_to_active_site(use_cluster):
     times = []
     for c, node in ((w.here, 'n1'), (w.there, 'm1'), (w.here, 'n2')):
         begin = time.monotonic()
-        c.cli(node, 'site', 'promote', '--wait')
+        c.wait(
+            f'{node} to reach the active site',
+            lambda c=c, node=node: test_site_failover.try_promote(c, node),
+        )
         w.here.wait(f'clients to reach site {c.STEM}', lambda c=c: served() == f'{c.STEM}200')
         times.append(time.monotonic() - begin)
     w.freeze_etcd(['here', 'third'])

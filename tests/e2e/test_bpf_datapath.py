@@ -61,11 +61,11 @@ def wait_datapath_active(c, nodes=None):
 
     def on(node):
         s = c.status(node)
-        if not s or s['kernel']['state'] != 'on' or not s['kernel']['lease_valid']:
+        if not s or s['ebpf']['state'] != 'on' or not s['ebpf']['lease_valid']:
             return False
         return all(
-            k['kernel_answers'] > 0
-            for p in s['servers']
+            k['responder_replies'] > 0
+            for p in s['nodes']
             if p['name'] in nodes and not p['self']
             for k in p['links']
         )
@@ -76,7 +76,7 @@ def wait_datapath_active(c, nodes=None):
 
 
 def bpf_counter(c, node, name):
-    return c.status(node)['kernel']['counters'][name]
+    return c.status(node)['ebpf']['counters'][name]
 
 
 def wait_datapath_ready(c, nodes=None):
@@ -416,7 +416,7 @@ def test_invalid_probes_are_dropped(use_cluster):
     listen = {n: start_forger(c, 'sw', 'count', f'p{n}-0') for n in (peer, 'c')}
     before, counters, memory = (
         view_epochs(c),
-        c.status(victim)['kernel']['counters'],
+        c.status(victim)['ebpf']['counters'],
         resource_usage(c),
     )
     refused = sum(c.status(victim)['counters']['refused'].values())
@@ -428,7 +428,7 @@ def test_invalid_probes_are_dropped(use_cluster):
         n: json.loads(p.communicate(timeout=60)[0].splitlines()[-1]) for n, p in listen.items()
     }
     check(view_epochs(c) == before and c.address_owners() == [owner], 'something happened')
-    now = c.status(victim)['kernel']['counters']
+    now = c.status(victim)['ebpf']['counters']
     for reason, n in reported['sent'].items():
         # the kernel passes probe replies up to the daemon, which rejects them
         if reason == 'answers':
@@ -497,7 +497,7 @@ def test_node_without_bpf_permission(use_cluster):
         c.start(n)
     owner, w = c.wait_stable(), start_served_watch(c)
     check(owner == 'n1', f'the owner is {owner}')
-    kernel = c.status('n1')['kernel']
+    kernel = c.status('n1')['ebpf']
     check(kernel['state'] == 'refused' and kernel['reason'], f'status: {kernel}')
     check('CAP_BPF' in kernel['reason'], f'it does not say what is missing: {kernel["reason"]}')
     check(kernel['reason'] in read_log(c, 'n1.log'), 'the log does not say why')
@@ -618,7 +618,7 @@ def mirror_port(c, node):
 @pytest.mark.slow
 def test_coexists_with_other_tc_filters(use_cluster):
     """Third-party filters keep working while a daemon is replaced under traffic, and
-    --kernel-detach removes only Holdfast's programs.
+    --ebpf-detach removes only Holdfast's programs.
     """
     c = use_cluster(make_bpf_cluster().up(start=False))
     mirror_port(c, 'n1')
@@ -727,14 +727,15 @@ def test_ingress_qdisc(use_cluster):
     c.start('n2')
     owner, w = c.wait_stable(), start_served_watch(c)
     check(
-        owner == 'n1' and not c.status('n1')['kernel']['unenforced'], f"{c.status('n1')['kernel']}"
+        owner == 'n1' and not c.status('n1')['ebpf']['unenforced'], f"{c.status('n1')['ebpf']}"
     )
-    reported = c.wait('n2 to report the interface', lambda: c.status('n2')['kernel']['unenforced'])
+    reported = c.wait('n2 to report the interface', lambda: c.status('n2')['ebpf']['unenforced'])
     check([t['interface'] for t in reported] == ['eth0'], f'status: {reported}')
     for n in c.names:
         c.wait(
             f'{n} to tell it of the group',
-            lambda n=n: c.group(n, 'web')['obstacles'] == [{'server': 'n2', 'what': 'lease'}],
+            lambda n=n: c.group(n, 'web')['unmet_prerequisites']
+            == [{'node': 'n2', 'reason': 'lease'}],
         )
         c.wait(
             f'{n} to be degraded',
@@ -785,7 +786,8 @@ def test_missing_interface(use_cluster):
     for n in c.names:
         c.wait(
             f'{n} to know it',
-            lambda n=n: c.group(n, 'web')['obstacles'] == [{'server': 'n3', 'what': 'missing'}],
+            lambda n=n: c.group(n, 'web')['unmet_prerequisites']
+            == [{'node': 'n3', 'reason': 'missing'}],
         )
         c.wait(
             f'{n} to miss a spare node',
@@ -800,7 +802,7 @@ def test_missing_interface(use_cluster):
     tried = c.cli('n1', 'simulate', '--leave', 'n1').stdout
     check('missing' in tried, f'simulate: {tried}')
     add('n3')
-    c.wait('it to be over', lambda: not c.group('n1', 'web')['obstacles'])
+    c.wait('it to be over', lambda: not c.group('n1', 'web')['unmet_prerequisites'])
     c.wait('all to be well', lambda: c.status('n1')['verdict']['level'] == 'healthy')
     c.cli('n1', 'group', 'move', 'web', 'n3', '--wait')
     c.wait_group('n1', 'web', current='n3')
@@ -820,10 +822,10 @@ accept_split_brain_risk = true;
 stop = [ "/bin/true" ]; }} ); }} )'''
     use_cluster(c.up())
     c.wait_members('n3', c.names)
-    c.wait('both nodes to miss it', lambda: len(c.group('n3', 'web')['obstacles']) == 2)
+    c.wait('both nodes to miss it', lambda: len(c.group('n3', 'web')['unmet_prerequisites']) == 2)
     c.cli('n3', 'group', 'start', 'web')
     c.wait(
-        'it to be blocked', lambda: (c.group('n3', 'web')['blocked'] or {}).get('word') == 'missing'
+        'it to be blocked', lambda: (c.group('n3', 'web')['blocked'] or {}).get('code') == 'missing'
     )
     reasons = c.wait(
         'the status to give the reason',
@@ -864,7 +866,7 @@ def test_group_follows_uplinks(use_cluster):
     link('n1', False, 'up1')
     time.sleep(SETTLE_TIME)
     check(
-        c.group('n1', 'web')['current'] == 'n1' and not c.group('n1', 'web')['obstacles'],
+        c.group('n1', 'web')['current'] == 'n1' and not c.group('n1', 'web')['unmet_prerequisites'],
         'one link is enough',
     )
     began = time.monotonic()
@@ -872,9 +874,9 @@ def test_group_follows_uplinks(use_cluster):
     c.wait_group('n2', 'web', current='n2')
     took = time.monotonic() - began
     link('n3', False)
-    c.wait('n3 to tell it', lambda: len(c.group('n2', 'web')['obstacles']) == 2)
+    c.wait('n3 to tell it', lambda: len(c.group('n2', 'web')['unmet_prerequisites']) == 2)
     link('n2', False)
-    c.wait('n2 to tell it', lambda: len(c.group('n2', 'web')['obstacles']) == 3)
+    c.wait('n2 to tell it', lambda: len(c.group('n2', 'web')['unmet_prerequisites']) == 3)
     time.sleep(SETTLE_TIME)
     check(c.group('n2', 'web')['current'] == 'n2', 'no node is better: it stays')
     link('n3', True)
@@ -884,7 +886,7 @@ def test_group_follows_uplinks(use_cluster):
 
 
 def stop_and_detach(c):
-    """Stops all daemons and runs --kernel-detach. Returns the number of eBPF programs that were
+    """Stops all daemons and runs --ebpf-detach. Returns the number of eBPF programs that were
     unloaded.
     """
     ids = {f[2] for n in c.names for f in attached_programs(c, n)}
@@ -893,7 +895,7 @@ def stop_and_detach(c):
     for n in c.names:
         check(c.agents[n].wait(timeout=60) == 0, f'exit of {n}')
         check(len(attached_programs(c, n)) == 2, 'programs go on without an agent')
-        c.run_in(n, os.path.join(BIN, 'holdfastd'), '--kernel-detach')
+        c.run_in(n, os.path.join(BIN, 'holdfastd'), '--ebpf-detach')
         check(not attached_programs(c, n), f'left on {n}: {attached_programs(c, n)}')
         qdiscs = c.run_in(n, 'tc', 'qdisc', 'show', 'dev', 'eth0').stdout
         check(
@@ -913,14 +915,14 @@ def stop_and_detach(c):
 
 @pytest.mark.slow
 def test_kernel_support_off(use_cluster):
-    """With kernel_support = "off", nothing is attached, no probes are sent, and a stopped daemon
+    """With ebpf = "off", nothing is attached, no probes are sent, and a stopped daemon
     counts as unreachable.
     """
-    c = Cluster(extra='kernel_support = "off";')
+    c = Cluster(extra='ebpf = "off";')
     use_cluster(c.up())
     owner, w = c.wait_stable(), start_served_watch(c)
     check(
-        c.status(owner)['kernel']['state'] == 'off' and not attached_programs(c, owner),
+        c.status(owner)['ebpf']['state'] == 'off' and not attached_programs(c, owner),
         'something is attached',
     )
     listen, since = start_forger(c, 'sw', 'count', f'p{owner}-0'), w.now()
@@ -959,7 +961,7 @@ def test_attach_helper_is_replaced(use_cluster):
         ).stdout.split()
 
     def filtered():
-        return c.status(owner)['kernel']['interfaces']
+        return c.status(owner)['ebpf']['interfaces']
 
     (first,), before = helpers(), filtered()
     os.kill(int(first), signal.SIGSTOP)  # simulate a wait for the rtnl lock

@@ -147,15 +147,16 @@ def test_promotable_clone_lifecycle(use_cluster):
     before = running_instances(c)
     c.kill_agent('n1')
     c.start('n1')
+    c.wait_members('n1', c.names)  # n2 may still show the state from before the kill
     c.wait_members('n2', c.names)
     c.wait_group('n2', 'app')
     check(
         running_instances(c) == before,
         f'a killed agent leaves them alone: {before}, {running_instances(c)}',
     )
-    c.cli('n2', 'server', 'stop', 'n3', '--wait')
+    c.cli('n2', 'node', 'stop', 'n3', '--wait')
     c.wait('it to stop there', lambda: sorted(running_instances(c)) == ['n1', 'n2'])
-    c.cli('n2', 'server', 'start', 'n3')
+    c.cli('n2', 'node', 'start', 'n3')
     c.wait('it to start there', lambda: len(running_instances(c)) == 3)
     # Changing the resource requires stopping its group, because standby instances are running.
     text = c.config_text('n1').replace(

@@ -41,11 +41,11 @@ def run_on_host(directory, host, text, *arguments):
         ('a = 192.168.100.200;', 'an address must be in double quotes'),
         ("a = 'x';", 'not single quotes'),
         ('a = \u201cx\u201d;', 'typographic quote'),
-        ('a = yes;', 'a boolean is true or false'),
+        ('a = yes;', 'a boolean must be true or false'),
         ('a { };', "'=' is missing"),
         ('a = ( { } { } );', 'a comma is missing'),
         ('a = ( { }; { } );', 'not semicolons'),
-        ('a = [ { } ];', 'round brackets'),
+        ('a = [ { } ];', r'must be enclosed in \( \)'),
         ('storage = { copy_link = 1; replication_link = 1; };', 'copy_link is a former name'),
     ],
 )

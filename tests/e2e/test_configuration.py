@@ -233,7 +233,7 @@ def test_apply_retries_after_lost_heartbeat(use_cluster):
         c.wait(
             'a refusal',
             lambda: [
-                e for e in c.events('n1', 'request-answered') if 'does not have' in e['message']
+                e for e in c.events('n1', 'request-answered') if 'not received' in e['message']
             ],
         )
         for n in ('n1', 'n3'):
@@ -282,7 +282,7 @@ def test_apply_with_read_only_config_file(use_cluster):
     )
     c.apply(c.config_text('n1').replace('detection_time = "1s"', 'detection_time = "800ms"'))
     c.wait_config_applied(1, ['n1', 'n3'])
-    c.wait('n2 to say so', lambda: c.events('n1', 'config-unwritten'))
+    c.wait('n2 to say so', lambda: c.events('n1', 'config-write-failed'))
     check(not c.events('n1', 'config-failed'), 'it is in force')
     c.kill_agent('n2')
     c.start('n2')
@@ -319,7 +319,7 @@ def test_aborted_apply_restarts_groups(use_cluster):
         c.wait_group('n1', 'web', 'Offline Pending')
         p.terminate()
         outcome = p.stderr.read()
-    check(p.returncode == 1 and 'start again' in outcome, f'exit {p.returncode}: {outcome}')
+    check(p.returncode == 1 and 'being restarted' in outcome, f'exit {p.returncode}: {outcome}')
     c.repair('svc', 'slow-stop')
     c.wait_group('n1', 'web')
     check(c.wait_owner() and c.running('svc'), 'with its address')
@@ -612,7 +612,7 @@ def test_returning_node_fetches_config(use_cluster):
     c.wait_members('n1', c.names)
     c.wait(
         'n2 to differ',
-        lambda: any(s['config_differs'] for s in c.status('n1')['servers'] if s['name'] == 'n2'),
+        lambda: any(s['config_differs'] for s in c.status('n1')['nodes'] if s['name'] == 'n2'),
     )
     c.wait(
         'n1 to reach n2',
@@ -716,7 +716,7 @@ def test_vote_change_requires_stopped_cluster(use_cluster):
     c.wait(
         'all to be stopped',
         lambda: all(
-            s['mode'] == 'stopped' for n in c.names for s in c.status(n)['servers'] if s['self']
+            s['mode'] == 'stopped' for n in c.names for s in c.status(n)['nodes'] if s['self']
         ),
     )
     pids = {n: c.agents[n].pid for n in c.names}
@@ -788,6 +788,8 @@ def test_commands_are_forwarded_between_nodes(use_cluster):
         for b in c.names:
             s = json.loads(c.cli(a, '-H', b, 'status', '--json', check=False).stdout)
             check(s['self'] == b, f'{a} asked {b}, {s["self"]} answered')
+    # `status` exits with 0 only if the cluster is healthy.
+    c.wait('n3 to be healthy', lambda: c.status('n3')['verdict']['level'] == 'healthy')
     check(
         json.loads(c.cli('n1', '-H', '10.91.0.3', 'status', '--json').stdout)['self'] == 'n3',
         'by address',
@@ -841,10 +843,11 @@ def test_forwarding_with_mtu_mismatch_and_firewall(use_cluster):
     )
     c.wait(
         'the status to tell it',
-        lambda: 'commands do not reach node n2: ' in c.cli('n1', 'status', check=False).stdout,
+        lambda: 'commands cannot be forwarded to node n2: '
+        in c.cli('n1', 'status', check=False).stdout,
     )
     c.run_in('n2', 'nft', 'flush ruleset')
     c.wait(
         'the end of it',
-        lambda: 'commands do not reach' not in c.cli('n1', 'status', check=False).stdout,
+        lambda: 'commands cannot be forwarded to' not in c.cli('n1', 'status', check=False).stdout,
     )

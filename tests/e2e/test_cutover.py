@@ -4,6 +4,7 @@
 A client sends a request every 10 ms. The command is also killed midway and run again.
 """
 import contextlib
+import itertools
 import json
 import os
 import re
@@ -20,37 +21,61 @@ import loop_device
 from lib import (
     BIN,
     PORT,
+    SETTLE_TIME,
     TOP,
     VIP,
     Failure,
     Skipped,
     build_helper,
     check,
+    read_all_processes,
     require_dependency,
     report,
     sh,
 )
 from test_network_managers import NetworkManagerCluster
+from test_virtual_mac import MACS, add_static_neighbour, ping, unicast_filter
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 MAX_OUTAGE_MS = 1000  # the longest permitted outage for the cutover and for the rollback, in ms
 TRIES = 4
-SYSTEMCTL = """#!/bin/sh
-# is-active, enable, disable, start or stop, in this order of arguments: who obeys is the test
+USE_VMAC = ' use_vmac\n vmac_xmit_base\n'
+BEFORE_LOCAL_STOP = 4  # the checkpoint at which both cluster managers have the address
+# A script stops at a checkpoint while the file `checkpoints` says that no more may be passed.
+CHECKPOINT = """#!/bin/sh
+checkpoint() {
+	read -r left 2>/dev/null < CLUSTER/checkpoints || return 0
+	echo $((left - 1)) > CLUSTER/checkpoints
+	while [ "$left" = 1 ] && [ -e CLUSTER/checkpoints ]; do : > CLUSTER/paused; sleep 0.05; done
+}
+"""
+# Adds a checkpoint before and after each call of crm_resource that changes something.
+CRM_RESOURCE = f"""{CHECKPOINT}case $* in
+*--set-parameter* | *--delete-parameter* | *--refresh*) ;;
+*) exec /usr/sbin/crm_resource "$@" ;;
+esac
+checkpoint; /usr/sbin/crm_resource "$@" || exit; checkpoint
+"""
+# Emulates systemctl for keepalived. Old.serve_systemctl() carries out a start or stop.
+SYSTEMCTL = f"""{CHECKPOINT}case $2 in
+is-active) [ -e HERE/active ] || exit 3; exit 0 ;;
+is-enabled) [ -e HERE/enabled ]; exit ;;
+esac
+checkpoint
 for word; do
 	case $word in
-	is-active) [ -e HERE/active ] || exit 3 ;;
 	enable) : > HERE/enabled ;;
 	disable) rm -f HERE/enabled ;;
 	start) order=start ;;
 	stop) order=stop ;;
-	--now) now=yes ;;
+	--now) order=stop ;;
 	esac
 done
-case "$now $*" in yes*enable*) order=start ;; yes*disable*) order=stop ;; esac
-[ -z "$order" ] || { echo $order > HERE/order.new; mv HERE/order.new HERE/order; \
-while [ -e HERE/order ]; do sleep 0.01; done; }
+[ -n "$order" ] || exit 0
+echo $order > HERE/order.new; mv HERE/order.new HERE/order
+while [ -e HERE/order ]; do sleep 0.01; done
+checkpoint
 """
 
 
@@ -146,28 +171,31 @@ class Old(NetworkManagerCluster):
     def set_up(self):
         shutil.copytree(f'{TOP}/cli/import/scripts', f'{self.dir}/scripts')
         self.make_net()
+        systemctl = SYSTEMCTL.replace('CLUSTER', self.dir)
         for node, peer in (('n1', 'n2'), ('n2', 'n1')):
             os.makedirs(f'{self.unit_directory(node)}/etc')
             os.makedirs(f'{self.unit_directory(node)}/usr/bin')
             with open(f'{self.unit_directory(node)}/usr/bin/systemctl', 'w', encoding='ascii') as f:
-                f.write(SYSTEMCTL.replace('HERE', self.unit_directory(node)))
+                f.write(systemctl.replace('HERE', self.unit_directory(node)))
+            Path(self.unit_directory(node), 'enabled').touch()
             os.chmod(f'{self.unit_directory(node)}/usr/bin/systemctl', 0o755)
-            text = (
-                VRRP.replace(' priority', f'{self.settings} priority')
-                .replace('NODE', node)
-                .replace('PRIORITY', self.PRIORITIES[node])
-                .replace('ADDRESS', VIP)
-            )
-            text = text.replace('OWN', self.address(node, 0)).replace('PEER', self.address(peer, 0))
-            self.write('keepalived.conf', text, node)
+            self.write('keepalived.conf', self.keepalived_config(node, peer), node)
             shutil.copy(
                 f'{self.here(node)}/run/keepalived.conf', f'{self.unit_directory(node)}/etc'
             )
             self.start_unit(node)
             self.start_responder(node)
         threading.Thread(target=self.serve_systemctl, daemon=True).start()
-        self.wait(
-            'keepalived', lambda: VIP in self.addresses('n1') and VIP not in self.addresses('n2')
+        self.wait('keepalived', lambda: self.address_owners() == ['n1'])
+
+    def keepalived_config(self, node, peer):
+        return (
+            VRRP.replace(' priority', f'{self.settings} priority')
+            .replace('NODE', node)
+            .replace('PRIORITY', self.PRIORITIES[node])
+            .replace('ADDRESS', VIP)
+            .replace('OWN', self.address(node, 0))
+            .replace('PEER', self.address(peer, 0))
         )
 
     def imported(self):
@@ -193,6 +221,7 @@ run_directory = "{self.dir}/{node}/run";
             self.start(node)
         for node in self.names:
             self.wait_members(node, self.names)
+        self.wait_forwarding()  # a cutover runs scripts on the other nodes
 
     def start_unit(self, node):
         self.unit[node] = self.daemon(
@@ -221,7 +250,7 @@ run_directory = "{self.dir}/{node}/run";
 
     def tail(self):
         super().tail()
-        for name in ('n1.changeover', 'n1.beside', 'n1.keepalived', 'n2.keepalived'):
+        for name in ('n1.cutover', 'n1.observe', 'n1.keepalived', 'n2.keepalived'):
             if os.path.exists(f'{self.dir}/{name}'):
                 with open(f'{self.dir}/{name}', encoding='utf-8', errors='replace') as f:
                     print(f'--- {name}\n' + ''.join(f.readlines()[-25:]), file=sys.stderr)
@@ -234,6 +263,51 @@ run_directory = "{self.dir}/{node}/run";
         return [
             node for node in self.names if os.path.exists(f'{self.unit_directory(node)}/active')
         ]
+
+    def enabled(self):
+        return [n for n in self.names if os.path.exists(f'{self.unit_directory(n)}/enabled')]
+
+    def run_until_checkpoint(self, number, *options):
+        """Starts a cutover and returns its process when it has reached the checkpoint `number`.
+        Returns None if the cutover has finished with fewer checkpoints."""
+        Path(self.dir, 'paused').unlink(missing_ok=True)
+        Path(self.dir, 'checkpoints').write_text(f'{number}\n', encoding='ascii')
+        process = self.begin('n1', 'cutover', '--yes', *options)
+        self.wait(
+            f'checkpoint {number}',
+            lambda: os.path.exists(f'{self.dir}/paused') or process.poll() is not None,
+            180,
+        )
+        if process.poll() is None:
+            return process
+        self.resume()
+        check(process.returncode == 0, f'cutover {options} ended with {process.returncode}')
+        return None
+
+    def resume(self):
+        os.unlink(f'{self.dir}/checkpoints')
+
+    def kill_cutover(self):
+        """Kills the command, its detached process, and the programs that they run on this node."""
+        for pid, line in read_all_processes('cmdline'):
+            if b'--cutover' in line and self.socket('n1').encode() in line:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(os.getpgid(pid), signal.SIGKILL)
+
+    def expect_failure(self, process, message):
+        """Checks that a cutover fails with `message`, and that keepalived is as it was before."""
+        assert process.wait(180) == 1
+        assert message in Path(self.dir, 'n1.cutover').read_text(encoding='utf-8')
+        assert self.active() == self.enabled() == self.names
+        assert not any(group['current'] for group in self.status('n1')['groups'])
+
+    def wait_served_by_n1(self, addresses=(VIP,)):
+        for address in addresses:
+            self.wait(
+                f'n1 alone to serve {address}',
+                lambda a=address: ping(self, 'c', a)
+                and [n for n in self.names if f' {a}/' in self.ip(n, 'addr').stdout] == ['n1'],
+            )
 
     def begin(self, node, *options):
         """Starts a holdfast command as root on a node."""
@@ -255,7 +329,7 @@ run_directory = "{self.dir}/{node}/run";
                 *options,
                 node=node,
             ),
-            f'{node}.changeover',
+            f'{node}.cutover',
         )
 
     def change(self, *options, kill_when=None):
@@ -264,17 +338,17 @@ run_directory = "{self.dir}/{node}/run";
         """
         if kill_when:
             self.kill_when = kill_when
-            process = self.begin('n1', 'changeover', '--yes', *options)
+            process = self.begin('n1', 'cutover', '--yes', *options)
             self.wait('the moment to kill it', kill_when)
             process.kill()
             process.wait()
             self.kill_when = None
-        path = f'{self.dir}/n1.changeover'
+        path = f'{self.dir}/n1.cutover'
         open(path, 'w', encoding='ascii').close()
-        code = self.begin('n1', 'changeover', '--yes', '--json', *options).wait(180)
+        code = self.begin('n1', 'cutover', '--yes', '--json', *options).wait(180)
         with open(path, encoding='utf-8') as f:
             output = f.read()
-        check(code == 0, f'changeover {options} ended with {code}: {output}')
+        check(code == 0, f'cutover {options} ended with {code}: {output}')
         return json.loads(output)
 
 
@@ -311,8 +385,9 @@ class OldPacemaker(Old):
             'lib/pacemaker/cib/cib.xml',
             CIB.replace('ADDRESS', VIP).replace('DEVICE', self.loop),
         )
+        self.put(node, 'usr/local/sbin/crm_resource', CRM_RESOURCE.replace('CLUSTER', self.dir))
+        os.chmod(f'{self.here(node)}/usr/local/sbin/crm_resource', 0o755)
         for directory in (
-            'usr',
             'lib/web',
             'etc/corosync/uidgid.d',
             'run/resource-agents',
@@ -411,7 +486,7 @@ class OldPacemaker(Old):
     def begin(self, node, *options):
         return self.spawn_on_host(
             self.enter(node, f'{BIN}/holdfast', '--socket', self.socket(node), *options),
-            f'{node}.changeover',
+            f'{node}.cutover',
         )
 
     def imported(self):
@@ -491,10 +566,10 @@ def follow(c, owner):
     """
 
     def result():
-        with open(f'{c.dir}/n1.beside', encoding='utf-8') as f:
+        with open(f'{c.dir}/n1.observe', encoding='utf-8') as f:
             return f.read()
 
-    observer = c.spawn_on_host(c.enter('n1', f'{BIN}/holdfast', 'beside'), 'n1.beside')
+    observer = c.spawn_on_host(c.enter('n1', f'{BIN}/holdfast', 'observe'), 'n1.observe')
     c.wait(
         'it to see the group',
         lambda: f'group web: owned by {owner}' in result()
@@ -513,7 +588,7 @@ def follow(c, owner):
     check(observer.wait(60) == 1, 'the exit status is not 1')
     check(
         re.search(
-            r'group web: would run on n\d after .* plus the time that its services take',
+            r'group web: would run on n\d after .* plus the time to stop and start its services',
             result(),
         ),
         f'it tells {result()}',
@@ -522,8 +597,8 @@ def follow(c, owner):
 
 @pytest.mark.serial
 def test_cutover_from_keepalived(use_cluster):
-    """Cuts over from keepalived and rolls back. In each direction, the command is killed midway and
-    run again.
+    """Cuts over from keepalived and rolls back. In each direction, the command is killed midway,
+    and its detached process completes the steps.
     """
     require_dependency('daemons')
     c = use_cluster(Old())
@@ -549,10 +624,7 @@ def test_cutover_from_keepalived(use_cluster):
             f'it tells {result}',
         )
         check(c.active() == active, f'keepalived runs on {c.active()}')
-        check(
-            result['addresses'][0]['measured'] and not result['addresses'][0]['two'],
-            f'it tells {result}',
-        )
+        check(not result['addresses'], f'the killed command left steps to do: {result}')
         check(
             bool(c.group('n2', 'web')['current']) == (by == 'holdfast'),
             'Holdfast has the group' if by == 'old' else 'Holdfast has no group',
@@ -579,7 +651,10 @@ def test_cutover_is_a_transaction(use_cluster, tmp_path):
     """A refused or failed cutover leaves keepalived in charge, and notify scripts run in order."""
     require_dependency('daemons')
     script = tmp_path / 'role'
-    script.write_text(f'#!/bin/sh\necho "${{HOLDFAST_NODE:+holdfast-}}$2" >>{tmp_path}/$1\n')
+    script.write_text(
+        f'#!/bin/sh\ntrap "" TERM\n[ $2 = stop ] && [ -e {tmp_path}/slow ] && sleep 3\n'
+        f'echo "${{HOLDFAST_NODE:+holdfast-}}$2" >>{tmp_path}/$1\n'
+    )
     script.chmod(0o755)
     roles = 'master', 'backup', 'fault', 'stop'
     c = use_cluster(Old(''.join(f' notify_{r} "{script} NODE {r}" root\n' for r in roles)))
@@ -593,22 +668,206 @@ def test_cutover_is_a_transaction(use_cluster, tmp_path):
         path = Path(c.unit_directory('n1'), file)
         original = path.read_text()
         path.write_text(original.replace(old, new))
-        assert c.begin('n1', 'cutover', '--yes').wait(180) == 1
+        c.expect_failure(c.begin('n1', 'cutover', '--yes'), message)
         path.write_text(original)
-        assert message in Path(c.dir, 'n1.changeover').read_text()
-        assert c.active() == c.names and not c.group('n1', 'web')['current']
-        c.wait('one owner', lambda: [n for n in c.names if VIP in c.addresses(n)] == ['n1'])
+        c.wait_served_by_n1()
 
     expect_failure(
         'etc/keepalived.conf', ' priority', ' use_vmac\n priority', 'Nothing was changed'
     )
     assert set(calls('n1') + calls('n2')) <= {'master', 'backup', 'fault'}
     expect_failure('usr/bin/systemctl', 'stop) order=stop', 'stop) exit 1', 'was rolled back')
-    assert all(Path(c.unit_directory(node), 'enabled').exists() for node in c.names)
     assert not any(call.startswith('holdfast') for call in calls('n1'))
+    (tmp_path / 'slow').touch()
     c.change()
-    c.wait('the MASTER script', lambda: calls('n1')[-1] == 'holdfast-master')
-    assert 'stop' in calls('n1') and VIP in c.addresses('n1')
+    c.wait('the MASTER script', lambda: 'stop' in calls('n1')[:-1])
+    assert calls('n1')[-1] == 'holdfast-master' and VIP in c.addresses('n1')
+    assert 'holdfast-backup' not in calls('n1'), 'a call of the failed cutover has run'
+
+
+@pytest.mark.serial
+def test_cutover_is_undone_if_the_address_does_not_answer(use_cluster):
+    """The switch drops the traffic of the floating IP while only Holdfast has the address."""
+    require_dependency('daemons')
+    c = use_cluster(Old())
+    c.set_up()
+    c.install_holdfast()
+    process = c.run_until_checkpoint(BEFORE_LOCAL_STOP)
+    assert c.active() == ['n1'] and c.group('n1', 'web')['served']
+    rule = f'chain lost {{ type filter hook forward priority 0; ip daddr {VIP} drop; }}'
+    c.run_in('sw', 'nft', f'table bridge lost {{ {rule}; }}')
+    c.resume()
+    c.expect_failure(process, f'{VIP} no longer answers on the network. The cutover was rolled')
+    c.run_in('sw', 'nft', 'delete table bridge lost')
+    c.wait_served_by_n1()
+
+
+@pytest.mark.parametrize('settings', ['', USE_VMAC], ids=['plain', 'vmac'])
+def test_cutover_killed_at_each_step(use_cluster, settings):
+    """All processes of the cutover and of its rollback are killed before and after each step."""
+    require_dependency('daemons')
+    c = use_cluster(Old(settings))
+    c.set_up()
+    c.install_holdfast()
+    watch, kills = c.start_watch(), 0
+    for checkpoint in itertools.count(1):
+        before = kills
+        for options, running in (((), []), (('--back',), c.names)):
+            if process := c.run_until_checkpoint(checkpoint, *options):
+                c.kill_cutover()
+                process.wait()
+                c.resume()
+                kills += 1
+                time.sleep(SETTLE_TIME)
+                c.wait_served_by_n1()
+                # After a reboot, an enabled keepalived must not be a second owner.
+                assert not (c.group('n1', 'web')['current'] and c.enabled())
+                assert c.change(*options)['done']
+            assert c.active() == c.enabled() == running
+            c.wait_served_by_n1()
+        if kills == before:
+            break
+    assert kills == 11
+    assert not watch.overlap_ms(0, watch.now())
+
+
+def test_cutover_with_virtual_mac(use_cluster):
+    """A client with a static ARP entry is served before and after the cutover and the rollback."""
+    require_dependency('daemons')
+    c = use_cluster(Old(USE_VMAC))
+    c.set_up()
+    add_static_neighbour(c, VIP, MACS[VIP])
+    # Exit status 0 means that the address had one owner, here on the local macvlan interface.
+    assert c.begin('n1', 'observe', '--for', '2s').wait(60) == 0
+    c.install_holdfast()
+    c.wait_served_by_n1()
+    # The backup's own macvlan interface must not hide the master's reply from Holdfast.
+    assert c.cli('n2', 'group', 'start', 'web', 'n2', '--wait', check=False).returncode
+    c.cli('n2', 'group', 'stop', 'web', '--wait')
+    c.wait_served_by_n1()
+    (address,) = c.change()['addresses']
+    assert address['answers'] and address['measured'] and not address['two'] and not c.active()
+    c.wait_served_by_n1()
+    assert MACS[VIP] in unicast_filter(c, 'n1') and 'vrrp' not in c.ip('n1', 'link').stdout
+    c.cli('n1', 'group', 'move', 'web', 'n2', '--wait')
+    c.wait('n2 to answer', lambda: c.address_owners() == ['n2'] and ping(c, 'c', VIP))
+    (back,) = c.change('--back')['addresses']
+    assert back['answers'] and c.active() == c.names
+    c.wait_served_by_n1()
+    report(f'without an owner: to Holdfast {address["nobody"]} s, back {back["nobody"]} s')
+
+
+class CrosswiseMasters(Old):
+    """Each node is the master of one instance. n2's instance has an excluded address, and both of
+    its addresses are in a subnet in which the nodes have no address."""
+
+    FOREIGN = '10.9.9.9', '10.9.9.10'
+
+    def keepalived_config(self, node, peer):
+        return super().keepalived_config(node, peer) + (
+            'vrrp_instance db { interface eth0\n virtual_router_id 52\n'
+            f' priority {self.PRIORITIES[peer]}\n'
+            f' virtual_ipaddress {{ {self.FOREIGN[0]}/24 }}\n'
+            f' virtual_ipaddress_excluded {{ {self.FOREIGN[1]}/24 }}\n}}\n'
+        )
+
+
+def test_cutover_with_crosswise_masters(use_cluster):
+    """The removal of a subnet's first address also removes the others. All must come back, and no
+    group may fail back to n2 while keepalived runs on n1."""
+    require_dependency('daemons')
+    c = use_cluster(CrosswiseMasters())
+    c.set_up()
+    c.ip('c', 'addr add 10.9.9.254/24 dev eth0')
+    c.wait('the master of db', lambda: c.FOREIGN[0] in c.addresses('n2'))
+    c.install_holdfast()
+    result = c.change()
+    assert [group['node'] for group in result['groups']] == ['n1', 'n1']
+    c.wait_served_by_n1([VIP, *c.FOREIGN])
+    c.change('--back')
+    c.wait('n2 to preempt', lambda: set(c.FOREIGN) <= set(c.addresses('n2')))
+    c.wait_served_by_n1()
+
+
+def test_cutover_with_two_masters_or_none(use_cluster, tmp_path):
+    """A cutover is refused while keepalived is in the FAULT state, and ends a split brain."""
+    require_dependency('daemons')
+
+    class Checked(Old):
+        def keepalived_config(self, node, peer):
+            script = f'script "/usr/bin/test ! -e {tmp_path}/bad"\n user root'
+            return f'vrrp_script up {{\n {script}\n}}\n' + super().keepalived_config(node, peer)
+
+    c = use_cluster(Checked(' track_script { up }\n'))
+    c.set_up()
+    c.install_holdfast()
+    (tmp_path / 'bad').touch()
+    c.wait('the FAULT state', lambda: not c.address_owners())
+    c.expect_failure(c.begin('n1', 'cutover', '--yes'), 'Nothing was changed')
+    (tmp_path / 'bad').unlink()
+    rule = 'chain vrrp { type filter hook forward priority 0; ip protocol vrrp drop; }'
+    c.run_in('sw', 'nft', f'table bridge apart {{ {rule}; }}')
+    c.wait('two masters', lambda: c.address_owners() == c.names)
+    c.wait('the health checks', lambda: not c.group('n1', 'web')['unmet_prerequisites'])
+    assert c.change()['done']
+    c.wait_served_by_n1()
+
+
+def test_cutover_with_a_backup_outside_the_groups(use_cluster):
+    """A third keepalived becomes master when the local one stops. With nopreempt it stays master,
+    so the undo must not wait for the local keepalived."""
+    require_dependency('daemons')
+
+    class Multicast(Old):
+        def keepalived_config(self, node, peer):
+            return re.sub(r' unicast_peer.*\n', '', super().keepalived_config(node, peer))
+
+        def start_unit(self, node):
+            # With nopreempt, n2 would stay master if its keepalived won the first election.
+            if node == 'n2' and node not in self.unit:
+                self.wait('n1 to become master', lambda: self.has_address('n1'))
+            super().start_unit(node)
+
+    c = use_cluster(Multicast(' nopreempt\n'))
+    c.set_up()
+    c.install_holdfast()
+    path = Path(c.unit_directory('n1'), 'etc/keepalived.conf')
+    original = path.read_text()
+    peers = f' unicast_peer {{\n{c.address("n2", 0)}\n10.90.0.77\n}}\n'
+    path.write_text(original.replace(' priority', f'{peers} priority'))
+    c.expect_failure(c.begin('n1', 'cutover', '--yes'), 'unicast_peer 10.90.0.77 is not')
+    path.write_text(original)
+
+    third = re.sub(r' unicast_src_ip.*\n', '', original).replace('priority 200', 'priority 150')
+    c.write('keepalived.conf', third, 'c')
+    c.daemon('keepalived', '-P', '-n', '-l', '-D', '-f', '/run/keepalived.conf', node='c')
+    log = Path(c.dir, 'c.keepalived')
+    c.wait('the third backup', lambda: 'Entering BACKUP' in log.read_text())
+    c.expect_failure(c.begin('n1', 'cutover', '--yes'), f'{VIP} is also active on another host')
+    c.wait('one owner', lambda: sum(VIP in c.addresses(n) for n in ('n1', 'n2', 'c')) == 1)
+
+
+def test_failed_rollback_calls_the_master_script(use_cluster, tmp_path):
+    """keepalived stays in the FAULT state, and its notify script has stopped the service."""
+    require_dependency('daemons')
+    script, calls = tmp_path / 'role', tmp_path / 'n1'
+    script.write_text(f'#!/bin/sh\necho "${{HOLDFAST_NODE:+holdfast-}}$2" >>{tmp_path}/$1\n')
+    script.chmod(0o755)
+    roles = 'master', 'backup', 'fault'
+    c = use_cluster(Old(''.join(f' notify_{r} "{script} NODE {r}" root\n' for r in roles)))
+    c.set_up()
+    c.install_holdfast()
+    c.change()
+    c.wait('the MASTER script', lambda: calls.read_text().endswith('holdfast-master\n'))
+    calls.write_text('')
+    c.ip('n1', 'link add down0 type veth peer name down1')
+    c.settings += ' track_interface { down0 }\n'
+    c.write('keepalived.conf', c.keepalived_config('n1', 'n2'))
+    assert c.begin('n1', 'cutover', '--yes', '--back').wait(180) == 1
+    assert 'Holdfast keeps the groups' in Path(c.dir, 'n1.cutover').read_text(encoding='utf-8')
+    assert calls.read_text().split()[-2:] == ['fault', 'holdfast-master']
+    assert not c.active()
+    c.wait_served_by_n1()
 
 
 @pytest.mark.serial
@@ -685,3 +944,36 @@ def test_cutover_from_pacemaker(use_cluster):
         f'without service: to Holdfast {outages[0]:.0f} ms, moved by it {moved:.0f} ms, back '
         f'{outages[1]:.0f} ms'
     )
+
+
+@pytest.mark.stress
+def test_pacemaker_cutover_killed_at_each_step(use_cluster):
+    """The cutover and its rollback are killed, with their detached process, before and after each
+    change in Pacemaker."""
+    require_dependency('pacemaker')
+    c = use_cluster(OldPacemaker())
+    c.set_up()
+    c.install_holdfast()
+    watch, kills = c.start_watch(), 0
+
+    def wait_served_by_one_node():
+        c.wait('the address to answer', lambda: ping(c, 'c', VIP))
+        assert len(c.owners()) == 1 and c.address_owners() == c.owners()
+
+    for checkpoint in itertools.count(1):
+        before = kills
+        for options, manager in (((), 'holdfast'), (('--back',), 'old')):
+            if process := c.run_until_checkpoint(checkpoint, *options):
+                c.kill_cutover()
+                process.wait()
+                c.resume()
+                kills += 1
+                time.sleep(SETTLE_TIME)
+                wait_served_by_one_node()
+                result = c.change(*options)
+                assert result['done'] and result['groups'][0]['by'] == manager
+            wait_served_by_one_node()
+        if kills == before:
+            break
+    assert kills == 6
+    assert not watch.overlap_ms(0, watch.now()) and not c.duplicates

@@ -56,6 +56,7 @@ def test_standby_survives_reboot_and_keeps_vote(c):
     c.cli('n1', 'node', 'standby', '--wait')
     assert c.address_owners() == ['n2']
     c.refused('n2', 'group', 'move', 'web', 'n1', says='holdfast node unstandby n1')
+    c.wait_group('n3', 'web', current=['n2'])
     assert 'move to n3' in c.cli('n3', 'simulate', '--leave', 'n2', '--json').stdout
     c.wait('the explanation', lambda: 'node standby n1' in c.cli('n2', 'explain').stdout)
     c.power_off('n1')
@@ -65,6 +66,7 @@ def test_standby_survives_reboot_and_keeps_vote(c):
     wait_for_status(c, 'n1', r'^degraded.*\nweb +online +n3 ', 1)
     for n in ('n1', 'n3'):
         c.wait('a restart', lambda n=n: run(c, n, 'group', 'restart', 'web').returncode == 0)
+    c.wait_group('n1', 'web', current=['n3'])
     c.refused('n1', 'node', 'standby', 'n3', says='--force')
     c.refused('n1', 'node', 'stop', 'n3', '--yes', says='--force')
     c.cli('n1', 'node', 'standby', 'n3', '--force', '--wait')
@@ -96,6 +98,90 @@ def test_maintenance_mode_and_restart(c):
         c.cli('n3', *command.replace(' ', ' restart ').split())
         assert ''.join(marker.split('-')[1] for marker in c.runs()) == restarted
         assert c.address_owners() == ['n2']
+
+
+@pytest.mark.parametrize(
+    'target', ['group web', pytest.param('resource a', marks=pytest.mark.slow)]
+)
+def test_restart_continues_without_its_client(c, target):
+    kind, name = target.split()
+    c.flag('slow-stop-a')
+    command = [f'{BIN}/holdfast', '--socket', c.socket('n2'), kind, 'restart', name]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as client:
+        c.wait('b to stop', lambda: not any(m.startswith('runs-b') for m in c.runs()))
+        client.kill()
+    c.flag('slow-stop-a', False)
+    c.wait('b to run again', lambda: any(m.startswith('runs-b') for m in c.runs()))
+    wait_for_status(c, 'n3', r'^healthy.*\nweb +online +n1 ', 0)
+    assert re.search(f'on n2 from root: {kind} start', c.cli('n2', 'events', '--all').stdout)
+
+
+def interrupt_restart(c, target, phase, command):
+    """Runs `command` while the restart of `target` waits for resource a to stop or to start.
+    Returns the exit code and the error message of the restart.
+    """
+    kind, name = target.split()
+    c.flag(f'slow-{phase}-a')
+    with subprocess.Popen(
+        [f'{BIN}/holdfast', '--socket', c.socket('n2'), kind, 'restart', name],
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.PIPE,
+        text=True,
+    ) as client:
+        try:
+            pending = 'Offline Pending' if phase == 'stop' else 'Online Pending'
+            c.wait_state('n2', 'resources', 'a', pending)
+            # Until the restart's own command is accepted, another one conflicts with it (N4).
+            accepted = re.compile(f"command '{kind} {phase} {name}[^']*': accepted")
+            c.wait('acceptance', lambda: accepted.search(c.cli('n2', 'events', '--all').stdout))
+            c.cli('n3', *command.split())
+        finally:
+            c.flag(f'slow-{phase}-a', False)
+        message = client.communicate()[1]
+    c.wait_agreed()
+    return client.returncode, message
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('phase', ['stop', 'start'])
+@pytest.mark.parametrize('target', ['group web', 'resource a'])
+def test_group_stop_cancels_a_restart(c, target, phase):
+    code, message = interrupt_restart(c, target, phase, 'group stop web')
+    assert c.object('n2', 'groups', 'web')['target_state'] == 'offline'
+    assert code == 1 and 'superseded by a later command' in message
+    c.wait_state('n2', 'groups', 'web', 'Offline')
+    assert not c.runs()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    'phase, name, stopped', [('start', 'a', ['a', 'b']), ('stop', 'vip', ['vip'])]
+)
+def test_resource_restart_respects_a_resource_stop(c, phase, name, stopped):
+    code, _ = interrupt_restart(c, 'resource a', phase, f'resource stop {name}')
+    assert [r for r in ('vip', 'a', 'b') if c.object('n2', 'resources', r)['stopped']] == stopped
+    assert code == (1 if name == 'a' else 0)
+
+
+@pytest.mark.slow
+def test_group_restart_uses_another_node_if_its_node_is_refused(c):
+    code, message = interrupt_restart(c, 'group web', 'stop', 'node standby n1')
+    assert code == 0, message
+    assert c.address_owners() in (['n2'], ['n3'])
+
+
+@pytest.mark.slow
+def test_manual_failover_is_not_healthy_but_allows_a_drill(c):
+    c.wait_forwarding()
+    text = c.config_text('n1').replace('name = "web";', 'name = "web"; failover = "manual";')
+    with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+        f.write(text)
+    c.cli('n1', 'config', 'apply', f'{c.dir}/new.conf', '--yes')
+    for n in c.names:
+        wait_for_status(c, n, '^degraded.*group web stays down until you start it', 1)
+        c.wait('a quiet cluster', lambda n=n: c.status(n)['verdict']['config_limited'])
+    assert c.status('n1')['status'] == 'Normal'
+    c.cli('n1', 'drill', 'web', '--yes')
 
 
 def test_failed_start_names_program_and_its_log(c):
@@ -140,6 +226,7 @@ def test_may_reboot_gives_same_answer_on_both_nodes_of_fenced_pair(use_cluster):
     c = use_cluster(PoweredCluster().up())
     wait_fencing_ready(c)
     for asked in c.names:
+        c.wait_group(asked, 'web')  # A group that is still starting blocks the reboot.
         for target in c.names:
             result = c.cli(asked, 'may', 'reboot', target, check=False)
             assert result.returncode == 0, (asked, target, result.stdout)
@@ -167,25 +254,28 @@ def test_restarts_are_announced_early(c, tmp_path):
         results = [c.cli('n1', 'config', *command, str(path)) for command in commands]
         return [result.stdout + result.stderr for result in results]
 
-    assert not re.search('restart holdfastd|cluster stop|stopped cluster', ''.join(preview('', '')))
+    needs_restart = 'restart holdfastd|cluster stop|stopping the cluster'
+    assert not re.search(needs_restart, ''.join(preview('', '')))
     for output in preview('agent = {', 'agent = { watchdog = { device = "/dev/null"; };'):
         assert re.search('warning: .*does not add or change a watchdog.*restart holdfastd', output)
     for output in preview('port = 7410;', 'port = 7500;'):
-        assert re.search("(cluster stop'|stopped cluster): port", output)
+        assert re.search(r"(cluster stop'\)|stopping the cluster): port", output)
 
 
 def test_maintenance_off_names_group_that_remains_covered(c):
     c.do('n1', 'maintenance', 'on', '--group', 'web')
     c.do('n1', 'maintenance', 'on', '--node', 'n1')
-    assert 'still covers group web' in c.do('n1', 'maintenance', 'off')
-    assert 'still covers group web' in c.do('n1', 'maintenance', 'off', '--group', 'web')
-    assert 'still covers' not in c.do('n1', 'maintenance', 'off', '--node', 'n1')
+    assert 'web remains in maintenance' in c.do('n1', 'maintenance', 'off')
+    assert 'web remains in maintenance' in c.do('n1', 'maintenance', 'off', '--group', 'web')
+    assert 'remains in maintenance' not in c.do('n1', 'maintenance', 'off', '--node', 'n1')
 
 
 def test_fenced_failover_is_listed_without_its_steps(use_cluster):
     c = use_cluster(PoweredCluster().up())
     owner = wait_fencing_ready(c)
     (survivor,) = set(c.names) - {owner}
+    # The event of the first start must not be mistaken for the end of the failover.
+    c.wait('the first start to be listed', lambda: c.events(survivor, 'group-online'))
     before = len(c.events(survivor))
     c.crash(owner)
 

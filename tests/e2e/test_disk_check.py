@@ -60,6 +60,6 @@ def test_missing_device_is_refused(use_cluster):
     )
     r = check_file('203.0.113.1')
     check(
-        r.returncode == 0 and 'if this machine is a node: /dev/hf-missing' in r.stderr,
+        r.returncode == 0 and 'is a cluster node: /dev/hf-missing' in r.stderr,
         f'on another machine: {r}',
     )

@@ -87,7 +87,7 @@ def test_file_system_moves_with_group(use_cluster):
     shell.wait()
     c.wait(
         'who used it to be named',
-        lambda: any('which still used it' in e['text'] for e in c.events('n1', 'resource-offline')),
+        lambda: any('allow the unmount' in e['text'] for e in c.events('n1', 'resource-offline')),
     )
     check(c.mounted() == [target], f'moved, and mounted on {c.mounted()}')
     read = c.within(target, f'cat {c.dir}/data/row')
@@ -116,7 +116,7 @@ def test_full_disk_is_reported(use_cluster):
     c.within(owner, f'cat /dev/zero >{c.dir}/data/fill 2>/dev/null; sync').wait()
     c.wait('all nodes to say it', lambda: all(map(told, c.names)))
     check(
-        f'group db is affected by a full disk while it runs on {owner}: '
+        f'group db is affected by a full disk while running on {owner}: '
         f'no space left on {c.dir}/data'
         in c.status('n1')['verdict']['reasons'],
         'where, and on which disk',
@@ -153,7 +153,7 @@ def test_mount_on_standby_blocks_takeover(use_cluster):
     check(moved.returncode != 0 and 'umount' in moved.stdout + moved.stderr, f'a move says {moved}')
     c.power_off(owner)
     c.wait(
-        'the group to wait', lambda: (c.group(free, 'db')['blocked'] or {}).get('word') == 'in-use'
+        'the group to wait', lambda: (c.group(free, 'db')['blocked'] or {}).get('code') == 'in-use'
     )
     check(c.mounted() == [], f'on two nodes: {c.mounted()}')
     c.within(borrower, f'umount {c.dir}/peek').wait()
@@ -411,8 +411,8 @@ class StorageFencedCluster(ReservedDiskCluster):
     def make_groups(self, _):
         groups = super().make_groups(_)
         self.more += (
-            f'fencing = {{ devices = ( {{ name = "san"; agent = "{BIN}/fence_holdfast_scsi"; cuts '
-            '= "storage"; '
+            f'fencing = {{ devices = ( {{ name = "san"; agent = "{BIN}/fence_holdfast_scsi"; '
+            'mechanism = "storage"; '
             f'parameters = {{ devices = "{self.loop}"; cluster = "e2e"; }}; }} ); }};\n'
         )
         return groups

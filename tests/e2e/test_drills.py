@@ -54,7 +54,7 @@ def is_cluster_healthy(c, names):
     seen = [c.status(n) for n in names]
     return all(
         s
-        and all(x['status'] == 'Online' for x in s['servers'] if x['name'] in names)
+        and all(x['status'] == 'Online' for x in s['nodes'] if x['name'] in names)
         and all(m['status'] == 'Normal' for m in s['monitors'])
         and s['groups'][0]['status'] == 'Online'
         for s in seen
@@ -62,7 +62,7 @@ def is_cluster_healthy(c, names):
 
 
 def node_mode(c, node):
-    return next(s['mode'] for s in c.status(node)['servers'] if s['name'] == node)
+    return next(s['mode'] for s in c.status(node)['nodes'] if s['name'] == node)
 
 
 @pytest.mark.root
@@ -117,7 +117,11 @@ def test_killed_drill_leaves_no_fault(use_cluster):
         c.start(owner)
         c.wait('the next agent', lambda: c.status(owner))
 
-    play('the order', 'node', lambda owner: c.events(owner, 'request-received'))
+    def wait_undone(_, owner):
+        """The cluster also looks healthy before the stop has taken effect."""
+        c.wait('the stop to be undone', lambda: len(c.events(owner, 'request-answered')) >= 2)
+
+    play('the order', 'node', lambda owner: c.events(owner, 'request-received'), after=wait_undone)
     play(
         'a stop that takes its time',
         'node',

@@ -18,7 +18,7 @@ class ClockSkewCluster(ConfigCluster):
 
     def __init__(self, **kw):
         # The eBPF programs do not support time namespaces.
-        super().__init__(extra='kernel_support = "off";', **kw)
+        super().__init__(extra='ebpf = "off";', **kw)
         self.shim = f'{self.dir}/clockstep.so'
         sh(
             'gcc',

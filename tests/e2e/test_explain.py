@@ -111,7 +111,7 @@ FAULTS = {
     'cable': Fault(
         lambda c, o: set_client_link(c, o, 'down'),
         lambda c, o: set_client_link(c, o, 'up'),
-        'clients could not reach it there',
+        'clients could not reach it on that node',
     ),
     'blink': Fault(blink_client_link, do_nothing, 'clients could not reach group web on'),
     'frozen': Fault(lambda c, o: c.freeze(o), lambda c, o: c.thaw(o), 'did not respond'),
@@ -153,7 +153,7 @@ def wait_steady_service(c, w):
         c.wait_members(n, c.names)
     c.wait(
         'each node to be able to serve it',
-        lambda: (lambda g: g['status'] == 'Online' and not g['obstacles'])(
+        lambda: (lambda g: g['status'] == 'Online' and not g['unmet_prerequisites'])(
             c.group(c.names[0], 'web')
         ),
     )
@@ -334,6 +334,8 @@ def test_returning_node_causes_one_event(cluster):
     c.wait_stable()
     c.cli('n1', 'node', 'stop', 'n3', '--wait', '--yes')
     c.wait_members('n1', ['n1', 'n2'])
+    # The coordinator logs this last event of the stop after the new view is installed (N3).
+    c.wait('n3 to be confirmed down', lambda: c.events('n1', 'takeover-safe'))
     before = c.events('n1')[-1]['number']
     c.cli('n1', 'node', 'start', 'n3', '--wait')
     c.wait_stable()
@@ -374,6 +376,8 @@ def test_unknown_is_not_online(use_cluster):
         c.wait_group('n3', f'g{i}', current=[f'n{i}'])
     c.cli('n3', 'node', 'stop', 'n1', '--yes', '--wait')
     c.wait_group('n3', 'g1', current=['n2', 'n3'])
+    for n in ('n2', 'n3'):
+        c.wait_members(n, ['n2', 'n3'])
     code, line = first_line(c, 'n3')
     check(
         code == 1 and 'maintenance: all groups are online' in line,
@@ -382,9 +386,9 @@ def test_unknown_is_not_online(use_cluster):
     on = {g['name']: g['current'] for g in c.status('n3')['groups']}
     c.freeze('n2')
     lost = [g for g, n in on.items() if n == 'n2']
-    c.wait('it to be said', lambda: 'not answer' in first_line(c, 'n3')[1])
+    c.wait('it to be said', lambda: 'unknown state' in first_line(c, 'n3')[1])
     code, line = first_line(c, 'n3')
-    words = f'down: {len(lost)} of 3 groups {"do" if len(lost) > 1 else "does"} not answer'
+    words = f'down: {len(lost)} of 3 groups {"are" if len(lost) > 1 else "is"} in an unknown state'
     check(code == 2 and line.startswith(words), f'exit {code}, {line}')
     rows = {g['name']: (g['service'], g['served'], g['status']) for g in c.status('n3')['groups']}
     check(

@@ -61,7 +61,8 @@ def is_saved(c, node):
 
 def has_tried_on(c, node):
     with Varlink(c.socket(node)) as agent:
-        return any(o['order'] == 'on' for o in agent.call('FenceHistory')['parameters']['orders'])
+        history = agent.call('FenceHistory')['parameters']['operations']
+        return any(o['operation'] == 'on' for o in history)
 
 
 def apply_config(c):
@@ -149,7 +150,7 @@ def test_node_survives_its_fencing(use_cluster):
     standby = other_node(c, owner)
     c.cli(owner, 'fence', 'off', standby, '--yes')
     wait_verification(c, standby, 'test-failed')
-    wait_verdict(c, owner, f'node {standby} was confirmed off but is still a member')
+    wait_verdict(c, owner, f'node {standby} was confirmed as powered off but is still a cluster')
     check(
         c.cli(owner, 'fence', 'off', standby, '--yes', check=False).returncode != 0,
         'the script is still used',
@@ -163,7 +164,7 @@ def test_node_survives_its_fencing(use_cluster):
         c.press_power_button(standby)
         test.result()
     wait_verification(c, standby, 'power-cycled')
-    c.wait('the warning to end', lambda: 'confirmed off but' not in json.dumps(c.status(owner)))
+    c.wait('the warning to end', lambda: 'powered off but' not in json.dumps(c.status(owner)))
 
 
 @pytest.mark.slow

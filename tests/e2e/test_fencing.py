@@ -51,7 +51,7 @@ def other_node(c, node):
 def fencing_entry(c, node, target):
     """Returns the fencing entry for `target` in the status of `node`."""
     return next(
-        (f for f in (c.status(node) or {'fencing': []})['fencing'] if f['server'] == target), None
+        (f for f in (c.status(node) or {'fencing': []})['fencing'] if f['node'] == target), None
     )
 
 

@@ -69,7 +69,7 @@ routes = "default via fd90::254"; }} ); }} )'''
     c.wait(
         'all nodes to say that it is missing',
         lambda: all(
-            f'group web lacks a route to some clients on {owner}: route '
+            f'group web is running with a warning on {owner}: missing route '
             in c.cli(n, 'status', check=False).stdout
             for n in c.names
         ),
@@ -77,7 +77,7 @@ routes = "default via fd90::254"; }} ); }} )'''
     sh('ip', '-n', c.ns(owner), 'route', 'del', 'unreachable', GATEWAY)
     c.wait(
         'it to be back',
-        lambda: has_all_routes(c, owner) and not c.group(standby, 'web')['obstacles'],
+        lambda: has_all_routes(c, owner) and not c.group(standby, 'web')['unmet_prerequisites'],
     )
 
     since = w.now()

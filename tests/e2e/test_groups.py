@@ -139,11 +139,11 @@ def test_exclusion_rules(use_cluster):
     a, b = (c.group('n3', g)['current'] for g in ('a', 'b'))
     check(a != b, f'a and b are both on {a}')
     check(c.group('n3', 'd')['current'] == b, 'd rather keeps away from a')
-    check_rejected(c, 'n3', 'group', 'move', 'b', a, says='an exclusion rule forbids it')
+    check_rejected(c, 'n3', 'group', 'move', 'b', a, says='an exclusion rule prevents the group')
     c.power_off(a)
     c.wait(
         'a to be blocked',
-        lambda: (c.group('n3', 'a').get('blocked') or {}).get('word') == 'excluded',
+        lambda: (c.group('n3', 'a').get('blocked') or {}).get('code') == 'excluded',
     )
     check(
         c.group('n3', 'b')['current'] == b and not c.running('sa'),
@@ -179,7 +179,7 @@ def test_group_ordering(use_cluster):
     c.cli('n1', 'group', 'start', 'app')
     c.wait(
         'app to wait for db',
-        lambda: (c.group('n1', 'app').get('blocked') or {}).get('word') == 'wait',
+        lambda: (c.group('n1', 'app').get('blocked') or {}).get('code') == 'wait',
     )
     check(
         c.group('n1', 'app')['waits_for'] == 'db' and not c.running('sapp'), 'nothing was started'
@@ -282,7 +282,7 @@ def test_manual_failover_and_auto_failback(use_cluster):
     c.power_off('n1')
     c.wait_group('n2', 'back', current=['n2'])
     blocked = c.wait('the manual group to be blocked', lambda: c.group('n2', 'man').get('blocked'))
-    check(blocked['word'] == 'manual' and not c.running('sman'), f'blocked {blocked}')
+    check(blocked['code'] == 'manual' and not c.running('sman'), f'blocked {blocked}')
     c.cli('n2', 'group', 'start', 'man', '--wait')
     check(c.group('n2', 'man')['current'] in ('n2', 'n3'), 'by command it starts elsewhere')
     c.boot('n1')
@@ -356,7 +356,7 @@ def check_failover_limit(c):
     c.repair('sbad', 'check')
     c.order('sbad', 'start')
     c.cli('n2', 'group', 'move', 'bad', '--wait', '--timeout', '30', check=False)
-    c.wait('the limit', lambda: (c.group('n2', 'bad').get('blocked') or {}).get('word') == 'limit')
+    c.wait('the limit', lambda: (c.group('n2', 'bad').get('blocked') or {}).get('code') == 'limit')
     for n in c.names:  # A group that has stopped permanently after a failure has the status Error.
         c.wait_group(n, 'bad', 'Error')
     tried = [n for n, v in c.told('sbad') if v == 'start'][2:]
@@ -558,7 +558,7 @@ def test_failed_ocf_resource_is_recovered(use_cluster):
     for n in range(2):
         c.wait('it to be started', lambda: os.path.exists(f'{c.dir}/dummy.state'))
         c.wait_group(at, 'web', current=[at])  # the first recovery is in place
-        c.wait('its own check', lambda: c.status(at)['resources'][0]['found_us'] is not None)
+        c.wait('its own check', lambda: c.status(at)['resources'][0]['check_age_us'] is not None)
         os.unlink(f'{c.dir}/dummy.state')
         c.wait('its loss to be found', lambda n=n: len(c.events(at, 'resource-lost')) > n)
     lost = c.events(at, 'resource-lost')[0]
@@ -610,7 +610,7 @@ esac
     c.up().ready('web')
     standby = 'n2' if c.group('n1', 'web')['current'] == 'n1' else 'n1'
     c.wait('the honest monitor to be tested', lambda: os.path.exists(f'{c.dir}/asked'))
-    c.wait('the reason', lambda: 'agent of blind reports' in str(c.status(standby)['verdict']))
+    c.wait('the reason', lambda: 'reports blind as running' in str(c.status(standby)['verdict']))
     check(c.status(standby)['verdict']['level'] != 'healthy', 'the status is healthy')
     events = c.wait('the event', lambda: c.events(standby, 'monitor-unreliable'))
     check([event['resource'] for event in events] == ['blind'], f'{events}')
@@ -724,7 +724,7 @@ def test_recovery_escalation(use_cluster):
     c.wait('the final action', lambda: any(c.events(n, 'final-action') for n in c.names))
     g = c.wait_group('n1', 'app', 'Error')
     check(
-        g['blocked']['word'] == 'halted' and not c.running('sapp'),
+        g['blocked']['code'] == 'halted' and not c.running('sapp'),
         f'it is to be stopped everywhere: {g}',
     )
     with open(f'{c.dir}/notes', encoding='ascii') as f:
@@ -768,7 +768,7 @@ def test_critical_monitor_bans_node(use_cluster):
     c.cli('n3', 'group', 'start', 'app', check=False)
     c.wait(
         'it to be blocked',
-        lambda: (c.group('n3', 'app').get('blocked') or {}).get('word') == 'unfit',
+        lambda: (c.group('n3', 'app').get('blocked') or {}).get('code') == 'monitor-error',
     )
     c.repair('node', 'look', 'n2')
     c.wait_group('n3', 'app', current=['n2'])
@@ -830,7 +830,7 @@ def test_many_monitors_do_not_delay_heartbeats(count=512):
     def monitors(c):
         return [
             '{ name = "m%d"; nodes = [ "n1" ]; interval = "1s"; timeout = "20s"; recovery = '
-            '"server"; %s }'
+            '"node"; %s }'
             % (
                 i,
                 (
@@ -884,7 +884,7 @@ def measure_heartbeats(c, seconds):
 
     def links(s):
         return [
-            link for server in s['servers'] for link in server['links'] if server['name'] != 'n1'
+            link for server in s['nodes'] for link in server['links'] if server['name'] != 'n1'
         ]
 
     first = c.status('n1')
@@ -956,7 +956,7 @@ def test_simulate_and_drill_match_reality(use_cluster):
     for g in 'abd':
         c.wait_group('n2', g)
     took = [run_drill(c, 'a', way) for way in ('move', 'monitor', 'node')]
-    c.wait('a healthy cluster', lambda: c.status('n1')['verdict']['level'] == 'healthy')
+    c.wait('no problem but the pinned group', lambda: c.status('n1')['verdict']['config_limited'])
     r = c.cli('n1', 'drill', 'pinned', '--by', 'move', '--yes', check=False)
     check(
         r.returncode == 1 and 'another node can run the group' in r.stdout,
@@ -964,7 +964,7 @@ def test_simulate_and_drill_match_reality(use_cluster):
     )
     check(c.running('sp') == ['n3'] and len(c.told('sp')) == 1, 'and nothing was tried')
     r = c.cli('n1', 'drill', 'a', c.group('n1', 'a')['current'], '--yes', check=False)
-    check(r.returncode == 1 and 'already runs there' in r.stdout, f'to where it is: {r}')
+    check(r.returncode == 1 and 'already running on that node' in r.stdout, f'to where it is: {r}')
     c.check_no_double_start()
     report(f'all came true; drills by move, monitor, server: {", ".join(took)}')
 
@@ -992,7 +992,7 @@ def run_drill(c, name, way):
     at = c.group('n2', name)['current']
     node = next(n for n in c.names if n != at)
     c.wait_monitor(node, 'watch', 'Normal')
-    c.wait('a healthy cluster', lambda: c.status(node)['verdict']['level'] == 'healthy')
+    c.wait('no problem but the pinned group', lambda: c.status(node)['verdict']['config_limited'])
     r = c.cli(node, 'drill', name, '--by', way, '--yes', '--json', check=False)
     check(
         r.returncode == 0, f'drill by {way}: {r.returncode} {r.stdout[-2000:]} {r.stderr[-2000:]}'
@@ -1027,6 +1027,12 @@ def test_timeout_ratio_survives_restart(use_cluster):
     c.wait('a restarted agent to know', lambda: (c.status(rest[1]) or {}).get('ratio') == 20)
     for n in c.names:
         c.wait_members(n, c.names)
+        # The multiplier takes effect only after the longer lease duration is saved to disk (P4).
+        c.wait(
+            f'the ratio to be in force on {n}',
+            lambda n=n: (s := c.status(n))['timeout_in_force_us'] == 20 * s['timeout_us'],
+        )
+    c.wait_agreed()
     before = c.status(rest[0])['view']['epoch']
     c.cut(at)
     time.sleep(2)  # more than six times the normal detection time
@@ -1128,6 +1134,8 @@ def test_remote_commands_keep_permissions(use_cluster):
     c.up().ready('app')
     c.wait_forwarding()
     for n in c.names:
+        # `status` exits with 0 only if the cluster is healthy.
+        c.wait(f'{n} to be healthy', lambda n=n: c.status(n)['verdict']['level'] == 'healthy')
         for at in c.names:
             output = json.loads(c.cli(at, '--host', n, 'status', '--json').stdout)
             check(output['self'] == n, f'{output["self"]} answered for {n}')

@@ -70,11 +70,15 @@ def test_quick_start(use_cluster):
 
 
 def test_configuration_and_floating_ips(pair):
+    def tuned_nodes():
+        return [node for node in pair.names if '"2s"' in pair.path(node, CONFIG).read_text()]
+
     with Guide(pair, 'configuration.md') as guide:
         guide.custom()
         guide.through('Tune the failover time')
-        assert '"2s"' in pair.path('n2', CONFIG).read_text()
-    assert '"2s"' not in pair.path('n2', CONFIG).read_text()
+        # A daemon writes the file and its .previous copy after it has applied the configuration.
+        pair.wait('all nodes to write the new file', lambda: tuned_nodes() == pair.names)
+    pair.wait('all nodes to write the previous file', lambda: not tuned_nodes())
     with Guide(pair, 'floating-ips.md') as guide:
         guide.step()
         pair.wait_for('client', f'{PING} 10.0.0.101; {PING} fd00::100')

@@ -223,7 +223,8 @@ def test_replayed_heartbeats(cluster):
         c.wait_members(n, left)
     state = node_state(c, third, victim)
     # A replayed heartbeat that the restarted daemon has not seen before is accepted once.
-    check(state in ('unknown', 'silent', 'left', 'heard', 'isolated'), f'the dead node is {state}')
+    absent = ('unknown', 'unreachable', 'left', 'reachable', 'isolated')
+    check(state in absent, f'the dead node is {state}')
     for f in floods:
         flood_counts(f)
     for n in left:
@@ -313,7 +314,14 @@ def test_failing_state_disk(use_cluster):
     # This command is in progress when the failure is detected.
     r = c.cli(third, 'group', 'move', 'web', third, check=False)
     check(r.returncode == 1 and 'state directory' in r.stderr, f'exit {r.returncode}: {r.stderr}')
-    owner = c.wait_owner()
+
+    def settled_owner():
+        """The unconfirmed move may still take effect."""
+        groups = [c.group(n, 'web') for n in c.names]
+        places = {group[key] for group in groups for key in ('owner', 'current')}
+        return all(g['status'] == 'Online' for g in groups) and len(places) == 1 and places.pop()
+
+    owner = c.wait('the group to settle', settled_owner)
     third = next(n for n in c.names if n not in (owner, bad))
     for args in (
         ('group', 'stop', 'web'),
@@ -408,7 +416,7 @@ def test_missing_and_recreated_interface(use_cluster):
         c.start(n)
     owner = c.wait_owner(['n1', 'n2'])
     c.wait('n3 to answer', lambda: c.status('n3'))
-    links = [k for s in c.status('n3')['servers'] for k in s['links']]
+    links = [k for s in c.status('n3')['nodes'] for k in s['links']]
     check(links and not any(k['open'] for k in links), f'{links}')
     check(c.cli('n3', 'status', check=False).returncode == 2, 'exit code of status')
     c.make_link('n3', 0)
@@ -660,7 +668,7 @@ def abuse_socket(path):
     for method in (
         'GroupMove',
         'GroupStart',
-        'ServerStop',
+        'NodeStop',
         'Explain',
         'GetEvents',
         'Nothing',
@@ -671,13 +679,13 @@ def abuse_socket(path):
             {},
             {'group': None},
             {'group': 'x' * 60000},
-            {'group': 7, 'server': []},
-            {'server': 'n9'},
+            {'group': 7, 'node': []},
+            {'node': 'n9'},
             {'since': -1, 'limit': 1 << 62},
             {'number': -1},
             [],
             'x',
-            {'group': 'web\n\x1b[2J', 'server': '%s%n'},
+            {'group': 'web\n\x1b[2J', 'node': '%s%n'},
         ):
             m = {'method': f'io.holdfast.Agent.{method}', 'parameters': parameters}
             with contextlib.suppress(OSError), connect(path) as k:
@@ -889,7 +897,7 @@ def check_damage_detected(c, folder, name, what):
         f'{name}: {what}',
         ['--node', 'n3', '--config', f'{c.dir}/n3/conf'],
         65,
-        'reset-state|Install the version that wrote it' if name == 'state' else 'move|Move',
+        'reset-state|Install the version that wrote it' if name == 'state' else '[Mm]ove|Rename',
         node='n3',
     )
     check(time.monotonic() - start < 10, f'{name}: {what}: took {time.monotonic() - start} s')
@@ -943,7 +951,7 @@ def test_reset_state(cluster):
     time.sleep(1)  # longer than the lease
     seen = [c.status(n) for n in ('n1', 'n2')]
     epoch = max(s['view']['epoch'] for s in seen)
-    incarnation = max(k['incarnation'] for s in seen for k in s['servers'] if k['name'] == 'n3')
+    incarnation = max(k['incarnation'] for s in seen for k in s['nodes'] if k['name'] == 'n3')
     r = sh(*tool, '--epoch', str(epoch), '--incarnation', str(incarnation), '--lease', '2s')
     kept = [f for f in os.listdir(os.path.dirname(path)) if f.startswith('state.damaged')]
     check(
@@ -952,7 +960,7 @@ def test_reset_state(cluster):
     )
     c.start('n3')
     c.wait_stable()
-    now = next(k['incarnation'] for k in c.status('n1')['servers'] if k['name'] == 'n3')
+    now = next(k['incarnation'] for k in c.status('n1')['nodes'] if k['name'] == 'n3')
     check(now > incarnation, f'incarnation {incarnation}, then {now}')
     c.cli('n3', 'group', 'move', 'web', 'n3', '--wait')
     check(c.address_owners() == ['n3'], 'it serves again')

@@ -256,7 +256,7 @@ def test_stopped_node_stays_stopped_on_restart(use_cluster):
         c.wait(
             'the next agent to say so',
             lambda: len(
-                [e for e in c.events(owner, 'agent-started') if 'stays stopped' in e['text']]
+                [e for e in c.events(owner, 'agent-started') if 'remains stopped' in e['text']]
             )
             == n,
         )

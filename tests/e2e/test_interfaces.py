@@ -133,7 +133,7 @@ def test_restart_of_networking_hands_over(use_cluster):
     c.wait(
         'the node to be silent',
         lambda: not any(
-            link['status'] == 'Normal' for s in c.status(standby)['servers'] for link in s['links']
+            link['status'] == 'Normal' for s in c.status(standby)['nodes'] for link in s['links']
         ),
     )
     time.sleep(FENCE_DELAY_S)

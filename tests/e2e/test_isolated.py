@@ -116,7 +116,7 @@ def test_unit_is_isolated_when_daemon_hangs(use_cluster):
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1'))
     c.cli('n1', 'config', 'apply', f'{c.dir}/new.conf', '--yes', '--stop-groups')
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     owner = c.wait_group('n3', 'app')['current']
     new_owner = 'n2' if owner == 'n1' else 'n1'
     c.wait('it to serve', lambda: c.query_service(owner) == owner)
@@ -130,6 +130,6 @@ def test_unit_is_isolated_when_daemon_hangs(use_cluster):
     c.thaw(owner)
     c.wait_members('n3', c.names)
     c.wait('its groups to be stopped', lambda: c.said(owner)[-1] == 'stopped')
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     check(c.said(new_owner)[-1] == 'started', f'the new one was disturbed: {c.said(new_owner)}')
     report(f'taken over in {took:.1f} s from {owner}, whose service went on and reached nobody')

@@ -16,7 +16,7 @@ from test_arbiter import FreshMachines
 
 pytestmark = pytest.mark.root
 
-JOIN_INSTRUCTIONS = re.compile(r'holdfast join (\S+)\s+It asks for this code: (\S+)')
+JOIN_INSTRUCTIONS = re.compile(r'holdfast join (\S+)\s+When prompted, enter this code: (\S+)')
 
 
 def all_command_lines():
@@ -251,7 +251,7 @@ def test_failed_join_changes_nothing(use_cluster):
     c = use_cluster(SetupMachines())
     c.make_net()
     none = c.join('n2', '10.0.0.1', 'k7qm-x2vd-9ahr')
-    check(none[0] == 1 and 'no setup is waiting for nodes' in none[1], none)
+    check(none[0] == 1 and 'is not listening at' in none[1], none)
     mistyped = c.join('n2', '10.0.0.1', 'k7qm-x2vd')
     check('is not a valid join code' in mistyped[1], mistyped)
     setup = c.begin('n1', 'setup', '--yes', '--cluster', 'front', '--ip', '10.0.0.100/24')
@@ -260,6 +260,8 @@ def test_failed_join_changes_nothing(use_cluster):
     check(wrong[0] == 1 and 'rejected this code' in wrong[1] and setup.poll() is None, wrong)
     c.on('n2', 'hostname', 'n1')
     taken = c.join('n2', *first)
+    # Setup prints the remedy after it has rejected the machine, and before the next code.
+    second = c.command(but=[first])
     check(
         taken[0] == 1
         and 'node n1 already exists' in taken[1]
@@ -267,7 +269,6 @@ def test_failed_join_changes_nothing(use_cluster):
         taken,
     )
     c.on('n2', 'hostname', 'n2')
-    second = c.command(but=[first])
     used = c.join('n2', *first)
     check(used[0] == 1 and 'rejected this code' in used[1], used)
     sh(
@@ -316,7 +317,7 @@ def test_node_replaced(use_cluster):
     c.lose('n2')
     c.wait(
         'n2 to be missed',
-        lambda: '"state": "silent"'
+        lambda: '"state": "unreachable"'
         in c.on('n1', f'{BIN}/holdfast', 'status', '--json', check=False).stdout.replace(
             '":"', '": "'
         ),
@@ -385,6 +386,7 @@ def test_node_is_added_removed_and_added_again(use_cluster):
         c.said('n1', 'node'),
     )
     c.wait('n3 to end', lambda: c.agents['n3'].poll() == 78)
+    c.wait('the group to start on n1 or n2', lambda: c.has('n1') or c.has('n2'))
     check(
         c.has('n1') != c.has('n2') and not c.has('n3'), 'the service does not run on one of the two'
     )

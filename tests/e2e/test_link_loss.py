@@ -160,7 +160,7 @@ def test_interface_recreated(use_cluster):
     check(c.wait_owner() == owner and not c.events(owner, 'group-stopping'), 'the group moved')
     for n in c.names:
         remove(n)
-    c.wait('all to know it', lambda: len(c.group(owner, 'web')['obstacles']) == 3)
+    c.wait('all to know it', lambda: len(c.group(owner, 'web')['unmet_prerequisites']) == 3)
     new_owner = next(n for n in c.names if n != owner)
     make(new_owner)
     took = wait_reply_ms(c, w, w.now(), 'the only interface to answer')
@@ -297,7 +297,7 @@ def test_lossy_link_is_reported(use_cluster):
         c.wait(
             f'{node} to report the loss',
             lambda node=node, peer=peer: any(
-                reason.startswith(f'link 2 between {node} and {peer}') and 'loses most' in reason
+                reason.startswith(f'link 2 between {node} and {peer}') and 'losing most' in reason
                 for reason in c.status(node)['verdict']['reasons']
             ),
         )

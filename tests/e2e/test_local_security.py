@@ -89,7 +89,7 @@ def test_method_permissions_match_manual(use_cluster):
     """
     required = documented_permissions()
     # These methods are reserved for Holdfast's own processes and for other sites.
-    others = ['Lower', 'PeerTalk', 'PeerPair', 'PeerHello', 'PeerTerm', 'PeerDemote']
+    others = ['DropPrivileges', 'PeerExchange', 'PeerPair', 'PeerHello', 'PeerTerm', 'PeerDemote']
     c = use_cluster(
         ServiceCluster(
             lambda c: [group_config('app', [c.service('sapp')])],
@@ -171,7 +171,7 @@ def test_local_user_cannot_read_secrets(use_cluster):
     os.chmod(c.dir, 0o755)
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '64M', '--thin', '--wait')
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     secrets = {
         **execs.secrets,
         **{

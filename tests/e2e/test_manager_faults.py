@@ -228,7 +228,7 @@ def test_incompatible_manager_binary(use_cluster):
     c.start(alone, programs)
     c.wait(
         'its refusal',
-        lambda: 'holdfast-manager does not answer' in c.cli(alone, 'status', check=False).stderr,
+        lambda: 'holdfast-manager is not responding' in c.cli(alone, 'status', check=False).stderr,
     )
     c.wait(
         'a command without a manager',
@@ -240,8 +240,8 @@ def test_incompatible_manager_binary(use_cluster):
     for queried_node, to in ((alone, owner), (owner, alone)):
         c.wait_group(owner, 'web')
         check(
-            DaemonConnection(c, queried_node).call('GroupMove', group='web', server=to, idle=True)[
-                'answer'
+            DaemonConnection(c, queried_node).call('GroupMove', group='web', node=to, idle=True)[
+                'outcome'
             ]
             == 'accepted',
             f'idle on {queried_node}',

@@ -45,14 +45,14 @@ def make_supervised_cluster(nodes, **kw):
 
 
 def known_node_names(c, node):
-    return sorted(s['name'] for s in (c.status(node) or {'servers': []})['servers'])
+    return sorted(s['name'] for s in (c.status(node) or {'nodes': []})['nodes'])
 
 
 def link_statuses(c, node):
     """Returns the status of each link to the other nodes."""
     return [
         k['status']
-        for s in (c.status(node) or {'servers': []})['servers']
+        for s in (c.status(node) or {'nodes': []})['nodes']
         if not s['self']
         for k in s['links']
     ]
@@ -128,7 +128,7 @@ def test_votes_and_links(use_cluster):
         )
         check(
             refused.returncode
-            and 'Change one vote or node at a time' in refused.stdout + refused.stderr,
+            and 'one node or one vote at a time' in refused.stdout + refused.stderr,
             refused,
         )
         c.heartbeat = [0, 1]
@@ -183,8 +183,10 @@ def test_node_removed(use_cluster):
         check(
             c.wait_stable() == owner and not c.has_address(gone), 'who was removed runs something'
         )
-        c.kill_agent(gone)
-        del c.agents[gone]
+    # A running service manager could restart the killed daemon with its old configuration.
+    c.kill_agent(gone)
+    del c.agents[gone]
+    with FakeServiceManager(c):
         sh('rm', '-rf', f'{c.dir}/{gone}/state')
         c.names = all_nodes
         c.write_config(gone)

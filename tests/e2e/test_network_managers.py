@@ -258,14 +258,16 @@ class NetworkManagerCluster(Cluster):
         if (group['status'], group['current']) != ('Online', 'n1'):
             out.append(f'the group is {group["status"]} on {group["current"]}')
         out += [
-            f'{key} of the group: {group[key]}' for key in ('failed_on', 'obstacles') if group[key]
+            f'{key} of the group: {group[key]}'
+            for key in ('failed_on', 'unmet_prerequisites')
+            if group[key]
         ]
         if (
-            s['kernel']['state'] != 'on'
-            or not s['kernel']['lease_valid']
-            or s['kernel']['unenforced']
+            s['ebpf']['state'] != 'on'
+            or not s['ebpf']['lease_valid']
+            or s['ebpf']['unenforced']
         ):
-            out.append(f'the lease is not enforced: {s["kernel"]}')
+            out.append(f'the lease is not enforced: {s["ebpf"]}')
         return out
 
     # ---- Test steps ----

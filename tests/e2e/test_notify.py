@@ -44,7 +44,7 @@ class NotifyingCluster(ServiceCluster):
             return []
         # The reason for an incident can change while it lasts. The final message uses the latest
         # text, such as "node n1: ...".
-        ends = {'problem': ' ', 'over': r'\b'}
+        ends = {'problem': ' ', 'resolved': r'\b'}
         return [
             (m['state'], m['node'])
             for m in told
@@ -134,7 +134,7 @@ def test_incident_is_notified_once(use_cluster):
     )
     c.wait('it to be over', lambda: len(c.messages(f'node {lost}')) > 1)
     check(
-        c.messages(f'node {lost}') == [('problem', sender), ('over', sender)],
+        c.messages(f'node {lost}') == [('problem', sender), ('resolved', sender)],
         f'{c.messages("node " + lost)}',
     )
     check_isolated_node_is_quiet(c)
@@ -183,7 +183,7 @@ def test_notify_examples():
     def run(name, **env):
         told = {
             'HOLDFAST_CLUSTER': 'front',
-            'HOLDFAST_STATE': 'over',
+            'HOLDFAST_STATE': 'resolved',
             'HOLDFAST_TEXT': 'a $b',
             'HOLDFAST_REASONS': 'a $b\nc',
         }
@@ -223,4 +223,4 @@ def test_notify_examples():
             f.write('#!/bin/sh\nprintf "%s|" "$@"; exec /bin/cat\n')
         os.chmod(f.name, 0o755)
         result = run('mail', PATH=directory).stdout
-        check(result.startswith('-s|front: over: a $b|root|a $b\nc\n'), f'the mail: {result}')
+        check(result.startswith('-s|front: resolved: a $b|root|a $b\nc\n'), f'the mail: {result}')

@@ -27,11 +27,11 @@ class Observer:
     """A `holdfast observe` process on one node, with text or JSON output."""
 
     def __init__(self, c, node, *options):
-        self.c, self.path = c, f'{c.dir}/{node}.beside'
+        self.c, self.path = c, f'{c.dir}/{node}.observe'
         self.process = c.spawn(
             node,
-            [f'{BIN}/holdfast', 'beside', *options, f'{c.dir}/followed.conf'],
-            f'{node}.beside',
+            [f'{BIN}/holdfast', 'observe', *options, f'{c.dir}/followed.conf'],
+            f'{node}.observe',
         )
 
     def text(self):
@@ -119,7 +119,7 @@ def test_observe_keepalived(use_cluster):
     sh('ip', '-n', c.ns('n2'), 'addr', 'add', f'{KEEPALIVED_VIP}/24', 'dev', 'eth0')
     c.wait('both to be seen', lambda: 'two owners: ' in third.text())
     sh('ip', '-n', c.ns('n2'), 'addr', 'del', f'{KEEPALIVED_VIP}/24', 'dev', 'eth0')
-    c.wait('one to be seen', lambda: 'one owner again' in third.text())
+    c.wait('one to be seen', lambda: 'address conflict ended' in third.text())
     check((standby.end(), third.end()) == (1, 1), 'the exit status is not 1')
 
     c.wait(

@@ -130,7 +130,7 @@ class DatabaseMixin:
             return (
                 s
                 and node in s['resources'][0]['standby']
-                and not [o for o in s['groups'][0]['obstacles'] if o['server'] == node]
+                and not [o for o in s['groups'][0]['unmet_prerequisites'] if o['node'] == node]
             )
 
         self.until(f'{node} to be a standby without an obstacle', free)
@@ -256,14 +256,14 @@ def test_ocf_without_managers(use_cluster):
     a = c.serving('n3')
     b = 'n2' if a == 'n1' else 'n1'
     check(
-        'holdfast-manager does not answer' in c.cli(b, 'status', check=False).stderr,
+        'holdfast-manager is not responding' in c.cli(b, 'status', check=False).stderr,
         'there is a manager',
     )
     c.put('first', b)
     c.until(
         f'{b} to stand by',
         lambda: b in c.status('n3')['resources'][0]['standby']
-        and not c.status('n3')['groups'][0]['obstacles'],
+        and not c.status('n3')['groups'][0]['unmet_prerequisites'],
     )
     c.lose(a)
     c.serving('n3', [b])
@@ -299,7 +299,7 @@ def test_ocf_two_nodes(use_cluster):
         ).returncode
         == 0,
     )
-    c.says(a, f'waiting for node {b}, which may know of newer data')
+    c.says(a, f'waiting for node {b}, which may have newer replication state')
     check(not c.ask(a, 'ping'), 'its agent has not been asked anything')
     c.tool(a, 'promote', 'db', '--accept-data-loss')
     c.serving(a, [a])
@@ -343,7 +343,7 @@ def test_ocf_quorum_disk(use_cluster):
     c.put('missed')
     c.lose(a)
     c.hang_disk(b, False)
-    c.says(b, f'waiting for node {a}, which may know of newer data')
+    c.says(b, f'waiting for node {a}, which may have newer replication state')
     check(c.ask(b, 'role').startswith('slave'), 'the older copy is not promoted')
 
 
@@ -403,6 +403,7 @@ def test_ocf_failures(use_cluster):
     )
     c.cli(b, 'config', 'apply', f'{c.dir}/new.conf', '--yes')
     c.until('the clone to run on all', lambda: len(c.status(b)['resources'][0]['standby']) == 2)
+    c.until(f'the instance on {a}', lambda: os.path.exists(f'{c.home(a)}/dummy'))
     os.unlink(f'{c.home(a)}/dummy')
     c.until('it to be started again', lambda: os.path.exists(f'{c.home(a)}/dummy'))
     c.put('fourth', *c.names)
@@ -521,7 +522,7 @@ def test_ocf_mariadb(use_cluster):
     c = use_cluster(Mariadb(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
     c.up()
     # The agent cannot set a promotion score before the first transaction.
-    c.says('n3', 'waiting for its agent to set a promotion score')
+    c.says('n3', 'waiting for the resource agent to set a promotion score')
     check(not c.address_owners(), 'nobody is promoted without a score')
     for n in c.hosts:
         c.until(
@@ -537,13 +538,13 @@ def test_ocf_mariadb(use_cluster):
     c.boot(a)
     c.put('second', a)
     c.wait_eligible_standby(a)
-    c.cli('n3', 'server', 'stop', b, '--wait', '--yes')
+    c.cli('n3', 'node', 'stop', b, '--wait', '--yes')
     c.serving('n3', [a])
     c.until(
         'it to have left',
         lambda: not c.sql(b, 'select 1') and b not in c.status('n3')['view']['members'],
     )
-    c.cli(b, 'server', 'start', b)
+    c.cli(b, 'node', 'start', b)
     c.put('third', b)
     check(c.sql(b, 'select @@read_only') == ['1'], 'the former one takes no writes')
     check(

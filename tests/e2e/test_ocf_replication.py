@@ -125,7 +125,7 @@ class LoadMixin:
         def roles():
             self.wait_written()
             group = self.group(WITNESS, 'app')
-            ready = group['status'] == 'Online' and not group['obstacles']
+            ready = group['status'] == 'Online' and not group['unmet_prerequisites']
             return ready and [(group['current'], n) for n in group['standbys_in_sync']]
 
         primary, standby = self.until('a standby that is in sync', roles)[0]
@@ -227,7 +227,7 @@ def switch_as_replication_breaks(c, primary, standby):
 
 def refuse_with_broken_replication(c, primary, standby):
     c.break_replication(standby)
-    c.says(WITNESS, f'the replication from node {primary} is down')
+    c.says(WITNESS, f'replication from node {primary} is down')
     for command in (
         ('group', 'move', 'app', standby, '--force'),
         ('may', 'reboot', primary, '--take'),
@@ -297,7 +297,7 @@ def lose_both_with_full_witness(c, primary, standby):
 
 def lose_primary_with_broken_replication(c, primary, standby):
     c.break_replication(standby)
-    c.says(WITNESS, f'the replication from node {primary} is down')
+    c.says(WITNESS, f'replication from node {primary} is down')
     c.wait_recorded()
     c.lose(primary)
     c.says(WITNESS, f'lacks writes that node {primary} acknowledged')
@@ -461,7 +461,10 @@ def test_failing_check_in_maintenance_prevents_failover(use_cluster):
         c.until('a standby in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'])
         c.set_output(primary, output)
         c.until('no standby in sync', lambda: not c.group(WITNESS, 'app')['standbys_in_sync'])
-    assert c.values(WITNESS)['forever//@acknowledged'] == f'{primary} outdated position=log:5'
+    c.until(
+        'the witness to have the outdated record',
+        lambda: c.values(WITNESS)['forever//@acknowledged'] == f'{primary} outdated position=log:5',
+    )
     c.lose(primary)
     c.says(WITNESS, f'may lack writes that node {primary} acknowledged')
     assert not c.has_address(standby)
@@ -483,7 +486,7 @@ def test_restored_clone_waits_for_choice_of_primary(use_cluster, checked):
     back_up(c)
     lose_all_nodes(c)
     rebuild(c)
-    c.says(WITNESS, 'unverified after a restore')
+    c.says(WITNESS, 'restored from a backup and may be stale')
     assert not c.address_owners()
     c.tool('n2', 'promote', 'db', '--accept-data-loss')
     assert c.serving(WITNESS) == 'n2'

@@ -20,8 +20,8 @@ def count_heartbeats_sent(c, node, beats=50):
 
     def counts():
         s = c.status(node)
-        return s['kernel']['counters']['answered'], max(
-            k['sent'] for p in s['servers'] if not p['self'] for k in p['links']
+        return s['ebpf']['counters']['answered'], max(
+            k['sent'] for p in s['nodes'] if not p['self'] for k in p['links']
         )
 
     answered, sent = counts()

@@ -91,7 +91,7 @@ class FlagFileCluster(Cluster):
             lambda: all(
                 g['status'] == 'Online'
                 for g in self.status(self.names[0])['groups']
-                if g['wanted'] == 'online'
+                if g['target_state'] == 'online'
             ),
         )
 
@@ -255,7 +255,7 @@ def test_maintenance_mode_prevents_failover(use_cluster):
     c.wait('the death to be seen', lambda: owner not in c.status(rest[0])['view']['members'])
     c.wait(
         'the group to be blocked',
-        lambda: (c.object(rest[0], 'groups', 'web')['blocked'] or {}).get('word') == 'suspended',
+        lambda: (c.object(rest[0], 'groups', 'web')['blocked'] or {}).get('code') == 'suspended',
     )
     output = c.cli(rest[0], 'status', check=False).stdout
     check('not started: maintenance mode is on' in output, 'the verdict must say why')
@@ -295,7 +295,7 @@ def test_node_stop_start_reboot_shutdown(use_cluster):
     rest = [n for n in c.names if n != owner]
     c.wait_state(rest[0], 'groups', 'web', 'Online')
     check(c.current(rest[0], 'web') != owner, 'it must have moved')
-    c.wait('it to have left', lambda: c.object(rest[0], 'servers', owner)['state'] == 'left')
+    c.wait('it to have left', lambda: c.object(rest[0], 'nodes', owner)['state'] == 'left')
     check(not c.events(rest[0], 'node-unreachable'), 'that is no death')
     check(c.powered(owner) == [], 'stop is no shutdown')
     c.do(rest[0], 'node', 'start', owner)
@@ -330,15 +330,15 @@ def test_stopping_last_needed_voter_needs_force(use_cluster):
 
     c = use_cluster(FlagFileCluster(groups).up())
     c.power_off('n3')
-    c.wait('it to be gone', lambda: c.object('n1', 'servers', 'n3')['state'] == 'silent')
+    c.wait('it to be gone', lambda: c.object('n1', 'nodes', 'n3')['state'] == 'unreachable')
     for verb, node in (('stop', 'n2'), ('reboot', 'n1')):
         c.refused(
             'n1',
-            'server',
+            'node',
             verb,
             node,
             '--yes',
-            says=f'node {node} is needed: without it the other nodes lose quorum '
+            says=f'node {node} is needed for quorum: without it the other nodes lose quorum '
             'and all groups stop. Start n3 first.',
         )
     time.sleep(1)
@@ -346,9 +346,7 @@ def test_stopping_last_needed_voter_needs_force(use_cluster):
         (c.current('n1', 'web'), c.current('n1', 'db')) == ('n1', 'n2') and not c.powered('n1'),
         'it was refused',
     )
-    c.refused(
-        'n1', 'node', 'stop', 'n1', '--force', code=64, says='group db will stop on n2, too'
-    )
+    c.refused('n1', 'node', 'stop', 'n1', '--force', code=64, says='group db will also stop on n2')
     c.do('n1', 'node', 'stop', 'n1', '--yes', '--force')
     c.wait('all groups to stop', lambda: not c.runs())
     c.wait(
@@ -371,7 +369,7 @@ def test_cluster_stop_start_reboot_shutdown(use_cluster):
     c.do('n1', 'cluster', 'stop', '--yes')
     c.wait(
         'all to have stopped',
-        lambda: all(c.object(n, 'servers', n)['mode'] == 'stopped' for n in c.names),
+        lambda: all(c.object(n, 'nodes', n)['mode'] == 'stopped' for n in c.names),
     )
     check(len(c.events('n1', 'group-starting')) == placed, 'a group wandered during the stop')
     check(not c.runs(), f'still running: {c.runs()}')
@@ -487,7 +485,7 @@ def test_monitor_states(use_cluster):
     c.flag('sick-critical')
     c.wait_state('n2', 'monitors', 'critical', 'Error')
     check(
-        c.object('n2', 'servers', 'n3')['critical_in_error'] == ['critical'],
+        c.object('n2', 'nodes', 'n3')['critical_in_error'] == ['critical'],
         'the server must say so',
     )
     c.wait_state('n1', 'monitors', 'critical', 'Error')
@@ -499,7 +497,7 @@ def test_monitor_states(use_cluster):
     c.do('n2', 'monitor', 'fail', 'well')
     c.wait_state('n3', 'monitors', 'well', 'Error')
     output = c.cli('n3', 'status', check=False).stdout
-    check('well has a test failure on n1, n2' in output, 'the verdict must say so')
+    check('well has an injected failure on n1, n2' in output, 'the verdict must say so')
     c.do('n3', 'monitor', 'unfail', 'well')
     c.wait_state('n3', 'monitors', 'well', 'Normal')
     c.do('n1', 'monitor', 'suspend', 'well')
@@ -577,22 +575,20 @@ def test_invalid_commands_are_rejected(use_cluster):
     c.refused('n1', 'monitor', 'suspend', 'nope', says="there is no monitor 'nope'")
     c.refused('n1', 'node', 'reboot', 'nope', '--yes', says="there is no node 'nope'")
     c.refused('n1', 'status', '--xcl', 'nope', says="there is no exclusion 'nope'")
-    c.refused('n1', 'group', 'move', 'web', 'n3', says='node n3 is not in its node list')
+    c.refused('n1', 'group', 'move', 'web', 'n3', says="n3 is not in the group's node list")
     c.refused('n1', 'group', 'move', 'db', says='db is stopped')
-    c.refused(
-        'n1', 'group', 'start', 'db', owner, says=f'an exclusion rule forbids it on node {owner}'
-    )
+    c.refused('n1', 'group', 'start', 'db', owner, says=f'the group from running on node {owner}')
     check(c.state('n1', 'groups', 'db') == 'Offline', 'nothing half done')
     c.cut('n3')
     c.wait('n3 to be alone', lambda: not (c.status('n3') or {}).get('quorate', True))
     c.refused('n3', 'cluster', 'suspend', code=2, says='no quorum')
-    c.wait('n1 to miss n3', lambda: c.object('n1', 'servers', 'n3')['state'] == 'silent')
+    c.wait('n1 to miss n3', lambda: c.object('n1', 'nodes', 'n3')['state'] == 'unreachable')
     c.refused(
         'n1',
-        'server',
+        'node',
         'start',
         'n3',
-        says='node n3 is unreachable. If it is on, start holdfastd there',
+        says='node n3 is unreachable. If the node is powered on, start holdfastd on it',
     )
     check(c.status('n1')['mode'] == 'running', 'nothing half done')
 
@@ -651,11 +647,15 @@ def test_concurrent_commands():
                 break
         check(conflicts == 5, f'only {conflicts} of 20 simultaneous commands were refused')
         c.flag('slow-stop-b')
-        answered = len(c.events('n1', 'request-answered'))
+
+        def answers():  # The events of earlier commands on other nodes may still be arriving.
+            return sum(e['origin'] == 'n1' for e in c.events('n1', 'request-answered'))
+
+        answered = answers()
         first = pool.submit(c.cli, 'n1', 'group', 'move', 'web', others[0], '--wait', check=False)
         # Wait until the first command is accepted. Otherwise the two commands would count as
         # simultaneous.
-        c.wait('it to be accepted', lambda: len(c.events('n1', 'request-answered')) > answered)
+        c.wait('it to be accepted', lambda: answers() > answered)
         c.wait_state('n1', 'groups', 'web', 'Offline Pending')
         c.cli('n2', 'group', 'move', 'web', others[1])
         output = first.result()
@@ -691,6 +691,7 @@ def test_commands_outside_cluster(use_cluster):
     owner = c.current('n1', 'web')
     n, other = [x for x in c.names if x != owner]
     asked = f'using node {{}}, because {n} is not a cluster member\n'
+    c.wait_forwarding()
     c.do(owner, 'node', 'stop', n, '--yes')
     r = c.cli(n, 'status', check=False)
     check(
@@ -722,7 +723,7 @@ def test_commands_outside_cluster(use_cluster):
     c.cut(n)
     c.wait('it to be alone', lambda: not c.status(n)['quorate'])
     # The status Caution means that the node is prevented from joining.
-    c.wait_state(n, 'servers', n, 'Caution')
+    c.wait_state(n, 'nodes', n, 'Caution')
     with realtime_priority():
         began = time.monotonic()
         r = c.cli(n, 'status', check=False)
@@ -754,7 +755,7 @@ def test_sigterm_with_failing_stop(use_cluster):
         )
 
     c = use_cluster(FlagFileCluster(groups).up())
-    owner = c.current('n3', 'web')
+    owner = c.wait_group('n3', 'web')['current']
     other = next(n for n in ('n1', 'n2') if n != owner)
     c.flag('fail-stop-a')
     began = time.monotonic()

@@ -175,7 +175,7 @@ add rule bridge faults ingress meta pkttype != { host, other } limit rate over 1
     c.filter_between_nodes(HEARTBEATS)
     c.wait(
         'the owner to be seen',
-        lambda: c.assigned_addresses('n2') or c.local_events('n2', 'address-answered'),
+        lambda: c.assigned_addresses('n2') or c.local_events('n2', 'address-in-use'),
     )
     c.check_nothing_moves(2)
     counter = c.run_in('sw', 'nft', '-j', 'list', 'counter', 'bridge', 'faults', 'probes').stdout
@@ -206,7 +206,7 @@ add rule bridge faults egress iifname "pn1-0" oifname "pn2-0" ether type arp dro
     )
     c.wait(
         'the owner to be seen',
-        lambda: c.assigned_addresses('n2') or c.local_events('n2', 'address-answered'),
+        lambda: c.assigned_addresses('n2') or c.local_events('n2', 'address-in-use'),
     )
     c.check_nothing_moves(2)
 
@@ -232,7 +232,7 @@ def test_replies_are_distinguished_by_mac(use_cluster, address):
     c.power_off('n1')
     c.wait(
         'the status to name the dead node',
-        lambda: f'the MAC of node n1 ({c.macs["n1"]})' in c.cli('n2', 'status', check=False).stdout,
+        lambda: f'by node n1 (MAC {c.macs["n1"]})' in c.cli('n2', 'status', check=False).stdout,
     )
     c.confirm('n2')
     c.wait_serves('n2')
@@ -250,7 +250,7 @@ def test_replies_are_distinguished_by_mac(use_cluster, address):
         'n2 to notice the third machine',
         lambda: any(
             '02:00:00:00:00:99' in json.dumps(event)
-            for event in c.local_events('n2', 'address-answered')
+            for event in c.local_events('n2', 'address-in-use')
         ),
     )
     time.sleep(SETTLE_TIME)

@@ -38,16 +38,19 @@ def test_health_check_controls_placement(use_cluster):
         .up()
         .ready('web')
     )
+    # The group starts on another node and fails back if the first result on n1 is late (M8).
+    for n in c.names:
+        c.wait_group(n, 'web', current=['n1'])
     check(c.group('n1', 'web')['current'] == 'n1', 'the first of its list')
     c.order('proxy', 'look', 'n1')
     c.wait_group('n2', 'web', current=['n2'])
     reasons = c.status('n2')['verdict']['reasons']
     check(
-        'monitor proxy reports an error on n1: group web does not run there' in reasons,
+        'monitor proxy reports an error on n1: group web cannot run there' in reasons,
         f'reasons {reasons}',
     )
     check(
-        {'server': 'n1', 'what': 'gate'} in c.group('n2', 'web')['obstacles'],
+        {'node': 'n1', 'reason': 'monitor'} in c.group('n2', 'web')['unmet_prerequisites'],
         'the group must say so, too',
     )
     check_rejected(
@@ -58,7 +61,7 @@ def test_health_check_controls_placement(use_cluster):
     c.order('proxy', 'look')
     c.wait(
         'it to be nowhere',
-        lambda: (c.group('n1', 'web').get('blocked') or {}).get('word') == 'unfit',
+        lambda: (c.group('n1', 'web').get('blocked') or {}).get('code') == 'monitor-error',
     )
     c.wait('its stop', lambda: not c.running('sweb'))
     c.wait('the verdict "down"', lambda: c.status('n1')['verdict']['level'] == 'down')
@@ -99,6 +102,10 @@ def test_preferred_health_check_never_stops_group(use_cluster):
         f'{result.stdout}{result.stderr}',
     )
     c.wait_monitor('n1', 'gone', 'Error')
+    # The group starts on another node if the first results on n1 are late (M9).
+    for n in c.names:
+        c.wait_monitor('n1', 'proxy', 'Normal', n)
+    c.cli('n1', 'group', 'move', 'web', 'n1', '--wait')
     c.order('proxy', 'look', 'n1')
     c.wait_group('n2', 'web', current=['n2'])
     c.order('proxy', 'look')
@@ -114,6 +121,33 @@ def test_preferred_health_check_never_stops_group(use_cluster):
         c.group('n2', 'web')['current'] == 'n2' and c.running('sweb') == ['n2'],
         'it does not go to and fro',
     )
+    c.check_no_double_start()
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_group_follows_priorities_and_weights(use_cluster):
+    """Only both failed checks together take the score of n2 below that of n3 (M10)."""
+
+    def monitors(c):
+        settings = 'target = "web"; controls_placement = "prefer"; weight = 30;'
+        return [
+            script_monitor(name, [f'{c.dir}/svc', name, 'look'], settings, timeout='30s')
+            for name in ('http', 'dns')
+        ]
+
+    def groups(c):
+        settings = 'failback = "auto"; priorities = [ "n1:50", "n2:150", "n3:100" ];'
+        return [group_config('web', [c.service('sweb')], extra=settings)]
+
+    c = use_cluster(ServiceCluster(groups, monitors=monitors).up().ready('web'))
+    c.wait_group('n1', 'web', current=['n2'])
+    c.order('http', 'look', 'n2')
+    c.wait_monitor('n2', 'http', 'Error', 'n2')
+    c.order('dns', 'look', 'n2')
+    c.wait_group('n1', 'web', current=['n3'])
+    c.repair('dns', 'look', 'n2')
+    c.wait_group('n1', 'web', current=['n2'])
     c.check_no_double_start()
 
 
@@ -138,7 +172,7 @@ def test_last_command_wins(use_cluster):
     c.wait('the stop to hang', lambda: c.told('sweb')[-1] == ('n1', 'stop'))
     c.wait_group('n2', 'app', current=['n2'])
     c.cli('n2', 'node', 'start', 'n1', '--wait')
-    server = next(s for s in c.status('n2')['servers'] if s['name'] == 'n1')
+    server = next(s for s in c.status('n2')['nodes'] if s['name'] == 'n1')
     check(
         server['mode'] == 'online' and c.events('n1', 'node-stop-cancelled'),
         f'it stays: {server["mode"]}',

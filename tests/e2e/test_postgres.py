@@ -9,6 +9,7 @@ import re
 import shutil
 import signal
 import time
+from pathlib import Path
 
 import pytest
 
@@ -37,7 +38,7 @@ def test_postgres_create_and_switchover(use_cluster):
     )
     check(
         refused.returncode
-        and 'restarts as the primary' in refused.stderr
+        and 'will be restarted as the primary' in refused.stderr
         and not c.status('n1')['databases'],
         refused.stderr,
     )
@@ -63,7 +64,7 @@ def test_postgres_create_and_switchover(use_cluster):
     )
     listed = c.cli('n1', 'postgres', 'list').stdout.split('\n')[1].split()
     check(
-        listed[:4] == ['db', 'Normal', 'n1', 'n1=complete,n2=complete'] and listed[4].isdigit(),
+        listed[:4] == ['db', 'Normal', 'n1', 'n1=in-sync,n2=in-sync'] and listed[4].isdigit(),
         listed,
     )
     took = []
@@ -106,10 +107,10 @@ def test_postgres_create_and_switchover(use_cluster):
     c.settle()
     # A minor upgrade is a rolling restart.
     for node in ('n1', 'n2'):
-        c.cli('n3', 'server', 'stop', node, '--wait', '--yes')
+        c.cli('n3', 'node', 'stop', node, '--wait', '--yes')
         c.wait_written([c.other(node)])
         c.wait('its server to stop', lambda n=node: not c.find_processes(n, 'postgres'))
-        c.cli('n3', 'server', 'start', node, '--wait')
+        c.cli('n3', 'node', 'start', node, '--wait')
         c.settle()
     c.cli('n3', 'resource', 'stop', 'db')
     c.wait('the status to say that nobody serves', lambda: c.database('n3')['status'] == 'Offline')
@@ -258,7 +259,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.create()
     c.write()
     # The standby returns while the checkpointer is busy (U22).
-    c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+    c.cli('n3', 'node', 'stop', 'n2', '--wait', '--yes')
     c.wait_written()
     c.wait('it to go on alone', lambda: c.ask('SHOW synchronous_standby_names') == [''])
     c.ask('CHECKPOINT')
@@ -266,7 +267,7 @@ def test_postgres_recovers_from_interference(use_cluster):
         c.ask("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")[0]
     )
     os.kill(checkpointer, signal.SIGSTOP)
-    c.cli('n3', 'server', 'start', 'n2', '--wait')
+    c.cli('n3', 'node', 'start', 'n2', '--wait')
     c.wait(
         'the server to call it synchronous',
         lambda: c.ask('SELECT sync_state FROM pg_stat_replication') == ['quorum'],
@@ -281,11 +282,11 @@ def test_postgres_recovers_from_interference(use_cluster):
     # The standby is down for so long that the primary no longer has the WAL that it needs.
     c.ask("ALTER SYSTEM SET max_slot_wal_keep_size = '16MB'")
     c.ask('SELECT pg_reload_conf()')
-    c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+    c.cli('n3', 'node', 'stop', 'n2', '--wait', '--yes')
     for _ in range(3):
         c.ask("SELECT pg_logical_emit_message(true, 'fill', repeat('x', 15000000))")
         c.ask('CHECKPOINT')
-    c.cli('n3', 'server', 'start', 'n2', '--wait')
+    c.cli('n3', 'node', 'start', 'n2', '--wait')
     c.settle()
     check(c.log('n2').count('a new copy') == 2, 'it has got a new copy')
     # An administrator deletes the data of the running standby.
@@ -336,7 +337,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.cli('n3', 'group', 'stop', 'db', '--wait')
     c.wait(
         'both to stop',
-        lambda: all(replica['state'] != 'complete' for replica in c.database('n3')['copies'])
+        lambda: all(replica['state'] != 'in-sync' for replica in c.database('n3')['replicas'])
         and not any(c.find_processes(n, 'holdfast-keeper') for n in c.PAIR),
     )
     sh('cp', '-a', c.data('n1'), f'{c.data("n1")}.backup')
@@ -353,10 +354,10 @@ def test_postgres_recovers_from_interference(use_cluster):
         c.change(re.search(r' id = \d+;', f.read())[0], '', '--stop-groups')
     c.wait(
         'both copies to be looked at',
-        lambda: [replica['state'] for replica in c.database('n2')['copies']] == ['old', 'old'],
+        lambda: [r['state'] for r in c.database('n2')['replicas']] == ['stale', 'stale'],
     )
     refused = c.holdfast('n2', 'postgres', 'create', check=False)
-    check(refused.returncode and 'will have the data of n2' in refused.stderr, refused.stderr)
+    check(refused.returncode and 'will use the data on n2' in refused.stderr, refused.stderr)
     c.holdfast('n1', 'postgres', 'create', '--yes')
     c.settle()
     # All state directories are lost while both replicas are in sync.
@@ -371,7 +372,11 @@ def test_postgres_recovers_from_interference(use_cluster):
     for node in c.names:
         c.boot(node)
     if not same:
-        c.wait_status_reason('n1', 'no node remembers')
+        c.wait_status_reason('n1', 'it is unknown which replica is the newest')
+        c.wait(
+            'both replicas to report their state',
+            lambda: all(r['state'] != 'unknown' for r in c.database('n1')['replicas']),
+        )
         c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
     c.settle()
     c.check_rows('in the end')
@@ -391,6 +396,29 @@ def test_postgres_is_watched_after_daemon_crash(use_cluster):
     c.send('n1', 'holdfast-keeper', signal.SIGKILL)
     c.wait('the daemon to notice', lambda: 'its last process has exited' in c.log('n1'))
     c.settle()
+    c.check_rows('in the end')
+
+
+@pytest.mark.slow
+def test_postgres_starts_despite_stale_lock_file(use_cluster):
+    """After a power cut, the PID in postmaster.pid belongs to another process of the same user.
+    This happens to a standby, which just starts, and then to a primary, which needs pg_rewind.
+    Finally the file is empty.
+    """
+    c = use_cluster(pair())
+    c.settle()
+    as_postgres = 'setpriv', '--reuid=postgres', '--regid=postgres', '--clear-groups'
+    other = c.spawn_on_host([*as_postgres, 'sleep', 'infinity'], 'other.log')
+    for node, survivor, empty in (('n2', 'n1', False), ('n1', 'n2', False), ('n1', 'n2', True)):
+        copies = c.log(node).count('a new copy')
+        c.power_off(node)
+        c.wait_written([survivor])
+        lock = Path(c.data(node), 'postmaster.pid')
+        lock.write_text('' if empty else re.sub(r'^\d+', str(other.pid), lock.read_text()))
+        c.boot(node)
+        c.settle()
+        assert c.log(node).count('a new copy') == copies
+    assert other.poll() is None
     c.check_rows('in the end')
 
 

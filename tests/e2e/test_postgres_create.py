@@ -65,8 +65,8 @@ def test_postgres_create_lists_all_problems(use_cluster):
         ('n1', f'cannot write to /var/lib/postgresql/{c.version} '),
         ('n1', 'not_installed'),
         ('n2', 'max_wal_senders is 0'),
-        ('n2', 'pg_hba.conf, so it must belong to user postgres'),
-        ('n2', 'has other databases'),
+        ('n2', 'pg_hba.conf, so the file must be owned by user postgres'),
+        ('n2', 'contains a different database'),
         ('n2', 'cannot reach port 5432 of n1'),
         ('n2', 'already in use'),
     ):
@@ -175,7 +175,7 @@ def test_postgres_slow_base_backup_is_no_error(use_cluster):
     give up and roll back."""
 
     def standby():
-        return next((r for r in c.database('n1')['copies'] if r['server'] == 'n2'), {})
+        return next((r for r in c.database('n1')['replicas'] if r['node'] == 'n2'), {})
 
     c = use_cluster(Databases()).set_up()
     c.run_in('n1', 'nft', BLOCK_PORT + 'reject with tcp reset')
@@ -184,7 +184,7 @@ def test_postgres_slow_base_backup_is_no_error(use_cluster):
     pid = int(c.ask("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")[0])
     os.kill(pid, signal.SIGSTOP)
     c.run_in('n1', 'nft', 'delete table inet t')
-    c.wait('the base backup', lambda: standby().get('state') == 'copying')
+    c.wait('the base backup', lambda: standby().get('state') == 'syncing')
     c.wait('the error to end', lambda: not standby().get('problem'))
     os.kill(pid, signal.SIGCONT)
     assert creation.result().returncode == 0
@@ -219,7 +219,7 @@ def adopt_standby(c, data):
     shutil.chown(marker, 'postgres', 'postgres')
     slots = c.ask('SELECT slot_name FROM pg_replication_slots', 'n1')
     created = try_create(c, '--yes')
-    assert created.returncode == 0 and 'standby is adopted' in created.stderr, created.stderr
+    assert created.returncode == 0 and 'will keep its data' in created.stderr, created.stderr
     assert marker.exists()
     assert slots and not set(slots) & set(c.ask('SELECT slot_name FROM pg_replication_slots'))
     c.ask(ledger.Ledger.TABLE)

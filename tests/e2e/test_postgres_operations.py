@@ -8,6 +8,7 @@ import os
 import shutil
 import signal
 import time
+from pathlib import Path
 
 import pytest
 
@@ -76,11 +77,11 @@ def write_wal(c, megabytes):
 
 def rebuild_standby(c, node, state):
     """Forces a standby to take a new base backup, by writing `state` to its state file."""
-    c.cli('n3', 'server', 'stop', node, '--wait', '--yes')
+    c.cli('n3', 'node', 'stop', node, '--wait', '--yes')
     c.wait('its supervisor to exit', lambda: not c.find_processes(node, 'holdfast-keeper'))
     sh('sed', '-i', f's/^[a-z]* /{state} /', f'{c.data(node)}.holdfast')
     c.wait_written()
-    c.cli('n3', 'server', 'start', node, '--wait')
+    c.cli('n3', 'node', 'start', node, '--wait')
 
 
 # ---- The WAL archive ----
@@ -169,7 +170,7 @@ def test_postgres_archive_backlog(use_cluster):
     c.send('n2', 'pg-maintenance', signal.SIGSTOP)
     wait_archived(c, 'n1')
     c.power_off('n1')
-    c.wait_status_reason('n3', "archiving of the previous primary's WAL fails")
+    c.wait_status_reason('n3', "archiving of the previous primary's WAL is failing")
     later = complete_segments(c, 1)[0]
     c.wait('the archiver to continue', lambda: later in os.listdir(archive))
     c.boot('n1')
@@ -203,6 +204,37 @@ def test_postgres_archive_backlog(use_cluster):
     check(len(numbers) == max(numbers) - min(numbers) + 1, f'a gap in {sorted(numbers)}')
 
 
+def test_postgres_hanging_archive_command(use_cluster):
+    c = use_cluster(Databases()).set_up()
+    hang = f'{c.dir}/archive-hangs'
+    sh('touch', hang)
+    command = f'while test -e {hang}; do sleep 1; done'
+    create_with(c, 'archive_mode = on', f"archive_command = '{command}'")
+    complete_segments(c, 1)
+    time.sleep(25)  # The warning is given after 30 s without progress.
+    c.wait_status_reason('n3', 'archiving is stuck at')
+    os.unlink(hang)
+    wait_no_reason(c, 'archiv')
+
+
+def test_postgres_unarchived_wal_outranks_alter_system(use_cluster):
+    """A former primary keeps its unarchived WAL although ALTER SYSTEM has set wal_keep_size."""
+    c = use_cluster(Databases()).set_up()
+    outage = create_archiving(c, 'true')
+    c.holdfast('n1', 'postgres', 'set', 'wal_keep_size=1MB')
+    sh('touch', outage)
+    complete_segments(c, 2)
+    c.power_off('n1')
+    c.wait_written(['n2'])
+    c.power_off('n2')  # Without a primary, n1 cannot hand its WAL over.
+    c.boot('n1')
+    assert c.ask('SHOW wal_keep_size', 'n1') == ['104857599MB']
+    c.ask("ALTER SYSTEM SET work_mem = '5MB'", 'n1')  # rewrites postgresql.auto.conf
+    c.boot('n2')
+    c.settle()
+    c.wait('the setting to return', lambda: c.ask('SHOW wal_keep_size', 'n1') == ['1MB'])
+
+
 # ---- Replication slots ----
 
 
@@ -211,9 +243,9 @@ def test_postgres_slots(use_cluster):
     create_with(c, 'wal_level = logical')
     # The replication slot retains the WAL that the standby needs, even beyond wal_keep_size.
     control = os.stat(f'{c.data("n2")}/global/pg_control').st_ino
-    c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+    c.cli('n3', 'node', 'stop', 'n2', '--wait', '--yes')
     write_wal(c, 40)
-    c.cli('n3', 'server', 'start', 'n2', '--wait')
+    c.cli('n3', 'node', 'start', 'n2', '--wait')
     c.settle()
     check(os.stat(f'{c.data("n2")}/global/pg_control').st_ino == control, 'n2 was rebuilt')
     c.ask("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')")
@@ -225,12 +257,12 @@ def test_postgres_slots(use_cluster):
     write_wal(c, 90)
     c.wait('the unused slot to be dropped', lambda: c.ask(slots, 'n1') == ['holdfast_n2'])
     wait_no_reason(c, 'slot')
-    c.cli('n3', 'server', 'stop', 'n1', '--wait', '--yes')
+    c.cli('n3', 'node', 'stop', 'n1', '--wait', '--yes')
     check(c.ask(slots) == ['holdfast_n1'], 'n1 has no slot')
     write_wal(c, 90)
     c.wait("the standby's slot to be dropped", lambda: not c.ask(slots))
     write_wal(c, 10)
-    c.cli('n3', 'server', 'start', 'n1', '--wait')
+    c.cli('n3', 'node', 'start', 'n1', '--wait')
     c.settle()
     c.check_rows('after the rebuild')
 
@@ -257,7 +289,10 @@ def test_postgres_failover_slot(use_cluster):
 
     for standby in ('n2', 'n1'):
         wait_synchronized(standby)
-        check(c.ask('SHOW synchronized_standby_slots') == [f'holdfast_{standby}'], 'no waiting')
+        c.wait(
+            'the consumer to wait for the standby',
+            lambda n=standby: c.ask('SHOW synchronized_standby_slots') == [f'holdfast_{n}'],
+        )
         switch(c)
     wait_synchronized('n2')
     c.power_off('n1')
@@ -321,6 +356,29 @@ def test_postgres_invalid_configuration(use_cluster):
     c.wait('the corrected file to apply', lambda: c.ask('SHOW work_mem', 'n1') == ['8MB'])
 
 
+@pytest.mark.parametrize('line', ['work_men = 8MB', "work_mem = '8MB"])
+def test_postgres_invalid_auto_conf(use_cluster, line):
+    """A typo in postgresql.auto.conf blocks no commit, and valid settings of that file are kept."""
+    c = use_cluster(Databases()).set_up()
+    create_with(c)
+    c.holdfast('n1', 'postgres', 'set', 'work_mem=6MB')
+    snapshots = f'{c.dir}/n1/**/last-valid.auto.conf'
+    c.wait(
+        'a snapshot of the setting',
+        lambda: any(b'6MB' in Path(p).read_bytes() for p in glob.glob(snapshots, recursive=True)),
+    )
+    with open(f'{c.data("n1")}/postgresql.auto.conf', 'a', encoding='ascii') as f:
+        f.write(line + '\n')
+    c.power_off('n2')
+    c.wait_written(['n1'], since=time.monotonic() + 0.5)
+    c.wait_status_reason('n3', 'Review and delete main.invalid.auto.conf')
+    assert c.ask('SHOW work_mem') == ['6MB']
+    rejected = Path(f'{c.data("n1")}.invalid.auto.conf')
+    assert line in rejected.read_text('ascii')
+    rejected.unlink()
+    wait_no_reason(c, 'invalid')
+
+
 def test_postgres_busy_switchover(use_cluster):
     """A switchover succeeds while a query blocks WAL replay indefinitely, a WAL receiver hangs, and
     a client waits for a result."""
@@ -336,10 +394,10 @@ def test_postgres_busy_switchover(use_cluster):
 
     block_replay('n2')
     c.wait_status_reason('n3', 'on n2: WAL replay lags')
-    c.wait('the primary to show the lag', lambda: c.database('n1')['behind_bytes'] > 20000)
-    receiver = spawn_client(c, 'pg_receivewal', VIP, '-D', make_directory(f'{c.dir}/wal'))
+    c.wait('the primary to show the lag', lambda: c.database('n1')['lag_bytes'] > 20000)
     c.add_line('n1', 'pg_hba.conf', 'host replication postgres 0.0.0.0/0 trust')
     c.ask('SELECT pg_reload_conf()')
+    receiver = spawn_client(c, 'pg_receivewal', VIP, '-D', make_directory(f'{c.dir}/wal'))
     c.wait('the receiver to stream', lambda: os.listdir(f'{c.dir}/wal'))
     receiver.send_signal(signal.SIGSTOP)
     client = spawn_client(c, 'psql', VIP, '-c', 'SELECT pg_sleep(3600)')
@@ -384,7 +442,7 @@ def test_postgres_stalled_primary(use_cluster):
         since = time.monotonic()
         c.wait_written(['n2'])
         report(f'a frozen disk costs {c.ledger.longest_wait_ms(since, "client"):.0f} ms')
-        c.wait_status_reason('n3', 'does not complete writes')
+        c.wait_status_reason('n3', 'writes to the PostgreSQL disk are hanging')
     c.settle()
     with c.frozen_disk('n2'):
         c.cli('n3', 'group', 'move', 'db', 'n1', '--wait')
@@ -397,11 +455,11 @@ def test_postgres_stalled_primary(use_cluster):
         switch(c)
     c.check_rows('after all stalls')
     # A stalled primary must not be killed if there is no standby that could take over.
-    c.cli('n3', 'server', 'stop', 'n1', '--wait', '--yes')
+    c.cli('n3', 'node', 'stop', 'n1', '--wait', '--yes')
     c.wait('asynchronous commits', lambda: c.ask('SHOW synchronous_standby_names') == [''])
     postmaster = c.postmaster('n2')
     with c.frozen_disk('n2'):
-        c.wait_status_reason('n3', 'on n2: the disk of PostgreSQL does not complete writes')
+        c.wait_status_reason('n3', 'on n2: writes to the PostgreSQL disk are hanging')
     c.wait_written(['n2'])
     check(c.postmaster('n2') == postmaster, 'the only primary was restarted')
 
@@ -456,7 +514,7 @@ def test_postgres_rebuild_with_external_directories(use_cluster):
     rebuild_standby(c, 'n2', 'copying')
     c.wait_status_reason('n3', 'dumps in the data directory is a mount point')
     sh(*inside, 'umount', mount_point)
-    c.wait_status_reason('n3', '/space has other files')
+    c.wait_status_reason('n3', '/space contains unrelated files')
     check(os.listdir(f'{lib}/dumps') and os.listdir(f'{data}/base'), 'files were removed')
     os.unlink(f'{lib}/space/notes')
     c.settle()

@@ -205,9 +205,9 @@ def test_strict_mode(use_cluster):
     c.settle()
     for command in (('node', 'stop', 'n2', '--yes'), ('may', 'reboot', 'n1')):
         refused = c.cli('n3', *command, check=False)
-        check(refused.returncode and 'suspend' in refused.stdout + refused.stderr, refused)
+        check(refused.returncode and '_strict' in refused.stdout + refused.stderr, refused)
     c.power_off('n2')
-    c.wait_status_reason('n1', 'wait for a standby, because synchronous_strict')
+    c.wait_status_reason('n1', 'standby is available, because synchronous_strict')
     with pytest.raises(TimeoutError):
         ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', patience=1)
     c.power_off('n1')
@@ -217,7 +217,7 @@ def test_strict_mode(use_cluster):
     check(c.settle() == 'n2', 'the standby has taken over')
     c.check_rows('after the loss of the primary')
     c.send('n1', 'postgres', signal.SIGSTOP)
-    c.wait_status_reason('n3', 'wait for a standby, because synchronous_strict')
+    c.wait_status_reason('n3', 'standby is available, because synchronous_strict')
     c.change('synchronous_strict = true;', '')
     c.wait_written(['n2'])
 
@@ -301,7 +301,7 @@ def test_adding_a_standby_keeps_the_primary_running(use_cluster):
     # The primary must be older than the time that a restarted one has to accept connections.
     time.sleep(31)
     c.change('nodes = [ "n1", "n2" ]', 'nodes = [ "n1", "n2", "n3" ]')
-    c.wait('three replicas', lambda: len(c.database('n1')['copies']) == 3)
+    c.wait('three replicas', lambda: len(c.database('n1')['replicas']) == 3)
     assert c.wait_pair() == 'n1' and c.postmaster('n1') == postmaster
 
 
@@ -313,7 +313,6 @@ def test_strict_primary_without_standby_survives_a_stall(use_cluster):
     c.power_off('n2')
     postmaster = c.postmaster('n1')
     os.kill(postmaster, signal.SIGSTOP)
-    time.sleep(25)  # The stall is reported after 30 s.
-    c.wait('a warning', lambda: 'does not respond to new' in c.cli('n1', 'events').stdout)
+    c.wait('a warning', lambda: 'not responding to new' in c.cli('n1', 'events').stdout)
     os.kill(postmaster, signal.SIGCONT)
     assert c.ask('SELECT 1') == ['1'] and c.postmaster('n1') == postmaster

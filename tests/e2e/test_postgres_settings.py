@@ -118,7 +118,7 @@ def test_postgres_reports_differences(use_cluster):
     c.ask('SELECT pg_reload_conf()')
     c.ask('ALTER DATABASE template1 SET synchronous_commit = local')
     c.wait_status_reason('n3', 'on n2: 2 settings differ: statement_timeout is 0, but 1h')
-    c.wait_status_reason('n3', 'on n2: pg_hba.conf lacks the rule in line')
+    c.wait_status_reason('n3', 'on n2: pg_hba.conf is missing the rule that the primary has')
     c.wait_status_reason('n3', 'synchronous_commit=local for database template1')
     change(c, 'set', 'work_mem=9MB', 'statement_timeout=1h')
     c.add_line('n2', 'pg_hba.conf', f'# a comment\n  {rule}')

@@ -333,7 +333,9 @@ def soak(c, steps, early_repair_share):
             c.cli(primary, 'group', 'start', 'db')
             wait_ms = run_round(c, step, node, c.random.random() < early_repair_share)
         except (Failure, OSError) as error:
-            raise Failure(f'{title}: {error}; {json.dumps(c.database("n3"))}') from error
+            # The summary of a repeated test shows only the first exception of a chain.
+            failure = Failure(f'{error}; {title}; {json.dumps(c.database("n3"))}')
+            raise failure.with_traceback(error.__traceback__) from None
         if wait_ms:
             waits.setdefault(name, []).append(wait_ms)
         print(time.strftime('%T'), title, f'{wait_ms:.0f} ms' if wait_ms else '', flush=True)

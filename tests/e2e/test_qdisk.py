@@ -152,7 +152,7 @@ class QdiskWatchdogPair(QuorumDiskMixin, WatchdogCluster):
 
     # ---- Queries and waits ----
     def state_of(self, node, at):
-        return next(s['state'] for s in self.status(at)['servers'] if s['name'] == node)
+        return next(s['state'] for s in self.status(at)['nodes'] if s['name'] == node)
 
     def whole(self):
         """Waits for a healthy cluster, and returns the node that runs the service."""
@@ -261,7 +261,7 @@ def test_qdisk_partition(use_cluster):
         result.stdout,
     )
     check(
-        f'node {standby} is up, but is cut off' in c.cli(owner, 'status', check=False).stdout,
+        f'node {standby} is up and writes to' in c.cli(owner, 'status', check=False).stdout,
         'not told by the owner',
     )
     c.block(owner, False)
@@ -306,7 +306,7 @@ def test_qdisk_lost_then_partition(use_cluster):
     c.wait('it to be said', lambda: c.disk(owner).get('status') == 'Error')
     c.wait(
         'the other one to say it too',
-        lambda: f'node {owner} does not write to the quorum disk'
+        lambda: f'node {owner} is not writing to the quorum disk'
         in c.cli(standby, 'status', check=False).stdout,
     )
     c.block(owner)
@@ -339,9 +339,9 @@ def test_qdisk_boot(use_cluster):
     c.boot(standby)
     c.wait(
         'it to go on alone',
-        lambda: (c.status(standby) or {}).get('lease_valid') and c.status(standby)['warm'],
+        lambda: (c.status(standby) or {}).get('lease_valid') and c.status(standby)['startup_done'],
     )
-    c.wait('the group to be known as stopped', lambda: c.group(standby, 'g')['wanted'] == 'offline')
+    c.wait('the recorded stop', lambda: c.group(standby, 'g')['target_state'] == 'offline')
     check(not c.running('svc'), 'a command was forgotten')
     c.cli(standby, 'group', 'start', 'g', '--wait')
     check(c.running('svc') == [standby], f'{c.running("svc")}')
@@ -399,7 +399,7 @@ def test_qdisk_four_nodes(use_cluster):
     owner = c.wait_stable()
     c.wait(
         'all to see each other on the disk',
-        lambda: all(s['disk_status'] == 'Normal' for n in c.names for s in c.status(n)['servers']),
+        lambda: all(s['disk_status'] == 'Normal' for n in c.names for s in c.status(n)['nodes']),
     )
     w = c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))
@@ -493,11 +493,11 @@ def test_qdisk_reconfigured(use_cluster):
         f.write(text.replace(c.id, '0123456789abcdef'))
     result = c.cli('n1', 'config', 'check', new).stderr
     check(
-        f'is another quorum disk: its id is {c.id}' in result, f'not told by config check: {result}'
+        f'is a different quorum disk: its id is {c.id}' in result, f'config check: {result}'
     )
     result = c.cli('n1', 'config', 'apply', new, '--yes', check=False)
     check(
-        result.returncode == 1 and f'is another quorum disk: its id is {c.id}' in result.stderr,
+        result.returncode == 1 and f'is a different quorum disk: its id is {c.id}' in result.stderr,
         f'{result.returncode}: {result.stderr}',
     )
     check(c.whole() == owner and c.told('svc') == before, 'it moved')

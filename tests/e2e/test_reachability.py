@@ -94,7 +94,7 @@ def test_pair_port_forwards_nothing(use_cluster):
     set_client_forwarding(c, 'n2', False)
     c.wait('db to move', lambda: c.whole() == {'web': 'n1', 'db': 'n1'})
     for node in c.names:
-        wait_reason(c, node, 'the arbiter answers n1 but not n2')
+        wait_reason(c, node, 'the arbiter is reachable from n1 but not from n2')
     refused = c.cli('n1', 'may', 'reboot', 'n1', '--take', check=False)
     check(refused.returncode == 1 and 'group web' in refused.stdout, f'may reboot: {refused}')
     for way in ('move', 'node'):
@@ -131,7 +131,7 @@ def test_pair_gateway_fails_and_limits_pings(use_cluster):
         'icmp type echo-request drop; }; }',
     )
     for node in c.names:
-        wait_reason(c, node, f'arbiter {GATEWAY} does not answer')
+        wait_reason(c, node, f'arbiter {GATEWAY} is not responding')
     rules = c.run_in('g', 'nft', 'list', 'table', 'ip', 'mute').stdout.split()
     pings, seconds = int(rules[rules.index('packets') + 1]), time.monotonic() - start
     check(0 < pings <= 25 * seconds + 2, f'{pings} pings in {seconds:.2f} s')
@@ -156,8 +156,8 @@ def test_last_node_finds_new_gateway_address(use_cluster):
     c.start('n1')
     c.wait('n1 to run both groups', lambda: c.group_locations() == {'web': ['n1'], 'db': ['n1']})
     c.ip('g', 'link set eth0 address 02:00:00:00:99:99')
-    replies = c.status('n1')['arbiters'][0]['answered']
-    c.wait('more replies', lambda: c.status('n1')['arbiters'][0]['answered'] > replies + 10)
+    replies = c.status('n1')['arbiters'][0]['replies']
+    c.wait('more replies', lambda: c.status('n1')['arbiters'][0]['replies'] > replies + 10)
     c.wait('n1 to run both groups', lambda: c.group_locations() == {'web': ['n1'], 'db': ['n1']})
 
 
@@ -170,7 +170,7 @@ def test_three_nodes_port_forwards_nothing(use_cluster):
     set_client_forwarding(c, owner, False)
     wait_answered(c, watch, others)
     for node in c.names:
-        wait_reason(c, node, f'but not {owner}')
+        wait_reason(c, node, f'but not from {owner}')
     set_client_forwarding(c, owner, True)
     wait_healthy(c)
 
@@ -211,7 +211,7 @@ def test_full_queue(use_cluster, make):
         wait_reason(
             c,
             node,
-            f'node {owner} cannot get a lease and is given no groups: its ' 'heartbeats take',
+            f'node {owner} cannot get a lease, so it cannot run groups: its ' 'heartbeats take',
         )
     new_owner = c.wait_owner([n for n in c.names if n != owner])
     refused = c.cli(new_owner, 'may', 'reboot', check=False)

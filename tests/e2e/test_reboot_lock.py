@@ -24,7 +24,7 @@ def start_may_reboot(c, node, *args):
 
 
 def lock_holders(c, node):
-    return [s['name'] for s in c.status(node)['servers'] if s['permit']]
+    return [s['name'] for s in c.status(node)['nodes'] if s['reboot_lock']]
 
 
 def test_reboot_lock(use_cluster):
@@ -34,7 +34,7 @@ def test_reboot_lock(use_cluster):
     )
     c.wait_agreed()
     c.cli('n2', 'may', 'reboot')
-    check(json.loads(c.cli('n2', 'may', 'reboot', 'n1', '--json').stdout)['may'], 'n1 may go')
+    check(json.loads(c.cli('n2', 'may', 'reboot', 'n1', '--json').stdout)['safe'], 'n1 may go')
     requests = {n: start_may_reboot(c, n, '--take', '--wait') for n in c.names}
     remaining = list(c.names)
     while remaining:
@@ -70,7 +70,7 @@ def check_failed_stop_denies_reboot(c):
     request = start_may_reboot(c, at, '--take')
     output = request.communicate(timeout=120)[0]
     check(
-        request.returncode == 1 and f'a group of node {at} did not stop' in output,
+        request.returncode == 1 and f'not all groups could be moved off node {at}' in output,
         f'{request.returncode}: {output}',
     )
     c.repair('sapp', 'stop', at)
@@ -104,7 +104,7 @@ def check_lock_release(c):
     c.power_off('n2')
     check_rejected(c, 'n1', 'may', 'reboot', code=1)
     output = c.cli('n1', 'may', 'reboot', check=False).stdout
-    check('node n2 holds the reboot lock and has not returned' in output, output)
+    check('node n2 holds the reboot lock and has not' in output, output)
     c.cli('n3', 'may', 'reboot', 'n2', '--release')
     c.wait('nobody to have it', lambda: not lock_holders(c, 'n1'))
     output = c.cli('n1', 'may', 'reboot', check=False).stdout

@@ -68,7 +68,7 @@ def test_kill_agent(use_cluster):
     """Only the daemon dies. Without eBPF the node keeps the floating IP, so the time with two
     owners is measured but not asserted.
     """
-    c = use_cluster(Cluster(extra='kernel_support = "off";').up())
+    c = use_cluster(Cluster(extra='ebpf = "off";').up())
     owner, _, outage, since = trigger_failover(c, c.kill_agent)
     both = c.watch.overlap_ms(since, c.watch.now())
     restarted = c.watch.now()
@@ -153,7 +153,7 @@ def test_one_way_cut_causes_one_view_change(cluster):
     views = len({e['epoch'] for e in c.events(owner, 'view-installed') if e['epoch'] > before})
     check(views == 1, f'{views} view changes for one fault')
     check(c.address_owners() == [owner], 'the owner is not concerned')
-    states = [s['state'] for s in c.status(owner)['servers']]
+    states = [s['state'] for s in c.status(owner)['nodes']]
     check('isolated' in states, f'nobody is shown as isolated: {states}')
     c.hear(deaf)
     c.wait_stable()
@@ -228,7 +228,7 @@ def test_one_of_two_links(use_cluster):
         'the link to be shown down',
         lambda: any(
             k['status'] == 'Error'
-            for s in c.status(watcher)['servers']
+            for s in c.status(watcher)['nodes']
             if s['name'] == owner
             for k in s['links']
         ),
@@ -241,7 +241,7 @@ def test_one_of_two_links(use_cluster):
         'the link to be shown up',
         lambda: all(
             k['status'] == 'Normal'
-            for s in c.status(watcher)['servers']
+            for s in c.status(watcher)['nodes']
             if s['name'] == owner
             for k in s['links']
         ),
@@ -448,7 +448,7 @@ def test_config_mismatch(use_cluster):
     c.wait_stable()
     c.wait(
         'the difference to be shown',
-        lambda: any(s['config_differs'] for s in c.status('n1')['servers']),
+        lambda: any(s['config_differs'] for s in c.status('n1')['nodes']),
     )
     check('n3' in c.cli('n1', 'status', check=False).stdout, 'status')
     c.signal('n2', signal.SIGTERM, tree=False)

@@ -7,7 +7,7 @@ import signal
 
 import pytest
 
-from lib import check
+from lib import check, node_state
 from test_groups import ServiceCluster, group_config
 
 pytestmark = pytest.mark.netns
@@ -197,6 +197,11 @@ def test_last_notification_is_delivered(use_cluster):
     daemon = c.agents[owner]
     daemon.terminate()
     c.wait('the node to leave', lambda: c.events(other, 'node-left'))
+    # The daemon merges the queued changes only after all peers have acknowledged its stop.
+    c.wait(
+        'all peers to know that',
+        lambda: all(node_state(c, n, owner) == 'left' for n in c.names if n != owner),
+    )
     open(f'{c.dir}/go', 'w', encoding='ascii').close()
     check(daemon.wait(60) == 0, 'the daemon did not exit cleanly')
     with open(f'{c.dir}/roles-{owner}', encoding='ascii') as f:

@@ -37,7 +37,7 @@ def stable_placement(c, node):
     reported = []
     for n in c.names:
         s = c.status(n)
-        if not s or any('Pending' in o['status'] for o in s['groups'] + s['servers']):
+        if not s or any('Pending' in o['status'] for o in s['groups'] + s['nodes']):
             return None
         if s['quorate']:
             reported.append({g['name']: g['current'] for g in s['groups']})
@@ -46,8 +46,8 @@ def stable_placement(c, node):
 
 def choose_command(chance, c, status):
     """Returns a random `simulate` option, its value, and the equivalent real command."""
-    up = [s['name'] for s in status['servers'] if s['status'] == 'Online']
-    away = [s['name'] for s in status['servers'] if s['status'] == 'Offline']
+    up = [s['name'] for s in status['nodes'] if s['status'] == 'Online']
+    away = [s['name'] for s in status['nodes'] if s['status'] == 'Offline']
     group, node = chance.choice(status['groups'])['name'], chance.choice(up)
     commands = [('move', f'{group}@{node}', ['group', 'move', group, node])] * 4 + [
         ('stop', group, ['group', 'stop', group]),

@@ -349,9 +349,7 @@ def try_promote(site, node):
     site that has just become active.
     """
     result = site.cli(node, 'site', 'promote', '--wait', check=False)
-    check(
-        result.returncode == 0 or 'active and unreachable from here' in result.stderr, result.stderr
-    )
+    check(result.returncode == 0 or 'unreachable from this site' in result.stderr, result.stderr)
     return result.returncode == 0
 
 
@@ -420,7 +418,7 @@ def test_isolated_site_fails_over(use_cluster):
     w.wait_active(w.there, 'the active site is cut off')
     took = time.monotonic() - begin
     promised = re.search(
-        r'at the other one within ([0-9.]+) s',
+        r'at the other site within ([0-9.]+) s',
         w.there.cli('m1', 'config', 'check', f'{w.there.dir}/m1/conf').stdout,
     )
     check(
@@ -464,14 +462,14 @@ def test_site_without_etcd(use_cluster):
             lambda: words in c.cli(node, *command, check=False).stdout,
         )
 
-    says(w.here, 'n2', 'status', words='online without etcd')
+    says(w.here, 'n2', 'status', words='online, but etcd is unavailable')
     says(w.here, 'n2', 'site', 'status', words='the other site confirms that it is passive')
     says(
         w.there,
         'm2',
         'site',
         'status',
-        words='has confirmed to the other site that it stays passive',
+        words='remains passive, and has confirmed this to the other site',
     )
     for c, node, subcommand in ((w.here, 'n1', 'switch'), (w.there, 'm1', 'promote')):
         r = c.cli(node, 'site', subcommand, check=False)
@@ -536,7 +534,7 @@ def test_site_etcd_cluster_is_replaced(use_cluster):
         return w.here.cli('n1', 'config', 'apply', path, '--yes', check=False)
 
     r = apply('http://10.98.0.99:2379')
-    check(r.returncode == 1 and 'etcd does not answer this node' in r.stderr, f'a wrong etcd: {r}')
+    check(r.returncode == 1 and 'etcd is not reachable from this' in r.stderr, f'a wrong etcd: {r}')
     check_stays_active(w, w.here, 4, 'a wrong etcd was refused')
     other = f'http://10.{NETS["third"]}.0.241:2479'
     with open(f'{w.dir}/etcd-other.log', 'ab') as out:

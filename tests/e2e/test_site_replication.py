@@ -56,7 +56,10 @@ class Site(VolumeCluster):
         return [n for n, node in self.drbd.nodes.items() if 'holdfast-db' in node.tops]
 
     def wait_device(self):
-        return self.wait(f'{self.NAME} to use it', self.nodes_with_device, REPLICATION_TIMEOUT_S)[0]
+        node = self.wait(f'{self.NAME} to use it', self.nodes_with_device, REPLICATION_TIMEOUT_S)[0]
+        link = f'/proc/{self.daemon_pid(node)}/root/dev/holdfast/volume/db'
+        self.wait('the link to the device', lambda: os.path.lexists(link))
+        return node
 
     def is_in_sync(self, node):
         with self.drbd.lock:
@@ -285,9 +288,9 @@ def test_site_replication_cut(use_cluster):
     source, replica = (here, there) if here.pair()['source'] else (there, here)
 
     p.cut()
-    source.wait_pair(state='cut')
+    source.wait_pair(state='disconnected')
     source.write(source.wait_device(), 'db', b'ours')
-    replica.wait_pair(state='cut')
+    replica.wait_pair(state='disconnected')
     check_rejected(replica, replica.names[0], 'volume', 'switch', 'db', words='--accept-data-loss')
     replica.cli(replica.names[0], 'volume', 'switch', 'db', '--accept-data-loss', '--wait')
     owner = replica.wait_device()
@@ -334,20 +337,20 @@ def test_site_replication_site_lost(use_cluster):
 
 
 def test_failover_waits_for_remote_site(use_cluster):
-    """With `--when-cut wait`, a local failover also waits for the other site, and continues when
-    the link returns.
+    """With `--on-disconnect wait`, a local failover also waits for the other site, and continues
+    when the link returns.
     """
     p = use_cluster(SitePair())
     p.pair()
     here, there = p.both
-    here.cli('n3', 'volume', 'pair', 'db', '--mode', 'Sync', '--when-cut', 'wait')
-    there.wait_pair(when_cut='wait', mode='Sync')
+    here.cli('n3', 'volume', 'pair', 'db', '--mode', 'Sync', '--on-disconnect', 'wait')
+    there.wait_pair(on_disconnect='wait', mode='Sync')
     p.wait_active()
     owner = here.wait_device()
     standby = next(n for n in here.drbd.nodes if n != owner)
     p.cut()
     here.power_off(owner)
-    here.wait_pair(state='cut')
+    here.wait_pair(state='disconnected')
     check(not here.nodes_with_device(), 'it did not wait')
     p.cut(False)
     check(here.wait_device() == standby and here.read(standby, 'db') == b'one', 'data are lost')
@@ -515,10 +518,10 @@ def test_incomplete_replica_is_not_used(use_cluster):
         there.key(here.cli('n3', 'volume', 'pair', 'db').stdout),
         '--overwrite',
     )
-    there.wait_pair(state='copying')
+    there.wait_pair(state='syncing')
     if there.wait_group('m3', 'data')['current'] != 'm2':
         there.cli('m3', 'group', 'move', 'data', 'm2', '--wait')
-        there.wait_pair(state='copying')
+        there.wait_pair(state='syncing')
     p.cut()
     wait_site_state(there, 'm2', 'disconnected')
     promote = ('m3', 'site', 'promote', '--accept-data-loss')
@@ -532,7 +535,7 @@ def test_incomplete_replica_is_not_used(use_cluster):
         lambda: 'active' in there.cli('m1', 'site', 'status', check=False).stdout,
         REPLICATION_TIMEOUT_S,
     )
-    there.wait_pair(state='cut')
+    there.wait_pair(state='disconnected')
     check(not there.nodes_with_device() and not there.pair()['source'], 'a half copy counts')
     here.drbd.resync_s = 0.05
     p.deafen()
@@ -593,7 +596,7 @@ def test_delayed_takeover_asks_returned_site(use_cluster):
     with Varlink(there.socket('m1')) as first:
         there.wait('our turn', lambda: 'error' not in first.call('ConfigReserve', id='first'))
         p.cut()
-        there.wait_pair(state='cut')
+        there.wait_pair(state='disconnected')
         here.write(here.wait_device(), 'db', b'two')
         promote = ('m3', 'site', 'promote', '--accept-data-loss')
         there.wait(

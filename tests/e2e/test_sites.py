@@ -113,7 +113,7 @@ def expire_pairing_keys(c, node):
         with open(f'{c.dir}/{node}/conf', encoding='utf-8') as f:
             return f.read()
 
-    c.wait('the key to be written down', lambda: 'key_until' in text())
+    c.wait('the key to be written down', lambda: 'key_expires' in text())
 
     def apply():
         """Applies the backdated keys. Returns False if another configuration change interferes; the
@@ -121,7 +121,7 @@ def expire_pairing_keys(c, node):
         """
         managed = text().partition('managed = {')
         aged, base = (
-            managed[1] + re.sub('key_until = "20..', 'key_until = "2020', managed[2]),
+            managed[1] + re.sub('key_expires = "20..', 'key_expires = "2020', managed[2]),
             c.status(node)['config_hash'],
         )
         for n in c.names:

@@ -92,6 +92,7 @@ def test_wrong_port_or_address_is_reported(use_cluster):
     wait_status_reason(
         c, 'n1', 'node n7 sends its heartbeats from 10.90.0.7, which is not its address'
     )
+    c.wait_members('n1', c.names[:5])  # The group can start before n5 has joined.
     c.agents['n5'].terminate()
     c.agents['n5'].wait()
     wait_status_reason(
@@ -138,11 +139,11 @@ def test_stale_state_behind_firewall_is_reported(cluster):
     replace_state(c, 'n3', f'{c.dir}/copy')
     c.deafen('n3')
     c.start('n3')
-    wait_status_reason(c, 'n1', 'node n3 has an old copy of its state directory', 'firewall')
+    wait_status_reason(c, 'n1', 'node n3 has an outdated state directory', 'firewall')
     # Let the daemon run longer than its previous incarnation did, so that its heartbeat sequence
     # numbers overtake the last ones of that incarnation.
     time.sleep(3)
-    wait_status_reason(c, 'n1', 'node n3 has an old copy of its state directory', 'firewall')
+    wait_status_reason(c, 'n1', 'node n3 has an outdated state directory', 'firewall')
     c.hear('n3')
     c.wait_stable()
     check(c.events('n3', 'state-lost'), 'it does not say that its state is old')

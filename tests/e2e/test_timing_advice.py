@@ -41,7 +41,7 @@ class LongHistoryProxy:
             complete, end, rest = (rest + data).rpartition(b'\0')
             if change:
                 complete = re.sub(
-                    rb'"heard_us": ?\d+', b'"heard_us":%d' % LONG_HISTORY_US, complete
+                    rb'"connected_us": ?\d+', b'"connected_us":%d' % LONG_HISTORY_US, complete
                 )
             target.sendall(complete + end)
         target.shutdown(socket.SHUT_WR)

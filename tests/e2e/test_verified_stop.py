@@ -97,6 +97,9 @@ def test_leftover_mount_or_address_fails_stop(use_cluster):
     blind.unlink()
     for node in c.names:
         c.wait_members(node, c.names)
+    # A node that has joined is refused as a target until it has stopped its orphans (S1).
+    for node in c.names:
+        c.wait('n1 to be online', lambda n=node: c.status(n)['nodes'][0]['mode'] == 'online')
     c.wait_agreed()
     c.cli('n1', 'group', 'start', 'files', 'n1')
     c.wait_group('n1', 'files', current=['n1'])
@@ -109,7 +112,7 @@ def test_leftover_mount_or_address_fails_stop(use_cluster):
     c.cli('n1', 'group', 'move', 'files', 'n2', check=False)
     c.cli('n1', 'group', 'move', 'app', other, check=False)
     wait_event(c, 'n1', 'resource-stop-failed', f'success, but shared is mounted on {c.dir}/data')
-    wait_event(c, owner, 'resource-stop-failed', 'success, but the node has the address fd90::77')
+    wait_event(c, owner, 'resource-stop-failed', 'success, but address fd90::77 is assigned')
     assert c.is_mounted('n1') and not c.is_mounted('n2')
     assert 'fd90::77' not in c.run_in(other, 'ip', 'addr').stdout
 
@@ -117,6 +120,45 @@ def test_leftover_mount_or_address_fails_stop(use_cluster):
     c.unmount('n1')
     c.cli('n1', 'group', 'start', 'files', 'n2', check=False)
     c.wait_group('n1', 'files', current=['n2'])
+
+
+INCONCLUSIVE_AGENT = """#!/bin/sh
+case $1 in
+start) touch DIR/running ;;
+stop) rm -f DIR/running ;;
+meta-data) echo '<resource-agent name="Unsure"><actions>
+  <action name="monitor" interval="1s" timeout="20s"/></actions></resource-agent>' ;;
+monitor)
+    [ -e DIR/running ] || exit 7
+    [ ! -e DIR/unsure ] || { echo "ocf-exit-reason:$(cat DIR/unsure)" >&2; exit 3; } ;;
+*) exit 3 ;;
+esac
+"""
+
+
+def test_inconclusive_check_degrades_every_node(use_cluster):
+    """A built-in check that cannot tell whether the resource runs causes no recovery, but no node
+    may call the cluster healthy (G16)."""
+    c = UnreliableAgentCluster(witnesses=['n3'])
+    write(f'{c.dir}/agents/site/Unsure', INCONCLUSIVE_AGENT.replace('DIR', c.dir), 0o755)
+    os.mkdir(f'{c.dir}/data')
+    resource = '{ type = "ocf"; name = "unsure"; agent = "site:Unsure"; }'
+    c.groups = f'( {group("app", resource)} )'
+    use_cluster(c.up())
+    owner = c.wait_group('n1', 'app')['current']
+    warning = f'group app is running with a warning on {owner}: resource unsure: '
+
+    def count_warnings(reason=''):
+        return sum(warning + reason in c.cli(n, 'status', check=False).stdout for n in c.names)
+
+    # A failed check counts only after the first success, or after the initial grace period.
+    for reason in ('first reason', 'second reason'):
+        write(f'{c.dir}/unsure', reason)
+        c.wait(f'the {reason} on every node', lambda r=reason: count_warnings(r) == len(c.names))
+    assert c.status('n3')['verdict']['level'] != 'healthy'
+    os.unlink(f'{c.dir}/unsure')
+    c.wait('the warning to end', lambda: count_warnings() == 0)
+    assert len(c.events(owner, 'resource-online')) == 1
 
 
 # ---- The lease filter ----
@@ -209,7 +251,7 @@ def test_source_address(use_cluster):
         assert source(owner) == c.address(owner, 0)
         return owner
 
-    wait_event(c, lose_quorum(), 'route-restored', 'restored 2 of')
+    wait_event(c, lose_quorum(), 'route-restored', 'restored 2 route')
     c.wait_agreed()
     c.groups = f'( {group("web", fip % "source = true;")} )'
     write(f'{c.dir}/new.conf', c.config_text('n1'))
@@ -412,7 +454,7 @@ def test_under_systemd(use_cluster):
         servers = c.wait('the server', lambda: c.processes_named('sleep', mark))
         assert all(cgroup.startswith('session-') for cgroup in servers.values())
     wait_event(c, 'n1', 'resource-start-failed', 'dhcp.service has failed', 'packet sockets')
-    wait_event(c, 'n1', 'resource-start-failed', 'privileged', 'a socket of family AF_PACKET')
+    wait_event(c, 'n1', 'resource-start-failed', 'privileged', 'an AF_PACKET socket')
     for name in ('dhcp-group', 'privileged-group'):
         c.cli('n1', 'group', 'stop', name)
 
@@ -429,7 +471,7 @@ def test_under_systemd(use_cluster):
     for name in ('old', 'unreaped'):
         c.cli('n1', 'group', 'start', name)
         c.wait_group('n1', name)
-    wait_event(c, 'n1', 'resource-online', 'sysv', 'has left the unit for session-')
+    wait_event(c, 'n1', 'resource-online', 'sysv', 'has moved to cgroup session-')
     reapers = [pid for pid, cgroup in c.processes_named('holdfastd').items() if 'orphan' in cgroup]
     assert len(reapers) == 1
     os.kill(reapers[0], signal.SIGKILL)
@@ -445,4 +487,4 @@ def test_under_systemd(use_cluster):
     c.wait('its process', lambda: c.processes_named('sleep', '7003'))
     c.systemctl('stop', 'sloppy.service')
     c.kill_agent('n1')
-    wait_event(c, 'n1', 'resource-found', 'reported as stopped, but sleep (PID')
+    wait_event(c, 'n1', 'resource-found', 'reported as stopped, but process sleep (PID')

@@ -59,6 +59,25 @@ def build_previous_version():
     return programs
 
 
+def translate_status(part):
+    """Renames the keys that the previous version had different names for, as far as the test reads
+    them."""
+    names = {'kernel': 'ebpf', 'servers': 'nodes', 'kernel_answers': 'responder_replies'}
+    if isinstance(part, dict):
+        return {names.get(key, key): translate_status(value) for key, value in part.items()}
+    return [translate_status(item) for item in part] if isinstance(part, list) else part
+
+
+def move_group(c, command_node, to):
+    """Moves the group with a command that the version on `command_node` understands."""
+    if c.programs.get(command_node, lib.BIN) == lib.BIN:
+        c.cli(command_node, 'group', 'move', 'web', to, '--wait')
+        return
+    with lib.Varlink(c.socket(command_node)) as agent:
+        reply = agent.call('GroupMove', group='web', server=to, wait=True)
+    check(reply['parameters'].get('done'), reply)
+
+
 def restart_with_programs(c, node, programs):
     """Restarts the node gracefully with the programs of another version, which must accept the
     existing state directory."""
@@ -69,12 +88,15 @@ def restart_with_programs(c, node, programs):
     check(not c.events(node, 'state-lost'), f'{node} did not know the state of the other version')
 
 
+@pytest.mark.timeout(2700)  # the build at low priority is slow on a busy machine
 def test_two_versions(use_cluster):
     """Every second node runs the previous version. Tests commands, failovers in both directions, an
     upgrade and a downgrade.
     """
     previous = build_previous_version()
     c = use_cluster(make_bpf_cluster(nodes=5).up(start=False))
+    read_status = c.status
+    c.status = lambda node: translate_status(read_status(node))
     c.programs = {n: previous for n in ('n1', 'n3', 'n5')}
     for n in c.names:
         c.start(n)
@@ -85,7 +107,7 @@ def test_two_versions(use_cluster):
     check(refused.returncode == 1 and 'older version' in refused.stderr, refused)
     # A command succeeds only when every node has saved it.
     for command_node, to in (('n1', 'n2'), ('n2', 'n3'), ('n3', 'n1')):
-        c.cli(command_node, 'group', 'move', 'web', to, '--wait')
+        move_group(c, command_node, to)
         c.wait(f'{to} to have the group', lambda to=to: c.address_owners() == [to])
     outages = []
     for expected in ('n2', 'n3'):  # the first surviving node in the group's list

@@ -24,7 +24,7 @@ class VolumeMoveCluster(VolumeCluster):
         if self.wait_group('n4', 'db')['current'] != 'n1':
             self.cli('n4', 'group', 'move', 'db', 'n1', '--wait')
         self.wait_group('n4', 'db', current=['n1'])
-        self.wait_replicas('n4', 'db', n1='complete', n2='complete')
+        self.wait_replicas('n4', 'db', n1='in-sync', n2='in-sync')
         self.write('n1', 'db', b'precious')
 
     def move(self, *nodes, wait=True, **kw):
@@ -64,7 +64,7 @@ def test_replica_moves_while_in_use(use_cluster):
     c.drbd.resync_s = 7  # the progress is polled every 2 s
     output = c.move('n2', 'n3').stdout
     check('%' in output and 'done' in output, f'without progress: {output}')
-    check(c.copies('n4', 'db') == {'n1': 'complete', 'n3': 'complete'}, f'{c.volume("n4", "db")}')
+    check(c.copies('n4', 'db') == {'n1': 'in-sync', 'n3': 'in-sync'}, f'{c.volume("n4", "db")}')
     check(not c.has_replica('n2'), f'the former copy stays: {c.drbd.nodes["n2"].volumes}')
     check(len(c.events('n1', 'group-online')) == began, 'the group was restarted')
     with FakeServiceManager(c):
@@ -73,7 +73,7 @@ def test_replica_moves_while_in_use(use_cluster):
             'all to know that',
             lambda: all(known_node_names(c, n) == ['n1', 'n3', 'n4'] for n in ('n1', 'n3', 'n4')),
         )
-    c.wait('the cluster', lambda: c.copies('n4', 'db') == {'n1': 'complete', 'n3': 'complete'})
+    c.wait('the cluster', lambda: c.copies('n4', 'db') == {'n1': 'in-sync', 'n3': 'in-sync'})
     c.wait_group('n4', 'db', current=['n1'])
     c.power_off('n1')
     c.wait_group('n4', 'db', current=['n3'])
@@ -89,7 +89,7 @@ def test_volume_move_survives_interruption(use_cluster):
     c.make()
     c.drbd.resync_s = 1000  # the resync lasts until the test interrupts it
     c.move('n2', 'n3', wait=False)
-    c.wait('it to be copied', lambda: (c.copies('n1', 'db') or {}).get('n3') == 'copying')
+    c.wait('it to be copied', lambda: (c.copies('n1', 'db') or {}).get('n3') == 'syncing')
     check(c.has_replica('n2'), 'the former copy is gone before the new one is complete')
     c.kill_agent('n4')
     c.power_off('n3')
@@ -97,7 +97,7 @@ def test_volume_move_survives_interruption(use_cluster):
     c.drbd.resync_s = 0.05
     c.start('n4')
     c.boot('n3')
-    c.wait_replicas('n4', 'db', n1='complete', n3='complete')
+    c.wait_replicas('n4', 'db', n1='in-sync', n3='in-sync')
     c.wait('the former copy to be gone', lambda: not c.has_replica('n2'))
     c.power_off('n1')
     c.wait_group('n4', 'db', current=['n3'])
@@ -112,7 +112,7 @@ def test_volume_move_back(use_cluster):
     c.make()
     c.drbd.resync_s = 1000  # the resync lasts until the test interrupts it
     c.move('n2', 'n3', wait=False)
-    c.wait('it to be copied', lambda: (c.copies('n1', 'db') or {}).get('n3') == 'copying')
+    c.wait('it to be copied', lambda: (c.copies('n1', 'db') or {}).get('n3') == 'syncing')
     c.write('n1', 'db', b'newer')
     before = len(c.drbd.nodes['n2'].log)
     c.drbd.resync_s = 0.05  # affects later resyncs only
@@ -121,7 +121,7 @@ def test_volume_move_back(use_cluster):
         any('create-md' in words for words in c.drbd.nodes['n2'].log[before:]),
         'it goes on with old metadata',
     )
-    check(c.copies('n4', 'db') == {'n1': 'complete', 'n2': 'complete'}, f'{c.volume("n4", "db")}')
+    check(c.copies('n4', 'db') == {'n1': 'in-sync', 'n2': 'in-sync'}, f'{c.volume("n4", "db")}')
     check(not c.has_replica('n3'), 'half a copy stays')
     # Move again to n3, where all earlier replica state must have been discarded.
     c.move('n2', 'n3')
@@ -137,10 +137,10 @@ def test_volume_move_without_space(use_cluster):
     c.drbd.nodes['n3'].free = 4 << 20
     refused = c.move('n2', 'n3', check=False)
     check(refused.returncode == 1 and 'n3' in refused.stderr, f'{refused}')
-    check(c.copies('n4', 'db') == {'n1': 'complete', 'n2': 'complete'}, f'{c.volume("n4", "db")}')
+    check(c.copies('n4', 'db') == {'n1': 'in-sync', 'n2': 'in-sync'}, f'{c.volume("n4", "db")}')
     c.wait(
         'it to be taken back',
-        lambda: 'moving'
+        lambda: 'being moved'
         not in c.cli('n4', 'volume', 'move', 'db', 'n2', 'n4', '--yes', check=False).stderr,
     )
     c.wait('the event that the volume works again', lambda: c.events('n4', 'volume-recovered'))
@@ -153,7 +153,7 @@ def lose_replica(c):
     """Creates a volume on n1 and n2, and then powers n2 off permanently."""
     start_cluster(c)
     c.cli('n4', 'volume', 'create', 'db', '8M')
-    c.wait_replicas('n4', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n4', 'db', n1='in-sync', n2='in-sync')
     c.power_off('n2')
     c.wait_members('n4', ['n1', 'n3', 'n4'])
 
@@ -180,6 +180,7 @@ def test_purged_node_removed(use_cluster):
         refused = agent.call('VolumeDelete', volume='db', purge=True, forget=True)
     check('error' in refused and c.has_replica('n1'), f'it was forgotten with its data: {refused}')
     purge_volume(c)
+    c.wait('n4 to know that the replica is gone', lambda: c.copies('n4', 'db')['n1'] == 'missing')
     with FakeServiceManager(c):
         c.cli('n4', 'node', 'remove', 'n2', '--yes')
         c.wait(

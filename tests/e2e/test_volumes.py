@@ -89,9 +89,10 @@ class VolumeCluster(Cluster):
 
     def copies(self, node, name):
         v = self.volume(node, name)
-        return v and {c['server']: c['state'] for c in v['copies']}
+        return v and {c['node']: c['state'] for c in v['replicas']}
 
     def wait_replicas(self, node, name, **wanted):
+        self.wait(f'the daemon on {node}', lambda: self.status(node))  # it may have just started
         return self.wait(f'{name} to be {wanted}', lambda: self.copies(node, name) == wanted)
 
     def within(self, node, script, data=b''):
@@ -130,7 +131,7 @@ def test_volume_lifecycle(use_cluster):
     c = use_cluster(VolumeCluster())
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '64M', '--thin', '--wait')
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     owner = c.wait_group('n1', 'db')['current']
     c.write(owner, 'db', b'precious')
     for _ in range(2):  # the second resize has nothing to do
@@ -146,7 +147,7 @@ def test_volume_lifecycle(use_cluster):
     check(c.read(peer, 'db') == b'precious', 'data are lost')
     c.write(peer, 'db', b'newer')
     c.boot(owner)
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     c.cli('n3', 'group', 'move', 'db', owner)
     c.wait_group(peer, 'db', current=[owner])
     check(c.read(owner, 'db') == b'newer', 'old data')
@@ -176,7 +177,7 @@ def test_volume_owner_isolated(use_cluster):
     c.wait('the old owner to give it up', lambda: not c.drbd.nodes[owner].tops)
     c.mend(owner)
     c.drbd.mend('n1', 'n2')
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     check(c.read(peer, 'db') == b'two', 'the wrong copy was kept')
     report(f'taken over from {owner}, whose copy was brought up to date')
 
@@ -191,7 +192,7 @@ def test_volume_survives_config_changes(use_cluster):
     c.cli('n3', 'volume', 'create', 'db', '64M')
     c.kill_agent('n3')
     c.start('n3')
-    c.wait_replicas('n1', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n1', 'db', n1='in-sync', n2='in-sync')
     c.wait_group('n1', 'db')
     c.detection = '400ms'
     new = f'{c.dir}/new.conf'
@@ -199,13 +200,13 @@ def test_volume_survives_config_changes(use_cluster):
         f.write(c.config_text('n1'))
     c.wait_members('n1', c.names)
     c.cli('n1', 'config', 'apply', new, '--yes')
-    c.wait_replicas('n2', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n2', 'db', n1='in-sync', n2='in-sync')
     c.wait_group('n2', 'db')
     c.kill_agent('n2')
     c.write_config('n2')
     c.start('n2')
     c.wait_members('n2', c.names)
-    c.wait_replicas('n2', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n2', 'db', n1='in-sync', n2='in-sync')
     c.wait_group('n2', 'db')
 
 
@@ -242,7 +243,7 @@ def test_volume_creation_waits_for_node(use_cluster):
     output = told()
     c.boot('n2')
     c.wait('its end', lambda: creation.poll() == 0)
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     c.power_off('n2')
     c.wait_members('n1', ['n1', 'n3'])
     c.cli('n1', 'volume', 'delete', 'db', '--purge', '--yes')
@@ -251,7 +252,7 @@ def test_volume_creation_waits_for_node(use_cluster):
     c.cli('n1', 'volume', 'create', 'db', '16M')  # The name can be reused even while n2 is off.
     check(c.volume('n1', 'db')['bytes'] == 16 << 20, 'that is the old one')
     c.boot('n2')
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     c.wait(
         'the old one to be gone',
         lambda: len(json.loads(c.cli('n3', 'volume', 'list', '--json').stdout)['volumes']) == 1,
@@ -276,13 +277,14 @@ def test_volume_resize(use_cluster):
         return r.stderr.strip()
 
     c.drbd.nodes['n2'].free = 12 << 20
-    output = refused('12MiB left')
+    output = refused('12MiB free')
     c.drbd.nodes['n2'].free = 1 << 30
     c.power_off('n2')
     c.wait_members('n1', ['n1', 'n3'])
     output += '; ' + refused('cannot reach')
     c.boot('n2')
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
+    c.wait_forwarding()
     c.cli('n3', 'volume', 'resize', 'db', '64M', '--wait', '--timeout', '60')
     report(output)
 
@@ -294,7 +296,7 @@ def test_full_thin_pool_is_reported(use_cluster):
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     for percent, status in (
-        (94.6, 'the thin pool of volumes on this node is 95 % full'),
+        (94.6, 'the LVM thin pool for volumes on this node is 95 % full'),
         (20, 'healthy'),
     ):
         c.drbd.nodes['n2'].pool_percent = percent
@@ -322,6 +324,7 @@ def test_snapshot_fails_when_daemon_is_killed(use_cluster):
     check(c.events(owner, 'agent-resumed'), 'the daemon did not resume')
     for n in c.names:
         with Varlink(c.socket(n)) as agent:
+            c.wait(f'{n} to know the job', lambda: 'error' not in agent.call('JobGet', job=job))
             reply = agent.call('JobGet', job=job, wait_us=15000000)['parameters']['job']
             check(reply['state'] == 'failed', f'{n} says of the job: {reply}')
     # The helpers of the killed daemon may take a moment to exit.
@@ -341,6 +344,8 @@ def test_partial_snapshot_can_be_retried(use_cluster):
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     c.wait_group('n3', 'db')
     kernel = c.drbd.nodes['n2']
+    for n in ('n1', 'n2'):  # A snapshot includes only the replicas that the node knows are in sync.
+        c.wait_replicas(n, 'db', n1='in-sync', n2='in-sync')
     c.cli('n2', 'volume', 'snapshot', 'db', 'tuesday', '--wait')
     # Make the snapshot name collide with an existing one on n2.
     kernel.volumes['vg0/hf-1.wednesday'] = kernel.volumes['vg0/hf-1.tuesday']
@@ -368,6 +373,7 @@ def test_volume_duplicate_snapshot_name(use_cluster):
     c.wait_group('n3', 'db')
     c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', '--wait')
     c.cli('n3', 'node', 'stop', 'n2', '--wait', '--yes')
+    c.wait_members('n3', ['n1', 'n3'])  # Snapshot commands involve every member with a replica.
     c.kill_agent('n2')
     c.drbd.nodes['n2'].volumes['vg0/hf-1.nightly'].time -= 86400  # make the snapshot a day older
     c.wait_group('n3', 'db', current='n1')
@@ -378,12 +384,12 @@ def test_volume_duplicate_snapshot_name(use_cluster):
         'n2 to join',
         lambda: c.cli('n2', 'node', 'start', 'n2', '--wait', check=False).returncode == 0,
     )
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     c.cli('n3', 'group', 'stop', 'db', '--wait')
 
     def places():
         return sorted(
-            s['servers']
+            s['nodes']
             for s in json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)[
                 'snapshots'
             ]
@@ -403,6 +409,7 @@ def test_volume_duplicate_snapshot_name(use_cluster):
         lambda: 'different snapshots' in json.dumps(agent.call('JobGet', job=job)),
     )
     c.cli('n3', 'node', 'stop', 'n2', '--wait', '--yes')
+    c.wait_members('n3', ['n1', 'n3'])
     c.cli('n3', 'volume', 'restore', 'db', 'nightly', '--yes')
     c.cli('n3', 'group', 'start', 'db')
     c.wait('its data to come back', lambda: c.events('n1', 'volume-rolled-back'))
@@ -496,7 +503,7 @@ def test_volume_restore(use_cluster):
         'by its id it has other snapshots',
     )
     check(
-        [(s['name'], sorted(s['servers']), s['bytes']) for s in listed['snapshots']]
+        [(s['name'], sorted(s['nodes']), s['bytes']) for s in listed['snapshots']]
         == [('monday', ['n1', 'n2'], 8 << 20)],
         f'{listed}',
     )
@@ -551,7 +558,7 @@ def test_volume_restore(use_cluster):
         == b'old\n',
         'it has not got its data back',
     )
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     c.wait('the event about the rollback', lambda: c.events(owner, 'volume-rolled-back'))
     names = sorted(
         s['name']
@@ -591,10 +598,10 @@ def test_volume_restore_backing_device(use_cluster):
     c.within(owner, f'echo new >{directory}/word && sync')
     c.cli('n3', 'group', 'stop', 'app', '--wait')
     c.power_off('n2')
-    c.wait_members('n1', ['n1', 'n3'])
+    c.wait_members('n3', ['n1', 'n3'])
     c.cli('n3', 'volume', 'restore', 'db', 'monday', '--yes')
     c.boot('n2')
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     c.cli('n3', 'group', 'start', 'app', 'n1')
     c.wait('the file system', lambda: os.path.ismount(f'/proc/{c.tree("n1")[0]}/root{directory}'))
     check(c.within('n1', f'cat {directory}/word') == b'old\n', 'it has other data')
@@ -642,9 +649,9 @@ def test_first_volume_is_added_online(use_cluster):
     # answers.
     lost, asked = w.lost(since, until)
     check(lost / asked * (until - since) < 300000, f'{lost} of {asked} requests were lost')
-    c.wait_replicas('n1', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n1', 'db', n1='in-sync', n2='in-sync')
     again = c.cli('n3', 'volume', 'create', 'more', '8M', '--volume-group', 'vg1', check=False)
-    check(again.returncode == 1 and 'has volume group "vg0"' in again.stderr, f'{again}')
+    check(again.returncode == 1 and 'uses volume group "vg0"' in again.stderr, f'{again}')
     gone = c.cli('n3', 'node', 'remove', 'n2', '--yes', check=False)
     check(gone.returncode == 1 and 'n2 has a replica of volume db' in gone.stderr, f'{gone}')
     report(f'the longest silence was {outage:.0f} ms')
@@ -662,7 +669,7 @@ def test_volume_split_brain_is_healed(use_cluster):
     alone = c.drbd.nodes[owner]
     c.wait(
         'writes to go on alone',
-        lambda: c.copies('n3', 'db')[peer] != 'complete'
+        lambda: c.copies('n3', 'db')[peer] != 'in-sync'
         and not any(r.frozen for r in alone.resources.values()),
     )
     c.write(owner, 'db', b'lost')
@@ -681,14 +688,15 @@ def test_volume_split_brain_is_healed(use_cluster):
     c.wait('the split to be told', lambda: 'split' in c.copies('n3', 'db').values())
     heal = ('volume', 'heal', 'db', '--keep', peer, '--wait')
     out = f'node {owner} has a replica of volume db but is not in the cluster'
-    c.wait_replicas('n3', 'other', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'other', n1='in-sync', n2='in-sync')
     with invalidated_job(c, peer, 'VolumeHeal', out, keep=peer):
         c.cli('n3', 'node', 'stop', owner, '--yes', '--wait')
+        c.wait_members('n3', [peer, 'n3'])
     output = c.cli('n3', *heal, check=False).stderr
     check(out in output, output)
     c.cli('n3', 'node', 'start', owner, '--wait')
     c.wait('both to be there', lambda: c.cli('n3', *heal, check=False).returncode == 0)
-    c.wait_replicas('n3', 'db', n1='complete', n2='complete')
+    c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     check(c.read(peer, 'db') == b'kept', 'the wrong copy was kept')
     report(f'the data of {peer} stay')
 
@@ -708,7 +716,7 @@ def test_replication_link_selection(use_cluster):
             r.link == 'Connected' and network in r.here
             for k in kernels
             for r in k.resources.values()
-        ) and c.copies('n3', 'db') == {'n1': 'complete', 'n2': 'complete'}
+        ) and c.copies('n3', 'db') == {'n1': 'in-sync', 'n2': 'in-sync'}
 
     def apply(storage=''):
         c.more = c.more.replace('thin_pool = "pool";', f'thin_pool = "pool"; {storage}')

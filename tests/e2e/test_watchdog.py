@@ -77,7 +77,7 @@ class WatchdogCluster(Cluster):
         self.seconds = seconds  # the watchdog timeout; 1 s is the minimum
         self.extra = (
             f'timeout = "150ms"; lease = "1100ms"; lease_margin = "{2002 * seconds}ms"; '
-            f'startup_wait = "{self.STARTUP_WAIT}"; kernel_support = "off"; on_quorum_loss = '
+            f'startup_wait = "{self.STARTUP_WAIT}"; ebpf = "off"; on_quorum_loss = '
             f'"{loss}";'
         )
         self.make_service()
@@ -296,7 +296,7 @@ def test_watchdog_ignores_timeout(use_cluster):
     c.up()
     reason = (
         'group g is not protected if holdfastd hangs on n1: its watchdog has failed: '
-        'the device does not count down'
+        "the device's timer is not counting down"
     )
     for node in ('n1', 'n3'):
         c.wait(f'{node} to report it', lambda node=node: reason in str(c.status(node)))

@@ -52,7 +52,8 @@ def start_stop_actions(c):
 def copy_programs(c, *programs):
     """Makes n1 run private copies of these programs from DIR/bin."""
     os.makedirs(f'{c.dir}/bin', exist_ok=True)
-    for name in ('holdfastd', 'holdfast-channel', 'holdfast-manager', 'holdfast-once', *programs):
+    helpers = ('holdfast-channel', 'holdfast-manager', 'holdfast-once', 'holdfast-tcp')
+    for name in ('holdfastd', *helpers, *programs):
         shutil.copy(f'{BIN}/{name}', f'{c.dir}/bin')
     c.programs['n1'] = f'{c.dir}/bin'
 

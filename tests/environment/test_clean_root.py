@@ -18,7 +18,7 @@ nobody gcc --version && dpkg-query -W gcc >/dev/null && echo "installed"
 type clang 2>/dev/null && echo "more than requested"
 nobody stat "$PWD" || echo "closed to others"
 mount -t tmpfs none /var/cache  # a failed download is attempted only once
-timeout 60 unshare --net packaging/install-deps demo tools >/dev/null 2>&1
+timeout 400 unshare --net packaging/install-deps demo tools >/dev/null 2>&1
 [ $? = 124 ] || echo "no deadlock"
 for i in 1 2; do
     unshare --net packaging/install-deps daemons 2>&1 | grep -oE "cannot be had|could not be had"

@@ -30,7 +30,7 @@ def make_observer(tmp_path, monkeypatch):
             'view': {'coordinator': 'n1'},
             'verdict': {'level': level, 'reasons': reasons},
             'groups': [],
-            'servers': [
+            'nodes': [
                 {'name': 'n1', 'self': True, 'state': 'member', 'mode': 'online'},
                 {'name': 'n2', 'self': False, **n2},
             ],
@@ -44,13 +44,14 @@ def make_observer(tmp_path, monkeypatch):
 
 
 def test_subject_names_the_failed_node(observe):
-    assert observe(0, 'degraded', [RISK, LOST], state='silent') == [LOST]
+    assert observe(0, 'degraded', [RISK, LOST], state='unreachable') == [LOST]
 
 
 def test_standby_is_reported_late_and_does_not_hide_a_failure(observe):
     assert not observe(0, 'maintenance', [RISK, STANDBY], state='member', standby=True)
     assert observe(900, 'maintenance', [RISK, STANDBY], state='member', standby=True) == [STANDBY]
-    assert observe(1000, 'degraded', [RISK, LOST, STANDBY], state='silent', standby=True) == [LOST]
+    reasons = [RISK, LOST, STANDBY]
+    assert observe(1000, 'degraded', reasons, state='unreachable', standby=True) == [LOST]
 
 
 def test_lost_quorum_is_not_delayed_by_a_stopped_node(observe):

@@ -27,3 +27,12 @@ def test_purge_keeps_data_below_the_state_directory(tmp_path):
         (state / name).touch()
     subprocess.run(['sh', POSTRM, 'purge'], env=os.environ | {'DPKG_ROOT': tmp_path}, check=True)
     assert sorted(path.name for path in state.rglob('*')) == ['data', 'table']
+
+
+def test_purge_removes_only_our_nfs_exports(tmp_path):
+    exports = tmp_path / 'etc/exports.d'
+    exports.mkdir(parents=True)
+    for name in ('holdfast.exports', 'home.exports'):
+        (exports / name).touch()
+    subprocess.run(['sh', POSTRM, 'purge'], env=os.environ | {'DPKG_ROOT': tmp_path}, check=True)
+    assert os.listdir(exports) == ['home.exports']

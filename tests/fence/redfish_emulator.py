@@ -241,6 +241,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         standard = {'OData-Version': '4.0', 'Content-Length': len(data)}
         if data:
             standard['Content-Type'] = 'application/json'
+        if self.close_connection:  # Without this header, a client may try to reuse the connection.
+            standard['Connection'] = 'close'
         for name, value in (standard | headers).items():
             self.send_header(name, value)
         self.end_headers()

@@ -35,8 +35,8 @@ def status(state, off=False, quorate=True, members=('n1',), **more):
         'lease_valid': quorate,
         'mode': 'running',
         'view': {'members': list(members)},
-        'servers': [{'name': 'n1', 'state': 'member'}, {'name': 'n2', 'state': state}],
-        'fencing': [{'server': 'n2', 'off': off, 'state': 'idle'}],
+        'nodes': [{'name': 'n1', 'state': 'member'}, {'name': 'n2', 'state': state}],
+        'fencing': [{'node': 'n2', 'off': off, 'state': 'idle'}],
         **more,
     }
 
@@ -47,7 +47,8 @@ def fenced(seconds):
     """
     return lambda: {
         'events': [
-            {'name': 'fence-confirmed', 'node': 'n2', 'here_wall_us': (time.time() - seconds) * 1e6}
+            {'name': 'fence-confirmed', 'node': 'n2',
+             'local_wall_us': (time.time() - seconds) * 1e6}
         ]
     }
 
@@ -59,7 +60,7 @@ CASES = [
         'the other node marks its copy',
         {'status': status('member'), 'script': {'exit_code': 0}},
         4,
-        'marked its copy as old',
+        'marked its replica as outdated',
     ),
     (
         'its copy is worse anyway',
@@ -76,34 +77,35 @@ CASES = [
     ('its script is missing', {'status': status('member'), 'script': ''}, 1, 'drbd-outdate.r0'),
     (
         'it has just been fenced',
-        {'status': status('silent', off=True), 'events': fenced(0)},
+        {'status': status('unreachable', off=True), 'events': fenced(0)},
         7,
         'was fenced',
     ),
     ('it is back already', {'status': status('member'), 'events': fenced(0)}, 7, 'was fenced'),
     (
         'it was fenced long ago, and is silent again',
-        {'status': status('silent', off=True), 'events': fenced(60)},
+        {'status': status('unreachable', off=True), 'events': fenced(60)},
         7,
         'fence on n2',
     ),
     (
         'it is silent, and nobody needs it fenced',
-        {'status': status('silent')},
+        {'status': status('unreachable')},
         7,
         'fence off n2 --yes',
     ),
     (
         'no device confirms that it is off',
-        {'status': status('silent'), 'off.exit': '1'},
+        {'status': status('unreachable'), 'off.exit': '1'},
         1,
         'n2 cannot be fenced',
     ),
     (
-        'its devices are not verified',
+        'its fence devices are not verified',
         {
             'status': status(
-                'silent', fencing=[{'server': 'n2', 'state': 'idle', 'verification': 'unverified'}]
+                'unreachable',
+                fencing=[{'node': 'n2', 'state': 'idle', 'verification': 'unverified'}],
             )
         },
         1,
@@ -111,30 +113,31 @@ CASES = [
     ),
     (
         'this node may be the one that is cut off',
-        {'status': status('silent', quorate=False)},
+        {'status': status('unreachable', quorate=False)},
         1,
         'not confirmed off',
     ),
     (
         'a tie that is not decided',
-        {'status': status('silent', members=('n1', 'n2'))},
+        {'status': status('unreachable', members=('n1', 'n2'))},
         1,
         'not confirmed off',
     ),
     ('it has left in good order', {'status': status('left')}, 1, 'not confirmed off'),
-    ('maintenance mode', {'status': status('silent', mode='suspended')}, 1, 'not confirmed off'),
+    ('maintenance', {'status': status('unreachable', mode='suspended')}, 1, 'not confirmed off'),
     ('Holdfast does not run', {'status': ''}, 1, 'Holdfast does not answer'),
     (
         'the own copy may be old',
-        {'status': status('silent', off=True), 'disks': 'Consistent/DUnknown'},
+        {'status': status('unreachable', off=True), 'disks': 'Consistent/DUnknown'},
         1,
-        'may be older',
+        'may lag behind',
     ),
     (
         'one volume of two may be old',
-        {'status': status('silent', off=True), 'disks': 'UpToDate/DUnknown\nOutdated/DUnknown'},
+        {'status': status('unreachable', off=True),
+         'disks': 'UpToDate/DUnknown\nOutdated/DUnknown'},
         1,
-        'may be older',
+        'may lag behind',
     ),
     (
         'DRBD would not wait for an answer',

@@ -182,12 +182,14 @@ def run_power_cycle(bmc, **params):
 
 @pytest.mark.slow
 def test_ipmi_cycle(bmc):
-    expect(run_power_cycle(bmc, action='cycle', **lan(bmc)), 0, 'seen off')
-    expect(run_power_cycle(bmc, action='reboot', method='cycle', **lan(bmc)), 0, 'seen off')
+    expect(run_power_cycle(bmc, action='cycle', **lan(bmc)), 0, 'Power cycled')
+    expect(run_power_cycle(bmc, action='reboot', method='cycle', **lan(bmc)), 0, 'Power cycled')
     assert bmc.lines('orders') == ['power 0', 'power 1']
     bmc.reset('lie')
     expect(
-        agent('ipmi', action='cycle', **lan(bmc, power_timeout=EXPIRING)), 1, 'never read as off'
+        agent('ipmi', action='cycle', **lan(bmc, power_timeout=EXPIRING)),
+        1,
+        'did not report power off',
     )
     bmc.reset(power='0')  # ipmi_sim continues the power cycle only once the power is off
     assert peers.wait_for(lambda: bmc.lines('orders')[-1:] == ['power 1']), 'the cycle did not end'
@@ -459,7 +461,7 @@ def test_ipmi_power_returns(bmc):
 
 def test_ipmi_ignored_power_on(bmc):
     bmc.reset('lie', power='0')
-    expect(agent('ipmi', action='on', **lan(bmc, power_timeout=EXPIRING)), 1, 'power is off')
+    expect(agent('ipmi', action='on', **lan(bmc, power_timeout=EXPIRING)), 1, 'still off')
 
 
 @pytest.mark.slow
@@ -898,7 +900,9 @@ def test_modbus_faulty_outlet_is_not_confirmed_off(pdu):
     reset_pdu(pdu, 'odd 1 7')
     params = outlets(pdu, table='holding', power_timeout=EXPIRING)
     expect(
-        agent('modbus', action='off', **params), 1, 'address 1 reads 7, neither on (1) nor off (0)'
+        agent('modbus', action='off', **params),
+        1,
+        'address 1 has the value 7, which is neither on (1) nor off (0)',
     )
     expect(agent('modbus', action='status', **params), 1, 'neither')
     expect(agent('modbus', action='monitor', **params), 1, 'neither')

@@ -3,7 +3,7 @@
 #define HF_TESTS_BPF_SHIM_H
 
 /*
- * Emulates the kernel for a user-space build of hb/bpf/holdfast.bpf.c: one packet, the two maps,
+ * Emulates the kernel for a user-space build of hb/bpf/holdfast.bpf.c: one packet, the maps,
  * and the BPF helpers. The linear part of the packet (skb->data) is an allocation of exactly its
  * size. The BPF verifier assumes that certain helpers invalidate packet pointers, and each of those
  * helpers reallocates the packet here. A sanitizer therefore detects every overrun and every stale
@@ -35,7 +35,7 @@
 #define SHIM_ADDRESSES 4
 
 struct __sk_buff {
-	__u32 len, pkt_type, protocol, ifindex;
+	__u32 len, pkt_type, protocol, ifindex, vlan_present, vlan_tci;
 	unsigned long data, data_end;
 };
 
@@ -49,6 +49,7 @@ static struct shim {
 	struct kernel_state state;
 	uint8_t address[SHIM_ADDRESSES][16];
 	unsigned int n_addresses;
+	struct kernel_virtual_mac virtual_mac; /* of all addresses; all zeros for none */
 	uint64_t now_us;
 	bool has_socket;
 	unsigned int socket_refs; /* number of socket references not yet released */
@@ -100,19 +101,22 @@ static inline bool shim_is_in_packet(__u32 offset, __u32 n)
 
 /* ---- maps ---- */
 
-#define bpf_map_lookup_elem(map, k) shim_map_lookup(sizeof(*(map)->key), k)
+#define bpf_map_lookup_elem(map, k) shim_map_lookup(sizeof(*(map)->key), sizeof(*(map)->value), k)
 
-static inline void *shim_map_lookup(size_t bytes, const void *key)
+static inline void *shim_map_lookup(size_t bytes, size_t value_bytes, const void *key)
 {
 	static __u32 one = 1;
+	void *value = value_bytes == sizeof one ? (void *)&one : (void *)&shim.virtual_mac;
+	__u8 receive_key[16];
 
 	if (bytes == 4)
 		return &shim.state;
 	assert(bytes == 16);
 	for (unsigned int i = 0; i < shim.n_addresses; i++)
 		if (!memcmp(shim.address[i], key, 16))
-			return &one;
-	return NULL;
+			return value;
+	kernel_virtual_mac_key(&shim.virtual_mac, receive_key);
+	return value != &one && !memcmp(receive_key, key, 16) ? value : NULL;
 }
 
 /* Replaces hb/bpf/wakeup_timer.h. Real timers are tested by tests/e2e/test_offload.py. */
@@ -258,6 +262,12 @@ static inline int bpf_sk_release(struct bpf_sock *sock)
 	(void)sock;
 	assert(shim.socket_refs == 1);
 	shim.socket_refs--;
+	return 0;
+}
+
+static inline int bpf_skb_change_type(struct __sk_buff *skb, __u32 type)
+{
+	skb->pkt_type = type;
 	return 0;
 }
 

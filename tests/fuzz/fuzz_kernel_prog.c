@@ -5,7 +5,8 @@
  * SIGN, the datagram's MAC is recomputed so that the code after authentication is reached.
  *
  * A packet that is not answered may change nothing but a counter. A packet that is answered must be
- * authentic, and the reply must go to the configured address of that peer.
+ * authentic, and the reply must go to the configured address of that peer. With a virtual MAC
+ * address and a lease, a packet may also be accepted for that address or be sent from it.
  */
 #include <stdbool.h>
 
@@ -38,6 +39,7 @@ enum { /* bits of the STATE byte */
        DELEGATED = 16,
        NO_DAEMON = 32, /* no daemon has started yet */
        SINGLE_VOTE = 64,
+       VIRTUAL_MAC = 128, /* with PROTECTED: the floating IPs have a virtual MAC address */
 };
 
 static const uint8_t fips[2][16] = {
@@ -65,12 +67,17 @@ static void init_bpf_state(uint8_t flags)
 	if (flags & SINGLE_VOTE)
 		s->votes_total = 1;
 	shim.n_addresses = 0;
+	shim.virtual_mac = (struct kernel_virtual_mac){};
 	if (!(flags & PROTECTED))
 		return;
 	memcpy(shim.address, fips, sizeof(fips));
 	shim.n_addresses = 2;
 	lease_set_hint_bit(s, fips[0]);
 	lease_set_hint_bit(s, fips[1]);
+	if (!(flags & VIRTUAL_MAC))
+		return;
+	s->features = KERNEL_FEATURE_VIRTUAL_MAC;
+	shim.virtual_mac = (struct kernel_virtual_mac){.link = 3, .mac = {0, 0, 0x5e, 0, 1, 51}};
 }
 
 /* Locates a complete datagram in the frame, without using the code under test. */
@@ -205,6 +212,29 @@ static void check_not_answered(const struct frame *f, const struct kernel_state 
 	assert(!memcmp(&after, before, sizeof(after)));
 }
 
+/* Checks the effects of a virtual MAC address, and applies the permitted ones to `f`. */
+static void check_virtual_mac(struct frame *f, bool sent, bool accepted)
+{
+	const bool active = shim.virtual_mac.link && lease_is_valid_at(&shim.state, NOW_US);
+	/* the source address, the sender in ARP, and the link-layer address option in ND */
+	static const size_t fields[] = {6, 22, 80};
+	uint32_t sum = sum_fold(sum_add(0, f->bytes, f->n));
+
+	assert(!accepted || (active && !memcmp(f->bytes, shim.virtual_mac.mac, 6)));
+	for (size_t i = 0; active && sent && i < sizeof fields / sizeof *fields; i++) {
+		size_t at = fields[i];
+
+		if (at + 6 > f->n || memcmp(shim.bytes + at, shim.virtual_mac.mac, 6) != 0 ||
+		    !memcmp(f->bytes + at, shim.virtual_mac.mac, 6))
+			continue;
+		memcpy(f->bytes + at, shim.virtual_mac.mac, 6);
+		if (at != 80)
+			continue;
+		memcpy(f->bytes + 56, shim.bytes + 56, 2); /* the ICMPv6 checksum */
+		assert(sum_fold(sum_add(0, f->bytes, f->n)) % 65535 == sum % 65535);
+	}
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static int (*const programs[])(struct __sk_buff *) = {hf_ingress, hf_egress, hf_ingress_l3,
@@ -240,11 +270,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	assert(shim.socket_refs == 0);
 	assert(r == TC_ACT_UNSPEC || r == TC_ACT_SHOT || r == TC_ACT_REDIRECT);
 	if (r != TC_ACT_REDIRECT) {
+		check_virtual_mac(&f, program == 1,
+				  data[FLAGS] & OTHERHOST && shim.skb.pkt_type == PACKET_HOST);
 		check_not_answered(&f, &before, r);
 		return 0;
 	}
 	assert(has_datagram && program % 2 == 0 && before.incarnation &&
-	       !(data[FLAGS] & OTHERHOST));
+	       shim.skb.pkt_type != PACKET_OTHERHOST);
 	check_probe_reply(&f, &before);
 	return 0;
 }

@@ -17,13 +17,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static const char *const names[] = {"", "n1", "n2", "web", "db", "ip", "ipw1"};
 
 static const char default_status_json[] =
-	"{'self':'n1','quorate':true,'mode':'running','servers':["
+	"{'self':'n1','quorate':true,'mode':'running','nodes':["
 	"{'name':'n1','status':'Online','mode':'online','links':[]},"
 	"{'name':'n2','status':'Online','mode':'online',"
 	"'links':[{'address':'10.0.0.1','peer_address':'10.0.0.2'}]}],'groups':["
-	"{'name':'web','status':'Online','wanted':'online','current':'n1','owner':'n1',"
-	"'servers':['n1','n2']},"
-	"{'name':'db','status':'Offline','wanted':'offline','servers':['n1','n2']}],'resources':["
+	"{'name':'web','status':'Online','target_state':'online','current':'n1','owner':'n1',"
+	"'nodes':['n1','n2']},"
+	"{'name':'db','status':'Offline','target_state':'offline','nodes':['n1','n2']}],"
+	"'resources':["
 	"{'name':'ip','group':'web','status':'Online','stopped':false}],"
 	"'monitors':[{'name':'ipw1'}]}"; /* each ' is replaced with " before parsing */
 

@@ -7,20 +7,31 @@ import types
 import command
 import foresight
 from harness import BIN
+from lib import report
 from target import ConfigWriter, ImportReport
+
+ANNOUNCED_SHARE_MAX = 0.2
 
 
 def seeds(default):
-    """IMPORT_SEEDS=N selects a longer run."""
-    return range(int(os.environ.get('IMPORT_SEEDS', default)))
+    """IMPORT_SEEDS=N selects the first N seeds, and IMPORT_SEEDS=A:B those from A to B - 1."""
+    return range(*map(int, os.environ.get('IMPORT_SEEDS', str(default)).split(':')))
+
+
+def check_announcement_rate(has_announcement):
+    """An announcement excuses a difference, so too many of them would make the tests worthless."""
+    inputs = range(500)
+    count = sum(bool(has_announcement(seed)) for seed in inputs)
+    report(f'{count} of {len(inputs)} inputs have an announcement')
+    assert count <= ANNOUNCED_SHARE_MAX * len(inputs)
 
 
 class Imported:
     def __init__(self, files):
-        report = ImportReport()
-        self.config = command.select_converter(files, report, False).convert()
+        entries = ImportReport()
+        self.config = command.select_converter(files, entries, False).convert()
         self.text = ConfigWriter([], self.config).text()
-        self.notes = [(line, path, text) for _, line, path, text, _ in report.notes]
+        self.notes = [(line, path, text) for _, line, path, text, _ in entries.notes]
 
     def announcements(self, pattern):
         return [note for note in self.notes if re.search(pattern, note[2])]
@@ -35,8 +46,8 @@ class Imported:
         status['monitors'] = [
             {
                 'name': monitor['name'],
-                'servers': [
-                    {'server': node, 'status': 'Error' if fails(monitor, node) else 'Normal'}
+                'nodes': [
+                    {'node': node, 'status': 'Error' if fails(monitor, node) else 'Normal'}
                     for node in monitor.get('nodes', nodes)
                 ],
             }
@@ -46,12 +57,6 @@ class Imported:
             f'{BIN}/holdfast-tool',
             {'config': self.text, 'status': status},
             'for=20s',
-            *(
-                f'fail={monitor["name"]}@{row["server"]}'
-                for monitor in status['monitors']
-                for row in monitor['servers']
-                if row['status'] == 'Error'
-            ),
             *([f'down={down}'] if down else []),
         )
         assert len(result) == len(groups), f'cannot simulate:\n{self.text}'

@@ -76,12 +76,12 @@ def mount(name, device, options):
 
 # Each entry has the resources to import, and a substring of each warning that they must cause.
 FAULTS = {
-    'short': (mount('short', '/dev/sdb1', 'loop'), ['overlooks its own mount', 'sdb10 for sdb1']),
+    'short': (mount('short', '/dev/sdb1', 'loop'), ['overlook its own mount', 'sdb10 for sdb1']),
     'long': (mount('long', '/dev/sdb10', 'noatime'), []),
     'ro': (mount('ro', '/data', 'ro,bind'), ['read-only']),
     'rw': (mount('rw', '/data', 'bind,errors=remount-ro'), []),
     'src': (primitive('src', 'IPsrcaddr', ipaddress='10.0.0.8'), ['source = true']),
-    'vlan': (primitive('vlan', 'iface-vlan', vlan_id='7'), ['stop fails whenever its monitor']),
+    'vlan': (primitive('vlan', 'iface-vlan', vlan_id='7'), ['stop action fails whenever its']),
     's1': (primitive('s1', 'Squid', squid_port='3128'), ['another Squid', 'Debian 13']),
     's2': (primitive('s2', 'Squid', squid_port='3128'), ['another Squid', 'Debian 13']),
     's3': (primitive('s3', 'Squid', squid_port='8080'), ['Debian 13']),

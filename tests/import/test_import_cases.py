@@ -180,7 +180,7 @@ PACEMAKER = [
             f'{UPSTART}{R1}{R2}',
             '<rsc_order id="o" first="gone" then="r1"/>' + colocation('r2', 'r1'),
         ),
-        {'r1': '-abc', 'r2': '-abc'},
+        {'r1': '-bca', 'r2': '-bca'},
     ),
     (
         'a ban that ends later',
@@ -535,7 +535,7 @@ KEEPALIVED = [
         'a weight that is too small',
         [vrrp('a', 120, TRACKED('weight -10'), script='/x'), vrrp('b')],
         {'web-ip': 'ab'},
-        ['not controls_placement'],
+        ['weight = 10'],
     ),
     (
         'a weight that adds',
@@ -602,7 +602,7 @@ KEEPALIVED = [
     (
         'a sequence without an end',
         [vrrp('a', addresses='~SEQ(N, 1, 0, 2) 10.0.0.$N')],
-        '~SEQ needs a name and',
+        '~SEQ needs a variable name and',
         [],
     ),
     (
@@ -626,7 +626,7 @@ KEEPALIVED = [
     (
         'unicast and multicast',
         [vrrp('a', more='unicast_peer {\n10.0.0.2\n}'), vrrp('b')],
-        'the other uses multicast',
+        '(unicast_peer or multicast) is not the same',
         [],
     ),
     (

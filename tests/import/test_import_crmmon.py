@@ -141,7 +141,7 @@ def test_prediction_texts():
     ]
     assert words == [
         'would run on b after 400 ms',
-        'would run on b after 400 ms plus the time that its services take',
+        'would run on b after 400 ms plus the time to stop and start its services',
         'would stay on a',
         'would stay down until an administrator intervenes',
         None,

@@ -58,9 +58,25 @@ SHARED = vrrp('x', more='@a priority 90\n@b priority 110')[1]
 # Each case: the files, and texts that the configuration or report must contain, or with "!" not.
 CASES = {
     'equal priority': ([vrrp('a'), vrrp('b')], '!failback =', 'equal priority'),
-    'weights differ': (weighted(-90, -20), 'from a (failing: link-x) to b (failing: link-y)'),
-    'weights add up': (weighted(-30, -30), '"prefer"', 'weights are lost', 'interval = "500ms"'),
-    'weights with nopreempt': (weighted(-60, -60, 'nopreempt'), 'despite nopreempt'),
+    'weights differ': (weighted(-70, -20), 'weight = 70', 'weight = 20', '"a:150", "b:100"'),
+    'weights add up': (weighted(-30, -30), '"prefer"', 'interval = "500ms"', '!keepalived does'),
+    'positive weights': (weighted(60, -5), '"a:210", "b:160"', 'weight = 60'),
+    'clamped weights': (weighted(-200, -5), 'limits weighted priorities to 1..254'),
+    'weights with nopreempt': (weighted(-60, -60, 'nopreempt'), '!failback =', '!keepalived does'),
+    'nopreempt on one node': (
+        [vrrp('a', 150, 'nopreempt\ntrack_interface { x weight -60 }'), vrrp('b', 100)],
+        'only some nodes have nopreempt',
+    ),
+    'partial failback': (
+        xml(
+            dummy('r1', meta('resource-stickiness', 100)),
+            prefers('r1', 'a', 300) + prefers('r1', 'b', 100) + prefers('r1', 'c', 90),
+        ),
+        '"a:300", "b:100", "c:90"',
+        'stickiness = 100',
+        '!differs',
+    ),
+    'load balancing': (xml(R1 + R2), 'the placement differs: if a fails, Pacemaker runs r'),
     'late definition': (
         [('a', vrrp('a', more=TRACKED(''))[1] + b'\nvrrp_script check {\nscript /x\n}')],
         '!monitors',
@@ -73,7 +89,7 @@ CASES = {
     ),
     'excluded address': (
         [vrrp('a'), vrrp('b', more='virtual_ipaddress_excluded { 10.0.0.8 }')],
-        'first node lacks',
+        'missing from the configuration of the first node',
     ),
     'address options': (pair(addresses='10.0.0.9 no_track metric 5'), '"no_track"', '"metric 5"'),
     'shared file': ([('a/k.conf', SHARED), ('b/k.conf', SHARED)], 'nodes = [ "b", "a" ]'),

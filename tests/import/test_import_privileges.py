@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests that the contents of an imported file gain no privileges."""
-import beside
+import observe
 from target import Commented, ConfigWriter
 
 
@@ -13,6 +13,6 @@ def test_comments_cannot_become_settings():
 
 
 def test_check_of_unknown_user_is_not_run_as_root(tmp_path):
-    problem = beside.HealthCheckAudit.run_check_once(['touch', tmp_path / 'ran'], 'no-such-user')
+    problem = observe.HealthCheckAudit.run_check_once(['touch', tmp_path / 'ran'], 'no-such-user')
     assert not (tmp_path / 'ran').exists()
     assert 'no-such-user does not exist' in problem

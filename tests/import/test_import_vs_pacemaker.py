@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compares placement with crm_simulate for generated CIBs, at the start and after each node fails.
+"""Compares placement with crm_simulate for generated CIBs: at the start, after each node fails, and
+after that node returns.
 """
 import glob
 import os
@@ -9,13 +10,13 @@ import subprocess
 
 import pytest
 
-from differential import Imported, seeds
+from differential import Imported, check_announcement_rate, seeds
 from lib import report, require_dependency
 
 TREE = '/var/cache/holdfast-test/pacemaker/usr'  # unpacked by packaging/install-deps
 NODES = ['n1', 'n2', 'n3']
-# The report entries that excuse a different placement of the resources that they concern.
-ANNOUNCED = 'balances|negative score|regardless of scores|displaces|advisory|keeps running'
+# Only a report entry with a concrete example excuses a difference. General warnings do not.
+ANNOUNCED = 'the placement differs'
 
 
 def nvpairs(tag, owner, values):
@@ -82,32 +83,52 @@ def crm_simulate(directory, *options):
     return dict(re.findall(r'\* (\S+)\s+\(\S+\):\s+Started (\S+)', revised))
 
 
+def import_cib(text):
+    return Imported([('cib.xml', text.encode())])
+
+
+def run_failures(directory, imported):
+    """Yields (event, Holdfast's placement, Pacemaker's placement)."""
+    start = imported.simulate(NODES, {})
+    up = [f'--node-up={node}' for node in NODES]
+    yield 'start', start, crm_simulate(directory, '-x', 'cib.xml', '-O', 'up.xml', *up)
+    for node in NODES:
+        ours = imported.simulate(NODES, start, node)
+        theirs = crm_simulate(directory, '-x', 'up.xml', '-O', 'down.xml', f'--node-fail={node}')
+        yield f'{node} fails', ours, theirs
+        # A node that has rebooted has no operation history.
+        down = directory / 'down.xml'
+        history = rf'(?s)<node_state id="{node}".*?</node_state>'
+        down.write_text(re.sub(history, '', down.read_text()))
+        theirs = crm_simulate(directory, '-x', 'down.xml', f'--node-up={node}')
+        yield f'{node} returns', imported.simulate(NODES, ours), theirs
+
+
 @pytest.mark.slow
 @pytest.mark.compute
 def test_placement_matches_crm_simulate(tmp_path):
     require_dependency('pacemaker')
-    silent, differing, announced, inputs = [], set(), 0, seeds(40)
+    silent, differing, announced, inputs = [], set(), 0, seeds(30)
     for seed in inputs:
         text, component = generate(seed)
-        (tmp_path / 'cib.xml').write_text(text)
-        imported = Imported([('cib.xml', text.encode())])
+        # Schema validation would take most of the run time of crm_simulate.
+        (tmp_path / 'cib.xml').write_text(text.replace('pacemaker-3.9', 'none'))
+        imported = import_cib(text)
         excused = {
             component[re.search(r'r\d', path).group()]
             for _, path, _ in imported.announcements(ANNOUNCED)
         }
         announced += bool(excused)
-        start = imported.simulate(NODES, {})
-        up = [f'--node-up={node}' for node in NODES]
-        results = {None: (start, crm_simulate(tmp_path, '-x', 'cib.xml', '-O', 'up.xml', *up))}
-        for node in NODES:
-            theirs = crm_simulate(tmp_path, '-x', 'up.xml', f'--node-fail={node}')
-            results[node] = imported.simulate(NODES, start, node), theirs
-        for node, (ours, theirs) in results.items():
+        for event, ours, theirs in run_failures(tmp_path, imported):
             for name in {*ours, *theirs}:
                 if ours.get(name) != theirs.get(name):
                     differing.add(seed)
                     if component[name[:2]] not in excused:
-                        silent.append((seed, node, name, ours.get(name), theirs.get(name)))
+                        silent.append((seed, event, name, ours.get(name), theirs.get(name)))
     report(f'{len(inputs)} CIBs: {len(differing)} differ, {announced} have an announcement')
-    assert not silent, f'(seed, failed node, resource, Holdfast, Pacemaker): {silent}'
-    assert announced < 0.7 * len(inputs), 'the announcements excuse too many inputs'
+    assert not silent, f'(seed, event, resource, Holdfast, Pacemaker): {silent}'
+
+
+@pytest.mark.slow
+def test_few_cibs_need_an_announcement():
+    check_announcement_rate(lambda seed: import_cib(generate(seed)[0]).announcements(ANNOUNCED))

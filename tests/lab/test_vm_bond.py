@@ -19,6 +19,7 @@ PROGRAMS = (
     'holdfast-once',
     'holdfast-manager',
     'holdfast-channel',
+    'holdfast-tcp',
 )
 CONFIG = '''cluster = { name = "lab"; };
 agent = { key_file = "/etc/holdfast/key"; };
@@ -72,7 +73,7 @@ def test_bond_redundancy_is_reported():
     shared = 'heartbeat links 1 and 2 share device bond1'
     wait_for_status('healthy', shared)
     guest(1, 'ip link set switch1 down')
-    wait_for_status('degraded', 'port port1 of bond bond1 is down (1 of 2 work)')
+    wait_for_status('degraded', 'port port1 of bond bond1 is down (1 of 2 are up)')
     guest(1, 'ip link set switch1 up')
     wait_for_status('healthy', shared)
     guest(1, 'ip link set port1 nomaster')

@@ -32,7 +32,7 @@ resource r0 {
   on vm2 { address 10.77.0.2:7788; }
 }
 '''
-JOIN = re.compile(r'holdfast join (\S+)\s+It asks for this code: (\S+)')
+JOIN = re.compile(r'holdfast join (\S+)\s+When prompted, enter this code: (\S+)')
 
 
 def install(i):

@@ -147,7 +147,7 @@ def lose_tokyo(mode, more=0):
     if more:
         lab.cut(owner, 0, 'drop')
         # Wait until Tokyo has noticed the cut. Until then it still tries to replicate its writes.
-        wait_pair('cut', ['tokyo'])
+        wait_pair('disconnected', ['tokyo'])
         wait('tokyo to go on alone', lambda reached=last() + more: last() > reached)
     # Power off the owner last, so that the other node cannot briefly take over.
     for i in sorted(SITES['tokyo'], key=lambda i: i == owner):

@@ -174,9 +174,9 @@ def test_watchdog_resets_only_a_frozen_daemon(driver):
     log_text = journal()
     check_step(
         f'armed on /dev/{device}',
-        state(device).startswith(f'active {TIMEOUT}') and 'does not respond for' in log_text,
+        state(device).startswith(f'active {TIMEOUT}') and 'if holdfastd hangs for' in log_text,
         next(
-            (line for line in log_text.splitlines() if 'does not respond for' in line),
+            (line for line in log_text.splitlines() if 'if holdfastd hangs for' in line),
             log_text[-300:],
         ),
     )

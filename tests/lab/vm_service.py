@@ -151,10 +151,21 @@ def install_package(i):
     guest(i, 'dpkg -i /root/holdfast.deb')
 
 
+def install_ledger(nodes=NODES):
+    """Installs the `ledger` service on `nodes`."""
+    with tempfile.TemporaryDirectory() as directory:
+        ledger = f'{directory}/ledger'
+        options = ('-std=gnu17', '-O2', '-D_GNU_SOURCE', '-static')
+        subprocess.run(['gcc', *options, '-o', ledger, f'{HERE}/ledger.c'], check=True)
+        for i in nodes:
+            lab.put(i, ledger, '/usr/local/sbin/ledger')
+
+
 def install(nodes=NODES):
     """Installs the package, a shared key and the `ledger` service on `nodes`, without starting
     anything.
     """
+    install_ledger(nodes)
     with (
         tempfile.TemporaryDirectory() as directory,
         concurrent.futures.ThreadPoolExecutor() as pool,
@@ -163,23 +174,8 @@ def install(nodes=NODES):
         subprocess.run(
             [f'{BUILD}/bin/holdfast', 'keygen', key], check=True, stdout=subprocess.DEVNULL
         )
-        ledger = f'{directory}/ledger'
-        subprocess.run(
-            [
-                'gcc',
-                '-std=gnu17',
-                '-O2',
-                '-D_GNU_SOURCE',
-                '-static',
-                '-o',
-                ledger,
-                HERE + '/ledger.c',
-            ],
-            check=True,
-        )
 
         def one(i):
-            lab.put(i, ledger, '/usr/local/sbin/ledger')
             install_package(i)
             lab.put(i, key, '/etc/holdfast/key')
 

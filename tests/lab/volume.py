@@ -40,7 +40,7 @@ def fenced_nodes_config(nodes):
 FENCED_NODES = fenced_nodes_config(NODES)
 SECRET = 'umask 077; echo secret >/etc/holdfast/bmc.secret'
 # Replication uses a dedicated link without client traffic.
-STORAGE = 'storage = { volume_group = "copies"; copy_link = 2; };'
+STORAGE = 'storage = { volume_group = "copies"; replication_link = 2; };'
 RESOURCES = f"""{{ type = "volume"; name = "volume"; volume = "data"; }},
   {{ type = "disk"; name = "disk"; device = "{VOLUME}"; mount_point = "%s"; \
 depends = [ "volume" ]; }}"""
@@ -79,9 +79,11 @@ def are_replicas_in_sync():
             volumes = json.loads(guest(i, 'holdfast volume list --json', 30, check=False))
         except (ValueError, lab.Fail):
             return False
-        volumes = volumes['volumes'] if isinstance(volumes, dict) else volumes
+        # A daemon that is still starting yields an error object.
+        volumes = volumes.get('volumes') if isinstance(volumes, dict) else volumes
         return bool(volumes) and all(
-            len(v['copies']) == REPLICA_COUNT and all(c['state'] == 'complete' for c in v['copies'])
+            len(v['replicas']) == REPLICA_COUNT
+            and all(c['state'] == 'in-sync' for c in v['replicas'])
             for v in volumes
         )
 

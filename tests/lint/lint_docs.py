@@ -18,7 +18,7 @@ and `make lint` checks that it is current.
 # Matches the definition of a rule: `- **L3 Title.** Text`, or a paragraph that starts in the same
 # way.
 RULE = re.compile(
-    r'^(?: *- \**|\*\*)((?:BK|EV|[A-Z])[0-9]+[a-z]?) (?:((?:[^*\n]|\n +)+?)\.?\*\*)?', re.M
+    r'^(?: *- \**|\*\*)((?:BK|EV|NF|[A-Z])[0-9]+[a-z]?) (?:((?:[^*\n]|\n +)+?)\.?\*\*)?', re.M
 )
 
 LINK = re.compile(r'\]\(([^)\s]+)\)')

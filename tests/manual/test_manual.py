@@ -16,10 +16,12 @@ PAGES = sorted(DOCS.glob('*.md'))
 # A search for each term must list the given page among the first three results.
 SEARCHES = {
     'floating-ips': ['VIP', 'virtual IP', 'IPv6', 'AWS'],
+    'bgp': ['BGP', 'BIRD', 'FRR'],
     'load-balancer': ['haproxy', 'nginx', 'reverse proxy'],
     'container': ['podman', 'docker'],
     'service': ['watchdog', 'cron', 'init script'],
     'shared-disk': ['SBD', 'shared disk'],
+    'nfs': ['NFS'],
     'firewall': ['conntrackd', 'NAT'],
     'fencing': ['STONITH', 'iDRAC', 'iLO', 'IPMI', 'PDU', 'Proxmox', 'VMware'],
     'placement': ['failback', 'nopreempt', 'colocation', 'anti-affinity', 'preferred node'],

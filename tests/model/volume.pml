@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of which replica of a volume may be promoted (docs/design/volumes.md, rules U3 to U8).
- * It has two replicas, the DRBD link between them, and the cluster's record of the in-sync
+ * Spin model of which replica of a volume may be promoted (docs/design/volumes.md, rules U3 to U8
+ * and U18). It has two replicas, the DRBD link between them, and the cluster's record of the in-sync
  * replicas. cluster.pml covers the durability of records and the uniqueness of the coordinator, so
  * here the record is a single variable that nodes see with a delay. The model assumes no
  * cooperation from a previous owner: its daemon may freeze forever while its kernel keeps running.
@@ -35,7 +35,12 @@ bool has[2];   /* ground truth: the replica has every acknowledged write */
  * Tracks a power loss since the replicas were last connected. The value is OFF until the node
  * rejoins, and BOOTED afterwards.
  */
-byte anew[2];
+byte outage[2];
+
+/* Rollbacks of a disk outside Holdfast (U18). They happen only if ROLLBACK is defined. */
+bool behind[2];	  /* the replica's stamp is lower than the one that the cluster remembers */
+bool diverged[2]; /* ground truth: the replica lacks blocks that DRBD's bitmaps do not mark */
+bool lost;	  /* ground truth: a rollback has hit the only usable replica with all writes */
 
 /* Each daemon's report of the in-sync replicas, and how far that report has propagated. */
 byte word[2];	/* in-sync replicas according to the owner; 0: no report */
@@ -54,7 +59,8 @@ byte before[2]; /* the record before the standalone promotion began */
 #define ACKNOWLEDGES(x) (primary[x] && (alone[x] || link == SAME))
 #define SOUND                                                      \
 	assert(!(ACKNOWLEDGES(0) && ACKNOWLEDGES(1)));             \
-	assert(((current & 1 || !known) && good[0] && has[0]) ||   \
+	assert(lost ||                                             \
+	       ((current & 1 || !known) && good[0] && has[0]) ||   \
 	       ((current & 2 || !known) && good[1] && has[1]))
 
 inline say(m)
@@ -83,20 +89,34 @@ inline cut()
 
 /* These rules are macros so that mutants can replace them. */
 #define MAY(x)	  (leave[x] == 1)
-#define NOBODY(x) (!anew[x] || !primary[1 - (x)])
+#define NOBODY(x) (!outage[x] || !primary[1 - (x)])
 #define UNUSED	  (!primary[0] && !primary[1])
-#define JOINS(x)  (anew[x] != OFF && (known -> KNOWN_JOINS(x) : UNUSED))
+#define VERIFIED(x) (!behind[x])
+#define INTACT(x) (known && (current & BIT(x)) && good[x] && !behind[x] && outage[x] != OFF)
+#define JOINS(x)  (outage[x] != OFF && VERIFIED(x) && (known -> KNOWN_JOINS(x) : UNUSED))
 #define KNOWN_JOINS(x) ((!(current & BIT(x)) || primary[x] || ahead[x] || \
 		   (current == BOTH && NOBODY(x) && (!word[x] || leave[x] == 1 && word[x] == BOTH))))
 #define IN_ROW(x) (current & BIT(x))
-#define WHOLE(x)  good[x]
+#define WHOLE(x)  (good[x] && !behind[x])
 #define OWNS(x)	  (owner == x)
 #define SHRUNK(x) MAY(x)
 /*
  * True if the record lists only x as in sync although the peer is in sync too, because x has
  * written nothing without the peer.
  */
-#define FOR_NOTHING(x) (current == BIT(x) && !ahead[x] && good[x] && !primary[x] && link == CUT)
+#define FOR_NOTHING(x) (current == BIT(x) && !ahead[x] && WHOLE(x) && !primary[x] && link == CUT)
+#ifdef MUTANT_ROLLED_BACK
+#undef WHOLE
+#define WHOLE(x) good[x]
+#endif
+#ifdef MUTANT_BITMAP
+#undef VERIFIED
+#define VERIFIED(x) true
+#endif
+#ifdef MUTANT_DISCARD
+#undef INTACT
+#define INTACT(x) true
+#endif
 #ifdef MUTANT_NOTHING
 #undef FOR_NOTHING
 #define FOR_NOTHING(x) (current == BIT(x) && good[x] && !primary[x] && link == CUT)
@@ -150,19 +170,20 @@ proctype side(byte i)
 		link == CUT && !primary[o] && !solo[0] && !solo[1] && !ahead[o] && good[i] &&
 		JOINS(0) && JOINS(1) ->
 		link = RESYNC; good[o] = false; alone[i] = primary[i]; ahead[i] = true;
-		anew[0] = 0; anew[1] = 0; SOUND
+		outage[0] = 0; outage[1] = 0; SOUND
 	   }
 	/*
 	 * A suspended primary connects to a rebooted peer. Its pending writes are acknowledged
 	 * before the peer is marked outdated.
 	 */
 	:: d_step {
-		link == CUT && primary[i] && !primary[o] && !alone[i] && !ahead[0] && !ahead[1] && anew[o] && !solo[o] && good[0] && good[1] &&
+		link == CUT && primary[i] && !primary[o] && !alone[i] && !ahead[0] && !ahead[1] && outage[o] && !solo[o] && good[0] && good[1] &&
 		JOINS(0) && JOINS(1) ->
 		has[o] = false; ahead[i] = true; SOUND
 	   }
 	:: d_step {
-		link == RESYNC && !good[o] -> link = SAME; good[o] = true; has[o] = has[i];
+		link == RESYNC && !good[o] -> link = SAME; good[o] = true;
+		has[o] = has[i] && !diverged[o];
 		alone[i] = false; ahead[i] = false; SOUND
 	   }
 
@@ -181,7 +202,7 @@ proctype side(byte i)
 		assert(has[i]); primary[i] = true; SOUND
 	   }
 	:: d_step {
-		owner == i && !primary[i] && !solo[i] && WHOLE(i) && anew[i] != OFF ->
+		owner == i && !primary[i] && !solo[i] && WHOLE(i) && outage[i] != OFF ->
 		before[i] = (FOR_NOTHING(i) -> BOTH : current);
 		cut(); solo[i] = true; say(BIT(i)); SOUND
 	   }
@@ -199,11 +220,11 @@ proctype side(byte i)
 	:: d_step { primary[i] -> primary[i] = false; alone[i] = false; SOUND }
 	:: d_step { owner != i && !primary[i] && word[i] -> forget(i) }
 	:: d_step { /* power loss */
-		primary[i] = false; alone[i] = false; link = CUT; anew[i] = OFF; forget(i); SOUND
+		primary[i] = false; alone[i] = false; link = CUT; outage[i] = OFF; forget(i); SOUND
 	   }
 	/* The node rejoins. Earlier reports that its replica is in sync become invalid. */
 	:: d_step {
-		anew[i] == OFF -> anew[i] = BOOTED;
+		outage[i] == OFF -> outage[i] = BOOTED;
 		if
 		:: heard[o] & BIT(i) -> heard[o] = 0; newest[o] = false
 		:: else
@@ -214,15 +235,38 @@ proctype side(byte i)
 		fi
 	   }
 
+#ifdef ROLLBACK
+	/* ---- a disk is rolled back while its node is off: U18 ---- */
+	:: d_step {
+		known && outage[i] == OFF && !behind[i] ->
+		lost = lost || !((current & BIT(o)) && good[o] && has[o]);
+		has[i] = false; good[i] = true; ahead[i] = false; behind[i] = true; diverged[i] = true
+	   }
+	/* The snapshot may also be from a time when the replica ran standalone. */
+	:: d_step { outage[i] == OFF && behind[i] -> ahead[i] = true }
+	/*
+	 * New metadata, so that DRBD copies all data (U18c). If the replica is ahead, this step is
+	 * the administrator's `volume heal`.
+	 */
+	:: d_step {
+		behind[i] && outage[i] != OFF && !primary[i] && INTACT(o) ->
+		assert(has[o]);
+		good[i] = false; ahead[i] = false; behind[i] = false; diverged[i] = false; SOUND
+	   }
+#endif
+
 	/* ---- the coordinator: U4, U5 ---- */
 	:: d_step { word[i] && !newest[i] -> heard[i] = word[i]; newest[i] = true }
 	:: d_step { heard[i] && OWNS(i) -> current = heard[i]; in_row[i] = newest[i]; SOUND }
-	:: d_step { known && owner != i && IN_ROW(i) && WHOLE(i) && anew[i] != OFF -> owner = i; forget(i) }
+	:: d_step { known && owner != i && IN_ROW(i) && WHOLE(i) && outage[i] != OFF -> owner = i; forget(i) }
 
 	/* ---- all state directories are lost: U11 ---- */
-	:: d_step { known && UNUSED -> known = false; current = BOTH; owner = NONE; forget(0); forget(1) }
 	:: d_step {
-		!known && UNUSED && link == SAME && anew[i] != OFF && anew[o] != OFF ->
+		known && UNUSED && !behind[0] && !behind[1] && !lost ->
+		known = false; current = BOTH; owner = NONE; forget(0); forget(1)
+	   }
+	:: d_step {
+		!known && UNUSED && link == SAME && outage[i] != OFF && outage[o] != OFF ->
 		assert(has[0] && has[1]); known = true; SOUND
 	   }
 	od

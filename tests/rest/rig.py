@@ -304,7 +304,7 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
     def settle_group(self, name):
         def so():
             g = next(g for g in self.status('server1')['groups'] if g['name'] == name)
-            return g['status'].lower() == g['wanted']
+            return g['status'].lower() == g['target_state']
 
         self.wait(f'{name} to be what is wanted', so)
 

@@ -51,10 +51,15 @@ def all_served(said):
             if s.startswith(f'{metric}{{') and v == '1'
         ]
 
-    here = groups('holdfast_group_here')
-    return set(groups('holdfast_group_wanted')) <= set(groups('holdfast_group_online')) and len(
+    here = groups('holdfast_group_online_local')
+    return set(groups('holdfast_group_should_run')) <= set(groups('holdfast_group_online')) and len(
         here
     ) == len(set(here))
+
+
+def none_served(said):
+    """Returns whether no node reports any group as online."""
+    return not any(s.startswith('holdfast_group_online{') and v == '1' for s, v in said.items())
 
 
 def quoted(text):
@@ -111,9 +116,10 @@ def test_alerts_fire_only_for_real_faults(r):
 
     def stage(*wanted):
         down = any(alert == 'HoldfastGroupDown' for alert, _ in wanted)
+        reached = none_served if down else all_served
         samples = r.wait(
             'the groups to be served' if not down else 'the groups to be down',
-            lambda: (lambda s: s if all_served(s) != down else None)(scrape(r, used)),
+            lambda: (lambda s: s if reached(s) else None)(scrape(r, used)),
         )
         stages.append((samples, wanted))
 
@@ -133,6 +139,8 @@ def test_alerts_fire_only_for_real_faults(r):
     stage()
     try:
         r.isolate('server3')
+        # While the group is starting, the cluster is reported as down and not as at risk.
+        r.wait_group('server1', 'failover3', current=['server1'])
         r.wait(
             'the group to fail over', lambda: r.state('groups/failover3')['current'] == 'server1'
         )

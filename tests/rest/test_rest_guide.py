@@ -290,8 +290,11 @@ def has_values(r, path, values):
         return all(r.powered(n) == done for n, done in values.items())
     if path == 'ran':
         return all(r.ran(script) == server for script, server in values.items())
-    data = r.main['server1'].get(path).data
-    objects = next(v for k, v in data.items() if k != 'result')
+    reply = r.main['server1'].get(path)
+    # While the cluster starts or stops, the API server waits only 1 s for a node with quorum.
+    if reply.status == 500 and b'no cluster member is reachable' in reply.body:
+        return False
+    objects = next(v for k, v in reply.data.items() if k != 'result')
     for o in objects if isinstance(objects, list) else [objects]:
         flat = {**o, **{s['name']: s['status'] for s in o.get('servers', [])}}
         if any(flat.get(k) != v for k, v in values.items()):

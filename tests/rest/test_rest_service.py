@@ -135,12 +135,12 @@ def test_compromised_process(r):
     with open(f'{r.dir}/key', encoding='ascii') as f:
         key = next(word for word in f.read().split() if len(word) == 64)
     calls = [
-        ('Introduce', {'user': 'root'}),
+        ('SetRequester', {'user': 'root'}),
         ('RatioReset', {}),
         ('ConfigGet', {}),
         ('ConfigPrepare', {'id': 'x'}),
         ('VolumeStep', {'volume': 1, 'step': 'down'}),
-        ('Lower', {'access': 'admin', 'origin': 'server1', 'uid': 0}),
+        ('DropPrivileges', {'access': 'admin', 'origin': 'server1', 'uid': 0}),
         ('PeerPair', {}),
     ]
     with r.gateway() as g:
@@ -340,9 +340,11 @@ def test_stopped_node_still_serves_api(r):
             f'{path} to be the same', lambda path=path: here.get(path).data == there.get(path).data
         )
     expect(here.get('/healthz', user=None), 500)
+    # The stopped node may ask either member, and each member builds the timeline from its own log.
     r.wait(
-        'both nodes to show the same timeline',  # events are replicated asynchronously
-        lambda: here.get('explain').data['title'] == there.get('explain').data['title'],
+        'the timeline of a member',
+        lambda: here.get('explain').data['title']
+        in [member.get('explain').data['title'] for member in (there, r.main['server2'])],
     )
     expect(
         rig.retry_while_busy(r, lambda: here.post('groups/failover1/move', target='server2')), 200

@@ -289,7 +289,7 @@ def check_site_failover(pair):
     for s in pair.world.sites['local'].sites.values():
         s['state'] = 'disconnected'
     for v in pair.world.sites['local'].volumes.values():
-        v['pair']['state'] = 'cut'
+        v['pair']['state'] = 'disconnected'
     check(access('local', 'readWrite') == 'readWrite', 'without the other site')
 
 
@@ -560,7 +560,7 @@ def sessions(pair):
         other,
         f'Remote-Authorization: Session {first["token"]}',
     )
-    check(reply.status == 400 and 'knows this session' in reply.data['message'], reply)
+    check(reply.status == 400 and 'accept this session' in reply.data['message'], reply)
     check(pair.state() == before, 'nothing of it stays')
     left = pair.ask('local', 'POST', f'{base}/sessions', user='leaver').data['token'].encode()
     ask = (

@@ -415,8 +415,8 @@ def check_database_card(r, b):
     with r.main['server2'].client(look=False) as c:
         status = c.get('status').data['status']
     copies = [
-        {'server': 'server1', 'state': 'old', 'percent': None, 'left_us': None},
-        {'server': 'server2', 'state': 'complete', 'percent': None, 'left_us': None},
+        {'node': 'server1', 'state': 'stale', 'percent': None, 'left_us': None},
+        {'node': 'server2', 'state': 'in-sync', 'percent': None, 'left_us': None},
     ]
     status['databases'] = [
         {
@@ -424,8 +424,8 @@ def check_database_card(r, b):
             'status': 'Caution',
             'current': 'server2',
             'group': 'db',
-            'copies': copies,
-            'behind_bytes': 4096,
+            'replicas': copies,
+            'lag_bytes': 4096,
             'created': True,
             'message': 'database db has only one replica in sync: the replica on server1 '
             'cannot be used (stale)',
@@ -501,7 +501,7 @@ def check_hostile_input(r, b):
                 'message': HOSTILE,
                 'group': HOSTILE,
                 'origin': HOSTILE,
-                'here_wall_us': 1,
+                'local_wall_us': 1,
             }
         ]
     }

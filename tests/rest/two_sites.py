@@ -36,7 +36,7 @@ class VarlinkError(Exception):
 
 
 def refused(answer, message):
-    return VarlinkError('Refused', answer=answer, message=message)
+    return VarlinkError('Refused', outcome=answer, message=message)
 
 
 def write_key(fields):
@@ -125,7 +125,7 @@ class Site:
             'user': 'root',
             'state': 'succeeded',
             'percent': 100,
-            'began_wall_us': now(),
+            'started_wall_us': now(),
             'ended_wall_us': now(),
             'error': None,
             'message': None,
@@ -150,7 +150,7 @@ class Site:
                 'version': '1.0',
                 'quorate': True,
                 'self': 'n1',
-                'servers': [{'name': 'n1', 'id': 0}, {'name': 'n2', 'id': 1}],
+                'nodes': [{'name': 'n1', 'id': 0}, {'name': 'n2', 'id': 1}],
             }
         }
 
@@ -181,7 +181,7 @@ class Site:
             'device': f'/dev/holdfast/volume/{name}',
             'current': 'n1',
             'group': name,
-            'copies': [{'server': s, 'state': 'complete'} for s in ('n1', 'n2')],
+            'replicas': [{'node': s, 'state': 'in-sync'} for s in ('n1', 'n2')],
             'thin': thin,
             'snapshots': [],
             'created_wall_us': now(),
@@ -227,7 +227,7 @@ class Site:
                     'volume': v['name'],
                     'id': v['id'],
                     'bytes': v['bytes'],
-                    'servers': ['n1', 'n2'],
+                    'nodes': ['n1', 'n2'],
                 }
                 for v in ([self.volume(volume)] if volume else self.volumes.values())
                 for s in self.snapshots.get(v['id'], [])
@@ -237,7 +237,7 @@ class Site:
     def VolumeDelete(self, volume, purge=False):
         v = self.volume(volume)
         if v['pair']:
-            raise refused('paired', f'volume {v["name"]} is paired with one at another site')
+            raise refused('paired', f'volume {v["name"]} is paired with a volume at another site')
         if purge:
             del self.volumes[v['id']]
         v.update(deleted_wall_us=now(), purged_wall_us=now() + 8 * 3600 * 10**6, status='Suspend')
@@ -283,7 +283,7 @@ class Site:
         k = read_key(key, CLUSTER_KEY, VOLUME_KEY)
         other = self.world.at(k['mvip'])
         if other is self:
-            raise VarlinkError('KeyRefused', reason='own')
+            raise VarlinkError('KeyRefused', reason='local')
         theirs = other and other.sites.get(k['clusterPairID'])
         if not theirs or theirs['uuid'] != k['clusterPairUUID'] or theirs['state'] != 'waiting':
             raise VarlinkError('KeyRefused', reason='used')
@@ -326,7 +326,7 @@ class Site:
             'remote_id': 0,
             'remote_name': '',
             'mode': mode,
-            'when_cut': 'continue',
+            'on_disconnect': 'continue',
             'source': True,
             'state': 'waiting',
             'since_wall_us': now(),
@@ -378,11 +378,11 @@ class Site:
         v['target'] = True
         return self.job('PairComplete', v)
 
-    def PairModify(self, volume, mode=None, paused=None, when_cut=None):
+    def PairModify(self, volume, mode=None, paused=None, on_disconnect=None):
         v = self.volume(volume)
         for p, who in ((self.pair(v), 'here'), (self.twin(v) and self.twin(v)['pair'], 'there')):
             if p:
-                p.update({k: x for k, x in (('mode', mode), ('when_cut', when_cut)) if x})
+                p.update({k: x for k, x in (('mode', mode), ('on_disconnect', on_disconnect)) if x})
                 if paused is not None:
                     p.update(state='paused' if paused else 'active', paused=who if paused else None)
         return self.job('PairModify', v)
@@ -415,7 +415,7 @@ class Site:
 
     def AccountAdd(self, name):
         if name in self.accounts.values():
-            raise refused('exists', f'there is an account {name} already')
+            raise refused('exists', f'account {name} already exists')
         n = self.number()
         self.accounts[n] = name
         return {'id': n}
@@ -461,7 +461,7 @@ class Site:
         self.world.active = (
             self.name if active else next(name for name in self.world.sites if name != self.name)
         )
-        return {'answer': 'accepted', 'progress': None, 'done': True, 'failed': False}
+        return {'outcome': 'accepted', 'progress': None, 'done': True, 'failed': False}
 
     def SitePromote(self, wait=False, accept_data_loss=False):
         return self.become(True)

@@ -32,7 +32,7 @@ static const char usage[] =
 	"  --everywhere     programs run on all nodes, and are promoted where their group is\n"
 	"  --isolated       the kernel ends what programs do with the lease; no watchdog does\n"
 	"  --reach          the links of clients come and go, and some stay away\n"
-	"  --lull           agents sleep while nothing happens; also with other options\n"
+	"  --offload        offload the heartbeats of idle daemons; combines with other options\n"
 	"  --regroup        votes, nodes and takeover change all the time\n"
 	"  --cuts           only sets of cuts between nodes that are well; 1 to 378: all of three\n"
 	"  --two            two nodes with an arbiter; 1 to 448: all sets of cuts\n"
@@ -146,7 +146,7 @@ static const struct option long_options[] = {
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
 	{"everywhere", no_argument, NULL, OPTION_EVERYWHERE},
 	{"reach", no_argument, NULL, OPTION_REACH},
-	{"lull", no_argument, NULL, OPTION_OFFLOAD},
+	{"offload", no_argument, NULL, OPTION_OFFLOAD},
 	{"regroup", no_argument, NULL, OPTION_MEMBER_CHANGE},
 	{"cuts", no_argument, NULL, OPTION_CUTS},
 	{"two", no_argument, NULL, OPTION_TWO},

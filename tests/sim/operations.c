@@ -13,6 +13,7 @@
 #define OPERATE_STREAM	     5
 #define CONSTRAINT_STREAM    8
 #define PREFER_STREAM	     18
+#define PRIORITY_STREAM	     155
 #define STANDBY_STREAM	     53
 #define CONFIG_HASH	     1000 /* hash of the first configuration; later ones add an offset */
 #define SCRIPT_HANG_PERMILLE 100
@@ -83,6 +84,32 @@ static void gen_location_preferences(struct schedule *s)
 		m->lag_us = s->config.timeout_us;
 		m->critical = false;
 		s->always_failing[i] = (node_mask)rng_next(&rng) & m->nodes;
+	}
+}
+
+/* Gives weights to the preference monitors, and priorities to some groups (M10). */
+static void gen_priorities(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, PRIORITY_STREAM);
+	bool any = false;
+
+	if (!rng_chance(&rng, 500))
+		return;
+	for (unsigned int i = 0; i < s->config.n_monitors; i++)
+		if (s->config.monitors[i].gate == LOCATION_PREFERRED) {
+			s->config.monitors[i].weight = (uint8_t)rng_range(&rng, 1, 6);
+			any = true;
+		}
+	for (unsigned int i = 0; any && i < s->config.n_groups; i++) {
+		struct core_group_config *g = &s->config.groups[i];
+
+		if (rng_chance(&rng, 200))
+			continue;
+		g->has_priorities = true;
+		g->failback = rng_chance(&rng, 800);
+		g->stickiness = (uint32_t)rng_below(&rng, 2);
+		for (unsigned int n = 0; n < NODES_MAX; n++)
+			g->priorities[n] = (uint32_t)rng_below(&rng, 6);
 	}
 }
 
@@ -177,6 +204,7 @@ void schedule_add_operations(struct schedule *s)
 		gen_monitor_config(s, i, &rng);
 	gen_location_constraints(s);
 	gen_location_preferences(s);
+	gen_priorities(s);
 	n = (unsigned int)rng_range(&rng, 1, 7);
 	for (unsigned int i = 0; i < n; i++) {
 		struct fault f;
@@ -243,9 +271,9 @@ void ops_run_monitor_check(struct world *w, struct node *n, unsigned int monitor
 }
 
 /*
- * Returns how many of the group's preference monitors fail on `node`. A suspended monitor reports
- * nothing, and neither does a new one until it has passed once on the group's owner (M3). A monitor
- * without a result has no influence on placement.
+ * Returns the total weight of the group's preference monitors that fail on `node`. A suspended
+ * monitor reports nothing, and neither does a new one until it has passed once on the group's owner
+ * (M3). A monitor without a result has no influence on placement.
  */
 static unsigned int count_failing_preferences(const struct world *w, unsigned int group,
 					      unsigned int node, bool is_owner)
@@ -260,12 +288,28 @@ static unsigned int count_failing_preferences(const struct world *w, unsigned in
 		core_get_monitor_info(n->core, i, &info);
 		if (m->gate == LOCATION_PREFERRED &&
 		    (m->gated_group == UINT16_MAX || m->gated_group == group))
-			sum += is_owner ? info.on[node].status == MONITOR_ERROR
-					: node_mask_has(info.desired.suspended |
-								w->s->always_failing[i],
-							node);
+			sum += (m->weight ? m->weight : 1U) *
+			       (is_owner ? info.on[node].status == MONITOR_ERROR
+					 : node_mask_has(info.desired.suspended |
+								 w->s->always_failing[i],
+							 node));
 	}
 	return sum;
+}
+
+/* Whether the group must leave its owner for `node` (M9, M10). */
+static bool must_prefer_node(const struct world *w, unsigned int group,
+			     const struct group_desired *record, unsigned int node)
+{
+	const struct core_group_config *g = &w->s->config.groups[group];
+	unsigned int there = count_failing_preferences(w, group, node, false),
+		     here = count_failing_preferences(w, group, record->owner, true);
+
+	if (!g->has_priorities)
+		return there < here;
+	/* A command or a recent failure can prevent a failback (G9). */
+	return g->failback && record->target != record->owner && !record->failovers &&
+	       g->priorities[node] + here > g->priorities[record->owner] + g->stickiness + there;
 }
 
 /*
@@ -282,9 +326,7 @@ bool ops_is_owner_preferred(const struct world *w, unsigned int group,
 		unsigned int n = g->nodes[i];
 
 		if (node_mask_has(members & ~info->failed_on & ~info->banned_on, n) &&
-		    w->s->config.nodes[n].hosts &&
-		    count_failing_preferences(w, group, n, false) <
-			    count_failing_preferences(w, group, info->desired.owner, true))
+		    w->s->config.nodes[n].hosts && must_prefer_node(w, group, &info->desired, n))
 			return false;
 	}
 	return true;

@@ -205,8 +205,8 @@ static bool is_group_recovered(struct world *w, const struct cluster_survey *s, 
 		return false;
 	}
 	if (!ops_is_owner_preferred(w, group, &info, s->expected_members)) {
-		(void)snprintf(reason, size, "g%u: fewer monitors fail on another node than on %u",
-			       group, info.desired.owner);
+		(void)snprintf(reason, size, "g%u: another node is preferable to %u", group,
+			       info.desired.owner);
 		return false;
 	}
 	(void)snprintf(reason, size,

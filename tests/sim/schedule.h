@@ -215,9 +215,10 @@ struct schedule {
 	bool removes_node;    /* leaving_node is removed while it is down */
 	uint8_t leaving_node;
 	bool takeover_changes;
-	bool sites;		    /* this is one of two clusters: tests/sim/sites.c */
-	bool replicas_share_link;   /* volumes replicate over the first heartbeat link */
-	bool state_lost;	    /* all state directories are new, but the volumes have data */
+	bool sites;		  /* this is one of two clusters: tests/sim/sites.c */
+	bool replicas_share_link; /* volumes replicate over the first heartbeat link */
+	bool state_lost;	  /* all state directories are new, but the volumes have data */
+	bool disk_rollbacks; /* replicas have stamps, and their disks may be rolled back (U18) */
 	node_mask client_link_down; /* nodes that clients cannot reach after the faults end */
 	/* By monitor: the nodes on which its check never passes (M9). */
 	node_mask always_failing[SIM_MONITORS_MAX];

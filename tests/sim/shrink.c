@@ -164,7 +164,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"enabled", options->enabled},
 		{"isolated", options->isolated},
 		{"reach", options->client_links},
-		{"lull", options->offload},
+		{"offload", options->offload},
 		{"everywhere", options->clones},
 		{"cuts", options->cuts},
 		{"two", options->arbiter},

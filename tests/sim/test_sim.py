@@ -21,8 +21,8 @@ Campaign = collections.namedtuple('Campaign', 'options variable runs quick chunk
 CAMPAIGNS = {
     'mixed': Campaign('', 'RUNS', 8000, 200, 1000),
     'kernel': Campaign('--kernel', 'KERNEL_RUNS', 1500, 50, 750),
-    'lull': Campaign('--lull', 'LULL_RUNS', 1500, 50, 750),
-    'lull-kernel': Campaign('--lull --kernel', 'LULL_RUNS', 1500, 50, 750),
+    'offload': Campaign('--offload', 'OFFLOAD_RUNS', 1500, 50, 750),
+    'offload-kernel': Campaign('--offload --kernel', 'OFFLOAD_RUNS', 1500, 50, 750),
     'cuts': Campaign('--cuts', 'CUTS_RUNS', 1500, 100, 750),
     'two': Campaign('--two', 'TWO_RUNS', 4000, 448, 2000),
     'disk': Campaign('--disk', 'DISK_RUNS', 2000, 320, 1000),

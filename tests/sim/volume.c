@@ -8,6 +8,9 @@
  * U2  Two replicas never both acknowledge writes.
  * U5  A replica that lacks an acknowledged write is never used.
  * U8  The newest data is never overwritten.
+ * U18 A rolled-back replica connects only with new metadata, and is overwritten without an
+ *     administrator only while its peer has every acknowledged write and it has no
+ *     writes of its own.
  * X1  No node is fenced for the sake of groups whose data the surviving nodes lack.
  *
  * I2 also requires that a group runs wherever its data is complete (tests/sim/recovery.c).
@@ -21,7 +24,8 @@ enum replica_event {
 	REPLICA_SEND_REPORT,
 	REPLICA_APPLY_DIRECTIVE,
 	REPLICA_CONNECT,
-	REPLICA_RESYNC_DONE
+	REPLICA_RESYNC_DONE,
+	REPLICA_ADVANCE_STAMP
 };
 
 static unsigned int count_drbd_volumes(const struct world *w)
@@ -123,6 +127,97 @@ static void notify_both_replicas(struct world *w, struct sim_volume *v)
 	apply_writes_and_check(w, v);
 }
 
+/* ---- stamps and rolled-back disks (U18) ---- */
+
+/* Advances the stamp of a replica that is in use, and sometimes takes a snapshot before that. */
+static void advance_stamp(struct world *w, struct sim_volume *v, struct sim_replica *x)
+{
+	const struct node *n = &w->node[x->node];
+
+	if (w->now < w->s->faults_end_us)
+		schedule_replica_event(w, v, x, REPLICA_ADVANCE_STAMP, USEC_PER_SEC / 2);
+	if (!n->core || node_is_stalled(n) || x->directive.stamp_action != STAMP_ADVANCE ||
+	    (!x->primary && v->link == SIM_DISCONNECTED))
+		return;
+	if (!x->diverged && (!x->snapshot.stamp || rng_chance(&w->net.rng, 100)))
+		x->snapshot = (struct sim_replica_image){x->stamp, x->consistent, x->ahead,
+							 x->last_primary};
+	x->stamp += v->link == SIM_DISCONNECTED ? STAMP_STEP_STANDALONE : STAMP_STEP_CONNECTED;
+	schedule_replica_event(w, v, x, REPLICA_SEND_REPORT, random_helper_delay_us(w));
+}
+
+static uint64_t *get_stored_stamp(struct world *w, unsigned int node, const struct sim_volume *v,
+				  const struct sim_replica *x)
+{
+	return &w->node[node].disk.volumes[v - w->volumes.volume].desired.stamps[x - v->replica];
+}
+
+/*
+ * Restores the snapshot of a replica whose node has lost power, provided that all state files have
+ * a newer stamp. If every view needs another node, the node forgets that stamp too.
+ */
+static void maybe_roll_back(struct world *w, struct sim_volume *v, struct sim_replica *x)
+{
+	const struct core_config *c = &w->s->config;
+
+	if (!x->snapshot.stamp || w->now >= w->s->faults_end_us || v->forced_node != NODE_NONE)
+		return;
+	for (unsigned int i = 0; i < w->n_nodes; i++)
+		if (*get_stored_stamp(w, i, v, x) <= x->snapshot.stamp)
+			return;
+	if (rng_chance(&w->net.rng, 400))
+		return;
+	sim_trace(w, x->node, "volume  v%td: the disk is rolled back", v - w->volumes.volume);
+	x->stamp = x->snapshot.stamp;
+	x->consistent = x->snapshot.consistent;
+	x->ahead = x->snapshot.ahead;
+	x->last_primary = x->snapshot.last_primary;
+	x->has_all_writes = x->split_brain = x->blank = false;
+	x->diverged = v->rolled_back = true;
+	x->rolled_back_at = w->now;
+	if (c->n_nodes == 3 && !c->disk_timeout_us && !c->fence_tie)
+		*get_stored_stamp(w, x->node, v, x) = x->stamp;
+}
+
+static void raise_stamp(struct world *w, struct sim_volume *v, struct sim_replica *x)
+{
+	x->stamp = x->directive.required_stamp + STAMP_MARGIN;
+	x->diverged = false;
+	notify_replica_change(w, v, x);
+}
+
+static void reinitialize_replica(struct world *w, struct sim_volume *v, struct sim_replica *x)
+{
+	sim_trace(w, x->node, "volume  v%td: new metadata", v - w->volumes.volume);
+	x->consistent = x->ahead = x->last_primary = x->has_all_writes = x->split_brain = false;
+	x->blank = true;
+	raise_stamp(w, v, x);
+}
+
+static void apply_stamp_action(struct world *w, struct sim_volume *v, struct sim_replica *x)
+{
+	struct sim_replica *o = peer_replica(v, x);
+
+	if (x->stamp >= x->directive.required_stamp)
+		return;
+	if (!v->rolled_back && !x->diverged)
+		world_report_violation(w, "U18", "the intact replica on n%u counts as rolled back",
+				       x->node);
+	if (x->directive.stamp_action == STAMP_ACCEPT) {
+		o->diverged = !o->blank;
+		raise_stamp(w, v, x);
+	} else if (x->directive.stamp_action == STAMP_REINITIALIZE && !x->primary) {
+		/* The core cannot know of a rollback that the peer has suffered just now. */
+		if (x->consistent && !o->has_all_writes && o->rolled_back_at <= x->rolled_back_at)
+			world_report_violation(w, "U18", "n%u discards data that n%u may lack",
+					       x->node, o->node);
+		if (x->consistent && x->ahead)
+			world_report_violation(w, "U18", "n%u discards writes made without n%u",
+					       x->node, o->node);
+		reinitialize_replica(w, v, x);
+	}
+}
+
 /* ---- the replication link ---- */
 
 static bool can_replicas_communicate(const struct world *w, const struct sim_volume *v)
@@ -219,6 +314,10 @@ static void connect_replicas(struct world *w, struct sim_volume *v)
 	if (v->link != SIM_DISCONNECTED || !a->may_connect || !b->may_connect ||
 	    !can_replicas_communicate(w, v))
 		return;
+	if (a->diverged || b->diverged)
+		world_report_violation(w, "U18",
+				       "the replica on n%u connects with its old metadata",
+				       a->diverged ? a->node : b->node);
 	/* A primary refuses to be overwritten, and the replicas try again later. */
 	if ((a->primary && b->primary) || (source && peer_replica(v, source)->primary)) {
 		schedule_replica_event(w, v, a, REPLICA_CONNECT, w->s->config.timeout_us);
@@ -245,7 +344,7 @@ static void connect_replicas(struct world *w, struct sim_volume *v)
 		start_resync(w, v, source);
 	else
 		v->link = SIM_IN_SYNC;
-	a->reattached = b->reattached = false;
+	a->reattached = b->reattached = a->blank = b->blank = false;
 	notify_both_replicas(w, v);
 }
 
@@ -256,6 +355,7 @@ static void finish_resync(struct world *w, struct sim_volume *v, uint64_t n_conn
 	if (v->link != SIM_RESYNC || v->n_connects != n_connects)
 		return;
 	v->link = SIM_IN_SYNC;
+	v->rolled_back = false;
 	x->consistent = true;
 	x->has_all_writes = source->has_all_writes;
 	source->standalone = source->ahead = x->ahead = false;
@@ -280,7 +380,9 @@ static void report_replica_state(struct world *w, struct sim_volume *v, struct s
 	node_mask other = node_bit(peer_replica(v, x)->node);
 	struct core_event event = {.type = CORE_EVENT_VOLUME};
 
-	if (!n->core || (x->change == x->reported && x->applied_directive == x->reported_directive))
+	if (!n->core ||
+	    (x->change == x->reported && x->applied_directive == x->reported_directive &&
+	     x->stamp == x->reported_stamp))
 		return;
 	if (n->paused) { /* the helper is paused too, and reports later */
 		schedule_replica_event(w, v, x, REPLICA_SEND_REPORT, w->s->config.interval_us);
@@ -299,7 +401,9 @@ static void report_replica_state(struct world *w, struct sim_volume *v, struct s
 		.in_sync = v->link == SIM_IN_SYNC ? other : 0,
 		.promoted = visible_primaries(v, x),
 		.wall_s = 1 + w->now / USEC_PER_SEC,
+		.stamp = x->stamp,
 	};
+	x->reported_stamp = x->stamp;
 	x->reported = x->change;
 	x->reported_directive = x->applied_directive;
 	node_post_event(w, n, &event);
@@ -347,6 +451,7 @@ static void apply_replica_directive(struct world *w, struct sim_volume *v, struc
 	x->may_connect = directive->may_connect != 0;
 	if (!x->may_connect && v->link != SIM_DISCONNECTED)
 		disconnect_on_directive(w, v, x);
+	apply_stamp_action(w, v, x);
 	if (directive->resume_io && x->primary && !x->standalone && v->link == SIM_DISCONNECTED &&
 	    directive->report_seq == x->change) {
 		sim_trace(w, x->node, "volume  v%td: goes on alone", v - w->volumes.volume);
@@ -372,6 +477,10 @@ void sim_volume_on_daemon_start(struct world *w, const struct node *n)
 		x->may_connect = x->may_connect && v->link != SIM_DISCONNECTED;
 		x->applied_directive = x->reported_directive = 0;
 		x->directive = (struct replica_directive){0};
+		if (w->s->disk_rollbacks && !x->stamp) {
+			x->stamp = 1;
+			advance_stamp(w, v, x);
+		}
 		notify_replica_change(w, v, x);
 	}
 }
@@ -395,6 +504,9 @@ void sim_volume_handle_event(struct world *w, const struct sim_event *e)
 	case REPLICA_CONNECT:
 		if (v->n_connects == e->b)
 			connect_replicas(w, v);
+		break;
+	case REPLICA_ADVANCE_STAMP:
+		advance_stamp(w, v, x);
 		break;
 	case REPLICA_RESYNC_DONE:
 	default:
@@ -429,6 +541,7 @@ bool sim_volume_promote(struct world *w, const struct node *n, unsigned int reso
 		o->has_all_writes = false;
 	}
 	v->forced_node = NODE_NONE;
+	x->blank = false;
 	x->primary = x->consistent = x->last_primary = true;
 	o->last_primary = false;
 	x->standalone = v->link != SIM_IN_SYNC;
@@ -479,6 +592,7 @@ void sim_volume_on_power_off(struct world *w, const struct node *n)
 			continue;
 		x->primary = x->standalone = x->may_connect = false;
 		x->reattached = true;
+		maybe_roll_back(w, &w->volumes.volume[i], x);
 	}
 }
 
@@ -566,6 +680,7 @@ bool sim_volume_blocks_group(const struct world *w, unsigned int group,
 
 	return v >= 0 && info->blocked == GROUP_BLOCK_DATA &&
 	       ((w->s->config.volumes[v].replica_nodes & ~present) ||
+		w->volumes.volume[v].rolled_back ||
 		(sim_has_database(w) && sim_database_may_be_blocked(w, present)));
 }
 
@@ -614,6 +729,14 @@ bool sim_volume_admin_repair(struct world *w, unsigned int group,
 		resolve_split_brain(w, v, volume.desired.up_to_date);
 		return true;
 	}
+	for (struct sim_replica *x = v->replica; x < v->replica + 2; x++)
+		if (volume.on[x->node].replica_state == REPLICA_ROLLED_BACK &&
+		    (volume.desired.request.number || x->ahead) &&
+		    volume.up_to_date == node_bit(peer_replica(v, x)->node) &&
+		    x->stamp < x->directive.required_stamp) {
+			reinitialize_replica(w, v, x); /* `volume heal` (U18c, U18d) */
+			return true;
+		}
 	for (struct sim_replica *x = v->replica;
 	     info->blocked == GROUP_BLOCK_DATA && x < v->replica + 2; x++) {
 		const struct sim_command promote = {.node = id,
@@ -625,9 +748,10 @@ bool sim_volume_admin_repair(struct world *w, unsigned int group,
 		struct node *absent = &w->node[peer_replica(v, x)->node];
 
 		if (!w->node[x->node].core || node_mask_has(w->lost, x->node) ||
-		    (absent->up && !node_mask_has(w->lost, absent->id)))
+		    (absent->up && !node_mask_has(w->lost, absent->id) && !v->rolled_back))
 			continue;
-		if (absent->up) { /* the administrator first powers the absent node off */
+		/* The administrator first powers the absent node off. */
+		if (absent->up && node_mask_has(w->lost, absent->id)) {
 			w->lost &= ~node_bit(absent->id);
 			invariant_on_departure(w, absent);
 			node_crash(w, absent, false);

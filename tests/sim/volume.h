@@ -20,6 +20,12 @@ struct sim_event;
 struct fault;
 struct cluster_survey;
 
+/* What a snapshot of a replica's disk preserves. */
+struct sim_replica_image {
+	uint64_t stamp; /* 0: there is no snapshot */
+	bool consistent, ahead, last_primary;
+};
+
 /* One node's replica of a volume. */
 struct sim_replica {
 	uint8_t node;
@@ -38,7 +44,13 @@ struct sim_replica {
 	bool may_connect; /* the replica is allowed to connect, and tries to */
 	/* Ground truth. */
 	bool has_all_writes; /* the replica has every acknowledged write */
+	/* The replica differs from its peer in blocks that DRBD does not know of (U18). */
+	bool diverged;
+	bool blank;		 /* The replica has new metadata, and has not connected since. */
+	uint64_t rolled_back_at; /* when the disk was last rolled back */
+	struct sim_replica_image snapshot;
 	/* State of the volume helper. */
+	uint64_t stamp, reported_stamp;
 	/*
 	 * The number of kernel state changes so far, and that number at the time of the last
 	 * report.
@@ -55,6 +67,7 @@ struct sim_volume {
 	uint8_t link;	     /* enum sim_drbd_link */
 	uint8_t source;	     /* index of the resync source, during SIM_RESYNC */
 	uint8_t forced_node; /* the node whose data an admin forced into use, or NODE_NONE */
+	bool rolled_back;    /* a disk was rolled back since the replicas were last in sync */
 	uint64_t n_connects;
 	struct sim_replica replica[2];
 };
@@ -71,6 +84,7 @@ struct sim_volumes {
 void sim_volume_on_topology_change(struct world *w);
 void sim_volume_apply_fault(struct world *w, const struct fault *f, int delta);
 void sim_volume_handle_event(struct world *w, const struct sim_event *e);
+/* May roll the node's replicas back, together with the stamps in its state file. */
 void sim_volume_on_power_off(struct world *w, const struct node *n);
 /* Call when a daemon has started, cold or hot. */
 void sim_volume_on_daemon_start(struct world *w, const struct node *n);

@@ -11,6 +11,7 @@
 
 #define VOLUME_STREAM	     13
 #define INITIAL_STATE_STREAM 14
+#define ROLLBACK_STREAM	     52
 
 static void append_fault(struct schedule *s, struct fault f)
 {
@@ -81,6 +82,26 @@ static void gen_alternating_outages(struct schedule *s, struct rng *rng)
 	s->faults_end_us = at + rng_range_log(rng, t / 10, 4 * t);
 }
 
+/*
+ * Lets disks be rolled back while their nodes are off. No node loses its state file in such a
+ * schedule, because a rollback that no node remembers cannot be detected (U18).
+ */
+static void gen_disk_rollbacks(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, ROLLBACK_STREAM);
+
+	s->disk_rollbacks = rng_chance(&rng, 400);
+	for (unsigned int i = 0; i < s->n_faults; i++)
+		s->disk_rollbacks &= s->faults[i].type != FAULT_REPLACE_DISK;
+	if (!s->disk_rollbacks)
+		return;
+	if (s->fragment_bytes)
+		s->fragment_bytes += 16;
+	/* Stamps reach the state files once a second. */
+	s->faults_end_us += 2 * USEC_PER_SEC;
+	gen_alternating_outages(s, &rng);
+}
+
 void schedule_add_volumes(struct schedule *s, bool database)
 {
 	struct rng rng = rng_make(s->seed, VOLUME_STREAM);
@@ -110,6 +131,8 @@ void schedule_add_volumes(struct schedule *s, bool database)
 		c->lease_margin_us = t / 10;
 	s->replicas_share_link = rng_chance(&rng, 500);
 	s->state_lost = !database && rng_chance(&rng, 300);
+	if (!database && !s->state_lost)
+		gen_disk_rollbacks(s);
 	if (rng_chance(&rng, 600))
 		gen_alternating_outages(s, &rng);
 	for (uint64_t n = rng_below(&rng, 5); n > 0; n--)

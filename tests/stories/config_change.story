@@ -88,7 +88,7 @@ story changes that need a restart
 	only at rest changes "votes of node n0\nlinks of node n1\nwitness of node n2\n"
 	instead change "'n1'; links = '10.0.0.2'" to "'n0'; links = '10.0.0.1'"
 	change "'n0'; links = '10.0.0.1'" to "'n1'; links = '10.0.0.2'"
-	only at rest changes "names or order of the nodes\n"
+	only at rest changes "the names or the order of the nodes\n"
 	instead add "agent = { key_file = '/x'; realtime = false; operate_group = 'g'; \
 		event_records = 500; };"
 	only at rest changes "operate_group of agent\nrealtime of agent\nevent_records of agent\n"

@@ -23,7 +23,7 @@ define two nodes that fence: a cluster of two; fencing decides; n0 has "fence_de
 define three nodes of which two fence
 	a cluster of three; fencing decides; g has "nodes = [ 'n0', 'n1' ];"
 define a device of n2 cuts $what
-	put "{ name = 's'; agent = 'fence_y'; cuts = '$what'; }," after "devices = ("
+	put "{ name = 's'; agent = 'fence_y'; mechanism = '$what'; }," after "devices = ("
 	n2 is fenced by s
 
 # ---- fencing ----
@@ -61,18 +61,18 @@ story fence device changes need no restart, and may differ between nodes (C3)
 	change "devices = 'b'" to "devices = 'c:4'"
 	the differences are "fencing: priority_delay: '9s' -> '5s'\n\
 		device a: timeout: '11s' -> '12s'\ndevice b removed\n\
-		device c added: agent = 'fence_x'; cuts = 'power'; check_identity = true; timeout = '20s'\n\
+		device c added: agent = 'fence_x'; mechanism = 'power'; check_identity = true; timeout = '20s'\n\
 		fence level 1 of node n1: devices: [ 'b' ] -> [ 'c:4' ]\n"
 	change "'off'" to "'reboot'"; change "fence_x" to "fence_y"
 	change "devices = 'a'" to "devices = 'c:1'"; it needs no restart; nodes may differ in that
 
 story changing whether or how a node can be fenced needs a restart
 	three nodes of which two fence; it runs; n2 is fenced by b:9
-	only at rest changes "fencing as the tie-breaker: a node gained or lost its fencing \
-		devices\n"
+	only at rest changes "whether fencing is the tie-breaker: a node gained or lost its \
+		fencing devices\n"
 	instead a device of n2 cuts power; it runs; change "'power'" to "'storage'"
-	only at rest changes "fencing as the tie-breaker: a node gained or lost its fencing \
-		devices\nfence of node n2: the set of storage-only levels\n"
+	only at rest changes "whether fencing is the tie-breaker: a node gained or lost its \
+		fencing devices\nthe storage-only fencing levels of node n2\n"
 
 story a node with storage fencing only relies on its lease to release addresses (X13)
 	three nodes of which two fence; a device of n2 cuts power
@@ -84,7 +84,7 @@ story a node with storage fencing only relies on its lease to release addresses 
 story a hot restart can change the takeover mode
 	a program with a watchdog of 4s; it runs
 	three nodes of which two fence; a device of n2 cuts storage
-	restart_for(yes) = "fence of node n2: the set of storage-only levels\n"
+	restart_for(yes) = "the storage-only fencing levels of node n2\n"
 	three nodes of which two fence; add a watchdog of 4s
 	only at rest changes "takeover of cluster\n"; restart_for(yes) = ""
 	it runs; a program with a watchdog of 4s; restart_for(yes) = ""
@@ -156,7 +156,7 @@ story the kernel enforces the lease for addresses unless disabled, but never for
 	not config_is_group_unenforced(g0); not config_group_needs_bpf(g0)
 	not config_is_group_unenforced(g1); config_group_needs_bpf(g1)
 	set takeover=TAKEOVER_FENCE; not config_group_needs_bpf(g1)
-	the cluster has "kernel_support = 'off';"; problems().n = 1; problems().problem[0].warning
+	the cluster has "ebpf = 'off';"; problems().n = 1; problems().problem[0].warning
 	not config_is_group_unenforced(g0)
 	config_is_group_unenforced(g1); not config_group_needs_bpf(g1)
 
@@ -164,7 +164,7 @@ story the default detection time is short only where a false failover is cheap
 	a cluster of three; add the group g with FIP("ip"); g accepts the risk; it runs
 	timing.detection_us = 250ms
 	put (", " EXEC("p")) after FIP("ip"); timing.detection_us = 1s
-	for key in "kernel_support = 'off';" "interval = '100ms';" "timeout = '1s';" "lease = '2s';"
+	for key in "ebpf = 'off';" "interval = '100ms';" "timeout = '1s';" "lease = '2s';"
 		instead the cluster has $key; timing.detection_us = 1s
 	instead the cluster has "detection_time = '2s';"; timing.detection_us = 2s
 
@@ -196,9 +196,9 @@ story a removed node keeps only its number
 	config_find_node("n1") = -ENOENT; config_find_node_slot("n1") = 1
 	g0.n_nodes = 1; g0.nodes[0] = n2; g1.n_nodes = 2
 	core(n2).nodes[n1].removed; core(n2).nodes[n1].votes = 0; core(n2).arbiter
-	change "'n1', 'n2'" to "'n1'"; it is refused with "nodes lists only removed nodes"
+	change "'n1', 'n2'" to "'n1'"; it is refused with "node list have been removed"
 	three nodes and an arbiter; n1 has "removed = true;"
-	it is refused with "can only have a name"
+	it is refused with "cannot have links or fence settings"
 	three nodes and an arbiter; n1 is removed; change "'n2'" to "'n1'"
 	it is refused with "has the same name"
 

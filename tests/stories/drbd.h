@@ -22,6 +22,7 @@ static struct {
 	bool alone[2], ahead[2];
 	bool left[2]; /* still primary after a stop, because the demotion failed */
 	bool serves;  /* the volume is in use at this site */
+	uint64_t stamp[2];
 	struct replica_report said[2];
 } DRBD;
 
@@ -51,6 +52,7 @@ static inline struct replica_report drbd_report(const struct world *w, uint8_t i
 		.promoted = (promoted ? node_bit(i) : 0) |
 			    (link && (w->running[1 - i][0] || DRBD.left[1 - i]) ? other : 0),
 		.wall_s = 1000 + w->now.us / USEC_PER_SEC,
+		.stamp = DRBD.stamp[i],
 	};
 }
 
@@ -82,7 +84,8 @@ static inline void drbd_work(struct world *w, uint8_t i)
 		DRBD.alone[i] = DRBD.ahead[i] = true;
 	}
 	now = drbd_report(w, i);
-	if (memcmp(&now, &DRBD.said[i], offsetof(struct replica_report, wall_s)) == 0 && now.seq)
+	if (memcmp(&now, &DRBD.said[i], offsetof(struct replica_report, wall_s)) == 0 && now.seq &&
+	    now.stamp == DRBD.said[i].stamp)
 		return;
 	/* Ignore the number of the applied replica directive when looking for changes. */
 	now.applied_directive = DRBD.said[i].applied_directive;

@@ -79,7 +79,7 @@ story reasons why a node is not a member
 	set n4.reachable=no; it is MAINTENANCE with "node n4 has stopped cleanly"
 	five nodes; n4 is out as REACHABLE; it is DEGRADED with "n4 is reachable and is joining"
 	five nodes; n4 is out as QUARANTINED
-	it is DEGRADED with "admit it now: holdfast node start n4"
+	it is DEGRADED with "rejoin the cluster now: holdfast node start n4"
 	set n4.reachable=no; it is DEGRADED with "node n4 is unreachable"
 
 story a node does not receive heartbeats from all others
@@ -101,7 +101,7 @@ story reasons why a node's heartbeats are rejected
 	refused for OLD_VERSION the status contains "this node. Upgrade Holdfast on n4"
 	refused for FORMAT the status contains "nodes n0 and n4 cannot form a cluster"
 	refused for MAGIC the status contains "node n4 has been unreachable since"
-	refused for REPLAY the status contains "n4 has an old copy of its state directory"
+	refused for REPLAY the status contains "n4 has an outdated state directory"
 	set n4.unexpected_address="10.0.0.55"
 	refused for ADDRESS the status contains "n4 sends its heartbeats from 10.0.0.55"
 
@@ -109,23 +109,24 @@ story problems of a member
 	five nodes; set store_ok=no; it is DEGRADED with "cannot write its state directory"
 	five nodes; set n1.leaving=yes; it is MAINTENANCE with "node n1 is stopping"
 	five nodes; set n1.command_error="it does not answer" channel_port=7411
-	it is DEGRADED with "commands do not reach node n1: it does not answer. Groups are not \
-		affected. Open TCP port 7411"
+	it is DEGRADED with "commands cannot be forwarded to node n1: it does not answer. \
+		Groups are not affected. Open TCP port 7411"
 	five nodes; give n1 state=PEER_UNRESPONSIVE unresponsive_us=12990ms usable=no
 	it is DEGRADED with "holdfastd on n1 has not responded for 13 s"
 	# Keep all votes, so that only the lack of a spare node is reported.
 	n2 is out as UNREACHABLE; set votes_view=5
 	it is AT_RISK with "n0 fails, group g0 stops"
 	five nodes; give n1 state=PEER_UNREACHABLE reachable=no usable=no
-	it is DOWN with "group g1 does not answer: node n1, which ran it, does not respond"
-	the first line is "1 of 2 groups does not answer (nodes 4 of 5)"
+	it is DOWN with "the state of group g1 is unknown: it was running on node n1, which is \
+		unreachable"
+	the first line is "1 of 2 groups is in an unknown state (nodes 4 of 5)"
 
 story with most daemons down but their kernels up, groups run but nothing can be decided
 	# Two members have just become unreachable, and the view has not changed yet.
 	five nodes; set n2.state=PEER_UNREACHABLE n3.state=PEER_UNREACHABLE
 	not verdict().reasons[0] contains "no failover or command is possible"
 	set n4.state=PEER_UNREACHABLE; verdict().level = HEALTH_AT_RISK
-	verdict().reasons[0] contains "does not respond on n2, n3, n4 (2 of 5 votes present). Check the network"
+	verdict().reasons[0] contains "is not responding on n2, n3, n4 (2 of 5 votes present). Check the network"
 
 define link $bits between $a and $b is down: set $a.links_down[$b]=$bits $b.links_down[$a]=$bits
 
@@ -141,7 +142,7 @@ story failed and lossy heartbeat links
 	five nodes; link 2 between n3 and n4 is down
 	it is DEGRADED with "link 2 between n3 and n4 is down"
 	five nodes; set n3.links_lossy=2 n4.links_lossy=2
-	it is DEGRADED with "link 2 between n0 and n3, n4 loses most packets"
+	it is DEGRADED with "link 2 between n0 and n3, n4 is losing most packets"
 	five nodes; for n in n0 n1 n3 n4: link 2 between n2 and $n is down
 	it is DEGRADED with "link 2 between n2 and n0, n1, n3, n4 is down"
 
@@ -176,7 +177,7 @@ story one more failure would cost the quorum
 	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
 		2, nodes 3 of 5)"
 	g1 has failed everywhere; it is DOWN with "g1 is down"
-	five nodes; set lease_valid=no; it is NO_QUORUM with "may not run groups"
+	five nodes; set lease_valid=no; it is NO_QUORUM with "this node cannot run groups"
 	# A two-node cluster cannot tolerate the loss of each node, however the votes are assigned.
 	# The status therefore stays healthy.
 	two nodes
@@ -187,12 +188,12 @@ story no quorum
 	it is NO_QUORUM with "node n4 is unreachable" "no heartbeats arrive from other nodes. \
 		Check the network and firewall of this node (UDP port 7410), and start nodes that \
 		are down"
-	the first line is "this node has no quorum and runs no groups (it reaches 0 of 4 other \
-		nodes)" # whether groups run elsewhere is not known
+	the first line is "this node has no quorum and runs no groups (0 of 4 other nodes \
+		reachable)" # whether groups run elsewhere is not known
 	set n4.refused=HB_DROP_KEY
 	it is NO_QUORUM with "not in a majority of the cluster (3 of 5" "node n4 signs its \
-		heartbeats with another key. Copy /etc/holdfast/key from n4 to n0, then run there: \
-		systemctl reload holdfast"
+		heartbeats with another key. Copy /etc/holdfast/key from n4 to n0, and on that \
+		node run: systemctl reload holdfast"
 	five nodes that hear nothing; set n1.lost_state=yes
 	it is NO_QUORUM with "node n1 lost its state directory"
 	five nodes that hear nothing; set suspended=yes
@@ -203,8 +204,8 @@ story no quorum
 story this node is quarantined
 	five nodes that hear nothing; for n in n1..n4: give $n reachable=yes state=PEER_REACHABLE
 	set elsewhere={n1,n2,n3,n4} n1.keeps_us_out=yes
-	it is NO_QUORUM with "node n1 has quarantined this node because it dropped out \
-		repeatedly. To admit it now, run on n1: holdfast node start n0" \
+	it is NO_QUORUM with "node n1 has quarantined this node, which dropped out \
+		repeatedly. To rejoin the cluster now, run on n1: holdfast node start n0" \
 		"this node is not a member of the cluster; n1, n2, n3, n4 have quorum without it"
 
 story this node is stopped
@@ -223,47 +224,47 @@ story an arbiter
 	it is DEGRADED with "arbiter 10.0.0.254 answers only 40 % of pings"
 	# One of two arbiter addresses does not reply.
 	two nodes with an arbiter; set arbiter_silent="10.0.0.254"
-	it is DEGRADED with "arbiter 10.0.0.254 does not answer. Test it"
+	it is DEGRADED with "arbiter 10.0.0.254 is not responding. Test it"
 	set arbiter_answers=no
-	it is AT_RISK with "10.0.0.254 does not answer: if a node fails now, all groups stop. \
+	it is AT_RISK with "10.0.0.254 is not responding: if a node fails now, all groups stop. \
 		Test it: ping 10"
 	set arbiter_is_local=yes; it is AT_RISK with "10.0.0.254 is an address of this node"
 	set arbiter_is_local=no; n1 is out as UNREACHABLE; the quorum is lost
-	it is NO_QUORUM with "reaches neither the other node nor arbiter 10.0.0.254"
+	it is NO_QUORUM with "can reach neither the other node nor arbiter 10.0.0.254"
 	give n1 state=PEER_MISMATCH reachable=yes # n1 is configured with different votes
 	it is NO_QUORUM with "cannot form a cluster with the other node and cannot reach arbiter \
 		10.0.0.254"
 	two nodes with an arbiter; n1 is out as UNREACHABLE
 	g0 is blocked by ADDRESS_IN_USE; set g0.address_holder="02:00:00:00:00:02" g0.waits_node=NODE_NONE
-	it is AT_RISK with "g0 is not started: another machine answers for its floating IP \
+	it is AT_RISK with "g0 is not started: its floating IP is in use by another machine \
 		(02:00:00:00:00:02)"
 	set g0.waits_node=n1
-	it is AT_RISK with "the MAC of node n1 (02:00:00:00:00:02) answers for its IP. If that \
-		node has no power: holdfast fence confirm n1"
+	it is AT_RISK with "its floating IP is in use by node n1 (MAC 02:00:00:00:00:02). If that \
+		node is powered off, run: holdfast fence confirm n1"
 	two nodes with an arbiter; n1 is out as UNREACHABLE; the quorum is lost; set awaited="n1"
-	it is NO_QUORUM with "stopped cleanly and has had no contact since with n1"
+	it is NO_QUORUM with "stopped cleanly and has since had no contact with n1"
 
 define the arbiter is $reach for $nodes...
 	for n in $nodes: set $n.connectivity.arbiter=ARBITER_REACH_$reach
 
 story arbiter reachability as the nodes report it (A22)
-	for lost,text in n0,"answers n1 but not n0" n1,"answers n0 but not n1"
+	for lost,text in n0,"from n1 but not from n0" n1,"from n0 but not from n1"
 		two nodes with an arbiter; the arbiter is GOOD for n0 n1; it is HEALTHY
 		the arbiter is LOST for $lost
 		it is AT_RISK with $text
-		the arbiter is UNSTABLE for $lost; it is DEGRADED with "lost the arbiter a moment ago"
+		the arbiter is UNSTABLE for $lost; it is DEGRADED with "recently lost contact with the arbiter"
 		set $lost.connectivity.loss_percent=60
-		it is DEGRADED with "loses 60 % of its pings to the arbiter, and may be unable"
-	the arbiter is LOST for n0 n1; it is AT_RISK with "the arbiter does not answer n0, n1"
+		it is DEGRADED with "is losing 60 % of its pings to the arbiter, and may lose quorum"
+	the arbiter is LOST for n0 n1; it is AT_RISK with "the arbiter is unreachable from n0, n1"
 	five nodes; the arbiter is LOST for n3; it is HEALTHY # a witness serves no client
 	the arbiter is LOST for n2; the arbiter is GOOD for n0 n1
-	it is DEGRADED with "the arbiter answers n0, n1 but not n2"
+	it is DEGRADED with "the arbiter is reachable from n0, n1 but not from n2"
 
 story heartbeats are too slow for a lease (L20, L21)
 	five nodes; set n2.delay_us=210ms
 	it is DEGRADED with "heartbeats between n0 and n2 take 210 ms for a round trip"
 	give n2 connectivity.starved=yes connectivity.delay_ms=440 lacks_lease=yes
-	it is DEGRADED with "n2 cannot get a lease and is given no groups: its heartbeats take 440 ms"
+	it is DEGRADED with "n2 cannot get a lease, so it cannot run groups: its heartbeats take 440 ms"
 	set n2.lacks_lease=no; it is DEGRADED with "node n2 lost its lease recently"
 	n4 is out as UNREACHABLE; set n2.lacks_lease=yes; it is AT_RISK with "cannot get a lease"
 
@@ -273,31 +274,32 @@ define two nodes with a disk: two nodes; set disk.state=QDISK_STATE_OK disk.prob
 story a quorum disk
 	two nodes with a disk; it is HEALTHY
 	the disk is LOST
-	it is AT_RISK with "cannot use the quorum disk (it does not answer). Groups keep \
-		running, but if another node fails now, they stop"
-	the disk is SLOT_CONFLICT; it is AT_RISK with "another machine writes to it under this node's name"
+	it is AT_RISK with "cannot use the quorum disk (it is not responding). Groups keep \
+		running, but will stop if another node fails"
+	the disk is SLOT_CONFLICT
+	it is AT_RISK with "another machine uses this node's name on the disk"
 	two nodes with a disk; set n1.off_disk=yes
-	it is AT_RISK with "node n1 does not write to the quorum disk"
+	it is AT_RISK with "node n1 is not writing to the quorum disk"
 	five nodes; the disk is LOST; set disk.problem="/dev/sdb: No such file or directory"
-	it is DEGRADED with "(/dev/sdb: No such file or directory). Groups keep running while the \
-		nodes reach"
+	it is DEGRADED with "(/dev/sdb: No such file or directory). Groups keep running as long \
+		as the nodes can reach"
 
 story a node without its peer, with a quorum disk
 	two nodes with a disk; n1 is out as UNREACHABLE; set n1.on_disk=yes n1.cut_off=yes g1.current=n0
-	it is AT_RISK with "node n1 is up, but is cut off"
+	it is AT_RISK with "node n1 is up and writes to the quorum disk"
 	the disk is LOST; it is AT_RISK with "will stop its groups unless the disk recovers"
 	the disk is OK; the quorum is lost; set disk.holders={n1}
-	it is NO_QUORUM with "n1 has the vote of the quorum disk and runs without this node"
+	it is NO_QUORUM with "n1 has the vote of the quorum disk and is in another partition"
 	give n1 on_disk=no cut_off=no
 	it is NO_QUORUM with "n1 had the vote of the quorum disk and may still run groups"
 	the disk is LOST
-	it is NO_QUORUM with "neither a majority of the cluster nor the quorum disk (it does not \
-		answer)"
+	it is NO_QUORUM with "neither a majority of the cluster nor the quorum disk (it is not \
+		responding)"
 
 story two sites without etcd (docs/design/sites.md, Z12)
 	five nodes; set by_peer_lease=yes
-	the first line is "all groups are online without etcd, but will stop if the link \
-		between the sites fails (groups 2 of 2, nodes 5 of 5)"
+	the first line is "all groups are online, but etcd is unavailable, so they will stop if \
+		the link between the sites fails (groups 2 of 2, nodes 5 of 5)"
 	five nodes; set unconfirmed=yes; g0 is blocked by SITE
 	the first line is "1 of 2 groups is down, since neither etcd nor the other site answers \
 		(nodes 5 of 5)"
@@ -331,7 +333,7 @@ story the fence devices of a node are not verified or not trusted
 
 story a node has survived its fencing
 	two nodes that fence; set n1.fence_survived=yes
-	it is AT_RISK with "node n1 was confirmed off but is still a member"
+	it is AT_RISK with "node n1 was confirmed as powered off but is still a cluster member"
 
 story a fenced node could not be switched on again
 	two nodes that fence; set g1.current=n0; n1 is out as UNREACHABLE
@@ -353,7 +355,7 @@ story an even split that fencing must resolve
 	two nodes that fence; set n1.state=PEER_UNREACHABLE even_split=yes lease_by_even_split=yes
 	it is DOWN with "group g1 is down: node n1 may still run it"
 	set g1.current=n0
-	it is AT_RISK with "fencing the other; groups that run here keep running"
+	it is AT_RISK with "fencing the other half; the groups in this half keep running"
 	two nodes that fence; n1 is out as UNKNOWN; the quorum is lost; set n1.shared_view=no
 	it is NO_QUORUM with "waiting for node n1: it has been unreachable since"
 	set n1.refused=HB_DROP_KEY # n1 sends packets, so it must not be confirmed off
@@ -372,7 +374,7 @@ story a group is not online
 	it is DOWN with "node (10.0.0.9 is in use on eth0 by 02:00:00:00:00:01). Fix the cause, \
 		then: holdfast"
 	five nodes; n4 is out as UNKNOWN; g0 is offline; set starting=yes startup_left_us=6s
-	it is DOWN with "groups start when all nodes have joined, or in 6 s (startup_wait)"
+	it is DOWN with "will start when all nodes have joined, or in 6 s at the latest"
 	five nodes; n0 is out as UNREACHABLE; g0 is offline; set g0.may_run_on=n0
 	it is DOWN with "node n0 may still run it"
 	set suspended=yes g0.blocked=GROUP_BLOCK_SUSPENDED
@@ -388,9 +390,9 @@ story a group is blocked
 	blocked by EXCLUDED the status contains "g0 is not started: an exclusion rule"
 	blocked by MONITOR_ERROR the status contains "g0 is not started: a monitor reports"
 	blocked by MISSING the status contains "g0 is not started: a prerequisite"
-	blocked by HALTED the status contains "g0 is not started: its final action stopped it"
+	blocked by HALTED the status contains "g0 is not started: it was stopped by the final action"
 	blocked by LIMIT the status contains "g0 is not started: it has failed over too often"
-	set g0.retry_us=40s; it is DOWN with "g0 will be tried again in 40"
+	set g0.retry_us=40s; it is DOWN with "next attempt to start group g0 is in 40"
 	five nodes; g0 is blocked by WAIT; set g0.waits_for=g1
 	it is DOWN with "g0 is not started: it waits for group g1"
 	set g0.blocked=GROUP_BLOCK_WAIT_FAILED
@@ -414,7 +416,7 @@ story stopped by command
 	it is MAINTENANCE with "resource fip1 (and 2 more) of group g0 is stopped by command. To \
 		start it: holdfast resource start fip1"
 	set g0.still_runs=yes
-	it is DEGRADED with "resource fip1 of group g0 was told to stop and may still run on n0"
+	it is DEGRADED with "resource fip1 of group g0 was asked to stop but may still be running on n0"
 
 story no other node can run a group
 	five nodes; n1 n2 are out as UNREACHABLE; set g1.current=n0
@@ -424,10 +426,23 @@ story no other node can run a group
 		2, nodes 3 of 5)"
 	five nodes; set g0.failed_on={n1,n2}; it is AT_RISK with "if node n0 fails, group"
 	set g0.failover_manual=yes # with manual failover, the lack of a spare is no problem
-	it is HEALTHY with "group g0 does not fail over automatically"
+	it is DEGRADED with "if node n0 fails, group g0 stays down until you start it"
 	five nodes; set n1.hosts=no n2.hosts=no g1.current=n0
 	it is AT_RISK with "no other node can run it"
-	five nodes; set g0.allowed={n0}; it is HEALTHY with "g0 can run on one node only"
+
+story a cluster that is configured without failover is not healthy
+	five nodes; not verdict().config_limited
+	set g0.allowed={n0}; it is DEGRADED with "group g0 stops: it can run on that node only"
+	verdict().config_limited; verdict().all_working
+	the first line is "all groups are online, but a single failure can cause an outage (groups \
+		2 of 2, nodes 5 of 5)"
+	set suspended=yes; it is MAINTENANCE with "on that node only"; not verdict().config_limited
+	set suspended=no store_ok=no; it is DEGRADED with "state"; not verdict().config_limited
+	five nodes; set g1.failover_manual=yes; it is DEGRADED with "its failover is manual"
+	verdict().config_limited
+	g1 is offline; set g1.wanted=no; it is HEALTHY
+	five nodes; set n_nodes=1 votes_total=1 votes_view=1 n_groups=0
+	it is DEGRADED with "the cluster has only one node"; verdict().config_limited
 
 story an unmet prerequisite on other nodes
 	five nodes; g0 meets MISSING on n1
@@ -436,7 +451,7 @@ story an unmet prerequisite on other nodes
 	five nodes; g0 meets MISSING on n1..n4; it is AT_RISK with "n0 fails, group g0 stops"
 	give g0 wanted=no state=GROUP_OFFLINE; it is HEALTHY
 	five nodes; g0 meets DISK_IN_USE on n1; set g0.prereq_text[n1]="umount /mnt"
-	it is AT_RISK with "writes from two nodes would corrupt it. To free it there: \
+	it is AT_RISK with "writes from two nodes would corrupt it. To release it on that node: \
 		umount /mnt"
 	g0 is blocked by IN_USE
 	it is DOWN with "g0 is not started: its disk is mounted on another node"
@@ -448,18 +463,17 @@ story an unmet prerequisite on the group's own node
 	five nodes; g0 meets LEASE_UNENFORCED on n0..n4
 	it is DEGRADED with "group g0 is not protected if holdfastd hangs on n0"
 	five nodes; g0 meets DISK_FULL on n0; set g0.prereq_text[n0]="no space left on /srv/db"
-	it is DEGRADED with "g0 is affected by a full disk while it runs on n0: no space left"
+	it is DEGRADED with "g0 is affected by a full disk while running on n0: no space left"
 	the first line is "1 of 2 groups is affected by a full disk (nodes 5 of 5)"
-	g0 meets NO_ROUTE on n0
-	set g0.prereq_text[n0]="route 10.9.0.0/16 via 10.0.0.9: Network is unreachable"
-	it is DEGRADED with "group g0 lacks a route to some clients on n0: route 10.9.0.0/16 via \
-		10.0.0.9: Network"
+	g0 meets WARNING on n0
+	set g0.prereq_text[n0]="missing route 10.9.0.0/16 via 10.0.0.9: Network is unreachable"
+	it is DEGRADED with "group g0 is running with a warning on n0: missing route 10.9.0.0/16"
 
 story the most important reasons come first, and a last line says that there are more
 	five nodes; set n_groups=40 lease_valid=no
 	for g in g0..g39: $g is offline; give $g name="$g" wanted=yes may_run_on=nobody allowed=7
 	verdict().n_reasons = HEALTH_REASONS_MAX
-	verdict().reasons[0] contains "may not run groups"
+	verdict().reasons[0] contains "this node cannot run groups"
 	verdict().reasons[1] contains "g0 is not online"
 	verdict().reasons[HEALTH_REASONS_MAX - 1] = "and 26 more reasons"
 
@@ -470,12 +484,13 @@ define a monitor with $settings...
 
 story monitors
 	a monitor with in_error={n1,n2}; it is DEGRADED with "monitor m1 reports an error on n1, n2"
+	a monitor with in_caution={n2}; it is DEGRADED with "monitor m1 reports a warning on n2"
 	a monitor with suspended={n0}; it is MAINTENANCE with "monitor m1 is paused on n0"
 	a monitor with failing={n0,n1,n2,n3,n4}
-	it is HEALTHY with "monitor m1 has a test failure on n0, n1, n2, n3, n4"
+	it is HEALTHY with "monitor m1 has an injected failure on n0, n1, n2, n3, n4"
 	a monitor with gate=LOCATION_PREFERRED in_error={n1}
-	it is DEGRADED with "monitor m1 reports an error on n1: group g0 runs on another node if \
-		it can"
+	it is DEGRADED with "monitor m1 reports an error on n1: other nodes are preferred for \
+		group g0"
 	set m1.in_error={n0,n1,n2,n3,n4}; it is DEGRADED with "n3, n4: group g0 keeps running on n0"
 	a monitor with critical=yes in_error={n2}; set n2.ineligible=yes
 	it is DEGRADED with "critical monitor m1 reports an error on n2: no group starts there"
@@ -494,7 +509,7 @@ define only $n has the data
 story problems of a volume that is in use
 	a volume; it is HEALTHY
 	set pool_used=93
-	it is AT_RISK with "the thin pool of volumes on this node is 93 % full"
+	it is AT_RISK with "the LVM thin pool for volumes on this node is 93 % full"
 	a volume; give v0 desired.up_to_date={n0} up_to_date={n0} left_us=2min on[n1].percent=43
 	the replicas are CONSISTENT and PARTIAL
 	it is AT_RISK with "volume db has only one replica in sync: the replica on n1 cannot be \
@@ -525,6 +540,17 @@ story the peer wrote to a volume standalone and is now absent
 	it is DOWN with "the replica on n0 is incomplete for 3 h, n1 has newer data"
 	the replicas are PARTIAL and PARTIAL; give v0 database=yes desired.report_seq=1
 	it is DOWN with "restore a backup"
+
+story the disk of a replica was rolled back (U18)
+	a volume; the replicas are CONSISTENT and ROLLED_BACK; set v0.up_to_date={n0}
+	it is AT_RISK with "the disk of n1 was rolled back. A full resync follows, unless that disk"
+	it is AT_RISK with "that n0 lacks. In that case, run: holdfast volume heal db --keep NODE"
+	set v0.desired.request.number=1; it is AT_RISK with "holdfast volume heal db --keep n0"
+	a volume; the replicas are ROLLED_BACK and CONSISTENT
+	it is AT_RISK with "volume db is in use on n0, whose disk was rolled back"
+	only n1 has the data; n1 is out as UNREACHABLE; the replicas are ROLLED_BACK and UNKNOWN
+	it is DOWN with "Start n1, or, if it is permanently lost: holdfast volume promote db n0 "
+	only n0 has the data; it is DOWN with "no replica is known to have all acknowledged writes"
 
 story the newest data of a volume cannot be used
 	a volume; only n0 has the data; the replicas are FAILED and OUTDATED

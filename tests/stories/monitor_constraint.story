@@ -55,6 +55,12 @@ define g0 has two preferences [and $settings...]
 	two plain groups; give g0 failover_limit=3 failover_window_us=30s $settings
 	for m in m0 m1: add monitor $m with gate=LOCATION_PREFERRED gated_group=g0
 	boot all; wait 1s
+define g0 has priorities $a $b $c and weights $x $y with $settings...
+	two plain groups; give g0 failover_limit=2 has_priorities=yes $settings
+	give g0 priorities[0]=$a priorities[1]=$b priorities[2]=$c
+	add monitor m0 with gate=LOCATION_PREFERRED gated_group=g0 weight=$x
+	add monitor m1 with gate=LOCATION_PREFERRED gated_group=g0 weight=$y
+	boot all; wait 1s; the nodes have 0 0 0 errors
 define $n has 0 errors: m0 reports NORMAL on $n; m1 reports NORMAL on $n
 define $n has 1 errors: m0 reports ERROR on $n; m1 reports NORMAL on $n
 define $n has 2 errors: m0 reports ERROR on $n; m1 reports ERROR on $n
@@ -103,5 +109,36 @@ story a group with manual failover moves to a better node only by command
 	n1 requests GROUP_MOVE of g0 to n1 -> ACCEPTED; g0 on n1
 	n1 requests GROUP_MOVE of g0 to n0 -> MONITOR_ERROR
 
+story the weights of failed checks add up
+	g0 has priorities 0 0 0 and weights 5 2 with failback=no has_priorities=no
+	m1 reports ERROR on n1; m0 reports ERROR on n0 n2; wait 1s; g0 on n1
+
 story a group runs on a less preferred node when the best node is lost
 	g0 has two preferences; the nodes have 0 1 2 errors; power off n0; wait 5s; g0 on n1
+
+# ---- priorities (M10) ----
+
+story a group follows the highest score, however often it changes
+	g0 has priorities 100 150 90 and weights 30 30 with failback=yes; g0 on n1
+	the nodes have 0 1 0 errors; g0 on n1 # 120 is still the highest score
+	the nodes have 0 2 0 errors; g0 on n0
+	the nodes have 0 1 0 errors; g0 on n1 # the group fails back despite a failed check
+	the nodes have 2 2 1 errors; g0 on n1
+	the nodes have 0 2 0 errors; g0 on n0
+	the nodes have 1 2 0 errors; n0.g0.desired.owner != n0; n0.g0.desired.failovers = 0
+
+story without automatic failback, scores matter only when the group needs a node
+	g0 has priorities 150 100 90 and weights 60 60 with failback=no
+	the nodes have 2 1 0 errors; wait 5s; g0 on n0
+	power off n0; wait 5s; g0 on n2
+
+story a group moves only if the gain exceeds its stickiness
+	g0 has priorities 150 100 90 and weights 70 1 with failback=yes stickiness=20
+	the nodes have 1 0 0 errors; wait 5s; g0 on n0
+	the nodes have 2 0 0 errors; g0 on n1
+	the nodes have 0 0 0 errors; g0 on n0
+
+story a move command overrides the priorities, but not a failed check
+	g0 has priorities 150 100 90 and weights 5 5 with failback=yes
+	n1 requests GROUP_MOVE of g0 to n1 -> ACCEPTED; wait 5s; g0 on n1
+	the nodes have 0 1 0 errors; g0 on n0

@@ -15,7 +15,7 @@ story a duplicate fails the start at the first reply, and a start succeeds once 
 
 story two hosts that probe simultaneously both back off (RFC 5227 section 2.1.1)
 	two hosts; start 10.0.0.99 unproven with check_ms=30000; call probe_from_there "10.0.0.99"
-	10.0.0.99 fails with EADDRINUSE ("10.0.0.99 is also probed on left by " RIGHT_MAC)
+	10.0.0.99 fails with EADDRINUSE ("10.0.0.99 is being claimed on left by " RIGHT_MAC)
 
 story an address wrongly assumed to be free is started, and the conflict is reported
 	for ip in 10.0.0.99 fd00::99
@@ -77,7 +77,7 @@ story each removal is repaired immediately, and only the first few are reported
 
 story continuous removal by another program causes a backoff and is reported
 	two hosts; start 10.0.0.99; wait 20ms; 9 times call remove_at_once "10.0.0.99"
-	it has no place as EADDRNOTAVAIL "10.0.0.99: another program keeps removing it from left"
+	it has no place as EADDRNOTAVAIL "another program keeps removing 10.0.0.99 from left"
 	no REPAIRED of 10.0.0.99 number 2 # the rapid removals count as a single one
 	soon 10.0.0.99 on left; its place is left
 
@@ -152,9 +152,9 @@ story an address without a usable interface is started but reported as absent
 	ip link add up0 type veth peer name up1; add 10.6.0.1 to up0; ip link set up0 up
 	10.0.0.99 at "eth9" is away as ENODEV "10.0.0.99: there is no interface eth9"
 	10.5.0.9 at "down0" is away as ENETDOWN "10.5.0.9: interface down0 is down"
-	for ip in 172.16.0.1 fd77::1 10.5.0.9: $ip at "" is away as ENODEV "$ip: no active interface is in its subnet"
-	start fe80::77; fe80::77 fails with EINVAL "fe80::77: a link-local address needs the key interface"
-	start 10.6.0.1 with interface="left"; 10.6.0.1 fails with EADDRINUSE "10.6.0.1 is already on up0 of this node"
+	for ip in 172.16.0.1 fd77::1 10.5.0.9: $ip at "" is away as ENODEV "$ip: no active interface is in the same subnet"
+	start fe80::77; fe80::77 fails with EINVAL "fe80::77: a link-local address requires the interface setting"
+	start 10.6.0.1 with interface="left"; 10.6.0.1 fails with EADDRINUSE "10.6.0.1 is already configured on up0 of this node"
 	stop fe80::77 10.6.0.1; 10.6.0.1 on up0
 
 define disable_ipv6 becomes $value: shell "echo $value >/proc/sys/net/ipv6/conf/left/disable_ipv6"

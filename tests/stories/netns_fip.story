@@ -82,7 +82,7 @@ story clients are answered as soon as the link is back
 
 story the target interface, or the reason for having none, is known without a start
 	two hosts without addresses
-	take 10.0.0.99; it has no place as ENODEV "10.0.0.99: no active interface is in its subnet"
+	take 10.0.0.99; it has no place as ENODEV "10.0.0.99: no active interface is in the same subnet"
 	call add_host_addresses; call dispatch; its place is left
 	start 10.0.0.99; await STARTED of 10.0.0.99; 10.0.0.99 on left; its place is left
 	set CONFIG.interface="eth7"; it has no place as ENODEV "10.0.0.99: there is no interface eth7"
@@ -185,7 +185,7 @@ story an interface without its own address can probe, as many only have the floa
 story a probe is inconclusive if it or its reply may have been lost
 	for ip in 10.0.0.99
 		two hosts without addresses
-		claim $ip; nothing is known of $ip as "no active interface is in its subnet"
+		claim $ip; nothing is known of $ip as "no active interface is in the same subnet"
 		call add_host_addresses; wait 50ms; claim $ip; wait 30ms; pull the cable
 		await QUERY_DONE of $ip; EVENT.query_result = NET_QUERY_UNCONFIRMED
 		# The next probe may fail before the kernel has reported the link change.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_TEST_STORY_LULL_H
-#define HF_TEST_STORY_LULL_H
+#ifndef HF_TEST_STORY_OFFLOAD_H
+#define HF_TEST_STORY_OFFLOAD_H
 
 /* Counters for the scenarios about heartbeat offload. */
 #include "tests/unit/core_fixture.h"

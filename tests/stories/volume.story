@@ -119,6 +119,52 @@ story the volume follows its group if the coordinator dies after sending only th
 	power off n0; n1.v0.desired.last_owner = n0
 	wait 3s; g0 is online on n1; n1.v0.desired.last_owner = n1
 
+# ---- disks that are rolled back ----
+
+define both replicas have the stamp $value
+	set DRBD.stamp[n0]=$value DRBD.stamp[n1]=$value; wait 2s
+condition $n is rolled back: n2.v0.on[$n].replica_state = REPLICA_ROLLED_BACK
+
+story no planned action relies on a replica that was rolled back (U18b, G80)
+	started; both replicas have the stamp 100; set DRBD.stamp[n1]=99; wait 100ms
+	n1 is rolled back; event VOLUME_DISK_ROLLBACK once; n0 writes standalone
+	request GROUP_MOVE of g0 to n1 -> STALE_REPLICA
+	for command in STOP REBOOT STANDBY: request NODE_$command for n0 -> STALE_REPLICA
+	set DRBD.stamp[n1]=101; wait 100ms; move g0 to n1; wait 1s; g0 is online on n1
+
+story a rolled-back replica is not eligible, although the record lists it (U18b)
+	started; both replicas have the stamp 100
+	request GROUP_STOP of g0 -> ACCEPTED; wait 100ms; set DRBD.stamp[n1]=99; wait 100ms
+	the record lists {n0,n1}; n2.v0.up_to_date = {n0}; clearance[n1].may_connect = {}
+	request GROUP_START of g0 on n1 -> STALE_REPLICA
+
+story a rolled-back replica is overwritten only from an intact one (U18c)
+	started; both replicas have the stamp 100; power off all; wait 100ms
+	set DRBD.stamp[n0]=99 DRBD.stamp[n1]=99; boot all; wait 3s; g0 lacks its data
+	for n in n0 n1: clearance[$n].stamp_action = STAMP_HOLD
+	power off n0; wait 100ms; set DRBD.stamp[n0]=100; boot n0; wait 3s; g0 is online on n0
+	clearance[n1].stamp_action = STAMP_REINITIALIZE; clearance[n1].required_stamp = 100
+
+story a stale replica does not overwrite a rolled-back one (U18c)
+	n0 has continued standalone; both replicas have the stamp 100; power off n0; wait 100ms
+	set DRBD.stamp[n0]=99; the replicas can connect; boot n0; wait 3s; g0 lacks its data
+	clearance[n0].stamp_action = STAMP_HOLD; clearance[n0].may_connect = {}
+	promote n1 -> ACCEPTED; wait 1s; g0 is online on n1; clearance[n0].stamp_action = STAMP_HOLD
+
+story a rolled-back replica with writes that its peer lacks is not overwritten (U18c)
+	started; both replicas have the stamp 100; power off n1; wait 3s
+	set DRBD.stamp[n1]=99 DRBD.ahead[n1]=yes; boot n1; wait 3s; g0 is online on n0
+	n1 is rolled back; clearance[n1].stamp_action = STAMP_HOLD; clearance[n1].may_connect = {}
+	request GROUP_STOP of g0 -> ACCEPTED; wait 1s; clearance[n1].stamp_action = STAMP_HOLD
+	promote n1 -> ACCEPTED; clearance[n1].stamp_action = STAMP_ACCEPT
+
+story an administrator accepts a rolled-back replica (U18d)
+	started; both replicas have the stamp 100; power off all; wait 100ms
+	set DRBD.stamp[n1]=99; boot n1 n2; wait 3s; g0 lacks its data
+	promote n1 -> ACCEPTED; clearance[n1].stamp_action = STAMP_ACCEPT
+	set DRBD.stamp[n1]=101; wait 1s; g0 is online on n1
+	boot n0; wait 3s; n0 is rolled back; clearance[n0].stamp_action = STAMP_HOLD
+
 # ---- stale data ----
 
 story stale data is not used when the node that wrote standalone is gone (U5)

@@ -9,6 +9,7 @@
  */
 
 #include "tests/unit/netns.h"
+#undef KERNEL_VERSION /* the macro of <linux/version.h> clashes with ours */
 
 #include "hb/loader/bpf_load.h"
 #include "tests/unit/hb_probe.h"

@@ -54,7 +54,7 @@ static inline json_t *make_event(json_int_t number)
 	/* Two events come from beta, whose clock is an hour ahead, and arrive late. */
 	return json_pack("{s:I, s:s, s:s, s:I, s:I, s:s}", "number", number, "origin",
 			 number / 2 == 5 ? "beta" : "alpha", "severity", severities[number % 5],
-			 "wall_us", here_us + (number / 2 == 5 ? 3600000000 : 0), "here_wall_us",
+			 "wall_us", here_us + (number / 2 == 5 ? 3600000000 : 0), "local_wall_us",
 			 here_us - (number / 2 == 5 ? 7500000 : 0), "message",
 			 "something\nhappened");
 }
@@ -81,7 +81,7 @@ static inline void get_events(struct varlink_call *call, json_t *parameters, voi
 		json_array_append_new(events, make_event(i));
 	if (!json_is_true(json_object_get(parameters, "follow"))) {
 		varlink_reply(call,
-			      json_pack("{s:o, s:b}", "events", events, "left_out",
+			      json_pack("{s:o, s:b}", "events", events, "truncated",
 					json_object_get(parameters, "since") ? end < agent_events
 									     : since > 0));
 		return;
@@ -102,9 +102,9 @@ static inline void get_failovers(struct varlink_call *call, json_t *parameters, 
 	(void)userdata;
 	varlink_reply(call,
 		      json_pack("{s:[{s:i, s:I, s:s, s:s}, {s:i, s:I, s:s, s:s}]}", "failovers",
-				"number", 90, "began_wall_us", (json_int_t)1732400000000000,
+				"number", 90, "started_wall_us", (json_int_t)1732400000000000,
 				"group", "web", "title", "group web moved", "number", 7,
-				"began_wall_us", (json_int_t)1732300000000000, "group", "db",
+				"started_wall_us", (json_int_t)1732300000000000, "group", "db",
 				"title", "group db failed over"));
 }
 
@@ -123,11 +123,11 @@ static inline void handle_explain(struct varlink_call *call, json_t *parameters,
 		      json_pack("{s:s, s:[{s:f, s:f, s:s, s:s}, {s:f, s:f, s:s, s:s, s:{s:I}}],"
 				" s:[s], s:[s]}",
 				"title", group ? group : "the last failover", "steps", "at_ms", 0.0,
-				"step_ms", 0.0, "origin", "alpha", "what", "last beat of beta",
-				"at_ms", 1234.5678, "step_ms", 1234.5678, "origin",
-				"a-long-server-name", "what", "address announced", "event",
-				"here_wall_us", 1732400001234567, "evidence", "beat 17 of beta",
-				"waits", "waits for beta"));
+				"step_ms", 0.0, "origin", "alpha", "description",
+				"last beat of beta", "at_ms", 1234.5678, "step_ms", 1234.5678,
+				"origin", "a-long-server-name", "description", "address announced",
+				"event", "local_wall_us", 1732400001234567, "evidence",
+				"beat 17 of beta", "waits", "waits for beta"));
 }
 
 /* Replies with the NoSuch error for the object type `kind`. */
@@ -144,9 +144,9 @@ static inline void reply_no_such_object(struct varlink_call *call, const char *k
 static inline void handle_change_command(struct varlink_call *call, json_t *parameters,
 					 void *userdata)
 {
-	static const char *const kinds[] = {"group", "resource", "monitor", "server"};
+	static const char *const kinds[] = {"group", "resource", "monitor", "node"};
 	const char *kind = NULL, *name = "cluster";
-	const char *server = json_string_value(json_object_get(parameters, "server"));
+	const char *server = json_string_value(json_object_get(parameters, "node"));
 	bool wait = json_is_true(json_object_get(parameters, "wait"));
 
 	(void)userdata;
@@ -159,27 +159,29 @@ static inline void handle_change_command(struct varlink_call *call, json_t *para
 		reply_no_such_object(call, kind, name);
 	} else if (strcmp(name, "refused") == 0) {
 		varlink_reply_error(call, "io.holdfast.Agent.Refused",
-				    json_pack("{s:s, s:s}", "answer", "no-target", "message",
+				    json_pack("{s:s, s:s}", "outcome", "no-target", "message",
 					      "no server can take group refused"));
 	} else if (strcmp(name, "idle") == 0) {
-		varlink_reply(call, json_pack("{s:s, s:s}", "answer", "nothing-to-do", "progress",
+		varlink_reply(call, json_pack("{s:s, s:s}", "outcome", "nothing-to-do", "progress",
 					      "group idle is online on alpha"));
 	} else if (strcmp(name, "slow") == 0) {
 		if (wait)
-			(void)varlink_reply_more(call, json_pack("{s:s, s:s}", "answer", "accepted",
-								 "progress", "stopping"));
+			(void)varlink_reply_more(call,
+						 json_pack("{s:s, s:s}", "outcome", "accepted",
+							   "progress", "stopping"));
 	} else if (!wait) {
-		varlink_reply(call, json_pack("{s:s, s:s*}", "answer", "accepted", "on", server));
+		varlink_reply(call, json_pack("{s:s, s:s*}", "outcome", "accepted", "on", server));
 	} else {
-		(void)varlink_reply_more(call, json_pack("{s:s}", "answer", "accepted"));
+		(void)varlink_reply_more(call, json_pack("{s:s}", "outcome", "accepted"));
 		for (int i = 0; i < 2; i++) /* The second progress message repeats the first. */
-			(void)varlink_reply_more(call, json_pack("{s:s, s:s}", "answer", "accepted",
-								 "progress", "starting fip1"));
+			(void)varlink_reply_more(call,
+						 json_pack("{s:s, s:s}", "outcome", "accepted",
+							   "progress", "starting fip1"));
 		if (strcmp(name, "unfinished") == 0)
-			varlink_reply(call, json_pack("{s:s}", "answer", "accepted"));
+			varlink_reply(call, json_pack("{s:s}", "outcome", "accepted"));
 		else
 			varlink_reply(call,
-				      json_pack("{s:s, s:b, s:b, s:s*}", "answer", "accepted",
+				      json_pack("{s:s, s:b, s:b, s:s*}", "outcome", "accepted",
 						"done", 1, "failed", strcmp(name, "bad") == 0,
 						"progress",
 						strcmp(name, "bad") ? NULL : "fip1 is broken"));
@@ -199,7 +201,7 @@ static inline void echo_parameters(struct varlink_call *call, json_t *parameters
 	if (name && strcmp(name, "nope") == 0)
 		reply_no_such_object(call, "monitor", name);
 	else
-		varlink_reply(call, json_pack("{s:s}", "answer", text));
+		varlink_reply(call, json_pack("{s:s}", "outcome", text));
 	free(text);
 }
 
@@ -254,13 +256,13 @@ static inline void fence_status(struct varlink_call *call, json_t *parameters, v
 
 static inline void fence_history(struct varlink_call *call, json_t *parameters, void *userdata)
 {
-	const char *server = json_string_value(json_object_get(parameters, "server"));
+	const char *server = json_string_value(json_object_get(parameters, "node"));
 
 	(void)userdata;
 	if (server && strcmp(server, "nope") == 0)
-		reply_no_such_object(call, "server", server);
+		reply_no_such_object(call, "node", server);
 	else if (json_object_get(parameters, "limit"))
-		varlink_reply(call, json_pack("{s:[]}", "orders"));
+		varlink_reply(call, json_pack("{s:[]}", "operations"));
 	else
 		reply_file(call, "fence-history");
 }
@@ -270,12 +272,12 @@ static inline void reply_fence_request(struct varlink_call *call, const char *na
 				       const char *result)
 {
 	if (strcmp(name, "nope") == 0) {
-		reply_no_such_object(call, "server", name);
+		reply_no_such_object(call, "node", name);
 		return;
 	}
 	if (strcmp(name, "delta") == 0) {
 		varlink_reply_error(call, "io.holdfast.Agent.Refused",
-				    json_pack("{s:s, s:s}", "answer", "busy", "message",
+				    json_pack("{s:s, s:s}", "outcome", "busy", "message",
 					      "server delta is being fenced already"));
 		return;
 	}
@@ -296,7 +298,7 @@ static inline void reply_fence_request(struct varlink_call *call, const char *na
 
 static inline const char *server_parameter(const json_t *parameters)
 {
-	return json_string_value(json_object_get(parameters, "server"));
+	return json_string_value(json_object_get(parameters, "node"));
 }
 
 static inline void fence_off(struct varlink_call *call, json_t *parameters, void *userdata)
@@ -317,10 +319,10 @@ static inline void fence_confirm(struct varlink_call *call, json_t *parameters, 
 	(void)userdata;
 	if (strcmp(server_parameter(parameters), "gamma") == 0)
 		varlink_reply_error(call, "io.holdfast.Agent.Refused",
-				    json_pack("{s:s, s:s}", "answer", "target-up", "message",
+				    json_pack("{s:s, s:s}", "outcome", "target-up", "message",
 					      "server gamma: it is heard"));
 	else
-		varlink_reply(call, json_pack("{s:s}", "answer", "accepted"));
+		varlink_reply(call, json_pack("{s:s}", "outcome", "accepted"));
 }
 
 static const struct varlink_method methods[] = {
@@ -343,9 +345,9 @@ static const struct varlink_method methods[] = {
 	{"io.holdfast.Agent.GroupMove", VARLINK_ACCESS_OPERATE, handle_change_command},
 	{"io.holdfast.Agent.ResourceStart", VARLINK_ACCESS_OPERATE, handle_change_command},
 	{"io.holdfast.Agent.ResourceStop", VARLINK_ACCESS_OPERATE, handle_change_command},
-	{"io.holdfast.Agent.ServerStop", VARLINK_ACCESS_OPERATE, handle_change_command},
-	{"io.holdfast.Agent.ServerShutdown", VARLINK_ACCESS_OPERATE, handle_change_command},
-	{"io.holdfast.Agent.ServerReboot", VARLINK_ACCESS_OPERATE, handle_change_command},
+	{"io.holdfast.Agent.NodeStop", VARLINK_ACCESS_OPERATE, handle_change_command},
+	{"io.holdfast.Agent.NodeShutdown", VARLINK_ACCESS_OPERATE, handle_change_command},
+	{"io.holdfast.Agent.NodeReboot", VARLINK_ACCESS_OPERATE, handle_change_command},
 	{"io.holdfast.Agent.ClusterStart", VARLINK_ACCESS_OPERATE, handle_change_command},
 	{"io.holdfast.Agent.ClusterStop", VARLINK_ACCESS_OPERATE, handle_change_command},
 	{"io.holdfast.Agent.ClusterShutdown", VARLINK_ACCESS_OPERATE, handle_change_command},
@@ -359,7 +361,7 @@ static const struct varlink_method methods[] = {
 	{"io.holdfast.Agent.RatioSet", VARLINK_ACCESS_OPERATE, echo_parameters},
 	{"io.holdfast.Agent.RatioReset", VARLINK_ACCESS_OPERATE, echo_parameters},
 	{"io.holdfast.Agent.RatioGet", VARLINK_ACCESS_VIEW, ratio_get},
-	/* ServerStart is left out on purpose, to provoke MethodNotImplemented. */
+	/* NodeStart is left out on purpose, to provoke MethodNotImplemented. */
 	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 

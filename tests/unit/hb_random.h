@@ -341,8 +341,11 @@ static inline void rng_volumes(struct rng *rng, const struct hb_limits *limits,
 		actual->replica_state = (uint8_t)rng_below(rng, REPLICA_STATE_COUNT_);
 		actual->percent = (uint8_t)rng_below(rng, 101);
 		actual->maybe_stale = (uint8_t)rng_below(rng, MAYBE_STALE_COUNT_);
-		if (rng_below(rng, 2))
+		if (rng_below(rng, 2)) {
+			intent->stamps[0] = rng_number(rng);
+			intent->stamps[1] = rng_number(rng);
 			continue;
+		}
 		intent->history = rng_next(rng);
 		intent->acknowledged.lsn = rng_next(rng);
 		intent->acknowledged.timeline = (uint32_t)rng_next(rng);

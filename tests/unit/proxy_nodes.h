@@ -70,7 +70,7 @@ static void on_caller_gone(struct varlink_call *, void *userdata)
 }
 
 static const struct varlink_method agent_methods[] = {
-	{"io.holdfast.Agent.Lower", VARLINK_ACCESS_NONE, varlink_handle_lower_access},
+	{"io.holdfast.Agent.DropPrivileges", VARLINK_ACCESS_NONE, varlink_handle_lower_access},
 	{"io.test.Echo", VARLINK_ACCESS_VIEW, agent_echo},
 	{"io.test.Who", VARLINK_ACCESS_VIEW, agent_identify_caller},
 	{"io.test.Count", VARLINK_ACCESS_VIEW, agent_count},

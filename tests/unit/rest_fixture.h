@@ -80,7 +80,7 @@ static void accept_command(struct varlink_call *call, json_t *parameters, void *
 		varlink_reply_error(call, "io.holdfast.Agent.NoSuchGroup",
 				    json_pack("{s:s}", "group", group));
 	else
-		varlink_reply(call, json_pack("{s:s}", "answer", "accepted"));
+		varlink_reply(call, json_pack("{s:s}", "outcome", "accepted"));
 }
 
 /* Calls of the method Explain whose reply is deferred. */
@@ -167,7 +167,7 @@ static void site_promote(struct varlink_call *call, json_t *parameters, void *us
 	if (!failed)
 		schedule_role_change("active");
 	assert(json_is_true(json_object_get(parameters, "wait")));
-	varlink_reply(call, json_pack("{s:s, s:b, s:s}", "answer", "accepted", "failed", failed,
+	varlink_reply(call, json_pack("{s:s, s:b, s:s}", "outcome", "accepted", "failed", failed,
 				      "progress", "site \"b\" is away"));
 }
 

@@ -105,6 +105,11 @@ static inline void sample_remaining_state(struct sample_random *random, struct d
 		row->report_seq = sample_next(random) % (EPOCH_MAX + 1);
 		row->lost_s = sample_next(random);
 		row->force = sample_next(random) % 2;
+		if (sample_next(random) % 2) {
+			row->stamps[0] = sample_next(random);
+			row->stamps[1] = sample_next(random);
+			continue;
+		}
 		row->history = sample_next(random);
 		row->acknowledged.lsn = sample_next(random);
 		row->acknowledged.timeline = (uint32_t)sample_next(random);

@@ -198,14 +198,14 @@ TEST(muted_fips_block_neighbour_discovery, reset_state_map)
 	protect_address(fip_v4, 1);
 	protect_address(fip_v6, 1);
 	lease_publish(bpf_fixture.state, 1, clock_boottime().us + 600 * SECOND, 3, 3);
-	bpf_fixture.state->muted = 1;
+	bpf_fixture.state->features = KERNEL_FEATURE_MUTED;
 	check_packets(true, "others are muted");
 	protect_address(fip_v4, KERNEL_ADDRESS_MUTED);
 	protect_address(fip_v6, KERNEL_ADDRESS_MUTED);
 	neighbour_discovery_only = true;
 	check_packets(false, "muted");
 	neighbour_discovery_only = false;
-	bpf_fixture.state->muted = 0;
+	bpf_fixture.state->features = 0;
 	assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip_v4), 0);
 	assert_int_equal(bpf_map_delete_elem(bpf_fixture.addresses, fip_v6), 0);
 }

@@ -35,15 +35,15 @@ TEST(usage_errors_and_help)
 	expect_cli("status -H", CLI_USAGE, NULL, "option '--host' needs an argument");
 	expect_cli("status --host=", CLI_USAGE, NULL, "--host needs the name or address of a node");
 	expect_cli("status -g -m", CLI_USAGE, NULL, "choose one of --groups and --monitors");
-	expect_cli("status -s web", CLI_USAGE, NULL, "--summary takes no name");
-	expect_cli("status -m web", CLI_USAGE, NULL, "--monitors takes no name");
-	expect_cli("status --cl web", CLI_USAGE, NULL, "--cl takes no name");
+	expect_cli("status -s web", CLI_USAGE, NULL, "--summary does not accept an object name");
+	expect_cli("status -m web", CLI_USAGE, NULL, "--monitors does not accept an object name");
+	expect_cli("status --cl web", CLI_USAGE, NULL, "--cl does not accept an object name");
 	expect_cli("status --grp --mon", CLI_USAGE, NULL, "choose one of --grp and --mon");
 	expect_cli("toratio", CLI_USAGE, NULL, "'toratio' needs a subcommand");
 	expect_cli("timeouts set", CLI_USAGE, NULL, "needs an argument: RATIO [TIME]");
 	expect_cli("timeouts set 3", CLI_USAGE, NULL,
 		   "needs a duration, as in 'timeouts set 3 2m'");
-	expect_cli("timeouts set 1 2m", CLI_USAGE, NULL, "takes no duration");
+	expect_cli("timeouts set 1 2m", CLI_USAGE, NULL, "cannot be given with ratio 1");
 	expect_cli("timeouts set 0 2m", CLI_USAGE, NULL, "'0' is not a ratio from 1 to 10000");
 	expect_cli("timeouts set 10001 2m", CLI_USAGE, NULL, "'10001' is not a ratio");
 	expect_cli("timeouts set 2.5 2m", CLI_USAGE, NULL, "'2.5' is not a ratio");
@@ -269,8 +269,8 @@ static void check_stop_predictions(const char *tool)
 			      "  group failover1 will probably move to gamma\n"
 			      "  group failover2 will stop: no other node can run it\n");
 	check_stop_prediction(tool, "healthy",
-			      "\"text\": \"group failover1 will stop on alpha, too\"",
-			      "  group failover1 will stop on alpha, too\n"
+			      "\"text\": \"group failover1 will also stop on alpha\"",
+			      "  group failover1 will also stop on alpha\n"
 			      "  group failover2 will stop: no other node can run it\n");
 	check_stop_prediction(tool, "healthy", "\"text\": \"\"",
 			      "  group failover2 will stop: no other node can run it\n");
@@ -321,7 +321,7 @@ TEST(helper_programs_get_arguments)
 	snprintf(command, sizeof(command), "cp %s/../bin/holdfast %s", self, program);
 	assert_int_equal(system(command), 0);
 	assert_int_equal(run_copied_binary("config check x.conf", text, sizeof(text)), CLI_FAILED);
-	assert_non_null(strstr(text, "cannot run holdfast-tool"));
+	assert_non_null(strstr(text, "cannot run the helper program holdfast-tool"));
 	f = fopen(tool, "w");
 	assert_non_null(f);
 	fputs("#!/bin/sh\necho \"$#:$1:$2:$3\"\nexit 78\n", f);
@@ -329,6 +329,8 @@ TEST(helper_programs_get_arguments)
 	assert_int_equal(chmod(tool, 0755), 0);
 	assert_int_equal(run_copied_binary("config check x.conf", text, sizeof(text)), 78);
 	assert_string_equal(text, "2:check:x.conf:\n");
+	assert_int_equal(run_copied_binary("config check", text, sizeof(text)), 78);
+	assert_string_equal(text, "2:check:/etc/holdfast/holdfast.conf:\n");
 	assert_int_equal(run_copied_binary("config check --print x.conf", text, sizeof(text)), 78);
 	assert_string_equal(text, "3:check:x.conf:--print\n");
 	assert_int_equal(run_copied_binary("config check --json -- -x", text, sizeof(text)), 78);
@@ -344,7 +346,7 @@ TEST(helper_programs_get_arguments)
 	assert_string_equal(text, "7:--output:new.conf:--json\n");
 	assert_int_equal(run_copied_binary("beside --for 10m --run-checks", text, sizeof(text)),
 			 78);
-	assert_string_equal(text, "5:--beside:--for:600.000\n");
+	assert_string_equal(text, "5:--observe:--for:600.000\n");
 	assert_int_equal(rename(program, tool), 0);
 	snprintf(program, sizeof(program), "%s/holdfast", directory);
 	check_stop_predictions(tool);
@@ -364,7 +366,7 @@ TEST(keygen_creates_and_rotates_key)
 	expect_cli(line, CLI_OK, "key written", NULL);
 	assert_int_equal(stat(file, &st), 0);
 	assert_int_equal(st.st_mode & 0777, 0600);
-	expect_cli(line, CLI_FAILED, NULL, "exists. To add a new key to it");
+	expect_cli(line, CLI_FAILED, NULL, "exists. To add a new key");
 	snprintf(line, sizeof(line), "keygen --rotate --json %s", file);
 	json = run_cli_json(line, CLI_OK);
 	assert_true(json_is_true(json_object_get(json, "rotated")));

@@ -26,9 +26,9 @@ TEST(group_and_node_commands)
 		   "refused: no server can take group refused\n");
 	expect_cli("node start alpha", CLI_FAILED, NULL, "holdfastd does not support 'node start'");
 	expect_cli("group stop slow --timeout 0.05", CLI_TIMEOUT, NULL,
-		   "group 'slow': not answered in time");
+		   "group 'slow': timed out waiting for a reply");
 	json = run_cli_json("group start web --json", CLI_OK);
-	assert_string_equal(json_string_value(json_object_get(json, "answer")), "accepted");
+	assert_string_equal(json_string_value(json_object_get(json, "outcome")), "accepted");
 	json_decref(json);
 	json = run_cli_json("group start refused --json", CLI_FAILED);
 	assert_string_equal(
@@ -52,10 +52,10 @@ TEST(cluster_resource_monitor_commands)
 	expect_cli("resource stop nope", CLI_FAILED, NULL,
 		   "there is no resource 'nope'. To list them: holdfast resource list");
 	expect_cli("resource stop slow --timeout 50ms", CLI_TIMEOUT, NULL,
-		   "resource 'slow': not answered in time");
+		   "resource 'slow': timed out waiting for a reply");
 	expect_cli("monitor suspend disk", CLI_OK, "monitor disk: {\"monitor\":\"disk\"}\n", NULL);
 	expect_cli("monitor resume disk --node alpha", CLI_OK,
-		   "{\"monitor\":\"disk\",\"server\":\"alpha\"}\n", NULL);
+		   "{\"monitor\":\"disk\",\"node\":\"alpha\"}\n", NULL);
 	expect_cli("monitor fail nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
 	expect_cli("monitor unfail disk", CLI_OK, "monitor disk: ", NULL);
 	json = run_cli_json("monitor fail disk --json", CLI_OK);
@@ -87,8 +87,7 @@ TEST(timeout_ratio_commands)
 	expect_cli("timeouts set 10000 30d", CLI_OK, "\"time_us\":2592000000000}", NULL);
 	expect_cli("timeouts set 2 4h --wait", CLI_FAILED,
 		   "{\"ratio\":2,\"time_us\":14400000000,\"wait\":true}",
-		   "before the command "
-		   "was done");
+		   "before the command finished");
 	expect_cli("timeouts set 1", CLI_OK, "timeout ratio: {\"ratio\":1}\n", NULL);
 	expect_cli("timeouts reset", CLI_OK, "timeout ratio: {}\n", NULL);
 }
@@ -109,10 +108,10 @@ TEST(wait_reports_progress_and_result)
 	assert_string_equal(json_string_value(json_object_get(json, "reason")), "fip1 is broken");
 	json_decref(json);
 	expect_cli("group start unfinished --wait", CLI_FAILED, "starting",
-		   "stopped reporting before the command was done");
+		   "stopped reporting progress before the command finished");
 	expect_cli("group start nope --wait", CLI_FAILED, NULL, "there is no group 'nope'");
 	expect_cli("group start slow --wait --timeout 50ms", CLI_TIMEOUT, "group slow: stopping\n",
-		   "not finished in time");
+		   "timed out waiting for the result");
 	json = run_cli_json("group move web --wait --json", CLI_OK);
 	assert_true(json_is_true(json_object_get(json, "done")));
 	assert_true(json_is_false(json_object_get(json, "failed")));
@@ -128,7 +127,7 @@ TEST(disruptive_commands_need_yes)
 	expect_cli("node stop beta", CLI_USAGE, NULL,
 		   "  group failover1 will move, or stop if no other node can run it\n"
 		   "  group failover2 will move, or stop if no other node can run it\n"
-		   "holdfast: 'node stop' was not confirmed. To do this without a terminal: "
+		   "holdfast: 'node stop' requires confirmation. To run it without a terminal, add "
 		   "--yes");
 	expect_cli("node stop beta --yes", CLI_OK, "node beta: accepted", NULL);
 	expect_cli("node stop -y beta --wait", CLI_OK, "node beta: done", NULL);
@@ -141,7 +140,7 @@ TEST(disruptive_commands_need_yes)
 	expect_cli("node shutdown nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("cluster stop", CLI_USAGE, NULL,
 		   "  group failover1 will stop\n  group failover2 will stop\n"
-		   "holdfast: 'cluster stop' was not confirmed");
+		   "holdfast: 'cluster stop' requires confirmation");
 	expect_cli("cluster shutdown", CLI_USAGE, NULL,
 		   "  node beta will be powered off\n  node gamma will be powered off\nholdfast: ");
 	expect_cli("cluster reboot --yes --wait", CLI_OK, "cluster: done\n", NULL);

@@ -12,7 +12,7 @@ TEST(fence_status_and_history)
 	expect_cli("fence status nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	agent_start("node-down");
 	expect_cli("fence status", CLI_FAILED,
-		   "      order          : fencing by alpha failed, "
+		   "      operation      : fencing by alpha failed, "
 		   "next attempt",
 		   NULL);
 	expect_cli("fence status alpha", CLI_OK, "   *alpha ...........: Normal  ", NULL);
@@ -21,10 +21,10 @@ TEST(fence_status_and_history)
 	expect_cli("fence status delta --long", CLI_FAILED, "to be fenced by gamma in 2.6 s", NULL);
 	expect_cli("fence status epsilon", CLI_OK, "fenced by gamma", NULL);
 	json = run_cli_json("fence status epsilon --json", CLI_OK);
-	assert_int_equal(json_array_size(json_object_get(json, "servers")), 1);
+	assert_int_equal(json_array_size(json_object_get(json, "nodes")), 1);
 	json_decref(json);
 	json = run_cli_json("fence status --json", CLI_FAILED);
-	assert_int_equal(json_array_size(json_object_get(json, "servers")), 7);
+	assert_int_equal(json_array_size(json_object_get(json, "nodes")), 7);
 	json_decref(json);
 	expect_cli("fence history", CLI_OK,
 		   "beta      off     confirmed  23.4 s, level 2, cluster\n", NULL);
@@ -32,7 +32,7 @@ TEST(fence_status_and_history)
 	expect_cli("fence history -n 0", CLI_OK, NULL, NULL);
 	expect_cli("fence history nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	json = run_cli_json("fence history --json", CLI_OK);
-	assert_int_equal(json_array_size(json_object_get(json, "orders")), 5);
+	assert_int_equal(json_array_size(json_object_get(json, "operations")), 5);
 	json_decref(json);
 	agent_stop();
 	expect_cli("fence status", CLI_NO_AGENT, NULL, "holdfastd not reachable");
@@ -54,7 +54,8 @@ TEST(fence_power_commands)
 		   "  by bmc-beta, else pdu:3 + pdu:4\n"
 		   "  group failover1 will move, or stop if no other node can run it\n"
 		   "  group failover2 will move, or stop if no other node can run it\n"
-		   "holdfast: 'fence off' was not confirmed. To do this without a terminal: --yes");
+		   "holdfast: 'fence off' requires confirmation. To run it without a terminal, add "
+		   "--yes");
 	expect_cli("fence reset zeta", CLI_USAGE, NULL,
 		   "  To stop it cleanly instead: holdfast node shutdown zeta");
 	expect_cli("fence cycle beta", CLI_USAGE, NULL,
@@ -93,7 +94,7 @@ TEST(fence_test_command)
 	json = run_cli_json("fence test --json", CLI_OK);
 	assert_int_equal(json_array_size(json_object_get(json, "tests")), 1);
 	json_decref(json);
-	expect_cli("fence test --power-cycle", CLI_USAGE, NULL, "needs the name of a standby node");
+	expect_cli("fence test --power-cycle", CLI_USAGE, NULL, "a node that runs no groups");
 	expect_cli("fence test beta --level 2", CLI_USAGE, NULL, "--level needs --power-cycle");
 	expect_cli("fence test beta --power-cycle", CLI_USAGE, NULL, "--yes");
 	agent_start("node-down");
@@ -122,7 +123,7 @@ TEST(fence_confirm_needs_long_option)
 	assert_non_null(json_object_get(json, "error"));
 	json_decref(json);
 	json = run_cli_json("fence confirm beta --i-checked-that-it-is-off --json", CLI_OK);
-	assert_string_equal(json_string_value(json_object_get(json, "answer")), "accepted");
+	assert_string_equal(json_string_value(json_object_get(json, "outcome")), "accepted");
 	json_decref(json);
 }
 

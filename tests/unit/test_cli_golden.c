@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * tests/golden/cli/NAME.json is a Status object, and NAME.VIEW is the expected output of `holdfast
- * status` for it. After a deliberate change of the layout, run UPDATE_GOLDEN=1
+ * status` for it. After a deliberate change of the layout, run GOLDEN_UPDATE=1
  * build/test/test_cli_golden and review the diff line by line.
  */
 #include "cli/render.h"
@@ -116,7 +116,7 @@ static void check_golden_view(const char *name, const json_t *status, const stru
 	if (strcmp(want, got) != 0) {
 		size_t line = first_differing_line(want, got);
 
-		if (getenv("UPDATE_GOLDEN"))
+		if (getenv("GOLDEN_UPDATE"))
 			update_golden_file(path, got);
 		fail_msg("%s: line %zu differs; printed was:\n%s", path, line, got);
 	}

@@ -40,15 +40,22 @@ static json_t *parse_json(const char *text)
 
 /* ---- captured layouts ---- */
 
-#define CAPTURED_STATUS                                                                          \
-	"{\"cluster\":\"cluster-x600\",\"servers\":["                                            \
-	"{\"name\":\"116rhel94\",\"self\":true,\"status\":\"Online\",\"hears\":[\"117rhel94\"]," \
-	"\"links\":[{\"link\":0,\"status\":\"Normal\"}]},"                                       \
-	"{\"name\":\"117rhel94\",\"status\":\"Online\",\"hears\":[\"116rhel94\"],"               \
-	"\"links\":[{\"link\":0,\"status\":\"Normal\"}]}],"                                      \
-	"\"groups\":[{\"name\":\"failover1\",\"status\":\"Online\",\"current\":\"116rhel94\","   \
-	"\"resources\":[\"exec1\"]}%s],"                                                         \
-	"\"resources\":[{\"name\":\"exec1\",\"type\":\"exec\",\"status\":\"Online\"}],"          \
+#define CAPTURED_STATUS                                                \
+	"{\"cluster\":\"cluster-x600\","                               \
+	"\"nodes\":["                                                  \
+	"{\"name\":\"116rhel94\",\"self\":true,\"status\":\"Online\"," \
+	"\"reachable_nodes\":[\"117rhel94\"],"                         \
+	"\"links\":[{\"link\":0,"                                      \
+	"\"status\":\"Normal\"}]},"                                    \
+	"{\"name\":\"117rhel94\",\"status\":\"Online\","               \
+	"\"reachable_nodes\":[\"116rhel94\"],"                         \
+	"\"links\":[{\"link\":0,"                                      \
+	"\"status\":\"Normal\"}]}],"                                   \
+	"\"groups\":[{\"name\":\"failover1\",\"status\":\"Online\","   \
+	"\"current\":\"116rhel94\","                                   \
+	"\"resources\":[\"exec1\"]}%s],"                               \
+	"\"resources\":[{\"name\":\"exec1\",\"type\":\"exec\","        \
+	"\"status\":\"Online\"}],"                                     \
 	"\"monitors\":[{\"name\":\"userw\",\"type\":\"userspace\",\"status\":\"Normal\"}]}"
 
 static json_t *captured_status(const char *more_groups)
@@ -128,7 +135,7 @@ TEST(info_layout)
 TEST(heartbeat_map_layout)
 {
 	json_t *status = parse_json(
-		"{\"cluster\":\"cluster\",\"servers\":["
+		"{\"cluster\":\"cluster\",\"nodes\":["
 		"{\"name\":\"server1\",\"self\":true,\"status\":\"Online\","
 		"\"paths\":{\"server2\":[0]}},"
 		"{\"name\":\"server2\",\"status\":\"Online\",\"paths\":{\"server1\":[0]},"
@@ -164,7 +171,7 @@ TEST(heartbeat_map_layout)
 TEST(long_names_are_truncated)
 {
 	json_t *status =
-		parse_json("{\"servers\":[{\"name\":\"0123456789abcdefg\",\"status\":\"Online\"}],"
+		parse_json("{\"nodes\":[{\"name\":\"0123456789abcdefg\",\"status\":\"Online\"}],"
 			   "\"groups\":[{\"name\":\"container-recovery\",\"status\":\"Online\","
 			   "\"resources\":[\"0123456789abcde\"]}]}");
 	char *text = render_to_string(render_status_summary, status, false, false);
@@ -318,7 +325,7 @@ static json_t *build_heartbeat_status(const struct heartbeat_case *c)
 				      json_pack("{s:s, s:b, s:[o, o]}", "status", c->status[i],
 						"self", i == 0, "links", link_row(0, c->pair[i][0]),
 						link_row(1, c->pair[i][1])));
-	return json_pack("{s:o}", "servers", servers);
+	return json_pack("{s:o}", "nodes", servers);
 }
 
 TEST(link_status_aggregation)
@@ -326,7 +333,7 @@ TEST(link_status_aggregation)
 	for (size_t k = 0; k < sizeof(heartbeat_cases) / sizeof(*heartbeat_cases); k++) {
 		const struct heartbeat_case *c = &heartbeat_cases[k];
 		json_t *status = build_heartbeat_status(c);
-		const json_t *servers = field_get_array(status, "servers");
+		const json_t *servers = field_get_array(status, "nodes");
 
 		assert_int_equal(heartbeat_link_count(status), 2);
 		for (size_t i = 0; i < 3; i++)

@@ -104,7 +104,7 @@ TEST(list_commands)
 
 	agent_start("healthy");
 	expect_cli("group list", CLI_OK,
-		   "NAME       STATUS  CURRENT  WANTED  NODES\n"
+		   "NAME       STATUS  CURRENT  TARGET  NODES\n"
 		   "failover1  Online  alpha    online  alpha,beta,gamma\n"
 		   "failover2  Online  beta     online  beta,gamma\n",
 		   NULL);
@@ -120,7 +120,7 @@ TEST(list_commands)
 	expect_cli("monitor list nope", CLI_FAILED, NULL, "there is no monitor 'nope'");
 	expect_cli("group list nope", CLI_FAILED, NULL, "there is no group 'nope'");
 	json = run_cli_json("node list --json", CLI_OK);
-	assert_int_equal(json_array_size(json_object_get(json, "servers")), 3);
+	assert_int_equal(json_array_size(json_object_get(json, "nodes")), 3);
 	json_decref(json);
 	agent_start("monitors");
 	expect_cli("monitor list web-http", CLI_OK,
@@ -354,17 +354,17 @@ TEST(detection_time_advice)
 	} cases[] = {
 		{90, 31000,
 		 "In the last 90 days, the longest gap between heartbeats was 31 ms.\n"
-		 "Failures could be detected faster: detection_time = \"130ms\"\n\n"},
+		 "Failures could be detected faster with detection_time = \"130ms\"\n\n"},
 		{90, 90000, ""},
 		{6, 31000, ""},
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		json_t *status = json_pack("{s:i, s:[{s:b}, {s:[{s:I, s:I}, {s:I, s:I}]}]}",
-					   "timeout_us", 300000, "servers", "self", 1, "links",
-					   "gap_us_max", (json_int_t)250000, "heard_us",
-					   (json_int_t)1, "gap_us_max", cases[i].gap_us, "heard_us",
-					   cases[i].days * 86400 * (json_int_t)USEC_PER_SEC);
+		json_t *status = json_pack(
+			"{s:i, s:[{s:b}, {s:[{s:I, s:I}, {s:I, s:I}]}]}", "timeout_us", 300000,
+			"nodes", "self", 1, "links", "gap_us_max", (json_int_t)250000,
+			"connected_us", (json_int_t)1, "gap_us_max", cases[i].gap_us,
+			"connected_us", cases[i].days * 86400 * (json_int_t)USEC_PER_SEC);
 		char *text = NULL;
 		size_t n = 0;
 		FILE *f = open_memstream(&text, &n);

@@ -30,7 +30,7 @@
 	"    restarts = 3; failovers = 2; before_final = [ \"/bin/true\" ]; },\n" \
 	"  { type = \"process\"; name = \"m2\"; process = \"app\"; target = \"g1\";\n" \
 	"    nodes = \"n3\"; timing = \"always\"; final_action = \"reboot\"; },\n" \
-	"  { type = \"userspace\"; name = \"m3\"; recovery = \"server\"; } );\n"
+	"  { type = \"userspace\"; name = \"m3\"; recovery = \"node\"; } );\n"
 #define WAITING \
 	"groups = ( { name = \"a\"; failover = \"manual\"; failback = \"auto\";\n" \
 	"    failover_limit = 0; start_after = [ \"c\", \"b\" ];\n" \

@@ -119,6 +119,26 @@ TEST(printed_config_has_same_hash)
 	free(managed);
 }
 
+/* An older version may not know a key, so a stored file names only the keys that are in use. */
+TEST(stored_file_omits_defaults)
+{
+	struct config *config =
+		load_valid_config("cluster = { name = \"c\"; };\n"
+				  "agent = { run_directory = \"/run/holdfast;2\";\n"
+				  "key_file = \"/etc/holdfast/[key]\"; };\n"
+				  "nodes = ( { name = \"n1\"; links = [ \"10.0.0.1\" ]; } );\n"
+				  "managed = { uuid = \"0\"; last_id = 0; };\n");
+	char *file = config_print_file(config);
+
+	assert_null(strstr(file, "state_directory"));
+	assert_null(strstr(file, "last_id"));
+	assert_non_null(strstr(file, "\nmanaged = {"));
+	assert_non_null(strstr(file, "/run/holdfast;2"));
+	assert_non_null(strstr(file, "/etc/holdfast/[key]"));
+	config_free(config);
+	free(file);
+}
+
 TEST(join_replaces_managed_part)
 {
 	static const struct {

@@ -174,7 +174,7 @@ static void write_group(FILE *out, unsigned int group, unsigned int hosts)
 			random_bool() ? "auto" : "manual", random_bool() ? "auto" : "manual",
 			random_below(101));
 	if (random_bool())
-		fputs("stop_wait_on = [ \"server\", \"cluster\" ];\n", out);
+		fputs("stop_wait_on = [ \"node\", \"cluster\" ];\n", out);
 	fputs("resources = (\n", out);
 	for (unsigned int i = 0; i < n; i++)
 		write_resource(out, group, rank, n, i);
@@ -206,7 +206,7 @@ static void write_monitor(FILE *out, unsigned int i, unsigned int groups)
 			random_bool() ? "active" : "always");
 	if (random_bool())
 		fprintf(out, "recovery = \"%s\"; final_action = \"%s\";\n",
-			random_bool() ? "server" : "none",
+			random_bool() ? "node" : "none",
 			finals[random_below(sizeof finals / sizeof *finals)]);
 	fprintf(out, "interval = \"%ums\"; critical = %s; restarts = %u; }\n",
 		100 + random_below(9999), random_bool() ? "true" : "false", random_below(101));

@@ -139,7 +139,7 @@ TEST(missing_programs_are_warnings)
 	free(text);
 	assert_int_equal(report.n, 5);
 	assert_int_equal(report.errors, 0);
-	assert_true(report_contains("power_command = \"/bin/echo\" is run instead"));
+	assert_true(report_contains("power_command = \"/bin/echo\" replaces the real"));
 	assert_true(report_contains("resource \"x\": agent \"heartbeat:No-Such-Agent\""));
 	assert_true(report_contains(
 		"/usr/lib/ocf/resource.d/heartbeat/No-Such-Agent, which cannot be executed on this "
@@ -263,8 +263,8 @@ TEST(warns_of_drbd_without_start_retries)
 	resource_check_drbd_config(config, "/nowhere", &report);
 	assert_int_equal(report.n, 1);
 	assert_true(
-		report_contains("the other node has failed, and refuses to start until then. Add "
-				"start_retries = 20"));
+		report_contains("the other node has failed, and the resource cannot start until "
+				"then. Add start_retries = 20"));
 	config = config_free(config);
 }
 

@@ -13,8 +13,8 @@
 #define NEW	 "{'parameters':{'hash':'new','generation':5,'problem':'','stopped':false}}"
 #define DONE	 "{'parameters':{}}"
 #define READY(x) "{'parameters':{'hash':'new'," x "}}"
-#define REFUSED(answer)                                                           \
-	"{'error':'" VARLINK_INTERFACE "Refused','parameters':{'answer':'" answer \
+#define REFUSED(answer)                                                            \
+	"{'error':'" VARLINK_INTERFACE "Refused','parameters':{'outcome':'" answer \
 	"','message':'no'}}"
 
 static struct {
@@ -68,7 +68,7 @@ static struct transaction start_transaction(const char *const *script)
 	return (struct transaction){
 		.socket = agent.address.sun_path,
 		.text = "text",
-		.status = json_pack("{s:[{s:s, s:b}]}", "servers", "name", "n1", "self", 1)};
+		.status = json_pack("{s:[{s:s, s:b}]}", "nodes", "name", "n1", "self", 1)};
 }
 
 static void finish_transaction(struct transaction *t)

@@ -148,7 +148,7 @@ API_TEST(command_becomes_core_request)
 	assert_int_equal(fake_core.posted.request.object, EXEC1);
 	assert_int_equal(fake_core.posted.request.ratio, 7);
 	assert_int_equal(fake_core.posted.request.value, 1234567);
-	assert_string_equal(last_reply_string(&call, "answer"), "accepted");
+	assert_string_equal(last_reply_string(&call, "outcome"), "accepted");
 }
 
 /*
@@ -164,17 +164,19 @@ API_TEST(rejection_messages)
 		{REPLY_NO_QUORUM, "no-quorum",
 		 "monitor http: command refused, this node has no quorum"},
 		{REPLY_BUSY, "busy",
-		 "monitor http: a conflicting command, issued at the same time, came first"},
-		{REPLY_BAD_TARGET, "bad-target", "monitor http: node n2 is not in its node list"},
+		 "monitor http: a conflicting command, issued at the same time, was "
+		 "accepted first"},
+		{REPLY_BAD_TARGET, "bad-target",
+		 "monitor http: node n2 is not in the group's node list"},
 		{REPLY_TARGET_DOWN, "target-down", "monitor http: node n2 is not in the cluster"},
 		{REPLY_NO_TARGET, "no-target", "no other node can run it"},
 		{REPLY_OFFLINE, "offline", "monitor http is stopped"},
 		{REPLY_STORE_FAILED, "store-failed", "cannot write its state directory"},
 		{REPLY_TIMEOUT, "timeout", "may still take effect"},
 		{REPLY_SUSPENDED, "suspended", "monitor http: refused in maintenance mode"},
-		{REPLY_EXCLUDED, "excluded", "rule forbids it on node n2"},
-		{REPLY_MONITOR_ERROR, "unfit", "monitor reports an error on node n2"},
-		{REPLY_BAD_VALUE, "bad-value", "the ratio must be 1 to 10000"},
+		{REPLY_EXCLUDED, "excluded", "prevents the group from running on node n2"},
+		{REPLY_MONITOR_ERROR, "monitor-error", "monitor reports an error on node n2"},
+		{REPLY_BAD_VALUE, "bad-value", "ratio must be between 1 and 10000"},
 		{REPLY_NOT_READY, "not-ready", "does not have the new configuration"},
 		{REPLY_CODE_COUNT_, "?", "monitor http: command refused"},
 	};
@@ -184,7 +186,7 @@ API_TEST(rejection_messages)
 		if (!strstr(message_for_reply(c, cases[i].code), cases[i].message))
 			fail_msg("%s: %s", cases[i].word, last_reply_string(&call, "message"));
 		assert_string_equal(call.error, "Refused");
-		assert_string_equal(last_reply_string(&call, "answer"), cases[i].word);
+		assert_string_equal(last_reply_string(&call, "outcome"), cases[i].word);
 	}
 	fake_core.self.mode = NODE_MODE_STOPPED;
 	assert_non_null(strstr(message_for_reply(c, REPLY_NO_QUORUM),
@@ -196,7 +198,7 @@ API_TEST(unreachable_node_message)
 {
 	assert_string_equal(
 		message_for_reply(make_command(REQUEST_NODE_START, 1), REPLY_TARGET_DOWN),
-		"node n2 is unreachable. If it is on, start holdfastd there: "
+		"node n2 is unreachable. If the node is powered on, start holdfastd on it: "
 		"systemctl start holdfast");
 }
 
@@ -209,10 +211,10 @@ API_TEST(message_if_node_needed_for_quorum)
 	fake_core.self.view.members = 3;
 	assert_string_equal(
 		message_for_reply(make_command(REQUEST_NODE_SHUTDOWN, 1), REPLY_NEEDED_FOR_QUORUM),
-		"node n2 is needed: without it the other nodes lose quorum and all "
-		"groups stop. Start n3 first. For all nodes at once: holdfast cluster "
-		"shutdown. To accept the outage, repeat the command with --force");
-	assert_string_equal(last_reply_string(&call, "answer"), "needed");
+		"node n2 is needed for quorum: without it the other nodes lose quorum and all "
+		"groups stop. Start n3 first. To apply the command to all nodes, run: "
+		"holdfast cluster shutdown. To accept the outage, repeat the command with --force");
+	assert_string_equal(last_reply_string(&call, "outcome"), "needed");
 }
 
 static void record_obstacle_event(enum event_id id, uint8_t node, const char *text)
@@ -232,7 +234,7 @@ API_TEST(rejection_names_prerequisite)
 	c.group = DB;
 	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ),
 			    "group db: cannot run on node n2");
-	assert_string_equal(last_reply_string(&call, "answer"), "obstacle");
+	assert_string_equal(last_reply_string(&call, "outcome"), "unmet-prerequisite");
 	record_obstacle_event(EVENT_PREREQUISITE_UNMET, 1, "no eth7");
 	assert_string_equal(message_for_reply(c, REPLY_UNMET_PREREQ),
 			    "group db: cannot run on node n2: no eth7");
@@ -294,14 +296,14 @@ API_TEST(concurrent_command_is_rejected)
 	submit_command(&call, stop);
 	assert_int_equal(fake_core.n_posted, 1);
 	assert_json_has(call.last,
-			"{'answer': 'busy', 'message': 'group web: a conflicting command, issued "
-			"on node n1 at the same time, came first. Repeat this command to "
+			"{'outcome': 'busy', 'message': 'group web: a conflicting command, issued "
+			"on node n1 at the same time, was accepted first. Repeat this command to "
 			"override it'}");
 	other.group = DB;
 	(void)message_for_reply(other, REPLY_ACCEPTED);
 	(void)message_for_reply(make_command(REQUEST_CLUSTER_SUSPEND, ANY), REPLY_ACCEPTED);
 	command_on_core_result(&api, token, REPLY_ACCEPTED, &own_request);
-	assert_string_equal(last_reply_string(&first, "answer"), "accepted");
+	assert_string_equal(last_reply_string(&first, "outcome"), "accepted");
 	/* The second command is accepted now that the core has replied to the first. */
 	(void)message_for_reply(stop, REPLY_ACCEPTED);
 	assert_int_equal(fake_core.n_posted, 4);
@@ -318,7 +320,7 @@ API_TEST(command_table_full)
 		command_drop_call(&api, &call);
 	}
 	submit_command(&call, make_command(REQUEST_GROUP_START, ANY));
-	assert_string_equal(last_reply_string(&call, "answer"), "busy");
+	assert_string_equal(last_reply_string(&call, "outcome"), "busy");
 	send_core_reply(REPLY_ACCEPTED); /* No client is left to notify. */
 	(void)message_for_reply(make_command(REQUEST_GROUP_START, ANY), REPLY_ACCEPTED);
 }
@@ -350,14 +352,14 @@ API_TEST(methods_map_to_requests)
 		uint16_t group, object;
 		uint8_t target;
 	} table[] = {
-		{"GroupStart", "{'group':'db','server':'n2'}", REQUEST_GROUP_START, DB, 0, 1},
+		{"GroupStart", "{'group':'db','node':'n2'}", REQUEST_GROUP_START, DB, 0, 1},
 		{"GroupMove", "{'group':'db'}", REQUEST_GROUP_MOVE, DB, 0, ANY},
-		{"GroupStop", "{'group':'web','server':'n1'}", REQUEST_GROUP_STOP, WEB, 0, ANY},
+		{"GroupStop", "{'group':'web','node':'n1'}", REQUEST_GROUP_STOP, WEB, 0, ANY},
 		{"ResourceStop", "{'resource':'exec1'}", REQUEST_RESOURCE_STOP, WEB, EXEC1, ANY},
-		{"MonitorFail", "{'monitor':'http','server':'n3'}", REQUEST_MONITOR_FAIL, 0, 0, 2},
-		{"ServerReboot", "{'server':'n2'}", REQUEST_NODE_REBOOT, 0, 0, 1},
+		{"MonitorFail", "{'monitor':'http','node':'n3'}", REQUEST_MONITOR_FAIL, 0, 0, 2},
+		{"NodeReboot", "{'node':'n2'}", REQUEST_NODE_REBOOT, 0, 0, 1},
 		{"ClusterResume", "{}", REQUEST_CLUSTER_RESUME, 0, 0, ANY},
-		{"FenceConfirm", "{'server':'n3'}", REQUEST_FENCE_CONFIRM, 0, 0, 2},
+		{"FenceConfirm", "{'node':'n3'}", REQUEST_FENCE_CONFIRM, 0, 0, 2},
 	};
 
 	for (size_t i = 0; i < COUNT(table); i++) {
@@ -374,12 +376,12 @@ API_TEST(methods_map_to_requests)
 /* "force" applies only to commands that could cause a loss of quorum (O5). */
 API_TEST(force_applies_only_to_node_stops)
 {
-	static const char *const methods[] = {"ServerStart", "ServerStop", "ServerShutdown",
-					      "ServerReboot"};
+	static const char *const methods[] = {"NodeStart", "NodeStop", "NodeShutdown",
+					      "NodeReboot"};
 
 	for (size_t i = 0; i < COUNT(methods); i++)
 		assert_int_equal(
-			call_command_method(methods[i], "{'server':'n2','force':true}")->force,
+			call_command_method(methods[i], "{'node':'n2','force':true}")->force,
 			i > 0);
 }
 
@@ -390,30 +392,30 @@ API_TEST(invalid_commands_are_rejected)
 	} table[] = {
 		{"GroupStart", "{}", "InvalidParameter", ""},
 		{"GroupStart", "{'group':'none'}", "NoSuchGroup", ""},
-		{"GroupStart", "{'group':'web','server':'n9'}", "NoSuchServer", ""},
-		{"FenceConfirm", "{'server':'n9'}", "NoSuchServer", ""},
+		{"GroupStart", "{'group':'web','node':'n9'}", "NoSuchNode", ""},
+		{"FenceConfirm", "{'node':'n9'}", "NoSuchNode", ""},
 		{"GroupStart", "{'group':'web','idle':1}", "InvalidParameter", ""},
 		{"ClusterStop", "{'wait':'yes'}", "InvalidParameter", ""},
-		{"GroupStop", "{'group':'web','server':'n2'}", "Refused", "elsewhere"},
+		{"GroupStop", "{'group':'web','node':'n2'}", "Refused", "wrong-node"},
 		/*
 		 * `while_connected` is allowed only for the local node, because another node may be
 		 * unreachable when the stop must be undone.
 		 */
-		{"ServerStop", "{'server':'n2','while_connected':true}", "Refused", "elsewhere"},
+		{"NodeStop", "{'node':'n2','while_connected':true}", "Refused", "wrong-node"},
 	};
 
 	for (size_t i = 0; i < COUNT(table); i++) {
 		assert_int_equal(call_command_method(table[i].method, table[i].parameters)->kind,
 				 REQUEST_NONE);
 		assert_string_equal(call.error, table[i].error);
-		assert_string_equal(last_reply_string(&call, "answer"), table[i].answer);
+		assert_string_equal(last_reply_string(&call, "outcome"), table[i].answer);
 	}
 }
 
 static bool is_busy(const char *method, const char *parameters)
 {
 	return !call_command_method(method, parameters)->kind &&
-	       strcmp(last_reply_string(&call, "answer"), "busy") == 0;
+	       strcmp(last_reply_string(&call, "outcome"), "busy") == 0;
 }
 
 /*
@@ -452,9 +454,9 @@ API_TEST(fault_is_undone_on_disconnect)
 		const char *method, *parameters;
 		enum request_kind made, ended;
 	} table[] = {
-		{"ServerStop", "{'server':'n1','while_connected':true}", REQUEST_NODE_STOP,
+		{"NodeStop", "{'node':'n1','while_connected':true}", REQUEST_NODE_STOP,
 		 REQUEST_NODE_START},
-		{"MonitorFail", "{'monitor':'http','server':'n1','while_connected':true}",
+		{"MonitorFail", "{'monitor':'http','node':'n1','while_connected':true}",
 		 REQUEST_MONITOR_FAIL, REQUEST_MONITOR_UNFAIL},
 	};
 
@@ -674,7 +676,8 @@ API_TEST(node_stop_fails_if_daemon_restarts)
 	EXPECT_PROGRESS(NODE_STOP, 1, RUNNING, "");
 	n2->phase = NODE_MODE_ONLINE;
 	expect_progress_after(10, OUTCOME_RUNNING, "");
-	expect_progress_after(4, OUTCOME_FAILED, "holdfastd on n2 restarted before it had stopped");
+	expect_progress_after(4, OUTCOME_FAILED,
+			      "holdfastd on n2 restarted before the stop was complete");
 }
 
 /* A failed start ends the command, unless the start is retried. */
@@ -769,18 +772,18 @@ API_TEST(superseded_command_is_reported)
 	ha_time begun = clock_boottime();
 
 	assert_string_equal(message_for_reply(start, REPLY_ACCEPTED), "");
-	assert_string_equal(last_reply_string(&call, "answer"), "accepted");
+	assert_string_equal(last_reply_string(&call, "outcome"), "accepted");
 	assert_true(ha_time_since(clock_boottime(), begun) >= 50 * USEC_PER_MSEC);
 	web->desired.request = later_request;
 	web->desired.target = 2;
 	assert_string_equal(message_for_reply(start, REPLY_ACCEPTED), "group web: " LATER);
-	assert_string_equal(last_reply_string(&call, "answer"), "busy");
+	assert_string_equal(last_reply_string(&call, "outcome"), "busy");
 
 	reset_to_healthy_cluster();
 	stop_web();
 	web->blocked = GROUP_BLOCK_SUSPENDED; /* The reply says that the start is blocked. */
 	(void)message_for_reply(make_command(REQUEST_GROUP_START, ANY), REPLY_ACCEPTED);
-	assert_json_has(call.last, "{'answer': 'accepted', "
+	assert_json_has(call.last, "{'outcome': 'accepted', "
 				   "'progress': 'group web is offline: maintenance mode is on'}");
 
 	fake_manager.call = NULL;
@@ -804,9 +807,9 @@ API_TEST(config_change_ends_waiting)
 	submit_command(&open, make_command(REQUEST_CLUSTER_SUSPEND, ANY));
 	api.shm->monitors[0].wall_us = 1;
 	change_config();
-	assert_string_equal(last_reply_string(&renumbered, "answer"), "timeout");
+	assert_string_equal(last_reply_string(&renumbered, "outcome"), "timeout");
 	assert_int_equal(api.shm->monitors[0].wall_us, 0);
 	assert_false(open.ended);
 	send_core_reply(REPLY_BUSY);
-	assert_string_equal(last_reply_string(&open, "answer"), "busy");
+	assert_string_equal(last_reply_string(&open, "outcome"), "busy");
 }

@@ -184,24 +184,25 @@ TEST(fence_status_fields, fence_api_setup, api_fixture_teardown)
 	fake_core.peer[1].state = PEER_UNREACHABLE;
 	fake_core.self.even_split = true;
 	status = manager_reply(handle_fence_status);
-	assert_json_has(status,
-			"{'takeover': 'fence', 'self': 'n1', 'action': 'reboot', 'tie': true, "
-			"'tie_breaking': false}");
-	assert_json_has(json_at(status, "servers.0"),
+	assert_json_has(
+		status,
+		"{'takeover': 'fence', 'self': 'n1', 'action': 'reboot', 'even_split': true, "
+		"'tie_breaking': false}");
+	assert_json_has(json_at(status, "nodes.0"),
 			/* The local node's own device. */
 			"{'self': true, 'levels.0.devices.0.status': 'Unused'}");
 	assert_json_has(
-		json_at(status, "servers.1"),
-		"{'check': 'Caution', 'checks.0.server': 'n1', 'checks.0.status': 'Caution', "
+		json_at(status, "nodes.1"),
+		"{'check': 'Caution', 'checks.0.node': 'n1', 'checks.0.status': 'Caution', "
 		"'checks.1.status': 'Normal', 'state': 'running', 'executor': 'n1', 'level': 2, "
-		"'try': 1, 'off': 6, 'member': false, "
+		"'attempt': 1, 'off': 6, 'member': false, "
 		/* A failed fence test does not count as a fencing failure. */
 		"'failure_wall_us': 200, 'failure_text': 'reads on'}");
-	assert_json_has(json_at(status, "servers.1.levels"),
+	assert_json_has(json_at(status, "nodes.1.levels"),
 			"{'0.devices.0.status': 'Error', '0.devices.0.text': 'no answer', "
 			"'0.timeout_us': 20000000, '1.devices.0.name': 'pdu:3', "
 			"'1.devices.0.longest_off_us': 3210000, '1.timeout_us': 5000000}");
-	assert_json_has(json_at(status, "servers.2"),
+	assert_json_has(json_at(status, "nodes.2"),
 			"{'check': 'Unused', 'executor': null, 'level': null}");
 }
 
@@ -216,7 +217,7 @@ TEST(status_of_remote_executor, fence_api_setup, api_fixture_teardown)
 	fake.records[0].action = FENCE_OP_OFF;
 	fake.records[0].ok = true;
 	assert_json_has(manager_reply(handle_fence_status),
-			"{'servers.1.level': null, 'servers.1.failure_text': null}");
+			"{'nodes.1.level': null, 'nodes.1.failure_text': null}");
 }
 
 /* A failed fence request is no longer shown once its target is reachable or confirmed off. */
@@ -256,13 +257,14 @@ TEST(fencing_in_cluster_status, fence_api_setup, api_fixture_teardown)
 	fake_core.fence[1].confirmed_by_admin = true;
 	rows = json_at(manager_reply(handle_get_status), "status.fencing");
 	assert_int_equal(json_array_size(rows), 2); /* There is nothing to report for n3. */
-	assert_json_has(rows,
-			"{'0.server': 'n1', '0.check_text': null, '1.check': 'Caution', "
-			"'1.check_text': 'bmc2: no answer', '1.off': true, '1.by_person': true}");
+	assert_json_has(
+		rows,
+		"{'0.node': 'n1', '0.check_text': null, '1.check': 'Caution', "
+		"'1.check_text': 'bmc2: no answer', '1.off': true, '1.confirmed_by_admin': true}");
 	fake_core.peer[1].incarnation = 8; /* The node has restarted with a later incarnation. */
 	fake_core.fence[2].votes_discounted = true;
 	assert_json_has(json_at(manager_reply(handle_get_status), "status.fencing"),
-			"{'1.off': false, '2.server': 'n3'}");
+			"{'1.off': false, '2.node': 'n3'}");
 }
 
 static void expect_watchdog_status(const char *wanted)
@@ -279,7 +281,7 @@ TEST(watchdog_status, fence_api_setup, api_fixture_teardown)
 	fake.watchdog.armed = fake.watchdog.nowayout = true;
 	expect_watchdog_status("{'state': 'armed', 'text': 'it cannot be disarmed (nowayout)'}");
 	fake.watchdog.expiring = true;
-	expect_watchdog_status("{'state': 'silent', 'text': 'it cannot be disarmed (nowayout)'}");
+	expect_watchdog_status("{'state': 'expiring', 'text': 'it cannot be disarmed (nowayout)'}");
 }
 
 /* The fake event ring holds one event. */
@@ -338,14 +340,14 @@ static const char *call_fence_history(const char *parameters)
 TEST(fence_history_filters, fence_api_setup, api_fixture_teardown)
 {
 	assert_null(call_fence_history("{}"));
-	assert_int_equal(json_array_size(json_at(call.last, "orders")), 3);
-	assert_json_has(json_at(call.last, "orders"),
-			"{'0.server': 'n2', '0.order': 'test', "
+	assert_int_equal(json_array_size(json_at(call.last, "operations")), 3);
+	assert_json_has(json_at(call.last, "operations"),
+			"{'0.node': 'n2', '0.operation': 'test', "
 			"'1.steps.0.device': 'pdu:3', '1.steps.0.level': 2}");
-	assert_null(json_at(call.last, "orders.0.verb"));
-	assert_null(call_fence_history("{'server':'n2','limit':1}"));
-	assert_int_equal(json_array_size(json_at(call.last, "orders")), 1);
-	assert_string_equal(call_fence_history("{'server':'n9'}"), "NoSuchServer");
+	assert_null(json_at(call.last, "operations.0.verb"));
+	assert_null(call_fence_history("{'node':'n2','limit':1}"));
+	assert_int_equal(json_array_size(json_at(call.last, "operations")), 1);
+	assert_string_equal(call_fence_history("{'node':'n9'}"), "NoSuchNode");
 	assert_string_equal(call_fence_history("{'limit':-1}"), "InvalidParameter");
 	assert_string_equal(call_fence_history("{'limit':'x'}"), "InvalidParameter");
 }
@@ -369,7 +371,7 @@ TEST(fence_requests_report_steps, fence_api_setup, api_fixture_teardown)
 
 	for (size_t i = 0; i < 2 * COUNT(orders); i++) {
 		call.more = i % 2 == 0;
-		call_method(&call, method_fence_action, orders[i / 2].method, "{'server':'n2'}");
+		call_method(&call, method_fence_action, orders[i / 2].method, "{'node':'n2'}");
 		assert_int_equal(fake.request.action, orders[i / 2].verb);
 		assert_int_equal(fake.request.target, 1);
 		assert_int_equal(fake.request.uid, 1017);
@@ -394,13 +396,13 @@ TEST(power_test_parameters, fence_api_setup, api_fixture_teardown)
 {
 	const struct fence_end end = {.ok = true};
 
-	call_method(&call, method_fence_action, "FenceTest", "{'server':'n2'}");
+	call_method(&call, method_fence_action, "FenceTest", "{'node':'n2'}");
 	assert_false(fake.request.power_test);
 	fake.request.end(&end, fake.request.userdata);
-	call_method(&call, method_fence_action, "FencePowerTest", "{'server':'n2','level':2}");
+	call_method(&call, method_fence_action, "FencePowerTest", "{'node':'n2','level':2}");
 	assert_true(fake.request.power_test && fake.request.level == 1);
 	fake.request.end(&end, fake.request.userdata);
-	call_method(&call, method_fence_action, "FencePowerTest", "{'server':'n2','level':257}");
+	call_method(&call, method_fence_action, "FencePowerTest", "{'node':'n2','level':257}");
 	assert_int_equal(fake.n_requests, 2);
 }
 
@@ -412,30 +414,30 @@ TEST(invalid_fence_requests_are_rejected, fence_api_setup, api_fixture_teardown)
 		const char *error, *answer;
 	} cases[] = {
 		{"{}", 0, "InvalidParameter", ""},
-		{"{'server':1}", 0, "InvalidParameter", ""},
-		{"{'server':'n9'}", 0, "NoSuchServer", ""},
-		{"{'server':'n2'}", -EBUSY, "Refused", "busy"},
-		{"{'server':'n2'}", -ENODEV, "Refused", "no-device"},
-		{"{'server':'n2'}", -EIO, "Refused", "not-begun"},
+		{"{'node':1}", 0, "InvalidParameter", ""},
+		{"{'node':'n9'}", 0, "NoSuchNode", ""},
+		{"{'node':'n2'}", -EBUSY, "Refused", "busy"},
+		{"{'node':'n2'}", -ENODEV, "Refused", "no-device"},
+		{"{'node':'n2'}", -EIO, "Refused", "not-started"},
 	};
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		fake.submit_error = cases[i].refuse;
 		call_method(&call, method_fence_action, "FenceOff", cases[i].parameters);
 		assert_string_equal(call.error, cases[i].error);
-		assert_string_equal(last_reply_string(&call, "answer"), cases[i].answer);
+		assert_string_equal(last_reply_string(&call, "outcome"), cases[i].answer);
 	}
 	assert_int_equal(fake.n_requests, 0);
 	fake.submit_error = 0;
 	for (size_t i = 0; i <= FENCE_CLIENTS_MAX; i++)
-		call_method(&call, method_fence_action, "FenceOff", "{'server':'n2'}");
+		call_method(&call, method_fence_action, "FenceOff", "{'node':'n2'}");
 	assert_int_equal(fake.n_requests, FENCE_CLIENTS_MAX);
-	assert_string_equal(last_reply_string(&call, "answer"), "busy");
+	assert_string_equal(last_reply_string(&call, "outcome"), "busy");
 }
 
 TEST(client_disconnect_detaches_request, fence_api_setup, api_fixture_teardown)
 {
-	call_method(&call, method_fence_action, "FenceOff", "{'server':'n2'}");
+	call_method(&call, method_fence_action, "FenceOff", "{'node':'n2'}");
 	assert_false(fence_methods_drop_call(&api, &(struct varlink_call){0}));
 	assert_true(fence_methods_drop_call(&api, &call));
 	assert_int_equal(fake.n_forgotten, 1);

@@ -151,7 +151,7 @@ TEST(path_timeout_findings, setup, teardown)
 			      "fast_io_fail_tmo 5");
 	run_script("echo 2147483647 >sys/class/fc_remote_ports/rport-2:0-2/dev_loss_tmo");
 	AUDIT("/dev/mapper/fc", .quorum = true, .timeout_us = 600 * SECOND);
-	assert_non_null(strstr(findings, "indefinitely, and a node that runs alone"));
+	assert_non_null(strstr(findings, "indefinitely, and the last remaining node"));
 	assert_int_equal(proposed_s, 600);
 
 	run_script("echo 120 >sys/class/iscsi_session/session1/recovery_tmo");
@@ -204,7 +204,7 @@ TEST(multipath_settings, setup, teardown)
 
 	run_script("cp good files; rm multipathd.maps");
 	AUDIT("/dev/mapper/lun", .reservation = true);
-	expect_single_finding(DISK_FINDING_NOT_READY, "multipathd does not answer", "systemctl");
+	expect_single_finding(DISK_FINDING_NOT_READY, "multipathd is not responding", "systemctl");
 }
 
 #define LVS "lvs.lv_name,lv_autoactivation,vg_autoactivation"
@@ -248,9 +248,9 @@ TEST(hanging_tools_time_out, setup, teardown)
 {
 	run_script("rm vgs multipathd.maps; mkfifo vgs multipathd.maps");
 	AUDIT("/dev/san/data", .lvm = true, .tool_limit_us = SECOND / 10);
-	expect_single_finding(DISK_FINDING_UNKNOWN, "LVM does not answer", "multipath -ll");
+	expect_single_finding(DISK_FINDING_UNKNOWN, "LVM is not responding", "multipath -ll");
 	AUDIT("/dev/mapper/lun", .tool_limit_us = SECOND / 10);
-	expect_single_finding(DISK_FINDING_ADVICE, "multipathd does not answer", "systemctl");
+	expect_single_finding(DISK_FINDING_ADVICE, "multipathd is not responding", "systemctl");
 }
 
 static struct config *load_disk_config(const char *nodes, const char *keys)

@@ -222,7 +222,7 @@ TEST(unsafe_mounts_are_rejected, setup, teardown)
 
 	must_run(f, "mount -t tmpfs tmpfs $M");
 	assert_int_equal(start_mount(f), MOUNT_FAILED);
-	assert_string_equal(f->errmsg, "tmpfs is already mounted on it");
+	assert_string_equal(f->errmsg, "tmpfs is already mounted on the mount point");
 	assert_int_equal(stop_mount(f), MOUNT_DONE); /* Leaves the foreign tmpfs alone. */
 	must_run(f, "umount $M && wipefs -aq $L");
 	assert_int_equal(start_mount(f), MOUNT_FAILED);
@@ -353,8 +353,8 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 	v->node.epoch = 9;
 	v->quorum = f->device;
 	assert_int_equal(start_mount(f), MOUNT_FAILED);
-	assert_non_null(strstr(
-		f->errmsg, "the quorum disk, which all nodes write to, is on the same disk (loop"));
+	assert_non_null(strstr(f->errmsg, "cannot reserve loop"));
+	assert_non_null(strstr(f->errmsg, "because it also holds the quorum disk"));
 	assert_int_equal(target.holder, 1);
 	v->quorum = "/dev/null";
 	assert_int_equal(start_mount(f), MOUNT_DONE);
@@ -370,7 +370,7 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 	must_run(f, "truncate -s 1M $M/inner && $ATTACH $M/inner >inner.device");
 	assert_int_equal(stop_mount(f), MOUNT_FAILED);
 	assert_int_equal(start_mount(f), MOUNT_FAILED);
-	assert_non_null(strstr(f->errmsg, "is still in use here"));
+	assert_non_null(strstr(f->errmsg, "is still in use on this node"));
 	assert_int_equal(target.key[1], other);
 	must_run(f, "losetup -d $(cat inner.device)");
 	assert_int_equal(start_mount(f), MOUNT_DONE);
@@ -394,7 +394,7 @@ TEST(reservation_kept_if_owner_unconfirmed, setup, teardown)
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	f->spec.unconfirmed = "n2";
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
-	assert_string_equal(f->errmsg, "its reservation is kept, because n2 may still write to it");
+	assert_string_equal(f->errmsg, "the disk stays reserved, because n2 may still write to it");
 	assert_int_equal(target.key[0], scsi_pr_make_key("c", "n1", 7));
 	assert_int_equal(target.holder, 0);
 	f->spec.unconfirmed = "";

@@ -283,7 +283,8 @@ TEST(nospace_alarm_is_explained)
 		       ">/dev/null");
 	assert_string_equal(
 		fixture.errmsg,
-		"its database is full. Run there: etcdctl defrag; etcdctl alarm disarm");
+		"its database is full. On the etcd server, run: etcdctl defrag; etcdctl alarm "
+		"disarm");
 	assert_renewal_succeeds();
 }
 

@@ -261,7 +261,7 @@ TEST(warns_before_quota_is_reached)
 	assert_string_equal(text, "");
 	etcd_format_quota_warning("{\"dbSize\":\"1900000000\"}", text);
 	assert_string_equal(text,
-			    "it uses 1811 MB of its 2048 MB quota. Run there: etcdctl defrag");
+			    "it uses 1811 MB of its 2048 MB quota. To free space: etcdctl defrag");
 	etcd_format_quota_warning("{\"dbSize\":\"1900000000\",\"dbSizeQuota\":\"8589934592\"}",
 				  text);
 	assert_string_equal(text, "");

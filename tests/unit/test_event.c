@@ -34,6 +34,25 @@ static struct event make_blank_event(uint16_t id)
 			      .node = NODE_NONE};
 }
 
+/* Returns the name of an event, given the name of its constant in lower case. */
+static const char *get_public_event_name(const char *constant)
+{
+	static const char *const renamed[][2] = {
+		{"address-answered", "address-in-use"},
+		{"votes-waived", "votes-discounted"},
+		{"config-unwritten", "config-write-failed"},
+		{"pair-copying", "pair-syncing"},
+		{"pair-behind", "pair-interrupted"},
+		{"database-chosen", "database-selected"},
+		{"database-behind", "database-stale"},
+	};
+
+	for (size_t i = 0; i < sizeof renamed / sizeof *renamed; i++)
+		if (strcmp(constant, renamed[i][0]) == 0)
+			return renamed[i][1];
+	return constant;
+}
+
 /*
  * Reads the event IDs from include/event.h. Each line of the form "EVENT_NODE_REACHABLE =
  * 200," gives a name and a number.
@@ -56,7 +75,7 @@ static size_t read_header_ids(struct event_info ids[], size_t max)
 		for (dash = name; *dash; dash++)
 			*dash = *dash == '_' ? '-' : (char)tolower(*dash);
 		strcpy(text[n], name);
-		ids[n].name = text[n];
+		ids[n].name = get_public_event_name(text[n]);
 		ids[n++].id = (uint16_t)id;
 	}
 	(void)fclose(f);
@@ -228,8 +247,8 @@ static const struct format_case text_cases[] = {
 	 "it: holdfast group start web",
 	 NULL},
 	{{.id = EVENT_GROUP_BLOCKED, .arg = {GROUP_BLOCK_MONITOR_ERROR}},
-	 "group web is not started: a monitor reports an error on every available node. To see "
-	 "which: holdfast monitor list",
+	 "group web is not started: a monitor reports an error on every available node. To find "
+	 "the monitor: holdfast monitor list",
 	 NULL},
 	{{.id = EVENT_GROUP_WAITING, .group = 4, .arg = {0, 1, 1800000000}},
 	 "group #4 is waiting up to 30 min for group web to stop first",
@@ -286,8 +305,8 @@ static const struct format_case text_cases[] = {
 	 NULL},
 	{{.id = EVENT_FENCE_EXHAUSTED, .node = 1, .arg = {2, 3, 40000000}},
 	 "node n2 cannot be fenced: no device confirmed power off (attempts: 3). Its groups "
-	 "cannot fail over. Next attempt in 40 s. If you have verified that it is powered off: "
-	 "holdfast fence confirm n2",
+	 "cannot fail over. Next attempt in 40 s. If you have verified that the node is powered "
+	 "off, run: holdfast fence confirm n2",
 	 NULL},
 	{{.id = EVENT_FENCE_CANCELLED, .node = 1, .arg = {3}},
 	 "fencing of node n2 was cancelled: the cluster is in maintenance mode",
@@ -501,7 +520,7 @@ TEST(printable_utf8_sequences)
 TEST(names_of_enums)
 {
 	assert_string_equal(down_confirmation_to_string(DOWN_UNCONFIRMED), "not-confirmed");
-	assert_string_equal(down_confirmation_to_string(DOWN_NEVER_HOSTS), "never-held");
+	assert_string_equal(down_confirmation_to_string(DOWN_NEVER_HOSTS), "never-hosts");
 	assert_string_equal(down_confirmation_to_string(DOWN_COUNT_), "unknown");
 	assert_string_equal(placement_cause_to_string(CAUSE_NONE), "none");
 	assert_string_equal(placement_cause_to_string(CAUSE_CONFLICT), "conflict");
@@ -518,7 +537,7 @@ TEST(names_of_enums)
 	assert_string_equal(reply_code_to_string(99), "?");
 	assert_string_equal(reply_code_to_string(REPLY_NOT_READY), "not-ready");
 	assert_string_equal(reply_code_to_string(REPLY_TARGET_UP), "target-up");
-	assert_string_equal(reply_code_to_string(REPLY_NOT_CONFIRMED_DOWN), "unproven");
+	assert_string_equal(reply_code_to_string(REPLY_NOT_CONFIRMED_DOWN), "not-confirmed-down");
 	assert_string_equal(fence_state_to_string(FENCE_CONFIRMED), "confirmed");
 	assert_string_equal(fence_check_to_string(FENCE_CHECK_DEGRADED), "degraded");
 }

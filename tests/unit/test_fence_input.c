@@ -101,15 +101,15 @@ TEST(invalid_input_is_rejected)
 		{"action=off\nmode=quick\n", "mode=quick is not one of fast|slow"},
 		{"action=off\nmode=fast|slow\n", "mode=fast|slow is not one"},
 		{"action=off\nmode=slo\n", "mode=slo is not one"},
-		{"action=off\nplus=maybe\n", "plus=maybe is neither yes nor no"},
-		{"action=off\npower_timeout=-1\n", "power_timeout=-1 is not a number of seconds"},
+		{"action=off\nplus=maybe\n", "plus=maybe must be yes or no"},
+		{"action=off\npower_timeout=-1\n", "power_timeout=-1 must be a number of seconds"},
 		{"action=off\npower_timeout=1h\n", "power_timeout=1h"},
 		{"action=off\npower_timeout=86401\n", "power_timeout=86401"},
 		{"action=off\nretry_on=101\n", "retry_on=101"},
 		{"action=off\nsecretword\n", "line 2 of the standard input has no '='"},
 		{"action=off\n=x\n", "line 2 of the standard input has no name"},
 		{"action=off\na b=x\n", "line 2 of the standard input has no name"},
-		{"action=off\nip=a\rb\n", "ip has a control character"},
+		{"action=off\nip=a\rb\n", "ip contains a control character"},
 		{"action=validate-all\nport=x\n", "port=x"},
 	};
 	struct fence_args a;
@@ -191,7 +191,7 @@ TEST(command_line_options)
 	assert_non_null(strstr(parse_command_line(&args, 2, bad4), "argument 1 is not an option"));
 	assert_non_null(strstr(parse_command_line(&args, 2, bad5), "option -o needs a value"));
 	assert_string_equal(parse_command_line(&args, 2, bad6),
-			    "argument 1 is not an option, see --help");
+			    "argument 1 is not an option; see --help");
 }
 
 TEST(metadata_xml)

@@ -562,14 +562,14 @@ LEVEL_TEST(actions_follow_agent_metadata)
 	write_metadata("<action name='reboot'/>");
 	run_level(w, FENCE_OP_RESET);
 	assert_calls("ok 1 reboot-cycle\n");
-	assert_has(w->output, "which was not confirmed");
+	assert_has(w->output, "the power state was not verified");
 	/*
 	 * A power cycle uses "off" and "on", because fence_pve reports a rejected cycle as a
 	 * success.
 	 */
 	run_level(w, FENCE_OP_CYCLE);
 	assert_calls("ok 1 off\nok 1 status\nok 1 on\n");
-	assert_action_fails(w, FENCE_OP_DIAG, "has no action diag");
+	assert_action_fails(w, FENCE_OP_DIAG, "does not support the diag action");
 	/*
 	 * If the agent has no reset action, Holdfast uses "off" and "on", but never for the local
 	 * node.
@@ -626,9 +626,10 @@ LEVEL_TEST(agent_that_ignores_plug_is_rejected)
 	add_device(w, "ok", "1");
 	write_metadata(
 		"</actions><parameters><parameter name='port_as_ip'/></parameters><actions>");
-	assert_has(last_config_problem(w), "refused: device \"d1\": the fence agent ignores plugs");
-	assert_action_fails(w, FENCE_OP_CHECK, "ignores plugs");
-	assert_action_fails(w, FENCE_OP_OFF, "ignores plugs");
+	assert_has(last_config_problem(w),
+		   "refused: device \"d1\": the fence agent ignores the plug");
+	assert_action_fails(w, FENCE_OP_CHECK, "ignores the plug");
+	assert_action_fails(w, FENCE_OP_OFF, "ignores the plug");
 	w->parameters[0][1] = format_text("port_as_ip=1");
 	assert_off_confirmed(w);
 	w->parameters[0][1] = NULL;
@@ -676,7 +677,7 @@ LEVEL_TEST(metadata_is_also_requested_on_stdin)
  */
 LEVEL_TEST(fabric_agent_is_not_power_fencing)
 {
-	static const char errmsg[] = "cuts off storage or network, not power";
+	static const char errmsg[] = "blocks storage or network access";
 
 	add_device(w, "ok", "1");
 	write_metadata(UNFENCE_ON_TARGET);
@@ -688,7 +689,7 @@ LEVEL_TEST(fabric_agent_is_not_power_fencing)
 	 * The periodic device check reports the unsuitable agent before any node has to be fenced.
 	 */
 	assert_action_fails(w, FENCE_OP_CHECK, errmsg);
-	assert_has(last_config_problem(w), "0 refused: device \"d1\": the fence agent cuts off");
+	assert_has(last_config_problem(w), "0 refused: device \"d1\": the fence agent blocks");
 	/* An agent whose metadata is unreadable is not trusted either. */
 	scratch_write("metadata", "<resource-agent><nonsense>", 0600);
 	assert_action_fails(w, FENCE_OP_OFF, "is not XML");

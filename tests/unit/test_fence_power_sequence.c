@@ -381,7 +381,7 @@ TEST(soft_off_and_power_cycle)
 	m.obeys = false;
 	assert_int_equal(fence_sequence_power_off(&act, FENCE_CMD_CYCLE, &error),
 			 FENCE_NOT_CONFIRMED);
-	assert_non_null(strstr(error.text, "never read as off"));
+	assert_non_null(strstr(error.text, "did not report power off"));
 }
 
 TEST(reset_and_on)
@@ -399,5 +399,5 @@ TEST(reset_and_on)
 	m.on = m.obeys = false;
 	assert_true(fence_sequence_power_on(&act, &error) < 0);
 	assert_true(m.now.us >= 1040 * SEC && m.now.us < 1042 * SEC && m.commands >= 8);
-	assert_non_null(strstr(error.text, "power is off"));
+	assert_non_null(strstr(error.text, "power is still off"));
 }

@@ -100,7 +100,7 @@ TEST(settings_are_validated)
 	assert_int_equal(settings.reply_us, 10 * USEC_PER_SEC);
 	assert_contains(parse_settings(LOGIN "ip=b\nssl_pin=/etc/key.pem"), "not of the form");
 	assert_contains(parse_settings(LOGIN "ip=b\nssl_pin=" PIN ";"), "not of the form");
-	assert_contains(parse_settings(LOGIN "ip=b\nssl_insecure=1\nssl_pin=" PIN), "contradicts");
+	assert_contains(parse_settings(LOGIN "ip=b\nssl_insecure=1\nssl_pin=" PIN), "together");
 	assert_contains(parse_settings(LOGIN "ip=b\nsystems_uri=1"), "systems_uri=1 is not a path");
 	assert_contains(parse_settings(LOGIN "ip=b\nsystems_uri=/"), "is not a path");
 	assert_contains(parse_settings(LOGIN "ip=b\nsystems_uri=" SYSTEM "/../2"), "is not a path");

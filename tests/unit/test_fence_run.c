@@ -271,7 +271,7 @@ TEST(secrets_from_file_and_script)
 			    "");
 	assert_non_null(
 		strstr(load_secret_from("password_file", write_test_file("p", 0600, "a\nb\n"), "5"),
-		       "more than one line"));
+		       "must be a single line"));
 	memset(big, 'x', sizeof big - 1);
 	big[sizeof big - 1] = '\0';
 	assert_non_null(

@@ -20,12 +20,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define STATUS(quorate, servers)                                                              \
-	"{\"parameters\":{\"status\":{\"self\":\"n1\",\"quorate\":" quorate ",\"servers\":[{" \
+#define STATUS(quorate, servers)                                                            \
+	"{\"parameters\":{\"status\":{\"self\":\"n1\",\"quorate\":" quorate ",\"nodes\":[{" \
 	"\"name\":\"n1\",\"self\":true,\"state\":\"left\"}," servers "]}}}"
 #define SERVER(name, state) "{\"name\":\"" name "\",\"self\":false,\"state\":\"" state "\"}"
 
-#define REACHABLE_PEERS SERVER("n2", "silent") "," SERVER("n3", "heard") "," SERVER("n4", "heard")
+#define REACHABLE_PEERS \
+	SERVER("n2", "unreachable") "," SERVER("n3", "reachable") "," SERVER("n4", "reachable")
 
 static char directory[] = "/tmp/test_member.XXXXXX";
 static pid_t children[2];
@@ -109,8 +110,8 @@ TEST(finds_node_with_quorum)
 	} cases[] = {
 		{STATUS("true", REACHABLE_PEERS), 0, ""},
 		{STATUS("false", REACHABLE_PEERS), 1, "n4"},
-		{STATUS("false", SERVER("n3", "heard")), -EHOSTUNREACH, ""},
-		{STATUS("false", SERVER("n2", "silent")), -EHOSTUNREACH, ""},
+		{STATUS("false", SERVER("n3", "reachable")), -EHOSTUNREACH, ""},
+		{STATUS("false", SERVER("n2", "unreachable")), -EHOSTUNREACH, ""},
 		{STATUS("false", SERVER("n2", "left") "," SERVER("n4", "left")), 0, ""},
 	};
 	struct varlink_member member;

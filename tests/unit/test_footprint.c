@@ -110,10 +110,10 @@ TEST(declared_address, setup, teardown)
 	struct net_local_address *list = NULL;
 
 	shell("ip addr add fd00::9/64 dev eth0 nodad && ip addr add 10.0.0.9/32 dev lo");
-	assert_footprint_found("the node has the address fd00::9", "verify", "ip",
+	assert_footprint_found("address fd00::9 is assigned", "verify", "ip",
 			       "address=FD00:0::0009/64");
 	assert_no_footprint("verify", "ip", "address=10.0.0.9");
-	assert_footprint_found("the address 10.0.0.9", "probe", "ip", "address=10.0.0.9", "nic=lo");
+	assert_footprint_found("address 10.0.0.9", "probe", "ip", "address=10.0.0.9", "nic=lo");
 	assert_true(net_list_addresses(&list) >= 4);
 	free(list);
 }
@@ -134,7 +134,8 @@ TEST(observed_disk, setup, teardown)
 	assert_footprint_found("/b\n", "verify", "app");
 	user = open("b", O_RDONLY | O_CLOEXEC);
 	shell("umount -l b");
-	assert_footprint_found("is in use (lazy unmount, or another namespace)", "verify", "app");
+	assert_footprint_found("is in use (lazy unmount, or a mount in another namespace)",
+			       "verify", "app");
 	close(user);
 	UNTIL (run_footprint("verify", "app") == 0)
 		;
@@ -146,7 +147,7 @@ TEST(unfinished_start, setup, teardown)
 {
 	assert_no_footprint("before", "app");
 	shell("ip addr add 10.0.0.7/24 dev eth0");
-	assert_footprint_found("the address 10.0.0.7", "verify", "app");
+	assert_footprint_found("address 10.0.0.7", "verify", "app");
 	shell("ip addr add 10.0.0.8/24 dev eth0 && ip addr del 10.0.0.7/24 dev eth0");
 	assert_no_footprint("verify", "app");
 }

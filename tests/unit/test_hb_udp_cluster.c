@@ -264,9 +264,9 @@ TEST(unusable_addresses_are_rejected)
 		 * /etc/hosts may map a node's own name to a loopback address, which other nodes
 		 * cannot reach.
 		 */
-		{1, 0, "10.1.1.1", "cannot reach each other"},
-		{0, 0, "10.1.1.1", "cannot reach each other"},
-		{1, 0, "::1", "cannot reach each other"},
+		{1, 0, "10.1.1.1", "cannot reach node"},
+		{0, 0, "10.1.1.1", "cannot reach node"},
+		{1, 0, "::1", "cannot reach node"},
 	};
 
 	EACH (c, cases) {
@@ -293,7 +293,7 @@ TEST(invalid_config_is_rejected)
 	c[7].address[2][1] = c[7].address[1][1];
 	c[8].address[0][1] = c[8].address[0][0];
 	for (int i = 0; i < 9; i++)
-		check_config_rejected(&c[i], i < 7 ? "out of range" : "is the address of node");
+		check_config_rejected(&c[i], i < 7 ? "out of range" : "is used twice");
 }
 
 /* A node without peers needs no address. */

@@ -242,7 +242,7 @@ static void expect_events(struct raw *conn, const char *expected)
 		n += (size_t)snprintf(actual + n, sizeof actual - n, "%s%d", n ? " " : "",
 				      (int)json_integer_value(json_at(event, "number")) -
 					      (int)first_event_number);
-	if (json_is_true(json_at(parameters, "left_out")))
+	if (json_is_true(json_at(parameters, "truncated")))
 		(void)snprintf(actual + n, sizeof actual - n, " and others");
 	assert_string_equal(actual, expected);
 }
@@ -338,7 +338,7 @@ TEST(secrets_are_hidden_from_non_admins, setup, teardown)
 	assert_string_equal(text, full_text);
 	for (char c = '1'; c <= '6'; c++)
 		assert_non_null(strstr(text, (char[]){'h', 'u', 's', 'h', c, '\0'}));
-	CALL_AND_EXPECT("Lower", "{'access':'operate','origin':'n9','uid':7}", "{}");
+	CALL_AND_EXPECT("DropPrivileges", "{'access':'operate','origin':'n9','uid':7}", "{}");
 	text = get_config(true);
 	assert_null(strstr(text, "hush"));
 	(void)config_free(load_config_text(text));

@@ -336,7 +336,7 @@ TEST(job_limit_replies_busy, setup, teardown)
 		if (i < JOBS_MAX_PENDING)
 			(void)accept_request(i);
 	}
-	assert_string_equal(last_reply_string(&call, "answer"), "busy");
+	assert_string_equal(last_reply_string(&call, "outcome"), "busy");
 	(void)submit_and_accept(NULL, QUEUE_JOB); /* the daemon's own jobs do not count */
 	call = (struct varlink_call){0};
 	/* Commands do not count either. */
@@ -405,7 +405,7 @@ TEST(request_is_retried_up_to_limit, setup, teardown)
 			simulate_manager_start();
 		}
 	}
-	assert_reply_message(&call, "holdfast-manager does not answer on n1");
+	assert_reply_message(&call, "holdfast-manager is not responding on n1");
 	assert_no_request();
 }
 
@@ -489,7 +489,7 @@ TEST(unresponsive_process_is_killed, setup, teardown)
 	assert_true(WIFSIGNALED(status) && !program.stop_requested && !call.ended);
 	/* The socket stays open, as if the process could not be killed. */
 	dispatch_after(3 * UNRESPONSIVE_S);
-	assert_reply_message(&call, "does not answer");
+	assert_reply_message(&call, "is not responding");
 	assert_true(is_hung_up(&p));
 }
 
@@ -562,7 +562,7 @@ static void check_requests_fail(void (*meanwhile)(void), const char *errmsg)
 	assert_reply_message(&call, errmsg);
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		assert_string_equal(calls[i].error ?: "", cases[i].error);
-		assert_string_equal(last_reply_string(&calls[i], "answer"), cases[i].answer);
+		assert_string_equal(last_reply_string(&calls[i], "outcome"), cases[i].answer);
 	}
 }
 
@@ -576,7 +576,7 @@ static void crash_manager_repeatedly(void)
 
 TEST(manager_does_not_start, setup, teardown)
 {
-	check_requests_fail(crash_manager_repeatedly, "holdfast-manager does not answer on n1");
+	check_requests_fail(crash_manager_repeatedly, "holdfast-manager is not responding on n1");
 }
 
 TEST(manager_not_installed, setup, teardown)

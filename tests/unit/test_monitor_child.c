@@ -65,8 +65,8 @@ TEST(unkillable_check_is_abandoned, monitor_fixture_setup, monitor_fixture_teard
 	assert_string_equal(s->text, "an earlier check did not finish within 100ms");
 	do
 		s = await_status(w, 0, MONITOR_ERROR);
-	while (sscanf(s->text, "process %d of an earlier check hangs and cannot be killed", &pid) !=
-	       1);
+	while (sscanf(s->text, "process %d of an earlier check is stuck and cannot be killed",
+		      &pid) != 1);
 	assert_true(pid > 0 && kill(pid, 0) == 0);
 	stats = fetch_monitor_stats(w, 0);
 	assert_true(stats.stuck == 1 && stats.timeouts >= 3 && stats.timeouts == stats.failures);

@@ -288,7 +288,7 @@ TEST(invalid_watchdog_is_rejected, monitor_fixture_setup, monitor_fixture_teardo
 	w->read = 0;
 	expect_error(w, 1, "cannot open /dev/no-watchdog-here: No such file or directory");
 	w->read = 0;
-	expect_error(w, 2, "a timeout of 5 s is too short for the watchdog: at least 6 s");
+	expect_error(w, 2, "a timeout of 5 s is too short: the watchdog needs at least 6 s");
 }
 
 TEST(disk_usage_read_and_write_checks, monitor_fixture_setup, monitor_fixture_teardown)

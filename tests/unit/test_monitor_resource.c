@@ -158,16 +158,20 @@ TEST(unknown_result_warns_once, monitor_fixture_setup, monitor_fixture_teardown)
 	write_file(w, "dumb", "");
 	monitor_set_running(w->monitors, CHECK, true, false);
 	assert_string_equal(await_status(w, CHECK, MONITOR_CAUTION)->text, "no metadata");
+	assert_string_equal(monitor_get_warning(w->monitors, CHECK), "no metadata");
 	remove_file(w, "dumb");
 	monitor_set_running(w->monitors, CHECK, false, false);
+	assert_null(monitor_get_warning(w->monitors, CHECK));
 	monitor_set_running(w->monitors, CHECK, true, false);
 	expect_healthy(w, CHECK);
 	write_file(w, "unsure", "");
 	(void)await_status(w, CHECK, MONITOR_CAUTION);
 	run_loop_for(w, 3 * USEC_PER_SEC);
 	assert_int_equal(w->read, w->n);
+	assert_non_null(monitor_get_warning(w->monitors, CHECK));
 	remove_file(w, "unsure");
 	expect_healthy(w, CHECK);
+	assert_null(monitor_get_warning(w->monitors, CHECK));
 }
 
 /* Kills the child processes that are waiting for the next check. */

@@ -62,8 +62,7 @@ TEST(invalid_text_is_rejected)
 		{false, "10.9.0.1/16 via 10.0.0.9",
 		 "10.9.0.1/16 is not a network address. Use 10.9.0.0/16"},
 		{false, "10.9.0.0/33",
-		 "\"10.9.0.0/33\" is not an IPv4 or IPv6 address with or without "
-		 "prefix"},
+		 "\"10.9.0.0/33\" is not a valid IPv4 or IPv6 address or prefix"},
 		{false, "default via 10.0.0.0/8", "10.0.0.0/8 must be an address without a prefix"},
 		{false, "default via", "a value is missing after \"via\""},
 		{false, "default via 10.0.0.1 via 10.0.0.2", "\"via\" is given twice"},
@@ -78,7 +77,7 @@ TEST(invalid_text_is_rejected)
 		{false, "default dev a/b", "\"a/b\" is not a valid interface name"},
 		{false, "default onlink", "onlink needs a gateway, such as \"via 10.0.0.1\""},
 		{true, "from 10.0.0.1", "a rule needs a table, such as \"table 100\""},
-		{true, "fwmark -1 table 7", "\"-1\" is not a mark, such as 1 or 0x10/0xf0"},
+		{true, "fwmark -1 table 7", "\"-1\" is not a valid fwmark, such as 1 or 0x10/0xf0"},
 		{true, "via 10.0.0.1 table 7",
 		 "unknown keyword \"via\". Valid keywords: from, to, iif, fwmark, "
 		 "suppress_prefixlength, priority, table"},

@@ -167,6 +167,37 @@ static bool is_ipv6(int family, const void *, void *)
 	return family == AF_INET6;
 }
 
+static bool has_virtual_macs(struct bpf_net_fixture *k)
+{
+	uint8_t key[16];
+
+	return bpf_map_get_next_key(k->kernel->virtual_macs_fd, NULL, key) == 0;
+}
+
+/* A virtual MAC address never outlasts the protection of its address, or its daemon's lease. */
+KERNEL_TEST(virtual_mac_needs_protected_address)
+{
+	static const uint8_t mac[] = {0, 0, 0x5e, 0, 2, 51};
+
+#define SET_VIRTUAL_MAC() \
+	hb_bpf_set_virtual_mac(k->kernel, AF_INET6, parse_test_ip(V6).bytes, 1, mac)
+	assert_int_equal(SET_VIRTUAL_MAC(), -EINVAL);
+	for (int end = 0; end < 3; end++) {
+		assert_int_equal(protect_fip(k->kernel, V6), 0);
+		assert_int_equal(SET_VIRTUAL_MAC(), 0);
+		assert_true(has_virtual_macs(k));
+		if (end == 0) {
+			hb_bpf_unprotect_address(k->kernel, AF_INET6, parse_test_ip(V6).bytes);
+		} else if (end == 1) {
+			hb_bpf_retire_address(k->kernel, AF_INET6, parse_test_ip(V6).bytes);
+		} else {
+			k->kernel = hb_bpf_free(k->kernel);
+			assert_int_equal(try_load_datapath(k), 0);
+		}
+		assert_false(has_virtual_macs(k));
+	}
+}
+
 /* A removed address stays in the filter as long as its group may still be running (K12). */
 KERNEL_TEST(retired_address_stays_filtered)
 {

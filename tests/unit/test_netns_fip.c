@@ -358,7 +358,7 @@ FIP_TEST(restored_when_link_is_recreated)
 	shell("ip link del left");
 	await_net_event(w, 2, NET_EVENT_STARTED, 0); /* probing is no longer possible */
 	run_for(w, 20);
-	check_fip_interface(w, FIP(V4), -ENODEV, V4 ": no active interface is in its subnet");
+	check_fip_interface(w, FIP(V4), -ENODEV, V4 ": no active interface is in the same subnet");
 	check_fip_interface(w, checked, -ENODEV, "10.0.0.98: there is no interface left");
 	net_set_guard(w->net, record_guard_call, &g);
 	add_interface("lan0");

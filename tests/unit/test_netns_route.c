@@ -244,6 +244,24 @@ TEST(routes_change_while_address_stays, netns_setup, netns_teardown)
 	assert_false(ip_output_has("route", "proto 72") || ip_output_has("rule", "proto 72"));
 }
 
+/* A new daemon removes a leftover entry of the unicast filter, unless it holds the address. */
+TEST(next_agent_removes_virtual_mac, netns_setup, netns_teardown)
+{
+	struct netns_fixture *w = *state;
+	ROUTED_FIP(routed, "10.0.0.99", "10.9.0.0/16 via 10.0.0.2");
+
+	routed.config.has_virtual_mac = true;
+	memcpy(routed.config.virtual_mac, (uint8_t[]){0, 0, 0x5e, 0, 1, 51}, NET_MAC_SIZE);
+	add_host_addresses(w);
+	start_routed_fip(w, 0, &routed);
+	net_remove_orphaned_virtual_mac(w->net, &routed.config);
+	shell("bridge fdb show dev left | grep -q 00:00:5e:00:01:33");
+	w->net = net_free(w->net); /* as if the daemon had been killed */
+	assert_int_equal(net_new(&w->net), 0);
+	net_remove_orphaned_virtual_mac(w->net, &routed.config);
+	shell("! bridge fdb show dev left | grep 00:00:5e:00:01:33");
+}
+
 static void check_takeover(struct netns_fixture *w, const struct routed_fip *routed,
 			   const struct routed_fip *other)
 {

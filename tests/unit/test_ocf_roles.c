@@ -35,9 +35,9 @@ static json_t *make_status(const char *nodes, const char *members, int epoch)
 							       "mode", "online"));
 	return json_pack("{s:b, s:{s:i, s:o}, s:o, s:[{s:s, s:o}], s:[{s:s, s:s, s:o}]}",
 			 "lease_valid", 1, "view", "epoch", epoch, "members",
-			 make_name_list(members), "servers", servers, "groups", "name", "g",
-			 "servers", make_name_list(nodes), "resources", "name", "db", "group", "g",
-			 "standby", make_name_list(members));
+			 make_name_list(members), "nodes", servers, "groups", "name", "g", "nodes",
+			 make_name_list(nodes), "resources", "name", "db", "group", "g", "standby",
+			 make_name_list(members));
 }
 
 /* Returns attributes that were current on the nodes in `letters` in epoch 5. */
@@ -79,7 +79,7 @@ TEST(attributes_are_current)
 			make_attrs_known_by(cases[i].last, cases[i].restarted ? 2 : 1);
 		_cleanup_json_ json_t *knowing = make_name_list(cases[i].knowing);
 
-		(void)json_object_set_new(status, "alone", json_boolean(cases[i].alone));
+		(void)json_object_set_new(status, "arbiter_quorum", json_boolean(cases[i].alone));
 		if (ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing,
 					  true) != cases[i].current)
 			fail_msg("%s", cases[i].name);

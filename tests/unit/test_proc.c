@@ -168,7 +168,7 @@ TEST(secrets_need_private_file, proc_fixture_setup, proc_fixture_teardown)
 	assert_true(run_script_with(f, "echo \"$PW\" >$D/told", program) > 0);
 	wait_for_completions(f, 1);
 	assert_false(proc_succeeded(&f->end) || f->end.aborted);
-	assert_non_null(strstr(f->end.text, "cannot read its secrets"));
+	assert_non_null(strstr(f->end.text, "cannot read the secret files"));
 	assert_false(output_exists(f, "told"));
 	assert_int_equal(chmod(file, 0600), 0);
 	assert_true(run_script_with(f, "echo \"$PW\" >$D/told", program) > 0);

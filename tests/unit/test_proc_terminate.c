@@ -153,6 +153,30 @@ TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_not_equal(wait_for_exec_helper(), helper);
 }
 
+/* A stop is not confirmed if the helper dies while processes of the resource remain. */
+TEST(helper_death_fails_unfinished_cleanup, proc_fixture_setup, proc_fixture_teardown)
+{
+	struct fixture *f = *state;
+	pid_t helper = wait_for_exec_helper(), server;
+
+	if (proc_jobs_check_cgroups(f->jobs) < 0)
+		skip();
+	assert_true(run_script_with(f,
+				    "setsid sh -c 'trap \"echo >$D/term\" TERM; echo $$ >$D/p; "
+				    "mv $D/p $D/pid; while :; do sleep 0.01; done' & "
+				    "while ! [ -e $D/pid ]; do sleep 0.01; done",
+				    (struct proc_program){.cgroup = "db", .kill_remaining = true}) >
+		    0);
+	wait_for_file(f, "term");
+	server = atoi(read_first_line(f, "pid"));
+	assert_int_equal(kill(helper, SIGKILL), 0);
+	wait_for_completions(f, 1);
+	assert_int_equal(kill(server, SIGKILL), 0);
+	wait_dead(server);
+	assert_false(proc_succeeded(&f->end));
+	assert_string_equal(f->end.text, "the program launcher has exited");
+}
+
 /* The helper and its running programs exit together with the daemon. */
 TEST(programs_exit_with_agent, proc_fixture_setup, proc_fixture_teardown)
 {

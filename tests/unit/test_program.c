@@ -45,8 +45,8 @@ TEST(inaccessible_directory_is_named)
 	(void)pclose(f);
 	(void)snprintf(command, sizeof command, "rm -r %s", dir);
 	assert_int_equal(system(command), 0);
-	(void)snprintf(expected, sizeof expected, "%d this user may not enter the directory %s\n",
-		       -EACCES, dir);
+	(void)snprintf(expected, sizeof expected,
+		       "%d this user is not allowed to access the directory %s\n", -EACCES, dir);
 	assert_string_equal(actual, expected);
 }
 

@@ -65,7 +65,7 @@ static int child_view(void)
 		return 12;
 	/* Once the access level has been lowered, the client cannot raise it again. */
 	if (varlink_client_call(
-		    client, "io.holdfast.Agent.Lower",
+		    client, "io.holdfast.Agent.DropPrivileges",
 		    json_pack("{s:s, s:s, s:i}", "access", "operate", "origin", "node9", "uid", 0),
 		    TEST_TIMEOUT_US, &reply) != -EREMOTEIO)
 		return 13;
@@ -302,7 +302,7 @@ PROXY_TEST(wrong_key_is_rejected)
 	}
 	expect_connect_error("node2", "rejected the cluster key");
 	wait_for_log("connection from node1 (127.5.0.1:");
-	wait_for_log("it uses the key 00000001, which is not in the local key file");
+	wait_for_log("the peer uses the key 00000001, which is not in the local key file");
 	/* A different key with the same ID cannot occur by accident, but must be rejected too. */
 	node2->settings.secret[0].id = 1;
 	send_settings(node2);

@@ -50,7 +50,7 @@ PROXY_TEST(truncated_handshake_is_rejected)
 		assert_int_equal(shutdown(fd, SHUT_WR), 0);
 		expect_closed(fd);
 	}
-	wait_for_log("it closed the connection during the handshake");
+	wait_for_log("the peer closed the connection during the handshake");
 	expect_alive();
 }
 
@@ -130,7 +130,7 @@ PROXY_TEST(only_tls13_with_ephemeral_psk)
 		 * ephemeral key exchange.
 		 */
 		{"NORMAL:-VERS-ALL:+VERS-TLS1.3", "does not offer TLS 1.3 with a pre-shared key"},
-		{"NORMAL:-VERS-ALL:+VERS-TLS1.3:-KX-ALL:+PSK", "it "},
+		{"NORMAL:-VERS-ALL:+VERS-TLS1.3:-KX-ALL:+PSK", "the peer "},
 	};
 
 	EACH (row, rows) {
@@ -179,11 +179,12 @@ PROXY_TEST(malformed_open_line_is_rejected)
 	static const struct {
 		const char *line, *reply;
 	} rows[] = {
-		{"open 1 root 0\n", "error protocol its request line is malformed\n"},
-		{"\n", "error protocol its request line is malformed\n"},
+		{"open 1 root 0\n", "error protocol the request line is malformed\n"},
+		{"\n", "error protocol the request line is malformed\n"},
 		{"open 7 operate 0\n", "error protocol protocol version mismatch\n"},
-		{long_line, "error protocol its request line is too long\n"},
-		{"open 1 operate 0\n{}", "error protocol unexpected data before the reply\n"},
+		{long_line, "error protocol the request line is too long\n"},
+		{"open 1 operate 0\n{}", "error protocol the client sent more data "
+					 "without waiting for the reply\n"},
 		{"open 1 view 5\n", "ok\n"},
 	};
 
@@ -194,7 +195,7 @@ PROXY_TEST(malformed_open_line_is_rejected)
 		tls_done();
 	}
 	wait_for_log("connection from node3 (127.5.0.3:");
-	wait_for_log("refused: its request line is too long");
+	wait_for_log("refused: the request line is too long");
 	expect_alive();
 }
 
@@ -202,9 +203,9 @@ PROXY_TEST(malformed_open_line_is_rejected)
 PROXY_TEST(remote_viewer_cannot_escalate)
 {
 	static const char change[] = "{\"method\":\"io.test.Change\"}";
-	static const char lower[] =
-		"{\"method\":\"io.holdfast.Agent.Lower\",\"parameters\":{\"access\":\"operate\","
-		"\"origin\":\"node1\",\"uid\":0}}";
+	static const char lower[] = "{\"method\":\"io.holdfast.Agent.DropPrivileges\","
+				    "\"parameters\":{\"access\":\"operate\","
+				    "\"origin\":\"node1\",\"uid\":0}}";
 
 	assert_int_equal(tls_open("node3", "node2", TLS13), 0);
 	assert_string_equal(tls_exchange("open 1 view 5\n", 14), "ok\n");

@@ -234,7 +234,7 @@ TEST(unreadable_state_fails_cycle, setup, teardown)
 
 	start_client(f, "/garbage");
 	request_cycle(f, 1);
-	expect_failure(f, 1, "the slot of node n2 is unreadable");
+	expect_failure(f, 1, "the heartbeat slot of node n2 is unreadable");
 }
 
 TEST(no_quorum_disk_configured, setup, teardown)

@@ -496,17 +496,17 @@ TEST(wrong_disk_is_never_written, setup, teardown)
 
 	/* The label changes while the disk is in use. */
 	write_label(r, ID + 1, "demo");
-	expect_rejected(r, -EPERM, "is another quorum disk: its id is 0123456789abcdf0");
+	expect_rejected(r, -EPERM, "is a different quorum disk: its id is 0123456789abcdf0");
 	write_label(r, ID, "other");
 	expect_rejected(r, -EPERM, "belongs to cluster other");
 	write_label(r, ID, "demo");
 	r->disk->data[40]++;
 	expect_rejected(r, -EBADMSG, "is damaged");
 	memset(r->disk->data, 0, QDISK_BLOCK);
-	expect_rejected(r, -ENOENT, "is another disk, or its label was overwritten");
+	expect_rejected(r, -ENOENT, "is a different disk, or its label was overwritten");
 	write_label(r, ID, "demo");
 	r->disk->size /= 2;
-	expect_rejected(r, -ENOSPC, "is smaller than its label says");
+	expect_rejected(r, -ENOSPC, "is smaller than the size recorded");
 	r->disk->size *= 2;
 	assert_int_equal(run_cycle(r, 0, &task, &reply), 0);
 }

@@ -162,7 +162,7 @@ TEST(init_rejects_unsuitable_disks, setup, teardown)
 		 "is not empty. To overwrite"},
 		{"blockdev --setro $L", -EROFS, -EROFS, "it is read-only"},
 		{"truncate -s 15M img; losetup -c $L", -ENOSPC, -ENOSPC,
-		 "is too small: a quorum disk needs 16 MiB, it has 15"},
+		 "is too small: a quorum disk needs 16 MiB, but the device has 15 MiB"},
 	};
 	struct fixture *f = *state;
 
@@ -259,7 +259,7 @@ TEST(disk_in_use_is_not_overwritten, setup, teardown)
 		for (uint64_t number = 2;; number++)
 			run_cycle(socket, 0, number);
 	assert_int_equal(qdisk_wipe_label(&f->medium), -EBUSY);
-	assert_non_null(strstr(f->medium.errmsg, "node alpha writes to /dev/loop"));
+	assert_non_null(strstr(f->medium.errmsg, "node alpha is still writing to /dev/loop"));
 	assert_int_equal(init_qdisk(f, true), -EBUSY);
 	kill(writer, SIGKILL);
 	assert_int_equal(waitpid(writer, &status, 0), writer);
@@ -337,16 +337,16 @@ TEST(status_and_dump, setup, teardown)
 	assert_int_equal(json_array_size(list), 1);
 	assert_string_equal(list_string_at(list, 0, "name"), "alpha");
 	assert_string_equal(list_string_at(list, 0, "mode"), "online");
-	assert_string_equal(list_string_at(list, 0, "condition"), "whole");
+	assert_string_equal(list_string_at(list, 0, "condition"), "valid");
 	json_decref(shown);
 
 	assert_int_equal(qdisk_dump_json(&f->medium, true, &shown), 0);
-	list = json_object_get(shown, "places");
+	list = json_object_get(shown, "records");
 	assert_int_equal(json_array_size(list), 3);
-	assert_string_equal(list_string_at(list, 1, "what"), "slot");
-	assert_string_equal(list_string_at(list, 2, "what"), "order");
+	assert_string_equal(list_string_at(list, 1, "kind"), "slot");
+	assert_string_equal(list_string_at(list, 2, "kind"), "poison-pill");
 	assert_string_equal(list_string_at(list, 2, "node"), "node 2");
-	assert_string_equal(list_string_at(list, 2, "ends_by"), "alpha");
+	assert_string_equal(list_string_at(list, 2, "sent_by"), "alpha");
 	json_decref(shown);
 
 	close(socket);

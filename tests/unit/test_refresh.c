@@ -10,6 +10,7 @@
 #include "disk/fs/refresh.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <sched.h>
 #include <scsi/sg.h>
@@ -223,7 +224,7 @@ TEST(stale_lvm_mapping_is_refreshed, setup, teardown)
 
 	run("lvchange -ay; echo sda >extents; touch dmsetup.fails");
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_errmsg("cannot remove the old LVM mapping vg-data: is it open in a program?");
+	assert_errmsg("cannot remove the old LVM mapping vg-data: it may still be in use");
 
 	/* The mapping is also refreshed for a volume that Holdfast does not activate. */
 	mount_config.lvm = false;
@@ -274,7 +275,7 @@ TEST(resized_lun_is_rescanned, setup, teardown)
 
 	luns[3].sectors = 2 * SECTORS;
 	assert_int_equal(refresh_sizes_and_partitions(&map, errmsg), -ESTALE);
-	assert_errmsg("lun has changed its size, and rescanning its path sda failed");
+	assert_errmsg("lun was resized, and rescanning its path sda failed");
 	run("grep -q 1 $B/sda/device/rescan; grep -q 1 $B/sdb/device/rescan;"
 	    "test ! -s $B/sdc/device/rescan;"
 	    "echo 2000 >$B/sda/size; echo 2000 >$B/sdb/size; touch multipathd.fails");
@@ -288,10 +289,10 @@ TEST(resized_lun_is_rescanned, setup, teardown)
 	/* A disk with a stale size is never mounted, with or without a reservation. */
 	sda->sectors = 3 * SECTORS;
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_non_null(strstr(errmsg, "sda has changed its size"));
+	assert_non_null(strstr(errmsg, "sda was resized"));
 	mount_config.node.cluster = "";
 	assert_int_equal(start(), MOUNT_FAILED);
-	assert_non_null(strstr(errmsg, "sda has changed its size"));
+	assert_non_null(strstr(errmsg, "sda was resized"));
 }
 
 TEST(start_checks_that_disk_is_writable, setup, teardown)

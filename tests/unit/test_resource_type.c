@@ -486,12 +486,11 @@ TEST(failed_stop_is_tolerated_if_safe, setup, teardown)
 	assert_done_event(f, 1, RESOURCE_RESULT_FAILED, "ouch");
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 2);
 	resources_report_result(f->resources, 2, RESOURCE_RESULT_FAILED, "ouch");
-	assert_done_event(f, 2, RESOURCE_RESULT_OK,
-			  "incomplete stop, but safe for other nodes: ouch");
+	assert_done_event(f, 2, RESOURCE_RESULT_OK, "stop incomplete, but failover is safe: ouch");
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 3);
 	send_action(f, CORE_ACTION_RESOURCE_KILL, 3);
 	assert_done_event(f, 3, RESOURCE_RESULT_OK,
-			  "incomplete stop, but safe for other nodes: it plays indefinitely");
+			  "stop incomplete, but failover is safe: it plays indefinitely");
 }
 
 TEST(process_exit_maps_to_result)

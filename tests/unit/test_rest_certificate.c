@@ -159,7 +159,7 @@ TEST(damaged_self_signed_is_not_replaced)
 {
 	struct rest_config config = self_signed_config("damaged");
 	struct certificate c = expect_load(&config, 0, "fingerprint"), other;
-	const char *remove_it = "To get a new one, which clients must accept again, remove ";
+	const char *remove_it = "holdfast-rest generated. To generate a new one, remove ";
 	char *certificate = strdup(test_path("damaged/certificate.pem"));
 	char *key = strdup(test_path("damaged/key.pem"));
 

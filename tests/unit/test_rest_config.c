@@ -122,15 +122,15 @@ TEST(invalid_config_messages)
 		{"scheme = true;", "scheme = true: must be a word in quotes\n"},
 		{"api_version = \"1.4\";", "must be \"1.0\", \"1.1\", \"1.2\" or \"1.3\"\n"},
 		{"api_version = \"1.03\";", "must be \"1.0\""},
-		{"certificate = \"/c\";", "certificate is given without key: "},
-		{"\nkey = \"/k\";", "key is given without certificate: "},
+		{"certificate = \"/c\";", "certificate is set without key: "},
+		{"\nkey = \"/k\";", "key is set without certificate: "},
 		{"key = \"k\"; certificate = \"/c\";",
 		 "key = \"k\": must be a full path, beginning with /, of at most 4095 bytes\n"},
 		{"login_cache = \"601s\";", "must be from \"0\" to \"10m\"\n"},
 		{"lockout_time = 0;", "from \"1s\" to \"1d\"\n"},
 		{"lockout_time = 5;", "lockout_time = 5: must be a number with a unit"},
 		{"user = \"\";", "user = \"\": must be a name"},
-		{"pam_service = \"../x\";", "must be a name without '/' and ':'\n"},
+		{"pam_service = \"../x\";", "must be a name without '/' or ':'\n"},
 		{"user = \"a\x1b[1m\";", "user = \"a?[1m\": must be"},
 		{"read_groups = [ \"a\", \"b:c\" ];", "read_groups = \"b:c\": must be a name"},
 		{"read_groups = [ 1 ];", "read_groups contains 1, but must be names of groups"},
@@ -149,7 +149,7 @@ TEST(invalid_config_messages)
 		 "t:2: error: gateway: unknown key \"x\". All keys are listed in "
 		 "holdfast-rest.conf(5)\n"
 		 "t:3: error: gateway: user = 5: must be a name in quotes\n"
-		 "t: error: gateway: key is given without certificate: "},
+		 "t: error: gateway: key is set without certificate: "},
 	};
 
 	EACH (c, cases) {

@@ -72,11 +72,11 @@ TEST(federation_requests)
 		const char *method, *path, *headers, *parts[2];
 	} cases[] = {
 		{"GET", "clusters", "", {" 200 ", "\r\n\r\n" SITES}},
-		{"POST", "demote", "", {" 401 ", "{\"error\":\"the login is not valid\"}"}},
+		{"POST", "demote", "", {" 401 ", "{\"error\":\"authentication failed\"}"}},
 		{"POST", "demote", LOGIN, {" 200 ", "\r\n\r\npassive"}},
 		{"POST", "promote", LOGIN, {" 500 ", "{\"error\":\"site \\\"b\\\" is away\"}"}},
 		{"POST", "promote?accept_data_loss=true", LOGIN, {" 200 ", "\r\n\r\nactive"}},
-		{"POST", "promote?accept=true", LOGIN, {" 400 ", "no parameter"}},
+		{"POST", "promote?accept=true", LOGIN, {" 400 ", "does not accept the parameter"}},
 		/* The fake daemon lacks this method. */
 		{"POST", "toggle", LOGIN, {" 500 ", "{\"error\":"}},
 		{"GET", "toggle", LOGIN, {" 405 ", "Allow: POST"}},

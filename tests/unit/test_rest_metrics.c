@@ -2,7 +2,7 @@
 /*
  * Compares the metrics of a real status with tests/golden/rest/status.metrics, and checks the rules
  * of the exposition format. After an intended change, run this and review the diff:
- * UPDATE_GOLDEN=1 build/test/test_rest_metrics
+ * GOLDEN_UPDATE=1 build/test/test_rest_metrics
  */
 #include "rest/metrics.h"
 #include "tests/unit/test.h"
@@ -59,7 +59,7 @@ TEST(metrics_match_golden_file)
 	json_t *status = load_status();
 	char *text = write_metrics(status), *want = read_golden();
 
-	if (getenv("UPDATE_GOLDEN")) {
+	if (getenv("GOLDEN_UPDATE")) {
 		FILE *f = fopen(GOLDEN_DIR "status.metrics", "w");
 
 		assert_non_null(f);
@@ -202,7 +202,7 @@ TEST(label_values_are_escaped)
 	json_t *status = json_pack("{s:s}", "cluster", "a\"b\\c\nd\xc3\xa4");
 	char *text = write_metrics(status);
 
-	assert_non_null(strstr(text, "{cluster=\"a\\\"b\\\\c\\nd\xc3\xa4\",server=\"\""));
+	assert_non_null(strstr(text, "{cluster=\"a\\\"b\\\\c\\nd\xc3\xa4\",node=\"\""));
 	check_format(text);
 	free(text);
 	json_decref(status);

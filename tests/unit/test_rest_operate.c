@@ -22,7 +22,7 @@
  * on another node.
  */
 static const char healthy_status[] =
-	"{'self': 'n1', 'quorate': true, 'mode': 'running', 'servers': ["
+	"{'self': 'n1', 'quorate': true, 'mode': 'running', 'nodes': ["
 	"{'name': 'n1', 'status': 'Online', 'mode': 'online', 'links': []},"
 	"{'name': 'n2', 'status': 'Online', 'mode': 'online', 'links': ["
 	" {'address': '10.0.0.1', 'peer_address': '10.0.0.2'},"
@@ -31,12 +31,15 @@ static const char healthy_status[] =
 	" {'address': '10.0.0.1', 'peer_address': '10.0.0.3'},"
 	" {'address': '', 'peer_address': ''}]}],"
 	"'groups': ["
-	"{'name': 'web', 'status': 'Online', 'wanted': 'online', 'current': 'n1', 'owner': 'n1',"
-	" 'servers': ['n1', 'n2', 'n3'], 'blocked': null, 'waits_for': null},"
-	"{'name': 'db', 'status': 'Offline', 'wanted': 'offline', 'current': null, 'owner': null,"
-	" 'servers': ['n2', 'n1'], 'blocked': null, 'waits_for': null},"
-	"{'name': 'log', 'status': 'Online', 'wanted': 'online', 'current': 'n2', 'owner': 'n2',"
-	" 'servers': ['n2', 'n3'], 'blocked': null, 'waits_for': null}],"
+	"{'name': 'web', 'status': 'Online', 'target_state': 'online', 'current': 'n1', "
+	"'owner': 'n1',"
+	" 'nodes': ['n1', 'n2', 'n3'], 'blocked': null, 'waits_for': null},"
+	"{'name': 'db', 'status': 'Offline', 'target_state': 'offline', 'current': null, "
+	"'owner': null,"
+	" 'nodes': ['n2', 'n1'], 'blocked': null, 'waits_for': null},"
+	"{'name': 'log', 'status': 'Online', 'target_state': 'online', 'current': 'n2', "
+	"'owner': 'n2',"
+	" 'nodes': ['n2', 'n3'], 'blocked': null, 'waits_for': null}],"
 	"'resources': ["
 	"{'name': 'ip', 'group': 'web', 'status': 'Online', 'stopped': false},"
 	"{'name': 'app', 'group': 'web', 'status': 'Online', 'stopped': false}],"
@@ -149,30 +152,30 @@ TEST(cluster_and_node_commands)
 		{ENDPOINT_CLUSTER_SUSPEND, "", "{}", "ClusterSuspend {}"},
 		{ENDPOINT_CLUSTER_RESUME, "", "{}", "ClusterResume {}"},
 		{ENDPOINT_CLUSTER_STOP, "", "{'target': 'n1'}",
-		 "400 there is no parameter \"target\" here"},
-		{ENDPOINT_SERVER_START, "n2", "{}", "ServerStart {'idle':true,'server':'n2'}"},
-		{ENDPOINT_SERVER_STOP, "n1", "{}", "ServerStop {'idle':true,'server':'n1'}"},
-		{ENDPOINT_SERVER_REBOOT, "n1", "{}", "ServerReboot {'idle':true,'server':'n1'}"},
-		{ENDPOINT_SERVER_SHUTDOWN, "n3", "{}",
-		 "ServerShutdown {'idle':true,'server':'n3'}"},
+		 "400 this endpoint does not accept the parameter \"target\""},
+		{ENDPOINT_SERVER_START, "n2", "{}", "NodeStart {'idle':true,'node':'n2'}"},
+		{ENDPOINT_SERVER_STOP, "n1", "{}", "NodeStop {'idle':true,'node':'n1'}"},
+		{ENDPOINT_SERVER_REBOOT, "n1", "{}", "NodeReboot {'idle':true,'node':'n1'}"},
+		{ENDPOINT_SERVER_SHUTDOWN, "n3", "{}", "NodeShutdown {'idle':true,'node':'n3'}"},
 		{ENDPOINT_SERVER_STOP, "n1", "{'force': true}",
-		 "ServerStop {'force':true,'idle':true,'server':'n1'}"},
+		 "NodeStop {'force':true,'idle':true,'node':'n1'}"},
 		{ENDPOINT_SERVER_REBOOT, "n1", "{'force': false}",
-		 "ServerReboot {'idle':true,'server':'n1'}"},
+		 "NodeReboot {'idle':true,'node':'n1'}"},
 		{ENDPOINT_SERVER_REBOOT, "n1", "{'force': 1}",
 		 "400 \"force\" must be true or false"},
 		{ENDPOINT_SERVER_START, "n1", "{'force': true}",
-		 "400 there is no parameter \"force\" here"},
-		{ENDPOINT_SERVER_STOP, "n1", "{'x': null}", "400 there is no parameter \"x\" here"},
-		{ENDPOINT_CLUSTER, "", "{}", "405 this path accepts no commands"},
+		 "400 this endpoint does not accept the parameter \"force\""},
+		{ENDPOINT_SERVER_STOP, "n1", "{'x': null}",
+		 "400 this endpoint does not accept the parameter \"x\""},
+		{ENDPOINT_CLUSTER, "", "{}", "405 this endpoint does not accept commands"},
 	};
 
 	CHECK_PLANS(table);
 }
 
-#define BAD_TIME                                                                               \
-	"400 \"time\" must be a whole number with m, h or d (2m, 3h, 4d), at least 1m and at " \
-	"most 30d"
+#define BAD_TIME                                                                           \
+	"400 \"time\" must be a whole number followed by m, h or d (such as 3h), between " \
+	"1m and 30d"
 
 TEST(timeout_ratio_parameters)
 {
@@ -218,7 +221,7 @@ TEST(timeout_ratio_parameters)
 		{ENDPOINT_RATIO_SET, "", "{'ratio': 2, 'time': ''}", BAD_TIME},
 		{ENDPOINT_RATIO_RESET, "", "{}", "RatioReset {}"},
 		{ENDPOINT_RATIO_RESET, "", "{'ratio': 1}",
-		 "400 there is no parameter \"ratio\" here"},
+		 "400 this endpoint does not accept the parameter \"ratio\""},
 	};
 
 	CHECK_PLANS(table);
@@ -228,34 +231,34 @@ TEST(group_resource_and_monitor_commands)
 {
 	static const struct plan_case table[] = {
 		{ENDPOINT_GROUP_START, "db", "{'target': 'n1'}",
-		 "GroupStart {'group':'db','idle':true,'server':'n1'}"},
+		 "GroupStart {'group':'db','idle':true,'node':'n1'}"},
 		{ENDPOINT_GROUP_START, "db", "{}", "400 \"target\" is missing"},
 		{ENDPOINT_GROUP_START, "db", "{'target': null}", "400 \"target\" is missing"},
 		{ENDPOINT_GROUP_START, "db", "{'target': 1}", "400 \"target\" must be a string"},
 		{ENDPOINT_GROUP_START, "db", "{'target': 'n1', 'force': true}",
-		 "400 there is no parameter \"force\" here"},
+		 "400 this endpoint does not accept the parameter \"force\""},
 		{ENDPOINT_GROUP_STOP, "web", "{}", "GroupStop {'group':'web','idle':true}"},
 		{ENDPOINT_GROUP_STOP, "web", "{'target': null}",
 		 "GroupStop {'group':'web','idle':true}"},
 		{ENDPOINT_GROUP_STOP, "web", "{'target': 'n2'}",
-		 "GroupStop {'group':'web','idle':true,'server':'n2'}"},
+		 "GroupStop {'group':'web','idle':true,'node':'n2'}"},
 		{ENDPOINT_GROUP_MOVE, "web", "{}", "GroupMove {'group':'web','idle':true}"},
 		{ENDPOINT_GROUP_MOVE, "web", "{'target': 'n3'}",
-		 "GroupMove {'group':'web','idle':true,'server':'n3'}"},
+		 "GroupMove {'group':'web','idle':true,'node':'n3'}"},
 		{ENDPOINT_RESOURCE_START, "ip", "{'target': 'n1'}",
-		 "ResourceStart {'idle':true,'resource':'ip','server':'n1'}"},
+		 "ResourceStart {'idle':true,'node':'n1','resource':'ip'}"},
 		{ENDPOINT_RESOURCE_START, "ip", "{}", "400 \"target\" is missing"},
 		{ENDPOINT_RESOURCE_STOP, "app", "{}",
 		 "ResourceStop {'idle':true,'resource':'app'}"},
 		{ENDPOINT_RESOURCE_STOP, "app", "{'target': 'n1'}",
-		 "400 there is no parameter \"target\" here"},
+		 "400 this endpoint does not accept the parameter \"target\""},
 		{ENDPOINT_MONITOR_SUSPEND, "ipw1", "{'target': 'n1'}",
-		 "MonitorSuspend {'monitor':'ipw1','server':'n1'}"},
+		 "MonitorSuspend {'monitor':'ipw1','node':'n1'}"},
 		{ENDPOINT_MONITOR_RESUME, "ipw1", "{'target': 'n2'}",
-		 "MonitorResume {'monitor':'ipw1','server':'n2'}"},
+		 "MonitorResume {'monitor':'ipw1','node':'n2'}"},
 		{ENDPOINT_MONITOR_RESUME, "ipw1", "{}", "400 \"target\" is missing"},
 		{ENDPOINT_MONITOR_FAIL, "ipw1", "{'target': 'n1'}",
-		 "MonitorFail {'monitor':'ipw1','server':'n1'}"},
+		 "MonitorFail {'monitor':'ipw1','node':'n1'}"},
 		{ENDPOINT_MONITOR_UNFAIL, "ipw1", "{'target': ''}",
 		 "MonitorUnfail {'monitor':'ipw1'}"},
 	};
@@ -263,7 +266,7 @@ TEST(group_resource_and_monitor_commands)
 	CHECK_PLANS(table);
 }
 
-#define BAD_LOG	    "400 \"logdir\" must be the full path of a file: /tmp/script.log"
+#define BAD_LOG	    "400 \"logdir\" must be the full path of a file, such as /tmp/script.log"
 #define NO_RUNNER   "400 no node has the name or address "
 #define SCRIPT(...) "{'script': 's', " __VA_ARGS__ "}"
 
@@ -295,7 +298,8 @@ TEST(script_parameters)
 		{ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': 'n1', 'logdir': 'C:x.log'"), BAD_LOG},
 		{ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': 'n1', 'logdir': ''"), BAD_LOG},
 		{ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': 'n1', 'logdir': 'C:\\\\a\\tb'"),
-		 "400 \"logdir\" has a control character: in JSON a backslash is written \\\\"},
+		 "400 \"logdir\" contains a control character. In JSON, a backslash must be "
+		 "written as \\\\"},
 		{ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': '10.0.0.4'"), NO_RUNNER "\"10.0.0.4\""},
 		{ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': 'n4'"), NO_RUNNER "\"n4\""},
 		{ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': ''"), NO_RUNNER "\"\""},
@@ -318,10 +322,9 @@ TEST(script_parameters)
  */
 TEST(script_on_single_node)
 {
-	json_t *status =
-		parse_json("{'self': 'n1', 'quorate': true, 'mode': 'running', 'servers': ["
-			   "{'name': 'n1', 'links': []}], 'groups': [], 'resources': [],"
-			   "'monitors': []}");
+	json_t *status = parse_json("{'self': 'n1', 'quorate': true, 'mode': 'running', 'nodes': ["
+				    "{'name': 'n1', 'links': []}], 'groups': [], 'resources': [],"
+				    "'monitors': []}");
 
 	check_plan(ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': '10.0.0.2'"), status,
 		   "ScriptRun@10.0.0.2 {'script':'s','timeout_s':180}");
@@ -400,8 +403,8 @@ static void check_all_patched(const struct status_case *table, size_t n)
 #define START(target) ENDPOINT_GROUPS_START, "", "{'target': '" target "'}"
 #define STOP(target)  ENDPOINT_GROUPS_STOP, "", "{'target': '" target "'}"
 
-#define GROUP_START(group, on) "GroupStart {'group':'" group "','idle':true,'server':'" on "'}"
-#define GROUP_STOP(group, on)  "GroupStop {'group':'" group "','idle':true,'server':'" on "'}"
+#define GROUP_START(group, on) "GroupStart {'group':'" group "','idle':true,'node':'" on "'}"
+#define GROUP_STOP(group, on)  "GroupStop {'group':'" group "','idle':true,'node':'" on "'}"
 
 TEST(start_and_stop_all_groups)
 {
@@ -428,12 +431,13 @@ TEST(start_and_stop_all_groups)
 		{NULL,
 		 0,
 		 "{'quorate': false}",
-		 {STOP("n1"), "409 no-quorum this node has no quorum, so it does not know what "
-			      "runs on \"n1\""}},
+		 {STOP("n1"),
+		  "409 no-quorum this node has no quorum, so it cannot determine which groups run "
+		  "on \"n1\""}},
 		{NULL,
 		 0,
 		 "{'groups': {}}",
-		 {STOP("n1"), "500 the status of holdfastd has no groups"}},
+		 {STOP("n1"), "500 the status reply from holdfastd contains no group list"}},
 	};
 	json_t *status = parse_json(healthy_status), *body = parse_json("{'target': 'n1'}");
 	const struct route route = {.endpoint = ENDPOINT_GROUPS_STOP};
@@ -450,7 +454,7 @@ TEST(start_and_stop_all_groups)
 	assert_false(plan.calls[0].already_requested);
 	operate_plan_cleanup(&plan);
 	assert_int_equal(json_object_set_new(json_array_get(json_object_get(status, "groups"), 0),
-					     "wanted", json_string("offline")),
+					     "target_state", json_string("offline")),
 			 0);
 	assert_int_equal(operate_build_plan(&route, body, status, &plan, &f), 0);
 	assert_true(plan.calls[0].already_requested);
@@ -471,8 +475,8 @@ TEST(status_lists_needed_by_endpoint)
 	} table[] = {
 		{ENDPOINT_GROUP_MOVE, NULL},
 		{ENDPOINT_CLUSTER_STOP, NULL},
-		{ENDPOINT_GROUPS_STOP, "{'lists': ['servers', 'groups']}"},
-		{ENDPOINT_SCRIPT_RUN, "{'lists': ['servers']}"},
+		{ENDPOINT_GROUPS_STOP, "{'lists': ['nodes', 'groups']}"},
+		{ENDPOINT_SCRIPT_RUN, "{'lists': ['nodes']}"},
 	};
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
@@ -603,14 +607,13 @@ TEST(agent_errors_map_to_http_errors)
 	static const struct {
 		const char *error, *parameters, *expected;
 	} table[] = {
-		{"io.holdfast.Agent.Refused", "{'answer': 'no-quorum', 'message': 'group web: x'}",
+		{"io.holdfast.Agent.Refused", "{'outcome': 'no-quorum', 'message': 'group web: x'}",
 		 "409 no-quorum group web: x"},
-		{"io.holdfast.Agent.Refused", "{'answer': 'no-quorum'}",
-		 "500 holdfastd refused without a reason"},
+		{"io.holdfast.Agent.Refused", "{'outcome': 'no-quorum'}",
+		 "500 holdfastd refused the command without giving a reason"},
 		{"io.holdfast.Agent.NoSuchGroup", "{'group': 'web'}",
 		 "400 there is no group \"web\""},
-		{"io.holdfast.Agent.NoSuchServer", "{'server': 'n4'}",
-		 "400 there is no node \"n4\""},
+		{"io.holdfast.Agent.NoSuchNode", "{'node': 'n4'}", "400 there is no node \"n4\""},
 		{"io.holdfast.Agent.NoSuchResource", "{'resource': 'ip'}",
 		 "400 there is no resource \"ip\""},
 		{"io.holdfast.Agent.NoSuchMonitor", "{'monitor': 'm'}",
@@ -673,7 +676,7 @@ TEST(script_results)
 		 "409 timeout the script timed out and was killed"},
 		{"{'exit_code': 0, 'timed_out': true}",
 		 "409 timeout the script timed out and was killed"},
-		{"{'exit_code': '0'}", "500 holdfastd reported no exit code of the script"},
+		{"{'exit_code': '0'}", "500 holdfastd did not report the exit code of the script"},
 	};
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {

@@ -326,7 +326,7 @@ TEST(reload_replaces_server_without_gap, setup_long_timeouts, kill_parent)
 
 	reload_parent("connections = 0;"); /* an invalid setting */
 	assert_has(read_log(), "conf:2: gateway: connections = 0: must be a number from 1 to 4096");
-	assert_has(read_log(), "the old settings stay in use");
+	assert_has(read_log(), "The previous settings remain in effect");
 	assert_int_equal(query_server_pid(&connections), first);
 
 	reload_parent("connections = 1001;"); /* the new server fails to start */
@@ -418,7 +418,7 @@ TEST(exit_codes, setup_long_timeouts, kill_parent)
 		{"user = \"root\";", "must not run as root", EX_CONFIG},
 		{"certificate = \"/none\"; key = \"/none\";", "/none: cannot be read", EX_NOINPUT},
 		{"port = 29011;",
-		 "another program already listens on port 29011 of ::", EX_TEMPFAIL},
+		 "another program is already listening on port 29011 of ::", EX_TEMPFAIL},
 		{"connections = 1001;", "exited with status 3 before it was ready", 3},
 	};
 	int taken = listener_at("0.0.0.0", 29011);

@@ -89,7 +89,8 @@ TEST(valid_requests_are_routed)
 					 f.detail);
 			if (r < 0) {
 				assert_int_equal(f.kind, FAILURE_URL);
-				assert_non_null(strstr(f.detail, "this requires version 1."));
+				assert_non_null(
+					strstr(f.detail, "this request requires version 1."));
 				continue;
 			}
 			if (route.endpoint != c->endpoint || strcmp(route.name, c->name) != 0)
@@ -169,8 +170,9 @@ TEST(version_is_checked_before_method)
 
 	assert_int_equal(route_resolve_request(&request, &route, &f), -EINVAL);
 	assert_int_equal(f.kind, FAILURE_URL);
-	assert_string_equal(f.detail, "this requires version 1.2 of the API, but version 1.1 is "
-				      "configured");
+	assert_string_equal(f.detail,
+			    "this request requires version 1.2 of the API, but version 1.1 is "
+			    "configured");
 }
 
 TEST(allowed_methods)

@@ -62,7 +62,7 @@ TEST(forged_tokens_are_rejected)
 /* ---- peer URLs and origins ---- */
 
 static const char status_text[] =
-	"{\"self\": \"n1\", \"servers\": [{\"name\": \"n1\", \"self\": true, \"links\": []},"
+	"{\"self\": \"n1\", \"nodes\": [{\"name\": \"n1\", \"self\": true, \"links\": []},"
 	"{\"name\": \"n2\", \"links\": ["
 	"{\"address\": \"10.0.0.1\", \"peer_address\": \"10.0.0.2\"},"
 	"{\"address\": \"fd00::1\", \"peer_address\": \"fd00::2\"}]}]}";

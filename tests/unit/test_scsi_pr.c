@@ -201,7 +201,7 @@ TEST(missing_preempt_abort_is_detected, setup)
 	assert_int_equal(scsi_pr_test_support(&disk, errmsg), SCSI_PR_OK);
 	target.no_preempt_abort = true;
 	assert_int_equal(scsi_pr_test_support(&disk, errmsg), SCSI_PR_FAILED);
-	assert_non_null(strstr(errmsg, "lacks PREEMPT AND ABORT"));
+	assert_non_null(strstr(errmsg, "does not support SCSI PREEMPT AND ABORT"));
 	assert_int_equal(reserve_as(0, 7), SCSI_PR_FAILED);
 	assert_int_equal(target.holder, -1);
 }

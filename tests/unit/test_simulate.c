@@ -36,21 +36,21 @@ static const char conf[] =
 	"\"state\":\"member\",\"mode\":\"online\",\"status\":\"Online\"}"
 #define GROUP(n, at)						\
 	"{\"name\":\"" n "\",\"status\":\"Online\","		\
-	"\"wanted\":\"online\",\"current\":\"" at "\","		\
+	"\"target_state\":\"online\",\"current\":\"" at "\","		\
 	"\"owner\":\"" at "\",\"failed_on\":[],\"failovers\":0,\"cause\":\"start\"}"
 #define ON(r, at)						\
-	"{\"name\":\"" r "\",\"servers\":[{\"server\":\"" at "\",\"status\":\"Online\"}]}"
+	"{\"name\":\"" r "\",\"nodes\":[{\"node\":\"" at "\",\"status\":\"Online\"}]}"
 
 static const char status_text[] =
-	"{\"servers\":["
+	"{\"nodes\":["
 	SERVER("n1", "false") "," SERVER("n2", "true") "," SERVER("n3", "false")
 	"],\"view\":{\"epoch\":7,\"coordinator\":\"n1\",\"members\":[\"n1\",\"n2\",\"n3\"]},"
 	"\"mode\":\"running\",\"ratio\":1,\"ratio_left_us\":0,\"groups\":["
 	GROUP("web", "n1") "," GROUP("db", "n1")
 	"],\"resources\":["
 	ON("ip", "n1") "," ON("svc", "n1") "," ON("dbs", "n1")
-	"],\"monitors\":[{\"name\":\"watch\",\"servers\":"
-	"[{\"server\":\"n1\",\"status\":\"Normal\"}]}]}";
+	"],\"monitors\":[{\"name\":\"watch\",\"nodes\":"
+	"[{\"node\":\"n1\",\"status\":\"Normal\"}]}]}";
 /* clang-format on */
 
 struct fixture {
@@ -253,10 +253,10 @@ TEST(invalid_status_is_rejected, setup, teardown)
 	} table[] = {
 		{"[]", "not an object"},
 		{"{}", "no node"},
-		{"{\"servers\":[{\"name\":\"n9\",\"state\":\"member\"}]}", "no node"},
-		{"{\"servers\":[{\"name\":\"n1\",\"state\":\"member\"}]}", "no quorum"},
-		{"{\"servers\":[{\"name\":\"n1\",\"state\":\"member\"}],\"view\":7}", "no quorum"},
-		{"{\"servers\":7}", "no node"},
+		{"{\"nodes\":[{\"name\":\"n9\",\"state\":\"member\"}]}", "no node"},
+		{"{\"nodes\":[{\"name\":\"n1\",\"state\":\"member\"}]}", "no quorum"},
+		{"{\"nodes\":[{\"name\":\"n1\",\"state\":\"member\"}],\"view\":7}", "no quorum"},
+		{"{\"nodes\":7}", "no node"},
 	};
 	struct fixture *w = *state;
 	struct core_sim_state *seed = calloc(1, sizeof *seed);

@@ -52,13 +52,13 @@ static void log_call(const char *label, const char *me, const json_t *parameters
 static void agent_talk(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	const struct site_settings *s = userdata;
-	bool first = s->site[0].state == SITE_USING && !json_object_get(parameters, "heard");
+	bool first = s->site[0].state == SITE_USING && !json_object_get(parameters, "reply");
 
-	log_call("heard", s->cluster, parameters);
+	log_call("reply", s->cluster, parameters);
 	varlink_reply(call, json_pack("{s:s, s:{s:s}, s:i}", "method",
 				      first ? "io.holdfast.Agent.PeerPair"
 					    : "io.holdfast.Agent.PeerHello",
-				      "say", "name", s->cluster, "wait_ms", 20));
+				      "request", "name", s->cluster, "wait_ms", 20));
 }
 
 static void agent_hello(struct varlink_call *call, json_t *parameters, void *userdata)
@@ -72,8 +72,8 @@ static void agent_hello(struct varlink_call *call, json_t *parameters, void *use
 }
 
 static const struct varlink_method agent_methods[] = {
-	{"io.holdfast.Agent.Lower", VARLINK_ACCESS_NONE, varlink_handle_lower_access},
-	{"io.holdfast.Agent.PeerTalk", VARLINK_ACCESS_NONE, agent_talk},
+	{"io.holdfast.Agent.DropPrivileges", VARLINK_ACCESS_NONE, varlink_handle_lower_access},
+	{"io.holdfast.Agent.PeerExchange", VARLINK_ACCESS_NONE, agent_talk},
 	{"io.holdfast.Agent.PeerHello", VARLINK_ACCESS_NONE, agent_hello},
 	/* A remote site lacks the permission for this method. */
 	{"io.holdfast.Agent.PeerPair", VARLINK_ACCESS_VIEW, agent_hello},
@@ -277,10 +277,12 @@ TEST(paired_sites_call_each_other, setup, teardown)
 
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
-	wait_for_log(w, "city1 heard {\"heard\":{\"parameters\":{\"access\":0,\"me\":\"city2\","
-			"\"you\":\"site-6\"}},\"latency_us\":");
-	wait_for_log(w, "city2 heard {\"heard\":{\"parameters\":{\"access\":0,\"me\":\"city1\","
-			"\"you\":\"site-5\"}},\"latency_us\":");
+	wait_for_log(w, "city1 reply {\"latency_us\":");
+	wait_for_log(w, "\"reply\":{\"parameters\":{\"access\":0,\"me\":\"city2\","
+			"\"you\":\"site-6\"}}");
+	wait_for_log(w, "city2 reply {\"latency_us\":");
+	wait_for_log(w, "\"reply\":{\"parameters\":{\"access\":0,\"me\":\"city1\","
+			"\"you\":\"site-5\"}}");
 }
 
 /*
@@ -302,7 +304,7 @@ TEST(pairing_key_is_exchanged_for_secret, setup, teardown)
 	start_site(w, &w->site[0]);
 	start_site(w, &w->site[1]);
 	/* The fake daemon denies this method to sites. */
-	wait_for_log(w, "city2 heard {\"heard\":{\"error\":\"io.holdfast.Agent.PermissionDenied\"");
+	wait_for_log(w, "\"reply\":{\"error\":\"io.holdfast.Agent.PermissionDenied\"");
 	wait_for_log(w, "\"me\":\"city1\",\"you\":\"first-5\"");
 	here->state = SITE_PAIRED;
 	send_settings(&w->site[1]);

@@ -21,7 +21,7 @@
 
 static const struct varlink_method methods[] = {
 	{VARLINK_INTERFACE "PeerHello", VARLINK_ACCESS_NONE, method_peer_hello},
-	{VARLINK_INTERFACE "PeerTalk", VARLINK_ACCESS_NONE, method_peer_talk},
+	{VARLINK_INTERFACE "PeerExchange", VARLINK_ACCESS_NONE, method_peer_talk},
 	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
@@ -136,12 +136,12 @@ TEST(hello_of_removed_site_is_denied)
 /* A site that the reload has removed is sent no further calls. */
 TEST(nothing_is_sent_to_removed_site)
 {
-	json_t *parameters = json_pack("{s:i, s:{s:o}}", "site", SITE, "heard", "parameters",
+	json_t *parameters = json_pack("{s:i, s:{s:o}}", "site", SITE, "reply", "parameters",
 				       make_hello_parameters());
 	struct daemon_context host;
 	struct api *api = new_api(&host);
 	json_t *reply =
-		call_as_peer(api, SITE_SYNC_ORIGIN, VARLINK_INTERFACE "PeerTalk", parameters);
+		call_as_peer(api, SITE_SYNC_ORIGIN, VARLINK_INTERFACE "PeerExchange", parameters);
 
 	assert_string_equal(host.config->cluster_name, "without");
 	assert_null(json_object_get(reply, "error"));

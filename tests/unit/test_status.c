@@ -21,7 +21,7 @@ static const struct {
 	{"Status", fields_of_cluster},
 	{"Verdict", fields_of_verdict},
 	{"View", fields_of_view},
-	{"Server", fields_of_server},
+	{"Node", fields_of_node},
 	{"Link", fields_of_link},
 	{"Group", fields_of_group},
 	{"Resource", fields_of_resource},
@@ -29,13 +29,13 @@ static const struct {
 	{"MonitorStatistics", fields_of_statistics},
 	{"Exclusion", fields_of_exclusion},
 	{"Volume", fields_of_volume},
-	{"Copy", fields_of_copy},
+	{"Replica", fields_of_replica},
 	{"Pair", fields_of_pair},
 	{"Job", fields_of_job},
 	{"QuorumDisk", fields_of_quorum_disk},
 	{"Fencing", fields_of_fencing},
 	{"Watchdog", fields_of_watchdog},
-	{"Kernel", fields_of_kernel},
+	{"Ebpf", fields_of_ebpf},
 	{"Counters", fields_of_counters},
 };
 
@@ -74,7 +74,7 @@ static const struct status_field *find_field(const struct status_field *fields, 
  */
 static size_t check_varlink_type(const char *type, const struct status_field *fields)
 {
-	static const char *const lists[] = {"servers",	  "groups",  "resources", "monitors",
+	static const char *const lists[] = {"nodes",	  "groups",  "resources", "monitors",
 					    "exclusions", "volumes", "databases"};
 	char start[64], name[64], kind[64];
 	size_t n = 0, skip = 0;
@@ -122,12 +122,12 @@ TEST(field_table_matches_varlink_interface)
 TEST(encode_status_objects)
 {
 	json_t *json = status_json(resource, .name = "web", .status = "Online", .type = "\xff\x01",
-				   .stopped = true, .servers = json_pack("[s]", "n1"),
+				   .stopped = true, .nodes = json_pack("[s]", "n1"),
 				   .standby = json_array());
-	json_t *want =
-		json_pack("{s:s, s:s, s:n, s:s, s:n, s:n, s:i, s:b, s:[s], s:[], s:n}", "name",
-			  "web", "status", "Online", "current", "type", "?\x01", "comment", "group",
-			  "found_us", 0, "stopped", 1, "servers", "n1", "standby", "provides");
+	json_t *want = json_pack("{s:s, s:s, s:n, s:s, s:n, s:n, s:i, s:b, s:[s], s:[], s:n, s:n}",
+				 "name", "web", "status", "Online", "current", "type", "?\x01",
+				 "comment", "group", "check_age_us", 0, "stopped", 1, "nodes", "n1",
+				 "standby", "provides", "virtual_mac");
 
 	assert_non_null(want);
 	assert_true(json_equal(json, want));

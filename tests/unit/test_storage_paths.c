@@ -112,7 +112,7 @@ TEST(a_failed_path_is_shown_among_many_disks)
 		report_path_counts(1, id, 2, 2);
 	report_path_counts(1, 1, 1, 2);
 	report_path_counts(1, 2 * NODE_DISKS_MAX, 0, 2);
-	expect_health("has 0 of 2 paths to disk lun64, and lacks paths to 1 more disk.");
+	expect_health("has 0 of 2 paths to disk lun64, and paths to 1 more disk are missing.");
 }
 
 int main(void)

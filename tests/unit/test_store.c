@@ -556,7 +556,7 @@ STORE_TEST(damaged_events_stop_the_start)
 	flip_byte(f, EVENTS_FILE, RING_HEADER_BYTES + 40 * EVENT_RECORD_BYTES + 20);
 	check_open_fails(f, -EBADMSG, scratch);
 	assert_has(f->error, "record 40 (byte 24576)");
-	assert_has(f->error, "Move it away");
+	assert_has(f->error, "Rename it");
 	/* Delete the events file, as the error message advises. */
 	assert_int_equal(unlink(in_scratch(EVENTS_FILE)), 0);
 	open_store(f);

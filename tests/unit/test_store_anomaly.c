@@ -531,7 +531,7 @@ TEST(damage_of_events_is_noticed)
 			}
 			assert_int_equal(r, -EBADMSG);
 			assert_has(error, format_text("record %u ", slot));
-			assert_has(error, "Move it away");
+			assert_has(error, "Rename it");
 			refused++;
 		}
 		assert_int_equal(refused, RING - STORE_BATCH);

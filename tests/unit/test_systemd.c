@@ -532,7 +532,7 @@ UNIT_TEST(start_fails_without_isolation)
 	run_isolated(w, false, RESOURCE_RESULT_FAILED, "it is socket-activated by nginx.socket");
 	w->trigger = "web.path";
 	w->overrides_filter = true;
-	run_isolated(w, false, RESOURCE_RESULT_FAILED, "its unit already sets other IP filters");
+	run_isolated(w, false, RESOURCE_RESULT_FAILED, "it already sets other IP filters");
 	assert_int_equal(w->jobs, 0);
 	w->overrides_filter = false;
 	w->isolation_error = "it can write to /mnt (nfs4)";

@@ -28,6 +28,9 @@ static void make_objects(struct core_config *c)
 		.failover_window_us = 600000000,
 		.n_nodes = 2,
 		.nodes = {1, 0},
+		.has_priorities = true,
+		.priorities = {100, PRIORITY_MAX},
+		.stickiness = 20,
 		.n_start_after = 1,
 		.n_stop_after = 2,
 		.stop_after = {0, 0},
@@ -49,6 +52,7 @@ static void make_objects(struct core_config *c)
 		.final = FINAL_STOP_GROUP,
 		.final_alone = true,
 		.critical = true,
+		.weight = 200,
 		.scripts = 5,
 		.script_timeout_us = 180000000,
 	};
@@ -121,7 +125,7 @@ static void make_start(struct trace_start *start)
 	c->n_monitors = 2;
 	c->n_exclusions = 1;
 	c->n_volumes = 1;
-	c->volumes[0] = (struct core_volume_config){"v", 3, UINT16_MAX, true, true, true, 7};
+	c->volumes[0] = (struct core_volume_config){"v", 3, UINT16_MAX, true, true, true, true, 7};
 	c->objects_hash = 0xaabb;
 	c->config_generation = 12;
 	c->failure_expiry_us = 77;

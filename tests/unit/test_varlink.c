@@ -142,14 +142,14 @@ TEST(interface_descriptions, server_setup, server_teardown)
 }
 
 /*
- * An unknown parameter is rejected. If a misspelt "server" parameter were ignored, the cluster
+ * An unknown parameter is rejected. If a misspelt "node" parameter were ignored, the cluster
  * would choose the node itself.
  */
 TEST(unknown_parameter_is_detected)
 {
 	static const struct varlink_server_config config = {0};
-	static const char *const right[] = {"group", "server"}, *const wrong[] = {"sever", "string",
-										  ""};
+	static const char *const right[] = {"group", "node"}, *const wrong[] = {"sever", "string",
+										""};
 	struct varlink_service service;
 
 	assert_int_equal(varlink_service_init(&service, &config), 0);

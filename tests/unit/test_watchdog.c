@@ -221,7 +221,7 @@ static void expect_failure_at_third_feeding(struct watchdog_policy *g)
 	assert_int_equal(run_policy_at_deadline(g), WATCHDOG_UNCHANGED);
 	assert_int_equal(run_policy_at_deadline(g), WATCHDOG_UNCHANGED);
 	assert_int_equal(run_policy_at_deadline(g), WATCHDOG_FAILING);
-	assert_string_equal(g->error, "the device does not count down from its timeout of 5 s");
+	assert_string_equal(g->error, "the device's timer is not counting down (timeout 5 s)");
 	assert_int_equal(run_policy_at_deadline(g), WATCHDOG_UNCHANGED);
 	assert_int_equal(device.fed, fed + 4);
 }
@@ -406,7 +406,8 @@ TEST(actual_timeout_is_validated, setup)
 	(void)setup(NULL);
 	device.step_s = 4;
 	assert_int_equal(watchdog_open(&io, "/dev/watchdog9", times, &w, error), -ERANGE);
-	assert_string_equal(error, "/dev/watchdog9: minimum timeout 8 s exceeds the safe 6 s");
+	assert_string_equal(error,
+			    "/dev/watchdog9: minimum timeout 8 s exceeds the safe limit of 6 s");
 	assert_false(device.running);
 	assert_int_equal(device.closed, 1);
 	(void)setup(NULL);

@@ -10,6 +10,7 @@ other node only when needed, not on every write. A write counts as replicated if
 in sync at some later time.
 """
 import contextlib
+import copy
 import glob
 import os
 import re
@@ -74,6 +75,16 @@ def lvm_would_hang(node, argv):
     )
 
 
+def decode_stamp(data):
+    """Returns the higher of the two slots in a stamp's logical volume, ignoring the checksums."""
+    return max(struct.unpack_from('<Q4088xQ4088x', data))
+
+
+def read_stamp(path):
+    with open(path, 'rb') as f:
+        return decode_stamp(f.read(8192))
+
+
 class Node:
     def __init__(self, kernel, name, netns=None):
         self.kernel, self.name, self.netns = kernel, name, netns
@@ -91,6 +102,7 @@ class Node:
         self.hung = 0  # number of commands that have hung
         self.waits = None  # name of a program that blocks until this is None again
         self.opened = set()  # logical volumes that are in use
+        self.freed = {}  # the first bytes of each removed logical volume, by its name
         self.log = []
         os.makedirs(f'{self.folder}/mapper')
         os.makedirs(f'{self.folder}/holdfast')
@@ -165,6 +177,25 @@ class Node:
             for _, connection in self.listeners:
                 connection.close()
             self.listeners = []
+
+    def snapshot_disks(self):
+        """Returns the node's logical volumes with their contents, as a hypervisor saves them."""
+        with self.kernel.lock:
+            for r in self.resources.values():
+                if r.other and r.other.role == 'Primary' and r.resync == 'Established':
+                    self.kernel.replicate(r.other)
+            saved = {}
+            for name, volume in self.volumes.items():
+                with open(volume.path, 'rb') as f:
+                    saved[name] = copy.deepcopy(volume), f.read()
+            return saved
+
+    def restore_disks(self, saved):
+        """Rolls the disks of a node that is off back to the result of snapshot_disks()."""
+        self.volumes = {name: copy.deepcopy(volume) for name, (volume, _) in saved.items()}
+        for volume, data in saved.values():
+            with open(volume.path, 'wb') as f:
+                f.write(data)
 
     def remove_top(self, name):
         loop = self.tops.pop(name)['loop']
@@ -676,6 +707,10 @@ class FakeStorage:
                     self.replicate(r if r.role == 'Primary' else r.other)
             subprocess.run(['cp', '--sparse=always', origin.path, made.path], check=True)
             made.copy_upper_metadata(origin)
+        elif path in node.freed:
+            # LVM allocates the same extents again, and zeroes only their first 4 KiB.
+            with open(made.path, 'r+b') as f:
+                f.write(bytes(4096) + node.freed.pop(path)[4096:])
 
     def lvchange(self, node, argv):
         words, options = self.options(argv)
@@ -695,7 +730,10 @@ class FakeStorage:
         if argv[1] in node.opened:
             raise CommandFailed(5, f'  Logical volume {argv[1]} in use.')
         words, _ = self.options(argv)
-        os.unlink(self.volume(node, words[0]).path)
+        path = self.volume(node, words[0]).path
+        with open(path, 'rb') as f:
+            node.freed[words[0]] = f.read(8192)
+        os.unlink(path)
         del node.volumes[words[0]]
 
     # ---- device mapper ----

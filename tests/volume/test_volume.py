@@ -11,6 +11,8 @@ import time
 
 import pytest
 
+from drbd import CommandFailed
+from standin import decode_stamp, read_stamp
 from volume_rig import (
     CHECK,
     DIRECTIVE,
@@ -31,6 +33,9 @@ from volume_rig import (
     REMOVE_SNAPSHOT,
     SIZE,
     SPLIT,
+    STAMP_ACCEPT,
+    STAMP_HOLD,
+    STAMP_REINITIALIZE,
     UNKNOWN,
     CONSISTENT,
     Directive,
@@ -152,6 +157,121 @@ def test_link_loss(lab):
     a.stop()
     b.start()
     assert lab.read(b, 6) == b'newest', 'it was not brought up to date'
+
+
+def roll_back_peer(lab):
+    """Rolls n2 back within one data generation. Returns both agents, and n2's last stamp."""
+    a, b = lab.up()
+    a.start()
+    lab.write(a, b'old')
+    snapshot = b.node.snapshot_disks()
+    before = decode_stamp(snapshot['vg0/hf-7-stamp'][1])
+    lab.write(a, b'new')
+    wait('the stamp to advance', lambda: b.hear().stamp > before)
+    a.stop()
+    remembered = b.report.stamp
+    b.end(kill=True)
+    b.node.power_off()
+    b.node.restore_disks(snapshot)
+    b.allowed = {'link': 0, 'stamp_action': STAMP_HOLD, 'required_stamp': remembered}
+    b.watch()
+    b.wait(copy=CONSISTENT)
+    assert b.report.stamp == before < remembered, 'the first report lacks the stamp of the disk'
+    return a, b, remembered
+
+
+def test_rolled_back_replica_gets_full_resync(lab):
+    """DRBD considers the replicas identical, so only new metadata bring the lost write back."""
+    a, b, remembered = roll_back_peer(lab)
+    assert a.resource().disk.current == b.resource().disk.current
+    b.allow(link=0, stamp_action=STAMP_REINITIALIZE, required_stamp=remembered)
+    wait('a new stamp', lambda: b.hear().stamp > remembered)
+    assert b.report.copy == INCONSISTENT, 'the stamp was raised over the old metadata'
+    b.allow(link=1)
+    b.wait(copy=CONSISTENT, in_sync=1)
+    b.start()
+    assert lab.read(b, 3) == b'new'
+
+
+@pytest.mark.slow
+@drbd_8_only
+@pytest.mark.parametrize('tool', ['drbdsetup', 'lvchange', 'drbdmeta'])
+def test_interrupted_reinitialization_keeps_stamp(lab, tool):
+    _, b, remembered = roll_back_peer(lab)
+    wait('the watcher to be idle', b.is_idle)
+    b.node.hangs = tool
+    b.allow(link=0, stamp_action=STAMP_REINITIALIZE, required_stamp=remembered)
+    wait(f'{tool} to hang', lambda: b.node.hung)
+    assert read_stamp(b.node.volumes['vg0/hf-7-stamp'].path) < remembered
+
+
+@pytest.mark.slow
+@drbd_8_only
+def test_rolled_back_replica_is_accepted(lab):
+    _, b, remembered = roll_back_peer(lab)
+    b.allow(link=0, stamp_action=STAMP_ACCEPT, required_stamp=remembered)
+    wait('a new stamp', lambda: b.hear().stamp > remembered)
+    b.start('standalone=true')
+    assert lab.read(b, 3) == b'old'
+
+
+@pytest.mark.slow
+@drbd_8_only
+def test_torn_stamp_leaves_previous_one(lab):
+    """A power cut in the write of a stamp must not look like a rollback."""
+    _, b = lab.up()
+    wait('a first stamp', lambda: b.hear().stamp)
+    first = b.report.stamp
+    wait('a second stamp', lambda: b.hear().stamp > first)
+    published = b.report.stamp
+    b.end(kill=True)
+    b.node.power_off()
+    path = b.node.volumes['vg0/hf-7-stamp'].path
+    with open(path, 'r+b') as f:
+        fcntl.flock(f, fcntl.LOCK_EX)
+        stored = read_stamp(path)
+        f.seek(4096 if int.from_bytes(f.read(8), 'little') == stored else 0)
+        f.write(b'\xff' * 12)
+    b.allowed = {'link': 0}
+    b.watch()
+    b.wait(copy=CONSISTENT)
+    assert b.report.stamp == stored >= published
+
+
+@pytest.mark.slow
+@drbd_8_only
+@pytest.mark.parametrize('fault', [None, 'lost answer', 'power cut'])
+def test_recreated_stamp_is_zero(lab, fault):
+    """An administrator removes the stamp after restoring a replica. The new logical volume gets the
+    same extent, and must not inherit the stamp, even if its creation is interrupted.
+    """
+    _, b = lab.up()
+    wait('a first stamp', lambda: b.hear().stamp)
+    first = b.report.stamp
+    wait('a stamp in the second slot', lambda: b.hear().stamp > first)
+    b.end(kill=True)
+    b.node.power_off()
+    storage = b.node.kernel
+    storage.lvremove(b.node, ['--yes', 'vg0/hf-7-stamp'])
+    lvcreate = storage.lvcreate
+
+    def create_and_fail(node, argv):
+        lvcreate(node, argv)
+        if fault == 'power cut':
+            b.end(kill=True)
+        storage.lvcreate = lvcreate
+        raise CommandFailed(5, '  Aborting. Failed to wipe start of new LV.')
+
+    if fault:
+        storage.lvcreate = create_and_fail
+    b.allowed = {'link': 0}
+    b.watch()
+    if fault == 'power cut':
+        wait('the power cut', lambda: storage.lvcreate is lvcreate)
+        b.node.power_off()
+        b.watch()
+    b.wait(copy=CONSISTENT)
+    assert b.report.stamp == 0
 
 
 def test_former_replica_returns(lab):
@@ -365,7 +485,7 @@ def test_unkillable_command(lab):
     a.end()
     a.node.log.clear()
     a.node.hangs = 'dmsetup'
-    with subprocess.Popen(a.command('stop', 'id=7', 'name=db', f'folder={a.folder}')) as stop:
+    with subprocess.Popen(a.command('stop', 'id=7', 'name=db', f'directory={a.folder}')) as stop:
         wait('dmsetup', lambda: any(words[0] == 'dmsetup' for words in a.node.log))
         with open(f'/proc/{stop.pid}/task/{stop.pid}/children', encoding='ascii') as children:
             program = os.pidfd_open(int(children.read().split()[0]))
@@ -481,9 +601,9 @@ def test_takeover(lab):
     a.node.power_off()
     b.wait(connected=0)
     assert b.run('start')[0] == 1, 'promoted without a word'
-    assert b.run('start', 'alone=true')[0] == 1, 'promoted while it may connect'
+    assert b.run('start', 'standalone=true')[0] == 1, 'promoted while it may connect'
     b.cut_off()
-    b.start('alone=true')
+    b.start('standalone=true')
     assert lab.read(b, 3) == b'one', 'an acknowledged write is lost'
     lab.write(b, b'two')
     b.wait(promoted=1)
@@ -507,7 +627,7 @@ def test_takeover_runs_minimal_commands(lab):
     a.end(kill=True)
     before = len(b.node.log)
     b.cut_off()
-    b.start('alone=true')
+    b.start('standalone=true')
     b.wait(promoted=1)
     # The watch process polls the pool and the snapshots periodically, independently of the start.
     periodic = {'lvmconfig', 'lv_size,data_percent', 'origin=hf-7'}
@@ -554,7 +674,7 @@ def test_isolated_owner_releases_its_device(lab):
     lab.standin.cut('n1', 'n2')
     a.wait(frozen=1)
     b.cut_off()
-    b.start('alone=true')
+    b.start('standalone=true')
     with open(f'{a.node.folder}/mapper/holdfast-db', 'rb') as f:
         user = subprocess.Popen(['sleep', '1000'], stdin=f)
     a.allow(link=0)
@@ -635,13 +755,13 @@ def test_snapshots(lab):
     assert not a.order(RESUME_WRITES)[0], 'the hold was over, and nobody says so'
     assert a.order(HOLD)[0], 'writes are not held again'
     os.rename(f'{a.node.folder}/mapper/holdfast-db', f'{a.node.folder}/moved')
-    assert 'moved in the meantime' in a.order(RESUME_WRITES)[1], (
+    assert 'moved during the operation' in a.order(RESUME_WRITES)[1], (
         'it is not said that it was stopped'
     )
     top = a.node.tops.pop('holdfast-db')
     message = a.order(HOLD)[1]
     a.node.tops['holdfast-db'] = top
-    assert 'moved in the meantime' in message, (
+    assert 'moved during the operation' in message, (
         f'it is not said why writes cannot be held: {message}'
     )
     os.rename(f'{a.node.folder}/moved', f'{a.node.folder}/mapper/holdfast-db')
@@ -711,7 +831,7 @@ def test_split_brain(lab):
     for agent in (a, b):
         agent.wait(connected=0)
         agent.cut_off()
-        agent.start('alone=true')
+        agent.start('standalone=true')
         agent.wait(promoted=1)
     lab.write(a, b'mine')
     lab.write(b, b'lost')
@@ -829,7 +949,7 @@ def test_new_owner_takes_over_site_replication(sites):
     a.wait(frozen=1)
     a.node.resources['hf-7-site'].sever()
     b.cut_off()
-    b.start('alone=true')
+    b.start('standalone=true')
     b.lab.write(b, b'two')
     a.allow(link=0)
     a.stop()
@@ -937,7 +1057,7 @@ def test_command_hangs_on_other_site(sites, how):
         if how == 'pause':
             a.pair(link=0, wait=0)
         else:
-            stop = subprocess.Popen(a.command('stop', 'id=7', 'name=db', f'folder={a.folder}'))
+            stop = subprocess.Popen(a.command('stop', 'id=7', 'name=db', f'directory={a.folder}'))
         wait(f'the {how} to end the wait', lambda between=between: a.hear() and not between.frozen)
         assert a.is_device_available(), 'a stop beside a program that still works'
     if how == 'pause':

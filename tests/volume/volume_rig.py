@@ -23,6 +23,7 @@ SIZE = 8 << 20
 SETTINGS, DIRECTIVE, ORDER, PAIR, REPORT, SNAPSHOT, DONE, PAIR_REPORT = range(8)
 IN_USE, KEPT, PURGED = range(3)
 UNKNOWN, NONE, CONSISTENT, STALE, INCONSISTENT, FAILED, SPLIT = range(7)
+STAMP_ADVANCE, STAMP_HOLD, STAMP_REINITIALIZE, STAMP_ACCEPT = range(4)
 (
     HOLD,
     MAKE_SNAPSHOT,
@@ -84,6 +85,8 @@ Directive = struct(
     'link:b',
     'leaves:b',
     'fresh:b',
+    'stamp_action:b',
+    'required_stamp:q',
 )
 Report = struct(
     'Report',
@@ -104,6 +107,7 @@ Report = struct(
     'bytes:q',
     'pool_bytes:q',
     'pool_free:q',
+    'stamp:q',
     ('problem', text(160)),
 )
 Pair = struct(
@@ -207,7 +211,7 @@ class Agent:
         """Returns the exit status and the output. The status is None if the program was killed
         after `limit` seconds.
         """
-        args = self.command(action, 'id=7', 'name=db', f'folder={self.folder}', *words)
+        args = self.command(action, 'id=7', 'name=db', f'directory={self.folder}', *words)
         with subprocess.Popen(
             args,
             stdout=subprocess.PIPE,
@@ -225,7 +229,7 @@ class Agent:
     def run_until_hung(self, action, *words):
         """Like run(), but kills the program as soon as one of its commands hangs."""
         args, hung = (
-            self.command(action, 'id=7', 'name=db', f'folder={self.folder}', *words),
+            self.command(action, 'id=7', 'name=db', f'directory={self.folder}', *words),
             self.node.hung,
         )
         with subprocess.Popen(
@@ -286,7 +290,10 @@ class Agent:
         self.socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         with open(f'{self.lab.folder}/{self.name}.log', 'ab') as log:
             self.process = subprocess.Popen(
-                self.command('watch', f'folder={self.folder}'), stdin=theirs, stdout=log, stderr=log
+                self.command('watch', f'directory={self.folder}'),
+                stdin=theirs,
+                stdout=log,
+                stderr=log,
             )
         theirs.close()
         self.report = self.paired = None
@@ -294,8 +301,8 @@ class Agent:
         self.pair()
 
     def is_idle(self):
-        """Returns whether the watch process is idle: it sleeps, and its only child is the one that
-        reads DRBD's events.
+        """Returns whether the watch process is idle: it sleeps, and its only children are those
+        that read DRBD's events and keep the stamps.
         """
 
         def read(path):
@@ -304,7 +311,7 @@ class Agent:
 
         def has_step():
             return any(
-                'events2' not in read(f'{child}/cmdline')
+                not {'events2', 'stamp'} & set(read(f'{child}/cmdline').split('\0'))
                 for child in read(f'{pid}/task/{pid}/children').split()
             )
 

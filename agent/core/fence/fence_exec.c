@@ -68,8 +68,9 @@ static void start_fence_attempt(struct core *c, uint8_t target)
 	 * machine (X16).
 	 */
 	while (!fence_level_is_verified(c, target, job->level)) {
-		core_set_event_text(core_log(c, EVENT_FENCE_FAILED, target, job->level + 1U, 1),
-				    "its devices are not verified, so they are not used");
+		core_set_event_text(
+			core_log(c, EVENT_FENCE_FAILED, target, job->level + 1U, 1),
+			"the fencing devices were skipped because they are not verified");
 		job->tries = 0;
 		if (++job->level >= c->cfg.nodes[target].n_fence_levels) {
 			on_all_levels_failed(c, target);
@@ -243,7 +244,7 @@ void fence_exec_on_result(struct core *c, const struct core_event *event)
 			on_power_on_done(c, n, ok, text);
 		else if (job->operation == operation && ok &&
 			 !fence_level_is_verified(c, n, job->level))
-			on_fence_attempt_failed(c, n, "its devices are no longer verified");
+			on_fence_attempt_failed(c, n, "the fencing devices are no longer verified");
 		else if (job->operation == operation && ok)
 			/* The node is off, even if this attempt was cancelled meanwhile (X3). */
 			on_fence_confirmed(c, n, text);

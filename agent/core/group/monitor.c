@@ -289,9 +289,14 @@ static bool update_location_bans(struct core *c)
 	return changed;
 }
 
+static uint16_t add_weights(uint16_t a, uint16_t b)
+{
+	return a > UINT16_MAX - b ? UINT16_MAX : (uint16_t)(a + b);
+}
+
 /*
- * Recomputes how many preference monitors of each group fail on each node (M9). Returns true after
- * a change.
+ * Recomputes the total weight of each group's failing preference monitors on each node (M9).
+ * Returns true after a change.
  */
 static bool update_location_preferences(struct core *c)
 {
@@ -311,14 +316,14 @@ static bool update_location_preferences(struct core *c)
 		if (cfg->gate != LOCATION_PREFERRED)
 			continue;
 		node_mask_for_each (n, nodes_with_monitor_status(c, i, MONITOR_ERROR))
-			failed[g][n]++;
+			failed[g][n] = add_weights(failed[g][n], cfg->weight ? cfg->weight : 1);
 		unchecked[g] |= nodes_with_monitor_status(c, i, MONITOR_OFFLINE);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		struct group *g = &c->groups.entries[i];
 
 		for (n = 0; n < c->cfg.n_nodes; n++) {
-			uint16_t sum = (uint16_t)(failed[i][n] + failed[GROUPS_MAX][n]);
+			uint16_t sum = add_weights(failed[i][n], failed[GROUPS_MAX][n]);
 
 			changed |= g->failed_preferences[n] != sum;
 			g->failed_preferences[n] = sum;

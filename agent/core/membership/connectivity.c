@@ -150,8 +150,7 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 		core_log_group(c, cut_off ? EVENT_PREREQUISITE_UNMET : EVENT_PREREQUISITE_MET,
 			       group, c->self, PREREQ_NO_LINK,
 			       serves ? ha_time_since(c->now, since) : 0),
-		cut_off ? "the arbiter is reachable from another node, but not from "
-			  "this one"
+		cut_off ? "the arbiter is reachable from another node, but not from this node"
 			: NULL);
 }
 

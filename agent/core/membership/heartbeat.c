@@ -351,6 +351,7 @@ static void merge_desired_records(struct core *c, const struct heartbeat *v)
 		newer = lease_check_newer_record(c, v->header.node, &record->version,
 						 &c->desired.volumes[at].version);
 		database_merge_record(c, at, record, newer);
+		stamp_on_peer_record(c, at, v->header.node, record);
 		changed |= newer;
 	}
 	if (changed)

@@ -116,16 +116,18 @@ static uint64_t preference_settle_time_us(const struct core *c, unsigned int nod
 
 /*
  * Moves the group to a node that its monitors prefer (M9). The move counts as a failover, so that
- * flapping checks cannot move the group forever. At the limit, the group stays where it is.
+ * flapping checks cannot move the group forever. At the limit, the group stays where it is. A group
+ * with priorities always follows its scores, so its moves are neither counted nor limited (M10).
  */
 static bool move_to_preferred_node(struct core *c, uint16_t group)
 {
 	struct group_desired *record = &c->desired.groups[group];
 	struct group *g = &c->groups.entries[group];
 	uint8_t target = placement_find_preferred_node(c, group, record->owner);
+	bool counted = target != NODE_NONE && !placement_uses_priorities(c, group);
 	ha_time at;
 
-	if (target == NODE_NONE || placement_at_failover_limit(c, group) ||
+	if (target == NODE_NONE || (counted && placement_at_failover_limit(c, group)) ||
 	    switchover_check_colocated(c, group, node_bit(target)) != SWITCHOVER_SAFE) {
 		g->worse_since = HA_TIME_ZERO;
 		return false;
@@ -140,8 +142,8 @@ static bool move_to_preferred_node(struct core *c, uint16_t group)
 	g->worse_since = HA_TIME_ZERO;
 	if (!request_set_group_target(c, group, target, CAUSE_GATE))
 		return false;
-	record->failovers =
-		(uint8_t)(record->failovers + (record->failovers < FAILOVERS_HALTED - 1));
+	if (counted && record->failovers < FAILOVERS_HALTED - 1)
+		record->failovers++;
 	return true;
 }
 

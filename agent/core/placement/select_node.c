@@ -10,13 +10,20 @@
  * The rank penalty for a node that cannot run the whole colocation set. It outweighs all lesser
  * penalties together.
  */
-#define RANK_COLOCATION_PENALTY (4U * (GROUPS_MAX * (MONITORS_MAX + 1U) + 1U))
+#define RANK_COLOCATION_PENALTY (UINT64_C(4) * (GROUPS_MAX * (PRIORITY_MAX + UINT16_MAX + 1U) + 1U))
 #define RANK_RANGE		(2 * RANK_COLOCATION_PENALTY)
 
+/* Whether the preferences of group `g` count when `group` is placed (M9, M10). */
+static bool shares_preferences(const struct core *c, uint16_t group, uint16_t g)
+{
+	return g == group || (colocation_in_same_set(c, group, g) &&
+			      c->desired.groups[g].target_state == TARGET_ONLINE);
+}
+
 /*
- * Counts the preference monitors of the group and its colocation set that fail on `node` (M9). A
- * monitor that has no result yet is counted as failing, except if `runs` says that the group
- * already runs on `node`. A missing result is no reason to move a group.
+ * Adds the weights of the preference monitors of the group and its colocation set that fail on
+ * `node` (M9). A missing result adds 1, except if `runs` says that the group already runs on
+ * `node`. A missing result is no reason to move a group.
  */
 static unsigned int count_failed_preferences(const struct core *c, uint16_t group,
 					     unsigned int node, bool runs)
@@ -24,8 +31,7 @@ static unsigned int count_failed_preferences(const struct core *c, uint16_t grou
 	unsigned int sum = 0;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		if (!colocation_in_same_set(c, group, g) ||
-		    (g != group && c->desired.groups[g].target_state != TARGET_ONLINE))
+		if (!shares_preferences(c, group, g))
 			continue;
 		sum += c->groups.entries[g].failed_preferences[node];
 		sum += !runs && node_mask_has(c->groups.entries[g].preference_unchecked, node);
@@ -33,20 +39,48 @@ static unsigned int count_failed_preferences(const struct core *c, uint16_t grou
 	return sum;
 }
 
-/*
- * Returns how suitable `node` is for the group. A lower rank is better. Within one rank, the order
- * of the group's node list decides.
- */
-static unsigned int rank_node(const struct core *c, uint16_t group, unsigned int node)
+bool placement_uses_priorities(const struct core *c, uint16_t group)
 {
-	/* A lost arbiter or late lease grants make a node a worse choice (A24, L21). */
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (c->cfg.groups[g].has_priorities && shares_preferences(c, group, g))
+			return true;
+	return false;
+}
+
+/*
+ * Returns by how much the score of `node` falls short of the highest possible score (M10). `runs`
+ * has the same meaning as for count_failed_preferences().
+ */
+static unsigned int score_deficit(const struct core *c, uint16_t group, unsigned int node,
+				  bool runs)
+{
+	unsigned int sum = count_failed_preferences(c, group, node, runs);
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (c->cfg.groups[g].has_priorities && shares_preferences(c, group, g))
+			sum += PRIORITY_MAX - c->cfg.groups[g].priorities[node];
+	return sum;
+}
+
+/* A lost arbiter or late lease grants make a node a worse choice (A24, L21). */
+static uint64_t rank_node_without_monitors(const struct core *c, uint16_t group, unsigned int node)
+{
 	struct connectivity report = connectivity_get_report(c, node);
-	bool doubtful = node_has_monitor_error(c, node) || report.arbiter == ARBITER_REACH_LOST;
 
 	return (placement_has_unmet_prereq(c, group, node) || report.starved ? RANK_RANGE : 0U) +
 	       (colocation_set_fits_node(c, group, node) ? 0U : RANK_COLOCATION_PENALTY) +
-	       4 * count_failed_preferences(c, group, node, false) +
-	       (exclusion_discourages_node(c, group, node) ? 2U : 0U) + (doubtful ? 1U : 0U);
+	       (exclusion_discourages_node(c, group, node) ? 2U : 0U) +
+	       (report.arbiter == ARBITER_REACH_LOST ? 1U : 0U);
+}
+
+/*
+ * Returns how suitable `node` is for the group. A lower rank is better. Within one rank, the order
+ * of the group's node list decides. A monitor error shares the lowest bit with a lost arbiter.
+ */
+static uint64_t rank_node(const struct core *c, uint16_t group, unsigned int node)
+{
+	return (rank_node_without_monitors(c, group, node) | node_has_monitor_error(c, node)) +
+	       UINT64_C(4) * score_deficit(c, group, node, false);
 }
 
 /*
@@ -108,7 +142,7 @@ uint8_t placement_select_node(const struct core *c, uint16_t group)
 	const struct core_group_config *g = &c->cfg.groups[group];
 	const struct group_desired *record = &c->desired.groups[group];
 	node_mask nodes = ordering_allowed_nodes(c, group);
-	unsigned int best_rank = UINT32_MAX;
+	uint64_t best_rank = UINT64_MAX;
 	uint8_t best = NODE_NONE;
 
 	for (uint8_t i = 0; i < g->n_nodes; i++) {
@@ -118,9 +152,9 @@ uint8_t placement_select_node(const struct core *c, uint16_t group)
 		 * avoid a node to which its running colocated groups would have to move.
 		 */
 		bool ran = n == record->target && record->cause == CAUSE_CONFIG_CHANGE;
-		unsigned int r = (ran ? 0 : rank_node(c, group, n)) +
-				 (runs_unmanaged_on(c, group, n) ? 0 : RANK_RANGE) +
-				 (colocation_set_stays_elsewhere(c, group, n) ? 2 * RANK_RANGE : 0);
+		uint64_t r = (ran ? 0 : rank_node(c, group, n)) +
+			     (runs_unmanaged_on(c, group, n) ? 0 : RANK_RANGE) +
+			     (colocation_set_stays_elsewhere(c, group, n) ? 2 * RANK_RANGE : 0);
 
 		r = 2 * r + !(ran || n == find_primary_before_stop(c, group));
 
@@ -156,11 +190,42 @@ uint8_t placement_select_among(const struct core *c, uint16_t group, node_mask n
 	return best;
 }
 
+/*
+ * Returns the best node whose score exceeds that of `owner` by more than the stickiness, or
+ * NODE_NONE (M10). A node without complete monitor results has no reliable score, so it is skipped.
+ */
+static uint8_t find_higher_scoring_node(const struct core *c, uint16_t group, uint8_t owner)
+{
+	node_mask nodes = local_hb(c)->installed.members, better = 0;
+	unsigned int n, stickiness = 0, now = score_deficit(c, group, owner, true);
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		if (!shares_preferences(c, group, g))
+			continue;
+		stickiness += c->cfg.groups[g].stickiness;
+		nodes &= ~c->groups.entries[g].preference_unchecked;
+	}
+	node_mask_for_each (n, nodes) {
+		if (score_deficit(c, group, n, false) + stickiness < now &&
+		    rank_node_without_monitors(c, group, n) == 0)
+			better |= node_bit(n);
+	}
+	return better ? placement_select_among(c, group, better) : (uint8_t)NODE_NONE;
+}
+
 uint8_t placement_find_preferred_node(const struct core *c, uint16_t group, uint8_t than)
 {
 	unsigned int n, now = count_failed_preferences(c, group, than, true);
 	node_mask better = 0;
 
+	/* If the monitors do not favour the better node, the move is left to G9 (M10). */
+	if (now && placement_uses_priorities(c, group)) {
+		n = c->cfg.groups[group].failback ? find_higher_scoring_node(c, group, than)
+						  : NODE_NONE;
+		return n != NODE_NONE && count_failed_preferences(c, group, n, false) < now
+			       ? (uint8_t)n
+			       : (uint8_t)NODE_NONE;
+	}
 	node_mask_for_each (n, now ? local_hb(c)->installed.members & ~node_bit(than) : 0) {
 		if (count_failed_preferences(c, group, n, false) < now &&
 		    colocation_set_fits_node(c, group, n))
@@ -171,7 +236,7 @@ uint8_t placement_find_preferred_node(const struct core *c, uint16_t group, uint
 
 /*
  * Returns a node that precedes the owner in the group's list and has no rank penalty at all, or
- * NODE_NONE (G9).
+ * NODE_NONE (G9). With priorities, the score replaces the list and the monitor errors (M10).
  */
 uint8_t placement_find_failback_node(const struct core *c, uint16_t group)
 {
@@ -182,6 +247,16 @@ uint8_t placement_find_failback_node(const struct core *c, uint16_t group)
 
 	if (ordering_start_block(c, group, &other) != GROUP_BLOCK_NONE)
 		return NODE_NONE;
+	if (placement_uses_priorities(c, group)) {
+		uint8_t n = find_higher_scoring_node(c, group, record->owner);
+
+		/* A move that the monitors ask for must wait for their results to settle (M9). */
+		if (n == NODE_NONE || !node_mask_has(nodes, n) ||
+		    placement_find_preferred_node(c, group, record->owner) != NODE_NONE ||
+		    switchover_check_colocated(c, group, node_bit(n)) != SWITCHOVER_SAFE)
+			return NODE_NONE;
+		return n;
+	}
 	for (uint8_t i = 0; i < g->n_nodes && g->nodes[i] != record->owner; i++) {
 		uint8_t n = g->nodes[i];
 

@@ -55,7 +55,8 @@ void database_merge_record(struct core *c, unsigned int v, const struct volume_d
 	const struct volume_desired older = newer ? c->desired.volumes[v] : *record;
 
 	if (newer)
-		c->desired.volumes[v] = *record;
+		replicas_replace_record(c, v, record);
+	stamp_merge_record(c, v, record);
 	if (older.history == c->desired.volumes[v].history &&
 	    raise_acknowledged(c, v, older.acknowledged))
 		core_set_pending(c, TODO_PLACE);

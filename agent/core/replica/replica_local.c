@@ -72,7 +72,8 @@ static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 	const struct volume_desired *record = &c->desired.volumes[v];
 	const struct replica_report *report = &c->replicas.entries[v].report;
 
-	if (get_volume_config(c, v)->database)
+	/* A rollback can erase the evidence that the replica was written on its own (U18b). */
+	if (get_volume_config(c, v)->database || !stamp_is_verified(c, v))
 		return false;
 	return is_assigned_locally(c, v) && record->up_to_date == node_bit(c->self) &&
 	       !record->request.number && replica_is_consistent(report->state) && !report->ahead &&
@@ -119,7 +120,7 @@ static node_mask replicas_resynced_while_idle(const struct core *c, unsigned int
 		  replica_nodes = get_volume_config(c, v)->replica_nodes;
 	node_mask same = report->in_sync & local_hb(c)->installed.members;
 
-	if (report->promoted || !replica_is_consistent(report->state))
+	if (report->promoted || !replica_is_consistent(report->state) || stamp_is_behind(c, v))
 		return 0;
 	if (replicas_record_maybe_stale(c, v))
 		return (same | node_bit(c->self)) == replica_nodes ? replica_nodes : 0;
@@ -197,7 +198,7 @@ static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigne
 {
 	const struct volume_desired *record = &c->desired.volumes[v];
 
-	if (!node_mask_has(local_hb(c)->installed.members, node))
+	if (!node_mask_has(local_hb(c)->installed.members, node) || !stamp_is_verified(c, v))
 		return false;
 	/*
 	 * The record may be stale, but both nodes are present, so let DRBD determine the newer
@@ -236,6 +237,14 @@ static node_mask compute_allowed_connections(const struct core *c, unsigned int 
 		return database_primary_to_follow(c, v);
 	if (replica->standalone != STANDALONE_NO || local_hb(c)->mode == NODE_MODE_STOPPED)
 		return 0;
+	/*
+	 * DRBD would take a rolled-back replica for an intact one (U18b). A promoted replica keeps
+	 * its connection, so that the peer continues to receive all writes.
+	 */
+	if (stamp_is_behind(c, v))
+		return is_promoted_locally(c, v)
+			       ? replica->report.connected & local_hb(c)->installed.members
+			       : 0;
 	if (!local_hb(c)->installed.epoch)
 		return replica->report.connected;
 	node_mask_for_each (n, get_volume_config(c, v)->replica_nodes & ~node_bit(c->self)) {
@@ -266,11 +275,11 @@ static bool is_volume_known_unused(const struct core *c, unsigned int v)
 		       : c->desired.volumes[v].version.epoch == local_hb(c)->installed.epoch;
 }
 
-static void send_replica_directive(struct core *c, unsigned int v, bool committed)
+static void send_replica_directive(struct core *c, unsigned int v, bool durable, bool committed)
 {
 	struct local_replica *replica = &c->replicas.entries[v];
 	node_mask in_sync = c->peers[c->self].volumes[v].in_sync;
-	const struct replica_directive directive = {
+	struct replica_directive directive = {
 		.volume = (uint8_t)v,
 		.number = replica->directive.number + 1,
 		.report_seq = replica->report.seq,
@@ -283,6 +292,7 @@ static void send_replica_directive(struct core *c, unsigned int v, bool committe
 		.may_connect = compute_allowed_connections(c, v),
 	};
 
+	stamp_fill_directive(c, v, durable, &directive);
 	replica->disconnected = 0;
 	/*
 	 * Send nothing if the instruction is unchanged. Only the permission to resume I/O must be
@@ -292,6 +302,8 @@ static void send_replica_directive(struct core *c, unsigned int v, bool committe
 	    directive.leaving == replica->directive.leaving &&
 	    directive.never_used == replica->directive.never_used &&
 	    directive.may_connect == replica->directive.may_connect &&
+	    directive.stamp_action == replica->directive.stamp_action &&
+	    directive.required_stamp == replica->directive.required_stamp &&
 	    (!directive.resume_io || directive.report_seq == replica->directive.report_seq))
 		return;
 	replica->directive_sent = true;
@@ -402,7 +414,8 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 	}
 	if (!replica->reported)
 		return observed->maybe_stale != before.maybe_stale;
-	observed->replica_state = replica->report.state;
+	stamp_update_local(c, v);
+	observed->replica_state = stamp_adjust_replica_state(c, v);
 	observed->percent = replica->report.percent;
 	update_standalone_state(c, v);
 	bool report_changed = update_in_sync_report(c, v);
@@ -415,7 +428,7 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 	else if (committed && is_promoted_locally(c, v))
 		log_missing_replicas(c, v);
 	log_suspended_writes(c, v);
-	send_replica_directive(c, v, committed);
+	send_replica_directive(c, v, durable, committed);
 	if (get_volume_config(c, v)->database && get_volume_config(c, v)->resource != UINT16_MAX)
 		report_changed |= database_update_local(c, v);
 	if (get_volume_config(c, v)->resource != UINT16_MAX)
@@ -504,6 +517,8 @@ bool replica_prepare_promotion(struct core *c, uint16_t index)
 		 * The local replica is inconsistent. The coordinator will move the group elsewhere
 		 * (U5).
 		 */
+		return false;
+	if (!stamp_is_verified(c, v) && !record->force && !is_promoted_locally(c, v))
 		return false;
 	if (get_volume_config(c, v)->database) {
 		/*

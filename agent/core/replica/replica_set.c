@@ -194,7 +194,7 @@ bool replica_is_consistent(uint8_t state)
 static bool replica_has_data(uint8_t state)
 {
 	return replica_is_consistent(state) || state == REPLICA_OUTDATED ||
-	       state == REPLICA_PARTIAL;
+	       state == REPLICA_PARTIAL || state == REPLICA_ROLLED_BACK;
 }
 
 bool replicas_usable_on(const struct core *c, unsigned int v, unsigned int node)
@@ -323,6 +323,15 @@ bool replicas_up_to_date_on_any(const struct core *c, uint16_t group, node_mask 
 
 /* ---- the coordinator's updates of the record (U3, U4) ---- */
 
+void replicas_replace_record(struct core *c, unsigned int v, const struct volume_desired *record)
+{
+	struct volume_desired replacement = *record;
+
+	replacement.stamps[0] = c->desired.volumes[v].stamps[0];
+	replacement.stamps[1] = c->desired.volumes[v].stamps[1];
+	c->desired.volumes[v] = replacement;
+}
+
 /*
  * Copies a newer report of the volume's last owner into the record (U4). Returns true if there was
  * a newer report.
@@ -388,11 +397,13 @@ static bool reset_record_if_all_in_sync(struct core *c, unsigned int v)
 		if (!node_has_accepted_view(c, n) || !node_has_same_objects(c, n) ||
 		    observed->in_sync != replica_nodes)
 			continue;
-		c->desired.volumes[v] = (struct volume_desired){.version = records_next_version(c),
-								.request.node = NODE_NONE,
-								.up_to_date = replica_nodes,
-								.last_owner = NODE_NONE,
-								.report_seq = observed->report_seq};
+		replicas_replace_record(
+			c, v,
+			&(struct volume_desired){.version = records_next_version(c),
+						 .request.node = NODE_NONE,
+						 .up_to_date = replica_nodes,
+						 .last_owner = NODE_NONE,
+						 .report_seq = observed->report_seq});
 		begin_new_history(c, v);
 		return true;
 	}
@@ -507,15 +518,18 @@ uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 		return REPLY_UNMET_PREREQ;
 	if (volume_group_has_owner(c, r->object) || replicas_volume_in_use(c, r->object))
 		return REPLY_RUNS_ELSEWHERE;
-	*record = (struct volume_desired){
-		.version = records_next_version(c),
-		.request = r->id,
-		.up_to_date = node_bit(r->target),
-		.last_owner = NODE_NONE,
-		.report_seq = record->report_seq,
-		.lost_s = r->value,
-		.force = !replica_is_consistent(state),
-	};
+	replicas_replace_record(c, r->object,
+				&(struct volume_desired){
+					.version = records_next_version(c),
+					.request = r->id,
+					.up_to_date = node_bit(r->target),
+					.last_owner = NODE_NONE,
+					.report_seq = record->report_seq,
+					.lost_s = r->value,
+					.force = !replica_is_consistent(state),
+				});
+	if (state == REPLICA_ROLLED_BACK)
+		stamp_invalidate_other_replica(c, r->object, r->target);
 	begin_new_history(c, r->object);
 	replicas_adapt_database_event(
 		c, core_log(c, EVENT_VOLUME_STALE_PROMOTED, r->target, r->object, r->id.number));

@@ -43,9 +43,9 @@ void ocf_cleanup(struct ocf *o)
 void ocf_refresh_status(struct ocf *o)
 {
 	_cleanup_json_ json_t *reply = ocf_io_call(
-		o, NULL, "OcfLook", json_pack("{s:s}", "resource", o->resource), STATUS_US);
+		o, NULL, "OcfGetContext", json_pack("{s:s}", "resource", o->resource), STATUS_US);
 
-	replace_json(&o->status, json_incref(json_object_get(reply, "scene")));
+	replace_json(&o->status, json_incref(json_object_get(reply, "context")));
 }
 
 /* ---- files ---- */
@@ -246,14 +246,15 @@ static int fail_with_stale_attrs(struct ocf *o)
 	const json_t *known = field_get_object(o->values, "known"), *server;
 	const char *absent = NULL;
 
-	field_each (server, o->status, "servers") {
+	field_each (server, o->status, "nodes") {
 		const char *name = field_get_string(server, "name");
 
 		if (!ocf_is_member(OCF_CONTEXT(o), name) &&
 		    (!absent || json_object_get(field_get_object(known, "lives"), name)))
 			absent = name;
 	}
-	return ocf_set_error(o, -ESTALE, "waiting for node %s, which may know of newer data",
+	return ocf_set_error(o, -ESTALE,
+			     "waiting for node %s, which may have newer replication state",
 			     absent ? absent : "?");
 }
 
@@ -327,7 +328,7 @@ static void mark_attrs_current_in_view(struct ocf *o)
 	json_t *lives = json_object();
 	const json_t *server;
 
-	field_each (server, o->status, "servers") {
+	field_each (server, o->status, "nodes") {
 		const char *name = field_get_string(server, "name");
 
 		if (ocf_is_member(OCF_CONTEXT(o), name))
@@ -357,7 +358,7 @@ static int check_write_quorum(struct ocf *o)
 	const json_t *server;
 	bool on_disk = false;
 
-	field_each (server, o->status, "servers") {
+	field_each (server, o->status, "nodes") {
 		const char *name = field_get_string(server, "name");
 		json_int_t storage = json_object_get(o->answers, name)
 					     ? field_get_int(o->answers, name)

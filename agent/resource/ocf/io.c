@@ -124,9 +124,9 @@ static json_t *call_local_daemon(const struct ocf *o, const char *method, json_t
 static json_t *peek_status(const struct ocf *o)
 {
 	_cleanup_json_ json_t *reply = call_local_daemon(
-		o, "OcfLook", json_pack("{s:s}", "resource", o->resource), USEC_PER_SEC);
+		o, "OcfGetContext", json_pack("{s:s}", "resource", o->resource), USEC_PER_SEC);
 
-	return json_incref(json_object_get(reply, "scene"));
+	return json_incref(json_object_get(reply, "context"));
 }
 
 static bool has_left_view(const struct ocf *o, const char *node)
@@ -271,7 +271,8 @@ int ocf_io_run_check(struct ocf *o, char ret[static POSITION_TEXT_SIZE])
 				     watch.result.text);
 	if (output.total != strlen(ret))
 		return ocf_set_error(o, -E2BIG,
-				     "the output of the replication check is too long or binary");
+				     "the output of the replication check is too long or "
+				     "contains a NUL byte");
 	return 0;
 }
 

@@ -20,7 +20,7 @@
 	"  show RESOURCE                        show the node attributes set by its agent\n"    \
 	"  promote RESOURCE --accept-data-loss  allow its promotion on this node, even if its " \
 	"data is stale\n"                                                                       \
-	"  unban RESOURCE                       let it run on this node again\n"
+	"  unban RESOURCE                       allow the resource to run on this node again\n"
 
 static int show_attributes(struct ocf *o)
 {
@@ -82,16 +82,18 @@ static int run_admin_command(struct ocf *o, int (*command)(struct ocf *o))
 		return ocf_set_error(o, -EPERM, "run this command as root");
 	ocf_refresh_status(o);
 	if (!o->status)
-		return ocf_set_error(o, -EIO, "holdfastd does not answer at %s", o->socket);
+		return ocf_set_error(o, -EIO, "holdfastd is not responding on socket %s",
+				     o->socket);
 	if (!field_equals(field_find_by_name(o->status, "resources", o->resource), "type", "ocf"))
 		return ocf_set_error(o, -ENOENT, "there is no such resource of type ocf");
 	o->self = self = strdup(field_get_string(o->status, "self"));
 	if (!self)
 		return ocf_set_error(o, -ENOMEM, "out of memory");
 	if (command != show_attributes &&
-	    !string_array_contains(field_get_array(ocf_group_status(OCF_CONTEXT(o)), "servers"),
+	    !string_array_contains(field_get_array(ocf_group_status(OCF_CONTEXT(o)), "nodes"),
 				   self))
-		return ocf_set_error(o, -EINVAL, "its group does not run on %s", self);
+		return ocf_set_error(o, -EINVAL,
+				     "the resource's group is not configured to run on %s", self);
 	o->promotable = true;
 	return command(o);
 }

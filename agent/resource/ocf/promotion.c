@@ -84,7 +84,8 @@ static bool has_no_intervening_view(const struct ocf_context *s, const json_t *s
 	bool by_disk =
 		json_is_integer(disk) && json_integer_value(disk) <= field_get_int(known, "epoch");
 
-	return (step == 0 || (step == 1 && !field_get_bool(s->status, "alone")) || by_disk) &&
+	return (step == 0 || (step == 1 && !field_get_bool(s->status, "arbiter_quorum")) ||
+		by_disk) &&
 	       field_get_int(field_get_object(known, "lives"), field_get_string(server, "name")) ==
 		       field_get_int(server, "incarnation");
 }
@@ -97,7 +98,7 @@ bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed, 
 	json_int_t votes = 0, total = 0;
 	bool all = all_answered, members_know = true, last = true, direct = false, any = false;
 
-	field_each (server, s->status, "servers") {
+	field_each (server, s->status, "nodes") {
 		const char *name = field_get_string(server, "name");
 		bool member = ocf_is_member(s, name),
 		     knows = member && string_array_contains(informed, name);
@@ -121,7 +122,7 @@ bool ocf_attrs_still_current(const struct ocf_context *s)
 	bool same = ocf_view_epoch(s) && ocf_view_epoch(s) == field_get_int(known, "epoch");
 
 	/* Two partitions may have used the same epoch, so compare the members too. */
-	field_each (server, s->status, "servers") {
+	field_each (server, s->status, "nodes") {
 		const char *name = field_get_string(server, "name");
 
 		same &= field_get_int(field_get_object(known, "lives"), name) ==
@@ -185,7 +186,7 @@ static bool are_all_instances_empty(const struct ocf_context *s)
 	struct position position;
 	const json_t *name;
 
-	field_each (name, ocf_group_status(s), "servers")
+	field_each (name, ocf_group_status(s), "nodes")
 		if (!get_position(s, json_string_value(name), &position) || !position.empty)
 			return false;
 	return true;
@@ -223,10 +224,10 @@ static bool is_marked_behind(const struct ocf_context *s, const char *node)
 /* Whether the coordinator could assign the group to the node once its instance is ready. */
 static bool is_node_available(const struct ocf_context *s, const char *node)
 {
-	const json_t *server = field_find_by_name(s->status, "servers", node);
+	const json_t *server = field_find_by_name(s->status, "nodes", node);
 
 	return ocf_is_member(s, node) && field_equals(server, "mode", "online") &&
-	       !field_get_bool(server, "unfit") &&
+	       !field_get_bool(server, "ineligible") &&
 	       !string_array_contains(field_get_array(ocf_group_status(s), "failed_on"), node);
 }
 
@@ -234,7 +235,7 @@ const char *ocf_find_unreported_node(const struct ocf_context *s)
 {
 	const json_t *name;
 
-	field_each (name, ocf_group_status(s), "servers") {
+	field_each (name, ocf_group_status(s), "nodes") {
 		const char *node = json_string_value(name);
 
 		if (node && is_node_available(s, node) && !is_marked_behind(s, node) &&
@@ -317,10 +318,10 @@ static bool has_unmet_prerequisite(const struct ocf_context *s, const char *node
 {
 	const json_t *obstacle;
 
-	field_each (obstacle, ocf_group_status(s), "obstacles")
-		if (field_equals(obstacle, "server", node) &&
-		    (field_equals(obstacle, "what", "missing") ||
-		     field_equals(obstacle, "what", "gate")))
+	field_each (obstacle, ocf_group_status(s), "unmet_prerequisites")
+		if (field_equals(obstacle, "node", node) &&
+		    (field_equals(obstacle, "reason", "missing") ||
+		     field_equals(obstacle, "reason", "monitor")))
 			return true;
 	return false;
 }
@@ -343,7 +344,7 @@ const char *ocf_find_newer_candidate(const struct ocf_context *s, const char *no
 
 	if (ocf_has_admin_override(s, node))
 		return NULL;
-	field_each (name, ocf_group_status(s), "servers") {
+	field_each (name, ocf_group_status(s), "nodes") {
 		const char *other = json_string_value(name);
 
 		if (other && is_promotion_candidate(s, other, true) &&
@@ -364,7 +365,7 @@ const char *ocf_find_better_candidate(const struct ocf_context *s, const char *n
 		return NULL;
 	if (!failed)
 		(void)get_promotion_score(s, node, &best_score);
-	field_each (name, ocf_group_status(s), "servers") {
+	field_each (name, ocf_group_status(s), "nodes") {
 		const char *other = json_string_value(name);
 		long score = 0;
 

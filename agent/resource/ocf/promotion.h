@@ -14,7 +14,7 @@
 
 struct ocf_context {
 	const char *resource;
-	/* the reply of holdfastd to the method OcfLook; NULL: there was none */
+	/* the reply of holdfastd to the method OcfGetContext; NULL: there was none */
 	const json_t *status;
 	const json_t *values;
 };

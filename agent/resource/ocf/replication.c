@@ -138,10 +138,11 @@ int replication_verify_replica(struct ocf *o, const char *primary)
 	if (!replication_read_position(o))
 		return -EIO;
 	if (!o->position.link_up)
-		return ocf_set_error(o, -ENOLINK,
-				     "not in sync, the replication from node %s is down", primary);
+		return ocf_set_error(o, -ENOLINK, "not in sync: replication from node %s is down",
+				     primary);
 	if (!recorded || record.outdated)
-		return ocf_set_error(o, -ENODATA, "not in sync, the position of node %s is unknown",
+		return ocf_set_error(o, -ENODATA,
+				     "not in sync: the replication position of node %s is unknown",
 				     primary);
 	o->verified = position_contains(&o->position, &record.position);
 	if (o->verified) {
@@ -152,7 +153,7 @@ int replication_verify_replica(struct ocf *o, const char *primary)
 	if (verified_us && ocf_io_now_us() - verified_us < LAG_TOLERANCE_US &&
 	    !attrs_get(o->values, PERMANENT_ATTR(o->self, ATTR_BEHIND)))
 		return 0;
-	return ocf_set_error(o, -ESTALE, "not in sync, the replica lags behind node %s", primary);
+	return ocf_set_error(o, -ESTALE, "not in sync: the replica lags behind node %s", primary);
 }
 
 int replication_publish_sync_state(struct ocf *o, const void *)

@@ -95,8 +95,9 @@ static int monitor_result_to_exit_status(struct ocf *o, int code, int expected)
 	if (code != AGENT_OK && code != AGENT_PROMOTED)
 		return code < RECONCILE_NO_PROMOTION ? code : AGENT_FAILED;
 	return report_result(
-		o, ocf_set_error(o, AGENT_FAILED, "its agent reports that it is %s",
-				 code == AGENT_OK ? "not promoted" : "unexpectedly promoted"));
+		o,
+		ocf_set_error(o, AGENT_FAILED, "the resource agent reports that the instance is %s",
+			      code == AGENT_OK ? "not promoted" : "unexpectedly promoted"));
 }
 
 /* ---- attributes ---- */
@@ -281,9 +282,11 @@ static bool better_candidate_exists(struct ocf *o, bool include_blocked)
 								 include_blocked);
 
 	if (better && failed)
-		(void)ocf_set_error(o, 0, "it has failed, and %s can be promoted", better);
+		(void)ocf_set_error(
+			o, 0, "the promoted instance has failed, and %s can be promoted", better);
 	else if (better)
-		(void)ocf_set_error(o, 0, "its agent gives %s a higher promotion score", better);
+		(void)ocf_set_error(o, 0, "the resource agent gives %s a higher promotion score",
+				    better);
 	return better;
 }
 
@@ -304,27 +307,30 @@ static void describe_stale_position(struct ocf *o)
 	if (*o->check_error)
 		(void)ocf_set_error(o, 0, "%s", o->check_error);
 	else if (record.outdated)
-		(void)ocf_set_error(o, 0,
-				    "may lack writes that node %s acknowledged in maintenance mode",
-				    record.node);
+		(void)ocf_set_error(
+			o, 0, "data may lack writes that node %s acknowledged in maintenance mode",
+			record.node);
 	else if (replication_may_have_missed_record(o) || o->position.unknown)
-		(void)ocf_set_error(o, 0,
-				    "restarted, and may lack writes that node %s acknowledged",
-				    record.node);
+		(void)ocf_set_error(
+			o, 0, "replica restarted and may lack writes that node %s acknowledged",
+			record.node);
 	else
-		(void)ocf_set_error(o, 0, "stale, lacks writes that node %s acknowledged",
-				    record.node);
+		(void)ocf_set_error(
+			o, 0, "the replica is stale: it lacks writes that node %s acknowledged",
+			record.node);
 }
 
 static enum promotability check_local_promotability(struct ocf *o)
 {
 	static const char *const reasons[] = {
-		[UNPROMOTABLE_BANNED] = "its agent has banned it, see holdfast-ocf(8)",
-		[UNPROMOTABLE_STOPPED] = "its node was out of the cluster, so it is restarted",
-		[UNPROMOTABLE_RESTORED] = "unverified after a restore, see holdfast-ocf promote",
-		[UNPROMOTABLE_NO_SCORE] = "waiting for its agent to set a promotion score",
+		[UNPROMOTABLE_BANNED] = "banned by its resource agent, see holdfast-ocf(8)",
+		[UNPROMOTABLE_STOPPED] =
+			"the instance is being restarted because its node had left the cluster",
+		[UNPROMOTABLE_RESTORED] =
+			"restored from a backup and may be stale; see holdfast-ocf promote",
+		[UNPROMOTABLE_NO_SCORE] = "waiting for the resource agent to set a promotion score",
 		[UNPROMOTABLE_LOW_SCORE] =
-			"its agent does not allow promotion; its data may be stale"};
+			"the resource agent does not allow promotion; the data may be stale"};
 	enum promotability state = ocf_check_promotability(OCF_CONTEXT(o), o->self);
 
 	if (state == UNPROMOTABLE_BEHIND)
@@ -366,8 +372,9 @@ static int collect_positions(struct ocf *o)
 	if (evidence == DATA_COMPLETE || ocf_has_admin_override(OCF_CONTEXT(o), o->self))
 		return 0;
 	if (replication_is_catching_up(o))
-		return ocf_set_error(o, -EAGAIN,
-				     "has not received the last writes of the former primary");
+		return ocf_set_error(
+			o, -EAGAIN,
+			"the replica has not yet received the last writes of the former primary");
 	if (evidence == DATA_STALE)
 		return 0;
 	/*
@@ -376,13 +383,14 @@ static int collect_positions(struct ocf *o)
 	 */
 	if (ocf_get_position_record(OCF_CONTEXT(o), &record) &&
 	    ocf_is_member(OCF_CONTEXT(o), record.node) && !json_object_get(o->answers, record.node))
-		return ocf_set_error(o, -EAGAIN, "cannot query the position of node %s",
+		return ocf_set_error(o, -EAGAIN, "cannot query the replication position of node %s",
 				     record.node);
 	awaited = ocf_find_unreported_node(OCF_CONTEXT(o));
 	if (awaited &&
 	    (o->attempt < POSITION_TRIES ||
 	     (evidence == DATA_PRESUMED && ocf_is_instance_active(OCF_CONTEXT(o), awaited))))
-		return ocf_set_error(o, -EAGAIN, "waiting for the position of node %s", awaited);
+		return ocf_set_error(o, -EAGAIN, "waiting for the replication position of node %s",
+				     awaited);
 	return 0;
 }
 
@@ -409,7 +417,8 @@ static int check_promotion_allowed(struct ocf *o)
 		return 0;
 	chosen = ocf_find_better_candidate(OCF_CONTEXT(o), o->self, true, true);
 	if (chosen)
-		return ocf_set_error(o, -EPERM, "the resource agent has chosen %s", chosen);
+		return ocf_set_error(o, -EPERM, "the resource agent has chosen %s for promotion",
+				     chosen);
 	return run_monitor_action(o) == AGENT_OK ? -EAGAIN : -EPERM;
 }
 
@@ -549,9 +558,8 @@ static int promote_instance(struct ocf *o)
 	ocf_refresh_status(o); /* The node's lease may have expired meanwhile (G42). */
 	if (!ocf_view_epoch(OCF_CONTEXT(o)) ||
 	    !field_equals(ocf_group_status(OCF_CONTEXT(o)), "owner", o->self))
-		return report_result(o,
-				     ocf_set_error(o, AGENT_FAILED,
-						   "the node lost quorum before it was promoted"));
+		return report_result(o, ocf_set_error(o, AGENT_FAILED,
+						      "the node lost quorum before the promotion"));
 	code = ocf_run_local_action(o, "promote");
 	if (code != AGENT_OK)
 		return code;
@@ -574,7 +582,8 @@ static int reconcile_stopped_instance(struct ocf *o)
 		return RECONCILE_READY;
 	if (r < 0 || check_local_promotability(o) == UNPROMOTABLE_BANNED)
 		return report_result(o, RECONCILE_NO_START);
-	return report_result(o, ocf_set_error(o, RECONCILE_NO_PROMOTION, "it has not started yet"));
+	return report_result(
+		o, ocf_set_error(o, RECONCILE_NO_PROMOTION, "the instance has not started yet"));
 }
 
 /*
@@ -766,8 +775,8 @@ static int reconcile_candidate(struct ocf *o)
 static int reconcile_running_instance(struct ocf *o)
 {
 	bool promoted = field_get_bool(o->step_state, "promoted");
-	bool serves =
-		promoted && field_equals(ocf_group_status(OCF_CONTEXT(o)), "wanted", "online");
+	bool serves = promoted &&
+		      field_equals(ocf_group_status(OCF_CONTEXT(o)), "target_state", "online");
 	enum promotability state;
 	int r;
 

@@ -37,6 +37,7 @@
  */
 #define HANDOVER_PASSES	   30
 #define FAILURES_MAX	   30
+#define STALLED_PASSES	   30
 #define ADOPT_SEGMENTS_MAX 65536
 
 /* ---- the backlog: WAL files that the primary has not archived yet ---- */
@@ -564,6 +565,28 @@ static void accept_offers(const struct maintenance_pass *pass, const struct post
 }
 
 /*
+ * Warns if files wait for the archiver, and it has neither archived one nor failed for a while.
+ * PostgreSQL reports nothing if archive_command hangs or is empty.
+ */
+static void check_archiver_progress(const struct maintenance_pass *pass, uint64_t archived)
+{
+	static uint64_t last_archived;
+	static unsigned int stalled_passes;
+	_cleanup_glob_ glob_t files = {0};
+	char name[FILE_NAME_SIZE];
+
+	pg_files_list(&files, pass->instance->data.path, "/pg_wal/archive_status/*.ready");
+	stalled_passes = files.gl_pathc && archived == last_archived ? stalled_passes + 1 : 0;
+	last_archived = archived;
+	if (stalled_passes < STALLED_PASSES) {
+		pg_warning_clear(PG_WARNING_ARCHIVE);
+		return;
+	}
+	get_name_from_status(files.gl_pathv[0], name);
+	pg_warning_set(PG_WARNING_ARCHIVE, "archiving is stuck at %s. Check archive_command", name);
+}
+
+/*
  * Warns if archiving fails, and keeps a WAL file of the previous primary from blocking the archiver
  * (U41). That primary may already have archived the file, and an archive_command that rejects
  * duplicates would then fail forever.
@@ -578,23 +601,24 @@ static void check_archiver(const struct maintenance_pass *pass, uint32_t timelin
 	_cleanup_rows_ PGresult *rows = pg_query_rows(
 		pass->local,
 		"SELECT last_failed_wal, failed_count, EXISTS (SELECT FROM pg_stat_activity "
-		"WHERE wait_event = 'ArchiverMain') FROM pg_stat_archiver",
+		"WHERE wait_event = 'ArchiverMain'), archived_count FROM pg_stat_archiver",
 		NULL);
 	const char *name = rows ? PQgetvalue(rows, 0, 0) : "";
 	uint64_t failures = rows ? strtoull(PQgetvalue(rows, 0, 1), NULL, 10) : 0;
 
 	if (!is_unarchived(data, name)) {
-		pg_warning_clear(PG_WARNING_ARCHIVE);
+		check_archiver_progress(pass,
+					rows ? strtoull(PQgetvalue(rows, 0, 3), NULL, 10) : 0);
 		handled_failures = failures;
 		return;
 	}
 	if (get_timeline(name) >= timeline) {
 		pg_warning_set(PG_WARNING_ARCHIVE,
-			       "archiving of WAL file %s fails. See the server log", name);
+			       "archiving of WAL file %s is failing. See the server log", name);
 		return;
 	}
 	pg_warning_set(PG_WARNING_ARCHIVE,
-		       "archiving of the previous primary's WAL fails. See the server log");
+		       "archiving of the previous primary's WAL is failing. See the server log");
 	if (failures > handled_failures + (*PQgetvalue(rows, 0, 2) == 't' ? 0 : FAILURES_MAX) &&
 	    rename(STATUS_FILE(data, name, "ready"), STATUS_FILE(data, name, "held")) == 0)
 		handled_failures = failures;

@@ -138,8 +138,9 @@ static bool compare_rules(PGconn *local, PGconn *primary, const char *file, cons
 		pg_warning_set(PG_WARNING_HBA, "%s differs from the primary's, starting at line %s",
 			       file, PQgetvalue(ours, i, 0));
 	else if (i < PQntuples(theirs))
-		pg_warning_set(PG_WARNING_HBA, "%s lacks the rule in line %s of the primary's file",
-			       file, PQgetvalue(theirs, i, 0));
+		pg_warning_set(PG_WARNING_HBA,
+			       "%s is missing the rule that the primary has in line %s", file,
+			       PQgetvalue(theirs, i, 0));
 	return i == PQntuples(ours) && i == PQntuples(theirs);
 }
 

@@ -10,7 +10,10 @@
 
 #include "agent/resource/postgres/maintenance.h"
 
-/* Updates the snapshot, and creates or removes SERVER_FALLBACK_FILE. */
+/*
+ * Updates the snapshots, creates or removes SERVER_FALLBACK_FILE, and replaces an invalid
+ * postgresql.auto.conf.
+ */
 void pg_fallback_check_config(const struct maintenance_pass *pass);
 
 #endif

@@ -10,6 +10,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
+#include "lib/util/pidfd.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -17,7 +18,6 @@
 #include <stdarg.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/pidfd.h>
 
 #define VERSION_MIN   15 /* needed for pg_rewind --config-file and the role pg_checkpoint */
 #define ARGUMENTS_MAX 14
@@ -113,7 +113,7 @@ static int stop_unmanaged_server(void)
 	if (file_load(path, PATH_MAX, &cgroup, &n, NULL) < 0)
 		cgroup = NULL;
 	if (pidfd_send_signal(end.fd, SIGINT, NULL, 0) < 0 || poll(&end, 1, -1) < 0)
-		return fail_job(strerror(errno), "cannot stop the already running PostgreSQL");
+		return fail_job(strerror(errno), "cannot stop the running PostgreSQL server");
 	wait_for_old_unit(cgroup ? cgroup : "");
 	return EXIT_SUCCESS;
 }
@@ -343,7 +343,7 @@ static int prepare_repair(PGconn *conn, const struct replica_comparison *c)
 	else if (action == SYNC_BASEBACKUP && c->state == DATA_FORKED)
 		r = pg_rebuild_keep_diverged_wal(data, c->timeline,
 						 c->timeline == c->primary_timeline ? 0 : c->fork);
-	return r < 0 ? fail_job(strerror(-r), "cannot keep the WAL that the primary lacks")
+	return r < 0 ? fail_job(strerror(-r), "cannot save the diverged WAL of this node")
 		     : EXIT_SUCCESS;
 }
 
@@ -378,9 +378,8 @@ static int compare_over_connection(PGconn *conn)
 		return fail_job(PQerrorMessage(conn), "cannot query the server on %s",
 				task.directive->peer);
 	if (!related && c.state == DATA_FOREIGN && pgdata_has_user_databases(data))
-		return fail_job("",
-				"its data directory has other databases. Stop their server, and "
-				"move the directory away");
+		return fail_job("", "its data directory contains a different database. Stop its "
+				    "server and move the directory");
 	task.result->version = (unsigned int)get_u64_column(result, 2);
 	add_final_position(conn, &c);
 	task.result->action = pg_job_choose_sync_action(&c);
@@ -425,8 +424,10 @@ static int exec_pg_program(const char *name, const char *const args[], size_t n)
 	memcpy(argv + 1, args, n * sizeof *args);
 	if (task.result->version < VERSION_MIN ||
 	    pg_server_find_program(task.result->version, name, path) < 0)
-		return fail_job("", "%s of PostgreSQL %u is not installed, or older than %d", name,
-				task.result->version, VERSION_MIN);
+		return fail_job("",
+				"%s of PostgreSQL %u is not installed, or the version is older "
+				"than %d",
+				name, task.result->version, VERSION_MIN);
 	(void)execv(path, (char **)(uintptr_t)argv);
 	return fail_job(strerror(errno), "cannot run %s", name);
 }
@@ -450,6 +451,8 @@ static int run_pg_rewind(void)
 	PQfinish(conn);
 	pg_server_format_conninfo(task.instance, task.result->address, source, sizeof source);
 	(void)snprintf(file, sizeof file, "%s/postgresql.conf", task.instance->runtime_dir);
+	/* After a crash, pg_rewind first runs a server in single-user mode. */
+	pg_server_ignore_stale_lock(task.instance->data.path);
 	return exec_pg_program("pg_rewind", args, sizeof args / sizeof *args);
 }
 

@@ -62,7 +62,7 @@ bool pg_limits_update_overrides(struct pg_limits *overrides, const struct pg_ins
 		if (next.value[i] <= overrides->value[i])
 			continue;
 		increased = true;
-		pg_log_action("starting with %s = %u instead of %.10s, as the WAL requires",
+		pg_log_action("starting with %s = %u instead of %.10s for WAL replay",
 			      pg_limit_names[i], next.value[i], configured);
 	}
 	*overrides = next;

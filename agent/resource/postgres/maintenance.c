@@ -114,6 +114,9 @@ _Noreturn static int run_maintenance(int, char **)
 			pg_archive_maintain_standby(&pass);
 			pg_slots_maintain_standby(&pass);
 		}
+		if (pass.local &&
+		    pg_server_override_wal_keep_size(pass.instance, pass.flags->hold_wal) > 0)
+			(void)pg_query_run(pass.local, "SELECT pg_reload_conf()", NULL);
 		check_replay_lag();
 		pg_audit_check_settings(&pass, is_primary);
 	}

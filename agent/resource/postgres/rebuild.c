@@ -168,7 +168,7 @@ static const char *find_obstacle(const struct pgdata *data, const PGresult *dire
 		return "contains a mount point";
 	if (n && (!find_link_to(&links, directory) ||
 		  (tablespace && (n > 1 || !count_entries(directory, "/PG_*")))))
-		return "has other files. Move them away";
+		return "contains unrelated files. Move them";
 	return NULL;
 }
 
@@ -325,6 +325,6 @@ int pg_rebuild_keep_diverged_wal(const struct pgdata *data, uint32_t timeline, u
 			r = pg_files_copy(from, to);
 	}
 	if (r >= 0)
-		pg_log_action("WAL that the primary lacks is kept in %s", basename(directory));
+		pg_log_action("saved the diverged WAL of this node in %s", basename(directory));
 	return r;
 }

@@ -24,6 +24,11 @@
 #define ESCALATE_US (5 * USEC_PER_SEC)
 #define BLOCK_BEGIN "# Holdfast writes the next lines\n"
 #define BLOCK_END   "# End of the lines of Holdfast\n"
+/*
+ * Overrides the administrator's value in postgresql.auto.conf. ALTER SYSTEM drops comments but
+ * keeps this form, so the unusual value identifies the line.
+ */
+#define WAL_HOLD "wal_keep_size = '104857599MB'\n"
 
 /* ---- locating programs and files ---- */
 
@@ -55,12 +60,22 @@ static void find_included_config_file(const struct pg_instance *instance, char r
 		pg_server_find_config_file(instance, ret);
 }
 
+/* Every process of a PostgreSQL server has the data directory as its working directory. */
+static bool is_running_in_directory(pid_t pid, const char *directory)
+{
+	struct stat here, there;
+	char cwd[32];
+
+	(void)snprintf(cwd, sizeof cwd, "/proc/%d/cwd", (int)pid);
+	return pid > 0 && stat(cwd, &there) == 0 && stat(directory, &here) == 0 &&
+	       here.st_dev == there.st_dev && here.st_ino == there.st_ino;
+}
+
 pid_t pg_server_find_postmaster(const struct pg_instance *instance,
 				char ret_sockets[static PATH_MAX])
 {
 	_cleanup_free_ char *text = NULL;
 	char path[PATH_MAX], *line;
-	struct stat here, there;
 	size_t n;
 	pid_t pid;
 
@@ -69,9 +84,7 @@ pid_t pg_server_find_postmaster(const struct pg_instance *instance,
 	if (file_load(path, PATH_MAX, &text, &n, NULL) < 0)
 		return 0;
 	pid = (pid_t)strtol(text, NULL, 10);
-	(void)snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
-	if (pid <= 0 || stat(path, &there) < 0 || stat(instance->data.path, &here) < 0 ||
-	    here.st_dev != there.st_dev || here.st_ino != there.st_ino)
+	if (!is_running_in_directory(pid, instance->data.path))
 		return 0; /* the PID has been reused */
 	line = text;
 	for (int i = 0; i < 4 && line; i++) /* skip PID, data directory, start time and port */
@@ -79,6 +92,23 @@ pid_t pg_server_find_postmaster(const struct pg_instance *instance,
 	if (line)
 		(void)snprintf(ret_sockets, PATH_MAX, "%.*s", (int)strcspn(line, "\n"), line);
 	return pid;
+}
+
+void pg_server_ignore_stale_lock(const char *data_directory)
+{
+	char path[PATH_MAX], line[16];
+	const char *pid = line;
+	struct stat st;
+
+	(void)snprintf(path, sizeof path, "%s/postmaster.pid", data_directory);
+	/* A power cut during a start can leave the file empty. */
+	if (stat(path, &st) == 0 && st.st_size == 0 && llabs(time(NULL) - st.st_mtime) >= EDIT_S)
+		(void)unlink(path);
+	if (!file_read_line(path, line, sizeof line))
+		return;
+	pid += *pid == '-'; /* A server in single-user mode negates its PID. */
+	if (!is_running_in_directory((pid_t)strtol(pid, NULL, 10), data_directory))
+		(void)setenv("PG_GRANDPARENT_PID", pid, 1);
 }
 
 bool pg_server_is_ready(const struct pg_instance *instance)
@@ -351,11 +381,10 @@ void pg_server_query_setting(const struct pg_instance *instance, const char *nam
 	query_file_setting(instance, file, name, ret);
 }
 
-bool pg_server_is_admin_config_valid(const struct pg_instance *instance)
+bool pg_server_is_config_valid(const struct pg_instance *instance, const char *file)
 {
-	char file[PATH_MAX], port[PATH_MAX];
+	char port[PATH_MAX];
 
-	pg_server_find_config_file(instance, file);
 	query_file_setting(instance, file, "port", port);
 	return *port;
 }
@@ -408,6 +437,7 @@ static int exec_postmaster(int, char **argv)
 	(void)prctl(PR_SET_PDEATHSIG, SIGQUIT);
 	/* The backends must not inherit the supervisor's protection from the OOM killer. */
 	(void)setenv("PG_OOM_ADJUST_FILE", "/proc/self/oom_score_adj", 1);
+	pg_server_ignore_stale_lock(argv[2]); /* the argument of -D */
 	(void)execv(argv[0], argv);
 	perror(argv[0]);
 	return EXIT_FAILURE;
@@ -525,21 +555,60 @@ static char *add_hba_entries(const struct pg_instance *instance,
 	return fclose(out) == 0 ? pg_server_replace_hba_block(text, lines) : NULL;
 }
 
-/*
- * Removes the settings that Holdfast manages from postgresql.auto.conf. ALTER SYSTEM writes the
- * name of a setting at the start of each line.
- */
+/* Returns whether a line of a configuration file sets `name`. */
+static bool is_line_of_setting(const char *line, const char *name)
+{
+	line += strspn(line, " \t");
+	return strncasecmp(line, name, strlen(name)) == 0 && strspn(line + strlen(name), " \t='");
+}
+
+static size_t measure_line(const char *text)
+{
+	size_t n = strcspn(text, "\n");
+
+	return n + (text[n] == '\n');
+}
+
+static char *drop_wal_hold(const struct pg_instance *, const struct postgres_directive *,
+			   const char *text)
+{
+	char *ret = calloc(1, strlen(text) + sizeof "\n" WAL_HOLD);
+
+	for (; ret && *text; text += measure_line(text))
+		if (strncmp(text, WAL_HOLD, strlen(WAL_HOLD)) != 0)
+			(void)strncat(ret, text, measure_line(text));
+	return ret;
+}
+
+/* Appends WAL_HOLD if the text sets wal_keep_size. The last line of a setting takes effect. */
+static char *append_wal_hold(const struct pg_instance *instance,
+			     const struct postgres_directive *directive, const char *text)
+{
+	char *ret = drop_wal_hold(instance, directive, text); /* leaves room for WAL_HOLD */
+
+	for (const char *line = ret; line && *line; line += measure_line(line))
+		if (is_line_of_setting(line, "wal_keep_size")) {
+			size_t n = strlen(ret);
+
+			if (ret[n - 1] != '\n')
+				ret[n++] = '\n';
+			memcpy(ret + n, WAL_HOLD, sizeof WAL_HOLD);
+			break;
+		}
+	return ret;
+}
+
+/* Removes the settings that Holdfast manages from postgresql.auto.conf. */
 static char *drop_managed_settings(const struct pg_instance *, const struct postgres_directive *,
 				   const char *text)
 {
 	char *ret = calloc(1, strlen(text) + 1);
 
 	for (size_t n; ret && *text; text += n) {
-		n = strcspn(text, "\n");
-		n += text[n] == '\n';
-		if (strncmp(text, "synchronous_standby_names", 25) != 0 &&
-		    strncmp(text, "primary_conninfo", 16) != 0 &&
-		    strncmp(text, "primary_slot_name", 17) != 0)
+		n = measure_line(text);
+		if (!is_line_of_setting(text, "synchronous_standby_names") &&
+		    !is_line_of_setting(text, "primary_conninfo") &&
+		    !is_line_of_setting(text, "primary_slot_name"))
 			(void)strncat(ret, text, n);
 	}
 	return ret;
@@ -599,6 +668,14 @@ int pg_server_clean_auto_conf(const struct pg_server *server, const struct pg_in
 	if (r > 0)
 		signal_config_reload(server);
 	return r < 0 ? r : 0;
+}
+
+int pg_server_override_wal_keep_size(const struct pg_instance *instance, bool hold)
+{
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", instance->data.path);
+	return rewrite_config_file(path, instance, NULL, hold ? append_wal_hold : drop_wal_hold);
 }
 
 int pg_server_adjust_admin_files(struct pg_server *server, const struct pg_instance *instance,

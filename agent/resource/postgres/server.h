@@ -82,8 +82,8 @@ _must_check_ int pg_server_write_config(struct pg_server *server,
 					const struct pg_instance *instance,
 					const struct postgres_directive *directive,
 					const struct server_settings *settings);
-/* Returns whether a server could start with the administrator's configuration files. Blocks. */
-bool pg_server_is_admin_config_valid(const struct pg_instance *instance);
+/* Returns whether a server could start with `file` and postgresql.auto.conf. Blocks. */
+bool pg_server_is_config_valid(const struct pg_instance *instance, const char *file);
 /* Writes the password file for libpq. Returns 0 or -errno. */
 _must_check_ int pg_server_write_passfile(const struct pg_instance *instance,
 					  const struct postgres_directive *directive);
@@ -104,6 +104,12 @@ bool pg_server_hba_was_edited(const struct pg_server *server);
  * and reloads the server if there were any. Returns 0 or -errno.
  */
 int pg_server_clean_auto_conf(const struct pg_server *server, const struct pg_instance *instance);
+/*
+ * Overrides a `wal_keep_size` in postgresql.auto.conf while Holdfast holds unarchived WAL (U40), or
+ * removes the override. Returns 1 if the file was changed and the server must reload it, 0 if not,
+ * or -errno.
+ */
+_must_check_ int pg_server_override_wal_keep_size(const struct pg_instance *instance, bool hold);
 /*
  * Returns an allocated copy of the pg_hba.conf text with `lines` at the top. The lines that
  * Holdfast added earlier are removed. Returns NULL if memory is short.
@@ -130,6 +136,11 @@ bool pg_server_poll_exit(struct pg_server *server);
  */
 pid_t pg_server_find_postmaster(const struct pg_instance *instance,
 				char ret_sockets[static PATH_MAX]);
+/*
+ * Lets PostgreSQL start although postmaster.pid is empty, or has a PID that now belongs to another
+ * process (U58). Call it just before exec, because it changes the environment.
+ */
+void pg_server_ignore_stale_lock(const char *data_directory);
 /* Whether the server reports that its recovery has advanced far enough to accept connections. */
 bool pg_server_is_ready(const struct pg_instance *instance);
 

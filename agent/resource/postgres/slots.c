@@ -156,7 +156,7 @@ void pg_slots_maintain_primary(const struct maintenance_pass *pass)
 		pg_warning_set(PG_WARNING_SLOTS, "logical slot %s will not survive a failover: %s",
 			       PQgetvalue(slots, i, NAME),
 			       PQserverVersion(pass->local) < FAILOVER_SLOTS_VERSION
-				       ? "that needs PostgreSQL 17"
+				       ? "this needs PostgreSQL 17"
 				       : "set its failover option");
 		return;
 	}
@@ -285,7 +285,7 @@ void pg_slots_maintain_standby(const struct maintenance_pass *pass)
 	else if (leftover)
 		pg_warning_set(
 			PG_WARNING_SLOTS,
-			"unused replication slot %s retains WAL on this standby. Drop it there",
+			"unused replication slot %s retains WAL on this standby. Drop the slot",
 			leftover);
 	else
 		pg_warning_clear(PG_WARNING_SLOTS);

@@ -13,6 +13,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/wait.h>
 
 #define INTERVAL_MS	      500
 #define ROUNDS_PER_CONNECTION 4
@@ -101,17 +102,43 @@ static void probe_disks(const char *data)
 	}
 }
 
+/*
+ * A rejection, such as "too many clients", counts as a response. A new backend can block on a disk
+ * that has just stalled, so the disks are probed once more if the response is late.
+ */
+static void probe_connection(void)
+{
+	PostgresPollingStatusType status = PGRES_POLLING_WRITING;
+	int timeout_ms = INTERVAL_MS;
+	PGconn *conn;
+
+	begin_probe(PROBE_CONNECT);
+	conn = prober_connect(current->instance, PQconnectStartParams);
+	while (PQsocket(conn) >= 0 && status != PGRES_POLLING_OK &&
+	       status != PGRES_POLLING_FAILED) {
+		struct pollfd fd = {.fd = PQsocket(conn),
+				    .events = status == PGRES_POLLING_WRITING ? POLLOUT : POLLIN};
+		int r = poll(&fd, 1, timeout_ms);
+
+		if (r > 0) {
+			status = PQconnectPoll(conn);
+		} else if (r == 0) {
+			probe_disks(current->instance->data.path);
+			begin_probe(PROBE_CONNECT);
+			timeout_ms = -1;
+		}
+	}
+	PQfinish(conn);
+}
+
 _Noreturn static int run_probes(int, char **)
 {
 	for (unsigned int round = 1;; round++) {
 		begin_probe(PROBE_NONE);
 		(void)poll(NULL, 0, INTERVAL_MS);
 		probe_disks(current->instance->data.path);
-		if (round % ROUNDS_PER_CONNECTION)
-			continue;
-		/* A rejection, such as "too many clients", counts as a response. */
-		begin_probe(PROBE_CONNECT);
-		PQfinish(prober_connect(current->instance, PQconnectdbParams));
+		if (round % ROUNDS_PER_CONNECTION == 0)
+			probe_connection();
 	}
 }
 
@@ -166,7 +193,17 @@ static enum device_activity sample_device(struct pg_stall *stall)
 	return in_flight ? DEVICE_WAITING : DEVICE_IDLE;
 }
 
-const char *pg_stall_check(struct pg_stall *stall, uint64_t lsn, uint64_t timeout_us)
+/* Returns whether a child process has been stopped by a signal. */
+static bool is_child_stopped(pid_t pid)
+{
+	siginfo_t info = {0};
+
+	return pid > 0 && waitid(P_PID, (id_t)pid, &info, WSTOPPED | WNOHANG | WNOWAIT) == 0 &&
+	       info.si_pid == pid;
+}
+
+const char *pg_stall_check(struct pg_stall *stall, pid_t postmaster, uint64_t lsn,
+			   uint64_t timeout_us)
 {
 	static const unsigned int factors[] = {
 		[DEVICE_IDLE] = 1, [DEVICE_WAITING] = 3, [DEVICE_WORKING] = 10};
@@ -190,9 +227,12 @@ const char *pg_stall_check(struct pg_stall *stall, uint64_t lsn, uint64_t timeou
 		stall->activity = kind == PROBE_CONNECT ? DEVICE_WAITING : DEVICE_IDLE;
 	else if (activity > stall->activity)
 		stall->activity = activity;
+	/* A busy disk does not explain why a stopped postmaster accepts no connection. */
+	activity = kind == PROBE_CONNECT && is_child_stopped(postmaster) ? DEVICE_IDLE
+									 : stall->activity;
 	if (stall->waited_us <
-	    factors[stall->activity] * (timeout_us > TIMEOUT_MIN_US ? timeout_us : TIMEOUT_MIN_US))
+	    factors[activity] * (timeout_us > TIMEOUT_MIN_US ? timeout_us : TIMEOUT_MIN_US))
 		return NULL;
-	return kind == PROBE_WRITE ? "the disk of PostgreSQL does not complete writes"
-				   : "PostgreSQL does not respond to new connections";
+	return kind == PROBE_WRITE ? "writes to the PostgreSQL disk are hanging"
+				   : "PostgreSQL is not responding to new connections";
 }

@@ -34,8 +34,10 @@ void pg_stall_start(struct pg_stall *stall, const struct pg_instance *instance);
 void pg_stall_stop(struct pg_stall *stall);
 /*
  * Returns why the primary counts as stalled, as a static string, or NULL. Call this several times
- * a second. `lsn` is the server's flush position, and `timeout_us` is standby_timeout.
+ * a second. `postmaster` is a child of the caller, or 0. `lsn` is the server's flush position, and
+ * `timeout_us` is standby_timeout.
  */
-const char *pg_stall_check(struct pg_stall *stall, uint64_t lsn, uint64_t timeout_us);
+const char *pg_stall_check(struct pg_stall *stall, pid_t postmaster, uint64_t lsn,
+			   uint64_t timeout_us);
 
 #endif

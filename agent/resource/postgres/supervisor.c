@@ -259,6 +259,10 @@ static void start_server_if_due(struct supervisor *k)
 	pg_rebuild_remember_wal_directory(k->data);
 	if (!check_write_result(k, pgdata_create_standby_signal(k->data),
 				"to its data directory") ||
+	    !check_write_result(
+		    k,
+		    pg_server_override_wal_keep_size(k->instance, k->maintenance.flags->hold_wal),
+		    "postgresql.auto.conf") ||
 	    !check_write_result(k,
 				k->certificate_checked
 					? 0
@@ -375,11 +379,12 @@ static void poll_server(struct supervisor *k)
 	if (k->role == ROLE_PRIMARY && !k->prober.last.sent_at.us &&
 	    (k->prober.refusal[0] || ha_time_since(now, k->changed_at) >= HUNG_SERVER_US)) {
 		pg_log_action(
-			"stopping the primary, which accepts no connections after its restart");
+			"stopping the primary, because it is not accepting connections after a "
+			"restart");
 		pg_server_stop(&k->server, true);
 	}
 	if (atomic_exchange(&k->maintenance.flags->limit_too_low, false) && k->prober.last.paused)
-		begin_restart(k, false, "because the primary has raised a limit");
+		begin_restart(k, false, "because a max_* setting was raised on the primary");
 	/*
 	 * If the data directory was replaced, the server must not keep running: it would
 	 * acknowledge writes to deleted files.
@@ -416,6 +421,8 @@ static void set_stream_source(struct supervisor *k, const char *address)
 		pg_unlogged_discard(k->instance);
 	k->has_unlogged = false;
 	pg_job_cancel(&k->sync_job);
+	/* A streaming standby does not read its position, so no success would clear a failure. */
+	k->sync_jobs = (struct retry){0};
 	k->position = (struct log_position){0};
 	if (!k->caught_up_at.timeline)
 		k->caught_up_at = k->job.result->position;
@@ -492,7 +499,7 @@ static void on_resync_done(struct supervisor *k, enum pg_job_kind kind)
 	    save_data_state(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) &&
 	    k->directive.follow)
 		set_stream_source(k, k->job.result->address);
-	k->starts = (struct retry){0};
+	k->starts = k->sync_jobs = (struct retry){0};
 }
 
 static void start_resync(struct supervisor *k)
@@ -558,7 +565,9 @@ static void check_wal_stream(struct supervisor *k)
 		return;
 	k->source[0] = '\0';
 	k->job.starved = ha_time_since(probe->sent_at, k->streamed_at) >= STREAM_US;
-	schedule_retry(&k->jobs, "it receives no WAL from the primary. See its journal");
+	schedule_retry(&k->jobs,
+		       "the standby is not receiving WAL from the primary. See the standby's "
+		       "journal");
 }
 
 static void advance_standby(struct supervisor *k)
@@ -844,8 +853,9 @@ static void advance_demote_or_stop(struct supervisor *k)
  */
 static bool handle_stall(struct supervisor *k)
 {
-	const char *reason = pg_stall_check(&k->stall, k->prober.last.local_lsn,
-					    k->directive.timeout_ms * USEC_PER_MSEC);
+	const char *reason =
+		pg_stall_check(&k->stall, k->server.process.pid, k->prober.last.local_lsn,
+			       k->directive.timeout_ms * USEC_PER_MSEC);
 	bool replaceable = k->role == ROLE_PRIMARY && k->primary.has_report &&
 			   (k->primary.in_sync & get_member_peers(&k->directive));
 
@@ -941,7 +951,8 @@ static const char *get_problem_text(const struct supervisor *k)
 	if (k->prober.refusal[0])
 		return k->prober.refusal;
 	if (probe->sent_at.us && !probe->durable)
-		return "commits would not wait for a standby. Set synchronous_commit = on";
+		return "commits are not configured to wait for a standby. "
+		       "Set synchronous_commit = on";
 	return probe->paused ? "WAL replay is paused" : "";
 }
 

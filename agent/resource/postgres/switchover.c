@@ -71,5 +71,7 @@ void pg_switchover_prepare_standby(PGconn *local, PGconn *primary)
 			    "AND xact_start < now() - interval '0.5 s' "
 			    "AND pg_last_wal_replay_lsn() < pg_last_wal_receive_lsn()",
 			    NULL))
-		pg_log_action("ended long queries that could delay WAL replay during a switchover");
+		pg_log_action(
+			"terminated long-running queries that could delay WAL replay during a "
+			"switchover");
 }

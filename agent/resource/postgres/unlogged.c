@@ -110,7 +110,8 @@ bool pg_unlogged_save(const struct pg_instance *instance)
 	if (r >= 0)
 		return true;
 	remove_saved_files(data);
-	pg_log_action("unlogged tables are emptied, because saving them failed: %s", strerror(-r));
+	pg_log_action("unlogged tables will be emptied, because saving them failed: %s",
+		      strerror(-r));
 	return false;
 }
 

@@ -254,14 +254,17 @@ static const struct {
 	const char *error, *message;
 	bool login;
 } errors[] = {
-	{"space exceeded", "its database is full. Run there: etcdctl defrag; etcdctl alarm disarm",
+	{"space exceeded",
+	 "its database is full. On the etcd server, run: etcdctl defrag; etcdctl alarm disarm",
 	 false},
 	{"user name is empty",
-	 "authentication is required. Set etcd_user and etcd_password_file in site", true},
+	 "authentication is required. Set etcd_user and etcd_password_file in the site section",
+	 true},
 	{NOT_ENABLED, NOT_ENABLED, true},
 	{"invalid auth token", "the session has expired", true},
 	{"auth store is old", "the session has expired", true},
-	{"invalid user ID or password", "it rejected the name or password of etcd_user", true},
+	{"invalid user ID or password",
+	 "authentication failed. Check etcd_user and etcd_password_file", true},
 };
 
 /*

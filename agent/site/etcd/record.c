@@ -253,18 +253,18 @@ static void parse_site_record(const struct etcd_settings *settings, const json_t
 
 	if (!value) {
 		(void)snprintf(ret->errmsg, sizeof ret->errmsg,
-			       "the record in etcd was modified by a third party");
+			       "the site record in etcd was modified outside Holdfast");
 		return;
 	}
 	if (!active || (!ours && strcmp(active, settings->site[1]) != 0)) {
 		(void)snprintf(ret->errmsg, sizeof ret->errmsg,
-			       "the record in etcd names another cluster, %.40s",
+			       "the site record in etcd names an unknown cluster: %.40s",
 			       active ? active : "none");
 		return;
 	}
 	if (!term || term > UINT32_MAX / 2 || wait_ms > EPOCH_MAX / USEC_PER_SEC) {
 		(void)snprintf(ret->errmsg, sizeof ret->errmsg,
-			       "the record in etcd has invalid values");
+			       "the site record in etcd has invalid values");
 		return;
 	}
 	ret->record.term = (uint32_t)term;
@@ -335,8 +335,8 @@ void etcd_format_quota_warning(const char *status, char ret[static ETCD_TEXT_SIZ
 	ret[0] = '\0';
 	if (size / 3 > quota / 4)
 		(void)snprintf(ret, ETCD_TEXT_SIZE,
-			       "it uses %" PRIu64 " MB of its %" PRIu64 " MB quota. Run there: "
-			       "etcdctl defrag",
+			       "it uses %" PRIu64 " MB of its %" PRIu64
+			       " MB quota. To free space: etcdctl defrag",
 			       size >> 20, quota >> 20);
 	json_decref(json);
 }

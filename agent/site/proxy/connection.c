@@ -263,8 +263,8 @@ static json_t *fetch_next_peer_call(struct relay *relay, const struct site_link 
 	if (relay->slot->volume)
 		(void)json_object_set_new(result, "volume",
 					  json_integer(get_relay_volume(relay)->id));
-	reply = call_varlink_method(relay, &relay->local, VARLINK_INTERFACE "PeerTalk", result);
-	if (json_is_object(json_object_get(json_object_get(reply, "parameters"), "say")))
+	reply = call_varlink_method(relay, &relay->local, VARLINK_INTERFACE "PeerExchange", result);
+	if (json_is_object(json_object_get(json_object_get(reply, "parameters"), "request")))
 		return reply;
 	json_decref(reply);
 	return NULL;
@@ -287,9 +287,9 @@ static bool run_sync_round(struct relay *relay, const struct site_link *site, js
 	if (!method)
 		return false;
 	reply = call_varlink_method(relay, &relay->remote, method,
-				    json_incref(json_object_get(parameters, "say")));
+				    json_incref(json_object_get(parameters, "request")));
 	took_us = ha_time_since(clock_boottime(), start);
-	*result = reply ? json_pack("{s:o, s:I}", "heard", reply, "latency_us", (json_int_t)took_us)
+	*result = reply ? json_pack("{s:o, s:I}", "reply", reply, "latency_us", (json_int_t)took_us)
 			: json_pack("{s:s}", "error", relay->errmsg);
 	return reply && wait_for_next_sync(relay, wait_ms);
 }

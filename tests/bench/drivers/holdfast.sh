@@ -6,6 +6,7 @@
 #   link=1      a node whose processes are killed also loses its link
 . "$(dirname "$0")/lib.sh"
 PROCS='holdfastd|holdfast-store|holdfast-attach'
+HELPERS='holdfast.*'
 
 timing() {
 	local k
@@ -15,7 +16,7 @@ timing() {
 		local v=P_$k
 		[ -z "${!v:-}" ] || printf '%s = "%s"; ' "$k" "${!v}"
 	done
-	[ -z "${P_kernel:-}" ] || printf 'kernel_support = "%s"; ' "$P_kernel"
+	[ -z "${P_kernel:-}" ] || printf 'ebpf = "%s"; ' "$P_kernel"
 }
 
 config() {

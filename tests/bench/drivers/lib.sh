@@ -21,6 +21,8 @@ hook_pids() {
 	done
 	return 0
 }
+# Like hook_pids, but includes the helpers (HELPERS), which count as cost but are never killed.
+hook_all_pids() { PROCS="$PROCS${HELPERS:+|$HELPERS}" hook_pids "$1"; }
 # Prints the nodes on which the VIP is currently configured.
 hook_active() {
 	local n

@@ -133,13 +133,14 @@ def test_publish_generates_page_and_plots(tmp_path):
     page = publish(directory)
     heads = [line[3:] for line in page.split('\n') if line.startswith('## ')]
     assert (
-        len(heads) == 9
-        and heads[0] == 'Shortest outage'
+        len(heads) == 10
+        and heads[:2] == ['Overview', 'Shortest outage']
         and heads[-2:] == ['API server', 'Written by a person']
     ), f'sections: {heads}'
     many = page.partition('## Many nodes\n')[2].partition('\n## ')[0]
     assert 'Old figures' not in page and '| 32 | 50 | 4.0 s |' in many, 'old figures have stayed'
     assert many.endswith('\n### Limiting factors\nProcessors: 12 s.\n'), 'hand-written text is gone'
+    assert ' ms | 1.22 |' in page.partition('## Shortest')[0], 'the overview is wrong'
     assert '| ratio to keepalived |  | 1.22 |' in page, 'the ratio to keepalived is wrong'
     assert (
         "| 1.22 of keepalived's | **not met** |" in page and '| 2.5 times | met |' in page
@@ -149,7 +150,7 @@ def test_publish_generates_page_and_plots(tmp_path):
         and '| power loss, ratio to keepalived: at most 0.2 | 0.12 | met |' in page
     ), 'a pair is judged wrongly'
     plots = sorted(os.listdir(f'{directory}/benchmarks'))
-    assert len(plots) == 8 and all(f'(benchmarks/{p})' in page for p in plots), f'plots: {plots}'
+    assert len(plots) == 9 and all(f'(benchmarks/{p})' in page for p in plots), f'plots: {plots}'
     drawn = [open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots]
     for p in drawn:
         assert xml.dom.minidom.parseString(p).getElementsByTagName('title'), 'a plot has no title'

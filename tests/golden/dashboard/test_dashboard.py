@@ -28,7 +28,7 @@ NOW = 60
 HEALTHY = {
     'holdfast_up{}': 1,
     'holdfast_quorate{}': 1,
-    'holdfast_group_wanted{group="g"}': 1,
+    'holdfast_group_should_run{group="g"}': 1,
     'holdfast_group_online{group="g"}': 1,
     'holdfast_group_failovers_total{group="g"}': 0,
     **{f'holdfast_verdict{{level="{level}"}}': 0 for level in ('maintenance', 'degraded', 'down')},
@@ -37,7 +37,7 @@ NO_AGENT = dict.fromkeys(HEALTHY) | {'holdfast_up{}': 0}
 UNSERVED = {'holdfast_group_online{group="g"}': 0}
 NO_QUORUM = {
     'holdfast_quorate{}': 0,
-    'holdfast_volume_copy{volume="v",server="b",state="unknown"}': 1,
+    'holdfast_volume_replica_state{volume="v",node="b",state="unknown"}': 1,
 }
 ONE_FAILOVER = {'holdfast_group_failovers_total{group="g"}': 1}
 SCENARIOS = {
@@ -238,9 +238,9 @@ def scenario_rule_test(board):
         ('cut-off', 'a', 'it has no quorum'),
     ):
         expect(
-            f'group by (server, problem) ({queries["Problems now", "A"]})',
+            f'group by (node, problem) ({queries["Problems now", "A"]})',
             job,
-            {f'server="{n}",problem="{problem}"': 1 for n in nodes},
+            {f'node="{n}",problem="{problem}"': 1 for n in nodes},
         )
     return json.dumps(
         {

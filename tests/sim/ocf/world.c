@@ -104,14 +104,14 @@ static json_t *build_status(const struct node *self)
 		if (!n->ready && n != world.owner)
 			(void)json_array_append_new(
 				obstacles,
-				json_pack("{s:s, s:s}", "server", n->name, "what", "missing"));
+				json_pack("{s:s, s:s}", "node", n->name, "reason", "missing"));
 	}
 	return json_pack("{s:b, s:{s:i, s:o}, s:o, s:[o], s:[o]}", "lease_valid",
 			 self->member && world_has_quorum(), "view", "epoch", world.epoch,
-			 "members", members, "servers", servers, "groups",
-			 json_pack("{s:s, s:s, s:s?, s:o, s:o, s:o}", "name", "g", "wanted",
-				   "online", "owner", owner, "servers", hosts, "failed_on", failed,
-				   "obstacles", obstacles),
+			 "members", members, "nodes", servers, "groups",
+			 json_pack("{s:s, s:s, s:s?, s:o, s:o, s:o}", "name", "g", "target_state",
+				   "online", "owner", owner, "nodes", hosts, "failed_on", failed,
+				   "unmet_prerequisites", obstacles),
 			 "resources",
 			 json_pack("{s:s, s:s, s:s, s:s?, s:o, s:b}", "name", "db", "group", "g",
 				   "status", owner ? world.resource_state : "Offline", "current",
@@ -127,8 +127,8 @@ json_t *ocf_io_call(const struct ocf *o, const char *node, const char *method, j
 	const char *text = field_get_string(owned, "values");
 	_cleanup_free_ char *reply = NULL;
 
-	if (strcmp(method, "OcfLook") == 0)
-		return json_pack("{s:o}", "scene", build_status(from));
+	if (strcmp(method, "OcfGetContext") == 0)
+		return json_pack("{s:o}", "context", build_status(from));
 	if (from != to && (from->channel_down || to->channel_down))
 		return NULL;
 	reply = attr_sync_receive(&peer, text, strlen(text));

@@ -128,7 +128,7 @@ static void check_port_is_free(struct pg_step *step)
 static void check_writable(struct pg_step *step, const char *directory, const char *purpose)
 {
 	if (access(directory, W_OK | X_OK) < 0)
-		step_add_problem(step, "user %s cannot write to %s (%s), which is needed %s",
+		step_add_problem(step, "user %s cannot write to %s (%s); write access is needed %s",
 				 step->instance.user, directory, strerror(errno), purpose);
 }
 
@@ -166,8 +166,8 @@ static void check_replaceable(struct pg_step *step, const char *path)
 	else if (st.st_uid != getuid() || !group_member(st.st_gid))
 		step_add_problem(
 			step,
-			"Holdfast edits %s, so it must belong to user %s and to a group of that "
-			"user",
+			"Holdfast edits %s, so the file must be owned by user %s and by one of "
+			"that user's groups",
 			real, step->instance.user);
 	else
 		check_writable(step, step_get_parent(real),
@@ -323,21 +323,23 @@ static void check_base_backup_target(struct pg_step *step, const json_t *primary
 	if (!related && pgdata_has_user_databases(data))
 		step_add_problem(
 			step,
-			"%s has other databases. Stop their server, and move the directory away",
+			"%s contains a different database. Stop its server, and move the directory "
+			"away",
 			data->path);
 	if (related && step_find_server(step) &&
 	    !pg_files_exist(step_get_data_path(step, "standby.signal")))
 		step_add_problem(
 			step,
-			"a second primary of this database is running in %s. Stop it if its data "
-			"are not needed",
+			"a second primary of this database is running in %s. Stop that server if "
+			"its data is not needed",
 			data->path);
 	if (!pgdata_is_empty(data) &&
 	    statx(AT_FDCWD, data->path, AT_SYMLINK_NOFOLLOW, STATX_TYPE, &st) == 0 &&
 	    (S_ISLNK(st.stx_mode) || (st.stx_attributes & STATX_ATTR_MOUNT_ROOT)))
 		step_add_problem(
 			step,
-			"%s is a mount point or a symbolic link, so it cannot be renamed. Empty it",
+			"%s is a mount point or a symbolic link, so it cannot be renamed. Move "
+			"its contents elsewhere",
 			data->path);
 	check_free_space(step, data->path, field_get_int(primary, "bytes"));
 	json_object_foreach (json_object_get(primary, "tablespaces"), path, bytes) {
@@ -364,7 +366,7 @@ static void check_standby_config(struct pg_step *step, const json_t *primary, bo
 		step_add_problem(
 			step,
 			"%s does not exist. Copy its directory from the primary, or run the same "
-			"pg_createcluster command",
+			"pg_createcluster command as on the primary",
 			config.file);
 	else if (step_check_config_files(step, &config) &&
 		 pgdata_major_version(data) == config.version)

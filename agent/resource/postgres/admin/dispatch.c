@@ -48,9 +48,8 @@ static void run_step(struct pg_step *step, pg_step_fn *run)
 	if (!run || parse_object_name(step->instance.name) < 0 || step->instance.name[0] == '.' ||
 	    (data ? data[0] != '/' : run != step_check_primary)) {
 		step_add_problem(
-			step,
-			"the step is unknown or incomplete. Do all nodes have the same version "
-			"of Holdfast?");
+			step, "received an unknown or incomplete request. Check that all nodes run "
+			      "the same version of Holdfast");
 		return;
 	}
 	if (run == step_restart_server)

@@ -221,7 +221,8 @@ void step_try_settings(struct pg_step *step, json_t *changes)
 	config.directory = directory;
 	config.force_directory = true;
 	if (!directory || !link_data_files(step, directory)) {
-		step_add_problem(step, "cannot prepare a trial start: %s", strerror(errno));
+		step_add_problem(step, "cannot prepare a test of the new settings: %s",
+				 strerror(errno));
 	} else if (write_edited_file(step, step_get_data_path(step, AUTO_CONF),
 				     step_format("%s/" AUTO_CONF, directory), changes)) {
 		if (!step_read_setting(&config, "shared_memory_size", &error))

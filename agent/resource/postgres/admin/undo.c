@@ -199,8 +199,8 @@ void step_restore_files(struct pg_step *step)
 
 	if (access(get_backup_path(step, "state"), F_OK) < 0) {
 		step_add_problem(
-			step,
-			"the saved files are missing, possibly because the node was rebooted");
+			step, "the files saved for the rollback are missing, possibly because the "
+			      "node was rebooted");
 		return;
 	}
 	if (inode && !restore_data_directory(step, inode))

@@ -1,0 +1,369 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * GroupRestart and ResourceRestart: a stop command followed by a start command. The manager issues
+ * both, because the client may be interrupted in between, or may lose its connection when the
+ * floating IP stops. Unlike a restart that a monitor triggers, these commands also restart the
+ * instances of a clone on all nodes.
+ */
+#include "agent/manager/request.h"
+
+#include "agent/report/command.h"
+#include "lib/util/clock.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#define STEP_TIMEOUT_US	     (300 * USEC_PER_SEC)
+#define REQUESTER_TIMEOUT_US (10 * USEC_PER_SEC)
+
+struct restart {
+	struct request_context *q;
+	const char *kind; /* "group" or "resource" */
+	const char *name;
+	const char *group;   /* the group itself, or the group of the resource */
+	uint64_t timeout_us; /* for each command */
+	char requester[VARLINK_REQUESTER_SIZE];
+};
+
+/* The result of one command. */
+struct step_result {
+	bool done;
+	char refusal[32]; /* the outcome of the error Refused; "" if the command was accepted */
+	char text[400];	  /* the last progress message, or the reason for the refusal */
+	/* the group's newest request when the command was accepted; number 0: unknown */
+	struct request_id request;
+};
+
+static const json_t *read_status(struct request_context *q)
+{
+	state_copy_refresh(q);
+	return field_get_object(exit_if_null(handle_get_status(q)), "status");
+}
+
+/* Refreshes the state. Returns zeroes if a new configuration has removed the group. */
+static struct core_group_info read_group(const struct restart *r)
+{
+	struct core_group_info info = {0};
+	int group;
+
+	state_copy_refresh(r->q);
+	group = config_find_group(r->q->config, r->group);
+	if (group >= 0)
+		core_get_group_info(r->q->core, (uint16_t)group, r->q->now, &info);
+	return info;
+}
+
+/* Each step is a request of this node, whose index a new configuration may have changed. */
+static bool is_superseded(const struct restart *r, const struct step_result *step,
+			  const struct core_group_info *group)
+{
+	const struct request_id *newest = &group->desired.request;
+
+	return step->request.number && newest->number &&
+	       (newest->node != r->q->self || newest->number != step->request.number ||
+		newest->incarnation != step->request.incarnation);
+}
+
+static struct step_result describe_superseded(const struct restart *r)
+{
+	struct step_result result = {0};
+
+	(void)snprintf(result.text, sizeof result.text,
+		       "the restart of %s %s was superseded by a later command. Check: holdfast "
+		       "status",
+		       r->kind, r->name);
+	return result;
+}
+
+/* ---- running the commands ---- */
+
+/* Connects to holdfastd in such a way that the events name the client, not the manager. */
+static int connect_for_requester(const struct restart *r, struct varlink_client **ret)
+{
+	json_t *reply = NULL;
+	int error = varlink_client_connect(r->q->config->socket_path, ret);
+
+	return error < 0 ? error
+			 : varlink_client_call(*ret, "SetRequester",
+					       json_pack("{s:s}", "user", r->requester),
+					       REQUESTER_TIMEOUT_US, &reply);
+}
+
+static void describe_call_error(const struct restart *r, const struct varlink_client *client,
+				int error, struct step_result *ret)
+{
+	const json_t *refused =
+		error == -EREMOTEIO ? varlink_client_error_parameters(client) : NULL;
+	const char *outcome = field_get_string(refused, "outcome");
+
+	if (*outcome)
+		(void)snprintf(ret->text, sizeof ret->text, "%s",
+			       field_get_string(refused, "message"));
+	else
+		(void)snprintf(ret->text, sizeof ret->text, "%s %s: %s. Check: holdfast status",
+			       r->kind, r->name,
+			       error == -ETIMEDOUT   ? "the restart did not finish in time"
+			       : error == -EREMOTEIO ? varlink_client_error(client)
+						     : strerror(-error));
+	(void)snprintf(ret->refusal, sizeof ret->refusal, "%s",
+		       *outcome		     ? outcome
+		       : error == -ETIMEDOUT ? "timeout"
+					     : "failed");
+}
+
+/* Runs one command to completion, and passes its progress on to the client. */
+static struct step_result run_step(const struct restart *r, const char *method, const char *name,
+				   const char *node)
+{
+	ha_time deadline = ha_time_add(clock_boottime(), r->timeout_us);
+	struct varlink_client *client = NULL;
+	struct step_result result = {0};
+	int error = connect_for_requester(r, &client);
+	json_t *reply = NULL;
+
+	if (error >= 0)
+		error = varlink_client_call_more(
+			client, method,
+			json_pack("{s:s, s:s*, s:b}", r->kind, name, "node", node, "wait", true));
+	while (error >= 0 &&
+	       (error = varlink_client_next_reply(client, ha_time_since(deadline, clock_boottime()),
+						  &reply)) > 0) {
+		if (!result.request.number)
+			result.request = read_group(r).desired.request;
+		(void)snprintf(result.text, sizeof result.text, "%s",
+			       field_get_string(reply, "progress"));
+		result.done = field_get_bool(reply, "done");
+		if (r->q->more && *result.text && !field_get_bool(reply, "failed"))
+			agent_conn_report_progress(json_pack("{s:s, s:o}", "outcome", "accepted",
+							     "progress",
+							     status_string_to_json(result.text)));
+	}
+	if (error < 0 && !result.done)
+		describe_call_error(r, client, error, &result);
+	(void)varlink_client_free(client);
+	return result;
+}
+
+/* Returns whether the cluster has refused a GroupStart because of the node that it names. */
+static bool was_node_refused(const struct step_result *start)
+{
+	static const enum reply_code codes[] = {
+		REPLY_BAD_TARGET,   REPLY_TARGET_DOWN, REPLY_EXCLUDED,	     REPLY_MONITOR_ERROR,
+		REPLY_UNMET_PREREQ, REPLY_COLOCATION,  REPLY_RUNS_ELSEWHERE, REPLY_STALE_REPLICA};
+
+	for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
+		if (strcmp(start->refusal, reply_code_to_string(codes[i])) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Tries the group's previous node first. The cluster may refuse that node, for example if a clone
+ * instance has not started there yet. No other failure leads to a second command, because that
+ * command could undo an administrator's stop.
+ */
+static struct step_result start_group(const struct restart *r, const char *node)
+{
+	struct step_result result = run_step(r, "GroupStart", r->name, *node ? node : NULL);
+	struct core_group_info group;
+
+	if (*node && was_node_refused(&result))
+		return run_step(r, "GroupStart", r->name, NULL);
+	/* The restart has also succeeded if the group has failed over to another node. */
+	group = read_group(r);
+	if (!*result.refusal && group.state == GROUP_ONLINE && !is_superseded(r, &result, &group))
+		result.done = true;
+	return result;
+}
+
+/* Starts the group unless a command has followed `stop`. Returns the first failure, if any. */
+static struct step_result start_group_again(const struct restart *r, const char *node,
+					    struct step_result stop)
+{
+	struct core_group_info group = read_group(r);
+	struct step_result start;
+
+	if (group.desired.target_state != TARGET_OFFLINE)
+		return stop;
+	if (is_superseded(r, &stop, &group))
+		return describe_superseded(r);
+	start = start_group(r, node);
+	return stop.done ? start : stop;
+}
+
+/* Returns whether resource `name` depends directly on a resource that is a key of `set`. */
+static bool depends_on_any(const struct config *config, const char *name, const json_t *set)
+{
+	int i = config_find_resource(config, name);
+
+	for (uint8_t k = 0; i >= 0 && k < config->resources[i].n_deps; k++)
+		if (json_object_get(set, config->resources[config->resources[i].deps[k]].name))
+			return true;
+	return false;
+}
+
+static bool is_stopped(const struct request_context *q, int resource)
+{
+	return is_resource_stopped_by_admin(q->config, q->core, (uint16_t)resource, q->now);
+}
+
+static bool has_stopped_dependency(const struct request_context *q, int resource)
+{
+	const struct resource_config *config = &q->config->resources[resource];
+
+	for (uint8_t k = 0; k < config->n_deps; k++)
+		if (is_stopped(q, config->deps[k]))
+			return true;
+	return false;
+}
+
+/*
+ * Starts the resource again, together with the dependent resources that were stopped with it. The
+ * status lists a resource after its dependencies. ResourceStart also starts the group and the
+ * dependencies, so it is not issued if a later command has stopped one of them.
+ *
+ * Returns the first failure, or else the last result. `result` is the result so far.
+ */
+static struct step_result start_resources_again(const struct restart *r, const json_t *before,
+						struct step_result result)
+{
+	json_t *affected = exit_if_null(json_object());
+	const json_t *resource;
+
+	field_each (resource, before, "resources") {
+		const char *name = field_get_string(resource, "name");
+		struct step_result start = result;
+		bool offline;
+		int i;
+
+		if (field_get_bool(resource, "stopped") ||
+		    (strcmp(name, r->name) != 0 && !depends_on_any(r->q->config, name, affected)))
+			continue;
+		(void)json_object_set_new(affected, name, json_true());
+		offline = read_group(r).desired.target_state == TARGET_OFFLINE;
+		i = config_find_resource(r->q->config, name);
+		if (i < 0)
+			continue;
+		if (offline || has_stopped_dependency(r->q, i))
+			start = describe_superseded(r);
+		else if (is_stopped(r->q, i))
+			start = run_step(r, "ResourceStart", name, NULL);
+		if (result.done)
+			result = start;
+	}
+	json_decref(affected);
+	return result;
+}
+
+/* ---- checks before the stop ---- */
+
+/*
+ * Refuses the restart while a node outside the membership is not confirmed down. The coordinator
+ * starts no group in that state (X1), so the group would stop and stay stopped.
+ */
+static void refuse_unconfirmed_node(const struct restart *r, const json_t *status)
+{
+	const json_t *members = field_get_array(field_get_object(status, "view"), "members"), *node;
+
+	field_each (node, status, "nodes") {
+		const char *name = field_get_string(node, "name");
+
+		if (!string_array_contains(members, name) &&
+		    field_equals(node, "down_confirmation", "not-confirmed"))
+			fail_exit("not-confirmed-down",
+				  "group %s was not stopped: it could not start again until node "
+				  "%s is confirmed down. Check: holdfast status",
+				  r->name, name);
+	}
+}
+
+/*
+ * Refuses the restart if the resource has a clone instance on a node in maintenance mode. That
+ * instance would not be stopped (O8), so the restart would hang with the service down.
+ */
+static void refuse_clone_in_maintenance(const struct restart *r, const json_t *status,
+					const json_t *resource)
+{
+	const json_t *node;
+
+	field_each (node, status, "nodes") {
+		const char *name = field_get_string(node, "name");
+
+		if (field_get_bool(node, "maintenance") &&
+		    string_array_contains(field_get_array(resource, "standby"), name))
+			fail_exit("suspended",
+				  "%s %s has an instance on node %s, which is in maintenance mode. "
+				  "To end maintenance mode: holdfast maintenance off --node %s",
+				  r->kind, r->name, name, name);
+	}
+}
+
+/* ---- the methods ---- */
+
+static void format_requester(struct restart *r)
+{
+	const struct request_context *q = r->q;
+	const char *origin = q->from == q->self ? NULL : config_node_name(q->config, q->from);
+	char user[24] = "root";
+
+	if (q->uid != 0)
+		(void)snprintf(user, sizeof user, "user %u", q->uid);
+	(void)snprintf(r->requester, sizeof r->requester, "%s%s%.35s", user, origin ? " on " : "",
+		       origin ?: "");
+}
+
+static json_t *restart_object(struct request_context *q, const char *kind)
+{
+	struct restart r = {.q = q,
+			    .kind = kind,
+			    .name = param_required_string(q, kind),
+			    .timeout_us = param_optional_number(q, "timeout_us", STEP_TIMEOUT_US)};
+	bool whole = strcmp(kind, "group") == 0;
+	const json_t *before = read_status(q);
+	const json_t *resource = whole ? NULL : field_find_by_name(before, "resources", r.name);
+	const json_t *group = field_find_by_name(
+		before, "groups", whole ? r.name : field_get_string(resource, "group"));
+	struct step_result result;
+
+	if (!group)
+		fail_exit_no_such_object(kind, r.name);
+	if (r.timeout_us == 0)
+		fail_exit_invalid_param("timeout_us");
+	if (field_equals(group, "target_state", "offline") || field_get_bool(resource, "stopped"))
+		fail_exit("offline", "%s %s is stopped. To start it: holdfast %s start %s", kind,
+			  r.name, kind, r.name);
+	if (whole && *field_get_string(group, "current") && field_get_bool(before, "quorate"))
+		refuse_unconfirmed_node(&r, before);
+	field_each (resource, before, "resources")
+		if (field_equals(resource, whole ? "group" : "name", r.name))
+			refuse_clone_in_maintenance(&r, before, resource);
+
+	r.group = field_get_string(group, "name");
+	format_requester(&r);
+	agent_conn_enter_queue(QUEUE_WAITING);
+	(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_EFFECTS_BEGIN});
+	result = run_step(&r, whole ? "GroupStop" : "ResourceStop", r.name, NULL);
+	/*
+	 * Issue the start even if the stop has failed, so that the desired state does not remain
+	 * "stopped". The exception is a stop that has lost against a simultaneous command (N4).
+	 */
+	if (strcmp(result.refusal, reply_code_to_string(REPLY_BUSY)) != 0)
+		result = whole ? start_group_again(&r, field_get_string(group, "current"), result)
+			       : start_resources_again(&r, before, result);
+	if (*result.refusal)
+		fail_exit(result.refusal, "%s", result.text);
+	return json_pack("{s:s, s:o, s:b, s:b}", "outcome", "accepted", "progress",
+			 status_string_to_json(result.text), "done", result.done, "failed",
+			 !result.done);
+}
+
+json_t *handle_group_restart(struct request_context *q)
+{
+	return restart_object(q, "group");
+}
+
+json_t *handle_resource_restart(struct request_context *q)
+{
+	return restart_object(q, "resource");
+}

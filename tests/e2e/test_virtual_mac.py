@@ -1,0 +1,219 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests floating IPs with a virtual MAC address (docs/design/virtual-mac.md).
+
+The cluster has two nodes and an arbiter. The client has static neighbour entries, so it reaches a
+floating IP only through the virtual MAC address. The gateway resolves addresses normally.
+"""
+import json
+import time
+
+import pytest
+
+from lib import SETTLE_TIME, VIP, VIP6, sh
+from test_arbiter import EVERYTHING, GATEWAY, HEARTBEATS, Pair
+from test_bpf_datapath import start_without_bpf, wait_datapath_active
+from test_hot_restart import kill_and_start
+
+pytestmark = pytest.mark.root
+
+MACS = {VIP: '00:00:5e:00:01:33', VIP6: '00:00:5e:00:02:33'}
+SECOND_VIP = '10.90.0.202'
+ROUTED = '10.91.0.1'
+
+
+def add_static_neighbour(c, address, mac):
+    c.ip('c', f'neigh replace {address} lladdr {mac} dev eth0 nud permanent')
+
+
+def ping(c, host, *arguments):
+    return not c.run_in(host, 'ping', '-c1', '-W0.3', *arguments, check=False).returncode
+
+
+def switch_port(c, mac):
+    """Returns the node to which the switch forwards frames for `mac`, or None."""
+    table = json.loads(sh('bridge', '-j', '-n', c.ns('sw'), 'fdb', 'show').stdout)
+    return next((row['ifname'][1:3] for row in table if row['mac'] == mac), None)
+
+
+def unicast_filter(c, node):
+    return sh('bridge', '-n', c.ns(node), 'fdb', 'show').stdout
+
+
+class VirtualMacPair(Pair):
+    def __init__(self, addresses=None):
+        super().__init__(detection='1s')
+        self.extra = f'arbiter = "{GATEWAY}"; stall_timeout = "5s"; startup_wait = "3s";'
+        self.virtual_macs = addresses or MACS
+        rows = ', '.join(
+            f'{{ type = "fip"; name = "ip{i}"; address = "{address}"; virtual_mac = "{mac}"; }}'
+            for i, (address, mac) in enumerate(self.virtual_macs.items())
+        )
+        self.groups = f'( {{ name = "web"; failover_limit = 0; resources = ( {rows} ); }} )'
+
+    def up(self, start=True):
+        super().up(start)
+        for address, mac in self.virtual_macs.items():
+            add_static_neighbour(self, address, mac)
+        if start:
+            self.wait_ready()
+        return self
+
+    def wait_ready(self):
+        self.wait_stable()
+        wait_datapath_active(self)
+        # A move is refused until the coordinator has learned that the target is ready (G16).
+        for node in self.names:
+            self.wait(
+                f'{node} to consider both nodes eligible',
+                lambda n=node: not any(
+                    row['reason'] in ('link', 'missing')
+                    for row in self.group(n, 'web')['unmet_prerequisites']
+                ),
+            )
+        self.cli('n1', 'group', 'move', 'web', 'n1', '--wait', check=False)
+        self.wait_served_by('n1')
+
+    def wait_served_by(self, node):
+        self.wait_group(node, 'web', current=[node])
+        for address, mac in self.virtual_macs.items():
+            self.wait(
+                f'{node} to answer for {address}',
+                lambda a=address, m=mac: ping(self, 'c', a) and switch_port(self, m) == node,
+            )
+
+
+def test_virtual_mac_moves_with_the_address(use_cluster):
+    c = use_cluster(VirtualMacPair().up())
+    assert [r['virtual_mac'] for r in c.status('n2')['resources']] == list(MACS.values())
+    c.cli('n1', 'group', 'move', 'web', 'n2', '--wait')
+    c.wait_served_by('n2')
+    for address, mac in MACS.items():
+        assert mac in unicast_filter(c, 'n2') and mac not in unicast_filter(c, 'n1')
+        c.ip('g', f'neigh flush to {address}')
+        c.wait('the gateway to resolve the address', lambda a=address: ping(c, 'g', a))
+        assert mac in c.ip('g', f'neigh show to {address}').stdout
+        c.wait('the standby node to reach the address', lambda a=address: ping(c, 'n1', a))
+    # The node's own address keeps the interface's MAC address.
+    c.wait('the node to answer', lambda: ping(c, 'g', c.address('n2', 0)))
+    assert c.macs['n2'] in c.ip('g', f'neigh show to {c.address("n2", 0)}').stdout
+    c.power_off('n2')
+    c.wait_served_by('n1')
+
+
+@pytest.mark.slow
+def test_hung_daemon_does_not_attract_the_virtual_mac(use_cluster):
+    """The old owner keeps the addresses, but neither sends from the MAC nor routes for it."""
+    c = use_cluster(VirtualMacPair().up())
+    c.ip('n1', f'addr add {ROUTED}/32 dev lo')
+    c.ip('c', f'route add {ROUTED} via {VIP}')
+    c.wait('n1 to accept a routed packet', lambda: ping(c, 'c', ROUTED))
+    c.freeze('n1')
+    c.wait_served_by('n2')
+    assert c.has_address('n1')
+    for address, mac in MACS.items():
+        ping(c, 'n1', '-I', address, 'fd90::254' if ':' in address else '10.90.0.254')
+        assert switch_port(c, mac) == 'n2'
+    # Without learning, the switch floods the frames for the virtual MAC address to both nodes.
+    sh('bridge', '-n', c.ns('sw'), 'link', 'set', 'dev', 'pn2-0', 'learning', 'off')
+    c.ip('sw', 'link set pn2-0 type bridge_slave fdb_flush')
+    assert not ping(c, 'c', ROUTED)
+    assert switch_port(c, MACS[VIP]) is None
+    sh('bridge', '-n', c.ns('sw'), 'link', 'set', 'dev', 'pn2-0', 'learning', 'on')
+    c.thaw('n1')
+    assert c.wait_stable() == 'n2'
+    c.wait_served_by('n2')
+    c.wait('n1 to clean its filter', lambda: MACS[VIP] not in unicast_filter(c, 'n1'))
+    assert not ping(c, 'c', ROUTED)
+
+
+@pytest.mark.slow
+def test_arbiter_probes_identify_the_peer(use_cluster):
+    """A reply for the virtual MAC address counts as the peer's, and ends a double ownership."""
+    c = use_cluster(VirtualMacPair().up())
+    c.filter_between_nodes(HEARTBEATS)
+    for node in c.names:
+        c.wait_members(node, [node])
+    time.sleep(10 * SETTLE_TIME)
+    assert c.address_owners() == ['n1']
+    c.filter_between_nodes(EVERYTHING)
+    c.wait('two owners', lambda: c.address_owners() == c.names)
+    c.filter_between_nodes(HEARTBEATS)
+    c.wait('n2 to yield (A8)', lambda: c.address_owners() == ['n1'])
+    c.wait_served_by('n1')
+    c.filter_between_nodes()
+    c.wait_served_by(c.wait_stable())
+
+
+@pytest.mark.slow
+def test_virtual_mac_survives_restart_and_reconfiguration(use_cluster, tmp_path):
+    """Two addresses share one MAC address, which stays until the last of them has stopped."""
+    c = use_cluster(VirtualMacPair({VIP: MACS[VIP], SECOND_VIP: MACS[VIP]}).up())
+    c.ip('n1', f'addr add {ROUTED}/32 dev lo')
+    c.ip('c', f'route add {ROUTED} via {VIP}')
+    kill_and_start(c, 'n1', 0)
+    c.wait_served_by('n1')
+    c.ip('n1', f'addr del {VIP}/24 dev eth0')
+    c.wait_served_by('n1')
+    c.cli('n1', 'resource', 'stop', 'ip1', '--wait')
+    c.wait('the first address to answer', lambda: ping(c, 'c', ROUTED))
+    assert MACS[VIP] in unicast_filter(c, 'n1')
+    c.cli('n1', 'resource', 'start', 'ip1', '--wait')
+    other = '02:00:00:00:00:33'
+    (tmp_path / 'conf').write_text(c.config_text('n1').replace(MACS[VIP], other))
+    c.wait_forwarding()
+    c.cli('n1', 'config', 'apply', str(tmp_path / 'conf'), '--yes', '--stop-groups')
+    c.wait('the new MAC address', lambda: switch_port(c, other))
+    assert not ping(c, 'c', VIP) and not ping(c, 'c', ROUTED)
+    assert all(MACS[VIP] not in unicast_filter(c, node) for node in c.names)
+    add_static_neighbour(c, VIP, other)
+    c.wait('the address to answer', lambda: ping(c, 'c', VIP))
+
+
+@pytest.mark.slow
+def test_virtual_mac_on_a_bridge(use_cluster):
+    """A bridge passes a frame up only if its forwarding database has the address as local."""
+    c = use_cluster(VirtualMacPair().up(start=False))
+    for node in c.names:
+        c.ip(
+            node,
+            'addr flush dev eth0',
+            'link add br0 up type bridge mcast_snooping 0',
+            'link set eth0 master br0',
+            *(command.replace('eth0', 'br0') for command in c.address_commands(node, 0)),
+        )
+        c.start(node)
+    c.wait_ready()
+    c.cli('n1', 'group', 'move', 'web', 'n2', '--wait')
+    c.wait_served_by('n2')
+    c.wait('the standby node to reach the address', lambda: ping(c, 'n1', VIP))
+
+
+@pytest.mark.slow
+def test_node_without_bpf_does_not_run_the_group(use_cluster):
+    """Such a node would announce a MAC address for which it receives nothing."""
+    c = use_cluster(VirtualMacPair().up(start=False))
+    start_without_bpf(c, 'n1')
+    c.start('n2')
+    c.wait_served_by('n2')
+    c.wait_members('n2', c.names)
+    c.wait('the report of n1', lambda: c.group('n2', 'web')['unmet_prerequisites'])
+    assert c.group('n2', 'web')['unmet_prerequisites'] == [{'node': 'n1', 'reason': 'missing'}]
+    assert c.cli('n2', 'group', 'move', 'web', 'n1', '--wait', check=False).returncode
+    assert c.address_owners() == ['n2']
+
+
+@pytest.mark.slow
+def test_owner_that_loses_its_programs_gives_up_the_group(use_cluster):
+    """Without tcx, an ingress qdisc keeps the programs away. A hot restart is not such a loss."""
+    c = VirtualMacPair()
+    c.env['HOLDFAST_NO_TCX'] = '1'
+    use_cluster(c.up())
+    kill_and_start(c, 'n1', 0)
+    c.wait_served_by('n1')
+    time.sleep(4 * SETTLE_TIME)
+    assert c.address_owners() == ['n1'] and not c.group('n1', 'web')['unmet_prerequisites']
+    c.freeze('n1')  # holdfast-attach would otherwise restore clsact between the two commands
+    c.run_in('n1', 'sh', '-c', 'tc qdisc del dev eth0 clsact && tc qdisc add dev eth0 ingress')
+    c.thaw('n1')
+    c.wait_served_by('n2')
+    assert c.address_owners() == ['n2']
