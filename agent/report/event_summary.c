@@ -58,18 +58,24 @@ static bool read_related(const struct search *s, uint64_t position, struct event
 	       s->record->local_wall_us + SAME_FACT_US > ret->local_wall_us;
 }
 
+/*
+ * The log is in order of arrival, so an event that ended an earlier occurrence can follow the first
+ * report of this one. Only its time shows whether it lies between the two reports.
+ */
 static bool was_reported_by_other_node(const struct search *s, const struct shared_fact *fact)
 {
 	const struct event *e = &s->record->event;
+	uint64_t ended_wall_us = 0;
 	struct event_record other;
 
 	for (uint64_t back = 1; back <= SEARCH_RECORDS && back <= s->position; back++) {
 		if (!read_related(s, s->position - back, &other))
 			continue;
-		if (other.event.id == fact->ended_by)
-			return false;
+		if (other.event.id == fact->ended_by && other.local_wall_us > ended_wall_us)
+			ended_wall_us = other.local_wall_us;
 		if (other.event.id == e->id && (!fact->keyed || other.event.arg[0] == e->arg[0]))
 			return other.event.origin != e->origin &&
+			       (!ended_wall_us || ended_wall_us < other.local_wall_us) &&
 			       (e->id != EVENT_VIEW_INSTALLED || other.event.epoch == e->epoch);
 	}
 	return false;

@@ -39,6 +39,13 @@ static const struct {
 	{70000, 1, EVENT_FENCE_ON, 0, false},
 	/* Fencing that is still in progress is listed. */
 	{90000, 0, EVENT_FENCE_REQUESTED, 0, false},
+	/* The events of the other node arrive late, and begin with one from before the failure. */
+	{101000, 300, EVENT_NODE_UNREACHABLE, 0, false},
+	{100000, 0, EVENT_NODE_REACHABLE, 1, false},
+	{101000, 300, EVENT_NODE_UNREACHABLE, 1, true},
+	/* A return after the first report separates two failures, whichever node has seen it. */
+	{102000, 0, EVENT_NODE_REACHABLE, 0, false},
+	{103000, 300, EVENT_NODE_UNREACHABLE, 0, false},
 };
 
 static bool read_entry(const void *, uint64_t i, struct event_record *ret)
