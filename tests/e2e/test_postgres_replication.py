@@ -5,13 +5,15 @@ PostgreSQL servers (docs/design/postgres.md, U28 to U34).
 import contextlib
 import glob
 import os
+import shutil
 import signal
 import time
+from pathlib import Path
 
 import pytest
 
 import ledger
-from lib import check, sh
+from lib import Skipped, check, sh
 from postgres_cluster import Databases, pair
 
 pytestmark = pytest.mark.root
@@ -102,6 +104,35 @@ def test_standby_that_cannot_become_consistent_is_rebuilt(use_cluster):
     os.kill(c.postmaster('n2'), signal.SIGINT)
     c.wait('a rebuild', lambda: len(c.kept('n2')) == kept + 1)
     c.settle()
+    c.check_rows('in the end')
+
+
+@pytest.mark.slow
+def test_slow_start_with_preallocated_wal_is_no_damage(use_cluster):
+    """A standby that starts slowly has its WAL checked (U32). A segment that PostgreSQL has
+    preallocated and not yet written must not count as damage."""
+    c = use_cluster(pair())
+    c.settle()
+    kept, postmaster = c.kept('n2'), c.postmaster('n2')
+    wal, gate = Path(c.data('n2'), 'pg_wal'), '/var/lib/postgresql/may-start'
+    # The order of a directory is undefined, so add segments until one of them is listed first.
+    for number in range(0x40, 0x100):
+        blank = wal / f'{2:08X}{0:08X}{number:08X}'
+        blank.touch(0o600)
+        os.truncate(blank, 1 << 20)
+        shutil.chown(blank, 'postgres')
+        if next(name for name in os.listdir(wal) if len(name) == 24) == blank.name:
+            break
+    else:
+        raise Skipped('this file system lists the oldest file first')
+    restore = f'until [ -e {gate} ]; do sleep 0.1; done; false'
+    c.add_line('n2', 'postgresql.conf', f"restore_command = '{restore}'")
+    os.kill(postmaster, signal.SIGINT)
+    c.wait('the delayed start', lambda: c.find_processes('n2', 'sleep'))
+    time.sleep(5)  # The check runs 2 s after the start, and must have no effect.
+    c.on('n2', 'touch', gate)
+    c.settle()
+    assert c.kept('n2') == kept
     c.check_rows('in the end')
 
 

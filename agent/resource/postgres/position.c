@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/postgres/position.h"
 
+#include "agent/resource/postgres/files.h"
 #include "agent/resource/postgres/query.h"
 #include "lib/util/file.h"
 
@@ -176,15 +177,25 @@ static uint64_t get_control_value(const char *text, const char *label)
 	return *end == '/' ? high << 32 | strtoull(end + 1, NULL, 16) : strtoull(at, NULL, 10);
 }
 
-/* Returns whether pg_waldump fails between two positions or, if `to` is 0, on the first record. */
-static bool is_wal_unreadable(const struct pgdata *data, uint32_t timeline, uint64_t from,
-			      uint64_t to)
+/*
+ * Returns whether pg_waldump fails between two positions or, if `to` is 0, on the first record.
+ *
+ * The first and the last segment are named. pg_waldump would otherwise read the segment size from
+ * an arbitrary file, and fail if that file is a preallocated segment that is still blank.
+ */
+static bool is_wal_unreadable(const struct pgdata *data, uint32_t timeline, uint64_t segment_size,
+			      uint64_t from, uint64_t to)
 {
-	char number[16], start[32], end[32] = "--limit=1", text[512];
-	const char *argv[] = {"pg_waldump", "--quiet", "--path", data->path, "--timeline",
-			      number,	    start,     end,	 NULL};
+	char start[32], end[32] = "--limit=1", first[WAL_NAME_SIZE], last[WAL_NAME_SIZE], text[512];
+	const char *argv[] = {"pg_waldump", "--quiet", "--path", data->path, start,
+			      end,	    first,     last,	 NULL};
 
-	(void)snprintf(number, sizeof number, "%" PRIu32, timeline);
+	pg_files_format_segment((struct wal_segment){timeline, from}, segment_size, first);
+	/* A single record can continue in the next segment, if there is one. */
+	pg_files_format_segment((struct wal_segment){timeline, to ? to - 1 : from + segment_size},
+				segment_size, last);
+	if (!to && !pg_files_exist(PG_PATH("%s/pg_wal/%s", data->path, last)))
+		memcpy(last, first, sizeof last);
 	(void)snprintf(start, sizeof start, "--start=%" PRIX64 "/%" PRIX32, from >> 32,
 		       (uint32_t)from);
 	if (to)
@@ -230,6 +241,6 @@ bool pg_position_is_wal_damaged(const struct pgdata *data)
 	first = read_timeline_start(data, timeline) / segment * segment;
 	from = from > first ? from : first;
 	to = to > checkpoint ? to : checkpoint;
-	return (checkpoint >= first && is_wal_unreadable(data, timeline, checkpoint, 0)) ||
-	       (from < to && is_wal_unreadable(data, timeline, from, to));
+	return (checkpoint >= first && is_wal_unreadable(data, timeline, segment, checkpoint, 0)) ||
+	       (from < to && is_wal_unreadable(data, timeline, segment, from, to));
 }
