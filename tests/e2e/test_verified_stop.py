@@ -369,12 +369,13 @@ class SystemdNode(Cluster):
         arguments.
         """
         found = {}
-        for path in Path(self.cgroup).rglob('cgroup.procs'):
+        # Unlike Path.rglob(), os.walk() skips a cgroup that is removed during the search.
+        for directory, _, _ in os.walk(self.cgroup):
             with contextlib.suppress(OSError):
-                for pid in path.read_text().split():
+                for pid in Path(directory, 'cgroup.procs').read_text().split():
                     with contextlib.suppress(OSError):
                         if '\0'.join(words) in Path(f'/proc/{pid}/cmdline').read_text():
-                            found[int(pid)] = path.parent.name
+                            found[int(pid)] = os.path.basename(directory)
         return found
 
     def systemctl(self, *args):
