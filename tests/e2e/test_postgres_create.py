@@ -145,11 +145,35 @@ def test_postgres_create_undoes_failure(use_cluster, fault):
         assert c.ask('SELECT slot_name FROM pg_replication_slots', node) == []
         assert not os.path.exists(f'{c.data(node)}.holdfast')
     assert c.ask('TABLE sessions', 'n1') == ['1']
+    assert not os.path.exists(f'{c.data("n1")}/pgsql_tmp.unlogged')
 
     c.run_in('n1', 'nft', 'delete table inet t', check=False)
     c.ask('ALTER SYSTEM RESET ALL', 'n1')
     c.create()
     assert c.ask('TABLE origin') == ['n1']
+
+
+@pytest.mark.slow
+def test_postgres_undo_keeps_unlogged_tables_of_demoted_server(use_cluster):
+    """A demoted server restarts as a standby, which deletes the files of its unlogged tables. The
+    rollback must put the saved files back (U47, U52)."""
+    c = use_cluster(Databases()).set_up()
+    c.start_unmanaged('n1')
+    c.ask('CREATE UNLOGGED TABLE sessions AS SELECT point(1, 2) AS place', 'n1')
+    c.ask('CREATE INDEX ON sessions USING gist (place)', 'n1')
+    c.run_in('n1', 'nft', BLOCK_PORT + 'reject with tcp reset')
+    with ThreadPoolExecutor() as pool:
+        creation = pool.submit(try_create, c, '--yes', '--timeout', '8s')
+        c.wait_group('n1', 'db')
+        c.send('n1', 'holdfast\n', signal.SIGSTOP)
+        try:
+            c.cli('n1', 'node', 'standby', 'n1', '--force')
+            c.wait('a standby', lambda: c.ask('SELECT pg_is_in_recovery()', 'n1') == ['t'])
+        finally:
+            c.send('n1', 'holdfast\n', signal.SIGCONT)
+    assert creation.result().returncode == 1 and not c.status('n1').get('databases')
+    assert c.ask('UPDATE sessions SET place = place RETURNING place', 'n1') == ['(1,2)']
+    assert not list(Path(c.data('n1')).glob('**/pgsql_tmp.unlogged*'))
 
 
 @pytest.mark.slow

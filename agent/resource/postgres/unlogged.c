@@ -4,6 +4,7 @@
 #include "agent/resource/postgres/files.h"
 #include "agent/resource/postgres/query.h"
 #include "agent/resource/postgres/warnings.h"
+#include "lib/util/clock.h"
 #include "lib/util/file.h"
 
 #include <errno.h>
@@ -20,6 +21,7 @@
 #define MARKER		      "pgsql_tmp.unlogged"
 #define CHECKPOINT_RECORD_MAX 168 /* maximum size of a checkpoint record, including a page header */
 #define SHUT_DOWN_AS_PRIMARY  1
+#define START_TIMEOUT_US      (60 * USEC_PER_SEC)
 
 /* The beginning of global/pg_control, which is the same in all supported versions. */
 struct control_header {
@@ -84,20 +86,27 @@ static int link_relations(const glob_t *relations)
 	return r;
 }
 
+/* Returns whether the last server was a primary that shut down cleanly. */
+static bool read_clean_shutdown(const struct pgdata *data, struct control_header *ret)
+{
+	_cleanup_close_ int fd =
+		open(PG_PATH("%s/global/pg_control", data->path), O_RDONLY | O_CLOEXEC);
+
+	return fd >= 0 && read(fd, ret, sizeof *ret) == sizeof *ret &&
+	       ret->state == SHUT_DOWN_AS_PRIMARY;
+}
+
 bool pg_unlogged_save(const struct pg_instance *instance)
 {
 	const struct pgdata *data = &instance->data;
 	const char *marker = PG_PATH("%s/" MARKER, data->path);
-	_cleanup_close_ int fd =
-		open(PG_PATH("%s/global/pg_control", data->path), O_RDONLY | O_CLOEXEC);
 	_cleanup_glob_ glob_t relations = {0};
 	struct control_header control;
 	char lsn[24];
 	int r;
 
 	(void)unlink(PG_PATH("%s/" UNLOGGED_SCRIPT, instance->runtime_dir));
-	if (fd < 0 || read(fd, &control, sizeof control) != sizeof control ||
-	    control.state != SHUT_DOWN_AS_PRIMARY)
+	if (!read_clean_shutdown(data, &control))
 		return pg_files_exist(marker);
 	list_relation_files(data, "[0-9]*_init", &relations);
 	if (!relations.gl_pathc)
@@ -186,4 +195,54 @@ void pg_unlogged_finish_restore(const struct pg_instance *instance, PGconn *conn
 		if (!rebuild_gist_indexes(conn, PQgetvalue(databases, i, 0)))
 			pg_log_action("run REINDEX on any unlogged GiST index in database %s",
 				      PQgetvalue(databases, i, 0));
+}
+
+/* Returns a connection to the starting server, or NULL if it exits or does not answer in time. */
+static PGconn *wait_for_connection(struct pg_server *server, const struct pg_instance *instance)
+{
+	ha_time end = ha_time_add(clock_boottime(), START_TIMEOUT_US);
+
+	while (server->process.pid > 0 && !pg_server_poll_exit(server) &&
+	       ha_time_before(clock_boottime(), end)) {
+		PGconn *conn = prober_connect(instance, PQconnectdbParams);
+
+		if (PQstatus(conn) == CONNECTION_OK)
+			return conn;
+		PQfinish(conn);
+		(void)poll(NULL, 0, 50);
+	}
+	return NULL;
+}
+
+/* Starts the server, promotes it and shuts it down. Returns whether the files were restored. */
+static bool restore_by_promotion(const struct pg_instance *instance)
+{
+	struct pg_server server = {0};
+	PGconn *conn;
+	bool promoted;
+
+	pg_server_start(&server, instance);
+	conn = wait_for_connection(&server, instance);
+	promoted = conn && pg_unlogged_prepare_restore(instance, conn) &&
+		   pg_query_run(conn, "SELECT pg_promote(false)", NULL);
+	if (promoted)
+		pg_unlogged_finish_restore(instance, conn);
+	PQfinish(conn);
+	/* Do not escalate a slow shutdown, which would empty the tables again. */
+	pg_server_stop(&server, !promoted);
+	proc_watch_wait(&server.process);
+	return promoted && proc_succeeded(&server.process.result) &&
+	       !pg_files_exist(PG_PATH("%s/" MARKER, instance->data.path));
+}
+
+bool pg_unlogged_release(const struct pg_instance *instance)
+{
+	struct control_header control;
+	bool intact;
+
+	if (!pg_files_exist(PG_PATH("%s/" MARKER, instance->data.path)))
+		return true;
+	intact = read_clean_shutdown(&instance->data, &control) || restore_by_promotion(instance);
+	remove_saved_files(&instance->data);
+	return intact;
 }

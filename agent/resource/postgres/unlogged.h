@@ -23,5 +23,11 @@ void pg_unlogged_discard(const struct pg_instance *instance);
 bool pg_unlogged_prepare_restore(const struct pg_instance *instance, PGconn *conn);
 /* Waits for the end of the promotion, and rebuilds the indexes that need it. */
 void pg_unlogged_finish_restore(const struct pg_instance *instance, PGconn *conn);
+/*
+ * Call this before stopped data leave the control of Holdfast (U52). If the server has last run as
+ * a standby, it is promoted once to restore the saved files, and shut down again. No saved file
+ * remains. Blocks, and returns false if unlogged tables could not be restored.
+ */
+bool pg_unlogged_release(const struct pg_instance *instance);
 
 #endif

@@ -2,6 +2,8 @@
 /* Records the state of a node before `postgres create`, and restores it after a failure (U52). */
 #include "agent/resource/postgres/admin/step.h"
 #include "agent/resource/postgres/adopt.h"
+#include "agent/resource/postgres/unlogged.h"
+#include "agent/resource/postgres/warnings.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -205,6 +207,8 @@ void step_restore_files(struct pg_step *step)
 	}
 	if (inode && !restore_data_directory(step, inode))
 		return;
+	if (pg_warnings_init() < 0 || !pg_unlogged_release(&step->instance))
+		step_add_note(step, "unlogged tables could not be restored, and are empty");
 	remove_hba_block(step);
 	remove_file(step, step_format("%s.holdfast", data->path));
 	if (!inode && !pgdata_is_empty(data))
