@@ -156,3 +156,24 @@ def sandbox():
             yield f'{unit}: {actual}, but the unit states {match[1]}'
         if not re.search(f'(^|rated ){re.escape(match[1])} ', snapshot(manual).text, re.M):
             yield f'{manual}: does not say that {unit} is rated {match[1]}'
+
+
+def mutants(paths):
+    """Each mutant of the simulator must still apply to the source (tests/sim/mutant)."""
+    for path in paths:
+        changes = re.findall(
+            r'^(?:file ([^\n]*)|<<<<\n(.*?)\n====\n(.*?)\n?^>>>>)$',
+            snapshot(path).text,
+            re.M | re.S,
+        )
+        source, texts = None, {}
+        for name, old, new in changes:
+            if name:
+                source = name
+                continue
+            text = texts.get(source) or snapshot(source or '').text
+            if text.count(old) != 1:
+                yield f'{path}: its old text occurs {text.count(old)} times in {source}, not once'
+            texts[source] = text.replace(old, new)
+        if not texts:
+            yield f'{path}: it changes nothing'

@@ -366,3 +366,13 @@ def test_misspelling(repository):
     repository.lint('codespell', 'a.md')
     repository.write('a.md', 'Nodes receive heartbeats.\n'.replace('ei', 'ie'))
     assert re.search('^a.md:1: .* receive', repository.lint('codespell', 'a.md', fails=True), re.M)
+
+
+def test_mutant_must_apply_to_the_source(repository):
+    mutant = 'file lib/a.c\n<<<<\na < b\n====\na <= b\n>>>>\n<<<<\nwait();\n====\n>>>>\n'
+    repository.write('tests/sim/mutants/1-bound.mutant', mutant)
+    repository.write('lib/a.c', 'if (a < b)\n\twait();\n')
+    repository.lint('mutants', '--quick')
+    for source in ('if (b > a)\n\twait();\n', 'if (a < b)\n\twait();\nwait();\n'):
+        repository.write('lib/a.c', source)
+        assert '1-bound.mutant' in repository.lint('mutants', '--quick', fails=True)
