@@ -45,6 +45,10 @@ WAIT_TIMEOUT = 60  # seconds; the generous default timeout of wait()
 # The maximum random delay, in seconds, before each poll in wait(). Setting a delay exposes flaky
 # tests that rely on seeing a short-lived state.
 POLL_LAG = float(os.environ.get('E2E_LAG', '0'))
+CRASHES = (signal.SIGILL, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGSEGV)
+CRASH_MESSAGE = re.compile(
+    rf'by signal (?:{"|".join(str(int(s)) for s in CRASHES)})\b|Assertion .* failed|Sanitizer'
+)
 
 
 SERVICE = """#!/bin/sh
@@ -1081,10 +1085,21 @@ groups = {self.groups or self.default_groups()};
             if self.dir.encode() in cmdline
         ]
 
+    def find_safety_violations(self):
+        """Returns the signs of a double start or a crash. A test may have caused them itself."""
+        found = self.double_starts() if os.path.isdir(self.dir) else []
+        found += [f'process {p.pid} crashed' for p in self.processes if -(p.poll() or 0) in CRASHES]
+        for path in glob.glob(f'{self.dir}/*.log'):
+            with contextlib.suppress(OSError), open(path, errors='replace') as f:
+                found += CRASH_MESSAGE.findall(f.read())
+        return found
+
     def close(self):
         if self not in open_clusters:
             return
         open_clusters.remove(self)
+        for sign in self.find_safety_violations():  # harness/safety.py parses this message
+            print(f'possible safety violation: {sign}', file=sys.stderr)
         if self.manager_killer:
             self.manager_killer.end()
         self.kill_all_processes()

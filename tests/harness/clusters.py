@@ -13,7 +13,7 @@ from _pytest.runner import runtestprotocol
 import execs
 import lib
 import loop_device
-from harness import environment, session_path, stalls
+from harness import environment, safety, session_path, stalls
 
 DIRECTORIES = ('tests/e2e/', 'tests/rest/')
 FAILED = pytest.StashKey[bool]()
@@ -111,13 +111,15 @@ def pytest_runtest_protocol(item, nextitem):
         item._report_sections.clear()
         since_us = time.monotonic_ns() // 1000
         reports = runtestprotocol(item, log=False, nextitem=nextitem)
-        failures = ''.join(report.longreprtext for report in reports if report.failed)
+        failures = '\n'.join(report.longreprtext for report in reports if report.failed)
         output = f'{failures}\n{reports[-1].capstderr}'
         pause = failures and stalls.explaining_pause_ms(output, since_us)
-        if not pause or not tries_left:
+        if not pause or not tries_left or safety.shows_violation(failures, output):
             break
         error = next((line[1:].strip() for line in failures.splitlines() if line[:2] == 'E '), '')
         item.user_properties.append(('repeated', f'paused for {pause} ms; {error[:200]}'))
+    if safety.is_repeatable(failures, output):
+        reports[-1].user_properties.append(('repeatable', item.nodeid))  # for tests/repeat-flaky
     for report in reports:
         item.ihook.pytest_runtest_logreport(report=report)
     item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
