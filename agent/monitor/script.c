@@ -7,6 +7,7 @@
 #include "agent/monitor/worker.h"
 
 #include "agent/monitor/parse.h"
+#include "lib/util/utf8.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -111,7 +112,7 @@ static void run_script_check(const struct monitor *m, struct job_result *ret)
 	struct proc_program program = {.argv = config->command,
 				       .env = (char *[]){path, user_variable, logname, name, NULL},
 				       .user = config->user};
-	char last[EVENT_TEXT_SIZE];
+	char last[EVENT_TEXT_SIZE], text[EVENT_TEXT_SIZE];
 	struct proc_result end;
 
 	(void)snprintf(user_variable, sizeof user_variable, "USER=%s", user);
@@ -120,10 +121,8 @@ static void run_script_check(const struct monitor *m, struct job_result *ret)
 	job_run_program(&program, "", &end, last, ret);
 	if (proc_succeeded(&end))
 		return;
-	if (last[0])
-		job_failed(ret, "%.22s: %.70s", end.text, last);
-	else
-		job_failed(ret, "%s", end.text);
+	utf8_format(text, sizeof text, "%.22s: %s", end.text, last);
+	job_failed(ret, "%s", last[0] ? text : end.text);
 	if (end.outcome == PROC_NOT_RUN && access(config->command[0], X_OK) < 0)
 		ret->outcome = MONITOR_IMPOSSIBLE;
 }

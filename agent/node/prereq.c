@@ -276,7 +276,7 @@ static void record_instance_not_running(const struct prereqs *o, uint16_t i,
 {
 	char text[EVENT_TEXT_SIZE];
 
-	(void)snprintf(text, sizeof text, "resource %s is not running: %.50s",
+	(void)snprintf(text, sizeof text, "resource %s is not running: %s",
 		       o->ctx->config->resources[i].name,
 		       resources_clone_failure_reason(o->conflicts.resources, i));
 	record_finding(finding, PREREQ_MISSING, text);

@@ -11,6 +11,7 @@
 #include "agent/resource/unmanaged.h"
 #include "agent/resource/last_output.h"
 #include "lib/util/log.h"
+#include "lib/util/utf8.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -670,8 +671,8 @@ static void on_last_output(uint32_t job, const struct proc_result *end, void *us
 		if (run->job != job || !run->operation)
 			continue;
 		run->job = 0;
-		(void)snprintf(text, sizeof text, "exit status %d%s%.70s", run->exit_status,
-			       end->has_reason ? ": " : "", end->has_reason ? end->text : "");
+		utf8_format(text, sizeof text, "exit status %d%s%s", run->exit_status,
+			    end->has_reason ? ": " : "", end->has_reason ? end->text : "");
 		resources_report_result(r, run->operation, RESOURCE_RESULT_FAILED, text);
 		return;
 	}

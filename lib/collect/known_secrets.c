@@ -10,10 +10,10 @@
 
 #define SECRET_FILE_MAX (16 * 1024)
 /*
- * The minimum length of a command argument that is treated as a secret. Shorter arguments, such as
- * "start", are too common to redact.
+ * The minimum length of a text that is only a possible secret, or a part of one. Shorter texts,
+ * such as the argument "start", are too common to redact, and could be guessed on their own.
  */
-#define ARGUMENT_MIN 8
+#define WORD_MIN 8
 
 struct search {
 	struct redactor *redactor;
@@ -25,7 +25,7 @@ static void add_lines_of_file(struct redactor *redactor, const char *path)
 {
 	_cleanup_free_ char *text = NULL;
 	char *rest = NULL;
-	size_t n;
+	size_t n, min = 1; /* The first line is a whole password, however short it is. */
 
 	if (file_load(path, SECRET_FILE_MAX, &text, &n, NULL) < 0)
 		return;
@@ -36,7 +36,9 @@ static void add_lines_of_file(struct redactor *redactor, const char *path)
 		line += strspn(line, " \t");
 		for (length = strlen(line); length && strchr(" \t", line[length - 1]);)
 			length--;
-		redactor_add_secret(redactor, line, length);
+		if (length >= min)
+			redactor_add_secret(redactor, line, length);
+		min = length ? WORD_MIN : min;
 	}
 	explicit_bzero(text, n);
 }
@@ -72,15 +74,19 @@ static void add_private_words(struct search *s, const char *value)
 		bool names_secret =
 			config_is_secret_name(word, n) && (*word == '-' || word[n] == '=');
 
-		if (strncmp(word, "-p", 2) == 0 && n >= ARGUMENT_MIN && !names_secret)
+		if (s->expects_secret)
+			/* The password may itself contain separators. */
+			redactor_add_secret(s->redactor, word, strcspn(word, " \t\n'\""));
+		if (strncmp(word, "-p", 2) == 0 && n >= WORD_MIN && !names_secret)
 			/*
 			 * The password may follow an option letter directly, as in mysql
 			 * -pPASSWORD.
 			 */
 			redactor_add_secret(s->redactor, word + 2, n - 2);
-		else if (s->expects_secret ||
-			 (n >= ARGUMENT_MIN && !names_secret && !strchr("/-", *word) &&
-			  !memmem(s->public_config, strlen(s->public_config), word, n)))
+		else if (n >= WORD_MIN &&
+			 (s->expects_secret ||
+			  (!names_secret && !strchr("/-", *word) &&
+			   !memmem(s->public_config, strlen(s->public_config), word, n))))
 			redactor_add_secret(s->redactor, word, n);
 		s->expects_secret = names_secret;
 		word += n;
@@ -93,8 +99,10 @@ static void add_reference(enum config_ref kind, const char *value, void *userdat
 
 	if (kind != CONFIG_REF_ARGUMENT)
 		s->expects_secret = false;
-	if (s->expects_secret)
+	if (s->expects_secret) {
 		redactor_add_secret(s->redactor, value, strlen(value));
+		s->expects_secret = false;
+	}
 	if (kind == CONFIG_REF_SECRET_FILE)
 		add_lines_of_file(s->redactor, value);
 	else if (kind == CONFIG_REF_ARGUMENT || kind == CONFIG_REF_PARAMETER)

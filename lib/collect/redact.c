@@ -3,6 +3,7 @@
 #include "lib/collect/internal.h"
 
 #include "include/config_refs.h"
+#include "lib/util/utf8.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -11,8 +12,6 @@
 #define NAME_CHARS    ALNUM "_-"
 #define WORD_END      " \t\r\n"
 #define SUBSTRING_MIN 4 /* Shorter secrets are removed only where they are a whole word. */
-/* A truncated secret is recognized if at least this many bytes of it remain. */
-#define TRUNCATED_MIN 8
 #define HEX_KEY_MIN   32
 #define URL_TOKEN_MIN 20
 
@@ -35,21 +34,46 @@ static bool follows_one_of(const struct scan *s, const char *at, const char *cha
 	return at > s->text && strchr(characters, at[-1]);
 }
 
+/*
+ * Only a complete secret matches. If a part of it did, an operator who can get text into the log
+ * could guess the secret piece by piece (BK2).
+ */
 static void hide_known_secret(const struct scan *s, const char *secret)
 {
-	for (const char *at = s->text; (at = strchr(at, *secret)); at++) {
-		size_t n = 0;
+	size_t n = strlen(secret);
 
-		while (secret[n] && secret[n] == at[n])
-			n++;
-		/*
-		 * Also match the start of a secret, because a truncated event text may end in the
-		 * middle of a secret.
-		 */
-		if (secret[n] ? n >= TRUNCATED_MIN && !isalnum((unsigned char)at[n])
-			      : n >= SUBSTRING_MIN || (!follows_one_of(s, at, ALNUM) &&
-						       !isalnum((unsigned char)at[n])))
+	for (const char *at = s->text; (at = strstr(at, secret)); at++)
+		if (n >= SUBSTRING_MIN ||
+		    (!follows_one_of(s, at, ALNUM) && !isalnum((unsigned char)at[n])))
 			hide(s, at, n);
+}
+
+static size_t count_words(const char *text)
+{
+	size_t n = 0;
+
+	for (; *(text += strspn(text, " ")); n++)
+		text += strcspn(text, " ");
+	return n;
+}
+
+/*
+ * A truncated text may end in the middle of a secret. Hides its last `words` words, whatever they
+ * are.
+ */
+static void hide_truncated_ends(const struct scan *s, size_t words)
+{
+	for (const char *mark = s->text; (mark = strstr(mark, UTF8_TRUNCATION_MARK)); mark++) {
+		const char *from = mark;
+
+		for (size_t i = 0; i < words; i++) {
+			while (follows_one_of(s, from, " "))
+				from--;
+			while (from > s->text && !follows_one_of(s, from, " \n") &&
+			       mark - from < EVENT_TEXT_SIZE)
+				from--;
+		}
+		hide(s, from, (size_t)(mark - from));
 	}
 }
 
@@ -160,11 +184,15 @@ char *redactor_filter_text(const struct redactor *redactor, const char *text)
 	_cleanup_free_ bool *hidden = require_memory(calloc(strlen(text) + 1, sizeof *hidden));
 	const struct scan s = {text, hidden};
 	char *result = NULL;
-	size_t n;
+	size_t n, words = 1;
 	FILE *out = require_memory(open_memstream(&result, &n));
 
-	for (size_t i = 0; i < redactor->n; i++)
+	for (size_t i = 0; i < redactor->n; i++) {
 		hide_known_secret(&s, redactor->secrets[i]);
+		if (count_words(redactor->secrets[i]) > words)
+			words = count_words(redactor->secrets[i]);
+	}
+	hide_truncated_ends(&s, words);
 	hide_in_words(&s);
 	hide_in_urls(&s);
 	hide_private_keys(&s);

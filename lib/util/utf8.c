@@ -2,6 +2,8 @@
 /* Validation and sanitizing of untrusted UTF-8 text for display or JSON. */
 #include "lib/util/utf8.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 size_t utf8_decode_char(const char *s, size_t n, uint32_t *ret_code)
@@ -56,6 +58,26 @@ size_t utf8_prefix_length(const char *s, size_t n, size_t max)
 	while (k < n && k > 0 && ((unsigned char)s[k] & 0xc0) == 0x80)
 		k--;
 	return k ? k : n;
+}
+
+void utf8_mark_truncation(char *text, size_t size)
+{
+	size_t max = size - sizeof UTF8_TRUNCATION_MARK, n;
+
+	if (strnlen(text, size) < size - 1)
+		return;
+	n = utf8_prefix_length(text, size, max);
+	memcpy(text + (n < max ? n : max), UTF8_TRUNCATION_MARK, sizeof UTF8_TRUNCATION_MARK);
+}
+
+void utf8_format(char *to, size_t size, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	(void)vsnprintf(to, size, format, ap);
+	va_end(ap);
+	utf8_mark_truncation(to, size);
 }
 
 bool utf8_is_printable(const char *s)

@@ -32,6 +32,16 @@ size_t utf8_sanitize(char *to, size_t size, const char *from, size_t n);
  */
 size_t utf8_prefix_length(const char *s, size_t n, size_t max);
 
+#define UTF8_TRUNCATION_MARK "[...]"
+/*
+ * If `text` fills its buffer of `size` bytes, and so has probably been truncated, replaces its last
+ * characters with UTF8_TRUNCATION_MARK. The buffer must be larger than the mark.
+ */
+void utf8_mark_truncation(char *text, size_t size);
+/* Like snprintf(), followed by utf8_mark_truncation(). */
+__attribute__((format(printf, 3, 4))) void utf8_format(char *to, size_t size, const char *format,
+						       ...);
+
 /* Returns true if all characters of `s` are printable. */
 bool utf8_is_printable(const char *s);
 

@@ -146,6 +146,29 @@ fencing = {{ devices = ( {{ name = "bmc"; agent = "/bin/false";
     assert 'last line of n3' in files['local/journal.txt'] and VIP in files['local/holdfast.conf']
 
 
+def test_report_does_not_confirm_parts_of_a_secret(use_cluster):
+    """Guesses in the log stay as they are, but a secret that a truncation has cut is hidden
+    (BK2)."""
+    c = use_cluster(PrivateEtcCluster())
+    secret = 'CANARY' + 'x' * 60
+    write_file(f'{c.dir}/check', f'#!/bin/sh\necho "{"no " * 15}$2"; exit 1\n', 0o755)
+    c.more = f'''monitors = ( {{ name = "login"; type = "script"; retries = 0;
+  command = [ "{c.dir}/check", "--password", "{secret}" ]; }} );'''
+    start_cluster(c)
+    key = Path(c.dir, 'key').read_text().split()[-1]
+    guesses = [key[:12], key[:11] + 'g', key[-12:]]
+    alert = {'sent': True, 'resolved': False}
+    with Varlink(c.socket('n1')) as client:
+        for guess in guesses:
+            assert 'error' not in client.call('AlertRecord', **alert, subject=guess)
+    c.wait('the cut secret', lambda: any('CANARY' in e['text'] for e in c.events('n1')))
+    c.wait_forwarding()
+    run_on(c, 'n1', 'report', f'{c.dir}/report')
+    files = read_archive(f'{c.dir}/report')
+    assert [guess for guess in guesses if guess in files['n1/events.txt']] == guesses
+    assert not [name for name, text in files.items() if 'CANARY' in text]
+
+
 def test_backup_and_restore(use_cluster):
     """A restore gives each node its own files back (BK3), and is refused while a daemon runs (BK6).
     The restored counters are higher than any that the cluster used after the backup (BK7).

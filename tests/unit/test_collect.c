@@ -4,6 +4,7 @@
 #include "include/collect.h"
 #include "include/config_refs.h"
 #include "include/status.h"
+#include "lib/util/utf8.h"
 
 #include <string.h>
 
@@ -49,12 +50,40 @@ TEST(known_secrets_are_removed_anywhere)
 	for (size_t i = 0; i < sizeof secrets / sizeof *secrets; i++)
 		redactor_add_secret(&redactor, secrets[i], strlen(secrets[i]));
 	expect_filtered(&redactor, "-Pcorrect horse battery!", "-P(hidden)!");
-	expect_filtered(&redactor, "truncated correct hor\n", "truncated (hidden)\n");
 	expect_filtered(&redactor, "table ab about", "table (hidden) about");
 	redactor_filter_json(&redactor, json);
 	assert_string_equal(json_string_value(json_array_get(json_object_get(json, "a"), 0)),
 			    "(hidden)");
 	json_decref(json);
+}
+
+TEST(a_part_of_a_secret_is_treated_like_any_other_text)
+{
+	static const char secret[] = "correct horse-battery";
+	_cleanup_(redactor_cleanup) struct redactor redactor = {0};
+	char text[64];
+
+	redactor_add_secret(&redactor, secret, strlen(secret));
+	for (int n = 1; n < (int)strlen(secret); n++) {
+		(void)snprintf(text, sizeof text, "%.*s !%s", n, secret, secret + n);
+		expect_filtered(&redactor, text, NULL);
+	}
+	expect_filtered(&redactor, "got correct hor[...]\n", "got (hidden)[...]\n");
+	expect_filtered(&redactor, "got correct hoX[...]\n", "got (hidden)[...]\n");
+	expect_filtered(&redactor, "a\ncorr[...] b", "a\n(hidden)[...] b");
+	expect_filtered(&(struct redactor){0}, "got a=corr[...]", "got (hidden)[...]");
+}
+
+TEST(only_a_text_that_fills_its_buffer_is_marked_as_truncated)
+{
+	char fits[10] = "12345678", full[10] = "123456789", wide[10] = "123\u00e46789";
+
+	utf8_mark_truncation(fits, sizeof fits);
+	utf8_mark_truncation(full, sizeof full);
+	utf8_mark_truncation(wide, sizeof wide);
+	assert_string_equal(fits, "12345678");
+	assert_string_equal(full, "1234[...]");
+	assert_string_equal(wide, "123[...]");
 }
 
 static struct config *load_example(void)
@@ -65,7 +94,8 @@ static struct config *load_example(void)
 		"cluster = { name = \"c\"; }; agent = { key_file = \"/nonexistent/key\"; };"
 		"nodes = ( { name = \"first-node\"; links = [ \"10.0.0.1\" ]; } ); groups = ( );"
 		"monitors = ( { name = \"m\"; type = \"script\"; command = [ \"/bin/true\","
-		"\"first-node\", \"-phunter22\", \"--token\", \"xyz\", \"start\" ]; } );";
+		"\"first-node\", \"-phunter22\", \"--token\", \"xyz\", \"start\","
+		"\"--secret\", \"ab cd\", \"password=ef@gh\" ]; } );";
 
 	assert_true(config_load_text("example", text, &config, &report) >= 0);
 	return config;
@@ -92,6 +122,8 @@ TEST(report_hides_only_the_private_arguments)
 	redactor_load_secrets(&c.redactor, config);
 	collect_text(&c, "log", "start first-node hunter22 xyz \xff");
 	assert_has(take_items(&c), "start first-node (hidden) (hidden) ?");
+	collect_text(&c, "log", "ab, ef, ab cd, ef@gh");
+	assert_has(take_items(&c), "ab, ef, (hidden), (hidden)");
 	collect_public_config(&c, config);
 	assert_lacks(take_items(&c), "hunter22");
 	collect_diagnostics(&c, DIAGNOSTICS_FIREWALL);
@@ -116,7 +148,7 @@ TEST(backup_names_missing_files_and_skips_packaged_programs)
 
 	config_visit_refs(config, count_reference, counts);
 	assert_int_equal(counts[CONFIG_REF_SECRET_FILE], 1);
-	assert_int_equal(counts[CONFIG_REF_ARGUMENT], 5);
+	assert_int_equal(counts[CONFIG_REF_ARGUMENT], 8);
 	collect_backup_files(&c, config);
 	items = take_items(&c);
 	assert_has(items, "\"/nonexistent/key\", \"omitted\"");
