@@ -386,6 +386,7 @@ static const struct cli_option join_options[] = {
 static const struct cli_option report_options[] = {
 	{"force", 0, NULL, "replace FILE if it exists"},
 	{"config", 0, "FILE", "configuration file to use if holdfastd is not running"},
+	{"service-logs", 0, NULL, "add the unfiltered output of services (administrators only)"},
 	{0},
 };
 

@@ -51,7 +51,9 @@ enum diagnostics {
 	DIAGNOSTICS_BASIC = 1,	  /* versions, Holdfast's journal, network and storage */
 	DIAGNOSTICS_KERNEL = 2,	  /* the kernel log, which only administrators may see */
 	DIAGNOSTICS_FIREWALL = 4, /* needs CAP_NET_ADMIN, which the manager does not have */
+	DIAGNOSTICS_SERVICES = 8, /* the output of services, at an administrator's request (BK9) */
 };
+#define REPORT_SERVICES_FILE "services-unfiltered.txt"
 
 /* Removes the secrets from `text` and adds the result to the file `name` in the report. */
 void collect_text(const struct collector *c, const char *name, const char *text);

@@ -71,15 +71,19 @@ static void send_events(const struct collector *c, const struct event_ring *ring
 
 json_t *handle_get_report(struct request_context *q)
 {
+	bool services = field_get_bool(q->parameters, "service_logs");
 	struct collector c = {.emit = send_item};
 
+	if (services && !q->admin)
+		fail_exit_with_error("PermissionDenied", json_pack("{s:s}", "needs", "admin"));
 	require_streaming(q);
 	redactor_load_secrets(&c.redactor, q->config);
 	collect_public_config(&c, q->config);
 	send_json_file(&c, "status.json", handle_get_status(q));
 	send_json_file(&c, "fencing.json", handle_fence_status(q));
 	send_events(&c, q->events);
-	collect_diagnostics(&c, DIAGNOSTICS_BASIC | (q->admin ? DIAGNOSTICS_KERNEL : 0));
+	collect_diagnostics(&c, DIAGNOSTICS_BASIC | (q->admin ? DIAGNOSTICS_KERNEL : 0) |
+					(services ? DIAGNOSTICS_SERVICES : 0));
 	redactor_cleanup(&c.redactor);
 	return json_object();
 }

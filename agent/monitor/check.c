@@ -202,5 +202,5 @@ void check_log_output_line(struct monitor *m, const char *line)
 	(void)utf8_sanitize(copy, sizeof copy, line, strlen(line));
 	if (suppressed)
 		log_info("monitor %s: %u more lines omitted", m->config->name, suppressed);
-	log_info("monitor %s: %s", m->config->name, copy);
+	log_info(LOG_OUTPUT_OF "monitor %s: %s", m->config->name, copy);
 }

@@ -44,9 +44,9 @@ const char *archive_save(const char *kind, json_t *files, ssize_t max);
 const json_t *archive_get_status(const char **ret_problem);
 /*
  * Calls `method` on all nodes listed in `status`. Returns {node name: {"replies": [...]}}. A node
- * whose call failed also has the field "error".
+ * whose call failed also has the field "error". The caller keeps ownership of `parameters`.
  */
-json_t *archive_gather(const json_t *status, const char *method);
+json_t *archive_gather(const json_t *status, const char *method, json_t *parameters);
 
 /* ---- manifest.c ---- */
 

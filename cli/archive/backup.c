@@ -120,7 +120,7 @@ int archive_backup_main(int, char **argv)
 	if (!status)
 		archive_fail(ARCHIVE_EXIT_NO_DAEMON, "NoAgent",
 			     "%s. Start it, or create the backup on another node", problem);
-	results = archive_gather(status, "GetBackup");
+	results = archive_gather(status, "GetBackup", archive_keep(json_object()));
 	saved = archive_keep(json_array());
 	result = json_object_get(results, field_get_string(status, "self"));
 	b.hash = field_get_string(get_summary(result), "hash");

@@ -53,7 +53,7 @@ const json_t *archive_get_status(const char **ret_problem)
 	return r < 0 ? NULL : field_get_object(archive_keep(reply), "status");
 }
 
-static json_t *call_node(const json_t *node, const char *method)
+static json_t *call_node(const json_t *node, const char *method, json_t *parameters)
 {
 	const char *socket = archive_get_option("socket", VARLINK_SOCKET_PATH);
 	char error[VARLINK_HOST_ERROR_SIZE] = "";
@@ -66,7 +66,7 @@ static json_t *call_node(const json_t *node, const char *method)
 						      &client);
 
 	if (r >= 0)
-		r = varlink_client_call_more(client, method, json_object());
+		r = varlink_client_call_more(client, method, json_incref(parameters));
 	while (r >= 0 && (r = varlink_client_next_reply(client, REPLY_TIMEOUT_US, &reply)) > 0) {
 		size += json_dumpb(reply, NULL, 0, 0);
 		if (json_array_append_new(replies, reply) < 0 || size > TAR_READ_MAX)
@@ -84,7 +84,7 @@ struct call {
 	FILE *result;
 };
 
-static struct call start_call(const json_t *node, const char *method)
+static struct call start_call(const json_t *node, const char *method, json_t *parameters)
 {
 	struct call call = {
 		.result = check_alloc(fdopen(memfd_create("replies", MFD_CLOEXEC), "w+"))};
@@ -93,7 +93,7 @@ static struct call start_call(const json_t *node, const char *method)
 	if (call.pid < 0)
 		archive_fail(EXIT_FAILURE, "Failed", "cannot start a process: %s", strerror(errno));
 	if (call.pid == 0)
-		_exit(json_dumpf(call_node(node, method), call.result, 0) < 0 ||
+		_exit(json_dumpf(call_node(node, method, parameters), call.result, 0) < 0 ||
 		      fflush(call.result) != 0);
 	return call;
 }
@@ -108,7 +108,7 @@ static json_t *finish_call(struct call call)
 	return result ? result : json_pack("{s:s}", "error", "its reply could not be stored");
 }
 
-json_t *archive_gather(const json_t *status, const char *method)
+json_t *archive_gather(const json_t *status, const char *method, json_t *parameters)
 {
 	const json_t *nodes = field_get_array(status, "nodes");
 	json_t *results = archive_keep(json_object());
@@ -118,7 +118,7 @@ json_t *archive_gather(const json_t *status, const char *method)
 	for (size_t i = 0; i < n; i++) {
 		for (; started < n && started < i + PARALLEL_CALLS; started++)
 			calls[started % PARALLEL_CALLS] =
-				start_call(json_array_get(nodes, started), method);
+				start_call(json_array_get(nodes, started), method, parameters);
 		(void)json_object_set_new(results,
 					  field_get_string(json_array_get(nodes, i), "name"),
 					  finish_call(calls[i % PARALLEL_CALLS]));

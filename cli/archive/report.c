@@ -9,6 +9,11 @@ struct node_files {
 	const char *node;
 };
 
+static bool wants_service_logs(void)
+{
+	return archive_get_option("service-logs", NULL);
+}
+
 static void append_to_file(json_t *files, const char *name, const char *text)
 {
 	(void)json_object_set_new(
@@ -49,16 +54,19 @@ static void collect_locally(struct node_files *target, bool without_daemon)
 	redactor_load_secrets(&c.redactor, config);
 	if (config && without_daemon)
 		collect_public_config(&c, config);
-	collect_diagnostics(&c,
-			    DIAGNOSTICS_FIREWALL |
-				    (without_daemon ? DIAGNOSTICS_BASIC | DIAGNOSTICS_KERNEL : 0));
+	collect_diagnostics(&c, DIAGNOSTICS_FIREWALL);
+	if (without_daemon)
+		collect_diagnostics(&c, DIAGNOSTICS_BASIC | DIAGNOSTICS_KERNEL |
+						(wants_service_logs() ? DIAGNOSTICS_SERVICES : 0));
 	redactor_cleanup(&c.redactor);
 	(void)config_free(config);
 }
 
 static void collect_from_nodes(const json_t *status, json_t *files, json_t *complete)
 {
-	json_t *results = archive_gather(status, "GetReport"), *result, *item;
+	json_t *parameters = archive_keep(
+		wants_service_logs() ? json_pack("{s:b}", "service_logs", true) : json_object());
+	json_t *results = archive_gather(status, "GetReport", parameters), *result, *item;
 	const char *node;
 	size_t i;
 
@@ -90,7 +98,7 @@ static void add_readme(json_t *files)
 		files, "README.txt",
 		"This report was created by Holdfast " HOLDFAST_VERSION ".\n"
 		"It has one directory for each node. Start with status.json and events.txt.\n"
-		"Secrets have been replaced by " CONFIG_HIDDEN ".\n");
+		"The secrets that Holdfast recognizes have been replaced by " CONFIG_HIDDEN ".\n");
 	json_array_foreach (archive_get_warnings(), i, warning) {
 		append_to_file(files, "README.txt",
 			       archive_format("\nWarning: %s.\n", json_string_value(warning)));
@@ -118,12 +126,16 @@ int archive_report_main(int, char **argv)
 			"%s. To create a report of this node only, run holdfast report as root",
 			problem);
 	}
+	if (wants_service_logs())
+		archive_warn(REPORT_SERVICES_FILE
+			     " has the unfiltered output of services, which can "
+			     "contain application data and passwords");
 	add_readme(files);
 	path = archive_save("report", files, SSIZE_MAX);
 	archive_print("Wrote the report to %s.", path);
 	archive_print(
-		"Secrets were removed, but the report still contains host names, addresses and "
-		"logs.");
+		"Known secrets were removed, but the report still contains host names, addresses "
+		"and logs.");
 	archive_print("Review it before you share it.");
 	archive_print_json(
 		json_pack("{s:o, s:O}", "file", status_string_to_json(path), "nodes", nodes));

@@ -4,6 +4,7 @@
 
 #include "include/proc.h"
 #include "include/status.h"
+#include "lib/util/log.h"
 #include "lib/util/utf8.h"
 
 #include <errno.h>
@@ -47,7 +48,16 @@ static const struct {
 	{DIAGNOSTICS_BASIC, "network.txt", "ss --listening --numeric --tcp --udp"},
 	{DIAGNOSTICS_BASIC, "storage.txt", "lsblk --output NAME,TYPE,SIZE,RO,STATE"},
 	{DIAGNOSTICS_BASIC, "storage.txt", "grep -hs . /proc/mounts /proc/drbd"},
-	{DIAGNOSTICS_BASIC, "journal.txt", JOURNAL "--lines=20000 --unit=holdfast*"},
+	/*
+	 * Services run in the daemon's unit, but log under other identifiers. The units that are
+	 * not listed run the administrator's scripts or the NFS server.
+	 */
+	{DIAGNOSTICS_BASIC, "journal.txt",
+	 JOURNAL "--lines=20000 --unit=holdfast.service --identifier=holdfastd "
+		 "--identifier=systemd --identifier=systemd-coredump"},
+	{DIAGNOSTICS_BASIC, "journal.txt",
+	 JOURNAL "--lines=2000 --unit=holdfast-rest.service --unit=holdfast-reboot.service"},
+	{DIAGNOSTICS_SERVICES, REPORT_SERVICES_FILE, JOURNAL "--lines=20000 --unit=holdfast*"},
 	{DIAGNOSTICS_KERNEL, "kernel.txt", JOURNAL "--lines=5000 _TRANSPORT=kernel"},
 	{DIAGNOSTICS_FIREWALL, "firewall.txt", "nft list ruleset"},
 };
@@ -66,13 +76,29 @@ void collect_text(const struct collector *c, const char *name, const char *text)
 	json_decref(valid);
 }
 
-static void collect_command(const struct collector *c, const char *file, const char *command)
+/* Removes the lines in which one of Holdfast's programs quotes the output of another (BK9). */
+static void drop_quoted_output(char *text)
+{
+	static const char label[] = "]: " LOG_OUTPUT_OF;
+	char *kept = text;
+
+	for (size_t n; *text; text += n) {
+		n = strcspn(text, "\n");
+		n += text[n] == '\n';
+		if (!memmem(text, n, label, strlen(label)))
+			kept = (char *)memmove(kept, text, n) + n;
+	}
+	*kept = '\0';
+}
+
+static void collect_command(const struct collector *c, enum diagnostics kind, const char *file,
+			    const char *command)
 {
 	_cleanup_free_ char *words = require_memory(strdup(command));
 	_cleanup_free_ char *data = require_memory(malloc(OUTPUT_MAX + 1)), *text = NULL;
 	struct proc_output output = {.data = data, .size = OUTPUT_MAX};
 	char *argv[WORDS_MAX + 1] = {0}, *rest = words;
-	const char *start = data;
+	char *start = data;
 	int r;
 
 	for (size_t i = 0; i < WORDS_MAX; i++)
@@ -89,6 +115,8 @@ static void collect_command(const struct collector *c, const char *file, const c
 	 */
 	if (output.total > output.n)
 		start = strchrnul(data, '\n');
+	if (kind != DIAGNOSTICS_SERVICES)
+		drop_quoted_output(start);
 	if (asprintf(&text, "$ %s\n%s%s\n", command, start,
 		     r == -ENOENT ? "(not installed)\n"
 		     : r < 0	  ? "(did not finish)\n"
@@ -103,5 +131,5 @@ void collect_diagnostics(const struct collector *c, unsigned int which)
 		collect_text(c, "versions.txt", "Holdfast " HOLDFAST_VERSION "\n\n");
 	for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
 		if (which & commands[i].kind)
-			collect_command(c, commands[i].file, commands[i].command);
+			collect_command(c, commands[i].kind, commands[i].file, commands[i].command);
 }

@@ -12,6 +12,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+/* Begins a line that quotes another program's output. Reports omit such lines by default (BK9). */
+#define LOG_OUTPUT_OF "output of "
+
 enum log_level {
 	LOG_LEVEL_ERR = 3,
 	LOG_LEVEL_WARNING,

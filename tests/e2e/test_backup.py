@@ -134,10 +134,15 @@ fencing = {{ devices = ( {{ name = "bmc"; agent = "/bin/false";
         assert VIP in files[f'{node}/holdfast.conf'] and 'web' in files[f'{node}/events.txt']
         assert 'Linux' in files[f'{node}/versions.txt']
     assert f'inet {VIP}' in files[f'{owner}/network.txt']
-    for access, method in (('view', 'GetReport'), ('operate', 'GetBackup')):
+    assert not [name for name in files if 'unfiltered' in name]
+    for access, method, parameters in (
+        ('view', 'GetReport', {}),
+        ('operate', 'GetReport', {'service_logs': True}),
+        ('operate', 'GetBackup', {}),
+    ):
         with Varlink(c.socket('n1')) as client:
             client.call('DropPrivileges', access=access, origin='n2', uid=1000)
-            assert client.call(method)['error'].endswith('PermissionDenied')
+            assert client.call(method, **parameters)['error'].endswith('PermissionDenied')
 
     c.kill_agent('n3')
     nodes, files = create_report('n1')

@@ -32,3 +32,34 @@ def test_report_and_restore_under_systemd(use_cluster):
             c.run(node, command)
     c.wait_healthy()
     c.wait_for('client', 'ping -c 1 -W 1 10.0.0.100')
+
+
+def test_report_omits_the_output_of_services(use_cluster):
+    """Only an administrator's request adds it (BK9). The resource is named so that it logs under
+    the identifier of the API server."""
+    service = '''{ type = "exec"; name = "rest"; stop = [ "/bin/true" ];
+      start = [ "/bin/sh", "-c", "echo row-$((1+1)); echo row-$((1+2)) >&2; %s" ]; },
+      { type'''
+    monitor = '''monitors = ( { name = "check"; type = "script";
+      command = [ "/bin/sh", "-c", "echo row-$((1+3))" ]; } );\n'''
+    # journald knows the unit of a line only if the writer is still running.
+    linger = 'until journalctl -u holdfast | grep -q row-$((1+2)); do sleep 0.1; done'
+    config = CONFIG.replace('{ type', service % linger)
+    config = config.replace('"web";', '"web"; accept_split_brain_risk = true;')
+    c = use_cluster(Machines()).up().create_cluster(config + monitor)
+    rows = ('row-2', 'row-3', 'row-4')
+    for row in rows:
+        c.wait_for('n1', f'journalctl -u holdfast | grep -q {row}')
+    c.wait_for('n1', 'holdfast backup - >/dev/null')
+
+    def read_report(options, files):
+        return c.run('n2', f'holdfast report {options} - | tar -xzO --wildcards "{files}"')
+
+    text = read_report('', '*')
+    assert 'holdfastd[' in text and 'systemd[1]' in text and 'row-' not in text
+    text = read_report('--service-logs', '*/n1/services-unfiltered.txt')
+    assert all(row in text for row in rows)
+    assert 'services-unfiltered.txt' in read_report('--service-logs', '*/README.txt')
+    c.run('n1', 'systemctl stop holdfast')
+    for options, expected in (('', False), ('--service-logs', True)):
+        assert ('row-2' in c.run('n1', f'holdfast report {options} - | tar -xzO')) == expected
