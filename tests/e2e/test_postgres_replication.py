@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests replicas that lose WAL, strict mode, quorum commit and the read-only address with real
-PostgreSQL servers (docs/design/postgres.md, U28 to U34).
+PostgreSQL servers (docs/design/postgres.md, U28 to U36).
 """
 import contextlib
 import glob
@@ -125,8 +125,16 @@ def test_slow_start_with_preallocated_wal_is_no_damage(use_cluster):
             break
     else:
         raise Skipped('this file system lists the oldest file first')
-    restore = f'until [ -e {gate} ]; do sleep 0.1; done; false'
-    c.add_line('n2', 'postgresql.conf', f"restore_command = '{restore}'")
+    # The server waits for the passphrase of its key.
+    key = '/var/lib/postgresql/key.pem'
+    request = f'req -x509 -subj /CN=n2 -passout pass:phrase -keyout {key} -out {key}.crt'
+    c.on('n2', 'sh', '-c', f'openssl {request} && chown postgres {key}*')
+    c.add_line(
+        'n2',
+        'postgresql.conf',
+        f"ssl = on\nssl_key_file = '{key}'\nssl_cert_file = '{key}.crt'\n"
+        f"ssl_passphrase_command = 'until [ -e {gate} ]; do sleep 0.1; done; echo phrase'",
+    )
     os.kill(postmaster, signal.SIGINT)
     c.wait('the delayed start', lambda: c.find_processes('n2', 'sleep'))
     time.sleep(5)  # The check runs 2 s after the start, and must have no effect.
@@ -347,3 +355,138 @@ def test_strict_primary_without_standby_survives_a_stall(use_cluster):
     c.wait('a warning', lambda: 'not responding to new' in c.cli('n1', 'events').stdout)
     os.kill(postmaster, signal.SIGCONT)
     assert c.ask('SELECT 1') == ['1'] and c.postmaster('n1') == postmaster
+
+
+# ---- Other servers that write to the archive (U35, U36) ----
+
+COPY = '/var/lib/postgresql/copy'
+
+
+def run_as_postgres(c, node, script):
+    path = f'PATH=/usr/lib/postgresql/{c.version}/bin:$PATH'
+    user = ('setpriv', '--reuid=postgres', '--regid=postgres', '--init-groups')
+    return c.on(node, *user, 'sh', '-ec', f'{path}; {script}')
+
+
+def create_with_archive(c, mode='on'):
+    """Creates the database, and a base backup in COPY on n1. Returns the archive directory."""
+    archive = Path(c.dir, 'archive')
+    archive.mkdir()
+    shutil.chown(archive, 'postgres')
+    store = f'cmp -s %p {archive}/%f || {{ cp %p {archive}/$$ && mv -n {archive}/$$ {archive}/%f'
+    settings = (
+        f"archive_mode = {mode}\narchive_command = '{store} && cmp %p {archive}/%f; }}'\n"
+        f"restore_command = 'cp {archive}/%f %p'"
+    )
+    for node in c.PAIR:
+        c.add_line(node, 'postgresql.conf', settings)
+    c.create()
+    c.write()
+    c.settle()
+    run_as_postgres(
+        c,
+        'n1',
+        f"pg_basebackup -h /run/postgresql -D {COPY} -c fast --no-sync; cd {COPY}; "
+        "rm -f standby.signal; echo local all all trust >pg_hba.conf; touch postgresql.conf",
+    )
+    Path(c.dir, 'n1/lib/copy/postgresql.conf').write_text(settings, encoding='ascii')
+    return archive
+
+
+def run_copy(c, signal_file):
+    """Starts the copy as a restore test does, and lets it archive a row of its own."""
+    run_as_postgres(
+        c,
+        'n1',
+        f"cd {COPY}; export PGHOST={COPY} PGPORT=5433; touch {signal_file}; "
+        f"pg_ctl -D . -l log -o '-k {COPY}' start; "
+        "until psql -c 'INSERT INTO ledger VALUES (-1)'; do sleep 0.1; done; "
+        "psql -c 'SELECT pg_switch_wal()'; pg_ctl -D . stop",
+    )
+
+
+def cycle_power(c):
+    for node in c.names:
+        c.power_off(node)
+    for node in c.names:
+        c.boot(node)
+
+
+def check_untouched_by_copy(c):
+    c.settle()
+    c.check_rows('after the restore test')
+    assert c.ask('SELECT count(*) FROM ledger WHERE n < 0') == ['0']
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('mode, checkpointed', [('on', False), ('always', True)])
+def test_timeline_of_a_restore_test_is_not_followed(use_cluster, mode, checkpointed):
+    c = use_cluster(Databases()).set_up()
+    archive = create_with_archive(c, mode)
+    run_copy(c, 'recovery.signal')
+    foreign, kept = (archive / '00000003.history').read_text(), c.kept('n2')
+    write_rows(c)
+    if checkpointed:
+        checkpoint(c)
+    cycle_power(c)
+    check_untouched_by_copy(c)
+    # The cluster skips the foreign timeline, so it can go on archiving after each promotion.
+    for timeline in (4, 5):
+        name = c.ask('SELECT pg_walfile_name(pg_switch_wal() - 1)')[0]
+        assert int(name[:8], 16) == timeline
+        c.wait(f'{name} to be archived', (archive / name).exists)
+        standby = c.other(c.settle())
+        status = Path(c.data(standby), 'pg_wal/archive_status')
+        c.wait("the standby's queue", lambda s=status: not list(s.glob('*.history.ready')))
+        c.cli('n3', 'group', 'move', 'db', standby, '--wait')
+        check_untouched_by_copy(c)
+    assert (archive / '00000003.history').read_text() == foreign
+    assert c.kept('n1') + c.kept('n2') == kept
+
+
+@pytest.mark.slow
+def test_wal_of_a_copy_on_the_same_timeline_is_not_replayed(use_cluster):
+    """A copy that is started without recovery.signal archives segments under the same names."""
+    c = use_cluster(Databases()).set_up()
+    create_with_archive(c)
+    run_copy(c, 'no-signal')
+    write_rows(c)
+    cycle_power(c)
+    check_untouched_by_copy(c)
+
+
+@pytest.mark.slow
+def test_promotion_survives_a_hung_archive_and_an_unused_placeholder(use_cluster):
+    c = use_cluster(pair())
+    c.settle()
+    kept = c.kept('n2')
+    c.add_line('n2', 'postgresql.conf', "restore_command = 'sleep 1000'")
+    c.power_off('n2')
+    Path(c.data('n2'), 'pg_wal/00000003.history').write_text(
+        '# Holdfast skipped this timeline, because the WAL archive had it.\n', encoding='ascii'
+    )
+    c.boot('n2')
+    c.settle()
+    c.power_off('n1')
+    c.wait_written(['n2'])
+    c.check_rows('after the failover')
+    assert c.kept('n2') == kept and not c.find_processes('n2', 'sleep')
+
+
+@pytest.mark.slow
+def test_restored_backup_is_recovered_from_the_archive(use_cluster):
+    c = use_cluster(Databases()).set_up()
+    archive = create_with_archive(c)
+    c.ask('INSERT INTO ledger VALUES (-2)')
+    name = c.ask('SELECT pg_walfile_name(pg_switch_wal() - 1)')[0]
+    c.wait('the archiver', (archive / name).exists)
+    for node in c.PAIR:
+        c.power_off(node)
+        shutil.rmtree(c.data(node))
+    os.rename(f'{c.dir}/n1/lib/copy', c.data('n1'))
+    for node in c.PAIR:
+        c.boot(node)
+    c.wait_status_reason('n3', '--accept-data-loss')
+    c.cli('n3', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
+    assert c.settle() == 'n1'
+    assert c.ask('SELECT count(*) FROM ledger WHERE n = -2') == ['1']

@@ -6,6 +6,7 @@
 #include "agent/resource/postgres/rebuild.h"
 #include "agent/resource/postgres/slots.h"
 #include "agent/resource/postgres/switchover.h"
+#include "agent/resource/postgres/timeline.h"
 #include "agent/resource/postgres/unlogged.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
@@ -122,6 +123,7 @@ static int promote_local_server(PGconn *conn)
 {
 	bool unlogged = pg_unlogged_prepare_restore(task.instance, conn);
 
+	pg_timeline_skip_archived(&task.instance->data, conn);
 	if (!exec_sql(conn, "SELECT pg_promote(false)"))
 		return fail_job(PQerrorMessage(conn), "not promoted");
 	if (unlogged)

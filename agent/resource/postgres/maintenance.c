@@ -7,6 +7,7 @@
 #include "agent/resource/postgres/query.h"
 #include "agent/resource/postgres/slots.h"
 #include "agent/resource/postgres/switchover.h"
+#include "agent/resource/postgres/timeline.h"
 #include "agent/resource/postgres/warnings.h"
 #include "lib/util/file.h"
 #include "lib/util/hash.h"
@@ -117,6 +118,8 @@ _Noreturn static int run_maintenance(int, char **)
 		if (pass.local &&
 		    pg_server_override_wal_keep_size(pass.instance, pass.flags->hold_wal) > 0)
 			(void)pg_query_run(pass.local, "SELECT pg_reload_conf()", NULL);
+		if (pass.local)
+			pg_timeline_unqueue_placeholders(&pass.instance->data);
 		check_replay_lag();
 		pg_audit_check_settings(&pass, is_primary);
 	}

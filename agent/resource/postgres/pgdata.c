@@ -122,7 +122,7 @@ void pgdata_load_state(struct pgdata *data)
 	 * promoted.
 	 */
 	if ((record->state == DATA_CONSISTENT || record->state == DATA_FORKED) &&
-	    access(format_data_path(data, BACKUP_LABEL, path), F_OK) == 0)
+	    pgdata_has_backup_label(data))
 		record->state = DATA_FOREIGN;
 	mark_ahead_if_peer_changed(data);
 }
@@ -243,11 +243,27 @@ bool pgdata_has_user_databases(const struct pgdata *data)
 	return count_numbered_files(data, "base", "", &most) > INITDB_DATABASES;
 }
 
+bool pgdata_has_backup_label(const struct pgdata *data)
+{
+	return pg_files_exist(PG_PATH("%s/" BACKUP_LABEL, data->path));
+}
+
+bool pgdata_is_placeholder(const struct pgdata *data, uint32_t timeline)
+{
+	char text[sizeof DATA_PLACEHOLDER + 1];
+
+	read_file_prefix(PG_PATH("%s/pg_wal/%08" PRIX32 ".history", data->path, timeline), text,
+			 sizeof text);
+	return strcmp(text, DATA_PLACEHOLDER) == 0;
+}
+
 uint32_t pgdata_newest_timeline(const struct pgdata *data)
 {
 	uint32_t newest = 1; /* timeline 1 has no history file */
 
 	(void)count_numbered_files(data, "pg_wal", ".history", &newest);
+	while (newest > 1 && pgdata_is_placeholder(data, newest))
+		newest--;
 	return newest;
 }
 

@@ -15,6 +15,8 @@
 
 /* distinguishes our base backups from an administrator's */
 #define DATA_LABEL "a new copy by Holdfast"
+/* The text of a history file that only occupies its timeline number (U36). */
+#define DATA_PLACEHOLDER "# Holdfast skipped this timeline, because the WAL archive had it.\n"
 
 enum pgdata_state {
 	/* the state file is missing or describes other data; Holdfast never deletes such data */
@@ -76,7 +78,11 @@ uint64_t pgdata_system_identifier(const struct pgdata *data);
 bool pgdata_is_empty(const struct pgdata *data);
 /* Whether there are more databases than initdb creates. */
 bool pgdata_has_user_databases(const struct pgdata *data);
-/* Returns the newest timeline that the data directory knows. */
+/* Whether a backup was restored into the directory, and its recovery has not begun. */
+bool pgdata_has_backup_label(const struct pgdata *data);
+/* Whether the history file of `timeline` exists and is DATA_PLACEHOLDER. */
+bool pgdata_is_placeholder(const struct pgdata *data, uint32_t timeline);
+/* Returns the newest timeline that the data directory knows, apart from placeholders. */
 uint32_t pgdata_newest_timeline(const struct pgdata *data);
 /*
  * Returns the WAL position at which `timeline` ends, according to the history file of a later

@@ -444,6 +444,22 @@ static int exec_postmaster(int, char **argv)
 }
 
 /*
+ * Keeps the server from reading the WAL archive, to which other servers can write too (U35). The
+ * exception is a restored backup that an administrator has chosen, because it needs the archive.
+ */
+static void append_restore_override(const struct pgdata *data, struct command *command)
+{
+	char **end = command->argv;
+
+	if (data->record.state == DATA_AHEAD && pgdata_has_backup_label(data))
+		return;
+	while (*end)
+		end++;
+	end[0] = (char *)"--restore_command=";
+	end[1] = NULL;
+}
+
+/*
  * Adds the overrides for limits such as max_connections to the command line. Overrides from an
  * earlier start are recomputed, because the primary may have lowered its limits.
  */
@@ -470,6 +486,7 @@ void pg_server_start(struct pg_server *server, const struct pg_instance *instanc
 	struct command command;
 
 	build_postgres_command(instance, NULL, &command);
+	append_restore_override(&instance->data, &command);
 	append_limit_overrides(&server->overrides, instance, &command);
 	server->escalate_at = HA_TIME_NEVER;
 	server->signal = 0;

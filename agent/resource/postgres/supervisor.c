@@ -16,6 +16,7 @@
 #include "agent/resource/postgres/rebuild.h"
 #include "agent/resource/postgres/stall.h"
 #include "agent/resource/postgres/switchover.h"
+#include "agent/resource/postgres/timeline.h"
 #include "agent/resource/postgres/unlogged.h"
 #include "agent/resource/postgres/warnings.h"
 #include "lib/util/clock.h"
@@ -259,6 +260,7 @@ static void start_server_if_due(struct supervisor *k)
 	pg_rebuild_remember_wal_directory(k->data);
 	if (!check_write_result(k, pgdata_create_standby_signal(k->data),
 				"to its data directory") ||
+	    !check_write_result(k, pg_timeline_remove_unused_placeholders(k->data), "to pg_wal") ||
 	    !check_write_result(
 		    k,
 		    pg_server_override_wal_keep_size(k->instance, k->maintenance.flags->hold_wal),

@@ -339,10 +339,11 @@ void step_get_pending(struct pg_step *step)
 	json_object_foreach (conn ? json_object_get(step->input, "settings") : NULL, name, value) {
 		step_append_rows(
 			step, "pending",
-			step_query(step, conn,
-				   "SELECT name FROM pg_settings WHERE lower(name) = $1 AND "
-				   "(pending_restart OR source = 'command line')",
-				   name));
+			step_query(
+				step, conn,
+				"SELECT name FROM pg_settings WHERE lower(name) = $1 AND "
+				"(pending_restart OR source = 'command line' AND name ~ '^max_')",
+				name));
 	}
 	PQfinish(conn);
 }
