@@ -288,12 +288,17 @@ struct database_observed {
 	bool readable; /* The server answers queries, and WAL replay is not paused. */
 	/* Strict mode blocks this primary's commits until it has a standby (U33). */
 	bool lacks_standby;
+	/*
+	 * On a primary, logical failover slots may exist. On a standby, they do, and it has a
+	 * usable copy of each (U43).
+	 */
+	bool has_slots;
 };
 
 static inline unsigned int database_observed_flags(const struct database_observed *d)
 {
 	return (d->verified ? 1U : 0) | (d->primary ? 2U : 0) | (d->diverged ? 4U : 0) |
-	       (d->readable ? 8U : 0) | (d->lacks_standby ? 16U : 0);
+	       (d->readable ? 8U : 0) | (d->lacks_standby ? 16U : 0) | (d->has_slots ? 32U : 0);
 }
 
 static inline bool database_observed_equal(const struct database_observed *a,

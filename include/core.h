@@ -878,8 +878,9 @@ struct core_group_info {
 	 * the owning node (O1, O8).
 	 */
 	bool in_maintenance;
-	uint8_t state;	 /* enum group_state, combined from the reports of all members */
-	uint8_t current; /* the node where the group runs or is starting, or NODE_NONE */
+	uint8_t state;		 /* enum group_state, combined from the reports of all members */
+	uint8_t current;	 /* the node where the group runs or is starting, or NODE_NONE */
+	node_mask without_slots; /* standbys that lack a logical failover slot (U43) */
 	/* an absent node on which the group may still be running, or NODE_NONE */
 	uint8_t may_run_on;
 	bool failed;	    /* The group should run, but has failed on every eligible node. */

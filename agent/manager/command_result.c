@@ -361,6 +361,20 @@ static void explain_switchover_rejection(const struct request_context *q, const 
 	bool move = c->kind == REQUEST_GROUP_MOVE;
 	uint8_t node = move ? q->health->groups[c->group].current : c->target;
 
+	for (uint16_t g = 0; g < q->config->n_groups; g++) {
+		const struct health_group *group = &q->health->groups[g];
+		node_mask lacking = group->without_slots;
+
+		if (move && c->target != NODE_NONE)
+			lacking &= node_bit(c->target);
+		if (group->current == node && lacking && (!move || g == c->group))
+			fail_exit(code,
+				  "%s: refused, because the standby of group %s on node %s has no "
+				  "copy of a logical failover slot yet. PostgreSQL copies a slot "
+				  "only while its consumer is running. Check: holdfast status",
+				  name, group->name,
+				  q->health->nodes[node_mask_first(lacking)].name);
+	}
 	if (move && q->health->groups[c->group].switchover == SWITCHOVER_NOT_IN_SYNC)
 		return;
 	for (uint16_t g = 0; g < q->config->n_groups; g++) {

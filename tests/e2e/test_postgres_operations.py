@@ -267,13 +267,93 @@ def test_postgres_slots(use_cluster):
     c.check_rows('after the rebuild')
 
 
-def test_postgres_failover_slot(use_cluster):
-    """A consumer receives every row, across switchovers in both directions and a power cut."""
+FIND_SLOT = "SELECT 1 FROM pg_replication_slots WHERE slot_name = 'cdc' AND NOT temporary"
+
+
+def create_with_failover_slot(use_cluster):
     c = use_cluster(Databases())
     if postgres_version() < 17:
         raise Skipped('failover slots need PostgreSQL 17')
-    create_with(c.set_up(), 'wal_level = logical')
+    create_with(c.set_up(), 'wal_level = logical', 'max_prepared_transactions = 1')
     c.ask("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding', false, false, true)")
+    return c
+
+
+def consume_until_copied(c):
+    def copied():
+        c.ask('SELECT pg_log_standby_snapshot()')
+        c.ask("SELECT count(*) FROM pg_logical_slot_get_changes('cdc', NULL, NULL)")
+        return all(c.ask(FIND_SLOT, node) for node in c.PAIR)
+
+    c.wait('a copy of the slot', copied)
+
+
+def switch_with_slot(c):
+    """Repeats the move until the cluster has noticed the copy, which takes up to a second."""
+    target = c.other(c.settle())
+    move = ('group', 'move', 'db', target)
+    c.wait('the move', lambda: c.cli('n3', *move, check=False).returncode == 0)
+    c.wait_written([target])
+    return c.settle()
+
+
+def test_postgres_move_back_waits_for_failover_slot(use_cluster):
+    """The former primary gets no copy of the slot while the consumer is stopped (U43)."""
+    c = create_with_failover_slot(use_cluster)
+    consume_until_copied(c)
+    assert switch_with_slot(c) == 'n2'
+    for command in (
+        ('group', 'move', 'db', 'n1'),
+        ('node', 'stop', 'n2', '--yes'),
+        ('node', 'standby', 'n2'),
+    ):
+        result = c.cli('n3', *command, check=False)
+        assert result.returncode and 'failover slot' in result.stderr, result
+    assert c.cli('n3', 'may', 'reboot', 'n2', check=False).returncode
+    consume_until_copied(c)
+    assert switch_with_slot(c) == 'n1'
+    consume_until_copied(c)
+    # A slot that is dropped on purpose disappears from the standby too, and holds up nothing.
+    c.ask("SELECT pg_drop_replication_slot('cdc')")
+    c.wait('the copy to be dropped', lambda: not c.ask(FIND_SLOT, 'n2'))
+    wait_no_reason(c, 'slot')
+    c.wait('a safe switchover', lambda: c.group('n3', 'db')['switchover'] == 'safe')
+
+
+def test_postgres_last_copy_of_failover_slot_is_kept(use_cluster):
+    """The standby is promoted before it has a copy, and the former primary keeps the slot (U43)."""
+    c = create_with_failover_slot(use_cluster)
+    consume_until_copied(c)
+    # An open transaction keeps the catalog rows that the slot needs, also on a primary without it.
+    c.ask("BEGIN; SELECT pg_current_xact_id(); PREPARE TRANSACTION 'pin'")
+    xid = c.ask('SELECT transaction FROM pg_prepared_xacts')[0]
+    pinned = f"{FIND_SLOT} AND catalog_xmin = '{xid}'"
+    c.wait('the new xmin', lambda: consume_until_copied(c) or c.ask(pinned, 'n2'))
+    assert switch_with_slot(c) == 'n2'
+    c.wait('n1 to drop its own slot', lambda: not c.ask(FIND_SLOT, 'n1'))
+    c.cli('n3', 'node', 'stop', 'n2', '--yes', '--force', '--wait')
+    c.wait_written(['n1'])
+    c.ask('INSERT INTO ledger VALUES (-1)')
+    c.cli('n3', 'node', 'start', 'n2', '--wait')
+    c.wait_status_reason('n3', 'the primary lacks failover slot cdc')
+    assert switch_with_slot(c) == 'n2'
+    changes = c.ask("SELECT data FROM pg_logical_slot_get_changes('cdc', NULL, NULL)")
+    assert any(line.endswith(':-1') for line in changes)
+    c.ask("ROLLBACK PREPARED 'pin'")
+    # A slot that is dropped while the standby is down needs the manual's command.
+    consume_until_copied(c)
+    c.cli('n3', 'node', 'stop', 'n1', '--yes', '--wait')
+    c.ask("SELECT pg_drop_replication_slot('cdc')")
+    c.cli('n3', 'node', 'start', 'n1', '--wait')
+    c.wait_status_reason('n3', 'on n1: the primary lacks failover slot cdc')
+    c.ask('SELECT pg_sync_replication_slots()', 'n1')
+    wait_no_reason(c, 'slot')
+    assert not c.ask(FIND_SLOT, 'n1')
+
+
+def test_postgres_failover_slot(use_cluster):
+    """A consumer receives every row, across switchovers in both directions and a power cut."""
+    c = create_with_failover_slot(use_cluster)
     first, received = next(c.ledger.numbers), []
 
     def consume():
@@ -293,7 +373,7 @@ def test_postgres_failover_slot(use_cluster):
             'the consumer to wait for the standby',
             lambda n=standby: c.ask('SHOW synchronized_standby_slots') == [f'holdfast_{n}'],
         )
-        switch(c)
+        switch_with_slot(c)
     wait_synchronized('n2')
     c.power_off('n1')
     c.wait_written(['n2'])

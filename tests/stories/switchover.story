@@ -20,6 +20,16 @@ story a replica on a node in standby cannot take over
 	a running volume; request NODE_STANDBY for n1 -> ACCEPTED
 	g0.switchover = SWITCHOVER_NOT_IN_SYNC
 
+story a planned action waits for the standby's copy of the failover slots (U43)
+	a running volume; give v0 database=yes; for n in all: $n is reconfigured
+	wait 100ms without DRBD; g0.switchover = SWITCHOVER_SAFE
+	DRBD of n0 reports database.primary=yes database.has_slots=yes
+	wait 100ms without DRBD; g0.switchover = SWITCHOVER_NOT_IN_SYNC; g0.without_slots = {n1}
+	request GROUP_MOVE of g0 to n1 -> STALE_REPLICA
+	for kind in STOP STANDBY: request NODE_$kind for n0 -> STALE_REPLICA
+	DRBD of n1 reports database.has_slots=yes
+	wait 100ms without DRBD; g0.switchover = SWITCHOVER_SAFE
+
 story an in-sync standby takes over at once despite an earlier failure
 	a running volume
 	r1 is lost on n0

@@ -67,8 +67,11 @@ enum switchover_state switchover_check(const struct core *c, uint16_t group, nod
 	node_mask_for_each (n, local_hb(c)->installed.members)
 		if (node_is_out_of_service(c, n))
 			targets &= ~node_bit(n);
-	return switchover_in_sync_standbys(c, group) & targets ? SWITCHOVER_SAFE
-							       : SWITCHOVER_NOT_IN_SYNC;
+	targets &= switchover_in_sync_standbys(c, group);
+	/* The placement ignores slots, so each node that it may choose needs them (U43). */
+	return targets && !(targets & database_standbys_without_slots(c, group))
+		       ? SWITCHOVER_SAFE
+		       : SWITCHOVER_NOT_IN_SYNC;
 }
 
 enum switchover_state switchover_check_colocated(const struct core *c, uint16_t group,

@@ -322,6 +322,27 @@ bool database_update_local(struct core *c, unsigned int v)
 	return !database_observed_equal(&before, observed);
 }
 
+/* ---- logical failover slots (U43) ---- */
+
+node_mask database_standbys_without_slots(const struct core *c, uint16_t group)
+{
+	node_mask lacking = 0;
+	unsigned int n;
+
+	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
+		uint16_t resource = c->cfg.volumes[v].resource;
+		uint8_t owner = c->desired.volumes[v].last_owner;
+
+		if (resource == UINT16_MAX || c->cfg.resources[resource].group != group ||
+		    owner == NODE_NONE || !node_mask_has(local_hb(c)->installed.members, owner) ||
+		    !get_replica(c, v, owner)->primary || !get_replica(c, v, owner)->has_slots)
+			continue;
+		node_mask_for_each (n, get_present_replicas(c, v))
+			lacking |= get_replica(c, v, n)->has_slots ? 0 : node_bit(n);
+	}
+	return lacking;
+}
+
 /* ---- groups that follow a standby (U34) ---- */
 
 node_mask database_nodes_for_readers(const struct core *c, uint16_t group, node_mask available)

@@ -190,6 +190,9 @@ void pg_maintenance_update(struct pg_maintenance *m, const struct pg_instance *i
 		proc_watch_process_events(&m->process);
 	if (m->process.pid > 0)
 		return;
+	/* The findings of the last process may concern another primary. */
+	m->flags->may_sync_slots = false;
+	m->flags->has_slots = promoted && pg_slots_may_need_copies(&instance->data);
 	pass = (struct maintenance_pass){
 		.instance = instance, .directive = directive, .flags = m->flags};
 	is_primary = promoted;

@@ -19,8 +19,11 @@ struct maintenance_flags {
 	 * (U40).
 	 */
 	atomic_bool hold_wal;
-	atomic_bool failover_slots; /* The primary has logical failover slots (U43). */
-	atomic_bool limit_too_low;  /* The standby must restart with a higher limit (U55). */
+	atomic_bool failover_slots; /* This server or its primary has failover slots (U43). */
+	atomic_bool has_slots;	    /* as in struct database_observed */
+	atomic_bool
+		may_sync_slots;	   /* Synchronizing would not drop the last copy of a slot (U43). */
+	atomic_bool limit_too_low; /* The standby must restart with a higher limit (U55). */
 };
 
 struct pg_maintenance {

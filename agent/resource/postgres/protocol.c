@@ -157,9 +157,10 @@ static struct log_position position_from_json(const json_t *json)
 
 static json_t *replica_to_json(const struct database_observed *d)
 {
-	return json_pack("{s:o, s:b, s:b, s:b, s:b}", "position", position_to_json(d->position),
-			 "verified", d->verified, "primary", d->primary, "diverged", d->diverged,
-			 "readable", d->readable);
+	return json_pack("{s:o, s:b, s:b, s:b, s:b, s:b}", "position",
+			 position_to_json(d->position), "verified", d->verified, "primary",
+			 d->primary, "diverged", d->diverged, "readable", d->readable, "has_slots",
+			 d->has_slots);
 }
 
 static struct database_observed replica_from_json(const json_t *json)
@@ -170,6 +171,7 @@ static struct database_observed replica_from_json(const json_t *json)
 		.primary = json_is_true(json_object_get(json, "primary")),
 		.diverged = json_is_true(json_object_get(json, "diverged")),
 		.readable = json_is_true(json_object_get(json, "readable")),
+		.has_slots = json_is_true(json_object_get(json, "has_slots")),
 	};
 }
 

@@ -201,7 +201,12 @@ static char *append_operational_settings(const char *base, const struct pg_insta
 		pg_slots_format_name(instance->node, slot);
 	(void)fprintf(out, "%sprimary_slot_name = '%s'\n", base, slot);
 	if (settings->failover_slots && *slot)
-		(void)fputs("sync_replication_slots = on\nhot_standby_feedback = on\n", out);
+		(void)fputs("hot_standby_feedback = on\n", out);
+	if (settings->version >= FAILOVER_SLOTS_VERSION)
+		(void)fprintf(out, "sync_replication_slots = %s\n",
+			      settings->failover_slots && settings->may_sync_slots && *slot
+				      ? "on"
+				      : "off");
 	if (settings->failover_slots && settings->promoted)
 		print_synchronized_slots(out, directive, settings->rule);
 	/*
@@ -625,7 +630,8 @@ static char *drop_managed_settings(const struct pg_instance *, const struct post
 		n = measure_line(text);
 		if (!is_line_of_setting(text, "synchronous_standby_names") &&
 		    !is_line_of_setting(text, "primary_conninfo") &&
-		    !is_line_of_setting(text, "primary_slot_name"))
+		    !is_line_of_setting(text, "primary_slot_name") &&
+		    !is_line_of_setting(text, "sync_replication_slots"))
 			(void)strncat(ret, text, n);
 	}
 	return ret;

@@ -30,10 +30,12 @@ struct pg_instance {
 
 /* The settings that change while the server runs. */
 struct server_settings {
+	unsigned int version; /* the major version of PostgreSQL */
 	struct commit_rule rule;
 	const char *source;  /* address of the primary to stream from; NULL: none */
 	bool use_slot;	     /* The primary has a replication slot for this node (U42). */
 	bool failover_slots; /* There are logical slots to synchronize (U43). */
+	bool may_sync_slots; /* Synchronizing would not drop the last copy of a slot (U43). */
 	bool promoted;
 	bool just_demoted;     /* The new primary's commits are waiting for this standby (U46). */
 	bool hold_wal;	       /* No WAL may be removed (U40). */

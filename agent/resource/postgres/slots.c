@@ -11,8 +11,7 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-#define SLOT_PREFIX	       "holdfast_"
-#define FAILOVER_SLOTS_VERSION 170000
+#define SLOT_PREFIX "holdfast_"
 
 /*
  * Lists the replication slots. to_jsonb() lets the query read columns that older PostgreSQL
@@ -30,6 +29,11 @@ enum { NAME, LOGICAL, ACTIVE, FAILOVER, SYNCED, INVALID, HAS_XMIN, RESTART, CONF
 static bool is_set(const PGresult *slots, int row, int column)
 {
 	return row >= 0 && *PQgetvalue(slots, row, column) == 't';
+}
+
+static bool is_usable_failover_slot(const PGresult *slots, int row)
+{
+	return is_set(slots, row, FAILOVER) && !is_set(slots, row, INVALID);
 }
 
 static bool is_ours(const char *name)
@@ -133,13 +137,29 @@ static void limit_standby_slots(const struct maintenance_pass *pass, const PGres
 	}
 }
 
+bool pg_slots_may_need_copies(const struct pgdata *data)
+{
+	_cleanup_glob_ glob_t slots = {0};
+
+	if (pgdata_major_version(data) < FAILOVER_SLOTS_VERSION)
+		return false;
+	pg_files_list(&slots, data->path, "/pg_replslot/*");
+	for (size_t i = 0; i < slots.gl_pathc; i++)
+		if (!is_ours(basename(slots.gl_pathv[i])))
+			return true;
+	return false;
+}
+
 static void record_failover_slots(const struct maintenance_pass *pass, const PGresult *slots)
 {
-	bool found = false;
+	bool found = false, usable = false;
 
-	for (int i = 0; i < PQntuples(slots); i++)
+	for (int i = 0; i < PQntuples(slots); i++) {
 		found |= is_set(slots, i, FAILOVER);
+		usable |= is_usable_failover_slot(slots, i);
+	}
 	pass->flags->failover_slots = found;
+	pass->flags->has_slots = usable;
 }
 
 void pg_slots_maintain_primary(const struct maintenance_pass *pass)
@@ -155,7 +175,7 @@ void pg_slots_maintain_primary(const struct maintenance_pass *pass)
 			continue;
 		pg_warning_set(PG_WARNING_SLOTS, "logical slot %s will not survive a failover: %s",
 			       PQgetvalue(slots, i, NAME),
-			       PQserverVersion(pass->local) < FAILOVER_SLOTS_VERSION
+			       PQserverVersion(pass->local) / 10000 < FAILOVER_SLOTS_VERSION
 				       ? "this needs PostgreSQL 17"
 				       : "set its failover option");
 		return;
@@ -201,6 +221,14 @@ static void mirror_peer_slot(PGconn *conn, const char *node, const PGresult *loc
 	(void)pg_query_run(conn, sql, there < 0 ? "" : PQgetvalue(remote, there, RESTART));
 }
 
+/* Returns whether the local slot is a usable failover slot that the primary does not have. */
+static bool is_last_copy(const PGresult *local, int row, const PGresult *remote)
+{
+	return is_usable_failover_slot(local, row) &&
+	       !is_usable_failover_slot(remote,
+					pg_query_find_row(remote, PQgetvalue(local, row, NAME)));
+}
+
 /*
  * Drops the unused application slots on a former primary that have moved to the new primary or
  * retain too much WAL. Returns the name of an unused slot that remains, or NULL.
@@ -219,7 +247,8 @@ static const char *drop_leftover_slots(const struct maintenance_pass *pass, cons
 		 * If the primary has a failover slot with this name, the local slot makes
 		 * PostgreSQL's synchronization of all slots fail.
 		 */
-		if (is_set(remote, pg_query_find_row(remote, name), FAILOVER))
+		if (is_set(remote, pg_query_find_row(remote, name), FAILOVER) &&
+		    !is_last_copy(local, i, remote))
 			drop_slot(pass->local, name, "it has moved to the new primary");
 		else if (retains_too_much(pass, local, i))
 			drop_slot(pass->local, name, "it was unused and retained too much WAL");
@@ -230,6 +259,41 @@ static const char *drop_leftover_slots(const struct maintenance_pass *pass, cons
 }
 
 /*
+ * Decides whether PostgreSQL may synchronize slots, which drops each copy that the primary lacks.
+ * Such a slot may have been lost in a failover, unless this process has seen the primary with it.
+ * Returns the name of a last copy that is being kept, or NULL.
+ */
+static const char *protect_last_copies(const struct maintenance_pass *pass, const PGresult *local,
+				       const PGresult *remote)
+{
+	const char *kept = NULL, *lost = NULL;
+	bool blocked = false;
+
+	for (int i = 0; i < PQntuples(local); i++) {
+		const char *name = PQgetvalue(local, i, NAME);
+		int there = pg_query_find_row(remote, name);
+
+		if (!is_set(local, i, SYNCED)) {
+			blocked |= is_set(remote, there, FAILOVER);
+			kept = is_last_copy(local, i, remote) ? name : kept;
+		} else if (pass->flags->may_sync_slots || is_usable_failover_slot(remote, there)) {
+			continue;
+		} else if (is_set(local, i, INVALID) || retains_too_much(pass, local, i)) {
+			lost = name;
+		} else {
+			kept = name;
+			blocked = true;
+		}
+	}
+	if (lost && !blocked)
+		pg_log_action("failover slot %s is lost: its last copy is invalid or retains too "
+			      "much WAL",
+			      lost);
+	pass->flags->may_sync_slots = !blocked;
+	return kept;
+}
+
+/*
  * Checks the synchronization of logical failover slots. Returns the name of a failover slot that
  * has no usable copy here, or NULL.
  */
@@ -237,28 +301,32 @@ static const char *synchronize_failover_slots(const struct maintenance_pass *pas
 					      const PGresult *local, const PGresult *remote)
 {
 	const char *missing = NULL;
-	bool behind = false, needed = false, blocked = false;
+	bool behind = false, needed = false, copied = false;
 
 	for (int i = 0; i < PQntuples(remote); i++) {
 		int here = pg_query_find_row(local, PQgetvalue(remote, i, NAME));
 
-		if (!is_set(remote, i, FAILOVER))
+		if (!is_usable_failover_slot(remote, i))
 			continue;
 		needed = true;
-		blocked |= here >= 0 && !is_set(local, here, SYNCED);
-		if (!is_set(local, here, SYNCED) || is_set(local, here, INVALID))
+		if (!is_set(local, here, SYNCED) || is_set(local, here, INVALID)) {
 			missing = PQgetvalue(remote, i, NAME);
-		else
-			behind |= strcmp(PQgetvalue(local, here, CONFIRMED),
-					 PQgetvalue(remote, i, CONFIRMED)) != 0;
+			continue;
+		}
+		copied = true;
+		behind |= strcmp(PQgetvalue(local, here, CONFIRMED),
+				 PQgetvalue(remote, i, CONFIRMED)) != 0;
 	}
 	/*
-	 * Keep slot synchronization enabled while synchronized slots exist here, because only the
-	 * slot sync worker can drop them.
+	 * The slots here need feedback to the primary, and only the slot sync worker can drop the
+	 * synchronized ones.
 	 */
-	for (int i = 0; i < PQntuples(local); i++)
-		needed |= is_set(local, i, SYNCED);
-	pass->flags->failover_slots = needed && !blocked;
+	for (int i = 0; i < PQntuples(local); i++) {
+		needed |= is_set(local, i, FAILOVER);
+		behind |= is_set(local, i, SYNCED) && is_last_copy(local, i, remote);
+	}
+	pass->flags->failover_slots = needed;
+	pass->flags->has_slots = copied && !missing;
 	/* Wake the slot sync worker, which sleeps for up to 30 s after an idle period. */
 	if (missing || behind)
 		pg_query_wake_process(pass->local, "slotsync worker");
@@ -269,16 +337,24 @@ void pg_slots_maintain_standby(const struct maintenance_pass *pass)
 {
 	_cleanup_rows_ PGresult *local = pg_query_rows(pass->local, slots_query, NULL);
 	_cleanup_rows_ PGresult *remote = pg_query_rows(pass->primary, slots_query, NULL);
-	const char *leftover, *missing;
+	const char *leftover, *kept, *missing;
 
 	limit_standby_slots(pass, local);
-	if (!local || !remote)
+	if (!local || !remote) {
+		pass->flags->has_slots = false;
 		return;
+	}
 	for (uint8_t i = 0; i < pass->directive->n_peers; i++)
 		mirror_peer_slot(pass->local, pass->directive->peers[i].name, local, remote);
 	leftover = drop_leftover_slots(pass, local, remote);
+	kept = protect_last_copies(pass, local, remote);
 	missing = synchronize_failover_slots(pass, local, remote);
-	if (missing)
+	if (kept)
+		pg_warning_set(PG_WARNING_SLOTS,
+			       "the primary lacks failover slot %s; see \"Replication slots\" in "
+			       "postgresql.md",
+			       kept);
+	else if (missing)
 		pg_warning_set(PG_WARNING_SLOTS,
 			       "failover slot %s is not synchronized yet. Is its consumer running?",
 			       missing);

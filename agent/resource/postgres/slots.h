@@ -8,7 +8,8 @@
 
 #include "agent/resource/postgres/maintenance.h"
 
-#define SLOT_NAME_SIZE 64
+#define SLOT_NAME_SIZE	       64
+#define FAILOVER_SLOTS_VERSION 17 /* the first major version that synchronizes slots */
 
 /* Formats the name of the physical slot through which `node` streams. */
 void pg_slots_format_name(const char *node, char ret[static SLOT_NAME_SIZE]);
@@ -17,6 +18,8 @@ void pg_slots_format_name(const char *node, char ret[static SLOT_NAME_SIZE]);
  * Returns false if that is impossible, for example because all slots are taken.
  */
 bool pg_slots_reserve(PGconn *primary, const char *node);
+/* Returns whether the data directory has a slot that could be a failover slot. */
+bool pg_slots_may_need_copies(const struct pgdata *data);
 void pg_slots_maintain_primary(const struct maintenance_pass *pass);
 void pg_slots_maintain_standby(const struct maintenance_pass *pass);
 

@@ -62,7 +62,8 @@ struct supervisor {
 	struct pg_instance *instance;
 	struct pgdata *data;
 	struct pg_server server;
-	bool restarting; /* the server is shutting down in order to apply settings */
+	unsigned int version; /* the major version of the data at the last start */
+	bool restarting;      /* the server is shutting down in order to apply settings */
 	struct prober prober;
 	struct pg_job job;
 	/*
@@ -205,11 +206,13 @@ static void start_sync_job_if_idle(struct supervisor *k, enum pg_job_kind kind)
 static bool write_server_config(struct supervisor *k)
 {
 	const struct server_settings settings = {
+		.version = k->version,
 		.rule = k->role == ROLE_PRIMARY ? k->primary.rule
 						: commit_rule_for_all(k->directive.n_peers),
 		.source = k->source[0] ? k->source : NULL,
 		.use_slot = k->job.result->has_slot,
 		.failover_slots = k->maintenance.flags->failover_slots,
+		.may_sync_slots = k->maintenance.flags->may_sync_slots,
 		.promoted = k->role == ROLE_PRIMARY,
 		.just_demoted =
 			k->role == ROLE_STANDBY &&
@@ -256,6 +259,7 @@ static void start_server_if_due(struct supervisor *k)
 		k->maintenance.flags->hold_wal = pg_archive_has_backlog(k->data);
 		k->maintenance.flags->failover_slots = false;
 	}
+	k->version = pgdata_major_version(k->data);
 	k->has_unlogged = pg_unlogged_save(k->instance);
 	pg_rebuild_remember_wal_directory(k->data);
 	if (!check_write_result(k, pgdata_create_standby_signal(k->data),
@@ -991,6 +995,7 @@ static struct database_observed describe_replica(const struct supervisor *k)
 					  .verified = k->position.timeline && k->verified,
 					  .primary = k->role == ROLE_PRIMARY,
 					  .diverged = k->diverged,
+					  .has_slots = k->maintenance.flags->has_slots,
 					  .readable = probe->sent_at.us && !probe->paused &&
 						      !k->server.signal};
 }

@@ -36,6 +36,7 @@ bool step_is_managed_setting(const char *name)
 					       "primary_slot_name",
 					       "synchronous_standby_names",
 					       "synchronized_standby_slots",
+					       "sync_replication_slots",
 					       "data_directory",
 					       "config_file",
 					       "hba_file",
