@@ -13,6 +13,7 @@ import signal
 import subprocess
 import threading
 import time
+from pathlib import Path
 
 import pytest
 
@@ -364,6 +365,57 @@ def test_redis_snapshot_goes_back_in_time(use_cluster):
     c.serving(WITNESS, [standby])
 
 
+@pytest.mark.slow
+def test_mariadb_replayed_transactions_survive_a_move(use_cluster):
+    """Replayed transactions keep another server's ID, so gtid_current_pos ignores them."""
+    c = make_cluster(use_cluster, 'mariadb')
+    switch(c, *c.start_load())  # gtid_slave_pos then names a write of the standby.
+    primary, standby = c.settle()
+    with c.idle(standby):
+        # Packet loss stalls the replication, while both of its threads keep running.
+        chain = 'chain input { type filter hook input priority 0; tcp sport 3306 drop; }'
+        c.run_in(standby, 'nft', f'table ip stall {{ {chain}; }}')
+        replayed = range(10**6, 10**6 + 20)
+        rows = ''.join(f'insert into d.numbers values ({n});' for n in replayed)
+        assert c.sql(primary, f'set server_id = 77; {rows}') is not None
+        c.writer.acknowledged += replayed
+        c.try_command('group', 'move', 'app', standby, '--wait')
+        assert not c.missing_on(c.serving(WITNESS))
+        c.run_in(standby, 'nft', 'delete table ip stall')
+        c.until('the rows', lambda: not c.missing_on(standby))
+        c.until('a standby in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'])
+        # The manual's step, without which the former primary cannot rejoin.
+        assert c.sql(primary, 'set global gtid_slave_pos = @@gtid_binlog_pos') is not None
+        switch(c, primary, standby)
+    assert c.settle() == (standby, primary)
+
+
+@pytest.mark.parametrize(
+    'applied, logged, history, expected',
+    [
+        ('', '', '', 'none'),
+        ('0-2-50', '', '', '0-2:50'),
+        ('0-2-50', '0-1-9', '0-1-9', '0-2:50'),
+        ('0-2-50', '0-1-100', '0-1-100', '0-1:100'),
+        ('0-2-50', '0-2-50', '0-1-9,0-2-50', '0-2:50'),
+        ('0-2-50', '0-7-120', '0-1-100,0-7-120', '0-7:120'),
+        ('0-2-50', '0-7-20', '0-1-9,0-7-20', '0-2:50 0-7:20'),
+        ('0-2-50,3-2-8', '0-1-100,5-7-2', '0-1-100,5-7-2', '0-1:100 3-2:8 5-7:2'),
+        ('0-2-50', '0-2-30', '0-1-100,0-2-30', 'unknown'),
+    ],
+)
+def test_mariadb_position(tmp_path, applied, logged, history, expected):
+    client = tmp_path / 'client'
+    client.write_text(
+        f'#!/bin/sh\necho "log_bin: 1\nserver_id: 1\napplied: {applied}\nlogged: {logged}\n'
+        f'history: {history}"\n'
+    )
+    client.chmod(0o755)
+    script = Path(__file__).parents[2] / 'agent/resource/ocf/holdfast-replication-mariadb'
+    words = sh('env', f'OCF_RESKEY_client_binary={client}', str(script)).stdout.split()
+    assert sorted(w[9:] for w in words if w.startswith('position=')) == expected.split()
+
+
 # ---- an agent for which Holdfast ships no check ----
 
 AGENT = """#!/bin/sh
@@ -448,6 +500,24 @@ def test_custom_replication_check(use_cluster):
     # The replication position of the running primary moves backwards.
     c.set_output('n2', 'position=log:6 link=up')
     c.serving(WITNESS, ['n1'])
+
+
+def test_recorded_position_does_not_return_to_its_history(use_cluster):
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
+    c.prepare_with_check()
+    primary, standby = c.start_pair()
+
+    def wait_record(text):
+        c.until(text, lambda: c.values(WITNESS)['forever//@acknowledged'] == f'{primary} {text}')
+
+    c.set_output(primary, 'position=next:9 history=log:5')
+    wait_record('running position=next:9 history=log:5')
+    c.set_output(primary, 'position=log:5 history=next:9')
+    wait_record('outdated position=next:9 history=log:5')
+    c.until('no standby in sync', lambda: not c.group(WITNESS, 'app')['standbys_in_sync'])
+    for node in (standby, primary):
+        c.set_output(node, 'position=next:10 link=up')
+    c.until('a standby in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'])
 
 
 def test_failing_check_in_maintenance_prevents_failover(use_cluster):

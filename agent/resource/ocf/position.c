@@ -114,3 +114,23 @@ bool position_went_back(const struct position *now, const struct position *earli
 	}
 	return false;
 }
+
+static bool is_current_stream(const struct position *p, const char *stream)
+{
+	for (size_t i = 0; i < p->n_points; i++)
+		if (p->points[i].kind == POINT_CURRENT && strcmp(p->points[i].stream, stream) == 0)
+			return true;
+	return false;
+}
+
+bool position_returned_to_history(const struct position *now, const struct position *earlier)
+{
+	if (!has_reached_all(now, earlier, POINT_CURRENT) ||
+	    !has_reached_all(earlier, now, POINT_CURRENT))
+		return false;
+	for (size_t i = 0; i < earlier->n_points; i++)
+		if (earlier->points[i].kind == POINT_CURRENT &&
+		    !is_current_stream(now, earlier->points[i].stream))
+			return true;
+	return false;
+}

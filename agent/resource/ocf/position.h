@@ -51,5 +51,10 @@ bool position_contains(const struct position *a, const struct position *b);
  * `earlier` in any stream of `earlier`.
  */
 bool position_went_back(const struct position *now, const struct position *earlier);
+/*
+ * Returns whether `now` still has the writes of `earlier`, but names an older one as its last.
+ * Such a position says nothing about the writes since `earlier`.
+ */
+bool position_returned_to_history(const struct position *now, const struct position *earlier);
 
 #endif

@@ -39,9 +39,14 @@ static void write_record(struct ocf *o, bool final)
 	 * that position, so all replicas become stale.
 	 */
 	const char *position = *o->check_error ? POSITION_UNKNOWN : o->position.text;
+	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
+	struct position_record last;
 
-	ocf_set_position_record(o->values, o->self, final, position,
-				ocf_view_epoch(OCF_CONTEXT(o)));
+	if (ocf_get_position_record(OCF_CONTEXT(o), &last) && strcmp(last.node, o->self) == 0 &&
+	    position_returned_to_history(&o->position, &last.position))
+		ocf_set_outdated_record(o->values, &last, epoch);
+	else
+		ocf_set_position_record(o->values, o->self, final, position, epoch);
 }
 
 int replication_record_position(struct ocf *o, const void *)

@@ -308,7 +308,7 @@ static void describe_stale_position(struct ocf *o)
 		(void)ocf_set_error(o, 0, "%s", o->check_error);
 	else if (record.outdated)
 		(void)ocf_set_error(
-			o, 0, "data may lack writes that node %s acknowledged in maintenance mode",
+			o, 0, "data may lack writes that node %s acknowledged but did not record",
 			record.node);
 	else if (replication_may_have_missed_record(o) || o->position.unknown)
 		(void)ocf_set_error(
