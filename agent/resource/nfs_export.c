@@ -15,6 +15,8 @@
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define EXAMPLE	     "\"/srv/files/data 192.0.2.0/24(rw)\""
+/* A line of the table has an escaped path, a client and all options. */
+#define TABLE_LINE_SIZE (12 * NFS_EXPORT_SIZE)
 
 #define invalid(...) set_errmsg(errmsg, NFS_EXPORT_ERRMSG_SIZE, -EINVAL, __VA_ARGS__)
 
@@ -51,13 +53,15 @@ static bool read_client(const char **at, struct client *ret)
 	return true;
 }
 
-/* Returns whether one of the comma-separated options begins with `prefix`. */
-static bool has_option(const char *options, const char *prefix)
+/* Returns the last of the comma-separated options that begins with `prefix`, or NULL. */
+static const char *find_option(const char *options, const char *prefix)
 {
+	const char *found = NULL;
+
 	for (const char *at = options; *at; at += strcspn(at, ","), at += *at == ',')
 		if (strncmp(at, prefix, strlen(prefix)) == 0)
-			return true;
-	return false;
+			found = at;
+	return found;
 }
 
 static int check_options(const char *options, char errmsg[static NFS_EXPORT_ERRMSG_SIZE])
@@ -150,27 +154,101 @@ int nfs_export_parse(const char *text, struct nfs_export *ret,
 	while (read_client(&at, &client)) {
 		if (check_client(&client, errmsg) < 0)
 			return -EINVAL;
-		ret->has_async |= has_option(client.options, "async");
+		ret->has_async |= find_option(client.options, "async") != NULL;
 		ret->has_host_name |=
 			strcmp(client.name, "*") != 0 && !is_address_or_network(client.name);
 	}
 	return 0;
 }
 
-void nfs_export_print(const struct nfs_export *export, const char *mount_point, FILE *out)
+bool nfs_export_next_client(const struct nfs_export *export, const char *mount_point,
+			    const char **at, struct nfs_export_client *ret)
 {
 	/* The fsid is part of every file handle that clients hold. Never change its derivation. */
 	uint64_t high = hash64(HASH64_INIT, export->path, strlen(export->path));
 	uint64_t low = hash64(high, export->path, strlen(export->path));
-	const char *at = export->clients;
 	struct client client;
+	char fsid[48] = "";
+
+	if (!read_client(at, &client))
+		return false;
+	if (!find_option(client.options, "fsid="))
+		(void)snprintf(fsid, sizeof fsid, ",fsid=%016" PRIx64 "-%016" PRIx64, high, low);
+	(void)snprintf(ret->name, sizeof ret->name, "%s", client.name);
+	(void)snprintf(ret->options, sizeof ret->options,
+		       "no_subtree_check,mountpoint=%.*s%s%s%.*s", NFS_EXPORT_SIZE, mount_point,
+		       fsid, client.options[0] ? "," : "", NFS_EXPORT_SIZE, client.options);
+	return true;
+}
+
+void nfs_export_print(const struct nfs_export *export, const char *mount_point, FILE *out)
+{
+	const char *at = export->clients;
+	struct nfs_export_client client;
 
 	(void)fputs(export->path, out);
-	while (read_client(&at, &client)) {
-		(void)fprintf(out, " %s(no_subtree_check,mountpoint=%s", client.name, mount_point);
-		if (!has_option(client.options, "fsid="))
-			(void)fprintf(out, ",fsid=%016" PRIx64 "-%016" PRIx64, high, low);
-		(void)fprintf(out, "%s%s)", client.options[0] ? "," : "", client.options);
-	}
+	while (nfs_export_next_client(export, mount_point, &at, &client))
+		(void)fprintf(out, " %s(%s)", client.name, client.options);
 	(void)fputc('\n', out);
+}
+
+/* ---- the table of live exports ---- */
+
+/* Copies the value of the option fsid as exportfs prints it: a decimal number, a UUID, or "". */
+static void get_fsid(const char *options, char ret[static NFS_EXPORT_SIZE])
+{
+	const char *option = find_option(options, "fsid=");
+	const char *value = option ? option + strlen("fsid=") : "";
+	unsigned long number;
+	char *end;
+
+	(void)snprintf(ret, NFS_EXPORT_SIZE, "%.*s", (int)strcspn(value, ",)"), value);
+	number = strtoul(ret, &end, 0);
+	if ((ret[0] && !*end) || strcmp(ret, "root") == 0)
+		(void)snprintf(ret, NFS_EXPORT_SIZE, "%" PRIu32, (uint32_t)number);
+}
+
+/* The client's name is not compared, because the table has the canonical form of a host name. */
+static bool is_own_entry(const struct nfs_export *export, const char *options)
+{
+	char live[NFS_EXPORT_SIZE], configured[NFS_EXPORT_SIZE];
+	const char *at = export->clients;
+	struct nfs_export_client client;
+
+	get_fsid(options, live);
+	while (find_option(options, "mountpoint=") &&
+	       nfs_export_next_client(export, "", &at, &client)) {
+		get_fsid(client.options, configured);
+		if (strcmp(live, configured) == 0)
+			return true;
+	}
+	return false;
+}
+
+struct nfs_export_entries nfs_export_count_entries(const struct nfs_export *export,
+						   const char *table)
+{
+	struct nfs_export_entries found = {0};
+	char escaped[4 * NFS_EXPORT_SIZE] = "";
+	size_t n = 0;
+
+	/* exportfs writes bytes outside printable ASCII as octal escapes. */
+	for (const unsigned char *at = (const unsigned char *)export->path; *at; at++)
+		n += (size_t)snprintf(escaped + n, sizeof escaped - n, *at < 0x7f ? "%c" : "\\%03o",
+				      *at);
+	for (const char *at = table; *at; at += strcspn(at, "\n"), at += *at == '\n') {
+		char line[TABLE_LINE_SIZE], *options = line;
+		const char *path;
+
+		(void)snprintf(line, sizeof line, "%.*s", (int)strcspn(at, "\n"), at);
+		path = strsep(&options, "\t");
+		(void)strsep(&options, "(");
+		if (!options || (strcmp(path, escaped) != 0 && strcmp(path, export->path) != 0))
+			continue;
+		if (is_own_entry(export, options))
+			found.own++;
+		else
+			found.foreign++;
+	}
+	return found;
 }

@@ -26,11 +26,31 @@ struct nfs_export {
 _must_check_ int nfs_export_parse(const char *text, struct nfs_export *ret,
 				  char errmsg[static NFS_EXPORT_ERRMSG_SIZE]);
 
+struct nfs_export_client {
+	char name[NFS_EXPORT_SIZE];
+	char options[3 * NFS_EXPORT_SIZE]; /* separated by commas */
+};
+
 /*
- * Writes a parsed export as one line for exports(5). Each client gets the options that a failover
- * needs: an `fsid` that is the same on all nodes unless it has one, and `mountpoint` (NF4).
+ * Reads the client at *at, which starts as export->clients, and advances *at. Returns false after
+ * the last client. Each client gets the options that a failover needs: an `fsid` that is the same
+ * on all nodes unless it has one, and `mountpoint` (NF4).
  */
+bool nfs_export_next_client(const struct nfs_export *export, const char *mount_point,
+			    const char **at, struct nfs_export_client *ret);
+
+/* Writes a parsed export as one line for exports(5), with those options. */
 void nfs_export_print(const struct nfs_export *export, const char *mount_point, FILE *out);
+
+/* The numbers of live exports of one directory. exportfs keeps one entry for each client. */
+struct nfs_export_entries {
+	unsigned int own;     /* with the `fsid` and `mountpoint` of nfs_export_next_client() */
+	unsigned int foreign; /* the others, which come from /etc/exports or a manual command */
+};
+
+/* Counts the entries for the export's path in `table`, the text of /var/lib/nfs/etab. */
+struct nfs_export_entries nfs_export_count_entries(const struct nfs_export *export,
+						   const char *table);
 
 /*
  * Returns whether `path` is absolute, has no empty, "." or ".." component, and has no character

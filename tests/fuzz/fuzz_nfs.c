@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Fuzzes the parsers of the NFS server: exports, the records of rpc.statd, and RPC replies. An
- * accepted export must become exactly one line without comments, quotes or escapes.
+ * Fuzzes the parsers of the NFS server: exports, the table of live exports, the records of
+ * rpc.statd, and RPC replies. An accepted export must become exactly one line without comments,
+ * quotes or escapes.
  */
 #include "agent/resource/nfs/rpc.h"
 #include "agent/resource/nfs/state.h"
@@ -28,6 +29,16 @@ static void fuzz_export(const char *text)
 	assert(line[0] == '/' && strcspn(line, "\n\t#\"\\") == n - 1 && !strstr(line, " ("));
 }
 
+static void fuzz_table(const char *text)
+{
+	char errmsg[NFS_EXPORT_ERRMSG_SIZE];
+	struct nfs_export export;
+	int r = nfs_export_parse("/a *(fsid=1) b", &export, errmsg);
+
+	assert(r == 0);
+	assert(nfs_export_count_entries(&export, text).own == 0 || strstr(text, "mountpoint="));
+}
+
 static void fuzz_reply(const uint8_t *data, size_t size)
 {
 	struct rpc_message reply = {.n = size < RPC_MESSAGE_SIZE ? size : RPC_MESSAGE_SIZE};
@@ -48,6 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	assert(text);
 	fuzz_export(text);
+	fuzz_table(text);
 	host = nfs_state_parse_record(text);
 	assert(!host || (*host && !strchr(host, ' ')));
 	fuzz_reply(data, size);

@@ -10,7 +10,7 @@ import random
 import pytest
 
 import vm_nfs
-from vm_nfs import ADDRESS, CLIENT, CLUSTER, EXPORT, MOUNT_POINT, Client
+from vm_nfs import ADDRESS, CLIENT, CLUSTER, EXPORT, MOUNT_POINT, NETWORK, Client
 from vm_nfs import count_writes, find_owner, group, verify
 from vm_service import guest, healthy, lab, on_both, start_cluster, wait
 from volume import RESOURCES, STORAGE, are_replicas_in_sync, make_volume
@@ -94,6 +94,11 @@ def reload_exports(owner):
     guest(owner, 'exportfs -ra')
 
 
+def export_another_directory(owner):
+    """Each of these commands resets all other live exports to the options in the files."""
+    guest(owner, 'exportfs -o ro 10.77.0.9:/usr && exportfs -u 10.77.0.9:/usr')
+
+
 def stop_and_start(owner):
     guest(owner, 'holdfast group stop files --wait && holdfast group start files --wait')
 
@@ -172,8 +177,38 @@ def test_second_move_during_grace_period_keeps_locks():
     survive(move_twice)
 
 
+def test_consecutive_moves_keep_nfsv3_locks_without_a_reverse_name():
+    """sm-notify would need that name, and would lose every second notification."""
+    for node in 1, 2:
+        assert not guest(node, f'getent hosts {ADDRESS}', check=False)
+    for _ in range(3):
+        survive(move)
+
+
 def test_reloading_the_exports_by_hand_is_harmless():
     survive(reload_exports)
+
+
+def test_unrelated_export_by_hand_is_harmless():
+    survive(export_another_directory)
+
+
+def test_leftover_in_etc_exports_does_not_change_file_handles():
+    wait('a healthy cluster', healthy)
+    standby = 3 - find_owner()
+    guest(standby, f'echo "{EXPORT} {NETWORK}(ro,no_subtree_check,fsid=7)" >/etc/exports')
+    assert survive(move) == standby
+    guest(standby, ': >/etc/exports')
+
+
+def test_export_with_other_options_is_reported():
+    wait('a healthy cluster', healthy)
+    owner = find_owner()
+    guest(owner, f'exportfs -i -o ro 10.77.0.9:{EXPORT}')
+    wait('the warning', lambda: 'also exports' in guest(3 - owner, 'holdfast status', check=False))
+    guest(owner, 'exportfs -r')
+    wait('a healthy cluster', healthy)
+    assert verify(clients) == owner
 
 
 @pytest.mark.parametrize(
@@ -216,6 +251,21 @@ def test_unreachable_client_is_reported():
     guest(owner, f'echo {record} >{MOUNT_POINT}/nfs-state/statd/sm/10.77.0.99')
     new = survive(move)
     wait('the warning', lambda: count_events(new, 'may have lost locks: 10.77.0.99'))
+
+
+def test_export_replaced_by_hand_is_restored():
+    """The clients are stopped first, because the manual command makes their file handles stale."""
+    wait('a healthy cluster', healthy)
+    owner, versions = find_owner(), [client.version for client in clients]
+    for client in clients:
+        client.stop()
+    guest(owner, f'exportfs -i -o ro {NETWORK}:{EXPORT}')
+    wait('the event', lambda: count_events(owner, 'not exported with the configured options'))
+    restored = f'grep "^{EXPORT}.*(rw,.*fsid=" /var/lib/nfs/etab'
+    wait('the export', lambda: guest(find_owner(), restored, check=False))
+    wait('a healthy cluster', healthy)
+    clients[:] = map(Client, versions)
+    verify(clients)
 
 
 @pytest.mark.parametrize('number', range(FAULT_COUNT))

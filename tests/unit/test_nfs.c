@@ -58,6 +58,32 @@ TEST(invalid_exports_are_refused_with_a_reason)
 			fail_msg("%s: %s", cases[i][0], print_export(cases[i][0]));
 }
 
+static void check_entries(const char *text, const char *table, unsigned int own,
+			  unsigned int foreign)
+{
+	char errmsg[NFS_EXPORT_ERRMSG_SIZE];
+	struct nfs_export_entries found;
+	struct nfs_export export;
+
+	assert_int_equal(nfs_export_parse(text, &export, errmsg), 0);
+	found = nfs_export_count_entries(&export, table);
+	if (found.own != own || found.foreign != foreign)
+		fail_msg("%s: %u own and %u foreign entries", table, found.own, found.foreign);
+}
+
+#define ENTRY(path, fsid) path "\thost.example(rw,fsid=" fsid ",mountpoint=/srv,sec=sys)\n"
+
+TEST(live_exports_need_the_configured_options)
+{
+	check_entries("/srv/a host", ENTRY("/srv/a", "39aff565700eaeb7-d7eea6ca57e18125"), 1, 0);
+	check_entries("/srv/a host", ENTRY("/srv/a", "1") "/srv/a\t*(rw)\n", 0, 2);
+	check_entries("/srv/a host(fsid=1)", "/srv/a\thost(ro,fsid=1)\n", 0, 1);
+	check_entries("/srv/a host(fsid=1)", ENTRY("/srv/ab", "1") ENTRY("/srv", "1"), 0, 0);
+	check_entries("/srv/a a(fsid=0x10) b(fsid=root)",
+		      ENTRY("/srv/a", "16") ENTRY("/srv/a", "0") ENTRY("/srv/a", "1"), 2, 1);
+	check_entries("/srv/\303\244 host(fsid=1)", ENTRY("/srv/\\303\\244", "1"), 1, 0);
+}
+
 static int create_directory(void **)
 {
 	strcpy(directory, "/tmp/hf-nfs-XXXXXX");

@@ -176,23 +176,8 @@ static int check_client_tracking(void)
 	return 0;
 }
 
-/* exportfs writes bytes outside printable ASCII as octal escapes. */
-static bool table_has_path(const char *table, const char *path)
-{
-	char escaped[4 * NFS_EXPORT_SIZE + 1];
-	size_t n = 0;
-
-	for (const unsigned char *at = (const unsigned char *)path; *at; at++)
-		n += (size_t)snprintf(escaped + n, sizeof escaped - n, *at < 0x7f ? "%c" : "\\%03o",
-				      *at);
-	for (const char *line = table; *line; line += strcspn(line, "\n"), line += *line == '\n')
-		if ((strncmp(line, escaped, n) == 0 && line[n] == '\t') ||
-		    (strncmp(line, path, strlen(path)) == 0 && line[strlen(path)] == '\t'))
-			return true;
-	return false;
-}
-
-int nfs_check_exports(const struct nfs_server *server)
+int nfs_load_export_entries(const struct nfs_server *server,
+			    struct nfs_export_entries ret[static NFS_EXPORTS_MAX])
 {
 	_cleanup_free_ char *table = NULL;
 	size_t n;
@@ -201,9 +186,20 @@ int nfs_check_exports(const struct nfs_server *server)
 	if (r < 0)
 		return nfs_fail(r, "cannot read " EXPORT_TABLE ": %s", strerror(-r));
 	for (size_t i = 0; i < server->n_exports; i++)
-		if (!table_has_path(table, server->exports[i].path))
-			return nfs_fail(-ENOENT, "%s is not exported", server->exports[i].path);
+		ret[i] = nfs_export_count_entries(&server->exports[i], table);
 	return 0;
+}
+
+int nfs_check_exports(const struct nfs_server *server)
+{
+	struct nfs_export_entries entries[NFS_EXPORTS_MAX] = {0};
+	int r = nfs_load_export_entries(server, entries);
+
+	for (size_t i = 0; r >= 0 && i < server->n_exports; i++)
+		if (entries[i].own == 0)
+			r = nfs_fail(-ENOENT, "%s is not exported%s", server->exports[i].path,
+				     entries[i].foreign ? " with the configured options" : "");
+	return r;
 }
 
 int nfs_check_server(const struct nfs_server *server, unsigned int timeout_s)
@@ -266,7 +262,8 @@ static void check_local_exports(void)
 		if (strcmp(files.gl_pathv[i], NFS_EXPORTS_FILE) != 0 &&
 		    has_export_lines(files.gl_pathv[i]))
 			printf("the exports in %s are served only while the group runs on this "
-			       "node. Move them to the resource's exports\n",
+			       "node, and exportfs lets them replace the resource's options. Move "
+			       "them to the resource's exports\n",
 			       files.gl_pathv[i]);
 	globfree(&files);
 }

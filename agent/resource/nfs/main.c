@@ -73,9 +73,22 @@ static bool parse_arguments(struct nfs_server *s, char **arguments)
 	       s->lease_s && s->grace_s;
 }
 
+/* Returns an export's path if it is also exported outside the configuration, or NULL (NF4). */
+static const char *find_foreign_export(const struct nfs_server *server)
+{
+	struct nfs_export_entries entries[NFS_EXPORTS_MAX] = {0};
+	int r = nfs_load_export_entries(server, entries);
+
+	for (size_t i = 0; r >= 0 && i < server->n_exports; i++)
+		if (entries[i].foreign > 0)
+			return server->exports[i].path;
+	return NULL;
+}
+
 static int run_health_check(const struct nfs_server *server)
 {
 	char path[PATH_MAX], warning[200], errmsg[NFS_STATE_ERRMSG_SIZE];
+	const char *foreign;
 
 	if (nfs_check_server(server, CHECK_S) < 0)
 		return DISK_GONE;
@@ -83,9 +96,15 @@ static int run_health_check(const struct nfs_server *server)
 	if (nfs_state_is_exposed(server->state_directory, false, errmsg))
 		return nfs_fail(INCONCLUSIVE, "%s", errmsg);
 	(void)snprintf(path, sizeof path, NFS_WARNING_FORMAT, server->run_directory);
-	if (!file_read_line(path, warning, sizeof warning) || unlink(path) < 0)
-		return EXIT_SUCCESS;
-	return nfs_fail(INCONCLUSIVE, "%s", warning);
+	if (file_read_line(path, warning, sizeof warning) && unlink(path) == 0)
+		return nfs_fail(INCONCLUSIVE, "%s", warning);
+	foreign = find_foreign_export(server);
+	if (foreign)
+		return nfs_fail(
+			INCONCLUSIVE,
+			"/etc/exports or a manual exportfs also exports %s, with other options",
+			foreign);
+	return EXIT_SUCCESS;
 }
 
 static int probe_server(void)

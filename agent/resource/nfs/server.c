@@ -177,6 +177,39 @@ static int check_directories(const struct nfs_server *server)
 	return r;
 }
 
+static void force_export(const struct nfs_export *export, const char *mount_point)
+{
+	const char *at = export->clients;
+	struct nfs_export_client client;
+	char target[2 * NFS_EXPORT_SIZE + 4];
+
+	while (nfs_export_next_client(export, mount_point, &at, &client)) {
+		(void)snprintf(target, sizeof target,
+			       strchr(client.name, ':') ? "[%s]:%s" : "%s:%s", client.name,
+			       export->path);
+		(void)!proc_run_command(
+			&(struct proc_program){
+				.argv = COMMAND("exportfs", "-i", "-o", client.options, target)},
+			NULL);
+	}
+}
+
+/*
+ * For the same directory and client, exportfs prefers a line in /etc/exports to ours. The file
+ * handles that clients have from another node would then be stale (NF4).
+ */
+static int override_local_exports(const struct nfs_server *server)
+{
+	struct nfs_export_entries entries[NFS_EXPORTS_MAX] = {0};
+	int r = nfs_load_export_entries(server, entries);
+
+	for (size_t i = 0; i < server->n_exports; i++)
+		if (entries[i].foreign > 0)
+			force_export(&server->exports[i],
+				     find_mount_point(server, server->exports[i].path));
+	return r;
+}
+
 /* The exports are in /etc/exports.d, so that an administrator's `exportfs -r` keeps them (NF4). */
 static int export_directories(const struct nfs_server *server)
 {
@@ -198,8 +231,10 @@ static int export_directories(const struct nfs_server *server)
 		return nfs_fail(-errno, "cannot write " NFS_EXPORTS_FILE ": %m");
 	/* One name that does not resolve makes exportfs fail, but must not stop the server. */
 	r = proc_run_command(&(struct proc_program){.argv = COMMAND("exportfs", "-r")}, NULL);
-	return r < 0 ? nfs_fail(r, "cannot run exportfs: %s", strerror(-r))
-		     : nfs_check_exports(server);
+	if (r < 0)
+		return nfs_fail(r, "cannot run exportfs: %s", strerror(-r));
+	r = override_local_exports(server);
+	return r < 0 ? r : nfs_check_exports(server);
 }
 
 static int start_daemons(const struct nfs_server *server)

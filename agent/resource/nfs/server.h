@@ -53,7 +53,10 @@ _must_check_ int nfs_server_run_standby(void);
 
 /* Checks the running server with real requests, and waits up to `timeout_s` for replies (NF6). */
 _must_check_ int nfs_check_server(const struct nfs_server *server, unsigned int timeout_s);
-/* Checks that the kernel's export table has all exports of `server`. */
+/* Reads the table of live exports. `ret` is indexed like server->exports. */
+_must_check_ int nfs_load_export_entries(const struct nfs_server *server,
+					 struct nfs_export_entries ret[static NFS_EXPORTS_MAX]);
+/* Checks that each export of `server` is live with its configured options (NF4). */
 _must_check_ int nfs_check_exports(const struct nfs_server *server);
 /* Prints one line for each setting of this node that would harm the server. */
 void nfs_check_node(void);
