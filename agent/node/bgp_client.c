@@ -240,6 +240,11 @@ int bgp_client_check_address(const struct bgp_client *c, const struct resource_c
 		return set_errmsg(ret_text, NET_TEXT_SIZE, -EADDRNOTAVAIL,
 				  "no BGP session announces %s; check the export filter",
 				  net_ip_format(text, &ip));
+	/* This result hides the less severe report of the stale route, so it names that too. */
+	if (c->report.frozen && !here && bgp_addresses_contain(&c->report.stale, &ip))
+		return set_errmsg(ret_text, NET_TEXT_SIZE, -ENETDOWN,
+				  "restart FRR: it still attracts the traffic for %s",
+				  net_ip_format(text, &ip));
 	/* The owner's route still works. Moving the group away would turn it into a black hole. */
 	if (c->report.frozen && !here)
 		return set_errmsg(ret_text, NET_TEXT_SIZE, -ENETDOWN, BGP_FROZEN_TEXT);

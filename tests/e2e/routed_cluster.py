@@ -143,8 +143,9 @@ class RoutedCluster(Cluster):
         file.write_text(text)
 
     def edit_routing(self, host, *edits):
-        """Replaces texts, given as pairs, in a node's configuration and restarts its daemon."""
-        file = self.file(host, f'/etc/{self.daemon}/{self.daemon}.conf')
+        """Replaces texts, given as pairs, in a host's configuration and restarts its daemon."""
+        daemon = 'bird' if host == ROUTER else self.daemon
+        file = self.file(host, f'/etc/{daemon}/{daemon}.conf')
         for old, new in edits:
             assert old in file.read_text()
             file.write_text(file.read_text().replace(old, new))

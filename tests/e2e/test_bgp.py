@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from lib import BIN, EXIT_HOT_RESTART, check_lost_requests, other_node
-from routed_cluster import ADDRESSES, ROUTER, ROUTING_PROCESSES, RoutedCluster
+from routed_cluster import ADDRESSES, ROUTER, ROUTING_PROCESSES, TOLERANT_TIMERS, RoutedCluster
 
 pytestmark = pytest.mark.root
 slow = pytest.mark.slow
@@ -116,6 +116,11 @@ def lifetimes(c, node):
     return [int(seconds) for seconds in re.findall(r'valid_lft (\d+)sec', addresses)]
 
 
+def check_config(c):
+    script = f'{c.own_mounts("n1")} {BIN}/holdfast config check {c.dir}/n1/conf 2>&1'
+    return ' '.join(c.run_in('n1', 'sh', '-c', script).stdout.split())
+
+
 def count_starts(c, node):
     return len(c.events(node, 'group-online'))
 
@@ -153,7 +158,9 @@ def test_killed_daemon_loses_route(start, kernel):
 
 @slow
 def test_route_expires_without_daemon_and_guard(start):
-    c, owner = start(extra='stall_timeout = "1s";')
+    """BIRD must notice the expiry at once. It sees that of a route only at its next scan."""
+    timers = (*TOLERANT_TIMERS, ('protocol device {}', 'protocol device { scan time 3600; }'))
+    c, owner = start(extra='stall_timeout = "1s";', timers=timers)
     c.signal_processes(owner, GUARD, signal.SIGSTOP)
     c.freeze(owner)
     wait_takeover(c, owner)
@@ -307,6 +314,24 @@ def test_hung_zebra_keeps_group_and_bars_standby(start):
 
 
 @slow
+def test_dead_zebra_is_reported_and_its_route_ends_with_the_repair(start):
+    """bgpd goes on announcing an address that was removed while zebra was dead."""
+    c, owner = start('frr')
+    target = other_node(c, owner)
+    c.signal_processes(owner, {'watchfrr'}, signal.SIGSTOP)
+    c.signal_processes(owner, {'zebra'}, signal.SIGKILL)
+    wait_status(c, owner, 'degraded', 'zebra daemon is not responding')
+    c.wait_served(owner)
+    c.cli(owner, 'group', 'move', 'web', target, '--wait')
+    c.wait_routes(*sorted([owner, target]))
+    wait_status(c, owner, f'still attracts the traffic for {ADDRESSES[0]}')
+    wait_barred(c, owner)
+    c.signal_processes(owner, {'watchfrr'}, signal.SIGCONT)
+    c.wait_served(target)
+    wait_status(c, target, 'healthy')
+
+
+@slow
 def test_addresses_added_and_removed_by_config_apply(use_cluster):
     local = '( { name = "lan"; resources = ( { type = "fip"; address = "10.0.1.99"; name = "ip"; '
     local += '} ); nodes = [ "n1" ]; } )'
@@ -332,17 +357,64 @@ def test_addresses_added_and_removed_by_config_apply(use_cluster):
 @both_daemons
 def test_config_check_reports_routing_daemon(use_cluster, daemon):
     c = use_cluster(RoutedCluster(daemon)).up(start=False)
-
-    def check_config():
-        script = f'{c.own_mounts("n1")} {BIN}/holdfast config check {c.dir}/n1/conf 2>&1'
-        return ' '.join(c.run_in('n1', 'sh', '-c', script).stdout.split())
-
-    c.wait('a clean result', lambda: not re.search('cannot announce|BGP session', check_config()))
+    c.wait('a clean result', lambda: not re.search('cannot announce|BGP session', check_config(c)))
     c.edit_routing('n1', *UNSAFE_EDITS[daemon])
     warnings = 'has no working BFD session', 'uses graceful restart', 'has a hold time of'
-    c.wait('two of each warning', lambda: list(map(check_config().count, warnings)) == [2, 2, 2])
+    c.wait('two of each warning', lambda: list(map(check_config(c).count, warnings)) == [2, 2, 2])
     c.kill_routing(ROUTER)
     remedy = 'birdc show protocols' if daemon == 'bird' else 'show bgp neighbors'
-    c.wait('the missing session to be reported', lambda: remedy in check_config())
+    c.wait('the missing session to be reported', lambda: remedy in check_config(c))
     c.kill_routing('n1')
-    assert "neither BIRD nor FRR's bgpd is running. Run systemctl enable" in check_config()
+    assert "neither BIRD nor FRR's bgpd is running. Run systemctl enable" in check_config(c)
+
+
+@slow
+def test_default_graceful_restart_of_frr_is_reported(use_cluster):
+    """With both daemons' defaults, the route of a hung bgpd outlasts its session, despite BFD."""
+    c = use_cluster(RoutedCluster('frr')).up(start=False)
+    c.edit_routing(ROUTER, ('graceful restart off;', ''))
+    c.edit_routing('n1', (' bgp graceful-restart-disable\n', ''))
+    c.wait_sessions()
+    for node in 'n1', 'n2':
+        c.ip(node, f'addr add {ADDRESSES[0]}/32 dev lo')
+    c.wait('two routes', lambda: c.announcers(ADDRESSES[0]) == ['n1', 'n2'])
+    warnings = check_config(c).count('Set "bgp graceful-restart-disable"')
+    for node in 'n1', 'n2':
+        c.signal_processes(node, {'watchfrr', 'bgpd'}, signal.SIGSTOP)
+    c.wait('the sessions to end', lambda: c.ask_router('show protocols').count('Established') == 2)
+    c.wait('only the stale route of n1', lambda: c.announcers(ADDRESSES[0]) == ['n1'])
+    time.sleep(2)
+    assert c.announcers(ADDRESSES[0]) == ['n1'] and warnings == 2
+
+
+@slow
+def test_reloading_bird_changes_no_route(start):
+    """`birdc configure` undoes `disable` and `enable`, so the routes must not depend on those."""
+    c, owner = start(extra='stall_timeout = "1s";')
+
+    def reload_all():
+        changes = c.count_route_changes()
+        for node in c.names:
+            assert 'Reconfigured' in c.run_routing(node, 'birdc configure').stdout
+        time.sleep(2)
+        assert c.count_route_changes() == changes
+
+    reload_all()
+    c.wait_served(owner)
+    c.freeze(owner)
+    successor = wait_takeover(c, owner)
+    reload_all()
+    c.wait_served(successor)
+
+
+@slow
+def test_frr_without_neighbours_is_not_eligible(start):
+    """FRR reports success for these queries, with a warning in the place of the data."""
+    c, owner = start('frr')
+    lonely, empty = (n for n in c.names if n != owner)
+    removals = c.for_node('-c "no neighbor 10.0.1.1" -c "no neighbor fd00:1::1"', lonely)
+    c.run_routing(lonely, f'vtysh -c configure -c "router bgp 65001" {removals}')
+    c.run_routing(empty, 'vtysh -c configure -c "no router bgp 65001"')
+    for node in lonely, empty:
+        wait_status(c, node, 'FRR has no established BGP session')
+        wait_barred(c, node)

@@ -194,6 +194,18 @@ static bool can_export(const json_t *neighbour, const char *family)
 	       !json_object_get(info, "outboundEbgpRequiresPolicy");
 }
 
+/*
+ * In its default mode, "Helper", FRR still advertises long-lived graceful restart for its own
+ * routes. BIRD then keeps them for the restart time.
+ */
+static bool uses_graceful_restart(const json_t *neighbour)
+{
+	return begins_with(json_object_get(neighbour, "gracefulRestartInfo"), "localGrMode",
+			   "Restart") ||
+	       begins_with(json_object_get(neighbour, "neighborCapabilities"),
+			   "longLivedGracefulRestart", "advertised");
+}
+
 int frr_parse_sessions(const char *reply, struct bgp_sessions ret[static BGP_FAMILY_COUNT_])
 {
 	json_auto_t *root = json_loads(reply, 0, NULL);
@@ -209,9 +221,7 @@ int frr_parse_sessions(const char *reply, struct bgp_sessions ret[static BGP_FAM
 			.hold_time_s = (unsigned int)(json_integer_value(hold_ms) / 1000),
 			.bfd_up = begins_with(json_object_get(neighbour, "peerBfdInfo"), "status",
 					      "Up"),
-			.graceful_restart =
-				begins_with(json_object_get(neighbour, "gracefulRestartInfo"),
-					    "localGrMode", "Restart")};
+			.graceful_restart = uses_graceful_restart(neighbour)};
 
 		if (!begins_with(neighbour, "bgpState", "Established"))
 			continue;

@@ -190,7 +190,7 @@ static void print_unsafe_session(const struct routing_daemon *daemon, const stru
 	if (s->graceful_restart)
 		(void)fprintf(out,
 			      "BGP session %s uses graceful restart, so the router keeps the route "
-			      "if %s exits. Set \"%s\"\n",
+			      "if %s exits or hangs. Set \"%s\"\n",
 			      s->name, daemon->name, daemon->no_graceful_restart);
 	if (s->hold_time_s == 0 || s->hold_time_s > HOLD_TIME_MAX_S)
 		(void)fprintf(
