@@ -144,6 +144,10 @@ const struct ocf_fault ocf_faults[] = {
 	{"named", "4.16.0", NULL,
 	 "with the defaults of Debian 13, its monitor fails although the server is healthy",
 	 "Use type = \"systemd\" with unit = \"named.service\""},
+	{"nfsnotify", "4.12.0", NULL,
+	 "it looks for NFSv3 clients in /var/lib/nfs/statd, which Debian does not use. It then "
+	 "succeeds without notifying anyone, and the clients lose their locks in a failover",
+	 "Replace it, nfsserver and exportfs with one resource of type = \"nfs\""},
 	{"postfix", TESTED_VERSIONS, is_default_postfix,
 	 "for the default instance, its commands apply to all instances on the node, so it can "
 	 "stop the wrong instance or fail to stop the right instance",

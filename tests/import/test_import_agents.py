@@ -86,6 +86,7 @@ FAULTS = {
     's2': (primitive('s2', 'Squid', squid_port='3128'), ['another Squid', 'Debian 13']),
     's3': (primitive('s3', 'Squid', squid_port='8080'), ['Debian 13']),
     'dns': (primitive('dns', 'named'), ['named.service']),
+    'locks': (primitive('locks', 'nfsnotify'), ['without notifying anyone']),
     'mail': (primitive('mail', 'postfix'), ['default instance']),
     'relay': (primitive('relay', 'postfix', config_dir='/etc/postfix-relay'), []),
     'rsync': (primitive('rsync', 'rsyncd'), ['stale PID file']),
