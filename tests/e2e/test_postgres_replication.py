@@ -486,7 +486,8 @@ def test_restored_backup_is_recovered_from_the_archive(use_cluster):
     os.rename(f'{c.dir}/n1/lib/copy', c.data('n1'))
     for node in c.PAIR:
         c.boot(node)
-    c.wait_status_reason('n3', '--accept-data-loss')
+    # Until n1 has reported its data, other reasons suggest the same option.
+    c.wait_status_reason('n3', 'the data on n1 was replaced')
     c.cli('n3', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
     assert c.settle() == 'n1'
     assert c.ask('SELECT count(*) FROM ledger WHERE n = -2') == ['1']
