@@ -129,7 +129,8 @@ enum net_event_type {
 	NET_EVENT_ROUTE_MISSING,
 	/* A local address was added or removed; closed heartbeat links can be retried. */
 	NET_EVENT_ADDRESSES_CHANGED,
-	NET_EVENT_LINKS_CHANGED, /* An interface was added or removed, or its carrier changed. */
+	/* An interface was added or removed, or its carrier or MAC address changed. */
+	NET_EVENT_LINKS_CHANGED,
 };
 
 /*

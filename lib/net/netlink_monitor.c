@@ -79,6 +79,7 @@ static int apply_link_message(struct net *net, const struct nlmsghdr *message)
 			net->recovered_link = link.index;
 		named = !was || strcmp(was->name, link.name) != 0;
 		net->links_changed |= !was || was->port != link.port ||
+				      memcmp(was->mac, link.mac, sizeof link.mac) != 0 ||
 				      net_link_is_running(was) != net_link_is_running(&link);
 		r = table_put_link(&net->table, &link);
 		if (r >= 0)
