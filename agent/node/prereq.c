@@ -205,6 +205,18 @@ static bool group_relies_on_lease_filter(const struct config *config, uint16_t g
 }
 
 /*
+ * The switch sends frames for the virtual MAC address to the owner. If an interface has that
+ * address as its own, a standby loses its traffic and the replies to its probes (A25).
+ */
+static bool is_virtual_mac_of_interface(const struct prereqs *o, const struct net_fip_config *fip)
+{
+	struct mac_list own = {0};
+
+	return fip->has_virtual_mac && net_fip_collect_mac(o->net, fip, &own) &&
+	       mac_list_has(&own, fip->virtual_mac);
+}
+
+/*
  * Checks the prerequisites of floating IP `i` and adds the result to `finding`. `here` is true if
  * the resource's group runs on this node, or is about to.
  */
@@ -244,6 +256,12 @@ static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time 
 			fault = -ENETDOWN;
 		else
 			record_finding(finding, PREREQ_MISSING, place.text);
+	}
+	if (error >= 0 && is_virtual_mac_of_interface(o, r->fip)) {
+		(void)snprintf(text, sizeof text,
+			       "virtual_mac is the MAC address of %.15s; choose an unused address",
+			       place.interface);
+		record_finding(finding, here ? PREREQ_WARNING : PREREQ_MISSING, text);
 	}
 	update_fip_reachability(&o->reach[i], r->fip, fault >= 0 && fip_has_link(o, r->fip, &place),
 				fault, now);

@@ -34,7 +34,7 @@ from lib import (
     sh,
 )
 from test_network_managers import NetworkManagerCluster
-from test_virtual_mac import MACS, add_static_neighbour, ping, unicast_filter
+from test_virtual_mac import MACS, add_static_neighbour, ping, resolve, unicast_filter
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
@@ -751,6 +751,14 @@ def test_cutover_with_virtual_mac(use_cluster):
     assert MACS[VIP] in unicast_filter(c, 'n1') and 'vrrp' not in c.ip('n1', 'link').stdout
     c.cli('n1', 'group', 'move', 'web', 'n2', '--wait')
     c.wait('n2 to answer', lambda: c.address_owners() == ['n2'] and ping(c, 'c', VIP))
+    # keepalived leaves these settings behind until the next boot. Holdfast must not depend on them.
+    settings = [f'net.ipv4.conf.eth0.{name}' for name in ('arp_ignore', 'arp_filter')]
+    assert c.run_in('n2', 'sysctl', '-n', *settings).stdout.split() == ['1', '1']
+    c.ip('c', f'neigh del {VIP} dev eth0')
+    assert resolve(c, 'c', VIP) == MACS[VIP]
+    c.run_in('n2', 'sysctl', '-qw', *(f'{setting}=0' for setting in settings))
+    assert resolve(c, 'c', VIP) == MACS[VIP]
+    add_static_neighbour(c, VIP, MACS[VIP])
     (back,) = c.change('--back')['addresses']
     assert back['answers'] and c.active() == c.names
     c.wait_served_by_n1()

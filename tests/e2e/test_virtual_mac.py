@@ -19,6 +19,7 @@ pytestmark = pytest.mark.root
 MACS = {VIP: '00:00:5e:00:01:33', VIP6: '00:00:5e:00:02:33'}
 SECOND_VIP = '10.90.0.202'
 ROUTED = '10.91.0.1'
+ECHO = {'ip': 'icmp type echo-request', 'ip6': 'icmpv6 type echo-request'}
 
 
 def add_static_neighbour(c, address, mac):
@@ -27,6 +28,17 @@ def add_static_neighbour(c, address, mac):
 
 def ping(c, host, *arguments):
     return not c.run_in(host, 'ping', '-c1', '-W0.3', *arguments, check=False).returncode
+
+
+def resolve(c, host, address):
+    """Returns the MAC address that `host` learns for the address."""
+    c.ip(host, f'neigh flush to {address}')
+    c.wait(f'{host} to resolve {address}', lambda: ping(c, host, address))
+    return cached_mac(c, host, address)
+
+
+def cached_mac(c, host, address):
+    return c.ip(host, f'neigh show to {address}').stdout.partition('lladdr ')[2][:17]
 
 
 def switch_port(c, mac):
@@ -89,15 +101,42 @@ def test_virtual_mac_moves_with_the_address(use_cluster):
     c.wait_served_by('n2')
     for address, mac in MACS.items():
         assert mac in unicast_filter(c, 'n2') and mac not in unicast_filter(c, 'n1')
-        c.ip('g', f'neigh flush to {address}')
-        c.wait('the gateway to resolve the address', lambda a=address: ping(c, 'g', a))
-        assert mac in c.ip('g', f'neigh show to {address}').stdout
+        assert resolve(c, 'g', address) == mac
         c.wait('the standby node to reach the address', lambda a=address: ping(c, 'n1', a))
     # The node's own address keeps the interface's MAC address.
     c.wait('the node to answer', lambda: ping(c, 'g', c.address('n2', 0)))
     assert c.macs['n2'] in c.ip('g', f'neigh show to {c.address("n2", 0)}').stdout
     c.power_off('n2')
     c.wait_served_by('n1')
+
+
+@pytest.mark.slow
+def test_own_requests_do_not_reveal_the_real_mac(use_cluster):
+    """With the default arp_announce, the owner asks for a neighbour in the floating IP's name."""
+    c = use_cluster(VirtualMacPair().up())
+    for address, neighbour in (VIP, GATEWAY), (VIP6, f'fd90::{c.number("g")}'):
+        # The gateway does not reply to the ping, so it sends no request of its own.
+        family = 'ip6' if ':' in address else 'ip'
+        rule = f'type filter hook input priority 0; {family} saddr {address} {ECHO[family]} drop;'
+        c.run_in('g', 'nft', f'table {family} mute {{ chain in {{ {rule} }}; }}')
+        c.ip('g', f'neigh flush to {address}')
+
+        def learn(a=address, n=neighbour):
+            c.ip('n1', f'neigh flush to {n}')
+            ping(c, 'n1', '-I', a, n)
+            return cached_mac(c, 'g', a)
+
+        assert c.wait('the neighbour to learn the address', learn) == MACS[address]
+
+
+@pytest.mark.slow
+def test_node_that_has_the_virtual_mac_as_its_own_is_not_eligible(use_cluster):
+    c = use_cluster(VirtualMacPair().up())
+    c.ip('n2', f'link set eth0 address {MACS[VIP]}')
+    c.wait('the report', lambda: 'is the MAC address of eth0' in c.cli('n2', 'events').stdout)
+    assert c.group('n2', 'web')['unmet_prerequisites'] == [{'node': 'n2', 'reason': 'missing'}]
+    c.ip('n2', f'link set eth0 address {c.macs["n2"]}')
+    c.wait_ready()
 
 
 @pytest.mark.slow
