@@ -727,6 +727,9 @@ struct core_self_info {
 	bool arbiter_quorum;
 	/* This node stopped cleanly and has not heard from its peer since (A12). */
 	bool awaits_peer;
+	/* Both nodes use `shared_mac` for floating IPs, so address probes do not work (A25). */
+	bool has_shared_mac;
+	uint8_t shared_mac[MAC_LIST_BYTES];
 	/* send time of the newest ping that the arbiter answered; ZERO: none */
 	ha_time arbiter_reached_at;
 	/*

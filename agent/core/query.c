@@ -21,6 +21,7 @@ static ha_time groups_may_run_until(const struct core *c)
 void core_get_self_info(const struct core *c, ha_time now, struct core_self_info *ret)
 {
 	ha_time startup_end = ha_time_add(c->node.started_at, core_startup_wait_us(c));
+	const uint8_t *shared_mac = arbiter_find_shared_mac(c);
 
 	*ret = (struct core_self_info){
 		.incarnation = local_hb(c)->incarnation,
@@ -47,9 +48,12 @@ void core_get_self_info(const struct core *c, ha_time now, struct core_self_info
 		.lost_state = state_loss_affected_nodes(c),
 		.arbiter_quorum = arbiter_in_single_node_view(c),
 		.awaits_peer = arbiter_must_await_peer(c),
+		.has_shared_mac = shared_mac != NULL,
 		.arbiter_reached_at = c->arbiter.last_ping_at,
 		.startup_left_us = local_hb(c)->startup_done ? 0 : ha_time_since(startup_end, now),
 	};
+	if (shared_mac)
+		memcpy(ret->shared_mac, shared_mac, sizeof ret->shared_mac);
 }
 
 void core_get_cluster_info(const struct core *c, ha_time now, struct core_cluster_info *ret)

@@ -21,6 +21,8 @@ ha_time arbiter_next_deadline(const struct core *c);
 bool arbiter_group_has_fip(const struct core *c, uint16_t group);
 void arbiter_record_ping_reply(struct core *c, const struct core_event *event);
 bool arbiter_peer_has_left(const struct core *c);
+/* Returns a MAC address that both nodes use for floating IPs (A25), or NULL. It points into `c`. */
+const uint8_t *arbiter_find_shared_mac(const struct core *c);
 /* Whether authenticated heartbeats of the peer arrive, verified or not. */
 bool arbiter_receives_peer_heartbeats(const struct core *c);
 /*

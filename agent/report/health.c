@@ -540,6 +540,19 @@ static bool is_node_always_required(const struct health_input *f, unsigned int n
 	return survives_even_split(f) ? left < f->votes_total : left <= f->votes_total;
 }
 
+static void check_shared_mac(const struct health_input *f, struct health_report *v)
+{
+	const uint8_t *mac = f->shared_mac;
+
+	if (f->has_shared_mac)
+		health_add_problem(
+			v, HEALTH_AT_RISK,
+			"both nodes use the MAC address %02x:%02x:%02x:%02x:%02x:%02x, so no group "
+			"fails over automatically. Change it on one node, or, if the other node is "
+			"powered off: holdfast fence confirm NODE",
+			mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
+}
+
 /*
  * Reports arbiters that do not reply reliably. In a two-node cluster, a node can continue alone
  * only if an arbiter replies to it.
@@ -626,6 +639,7 @@ static void check_quorum_redundancy(const struct health_input *f, struct health_
 		return;
 	}
 	if (f->arbiter) {
+		check_shared_mac(f, v);
 		check_arbiter_replies(f, v);
 		return;
 	}

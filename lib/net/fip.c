@@ -1045,22 +1045,37 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 		 "%s is also claimed on %s by %s", ip, f->name, mac);
 }
 
+/* An unrelated local interface can have the peer's MAC address, as on cloned machines (A25). */
+static bool is_claim_from_peer(const struct net *net, const struct fip *f,
+			       const struct packet_claim *claim)
+{
+	const struct net_link *link = table_find_link(&net->table, f->address.link);
+
+	return f->query.active && mac_list_has(&f->query.peer, claim->mac) && link &&
+	       memcmp(link->mac, claim->mac, NET_MAC_SIZE) != 0;
+}
+
 static void dispatch_received_arp_or_nd(struct net *net, struct packet_claim *claim, int link,
 					ha_time now)
 {
+	bool is_local;
+
 	/* Every owner has the same virtual MAC address, so only the frame names the sender (A8). */
 	if (virtual_mac_is_in_claim(net, claim))
 		memcpy(claim->mac, claim->frame_source, NET_MAC_SIZE);
-	/* A backup keepalived has a local interface with the MAC address of the remote master. */
-	if (table_is_local_mac(&net->table, claim->mac) && !virtual_mac_is_in_claim(net, claim))
-		/* Ignore a packet from another interface of this node on the same network. */
-		return;
-	if (gateway_handle_reply(net, claim, link, now))
+	/*
+	 * Ignore a packet from another interface of this node on the same network. A backup
+	 * keepalived, however, has a local interface with the MAC address of the remote master.
+	 */
+	is_local =
+		table_is_local_mac(&net->table, claim->mac) && !virtual_mac_is_in_claim(net, claim);
+	if (!is_local && gateway_handle_reply(net, claim, link, now))
 		announce_restart_on_link(net, link, now);
 	for (size_t i = 0; i < net->fips_used; i++) {
 		struct fip *f = &net->fips[i];
 
-		if (f->address.link == link && net_ip_equal(&f->address.ip, &claim->ip))
+		if (f->address.link == link && net_ip_equal(&f->address.ip, &claim->ip) &&
+		    (!is_local || is_claim_from_peer(net, f, claim)))
 			handle_address_claim(net, f, claim, now);
 	}
 }

@@ -648,6 +648,82 @@ def test_pair_ignores_heartbeat_from_before_failover(use_cluster):
     deliver_delayed_heartbeat(use_cluster(Pair().up()))
 
 
+class TwoSwitchPair(Pair):
+    """The heartbeats and the arbiter use eth0. The floating IP is on a second network."""
+
+    ADDRESS = '10.91.0.200'
+    MAC = '02:00:00:00:07:07'
+
+    def __init__(self):
+        super().__init__(detection='1s')
+        self.extra = f'arbiter = "{GATEWAY}"; startup_wait = "3s";'
+        fip = f'{{ type = "fip"; name = "ip"; address = "{self.ADDRESS}/24"; }}'
+        self.groups = f'( {{ name = "web"; resources = ( {fip} ); }} )'
+
+    def start_with(self, commands):
+        """Runs the `ip` commands of each node, and starts the cluster with the group on n1."""
+        self.up(start=False)
+        self.ip('sw', 'link add lan up type bridge')
+        for node in self.names:
+            cable = f'l{node} master lan up type veth peer lan netns {self.ns(node)}'
+            self.ip('sw', f'link add {cable}')
+            self.ip(node, f'addr add 10.91.0.{self.number(node)}/24 dev lan', *commands[node])
+            self.ip(node, 'link set lan up')
+            self.start(node)
+        self.wait('the group to run on n1', self.move_to_n1)
+
+    def move_to_n1(self):
+        self.cli('n1', 'group', 'move', 'web', 'n1', '--wait', check=False)
+        views = [self.status(node) for node in self.names]
+        return self.holders() == ['n1'] and all(
+            s and s.get('view') and len(s['view']['members']) == 2 for s in views
+        )
+
+    def holders(self):
+        return [n for n in self.names if self.ADDRESS in self.ip(n, 'addr').stdout]
+
+    def check_no_takeover_without_heartbeats(self):
+        self.filter_between_nodes(HEARTBEATS)
+        for node in self.names:
+            self.wait_members(node, [node])
+        time.sleep(5)  # twice the longest series of probe rounds
+        assert self.holders() == ['n1']
+        self.filter_between_nodes()
+        self.wait('both nodes to be members', self.move_to_n1)
+
+    def reasons(self, node):
+        return ' '.join(self.status(node)['verdict']['reasons'])
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_with_one_mac_address_does_not_take_over(use_cluster):
+    c = use_cluster(TwoSwitchPair())
+    c.start_with(dict.fromkeys(c.names, [f'link set lan address {c.MAC}']))
+    c.check_no_takeover_without_heartbeats()
+    for node in c.names:
+        c.wait('the warning', lambda n=node: f'MAC address {c.MAC}' in c.reasons(n))
+    c.ip('n2', 'link set lan address 02:00:00:00:07:08')
+    for node in c.names:
+        c.wait('the warning to end', lambda n=node: 'MAC address' not in c.reasons(n))
+    c.ip('sw', 'link set ln1 down')
+    c.power_off('n1')
+    c.wait('the takeover', lambda: c.ADDRESS in c.ip('n2', 'addr').stdout)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_hears_a_peer_that_has_the_mac_address_of_an_unrelated_interface(use_cluster):
+    c = use_cluster(TwoSwitchPair())
+    c.start_with(
+        {
+            'n1': [f'link set lan address {c.MAC}'],
+            'n2': [f'link add other up address {c.MAC} type bridge'],
+        }
+    )
+    c.check_no_takeover_without_heartbeats()
+
+
 @pytest.mark.root
 @pytest.mark.stress
 @pytest.mark.timeout(0)

@@ -231,6 +231,12 @@ static void report_mac(struct pair *p, uint8_t i)
 	take(&p->nodes[i], &(struct core_event){.type = CORE_EVENT_MACS, .macs = {1, {{2, i}}}});
 }
 
+static void report_mac_of_peer(struct pair *p, uint8_t i)
+{
+	take(&p->nodes[i], &(struct core_event){.type = CORE_EVENT_MACS,
+						.macs = {2, {{2, i}, {2, (uint8_t)(1 - i)}}}});
+}
+
 /* Starts a new incarnation with the current configuration. Returns the result of core_new(). */
 static int start(struct pair *p, uint8_t i, bool remembers)
 {

@@ -346,3 +346,22 @@ story a stalled peer is waited for only if it has a lease (A3, K11)
 story an arbiter requires equal votes and takeover by lease (A1)
 	for setting in nodes[n1].votes=2 takeover=TAKEOVER_FENCE
 		two nodes; configure $setting; start(n0,no) = -EINVAL
+
+define both nodes use one MAC address
+	n0 is the owner; call report_mac n0; call report_mac_of_peer n1; wait 1s
+
+story silence is no evidence if both nodes use one MAC address (A25)
+	both nodes use one MAC address; self(n0).has_shared_mac; self(n1).has_shared_mac
+	they lose each other; wait 5s; only n0 serves
+	n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; n1 runs for 100ms; n1 serves
+
+story a shared MAC address prevents neither a move nor the takeover after a clean stop (A25)
+	both nodes use one MAC address
+	n0 gets REQUEST kind=REQUEST_GROUP_MOVE target=n1; wait 2s; n1 serves; n0 waits
+	n1 gets REQUEST kind=REQUEST_GROUP_STOP; wait 2s; n1 waits
+	n1 leaves; they lose each other
+	n0 gets REQUEST kind=REQUEST_GROUP_START target=n0; n0 runs for 2s; n0 serves
+
+story takeovers resume once the MAC addresses differ (A25)
+	both nodes use one MAC address; call report_mac n1; wait 1s; not self(n1).has_shared_mac
+	they lose each other; n1 runs for 2s; n1 serves

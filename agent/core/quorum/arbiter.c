@@ -62,6 +62,16 @@ bool arbiter_peer_has_left(const struct core *c)
 	       other->header.peer[c->self].incarnation == local_hb(c)->incarnation;
 }
 
+const uint8_t *arbiter_find_shared_mac(const struct core *c)
+{
+	const struct mac_list *own = &local_hb(c)->macs;
+
+	for (uint8_t i = 0; c->cfg.arbiter && i < own->n; i++)
+		if (mac_list_has(&get_pair_peer(c)->header.macs, own->mac[i]))
+			return own->mac[i];
+	return NULL;
+}
+
 /*
  * Returns whether this node has a quorum without reaching an arbiter. There are two such cases: the
  * peer has stopped cleanly (A12), or an administrator has confirmed that the peer is off. The

@@ -62,6 +62,9 @@ static bool may_probe_addresses(const struct core *c)
 {
 	unsigned int other = core_pair_peer(c);
 
+	/* The switch would not deliver the peer's reply, and silence would prove nothing (A25). */
+	if (arbiter_find_shared_mac(c) && !arbiter_peer_has_left(c))
+		return false;
 	return !arbiter_ignores_probe_replies(c) &&
 	       (c->arbiter.quorate_since.us ||
 		(arbiter_in_single_node_view(c) && c->peers[other].reachable &&
