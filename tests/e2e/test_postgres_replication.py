@@ -406,7 +406,8 @@ def run_copy(c, signal_file):
 
 
 def cycle_power(c):
-    for node in c.names:
+    """The witness goes first, or a slow test would leave time for an additional promotion."""
+    for node in 'n3', *c.PAIR:
         c.power_off(node)
     for node in c.names:
         c.boot(node)
