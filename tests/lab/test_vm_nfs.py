@@ -214,7 +214,8 @@ def test_export_with_other_options_is_reported():
 @pytest.mark.parametrize(
     'command, reason',
     [
-        ('kill -KILL $(pidof nfsdcld)', 'nfsdcld is not running'),
+        # A check that overlaps with the exit finds the process, but not its pipe.
+        ('kill -KILL $(pidof nfsdcld)', 'nfsdcld'),
         ('kill -KILL $(pidof rpc.statd)', 'rpc.statd'),
         ('kill -STOP $(pidof rpc.mountd)', 'no answer'),
     ],
