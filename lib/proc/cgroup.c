@@ -28,6 +28,8 @@
 #define HOME_LINK "cgroups"
 /* The maximum number of processes that are moved to another cgroup in one pass. */
 #define MOVED_MAX 64
+/* How often a fork is repeated if its cgroup has disappeared. */
+#define FORK_RETRIES 3
 
 /* ---- locating cgroups ---- */
 
@@ -194,7 +196,7 @@ static int create_cgroup(int home, const char *name)
 	return create_and_open_dir(home, name);
 }
 
-pid_t cgroup_fork(int home, const char *name)
+static pid_t try_fork(int home, const char *name)
 {
 	_cleanup_close_ int fd = create_cgroup(home, name);
 	struct clone_args args = {.flags = CLONE_INTO_CGROUP, .exit_signal = SIGCHLD};
@@ -210,6 +212,16 @@ pid_t cgroup_fork(int home, const char *name)
 	 */
 	pid = syscall(SYS_clone3, &args, sizeof args);
 	return pid < 0 ? -errno : (pid_t)pid;
+}
+
+pid_t cgroup_fork(int home, const char *name)
+{
+	pid_t pid = try_fork(home, name);
+
+	/* The previous daemon's helper, as it exits, may remove the empty cgroup and its parent. */
+	for (int i = 0; (pid == -ENOENT || pid == -ENODEV) && i < FORK_RETRIES; i++)
+		pid = try_fork(home, name);
+	return pid;
 }
 
 int cgroup_open_events(int home, const char *name)

@@ -233,7 +233,8 @@ static void stop_tracked(struct fixture *f, const char *cgroup)
 
 	assert_true(job > 0);
 	wait_for_completions(f, answers);
-	assert_true(proc_succeeded(&f->end));
+	if (!proc_succeeded(&f->end))
+		fail_msg("the stop has failed: %s", f->end.text);
 }
 
 /*
