@@ -254,6 +254,24 @@ def test_unreachable_client_is_reported():
     wait('the warning', lambda: count_events(new, 'may have lost locks: 10.77.0.99'))
 
 
+def test_lockd_gets_an_answer_for_a_client_without_locks():
+    """Otherwise it would delay the move by a minute. rpc.statd logs the request."""
+    wait('a healthy cluster', healthy)
+    owner, versions = find_owner(), [client.version for client in clients]
+
+    def count_answers():
+        return guest(owner, 'journalctl -b -t rpc.statd').count('SM_UNMON')
+
+    for client in clients:
+        client.stop()
+    before = count_answers()
+    move(owner)
+    wait('the answer', lambda: count_answers() > before)
+    assert not guest(owner, 'pidof rpc.statd', check=False)
+    clients[:] = map(Client, versions)
+    verify(clients)
+
+
 def test_export_replaced_by_hand_is_restored():
     """The clients are stopped first, because the manual command makes their file handles stale."""
     wait('a healthy cluster', healthy)

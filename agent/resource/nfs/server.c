@@ -21,9 +21,11 @@
 #define THREADS_FILE "/proc/fs/nfsd/threads"
 /* The RuntimeDirectory of NFS_UNIT, which exists while the unit is active. */
 #define UNIT_DIRECTORY "/run/holdfast-nfs"
-#define POLL_MS	       5
-#define TRACKING_TRIES 3
-#define START_CHECK_S  15
+/* The state directory of the rpc.statd that runs during a stop. */
+#define STAND_IN_DIRECTORY "/run/holdfast-statd"
+#define POLL_MS		   5
+#define TRACKING_TRIES	   3
+#define START_CHECK_S	   15
 
 #define COMMAND(...) ((char *[]){__VA_ARGS__, NULL})
 
@@ -79,23 +81,50 @@ static int end_daemon(struct nfs_daemons *found, enum nfs_daemon daemon)
 	return r < 0 ? nfs_fail(r, "%s does not exit", nfs_daemon_name(daemon)) : 0;
 }
 
+static int start_statd(char *directory)
+{
+	return run(COMMAND("rpc.statd", "--no-notify", "--state-directory-path", directory));
+}
+
+/*
+ * A lockd that shuts down calls rpc.statd for each client without a lock, and waits a minute if
+ * there is none. This rpc.statd answers, but has no records to delete. A failure only costs time.
+ */
+static void start_stand_in_statd(void)
+{
+	static const char *const paths[] = {STAND_IN_DIRECTORY, STAND_IN_DIRECTORY "/sm"};
+	const struct passwd *account = nfs_daemon_find_statd_account();
+
+	/* rpc.statd runs as the owner of its directory. */
+	for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+		if (mkdir(paths[i], 0700) == 0 && account)
+			(void)!lchown(paths[i], account->pw_uid, account->pw_gid);
+	(void)start_statd(STAND_IN_DIRECTORY);
+}
+
 /*
  * rpc.statd ends first, because a lockd that shuts down has it delete the records of the clients.
  * nfsdcld ends last, because nfsd threads wait for its replies (NF7).
  */
 static int stop_threads_and_daemons(struct nfs_daemons *found)
 {
+	const bool stops_lockd = found->pid[NFS_LOCKD] && nfs_server_count_threads() > 0;
 	int r = end_daemon(found, NFS_NOTIFIER);
 
 	if (r >= 0)
 		r = end_daemon(found, NFS_STATD);
 	if (r < 0)
 		return r;
+	if (stops_lockd)
+		start_stand_in_statd();
 	if (write_kernel_file(THREADS_FILE, "0\n") < 0 && nfs_server_count_threads() != 0)
 		(void)run(COMMAND("rpc.nfsd", "0")); /* mounts /proc/fs/nfsd first */
 	if (nfs_server_count_threads() != 0)
 		return nfs_fail(-EBUSY, "the threads of nfsd are still running");
-	return end_daemon(found, NFS_CLD);
+	if (stops_lockd)
+		*found = nfs_daemons_find();
+	r = end_daemon(found, NFS_CLD);
+	return r < 0 ? r : end_daemon(found, NFS_STATD);
 }
 
 int nfs_server_stop(void)
@@ -245,8 +274,7 @@ static int start_daemons(const struct nfs_server *server)
 	(void)snprintf(cld, sizeof cld, "%s/" NFS_STATE_CLD, server->state_directory);
 	(void)snprintf(statd, sizeof statd, "%s/" NFS_STATE_STATD, server->state_directory);
 	r = run(COMMAND("nfsdcld", "--storagedir", cld));
-	return r < 0 ? r
-		     : run(COMMAND("rpc.statd", "--no-notify", "--state-directory-path", statd));
+	return r < 0 ? r : start_statd(statd);
 }
 
 /* nfsdcld detaches before it opens its database. It is ready once it watches for the pipe. */
