@@ -171,7 +171,10 @@ soak: $(PROGRAMS) ## endurance test with real daemons: make soak [MINUTES=10] [F
 soak-faults: $(PROGRAMS) $(B)/test/fence_pdu ## random faults, faulty fence devices and maintenance on two and three nodes (root): make soak-faults [ROUNDS=500] [SEED=0] [CLUSTERS=10] [REPLAY=SEED]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/soak/run --rounds $(or $(ROUNDS),500) --seed $(or $(SEED),0) --jobs $(or $(CLUSTERS),10) $(if $(REPLAY),--replay $(REPLAY))
-.PHONY: soak-faults
+soak-admin: $(PROGRAMS) $(B)/test/fence_pdu ## a random administrator on containers that boot systemd (root): make soak-admin [STEPS=1000] [SEED=0] [TREE=DIR] [COMMIT=ID]
+	$(needs) check
+	$(Q)BUILD=$(B) tests/soak/admin $(STEPS:%=--steps %) $(SEED:%=--seed %) $(TREE:%=--tree %) $(COMMIT:%=--commit %)
+.PHONY: soak-faults soak-admin
 DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel holdfast-tcp $(if $(filter 1,$(KEEP)),holdfast-rest holdfast-tool))
 demo: ##! show a failover in a cluster on this machine; KEEP=1 leaves the cluster running
 	$(needs) demo

@@ -588,13 +588,13 @@ groups = {self.groups or self.default_groups()};
                 os.chmod(f'{self.dir}/{name}', 0o755)
         return f'{self.dir}/{programs[0]}'
 
-    def start_watch(self, arp='router'):
+    def start_watch(self, arp='router', client='10.90.0.254', address=VIP):
         """Starts the client. `arp` is 'router' or 'host': see PROBE_ARP in probe.c."""
         if self.client:  # The previous client must release its ports.
             self.client.terminate()
             self.client.wait()
         path = f'{self.dir}/watch-{len(self.processes)}'
-        args = [self.probe, 'watch', 'eth0', '10.90.0.254', VIP, str(PORT)]
+        args = [self.probe, 'watch', 'eth0', client, address, str(PORT)]
         args += [f'{n}={self.macs[n]}' for n in self.names if n not in self.witnesses]
         out = open(path, 'wb')
         p = subprocess.Popen(

@@ -14,7 +14,7 @@ from pathlib import Path
 import pexpect
 
 import loop_device
-from lib import BUILD, TOP, WAIT_TIMEOUT, build_helper, report, sh
+from lib import BUILD, TOP, WAIT_TIMEOUT, build_helper, check, report, sh
 from power import PoweredCluster
 
 ENVIRONMENT = {
@@ -83,11 +83,15 @@ class Machines(PoweredCluster):
         for disks in self.disks.values():
             disks.update(dict.fromkeys(paths, loop_device.attach(image)))
 
+    def install(self, image):
+        """Installs Holdfast in the image that all nodes boot from."""
+        sh('env', f'DESTDIR={image}', f'BUILD={BUILD}', f'{TOP}/packaging/install-files')
+
     def up(self, start=True):
         image = Path(self.dir, 'image')
         (image / 'usr/lib').mkdir(parents=True)
         (image / 'lib').symlink_to('usr/lib')
-        sh('env', f'DESTDIR={image}', f'BUILD={BUILD}', f'{TOP}/packaging/install-files')
+        self.install(image)
         self.make_net()
         for node in self.names:
             self.start(node)
@@ -145,16 +149,20 @@ class Machines(PoweredCluster):
     def write(self, node, path, text):
         self.run(node, f"mkdir -p {os.path.dirname(path)}; cat >{path} <<'END.'\n{text}END.")
 
+    def login_prefix(self, node):
+        """Returns the arguments that run a command on the node, outside all of its units."""
+        pid = self.init_pid(node)
+        check(pid, f'{node} is not running')
+        join_cgroup = 'mkdir -p $0 && echo $$ >$0/cgroup.procs && exec "$@"'
+        cgroup = f'/proc/{pid}/root/sys/fs/cgroup/terminal'
+        return ['sh', '-c', join_cgroup, cgroup, 'nsenter', '-a', f'-t{pid}']
+
     def terminal(self, host, script):
         if host == 'client':
             return Terminal(['nsenter', f'--net=/run/netns/{self.ns("c")}'], script)
-        pid = self.init_pid(host)
-        assert pid, f'{host} is not running'
         if 'apt install' in script:
             script = f'apt-get -qq update\n{script}'
-        join_cgroup = 'mkdir -p $0 && echo $$ >$0/cgroup.procs && exec "$@"'
-        cgroup = f'/proc/{pid}/root/sys/fs/cgroup/terminal'
-        return Terminal(['sh', '-c', join_cgroup, cgroup, 'nsenter', '-a', f'-t{pid}'], script)
+        return Terminal(self.login_prefix(host), script)
 
     def run(self, host, script, status=0):
         """Runs shell commands on a node or on 'client', and returns their output."""

@@ -1,0 +1,266 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The oracles of the random administrator.
+
+What runs where is known from the services' ledger (tests/e2e/writer.c) and from the replies to a
+client. What should run follows from the administrator's own notes. Holdfast's status is only ever
+compared with those two.
+"""
+import dataclasses
+import typing
+
+from admin_rigs import HOSTS
+
+SECOND = 1000000
+FRESH_US = SECOND // 2  # A service runs if its last write or reply is at most this old.
+CERTAIN, POSSIBLE = 'certain', 'possible'
+
+
+class Violation(Exception):
+    def __init__(self, oracle, text):
+        super().__init__(f'{oracle}: {text}')
+        self.oracle = oracle
+
+
+@dataclasses.dataclass
+class Instance:
+    """One process of a service. Times are microseconds of CLOCK_MONOTONIC."""
+
+    service: str
+    node: str
+    started: int
+    is_by_hand: bool
+    last_write: int = 0
+    stopping: int = None
+    has_exited: bool = False
+
+
+class Ledger:
+    """Follows the ledger, and checks the safety properties on every line."""
+
+    def __init__(self, path, resources):
+        self.path, self.offset, self.resources = path, 0, resources
+        self.instances = {}  # (service, node, start time) -> Instance
+        self.newest = {}  # service -> the instance that started last
+        self.unordered = set()  # the groups whose stop order is not Holdfast's responsibility
+        self.history = []  # (time, text) for all events except writes
+
+    def read(self):
+        with open(self.path, 'rb') as file:
+            file.seek(self.offset)
+            lines = file.readlines()
+        for line in lines:
+            if line.endswith(b'\n'):
+                self.offset += len(line)
+                time, service, node, started, event = line.decode('ascii').split()
+                self.record(int(time), (service, node, int(started)), event)
+
+    def record(self, time, key, event):
+        if event != 'write':
+            self.history.append((time, f'{key[0]} on {key[1]}: {event}'))
+        if event.startswith('start'):
+            self.instances[key] = self.newest[key[0]] = Instance(*key, event == 'start-by-hand')
+        instance = self.instances[key]
+        if event == 'stopping':
+            instance.stopping = time
+        elif event == 'exit':
+            instance.has_exited = True
+        elif event == 'write':
+            instance.last_write = time
+            self.check_single_writer(instance)
+            self.check_stop_order(instance)
+
+    def check_single_writer(self, instance):
+        newest = self.newest[instance.service]
+        if newest is not instance:
+            raise Violation(
+                'two-writers',
+                f'{instance.service} wrote on {instance.node} after it had started on '
+                f'{newest.node}',
+            )
+
+    def check_stop_order(self, instance):
+        resource = self.resources[instance.service]
+        needed = self.newest.get(resource.depends)
+        if (
+            needed
+            and needed.node == instance.node
+            and (needed.stopping or 0) > instance.started
+            and resource.group not in self.unordered
+        ):
+            raise Violation(
+                'stop-order',
+                f'{needed.service} was told to stop on {needed.node} while {instance.service}, '
+                'which depends on it, was still running',
+            )
+
+    def running(self, since):
+        """Returns the instance of each service that has written since that time."""
+        return {
+            service: instance
+            for service, instance in self.newest.items()
+            if instance.last_write >= since and not instance.has_exited
+        }
+
+
+class Observation(typing.NamedTuple):
+    nodes: dict  # resource -> the node on which it runs
+    is_client_served: bool
+
+
+def observe(ledger, watch, since):
+    """Returns what has been running since that time, and is still running."""
+    since = max(since, watch.now() - FRESH_US)
+    ledger.read()
+    nodes = {service: instance.node for service, instance in ledger.running(since).items()}
+    senders = [sender for _, sender in watch.replies(since)]
+    direct = [sender[1:] for sender in senders if sender[0] == '=']
+    if direct:
+        nodes['ip'] = direct[-1]
+    return Observation(nodes, nodes.get('ip') in senders)
+
+
+def check_single_address(watch, since):
+    if both := watch.overlap_ms(since, watch.now()):
+        raise Violation('two-owners', f'two nodes answered for the floating IP for {both} ms')
+
+
+@dataclasses.dataclass
+class Outage:
+    """A node that the administrator or a fault has taken out of service."""
+
+    node: str
+    repair: typing.Callable
+    # Returns false once the cluster has ended the outage itself, for example by a power cycle.
+    holds: typing.Callable
+    # In a partition of two nodes, either node may be the one that continues.
+    is_symmetric: bool = False
+
+
+class Notes:
+    """What the administrator has asked for, and what is broken.
+
+    A setting is a tuple such as ('standby', 'n1'). It is CERTAIN after its command has succeeded,
+    and POSSIBLE if a command that sets or clears it has failed or was interrupted.
+    """
+
+    def __init__(self, resources):
+        self.resources = resources
+        self.groups = list(dict.fromkeys(resource.group for resource in resources.values()))
+        self.settings = {}
+        self.outage = None
+        self.owners = dict.fromkeys(self.groups, HOSTS[0])  # where each group ran last
+        self.diverged = None  # a node whose daemon has started with an edited file
+
+    def members(self, group):
+        return [name for name, resource in self.resources.items() if resource.group == group]
+
+    def subjects(self, kind):
+        return [subject for other, subject in self.settings if other == kind]
+
+    def maintenance(self, group):
+        """Returns CERTAIN, POSSIBLE or None. Only a node's maintenance ends with a failover."""
+        found = [self.settings.get(('maintenance', scope)) for scope in ('cluster', group)]
+        if CERTAIN in found:
+            return CERTAIN
+        if POSSIBLE in found or ('maintenance', self.owners[group]) in self.settings:
+            return POSSIBLE
+        return None
+
+    def usable_hosts(self):
+        excluded = self.subjects('standby') + self.subjects('maintenance')
+        if self.outage:
+            if self.outage.is_symmetric and excluded:
+                return []
+            excluded.append(self.outage.node)
+        return [node for node in HOSTS if node not in excluded]
+
+    def is_wanted(self, group):
+        """Returns whether no part of the group may have been stopped on purpose."""
+        return not {group, *self.members(group)} & set(self.subjects('stopped'))
+
+    def must_run(self, group):
+        return bool(
+            self.is_wanted(group)
+            and self.usable_hosts()
+            and not self.maintenance(group)
+            and not self.diverged
+            and ('failing', group) not in self.settings
+        )
+
+    def must_not_run(self, group):
+        return self.settings.get(('stopped', group)) == CERTAIN and not self.maintenance(group)
+
+    def serving_node(self, group, seen):
+        """Returns the node on which the whole group runs, or None."""
+        nodes = {seen.nodes.get(name) for name in self.members(group)}
+        if len(nodes) > 1 or 'ip' in self.members(group) and not seen.is_client_served:
+            return None
+        return nodes.pop()
+
+    def describe(self, group, seen):
+        return ', '.join(
+            f'{name} on {seen.nodes[name]}' if name in seen.nodes else f'{name} nowhere'
+            for name in self.members(group)
+        )
+
+
+def check_service(notes, seen):
+    """Checks that each group is served if it can be, and stopped if it was told to stop."""
+    for group in notes.groups:
+        if notes.must_run(group) and not notes.serving_node(group, seen):
+            raise Violation('not-served', f'group {group}: {notes.describe(group, seen)}')
+        if notes.must_not_run(group) and set(notes.members(group)) & set(seen.nodes):
+            raise Violation('not-stopped', f'group {group}: {notes.describe(group, seen)}')
+
+
+def check_group_status(notes, seen, node, status):
+    for entry in status['groups']:
+        group, actual = entry['name'], notes.serving_node(entry['name'], seen)
+        claimed = entry['current'] if entry['status'] == 'Online' else None
+        if status['verdict']['level'] == 'healthy' and not actual:
+            raise Violation('status', f'{node} says "healthy": {notes.describe(group, seen)}')
+        is_predictable = notes.must_run(group) or notes.must_not_run(group)
+        if is_predictable and claimed != actual:
+            raise Violation(
+                'status',
+                f'{node} says that group {group} is {entry["status"]} on {entry["current"]}: '
+                f'{notes.describe(group, seen)}',
+            )
+
+
+def check_status(notes, seen, statuses):
+    """Compares the status of each node, which is None if it did not reply, with the facts."""
+    outage = notes.outage
+    is_out = outage and outage.holds()
+    working = {node for node in statuses if node not in (outage and outage.node, notes.diverged)}
+    if outage and outage.is_symmetric:
+        working = set()
+    for node, status in statuses.items():
+        level = status and status['verdict']['level']
+        if is_out and level == 'healthy':
+            raise Violation('status', f'{node} says "healthy" while {outage.node} is out')
+        if node not in working:
+            continue
+        if not status:
+            raise Violation('no-member', f'holdfastd on {node} does not reply')
+        members = set((status.get('view') or {}).get('members', ()))
+        if not working <= members and not notes.diverged:
+            raise Violation('no-member', f'{node} has the members {sorted(members)}')
+        check_group_status(notes, seen, node, status)
+        if level in ('down', 'no quorum') and all(map(notes.must_run, notes.groups)):
+            raise Violation('status', f'{node} says "{level}" while all groups are served')
+
+
+def check_healthy(statuses):
+    """Checks the verdict of a cluster in which everything has been repaired and undone."""
+    for node, status in statuses.items():
+        verdict = status['verdict']
+        if verdict['level'] != 'healthy':
+            raise Violation('not-healthy', f'{node} says {verdict["level"]}: {verdict["reasons"]}')
+
+
+def check_undisturbed(before, after):
+    """Checks that the instances that ran before a step are still running after it."""
+    for service, instance in before.items():
+        if after.get(service) is not instance:
+            raise Violation('interrupted', f'{service} on {instance.node} was stopped')

@@ -1,0 +1,386 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The clusters of the random administrator: their services, their hardware and their faults."""
+import contextlib
+import os
+import shutil
+import signal
+import subprocess
+import typing
+from pathlib import Path
+
+import lib
+from lib import PORT, build_helper, sh
+from machines import ENVIRONMENT, Machines
+
+ADDRESS = '10.0.0.100'
+HOSTS = ('n1', 'n2')
+LEDGER = '/var/soak/ledger'
+WATCHDOG_LOG = '/var/soak/watchdog'
+MONITOR = 'web-check'
+OCF_AGENT = '/usr/lib/ocf/resource.d/soak/service'
+TIMEOUTS = 'start_timeout = "8s"; stop_timeout = "8s";'
+
+# The init script of the exec resource is also the OCF agent and the health check.
+CONTROL_SCRIPT = f'''#!/bin/sh
+name=${{2:-$OCF_RESKEY_name}}
+file=/run/$name.pid
+runs() {{ [ -s "$file" ] && ! flock -n -s "$file" true; }}
+case $1 in
+meta-data)
+    echo '<?xml version="1.0"?><resource-agent name="service"><version>1.0</version>
+<parameters><parameter name="name" required="1"><content type="string"/></parameter>
+</parameters><actions><action name="start" timeout="5s"/><action name="stop" timeout="5s"/>
+<action name="monitor" timeout="5s" interval="1s"/></actions></resource-agent>' ;;
+start)
+    runs && exit 0
+    setsid writer {LEDGER} "$name" </dev/null >/dev/null 2>&1 &
+    until runs; do sleep 0.02; done ;;
+stop)
+    runs || exit 0
+    read -r pid <"$file"
+    kill "$pid"
+    kill -CONT "$pid"
+    flock -s "$file" true ;;
+monitor)
+    runs || exit 7
+    read -r pid <"$file"
+    ! grep -q '^State:.T' "/proc/$pid/status" ;;
+validate-all) ;;
+*) exit 3 ;;
+esac
+'''
+
+
+def service_unit(name, header='', seconds=''):
+    return f'''[Unit]
+StartLimitIntervalSec=0
+{header}
+[Service]
+Type=exec
+ExecStart=/usr/bin/writer {LEDGER} {name} {seconds}
+'''
+
+
+UNITS = {
+    'db.service': service_unit('db'),
+    'app.service': service_unit('app'),
+    'part.service': service_unit('part', 'PartOf=parts.target'),
+    'parts.target': '[Unit]\nWants=part.service\n',
+    'wanted.service': service_unit('wanted'),
+    'wants.target': '[Unit]\nWants=wanted.service\n',
+    'job.service': service_unit('job', seconds=3),
+    'job.timer': '[Timer]\nOnActiveSec=10ms\nOnUnitInactiveSec=100ms\nAccuracySec=10ms\n',
+}
+# The device has a slice of its own, which keeps running when the rest of the node hangs.
+WATCHDOG_UNITS = {
+    'watchdog-device.service': f'''[Unit]
+DefaultDependencies=no
+[Service]
+Slice=hardware.slice
+CPUSchedulingPolicy=fifo
+CPUSchedulingPriority=99
+ExecStartPre=mkdir /dev/emulated
+ExecStart=sh -c "sleep infinity | watchdog_device /dev/emulated >{WATCHDOG_LOG}"
+ExecStartPost=sh -c "until [ -e /dev/emulated/watchdog ]; do sleep 0.02; done"
+''',
+    'hardware.slice': '[Unit]\nDefaultDependencies=no\n',
+    'holdfast.service.d/watchdog.conf': (
+        '[Unit]\nWants=watchdog-device.service\nAfter=watchdog-device.service\n'
+    ),
+}
+
+
+class Resource(typing.NamedTuple):
+    """A resource. Except for the floating IP, its work is done by a writer with the same name."""
+
+    name: str
+    group: str
+    kind: str
+    unit: str = None
+    depends: str = None
+
+    def config(self):
+        if self.kind == 'fip':
+            keys = f'type = "fip"; address = "{ADDRESS}/24"; check = "50ms";'
+        elif self.unit:
+            keys = f'type = "systemd"; unit = "{self.unit}";'
+        elif self.kind == 'ocf':
+            keys = (
+                f'type = "ocf"; agent = "soak:service"; parameters = {{ name = "{self.name}"; }};'
+            )
+        else:
+            keys = 'type = "exec"; ' + ' '.join(
+                f'{verb} = [ "{OCF_AGENT}", "{verb}", "{self.name}" ];'
+                for verb in ('start', 'stop')
+            )
+        depends = f' depends = "{self.depends}-r";' if self.depends else ''
+        return f'{{ name = "{self.name}-r"; {keys} {TIMEOUTS}{depends} }}'
+
+    def command_by_hand(self, verb):
+        if not self.unit:
+            return f'BY_HAND=1 {OCF_AGENT} {verb} {self.name}'
+        behind_unit = f' {self.name}.service' if verb == 'stop' and self.kind != 'service' else ''
+        return f'systemctl {verb} {self.unit}{behind_unit}'
+
+
+# A resource is listed after the resource that it depends on.
+RESOURCES = (
+    Resource('db', 'web', 'service', 'db.service'),
+    Resource('app', 'web', 'service', 'app.service', depends='db'),
+    Resource('ip', 'web', 'fip', depends='app'),
+    Resource('store', 'scripts', 'ocf'),
+    Resource('queue', 'scripts', 'exec', depends='store'),
+    Resource('part', 'batch', 'target', 'parts.target'),
+    Resource('wanted', 'batch', 'loose-target', 'wants.target'),
+    Resource('job', 'batch', 'timer', 'job.timer'),
+)
+KINDS = sorted({resource.kind for resource in RESOURCES} - {'fip'})
+
+
+def select_resources(kinds):
+    """Returns the floating IP and the resources of the given kinds, by name."""
+    chosen = {r.name: r for r in RESOURCES if r.kind in ('fip', *kinds)}
+    return {
+        name: r if r.depends in chosen else r._replace(depends=None) for name, r in chosen.items()
+    }
+
+
+class Rig(Machines):
+    """Containers that reboot, power off and are reset by their watchdogs like real machines."""
+
+    title = None
+    size, heartbeat_link = 2, 1
+    has_services = True
+    has_watchdog = has_fencing = False
+    cluster_keys = ''
+
+    def __init__(self, kinds, source_tree):
+        super().__init__(nodes=self.size)
+        self.source_tree = source_tree  # None selects the build of this tree
+        self.resources = select_resources(kinds)
+        self.boot_delay = 0.1
+        self.boots = dict.fromkeys(self.names, 0)
+        self.unplugged = set()  # (node, link)
+        self.ledger_path = f'{self.dir}/ledger'
+        self.env['PROBE_PERIOD_US'] = '20000'
+
+    # ---- Setup ----
+    def node_entry(self, node):
+        keys = 'witness = true; ' * (node not in HOSTS)
+        keys += f'fence = ( {{ devices = "bmc-{node}"; }} ); ' * self.has_fencing
+        address = self.address(node, self.heartbeat_link)
+        return f'{{ name = "{node}"; links = [ "{address}" ]; {keys}}}'
+
+    def group_entry(self, group):
+        resources = ',\n    '.join(r.config() for r in self.resources.values() if r.group == group)
+        return (
+            f'{{ name = "{group}"; comment = "revision 0"; nodes = [ "n1", "n2" ]; '
+            f'failover_limit = 0; resources = (\n    {resources} ); }}'
+        )
+
+    def config_text(self, node=None):
+        """Returns a configuration in which every timeout and every penalty is short."""
+        groups = dict.fromkeys(resource.group for resource in self.resources.values())
+        check, target = f'"{OCF_AGENT}", "monitor", "app"', 'app'
+        if 'app' not in self.resources:
+            check, target = '"/usr/bin/true"', 'ip'
+        separator = ',\n  '
+        return f'''cluster = {{ name = "soak"; {self.cluster_keys}
+  detection_time = "500ms"; stall_timeout = "3s"; failure_expiry = "1s";
+  flap_limit = 8; flap_window = "8s"; quarantine = "1s"; quarantine_max = "1s"; }};
+nodes = ( {separator.join(map(self.node_entry, self.names))} );
+groups = ( {separator.join(map(self.group_entry, groups))} );
+monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
+  target = "{target}-r"; interval = "500ms"; timeout = "5s"; first_wait = "2s"; restarts = 1; }} );
+{self.other_sections()}
+'''
+
+    def other_sections(self):
+        return ''
+
+    def install(self, image):
+        if self.source_tree:
+            script = f'{self.source_tree}/packaging/install-files'
+            sh('env', f'DESTDIR={image}', 'BUILD=build', script)
+        else:
+            super().install(image)
+        units = {**UNITS, **(WATCHDOG_UNITS if self.has_watchdog else {})}
+        files = {f'/usr/lib/systemd/system/{name}': text for name, text in units.items()}
+        files['/usr/lib/systemd/journald.conf.d/soak.conf'] = (
+            '[Journal]\nStorage=persistent\nReadKMsg=no\n'
+        )
+        files[OCF_AGENT] = CONTROL_SCRIPT
+        for path, text in files.items():
+            file = Path(f'{image}{path}')
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(text, encoding='ascii')
+        os.chmod(f'{image}{OCF_AGENT}', 0o755)
+        for helper in 'writer', 'watchdog_device':
+            shutil.copy(build_helper(helper), image / 'usr/bin')
+        Path(self.ledger_path).touch()
+        for node in self.names:
+            self.disk_path(node, LEDGER).parent.mkdir(parents=True)
+            os.link(self.ledger_path, self.disk_path(node, LEDGER))
+
+    def create(self):
+        self.up()
+        for node in self.names:
+            self.path(node, '/etc/holdfast/bmc.secret').touch(0o600)
+            self.path(node, '/etc/holdfast/bmc.secret').write_text('secret\n')
+            self.path(node, '/etc/holdfast/scripts').mkdir()
+            shutil.copy('/usr/bin/true', self.path(node, '/etc/holdfast/scripts/nothing'))
+        self.create_cluster(self.config_text())
+        self.start_watch(client=self.address('c', 0), address=ADDRESS)
+
+    def disk_path(self, node, path):
+        """Like path(), for files below /var, but also works while the node is off."""
+        return Path(f'{self.dir}/{node}/root{path}')
+
+    def make_host(self, name):
+        super().make_host(name)
+        for node, link in list(self.unplugged):
+            if node == name:
+                self.port(node, link, False)
+
+    def start(self, node, programs=None):
+        self.disk_path(node, WATCHDOG_LOG).unlink(missing_ok=True)
+        self.responders[node] = self.spawn(
+            node, [self.probe, 'respond', node, str(PORT)], f'{node}.responder'
+        )
+        super().start(node)
+        self.boots[node] += 1
+
+    # ---- Hardware ----
+    def boot_powered_nodes(self):
+        while not self.ended.wait(0.03):
+            for node in list(self.agents):
+                try:
+                    self.follow_firmware(node)
+                    self.boot_after_delay(node)
+                except (lib.Failure, OSError) as error:
+                    self.trouble.append(f'{node} did not boot: {error}')
+
+    def follow_firmware(self, node):
+        """Carries out a reboot or power-off that the node or its watchdog has asked for."""
+        if not self.has_power(node):
+            return
+        # reboot(2) in a PID namespace ends its init with SIGHUP, or with SIGINT for a power-off.
+        status = self.agents[node].poll()
+        if status == -signal.SIGINT:
+            self.die(node)
+        elif status == -signal.SIGHUP or self.has_watchdog_expired(node):
+            self.crash(node)
+            if self.bmc[node].power() == '1':
+                sh(f'{self.bmc[node].dir}/machine', '1')
+
+    def has_watchdog_expired(self, node):
+        with contextlib.suppress(FileNotFoundError):
+            return ' reset ' in self.disk_path(node, WATCHDOG_LOG).read_text(encoding='ascii')
+        return False
+
+    def has_power(self, node):
+        return os.path.exists(f'/run/netns/{self.ns(node)}')
+
+    def power_on(self, node):
+        if not self.has_power(node) and not os.path.exists(f'{self.dir}/{node}.boot'):
+            self.press_power_button(node)
+
+    def set_cables(self, node, links, is_plugged):
+        """Pulls or plugs cables. A pulled cable stays pulled when the node reboots."""
+        with self.locked(node):
+            for link in links:
+                (self.unplugged.discard if is_plugged else self.unplugged.add)((node, link))
+                if self.has_power(node):
+                    self.port(node, link, is_plugged)
+
+    def set_frozen(self, node, is_frozen):
+        """Freezes or thaws all processes of the node. Its kernel and its watchdog keep running."""
+        with contextlib.suppress(OSError):
+            for cgroup in self.path(node, '/sys/fs/cgroup').iterdir():
+                if cgroup.is_dir() and cgroup.name != 'hardware.slice':
+                    (cgroup / 'cgroup.freeze').write_text(str(int(is_frozen)))
+
+    # ---- Processes ----
+    def tree(self, node):
+        pids = [self.agents[node].pid] if self.agents[node].poll() is None else []
+        for pid in pids:
+            with contextlib.suppress(OSError):
+                pids += map(int, Path(f'/proc/{pid}/task/{pid}/children').read_text().split())
+        return pids
+
+    def holdfast_processes(self, node):
+        """Returns (name, pid) for holdfastd and its helpers, parents first."""
+        found = []
+        for pid in self.tree(node):
+            with contextlib.suppress(OSError):
+                name = Path(f'/proc/{pid}/comm').read_text().strip()
+                if name.startswith(('holdfastd', 'holdfast-')):
+                    found.append((name, pid))
+        return found
+
+    def find_daemon(self, node):
+        return next((p for name, p in self.holdfast_processes(node) if name == 'holdfastd'), None)
+
+    @staticmethod
+    def send_signal(pid, number):
+        with contextlib.suppress(ProcessLookupError):
+            if pid:
+                os.kill(pid, number)
+
+    def start_shell(self, node, script):
+        return subprocess.Popen(
+            [*self.login_prefix(node), 'sh', '-ec', f'cd\n{script}'],
+            env=ENVIRONMENT,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            errors='replace',
+            start_new_session=True,
+        )
+
+    def status(self, node):
+        """Returns the status, or None if the daemon does not reply promptly."""
+        with contextlib.suppress(OSError, KeyError, ValueError):
+            with lib.Varlink(self.socket(node)) as daemon:
+                daemon.sock.settimeout(0.5)
+                return daemon.status()
+        return None
+
+    def journal(self, node):
+        directory = self.disk_path(node, '/var/log/journal')
+        command = 'journalctl', f'--directory={directory}', '--output=short-monotonic', '--quiet'
+        return sh(*command, check=False, errors='replace').stdout
+
+
+class Pair(Rig):
+    title = 'two nodes and an arbiter, with a floating IP'
+    heartbeat_link, has_services = 0, False
+    cluster_keys = 'arbiter = "10.0.0.254";'
+
+
+class Watchdog(Rig):
+    title = 'two nodes and a witness, with watchdogs'
+    size, has_watchdog = 3, True
+
+    def other_sections(self):
+        return 'agent = { watchdog = { device = "/dev/emulated/watchdog"; timeout = "2s"; }; };'
+
+
+class Fenced(Rig):
+    title = 'two nodes with IPMI fencing'
+    has_fencing = True
+    cluster_keys = 'takeover = "fence";'
+
+    def other_sections(self):
+        devices = ',\n  '.join(
+            f'{{ name = "bmc-{node}"; {self.ipmi(node, agent="fence_holdfast_ipmi")} }}'
+            for node in self.names
+        ).replace(self.dir, '/etc/holdfast')
+        return (
+            'fencing = { priority_delay = "2s"; retry_wait = "1s"; check_interval = "5s";\n'
+            f'  devices = ( {devices} ); }};'
+        )
+
+
+RIGS = {'pair': Pair, 'watchdog': Watchdog, 'fenced': Fenced}

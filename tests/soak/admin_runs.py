@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Runs a sequence of steps on a new cluster, and shortens a sequence that fails."""
+import contextlib
+import dataclasses
+import io
+import random
+import subprocess
+import time
+import traceback
+
+import lib
+from admin_oracles import Ledger, Violation
+from admin_rigs import RIGS
+from admin_session import Session
+from admin_steps import Generator, Step
+
+RIG_CYCLE = ('watchdog', 'fenced', 'watchdog', 'fenced', 'pair')
+
+
+@dataclasses.dataclass
+class Result:
+    steps: list = dataclasses.field(default_factory=list)  # includes the step that has failed
+    violation: Violation = None
+
+
+def choose_kinds(seed, rig):
+    """Returns the kinds of resources for a run. They vary, so that a defect of one kind does not
+    end every run before it reaches the others."""
+    if not RIGS[rig].has_services:
+        return []
+    chance = random.Random(f'kinds {seed}')
+    kinds = [kind for kind in ('service', 'exec', 'ocf') if chance.random() < 0.7] or ['exec']
+    return kinds + chance.choice([[], [], [], ['target'], ['loose-target'], ['timer']])
+
+
+def random_steps(seed, count):
+    def steps(session):
+        generator = Generator(seed)
+        for _ in range(count - 1):
+            yield generator.next_step(session)
+        yield Step('restore', {})
+
+    return steps
+
+
+def given_steps(sequence):
+    """Skips the steps whose preconditions do not hold, so that any subsequence can be run."""
+    return lambda session: (step for step in sequence if step.applies(session))
+
+
+def run_steps(rig, steps, logs=None, show=lambda text: None):
+    """Runs `steps(session)` on the rig, which it creates and removes. Saves the logs if asked."""
+    result, session = Result(), Session(rig, Ledger(rig.ledger_path, rig.resources))
+    try:
+        rig.create()
+        session.settle()
+        for step in steps(session):
+            result.steps.append(step)
+            session.note(f'---- step {len(result.steps)}: {step}')
+            start = time.monotonic()
+            step.run(session)
+            show(f'{len(result.steps):4} {time.monotonic() - start:4.1f}s {step}')
+        session.check_crashes()
+    except Violation as violation:
+        result.violation = violation
+    except (AssertionError, OSError, subprocess.SubprocessError):
+        result.violation = Violation('error', traceback.format_exc(limit=-3))
+    finally:
+        try:
+            if logs:
+                session.note(f'---- {result.violation or "the end"}')
+                for node in rig.agents if result.violation else ():
+                    session.note(f'{node}: {(rig.status(node) or {}).get("verdict")}')
+                session.save_logs(logs)
+        finally:
+            with contextlib.redirect_stdout(io.StringIO()):
+                rig.close()
+    return result
+
+
+def shorten(steps, fails, has_time):
+    """Returns a subsequence that still fails. `fails(steps)` returns the steps that it ran up to
+    the same violation, or None.
+
+    Every attempt needs a new cluster, and the cause is mostly recent. The search therefore tries
+    ever longer tails first, and then removes ever smaller blocks of steps.
+    """
+    length = 1
+    while length < len(steps) and has_time():
+        steps = fails(steps[-length:]) or steps
+        length *= 2
+    size = len(steps) // 2
+    while size:
+        start = 0
+        while start + size < len(steps) and has_time():
+            shorter = fails(steps[:start] + steps[start + size :])
+            steps, start = (shorter, start) if shorter else (steps, start + size)
+        size //= 2
+    return steps
+
+
+def build_commit(commit):
+    """Builds a commit below the build directory, and returns its source tree."""
+    name = lib.sh('git', '-C', lib.TOP, 'rev-parse', '--short', commit).stdout.strip()
+    tree = f'{lib.BUILD}/soak-admin/tree-{name}'
+    script = '[ -d "$2" ] || git clone -qsn "$0" "$2"; cd "$2"; git checkout -q "$1"; make -sj2'
+    subprocess.run(['sh', '-ec', script, lib.TOP, name, tree], check=True)
+    return tree

@@ -1,0 +1,231 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""An administrator's session on one cluster: it runs commands, and waits for the oracles."""
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+import admin_oracles as oracles
+import lib
+from admin_oracles import CERTAIN, POSSIBLE, SECOND, Notes, Outage, Violation
+from admin_rigs import HOSTS
+from machines import CONFIG
+
+TICK = 0.05
+STABLE_TIME = 0.25  # for how many seconds the oracles must be satisfied after a step
+SETTLE_LIMIT = 30  # seconds; a failover takes at most 8 s, or twice that with extended timeouts
+COMMAND_LIMIT = 45
+CRASH = re.compile(r'holdfast.*(code=dumped|status=\d+/(SEGV|ABRT|BUS|ILL|FPE))')
+
+
+class Session:
+    def __init__(self, rig, ledger):
+        self.rig, self.ledger = rig, ledger
+        self.notes = Notes(rig.resources)
+        self.timeline = []  # (time, text)
+        self.step = {}  # the parameters of the current step
+        self.edit = None  # (node, the original text, the pid of its daemon) for an unapplied edit
+        self.address_checked = lib.Watch.now()
+
+    def note(self, text):
+        self.timeline.append((lib.Watch.now(), text))
+
+    # ---- Nodes ----
+    def node(self, role, group):
+        """Resolves 'owner', 'peer' or 'witness', which are relative to the group."""
+        owner = self.notes.owners[group]
+        return {'owner': owner, 'peer': lib.other_node(self.rig, owner), 'witness': 'n3'}[role]
+
+    def console(self, avoid=None):
+        """Returns the node at which the administrator types the current step's commands."""
+        outage = self.notes.outage
+        wanted = self.node(self.step.get('via', 'owner'), self.step.get('group', 'web'))
+        unusable = avoid, outage and outage.node, self.notes.diverged
+        return next((node for node in (wanted, *HOSTS) if node not in unusable), wanted)
+
+    def read_file(self, node, path):
+        return self.rig.path(node, path).read_text(encoding='utf-8')
+
+    def applied_config(self):
+        node = self.console()
+        return self.edit[1] if self.edit and self.edit[0] == node else self.read_file(node, CONFIG)
+
+    def begin_outage(self, node, repair, holds, is_symmetric=False):
+        self.notes.outage = Outage(node, repair, holds, is_symmetric)
+
+    def begin_power_outage(self, node):
+        self.begin_outage(node, lambda: self.power_on(node), lambda: not self.rig.has_power(node))
+
+    def power_on(self, node):
+        def is_up():
+            self.rig.power_on(node)
+            return self.rig.status(node)
+
+        self.wait(f'holdfastd on {node} to start', is_up)
+
+    # ---- Commands ----
+    def shell(self, node, script, interrupt=None):
+        """Runs a script, and returns whether it has succeeded.
+
+        `interrupt` is HOW@SECONDS, where HOW is a signal, or `power` for a power cut of the node.
+        """
+        self.note(f'{node}# {script}')
+        how, _, delay = (interrupt or f'KILL@{COMMAND_LIMIT}').partition('@')
+        try:
+            process = self.rig.start_shell(node, script)
+        except lib.Failure as error:
+            self.note(f'    {error}')
+            return False
+        try:
+            output = process.communicate(timeout=float(delay))[0]
+        except subprocess.TimeoutExpired:
+            self.note(f'    interrupted by {how}')
+            if how == 'power':
+                self.rig.die(node)
+                self.begin_power_outage(node)
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, getattr(signal, f'SIG{how}', signal.SIGKILL))
+            output = process.communicate(timeout=COMMAND_LIMIT)[0]
+        for line in output.splitlines()[-8:]:
+            self.note(f'    {line}')
+        if process.returncode:
+            self.note(f'    exit status {process.returncode}')
+        return not process.returncode
+
+    def holdfast(self, command, node=None):
+        """Runs a command. The step's interruption, if any, hits its first command."""
+        interrupt = self.step.pop('interrupt', None)
+        return self.shell(node or self.console(), f'holdfast {command}', interrupt)
+
+    def insist(self, command, node=None):
+        """Runs a command, and runs it again if a signal has interrupted it."""
+        may_repeat = not self.step.get('interrupt', 'power').startswith('power')
+        return self.holdfast(command, node) or may_repeat and self.holdfast(command, node)
+
+    def set(self, setting, command):
+        before = self.notes.settings.setdefault(setting, POSSIBLE)
+        self.update_stop_order()
+        self.notes.settings[setting] = CERTAIN if self.insist(command) else before
+
+    def clear(self, setting, command):
+        if setting in self.notes.settings:
+            self.notes.settings[setting] = POSSIBLE
+        if self.insist(command):
+            self.notes.settings.pop(setting, None)
+
+    def doubt(self, kind):
+        """Notes that the settings of this kind may have been lost."""
+        for subject in self.notes.subjects(kind):
+            self.notes.settings[kind, subject] = POSSIBLE
+
+    # ---- Oracles ----
+    def update_stop_order(self):
+        """In maintenance mode, a shutdown leaves the services to systemd."""
+        self.ledger.read()
+        self.ledger.unordered = {
+            group
+            for group in self.notes.groups
+            if self.notes.maintenance(group) or self.notes.diverged
+        }
+
+    def observe(self, since=0):
+        """Checks the safety properties, and returns what is running."""
+        if self.rig.trouble:
+            raise lib.Failure(self.rig.trouble[0])
+        if self.edit and self.rig.find_daemon(self.edit[0]) != self.edit[2]:
+            self.notes.diverged = self.edit[0]
+        since_checked, self.address_checked = self.address_checked, lib.Watch.now()
+        oracles.check_single_address(self.rig.watch, since_checked - SECOND // 10)
+        seen = oracles.observe(self.ledger, self.rig.watch, since)
+        for name, node in reversed(seen.nodes.items()):
+            self.notes.owners[self.rig.resources[name].group] = node
+        return seen
+
+    def wait(self, what, condition):
+        deadline = time.monotonic() + SETTLE_LIMIT
+        while not condition():
+            self.observe()
+            if time.monotonic() > deadline:
+                raise Violation('stuck', f'waited {SETTLE_LIMIT} s for {what}')
+            time.sleep(TICK)
+
+    def pause(self, seconds, until=lambda: False):
+        end = time.monotonic() + seconds
+        self.wait('the end of a pause', lambda: until() or time.monotonic() > end)
+
+    def settle(self, also=lambda seen, statuses: None):
+        """Waits until the oracles, and the check `also`, have been satisfied for a moment."""
+        start = satisfied_since = lib.Watch.now()
+        while True:
+            time.sleep(TICK)
+            seen, now = self.observe(start), lib.Watch.now()
+            statuses = {node: self.rig.status(node) for node in self.rig.names}
+            try:
+                oracles.check_service(self.notes, seen)
+                oracles.check_status(self.notes, seen, statuses)
+                also(seen, statuses)
+            except Violation:
+                if now > start + SETTLE_LIMIT * SECOND:
+                    raise
+                satisfied_since = now
+            if now >= satisfied_since + STABLE_TIME * SECOND:
+                return self.update_stop_order()
+
+    def expect(self, names, node):
+        """Waits until the resources run on the node, or nowhere if the node is None."""
+
+        def check(seen, _):
+            for name in names:
+                if seen.nodes.get(name) != node:
+                    raise Violation(
+                        'no-effect',
+                        f'the command has succeeded, but {name} runs on '
+                        f'{seen.nodes.get(name, "no node")} instead of {node or "no node"}',
+                    )
+
+        self.settle(check)
+
+    @contextlib.contextmanager
+    def undisturbed(self, groups):
+        """Checks that the enclosed commands do not stop the services of these groups."""
+        self.observe()
+        before = {
+            name: instance
+            for name, instance in self.ledger.running(lib.Watch.now() - oracles.FRESH_US).items()
+            if self.rig.resources[name].group in groups
+            and self.rig.resources[name].kind != 'timer'
+            and not instance.stopping
+        }
+        yield
+        end = lib.Watch.now()
+        self.settle()
+        self.pause(2, lambda: before.keys() <= self.ledger.running(end).keys())
+        oracles.check_undisturbed(before, self.ledger.running(end))
+
+    def check_crashes(self):
+        for node in self.rig.names:
+            for line in self.rig.journal(node).splitlines():
+                if CRASH.search(line) or lib.CRASH_MESSAGE.search(line):
+                    raise Violation('crash', line)
+
+    def save_logs(self, directory):
+        """Writes one timeline of the steps, the services' events and the journals of all nodes."""
+        entries = [(at, f'ADMIN   {text}') for at, text in self.timeline]
+        entries += [(at, f'SERVICE {text}') for at, text in self.ledger.history]
+        for node in self.rig.names:
+            entries += [(at, f'POWER   {node} {state}') for at, state in self.rig.power_log(node)]
+            entries += [
+                (float(at) * SECOND, f'        {text}')
+                for at, text in re.findall(r'^\[ *([\d.]+)\] (.*)', self.rig.journal(node), re.M)
+                if re.search(r'holdfast|\b(db|app|parts?|wants|wanted|job|dbus)\.', text)
+            ]
+        entries.sort(key=lambda entry: entry[0])
+        Path(directory).mkdir(parents=True, exist_ok=True)
+        Path(directory, 'holdfast.conf').write_text(self.rig.config_text(), encoding='utf-8')
+        Path(directory, 'timeline').write_text(
+            ''.join(f'{(at - entries[0][0]) / SECOND:8.3f} {text}\n' for at, text in entries),
+            encoding='utf-8',
+        )

@@ -1,0 +1,677 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Everything that the random administrator does, and the generator that chooses among it.
+
+A step is an action with parameters, written as `reboot group=web on=owner`. It names nodes by their
+role for a group, so that it keeps its meaning when earlier steps are removed from a sequence.
+"""
+import random
+import re
+import signal
+import types
+import typing
+
+from admin_oracles import CERTAIN, POSSIBLE, check_healthy
+from admin_rigs import HOSTS, MONITOR
+from machines import CONFIG
+
+WAIT = '--wait --timeout 15s'
+KEY = '/etc/holdfast/key'
+
+# The commands of cli/commands.c that no action uses, by reason. A first word stands for all its
+# commands. test_soak_admin.py checks that this table is complete.
+EXCLUDED_COMMANDS = {
+    'changes nothing in the cluster': (
+        'status, events, explain, group list, resource list, monitor list, node list, '
+        'fence status, fence history, timeouts show, config show, config check, config export, '
+        'config diff, backup, report, simulate, import, observe, version, help'
+    ),
+    'needs DRBD, which containers lack; see make soak-volume and make soak-commands': 'volume',
+    'needs a database; see make soak-postgres': 'postgres',
+    'needs a second cluster; see tests/e2e/test_site_failover.py': 'site',
+    'needs a quorum disk, which no rig has; see tests/e2e/test_qdisk.py': 'disk',
+    'needs another cluster manager; see tests/e2e/test_cutover.py': 'cutover',
+    'runs only where no cluster exists; see tests/e2e/test_guides.py': 'setup, restore',
+    'changes the set of machines, which is fixed in a rig; see tests/e2e/test_member_change.py': (
+        'node add, node remove, node replace, join'
+    ),
+}
+
+
+class Step(typing.NamedTuple):
+    action: str
+    parameters: dict
+
+    def __str__(self):
+        return ' '.join([self.action, *(f'{k}={v}' for k, v in self.parameters.items())])
+
+    @classmethod
+    def parse(cls, text):
+        name, *words = text.split()
+        if name not in ACTIONS:
+            raise ValueError(f'unknown action: {name}')
+        return cls(name, dict(word.split('=') for word in words))
+
+    def resolve(self, s):
+        """Returns the parameters as attributes. `node` is the node that has the role `on`."""
+        p = types.SimpleNamespace(**{'group': 'web', 'interrupt': '', **self.parameters})
+        if p.group not in s.notes.groups:
+            return None
+        p.node = s.node(self.parameters.get('on', 'owner'), p.group)
+        return p
+
+    def applies(self, s):
+        action, p, outage = ACTIONS[self.action], self.resolve(s), s.notes.outage
+        if not p or outage and outage.is_symmetric and self.action not in ('repair', 'restore'):
+            return False
+        if outage and (action.kind in ('node', 'fault') or p.interrupt.startswith('power')):
+            return False  # No rig survives the loss of two nodes.
+        return bool(action.when(s, p))
+
+    def run(self, s):
+        s.step = dict(self.parameters)
+        ACTIONS[self.action].function(s, self.resolve(s))
+        s.settle()
+
+
+class Action(typing.NamedTuple):
+    function: typing.Callable
+    kind: str  # 'command', 'undo', 'node' (takes a node out of service), 'fault' or 'service-fault'
+    weight: float
+    when: typing.Callable  # the precondition, a function of the session and the parameters
+    choices: dict  # parameter -> its values, or a function of the session and the group
+
+
+ACTIONS = {}
+
+
+def action(kind, weight, when=lambda s, p: True, **choices):
+    def register(function):
+        ACTIONS[function.__name__.replace('_', '-')] = Action(function, kind, weight, when, choices)
+        return function
+
+    return register
+
+
+# ---- Parameters and preconditions ----
+
+HOST = ('owner', 'owner', 'peer')
+DELAYS = (0.02, 0.05, 0.1, 0.2, 0.3)
+SIGNALS = [f'{how}@{delay}' for how in ('INT', 'HUP', 'KILL') for delay in DELAYS]
+POWER_CUTS = [f'power@{delay}' for delay in DELAYS]
+SIGNALLED = {'via': HOST, 'interrupt': [None] * 20 + SIGNALS}
+INTERRUPTED = {'via': HOST, 'interrupt': [None] * 20 + SIGNALS + POWER_CUTS}
+LASTING = (None, None, None, 0.3, 1, 2)  # seconds until the repair; None leaves it to a later step
+
+
+def any_node(s, _):
+    return HOST + ('owner', 'witness') * (len(s.rig.names) > 2)
+
+
+def any_resource(s, group):
+    return s.notes.members(group)
+
+
+def has(kind):
+    return lambda s, p: s.notes.subjects(kind)
+
+
+def is_managed(s, p):
+    return s.notes.must_run(p.group)
+
+
+def is_movable(s, p):
+    return is_managed(s, p) and len(s.notes.usable_hosts()) == 2
+
+
+def is_complete(s, _):
+    return not s.notes.outage
+
+
+def has_fencing(s, _):
+    return s.rig.has_fencing
+
+
+def groups_at_rest(s):
+    """Returns the groups that Holdfast has no reason to stop or move."""
+    notes = s.notes
+    return [g for g in notes.groups if notes.must_run(g) or notes.maintenance(g) == CERTAIN]
+
+
+# ---- Groups and resources ----
+
+
+@action('command', 8, is_movable, **INTERRUPTED)
+def move_group(s, p):
+    target = s.node('peer', p.group)
+    if s.holdfast(f'group move {p.group} {target} {WAIT}'):
+        s.expect(s.notes.members(p.group), target)
+
+
+@action('command', 5, is_managed, **INTERRUPTED)
+def restart_group(s, p):
+    s.holdfast(f'group restart {p.group} --timeout 15s')
+
+
+@action('command', 2, lambda s, p: not s.notes.maintenance(p.group), **INTERRUPTED)
+def stop_group(s, p):
+    s.set(('stopped', p.group), f'group stop {p.group} {WAIT}')
+
+
+def may_start(s, p):
+    return s.notes.usable_hosts() and not s.notes.maintenance(p.group)
+
+
+@action('undo', 20, lambda s, p: p.group in has('stopped')(s, p) and may_start(s, p), **INTERRUPTED)
+def start_group(s, p):
+    s.clear(('stopped', p.group), f'group start {p.group} {WAIT}')
+
+
+def resource_name(s, name):
+    """Returns the resource's current name in the configuration."""
+    return re.search(rf'name = "({name}-rx*)"', s.applied_config())[1]
+
+
+def with_dependents(s, name):
+    names = [name]
+    for resource in s.rig.resources.values():
+        if resource.depends in names:
+            names.append(resource.name)
+    return names
+
+
+@action('command', 3, is_managed, resource=any_resource, **INTERRUPTED)
+def restart_resource(s, p):
+    s.holdfast(f'resource restart {resource_name(s, p.resource)} --timeout 15s')
+
+
+@action('command', 2, is_managed, resource=any_resource, **INTERRUPTED)
+def stop_resource(s, p):
+    names = with_dependents(s, p.resource)
+    s.notes.settings.update({('stopped', name): POSSIBLE for name in names})
+    if s.insist(f'resource stop {resource_name(s, p.resource)} {WAIT}'):
+        s.expect(names, None)
+
+
+def stopped_resources(s, p):
+    return [name for name in s.notes.members(p.group) if name in s.notes.subjects('stopped')]
+
+
+def may_start_resources(s, p):
+    return stopped_resources(s, p) and may_start(s, p) and p.group not in has('stopped')(s, p)
+
+
+@action('undo', 20, may_start_resources, **SIGNALLED)
+def start_resources(s, p):
+    for name in stopped_resources(s, p):
+        s.clear(('stopped', name), f'resource start {resource_name(s, name)} {WAIT}')
+
+
+@action('command', 2, is_movable, back=('no', 'yes'), **SIGNALLED)
+def drill(s, p):
+    s.holdfast(f'drill {p.group} --yes --force --timeout 15s ' + '--back' * (p.back == 'yes'))
+
+
+# ---- Monitors and timeouts ----
+
+
+@action('command', 1, **INTERRUPTED)
+def suspend_monitor(s, _):
+    s.set(('suspended', 'web'), f'monitor suspend {MONITOR} {WAIT}')
+
+
+@action('undo', 10, has('suspended'), **INTERRUPTED)
+def resume_monitor(s, _):
+    s.clear(('suspended', 'web'), f'monitor resume {MONITOR} {WAIT}')
+
+
+@action('command', 1, lambda s, p: s.notes.must_run('web'), **SIGNALLED)
+def fail_monitor(s, _):
+    s.set(('failing', 'web'), f'monitor fail {MONITOR} --node {s.node("owner", "web")} {WAIT}')
+    s.pause(2)  # the recovery begins with the next check
+
+
+@action('undo', 30, has('failing'), **SIGNALLED)
+def unfail_monitor(s, _):
+    s.clear(('failing', 'web'), f'monitor unfail {MONITOR} {WAIT}')
+
+
+@action('command', 1, **INTERRUPTED)
+def extend_timeouts(s, _):
+    s.set(('timeouts', 'cluster'), f'timeouts set 2 1h {WAIT}')
+
+
+@action('undo', 15, has('timeouts'), **INTERRUPTED)
+def reset_timeouts(s, _):
+    s.clear(('timeouts', 'cluster'), f'timeouts reset {WAIT}')
+
+
+@action('command', 0.5, **SIGNALLED)
+def run_script(s, _):
+    s.holdfast('script run nothing')
+
+
+# ---- Maintenance mode, and work by hand ----
+
+
+def scope_option(subject):
+    if subject == 'cluster':
+        return ''
+    return f'--node {subject} ' if subject in HOSTS else f'--group {subject} '
+
+
+@action(
+    'command',
+    8,
+    lambda s, p: not s.notes.subjects('maintenance'),
+    scope=('group', 'group', 'group', 'cluster', 'suspend', 'node'),
+    **INTERRUPTED,
+)
+def begin_maintenance(s, p):
+    subject = {'group': p.group, 'node': p.node}.get(p.scope, 'cluster')
+    command = 'cluster suspend ' if p.scope == 'suspend' else 'maintenance on '
+    s.set(('maintenance', subject), f'{command}{scope_option(subject)}{WAIT}')
+
+
+def may_work_by_hand(s, p):
+    notes = s.notes
+    return (
+        notes.maintenance(p.group) == CERTAIN
+        and notes.is_wanted(p.group)
+        and notes.owners[p.group] in notes.usable_hosts()
+        and notes.members(p.group) != ['ip']
+    )
+
+
+def work_by_hand(s, group, verb):
+    """Starts or stops the group's services in the right order, on the node that ran them last."""
+    resources = [r for r in s.rig.resources.values() if r.group == group and r.kind != 'fip']
+    commands = [r.command_by_hand(verb) for r in resources[:: 1 if verb == 'start' else -1]]
+    s.shell(s.notes.owners[group], '; '.join(commands))
+
+
+@action('command', 12, may_work_by_hand)
+def stop_by_hand(s, p):
+    work_by_hand(s, p.group, 'stop')
+
+
+@action('command', 12, may_work_by_hand)
+def start_by_hand(s, p):
+    work_by_hand(s, p.group, 'start')
+
+
+@action('undo', 20, has('maintenance'), services=('start',) * 3 + ('leave',), **INTERRUPTED)
+def end_maintenance(s, p):
+    """The manual says to make sure first that the services run again on the same node."""
+    for group in s.notes.groups:
+        if p.services == 'start' and may_work_by_hand(s, types.SimpleNamespace(group=group)):
+            work_by_hand(s, group, 'start')
+    for subject in s.notes.subjects('maintenance'):
+        is_resume = subject == 'cluster' and s.step.get('via') == 'peer'
+        command = 'cluster resume ' if is_resume else 'maintenance off '
+        s.clear(('maintenance', subject), f'{command}{scope_option(subject)}{WAIT}')
+
+
+@action('command', 3, lambda s, p: len(s.notes.usable_hosts()) == 2, on=HOST, **INTERRUPTED)
+def standby(s, p):
+    s.set(('standby', p.node), f'node standby {p.node} {WAIT}')
+
+
+@action('undo', 20, has('standby'), **INTERRUPTED)
+def unstandby(s, _):
+    for node in s.notes.subjects('standby'):
+        s.clear(('standby', node), f'node unstandby {node} {WAIT}')
+
+
+# ---- The configuration ----
+
+
+def change_config(s, p):
+    """Returns the configuration with a new comment, or with a new name for one resource."""
+    text = s.applied_config()
+    if p.change == 'rename':
+        name = resource_name(s, p.resource)
+        return text.replace(f'"{name}"', f'"{name[:-1] if name[-1] == "x" else name + "x"}"')
+    return re.sub(r'revision (\d+)', lambda match: f'revision {int(match[1]) + 1}', text)
+
+
+CHANGES = {'change': ('rename', 'rename', 'comment'), 'resource': any_resource}
+
+
+def may_configure(s, p):
+    return is_complete(s, p) and not s.edit and (p.change == 'comment' or is_managed(s, p))
+
+
+@action('command', 4, may_configure, by=('apply', 'edit'), **CHANGES, **INTERRUPTED)
+def configure(s, p):
+    s.rig.path(s.console(), '/root/new.conf').write_text(change_config(s, p))
+    if p.by == 'apply':
+        s.holdfast('config apply --yes --stop-groups new.conf')
+    else:
+        editor = "EDITOR='cp new.conf' holdfast config edit --yes --stop-groups"
+        s.shell(s.console(), editor, p.interrupt)
+
+
+@action('command', 4, lambda s, p: is_complete(s, p) and not s.edit, on=HOST, **CHANGES)
+def edit_file(s, p):
+    """Edits holdfast.conf on one node, and does not apply it."""
+    original = s.read_file(p.node, CONFIG)
+    s.note(f'edits {CONFIG} on {p.node}')
+    s.rig.path(p.node, CONFIG).write_text(change_config(s, p))
+    s.edit = p.node, original, s.rig.find_daemon(p.node)
+
+
+@action('undo', 15, lambda s, p: is_complete(s, p) and s.edit)
+def revert_file(s, _):
+    node, original, _ = s.edit
+    s.rig.path(node, CONFIG).write_text(original)
+    if s.notes.diverged:
+        s.shell(node, 'systemctl restart holdfast')
+    s.edit = s.notes.diverged = None
+
+
+@action('command', 0.5, is_complete)
+def rotate_key(s, _):
+    with s.undisturbed(groups_at_rest(s)):
+        s.holdfast(f'keygen --rotate {KEY}', 'n1')
+        key = s.rig.path('n1', KEY).read_bytes()
+        for node in s.rig.names:
+            s.rig.path(node, KEY).write_bytes(key)
+        for script in 'true', f"sed -i '$d' {KEY}":
+            for node in s.rig.names:
+                s.shell(node, f'{script}; systemctl reload holdfast')
+            s.settle()
+
+
+# ---- System services ----
+
+
+@action('node', 4, on=any_node)
+def restart_holdfast(s, p):
+    with s.undisturbed([g for g in s.notes.groups if s.notes.maintenance(g) == CERTAIN]):
+        s.shell(p.node, 'systemctl restart holdfast')
+
+
+@action('node', 3, on=any_node)
+def upgrade(s, p):
+    """Does what the package's postinst script does: a hot restart."""
+    with s.undisturbed([] if s.edit else groups_at_rest(s)):
+        s.shell(p.node, 'systemctl daemon-reload; holdfastd --hand-over')
+
+
+@action('command', 3, is_complete, on=HOST, what=('dbus', 'dbus', 'systemd-journald', 'systemd'))
+def restart_system_service(s, p):
+    with s.undisturbed(groups_at_rest(s)):
+        verb = 'daemon-reexec' if p.what == 'systemd' else f'restart {p.what}'
+        s.shell(p.node, f'systemctl {verb}')
+
+
+# ---- Nodes and the whole cluster ----
+
+
+def run_until_rebooted(s, nodes, command):
+    """Calls `command`, and waits for the nodes to boot again if it has had that effect."""
+    boots = dict(s.rig.boots)
+
+    def have_booted():
+        for node in nodes:
+            s.rig.power_on(node)
+        return all(s.rig.boots[node] > boots[node] for node in nodes)
+
+    def is_going_down():
+        return any(not s.rig.status(node) for node in nodes) or have_booted()
+
+    # A command also fails if its own node shuts down before it has printed the result.
+    if not command():
+        s.pause(3, is_going_down)
+        if not is_going_down():
+            return
+    s.wait(f'{", ".join(nodes)} to reboot', have_booted)
+
+
+@action('node', 5, on=any_node, by=('systemctl', 'systemctl', 'holdfast', 'lock'), **SIGNALLED)
+def reboot(s, p):
+    if p.by == 'lock' and not s.insist('may reboot --take', p.node):
+        s.holdfast('may reboot --release', p.node)
+    elif p.by == 'holdfast':
+        command = f'node reboot {p.node} --yes --force --no-wait'
+        run_until_rebooted(s, [p.node], lambda: s.holdfast(command))
+    else:
+        run_until_rebooted(s, [p.node], lambda: s.shell(p.node, 'systemctl reboot'))
+
+
+@action('node', 1, on=HOST, **SIGNALLED)
+def take_reboot_lock(s, p):
+    s.holdfast('may reboot --take', p.node)
+    s.holdfast('may reboot --release', p.node)
+
+
+@action('node', 2, on=any_node, **SIGNALLED)
+def stop_node(s, p):
+    is_stopped = s.insist(f'node stop {p.node} --yes --force {WAIT}', s.console(avoid=p.node))
+    s.begin_outage(
+        p.node, lambda: s.holdfast(f'node start {p.node} {WAIT}', p.node), lambda: is_stopped
+    )
+
+
+@action('node', 2, on=any_node, by=('systemctl', 'holdfast'))
+def shut_down_node(s, p):
+    if p.by == 'systemctl':
+        s.shell(p.node, 'systemctl poweroff')
+    elif not s.holdfast(f'node shutdown {p.node} --yes --force --no-wait', s.console(p.node)):
+        return
+    s.begin_power_outage(p.node)
+    boots = s.rig.boots[p.node]
+    s.wait(
+        f'{p.node} to power off', lambda: not s.rig.has_power(p.node) or s.rig.boots[p.node] > boots
+    )
+
+
+@action('node', 2, by=('stop', 'stop', 'reboot', 'shutdown'), **SIGNALLED)
+def restart_cluster(s, p):
+    s.doubt('stopped')
+    if p.by == 'stop':
+        s.insist(f'cluster stop --yes {WAIT}')
+        s.holdfast(f'cluster start {WAIT}')
+    else:
+        run_until_rebooted(s, s.rig.names, lambda: s.holdfast(f'cluster {p.by} --yes --no-wait'))
+
+
+@action('node', 2, has_fencing, on=HOST)
+def fence_off(s, p):
+    def repair():
+        s.holdfast(f'fence on {p.node}', s.console(avoid=p.node))
+        s.power_on(p.node)
+
+    s.holdfast(f'fence off {p.node} --yes', s.console(avoid=p.node))
+    s.begin_outage(p.node, repair, lambda: not s.rig.has_power(p.node))
+
+
+@action('node', 2, has_fencing, on=HOST, by=('reset', 'cycle', 'test'), **SIGNALLED)
+def power_cycle(s, p):
+    command = f'fence {p.by} {p.node} --yes' + ' --power-cycle' * (p.by == 'test')
+    run_until_rebooted(s, [p.node], lambda: s.holdfast(command, s.console(avoid=p.node)))
+
+
+@action('command', 10, lambda s, p: s.notes.outage and not s.rig.has_power(s.notes.outage.node))
+def confirm_off(s, _):
+    s.holdfast(f'fence confirm {s.notes.outage.node} --i-checked-that-it-is-off')
+
+
+# ---- Faults ----
+
+
+@action('undo', 70, lambda s, p: s.notes.outage)
+def repair(s, _):
+    s.notes.outage.repair()
+    s.notes.outage = None
+
+
+def repair_if_brief(s, p):
+    if hasattr(p, 'lasting'):
+        s.pause(float(p.lasting))
+        repair(s, p)
+
+
+@action('fault', 2, on=any_node, lasting=LASTING)
+def cut_power(s, p):
+    s.rig.die(p.node)
+    s.begin_power_outage(p.node)
+    repair_if_brief(s, p)
+
+
+@action('fault', 1, on=any_node, lasting=LASTING)
+def crash_kernel(s, p):
+    s.rig.crash(p.node)
+    s.begin_power_outage(p.node)
+    repair_if_brief(s, p)
+
+
+def pull_cables(s, p, links, is_symmetric):
+    def plug():
+        s.rig.set_cables(p.node, links, True)
+        for node in s.rig.names:  # A node that has lost a fence race may have stayed off.
+            s.power_on(node)
+
+    s.rig.set_cables(p.node, links, False)
+    s.begin_outage(p.node, plug, lambda: True, is_symmetric)
+    repair_if_brief(s, p)
+
+
+@action('fault', 2, on=any_node, lasting=LASTING)
+def unplug(s, p):
+    pull_cables(s, p, (0, 1), s.rig.has_fencing)
+
+
+@action('fault', 2, lambda s, p: s.rig.heartbeat_link, on=any_node, lasting=LASTING)
+def cut_heartbeats(s, p):
+    pull_cables(s, p, (s.rig.heartbeat_link,), s.rig.has_fencing)
+
+
+def hang(s, p, resume):
+    boots = s.rig.boots[p.node]
+
+    def end():
+        resume()
+        s.power_on(p.node)
+
+    s.begin_outage(p.node, end, lambda: s.rig.boots[p.node] == boots)
+    repair_if_brief(s, p)
+
+
+@action('fault', 1.5, on=any_node, lasting=LASTING)
+def hang_node(s, p):
+    s.rig.set_frozen(p.node, True)
+    hang(s, p, lambda: s.rig.set_frozen(p.node, False))
+
+
+@action('fault', 1.5, on=any_node, lasting=LASTING)
+def hang_daemon(s, p):
+    s.rig.send_signal(s.rig.find_daemon(p.node), signal.SIGSTOP)
+    hang(s, p, lambda: s.rig.send_signal(s.rig.find_daemon(p.node), signal.SIGCONT))
+
+
+@action('fault', 3, on=any_node)
+def kill_daemon(s, p):
+    s.rig.send_signal(s.rig.find_daemon(p.node), signal.SIGKILL)
+
+
+@action('fault', 1.5, on=HOST, which=range(8))
+def kill_helper(s, p):
+    helpers = sorted(entry for entry in s.rig.holdfast_processes(p.node) if entry[0] != 'holdfastd')
+    if helpers:
+        name, pid = helpers[int(p.which) % len(helpers)]
+        s.note(f'kills {name} on {p.node}')
+        s.rig.send_signal(pid, signal.SIGKILL)
+
+
+def is_watched(s, p):
+    """Holdfast cannot watch the processes of an exec resource that it has not started."""
+    instance = s.ledger.newest.get(p.resource)
+    if not instance or instance.is_by_hand and s.rig.resources[p.resource].kind == 'exec':
+        return False
+    return is_movable(s, p)
+
+
+def signal_service(s, p, name):
+    s.shell(p.node, f'kill -{name} $(cat /run/{p.resource}.pid)')
+
+
+@action('service-fault', 3, is_watched, resource=any_resource)
+def kill_service(s, p):
+    signal_service(s, p, 'KILL')
+
+
+def has_health_check(s, p):
+    checked = ['store'] if s.notes.subjects('suspended') else ['store', 'app']
+    return p.resource in checked and is_movable(s, p)
+
+
+@action('service-fault', 3, has_health_check, resource=any_resource)
+def hang_service(s, p):
+    signal_service(s, p, 'STOP')
+
+
+# ---- The end of a run ----
+
+
+@action('undo', 0)
+def restore(s, _):
+    """Repairs and undoes everything. The cluster must then become healthy."""
+    undo_steps = [
+        Step(name, {'group': group, 'services': 'leave'})
+        for name in (
+            'repair revert-file end-maintenance unstandby unfail-monitor resume-monitor '
+            'reset-timeouts start-group start-resources'
+        ).split()
+        for group in s.notes.groups
+    ]
+    for step in undo_steps:
+        if step.applies(s):
+            step.run(s)
+    s.settle(lambda seen, statuses: check_healthy(statuses))
+
+
+class Generator:
+    """Chooses steps at random, with three biases that make deep states likely.
+
+    Each run scales the weights differently, and omits some actions ("swarm testing"). Consecutive
+    steps mostly concern the same group. While the administrator is in the middle of a job, that is
+    in maintenance mode or with an edited file, nodes fail and restart more often.
+    """
+
+    def __init__(self, seed):
+        self.random = random.Random(f'steps {seed}')
+        self.weights = {
+            name: entry.weight * (1 if entry.kind == 'undo' else self.random.choice((0, 1, 1, 3)))
+            for name, entry in ACTIONS.items()
+        }
+        self.weights['move-group'] += 1  # so that some action always applies
+        self.group = None
+        self.fault = None  # the last fault, until it has been repeated
+
+    def draw(self, s):
+        is_busy = s.edit or s.notes.subjects('maintenance')
+        weights = [
+            weight * (2.5 if is_busy and ACTIONS[name].kind in ('node', 'fault') else 1)
+            for name, weight in self.weights.items()
+        ]
+        name = self.random.choices(list(self.weights), weights)[0]
+        is_same = self.group and self.random.random() < 0.8
+        parameters = {'group': self.group if is_same else self.random.choice(s.notes.groups)}
+        for key, values in ACTIONS[name].choices.items():
+            values = values(s, parameters['group']) if callable(values) else values
+            if (value := self.random.choice(values)) is not None:
+                parameters[key] = str(value)
+        return Step(name, parameters)
+
+    def next_step(self, s):
+        if self.fault and not s.notes.outage:
+            step, self.fault = self.fault, None
+            if step.applies(s):
+                return step
+        while not (step := self.draw(s)).applies(s):
+            pass
+        self.group = step.parameters['group']
+        if ACTIONS[step.action].kind.endswith('fault') and not self.fault:
+            self.fault = step
+        return step

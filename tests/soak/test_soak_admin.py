@@ -1,0 +1,291 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Checks the random administrator without a cluster: its oracles, its coverage and its shortening.
+"""
+import contextlib
+import re
+import types
+from pathlib import Path
+from unittest import mock
+
+import pytest
+
+import admin_oracles as oracles
+import lib
+from admin_oracles import CERTAIN, POSSIBLE, Ledger, Notes, Observation, Outage, Violation
+from admin_rigs import RIGS, select_resources
+from admin_runs import RIG_CYCLE, choose_kinds, random_steps, shorten
+from admin_session import Session
+from admin_steps import ACTIONS, EXCLUDED_COMMANDS, Step
+
+RESOURCES = select_resources(['service'])
+SERVED = Observation({'db': 'n1', 'app': 'n1', 'ip': 'n1'}, True)
+DOWN = Observation({}, False)
+
+
+def violates(oracle):
+    return pytest.raises(Violation, match=f'^{oracle}: ')
+
+
+# ---- The ledger ----
+
+
+@pytest.fixture
+def ledger(tmp_path):
+    return Ledger(tmp_path / 'ledger', RESOURCES)
+
+
+def feed(ledger, *lines):
+    """Appends lines of the form 'SERVICE NODE INSTANCE EVENT', at the times 10, 11, ..."""
+    ledger.path.write_text(''.join(f'{10 + i} {line}\n' for i, line in enumerate(lines)))
+    ledger.read()
+
+
+@pytest.mark.parametrize('node', ['n1', 'n2'])
+def test_write_after_another_start_is_a_second_writer(ledger, node):
+    with violates('two-writers'):
+        feed(ledger, 'db n1 1 start', f'db {node} 2 start-by-hand', 'db n1 1 write')
+
+
+def test_takeover_from_a_killed_writer_is_accepted(ledger):
+    feed(ledger, 'db n1 1 start', 'db n1 1 write', 'db n2 2 start', 'db n2 2 write')
+    assert ledger.running(13)['db'].node == 'n2'
+    assert not ledger.running(14)
+
+
+def test_incomplete_line_is_read_later(ledger):
+    ledger.path.write_text('10 db n1 1 start\n11 db n1 1 wri')
+    ledger.read()
+    ledger.path.write_text('10 db n1 1 start\n11 db n1 1 write\n')
+    ledger.read()
+    assert ledger.running(11)
+
+
+STOPPED_TOGETHER = 'db n1 1 start', 'app n1 2 start', 'db n1 1 stopping', 'app n1 2 write'
+
+
+def test_dependent_must_stop_first(ledger):
+    with violates('stop-order'):
+        feed(ledger, *STOPPED_TOGETHER)
+
+
+def test_stop_order_is_not_checked_in_maintenance(ledger):
+    ledger.unordered = {'web'}
+    feed(ledger, *STOPPED_TOGETHER)
+
+
+def test_ordered_stop_is_accepted(ledger):
+    feed(
+        ledger,
+        *('db n1 1 start', 'app n1 2 start', 'app n1 2 stopping', 'app n1 2 write'),
+        *('app n1 2 exit', 'db n1 1 stopping', 'db n1 1 write', 'db n1 1 exit'),
+    )
+    assert not ledger.running(0)
+
+
+def test_restart_is_an_interruption(ledger):
+    feed(ledger, 'db n1 1 start', 'db n1 1 write')
+    before = ledger.running(0)
+    oracles.check_undisturbed(before, ledger.running(0))
+    feed(ledger, 'db n1 1 start', 'db n1 1 write', 'db n1 2 start', 'db n1 2 write')
+    with violates('interrupted'):
+        oracles.check_undisturbed(before, ledger.running(0))
+
+
+# ---- The floating IP ----
+
+
+def make_watch(tmp_path, *senders):
+    path = tmp_path / 'watch'
+    path.write_text(''.join(f'{t} {sender}\n' for t in (5000, 10000) for sender in senders))
+    watch = lib.Watch(path)
+    watch.now = lambda: 20000
+    return watch
+
+
+def test_two_answering_nodes_are_two_owners(tmp_path):
+    oracles.check_single_address(make_watch(tmp_path, '=n1', 'n1'), 0)
+    with violates('two-owners'):
+        oracles.check_single_address(make_watch(tmp_path, '=n1', '=n2'), 0)
+
+
+def test_address_that_the_client_does_not_reach_is_not_served(tmp_path, ledger):
+    feed(ledger)
+    notes = Notes(select_resources([]))
+    oracles.check_service(notes, oracles.observe(ledger, make_watch(tmp_path, '=n1', 'n1'), 0))
+    with violates('not-served'):
+        oracles.check_service(notes, oracles.observe(ledger, make_watch(tmp_path, '=n1'), 0))
+
+
+# ---- Service and status ----
+
+
+def make_notes(settings=(), out=None):
+    notes = Notes(RESOURCES)
+    notes.settings.update(settings)
+    notes.outage = out and Outage(out, None, lambda: True)
+    return notes
+
+
+@pytest.mark.parametrize(
+    'notes, seen',
+    [
+        (make_notes(), DOWN),
+        (make_notes(), Observation({'db': 'n1', 'ip': 'n1'}, True)),
+        (make_notes(), Observation({**SERVED.nodes, 'db': 'n2'}, True)),
+        (make_notes(out='n1'), DOWN),
+        (make_notes({('standby', 'n1'): CERTAIN}), DOWN),
+    ],
+)
+def test_group_must_be_served_if_it_can_be(notes, seen):
+    with violates('not-served'):
+        oracles.check_service(notes, seen)
+
+
+@pytest.mark.parametrize(
+    'notes',
+    [
+        make_notes({('stopped', 'web'): POSSIBLE}),
+        make_notes({('stopped', 'app'): POSSIBLE}),
+        make_notes({('maintenance', 'cluster'): CERTAIN}),
+        make_notes({('standby', 'n2'): POSSIBLE}, out='n1'),
+    ],
+)
+def test_group_may_be_down_for_a_reason(notes):
+    oracles.check_service(notes, DOWN)
+    oracles.check_service(notes, SERVED)
+
+
+def test_stopped_group_must_not_run():
+    with violates('not-stopped'):
+        oracles.check_service(make_notes({('stopped', 'web'): CERTAIN}), SERVED)
+
+
+def make_statuses(level='healthy', state='Online', current='n1', members=('n1', 'n2')):
+    status = {
+        'verdict': {'level': level, 'reasons': []},
+        'view': {'members': members},
+        'groups': [{'name': 'web', 'status': state, 'current': current}],
+    }
+    return {'n1': status, 'n2': status}
+
+
+@pytest.mark.parametrize(
+    'oracle, notes, seen, statuses',
+    [
+        ('status', make_notes({('maintenance', 'web'): CERTAIN}), DOWN, make_statuses()),
+        ('status', make_notes(out='n2'), SERVED, make_statuses()),
+        ('status', make_notes(), SERVED, make_statuses(current='n2')),
+        ('status', make_notes(), SERVED, make_statuses('degraded', 'Offline', None)),
+        ('status', make_notes(), SERVED, make_statuses('down')),
+        ('status', make_notes({('stopped', 'web'): CERTAIN}), DOWN, make_statuses('maintenance')),
+        ('no-member', make_notes(), SERVED, make_statuses(members=['n1'])),
+        ('no-member', make_notes(), SERVED, {**make_statuses(), 'n2': None}),
+    ],
+)
+def test_status_must_agree_with_the_observations(oracle, notes, seen, statuses):
+    with violates(oracle):
+        oracles.check_status(notes, seen, statuses)
+
+
+def test_true_status_is_accepted():
+    oracles.check_status(make_notes(), SERVED, make_statuses())
+    alone = {**make_statuses('degraded', members=['n1']), 'n2': None}
+    oracles.check_status(make_notes(out='n2'), SERVED, alone)
+
+
+def test_repaired_cluster_must_be_healthy():
+    oracles.check_healthy(make_statuses())
+    with violates('not-healthy'):
+        oracles.check_healthy(make_statuses('degraded'))
+
+
+# ---- The generator ----
+
+
+class DrySession(Session):
+    """Records the scripts instead of running them. Every script succeeds."""
+
+    def __init__(self, rig_class, kinds):
+        rig = mock.MagicMock(
+            names=[f'n{i + 1}' for i in range(rig_class.size)],
+            resources=select_resources(kinds),
+            has_fencing=rig_class.has_fencing,
+            heartbeat_link=rig_class.heartbeat_link,
+            has_power=lambda node: False,
+        )
+        writer = types.SimpleNamespace(is_by_hand=False)
+        super().__init__(rig, mock.Mock(newest=dict.fromkeys(rig.resources, writer)))
+        self.scripts = []
+
+    def shell(self, node, script, interrupt=None):
+        self.scripts.append(script)
+        return True
+
+    def read_file(self, node, path):
+        return ' '.join(resource.config() for resource in self.rig.resources.values())
+
+    def wait(self, *_):
+        pass
+
+    settle = wait
+
+    def undisturbed(self, groups):
+        return contextlib.nullcontext()
+
+
+def run_dry(seed, count=60):
+    rig = RIG_CYCLE[seed % len(RIG_CYCLE)]
+    session, steps = DrySession(RIGS[rig], choose_kinds(seed, rig)), []
+    for step in random_steps(seed, count)(session):
+        step.run(session)
+        steps.append(step)
+    return session, steps
+
+
+@pytest.fixture(scope='module')
+def dry_runs():
+    return [run_dry(seed) for seed in range(50)]
+
+
+def test_every_command_is_used_or_excluded(dry_runs):
+    source = Path(lib.TOP, 'cli/commands.c').read_text(encoding='utf-8')
+    table = set(re.findall(r'^\t\{"([a-z -]+)"', source.partition('cli_commands[] =')[2], re.M))
+    assert {'status', 'group move', 'help'} <= table
+    scripts = '\n'.join(script for session, _ in dry_runs for script in session.scripts)
+    used = {name for name in table if re.search(rf'\bholdfast {name}\b', scripts)}
+    entries = {entry for names in EXCLUDED_COMMANDS.values() for entry in names.split(', ')}
+    excluded = {name for name in table if {name, name.split()[0]} & entries}
+    assert not table - used - excluded, 'add an action, or a reason to EXCLUDED_COMMANDS'
+    assert not used & excluded
+    assert entries <= table | {name.split()[0] for name in table}
+
+
+def test_every_action_occurs(dry_runs):
+    assert {step.action for _, steps in dry_runs for step in steps} == set(ACTIONS)
+
+
+def test_a_run_ends_with_everything_undone(dry_runs):
+    for session, _ in dry_runs:
+        assert not (session.notes.settings or session.notes.outage or session.edit)
+
+
+def test_a_fault_is_repeated_after_its_repair(dry_runs):
+    for _, steps in dry_runs:
+        faults = [step for step in steps if ACTIONS[step.action].kind == 'fault']
+        assert faults[0::2][: len(faults) // 2] == faults[1::2]
+
+
+def test_the_seed_determines_the_steps(dry_runs):
+    assert run_dry(0)[1] == dry_runs[0][1] != dry_runs[5][1]
+
+
+def test_printed_steps_can_be_replayed(dry_runs):
+    assert all(Step.parse(str(step)) == step for _, steps in dry_runs for step in steps)
+
+
+def test_shortening_keeps_only_the_cause():
+    def fails(steps):
+        return steps if {3, 17, 29} <= set(steps) else None
+
+    assert shorten(list(range(30)), fails, lambda: True) == [3, 17, 29]
+    assert shorten(list(range(30)), fails, lambda: False) == list(range(30))
