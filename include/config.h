@@ -550,6 +550,11 @@ bool config_is_group_unenforced(const struct config *config, uint16_t group);
  */
 bool config_group_needs_watchdog(const struct config *config, uint16_t group);
 /*
+ * Returns true if the group has services that only a node with a watchdog may run. The result is
+ * the same on all nodes, including a witness without a watchdog.
+ */
+bool config_group_has_watched_services(const struct config *config, uint16_t group);
+/*
  * Returns true if the group relies on the BPF filter to block its floating IPs when the lease
  * expires. Without BPF, the daemon has to remove the addresses, which it cannot do if it hangs.
  */

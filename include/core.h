@@ -716,7 +716,8 @@ struct core_self_info {
 	node_mask proposed;
 	/* votes of all configured nodes, and of the members of the installed view */
 	uint32_t votes_total, votes_view;
-	bool holds_nothing; /* Every group is OFFLINE here. */
+	bool holds_nothing;	 /* Every group is OFFLINE here. */
+	bool invariant_violated; /* EVENT_INVARIANT_VIOLATED has been logged. */
 	/* The nodes that support the lease have exactly half of the votes (L9). */
 	bool lease_by_even_split;
 	/* The reachable members have exactly half of the votes, so the others are being fenced. */
@@ -1009,7 +1010,10 @@ bool core_resource_must_stop(const struct core *core, uint16_t resource);
  */
 node_mask core_nodes_not_confirmed_stopped(const struct core *core, uint16_t resource);
 
-/* Asserts the internal invariants. The simulator and debug builds call it after each step. */
+/*
+ * Aborts if an internal invariant is or was violated. The simulator and the tests call it after
+ * each step; core_step() itself only logs a violation.
+ */
 void core_assert_invariants(const struct core *core);
 
 #endif

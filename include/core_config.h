@@ -82,6 +82,8 @@ struct core_group_config {
 	 * that database's volume index plus 1, or 0 for no restriction.
 	 */
 	uint8_t standby_of;
+	/* Every node in `nodes` has a watchdog, without which it may not run the group (W1, W3). */
+	bool needs_watchdog;
 };
 
 /* Groups that must not run on the same node (rule G11). */

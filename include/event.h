@@ -38,10 +38,11 @@ enum event_id {
 	 * peers have seen.
 	 */
 	EVENT_STATE_LOST = 118,
-	EVENT_NO_CGROUPS = 119,	    /* Without cgroups, processes can escape their resource. */
-	EVENT_CLOCK_SET = 120,	    /* An administrator or a program has set the wall clock. */
-	EVENT_MANAGER_EXITED = 121, /* holdfast-manager has ended and is restarted. */
-	EVENT_PORT_IN_USE = 130,    /* Another process uses the heartbeat port. */
+	EVENT_NO_CGROUPS = 119,		/* Without cgroups, processes can escape their resource. */
+	EVENT_CLOCK_SET = 120,		/* An administrator or a program has set the wall clock. */
+	EVENT_MANAGER_EXITED = 121,	/* holdfast-manager has ended and is restarted. */
+	EVENT_INVARIANT_VIOLATED = 122, /* The core has found its own state inconsistent. */
+	EVENT_PORT_IN_USE = 130,	/* Another process uses the heartbeat port. */
 	EVENT_PORT_FREE = 131,
 	EVENT_ARBITER_UNREACHABLE = 132, /* The arbiter has not answered this node for a while. */
 	EVENT_ARBITER_REACHABLE = 133,

@@ -12,7 +12,7 @@
  *   emit.c, quorum/arbiter.c, quorum/qdisk_lock.c, quorum/votes.c, membership/clique.c,
  *   node_query.c, membership/connectivity.c, records.c, membership/member_change.c,
  *   replica/replica_set.c, membership/timeout_ratio.c, site/site_lease.c, site/site_peer_lease.c,
- *   site/site_role.c, restore.c, quorum/down_confirm.c, quorum/even_split.c,
+ *   site/site_role.c, restore.c, quorum/down_record.c, quorum/down_confirm.c, quorum/even_split.c,
  *   placement/eligibility.c, placement/colocation.c, placement/ordering.c,
  *   placement/config_pause.c, placement/select_node.c, placement/retry.c, quorum/arbiter_probe.c,
  *   group/unmanaged.c, group/final_action.c, replica/replica_local.c, group/group.c,
@@ -21,7 +21,7 @@
  *   membership/state_loss.c, quorum/qdisk_priority.c, quorum/qdisk_slots.c, quorum/qdisk.c,
  *   membership/view.c, fence/fence_exec.c, fence/power_on.c, fence/fence_plan.c, group/monitor.c,
  *   request_cluster.c, request.c, placement/auto_move.c, placement/scheduler.c, persist.c,
- *   membership/heartbeat.c, membership/heartbeat_tx.c, core.c
+ *   membership/heartbeat.c, membership/heartbeat_tx.c, invariants.c, core.c
  */
 #include "agent/core/state.h"
 
@@ -212,5 +212,11 @@ void persist_on_write_done(struct core *c, uint64_t generation, int result);
 
 /* ---- agent/core/core.c: life cycle ---- */
 _must_check_ int core_config_validate(const struct core_config *cfg);
+
+/* ---- agent/core/invariants.c ---- */
+/* Gives up the lease if this node might serve a group without the right to do so. */
+void invariants_enforce_ownership(struct core *c);
+/* Logs the first violation of any other invariant. Call this at the end of a step. */
+void invariants_check(struct core *c);
 
 #endif

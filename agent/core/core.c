@@ -228,7 +228,8 @@ static void on_node_fenced(struct core *c, const struct core_event *event)
 		return;
 	if (!fence_level_is_verified(c, node, event->fenced.level))
 		return;
-	down_record_node_off(c, node, event->fenced.incarnation, event->fenced.since);
+	down_record_fenced(c, node, event->fenced.level, event->fenced.incarnation,
+			   event->fenced.since);
 	if (!event->fenced.by_admin)
 		return;
 	c->quorum.admin_confirmed |= node_bit(node);
@@ -398,6 +399,8 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 		 */
 		replica_update_all_local(c);
 		cluster_apply_agreed_config(c);
+		if (!core_is_pending(c, TODO_AGAIN))
+			invariants_enforce_ownership(c);
 	}
 	c->not_converged |= core_is_pending(c, TODO_AGAIN);
 	address_probe_schedule(c);
@@ -408,6 +411,7 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 	 */
 	delegation_update(c);
 	heartbeat_send_if_due(c);
+	invariants_check(c);
 	c->actions = NULL;
 }
 

@@ -42,6 +42,7 @@ void core_get_self_info(const struct core *c, ha_time now, struct core_self_info
 		.votes_view = votes_sum(c, local_hb(c)->installed.members),
 		.lease_by_even_split = c->lease.by_even_split,
 		.holds_nothing = node_local_groups_offline(c),
+		.invariant_violated = c->invariant_violated,
 		.even_split = local_hb(c)->installed.epoch &&
 			      votes_is_fencing_split(c, local_hb(c)->proposed) &&
 			      !votes_is_quorate(c, local_hb(c)->proposed),

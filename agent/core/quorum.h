@@ -100,12 +100,33 @@ bool votes_is_quorate(const struct core *c, node_mask mask);
 /* Whether `staying` would keep quorum if all other members left gracefully. */
 bool votes_keep_quorum_after_leave(const struct core *c, node_mask staying);
 
-/* ---- agent/core/quorum/down_confirm.c: confirming that an absent node runs nothing ---- */
+/* ---- agent/core/quorum/down_record.c: storing and ending down confirmations ---- */
 /*
- * Records that the daemon run `incarnation` of node `target` has ended, as have all earlier runs,
- * and that the node was powered off at some point after time `at`.
+ * Records that the daemon run `incarnation` of `node` has ended, as have all earlier runs, and that
+ * the node was powered off at some point after time `at`.
  */
-void down_record_node_off(struct core *c, uint8_t target, uint64_t incarnation, ha_time at);
+void down_record_node_off(struct core *c, uint8_t node, uint64_t incarnation, ha_time at);
+/*
+ * Records the same for a confirmation by the fencing level `level`, which began to work at `at`. If
+ * the level cuts off storage, the confirmation counts only in the view in which it began (X23).
+ */
+void down_record_fenced(struct core *c, uint8_t node, uint8_t level, uint64_t incarnation,
+			ha_time at);
+/*
+ * Records what the newest heartbeat of `reporter` says about `node`, unless that may be outdated
+ * (X6). `requested` is true if the report answers this node's fence request in the installed view.
+ */
+void down_record_report(struct core *c, uint8_t reporter, uint8_t node, uint64_t incarnation,
+			bool requested);
+/* Records that `incarnation` of `node` has reported STOPPED (Q3). */
+void down_record_left(struct core *c, uint8_t node, uint64_t incarnation);
+enum down_record { DOWN_RECORD_LEFT = 1, DOWN_RECORD_OFF = 2, DOWN_RECORD_ALL = 3 };
+/* Ends the given confirmations for `node`, because there is evidence that it runs again. */
+void down_end_confirmation(struct core *c, uint8_t node, enum down_record records);
+/* Ends the confirmations that a newly accepted view makes outdated (X22, X23). */
+void down_on_view_accepted(struct core *c, node_mask members);
+
+/* ---- agent/core/quorum/down_confirm.c: confirming that an absent node runs nothing ---- */
 enum down_confirmation down_get_confirmation(const struct core *c, unsigned int a, ha_time *ret_at);
 /* Whether the BPF filter of absent node `a` blocks its floating IPs (Q6). */
 bool down_fips_are_blocked(const struct core *c, unsigned int a);

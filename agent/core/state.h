@@ -146,6 +146,10 @@ struct peer {
 	/* what the peer reports about fencing, indexed by target node */
 	struct fence_target_record fences[NODES_MAX];
 
+	/*
+	 * The stored down confirmation, from here to `storage_fenced_epoch`. Only
+	 * agent/core/quorum/down_record.c writes these fields.
+	 */
 	uint64_t left_incarnation; /* the incarnation that reported STOPPED (Q3); 0: none */
 	/*
 	 * The incarnation that is confirmed off (Q2), or 0. If it is 0 and `fenced_at` is set, the
@@ -153,6 +157,12 @@ struct peer {
 	 */
 	uint64_t fenced_incarnation;
 	ha_time fenced_at; /* The node was off at some point after this time; ZERO: unknown. */
+	/*
+	 * If the node may only have been cut off from its storage, the epoch of the view for which
+	 * that was established (X23); otherwise 0.
+	 */
+	uint64_t storage_fenced_epoch;
+
 	ha_time incarnation_since; /* when `header.incarnation` was first verified */
 	/*
 	 * when the peer last reported that a group's missing prerequisite (PREREQ_MISSING) is
@@ -1172,6 +1182,7 @@ struct core {
 	 * this defect.
 	 */
 	bool not_converged;
+	bool invariant_violated; /* A violation has been logged since this core was created. */
 	struct core_actions *actions;
 
 	struct core_node_state node;

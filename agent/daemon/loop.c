@@ -184,7 +184,7 @@ static void handle_emitted_event(struct agent *agent, const struct event *event)
 	if (event->id == EVENT_LINK_UP || event->id == EVENT_LINK_DOWN)
 		volumes_links_changed(agent->volumes, clock_boottime());
 	if (event->id == EVENT_LEASE_VALID)
-		fencing_on_lease_regained(agent->fencing);
+		fencing_on_lease_regained(agent->fencing, &agent->bpf.lease_until);
 	if (event->id == EVENT_NODE_LATE)
 		fencing_on_peer_late(agent->fencing, event->node);
 	if (event->id == EVENT_FENCE_DELAYED)
@@ -658,6 +658,7 @@ static void run_housekeeping(struct agent *agent, ha_time now)
 	event_log_housekeeping(&agent->event_log);
 	log_dropped_datagrams(agent, now);
 	log_report_dropped();
+	agent->prereqs.storage_cut_off = fencing_is_storage_cut_off(agent->fencing);
 	prereq_check_all(&agent->prereqs);
 	status_shm_track_qdisk_absence(&agent->api, now);
 }

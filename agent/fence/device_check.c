@@ -46,6 +46,8 @@ int fence_check_reschedule_all(struct fencing *fencing)
 			       ctx->config->fencing.check_interval_us > 0;
 
 		fencing->check_at[t] = checked ? at : HA_TIME_NEVER;
+		if (t == ctx->self && fencing_is_storage_cut_off(fencing))
+			fencing->check_at[t] = at;
 		if (checked)
 			at = ha_time_add(at, TARGET_STAGGER_US);
 	}
@@ -61,8 +63,14 @@ static void start_device_check(struct fencing *fencing, uint8_t target, uint8_t 
 				      .action = is_self ? FENCE_OP_ON : FENCE_OP_CHECK,
 				      .target = target,
 				      .level = level};
-	int r = fence_job_start(fencing, &job);
+	int r;
 
+	/* Without a lease, this node may just have been fenced, and must not undo that (X14). */
+	if (is_self && ha_time_reached(*fencing->lease_until, now)) {
+		fencing->check_at[target] = ha_time_add(now, RESTART_CHECK_US);
+		return;
+	}
+	r = fence_job_start(fencing, &job);
 	fencing->check_at[target] = r < 0 ? ha_time_add(now, RESTART_CHECK_US) : HA_TIME_NEVER;
 	if (r < 0)
 		log_warning("cannot check fencing devices: %s", strerror(-r));
@@ -189,12 +197,19 @@ static uint64_t next_check_delay_us(struct fencing *fencing, uint8_t node)
 	return target->retry_us < interval_us ? target->retry_us : interval_us;
 }
 
-void fencing_on_lease_regained(struct fencing *fencing)
+void fencing_on_lease_regained(struct fencing *fencing, const ha_time *lease_until)
 {
 	const struct daemon_context *ctx = fencing->ctx;
 
+	fencing->lease_until = lease_until;
 	if (config_storage_fence_levels(ctx->config, ctx->self))
 		fencing->check_at[ctx->self] = clock_boottime();
+}
+
+bool fencing_is_storage_cut_off(const struct fencing *fencing)
+{
+	return fencing->storage_cut_off &&
+	       config_storage_fence_levels(fencing->ctx->config, fencing->ctx->self);
 }
 
 /*

@@ -47,9 +47,11 @@ ha_time fencing_deadline(const struct fencing *fencing);
 void fencing_run_timers(struct fencing *fencing, ha_time now);
 /*
  * Call this when this node can run groups again. Restores its storage access, which may have been
- * fenced (X14).
+ * fenced (X14). Failed attempts are repeated only before *lease_until, which must stay valid.
  */
-void fencing_on_lease_regained(struct fencing *fencing);
+void fencing_on_lease_regained(struct fencing *fencing, const ha_time *lease_until);
+/* Whether the last attempt to restore this node's storage access has failed. */
+bool fencing_is_storage_cut_off(const struct fencing *fencing);
 /* Call this after a configuration change, which invalidates the indexes of devices and levels. */
 void fencing_reload(struct fencing *fencing);
 

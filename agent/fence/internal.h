@@ -172,8 +172,10 @@ struct fencing {
 	 */
 	ha_time probe_at[NODES_MAX];
 	uint32_t jitter;
-	/* this node's failure to restore its storage access has been logged (X14) */
+	/* the last attempt to restore this node's storage access has failed (X14) */
 	bool storage_cut_off;
+	const ha_time
+		*lease_until; /* end of this node's lease; set by fencing_on_lease_regained() */
 
 	struct fence_target targets[NODES_MAX];
 	struct fence_identity identities[NODES_MAX];

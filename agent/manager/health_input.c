@@ -175,8 +175,7 @@ static void collect_fencing_health(const struct request_context *q, uint8_t n)
 	fence_get_effective_info(q, n, &info);
 	fact->fence_check = (uint8_t)fence_combined_check(q, n, &info);
 	fact->fence_pending = fence_check_is_pending(q, n, &info);
-	fact->fence_survived =
-		fence_is_recorded_off(q, n, &info) && !config_storage_fence_levels(q->config, n);
+	fact->fence_survived = fence_is_recorded_off(q, n, &info);
 	fact->fence_fault = *summary->fault ? summary->fault : NULL;
 	fact->fence_on_failure = *summary->on_failure ? summary->on_failure : NULL;
 	fact->fence_state = info.state;

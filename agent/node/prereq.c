@@ -327,9 +327,10 @@ static void record_check_warning(const struct prereqs *o, uint16_t i, struct fin
 /*
  * Records an unmet prerequisite if the group needs a watchdog and the watchdog is failing. Running
  * the group here would be unsafe, because the other nodes take over on the assumption that the
- * watchdog has reset this node (W6).
+ * watchdog has reset this node (W6). A group that runs `here` continues until it can move.
  */
-static void check_watchdog_prereq(const struct prereqs *o, uint16_t g, struct finding *finding)
+static void check_watchdog_prereq(const struct prereqs *o, uint16_t g, bool here,
+				  struct finding *finding)
 {
 	char text[2 * EVENT_TEXT_SIZE];
 
@@ -337,7 +338,18 @@ static void check_watchdog_prereq(const struct prereqs *o, uint16_t g, struct fi
 	    !config_group_needs_watchdog(o->ctx->config, g))
 		return;
 	(void)snprintf(text, sizeof text, "its watchdog has failed: %s", o->watchdog_error);
-	record_finding(finding, PREREQ_LEASE_UNENFORCED, text);
+	record_finding(finding, here ? PREREQ_LEASE_UNENFORCED : PREREQ_MISSING, text);
+}
+
+/*
+ * Records an unmet prerequisite if this node could not undo its storage fencing (X14). It is
+ * unknown which groups use that storage, so only groups of floating IPs are exempt.
+ */
+static void check_storage_access(const struct prereqs *o, bool here, struct finding *finding)
+{
+	if (o->storage_cut_off)
+		record_finding(finding, here ? PREREQ_WARNING : PREREQ_MISSING,
+			       "the node cannot restore its storage access after fencing");
 }
 
 static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
@@ -374,6 +386,8 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 		else if (prereq_scan_get_message(&o->scan, i, here))
 			record_finding(&finding, here ? PREREQ_DISK_FULL : PREREQ_MISSING,
 				       prereq_scan_get_message(&o->scan, i, here));
+		if (!r->fip)
+			check_storage_access(o, here, &finding);
 		record_check_warning(o, i, &finding);
 		if (resources_clone_storage_warning(o->conflicts.resources, i))
 			record_finding(&finding, PREREQ_DISK_FULL,
@@ -384,7 +398,7 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 		}
 	}
 	if (listed)
-		check_watchdog_prereq(o, g, &finding);
+		check_watchdog_prereq(o, g, info.current == o->ctx->self, &finding);
 	if (finding.obstacle == PREREQ_WARNING)
 		finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
 	bool outage_ended = finding.obstacle == PREREQ_OK && !finding.lost_us && finding.outage_us;

@@ -33,6 +33,7 @@ struct prereqs {
 	struct net *net;
 	const struct bpf_datapath *bpf;
 	const struct monitors *monitors;
+	bool storage_cut_off;	    /* this node has failed to undo its storage fencing (X14) */
 	const char *watchdog_error; /* why the watchdog cannot be trusted; "" if it can */
 	struct prereq_scan scan;
 	struct path_monitor storage;

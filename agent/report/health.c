@@ -893,6 +893,11 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 	check_cluster_mode(input, ret);
 	check_startup_wait(input, ret);
 	check_site_role(input, ret);
+	if (input->invariant_violated)
+		health_add_problem(ret, HEALTH_DEGRADED,
+				   "holdfastd on %s has found an internal inconsistency (event "
+				   "invariant-violated). Restart holdfast.service there",
+				   input->nodes[input->self].name);
 	for (uint16_t g = 0; g < input->n_groups; g++) {
 		check_disk_in_foreign_use(input, &input->groups[g], ret);
 		check_group_running(input, &input->groups[g], ret);

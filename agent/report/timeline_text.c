@@ -296,7 +296,7 @@ static void describe_placement_cause(const struct event *e, const char *from, co
 		[CAUSE_MONITOR] = {"failed over", ": a monitor reported an error"},
 		[CAUSE_FAILBACK] = {"moved", ": failback"},
 		[CAUSE_RESTART] = {"moved", ": restart"},
-		[CAUSE_GATE] = {"moved", ": a placement monitor reported an error"},
+		[CAUSE_GATE] = {"moved", ": a placement monitor or the watchdog reported an error"},
 		[CAUSE_COLOCATION] = {"moved", ": it is colocated with another group"},
 		[CAUSE_LINK] = {"failed over", ": clients could not reach it on that node"},
 		[CAUSE_SITE] = {"moved", ": this site became the active one"},

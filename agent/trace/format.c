@@ -128,6 +128,7 @@ static void serialize_group_config(struct codec *c, struct core_group_config *g)
 	codec_bit(c, &flags, &g->has_priorities);
 	codec_bits_end(c, &flags);
 	codec_u8(c, &g->standby_of);
+	codec_bool(c, &g->needs_watchdog);
 	codec_u8(c, &g->failover_limit);
 	codec_u64(c, &g->failover_window_us);
 	codec_u8(c, &g->n_nodes);

@@ -238,6 +238,12 @@ bool config_group_needs_watchdog(const struct config *config, uint16_t group)
 	       (found.addresses || found.programs);
 }
 
+bool config_group_has_watched_services(const struct config *config, uint16_t group)
+{
+	return !config->groups[group].accept_split_brain_risk &&
+	       find_resources_needing_watchdog(config, group).programs;
+}
+
 bool config_relies_on_watchdogs(const struct config *config)
 {
 	for (uint16_t i = 0; i < config->n_groups; i++) {

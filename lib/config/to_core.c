@@ -157,8 +157,10 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 	ret->n_resources = config->n_resources;
 	ret->n_monitors = config->n_monitors;
 	ret->n_exclusions = config->n_exclusions;
-	for (uint16_t i = 0; i < config->n_groups; i++)
+	for (uint16_t i = 0; i < config->n_groups; i++) {
 		memcpy(&ret->groups[i], &config->groups[i], sizeof ret->groups[i]);
+		ret->groups[i].needs_watchdog = config_group_has_watched_services(config, i);
+	}
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		memcpy(&ret->resources[i], &config->resources[i], sizeof ret->resources[i]);
 		ret->resources[i].address = config->resources[i].fip;

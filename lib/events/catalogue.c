@@ -75,6 +75,9 @@ static const struct event_info catalogue[] = {
 	{EVENT_MANAGER_EXITED, EVENT_NOTICE, "manager-exited", {"restart delay"},
 	 "holdfast-manager on {origin} exited{text}. Restarting it in {0time}. Services and "
 	 "failovers are not affected"},
+	{EVENT_INVARIANT_VIOLATED, EVENT_ERROR, "invariant-violated", {"lease given up"},
+	 "holdfastd on {origin} has found an internal inconsistency{text}. This is a defect in "
+	 "Holdfast. Report it, and restart holdfast.service on that node"},
 	{EVENT_PORT_IN_USE, EVENT_ERROR, "port-in-use", {"port", "link"},
 	 "another program uses UDP port {0} on {origin}{text}. Heartbeat link {1link} is down "
 	 "until you stop that program"},

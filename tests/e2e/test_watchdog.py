@@ -72,7 +72,10 @@ class WatchdogCluster(Cluster):
 
     STARTUP_WAIT = '60s'  # so that the group starts on n1 even if n1 starts late
 
-    def __init__(self, options=(), hosts=('n1', 'n2'), loss='stop-groups', seconds=1, **kw):
+    def __init__(
+        self, options=(), hosts=('n1', 'n2'), loss='stop-groups', seconds=1, faulty=None, **kw
+    ):
+        """`options` apply to the devices of the nodes in `faulty`, by default to all."""
         super().__init__(detection='200ms', **kw)
         self.seconds = seconds  # the watchdog timeout; 1 s is the minimum
         self.extra = (
@@ -85,7 +88,10 @@ class WatchdogCluster(Cluster):
         self.groups = (
             f'( {{ name = "g"; nodes = [ {names} ]; resources = ( {self.service("svc")} ); }} )'
         )
-        self.devices = {n: FakeWatchdog(self, n, *options) for n in self.names}
+        self.devices = {
+            n: FakeWatchdog(self, n, *(options if n in (faulty or self.names) else ()))
+            for n in self.names
+        }
         self.device = self.devices['n1']
 
     def config_text(self, node):
@@ -290,18 +296,20 @@ def test_watchdog_reset_on_quorum_loss(use_cluster):
 @pytest.mark.slow
 def test_watchdog_ignores_timeout(use_cluster):
     """The device reports the timeout that was set, but its countdown shows that another timeout is
-    in effect (W6).
+    in effect. The group leaves that node, and cannot be moved back (W6).
     """
-    c = use_cluster(WatchdogCluster(options=['countdown=60'], seconds=2))
+    c = use_cluster(WatchdogCluster(options=['countdown=60'], faulty=('n1',), seconds=2))
     c.up()
-    reason = (
-        'group g is not protected if holdfastd hangs on n1: its watchdog has failed: '
-        "the device's timer is not counting down"
-    )
+    reason = "on n1: its watchdog has failed: the device's timer is not counting down"
+    c.wait('the group to run on n2', lambda: c.running('svc') == ['n2'])
     for node in ('n1', 'n3'):
-        c.wait(f'{node} to report it', lambda node=node: reason in str(c.status(node)))
+        c.wait(
+            f'{node} to report it',
+            lambda node=node: f'group g cannot run {reason}' in str(c.status(node)),
+        )
         check(c.status(node)['verdict']['level'] != 'healthy', f'{node} says healthy')
-    c.wait('the group to run all the same', lambda: c.running('svc'))
+    check(c.cli('n3', 'group', 'move', 'g', 'n1', check=False).returncode, 'the move was accepted')
+    check(c.running('svc') == ['n2'], 'the group has left n2')
 
 
 def start_with_open_device(c, node):

@@ -3,7 +3,8 @@
  * Simulates fence devices and the part of the daemon that operates them. A machine loses power at
  * the instant at which all devices of one of its fence levels are off. As with the real driver, an
  * operation succeeds only if every device reads back the requested state (docs/design/fencing.md,
- * X7a).
+ * X7a). With --storage, the machine keeps running instead, and its processes are harmless until
+ * it restores its own access (X13, X14).
  */
 #include "tests/sim/world.h"
 
@@ -279,7 +280,7 @@ static void power_off_target(struct world *w, const struct sim_fence_op *o)
 	struct node *victim = &w->node[o->target], *by = &w->node[o->executor];
 	uint64_t t = w->s->config.timeout_us;
 
-	if (!victim->up || is_level_miswired(op_fence_level(w, o)))
+	if (!victim->up || w->s->storage_fencing || is_level_miswired(op_fence_level(w, o)))
 		return;
 	sim_trace(w, o->target, "power   cut by n%u's order %u", o->executor, o->operation);
 	w->lost &= ~node_bit(o->target);
@@ -329,8 +330,25 @@ void sim_fence_on_device_action(struct world *w, uint32_t slot, uint64_t serial,
 /* Marks all fence devices of the node as on, regardless of how the machine was powered on. */
 void sim_fence_on_power_on(struct world *w, const struct node *n)
 {
-	if (n->id < SIM_FENCED_NODES)
+	if (n->id < SIM_FENCED_NODES && !w->s->storage_fencing)
 		memset(w->fencing.devices_off[n->id], 0, sizeof(w->fencing.devices_off[n->id]));
+}
+
+void sim_fence_restore_storage(struct world *w, const struct node *n)
+{
+	if (!w->s->storage_fencing)
+		return;
+	memset(w->fencing.devices_off[n->id], 0, sizeof(w->fencing.devices_off[n->id]));
+	w->fencing.confirmed_down[n->id] = 0;
+}
+
+bool sim_fence_is_storage_cut(const struct world *w, unsigned int node)
+{
+	for (unsigned int l = 0;
+	     w->s->storage_fencing && l < w->s->config.nodes[node].n_fence_levels; l++)
+		if (w->fencing.devices_off[node][l] == level_device_mask(&w->s->level[node][l]))
+			return true;
+	return false;
 }
 
 /* ---- completing an operation ---- */
@@ -354,7 +372,7 @@ static uint8_t evaluate_op_result(struct world *w, const struct node *n,
 		return RESOURCE_RESULT_FAILED;
 	if (o->action == FENCE_COMMAND_ON || is_level_miswired(op_fence_level(w, o)))
 		return RESOURCE_RESULT_OK;
-	if (w->node[o->target].up)
+	if (w->node[o->target].up && !w->s->storage_fencing)
 		world_report_violation(w, "world", "n%u reads n%u off, which runs", n->id,
 				       o->target);
 	sim_fence_record_down(w, o->target, o->incarnation);

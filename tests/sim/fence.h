@@ -86,6 +86,9 @@ void sim_fence_check_devices(struct world *w, struct node *n);
 void sim_fence_on_daemon_exit(struct world *w, const struct node *n);
 void sim_fence_on_daemon_start(struct node *n);
 void sim_fence_on_power_on(struct world *w, const struct node *n);
+/* With storage fencing, restores the access of a node whose lease begins (X14). */
+void sim_fence_restore_storage(struct world *w, const struct node *n);
+bool sim_fence_is_storage_cut(const struct world *w, unsigned int node);
 /*
  * Adds `delta` (1 or -1) to the number of active faults that block the path between node `from` and
  * the fence devices of `target`.

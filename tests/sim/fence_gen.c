@@ -7,9 +7,11 @@
 
 #include <string.h>
 
-#define FENCE_STREAM	 7
-#define MISWIRING_STREAM 4900
-#define STEPS_MAX	 8
+#define FENCE_STREAM	  7
+#define MISWIRING_STREAM  4900
+#define STORAGE_STREAM	  6700
+#define STEPS_MAX	  8
+#define REPEATED_FAILURES 6
 
 enum actor { A, B, COORDINATOR, OWNER, ACTORS };
 
@@ -357,6 +359,41 @@ void schedule_add_fencing(struct schedule *s, bool focused)
 		append_fault_pattern(s, N_PATTERNS, &rng);
 	if (focused && rng_chance(&rng, 250))
 		append_fault_pattern(s, N_PATTERNS, &rng);
+}
+
+/* ---- storage fencing ---- */
+
+void schedule_use_storage_fencing(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, STORAGE_STREAM);
+	struct core_config *c = &s->config;
+
+	if (!s->fencing || c->takeover != TAKEOVER_FENCE)
+		return;
+	s->storage_fencing = true;
+	c->fence_tie = false; /* X13 */
+	s->absent = 0;
+	for (unsigned int i = 0; i < c->n_nodes; i++)
+		c->nodes[i].storage_levels = (uint8_t)((1U << c->nodes[i].n_fence_levels) - 1);
+	/* A confirmation can go stale only if its node returns and fails again. */
+	for (unsigned int g = 0; g < c->n_groups; g++)
+		c->groups[g].failback = true;
+	for (unsigned int i = 0; i < REPEATED_FAILURES && s->n_faults < FAULTS_MAX; i++) {
+		struct fault *f = &s->faults[s->n_faults++];
+		const struct pattern_step step = {rng_chance(&rng, 500) ? FAULT_FREEZE
+									: FAULT_PARTITION,
+						  rng_chance(&rng, 700) ? OWNER : A,
+						  A,
+						  SCOPE_ONE,
+						  0,
+						  (uint16_t)rng_range(&rng, 1500, 15000)};
+		uint8_t actors[ACTORS];
+
+		assign_actors(s, &rng, actors);
+		*f = (struct fault){.at_us = s->faults_end_us};
+		init_fault_from_step(s, &step, actors, &rng, f);
+		s->faults_end_us += rng_range(&rng, f->duration_us / 2, 3 * f->duration_us);
+	}
 }
 
 /* ---- miswired devices ---- */

@@ -268,8 +268,10 @@ void invariant_check_actions(struct world *w, struct node *n)
 			invariant_on_departure(w, n);
 		ops_check_logged_event(w, n, &a->event);
 		invariant_record_placement(w, n, &a->event);
-		if (a->event.id == EVENT_LEASE_VALID)
+		if (a->event.id == EVENT_LEASE_VALID) {
 			sim_fence_on_lease_start(n, &a->event);
+			sim_fence_restore_storage(w, n);
+		}
 		if (a->event.id == EVENT_DUPLICATE_NODE)
 			world_report_violation(w, "B3", "n%u does not know its own slot", n->id);
 		if (a->event.id == EVENT_GROUP_PLACED)

@@ -27,6 +27,7 @@ static const char usage[] =
 	"  --kernel         only what the kernel path is about\n"
 	"  --no-kernel      nobody has the kernel path\n"
 	"  --fence          only clusters with devices to switch nodes off\n"
+	"  --storage        with --fence: the devices cut off storage, and the node keeps running\n"
 	"  --lying          with --fence: some devices are connected to something else\n"
 	"  --enabled        programs also run since the boot of each node, as systemd starts them\n"
 	"  --everywhere     programs run on all nodes, and are promoted where their group is\n"
@@ -109,6 +110,7 @@ enum {
 	OPTION_NO_KERNEL,
 	OPTION_FENCE,
 	OPTION_LYING,
+	OPTION_STORAGE,
 	OPTION_ENABLED,
 	OPTION_ISOLATED,
 	OPTION_EVERYWHERE,
@@ -142,6 +144,7 @@ static const struct option long_options[] = {
 	{"no-kernel", no_argument, NULL, OPTION_NO_KERNEL},
 	{"fence", no_argument, NULL, OPTION_FENCE},
 	{"lying", no_argument, NULL, OPTION_LYING},
+	{"storage", no_argument, NULL, OPTION_STORAGE},
 	{"enabled", no_argument, NULL, OPTION_ENABLED},
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
 	{"everywhere", no_argument, NULL, OPTION_EVERYWHERE},
@@ -174,6 +177,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_REACH		? &o->schedule.client_links
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload
 	       : option == OPTION_LYING		? &o->schedule.miswired
+	       : option == OPTION_STORAGE	? &o->schedule.storage_fencing
 	       : option == OPTION_MEMBER_CHANGE ? &o->schedule.member_changes
 						: NULL;
 }

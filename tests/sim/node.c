@@ -223,7 +223,8 @@ void node_resume(struct world *w, struct node *n)
 		n->base_local = n->paused_at_local;
 		n->base_true = w->now;
 		n->woke_local = n->base_local;
-		n->just_woke = n->config.takeover == TAKEOVER_LEASE;
+		/* Storage fencing does not end the floating IPs of a paused machine (X13). */
+		n->just_woke = n->config.takeover == TAKEOVER_LEASE || w->s->storage_fencing;
 	}
 	n->frozen = n->paused = false;
 	n->stalled_local = node_local_time(n, w->now);

@@ -333,7 +333,8 @@ bool sim_resource_is_serving(const struct world *w, const struct node *n, unsign
 	/* An isolated process may keep running, but cannot communicate without a lease (K18). */
 	if (w->s->isolated)
 		return !is_in_post_pause_exemption(w, n) && node_has_valid_lease(w, n);
-	return !n->resource[resource].excused && !was_paused_recently(w, n);
+	return !n->resource[resource].excused && !was_paused_recently(w, n) &&
+	       !sim_fence_is_storage_cut(w, n->id);
 }
 
 static uint64_t watchdog_deadline_local(const struct node *n)

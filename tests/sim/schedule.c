@@ -467,6 +467,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	if (!options->kernel && !options->sites)
 		schedule_add_fencing(ret, options->fence);
 	schedule_add_miswired_devices(ret, options->miswired);
+	if (options->storage_fencing)
+		schedule_use_storage_fencing(ret);
 	if (options->disk ||
 	    (options->volumes && ret->config.n_nodes % 2 == 0 && options->seed % 4 == 0))
 		schedule_add_qdisk(ret);
@@ -499,6 +501,9 @@ void schedule_generate(const struct schedule_options *options, struct schedule *
 	gen_base_schedule(options, ret);
 	if (options->offload)
 		schedule_add_offload(ret);
+	for (uint16_t i = 0; ret->watchdog && i < ret->config.n_resources; i++)
+		ret->config.groups[ret->config.resources[i].group].needs_watchdog |=
+			!ret->config.resources[i].address;
 }
 
 void schedule_gen_flap_test(uint64_t flaps, struct schedule *ret)

@@ -209,6 +209,7 @@ struct schedule {
 	bool clones;	      /* services are promotable clones (G40) */
 	bool fencing;	      /* nodes have fence devices */
 	bool miswired;	      /* some fence devices are miswired, and all start unverified */
+	bool storage_fencing; /* all fence devices cut off storage instead of power (X13) */
 	bool client_links;    /* client links fail (tests/sim/client_links.c) */
 	bool member_changes;  /* nodes and votes change (tests/sim/member_change.c) */
 	bool has_spare;	      /* the last node is added later */
@@ -255,26 +256,27 @@ struct schedule {
 
 struct schedule_options {
 	uint64_t seed;
-	int theme;	     /* -1 lets the seed choose the theme */
-	bool calm;	     /* no background loss, duplicates or jitter */
-	uint64_t until_us;   /* end the faults no later than this; 0: no limit */
-	uint64_t keep;	     /* bit i: fault i is kept */
-	bool kernel;	     /* only faults that exercise the BPF datapath */
-	bool no_kernel;	     /* without the BPF datapath and its faults */
-	bool cuts;	     /* sets of one-way cuts: tests/sim/partitions.c */
-	bool arbiter;	     /* two nodes with an arbiter: tests/sim/arbiter_gen.c */
-	bool disk;	     /* two or four nodes with a quorum disk: tests/sim/qdisk_gen.c */
-	bool enabled;	     /* systemd starts the services at boot */
-	bool isolated;	     /* the kernel isolates services when the lease ends; no watchdog */
-	bool clones;	     /* services are promotable clones: tests/sim/clone.c */
-	bool client_links;   /* client links fail and recover: tests/sim/client_links.c */
-	bool offload;	     /* heartbeat offload: tests/sim/stall_gen.c */
-	bool member_changes; /* votes and nodes change: tests/sim/member_change.c */
-	bool fence;	     /* only clusters with fence devices, and faults that need them */
-	bool miswired;	     /* with `fence`: some devices are miswired */
-	bool volumes;	     /* replicated volumes: tests/sim/volume_gen.c */
-	bool databases;	     /* with `volumes`: a database instead of DRBD, tests/sim/database.c */
-	bool sites;	     /* two clusters of three nodes, one active: tests/sim/sites.c */
+	int theme;	      /* -1 lets the seed choose the theme */
+	bool calm;	      /* no background loss, duplicates or jitter */
+	uint64_t until_us;    /* end the faults no later than this; 0: no limit */
+	uint64_t keep;	      /* bit i: fault i is kept */
+	bool kernel;	      /* only faults that exercise the BPF datapath */
+	bool no_kernel;	      /* without the BPF datapath and its faults */
+	bool cuts;	      /* sets of one-way cuts: tests/sim/partitions.c */
+	bool arbiter;	      /* two nodes with an arbiter: tests/sim/arbiter_gen.c */
+	bool disk;	      /* two or four nodes with a quorum disk: tests/sim/qdisk_gen.c */
+	bool enabled;	      /* systemd starts the services at boot */
+	bool isolated;	      /* the kernel isolates services when the lease ends; no watchdog */
+	bool clones;	      /* services are promotable clones: tests/sim/clone.c */
+	bool client_links;    /* client links fail and recover: tests/sim/client_links.c */
+	bool offload;	      /* heartbeat offload: tests/sim/stall_gen.c */
+	bool member_changes;  /* votes and nodes change: tests/sim/member_change.c */
+	bool fence;	      /* only clusters with fence devices, and faults that need them */
+	bool miswired;	      /* with `fence`: some devices are miswired */
+	bool storage_fencing; /* with `fence`: the devices cut off storage */
+	bool volumes;	      /* replicated volumes: tests/sim/volume_gen.c */
+	bool databases;	      /* with `volumes`: a database instead of DRBD, tests/sim/database.c */
+	bool sites;	      /* two clusters of three nodes, one active: tests/sim/sites.c */
 };
 
 /* Each of the following functions extends a schedule with one feature, using s->seed. */
@@ -293,6 +295,8 @@ void schedule_add_member_changes(struct schedule *s);
 void schedule_limit_takeover_changes(struct schedule *s);
 void schedule_add_disk_replacements(struct schedule *s);
 void schedule_add_daemon_kills(struct schedule *s);
+/* Turns all fence devices into ones that cut off storage, and makes owners fail repeatedly. */
+void schedule_use_storage_fencing(struct schedule *s);
 /* If `enabled`, makes some fence devices miswired and all of them unverified. */
 void schedule_add_miswired_devices(struct schedule *s, bool enabled);
 /*

@@ -161,6 +161,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"no-kernel", options->no_kernel},
 		{"fence", options->fence},
 		{"lying", options->miswired},
+		{"storage", options->storage_fencing},
 		{"enabled", options->enabled},
 		{"isolated", options->isolated},
 		{"reach", options->client_links},

@@ -37,6 +37,7 @@ CAMPAIGNS = {
     'regroup-disk': Campaign('--regroup --disk', 'REGROUP_RUNS', 2000, 50, 1000),
     'fence': Campaign('--fence', 'FENCE_RUNS', 500, 20, 250),
     'lying': Campaign('--fence --lying', 'FENCE_RUNS', 250, 20, 250),
+    'storage': Campaign('--fence --storage', 'FENCE_RUNS', 500, 20, 250),
 }
 # The first seeds of these campaigns enumerate all sets of network cuts, so SEED does not change
 # their starting seed.

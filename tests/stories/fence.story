@@ -29,6 +29,28 @@ story storage fencing also waits for the lease, as the node keeps its addresses 
 	wait 1s; ons[n0] = 0; 1 power-off in total
 	thaw n0; wait 5s; g0 on n1; n0.lease_valid
 
+define storage fencing on $count nodes
+	fencing cluster of $count with fence_tie=no lease_us=300ms
+	set strict=no device_us=1ms; for n in all: give $n storage_levels={0}
+	bring it up
+
+story a node that has restored its storage access is fenced again at its next failure (X22)
+	storage fencing on 3 nodes; isolate n0; within 2s g0 on n1; reconnect n0; wait 5s
+	n1 requests GROUP_MOVE of g0 to n0 -> ACCEPTED; within 2s g0 on n0
+	freeze n0; within 3s g0 on n1; 2 power-offs in total
+
+story storage fencing stays valid in later views while the node stays away (X23)
+	storage fencing on 5 nodes; isolate n0; within 2s g0 on n1
+	isolate n4; wait 2s; reconnect n4; wait 3s; n1.view.members = {n1,n2,n3,n4}
+	n1 requests GROUP_MOVE of g0 to n2 -> ACCEPTED; within 2s g0 on n2
+	1 power-off in total
+
+story a node that missed the return of a fenced node does not vouch for it (X23)
+	storage fencing on 5 nodes; isolate n0; within 2s g0 on n1; wait 1s
+	isolate n4; wait 2s; reconnect n0; wait 5s
+	n1 requests GROUP_MOVE of g0 to n0 -> ACCEPTED; within 2s g0 on n0
+	the devices of n0 fail; freeze n0; reconnect n4; during 5s not g0 on n1
+
 story a node that has left gracefully is not fenced (Q3)
 	3 nodes that fence; n0 leaves; within 500ms g0 on n1
 	wait 3s; n0 is down; no power-off; no event FENCE_REQUESTED

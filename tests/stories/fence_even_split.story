@@ -204,20 +204,18 @@ story one unconfirmed node keeps the tie unresolved (X9)
 	n0.view.members = {n0,n1,n2,n3}; n0 has discounted n3; not n0 has discounted n2
 	device 1 of n2 works; during 6s g0 on n0; n0.view.members = {n0,n1}
 
-story a node that returns after a mistaken confirmation gets no group until it restarts (X22)
+story a mistaken confirmation ends when its node rejoins, without a restart (X22)
 	fencing cluster of 3 with fence_tie=no; give n2 n_fence_levels=0; bring it up
 	isolate n2; wait 2s; n0 submits FENCE_CONFIRM for n2; reply ACCEPTED; wait 1s
-	reconnect n2; within 3s n0.view.members = {n0,n1,n2}
-	n0 submits GROUP_MOVE of g0 to n2; reply UNMET_PREREQ
-	boot n2; wait 3s; within 3s n0.view.members = {n0,n1,n2}
+	reconnect n2; within 3s n0.view.members = {n0,n1,n2}; wait 1s
+	for n in n0 n1: $n.fence[n2].off_incarnation = 0
 	n0 submits GROUP_MOVE of g0 to n2; within 2s g0 on n2
 	freeze n2; wait 8s; not g0 on n0; not g0 on n1
 
-story a node that returns after a mistaken confirmation is no failover target either (X22)
-	fencing cluster of 3 with fence_tie=no; give n1 n_fence_levels=0; bring it up
-	isolate n1; wait 2s; n0 submits FENCE_CONFIRM for n1; reply ACCEPTED; wait 1s
-	reconnect n1; within 3s n0.view.members = {n0,n1,n2}; wait 1s
-	power off n0; within 5s g0 on n2; not g0 on n1
+story a member that is confirmed off but keeps running gets no group (X22)
+	fencing cluster of 3 with fence_tie=no; bring it up
+	n2 gets FENCED node=n1 incarnation=n1.incarnation; wait 1s
+	n0 submits GROUP_MOVE of g0 to n1; reply UNMET_PREREQ
 
 story a node in standby fences its lost peer, and takes over when standby ends (O7)
 	2 nodes that fence; n0 requests NODE_STANDBY for n1 -> ACCEPTED

@@ -335,6 +335,10 @@ story a node has survived its fencing
 	two nodes that fence; set n1.fence_survived=yes
 	it is AT_RISK with "node n1 was confirmed as powered off but is still a cluster member"
 
+story the core has found an internal inconsistency
+	two nodes that fence; set invariant_violated=yes
+	it is DEGRADED with "has found an internal inconsistency"
+
 story a fenced node could not be switched on again
 	two nodes that fence; set g1.current=n0; n1 is out as UNREACHABLE
 	set n1.fence_on_failure="bmc: power is off"

@@ -33,6 +33,28 @@ story a node that was lost is unconfirmed until it is back and has stopped the d
 	n1 requests GROUP_STOP of g0 -> ACCEPTED; unconfirmed(n1, r0) = {n0}
 	kill n0; reconnect n0; boot n0; within 5s unconfirmed(n1, r0) = 0
 
+define a stop fails on n0, whose group has $settings...
+	two plain groups; give g0 $settings; start all; set stuck[n0]={r1}
+	n1 requests GROUP_MOVE of g0 to n1 -> ACCEPTED; within 1s n0.r1 = RESOURCE_STOP_FAILED
+
+story a group fails over once the watchdog has reset the node on which its stop failed (Q4)
+	a stop fails on n0, whose group has needs_watchdog=yes; during 2s not g0 on n1
+	power off n0; within 2s g0 on n1
+
+story without a watchdog, a failed stop blocks the group after the lease has expired (Q4)
+	a stop fails on n0, whose group has needs_watchdog=no; power off n0; during 2s not g0 on n1
+
+story a watchdog that has failed its check does not end a failed stop (Q4, W6)
+	a stop fails on n0, whose group has needs_watchdog=yes
+	n0 gets PREREQ group=g0 prereq=PREREQ_MISSING text="x"; wait 100ms
+	power off n0; during 2s not g0 on n1
+
+story a group leaves a node whose watchdog has failed, once a protected node can take it (W6)
+	two plain groups; give g0 needs_watchdog=yes; start all
+	for n in n1 n2: $n gets PREREQ group=g0 prereq=PREREQ_MISSING text="x"
+	wait 100ms; n0 gets PREREQ group=g0 prereq=PREREQ_LEASE_UNENFORCED text="x"
+	during 2s g0 on n0; n1 gets PREREQ group=g0 prereq=PREREQ_OK; within 2s g0 on n1
+
 story a node that left cleanly is confirmed
 	a disk and its service; n1 requests NODE_STOP for n0 -> ACCEPTED
 	within 2s g0 on n1; wait 1s; unconfirmed(n1, r0) = 0

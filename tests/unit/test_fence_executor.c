@@ -366,12 +366,15 @@ static void run_local_node_jobs(struct fixture *f)
  */
 EXECUTOR_TEST(node_restores_its_storage_access)
 {
-	fencing_on_lease_regained(f->fencing); /* No fence device cuts off storage yet. */
+	ha_time lease_until = HA_TIME_NEVER;
+
+	fencing_on_lease_regained(f->fencing,
+				  &lease_until); /* No fence device cuts off storage yet. */
 	assert_false(has_pending_timer(f));
 	f->config.fencing.devices[0].cuts = f->config.fencing.devices[1].cuts = FENCE_CUTS_STORAGE;
 	f->config.nodes[0].n_fence_levels = 2;
 	set_fence_script(f, END("failed", "unknown") "exit 1\n");
-	fencing_on_lease_regained(f->fencing);
+	fencing_on_lease_regained(f->fencing, &lease_until);
 	assert_true(ha_time_reached(fencing_deadline(f->fencing), clock_boottime()));
 	run_local_node_jobs(f);
 	run_local_node_jobs(f);
@@ -380,9 +383,15 @@ EXECUTOR_TEST(node_restores_its_storage_access)
 	assert_int_equal(f->w.events[0].id, EVENT_FENCE_ON);
 	assert_int_equal(f->w.events[0].arg[0], FENCE_ON_STORAGE_FAILED);
 	assert_true(has_pending_timer(f));
+	assert_true(fencing_is_storage_cut_off(f->fencing));
 	set_fence_script(f, END("done", "on") "exit 0\n");
+	lease_until = HA_TIME_ZERO; /* A retry could now undo the next fencing. */
+	run_local_node_jobs(f);
+	assert_log("n1 n1 1 on\nn1 n1 1 on\n");
+	lease_until = HA_TIME_NEVER;
 	run_local_node_jobs(f);
 	assert_log("n1 n1 1 on\nn1 n1 1 on\nn1 n1 1 on\nn1 n1 2 on\n");
+	assert_false(fencing_is_storage_cut_off(f->fencing));
 	assert_int_equal(f->w.n_events, 2);
 	assert_int_equal(f->w.events[1].arg[0], FENCE_ON_STORAGE_RESTORED);
 	assert_false(has_pending_timer(f));

@@ -211,7 +211,7 @@ static void on_fence_confirmed(struct core *c, uint8_t target, const char *text)
 				     ha_time_since(c->now, job->since)),
 			    text);
 	c->quorum.admin_confirmed &= ~node_bit(target);
-	down_record_node_off(c, target, job->incarnation, job->started);
+	down_record_fenced(c, target, job->level, job->incarnation, job->started);
 	/*
 	 * Leave the node off in maintenance mode or after an administrator's confirmation, because
 	 * a technician may be working on it.

@@ -362,15 +362,7 @@ static void merge_off_confirmation(struct core *c, uint8_t node, uint8_t target)
 		    record->executor == node &&
 		    record->executor_epoch == local_hb(c)->installed.epoch;
 
-	/*
-	 * Ignore an outdated report: the target may have restarted and taken the quorum disk lock
-	 * since it was powered off (B11).
-	 */
-	if ((record->off_incarnation &&
-	     record->off_incarnation >= c->qdisk.seen[target].locked_incarnation) ||
-	    ours)
-		down_record_node_off(c, target, record->off_incarnation,
-				     ours ? c->membership.installed_at : HA_TIME_ZERO);
+	down_record_report(c, node, target, record->off_incarnation, ours);
 }
 
 void fence_merge_peer_records(struct core *c, uint8_t node, const struct heartbeat *v)

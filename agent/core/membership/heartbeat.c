@@ -144,12 +144,8 @@ static void update_peer_echo(struct core *c, uint8_t node, const struct heartbea
 	 * leftover confirmation would make the peer count as off the next time that it becomes
 	 * unreachable (A13).
 	 */
-	if (c->cfg.arbiter && node_mask_has(c->quorum.admin_confirmed, node)) {
-		c->quorum.admin_confirmed &= ~node_bit(node);
-		p->fenced_incarnation = 0;
-		p->fenced_at = HA_TIME_ZERO;
-		core_set_pending(c, TODO_PLACE);
-	}
+	if (c->cfg.arbiter && node_mask_has(c->quorum.admin_confirmed, node))
+		down_end_confirmation(c, node, DOWN_RECORD_OFF);
 }
 
 static void reset_peer_for_incarnation(struct core *c, uint8_t node, uint64_t incarnation)
@@ -177,10 +173,7 @@ static void reset_peer_for_incarnation(struct core *c, uint8_t node, uint64_t in
 		p->fences[n] = (struct fence_target_record){.executor = NODE_NONE};
 	p->incarnation_since = c->now;
 	p->responder.fips_blocked_epoch = 0;
-	p->left_incarnation = 0;
-	p->fenced_incarnation = 0;
-	p->fenced_at = HA_TIME_ZERO;
-	c->quorum.admin_confirmed &= ~node_bit(node);
+	down_end_confirmation(c, node, DOWN_RECORD_ALL);
 	p->lease_until = HA_TIME_ZERO;
 }
 
@@ -211,9 +204,9 @@ static void apply_peer_mode(struct core *c, uint8_t node, const struct heartbeat
 		core_log(c, EVENT_NODE_LEAVING, node, h->incarnation);
 	if (h->mode != NODE_MODE_STOPPED) {
 		/* The node is not stopped, so it no longer counts as having left (Q3). */
-		p->left_incarnation = 0;
+		down_end_confirmation(c, node, DOWN_RECORD_LEFT);
 	} else if (p->left_incarnation != h->incarnation) {
-		p->left_incarnation = h->incarnation;
+		down_record_left(c, node, h->incarnation);
 		core_log(c, EVENT_NODE_LEFT, node, h->incarnation);
 	}
 }

@@ -147,9 +147,30 @@ static bool move_to_preferred_node(struct core *c, uint16_t group)
 	return true;
 }
 
+/* Moves the group from an owner whose watchdog has failed its check to a protected node (W6). */
+static bool move_to_working_watchdog(struct core *c, uint16_t group)
+{
+	uint8_t owner = c->desired.groups[group].owner, target;
+	node_mask protected_nodes = 0;
+	unsigned int n;
+
+	if (!c->cfg.groups[group].needs_watchdog ||
+	    c->peers[owner].groups[group].unmet_prereq != PREREQ_LEASE_UNENFORCED)
+		return false;
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (c->peers[n].groups[group].unmet_prereq == PREREQ_OK)
+			protected_nodes |= node_bit(n);
+	}
+	target = placement_select_among(c, group, protected_nodes);
+	return target != NODE_NONE &&
+	       switchover_check_colocated(c, group, node_bit(target)) == SWITCHOVER_SAFE &&
+	       request_set_group_target(c, group, target, CAUSE_GATE);
+}
+
 /*
- * Starts a move in two cases: clients cannot reach the group and another node is certainly better
- * (G16), or the group's monitors prefer another node. Returns true if a move was started.
+ * Starts a move in three cases: clients cannot reach the group and another node is certainly better
+ * (G16), the owner's watchdog has failed, or the group's monitors prefer another node. Returns true
+ * if a move was started.
  */
 bool auto_move_to_better_node(struct core *c, uint16_t group)
 {
@@ -163,7 +184,7 @@ bool auto_move_to_better_node(struct core *c, uint16_t group)
 		return false;
 	}
 	if (c->peers[record->owner].groups[group].unmet_prereq != PREREQ_NO_LINK)
-		return move_to_preferred_node(c, group);
+		return move_to_working_watchdog(c, group) || move_to_preferred_node(c, group);
 	target = placement_select_among(c, group, ~node_bit(record->owner));
 	return target != NODE_NONE && request_set_group_target(c, group, target, CAUSE_LINK);
 }

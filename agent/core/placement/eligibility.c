@@ -83,19 +83,9 @@ static bool node_cannot_get_lease(const struct core *c, unsigned int node)
 bool placement_is_recorded_off(const struct core *c, unsigned int node)
 {
 	uint64_t incarnation = c->peers[node].header.incarnation;
-	unsigned int n;
 
-	/*
-	 * The check does not apply with an arbiter, where a running node's "off" record is revoked
-	 * (A13), or to a node that is fenced only from storage and so keeps running (X13).
-	 */
-	if (c->cfg.arbiter || c->cfg.nodes[node].storage_levels || !incarnation)
-		return false;
-	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(node)) {
-		if (c->peers[n].fences[node].off_incarnation == incarnation)
-			return true;
-	}
-	return false;
+	/* With an arbiter, any heartbeat ends the confirmation (A13). */
+	return !c->cfg.arbiter && incarnation && c->peers[node].fenced_incarnation == incarnation;
 }
 
 /*
@@ -288,16 +278,33 @@ static bool are_group_fips_blocked(const struct core *c, uint16_t group, unsigne
 }
 
 /*
+ * Whether the watchdog of the absent `node` has reset it by the time that its lease counts as
+ * expired. The watchdog is not fed while a group has failed to stop (W2, W3). An unmet prerequisite
+ * may hide that the watchdog has failed (W6), and a later heartbeat shows that it did not fire.
+ */
+static bool was_reset_by_watchdog(const struct core *c, uint16_t group, unsigned int node)
+{
+	const struct peer *p = &c->peers[node];
+
+	return c->cfg.groups[group].needs_watchdog && placement_group_lists_node(c, group, node) &&
+	       p->groups[group].unmet_prereq < PREREQ_LEASE_UNENFORCED && !p->reachable &&
+	       ha_time_before(p->header_received, p->grant_expiry);
+}
+
+/*
  * Whether the absent `node` has reported a failed stop of the group or an external use of its disk,
  * and is not known to be off (Q4, G30).
  */
 static bool may_be_stuck_on_absent_node(const struct core *c, uint16_t group, unsigned int node)
 {
+	enum down_confirmation confirmation;
 	ha_time at;
 
-	return (group_stop_failed_on_node(c, group, node) ||
-		is_disk_used_externally(c, group, node)) &&
-	       !down_implies_stopped(down_get_confirmation(c, node, &at));
+	if (!group_stop_failed_on_node(c, group, node) && !is_disk_used_externally(c, group, node))
+		return false;
+	confirmation = down_get_confirmation(c, node, &at);
+	return !down_implies_stopped(confirmation) &&
+	       !(confirmation == DOWN_LEASE_EXPIRED && was_reset_by_watchdog(c, group, node));
 }
 
 uint8_t placement_find_blocking_absentee(const struct core *c, uint16_t group,

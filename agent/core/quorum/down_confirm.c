@@ -147,6 +147,21 @@ static bool storage_fenced_lease_expired(const struct core *c, unsigned int a, h
 	return false;
 }
 
+/*
+ * Returns whether storage fencing of `a` is known to be in effect in the installed view. A
+ * confirmation from an earlier view counts once the lease has continued into this one, which proves
+ * that this node has missed no view in which `a` could have restored its access (X23).
+ */
+static bool is_storage_fencing_current(const struct core *c, unsigned int a, ha_time *ret_at)
+{
+	uint64_t epoch = c->peers[a].storage_fenced_epoch, installed = local_hb(c)->installed.epoch;
+
+	if (!epoch || epoch >= installed || local_hb(c)->lease_epoch == installed)
+		return true;
+	*ret_at = ha_time_min(*ret_at, ha_time_add(c->now, c->cfg.interval_us));
+	return false;
+}
+
 void down_update_released_nodes(struct core *c)
 {
 	node_mask released = 0;
@@ -245,7 +260,7 @@ enum down_confirmation down_get_confirmation(const struct core *c, unsigned int 
 		return DOWN_RELEASED;
 	if (!p->reachable && (p->fenced_incarnation || p->fenced_at.us) &&
 	    has_incarnation_ended(c, a, p->fenced_incarnation, ret_at) &&
-	    storage_fenced_lease_expired(c, a, ret_at))
+	    is_storage_fencing_current(c, a, ret_at) && storage_fenced_lease_expired(c, a, ret_at))
 		return c->cfg.nodes[a].storage_levels ? DOWN_STORAGE_FENCED : DOWN_FENCED;
 	if (votes_takeover_needs_fencing(c) || !node_has_accepted_view(c, c->self) ||
 	    !get_cluster_grant_expiry(c, a, &at))
@@ -303,20 +318,4 @@ bool down_all_confirmed_stopped(const struct core *c, node_mask nodes)
 			return false;
 	}
 	return true;
-}
-
-void down_record_node_off(struct core *c, uint8_t target, uint64_t incarnation, ha_time at)
-{
-	struct peer *p = &c->peers[target];
-
-	/*
-	 * Two independent facts are recorded: all incarnations up to `incarnation` have ended, and
-	 * the node was off at some point after `at`. Return if neither is new.
-	 */
-	if (incarnation <= p->fenced_incarnation && !ha_time_before(p->fenced_at, at))
-		return;
-	if (incarnation > p->fenced_incarnation)
-		p->fenced_incarnation = incarnation;
-	p->fenced_at = ha_time_max(p->fenced_at, at);
-	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 }

@@ -38,15 +38,13 @@ ha_time qdisk_peer_lock_expiry(const struct core *c, unsigned int n)
  */
 static void invalidate_down_confirmations(struct core *c, unsigned int n, uint64_t incarnation)
 {
-	struct peer *p = &c->peers[n];
+	const struct peer *p = &c->peers[n];
 
 	c->qdisk.seen[n].locked_incarnation = incarnation;
 	if (p->left_incarnation < incarnation)
-		p->left_incarnation = 0;
-	if (p->fenced_incarnation < incarnation) {
-		p->fenced_incarnation = 0;
-		p->fenced_at = HA_TIME_ZERO;
-	}
+		down_end_confirmation(c, (uint8_t)n, DOWN_RECORD_LEFT);
+	if (p->fenced_incarnation < incarnation)
+		down_end_confirmation(c, (uint8_t)n, DOWN_RECORD_OFF);
 }
 
 void qdisk_on_peer_slot(struct core *c, unsigned int n, const struct qdisk_heartbeat *slot)
