@@ -7,6 +7,7 @@
 #include "agent/fence/fence.h"
 
 #include "agent/fence/internal.h"
+#include "include/fence_agents.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 #include "lib/util/errmsg.h"
@@ -554,12 +555,24 @@ static void start_probe_or_power_on_job(struct fencing *fencing, uint8_t target,
 		log_warning("cannot start a process: %s", strerror(-r));
 }
 
+/* Returns whether a device of the level may read "off" for a machine that can resume (X26). */
+static bool has_ambiguous_device(const struct config *config,
+				 const struct fence_level_config *level)
+{
+	for (uint8_t i = 0; i < level->n_devices; i++)
+		if (fence_agent_off_means(&config->fencing.devices[level->devices[i].device],
+					  FENCE_OFF_AMBIGUOUS))
+			return true;
+	return false;
+}
+
 static bool can_probe_power(const struct fencing *fencing, uint8_t target)
 {
 	const struct config *config = fencing->ctx->config;
 
 	return config->nodes[target].n_fence_levels &&
 	       !(config_storage_fence_levels(config, target) & 1) &&
+	       !has_ambiguous_device(config, &config->nodes[target].fence[0]) &&
 	       fence_verification_is_trusted(fence_level_verification(fencing, target, 0)) &&
 	       !fence_power_test_is_cutting(fencing, target);
 }

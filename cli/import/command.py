@@ -92,7 +92,11 @@ def detect_file_format(data):
     return 'clusterpro' if b'<root' in head else None
 
 
-def make_pacemaker_converter(files, kinds, notes, own):
+def find_tool():
+    return os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), 'holdfast-tool')
+
+
+def make_pacemaker_converter(files, kinds, notes, own, tool):
     path, data = files[kinds.index('pacemaker')]
     corosync_files = [file for file, kind in zip(files, kinds) if kind == 'corosync']
     for near in (
@@ -110,10 +114,12 @@ def make_pacemaker_converter(files, kinds, notes, own):
             )
         except ImportRejected as error:
             raise Failed(EXIT_ERRORS, corosync_files[0][0], error.text, error.line) from None
-    return pacemaker.Pacemaker(path, xmltree.parse_xml(data), notes, blocks, here if own else None)
+    return pacemaker.Pacemaker(
+        path, xmltree.parse_xml(data), notes, blocks, here if own else None, tool=tool
+    )
 
 
-def select_converter(files, notes, own):
+def select_converter(files, notes, own, tool=None):
     """Detects the format of the files and returns the matching converter. `own` means that the
     files are this node's configuration, so local information may be used."""
     kinds = [detect_file_format(data) for _, data in files]
@@ -122,7 +128,7 @@ def select_converter(files, notes, own):
             raise Failed(
                 EXIT_USAGE, files[-1][0], 'specify exactly one CIB, and optionally corosync.conf'
             )
-        return make_pacemaker_converter(files, kinds, notes, own)
+        return make_pacemaker_converter(files, kinds, notes, own, tool or find_tool())
     if set(kinds) == {'keepalived'}:
         read = keepalivedconf.parse_keepalived_files(files)
         return keepalived.Keepalived(read, notes, here if own and len(read) == 1 else None)
@@ -244,8 +250,7 @@ def run_import(files, output, in_json, stopped):
         raise Failed(
             EXIT_ERRORS, error.file or files[0], mask_control_chars(error.text), error.line
         ) from None
-    tool = os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), 'holdfast-tool')
-    writer, problems = validate_and_repair(tool, source, config)
+    writer, problems = validate_and_repair(find_tool(), source, config)
     validated, problems = problems is not None, problems or []
     problems = sorted(
         problems + [(line, 'to do', text) for line, text in writer.todo],

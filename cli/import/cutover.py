@@ -194,11 +194,7 @@ class Cutover:
                 mask_control_chars(error.text),
                 error.line,
             ) from None
-        validate_and_repair(
-            os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), 'holdfast-tool'),
-            source,
-            config,
-        )
+        validate_and_repair(command.find_tool(), source, config)
         self.holdfast, kinds = HoldfastCli(socket), {
             'Keepalived': Keepalived,
             'Pacemaker': Pacemaker,

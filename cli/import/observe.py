@@ -210,7 +210,7 @@ class Observer:
             else None
         )
         self.followed = self.groups.followed if self.groups else []
-        self.tool = os.path.join(os.path.dirname(os.path.abspath(sys.argv[0])), 'holdfast-tool')
+        self.tool = command.find_tool()
         self.config = validate_and_repair(self.tool, source, config)[0].text()
         budget = (
             (run_config_check(self.tool, self.config) or {}).get('budget', {})

@@ -3,6 +3,7 @@
 
 Each removal is reported with its reason, and groups that depend on it do not start automatically.
 """
+import functools
 import json
 import re
 import subprocess
@@ -53,6 +54,18 @@ def run_config_check(tool, text):
         return json.loads(done.stdout)
     except (OSError, ValueError, subprocess.TimeoutExpired):
         return None
+
+
+@functools.lru_cache(maxsize=None)
+def list_fence_agents(tool):
+    """Returns the table of known fence agents by name. It is empty if the tool cannot be run; the
+    result of the import is then reported as not checked."""
+    try:
+        return json.loads(
+            subprocess.check_output([tool, 'fence-agents'], stdin=subprocess.DEVNULL, timeout=60)
+        )
+    except (OSError, ValueError, subprocess.SubprocessError):
+        return {}
 
 
 def list_config_problems(tool, text):
@@ -183,9 +196,9 @@ class Repair:
 
 
 def report_known_agent_faults(source, writer, problems):
-    """Copies the warnings of `config check` about known resource agent bugs to the report."""
+    """Copies the warnings of `config check` about known faults of agents to the report."""
     for line, _, text in problems:
-        fault = re.search(r'known fault of agent .*', text)
+        fault = re.search(r'(known fault of agent|with missing_as_off,) .*', text)
         if fault and 0 < line <= len(writer.places):
             source.report_to_check(writer.places[line - 1][0], fault.group())
 

@@ -20,7 +20,7 @@ static const struct {
 	{"simulate", simulate_main},	    {"remove", edit_remove_node_main},
 	{"storage", edit_set_storage_main}, {"group", edit_add_group_main},
 	{"report", archive_report_main},    {"backup", archive_backup_main},
-	{"restore", archive_restore_main},
+	{"restore", archive_restore_main},  {"fence-agents", fence_agents_main},
 };
 
 int main(int argc, char **argv)

@@ -59,6 +59,11 @@ int edit_add_group_main(int argc, char **argv);
  * no agent is running.
  */
 int config_install_main(int argc, char **argv);
+/*
+ * The subcommand `fence-agents` prints the table of known fence agents as {NAME: {"off", "version",
+ * "behaviour", "advice"}, ...}.
+ */
+int fence_agents_main(int argc, char **argv);
 
 /*
  * The subcommand `simulate [json] [OPTION=VALUE]...` takes the options of `holdfast simulate`, and

@@ -109,6 +109,8 @@ static void evaluate_agent_exit(struct fence_runner *runner, size_t i,
 
 	*r = (struct fence_result){.code = exited ? end.code : -1, .took_us = end.elapsed_us};
 	r->ok = proc_succeeded(&end);
+	r->matched = action->match && memmem(runner->output[i].data, runner->output[i].n,
+					     action->match, strlen(action->match));
 	if (reads && r->ok) {
 		r->power = FENCE_READ_ON;
 	} else if (reads && exited && end.code == EXIT_OFF &&
@@ -140,15 +142,16 @@ static int create_agent_input_pipe(const struct fence_agent_call *action, const 
 				   int *ret_fd)
 {
 	char header[128];
-	int n = snprintf(header, sizeof header, "action=%s\n%s", action->name, action->extra),
-	    fds[2];
-	const struct iovec parts[] = {{header, (size_t)n}, {(void *)(uintptr_t)body, strlen(body)}};
-	ssize_t size = (ssize_t)(parts[0].iov_len + parts[1].iov_len);
+	int n = snprintf(header, sizeof header, "action=%s\n", action->name), fds[2];
+	const struct iovec parts[] = {{header, (size_t)n},
+				      {(void *)(uintptr_t)body, strlen(body)},
+				      {(void *)(uintptr_t)action->extra, strlen(action->extra)}};
+	ssize_t size = (ssize_t)(parts[0].iov_len + parts[1].iov_len + parts[2].iov_len);
 
 	if (pipe2(fds, O_CLOEXEC | O_NONBLOCK) < 0)
 		return -errno;
 	*ret_fd = fds[0];
-	n = writev(fds[1], parts, 2) == size && fcntl(fds[0], F_SETFL, 0) >= 0 ? 0 : -EIO;
+	n = writev(fds[1], parts, 3) == size && fcntl(fds[0], F_SETFL, 0) >= 0 ? 0 : -EIO;
 	(void)close(fds[1]);
 	return n;
 }

@@ -7,6 +7,7 @@
 
 #include "include/config_key.h"
 #include "include/config_values.h"
+#include "include/fence_agents.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 #include "lib/util/parse.h"
@@ -268,6 +269,89 @@ static bool verify_agents_by_metadata(struct level_run *level, bool succeeded)
 	return ok;
 }
 
+/* ---- agents whose "off" is ambiguous (X26) ---- */
+
+static unsigned int ambiguous_units_mask(const struct fence_runner *runner)
+{
+	unsigned int mask = 0;
+
+	for (size_t i = 0; i < runner->n; i++)
+		if (fence_agent_off_means(runner->unit[i].device, FENCE_OFF_AMBIGUOUS))
+			mask |= 1U << i;
+	return mask;
+}
+
+/* Returns 1 if vCenter lists the guest of device `i` in `state`, 0 if not, and -1 on failure. */
+static int vcenter_lists_guest(struct fence_runner *runner, size_t i, const char *state)
+{
+	const struct fence_unit *unit = &runner->unit[i];
+	const char *plug = config_get_fence_parameter(unit->device, "plug");
+	const char *name = unit->plug ? unit->plug
+			   : plug     ? plug
+				      : config_get_fence_parameter(unit->device, "port");
+	char filter[FENCE_CALL_MAX - 64], encoded[3 * FENCE_PLUG_MAX + 1] = "";
+	const struct fence_agent_call list = {
+		.name = "list", .extra = filter, .match = name, .mask = 1U << i};
+
+	if (!name || !*name || strlen(name) > FENCE_PLUG_MAX)
+		return -1;
+	for (size_t k = 0; name[k]; k++)
+		(void)snprintf(encoded + 3 * k, 4, "%%%02X", (unsigned char)name[k]);
+	(void)snprintf(filter, sizeof filter, "filter=filter.names=%s&filter.power_states=%s\n",
+		       encoded, state);
+	return fence_runner_run_action(runner, &list) ? runner->result[i].matched : -1;
+}
+
+/*
+ * Returns whether a machine that was only found off is known to have lost its memory. The second
+ * query guards against a server that ignores the filter.
+ */
+static bool is_provably_powered_off(struct fence_runner *runner, size_t i)
+{
+	return config_fence_agent_is(runner->unit[i].device, "fence_vmware_rest") &&
+	       vcenter_lists_guest(runner, i, "POWERED_OFF") == 1 &&
+	       vcenter_lists_guest(runner, i, "SUSPENDED") == 0;
+}
+
+/*
+ * Commands all devices off. An agent does nothing for a machine that already reads "off", so an
+ * ambiguous agent must have found its machine on. The ClusterLabs library reports that itself, and
+ * the preceding reading covers the agents that do not use the library.
+ */
+static bool send_off_to_all_units(struct level_run *level)
+{
+	struct fence_runner *runner = level->runner;
+	const struct fence_agent_call status = {.name = "status",
+						.extra = "",
+						.mask = ambiguous_units_mask(runner),
+						.reads = true},
+				      off = {.name = "off",
+					     .extra = "",
+					     .match = "Already OFF",
+					     .mask = all_units_mask(runner)};
+	unsigned int found_off = 0;
+
+	if (status.mask && !fence_runner_run_action(runner, &status))
+		return fail_with_unit_errors(level, status.mask, status.name);
+	for (size_t i = 0; i < runner->n; i++)
+		if (runner->result[i].power != FENCE_READ_ON)
+			found_off |= 1U << i;
+	if (!fence_runner_run_action(runner, &off))
+		return fail_with_unit_errors(level, off.mask, off.name);
+	for (size_t i = 0; i < runner->n; i++)
+		if (runner->result[i].matched)
+			found_off |= 1U << i;
+	for (size_t i = 0; i < runner->n; i++)
+		if (found_off & status.mask & 1U << i && !is_provably_powered_off(runner, i))
+			return fail_with_text(
+				level, i,
+				"the machine may only be suspended or moved, because it "
+				"already read off. Check it, then use 'holdfast fence confirm'");
+	return true;
+}
+
+/* ---- operations ---- */
+
 static bool send_off_and_confirm(struct level_run *level)
 {
 	const struct fence_task *task = level->task;
@@ -276,7 +360,7 @@ static bool send_off_and_confirm(struct level_run *level)
 		ha_time_add(clock_boottime(),
 			    config_fence_level_timeout_us(task->config, task->target, task->level));
 
-	if (!run_action_on_units(level, "off", all_units_mask(runner)))
+	if (!send_off_to_all_units(level))
 		return false;
 	/*
 	 * Skip polling if the level has a single device with one of Holdfast's own agents, which
@@ -370,7 +454,8 @@ static bool identify_level_devices(struct level_run *level)
  * Reports a failed check named "timing" for each device whose timeout is too short to confirm a
  * power-off. A confirmed power-off takes up to four device sessions, and each is assumed to last as
  * long as the action "status". The agents of the package fence-agents read the state, switch, and
- * read it again, and then Holdfast reads it once more. Holdfast's own agents need three sessions.
+ * read it again, and then Holdfast reads it once more. Holdfast's own agents need three sessions,
+ * and an ambiguous agent needs five (X26).
  */
 static bool check_timeouts_sufficient(struct level_run *level)
 {
@@ -379,7 +464,9 @@ static bool check_timeouts_sufficient(struct level_run *level)
 
 	for (size_t i = 0; i < runner->n; i++) {
 		const struct fence_unit *unit = &runner->unit[i];
-		unsigned int sessions = unit->kind == FENCE_UNIT_OWN && runner->n == 1 ? 3 : 4;
+		unsigned int sessions = unit->kind == FENCE_UNIT_OWN && runner->n == 1 ? 3
+					: ambiguous_units_mask(runner) & 1U << i       ? 5
+										       : 4;
 		uint64_t needed_us = sessions * level->status_us[i];
 		struct fence_result *r = &runner->result[i];
 

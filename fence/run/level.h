@@ -20,6 +20,7 @@ struct fence_result {
 	bool ok;
 	int code; /* exit code of the agent; -1: it did not exit normally */
 	enum fence_power_reading power;
+	bool matched; /* the output contains fence_agent_call.match */
 	uint64_t took_us;
 	char text[FENCE_TEXT];
 	/* The machine's identifiers, as reported by the action "identify". */
@@ -50,7 +51,8 @@ struct fence_runner {
 /* One action to run on the fence devices whose bits are set in `mask`. */
 struct fence_agent_call {
 	const char *name;  /* name of the action, such as "off" */
-	const char *extra; /* an additional line of parameters, or "" */
+	const char *extra; /* an additional line that overrides the device's parameters, or "" */
+	const char *match; /* text to look for in the output, or NULL */
 	unsigned int mask;
 	bool reads;	 /* the action reads the power state, and exit code 2 means off */
 	bool identifies; /* the output has lines "uuid=", "serial=" and "name=" */

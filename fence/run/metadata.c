@@ -3,6 +3,7 @@
 #include "fence/run/metadata.h"
 
 #include "fence/run/unit.h"
+#include "include/fence_agents.h"
 #include "lib/util/file.h"
 #include "lib/util/xml.h"
 
@@ -77,8 +78,10 @@ static void parse_content_element(struct reader *reader, const char **attributes
 		[FENCE_META_SELECT] = "select",
 	};
 	const char *type = xml_get_attribute(attributes, "type");
+	const char *value = xml_get_attribute(attributes, "default");
 
-	reader->param->has_default = xml_get_attribute(attributes, "default") != NULL;
+	reader->param->has_default = value != NULL;
+	reader->param->default_is_true = value && fence_value_is_true(value);
 	for (unsigned int i = 0; type && i < sizeof kinds / sizeof *kinds; i++)
 		if (strcmp(type, kinds[i]) == 0)
 			reader->param->kind = (enum fence_meta_kind)i;
@@ -172,7 +175,7 @@ static bool agent_ignores_plug(const struct fence_metadata *meta,
 	    config_fence_agent_is(device, "fence_powerman"))
 		return false;
 	if (fence_metadata_find_param(meta, "port_as_ip"))
-		return !config_get_fence_parameter(device, "port_as_ip");
+		return !fence_switch_is_set(device, "port_as_ip");
 	return !fence_metadata_find_param(meta, "plug") && !fence_metadata_find_param(meta, "port");
 }
 
@@ -207,6 +210,18 @@ const struct fence_meta_param *fence_metadata_find_param(const struct fence_meta
 		if (strcmp(meta->params[i].name, name) == 0)
 			return &meta->params[i];
 	return NULL;
+}
+
+bool fence_metadata_is_needless_false(const struct fence_metadata *meta, const char *pair)
+{
+	for (uint16_t i = 0; i < meta->n_params; i++) {
+		const struct fence_meta_param *param = &meta->params[i];
+
+		if (fence_pair_sets(pair, param->name))
+			return param->kind == FENCE_META_BOOLEAN && !param->default_is_true &&
+			       fence_value_is_false(pair + strlen(param->name) + 1);
+	}
+	return false;
 }
 
 bool fence_metadata_has_option(const struct fence_metadata *meta,

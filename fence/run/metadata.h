@@ -35,7 +35,7 @@ enum fence_meta_kind {
 
 struct fence_meta_param {
 	char name[FENCE_METADATA_NAME], obsoletes[FENCE_METADATA_NAME];
-	bool required, deprecated, has_default;
+	bool required, deprecated, has_default, default_is_true;
 	enum fence_meta_kind kind;
 	/* the parameter's choices, as a range in fence_metadata.options */
 	uint16_t first_option, n_options;
@@ -63,6 +63,11 @@ bool fence_metadata_has_action(const struct fence_metadata *meta, enum fence_met
 /* Returns the parameter of this name, or NULL. */
 const struct fence_meta_param *fence_metadata_find_param(const struct fence_metadata *meta,
 							 const char *name);
+/*
+ * Returns whether "name=value" sets a boolean parameter to false, and the default of that parameter
+ * is not true (X27).
+ */
+bool fence_metadata_is_needless_false(const struct fence_metadata *meta, const char *pair);
 /* Returns whether `value` is among the choices of `param`. */
 bool fence_metadata_has_option(const struct fence_metadata *meta,
 			       const struct fence_meta_param *param, const char *value);

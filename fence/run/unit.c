@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Prepares one device or plug of a fencing level for its fence agent. */
 #include "fence/run/unit.h"
+#include "fence/run/metadata.h"
+#include "include/fence_agents.h"
 #include "lib/util/errmsg.h"
 
 #include <errno.h>
@@ -118,7 +120,29 @@ static bool is_parameter_omitted(const struct fence_unit *unit,
 				  pair_has_name(pair, "ipport") || pair_has_name(pair, "inband"));
 }
 
+/*
+ * The ClusterLabs library takes most switches for true whenever they are present, so false ones
+ * must be omitted (X27). Only the metadata tell a switch from a number. Reading them delays
+ * fencing, so *ret remains NULL unless a parameter looks false.
+ */
+static int read_metadata_for_switches(const struct fence_unit *unit, struct fence_metadata **ret,
+				      char errmsg[SECRET_ERRMSG_SIZE])
+{
+	char text[FENCE_METADATA_ERRMSG_SIZE] = "out of memory";
+	bool needed = false;
+	int r;
+
+	for (char *const *p = unit->device->parameters; p && *p; p++)
+		needed = needed || fence_value_is_false(*p + strcspn(*p, "=") + 1);
+	if (!needed || is_holdfast_agent(unit->device->agent))
+		return 0;
+	*ret = calloc(1, sizeof **ret);
+	r = *ret ? fence_metadata_read(unit->path, *ret, text) : -ENOMEM;
+	return r < 0 ? set_errmsg(errmsg, SECRET_ERRMSG_SIZE, r, "%s", text) : 0;
+}
+
 static void append_agent_parameters(const struct fence_unit *unit,
+				    const struct fence_metadata *meta,
 				    const struct fence_unit_target *target,
 				    struct input_builder *lines)
 {
@@ -141,7 +165,8 @@ static void append_agent_parameters(const struct fence_unit *unit,
 	if (target->inband)
 		append_input_line(lines, "inband=1");
 	for (char *const *p = unit->device->parameters; p && *p; p++)
-		if (!is_parameter_omitted(unit, target, *p))
+		if (!is_parameter_omitted(unit, target, *p) &&
+		    !(meta && fence_metadata_is_needless_false(meta, *p)))
 			append_input_line(lines, *p);
 }
 
@@ -199,8 +224,16 @@ int fence_unit_prepare(struct fence_unit *unit, const struct fence_unit_target *
 	const char *values[FENCE_PARAMETERS_MAX] = {NULL};
 	char *const *pairs = unit->device->secrets;
 	struct input_builder lines = {.arena = arena};
-	int r = fence_unit_find_agent(unit->device->agent, unit->path, errmsg, SECRET_ERRMSG_SIZE);
+	_cleanup_free_ struct fence_metadata *meta = NULL;
+	char reason[FENCE_REJECTION_SIZE];
+	int r;
 
+	/* An earlier version may have validated the configuration (X25). */
+	if (fence_agent_is_rejected(unit->device, reason))
+		return fail_invalid(errmsg, "%s", reason);
+	r = fence_unit_find_agent(unit->device->agent, unit->path, errmsg, SECRET_ERRMSG_SIZE);
+	if (r >= 0)
+		r = read_metadata_for_switches(unit, &meta, errmsg);
 	if (r < 0)
 		return r;
 	unit->kind = fence_unit_classify_agent(unit->device->agent);
@@ -208,13 +241,13 @@ int fence_unit_prepare(struct fence_unit *unit, const struct fence_unit_target *
 	if (r < 0)
 		return r;
 	lines.begin = arena->used;
-	append_agent_parameters(unit, target, &lines);
+	append_agent_parameters(unit, meta, target, &lines);
 	for (size_t i = 0; pairs && pairs[i] && values[i]; i++) {
 		append_input_bytes(&lines, pairs[i], strcspn(pairs[i], "=") + 1);
 		append_input_line(&lines, values[i]);
 	}
 	append_input_bytes(&lines, "", 1);
-	if (lines.full || arena->used - lines.begin > FENCE_INPUT_MAX - 64)
+	if (lines.full || arena->used - lines.begin > FENCE_INPUT_MAX - FENCE_CALL_MAX)
 		return fail_invalid(errmsg, "the device parameters are too long");
 	unit->body = arena->data + lines.begin;
 	return 0;

@@ -20,6 +20,8 @@ enum fence_unit_kind {
 
 /* maximum size of an agent's input; it fits into a pipe, so writing never blocks */
 #define FENCE_INPUT_MAX (32U * 1024)
+/* the part of that input that is reserved for the action and its additional parameter */
+#define FENCE_CALL_MAX 1024U
 /* limit on an agent's output; more than any fence agent prints */
 #define FENCE_OUTPUT_MAX (4U * 1024 * 1024)
 extern char *const fence_environment[4];

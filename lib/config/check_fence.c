@@ -5,6 +5,8 @@
  */
 #include "lib/config/internal.h"
 
+#include "include/fence_agents.h"
+
 #include <string.h>
 
 /* Returns true if the node can run a group that could fail over to another node. */
@@ -19,27 +21,35 @@ static bool node_has_failover_groups(const struct config *config, uint8_t node)
 
 /* ---- devices ---- */
 
-/*
- * Rejects fence agents that cut off only the network and leave the node running. Agent metadata
- * does not reveal this, so such agents are recognized by name. fence_azure_arm works this way
- * whenever network_fencing is set, even to "0".
- */
-static void check_device_cuts_power(const struct fence_device_config *device,
-				    struct config_report *report)
+/* Reports a device whose "off" does not always prove that the node is off (X25 to X27). */
+static void check_meaning_of_off(const struct fence_device_config *device,
+				 struct config_report *report)
 {
-	if (config_fence_agent_is(device, "fence_aws_vpc_net"))
-		config_error(
-			report, CONFIG_DEVICE, device,
-			"fence_aws_vpc_net only blocks network access and cannot confirm that a "
-			"node is off. Use fence_aws");
+	const struct fence_known_agent *known = fence_agent_find(device);
+	char reason[FENCE_REJECTION_SIZE];
+
+	if (fence_agent_is_rejected(device, reason))
+		config_error(report, CONFIG_DEVICE, device, "%s", reason);
 	else if (config_fence_agent_is(device, "fence_azure_arm") &&
-		 (config_get_fence_parameter(device, "network_fencing") ||
-		  config_get_fence_parameter(device, "network-fencing")))
+		 fence_switch_is_set(device, "network_fencing"))
 		config_error(
 			report, CONFIG_DEVICE, device,
 			"network_fencing only blocks network access and cannot confirm that a "
 			"node is off. Remove that parameter, so that fence_azure_arm powers the "
 			"node off");
+	else if (known && known->off == FENCE_OFF_AMBIGUOUS)
+		config_warning(
+			report, CONFIG_DEVICE, device,
+			"known fault of agent %s (fence-agents %s): it %s. If a node %s, its "
+			"groups stay down until it returns or you run 'holdfast fence confirm'",
+			device->agent, known->version, known->behaviour,
+			config_fence_agent_is(device, "fence_vmware_rest") ? "is suspended"
+									   : "already reads off");
+	if (fence_switch_is_set(device, "missing_as_off"))
+		config_warning(
+			report, CONFIG_DEVICE, device,
+			"with missing_as_off, a machine that the device cannot find counts as "
+			"off, although it may be running elsewhere. Remove that parameter");
 }
 
 /*
@@ -66,10 +76,10 @@ static void check_scsi_cluster_name(const struct config *config,
 static void check_proxmox_host_set(const struct fence_device_config *device,
 				   struct config_report *report)
 {
-	static const char *const keys[] = {"pve_node",	    "pve-node", "pve_node_auto",
-					   "pve-node-auto", "nodename", "node_name"};
+	static const char *const keys[] = {"pve_node", "pve-node", "nodename", "node_name"};
 
-	if (!config_fence_agent_is(device, "fence_pve"))
+	if (!config_fence_agent_is(device, "fence_pve") ||
+	    fence_switch_is_set(device, "pve_node_auto"))
 		return;
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
 		if (config_get_fence_parameter(device, keys[i]))
@@ -84,7 +94,7 @@ static void check_fence_device(const struct config *config, uint8_t i, struct co
 {
 	const struct fence_device_config *device = &config->fencing.devices[i];
 
-	check_device_cuts_power(device, report);
+	check_meaning_of_off(device, report);
 	check_proxmox_host_set(device, report);
 	check_scsi_cluster_name(config, device, report);
 }

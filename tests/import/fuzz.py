@@ -93,7 +93,7 @@ def convert(files, judged):
     result."""
     notes = ImportReport()
     try:
-        source = command.select_converter(files, notes, False)
+        source = command.select_converter(files, notes, False, TOOL)
         config = source.convert()
         assert ConfigWriter(source.head, config).text() and all(note[3] for note in notes.notes)
         if judged and config.get('nodes'):

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from harness import BIN, TOP
-from test_import_cases import cib, convert
+from test_import_cases import bmc, cib, convert
 
 
 def primitive(name, agent, **parameters):
@@ -91,6 +91,20 @@ FAULTS = {
     'relay': (primitive('relay', 'postfix', config_dir='/etc/postfix-relay'), []),
     'rsync': (primitive('rsync', 'rsyncd'), ['stale PID file']),
 }
+
+
+def test_fence_agent_faults_are_reported(tmp_path):
+    devices = ''.join(
+        bmc(name, pcmk_host_list='a b', missing_as_off='true').replace('ipmilan', agent)
+        for name, agent in (('x', 'virsh'), ('y', 'sbd'))
+    )
+    (tmp_path / 'cib.xml').write_text(cib(devices, nodes='ab'))
+    report = subprocess.run(
+        [f'{BIN}/holdfast-import', '--json', tmp_path / 'cib.xml'], capture_output=True, check=False
+    )
+    notes = '\n'.join(note['text'] for note in json.loads(report.stdout)['list'])
+    for part in ('known fault of agent fence_virsh', 'with missing_as_off', 'Use a quorum disk'):
+        assert part in notes
 
 
 def test_known_faults(tmp_path):

@@ -5,6 +5,7 @@ of the real tools (Pacemaker 2.1 and 3.0).
 import pytest
 
 import command
+from harness import BIN
 from target import ImportReport, ImportRejected, Commented
 
 
@@ -431,6 +432,16 @@ FENCING = [
         + levels(('target="a"', 'p,x'), ('target="b"', 'p,x,y')),
         {'a': ['x:1'], 'b': ['x:2', 'y:2']},
     ),
+    (
+        'an agent that only pings',
+        bmc('c', pcmk_host_list='a b').replace('ipmilan', 'crosslink') + PDUS,
+        {'a': ['x:1', 'y:1'], 'b': ['x:2', 'y:2']},
+    ),
+    (
+        'a BMC with port_as_ip disabled',
+        ''.join(bmc(f'x{node}', pcmk_host_map=f'{node}:1', port_as_ip='false') for node in 'ab'),
+        {'a': ['xa'], 'b': ['xb']},
+    ),
     ('a level for strange nodes', PDUS + levels(('target-pattern="(a*)*"', 'x,y')), {}),
     (
         'a BMC that names two nodes',
@@ -708,7 +719,7 @@ def as_parameters(table):
 
 
 def convert(files):
-    return command.select_converter(files, ImportReport(), False).convert()
+    return command.select_converter(files, ImportReport(), False, f'{BIN}/holdfast-tool').convert()
 
 
 def check(files, expected, words=()):

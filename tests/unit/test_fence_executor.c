@@ -718,6 +718,19 @@ EXECUTOR_TEST(unverified_is_not_read)
 	assert_null(f->fencing->jobs);
 }
 
+/* A guest that may be suspended is neither confirmed off nor resumed after a reading (X26). */
+EXECUTOR_TEST(ambiguous_reading_is_not_used)
+{
+	configure_even_split(f);
+	f->config.fencing.devices[0].agent = format_text("/usr/sbin/fence_vmware_rest");
+	set_fence_script(f, END("done", "off"));
+	fencing_on_peer_late(f->fencing, 1);
+	fencing_on_fence_delayed(f->fencing, 1);
+	request_fence_action(f, 0, 0, FENCE_COMMAND_ON_IF_OFF);
+	assert_null(f->fencing->jobs);
+	assert_false(has_pending_timer(f));
+}
+
 /* ---- powering on again ---- */
 
 static const char *power_on_failure_text(const struct fixture *f)
