@@ -607,6 +607,12 @@ bool config_relies_on_watchdogs(const struct config *config);
  */
 uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node, uint8_t level);
 /*
+ * Returns whether `target`, which takes `off_s` seconds to power off, would live long enough to
+ * fence the other half of an even split (rule X10). If so, writes a message with advice to `ret`.
+ */
+bool config_explain_fence_race(const struct config *config, uint8_t target, unsigned int off_s,
+			       char *ret, size_t size);
+/*
  * Lists the outlets of a fencing level. A list of plugs ("pdu:1,2", or the same in the parameter
  * `plug`) yields one outlet per plug, because many fence agents act on only one entry of a list.
  * Returns the number of outlets, or 0 if they do not fit, which validation rejects. The entries of

@@ -30,12 +30,29 @@ static void record_power_off_times(struct fencing *fencing, const struct fence_j
 	}
 }
 
+/*
+ * Records how long the level took, for comparison with the fencing delay (X10). Only a power-cycle
+ * test can lower the value, because in other cases the node may have been off already.
+ */
+static void record_level_off_time(struct fencing *fencing, const struct fence_job *job)
+{
+	struct fence_level *level = &fencing->targets[job->target].levels[job->level];
+	uint64_t seconds = job->end.took_us / USEC_PER_SEC;
+
+	if (seconds <= level->off_s && job->kind != FENCE_JOB_POWER_TEST)
+		return;
+	level->off_s = seconds < UINT8_MAX ? (uint8_t)seconds : UINT8_MAX;
+	fence_verify_on_evidence_change(fencing, job->target, job->level, "");
+}
+
 void fence_history_add(struct fencing *fencing, const struct fence_job *job)
 {
 	struct fence_record *r = &fencing->records[fencing->head];
 
-	if (job->action == FENCE_OP_OFF && job->end.ok && !job->stale)
+	if (job->action == FENCE_OP_OFF && job->end.ok && !job->stale) {
 		record_power_off_times(fencing, job);
+		record_level_off_time(fencing, job);
+	}
 	free(r->steps);
 	*r = (struct fence_record){
 		.wall_us = job->wall_us,

@@ -99,6 +99,7 @@ struct fence_level {
 	char fault[FENCE_TEXT];
 	ha_time off_at; /* when this level last confirmed a power-off (X21); zero: never */
 	uint64_t off_incarnation;
+	uint8_t off_s; /* measured duration of a power-off, in whole seconds (X10) */
 };
 
 struct fence_target {

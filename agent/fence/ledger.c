@@ -9,6 +9,7 @@
 
 #define LEDGER_MAGIC	   "HFfence1"
 #define LEDGER_BYTES	   ((FENCE_LEDGER_SIZE - 2) / 2)
+#define CHECKSUM_SIZE	   4
 #define REPORT_HEADER_SIZE 10 /* bytes before the part that the digest covers */
 
 /* ---- fingerprints ---- */
@@ -82,6 +83,21 @@ static void serialize_evidence(struct codec *c, struct fence_evidence *evidence)
 	}
 }
 
+/* The durations were added later, and are omitted while all are zero. */
+static void serialize_ledger_durations(struct codec *c, struct fence_ledger *ledger)
+{
+	size_t n = check_count_limit(c, ledger->n_levels, (size_t)FENCE_LEDGER_LEVELS);
+	bool present = c->is_reader && codec_bytes_left(c) > CHECKSUM_SIZE, any = false;
+
+	for (size_t i = 0; i < n; i++)
+		present = present || ledger->levels[i].off_s;
+	for (size_t i = 0; present && i < n; i++) {
+		codec_u8(c, &ledger->levels[i].off_s);
+		any = any || ledger->levels[i].off_s;
+	}
+	codec_validate(c, present == any);
+}
+
 static void serialize_ledger(struct codec *c, struct fence_ledger *ledger)
 {
 	const uint8_t *start = c->at;
@@ -98,10 +114,11 @@ static void serialize_ledger(struct codec *c, struct fence_ledger *ledger)
 		codec_u64(c, &ledger->levels[i].fingerprint);
 		serialize_evidence(c, &ledger->levels[i].evidence);
 	}
+	serialize_ledger_durations(c, ledger);
 	codec_checksum(c, start);
 }
 
-_Static_assert(15 + NODES_MAX * 40 + FENCE_LEDGER_LEVELS * (14 + FENCE_LEVEL_DEVICES_MAX) <=
+_Static_assert(15 + NODES_MAX * 40 + FENCE_LEDGER_LEVELS * (15 + FENCE_LEVEL_DEVICES_MAX) <=
 		       LEDGER_BYTES,
 	       "the largest ledger fits");
 
@@ -150,6 +167,18 @@ static void serialize_finding(struct codec *c, struct fence_finding *finding)
 			       (finding->controls < NODES_MAX || finding->controls == NODE_NONE));
 }
 
+/* The durations were added later, and are omitted while all are zero. */
+static void serialize_report_durations(struct codec *c, struct fence_report *report)
+{
+	size_t n = check_count_limit(c, report->n_nodes, NODES_MAX);
+	bool present = c->is_reader && codec_bytes_left(c) >= n;
+
+	for (size_t i = 0; i < n; i++)
+		present = present || report->findings[i].off_s;
+	for (size_t i = 0; present && i < n; i++)
+		codec_u8(c, &report->findings[i].off_s);
+}
+
 static void serialize_report(struct codec *c, struct fence_report *report)
 {
 	uint8_t format = FENCE_REPORT_FORMAT;
@@ -169,9 +198,10 @@ static void serialize_report(struct codec *c, struct fence_report *report)
 		codec_u8(c, &report->tests[i].result);
 		codec_validate(c, report->tests[i].result <= FENCE_TEST_NOT_PASSED);
 	}
+	serialize_report_durations(c, report);
 }
 
-_Static_assert(REPORT_HEADER_SIZE + 34 + NODES_MAX * 3 + FENCE_REPORT_TESTS * 13 <=
+_Static_assert(REPORT_HEADER_SIZE + 34 + NODES_MAX * 4 + FENCE_REPORT_TESTS * 13 <=
 		       FENCE_REPORT_SIZE,
 	       "the largest report fits");
 

@@ -24,6 +24,7 @@ struct fence_ledger {
 	struct fence_ledger_level {
 		uint64_t fingerprint; /* fence_level_fingerprint() */
 		struct fence_evidence evidence;
+		uint8_t off_s; /* measured duration of a power-off, in whole seconds (X10) */
 	} levels[FENCE_LEDGER_LEVELS];
 };
 
@@ -52,6 +53,7 @@ struct fence_finding {
 	uint8_t fault;
 	/* for FENCE_WRONG_MACHINE: the node that the device really controls, or NODE_NONE */
 	uint8_t controls;
+	uint8_t off_s; /* measured duration of a power-off by the first level, in whole seconds */
 };
 
 struct fence_report {

@@ -368,12 +368,24 @@ static bool level_has_script_device(const struct fencing *fencing, const struct 
 	return false;
 }
 
+static void warn_if_slower_than_delay(const struct fencing *fencing, const struct fence_job *job)
+{
+	char text[FENCE_TEXT];
+
+	if (!job->stale && job->level == 0 &&
+	    config_explain_fence_race(fencing->ctx->config, job->target,
+				      fencing->targets[job->target].levels[0].off_s, text,
+				      sizeof text))
+		report_test_step(fencing, "warning", text);
+}
+
 void fence_power_test_job_ended(struct fencing *fencing, const struct fence_job *job)
 {
 	struct fence_power_test *test = &fencing->power_test;
 
 	fence_history_add(fencing, job);
 	if (job->action == FENCE_OP_OFF && job->end.ok) {
+		warn_if_slower_than_delay(fencing, job);
 		enter_test_phase(test, POWER_TEST_WATCHING);
 	} else if (job->action == FENCE_OP_OFF) {
 		record_test_failure(fencing, true, "%s", job->end.text);

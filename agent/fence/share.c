@@ -35,6 +35,8 @@ static struct fence_finding get_local_finding(const struct fencing *fencing, uin
 			finding.controls = fencing->targets[target].levels[l].controls;
 		}
 	}
+	if (fencing->targets[target].n_levels)
+		finding.off_s = fencing->targets[target].levels[0].off_s;
 	if (finding.verification == FENCE_UNVERIFIED)
 		finding.verification = finding.fault;
 	return finding;
@@ -212,6 +214,7 @@ void fencing_get_summary(const struct fencing *fencing, uint8_t target, struct f
 {
 	const struct fence_target *local = &fencing->targets[target];
 	struct fence_finding finding;
+	uint8_t off_s = 0;
 
 	*ret = (struct fence_summary){0};
 	if (local->n_levels == 0)
@@ -229,5 +232,9 @@ void fencing_get_summary(const struct fencing *fencing, uint8_t target, struct f
 			ret->verification = finding.verification;
 		if (!ret->fault[0])
 			format_finding_fault(fencing->ctx->config, target, &finding, ret->fault);
+		if (finding.off_s > off_s)
+			off_s = finding.off_s;
 	}
+	(void)config_explain_fence_race(fencing->ctx->config, target, off_s, ret->race,
+					sizeof ret->race);
 }

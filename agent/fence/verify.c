@@ -73,7 +73,8 @@ static void export_ledger(const struct fencing *fencing, struct fence_ledger *re
 			(struct fence_ledger_node){target->name_hash, fencing->identities[n]};
 		for (uint8_t l = 0; l < target->n_levels; l++)
 			ret->levels[ret->n_levels++] = (struct fence_ledger_level){
-				target->levels[l].fingerprint, target->levels[l].evidence};
+				target->levels[l].fingerprint, target->levels[l].evidence,
+				target->levels[l].off_s};
 	}
 }
 
@@ -88,8 +89,10 @@ static void import_level(const struct config *config, const struct fence_ledger 
 				    .controls = NODE_NONE};
 	for (uint16_t i = 0; i < ledger->n_levels; i++)
 		if (ledger->levels[i].fingerprint == ret->fingerprint &&
-		    ledger->levels[i].evidence.n_devices == n)
+		    ledger->levels[i].evidence.n_devices == n) {
 			ret->evidence = ledger->levels[i].evidence;
+			ret->off_s = ledger->levels[i].off_s;
+		}
 	ret->announced = (uint8_t)fence_evidence_grade(&ret->evidence);
 }
 

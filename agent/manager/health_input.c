@@ -178,6 +178,7 @@ static void collect_fencing_health(const struct request_context *q, uint8_t n)
 	fact->fence_survived = fence_is_recorded_off(q, n, &info);
 	fact->fence_fault = *summary->fault ? summary->fault : NULL;
 	fact->fence_on_failure = *summary->on_failure ? summary->on_failure : NULL;
+	fact->fence_race = *summary->race ? summary->race : NULL;
 	fact->fence_state = info.state;
 	fact->fence_executor = info.executor;
 	fact->shared_view = info.was_synced_member;

@@ -99,6 +99,7 @@ struct health_node {
 	const char *fence_fault; /* Reason why a fencing level is not trusted, or NULL. */
 	/* Why the node could not be powered on after fencing, or NULL. */
 	const char *fence_on_failure;
+	const char *fence_race; /* Why priority_delay is too short for this node (X10), or NULL. */
 	bool lost_state; /* The node has lost its state directory and has no vote yet (P7). */
 	/*
 	 * The node and the local node have been cluster members at the same time since the local

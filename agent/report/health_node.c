@@ -194,6 +194,8 @@ static void check_fence_devices(const struct health_input *f, uint8_t node, stru
 		health_add_problem(v, HEALTH_DEGRADED,
 				   "node %s was fenced and could not be powered on again: %.200s",
 				   n->name, n->fence_on_failure);
+	if (n->fence_race)
+		health_add_problem(v, HEALTH_DEGRADED, "%.250s", n->fence_race);
 	if (n->fence_fault && fenceable)
 		health_add_problem(v, HEALTH_DEGRADED, "fencing of node %s is degraded: %.200s",
 				   n->name, n->fence_fault);

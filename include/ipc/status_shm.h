@@ -82,6 +82,7 @@ struct fence_summary {
 	char fault[FENCE_TEXT]; /* why a fencing level is not trusted; "": no fault was observed */
 	/* why this node could not power the fenced node on again, or "" */
 	char on_failure[FENCE_TEXT];
+	char race[FENCE_TEXT]; /* why priority_delay is too short for this node (X10), or "" */
 };
 
 /* Maximum number of disks reported. If there are more, disks with failed paths are preferred. */

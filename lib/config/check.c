@@ -253,22 +253,6 @@ static void check_all_monitors(const struct config *config, struct config_report
 
 /* ---- quorum disk (docs/design/disk.md) ---- */
 
-bool config_is_even_split_possible(const struct config *config)
-{
-	bool sum[NODES_MAX * 100 + 1] = {true};
-	uint32_t total = 0;
-
-	for (uint8_t i = 0; i < config->n_nodes; i++) {
-		uint32_t votes = config->nodes[i].votes;
-
-		for (uint32_t s = total + 1; votes && s-- > 0;)
-			if (sum[s])
-				sum[s + votes] = true;
-		total += votes;
-	}
-	return total && total % 2 == 0 && sum[total / 2];
-}
-
 static void check_qdisk_votes(const struct config *config, struct config_report *report)
 {
 	unsigned int line = config->quorum_disk.line;

@@ -232,6 +232,11 @@ static inline bool exclusion_has_group(const struct exclusion_config *exclusion,
 /* Returns true if the votes can be split into two equal halves. */
 bool config_is_even_split_possible(const struct config *config);
 /*
+ * Returns the smallest possible difference between the fencing delays of nodes `a` and `b`, in
+ * microseconds. Either node may get the additional priority delay.
+ */
+uint64_t config_min_fence_delay_gap(const struct config *config, uint8_t a, uint8_t b);
+/*
  * Returns the smallest lease_margin that is safe with this watchdog (rule W3), or 0 if a failover
  * does not wait for the watchdog to reset the node.
  */

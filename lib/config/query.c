@@ -8,6 +8,22 @@
 
 /* ---- even splits ---- */
 
+bool config_is_even_split_possible(const struct config *config)
+{
+	bool sum[NODES_MAX * 100 + 1] = {true};
+	uint32_t total = 0;
+
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		uint32_t votes = config->nodes[i].votes;
+
+		for (uint32_t s = total + 1; votes && s-- > 0;)
+			if (sum[s])
+				sum[s + votes] = true;
+		total += votes;
+	}
+	return total && total % 2 == 0 && sum[total / 2];
+}
+
 bool config_has_quorum_disk(const struct config *config)
 {
 	return config->quorum_disk.device;

@@ -350,24 +350,6 @@ static bool is_fence_device_used(const struct config *config, uint8_t device)
 	return false;
 }
 
-static uint64_t abs_difference(uint64_t a, uint64_t b)
-{
-	return a > b ? a - b : b - a;
-}
-
-/*
- * Returns the smallest possible difference between the fencing delays of nodes `a` and `b`. Either
- * node may get the additional priority delay.
- */
-static uint64_t min_fence_delay_gap(const struct config *config, uint8_t a, uint8_t b)
-{
-	uint64_t da = config->nodes[a].fence_delay_us, db = config->nodes[b].fence_delay_us;
-	uint64_t x = abs_difference(da + config->fencing.priority_us, db);
-	uint64_t y = abs_difference(db + config->fencing.priority_us, da);
-
-	return x < y ? x : y;
-}
-
 static void warn_mutual_fencing_race(const struct config *config, struct config_report *report)
 {
 	uint64_t best_distance = UINT64_MAX;
@@ -375,7 +357,7 @@ static void warn_mutual_fencing_race(const struct config *config, struct config_
 
 	for (uint8_t a = 0; a < config->n_nodes; a++)
 		for (uint8_t b = (uint8_t)(a + 1); b < config->n_nodes; b++) {
-			uint64_t us = min_fence_delay_gap(config, a, b);
+			uint64_t us = config_min_fence_delay_gap(config, a, b);
 
 			if (config->nodes[a].witness || config->nodes[b].witness ||
 			    us >= best_distance)

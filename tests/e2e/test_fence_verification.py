@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 
 import pytest
 
@@ -126,6 +127,31 @@ def test_swapped_bmcs(use_cluster):
     check(c.offs(standby) and not c.offs(owner), f'{c.power_log("n1")}, {c.power_log("n2")}')
     wait_verification(c, standby, 'power-cycled')
     check(c.wait_stable() == owner, 'the group has moved')
+
+
+@pytest.mark.slow
+def test_device_slower_than_priority_delay(use_cluster):
+    """All nodes warn about a BMC that takes longer than priority_delay. The measurement survives a
+    restart of the node that took it, and the advised delay ends the warning."""
+    c = use_cluster(PoweredCluster(fencing='priority_delay = "2s";').up())
+    owner = c.wait_stable()
+    standby = other_node(c, owner)
+    c.bmc[standby].set_behaviour('late 3')
+    result = c.cli(owner, 'fence', 'test', standby, '--power-cycle', '--yes')
+    advice = re.search(r'Set priority_delay to at least ("\d+s")', result.stdout)
+    check(advice, f'{result}')
+    for n in c.names:
+        wait_verdict(c, n, f'node {standby} took more than')
+    c.wait_stable()
+    c.bmc[standby].set_behaviour('honest')
+    c.die(owner)
+    c.wait('the restart', lambda: c.agents[owner].poll() is None and c.status(owner))
+    c.wait_stable()
+    wait_verdict(c, owner, f'node {standby} took more than')
+    c.fencing = f'priority_delay = {advice[1]};'
+    apply_config(c)
+    for n in c.names:
+        c.wait(f'the warning of {n} to end', lambda n=n: 'took more' not in json.dumps(c.status(n)))
 
 
 @pytest.mark.slow

@@ -222,6 +222,27 @@ TEST(level_fingerprint)
 	assert_true(config_fence_agent_is(device, "fence_x"));
 }
 
+TEST(slow_device_is_compared_with_the_delays)
+{
+	static struct config config = {
+		.n_nodes = 2, .takeover = TAKEOVER_FENCE, .fencing.priority_us = 5 * USEC_PER_SEC};
+	char text[FENCE_TEXT];
+
+	for (uint8_t n = 0; n < 3; n++) {
+		config.nodes[n].votes = config.nodes[n].n_fence_levels = 1;
+		config.nodes[n].fence[0].n_devices = 1;
+	}
+	assert_false(config_explain_fence_race(&config, 1, 4, text, sizeof text));
+	assert_true(config_explain_fence_race(&config, 1, 5, text, sizeof text));
+	assert_has(text, "\"9s\"");
+	config.nodes[0].fence_delay_us =
+		3 * USEC_PER_SEC; /* This offsets a part of the priority. */
+	assert_true(config_explain_fence_race(&config, 1, 3, text, sizeof text));
+	assert_has(text, "\"9s\"");
+	config.n_nodes = 3; /* Three nodes cannot split evenly. */
+	assert_false(config_explain_fence_race(&config, 1, 30, text, sizeof text));
+}
+
 TEST(ledger_round_trip)
 {
 	static struct fence_ledger ledger = {.n_nodes = NODES_MAX, .n_levels = FENCE_LEDGER_LEVELS};
@@ -239,6 +260,10 @@ TEST(ledger_round_trip)
 	assert_memory_equal(back.nodes, ledger.nodes, sizeof back.nodes);
 	assert_int_equal(back.levels[255].fingerprint, 255);
 	assert_int_equal(back.levels[255].evidence.device[7], FENCE_SEEN_ON);
+	ledger.levels[255].off_s = 7;
+	fence_ledger_format(&ledger, text);
+	assert_int_equal(fence_ledger_parse(text, strlen(text), &back), 0);
+	assert_int_equal(back.levels[255].off_s, 7);
 	assert_int_equal(fence_ledger_parse(text, strlen(text) - 2, &back), -EBADMSG);
 	text[100] ^= 1;
 	assert_int_equal(fence_ledger_parse(text, strlen(text), &back), -EBADMSG);
@@ -255,12 +280,16 @@ TEST(report_round_trip)
 	report.acknowledges = 7;
 	assert_int_equal(fence_report_encode(&report, data), n);
 	assert_int_equal(report.digest, first);
-	report.findings[1] = (struct fence_finding){FENCE_WRONG_MACHINE, FENCE_WRONG_MACHINE, 2};
+	report.findings[1] = (struct fence_finding){FENCE_WRONG_MACHINE, FENCE_WRONG_MACHINE, 2, 0};
 	(void)fence_report_encode(&report, data);
 	assert_int_equal(fence_report_decode(data, n, &back), 0);
 	assert_true(back.digest == report.digest && back.digest != first && back.acknowledges == 7);
 	assert_int_equal(back.findings[1].controls, 2);
 	assert_int_equal(fence_report_decode(data, n - 1, &back), -EBADMSG);
+	report.findings[1].off_s = 7;
+	assert_int_equal(fence_report_encode(&report, data), n + NODES_MAX);
+	assert_int_equal(fence_report_decode(data, n + NODES_MAX, &back), 0);
+	assert_int_equal(back.findings[1].off_s, 7);
 	report.findings[1].controls = NODES_MAX;
 	(void)fence_report_encode(&report, data);
 	assert_int_equal(fence_report_decode(data, n, &back), -EBADMSG);
