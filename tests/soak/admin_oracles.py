@@ -232,6 +232,8 @@ def check_status(notes, seen, statuses):
     """Compares the status of each node, which is None if it did not reply, with the facts."""
     outage = notes.outage
     is_out = outage and outage.holds()
+    # No node is fenced while the whole cluster is in maintenance mode.
+    is_excluded = is_out and ('maintenance', 'cluster') not in notes.settings
     working = {node for node in statuses if node not in (outage and outage.node, notes.diverged)}
     if outage and outage.is_symmetric:
         working = set()
@@ -239,11 +241,13 @@ def check_status(notes, seen, statuses):
         level = status and status['verdict']['level']
         if is_out and level == 'healthy':
             raise Violation('status', f'{node} says "healthy" while {outage.node} is out')
+        members = set(((status or {}).get('view') or {}).get('members', ()))
+        if is_excluded and node != outage.node and {node, outage.node} <= members:
+            raise Violation('status', f'{node} counts {outage.node} as a member while it is out')
         if node not in working:
             continue
         if not status:
             raise Violation('no-member', f'holdfastd on {node} does not reply')
-        members = set((status.get('view') or {}).get('members', ()))
         if not working <= members and not notes.diverged:
             raise Violation('no-member', f'{node} has the members {sorted(members)}')
         check_group_status(notes, seen, node, status)

@@ -62,6 +62,7 @@ ExecStart=/usr/bin/writer {LEDGER} {name} {seconds}
 
 
 UNITS = {
+    'basic.target.d/journal.conf': '[Unit]\nWants=systemd-journal-flush.service\n',
     'db.service': service_unit('db'),
     'app.service': service_unit('app'),
     'part.service': service_unit('part', 'PartOf=parts.target'),
@@ -281,9 +282,21 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
     def has_power(self, node):
         return os.path.exists(f'/run/netns/{self.ns(node)}')
 
-    def power_on(self, node):
-        if not self.has_power(node) and not os.path.exists(f'{self.dir}/{node}.boot'):
+    def power_on(self, node, after=0):
+        """Presses the power button if the node has been off for `after` seconds."""
+        if self.has_power(node) or os.path.exists(f'{self.dir}/{node}.boot'):
+            return
+        since = max((at for at, _ in self.power_log(node)), default=0)
+        if lib.Watch.now() - since >= after * 1e6:
             self.press_power_button(node)
+
+    def erase_holdfast(self, node):
+        """Makes a node that is off look like a new machine with the package installed."""
+        etc = Path(self.dir, node, 'upper/etc')
+        shutil.rmtree(self.disk_path(node, '/var/lib/holdfast'))
+        for pattern in 'holdfast/holdfast.conf*', 'holdfast/key', 'systemd/system/*/holdfast.*':
+            for path in etc.glob(pattern):
+                path.unlink()
 
     def set_cables(self, node, links, is_plugged):
         """Pulls or plugs cables. A pulled cable stays pulled when the node reboots."""

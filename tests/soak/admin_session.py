@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """An administrator's session on one cluster: it runs commands, and waits for the oracles."""
 import contextlib
-import os
 import re
 import signal
 import subprocess
 import time
 from pathlib import Path
+
+import pexpect
 
 import admin_oracles as oracles
 import lib
@@ -59,9 +60,9 @@ class Session:
     def begin_power_outage(self, node):
         self.begin_outage(node, lambda: self.power_on(node), lambda: not self.rig.has_power(node))
 
-    def power_on(self, node):
+    def power_on(self, node, after=0):
         def is_up():
-            self.rig.power_on(node)
+            self.rig.power_on(node, after)
             return self.rig.status(node)
 
         self.wait(f'holdfastd on {node} to start', is_up)
@@ -70,7 +71,8 @@ class Session:
     def shell(self, node, script, interrupt=None):
         """Runs a script, and returns whether it has succeeded.
 
-        `interrupt` is HOW@SECONDS, where HOW is a signal, or `power` for a power cut of the node.
+        `interrupt` is HOW@SECONDS, where HOW is a signal for the script, `daemon` to kill the
+        node's holdfastd, or `power` for a power cut of the node.
         """
         self.note(f'{node}# {script}')
         how, _, delay = (interrupt or f'KILL@{COMMAND_LIMIT}').partition('@')
@@ -86,8 +88,10 @@ class Session:
             if how == 'power':
                 self.rig.die(node)
                 self.begin_power_outage(node)
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, getattr(signal, f'SIG{how}', signal.SIGKILL))
+            elif how == 'daemon':
+                self.rig.send_signal(self.rig.find_daemon(node), signal.SIGKILL)
+            else:
+                self.rig.send_signal(-process.pid, getattr(signal, f'SIG{how}'))
             output = process.communicate(timeout=COMMAND_LIMIT)[0]
         for line in output.splitlines()[-8:]:
             self.note(f'    {line}')
@@ -102,8 +106,28 @@ class Session:
 
     def insist(self, command, node=None):
         """Runs a command, and runs it again if a signal has interrupted it."""
-        may_repeat = not self.step.get('interrupt', 'power').startswith('power')
+        may_repeat = self.step.get('interrupt', '')[:1].isupper()
         return self.holdfast(command, node) or may_repeat and self.holdfast(command, node)
+
+    def join(self, node, invitation):
+        """Runs the command that prints a join code, and enters that code on the new node."""
+        self.note(f'{invitation}; holdfast join on {node}')
+        terminals = [self.rig.terminal(self.console(avoid=node), invitation)]
+        try:
+            command, code = (
+                terminals[0].expect(r'(?s)(holdfast join [\d./]+)\s.*?code: (\S+)\s').groups()
+            )
+            terminals.append(self.rig.terminal(node, command))
+            terminals[1].expect('(?i)code.*: ')
+            terminals[1].child.sendline(code)
+            statuses = [terminal.finish() for terminal in terminals]
+        except pexpect.ExceptionPexpect:
+            statuses = [1]
+        for terminal in terminals:
+            terminal.child.close(force=True)
+            self.note(terminal.output + terminal.child.before)
+        if any(statuses):
+            raise Violation('stuck', f'{node} could not join the cluster')
 
     def set(self, setting, command):
         before = self.notes.settings.setdefault(setting, POSSIBLE)

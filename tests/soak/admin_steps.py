@@ -16,6 +16,9 @@ from machines import CONFIG
 
 WAIT = '--wait --timeout 15s'
 KEY = '/etc/holdfast/key'
+# Holdfast switches a fenced node on again. A power button that is pressed before that makes the
+# fence device look faulty.
+FENCE_PATIENCE = 5
 
 # The commands of cli/commands.c that no action uses, by reason. A first word stands for all its
 # commands. test_soak_admin.py checks that this table is complete.
@@ -31,8 +34,8 @@ EXCLUDED_COMMANDS = {
     'needs a quorum disk, which no rig has; see tests/e2e/test_qdisk.py': 'disk',
     'needs another cluster manager; see tests/e2e/test_cutover.py': 'cutover',
     'runs only where no cluster exists; see tests/e2e/test_guides.py': 'setup, restore',
-    'changes the set of machines, which is fixed in a rig; see tests/e2e/test_member_change.py': (
-        'node add, node remove, node replace, join'
+    'changes the number of nodes, which defines a rig; see tests/e2e/test_member_change.py': (
+        'node add, node remove'
     ),
 }
 
@@ -63,7 +66,7 @@ class Step(typing.NamedTuple):
         action, p, outage = ACTIONS[self.action], self.resolve(s), s.notes.outage
         if not p or outage and outage.is_symmetric and self.action not in ('repair', 'restore'):
             return False
-        if outage and (action.kind in ('node', 'fault') or p.interrupt.startswith('power')):
+        if outage and (action.kind in ('node', 'fault') or p.interrupt[:1].islower()):
             return False  # No rig survives the loss of two nodes.
         return bool(action.when(s, p))
 
@@ -75,7 +78,7 @@ class Step(typing.NamedTuple):
 
 class Action(typing.NamedTuple):
     function: typing.Callable
-    kind: str  # 'command', 'undo', 'node' (takes a node out of service), 'fault' or 'service-fault'
+    kind: str  # a key of SCALES; 'node' and 'fault' can take a node out of service
     weight: float
     when: typing.Callable  # the precondition, a function of the session and the parameters
     choices: dict  # parameter -> its values, or a function of the session and the group
@@ -97,9 +100,9 @@ def action(kind, weight, when=lambda s, p: True, **choices):
 HOST = ('owner', 'owner', 'peer')
 DELAYS = (0.02, 0.05, 0.1, 0.2, 0.3)
 SIGNALS = [f'{how}@{delay}' for how in ('INT', 'HUP', 'KILL') for delay in DELAYS]
-POWER_CUTS = [f'power@{delay}' for delay in DELAYS]
+NODE_FAULTS = [f'{how}@{delay}' for how in ('power', 'daemon') for delay in DELAYS]
 SIGNALLED = {'via': HOST, 'interrupt': [None] * 20 + SIGNALS}
-INTERRUPTED = {'via': HOST, 'interrupt': [None] * 20 + SIGNALS + POWER_CUTS}
+INTERRUPTED = {'via': HOST, 'interrupt': [None] * 20 + SIGNALS + NODE_FAULTS}
 LASTING = (None, None, None, 0.3, 1, 2)  # seconds until the repair; None leaves it to a later step
 
 
@@ -140,7 +143,7 @@ def groups_at_rest(s):
 # ---- Groups and resources ----
 
 
-@action('command', 8, is_movable, **INTERRUPTED)
+@action('routine', 6, is_movable, **INTERRUPTED)
 def move_group(s, p):
     target = s.node('peer', p.group)
     if s.holdfast(f'group move {p.group} {target} {WAIT}'):
@@ -260,7 +263,7 @@ def scope_option(subject):
 
 
 @action(
-    'command',
+    'routine',
     8,
     lambda s, p: not s.notes.subjects('maintenance'),
     scope=('group', 'group', 'group', 'cluster', 'suspend', 'node'),
@@ -299,7 +302,7 @@ def start_by_hand(s, p):
     work_by_hand(s, p.group, 'start')
 
 
-@action('undo', 20, has('maintenance'), services=('start',) * 3 + ('leave',), **INTERRUPTED)
+@action('undo', 35, has('maintenance'), services=('start',) * 3 + ('leave',), **INTERRUPTED)
 def end_maintenance(s, p):
     """The manual says to make sure first that the services run again on the same node."""
     for group in s.notes.groups:
@@ -351,7 +354,7 @@ def configure(s, p):
         s.shell(s.console(), editor, p.interrupt)
 
 
-@action('command', 4, lambda s, p: is_complete(s, p) and not s.edit, on=HOST, **CHANGES)
+@action('routine', 5, lambda s, p: is_complete(s, p) and not s.edit, on=HOST, **CHANGES)
 def edit_file(s, p):
     """Edits holdfast.conf on one node, and does not apply it."""
     original = s.read_file(p.node, CONFIG)
@@ -360,7 +363,7 @@ def edit_file(s, p):
     s.edit = p.node, original, s.rig.find_daemon(p.node)
 
 
-@action('undo', 15, lambda s, p: is_complete(s, p) and s.edit)
+@action('undo', 25, lambda s, p: is_complete(s, p) and s.edit)
 def revert_file(s, _):
     node, original, _ = s.edit
     s.rig.path(node, CONFIG).write_text(original)
@@ -385,7 +388,7 @@ def rotate_key(s, _):
 # ---- System services ----
 
 
-@action('node', 4, on=any_node)
+@action('node', 6, on=any_node)
 def restart_holdfast(s, p):
     with s.undisturbed([g for g in s.notes.groups if s.notes.maintenance(g) == CERTAIN]):
         s.shell(p.node, 'systemctl restart holdfast')
@@ -408,13 +411,13 @@ def restart_system_service(s, p):
 # ---- Nodes and the whole cluster ----
 
 
-def run_until_rebooted(s, nodes, command):
+def run_until_rebooted(s, nodes, command, is_power_off=False):
     """Calls `command`, and waits for the nodes to boot again if it has had that effect."""
     boots = dict(s.rig.boots)
 
     def have_booted():
         for node in nodes:
-            s.rig.power_on(node)
+            s.rig.power_on(node, 0 if is_power_off else FENCE_PATIENCE)
         return all(s.rig.boots[node] > boots[node] for node in nodes)
 
     def is_going_down():
@@ -473,7 +476,20 @@ def restart_cluster(s, p):
         s.insist(f'cluster stop --yes {WAIT}')
         s.holdfast(f'cluster start {WAIT}')
     else:
-        run_until_rebooted(s, s.rig.names, lambda: s.holdfast(f'cluster {p.by} --yes --no-wait'))
+        command = f'cluster {p.by} --yes --no-wait'
+        run_until_rebooted(s, s.rig.names, lambda: s.holdfast(command), p.by == 'shutdown')
+
+
+@action('node', 1, lambda s, p: not s.edit and not s.notes.subjects('maintenance'), on=any_node)
+def replace_node(s, p):
+    (fence_off if s.rig.has_fencing else cut_power)(s, p)
+    s.settle()
+    s.rig.die(p.node)
+    s.rig.erase_holdfast(p.node)
+    s.rig.boot(p.node)
+    s.join(p.node, f'holdfast node replace {p.node}')
+    s.notes.outage = None
+    s.doubt('standby')
 
 
 @action('node', 2, has_fencing, on=HOST)
@@ -530,7 +546,7 @@ def pull_cables(s, p, links, is_symmetric):
     def plug():
         s.rig.set_cables(p.node, links, True)
         for node in s.rig.names:  # A node that has lost a fence race may have stayed off.
-            s.power_on(node)
+            s.power_on(node, FENCE_PATIENCE)
 
     s.rig.set_cables(p.node, links, False)
     s.begin_outage(p.node, plug, lambda: True, is_symmetric)
@@ -552,7 +568,7 @@ def hang(s, p, resume):
 
     def end():
         resume()
-        s.power_on(p.node)
+        s.power_on(p.node, FENCE_PATIENCE)
 
     s.begin_outage(p.node, end, lambda: s.rig.boots[p.node] == boots)
     repair_if_brief(s, p)
@@ -570,7 +586,7 @@ def hang_daemon(s, p):
     hang(s, p, lambda: s.rig.send_signal(s.rig.find_daemon(p.node), signal.SIGCONT))
 
 
-@action('fault', 3, on=any_node)
+@action('fault', 8, on=any_node)
 def kill_daemon(s, p):
     s.rig.send_signal(s.rig.find_daemon(p.node), signal.SIGKILL)
 
@@ -631,21 +647,33 @@ def restore(s, _):
     s.settle(lambda seen, statuses: check_healthy(statuses))
 
 
+# The factors from which a run chooses one for each action. A fault takes up to four steps, because
+# it is repaired and repeated.
+SCALES = {
+    'command': (0, 1, 1, 3),
+    'routine': (1, 2),
+    'undo': (1,),
+    'node': (0, 1, 1, 3),
+    'fault': (0, 0.5, 0.5, 1.5),
+    'service-fault': (0, 1, 1, 3),
+}
+
+
 class Generator:
     """Chooses steps at random, with three biases that make deep states likely.
 
     Each run scales the weights differently, and omits some actions ("swarm testing"). Consecutive
     steps mostly concern the same group. While the administrator is in the middle of a job, that is
-    in maintenance mode or with an edited file, nodes fail and restart more often.
+    in maintenance mode or with an edited file, the group stays the same, and nodes fail and restart
+    more often.
     """
 
     def __init__(self, seed):
         self.random = random.Random(f'steps {seed}')
         self.weights = {
-            name: entry.weight * (1 if entry.kind == 'undo' else self.random.choice((0, 1, 1, 3)))
+            name: entry.weight * self.random.choice(SCALES[entry.kind])
             for name, entry in ACTIONS.items()
         }
-        self.weights['move-group'] += 1  # so that some action always applies
         self.group = None
         self.fault = None  # the last fault, until it has been repeated
 
@@ -656,7 +684,7 @@ class Generator:
             for name, weight in self.weights.items()
         ]
         name = self.random.choices(list(self.weights), weights)[0]
-        is_same = self.group and self.random.random() < 0.8
+        is_same = self.group and self.random.random() < (0.95 if is_busy else 0.6)
         parameters = {'group': self.group if is_same else self.random.choice(s.notes.groups)}
         for key, values in ACTIONS[name].choices.items():
             values = values(s, parameters['group']) if callable(values) else values

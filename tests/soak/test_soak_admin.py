@@ -173,7 +173,8 @@ def make_statuses(level='healthy', state='Online', current='n1', members=('n1', 
     'oracle, notes, seen, statuses',
     [
         ('status', make_notes({('maintenance', 'web'): CERTAIN}), DOWN, make_statuses()),
-        ('status', make_notes(out='n2'), SERVED, make_statuses()),
+        ('status', make_notes(out='n2'), SERVED, make_statuses(members=['n1'])),
+        ('status', make_notes(out='n2'), SERVED, make_statuses('degraded')),
         ('status', make_notes(), SERVED, make_statuses(current='n2')),
         ('status', make_notes(), SERVED, make_statuses('degraded', 'Offline', None)),
         ('status', make_notes(), SERVED, make_statuses('down')),
@@ -220,6 +221,9 @@ class DrySession(Session):
     def shell(self, node, script, interrupt=None):
         self.scripts.append(script)
         return True
+
+    def join(self, node, invitation):
+        self.scripts += [invitation, 'holdfast join']
 
     def read_file(self, node, path):
         return ' '.join(resource.config() for resource in self.rig.resources.values())
