@@ -145,6 +145,7 @@ static int run_filesystem_command(const char *action, char **args)
 		{"check=", NULL, &v.check},
 		{"urgent=", NULL, &v.urgent},
 		{"guest=", NULL, &v.non_hosting},
+		{"found=", NULL, &v.was_in_use},
 		{0},
 	};
 

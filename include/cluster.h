@@ -569,6 +569,8 @@ struct request {
  * this value as an outdated revision and reply REPLY_BUSY.
  */
 #define VALUE_REBOOT_LOCK UINT64_MAX
+/* The same value makes REQUEST_GROUP_STOP the first half of a restart (G49). */
+#define VALUE_RESTART VALUE_REBOOT_LOCK
 
 enum reply_code {
 	REPLY_NONE,

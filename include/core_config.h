@@ -126,6 +126,13 @@ enum clone_replication {
 	REPLICATION_UNVERIFIED /* There is no replication check for the clone's agent. */
 };
 
+/* How a node finds out whether an administrator has started a resource during maintenance (G37). */
+enum resource_recheck {
+	RECHECK_NONE,  /* The node notices at once, or the resource may run everywhere. */
+	RECHECK_PROBE, /* The daemon probes the resource, and reports CORE_EVENT_UNMANAGED. */
+	RECHECK_STOP,  /* There is no probe, so only a stop makes the state known. */
+};
+
 struct core_resource_config {
 	char name[NAME_SIZE];
 	uint16_t group;
@@ -156,6 +163,7 @@ struct core_resource_config {
 	 * (E13).
 	 */
 	bool reset_if_blocking;
+	uint8_t recheck; /* enum resource_recheck */
 	uint8_t n_deps;
 	/* Indexes of the resources that this resource depends on. The dependencies precede this
 	 * resource in the same group. */

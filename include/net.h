@@ -10,6 +10,7 @@
  */
 
 #include "lib/util/cleanup.h"
+#include "lib/util/mac.h"
 #include "lib/util/mac_list.h"
 #include "lib/util/time.h"
 
@@ -430,6 +431,16 @@ bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret);
  * neighbours, and another -errno if there is no route or link, or the packet could not be sent.
  */
 _must_check_ int net_resolve_next_hop(struct net *net, const struct net_fip_config *destination);
+
+/*
+ * Looks for the machine from which this one may have been copied. `address` is one of this node's
+ * own addresses, and `previous_mac` the MAC address that its interface used to have, or "". Stores
+ * the present MAC address in `ret_mac`. Returns 1 if `previous_mac` belongs to another machine that
+ * answers for `address`, 0 if not, -ENODEV if no Ethernet interface has the address, or another
+ * -errno. Blocks for 300 ms if the MAC address has changed.
+ */
+_must_check_ int net_find_twin(struct in_addr address, const char *previous_mac,
+			       char ret_mac[static MAC_TEXT_SIZE]);
 
 /*
  * Resets the expiry time (valid_lft) of each floating IP that has used up a third of its lifetime.

@@ -296,7 +296,7 @@ bool proc_evict_device_users(struct proc_users *users);
 #define PROC_NAME_SIZE 40
 /*
  * Returns true if the cgroup contains a process, and names one in `ret_process`, as in "nginx (PID
- * 812)".
+ * 812)". A cgroup that cannot be read counts as populated.
  */
 bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE]);
 /* Returns true if the cgroup contains a process that does not descend from a `tracked` program. */

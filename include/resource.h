@@ -104,6 +104,7 @@ struct resource_command {
 	 * for it.
 	 */
 	bool orphan;
+	bool was_found; /* the last conclusive probe found the resource, and no stop has followed */
 	/*
 	 * For reconcile(): the reason, if any, that the previous call gave for delaying the
 	 * instance's start or promotion.
@@ -521,6 +522,14 @@ bool resources_fip_group_may_run(const struct resources *resources, int family, 
  * reads the run marker files, so it works while holdfastd is not running.
  */
 bool resources_fip_group_has_orphans(const struct config *config);
+/* The resources that a previous daemon has started and not stopped, other than floating IPs. */
+struct leftover_resources {
+	bool any;
+	char unknown[NAME_SIZE]; /* one that the configuration lacks; "": there is none */
+};
+/* Reads the run markers in the run directory of `config`. Returns 0 or -errno. */
+_must_check_ int resources_find_leftovers(const struct config *config,
+					  struct leftover_resources *ret);
 /*
  * Removes every floating IP at shutdown, because no daemon will be left to remove them when the
  * lease expires.

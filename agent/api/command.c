@@ -259,7 +259,7 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 {
 	struct command command = {.kind = request_kind_from_method(varlink_call_method(call)),
 				  .target = NODE_NONE};
-	bool idle, force, while_connected, permit;
+	bool idle, force, while_connected, permit, restart;
 
 	if (!api_get_flag_param(call, parameters, "wait", &command.wait) ||
 	    !resolve_command_object(api, call, parameters, &command))
@@ -272,7 +272,8 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 	if (!api_get_flag_param(call, parameters, "idle", &idle) ||
 	    !api_get_flag_param(call, parameters, "force", &force) ||
 	    !api_get_flag_param(call, parameters, "while_connected", &while_connected) ||
-	    !api_get_flag_param(call, parameters, "reboot_lock", &permit))
+	    !api_get_flag_param(call, parameters, "reboot_lock", &permit) ||
+	    !api_get_flag_param(call, parameters, "restart", &restart))
 		return;
 	if (command.kind == REQUEST_GROUP_MOVE ||
 	    (command.kind >= REQUEST_NODE_STOP && command.kind <= REQUEST_NODE_REBOOT) ||
@@ -294,6 +295,8 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 		command.value = checked->number;
 	if (permit && (command.kind == REQUEST_NODE_STOP || command.kind == REQUEST_NODE_START))
 		command.value = VALUE_REBOOT_LOCK;
+	if (restart && command.kind == REQUEST_GROUP_STOP)
+		command.value = VALUE_RESTART;
 	fault_inject_drop_if_undone(api, &command);
 	if (while_connected)
 		fault_inject_start(api, call, &command);

@@ -810,6 +810,8 @@ int config_txn_new(const struct config_txn_params *config, char *text, struct co
 void config_txn_start(struct config_txn *a)
 {
 	watch_config_file(a);
+	a->file_check_at =
+		clock_boottime(); /* The daemon may not have started from the file (G38). */
 	if (a->state == CONFIG_TXN_READY)
 		post_config_ready(a);
 }

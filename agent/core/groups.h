@@ -9,6 +9,8 @@
 /* ---- agent/core/group/unmanaged.c: resources that run here although no daemon started them (G22)
  * ---- */
 void unmanaged_on_probe_result(struct core *c, const struct core_event *event);
+/* Rechecks the group's resources on this node when maintenance mode ends (G37). */
+void unmanaged_track_maintenance(struct core *c, uint16_t group);
 /* Returns the enum unmanaged_state that this node reports for the group. */
 uint8_t unmanaged_group_state(const struct core *c, uint16_t group);
 /*

@@ -118,6 +118,11 @@ bool ordering_colocation_violated(const struct core *c, uint16_t group);
 /* Whether every member has staged the same configuration. */
 bool config_pause_may_begin(const struct core *c);
 bool config_pause_is_active(const struct core *c, uint16_t group);
+/*
+ * Starts a group that was stopped for a restart, if the start command has not followed (G49).
+ * Returns true if the record has changed.
+ */
+bool restart_complete_if_abandoned(struct core *c, uint16_t group);
 
 /* ---- agent/core/placement/select_node.c: selecting the best node for a group ---- */
 uint8_t placement_select_node(const struct core *c, uint16_t group);

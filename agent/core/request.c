@@ -961,8 +961,12 @@ static uint8_t handle_group_start(struct core *c, const struct request *r)
 static uint8_t handle_group_stop(struct core *c, const struct request *r)
 {
 	struct group_desired *record = &c->desired.groups[r->group];
+	uint8_t home =
+		record->owner != NODE_NONE ? record->owner : c->cfg.groups[r->group].nodes[0];
+	bool restarts = r->value == VALUE_RESTART && record->target_state == TARGET_ONLINE;
 
-	if (record->target_state == TARGET_OFFLINE && is_offline_on_all_members(c, r->group))
+	if (record->target_state == TARGET_OFFLINE && !record_awaits_restart(record) &&
+	    is_offline_on_all_members(c, r->group))
 		return REPLY_NOTHING_TO_DO;
 	record->target_state = TARGET_OFFLINE;
 	/* Forget the old owner, so that a later start is not logged as a move. */
@@ -973,8 +977,9 @@ static uint8_t handle_group_stop(struct core *c, const struct request *r)
 	 */
 	if (record->owner != NODE_NONE && ordering_group_to_stop_first(c, r->group) == UINT16_MAX)
 		record->owner = NODE_NONE;
-	record->target = NODE_NONE;
+	record->target = restarts ? home : (uint8_t)NODE_NONE;
 	record->cause = CAUSE_ADMIN;
+	c->groups.entries[r->group].restart_due = HA_TIME_ZERO;
 	write_group_record(c, r, r->group, TARGET_OFFLINE);
 	return REPLY_NONE;
 }

@@ -422,6 +422,11 @@ struct group {
 	bool stopping_misplaced;
 	/* The group began to move to another node before maintenance mode began (O1). */
 	bool in_transit;
+	/*
+	 * `hands_off`: maintenance mode applies, so an administrator may start the group here by
+	 * hand. `was_home`: the group was meant to run here at some time meanwhile (G37).
+	 */
+	bool hands_off, was_home;
 	bool maintenance_logged; /* The start of maintenance mode (O8) was logged on this node. */
 	/*
 	 * The last logged reason why the group cannot be placed, and the start attempt in which it
@@ -436,6 +441,8 @@ struct group {
 	 * favour no other node.
 	 */
 	ha_time worse_since;
+	/* when the coordinator completes an abandoned restart (G49); ZERO: it is not waiting */
+	ha_time restart_due;
 	/* delays repeated moves of the group's colocation set (G21) */
 	struct flap_damping colocation_damping;
 	/* Delays repeated failbacks to a node that the group left because of a lost link (G16). */
@@ -1283,6 +1290,13 @@ static inline void record_set_resource_stop(struct group_desired *record, unsign
 static inline bool record_stops_group(const struct group_desired *record)
 {
 	return record->target_state == TARGET_OFFLINE || record->paused;
+}
+
+/* Whether the group is stopped only for a restart, after which it returns to its target (G49). */
+static inline bool record_awaits_restart(const struct group_desired *record)
+{
+	return record->target_state == TARGET_OFFLINE && record->target != NODE_NONE &&
+	       record->request.number;
 }
 
 /*

@@ -188,6 +188,8 @@ void resource_report_macs(struct agent *agent);
  * (G22).
  */
 void resource_probe_all(struct agent *agent);
+/* Probes the stopped resources of one group, for which the core is waiting (G37). */
+void resource_probe_group(struct agent *agent, uint16_t group);
 /*
  * Returns true if `event` reports a lost resource during maintenance mode, and must therefore be
  * withheld from the core. An administrator may have stopped the resource and may start it again, so

@@ -441,6 +441,11 @@ void hot_restart_record_config(struct hot_restart *restart, const char *text)
 	restart->header->text_hash = hash_config_and_executable(text);
 }
 
+bool hot_restart_is_possible(const struct hot_restart *restart)
+{
+	return restart->persistent && !find_restart_blocker(restart->header, "");
+}
+
 void hot_restart_exit(struct hot_restart *restart)
 {
 	if (!restart->persistent)

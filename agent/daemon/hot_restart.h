@@ -60,6 +60,8 @@ struct core *hot_restart_store_core(struct hot_restart *restart, struct core *co
 				    uint64_t config);
 /* Records the text of the active configuration, for hot_restart_config_matches(). */
 void hot_restart_record_config(struct hot_restart *restart, const char *text);
+/* Whether a daemon of this build could continue from the saved state now. */
+bool hot_restart_is_possible(const struct hot_restart *restart);
 /*
  * Exits as if killed, so that the next daemon continues from the saved state. Do not call this
  * during core_step(). Returns only if the state is not backed by a file.

@@ -7,16 +7,20 @@
 #include "include/config_values.h"
 #include "include/config_key.h"
 #include "include/proc.h"
+#include "include/resource.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #define COMPARE_TIMEOUT_US (5 * USEC_PER_SEC)
+/* the copy of the configuration in force, in the run directory (G38) */
+#define ACTIVE_CONFIG "active.conf"
 
 int agent_exit_code(int error)
 {
@@ -137,6 +141,80 @@ int agent_load_config(const char *path, bool check, struct config **ret,
 	if (r == -EINVAL)
 		log_err("%s has errors. To list them: holdfast config check %s", path, path);
 	return r;
+}
+
+void agent_save_active_config(const char *run_directory, const char *text)
+{
+	char path[PATH_MAX], temporary[PATH_MAX];
+	size_t n = strlen(text);
+	_cleanup_close_ int fd = -1;
+
+	(void)snprintf(path, sizeof path, "%s/" ACTIVE_CONFIG, run_directory);
+	(void)snprintf(temporary, sizeof temporary, "%s/" ACTIVE_CONFIG ".new", run_directory);
+	/* The copy need not survive a reboot, so the daemon does not wait for a flush. */
+	fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd >= 0 && write(fd, text, n) == (ssize_t)n && rename(temporary, path) == 0)
+		return;
+	log_warning("cannot write %s: %s; continuing", path, strerror(errno));
+	(void)unlink(path);
+}
+
+static bool was_applied(const struct config *config)
+{
+	struct config_applied applied;
+
+	return worker_read_applied_marker(config->state_directory, &applied) >= 0 &&
+	       applied.hash == config->hash;
+}
+
+/* Replaces *config and *text with the previous daemon's configuration, if that differs. */
+static void restore_active_config(const char *path, struct config **config, char **text)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *saved = NULL;
+	struct config *active = NULL;
+	char file[PATH_MAX];
+	size_t n;
+
+	(void)snprintf(file, sizeof file, "%s/" ACTIVE_CONFIG, (*config)->run_directory);
+	if (!report || file_load(file, CONFIG_FILE_MAX, &saved, &n, &(mode_t){0}) < 0 ||
+	    strcmp(saved, *text) == 0 ||
+	    validate_and_parse_config(path, saved, true, &active, report) < 0)
+		return;
+	if (active->hash == (*config)->hash ||
+	    strcmp(active->run_directory, (*config)->run_directory) != 0) {
+		(void)config_free(active);
+		return;
+	}
+	log_warning("%s was changed while resources were running; continuing with the previous "
+		    "configuration. To use the file: holdfast config apply",
+		    path);
+	(void)config_free(*config);
+	*config = active;
+	free(*text);
+	*text = TAKE_PTR(saved);
+}
+
+int agent_match_config_to_leftovers(const char *path, struct config **config, char **text)
+{
+	struct leftover_resources found;
+	int r = resources_find_leftovers(*config, &found);
+
+	if (r >= 0 && found.any && (found.unknown[0] || !was_applied(*config))) {
+		restore_active_config(path, config, text);
+		r = resources_find_leftovers(*config, &found);
+	}
+	if (r < 0) {
+		log_err("cannot use the run directory %s: %s", (*config)->run_directory,
+			strerror(-r));
+		return r;
+	}
+	if (!found.unknown[0])
+		return 0;
+	log_err("resource %s may still be running on this node, but is not in %s. Add it again, or "
+		"stop it by hand and remove %s/held/%s",
+		found.unknown, path, (*config)->run_directory, found.unknown);
+	return -EINVAL;
 }
 
 int agent_load_keys(const char *path, struct hb_keys *ret)

@@ -44,4 +44,14 @@ _must_check_ int agent_load_config(const char *path, bool check, struct config *
 				   struct config_report *report, char **ret_text);
 _must_check_ int agent_load_keys(const char *path, struct hb_keys *ret);
 
+/* Saves the configuration in force for the next daemon. A failure is only logged. */
+void agent_save_active_config(const char *run_directory, const char *text);
+/*
+ * Makes sure that the daemon starts with a configuration that can stop the resources which its
+ * predecessor has left (G38). If the file at `path` has unapplied changes, frees and replaces
+ * *config and *text. Returns 0, or -errno after logging the reason why the daemon must not start.
+ */
+_must_check_ int agent_match_config_to_leftovers(const char *path, struct config **config,
+						 char **text);
+
 #endif

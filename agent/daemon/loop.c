@@ -192,6 +192,8 @@ static void handle_emitted_event(struct agent *agent, const struct event *event)
 	if (event->id == EVENT_CLUSTER_RESUMED ||
 	    (event->id == EVENT_GROUP_MAINTENANCE && !event->arg[0]))
 		resource_probe_deferred(agent);
+	if (event->id == EVENT_GROUP_RECHECK)
+		resource_probe_group(agent, event->group);
 	/*
 	 * `node start` after `node stop` increments the node's incarnation number without
 	 * restarting the process. Later events must carry the new number.
@@ -959,6 +961,36 @@ static int on_hot_restart_signal(sd_event_source *, const struct signalfd_siginf
 	return 0;
 }
 
+static bool runs_group_in_maintenance(const struct agent *agent)
+{
+	for (uint16_t g = 0; g < agent->ctx.config->n_groups; g++) {
+		struct core_group_info info;
+
+		core_get_group_info(agent->ctx.core, g, clock_boottime(), &info);
+		if (info.in_maintenance && info.current == agent->ctx.self)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Handles SIGUSR1, which systemd sends instead of SIGTERM if it is going to start the daemon again.
+ * In maintenance mode no node would take the groups over, so they keep running if possible (O1).
+ */
+static int on_restart_signal(sd_event_source *source, const struct signalfd_siginfo *si,
+			     void *userdata)
+{
+	struct agent *agent = userdata;
+
+	if (!agent->leaving && runs_group_in_maintenance(agent) &&
+	    hot_restart_is_possible(agent->hot_restart) &&
+	    !core_lease_needs_daemon(agent->ctx.core)) {
+		log_notice("exiting for a hot restart, because a group is in maintenance mode");
+		hot_restart_exit(agent->hot_restart);
+	}
+	return on_shutdown_signal(source, si, userdata);
+}
+
 /*
  * Handles SIGHUP by rereading the cluster keys. A blocking read in the event loop is acceptable
  * here, because the key file is small and on the same disk as /etc.
@@ -1041,6 +1073,8 @@ static int add_event_sources(struct agent *agent)
 		r = add_signal_source(agent, SIGINT, on_shutdown_signal);
 	if (r >= 0)
 		r = add_signal_source(agent, SIGHUP, on_reload_keys_signal);
+	if (r >= 0)
+		r = add_signal_source(agent, SIGUSR1, on_restart_signal);
 	if (r >= 0)
 		r = add_signal_source(agent, SIGUSR2, on_hot_restart_signal);
 	return r;

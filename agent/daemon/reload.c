@@ -100,6 +100,7 @@ static void switch_to_new_core(struct agent *agent, struct prepared_reload *prep
 	agent->ctx.core = hot_restart_store_core(agent->hot_restart, TAKE_PTR(prepared->core),
 						 prepared->core_config->config_hash);
 	hot_restart_record_config(agent->hot_restart, agent->config_txn->pending_text);
+	agent_save_active_config(agent->ctx.config->run_directory, agent->config_txn->pending_text);
 	event_queue_destroy(&agent->queue);
 	agent->queue = prepared->queue;
 	prepared->queue = (struct event_queue){0};

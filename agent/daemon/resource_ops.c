@@ -250,6 +250,17 @@ void resource_probe_all(struct agent *agent)
 	}
 }
 
+void resource_probe_group(struct agent *agent, uint16_t group)
+{
+	const struct config *config = agent->ctx.config;
+
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].group == group && !config->resources[i].fip &&
+		    core_get_resource_state(agent->ctx.core, i, agent->ctx.self) ==
+			    RESOURCE_OFFLINE)
+			resources_probe(agent->resources, i);
+}
+
 bool resource_defer_loss(struct agent *agent, const struct core_event *event)
 {
 	const struct config *config = agent->ctx.config;

@@ -10,6 +10,7 @@
 #include "agent/fence/fence.h"
 #include "agent/daemon/worker_client.h"
 #include "agent/daemon/orphans.h"
+#include "agent/node/disk_copy.h"
 #include "agent/node/path_perms.h"
 #include "agent/node/port_conflict.h"
 #include "agent/node/bpf.h"
@@ -75,6 +76,9 @@ static int load_startup_config(struct agent *agent)
 	if (!report)
 		return -ENOMEM;
 	r = agent_load_config(agent->options->config_path, true, &agent->ctx.config, report, &text);
+	if (r >= 0)
+		r = agent_match_config_to_leftovers(agent->options->config_path, &agent->ctx.config,
+						    &text);
 	if (r < 0)
 		return r;
 	r = find_local_node(agent);
@@ -347,6 +351,7 @@ static void block_signals(void)
 	(void)sigaddset(&set, SIGTERM);
 	(void)sigaddset(&set, SIGINT);
 	(void)sigaddset(&set, SIGHUP);
+	(void)sigaddset(&set, SIGUSR1);
 	(void)sigaddset(&set, SIGUSR2);
 	(void)sigprocmask(SIG_BLOCK, &set, NULL); /* cannot fail with valid arguments */
 	(void)signal(SIGPIPE, SIG_IGN);
@@ -404,6 +409,7 @@ static int restore_or_create_core(struct agent *agent, const struct durable_stat
 	if (r < 0)
 		return r;
 	hot_restart_record_config(agent->hot_restart, agent->ctx.config_text);
+	agent_save_active_config(agent->ctx.config->run_directory, agent->ctx.config_text);
 	core_get_self_info(agent->ctx.core, clock_boottime(), &info);
 	event_log_set_incarnation(&agent->event_log, info.incarnation);
 	if (agent->hot_restarted)
@@ -437,6 +443,8 @@ static int start_all_modules(struct agent *agent)
 	r = load_startup_config(agent);
 	if (r >= 0)
 		r = open_state_store(agent, state, &first);
+	if (r >= 0)
+		r = disk_copy_check(agent->ctx.config, agent->ctx.self);
 	if (r >= 0)
 		r = sd_event_new(&agent->ctx.event);
 	if (r >= 0)

@@ -119,6 +119,8 @@ static int arm_watchdog(struct daemon_watchdog *watchdog, const struct watchdog 
 	if (!policy)
 		return -ENOMEM; /* the device is untouched and keeps counting down */
 	watchdog_policy_init(policy, device, &times, clock_boottime);
+	if (taken_over) /* The device has been counting down since the previous daemon fed it. */
+		policy->next_at = policy->fed_at;
 	policy->unwanted = !config->watchdog.device;
 	if (policy->unwanted)
 		policy->timeout_s = device->timeout_s;

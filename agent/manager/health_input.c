@@ -285,6 +285,10 @@ static void collect_resource_health(const struct request_context *q)
 		bit = i > 0 && resource[-1].group == resource->group ? bit + 1 : 0;
 		group->n_resources++;
 		group->late_writers |= find_possible_disk_writers(q, i);
+		for (uint8_t n = 0; n < config->n_nodes; n++)
+			if (node_mask_has(q->health->view.members, n) &&
+			    core_get_resource_state(q->core, i, n) == RESOURCE_STOP_FAILED)
+				group->stop_failed_on |= node_bit(n);
 		if (group->current < config->n_nodes &&
 		    core_get_resource_state(q->core, i, group->current) == RESOURCE_STOPPING)
 			group->stopping = resource->name;

@@ -337,6 +337,13 @@ static void check_incomplete_stop(const struct health_input *f, const struct hea
 	if (!g->wanted && g->state == GROUP_STOPPING && g->stopping && g->current < f->n_nodes)
 		health_add_reason(v, "group %s is waiting for resource %s to stop on %s", g->name,
 				  g->stopping, f->nodes[g->current].name);
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (n != g->current && node_mask_has(g->stop_failed_on, n))
+			health_add_problem(v, HEALTH_AT_RISK,
+					   "a resource of group %s could not be stopped on %s and "
+					   "may be active on two nodes. For the reason: holdfast "
+					   "events",
+					   g->name, f->nodes[n].name);
 	if (g->wanted || g->state != GROUP_STOP_FAILED || g->current >= f->n_nodes)
 		return;
 	health_add_problem(v, HEALTH_DEGRADED,

@@ -135,9 +135,10 @@ struct health_group {
 	uint16_t n_resources; /* Total number of resources. */
 	/* A command has stopped this group, which would otherwise start automatically. */
 	bool stopped_by_command;
-	bool still_runs;	/* The resource in `stopped` may still be running. */
-	const char *stopping;	/* A resource that is being stopped on the group's node, or NULL. */
-	node_mask late_writers; /* nodes that may have queued writes for a reserved disk (E16) */
+	bool still_runs;      /* The resource in `stopped` may still be running. */
+	const char *stopping; /* A resource that is being stopped on the group's node, or NULL. */
+	node_mask stop_failed_on; /* members on which a resource has failed to stop */
+	node_mask late_writers;	  /* nodes that may have queued writes for a reserved disk (E16) */
 };
 
 /* The availability of a group to its clients, from best to worst. */

@@ -267,6 +267,16 @@ static void check_never_seen_nodes(const struct health_input *f, struct health_r
 
 void health_check_even_split(const struct health_input *f, struct health_report *v)
 {
+	for (uint8_t n = 0; f->even_split && f->suspended && n < f->n_nodes; n++)
+		if (n != f->self && !f->nodes[n].removed && !f->nodes[n].reachable)
+			health_add_problem(
+				v, HEALTH_AT_RISK,
+				"node %s is unreachable, and is not fenced in maintenance "
+				"mode. To continue without it: holdfast fence off %s, and "
+				"then holdfast maintenance off",
+				f->nodes[n].name, f->nodes[n].name);
+	if (f->even_split && f->suspended)
+		return;
 	if (f->even_split)
 		health_add_problem(v, HEALTH_AT_RISK,
 				   "the cluster is split into equal halves. This half is fencing "

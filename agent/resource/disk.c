@@ -295,6 +295,8 @@ static void add_operation_arguments(struct env_builder *b, const struct config *
 
 	if (context->urgent)
 		env_add(b, "urgent=true");
+	if (cmd->was_found)
+		env_add(b, "found=true");
 	if (!context->priority)
 		env_add(b, "guest=true");
 	/* Tell holdfast-disk which nodes were powered off and so cannot be writing to the disk. */

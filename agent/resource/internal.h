@@ -31,6 +31,7 @@ struct driver_run {
 	bool demote;	  /* with `role_change`: the operation is a demotion */
 	bool urgent;	  /* the operation is urgent because this node has lost its lease */
 	bool background;  /* a probe whose result the core is not waiting for */
+	bool probe_again; /* discard the result of this probe, and repeat it */
 	uint16_t number;  /* resource number, which is stable across reloads */
 	int exit_status;  /* of the failed program whose last output `job` is looking up */
 };
@@ -102,6 +103,8 @@ struct resources {
 	proc_done_fn *on_verified; /* called when a verification job ends */
 	bool orphans[RESOURCES_MAX];
 	uint8_t monitor_trust[RESOURCES_MAX]; /* enum monitor_trust, by resource number */
+	/* By resource number: hash of the text of the probe that found it; 0: not found. */
+	uint64_t findings[RESOURCES_MAX];
 	bool logged_no_cgroups;
 	struct unmanaged_scan *unmanaged;
 };

@@ -10,6 +10,7 @@
 #include "agent/resource/internal.h"
 #include "agent/resource/unmanaged.h"
 #include "agent/resource/last_output.h"
+#include "lib/util/hash.h"
 #include "lib/util/log.h"
 #include "lib/util/utf8.h"
 
@@ -134,6 +135,18 @@ static void test_monitor_after_stop(struct resources *r, uint16_t index)
 		r->runs[index].operation ? MONITOR_UNDER_TEST : MONITOR_TRUSTED;
 }
 
+/* The core logs only that a disk is in use, so a change of the remedy is logged here (G30). */
+static void remember_finding(struct resources *r, uint16_t index, uint8_t result, const char *text)
+{
+	uint64_t *finding = &r->findings[r->runs[index].number];
+	uint64_t hash = hash64(HASH64_INIT, text ?: "", strlen(text ?: ""));
+
+	if (result == UNMANAGED_IN_USE && *finding && *finding != hash)
+		r->ctx.log_event(EVENT_DISK_IN_USE, index, text ?: "", r->ctx.userdata);
+	if (result != RESOURCE_RESULT_UNCONFIRMED)
+		*finding = result == RESOURCE_RESULT_FAILED ? 0 : hash;
+}
+
 /*
  * Reports the result of a probe to the core. Only the core knows whether the resource should be
  * running here. "Not running" is therefore posted both as a failure and as UNMANAGED_NONE, and the
@@ -142,7 +155,14 @@ static void test_monitor_after_stop(struct resources *r, uint16_t index)
 static void handle_probe_result(struct resources *r, uint16_t index, uint8_t result,
 				const char *text)
 {
-	if (update_monitor_trust(r, index, result))
+	bool tested = update_monitor_trust(r, index, result);
+
+	remember_finding(r, index, result, text);
+	if (r->runs[index].probe_again) {
+		start_probe(r, index, false);
+		return;
+	}
+	if (tested)
 		return;
 	if (result == RESOURCE_RESULT_FAILED)
 		handle_resource_lost(r, index, text);
@@ -186,6 +206,7 @@ static void record_resource_stopped(struct resources *r, uint16_t index)
 	if (r->orphans[index])
 		r->ctx.log_event(EVENT_ORPHAN_STOPPED, index, "", r->ctx.userdata);
 	r->orphans[index] = false;
+	r->findings[r->runs[index].number] = 0;
 }
 
 /*
@@ -284,6 +305,7 @@ struct resource_command resources_make_command(struct resources *r, uint16_t ind
 		.operation = operation,
 		.number = r->runs[index].number,
 		.orphan = r->orphans[index],
+		.was_found = r->findings[r->runs[index].number] != 0,
 		.pending = r->runs[index].operation == operation,
 		.context = {.group = r->ctx.config->groups[config->group].name,
 			    .resource = config->name},
@@ -490,6 +512,31 @@ bool resources_fip_group_has_orphans(const struct config *config)
 	return false;
 }
 
+struct marker_search {
+	const struct config *config;
+	struct leftover_resources *found;
+};
+
+static int note_marker(const char *resource, void *userdata)
+{
+	const struct marker_search *search = userdata;
+
+	search->found->any = true;
+	if (config_find_resource(search->config, resource) < 0)
+		(void)snprintf(search->found->unknown, NAME_SIZE, "%.*s", NAME_SIZE - 1, resource);
+	return 0;
+}
+
+int resources_find_leftovers(const struct config *config, struct leftover_resources *ret)
+{
+	_cleanup_close_ int fd = run_marker_open_dir(config->run_directory);
+
+	*ret = (struct leftover_resources){0};
+	if (fd < 0)
+		return fd == -ENOENT ? 0 : fd;
+	return run_marker_for_each(fd, note_marker, &(struct marker_search){config, ret});
+}
+
 /* ---- watching processes ---- */
 
 static bool watches_processes(const struct resource_config *config)
@@ -612,7 +659,12 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 
 void resources_probe(struct resources *r, uint16_t index)
 {
-	start_probe(r, index, resources_config_at(r, index)->everywhere);
+	bool clone = resources_config_at(r, index)->everywhere;
+
+	/* A probe that is under way may have seen an older state, so another one follows. */
+	if (!clone && r->runs[index].operation & OPERATION_PROBE)
+		r->runs[index].probe_again = true;
+	start_probe(r, index, clone);
 }
 
 void resources_probe_in_background(struct resources *r, uint16_t index)
@@ -809,6 +861,18 @@ static uint16_t find_matching_resource(const struct config *config, const struct
 	return UINT16_MAX;
 }
 
+/* A removed resource that still has a marker was left running on purpose (--leave-running). */
+static void forget_removed_resources(struct resources *r, const struct config *config)
+{
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		const char *name = resources_config_at(r, i)->name;
+
+		if (config_find_resource(config, name) < 0 &&
+		    run_marker_remove(r->marker_dir_fd, name) < 0)
+			log_warning("cannot remove the run marker of %s", name);
+	}
+}
+
 void resources_reload(struct resources *r, const struct config *config)
 {
 	struct driver_run runs[RESOURCES_MAX] = {{0}};
@@ -834,10 +898,12 @@ void resources_reload(struct resources *r, const struct config *config)
 		r->clones[next] = (struct clone_state){0};
 		verify_cancel_job(r, next);
 		r->monitor_trust[next] = MONITOR_TRUSTED;
+		r->findings[next] = 0;
 		runs[i].number = next++;
 	}
 	memcpy(r->runs, runs, sizeof r->runs);
 	memcpy(r->orphans, orphans, sizeof r->orphans);
+	forget_removed_resources(r, config);
 	r->ctx.config = config;
 	unmanaged_reload(r->unmanaged);
 	for (uint16_t i = 0; i < config->n_resources; i++) {

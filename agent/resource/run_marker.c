@@ -2,6 +2,7 @@
 /* Run markers: files that tell a restarted daemon which resources may be running on this node. */
 #include "agent/resource/run_marker.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -57,6 +58,24 @@ bool run_marker_exists(int fd, const char *resource)
 {
 	/* If the lookup fails, assume that the marker exists, which is safe. */
 	return faccessat(fd, resource, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT;
+}
+
+int run_marker_for_each(int fd, int (*visit)(const char *resource, void *userdata), void *userdata)
+{
+	int copy = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
+	DIR *directory = copy < 0 ? NULL : fdopendir(copy);
+	const struct dirent *entry;
+
+	if (!directory) {
+		r = -errno;
+		cleanup_closep(&copy);
+		return r;
+	}
+	while (r == 0 && (entry = readdir(directory)))
+		if (entry->d_name[0] != '.' && entry->d_name[0] != '@')
+			r = visit(entry->d_name, userdata);
+	(void)closedir(directory);
+	return r;
 }
 
 /*

@@ -34,6 +34,12 @@ bool run_marker_has_processes(int fd, const char *resource);
 _must_check_ int run_marker_remove(int fd, const char *resource);
 bool run_marker_exists(int fd, const char *resource);
 /*
+ * Calls `visit` for each resource that has a marker, until a call returns a value other than 0.
+ * Returns that value, 0, or -errno if the directory cannot be read.
+ */
+_must_check_ int run_marker_for_each(int fd, int (*visit)(const char *resource, void *userdata),
+				     void *userdata);
+/*
  * Save and load the state of a clone instance, as encoded by clone_encode_state(). The state is
  * kept in a file separate from the run marker, because it changes while the resource runs. The
  * value 0 means that no state is recorded.

@@ -6,7 +6,8 @@
  *      does not know the BPF program yet.
  *   2. Call StartUnit or StopUnit, which returns the path of a job.
  *   3. Wait for the signal JobRemoved.
- *   4. Query ActiveState, and report the result.
+ *   4. Query ActiveState.
+ *   5. A stop or a probe repeats this for the units that do work for the stopped unit (G39).
  *
  * An error or a lost connection at any step fails the operation.
  */
@@ -45,7 +46,9 @@ static void operation_free(struct unit_operation *op)
 	sd_bus_slot_unref(op->call);
 	sd_event_source_disable_unref(op->retry_timer);
 	free(op->program);
-	free(op->unit);
+	free(op->remaining_cgroup);
+	for (unsigned int i = 0; i < op->n_units; i++)
+		free(op->units[i]);
 	free(op);
 }
 
@@ -138,7 +141,7 @@ static int on_job_removed(sd_bus_message *m, void *userdata, sd_bus_error *error
 		return 0;
 	}
 	for (struct unit_operation *op = systemd->operations; op; op = op->next) {
-		ours = ours || strcmp(op->unit, unit) == 0;
+		ours = ours || (!op->probe_only && strcmp(op->unit, unit) == 0);
 		if (!op->result[0] && op->job[0] && strcmp(op->job, job) == 0) {
 			handle_job_result(op, result);
 			return 0;
@@ -236,6 +239,12 @@ const char *systemd_read_string_reply(sd_bus_message *m)
 		       : state;
 }
 
+static void complete_running(struct unit_operation *op, const char *text)
+{
+	systemd_order_shutdown(op->systemd, op->units[0]);
+	complete_operation(op, RESOURCE_RESULT_OK, text);
+}
+
 static void finish_start_after_isolation_check(struct unit_operation *op);
 
 static int on_isolation_retry(sd_event_source *, uint64_t, void *userdata)
@@ -261,7 +270,7 @@ static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 
 	op->call = sd_bus_slot_unref(op->call);
 	if (process && config->is_isolated(process, errmsg, config->userdata))
-		complete_operation(op, RESOURCE_RESULT_OK, NULL);
+		complete_running(op, NULL);
 	else if (op->filter_checks++ == FILTER_RETRIES ||
 		 sd_event_add_time_relative(config->event, &op->retry_timer, CLOCK_BOOTTIME,
 					    FILTER_RETRY_US, USEC_PER_MSEC, on_isolation_retry,
@@ -270,24 +279,11 @@ static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 	return 0;
 }
 
-static int on_cgroup_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+static bool is_service(const char *unit)
 {
-	struct unit_operation *op = userdata;
-	struct systemd *systemd = op->systemd;
-	const char *cgroup = systemd_read_string_reply(m);
+	const char *suffix = strrchr(unit, '.');
 
-	op->call = sd_bus_slot_unref(op->call);
-	systemd->remaining_cgroup = cgroup && cgroup[0] == '/' ? cgroup : NULL;
-	if (op->probe_only)
-		systemd_fail_operation(op, "%s is %s", op->unit,
-				       op->failed ? "failed" : "inactive");
-	else if (!cgroup)
-		systemd_fail_operation(op, "%s: systemd did not report whether processes remain",
-				       op->unit);
-	else
-		complete_operation(op, RESOURCE_RESULT_OK, NULL);
-	systemd->remaining_cgroup = NULL;
-	return 0;
+	return !suffix || strcmp(suffix, ".service") == 0;
 }
 
 const char *systemd_remaining_cgroup(const struct systemd *systemd)
@@ -295,26 +291,119 @@ const char *systemd_remaining_cgroup(const struct systemd *systemd)
 	return systemd->remaining_cgroup;
 }
 
-/*
- * Asks systemd whether a stopped service still has a cgroup with processes (G35). With
- * KillMode=process or KillMode=none, or when SIGKILL has no effect, a service is inactive or failed
- * although processes remain. Other types of units have no long-running processes.
- */
-static void query_remaining_cgroup(struct unit_operation *op, const char *state)
+/* Ends a stop or a probe that has found all its units stopped. */
+static void complete_stopped(struct unit_operation *op)
 {
-	const struct systemd_call call = {&op->call, on_cgroup_reply, op};
-	const char *suffix = strrchr(op->unit, '.');
+	_cleanup_free_ char *cgroup = TAKE_PTR(op->remaining_cgroup);
+	struct systemd *systemd = op->systemd;
 
-	op->failed = strcmp(state, "failed") == 0;
-	if (!suffix || strcmp(suffix, ".service") == 0) {
-		if (systemd_get_property(op->systemd, op->unit, SERVICE_INTERFACE, "ControlGroup",
-					 &call) < 0)
-			systemd_fail_operation(op, "%s: cannot query the unit's cgroup", op->unit);
-	} else if (op->probe_only) {
-		systemd_fail_operation(op, "%s is %s", op->unit, state);
-	} else {
+	systemd->remaining_cgroup = cgroup;
+	if (op->probe_only)
+		systemd_fail_operation(op, "%s is %s", op->units[0],
+				       op->failed ? "failed" : "inactive");
+	else
 		complete_operation(op, RESOURCE_RESULT_OK, NULL);
+	systemd->remaining_cgroup = NULL;
+}
+
+static void continue_with_next_unit(struct unit_operation *op)
+{
+	if (++op->current == op->n_units) {
+		complete_stopped(op);
+		return;
 	}
+	op->unit = op->units[op->current];
+	op->job[0] = op->result[0] = op->early_job[0] = '\0';
+	systemd_continue_operation(op);
+}
+
+static bool operation_has_unit(const struct unit_operation *op, const char *unit)
+{
+	for (unsigned int i = 0; i < op->n_units; i++)
+		if (strcmp(op->units[i], unit) == 0)
+			return true;
+	return false;
+}
+
+/* Appends the units in a property reply. Fails the operation and returns false on an error. */
+static bool add_related_units(struct unit_operation *op, sd_bus_message *m)
+{
+	const struct systemd_config *config = &op->systemd->config;
+	int r = sd_bus_message_get_error(m) ? -EIO : sd_bus_message_enter_container(m, 'v', "as");
+	const char *unit;
+
+	op->call = sd_bus_slot_unref(op->call);
+	if (r >= 0)
+		r = sd_bus_message_enter_container(m, 'a', "s");
+	while (r >= 0 && (r = sd_bus_message_read(m, "s", &unit)) > 0) {
+		if (operation_has_unit(op, unit) ||
+		    (config->is_resource && config->is_resource(unit, config->userdata)))
+			continue;
+		if (op->n_units < UNITS_MAX && (op->units[op->n_units] = strdup(unit)))
+			op->n_units++;
+		else
+			r = -E2BIG;
+	}
+	if (r < 0)
+		systemd_fail_operation(op, "%s: cannot list the units that belong to it", op->unit);
+	return r >= 0;
+}
+
+static void query_unit(struct unit_operation *op, const char *interface, const char *property,
+		       sd_bus_message_handler_t on_reply)
+{
+	const struct systemd_call call = {&op->call, on_reply, op};
+
+	if (systemd_get_property(op->systemd, op->unit, interface, property, &call) < 0)
+		systemd_fail_operation(op, "%s: cannot query its %s", op->unit, property);
+}
+
+static int on_parts_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	if (add_related_units(userdata, m))
+		continue_with_next_unit(userdata);
+	return 0;
+}
+
+static int on_triggers_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	if (add_related_units(userdata, m))
+		query_unit(userdata, UNIT_INTERFACE, "ConsistsOf", on_parts_reply);
+	return 0;
+}
+
+static int on_cgroup_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct unit_operation *op = userdata;
+	const char *cgroup = systemd_read_string_reply(m);
+	bool remains = cgroup && cgroup[0] == '/';
+
+	op->call = sd_bus_slot_unref(op->call);
+	if (!cgroup)
+		systemd_fail_operation(op, "%s: systemd did not report whether processes remain",
+				       op->unit);
+	/* The verification that follows handles one cgroup. */
+	else if (remains && (op->remaining_cgroup || !(op->remaining_cgroup = strdup(cgroup))))
+		systemd_fail_operation(op, "%s has left processes running", op->unit);
+	else
+		query_unit(op, UNIT_INTERFACE, "ConsistsOf", on_parts_reply);
+	return 0;
+}
+
+/*
+ * Looks for work that continues although the unit has stopped. With KillMode=process or
+ * KillMode=none, or when SIGKILL has no effect, a service is inactive or failed although processes
+ * remain in its cgroup (G35). The stop of a timer, socket or path unit leaves the triggered service
+ * running, and the stop of any unit does not wait for the units with PartOf= (G39).
+ */
+static void query_remaining_work(struct unit_operation *op, const char *state)
+{
+	if (op->current == 0)
+		op->failed = strcmp(state, "failed") == 0;
+	if (is_service(op->unit))
+		query_unit(op, SERVICE_INTERFACE, "ControlGroup", on_cgroup_reply);
+	else
+		query_unit(op, UNIT_INTERFACE, "Triggers", on_triggers_reply);
 }
 
 /* Reports success, after checking the isolation of the main process if that is required. */
@@ -323,7 +412,7 @@ static void finish_start_after_isolation_check(struct unit_operation *op)
 	const struct systemd_call call = {&op->call, on_main_pid_reply, op};
 
 	if (!op->program)
-		complete_operation(op, RESOURCE_RESULT_OK, NULL);
+		complete_running(op, NULL);
 	else if (systemd_get_main_pid(op->systemd, op->unit, &call) < 0)
 		systemd_fail_operation(op,
 				       "the unit cannot be isolated: systemd is not responding");
@@ -353,9 +442,9 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	(void)snprintf(help, sizeof help,
 		       "to prevent it from starting at boot: systemctl disable %.40s", op->unit);
 	if (op->probe_only && !systemd_is_stopped(state))
-		complete_operation(op, RESOURCE_RESULT_OK, help);
+		complete_running(op, help);
 	else if ((op->probe_only || op->stop) && systemd_is_stopped(state))
-		query_remaining_cgroup(op, state);
+		query_remaining_work(op, state);
 	else if (!op->stop && systemd_is_running(state))
 		finish_start_after_isolation_check(op);
 	else if (op->program && strcmp(state, "failed") == 0)
@@ -406,6 +495,10 @@ static int on_job_queued(sd_bus_message *m, void *userdata, sd_bus_error *error)
 
 	(void)error;
 	op->call = sd_bus_slot_unref(op->call);
+	if (e && op->current > 0 && sd_bus_error_has_name(e, NO_SUCH_UNIT)) {
+		continue_with_next_unit(op);
+		return 0;
+	}
 	if (e && op->stop && sd_bus_error_has_name(e, NO_SUCH_UNIT)) {
 		complete_operation(op, RESOURCE_RESULT_OK,
 				   "the unit is unknown to systemd, so it is not running");
@@ -440,7 +533,8 @@ static int operation_new(struct systemd *systemd, uint32_t number, const char *u
 	op = calloc(1, sizeof *op);
 	if (!op)
 		return -ENOMEM;
-	*op = (struct unit_operation){.systemd = systemd, .number = number, .unit = strdup(unit)};
+	*op = (struct unit_operation){.systemd = systemd, .number = number, .n_units = 1};
+	op->unit = op->units[0] = strdup(unit);
 	if (!op->unit) {
 		free(op);
 		return -ENOMEM;
@@ -479,7 +573,8 @@ static int send_start_stop_call(struct unit_operation *op)
 {
 	return sd_bus_call_method_async(op->systemd->bus, &op->call, MANAGER_NAME, MANAGER_PATH,
 					MANAGER_INTERFACE, op->stop ? "StopUnit" : "StartUnit",
-					on_job_queued, op, "ss", op->unit, "replace");
+					on_job_queued, op, "ss", op->unit,
+					op->ignores_order ? "ignore-dependencies" : "replace");
 }
 
 void systemd_continue_operation(struct unit_operation *op)
@@ -490,6 +585,30 @@ void systemd_continue_operation(struct unit_operation *op)
 		systemd_fail_operation(op, "%s: cannot send the request to systemd", op->unit);
 }
 
+/* At shutdown, the unit has a stop job that waits for this daemon. Make that job run now. */
+static int on_system_state_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct unit_operation *op = userdata;
+	const char *state = systemd_read_string_reply(m);
+
+	op->call = sd_bus_slot_unref(op->call);
+	op->ignores_order = state && strcmp(state, "stopping") == 0;
+	systemd_continue_operation(op);
+	return 0;
+}
+
+static int begin_start_or_stop(struct unit_operation *op)
+{
+	const struct systemd_config *config = &op->systemd->config;
+
+	if (!op->stop || !config->is_leaving || !config->is_leaving(config->userdata))
+		return send_start_stop_call(op);
+	return sd_bus_call_method_async(op->systemd->bus, &op->call, MANAGER_NAME, MANAGER_PATH,
+					"org.freedesktop.DBus.Properties", "Get",
+					on_system_state_reply, op, "ss", MANAGER_INTERFACE,
+					"SystemState");
+}
+
 static int link_or_free_operation(struct unit_operation *op, int r)
 {
 	if (r >= 0) {
@@ -497,7 +616,7 @@ static int link_or_free_operation(struct unit_operation *op, int r)
 		return 0;
 	}
 	free(op->program);
-	free(op->unit);
+	free(op->units[0]);
 	free(op);
 	return r;
 }
@@ -514,7 +633,7 @@ int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, con
 	if (!stop)
 		reset_failed_unit(systemd, unit);
 	return link_or_free_operation(op, program && !stop ? systemd_prepare_isolation(op, program)
-							   : send_start_stop_call(op));
+							   : begin_start_or_stop(op));
 }
 
 int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const char *unit,
@@ -568,7 +687,7 @@ void systemd_cancel_operation(struct systemd *systemd, uint32_t operation)
 bool systemd_has_pending_operation(const struct systemd *systemd, const char *unit)
 {
 	for (const struct unit_operation *op = systemd->operations; op; op = op->next)
-		if (strcmp(op->unit, unit) == 0)
+		if (strcmp(op->units[0], unit) == 0)
 			return true;
 	return false;
 }

@@ -44,8 +44,15 @@ struct systemd_config {
 	 * process of a unit, when the node's lease expires (K18). Sets `errmsg` if not.
 	 */
 	bool (*is_isolated)(uint32_t process, char errmsg[static EVENT_TEXT_SIZE], void *userdata);
-	/* Called when any unit was started or stopped outside Holdfast. May be NULL. */
+	/*
+	 * Called when any unit was started or stopped outside Holdfast. `unit` is NULL if changes
+	 * may have been missed. May be NULL.
+	 */
 	void (*changed)(const char *unit, void *userdata);
+	/* Whether the unit is a resource, which is not stopped along with another. May be NULL. */
+	bool (*is_resource)(const char *unit, void *userdata);
+	/* Whether the daemon is shutting down, possibly with its machine. May be NULL. */
+	bool (*is_leaving)(void *userdata);
 	void *userdata;
 };
 

@@ -24,6 +24,7 @@ struct unit_watch;
 
 #define PATH_SIZE   128 /* size of a job's D-Bus object path; ".../job/4294967295" needs far less */
 #define RESULT_SIZE 32
+#define UNITS_MAX   256
 
 struct unit_operation {
 	struct unit_operation *next;
@@ -32,9 +33,17 @@ struct unit_operation {
 	uint32_t number;
 	bool stop;
 	bool probe_only; /* only query the unit's state, without starting a systemd job */
-	bool failed;	 /* the stopped unit is "failed" rather than "inactive" */
-	char *unit;
-	char *program; /* path of the BPF lease filter to attach (K18); NULL: none */
+	bool failed;	 /* units[0] is "failed" rather than "inactive" */
+	/*
+	 * The unit of the resource, followed by those that do work for it (G39). A stop or a probe
+	 * handles them one after the other; `unit` is units[current].
+	 */
+	char *units[UNITS_MAX];
+	unsigned int n_units, current;
+	const char *unit;
+	char *remaining_cgroup; /* of a stopped service that still has processes, or NULL */
+	bool ignores_order;	/* the machine is shutting down; see systemd_order_shutdown() */
+	char *program;		/* path of the BPF lease filter to attach (K18); NULL: none */
 	/* timer for checking again whether the lease filter is attached */
 	sd_event_source *retry_timer;
 	unsigned int filter_checks;
@@ -105,7 +114,12 @@ bool systemd_is_running(const char *state);
 int systemd_log_reply_error(sd_bus_message *m, void *userdata, sd_bus_error *error);
 /* Returns whether an operation that Holdfast began on this unit is in progress. */
 bool systemd_has_pending_operation(const struct systemd *systemd, const char *unit);
-/* Schedules a reconnection to systemd, after which all unit watches are resumed. */
+/*
+ * Keeps systemd from stopping the running `unit` at shutdown before holdfastd has exited, so that
+ * the daemon can stop its resources in order. A failure is only logged.
+ */
+void systemd_order_shutdown(struct systemd *systemd, const char *unit);
+/* Schedules a reconnection to systemd, after which all units are watched and probed again. */
 void systemd_schedule_reconnect(struct systemd *systemd);
 void systemd_unwatch_all(struct systemd *systemd);
 

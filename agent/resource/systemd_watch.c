@@ -49,7 +49,7 @@ struct unit_watch {
 #define ISOLATION_CHECK_US (20 * USEC_PER_SEC)
 /* delay before a failed isolation check is repeated, in case the unit was restarting */
 #define ISOLATION_RECHECK_US (2 * USEC_PER_SEC)
-#define RECONNECT_US	     (5 * USEC_PER_SEC) /* delay before the next connection attempt */
+#define RECONNECT_US	     USEC_PER_SEC /* delay before the next connection attempt */
 
 static void query_active_state(struct unit_watch *watch);
 
@@ -253,12 +253,14 @@ static int on_reconnect_timer(sd_event_source *, uint64_t, void *userdata)
 		r = subscribe_to_unit(watch);
 	if (r < 0)
 		systemd_schedule_reconnect(systemd);
+	else if (systemd->config.changed)
+		systemd->config.changed(NULL, systemd->config.userdata);
 	return 0;
 }
 
 void systemd_schedule_reconnect(struct systemd *systemd)
 {
-	if (systemd->watches && !systemd->reconnect_timer &&
+	if (!systemd->reconnect_timer &&
 	    sd_event_add_time_relative(systemd->config.event, &systemd->reconnect_timer,
 				       CLOCK_BOOTTIME, RECONNECT_US, USEC_PER_MSEC,
 				       on_reconnect_timer, systemd) < 0)

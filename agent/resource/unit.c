@@ -53,6 +53,12 @@ static void check_unit_config(const struct config *config, uint16_t index,
 			report, CONFIG_RESOURCE, r,
 			"unit \"holdfast.service\" is Holdfast itself, which systemd starts on "
 			"each node. Remove this resource");
+	if (strcmp(strrchr(unit, '.') ?: "", ".target") == 0 && !r->everywhere)
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"unit \"%.100s\" is a target, which shows neither whether its services "
+			"run nor whether they have stopped. Add each service as a resource",
+			unit);
 	nfs_check_unit_resource(config, r, unit, report);
 	if (is_isolated(r) && config->kernel_support == KERNEL_SUPPORT_OFF)
 		config_error(report, CONFIG_RESOURCE, r,
@@ -118,10 +124,26 @@ static void on_unit_lost(const char *unit, const char *text, void *userdata)
 
 static void on_unit_changed(const char *unit, void *userdata)
 {
-	uint16_t index = find_resource_by_unit(userdata, unit);
+	const struct config *config = resources_get_context(userdata)->config;
+	uint16_t index = unit ? find_resource_by_unit(userdata, unit) : UINT16_MAX;
 
-	if (index != UINT16_MAX)
-		resources_on_external_change(userdata, index);
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (unit ? i == index : config->resources[i].type == &resource_systemd)
+			resources_on_external_change(userdata, i);
+}
+
+static bool is_unit_a_resource(const char *unit, void *userdata)
+{
+	return find_resource_by_unit(userdata, unit) != UINT16_MAX;
+}
+
+static bool is_daemon_leaving(void *userdata)
+{
+	const struct resource_context *ctx = resources_get_context(userdata);
+	struct exec_context context = {0};
+
+	ctx->describe(0, &context, ctx->userdata);
+	return context.leaving;
 }
 
 /*
@@ -175,6 +197,8 @@ static int init_systemd_driver(struct resources *resources, void **ret_state)
 					      .lost = on_unit_lost,
 					      .is_isolated = is_process_isolated,
 					      .changed = on_unit_changed,
+					      .is_resource = is_unit_a_resource,
+					      .is_leaving = is_daemon_leaving,
 					      .userdata = resources};
 
 	return systemd_new(&config, (struct systemd **)ret_state);

@@ -153,6 +153,13 @@ static void evaluate_stage_result(const struct resource_config *config, struct v
 		v->result = RESOURCE_RESULT_TIMEOUT;
 		(void)snprintf(v->text, sizeof v->text,
 			       "the operation was cancelled before it began");
+	} else if (v->stage == STAGE_BEFORE && !proc_succeeded(end) && config->verify_stop) {
+		/* Without the baseline, the stop could not tell what this start has added. */
+		v->aborted = true;
+		v->result = RESOURCE_RESULT_FAILED;
+		(void)snprintf(v->text, sizeof v->text,
+			       "cannot list the mounts and addresses before the start: %.40s",
+			       end->text);
 	} else if (v->stage == STAGE_AFTER && proc_succeeded(end) && end->has_reason) {
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 		log_warning("resource %s: %s", config->name, end->text);

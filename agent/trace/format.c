@@ -162,6 +162,7 @@ static void serialize_resource_config(struct codec *c, struct core_resource_conf
 	codec_u8(c, &r->stop_final);
 	codec_bool(c, &r->final_alone);
 	codec_bool(c, &r->reset_if_blocking);
+	codec_u8(c, &r->recheck);
 	serialize_index_list(c, r->deps, &r->n_deps, DEPS_MAX);
 	codec_u64(c, &r->start_timeout_us);
 	codec_u64(c, &r->stop_timeout_us);

@@ -1073,6 +1073,11 @@ enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static 
 	if (!load_mounts_and_device(&w))
 		return MOUNT_FAILED;
 	fs = find_mount_of_our_device(&w);
+	/* After `umount -l`, no mount table has the file system, but the kernel still writes. */
+	if (!fs && spec->was_in_use && w.device && wait_until_device_free(w.device) == -EBUSY) {
+		set_errmsg(&w, "end the processes that keep the detached file system open");
+		return MOUNT_IN_USE;
+	}
 	if (!fs)
 		return MOUNT_GONE;
 	if (!spec->non_hosting &&

@@ -39,6 +39,7 @@ struct mount_spec {
 	bool urgent; /* for a stop: kill the processes that use the file system at once */
 	/* the group never runs on this node, so Holdfast has made no mount here */
 	bool non_hosting;
+	bool was_in_use; /* the previous probe found the device in use on this node */
 };
 
 #define MOUNT_ERRMSG_SIZE DISK_ERRMSG_SIZE

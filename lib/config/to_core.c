@@ -147,6 +147,14 @@ static void monitor_to_core(const struct config *config, const struct monitor_co
 				 (monitor->before_final ? 1 << RECOVERY_FINAL : 0));
 }
 
+static enum resource_recheck choose_recheck(const struct resource_config *resource)
+{
+	if (resource->fip || resource->everywhere || resource_is_self_fencing(resource) ||
+	    !resource->type)
+		return RECHECK_NONE;
+	return resource->type->probe ? RECHECK_PROBE : RECHECK_STOP;
+}
+
 /*
  * Copies the groups, resources, monitors and exclusions into the core's configuration. memcpy()
  * works because each configuration struct begins with the corresponding struct of the core.
@@ -164,6 +172,7 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		memcpy(&ret->resources[i], &config->resources[i], sizeof ret->resources[i]);
 		ret->resources[i].address = config->resources[i].fip;
+		ret->resources[i].recheck = choose_recheck(&config->resources[i]);
 		ret->resources[i].reset_if_blocking =
 			resource_uses_reservation(&config->resources[i]) &&
 			config->watchdog.device && config->resources[i].stop_final == FINAL_NONE;

@@ -571,6 +571,11 @@ static const struct event_info catalogue[] = {
 	 {"1 if maintenance begins, 0 if it ends"},
 	 "automatic recovery of group {group} on {node} is {0?active again|suspended for "
 	 "maintenance}{text}"},
+	{EVENT_GROUP_RECHECK, EVENT_INFO, "group-recheck", {NULL},
+	 "maintenance mode has ended; making sure that group {group} was not started by hand on "
+	 "{node}"},
+	{EVENT_RESTART_RESUMED, EVENT_NOTICE, "restart-resumed", {NULL},
+	 "starting group {group}, because {node} has not completed the restart that it began"},
 	{EVENT_ALERT_SENT, EVENT_INFO, "alert-sent", {"0 problem, 1 recovery"},
 	 "{origin} sent {0?an alert|a recovery notice}{text}"},
 	{EVENT_ALERT_FAILED, EVENT_WARNING, "alert-failed", {"0 problem, 1 recovery"},

@@ -79,8 +79,9 @@ static int open_cgroup_by_path(const char *cgroup_path)
 	size_t n;
 	int fd;
 
+	errno = 0;
 	if (!find_cgroup2_mount(point, top))
-		return -EOPNOTSUPP;
+		return errno == EMFILE || errno == ENFILE || errno == ENOMEM ? -errno : -EOPNOTSUPP;
 	n = strcmp(top, "/") == 0 ? 0 : strlen(top);
 	if (strncmp(cgroup_path, top, n) != 0) /* The cgroup is outside the mounted subtree. */
 		return -EXDEV;
@@ -234,9 +235,10 @@ bool cgroup_is_populated(int events)
 	char text[128];
 	ssize_t n = pread(events, text, sizeof text - 1, 0);
 
-	/* If the cgroup has been removed, the read fails and the cgroup counts as empty. */
-	text[n > 0 ? n : 0] = '\0';
-	return strstr(text, "populated 1") != NULL;
+	if (n < 0) /* Only the removal of the cgroup shows that it is empty. */
+		return errno != ENODEV;
+	text[n] = '\0';
+	return strstr(text, "populated 0") == NULL;
 }
 
 void cgroup_kill(int home, const char *name)
@@ -413,8 +415,10 @@ static bool cgroup_contains_this_process(const char *path)
 {
 	char cgroup_path[PATH_MAX];
 
-	return !read_process_cgroup("self", cgroup_path) ||
-	       is_path_within_cgroup(cgroup_path, path);
+	errno = 0;
+	if (!read_process_cgroup("self", cgroup_path))
+		return errno != EMFILE && errno != ENFILE && errno != ENOMEM;
+	return is_path_within_cgroup(cgroup_path, path);
 }
 
 int cgroup_open_by_path(const char *path)
@@ -429,7 +433,14 @@ bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAM
 	char file[32], name[16] = "a process";
 	pid_t first = 0;
 
-	if (events < 0 || !cgroup_is_populated(events))
+	if (events == -ENOENT || events == -ENODEV || events == -EINVAL || events == -EOPNOTSUPP ||
+	    events == -EXDEV)
+		return false;
+	if (events < 0) {
+		(void)snprintf(ret_process, PROC_NAME_SIZE, "unknown (%.28s)", strerror(-events));
+		return true;
+	}
+	if (!cgroup_is_populated(events))
 		return false;
 	cgroup_for_each_process(cgroup, ".", remember_first_pid, &first);
 	(void)snprintf(file, sizeof file, "/proc/%d/comm", (int)first);

@@ -37,7 +37,10 @@ _must_check_ pid_t cgroup_fork(int home, const char *name);
  * does not exist.
  */
 _must_check_ int cgroup_open_events(int home, const char *name);
-/* Returns true if the cgroup contains a process. `events` comes from cgroup_open_events(). */
+/*
+ * Returns true if the cgroup contains a process, or if that cannot be read. `events` comes from
+ * cgroup_open_events().
+ */
 bool cgroup_is_populated(int events);
 /*
  * Signals the processes in the cgroup, excluding child cgroups, and returns their number. Signal 0

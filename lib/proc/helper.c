@@ -238,15 +238,22 @@ static int fork_job_program(struct helper *h, struct process *p, const struct pr
 
 /*
  * Arranges for the job to complete when its cgroup becomes empty. Returns false if it is empty
- * already.
+ * already, or cannot be watched. In the second case the job has failed.
  */
 static bool watch_cgroup_until_empty(struct helper *h, struct process *p)
 {
 	struct epoll_event ready = {.events = EPOLLPRI};
 
 	p->events = cgroup_open_events(h->cgroups, p->cgroup);
-	return p->events >= 0 && cgroup_is_populated(p->events) &&
-	       epoll_ctl(h->cgroup_epoll, EPOLL_CTL_ADD, p->events, &ready) >= 0;
+	if (p->events == -ENOENT || h->cgroups < 0 ||
+	    (p->events >= 0 && !cgroup_is_populated(p->events)))
+		return false;
+	if (p->events >= 0 && epoll_ctl(h->cgroup_epoll, EPOLL_CTL_ADD, p->events, &ready) >= 0)
+		return true;
+	p->result.outcome = PROC_NOT_RUN;
+	(void)snprintf(p->result.text, sizeof p->result.text, "cannot watch its processes: %s",
+		       strerror(p->events < 0 ? -p->events : errno));
+	return false;
 }
 
 static void record_cgroup_members(const struct helper *h, struct process *p)

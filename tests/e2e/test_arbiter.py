@@ -18,7 +18,8 @@ import time
 
 import pytest
 
-from lib import BIN, SETTLE_TIME, TOP, VIP, Cluster, build_helper, check, other_node, report, sh
+from lib import BIN, SETTLE_TIME, TOP, VIP, Cluster, Varlink
+from lib import build_helper, check, other_node, report, sh
 from test_configuration import kill_during_apply
 
 pytestmark = pytest.mark.netns
@@ -743,3 +744,16 @@ def test_random_faults_under_load(use_cluster, share):
     for name in names[share::STRESS_CLUSTERS]:
         outage, overlap = check_fault_case(c, name)
         report(f'{name:28} outage {outage:5.0f} ms, two nodes answered for {overlap:3.0f} ms')
+
+
+def test_survivor_completes_a_restart(use_cluster):
+    """The node dies between the stop and the start of `group restart` (G49)."""
+    c = use_cluster(Pair())
+    c.up()
+    c.wait_group('n1', 'web', current=['n1'])
+    with Varlink(c.socket('n1')) as client:
+        reply = client.call('GroupStop', group='web', restart=True)
+    check('error' not in reply, f'the stop is answered with {reply}')
+    c.wait_group('n2', 'web', 'Offline')
+    c.power_off('n1')
+    c.wait_group('n2', 'web', current=['n2'])

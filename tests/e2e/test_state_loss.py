@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from lib import check, check_single_owner, other_node, report
+from lib import BIN, Cluster, check, check_single_owner, other_node, report, sh
 from test_hot_restart import wait_datapath_ready
 from test_bpf_datapath import make_bpf_cluster
 
@@ -70,3 +70,36 @@ def test_restored_node(use_cluster):
     c.wait_stable()
     check(c.events(n, 'state-lost'), 'it does not say that its state is old')
     check_single_owner(w, since, w.now())
+
+
+def test_copy_of_a_running_node_does_not_start(use_cluster):
+    """A copy of the owner's disk is booted with another MAC address (P8). It starts only once the
+    original is off, as after the replacement of a network card.
+    """
+    c = use_cluster(Cluster())
+    c.up()
+    owner = c.wait_owner()
+    c.wait_stable()
+    peer = next(n for n in c.names if n != owner)
+    shutil.copytree(f'{c.dir}/{owner}/state', f'{c.dir}/copy/state')
+    os.makedirs(f'{c.dir}/copy/run')
+    with open(f'{c.dir}/copy/conf', 'w', encoding='ascii') as f:
+        f.write(c.config_text(owner).replace(f'{c.dir}/{owner}/', f'{c.dir}/copy/'))
+    c.others = c.others + ['x']
+    sh('ip', 'netns', 'add', c.ns('x'))
+    for k in range(c.links):
+        c.make_link('x', k, address=False)
+        c.ip('x', f'link set eth{k} arp off', f'addr add {c.address(owner, k)}/24 dev eth{k}')
+    command = [f'{BIN}/holdfastd', '--config', f'{c.dir}/copy/conf', '--node', owner]
+
+    copy = c.spawn('x', command, 'copy.log')
+    c.wait('the copy to exit', lambda: copy.poll() is not None, 20)
+    with open(f'{c.dir}/copy.log', encoding='utf-8') as f:
+        check(f'is a copy of node {owner}' in f.read(), 'the copy gives no reason')
+    check(not c.events(peer, 'node-restarted'), 'the peer has taken the copy for a restart')
+    check(c.address_owners() == [owner], 'the address has moved')
+
+    c.power_off(owner)
+    c.ip('x', *(f'link set eth{k} arp on' for k in range(c.links)))
+    c.spawn('x', command, 'copy.log')
+    c.wait('the copy to take the place of the node', lambda: c.events(peer, 'node-restarted'))

@@ -149,7 +149,7 @@ static int reply_get_property(sd_bus_message *m)
 		return -1;
 	if (strcmp(name, "MainPID") == 0)
 		return sd_bus_reply_method_return(m, "v", "u", (unsigned int)pid);
-	if (strcmp(name, "TriggeredBy") == 0)
+	if (strcmp(name, "TriggeredBy") == 0 || strcmp(name, "ConsistsOf") == 0)
 		return sd_bus_reply_method_return(m, "v", "as", 0);
 	if (strcmp(name, "IPEgressFilterPath") == 0)
 		return sd_bus_reply_method_return(m, "v", "as", !!filter[1][0], filter[1]);

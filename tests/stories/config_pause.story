@@ -12,6 +12,18 @@ define $n takes the change: configure config_hash=0xbeef; $n is reconfigured
 define g0 was moved to n1 [with $settings...]
 	cluster of 3; give g0 failback=no $settings; boot all; wait 2s
 	n0 requests GROUP_MOVE to n1 -> ACCEPTED; g0 on n1
+story the coordinator completes a restart whose node has died (G49)
+	g0 was moved to n1; n1 requests GROUP_STOP with value=VALUE_RESTART -> ACCEPTED
+	within 1s g0 nowhere; during 2s g0 nowhere; power off n1; within 2s g0 on n0
+
+story the coordinator completes a restart whose start command never comes (G49)
+	g0 was moved to n1; n2 requests GROUP_STOP with value=VALUE_RESTART -> ACCEPTED
+	within 1s g0 nowhere; within 11s g0 on n1; event RESTART_RESUMED once
+
+story a stop command cancels a restart (G49)
+	g0 was moved to n1; n2 requests GROUP_STOP with value=VALUE_RESTART -> ACCEPTED
+	within 1s g0 nowhere; wait 1s; n0 requests GROUP_STOP -> ACCEPTED; during 12s g0 nowhere
+
 define g0 is paused on n1 [with $settings...=failback=no]
 	g0 was moved to n1 with $settings
 	all prepare the change; n0 requests GROUP_PAUSE -> ACCEPTED

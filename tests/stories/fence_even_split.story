@@ -45,6 +45,11 @@ story no node is fenced while the cluster is suspended, and the owner keeps runn
 	2 nodes that fence; n0 requests CLUSTER_SUSPEND -> ACCEPTED
 	power off n1; during 3s g0 on n0; no power-off
 
+story after `fence off`, the survivor of the coordinator can end maintenance mode (X2, X12)
+	2 nodes that fence; n0 requests CLUSTER_SUSPEND -> ACCEPTED; let life = n0.incarnation
+	power off n0; wait 2s; n1 gets FENCED node=n0 incarnation=life by_admin=yes; wait 1s
+	n1 requests CLUSTER_RESUME -> ACCEPTED; within 2s g0 on n1
+
 # ---- X10: both halves are alive, and one fences first ----
 
 story the owner fences immediately, and its peer waits longer than a device needs (X10)

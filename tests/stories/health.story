@@ -335,6 +335,14 @@ story a node has survived its fencing
 	two nodes that fence; set n1.fence_survived=yes
 	it is AT_RISK with "node n1 was confirmed as powered off but is still a cluster member"
 
+story the peer is lost in maintenance mode
+	two nodes that fence; set even_split=yes suspended=yes n1.reachable=no
+	it is AT_RISK with "To continue without it: holdfast fence off n1"
+
+story a standby cannot stop a resource of a running group
+	two nodes that fence; set g0.current=n0 g0.stop_failed_on={n1}
+	it is AT_RISK with "could not be stopped on n1 and may be active on two nodes"
+
 story the core has found an internal inconsistency
 	two nodes that fence; set invariant_violated=yes
 	it is DEGRADED with "has found an internal inconsistency"

@@ -15,6 +15,28 @@ define nothing is found, and g0 starts
 	at their start the nodes find NONE NONE NONE; within 10s g0 on n0
 define r0 is a disk: cluster of 3; give r0 address=no
 
+define g0 loses n1 after $suspend and its service needs $recheck
+	cluster of 3; give r1 recheck=RECHECK_$recheck; boot all; within 10s g0 on n0
+	n0 requests GROUP_MOVE of g0 to n1 -> ACCEPTED; within 1s g0 on n1
+	n0 requests $suspend of g0 -> ACCEPTED
+	isolate n1; wait 2s; reconnect n1; wait 3s; g0 nowhere; clear events
+
+story after maintenance, a group waits for the probes of all nodes and returns to its node (G37)
+	for suspend,resume in CLUSTER_SUSPEND,CLUSTER_RESUME GROUP_SUSPEND,GROUP_RESUME
+		g0 loses n1 after $suspend and its service needs PROBE
+		n0 requests $resume of g0 -> ACCEPTED; n0 does not find r1; n1 finds r1 RUNNING
+		during 2s g0 nowhere; n2 does not find r1; within 1s g0 on n1
+
+story after maintenance, a resource without a probe is stopped before its group starts (G37)
+	g0 loses n1 after CLUSTER_SUSPEND and its service needs STOP; set stuck[n2]={r1}
+	n0 requests CLUSTER_RESUME -> ACCEPTED; during 2s g0 nowhere
+	set stuck[n2]={}; within 31s g0 on n1
+
+story after maintenance, no stop runs beside a group that has kept its node (G37)
+	cluster of 3; give r1 recheck=RECHECK_STOP; boot all; within 10s g0 on n0; wait 1s; clear events
+	n0 requests CLUSTER_SUSPEND -> ACCEPTED; n0 requests CLUSTER_RESUME -> ACCEPTED
+	wait 1s; no event RESOURCE_STOPPING
+
 story the only running instance is adopted
 	at their start the nodes find NONE NONE RUNNING; event RESOURCE_FOUND once
 	wait 10s; g0 on n2; n_stopped = 0

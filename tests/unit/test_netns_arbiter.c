@@ -261,6 +261,19 @@ ARBITER_TEST(resolving_keeps_static_neighbours)
 	assert_int_equal(net_resolve_next_hop(f->net->net, &unroutable), -ENETUNREACH);
 }
 
+ARBITER_TEST(changed_mac_address_without_a_twin)
+{
+	const struct in_addr own = {htonl(0x0a070001)}, foreign = {htonl(0x0a090001)};
+	char mac[MAC_TEXT_SIZE], again[MAC_TEXT_SIZE];
+
+	(void)f;
+	shell("ip addr add 10.7.0.1/24 dev left label left:1");
+	assert_int_equal(net_find_twin(foreign, "", mac), -ENODEV);
+	assert_int_equal(net_find_twin(own, "", mac), 0);
+	assert_int_equal(net_find_twin(own, "02:00:00:00:00:77", again), 0);
+	assert_string_equal(mac, again);
+}
+
 /* Returns the most recent ICMP echo request in the packet trace. */
 static struct echo last_echo_request(struct fixture *f)
 {

@@ -399,6 +399,7 @@ TEST(fip_is_served_until_group_has_stopped, setup, teardown)
 {
 	const struct net_fip_config fip = {.family = AF_INET, .address.v4.s_addr = 7};
 	const struct in_addr other = {8};
+	struct leftover_resources left;
 	struct fixture *f = *state;
 
 	f->config->resources[0].fip = &fip;
@@ -411,6 +412,9 @@ TEST(fip_is_served_until_group_has_stopped, setup, teardown)
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 12);
 	assert_true(resources_fip_group_may_run(f->resources, AF_INET, &fip.address));
 	assert_false(resources_fip_group_may_run(f->resources, AF_INET, &other));
+	assert_int_equal(resources_find_leftovers(f->config, &left), 0);
+	assert_true(left.any);
+	assert_string_equal(left.unknown, "");
 	assert_true(resources_fip_group_has_orphans(f->config));
 	toy_state.result = RESOURCE_DONE;
 	send_action(f, CORE_ACTION_RESOURCE_STOP, 13);

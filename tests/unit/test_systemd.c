@@ -213,6 +213,8 @@ static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *)
 			return sd_bus_reply_method_return(m, "v", "u", 4711);
 		if (strcmp(property, "IPEgressFilterPath") == 0)
 			return sd_bus_reply_method_return(m, "v", "as", !!w->program, w->program);
+		if (strcmp(property, "ConsistsOf") == 0 || strcmp(property, "Triggers") == 0)
+			return sd_bus_reply_method_return(m, "v", "as", 0);
 		if (strcmp(property, "TriggeredBy") == 0)
 			return sd_bus_reply_method_return(m, "v", "as", 2, "web.timer", w->trigger);
 		return sd_bus_reply_method_return(

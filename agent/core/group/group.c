@@ -272,6 +272,7 @@ static void update_group_goal(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 
+	unmanaged_track_maintenance(c, group);
 	apply_new_attempt(c, group);
 	if (c->desired.groups[group].target_state != TARGET_ONLINE)
 		/*

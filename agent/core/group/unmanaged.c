@@ -52,6 +52,56 @@ void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 }
 
+/*
+ * Makes the state of the group's stopped resources unknown. A resource without a probe is stopped
+ * only if `may_stop` is set.
+ */
+static void recheck_resources(struct core *c, uint16_t group, bool may_stop)
+{
+	const struct group *g = &c->groups.entries[group];
+	bool any = false;
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		struct resource *r = &c->groups.resources[i];
+		uint8_t recheck = c->cfg.resources[i].recheck;
+
+		if (r->state != RESOURCE_OFFLINE || r->unmanaged == UNMANAGED_DISK_IN_USE)
+			continue;
+		if (recheck == RECHECK_PROBE)
+			r->unmanaged = UNMANAGED_PROBING;
+		else if (recheck == RECHECK_STOP && may_stop)
+			r->state = RESOURCE_UNKNOWN;
+		else
+			continue;
+		any = true;
+	}
+	if (any)
+		core_log_group(c, EVENT_GROUP_RECHECK, group, c->self);
+}
+
+void unmanaged_track_maintenance(struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	struct group *g = &c->groups.entries[group];
+	bool was_hands_off = g->hands_off;
+
+	g->hands_off = core_in_maintenance_mode(c) || group_has_maintenance_flag(c, group) ||
+		       c->desired.nodes[c->self].maintenance;
+	if (g->hands_off) {
+		g->was_home |= record->owner == c->self || record->target == c->self;
+		return;
+	}
+	/*
+	 * A stop program may touch what the owner uses, so it is run only if the group has no
+	 * owner, or where the administrator had reason to start the service.
+	 */
+	if (was_hands_off && !g->run && placement_group_lists_node(c, group, c->self))
+		recheck_resources(c, group,
+				  record->target_state == TARGET_ONLINE &&
+					  (record->owner == NODE_NONE || g->was_home));
+	g->was_home = false;
+}
+
 uint8_t unmanaged_group_state(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -143,6 +193,7 @@ bool unmanaged_blocks_start(const struct core *c, uint16_t group)
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
 		if (c->groups.resources[i].misplaced ||
+		    c->groups.resources[i].state == RESOURCE_UNKNOWN ||
 		    c->groups.resources[i].unmanaged == UNMANAGED_PROBING ||
 		    unmanaged_is_misplaced(c, i))
 			return true;

@@ -2,7 +2,8 @@
 /*
  * Groups that are paused for a configuration change (C7). The client that applies the configuration
  * may die at any moment, so the cluster itself detects the end of the pause, from the staged
- * configuration that each member reports.
+ * configuration that each member reports. For the same reason, the cluster completes the restart of
+ * a group (G49).
  */
 #include "agent/core/state.h"
 
@@ -12,6 +13,8 @@
  * configuration.
  */
 #define APPLY_LIMIT_US 60000000ULL
+/* How long a group that has stopped for a restart waits for the start command. */
+#define RESTART_WAIT_US (10 * USEC_PER_SEC)
 
 bool config_pause_may_begin(const struct core *c)
 {
@@ -64,4 +67,42 @@ bool config_pause_is_active(const struct core *c, uint16_t group)
 		return is_config_being_applied(c);
 	return is_config_being_applied(c) ||
 	       (config_pause_may_begin(c) && is_requesting_daemon_member(c, &record->request));
+}
+
+/* Whether no member is still at work on the stop of the group, including its clone instances. */
+static bool has_stop_ended(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (c->peers[n].groups[group].state == GROUP_STOP_FAILED)
+			continue;
+		for (uint16_t i = g->first; i < g->first + g->n; i++)
+			if (c->peers[n].resources[i].state != RESOURCE_OFFLINE)
+				return false;
+	}
+	return true;
+}
+
+bool restart_complete_if_abandoned(struct core *c, uint16_t group)
+{
+	struct group_desired *record = &c->desired.groups[group];
+	ha_time *due = &c->groups.entries[group].restart_due;
+
+	if (!record_awaits_restart(record) || !has_stop_ended(c, group)) {
+		*due = HA_TIME_ZERO;
+		return false;
+	}
+	if (!due->us)
+		*due = ha_time_add(c->now, RESTART_WAIT_US);
+	if (is_requesting_daemon_member(c, &record->request) && !ha_time_reached(*due, c->now)) {
+		c->placement.deadline = ha_time_min(c->placement.deadline, *due);
+		return false;
+	}
+	record->version = records_next_version(c);
+	record->target_state = TARGET_ONLINE;
+	record->attempt = next_attempt_number(record->attempt);
+	core_log_group(c, EVENT_RESTART_RESUMED, group, record->request.node);
+	return true;
 }

@@ -237,7 +237,7 @@ static void set_group_owner(struct core *c, uint16_t group, uint8_t owner, uint8
 	 * leaves that node, or is assigned to any node. The exception is an administrator's move,
 	 * after which the target stays set to prevent an automatic failback (G9).
 	 */
-	if (owner != record->owner && !record->paused &&
+	if (owner != record->owner && !record->paused && !record_awaits_restart(record) &&
 	    (owner == NODE_NONE ? record->target == record->owner
 				: owner != record->target || cause != CAUSE_ADMIN))
 		record->target = NODE_NONE;
@@ -321,6 +321,7 @@ static void recommit_group_record(struct core *c, uint16_t group)
 {
 	struct group_desired *record = &c->desired.groups[group];
 	struct group_summary s = summarize_group_reports(c, group);
+	uint8_t last_owner = record->owner;
 	uint8_t owner = NODE_NONE, cause = reset_cause_after_cold_start(
 					   c, group, reason_owner_cannot_keep_group(c, group));
 
@@ -350,6 +351,10 @@ static void recommit_group_record(struct core *c, uint16_t group)
 	else if (cause == CAUSE_NONE)
 		cause = CAUSE_START; /* The group was assigned to a member that does not run it. */
 	set_group_owner(c, group, owner, cause);
+	/* An administrator may start the service again where it ran, so return there (G37). */
+	if (owner == NODE_NONE && record->target == NODE_NONE &&
+	    (core_in_maintenance_mode(c) || group_has_maintenance_flag(c, group)))
+		record->target = last_owner;
 }
 
 /*
@@ -670,7 +675,8 @@ static bool recommit_under_arbiter_quorum(struct core *c, uint16_t group, bool *
 	    record->version.epoch == local_hb(c)->installed.epoch)
 		return true;
 	if (c->groups.entries[group].state == GROUP_OFFLINE &&
-	    (record->target_state == TARGET_OFFLINE || !address_probe_allows_start(c, group))) {
+	    ((record->target_state == TARGET_OFFLINE && !record_awaits_restart(record)) ||
+	     !address_probe_allows_start(c, group))) {
 		c->groups.entries[group].may_run_on = core_pair_peer(c);
 		return false;
 	}
@@ -747,7 +753,8 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 					     : node_bit_or_empty(c->groups.entries[g].may_run_on));
 		/* The group is free if no absent node may still run it. */
 		bool free = c->groups.entries[g].may_run_on == NODE_NONE;
-		if (unassign_group_if_needed(c, g) || retry_update_group(c, g, s.active) ||
+		if (unassign_group_if_needed(c, g) || restart_complete_if_abandoned(c, g) ||
+		    retry_update_group(c, g, s.active) ||
 		    (free && in_sync &&
 		     (auto_move_to_better_node(c, g) || auto_move_fail_back(c, g))))
 			changed = true;

@@ -173,7 +173,8 @@ static enum probe_set choose_probe_set(const struct core *c, uint16_t group)
 	 */
 	if (!may_probe_addresses(c) || c->groups.entries[group].run ||
 	    (is_group_active_locally(c, group) && !is_without_peer(c)) ||
-	    c->desired.groups[group].target_state != TARGET_ONLINE ||
+	    (c->desired.groups[group].target_state != TARGET_ONLINE &&
+	     !record_awaits_restart(&c->desired.groups[group])) ||
 	    !group_lists_node(c, group, c->self))
 		return PROBE_SET_NONE;
 	if (!arbiter_group_has_fip(c, group))

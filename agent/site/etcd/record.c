@@ -18,12 +18,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PREFIX	      "/holdfast/site/"
-#define HISTORY_US    (3600 * USEC_PER_SEC)
-#define QUOTA	      (2ULL << 30) /* etcd's default quota, assumed if it reports none. */
-#define VALUE_MAX     1024
-#define MAC_TEXT_SIZE (2 * DIGEST_BYTES + 1)
-#define BASE64_MAX    (BASE64_ENCODE_RAW_LENGTH(VALUE_MAX) + 1)
+#define PREFIX	       "/holdfast/site/"
+#define HISTORY_US     (3600 * USEC_PER_SEC)
+#define QUOTA	       (2ULL << 30) /* etcd's default quota, assumed if it reports none. */
+#define VALUE_MAX      1024
+#define HMAC_TEXT_SIZE (2 * DIGEST_BYTES + 1)
+#define BASE64_MAX     (BASE64_ENCODE_RAW_LENGTH(VALUE_MAX) + 1)
 
 /* ---- JSON as etcd writes it ---- */
 
@@ -109,7 +109,7 @@ static json_t *build_put_op(const char *key, json_t *value)
  * the name of the etcd key.
  */
 static void compute_value_mac(const struct etcd_settings *settings, const char *name, json_t *value,
-			      char ret[static MAC_TEXT_SIZE])
+			      char ret[static HMAC_TEXT_SIZE])
 {
 	const char *const labels[] = {"etcd", settings->pair, name, NULL};
 	char *text = value ? json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
@@ -130,7 +130,7 @@ static void compute_value_mac(const struct etcd_settings *settings, const char *
 static json_t *build_signed_put_op(const struct etcd_settings *settings, const char *name,
 				   json_t *value, const struct etcd_key_version *version)
 {
-	char mac[MAC_TEXT_SIZE], key[BASE64_MAX];
+	char mac[HMAC_TEXT_SIZE], key[BASE64_MAX];
 
 	(void)json_object_set_new(value, "writes", json_integer((json_int_t)version->version + 1));
 	(void)json_object_set_new(value, "created", json_integer((json_int_t)version->created));
@@ -221,7 +221,7 @@ static json_t *verify_signed_value(const struct etcd_settings *settings, const c
 				   const json_t *range, struct etcd_key_version *ret)
 {
 	const json_t *kv = get_first_kv(range);
-	char plain[VALUE_MAX + 1], mac[MAC_TEXT_SIZE];
+	char plain[VALUE_MAX + 1], mac[HMAC_TEXT_SIZE];
 	json_t *value = NULL, *received_mac;
 	bool ok;
 

@@ -1,0 +1,190 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests routine administration on nodes that boot systemd: a service must not run twice because a
+node has assumed that it is stopped, and must not stop without a reason (G22, G37 to G39, O1).
+"""
+import pytest
+
+from lib import check
+from machines import CONFIG, Machines
+
+pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
+
+CLUSTER = """
+cluster = {{ name = "c"; }};
+nodes = (
+  {{ name = "n1"; links = [ "10.0.0.1" ]; }},
+  {{ name = "n2"; links = [ "10.0.0.2" ]; }},
+  {{ name = "n3"; links = [ "10.0.0.3" ]; witness = true; }} );
+groups = ( {{ name = "g"; nodes = [ "n1", "n2" ]; failback = "manual";
+  accept_split_brain_risk = true; resources = ( {resources} ); }} );
+"""
+SCRIPT = """#!/bin/sh
+case $1 in
+start) setsid sleep 7001 >/dev/null 2>&1 & ;;
+stop) pkill -xf 'sleep 7001' || true ;;
+esac
+"""
+EXEC = '{ name = "svc"; type = "exec"; start = [ "/opt/svc", "start" ]; '
+EXEC += 'stop = [ "/opt/svc", "stop" ]; }'
+# The database notes whether its application was still running when it was told to stop.
+UNITS = {
+    'db.service': '[Service]\nExecStart=/bin/sleep 7002\n'
+    'ExecStop=/bin/sh -c "pgrep -xf \'/bin/sleep 7003\' >/var/lib/app-pids; true"\n',
+    'app.service': '[Service]\nExecStart=/bin/sleep 7003\nExecStop=/bin/sleep 1\n',
+    'job.timer': '[Timer]\nOnActiveSec=10ms\nAccuracySec=10ms\n',
+    'job.service': '[Service]\nType=oneshot\nExecStart=/bin/sleep 7004\n',
+    'all.service': '[Unit]\nWants=part.service\n'
+    '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n',
+    'part.service': '[Unit]\nPartOf=all.service\nBefore=all.service\n'
+    '[Service]\nExecStart=/bin/sleep 7005\nExecStop=/bin/sleep 2\n',
+}
+
+
+def unit(name, more=''):
+    return f'{{ name = "{name.split(".")[0]}"; type = "systemd"; unit = "{name}"; {more} }}'
+
+
+class Services(Machines):
+    def __init__(self):
+        super().__init__(nodes=3)
+
+    def create(self, *resources):
+        for node in ('n1', 'n2'):
+            self.write(node, '/opt/svc', SCRIPT)
+            self.path(node, '/opt/svc').chmod(0o755)
+            for name, text in UNITS.items():
+                self.path(node, f'/etc/systemd/system/{name}').write_text(text)
+        for node in self.names:
+            self.path(node, '/etc/holdfast/key').touch(0o600)
+            self.path(node, '/etc/holdfast/key').write_bytes(self.make_key())
+            self.write(node, CONFIG, CLUSTER.format(resources=', '.join(resources)))
+            self.run(node, 'systemctl enable --now holdfast')
+        self.wait_online('n1')
+        return self
+
+    def make_key(self):
+        self.run('n1', 'test -e /root/key || holdfast keygen /root/key')
+        return self.path('n1', '/root/key').read_bytes()
+
+    def wait_online(self, node):
+        for asked in self.names:
+            self.wait_group(asked, 'g', current=[node])
+
+    def copies(self, mark):
+        """Returns a (node, pid) pair for each process `sleep MARK`."""
+        return [
+            (node, pid)
+            for node in ('n1', 'n2')
+            for pid in self.run(node, f"pgrep -f '^[/bin]*sleep {mark}$' || true").split()
+        ]
+
+    def nodes_with(self, mark):
+        return [node for node, _ in self.copies(mark)]
+
+
+@pytest.fixture(name='c')
+def services_fixture(use_cluster):
+    return use_cluster(Services()).up()
+
+
+@pytest.mark.parametrize('scope', ['', '--group g'])
+def test_service_started_by_hand_after_a_lost_lease(c, scope):
+    c.create(EXEC)
+    c.run('n1', 'holdfast group move g n2 --wait')
+    c.run('n1', f'holdfast maintenance on {scope}')
+    c.cut('n2')
+    c.wait('the stop', lambda: not c.copies(7001))
+    c.wait_members('n1', ['n1', 'n3'])
+    c.mend('n2')
+    c.wait_members('n1', c.names)
+    c.run('n2', '/opt/svc start')
+    c.run('n1', f'holdfast maintenance off {scope}')
+    c.wait_group('n1', 'g')
+    assert c.nodes_with(7001) == ['n2']
+
+
+def test_daemon_is_killed_after_an_unapplied_edit(c):
+    c.create(EXEC)
+    before = c.copies(7001)
+    c.run('n1', f'sed -i \'s/name = "svc"/name = "new"/\' {CONFIG}')
+    c.run('n1', 'systemctl kill --kill-who=main --signal=KILL holdfast')
+    c.wait('the edit to be reported', lambda: 'changed by hand' in str(c.status('n1')))
+    c.wait('the next daemon', lambda: c.events('n1', 'agent-resumed') or c.nodes_with(7001)[1:])
+    assert c.copies(7001) == before
+    c.wait_for('n1', 'holdfast group move g n2 --wait')
+    assert c.nodes_with(7001) == ['n2']
+
+
+def test_daemon_does_not_start_beside_an_unknown_resource(c):
+    c.create(EXEC)
+    c.run('n2', 'systemctl stop holdfast; touch /run/holdfast/held/gone')
+    c.run('n2', 'systemctl start holdfast', status=1)
+    c.wait_for('n2', 'journalctl -u holdfast | grep "resource gone may still be running"')
+
+
+def test_move_stops_the_work_behind_a_unit(c):
+    c.create(unit('job.timer'), unit('all.service'))
+    c.wait('the job', lambda: c.nodes_with(7004) == ['n1'])
+    c.run('n1', 'holdfast group move g n2 --wait')
+    check('n1' not in c.nodes_with(7005), 'the part of the service runs on both nodes')
+    check('n1' not in c.nodes_with(7004), 'the job of the timer still runs on n1')
+
+
+def test_unit_started_on_the_standby_after_a_restart_of_dbus(c):
+    c.create(unit('db.service'))
+    c.run('n1', 'holdfast group move g n2 --wait')
+    c.run('n1', 'systemctl restart dbus; systemctl start db')
+    c.wait('the second copy to be stopped', lambda: c.nodes_with(7002) == ['n2'])
+
+
+def test_disk_stays_in_use_on_the_standby(use_cluster):
+    c = use_cluster(Services())
+    c.add_disk('/dev/shared')
+    c.up().run('n1', 'mkfs.ext4 -q /dev/shared')
+    c.create('{ name = "data"; type = "disk"; device = "/dev/shared"; mount_point = "/srv/d"; }')
+
+    def reported(text):
+        return text in str(c.status('n3')['verdict']['reasons'])
+
+    def hold(path):
+        c.run('n2', f'systemd-run --unit=holder --working-directory={path} /bin/sleep 7006')
+        c.wait('the holder', lambda: c.copies(7006))
+
+    c.run('n2', 'mkdir -p /srv/peek; mount -o ro,noload /dev/shared /srv/peek')
+    hold('/srv/peek')
+    c.wait('the warning', lambda: reported('umount /srv/peek'))
+    c.run('n2', 'umount -l /srv/peek')
+    c.wait('the next probe', lambda: not reported('umount /srv/peek'))
+    check(reported('keep the detached file system open'), 'a lazy unmount has ended the warning')
+    c.run('n2', 'systemctl stop holder')
+    c.wait('the next poll to end the warning', lambda: not reported('is in use on n2'), 150)
+
+
+def test_node_dies_during_a_group_restart(c):
+    c.create(unit('app.service'))
+    c.path('n1', '/etc/systemd/system/app.service').write_text(
+        UNITS['app.service'].replace('sleep 1', 'sleep 7007')
+    )
+    c.run('n1', 'systemctl daemon-reload; systemd-run holdfast group restart g')
+    c.wait('the stop to begin', lambda: c.copies(7007))
+    c.die('n1')
+    c.wait_group('n3', 'g', current=['n2'])
+
+
+def test_restart_of_holdfast_in_maintenance_mode(c):
+    c.create(EXEC, unit('db.service'))
+    before = c.copies('700[12]')
+    c.run('n1', 'holdfast maintenance on; systemctl restart holdfast')
+    assert c.copies('700[12]') == before
+    c.wait_for('n1', 'holdfast maintenance off')
+    c.wait_online('n1')
+    assert c.copies('700[12]') == before
+
+
+def test_reboot_stops_units_in_order(c):
+    c.create(unit('db.service'), unit('app.service', 'depends = [ "db" ];'))
+    c.terminal('n1', 'systemctl reboot').finish()
+    c.wait_group('n2', 'g', current=['n2'])
+    c.wait_halted('n1')
+    c.boot('n1')
+    assert c.path('n1', '/var/lib/app-pids').read_text() == ''
