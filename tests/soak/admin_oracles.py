@@ -232,8 +232,10 @@ def check_status(notes, seen, statuses):
     """Compares the status of each node, which is None if it did not reply, with the facts."""
     outage = notes.outage
     is_out = outage and outage.holds()
-    # No node is fenced while the whole cluster is in maintenance mode.
-    is_excluded = is_out and ('maintenance', 'cluster') not in notes.settings
+    # A node is fenced only if some group should run, and not in maintenance mode (X2).
+    is_excluded = is_out and any(
+        notes.is_wanted(group) and not notes.maintenance(group) for group in notes.groups
+    )
     working = {node for node in statuses if node not in (outage and outage.node, notes.diverged)}
     if outage and outage.is_symmetric:
         working = set()

@@ -2,6 +2,7 @@
 """The clusters of the random administrator: their services, their hardware and their faults."""
 import contextlib
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -230,8 +231,18 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
             self.path(node, '/etc/holdfast/bmc.secret').write_text('secret\n')
             self.path(node, '/etc/holdfast/scripts').mkdir()
             shutil.copy('/usr/bin/true', self.path(node, '/etc/holdfast/scripts/nothing'))
+        self.replace_rejected_targets()
         self.create_cluster(self.config_text())
         self.start_watch(client=self.address('c', 0), address=ADDRESS)
+
+    def replace_rejected_targets(self):
+        """A build may refuse a target. The administrator then names the service behind it."""
+        for name, resource in self.resources.items():
+            if resource.kind.endswith('target'):
+                self.write('n1', '/root/new.conf', self.config_text())
+                output = self.run('n1', 'holdfast config check new.conf || true')
+                if re.search(r'error.*target', output):
+                    self.resources[name] = resource._replace(kind='service', unit=f'{name}.service')
 
     def disk_path(self, node, path):
         """Like path(), for files below /var, but also works while the node is off."""

@@ -130,6 +130,11 @@ def is_complete(s, _):
     return not s.notes.outage
 
 
+def reaches_all_nodes(s, p):
+    """A node whose daemon runs with an edited file may be no member, and then gets no commands."""
+    return getattr(p, 'by', None) == 'systemctl' or not s.notes.diverged
+
+
 def has_fencing(s, _):
     return s.rig.has_fencing
 
@@ -431,7 +436,14 @@ def run_until_rebooted(s, nodes, command, is_power_off=False):
     s.wait(f'{", ".join(nodes)} to reboot', have_booted)
 
 
-@action('node', 5, on=any_node, by=('systemctl', 'systemctl', 'holdfast', 'lock'), **SIGNALLED)
+@action(
+    'node',
+    5,
+    reaches_all_nodes,
+    on=any_node,
+    by=('systemctl', 'systemctl', 'holdfast', 'lock'),
+    **SIGNALLED,
+)
 def reboot(s, p):
     if p.by == 'lock' and not s.insist('may reboot --take', p.node):
         s.holdfast('may reboot --release', p.node)
@@ -448,7 +460,7 @@ def take_reboot_lock(s, p):
     s.holdfast('may reboot --release', p.node)
 
 
-@action('node', 2, on=any_node, **SIGNALLED)
+@action('node', 2, reaches_all_nodes, on=any_node, **SIGNALLED)
 def stop_node(s, p):
     is_stopped = s.insist(f'node stop {p.node} --yes --force {WAIT}', s.console(avoid=p.node))
     s.begin_outage(
@@ -456,7 +468,7 @@ def stop_node(s, p):
     )
 
 
-@action('node', 2, on=any_node, by=('systemctl', 'holdfast'))
+@action('node', 2, reaches_all_nodes, on=any_node, by=('systemctl', 'holdfast'))
 def shut_down_node(s, p):
     if p.by == 'systemctl':
         s.shell(p.node, 'systemctl poweroff')
@@ -469,7 +481,7 @@ def shut_down_node(s, p):
     )
 
 
-@action('node', 2, by=('stop', 'stop', 'reboot', 'shutdown'), **SIGNALLED)
+@action('node', 2, reaches_all_nodes, by=('stop', 'stop', 'reboot', 'shutdown'), **SIGNALLED)
 def restart_cluster(s, p):
     s.doubt('stopped')
     if p.by == 'stop':
@@ -480,8 +492,9 @@ def restart_cluster(s, p):
         run_until_rebooted(s, s.rig.names, lambda: s.holdfast(command), p.by == 'shutdown')
 
 
-@action('node', 1, lambda s, p: not s.edit and not s.notes.subjects('maintenance'), on=any_node)
+@action('node', 1, lambda s, p: not s.edit and not s.notes.settings, on=any_node)
 def replace_node(s, p):
+    """`node replace` succeeds only if the cluster becomes healthy, so no setting may remain."""
     (fence_off if s.rig.has_fencing else cut_power)(s, p)
     s.settle()
     s.rig.die(p.node)
@@ -489,7 +502,6 @@ def replace_node(s, p):
     s.rig.boot(p.node)
     s.join(p.node, f'holdfast node replace {p.node}')
     s.notes.outage = None
-    s.doubt('standby')
 
 
 @action('node', 2, has_fencing, on=HOST)
