@@ -225,8 +225,8 @@ enum event_id {
 	/* The configuration is in force, but was not written to its file. */
 	EVENT_CONFIG_UNWRITTEN = 512,
 	EVENT_GROUP_MAINTENANCE = 513,
-	EVENT_GROUP_RECHECK =
-		514, /* The group may have been started by hand in maintenance mode. */
+	/* The group may have been started by hand in maintenance mode. */
+	EVENT_GROUP_RECHECK = 514,
 	EVENT_RESTART_RESUMED = 515, /* The coordinator completes an abandoned `group restart`. */
 	EVENT_ALERT_SENT = 520,	     /* holdfast-notify has delivered an alert. */
 	EVENT_ALERT_FAILED = 521,

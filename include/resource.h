@@ -230,11 +230,13 @@ struct resource_type {
 	 */
 	int (*probe)(const struct resource_command *order);
 	/*
-	 * These flags are for types whose driver cannot see when a resource is started outside
-	 * Holdfast. On nodes where the resource should be stopped, probe() is called periodically
-	 * (`needs_polling`) or whenever the mount table changes (`probe_on_mount_change`).
+	 * These are for types whose driver cannot see when a resource is started outside Holdfast.
+	 * On nodes where the resource should be stopped, probe() is called periodically if
+	 * needs_polling() is set and returns true, and with `probe_on_mount_change` whenever the
+	 * mount table changes.
 	 */
-	bool needs_polling, probe_on_mount_change;
+	bool (*needs_polling)(const struct resource_config *resource);
+	bool probe_on_mount_change;
 	/*
 	 * Whether a probe is meaningful even on a node that never runs the resource's group. NULL
 	 * means false.

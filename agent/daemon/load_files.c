@@ -167,22 +167,28 @@ static bool was_applied(const struct config *config)
 	       applied.hash == config->hash;
 }
 
-/* Replaces *config and *text with the previous daemon's configuration, if that differs. */
-static void restore_active_config(const char *path, struct config **config, char **text)
+/*
+ * Replaces *config and *text with the configuration that the previous daemon saved in
+ * `run_directory`, if that differs. *config may be NULL.
+ */
+static void restore_active_config(const char *path, const char *run_directory,
+				  struct config **config, char **text)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *saved = NULL;
+	struct leftover_resources found;
 	struct config *active = NULL;
 	char file[PATH_MAX];
 	size_t n;
 
-	(void)snprintf(file, sizeof file, "%s/" ACTIVE_CONFIG, (*config)->run_directory);
+	(void)snprintf(file, sizeof file, "%s/" ACTIVE_CONFIG, run_directory);
 	if (!report || file_load(file, CONFIG_FILE_MAX, &saved, &n, &(mode_t){0}) < 0 ||
-	    strcmp(saved, *text) == 0 ||
+	    (*config && strcmp(saved, *text) == 0) ||
 	    validate_and_parse_config(path, saved, true, &active, report) < 0)
 		return;
-	if (active->hash == (*config)->hash ||
-	    strcmp(active->run_directory, (*config)->run_directory) != 0) {
+	if ((*config && active->hash == (*config)->hash) ||
+	    strcmp(active->run_directory, run_directory) != 0 ||
+	    resources_find_leftovers(active, &found) < 0 || !found.any) {
 		(void)config_free(active);
 		return;
 	}
@@ -197,11 +203,17 @@ static void restore_active_config(const char *path, struct config **config, char
 
 int agent_match_config_to_leftovers(const char *path, struct config **config, char **text)
 {
+	const char *systemd_directory = getenv("RUNTIME_DIRECTORY");
 	struct leftover_resources found;
-	int r = resources_find_leftovers(*config, &found);
+	int r;
 
+	if (!*config && systemd_directory)
+		restore_active_config(path, systemd_directory, config, text);
+	if (!*config)
+		return -EINVAL;
+	r = resources_find_leftovers(*config, &found);
 	if (r >= 0 && found.any && (found.unknown[0] || !was_applied(*config))) {
-		restore_active_config(path, config, text);
+		restore_active_config(path, (*config)->run_directory, config, text);
 		r = resources_find_leftovers(*config, &found);
 	}
 	if (r < 0) {

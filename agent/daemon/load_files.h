@@ -49,7 +49,8 @@ void agent_save_active_config(const char *run_directory, const char *text);
 /*
  * Makes sure that the daemon starts with a configuration that can stop the resources which its
  * predecessor has left (G38). If the file at `path` has unapplied changes, frees and replaces
- * *config and *text. Returns 0, or -errno after logging the reason why the daemon must not start.
+ * *config and *text. *config is NULL if the file has errors. Returns 0, or -errno if the daemon
+ * must not start, in which case the reason has been logged.
  */
 _must_check_ int agent_match_config_to_leftovers(const char *path, struct config **config,
 						 char **text);

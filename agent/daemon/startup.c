@@ -76,7 +76,9 @@ static int load_startup_config(struct agent *agent)
 	if (!report)
 		return -ENOMEM;
 	r = agent_load_config(agent->options->config_path, true, &agent->ctx.config, report, &text);
-	if (r >= 0)
+	if (r == -EINVAL)
+		agent->ctx.config = config_free(agent->ctx.config);
+	if (r >= 0 || r == -EINVAL)
 		r = agent_match_config_to_leftovers(agent->options->config_path, &agent->ctx.config,
 						    &text);
 	if (r < 0)

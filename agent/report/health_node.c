@@ -265,6 +265,14 @@ static void check_never_seen_nodes(const struct health_input *f, struct health_r
 	}
 }
 
+static bool is_any_group_wanted(const struct health_input *f)
+{
+	for (uint16_t g = 0; g < f->n_groups; g++)
+		if (f->groups[g].wanted)
+			return true;
+	return false;
+}
+
 void health_check_even_split(const struct health_input *f, struct health_report *v)
 {
 	for (uint8_t n = 0; f->even_split && f->suspended && n < f->n_nodes; n++)
@@ -277,7 +285,11 @@ void health_check_even_split(const struct health_input *f, struct health_report 
 				f->nodes[n].name, f->nodes[n].name);
 	if (f->even_split && f->suspended)
 		return;
-	if (f->even_split)
+	if (f->even_split && !is_any_group_wanted(f))
+		health_add_problem(v, HEALTH_AT_RISK,
+				   "the cluster is split into equal halves. No node is fenced, "
+				   "because no group should run");
+	else if (f->even_split)
 		health_add_problem(v, HEALTH_AT_RISK,
 				   "the cluster is split into equal halves. This half is fencing "
 				   "the other half%s",

@@ -404,7 +404,7 @@ const struct resource_type resource_nfs = {
 	.error_prefix = {"cannot run " NFS_PROGRAM, "cannot run " NFS_PROGRAM},
 	.kill = resources_kill_program,
 	.probe = probe_nfs,
-	.needs_polling = true,
+	.needs_polling = resource_always_polled,
 	.evaluate_probe = resources_parse_storage_exit,
 	.has_monitor = true,
 };

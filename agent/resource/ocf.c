@@ -439,5 +439,6 @@ const struct resource_type resource_ocf = {
 	.has_monitor = true,
 	.footprint = add_footprint_options,
 	.untrusted_probe = true,
+	.needs_polling = ocf_monitor_reads_local_state,
 	.describe_exit = ocf_describe_exit,
 };

@@ -101,6 +101,11 @@ struct ocf_fault {
 extern const struct ocf_fault ocf_faults[];
 /* Adds a warning to the report for each known agent bug that affects the resource. */
 void ocf_check_faults(const struct config *config, uint16_t index, struct config_report *report);
+/*
+ * Whether the agent's monitor is known to look only at this node, so that a standby can run it
+ * without mistaking the owner's service for its own (G30).
+ */
+bool ocf_monitor_reads_local_state(const struct resource_config *resource);
 
 /*
  * Checks that the OCF agents on this machine accept their configuration. Called by

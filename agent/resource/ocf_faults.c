@@ -169,3 +169,18 @@ void ocf_check_faults(const struct config *config, uint16_t index, struct config
 				       "known fault of agent %s (resource-agents %s): %s. %s",
 				       fault->agent, fault->versions, fault->effect, fault->advice);
 }
+
+/* As read in resource-agents 4.12.0: these use the kernel's tables, or look up a PID locally. */
+bool ocf_monitor_reads_local_state(const struct resource_config *resource)
+{
+	const char *pidfile = ocf_get_parameter(resource, "pidfile");
+
+	if (resource->everywhere)
+		return false;
+	if (uses_heartbeat_agent(resource, "anything"))
+		return !pidfile || strncmp(pidfile, "/run/", 5) == 0 ||
+		       strncmp(pidfile, "/var/run/", 9) == 0;
+	return uses_heartbeat_agent(resource, "Filesystem") ||
+	       uses_heartbeat_agent(resource, "IPaddr2") ||
+	       uses_heartbeat_agent(resource, "apache") || uses_heartbeat_agent(resource, "nginx");
+}

@@ -754,6 +754,22 @@ static bool look_up_last_output(struct resources *r, uint16_t index, const struc
 }
 
 /*
+ * Whether a probe that the core is waiting for has left open if the service runs: the agent has
+ * hung, was killed, or has reported a generic error, as it does for a service that runs badly. Such
+ * a resource is treated as running, so that it is stopped before it starts elsewhere (G22).
+ */
+static bool leaves_state_unknown(const struct resources *r, uint16_t index,
+				 const struct proc_result *end)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+
+	return config->type->untrusted_probe && !config->everywhere && !r->runs[index].background &&
+	       !run_marker_exists(r->marker_dir_fd, config->name) &&
+	       (end->aborted || end->outcome == PROC_SIGNALLED ||
+		(end->outcome == PROC_EXITED && end->code == EXIT_FAILURE));
+}
+
+/*
  * Handles the exit of a driver's program. The exit is ignored if the program's operation has been
  * superseded.
  */
@@ -774,6 +790,12 @@ static void on_program_exit(uint32_t job, const struct proc_result *end, void *u
 		r->runs[i].job = 0;
 		if ((run->operation & OPERATION_RECONCILE) == OPERATION_RECONCILE) {
 			clones_on_reconcile_done(r, i, end, describe_program_exit(r, i, end, buf));
+			return;
+		}
+		if (is_probe && leaves_state_unknown(r, i, end)) {
+			resources_report_result(
+				r, run->operation, RESOURCE_RESULT_OK,
+				"its probe has failed, so it is assumed to be running");
 			return;
 		}
 		if (is_probe)

@@ -74,4 +74,10 @@ _must_check_ int resources_run_program(const struct resource_command *cmd,
 				       struct proc_program *program);
 int resources_kill_program(const struct resource_command *cmd);
 
+/* For resource_type.needs_polling. */
+static inline bool resource_always_polled(const struct resource_config *)
+{
+	return true;
+}
+
 #endif

@@ -147,7 +147,9 @@ static void start_mount_watcher(struct unmanaged_scan *o)
  */
 static bool is_probe_due(const struct unmanaged_scan *o, uint16_t index)
 {
-	return get_resource_config(o, index)->type->needs_polling &&
+	const struct resource_config *r = get_resource_config(o, index);
+
+	return r->type->needs_polling && r->type->needs_polling(r) &&
 	       o->cycles % (1U << o->found_running[index]) == 0;
 }
 

@@ -573,9 +573,10 @@ static const struct event_info catalogue[] = {
 	 "maintenance}{text}"},
 	{EVENT_GROUP_RECHECK, EVENT_INFO, "group-recheck", {NULL},
 	 "maintenance mode has ended; making sure that group {group} was not started by hand on "
-	 "{node}"},
+	 "{node}{text}"},
 	{EVENT_RESTART_RESUMED, EVENT_NOTICE, "restart-resumed", {NULL},
-	 "starting group {group}, because {node} has not completed the restart that it began"},
+	 "starting group {group}, because {node} has not completed the restart that it "
+	 "began{text}"},
 	{EVENT_ALERT_SENT, EVENT_INFO, "alert-sent", {"0 problem, 1 recovery"},
 	 "{origin} sent {0?an alert|a recovery notice}{text}"},
 	{EVENT_ALERT_FAILED, EVENT_WARNING, "alert-failed", {"0 problem, 1 recovery"},

@@ -20,7 +20,7 @@ groups = ( {{ name = "g"; nodes = [ "n1", "n2" ]; failback = "manual";
 """
 SCRIPT = """#!/bin/sh
 case $1 in
-start) setsid sleep 7001 >/dev/null 2>&1 & ;;
+start) trap '' HUP; setsid sleep 7001 >/dev/null 2>&1 & ;;
 stop) pkill -xf 'sleep 7001' || true ;;
 esac
 """
@@ -98,6 +98,7 @@ def test_service_started_by_hand_after_a_lost_lease(c, scope):
     c.mend('n2')
     c.wait_members('n1', c.names)
     c.run('n2', '/opt/svc start')
+    c.wait('the copy that was started by hand', lambda: c.nodes_with(7001) == ['n2'])
     c.run('n1', f'holdfast maintenance off {scope}')
     c.wait_group('n1', 'g')
     assert c.nodes_with(7001) == ['n2']
@@ -113,6 +114,14 @@ def test_daemon_is_killed_after_an_unapplied_edit(c):
     assert c.copies(7001) == before
     c.wait_for('n1', 'holdfast group move g n2 --wait')
     assert c.nodes_with(7001) == ['n2']
+
+
+def test_daemon_is_killed_while_its_file_has_errors(c):
+    c.create(EXEC)
+    c.run('n1', f'echo "oops {{" >>{CONFIG}')
+    c.run('n1', 'systemctl kill --kill-who=main --signal=KILL holdfast')
+    c.wait_for('n1', 'journalctl -u holdfast | grep "continuing with the previous"')
+    c.wait('one copy', lambda: c.nodes_with(7001) == [c.wait_group('n1', 'g')['current']])
 
 
 def test_daemon_does_not_start_beside_an_unknown_resource(c):
@@ -158,6 +167,33 @@ def test_disk_stays_in_use_on_the_standby(use_cluster):
     check(reported('keep the detached file system open'), 'a lazy unmount has ended the warning')
     c.run('n2', 'systemctl stop holder')
     c.wait('the next poll to end the warning', lambda: not reported('is in use on n2'), 150)
+
+
+def test_ocf_service_that_runs_badly_on_the_standby(c):
+    """Its monitor returns a generic error, which does not show that the service is stopped."""
+    agent = (
+        '#!/bin/sh\ncase $1 in\n'
+        'meta-data) exec /usr/lib/ocf/resource.d/heartbeat/Dummy meta-data ;;\n'
+        "monitor) pgrep -xf 'sleep 7001' >/dev/null || exit 7; test ! -e /run/sick ;;\n"
+        'start | stop) exec /opt/svc $1 ;;\nesac\n'
+    )
+    for node in c.names:
+        c.write(node, '/usr/lib/ocf/resource.d/local/svc', agent)
+        c.run(node, 'chmod 755 /usr/lib/ocf/resource.d/local/svc')
+    c.create('{ name = "svc"; type = "ocf"; agent = "local:svc"; }')
+    c.run('n2', 'holdfast maintenance on; touch /run/sick; /opt/svc start')
+    c.wait('the second copy', lambda: c.nodes_with(7001) == ['n1', 'n2'])
+    c.run('n2', 'holdfast maintenance off')
+    c.wait('the second copy to be stopped', lambda: c.nodes_with(7001) == ['n1'])
+
+
+def test_ocf_address_started_on_the_standby_is_polled(c):
+    c.create(
+        '{ name = "ip"; type = "ocf"; agent = "heartbeat:IPaddr2"; '
+        'parameters = { ip = "10.0.0.100"; cidr_netmask = "24"; }; }'
+    )
+    c.run('n2', 'ip address add 10.0.0.100/24 dev eth0')
+    c.wait('its removal', lambda: '10.0.0.100/' not in c.run('n2', 'ip address'), 150)
 
 
 def test_node_dies_during_a_group_restart(c):

@@ -339,6 +339,10 @@ story the peer is lost in maintenance mode
 	two nodes that fence; set even_split=yes suspended=yes n1.reachable=no
 	it is AT_RISK with "To continue without it: holdfast fence off n1"
 
+story the peer is lost while all groups are stopped
+	two nodes that fence; set even_split=yes g0.wanted=no g1.wanted=no n1.reachable=no
+	it is AT_RISK with "No node is fenced, because no group should run"
+
 story a standby cannot stop a resource of a running group
 	two nodes that fence; set g0.current=n0 g0.stop_failed_on={n1}
 	it is AT_RISK with "could not be stopped on n1 and may be active on two nodes"
