@@ -33,9 +33,9 @@ def choose_kinds(seed, rig):
     return kinds + chance.choice([[], [], [], ['target'], ['loose-target'], ['timer']])
 
 
-def random_steps(seed, count):
+def random_steps(seed, count, without=()):
     def steps(session):
-        generator = Generator(seed)
+        generator = Generator(seed, without)
         for _ in range(count - 1):
             yield generator.next_step(session)
         yield Step('restore', {})

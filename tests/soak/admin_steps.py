@@ -680,12 +680,13 @@ class Generator:
     more often.
     """
 
-    def __init__(self, seed):
+    def __init__(self, seed, without=()):
         self.random = random.Random(f'steps {seed}')
         self.weights = {
             name: entry.weight * self.random.choice(SCALES[entry.kind])
             for name, entry in ACTIONS.items()
         }
+        self.weights.update(dict.fromkeys(without, 0))
         self.group = None
         self.fault = None  # the last fault, until it has been repeated
 
