@@ -246,10 +246,10 @@ def check_status(notes, seen, statuses):
         members = set(((status or {}).get('view') or {}).get('members', ()))
         if is_excluded and node != outage.node and {node, outage.node} <= members:
             raise Violation('status', f'{node} counts {outage.node} as a member while it is out')
+        if not status and (node in working or not outage):
+            raise Violation('no-member', f'holdfastd on {node} does not reply')
         if node not in working:
             continue
-        if not status:
-            raise Violation('no-member', f'holdfastd on {node} does not reply')
         if not working <= members and not notes.diverged:
             raise Violation('no-member', f'{node} has the members {sorted(members)}')
         check_group_status(notes, seen, node, status)
