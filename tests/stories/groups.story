@@ -174,3 +174,10 @@ story a node that stops waits for another one only if that needs its vote
 	request NODE_STOP for n0; set force=yes; request NODE_STOP for n2; no event AGENT_STOPPED
 	set slow[n0]={}; r3 succeeds on n0; wait 1s; event AGENT_STOPPED 2 times
 	started; request NODE_STOP for n2; event AGENT_STOPPED once; g0 is online on n0
+
+story a stop mark returns to a node that once started with another name for the resource (N1, P5)
+	two groups on 3 nodes; give r1 name="old"; start all
+	request RESOURCE_STOP of r1 -> ACCEPTED; for n in all: power off $n
+	give r1 name="new"; boot n2; wait 1s; power off n2; give r1 name="old"; boot all
+	within 5s n2.g0.state = GROUP_ONLINE; n2.g0.desired.stopped[0] = n0.g0.desired.stopped[0]
+	n0.g0.state = GROUP_ONLINE; n0.r1 = RESOURCE_OFFLINE

@@ -56,7 +56,7 @@ static const struct resource_type fake_type = {
 	.start_stop = fake_run,
 	.kill = fake_run,
 	.probe = fake_probe,
-	.needs_polling = true,
+	.needs_polling = resource_always_polled,
 	.probe_on_mount_change = true,
 	.can_probe_anywhere = fake_is_cluster_wide,
 };

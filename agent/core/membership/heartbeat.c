@@ -305,6 +305,23 @@ static void store_node_record(struct core *c, uint8_t node, const struct node_de
 }
 
 /*
+ * A node that has started with another name for a resource has dropped that resource's stop mark,
+ * but kept the record's version (P5). Copies such marks back, and returns true if there was one.
+ */
+static bool restore_stop_marks(struct group_desired *local, const struct group_desired *peer)
+{
+	bool changed = false;
+
+	if (record_version_compare(&local->version, &peer->version) != 0)
+		return false;
+	for (size_t i = 0; i < sizeof local->stopped; i++) {
+		changed |= (peer->stopped[i] & ~local->stopped[i]) != 0;
+		local->stopped[i] |= peer->stopped[i];
+	}
+	return changed;
+}
+
+/*
  * Merges the desired-state records from a peer's heartbeat. For each record, the higher version
  * wins (N1).
  */
@@ -316,6 +333,8 @@ static void merge_desired_records(struct core *c, const struct heartbeat *v)
 		const struct group_desired *record = &v->desired_groups[i];
 		unsigned int g = v->first_group + i;
 
+		if (g < c->cfg.n_groups)
+			changed |= restore_stop_marks(&c->desired.groups[g], record);
 		if (g >= c->cfg.n_groups ||
 		    !lease_check_newer_record(c, v->header.node, &record->version,
 					      &c->desired.groups[g].version))
