@@ -598,8 +598,10 @@ def test_returning_node_fetches_config(use_cluster):
         check('name = "bbb"' in f.read(), 'the file of n3')
     with open(f'{c.dir}/n3/conf.previous', encoding='utf-8') as f:
         check('name = "bbb"' not in f.read(), 'its former file is kept')
-    # A manually edited file is reported but not replaced.
-    c.kill_agent('n2')
+    # A manually edited file is reported but not replaced. The daemon must stop its resources
+    # first, because its successor would otherwise continue with the previous configuration (G38).
+    c.agents['n2'].terminate()
+    c.wait('n2 to exit', lambda: c.agents['n2'].poll() is not None)
     with open(f'{c.dir}/n2/conf', encoding='utf-8') as f:
         text = f.read()
     with open(f'{c.dir}/n2/conf', 'w', encoding='utf-8') as f:

@@ -632,6 +632,8 @@ def test_maintenance_mode_allows_manual_changes(use_cluster):
                     f'{{ type = "ocf"; name = "d{i}"; agent = "heartbeat:Dummy"; parameters = {{ '
                     f'state = "{c.dir}/d{i}.state"; }}; }}',
                 ],
+                # All nodes see the state file, so a standby's probe would find the service (G37).
+                nodes=['n1'],
             )
             for i in '12'
         ]
