@@ -27,6 +27,7 @@ MODELS = {
     'r_': 'rows.pml',
     's_': 'sites.pml',
     'w_': 'late_write.pml',
+    'x_': 'storage_fence.pml',
 }
 
 # Maps the name of each model configuration to its preprocessor definitions. HOSTS is the mask of
@@ -70,6 +71,7 @@ CONFIGURATIONS = {
     's_pledge': 'PLEDGE TERMS=3',
     'w_watchdog': 'FORGET HANG WATCHDOG',
     'w_reservation': 'HANG',
+    'x_storage': '',
 }
 # Configurations with larger bounds, which are checked only with FULL=1. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
@@ -206,6 +208,11 @@ MUTANTS = {
     'w_lazy': '',
     'w_release': 'HANG',
     'w_unguarded': 'FORGET HANG WATCHDOG',
+    'x_rejoin': '',
+    'x_no_lease': '',
+    'x_old_lease': '',
+    'x_late_result': '',
+    'x_old_report': '',
 }
 
 # `make check` runs only the small configurations and a mutant of every model.
@@ -231,6 +238,7 @@ QUICK_MUTANTS = (
     'r_forgot',
     's_free',
     'w_counts',
+    'x_rejoin',
 )
 
 # The searches that run long enough to benefit from an optimized build and a large hash table. The
