@@ -17,8 +17,8 @@
 #define POLL_US		   (USEC_PER_SEC / 2)
 
 /*
- * Returns whether the cluster is as healthy as its configuration allows. Errors are not printed,
- * because the agent takes a moment to start.
+ * Returns whether the cluster is as healthy as its configuration and the administrator's commands
+ * allow. Errors are not printed, because the agent takes a moment to start.
  */
 static bool is_cluster_healthy(const struct cli *cli)
 {
@@ -27,6 +27,7 @@ static bool is_cluster_healthy(const struct cli *cli)
 	const json_t *verdict = field_get_object(status, "verdict");
 
 	return field_equals(verdict, "level", "healthy") ||
+	       field_equals(verdict, "level", "maintenance") ||
 	       field_get_bool(verdict, "config_limited");
 }
 

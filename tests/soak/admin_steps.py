@@ -492,9 +492,13 @@ def restart_cluster(s, p):
         run_until_rebooted(s, s.rig.names, lambda: s.holdfast(command), p.by == 'shutdown')
 
 
-@action('node', 1, lambda s, p: not s.edit and not s.notes.settings, on=any_node)
+def allows_replacement(s, _):
+    """`node replace` succeeds only if the cluster becomes healthy, apart from planned work."""
+    return not s.edit and all(kind in ('standby', 'stopped') for kind, _ in s.notes.settings)
+
+
+@action('node', 1, allows_replacement, on=any_node)
 def replace_node(s, p):
-    """`node replace` succeeds only if the cluster becomes healthy, so no setting may remain."""
     (fence_off if s.rig.has_fencing else cut_power)(s, p)
     s.settle()
     s.rig.die(p.node)
