@@ -418,6 +418,9 @@ static int restore_or_create_core(struct agent *agent, const struct durable_stat
 		resource_adopt_after_restart(agent);
 	else
 		resource_probe_all(agent);
+	/* The previous daemon may have failed to restore this node's storage access (X14). */
+	if (agent->hot_restarted)
+		fencing_on_lease_regained(agent->fencing, &agent->bpf.lease_until);
 	if (was_alone && !agent->hot_restarted && !agent->stays_stopped)
 		agent->ctx.post_event(&agent->ctx,
 				      &(struct core_event){.type = CORE_EVENT_PEER_WAS_ABSENT});
