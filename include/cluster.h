@@ -126,6 +126,8 @@ struct group_desired {
 	uint8_t failovers;
 	/* Bit i is set if resource i of the group must stay stopped while the group runs (G12). */
 	uint8_t stopped[RESOURCES_MAX / 8];
+	/* Those of the first 64 bits of `stopped` that a restart has set. They expire (G49). */
+	uint64_t restarting;
 };
 
 enum cluster_mode {
@@ -406,7 +408,9 @@ enum unmanaged_state {
 	UNMANAGED_DISK_IN_USE,
 	UNMANAGED_COUNT_,
 	/* An unpromoted clone instance is running (G47). Used only as input to the core. */
-	UNMANAGED_STANDBY = UNMANAGED_COUNT_
+	UNMANAGED_STANDBY = UNMANAGED_COUNT_,
+	/* The probe has failed and will be repeated (G22b). Used only as input to the core. */
+	UNMANAGED_PROBE_FAILED
 };
 
 /* The observed state of one group on one node. Only that node writes it. */
@@ -569,7 +573,7 @@ struct request {
  * this value as an outdated revision and reply REPLY_BUSY.
  */
 #define VALUE_REBOOT_LOCK UINT64_MAX
-/* The same value makes REQUEST_GROUP_STOP the first half of a restart (G49). */
+/* The same value makes the stop of a group or resource the first half of a restart (G49). */
 #define VALUE_RESTART VALUE_REBOOT_LOCK
 
 enum reply_code {
@@ -721,18 +725,19 @@ struct connectivity {
 	bool checks_paths; /* the node's Holdfast version reports lost paths to disks (E22) */
 	/* The node's version supports node standby and per-object maintenance mode (O7, O8). */
 	bool knows_standby;
+	bool knows_restart; /* The node's version can read group_desired.restarting (G49). */
 };
 
 /*
  * Packs a connectivity report into 32 bits. The result is sent in `age_us` of the sender's own peer
- * entry. Older versions set that field to 0 and never read it (docs/design/wire.md). Bits 5 to 7
+ * entry. Older versions set that field to 0 and never read it (docs/design/wire.md). Bits 6, 7
  * and 15 are reserved, and ignored on receipt.
  */
 static inline uint32_t connectivity_pack(struct connectivity report)
 {
 	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.loss_percent << 8 |
-	       (uint32_t)report.knows_standby << 4 | (uint32_t)report.checks_paths << 3 |
-	       (uint32_t)report.starved << 2 | report.arbiter;
+	       (uint32_t)report.knows_restart << 5 | (uint32_t)report.knows_standby << 4 |
+	       (uint32_t)report.checks_paths << 3 | (uint32_t)report.starved << 2 | report.arbiter;
 }
 
 static inline struct connectivity heartbeat_connectivity(const struct heartbeat_header *header)
@@ -743,6 +748,7 @@ static inline struct connectivity heartbeat_connectivity(const struct heartbeat_
 				     .starved = bits >> 2 & 1,
 				     .checks_paths = bits >> 3 & 1,
 				     .knows_standby = bits >> 4 & 1,
+				     .knows_restart = bits >> 5 & 1,
 				     .loss_percent = bits >> 8 & 0x7f,
 				     .delay_ms = (uint16_t)(bits >> 16)};
 }

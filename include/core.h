@@ -314,8 +314,8 @@ struct core_event {
 		struct {
 			uint16_t resource;
 			/*
-			 * enum unmanaged_state. UNMANAGED_PROBING is always followed by another
-			 * event.
+			 * enum unmanaged_state. UNMANAGED_PROBING and UNMANAGED_PROBE_FAILED are
+			 * always followed by another event.
 			 */
 			uint8_t unmanaged;
 			const char *text; /* a suggested remedy, or NULL */
@@ -1001,6 +1001,8 @@ const char *replica_state_to_string(enum replica_state state);
 /* Returns the state of a resource on `node`; for a peer, according to its newest heartbeat. */
 enum resource_state core_get_resource_state(const struct core *core, uint16_t resource,
 					    uint8_t node);
+/* Returns the members on which the resource is unknown because its probe has failed (G22b). */
+node_mask core_get_failed_probes(const struct core *core, uint16_t resource);
 /* Whether the resource is being stopped on this node, or waits for its dependents to stop. */
 bool core_resource_must_stop(const struct core *core, uint16_t resource);
 /*

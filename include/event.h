@@ -201,7 +201,8 @@ enum event_id {
 	 */
 	EVENT_QUEUEING_DISABLED = 445,
 	EVENT_QUEUEING_RESTORED = 446,
-	EVENT_QUEUEING_FAILED = 447, /* Queueing could not be turned off or restored. */
+	EVENT_QUEUEING_FAILED = 447,  /* Queueing could not be turned off or restored. */
+	EVENT_RESOURCE_UNKNOWN = 448, /* A probe has failed, so the group is held back. */
 	/* A resource agent reports "running" after a successful stop. */
 	EVENT_MONITOR_UNRELIABLE = 449,
 	/* TCP connections of floating IPs (docs/design/tcp.md) */
@@ -228,7 +229,8 @@ enum event_id {
 	/* The group may have been started by hand in maintenance mode. */
 	EVENT_GROUP_RECHECK = 514,
 	EVENT_RESTART_RESUMED = 515, /* The coordinator completes an abandoned `group restart`. */
-	EVENT_ALERT_SENT = 520,	     /* holdfast-notify has delivered an alert. */
+	EVENT_RESOURCE_RESTART_RESUMED = 516, /* The same for `resource restart`. */
+	EVENT_ALERT_SENT = 520,		      /* holdfast-notify has delivered an alert. */
 	EVENT_ALERT_FAILED = 521,
 	/* 6xx: monitors; arg[0] is the monitor's index */
 	EVENT_MONITOR_NORMAL = 600,

@@ -12,7 +12,7 @@
 #include "lib/util/codec.h"
 
 /* Flags that share a byte with the target state of a group or node. */
-enum { RECORD_MAINTENANCE = 0x10, RECORD_STANDBY = 0x20 };
+enum { RECORD_MAINTENANCE = 0x10, RECORD_STANDBY = 0x20, RECORD_RESTARTING = 0x40 };
 
 static inline void codec_record_version(struct codec *c, struct record_version *v)
 {
@@ -100,21 +100,41 @@ static inline unsigned int codec_stopped_bitmap(struct codec *c, struct group_de
 	return last ? 8U * n + 24U - (unsigned int)__builtin_clz(last) : 0;
 }
 
+/* The largest record just fits into a datagram, so `restarting` shares the space of `stopped`. */
+static inline bool has_room_for_restart_marks(const struct group_desired *record)
+{
+	return stopped_bitmap_length(record) + sizeof record->restarting <= sizeof record->stopped;
+}
+
+/* Encodes or decodes `restarting`, which must be a non-empty subset of `stopped`. */
+static inline void codec_restart_marks(struct codec *c, struct group_desired *record)
+{
+	codec_u64(c, &record->restarting);
+	codec_validate(c, record->restarting && has_room_for_restart_marks(record));
+	for (size_t i = 0; i < sizeof record->restarting; i++)
+		codec_validate(c, !((uint8_t)(record->restarting >> 8 * i) & ~record->stopped[i]));
+}
+
 /*
  * Encodes or decodes a group's record. Returns the highest index in the bitmap of stopped resources
  * plus 1, or 0 if the bitmap is empty, so that the caller can check the range.
  */
 static inline unsigned int codec_group_record(struct codec *c, struct group_desired *record)
 {
+	bool restarting = !c->is_reader && record->restarting && has_room_for_restart_marks(record);
 	uint8_t target_state = (uint8_t)(record->target_state | record->paused << 1 |
-					 (record->maintenance ? RECORD_MAINTENANCE : 0));
+					 (record->maintenance ? RECORD_MAINTENANCE : 0) |
+					 (restarting ? RECORD_RESTARTING : 0));
+	unsigned int resources;
 
 	codec_record_version(c, &record->version);
 	codec_request_id(c, &record->request);
 	codec_u8(c, &target_state);
 	if (c->is_reader) {
+		restarting = target_state & RECORD_RESTARTING;
+		record->restarting = 0;
 		record->maintenance = target_state & RECORD_MAINTENANCE;
-		target_state &= (uint8_t)~RECORD_MAINTENANCE;
+		target_state &= (uint8_t) ~(RECORD_MAINTENANCE | RECORD_RESTARTING);
 		record->paused = target_state == (TARGET_ONLINE | 1 << 1);
 		record->target_state = record->paused ? (uint8_t)TARGET_ONLINE : target_state;
 	}
@@ -123,7 +143,10 @@ static inline unsigned int codec_group_record(struct codec *c, struct group_desi
 	codec_u8(c, &record->cause);
 	codec_u8(c, &record->attempt);
 	codec_u8(c, &record->failovers);
-	return codec_stopped_bitmap(c, record);
+	resources = codec_stopped_bitmap(c, record);
+	if (restarting)
+		codec_restart_marks(c, record);
+	return resources;
 }
 
 static inline void codec_node_record(struct codec *c, struct node_desired *record)

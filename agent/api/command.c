@@ -295,7 +295,8 @@ static void parse_and_submit_command(struct api *api, struct varlink_call *call,
 		command.value = checked->number;
 	if (permit && (command.kind == REQUEST_NODE_STOP || command.kind == REQUEST_NODE_START))
 		command.value = VALUE_REBOOT_LOCK;
-	if (restart && command.kind == REQUEST_GROUP_STOP)
+	if (restart &&
+	    (command.kind == REQUEST_GROUP_STOP || command.kind == REQUEST_RESOURCE_STOP))
 		command.value = VALUE_RESTART;
 	fault_inject_drop_if_undone(api, &command);
 	if (while_connected)

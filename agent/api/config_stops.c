@@ -75,7 +75,9 @@ bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct co
 		enum resource_state state = core_get_resource_state(ctx->core, i, node);
 		enum config_resource_change fate;
 
-		if (state == RESOURCE_OFFLINE)
+		/* A wrong setting may be what makes the probe fail. */
+		if (state == RESOURCE_OFFLINE ||
+		    node_mask_has(core_get_failed_probes(ctx->core, i), node))
 			continue;
 		if (node_loses_volume_replica(from, config, i, node) ||
 		    (state != RESOURCE_STANDBY &&

@@ -81,6 +81,7 @@ static void fail_interrupted_operations(struct core *c)
 		 */
 		if (r->unmanaged == UNMANAGED_PROBING)
 			r->unmanaged = UNMANAGED_NONE;
+		r->probe_failed = false;
 		if (!r->operation)
 			continue;
 		r->operation = 0;

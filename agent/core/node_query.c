@@ -87,7 +87,23 @@ enum resource_state core_get_resource_state(const struct core *c, uint16_t resou
 
 	if (!is_self(c, node))
 		return c->peers[node].resources[resource].state;
+	if (r->state == RESOURCE_OFFLINE && r->probe_failed)
+		return RESOURCE_UNKNOWN;
 	return r->state == RESOURCE_OFFLINE && r->standby ? RESOURCE_STANDBY : r->state;
+}
+
+node_mask core_get_failed_probes(const struct core *c, uint16_t resource)
+{
+	uint16_t group = c->cfg.resources[resource].group;
+	node_mask found = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (c->peers[n].groups[group].state == GROUP_OFFLINE &&
+		    c->peers[n].resources[resource].state == RESOURCE_UNKNOWN)
+			found |= node_bit(n);
+	}
+	return found;
 }
 
 /*

@@ -119,7 +119,7 @@ bool ordering_colocation_violated(const struct core *c, uint16_t group);
 bool config_pause_may_begin(const struct core *c);
 bool config_pause_is_active(const struct core *c, uint16_t group);
 /*
- * Starts a group that was stopped for a restart, if the start command has not followed (G49).
+ * Starts a group or resources that were stopped for a restart, if no start has followed (G49).
  * Returns true if the record has changed.
  */
 bool restart_complete_if_abandoned(struct core *c, uint16_t group);
@@ -167,6 +167,11 @@ bool auto_move_colocation_set(struct core *c, uint16_t group);
 
 /* ---- agent/core/placement/scheduler.c: the coordinator's assignment of groups to nodes ---- */
 void scheduler_place_groups(struct core *c);
+/*
+ * Whether the members' reports can be trusted: each member has accepted this view and has the same
+ * desired records as this node, and all its observed records have arrived (N3).
+ */
+bool placement_members_in_sync(struct core *c);
 
 /* ---- agent/core/placement/switchover.c: planned moves of replicated data (G80) ---- */
 /* Whether the group has several nodes, and a volume, a database or a replicating clone. */

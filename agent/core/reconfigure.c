@@ -96,15 +96,15 @@ static void remap_stopped_bits(const struct core *old, struct core *c, const str
 	const struct group *now = &c->groups.entries[g];
 	uint16_t old_group = map->group[g];
 
-	memset(c->desired.groups[g].stopped, 0, sizeof c->desired.groups[g].stopped);
-	for (uint16_t replica = 0; replica < now->n; replica++) {
-		uint16_t from = map->resource[now->first + replica];
+	record_clear_stop_marks(&c->desired.groups[g]);
+	for (uint16_t i = 0; i < now->n; i++) {
+		uint16_t from = map->resource[now->first + i];
 
-		record_set_resource_stop(
-			&c->desired.groups[g], replica,
-			from != UINT16_MAX &&
-				record_stops_resource(&old->desired.groups[old_group],
-						      from - old->groups.entries[old_group].first));
+		if (from != UINT16_MAX)
+			record_set_stop_mark(
+				&c->desired.groups[g], i,
+				record_get_stop_mark(&old->desired.groups[old_group],
+						     from - old->groups.entries[old_group].first));
 	}
 }
 

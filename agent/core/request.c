@@ -230,17 +230,21 @@ static bool is_unverified_move(const struct core *c, const struct request *r)
 }
 
 /*
- * Returns whether all nodes support standby requests. An older Holdfast version would drop every
- * heartbeat that contains an unknown request or flag (O9).
+ * Returns the features that all nodes support. An older Holdfast version would drop every heartbeat
+ * that contains an unknown request or flag (O9).
  */
-static bool all_nodes_know_standby(const struct core *c)
+static struct connectivity get_common_features(const struct core *c)
 {
+	struct connectivity all = {.knows_standby = true, .knows_restart = true};
 	unsigned int n;
 
-	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self))
-		if (c->peers[n].header.n_peers && !connectivity_get_report(c, n).knows_standby)
-			return false;
-	return true;
+	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self)) {
+		if (!c->peers[n].header.n_peers)
+			continue;
+		all.knows_standby &= connectivity_get_report(c, n).knows_standby;
+		all.knows_restart &= connectivity_get_report(c, n).knows_restart;
+	}
+	return all;
 }
 
 void request_submit(struct core *c, const struct core_event *event)
@@ -272,7 +276,8 @@ void request_submit(struct core *c, const struct core_event *event)
 		reply_to_client(c, event->request.token, &r, split_handle_admin_confirm(c, &r));
 	} else if (!force && is_unverified_move(c, &r)) {
 		reply_to_client(c, event->request.token, &r, REPLY_STALE_REPLICA);
-	} else if (request_kind_sets_service_mode(r.kind) && !all_nodes_know_standby(c)) {
+	} else if (request_kind_sets_service_mode(r.kind) &&
+		   !get_common_features(c).knows_standby) {
 		reply_to_client(c, event->request.token, &r, REPLY_OLD_VERSION);
 	} else if (c->requests.n_queued == REQUESTS_MAX) {
 		reply_to_client(c, event->request.token, &r, REPLY_BUSY);
@@ -819,6 +824,7 @@ static void write_group_record(struct core *c, const struct request *r, uint16_t
 	record->attempt = next_attempt_number(record->attempt);
 	record->failovers = 0;
 	c->groups.entries[group].retries = 0;
+	c->groups.entries[group].restart_due = HA_TIME_ZERO;
 	records_on_desired_change(c);
 }
 
@@ -861,12 +867,13 @@ static bool depends_directly_on(const struct core *c, uint16_t dependent, uint16
 }
 
 /*
- * If `stopped` is set, marks resource `index` and its dependents as stopped in the group's record.
- * Otherwise clears that mark for the resource and its dependencies. Returns true if a mark has
- * changed.
+ * Gives `mark` to resource `index` and its dependents in the group's record. STOP_MARK_NONE applies
+ * to the resource and its dependencies instead. A restart never replaces an administrator's stop.
+ * Returns true if a mark has changed.
  */
-static bool set_resource_stop_bits(struct core *c, uint16_t index, bool stopped)
+static bool set_stop_marks(struct core *c, uint16_t index, enum stop_mark mark)
 {
+	bool stopped = mark != STOP_MARK_NONE;
 	uint16_t group = c->cfg.resources[index].group, first = c->groups.entries[group].first;
 	uint16_t end = (uint16_t)(first + c->groups.entries[group].n);
 	struct group_desired *record = &c->desired.groups[group];
@@ -880,9 +887,12 @@ static bool set_resource_stop_bits(struct core *c, uint16_t index, bool stopped)
 		for (uint16_t j = (uint16_t)(i + 1); j <= index; j++)
 			affected[i] |= affected[j] && depends_directly_on(c, j, i);
 	for (uint16_t i = first; i < end; i++) {
-		if (!affected[i] || record_stops_resource(record, i - first) == stopped)
+		enum stop_mark old = record_get_stop_mark(record, i - first);
+
+		if (!affected[i] || old == mark ||
+		    (old == STOP_MARK_ADMIN && mark == STOP_MARK_RESTART))
 			continue;
-		record_set_resource_stop(record, i - first, stopped);
+		record_set_stop_mark(record, i - first, mark);
 		changed = true;
 	}
 	return changed;
@@ -901,8 +911,8 @@ static uint8_t handle_resource_start(struct core *c, const struct request *r)
 	bool failed = on_owner && any_resource_failed_on(c, r->object, (uint16_t)(r->object + 1),
 							 record->owner);
 	for (uint16_t i = 0; !should_run && i < c->groups.entries[group].n; i++)
-		record_set_resource_stop(record, i, true);
-	if (!set_resource_stop_bits(c, r->object, false) && should_run && on_owner && !failed)
+		record_set_stop_mark(record, i, STOP_MARK_ADMIN);
+	if (!set_stop_marks(c, r->object, STOP_MARK_NONE) && should_run && on_owner && !failed)
 		return REPLY_NOTHING_TO_DO;
 	if (on_owner)
 		write_group_record(c, r, group, TARGET_ONLINE);
@@ -917,12 +927,15 @@ static uint8_t handle_resource_stop(struct core *c, const struct request *r)
 	struct group_desired *record = &c->desired.groups[group];
 	bool stuck = record->owner != NODE_NONE &&
 		     core_get_resource_state(c, r->object, record->owner) == RESOURCE_STOP_FAILED;
+	bool restarts = r->value == VALUE_RESTART && get_common_features(c).knows_restart;
 
 	if (record->target_state == TARGET_OFFLINE ||
-	    (!set_resource_stop_bits(c, r->object, true) && !stuck))
+	    (!set_stop_marks(c, r->object, restarts ? STOP_MARK_RESTART : STOP_MARK_ADMIN) &&
+	     !stuck))
 		return REPLY_NOTHING_TO_DO;
 	record->version = records_next_version(c);
 	record->request = r->id;
+	c->groups.entries[group].restart_due = HA_TIME_ZERO;
 	if (stuck) /* A new attempt retries the failed stop immediately (G15). */
 		record->attempt = next_attempt_number(record->attempt);
 	records_on_desired_change(c);
@@ -948,7 +961,7 @@ static uint8_t handle_group_start(struct core *c, const struct request *r)
 			  !is_active_on_owner(c, r->group) && r->target == NODE_NONE;
 	if (none_stopped && (in_transit || node_of_healthy_group(c, r->group) != NODE_NONE))
 		return REPLY_NOTHING_TO_DO;
-	memset(record->stopped, 0, sizeof record->stopped);
+	record_clear_stop_marks(record);
 	if (is_active_on_owner(c, r->group) &&
 	    (r->target == NODE_NONE || r->target == record->owner ||
 	     r->target == node_of_healthy_group(c, r->group)))
@@ -979,7 +992,6 @@ static uint8_t handle_group_stop(struct core *c, const struct request *r)
 		record->owner = NODE_NONE;
 	record->target = restarts ? home : (uint8_t)NODE_NONE;
 	record->cause = CAUSE_ADMIN;
-	c->groups.entries[r->group].restart_due = HA_TIME_ZERO;
 	write_group_record(c, r, r->group, TARGET_OFFLINE);
 	return REPLY_NONE;
 }

@@ -106,10 +106,11 @@ static uint16_t first_stored_resource(const struct durable_state *d, uint16_t gr
 static void remap_stopped_bits(struct core *c, const struct durable_state *d, uint16_t stored_group,
 			       uint16_t group)
 {
+	const struct group_desired *stored = &d->desired_groups[stored_group];
 	struct group_desired *record = &c->desired.groups[group];
 	uint16_t first = first_stored_resource(d, stored_group), k = 0;
 
-	memset(record->stopped, 0, sizeof record->stopped);
+	record_clear_stop_marks(record);
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		const struct core_resource_config *r = &c->cfg.resources[i];
 
@@ -118,9 +119,9 @@ static void remap_stopped_bits(struct core *c, const struct durable_state *d, ui
 		for (uint16_t j = first; j < d->n_resources && j < RESOURCES_MAX &&
 					 d->resource_groups[j] == stored_group;
 		     j++)
-			if (record_stops_resource(&d->desired_groups[stored_group], j - first) &&
-			    object_name_equal(r->name, d->resource_names[j]))
-				record_set_resource_stop(record, k, true);
+			if (object_name_equal(r->name, d->resource_names[j]))
+				record_set_stop_mark(record, k,
+						     record_get_stop_mark(stored, j - first));
 		k++;
 	}
 }

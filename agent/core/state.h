@@ -213,6 +213,7 @@ struct resource {
 	 * the start in progress takes over an instance that is already running.
 	 */
 	bool unmanaged_at_start, adopting;
+	bool probe_failed; /* Still UNMANAGED_PROBING, because a probe gave no answer (G22b). */
 	/* The resource was found running on the wrong node, and has not been stopped yet (G22). */
 	bool misplaced;
 	uint8_t failures;
@@ -427,6 +428,8 @@ struct group {
 	 * hand. `was_home`: the group was meant to run here at some time meanwhile (G37).
 	 */
 	bool hands_off, was_home;
+	/* Maintenance mode has ended, and other members may still run parts of the group (G37). */
+	bool awaits_recheck;
 	bool maintenance_logged; /* The start of maintenance mode (O8) was logged on this node. */
 	/*
 	 * The last logged reason why the group cannot be placed, and the start attempt in which it
@@ -1104,7 +1107,7 @@ struct core_groups_state {
 	 * node becomes eligible.
 	 */
 	bool start_failed;
-	/* A resource runs here that no daemon has started (G22). */
+	/* A resource runs here that no daemon has started (G22), or may run elsewhere (G37). */
 	bool has_unmanaged;
 	ha_time deadline;
 };
@@ -1280,10 +1283,44 @@ static inline bool record_stops_resource(const struct group_desired *record, uns
 	return record->stopped[i / 8] & 1U << i % 8;
 }
 
-static inline void record_set_resource_stop(struct group_desired *record, unsigned int i, bool stop)
+/* Why a resource is stopped although its group runs (G12). */
+enum stop_mark {
+	STOP_MARK_NONE,
+	STOP_MARK_RESTART, /* until the restart is complete or abandoned (G49) */
+	STOP_MARK_ADMIN,   /* until a start command */
+};
+
+static inline uint64_t restart_mark_bit(unsigned int i)
 {
-	record->stopped[i / 8] =
-		(uint8_t)((record->stopped[i / 8] & ~(1U << i % 8)) | (unsigned int)stop << i % 8);
+	return i < 64 ? 1ULL << i : 0;
+}
+
+static inline enum stop_mark record_get_stop_mark(const struct group_desired *record,
+						  unsigned int i)
+{
+	if (record->restarting & restart_mark_bit(i))
+		return STOP_MARK_RESTART;
+	return record_stops_resource(record, i) ? STOP_MARK_ADMIN : STOP_MARK_NONE;
+}
+
+/* Beyond the 64th resource of a group, STOP_MARK_RESTART is stored as STOP_MARK_ADMIN. */
+static inline void record_set_stop_mark(struct group_desired *record, unsigned int i,
+					enum stop_mark mark)
+{
+	uint8_t bit = (uint8_t)(1U << i % 8);
+
+	record->stopped[i / 8] &= (uint8_t)~bit;
+	record->restarting &= ~restart_mark_bit(i);
+	if (mark != STOP_MARK_NONE)
+		record->stopped[i / 8] |= bit;
+	if (mark == STOP_MARK_RESTART)
+		record->restarting |= restart_mark_bit(i);
+}
+
+static inline void record_clear_stop_marks(struct group_desired *record)
+{
+	memset(record->stopped, 0, sizeof record->stopped);
+	record->restarting = 0;
 }
 
 /* Whether the group must stop, either permanently or for a configuration change (C7). */

@@ -276,6 +276,17 @@ static void fail_if_disk_in_use(const struct request_context *q, uint16_t group)
 				  health_input_prereq_message(q, group, n) ?: "umount");
 }
 
+static void fail_if_probe_has_failed(const struct request_context *q, uint16_t group)
+{
+	const struct health_group *g = &q->health->groups[group];
+
+	if (g->unknown_on)
+		fail_exit(reply_code_to_string(REPLY_UNMET_PREREQ),
+			  "group %s cannot start on another node: it is unknown whether resource "
+			  "%s runs on %s. For the reason: holdfast events",
+			  g->name, g->unknown, q->config->nodes[__builtin_ctz(g->unknown_on)].name);
+}
+
 /*
  * Fails the request with a message that is specific to site commands. Returns normally if there is
  * no such message for the reply code.
@@ -462,6 +473,7 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *q
 		explain_switchover_rejection(q, c, name);
 	if (code == REPLY_UNMET_PREREQ && command_concerns_group(c)) {
 		fail_if_disk_in_use(q, c->group);
+		fail_if_probe_has_failed(q, c->group);
 		reason = health_input_prereq_message(q, c->group, c->target);
 		if (c->target < q->health->n_nodes && q->health->nodes[c->target].lacks_lease)
 			reason = "its heartbeat latency is too high to hold a lease";

@@ -289,6 +289,10 @@ static void collect_resource_health(const struct request_context *q)
 			if (node_mask_has(q->health->view.members, n) &&
 			    core_get_resource_state(q->core, i, n) == RESOURCE_STOP_FAILED)
 				group->stop_failed_on |= node_bit(n);
+		if (!group->unknown_on) {
+			group->unknown_on = core_get_failed_probes(q->core, i);
+			group->unknown = group->unknown_on ? resource->name : NULL;
+		}
 		if (group->current < config->n_nodes &&
 		    core_get_resource_state(q->core, i, group->current) == RESOURCE_STOPPING)
 			group->stopping = resource->name;

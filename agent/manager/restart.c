@@ -3,8 +3,8 @@
  * GroupRestart and ResourceRestart: a stop command followed by a start command. The manager issues
  * both, because the client may be interrupted in between, or may lose its connection when the
  * floating IP stops. Unlike a restart that a monitor triggers, these commands also restart the
- * instances of a clone on all nodes. If this node fails after the stop of a group, the coordinator
- * starts the group (G49).
+ * instances of a clone on all nodes. If this node fails after the stop, the coordinator performs
+ * the start (G49).
  */
 #include "agent/manager/request.h"
 
@@ -127,8 +127,7 @@ static struct step_result run_step(const struct restart *r, const char *method, 
 		error = varlink_client_call_more(
 			client, method,
 			json_pack("{s:s, s:s*, s:b, s:o*}", r->kind, name, "node", node, "wait",
-				  true, "restart",
-				  strcmp(method, "GroupStop") == 0 ? json_true() : NULL));
+				  true, "restart", strstr(method, "Stop") ? json_true() : NULL));
 	while (error >= 0 &&
 	       (error = varlink_client_next_reply(client, ha_time_since(deadline, clock_boottime()),
 						  &reply)) > 0) {

@@ -717,6 +717,19 @@ static void check_failover_target(const struct health_input *f, const struct hea
 			   f->nodes[g->current].name, g->name);
 }
 
+/* Reports a resource that may be running on a node, which keeps its group from starting (G22b). */
+static void check_failed_probes(const struct health_input *f, const struct health_group *g,
+				struct health_report *v)
+{
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (node_mask_has(g->unknown_on, n))
+			health_add_problem(
+				v, HEALTH_AT_RISK,
+				"it is unknown whether resource %s runs on %s, so no "
+				"node can start group %s. For the reason: holdfast events",
+				g->unknown, f->nodes[n].name, g->name);
+}
+
 /* Reports resources that were stopped by command while their group still counts as online. */
 static void check_stopped_resources(const struct health_input *f, const struct health_group *g,
 				    struct health_report *v)
@@ -924,6 +937,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 			"this node cannot write its state directory. For details: holdfast events");
 	health_check_nodes(input, ret);
 	for (uint16_t g = 0; g < input->n_groups; g++) {
+		check_failed_probes(input, &input->groups[g], ret);
 		check_stopped_resources(input, &input->groups[g], ret);
 		check_unmet_prerequisites(input, &input->groups[g], ret);
 		check_always_running_agent(&input->groups[g], ret);

@@ -138,7 +138,10 @@ struct health_group {
 	bool still_runs;      /* The resource in `stopped` may still be running. */
 	const char *stopping; /* A resource that is being stopped on the group's node, or NULL. */
 	node_mask stop_failed_on; /* members on which a resource has failed to stop */
-	node_mask late_writers;	  /* nodes that may have queued writes for a reserved disk (E16) */
+	/* A resource whose probe has failed on the members in `unknown_on` (G22b), or NULL. */
+	const char *unknown;
+	node_mask unknown_on;
+	node_mask late_writers; /* nodes that may have queued writes for a reserved disk (E16) */
 };
 
 /* The availability of a group to its clients, from best to worst. */

@@ -27,13 +27,14 @@ struct driver_run {
 	/* ID of the job that ends when the resource's last process exits; 0: none */
 	uint32_t watch_job;
 	bool stop;
-	bool role_change; /* the operation is a promotion or a demotion */
-	bool demote;	  /* with `role_change`: the operation is a demotion */
-	bool urgent;	  /* the operation is urgent because this node has lost its lease */
-	bool background;  /* a probe whose result the core is not waiting for */
-	bool probe_again; /* discard the result of this probe, and repeat it */
-	uint16_t number;  /* resource number, which is stable across reloads */
-	int exit_status;  /* of the failed program whose last output `job` is looking up */
+	bool role_change;  /* the operation is a promotion or a demotion */
+	bool demote;	   /* with `role_change`: the operation is a demotion */
+	bool urgent;	   /* the operation is urgent because this node has lost its lease */
+	bool background;   /* a probe whose result the core is not waiting for */
+	bool probe_again;  /* discard the result of this probe, and repeat it */
+	bool probe_failed; /* the last probe gave no answer, and `probe_timer` will repeat it */
+	uint16_t number;   /* resource number, which is stable across reloads */
+	int exit_status;   /* of the failed program whose last output `job` is looking up */
 };
 
 /* The local state of a clone, a resource that runs on all nodes of its group. */
@@ -107,6 +108,7 @@ struct resources {
 	uint64_t findings[RESOURCES_MAX];
 	bool logged_no_cgroups;
 	struct unmanaged_scan *unmanaged;
+	sd_event_source *probe_timer; /* NULL while no failed probe waits for its repetition */
 };
 
 static inline const struct resource_config *resources_config_at(const struct resources *r,

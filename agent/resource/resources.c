@@ -20,6 +20,7 @@
 #include <string.h>
 
 #define PROBE_TIMEOUT_US (20 * USEC_PER_SEC)
+#define PROBE_RETRY_US	 USEC_PER_SEC
 /* appended to the resource's cgroup path to give the cgroup of a probe */
 #define PROBE_CGROUP "/look"
 #define ROLE_CGROUP  "/role"
@@ -143,8 +144,41 @@ static void remember_finding(struct resources *r, uint16_t index, uint8_t result
 
 	if (result == UNMANAGED_IN_USE && *finding && *finding != hash)
 		r->ctx.log_event(EVENT_DISK_IN_USE, index, text ?: "", r->ctx.userdata);
-	if (result != RESOURCE_RESULT_UNCONFIRMED)
+	if (result != RESOURCE_RESULT_UNCONFIRMED && result != UNMANAGED_NO_PROBE)
 		*finding = result == RESOURCE_RESULT_FAILED ? 0 : hash;
+}
+
+static int on_probe_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	struct resources *r = userdata;
+
+	r->probe_timer = sd_event_source_disable_unref(r->probe_timer);
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
+		if (r->runs[i].probe_failed)
+			start_probe(r, i, false);
+	return 0;
+}
+
+/*
+ * Handles a probe that gave no answer although the core is waiting for one. The resource's state
+ * stays unknown, and the probe is repeated (G22b). A resource that cannot change shared data once
+ * another node has taken over need not hold its group back.
+ */
+static void handle_probe_failure(struct resources *r, uint16_t index, const char *text)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+
+	if (config->type->is_address || resource_is_self_fencing(config)) {
+		resources_post_found(r, index, UNMANAGED_NONE, NULL);
+		return;
+	}
+	r->runs[index].probe_failed = true;
+	resources_post_found(r, index, UNMANAGED_PROBE_FAILED, text);
+	if (!r->probe_timer &&
+	    (sd_event_add_time_relative(r->ctx.event, &r->probe_timer, CLOCK_BOOTTIME,
+					PROBE_RETRY_US, 0, on_probe_timer, r) < 0 ||
+	     sd_event_source_set_priority(r->probe_timer, r->ctx.priority) < 0))
+		log_err("out of memory; cannot repeat the probe of %s", config->name);
 }
 
 /*
@@ -171,6 +205,10 @@ static void handle_probe_result(struct resources *r, uint16_t index, uint8_t res
 	if (resources_config_at(r, index)->everywhere ||
 	    (r->runs[index].background && !unmanaged_record_probe(r->unmanaged, index, result)))
 		return;
+	if (result == RESOURCE_RESULT_UNCONFIRMED) {
+		handle_probe_failure(r, index, text);
+		return;
+	}
 	resources_post_found(r, index,
 			     result == RESOURCE_RESULT_OK ? UNMANAGED_RUNNING
 			     : result == UNMANAGED_IN_USE ? UNMANAGED_DISK_IN_USE
@@ -626,8 +664,10 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 {
 	uint32_t operation = OPERATION_PROBE | r->runs[index].number;
 	struct resource_command cmd = resources_make_command(r, index, operation);
+	bool repeated = r->runs[index].probe_failed;
 	int k;
 
+	background &= !repeated; /* the core is still waiting for an answer */
 	if (r->runs[index].operation ||
 	    (cmd.config->everywhere &&
 	     (cmd.config->type->reconcile || !r->clones[cmd.number].instance.up)))
@@ -651,10 +691,13 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	k = cmd.config->type->probe(&cmd);
 	if (k == 0)
 		return;
-	log_warning("cannot probe %s: %s; continuing", cmd.config->name, strerror(-k));
+	if (!repeated)
+		log_warning("cannot probe %s: %s", cmd.config->name, strerror(-k));
 	r->runs[index].operation = 0;
-	if (!background)
+	if (!background && k == -ENOENT) /* what would run the resource is not installed */
 		resources_post_found(r, index, UNMANAGED_NONE, NULL);
+	else if (!background)
+		handle_probe_failure(r, index, strerror(-k));
 }
 
 void resources_probe(struct resources *r, uint16_t index)
@@ -985,6 +1028,7 @@ struct resources *resources_free(struct resources *r)
 	if (!r)
 		return NULL;
 	r->unmanaged = unmanaged_scan_free(r->unmanaged);
+	(void)sd_event_source_disable_unref(r->probe_timer);
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		free(r->verifications[i]);
 	for (size_t i = 0; r->ctx.types[i]; i++)

@@ -69,7 +69,9 @@ void systemd_fail_operation(struct unit_operation *op, const char *format, ...)
 	va_start(ap, format);
 	(void)vsnprintf(text, sizeof text, format, ap);
 	va_end(ap);
-	complete_operation(op, RESOURCE_RESULT_FAILED, text);
+	/* For a probe, RESOURCE_RESULT_FAILED would mean that the unit is stopped. */
+	complete_operation(
+		op, op->probe_only ? RESOURCE_RESULT_UNCONFIRMED : RESOURCE_RESULT_FAILED, text);
 }
 
 /* ---- the connection ---- */
@@ -296,11 +298,13 @@ static void complete_stopped(struct unit_operation *op)
 {
 	_cleanup_free_ char *cgroup = TAKE_PTR(op->remaining_cgroup);
 	struct systemd *systemd = op->systemd;
+	char text[EVENT_TEXT_SIZE];
 
 	systemd->remaining_cgroup = cgroup;
+	(void)snprintf(text, sizeof text, "%s is %s", op->units[0],
+		       op->failed ? "failed" : "inactive");
 	if (op->probe_only)
-		systemd_fail_operation(op, "%s is %s", op->units[0],
-				       op->failed ? "failed" : "inactive");
+		complete_operation(op, RESOURCE_RESULT_FAILED, text);
 	else
 		complete_operation(op, RESOURCE_RESULT_OK, NULL);
 	systemd->remaining_cgroup = NULL;
@@ -427,10 +431,6 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 
 	(void)error;
 	op->call = sd_bus_slot_unref(op->call);
-	if (e && op->probe_only) {
-		complete_operation(op, RESOURCE_RESULT_UNCONFIRMED, NULL);
-		return 0;
-	}
 	if (e) {
 		systemd_fail_operation(op, "%s: %s", op->unit, e->message ? e->message : e->name);
 		return 0;

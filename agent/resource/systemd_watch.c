@@ -253,7 +253,8 @@ static int on_reconnect_timer(sd_event_source *, uint64_t, void *userdata)
 		r = subscribe_to_unit(watch);
 	if (r < 0)
 		systemd_schedule_reconnect(systemd);
-	else if (systemd->config.changed)
+	/* Without a connection the probes fail, and the state of the units is unknown (G22b). */
+	if (systemd->config.changed)
 		systemd->config.changed(NULL, systemd->config.userdata);
 	return 0;
 }

@@ -6,9 +6,11 @@
 #include "agent/resource/systemd.h"
 #include "agent/resource/types.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/xattr.h>
+#include <systemd/sd-daemon.h>
 
 #define DESCRIPTORS_INSPECTED 128
 
@@ -250,12 +252,20 @@ static int probe_unit(const struct resource_command *cmd)
 	const struct resource_context *ctx = resources_get_context(cmd->resources);
 	char program[PATH_MAX] = "", errmsg[EVENT_TEXT_SIZE] = "";
 	const struct unit_priv *priv = cmd->priv;
+	int r;
 
 	update_unit_watch(cmd);
 	/* Configure the lease filter in systemd now, so that this does not delay a later start. */
 	if (priv->isolated && ctx->get_lease_filter(program, errmsg, ctx->userdata) >= 0)
-		return systemd_probe_isolated_unit(cmd->state, cmd->operation, priv->unit, program);
-	return systemd_probe_unit(cmd->state, cmd->operation, priv->unit);
+		r = systemd_probe_isolated_unit(cmd->state, cmd->operation, priv->unit, program);
+	else
+		r = systemd_probe_unit(cmd->state, cmd->operation, priv->unit);
+	if (r >= 0)
+		return r;
+	/* systemd runs units without the bus too. Only a machine without systemd runs none. */
+	if (sd_booted() == 0)
+		return -ENOENT;
+	return r == -ENOENT ? -ENOTCONN : r;
 }
 
 static void add_footprint_options(const struct resource_config *, const void *state,

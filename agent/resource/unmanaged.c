@@ -34,12 +34,18 @@ uint8_t unmanaged_probe_result(const struct resource_type *type, const struct pr
 					  [RESOURCE_PROBE_RUNNING] = RESOURCE_RESULT_OK,
 					  [RESOURCE_PROBE_STOPPED] = RESOURCE_RESULT_FAILED,
 					  [RESOURCE_PROBE_IN_USE] = UNMANAGED_IN_USE};
+	uint8_t result;
 
-	/* A program that could not run or was killed has not confirmed a stop. */
-	if (end->outcome != PROC_EXITED)
+	/* With an exit status, the process was created but could not execute the program. */
+	if (end->outcome == PROC_NOT_RUN && end->code)
+		return UNMANAGED_NO_PROBE;
+	if (end->outcome != PROC_EXITED || end->aborted)
 		return RESOURCE_RESULT_UNCONFIRMED;
-	return type->evaluate_probe ? results[type->evaluate_probe(end)]
-				    : resource_result_from_exit(end);
+	result = type->evaluate_probe ? results[type->evaluate_probe(end)]
+				      : resource_result_from_exit(end);
+	/* Such an agent answers "unknown" only if it does not implement the probe. */
+	return result == RESOURCE_RESULT_UNCONFIRMED && type->untrusted_probe ? UNMANAGED_NO_PROBE
+									      : result;
 }
 
 static uint16_t count_resources(const struct unmanaged_scan *o)
@@ -182,7 +188,7 @@ bool unmanaged_record_probe(struct unmanaged_scan *o, uint16_t index, uint8_t re
 	    !get_resource_config(o, index)->type->probe_on_mount_change &&
 	    o->found_running[index] < DOUBLINGS)
 		o->found_running[index]++;
-	return result != RESOURCE_RESULT_UNCONFIRMED;
+	return result != RESOURCE_RESULT_UNCONFIRMED && result != UNMANAGED_NO_PROBE;
 }
 
 /* ---- life cycle ---- */

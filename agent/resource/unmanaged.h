@@ -20,9 +20,11 @@ bool unmanaged_record_probe(struct unmanaged_scan *others, uint16_t index, uint8
 
 /*
  * unmanaged_probe_result() converts the exit of a probe program to an enum resource_result, or to
- * this additional value if the probe found the disk in use.
+ * one of these additional values. RESOURCE_RESULT_UNCONFIRMED means that the probe has failed.
  */
-#define UNMANAGED_IN_USE UINT8_MAX
+#define UNMANAGED_IN_USE UINT8_MAX /* the disk is in use */
+/* The program is not installed or has no probe, so a repetition would not tell more. */
+#define UNMANAGED_NO_PROBE (UINT8_MAX - 1)
 uint8_t unmanaged_probe_result(const struct resource_type *type, const struct proc_result *end);
 
 #endif

@@ -149,6 +149,10 @@ static void evaluate_stage_result(const struct resource_config *config, struct v
 		   end->code == FOOTPRINT_PRESENT) {
 		v->result = RESOURCE_RESULT_OK;
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
+	} else if (v->stage == STAGE_PROBE && !proc_succeeded(end)) {
+		v->result = RESOURCE_RESULT_UNCONFIRMED;
+		(void)snprintf(v->text, sizeof v->text,
+			       "cannot list the mounts and addresses: %.50s", end->text);
 	} else if (v->stage == STAGE_BEFORE && v->aborted) {
 		v->result = RESOURCE_RESULT_TIMEOUT;
 		(void)snprintf(v->text, sizeof v->text,

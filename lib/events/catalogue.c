@@ -507,6 +507,9 @@ static const struct event_info catalogue[] = {
 	{EVENT_QUEUEING_FAILED, EVENT_ERROR, "queueing-failed", {NULL},
 	 "{origin} cannot change the multipath queueing of disk {resource}{text}. Retrying. "
 	 "Check that multipathd is running on that node"},
+	{EVENT_RESOURCE_UNKNOWN, EVENT_WARNING, "resource-unknown", {"operation", "duration"},
+	 "cannot tell whether resource {resource} is running on {node}{text}. Group {group} is not "
+	 "started on any node until a probe succeeds"},
 	{EVENT_MONITOR_UNRELIABLE, EVENT_WARNING, "monitor-unreliable", {NULL},
 	 "the resource agent reports {resource} as running on {node} right after a "
 	 "successful stop, so a crash of the service may go unnoticed{text}. Check the agent's "
@@ -576,6 +579,9 @@ static const struct event_info catalogue[] = {
 	 "{node}{text}"},
 	{EVENT_RESTART_RESUMED, EVENT_NOTICE, "restart-resumed", {NULL},
 	 "starting group {group}, because {node} has not completed the restart that it "
+	 "began{text}"},
+	{EVENT_RESOURCE_RESTART_RESUMED, EVENT_NOTICE, "resource-restart-resumed", {NULL},
+	 "starting resource {resource}, because {node} has not completed the restart that it "
 	 "began{text}"},
 	{EVENT_ALERT_SENT, EVENT_INFO, "alert-sent", {"0 problem, 1 recovery"},
 	 "{origin} sent {0?an alert|a recovery notice}{text}"},

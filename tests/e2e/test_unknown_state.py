@@ -24,6 +24,13 @@ start) trap '' HUP; setsid sleep 7001 >/dev/null 2>&1 & ;;
 stop) pkill -xf 'sleep 7001' || true ;;
 esac
 """
+# The service ignores SIGTERM, and the stop program does not wait for it.
+SLOW_EXIT = """#!/bin/sh
+case $1 in
+start) trap '' HUP TERM; setsid sleep 7001 >/dev/null 2>&1 & ;;
+stop) touch /var/lib/stopped ;;
+esac
+"""
 EXEC = '{ name = "svc"; type = "exec"; start = [ "/opt/svc", "start" ]; '
 EXEC += 'stop = [ "/opt/svc", "stop" ]; }'
 # The database notes whether its application was still running when it was told to stop.
@@ -146,6 +153,41 @@ def test_unit_started_on_the_standby_after_a_restart_of_dbus(c):
     c.wait('the second copy to be stopped', lambda: c.nodes_with(7002) == ['n2'])
 
 
+def test_service_is_moved_by_hand_in_maintenance_mode(c):
+    c.create(EXEC)
+    c.run('n1', 'holdfast maintenance on; /opt/svc stop')
+    c.run('n2', 'systemd-run -p KillMode=process /opt/svc start')
+    c.wait('the copy on n2', lambda: c.nodes_with(7001) == ['n2'])
+    c.run('n1', 'holdfast maintenance off')
+    c.wait('the restart on n1', lambda: 'n1' in c.nodes_with(7001))
+    assert c.nodes_with(7001) == ['n1']
+
+
+def test_unit_is_unknown_while_the_bus_is_down(c):
+    c.create(unit('db.service'))
+    c.run('n1', 'holdfast group stop g --wait')
+    c.run('n2', 'systemctl mask --runtime --now dbus.socket dbus.service; systemctl start db')
+    c.wait(
+        'the status to report the failed probe',
+        lambda: 'unknown whether resource db runs on n2' in str(c.status('n3')['verdict']),
+    )
+    c.run('n1', 'holdfast group start g --no-wait')
+    c.run('n2', 'systemctl unmask --runtime dbus.socket dbus.service; systemctl start dbus')
+    c.wait_online('n2')
+    assert c.nodes_with(7002) == ['n2']
+
+
+def test_helper_is_killed_while_a_stopped_service_exits(c):
+    c.create(EXEC)
+    c.run('n1', 'holdfast group stop g --wait')
+    c.write('n1', '/opt/svc', SLOW_EXIT)
+    c.run('n1', 'holdfast group start g n1 --wait; holdfast group move g n2 --no-wait')
+    c.wait('the stop program to end', c.path('n1', '/var/lib/stopped').exists)
+    c.run('n1', 'pkill -KILL -x holdfast-exec')
+    c.wait('the start on n2', lambda: 'n2' in c.nodes_with(7001))
+    assert c.nodes_with(7001) == ['n2']
+
+
 def test_disk_stays_in_use_on_the_standby(use_cluster):
     c = use_cluster(Services())
     c.add_disk('/dev/shared')
@@ -196,15 +238,17 @@ def test_ocf_address_started_on_the_standby_is_polled(c):
     c.wait('its removal', lambda: '10.0.0.100/' not in c.run('n2', 'ip address'), 150)
 
 
-def test_node_dies_during_a_group_restart(c):
+@pytest.mark.parametrize('what', ['group restart g', 'resource restart app'])
+def test_node_dies_during_a_restart(c, what):
     c.create(unit('app.service'))
     c.path('n1', '/etc/systemd/system/app.service').write_text(
         UNITS['app.service'].replace('sleep 1', 'sleep 7007')
     )
-    c.run('n1', 'systemctl daemon-reload; systemd-run holdfast group restart g')
+    c.run('n1', f'systemctl daemon-reload; systemd-run holdfast {what}')
     c.wait('the stop to begin', lambda: c.copies(7007))
     c.die('n1')
     c.wait_group('n3', 'g', current=['n2'])
+    c.wait_for('n2', 'systemctl is-active app')
 
 
 def test_restart_of_holdfast_in_maintenance_mode(c):

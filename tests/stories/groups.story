@@ -23,6 +23,36 @@ story a resource stops with its dependents and starts with its dependencies
 	no event GROUP_FAILED
 	request RESOURCE_STOP of r4 -> BAD_TARGET
 
+define $n stops $r for a restart: $n requests RESOURCE_STOP of $r with value=VALUE_RESTART -> ACCEPTED
+
+story the coordinator completes a resource restart whose node has died (G49)
+	started; n0 stops r0 for a restart; n0 runs none of r0 r1
+	power off n0; within 3s n1 runs r0 r1; event RESOURCE_RESTART_RESUMED once
+
+story the coordinator completes a resource restart whose start command never comes (G49)
+	started; n2 stops r0 for a restart; wait 9s; n0 runs none of r0 r1
+	within 2s n0 runs r0 r1; event RESOURCE_RESTART_RESUMED once
+
+story the coordinator starts the dependents if a restart ends after the first start (G49)
+	started; n2 stops r0 for a restart; n2 requests RESOURCE_START of r0 -> ACCEPTED
+	not n0 runs r1; power off n2; within 3s n0 runs r0 r1
+
+story a resource restart survives a reboot of all nodes (G49)
+	started; n2 stops r0 for a restart; power off all; boot all; within 5s n0 runs r0 r1
+
+story an abandoned restart does not start a resource that was stopped before it (G49)
+	started; request RESOURCE_STOP of r1 -> ACCEPTED; n2 stops r0 for a restart
+	within 11s n0 runs r0; during 12s not n0 runs r1
+
+story a stop command cancels a resource restart (G49)
+	started; n2 stops r0 for a restart; request RESOURCE_STOP of r0 -> ACCEPTED
+	during 12s n0 runs none of r0 r1; no event RESOURCE_RESTART_RESUMED
+
+story an abandoned resource restart waits for the end of maintenance mode (G49)
+	started; n2 stops r0 for a restart; request CLUSTER_SUSPEND -> ACCEPTED
+	during 12s n0 runs none of r0 r1
+	request CLUSTER_RESUME -> ACCEPTED; within 11s n0 runs r0 r1
+
 story one resource of a stopped group is started
 	two groups on 3 nodes; give g0 autostart=no; start all
 	g0.desired.target_state = TARGET_OFFLINE

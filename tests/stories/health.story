@@ -347,6 +347,10 @@ story a standby cannot stop a resource of a running group
 	two nodes that fence; set g0.current=n0 g0.stop_failed_on={n1}
 	it is AT_RISK with "could not be stopped on n1 and may be active on two nodes"
 
+story a probe fails on the standby (G22b)
+	two nodes that fence; set g0.current=n0 g0.unknown="db" g0.unknown_on={n1}
+	it is AT_RISK with "unknown whether resource db runs on n1"
+
 story the core has found an internal inconsistency
 	two nodes that fence; set invariant_violated=yes
 	it is DEGRADED with "has found an internal inconsistency"

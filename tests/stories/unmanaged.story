@@ -37,6 +37,32 @@ story after maintenance, no stop runs beside a group that has kept its node (G37
 	n0 requests CLUSTER_SUSPEND -> ACCEPTED; n0 requests CLUSTER_RESUME -> ACCEPTED
 	wait 1s; no event RESOURCE_STOPPING
 
+define r1 was stopped by hand on n0 and needs $recheck
+	cluster of 3; give r1 recheck=RECHECK_$recheck; boot all; within 10s g0 on n0
+	n0 requests CLUSTER_SUSPEND -> ACCEPTED; n0 gets RESOURCE_LOST resource=r1 text="exited"
+	wait 1s; clear starts
+
+story after maintenance, the owner restarts a service only when other copies have stopped (G37)
+	r1 was stopped by hand on n0 and needs PROBE; set slow[n1]={r1}
+	n0 requests CLUSTER_RESUME -> ACCEPTED; n2 does not find r1; during 1s starts = 0
+	n1 finds r1 RUNNING; during 300ms starts = 0
+	r1 succeeds on n1; within 1s n0.r1 = RESOURCE_ONLINE
+
+story after maintenance, a lost service without a probe is first stopped on the standbys (G37)
+	r1 was stopped by hand on n0 and needs STOP; set slow[n1]={r1}
+	n0 requests CLUSTER_RESUME -> ACCEPTED; during 300ms starts = 0
+	r1 succeeds on n1; within 1s n0.r1 = RESOURCE_ONLINE
+
+story a failed probe holds the group back until a probe succeeds (G22b)
+	cluster of 3; n2 probes r1; n2 finds r1 PROBE_FAILED; during 10s g0 nowhere
+	n2 probes r1; n2 finds r1 PROBE_FAILED; event RESOURCE_UNKNOWN once
+	n2.r1 = RESOURCE_UNKNOWN
+	n2 does not find r1; within 1s g0 on n0; n2.r1 = RESOURCE_OFFLINE
+
+story a failed probe on a standby does not stop the group (G22b)
+	nothing is found, and g0 starts; n1 probes r1; n1 finds r1 PROBE_FAILED; during 5s g0 on n0
+	n0 requests GROUP_MOVE of g0 to n2 -> UNMET_PREREQ
+
 story the only running instance is adopted
 	at their start the nodes find NONE NONE RUNNING; event RESOURCE_FOUND once
 	wait 10s; g0 on n2; n_stopped = 0

@@ -7,6 +7,7 @@
  * this header after cmocka.
  */
 
+#include "include/record_codec.h"
 #include "include/hb.h"
 #include "include/request.h"
 #include "tests/unit/test.h"
@@ -288,6 +289,9 @@ static inline void rng_groups(struct rng *rng, const struct hb_limits *limits,
 		intent->attempt = (uint8_t)rng_next(rng);
 		intent->failovers = (uint8_t)rng_next(rng);
 		rng_stopped(rng, limits, intent->stopped);
+		intent->restarting = intent->attempt % 4 || stopped_bitmap_length(intent) > 56
+					     ? 0
+					     : intent->stopped[0];
 		actual->since.us = rng_number(rng);
 		actual->state = (uint8_t)rng_below(rng, GROUP_STATE_COUNT_);
 		actual->failed_attempt = (uint8_t)rng_next(rng);

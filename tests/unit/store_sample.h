@@ -66,6 +66,7 @@ static inline void sample_remaining_state(struct sample_random *random, struct d
 		row->failovers = (uint8_t)sample_next(random);
 		for (unsigned int k = 0; k < bytes; k++)
 			row->stopped[k] = (uint8_t)sample_next(random);
+		row->restarting = row->failovers % 4 || bytes > 56 ? 0 : row->stopped[0];
 	}
 	for (unsigned int i = 0; i < state->n_nodes; i++) {
 		state->desired_nodes[i].power =

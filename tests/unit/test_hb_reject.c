@@ -307,6 +307,7 @@ static const char *corrupt_record_field(unsigned int i, struct sample *s)
 	CORRUPTION(rows->desired_nodes[2].target_state = TARGET_STATE_COUNT_);
 	CORRUPTION(rows->desired_nodes[0].power = POWER_ACTION_COUNT_);
 	CORRUPTION(rows->desired_groups[1].stopped[0] = 1U << SMALL_LIMITS.n_resources);
+	CORRUPTION(rows->desired_groups[1].restarting = 1U << 8);
 	CORRUPTION(rows->desired_groups[1].stopped[63] = 1);
 	CORRUPTION(rows->observed_monitors[3].status = MONITOR_STATUS_COUNT_);
 	CORRUPTION(rows->desired_monitors[0].version.epoch = EPOCH_MAX);

@@ -146,8 +146,10 @@ TEST(roundtrip_fullest)
 
 	rng_heartbeat(&rng, &LARGEST, true, &rows, &v);
 	v.header.request = (struct request){.kind = REQUEST_NODE_STOP};
-	for (unsigned int i = 0; i < GROUPS_MAX; i++)
-		memset(rows.desired_groups[i].stopped, 0xff, sizeof rows.desired_groups[i].stopped);
+	for (unsigned int i = 0; i < GROUPS_MAX; i++) {
+		memset(rows.desired_groups[i].stopped, 0xff, RESOURCES_MAX / 8);
+		rows.desired_groups[i].restarting = 0;
+	}
 	for (unsigned int i = 0; i < MONITORS_MAX; i++) {
 		rows.desired_monitors[i].version.epoch = 1;
 		rows.observed_monitors[i].restarts = 1;
@@ -179,8 +181,10 @@ static void make_realistic(const struct hb_limits *limits, struct heartbeat_reco
 	rng_heartbeat(&rng, limits, false, rows, v);
 	v->header.request = (struct request){};
 	v->header.n_replies = 0;
-	for (unsigned int i = 0; i < limits->n_groups; i++)
-		memset(rows->desired_groups[i].stopped, 0, sizeof rows->desired_groups[i].stopped);
+	for (unsigned int i = 0; i < limits->n_groups; i++) {
+		memset(rows->desired_groups[i].stopped, 0, RESOURCES_MAX / 8);
+		rows->desired_groups[i].restarting = 0;
+	}
 	for (unsigned int i = 0; i < limits->n_monitors; i++) {
 		rows->desired_monitors[i] = (struct monitor_desired){};
 		rows->observed_monitors[i] = (struct monitor_observed){.status = MONITOR_NORMAL};

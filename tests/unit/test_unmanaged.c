@@ -164,6 +164,29 @@ TEST(probe_results_are_reported, setup, teardown)
 	assert_int_equal(f->n_reports, 3); /* an unconfirmed result is not reported */
 }
 
+TEST(failed_probe_is_repeated, setup, teardown)
+{
+	open_resources();
+	assert_true(wait_for_probe());
+	resources_report_result(f->resources, f->operation, RESOURCE_RESULT_FAILED, NULL);
+	resources_probe(f->resources, 0);
+	resources_report_result(f->resources, f->operation, RESOURCE_RESULT_UNCONFIRMED, NULL);
+	assert_int_equal(f->found, UNMANAGED_PROBE_FAILED);
+	for (unsigned int before = f->n_probes; f->n_probes == before;)
+		assert_true(sd_event_run(f->loop, 10 * USEC_PER_SEC) > 0);
+	resources_report_result(f->resources, f->operation, RESOURCE_RESULT_FAILED, NULL);
+	assert_int_equal(f->found, UNMANAGED_NONE);
+}
+
+TEST(lost_program_differs_from_missing_program)
+{
+	const struct proc_result lost = {.outcome = PROC_NOT_RUN},
+				 missing = {.outcome = PROC_NOT_RUN, .code = 127};
+
+	assert_int_equal(unmanaged_probe_result(&fake_type, &lost), RESOURCE_RESULT_UNCONFIRMED);
+	assert_int_equal(unmanaged_probe_result(&fake_type, &missing), UNMANAGED_NO_PROBE);
+}
+
 TEST(running_resource_is_not_probed, setup, teardown)
 {
 	_cleanup_close_ int marker_dir = run_marker_open_dir(f->directory);

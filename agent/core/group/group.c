@@ -436,6 +436,7 @@ static void begin_resource_operation(struct core *c, uint16_t index, uint8_t sta
 	r->adopting = state == RESOURCE_STARTING && r->unmanaged == UNMANAGED_RUNNING;
 	r->state = state;
 	r->unmanaged = UNMANAGED_NONE;
+	r->probe_failed = false;
 	r->operation = core_next_operation_id(c);
 	r->killed = false;
 	r->started = c->now;
@@ -1028,7 +1029,8 @@ static void start_group_resources(struct core *c, uint16_t group)
 		if (r->state == RESOURCE_START_FAILED && !r->failure_ignored)
 			stop_with_dependents(c, g, i);
 		else if ((r->state == RESOURCE_OFFLINE || r->state == RESOURCE_STOP_FAILED) &&
-			 are_dependencies_running(c, i) && replica_prepare_promotion(c, i))
+			 !g->awaits_recheck && are_dependencies_running(c, i) &&
+			 replica_prepare_promotion(c, i))
 			start_resource(c, i);
 	}
 }
@@ -1138,7 +1140,8 @@ static void publish_observed_state(struct core *c)
 	}
 	c->groups.has_unmanaged = false;
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++)
-		c->groups.has_unmanaged |= local->groups[i].unmanaged == UNMANAGED_RUNNING;
+		c->groups.has_unmanaged |= local->groups[i].unmanaged == UNMANAGED_RUNNING ||
+					   c->groups.entries[i].awaits_recheck;
 	c->groups.deadline = HA_TIME_NEVER;
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		/*

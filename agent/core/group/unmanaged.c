@@ -19,6 +19,18 @@ static void log_unmanaged_change(struct core *c, uint16_t index, uint8_t previou
 		core_set_event_text(core_log_resource_event(c, EVENT_DISK_IN_USE, index), text);
 }
 
+/* The resource keeps counting as being probed, which holds its group back (G22b). */
+static void on_probe_failed(struct core *c, uint16_t index, const char *text)
+{
+	struct resource *r = &c->groups.resources[index];
+
+	if (r->state != RESOURCE_OFFLINE || r->unmanaged != UNMANAGED_PROBING || r->probe_failed)
+		return;
+	r->probe_failed = true;
+	core_set_event_text(core_log_resource_event(c, EVENT_RESOURCE_UNKNOWN, index), text);
+	core_set_pending(c, TODO_GROUPS);
+}
+
 void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
 {
 	uint16_t i = event->unmanaged.resource;
@@ -26,8 +38,12 @@ void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
 	struct resource *r;
 	uint8_t previous;
 
-	if (i >= c->cfg.n_resources || state > UNMANAGED_STANDBY)
+	if (i >= c->cfg.n_resources || state > UNMANAGED_PROBE_FAILED)
 		return;
+	if (state == UNMANAGED_PROBE_FAILED) {
+		on_probe_failed(c, i, event->unmanaged.text);
+		return;
+	}
 	r = &c->groups.resources[i];
 	/* For a clone instance, the report only says whether it runs as a standby (G47). */
 	if (state == UNMANAGED_STANDBY || r->standby) {
@@ -48,13 +64,27 @@ void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
 			? local_hb(c)->mode == NODE_MODE_STARTING
 			: r->unmanaged_at_start && r->unmanaged == UNMANAGED_PROBING;
 	r->unmanaged = state;
+	r->probe_failed = false;
 	log_unmanaged_change(c, i, previous, event->unmanaged.text);
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 }
 
+/* Whether the owner has lost the resource. An administrator may have moved it by hand. */
+static bool is_lost_on_owner(const struct core *c, uint16_t group, uint16_t index)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	uint8_t state;
+
+	if (record->owner == NODE_NONE || record->target_state != TARGET_ONLINE ||
+	    record_stops_resource(record, index - c->groups.entries[group].first))
+		return false;
+	state = c->peers[record->owner].resources[index].state;
+	return state != RESOURCE_ONLINE && state != RESOURCE_STARTING;
+}
+
 /*
  * Makes the state of the group's stopped resources unknown. A resource without a probe is stopped
- * only if `may_stop` is set.
+ * only where the group does not run, and only if `may_stop` is set or the owner has lost it.
  */
 static void recheck_resources(struct core *c, uint16_t group, bool may_stop)
 {
@@ -69,7 +99,8 @@ static void recheck_resources(struct core *c, uint16_t group, bool may_stop)
 			continue;
 		if (recheck == RECHECK_PROBE)
 			r->unmanaged = UNMANAGED_PROBING;
-		else if (recheck == RECHECK_STOP && may_stop)
+		else if (recheck == RECHECK_STOP && !g->run &&
+			 (may_stop || is_lost_on_owner(c, group, i)))
 			r->state = RESOURCE_UNKNOWN;
 		else
 			continue;
@@ -77,6 +108,19 @@ static void recheck_resources(struct core *c, uint16_t group, bool may_stop)
 	}
 	if (any)
 		core_log_group(c, EVENT_GROUP_RECHECK, group, c->self);
+}
+
+/* Whether all other members have seen the end of maintenance mode, and run nothing of the group. */
+static bool have_members_rechecked(struct core *c, uint16_t group)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(c->self)) {
+		if (c->peers[n].groups[group].state != GROUP_OFFLINE ||
+		    c->peers[n].groups[group].unmanaged != UNMANAGED_NONE)
+			return false;
+	}
+	return placement_members_in_sync(c);
 }
 
 void unmanaged_track_maintenance(struct core *c, uint16_t group)
@@ -95,11 +139,15 @@ void unmanaged_track_maintenance(struct core *c, uint16_t group)
 	 * A stop program may touch what the owner uses, so it is run only if the group has no
 	 * owner, or where the administrator had reason to start the service.
 	 */
-	if (was_hands_off && !g->run && placement_group_lists_node(c, group, c->self))
+	if (was_hands_off && placement_group_lists_node(c, group, c->self))
 		recheck_resources(c, group,
 				  record->target_state == TARGET_ONLINE &&
 					  (record->owner == NODE_NONE || g->was_home));
 	g->was_home = false;
+	/* The coordinator waits for the members only before a new assignment. */
+	g->awaits_recheck =
+		record->owner == c->self &&
+		(was_hands_off || (g->awaits_recheck && !have_members_rechecked(c, group)));
 }
 
 uint8_t unmanaged_group_state(const struct core *c, uint16_t group)

@@ -276,7 +276,7 @@ void connectivity_update_report(struct core *c)
 	uint8_t summary;
 
 	s->local.checks_paths = true;
-	s->local.knows_standby = true;
+	s->local.knows_standby = s->local.knows_restart = true;
 	s->local.arbiter = (uint8_t)evaluate_arbiter_reach(c);
 	update_cut_off_groups(c);
 	detect_lease_starvation(c);

@@ -318,6 +318,7 @@ static bool restore_stop_marks(struct group_desired *local, const struct group_d
 		changed |= (peer->stopped[i] & ~local->stopped[i]) != 0;
 		local->stopped[i] |= peer->stopped[i];
 	}
+	local->restarting |= peer->restarting;
 	return changed;
 }
 

@@ -3,7 +3,7 @@
  * Groups that are paused for a configuration change (C7). The client that applies the configuration
  * may die at any moment, so the cluster itself detects the end of the pause, from the staged
  * configuration that each member reports. For the same reason, the cluster completes the restart of
- * a group (G49).
+ * a group or resource (G49).
  */
 #include "agent/core/state.h"
 
@@ -13,7 +13,7 @@
  * configuration.
  */
 #define APPLY_LIMIT_US 60000000ULL
-/* How long a group that has stopped for a restart waits for the start command. */
+/* How long a group or resource that has stopped for a restart waits for the start command. */
 #define RESTART_WAIT_US (10 * USEC_PER_SEC)
 
 bool config_pause_may_begin(const struct core *c)
@@ -85,24 +85,72 @@ static bool has_stop_ended(const struct core *c, uint16_t group)
 	return true;
 }
 
-bool restart_complete_if_abandoned(struct core *c, uint16_t group)
+/*
+ * Returns the first resource that waits for the second half of its restart, or UINT16_MAX. None
+ * waits as long as a member is still stopping one of them. The start commands come one by one, so
+ * none waits either while a member is starting a resource of the group.
+ */
+static uint16_t find_resource_awaiting_restart(const struct core *c, uint16_t group)
 {
-	struct group_desired *record = &c->desired.groups[group];
+	const struct group_desired *record = &c->desired.groups[group];
+	const struct group *g = &c->groups.entries[group];
+	uint16_t found = UINT16_MAX;
+	unsigned int n;
+
+	if (!record->restarting || record->target_state != TARGET_ONLINE ||
+	    group_in_maintenance_mode(c, group))
+		return UINT16_MAX;
+	for (uint16_t k = g->n; k-- > 0;) {
+		bool marked = record_get_stop_mark(record, k) == STOP_MARK_RESTART;
+
+		node_mask_for_each (n, local_hb(c)->installed.members) {
+			uint8_t state = c->peers[n].resources[g->first + k].state;
+
+			if (marked ? state != RESOURCE_OFFLINE : state == RESOURCE_STARTING)
+				return UINT16_MAX;
+		}
+		if (marked)
+			found = (uint16_t)(g->first + k);
+	}
+	return found;
+}
+
+/* Whether the start command is overdue, or its node is gone. `waits`: the stop has ended. */
+static bool is_restart_abandoned(struct core *c, uint16_t group, bool waits)
+{
 	ha_time *due = &c->groups.entries[group].restart_due;
 
-	if (!record_awaits_restart(record) || !has_stop_ended(c, group)) {
+	if (!waits) {
 		*due = HA_TIME_ZERO;
 		return false;
 	}
 	if (!due->us)
 		*due = ha_time_add(c->now, RESTART_WAIT_US);
-	if (is_requesting_daemon_member(c, &record->request) && !ha_time_reached(*due, c->now)) {
-		c->placement.deadline = ha_time_min(c->placement.deadline, *due);
+	if (!is_requesting_daemon_member(c, &c->desired.groups[group].request) ||
+	    ha_time_reached(*due, c->now))
+		return true;
+	c->placement.deadline = ha_time_min(c->placement.deadline, *due);
+	return false;
+}
+
+bool restart_complete_if_abandoned(struct core *c, uint16_t group)
+{
+	struct group_desired *record = &c->desired.groups[group];
+	bool whole = record_awaits_restart(record) && has_stop_ended(c, group);
+	uint16_t resource = find_resource_awaiting_restart(c, group);
+
+	if (!is_restart_abandoned(c, group, whole || resource != UINT16_MAX))
 		return false;
-	}
 	record->version = records_next_version(c);
-	record->target_state = TARGET_ONLINE;
-	record->attempt = next_attempt_number(record->attempt);
-	core_log_group(c, EVENT_RESTART_RESUMED, group, record->request.node);
+	for (uint16_t k = 0; k < c->groups.entries[group].n; k++)
+		if (record_get_stop_mark(record, k) == STOP_MARK_RESTART)
+			record_set_stop_mark(record, k, STOP_MARK_NONE);
+	if (whole) {
+		record->target_state = TARGET_ONLINE;
+		record->attempt = next_attempt_number(record->attempt);
+	}
+	core_log_group(c, whole ? EVENT_RESTART_RESUMED : EVENT_RESOURCE_RESTART_RESUMED, group,
+		       record->request.node)
+		->resource = resource;
 	return true;
 }

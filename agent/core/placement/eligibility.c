@@ -142,9 +142,25 @@ node_mask placement_disk_in_use_nodes(const struct core *c, uint16_t group)
 	return mask;
 }
 
+/* Whether a failed probe on some member would keep the group from starting again (G22b). */
+static bool has_failed_probe(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+	bool probing = false;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		probing |= c->peers[n].groups[group].unmanaged == UNMANAGED_PROBING;
+	for (uint16_t i = g->first; probing && i < g->first + g->n; i++)
+		if (core_get_failed_probes(c, i))
+			return true;
+	return false;
+}
+
 bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned int node)
 {
 	return lacks_prerequisite(c, group, node) || placement_disk_in_use_nodes(c, group) ||
+	       has_failed_probe(c, group) ||
 	       c->peers[node].groups[group].unmet_prereq == PREREQ_NO_LINK;
 }
 

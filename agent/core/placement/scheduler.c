@@ -124,11 +124,7 @@ static bool had_time_to_report_unmanaged(struct core *c, unsigned int n)
 	return false;
 }
 
-/*
- * Whether the members' reports can be trusted: each member has accepted this view and has the same
- * desired records as this node, and all its observed records have arrived (N3).
- */
-static bool are_members_in_sync(struct core *c)
+bool placement_members_in_sync(struct core *c)
 {
 	unsigned int n;
 
@@ -721,8 +717,8 @@ static node_mask node_bit_or_empty(uint8_t node)
 }
 
 /*
- * Makes one pass over all groups. `in_sync` is the result of are_members_in_sync(). Returns true if
- * a record has changed.
+ * Makes one pass over all groups. `in_sync` is the result of placement_members_in_sync(). Returns
+ * true if a record has changed.
  */
 static bool schedule_all_groups(struct core *c, bool in_sync)
 {
@@ -802,7 +798,7 @@ void scheduler_place_groups(struct core *c)
 		clear_in_transit_flags(c);
 		return;
 	}
-	bool in_sync = are_members_in_sync(c);
+	bool in_sync = placement_members_in_sync(c);
 	if (!check_startup_wait_done(c))
 		return;
 	if (!c->desired.recommitted) {
