@@ -268,6 +268,7 @@ void invariant_check_actions(struct world *w, struct node *n)
 			invariant_on_departure(w, n);
 		ops_check_logged_event(w, n, &a->event);
 		invariant_record_placement(w, n, &a->event);
+		sim_resource_on_logged_event(w, n, &a->event);
 		if (a->event.id == EVENT_LEASE_VALID) {
 			sim_fence_on_lease_start(n, &a->event);
 			sim_fence_restore_storage(w, n);

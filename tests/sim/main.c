@@ -30,6 +30,7 @@ static const char usage[] =
 	"  --storage        with --fence: the devices cut off storage, and the node keeps running\n"
 	"  --lying          with --fence: some devices are connected to something else\n"
 	"  --enabled        programs also run since the boot of each node, as systemd starts them\n"
+	"  --by-hand        an administrator starts and stops programs in maintenance mode\n"
 	"  --everywhere     programs run on all nodes, and are promoted where their group is\n"
 	"  --isolated       the kernel ends what programs do with the lease; no watchdog does\n"
 	"  --reach          the links of clients come and go, and some stay away\n"
@@ -112,6 +113,7 @@ enum {
 	OPTION_LYING,
 	OPTION_STORAGE,
 	OPTION_ENABLED,
+	OPTION_BY_HAND,
 	OPTION_ISOLATED,
 	OPTION_EVERYWHERE,
 	OPTION_REACH,
@@ -146,6 +148,7 @@ static const struct option long_options[] = {
 	{"lying", no_argument, NULL, OPTION_LYING},
 	{"storage", no_argument, NULL, OPTION_STORAGE},
 	{"enabled", no_argument, NULL, OPTION_ENABLED},
+	{"by-hand", no_argument, NULL, OPTION_BY_HAND},
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
 	{"everywhere", no_argument, NULL, OPTION_EVERYWHERE},
 	{"reach", no_argument, NULL, OPTION_REACH},
@@ -172,6 +175,7 @@ static const struct option long_options[] = {
 static bool *flag_for_option(struct options *o, int option)
 {
 	return option == OPTION_ENABLED		? &o->schedule.enabled
+	       : option == OPTION_BY_HAND	? &o->schedule.by_hand
 	       : option == OPTION_EVERYWHERE	? &o->schedule.clones
 	       : option == OPTION_ISOLATED	? &o->schedule.isolated
 	       : option == OPTION_REACH		? &o->schedule.client_links

@@ -314,8 +314,8 @@ void node_boot(struct world *w, struct node *n)
 	sim_arbiter_on_topology_change(w);
 	sim_qdisk_on_topology_change(w);
 	node_set_timer(w, n);
-	if (w->s->started_at_boot)
-		sim_resource_probe_unmanaged(w, n, orphans, !powered);
+	if (w->s->started_at_boot || w->s->by_hand)
+		sim_resource_probe_unmanaged(w, n, orphans, !powered && w->s->started_at_boot);
 	if (n->client_link_faults)
 		client_link_report_state(w, n);
 	sim_volume_on_daemon_start(w, n);

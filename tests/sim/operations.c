@@ -15,6 +15,7 @@
 #define PREFER_STREAM	     18
 #define PRIORITY_STREAM	     155
 #define STANDBY_STREAM	     53
+#define BY_HAND_STREAM	     67
 #define CONFIG_HASH	     1000 /* hash of the first configuration; later ones add an offset */
 #define SCRIPT_HANG_PERMILLE 100
 
@@ -186,6 +187,37 @@ static void gen_service_mode_commands(struct schedule *s)
 		f.group = (uint16_t)rng_below(&rng, s->config.n_groups);
 		f.object = 0;
 		f.value = 0;
+		insert_fault_sorted(s, &f);
+	}
+}
+
+void schedule_add_work_by_hand(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, BY_HAND_STREAM);
+
+	s->by_hand = s->operations = true;
+	for (unsigned int r = 0; r < s->config.n_resources; r++)
+		if (!s->config.resources[r].address)
+			s->config.resources[r].recheck = RECHECK_PROBE;
+	/* A node in maintenance mode does not hold back the others (docs/maintenance.md). */
+	for (size_t i = 0; i < s->n_faults; i++)
+		if (s->faults[i].type == FAULT_REQUEST && s->faults[i].kind == REQUEST_NODE_SUSPEND)
+			s->faults[i].kind = REQUEST_GROUP_SUSPEND;
+	for (uint64_t n = rng_range(&rng, 1, 3); n > 0; n--) {
+		struct fault f;
+
+		/* Generate a fault only to obtain a random time and a requesting node. */
+		gen_operations_fault(s, &f, &rng);
+		f = (struct fault){.type = FAULT_REQUEST,
+				   .kind = REQUEST_CLUSTER_RESUME,
+				   .at_us = f.at_us,
+				   .node = f.node,
+				   .target = NODE_NONE,
+				   .link = LINKS_MAX,
+				   .retries = 3};
+		insert_fault_sorted(s, &f);
+		f.kind = REQUEST_CLUSTER_SUSPEND;
+		f.at_us = rng_range(&rng, f.at_us / 2, f.at_us);
 		insert_fault_sorted(s, &f);
 	}
 }

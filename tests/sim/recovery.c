@@ -146,17 +146,19 @@ static bool is_colocation_satisfied(const struct world *w, const struct cluster_
 
 /*
  * Returns whether the group has an unmanaged resource on some node. Such a resource must eventually
- * be stopped or adopted (G22).
+ * be stopped or adopted, unless it was started by hand on the owner after a stop command (G22).
  */
 static bool has_unmanaged_resource(const struct world *w, const struct cluster_survey *s,
-				   unsigned int group)
+				   unsigned int group, const struct core_group_info *info)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, s->expected_members) {
 		for (unsigned int r = 0; r < w->s->config.n_resources; r++)
 			if (w->s->config.resources[r].group == group &&
-			    w->node[n].resource[r].unmanaged)
+			    w->node[n].resource[r].unmanaged &&
+			    (!w->s->by_hand || n != info->desired.owner ||
+			     should_resource_run(w, info, r)))
 				return true;
 	}
 	return false;
@@ -175,6 +177,10 @@ static bool is_group_recovered(struct world *w, const struct cluster_survey *s, 
 	for (unsigned int r = 0; r < c->n_resources; r++) {
 		if (c->resources[r].group != group)
 			continue;
+		if (core_get_failed_probes(s->coordinator->core, (uint16_t)r)) {
+			(void)snprintf(reason, size, "%s is still unknown", c->resources[r].name);
+			return false;
+		}
 		any |= w->inv.running[r];
 		for (unsigned int i = 0; i < w->n_nodes; i++)
 			if (i == info.desired.owner && should_resource_run(w, &info, r)) {
@@ -183,7 +189,7 @@ static bool is_group_recovered(struct world *w, const struct cluster_survey *s, 
 			}
 	}
 	any &= ~w->lost; /* resources on lost nodes no longer serve; I1 checks that */
-	if (info.desired.owner != NODE_NONE && has_unmanaged_resource(w, s, group)) {
+	if (info.desired.owner != NODE_NONE && has_unmanaged_resource(w, s, group, &info)) {
 		(void)snprintf(reason, size, "g%u also runs where nobody has started it", group);
 		return false;
 	}

@@ -111,6 +111,71 @@ void sim_resource_probe_unmanaged(struct world *w, struct node *n, const bool *o
 	}
 }
 
+/* ---- starts and stops by hand in maintenance mode, and the probes after it (G37, G22b) ---- */
+
+static void schedule_for_resource(struct world *w, struct node *n, enum sim_event_type type,
+				  uint32_t resource)
+{
+	world_schedule_event(
+		w, w->now + rng_range_log(&n->rng, 10, 2 * n->config.timeout_us),
+		(struct sim_event){.type = type, .node = n->id, .a = resource, .b = n->run_id});
+}
+
+void sim_resource_on_logged_event(struct world *w, struct node *n, const struct event *e)
+{
+	for (uint16_t r = 0; w->s->by_hand && r < n->config.n_resources; r++) {
+		const struct core_resource_config *config = &n->config.resources[r];
+
+		if (config->address || !is_in_group_node_list(n, config->group))
+			continue;
+		if (e->id == EVENT_GROUP_RECHECK && e->group == config->group)
+			schedule_for_resource(w, n, SIM_EVENT_RESOURCE_PROBE, r);
+		if (e->id == EVENT_CLUSTER_SUSPENDED && rng_chance(&n->rng, 500))
+			schedule_for_resource(w, n, SIM_EVENT_BY_HAND, r);
+	}
+}
+
+/* Whether every running daemon is in maintenance mode, so that an administrator may rely on it. */
+static bool is_whole_cluster_suspended(const struct world *w)
+{
+	for (unsigned int i = 0; i < w->n_nodes; i++)
+		if (w->node[i].core && !w->node[i].suspended)
+			return false;
+	return true;
+}
+
+void sim_resource_work_by_hand(struct world *w, struct node *n, uint32_t resource)
+{
+	struct sim_resource *r = &n->resource[resource];
+
+	if (!n->core || n->paused || r->pending || !is_whole_cluster_suspended(w))
+		return;
+	if (r->running) {
+		sim_trace(w, n->id, "%s is stopped by hand", n->config.resources[resource].name);
+		sim_resource_inject_crash(w, n, resource);
+		return;
+	}
+	sim_trace(w, n->id, "%s is started by hand", n->config.resources[resource].name);
+	r->unmanaged = true;
+}
+
+void sim_resource_complete_probe(struct world *w, struct node *n, uint32_t resource,
+				 uint64_t run_id)
+{
+	struct core_event event = {.type = CORE_EVENT_UNMANAGED,
+				   .unmanaged = {(uint16_t)resource, UNMANAGED_NONE, NULL}};
+
+	if (!n->core || n->run_id != run_id)
+		return;
+	if (!w->faults_over && rng_chance(&n->rng, 300)) {
+		event.unmanaged.unmanaged = UNMANAGED_PROBE_FAILED;
+		schedule_for_resource(w, n, SIM_EVENT_RESOURCE_PROBE, resource);
+	} else if (n->resource[resource].unmanaged) {
+		event.unmanaged.unmanaged = UNMANAGED_RUNNING;
+	}
+	node_post_event(w, n, &event);
+}
+
 /*
  * Checks that, when the first resource of a group starts, no resource of that group runs unmanaged
  * on another member. A member that has just joined and is stopping the resource is exempt.
@@ -119,7 +184,12 @@ static void check_no_unmanaged_duplicate(struct world *w, const struct node *n,
 					 unsigned int resource)
 {
 	uint16_t group = n->config.resources[resource].group;
+	struct core_group_info info;
 
+	/* A move that began before maintenance mode continues in it (O1). */
+	core_get_group_info(n->core, group, HA_TIME_ZERO, &info);
+	if (w->s->by_hand && info.in_maintenance)
+		return;
 	for (unsigned int r = 0; r < n->config.n_resources; r++)
 		if (n->config.resources[r].group == group && r != resource &&
 		    n->resource[r].running)

@@ -455,6 +455,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 		schedule_add_group_rules(ret);
 		schedule_add_operations(ret);
 	}
+	if (options->by_hand)
+		schedule_add_work_by_hand(ret);
 	if (options->member_changes)
 		schedule_add_member_changes(ret);
 	ret->config.stall_timeout_us = ret->config.timeout_us;

@@ -205,10 +205,11 @@ struct schedule {
 	/* The schedule has only the faults that tests/sim/qdisk_invariants.c can check. */
 	bool qdisk_checks;
 	bool started_at_boot; /* systemd starts the services at boot (G22) */
-	bool isolated;	      /* the kernel isolates services when the lease ends (K18) */
-	bool clones;	      /* services are promotable clones (G40) */
-	bool fencing;	      /* nodes have fence devices */
-	bool miswired;	      /* some fence devices are miswired, and all start unverified */
+	bool by_hand;  /* services are started and stopped by hand in maintenance mode (G37) */
+	bool isolated; /* the kernel isolates services when the lease ends (K18) */
+	bool clones;   /* services are promotable clones (G40) */
+	bool fencing;  /* nodes have fence devices */
+	bool miswired; /* some fence devices are miswired, and all start unverified */
 	bool storage_fencing; /* all fence devices cut off storage instead of power (X13) */
 	bool client_links;    /* client links fail (tests/sim/client_links.c) */
 	bool member_changes;  /* nodes and votes change (tests/sim/member_change.c) */
@@ -266,6 +267,7 @@ struct schedule_options {
 	bool arbiter;	      /* two nodes with an arbiter: tests/sim/arbiter_gen.c */
 	bool disk;	      /* two or four nodes with a quorum disk: tests/sim/qdisk_gen.c */
 	bool enabled;	      /* systemd starts the services at boot */
+	bool by_hand;	      /* an administrator starts and stops services in maintenance mode */
 	bool isolated;	      /* the kernel isolates services when the lease ends; no watchdog */
 	bool clones;	      /* services are promotable clones: tests/sim/clone.c */
 	bool client_links;    /* client links fail and recover: tests/sim/client_links.c */
@@ -297,6 +299,8 @@ void schedule_add_disk_replacements(struct schedule *s);
 void schedule_add_daemon_kills(struct schedule *s);
 /* Turns all fence devices into ones that cut off storage, and makes owners fail repeatedly. */
 void schedule_use_storage_fencing(struct schedule *s);
+/* Adds periods of maintenance mode, in which services are started and stopped by hand. */
+void schedule_add_work_by_hand(struct schedule *s);
 /* If `enabled`, makes some fence devices miswired and all of them unverified. */
 void schedule_add_miswired_devices(struct schedule *s, bool enabled);
 /*

@@ -163,6 +163,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"lying", options->miswired},
 		{"storage", options->storage_fencing},
 		{"enabled", options->enabled},
+		{"by-hand", options->by_hand},
 		{"isolated", options->isolated},
 		{"reach", options->client_links},
 		{"offload", options->offload},

@@ -30,6 +30,7 @@ CAMPAIGNS = {
     'databases': Campaign('--databases', 'DATABASE_RUNS', 1000, 50, 500),
     'sites': Campaign('--sites', 'SITES_RUNS', 500, 20, 250),
     'enabled': Campaign('--enabled', 'ENABLED_RUNS', 1000, 40, 1000),
+    'by-hand': Campaign('--by-hand', 'ENABLED_RUNS', 1000, 40, 1000),
     'isolated': Campaign('--isolated', 'ISOLATED_RUNS', 1000, 40, 1000),
     'everywhere': Campaign('--everywhere', 'EVERYWHERE_RUNS', 1000, 40, 1000),
     'reach': Campaign('--reach', 'REACH_RUNS', 1000, 40, 1000),

@@ -71,7 +71,9 @@ enum sim_event_type {
 	SIM_EVENT_SITE, /* see tests/sim/sites.c */
 	/* the BPF wakeup timer for probes from node `from`, armed at local time b */
 	SIM_EVENT_WAKEUP,
-	SIM_EVENT_CHECK, /* periodic check of the whole cluster */
+	SIM_EVENT_BY_HAND,	  /* a = resource */
+	SIM_EVENT_RESOURCE_PROBE, /* a = resource, b = run ID */
+	SIM_EVENT_CHECK,	  /* periodic check of the whole cluster */
 };
 
 struct sim_event {
@@ -425,6 +427,12 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 /* Lets a newly started daemon probe which resources are already running on its node. */
 void sim_resource_probe_unmanaged(struct world *w, struct node *n, const bool *orphans,
 				  bool booted);
+/* Reacts to an event of the core as the daemon, or an administrator who reads it, does (G37). */
+void sim_resource_on_logged_event(struct world *w, struct node *n, const struct event *e);
+/* Stops the resource if it runs on the node, and starts it otherwise. The daemon is not told. */
+void sim_resource_work_by_hand(struct world *w, struct node *n, uint32_t resource);
+void sim_resource_complete_probe(struct world *w, struct node *n, uint32_t resource,
+				 uint64_t run_id);
 void sim_resource_kill_op(struct world *w, struct node *n, uint32_t operation);
 void sim_resource_complete_op(struct world *w, struct node *n, uint32_t operation, uint64_t run_id);
 void sim_resource_inject_crash(struct world *w, struct node *n, uint32_t resource);
