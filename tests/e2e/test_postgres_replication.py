@@ -481,7 +481,7 @@ def test_restored_backup_is_recovered_from_the_archive(use_cluster):
     c.ask('INSERT INTO ledger VALUES (-2)')
     name = c.ask('SELECT pg_walfile_name(pg_switch_wal() - 1)')[0]
     c.wait('the archiver', (archive / name).exists)
-    for node in c.PAIR:
+    for node in reversed(c.PAIR):  # the standby first, so that it cannot take over
         c.power_off(node)
         shutil.rmtree(c.data(node))
     os.rename(f'{c.dir}/n1/lib/copy', c.data('n1'))
