@@ -76,10 +76,12 @@ static void fail_interrupted_operations(struct core *c)
 		struct resource *r = &c->groups.resources[i];
 
 		/*
-		 * The probe for an already running resource was interrupted when the old daemon
-		 * exited.
+		 * The old daemon's probe was interrupted. The new daemon repeats it for the groups
+		 * that can run here, and the state stays unknown until then (G22b).
 		 */
-		if (r->unmanaged == UNMANAGED_PROBING)
+		if (r->unmanaged == UNMANAGED_PROBING &&
+		    (c->cfg.resources[i].address ||
+		     !placement_group_lists_node(c, c->cfg.resources[i].group, c->self)))
 			r->unmanaged = UNMANAGED_NONE;
 		r->probe_failed = false;
 		if (!r->operation)

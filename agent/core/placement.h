@@ -24,6 +24,8 @@ bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int no
 bool placement_lacks_standby(const struct core *c, uint16_t group, unsigned int node);
 /* Whether one of `nodes` is eligible for the group and meets its prerequisites. */
 bool placement_any_eligible(const struct core *c, uint16_t group, node_mask nodes);
+/* Whether a failed probe on some member would keep the group from starting again (G22b). */
+bool placement_has_failed_probe(const struct core *c, uint16_t group);
 /* Whether the group could not run on `node`, or clients could not reach it there (G16). */
 bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned int node);
 /*

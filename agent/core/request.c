@@ -752,7 +752,7 @@ static uint8_t validate_target_node(const struct core *c, uint16_t group, uint8_
 	if (exclusion_forbids_node(c, group, target))
 		return REPLY_EXCLUDED;
 	if (placement_has_unmet_prereq(c, group, target) || connectivity_lacks_lease(c, target) ||
-	    placement_is_recorded_off(c, target))
+	    placement_is_recorded_off(c, target) || placement_has_failed_probe(c, group))
 		return REPLY_UNMET_PREREQ;
 	if (!replicas_up_to_date_on(c, group, target))
 		return REPLY_STALE_REPLICA;
@@ -1017,6 +1017,8 @@ static uint8_t handle_group_pause(struct core *c, const struct request *r)
 	 */
 	if (record->owner != NODE_NONE && down_nodes_needing_fencing(c))
 		return REPLY_NOT_CONFIRMED_DOWN;
+	if (record->owner != NODE_NONE && placement_has_failed_probe(c, r->group))
+		return REPLY_UNMET_PREREQ;
 	write_group_record(c, r, r->group, TARGET_ONLINE);
 	record->paused = true;
 	record->cause = named ? CAUSE_ADMIN : CAUSE_CONFIG_CHANGE;

@@ -428,6 +428,7 @@ struct group {
 	 * hand. `was_home`: the group was meant to run here at some time meanwhile (G37).
 	 */
 	bool hands_off, was_home;
+	bool owner_hands_off; /* `hands_off` applies to the group's owner too. */
 	/* Maintenance mode has ended, and other members may still run parts of the group (G37). */
 	bool awaits_recheck;
 	bool maintenance_logged; /* The start of maintenance mode (O8) was logged on this node. */

@@ -298,11 +298,21 @@ void resource_probe_changed(struct agent *agent, const struct config *old)
 {
 	const struct config *config = agent->ctx.config;
 
-	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (!config->resources[i].type->is_address &&
-		    can_host_group(agent, config->resources[i].group) &&
-		    config_classify_change(config, old, i) != CONFIG_RESOURCE_UNCHANGED)
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+		bool probes = !r->type->is_address && can_host_group(agent, r->group);
+
+		/* A probe that has failed is not repeated for what the resource is now (G22b). */
+		if (!(probes && r->type->probe && !r->everywhere) &&
+		    core_get_resource_state(agent->ctx.core, i, agent->ctx.self) ==
+			    RESOURCE_UNKNOWN)
+			agent->ctx.post_event(
+				&agent->ctx,
+				&(struct core_event){.type = CORE_EVENT_UNMANAGED,
+						     .unmanaged = {i, UNMANAGED_NONE, NULL}});
+		if (probes && config_classify_change(config, old, i) != CONFIG_RESOURCE_UNCHANGED)
 			resources_probe(agent->resources, i);
+	}
 	/*
 	 * Run the deferred probes now, because they are recorded by resource index and the indexes
 	 * have changed.

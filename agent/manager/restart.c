@@ -210,6 +210,17 @@ static bool is_stopped(const struct request_context *q, int resource)
 	return is_resource_stopped_by_admin(q->config, q->core, (uint16_t)resource, q->now);
 }
 
+/* Whether an administrator's stop has replaced the mark that the restart gave the resource. */
+static bool has_lost_restart_mark(const struct restart *r, int resource)
+{
+	const struct resource_config *resources = r->q->config->resources;
+	int bit = 0;
+
+	while (bit < resource && resources[resource - bit - 1].group == resources[resource].group)
+		bit++;
+	return bit < 64 && !(read_group(r).desired.restarting & 1ULL << bit);
+}
+
 static bool has_stopped_dependency(const struct request_context *q, int resource)
 {
 	const struct resource_config *config = &q->config->resources[resource];
@@ -231,6 +242,9 @@ static struct step_result start_resources_again(const struct restart *r, const j
 						struct step_result result)
 {
 	json_t *affected = exit_if_null(json_object());
+	struct core_group_info group = read_group(r);
+	/* A cluster with an older version sets no marks. */
+	bool check_marks = group.desired.restarting || is_superseded(r, &result, &group);
 	const json_t *resource;
 
 	field_each (resource, before, "resources") {
@@ -247,7 +261,8 @@ static struct step_result start_resources_again(const struct restart *r, const j
 		i = config_find_resource(r->q->config, name);
 		if (i < 0)
 			continue;
-		if (offline || has_stopped_dependency(r->q, i))
+		if (offline || has_stopped_dependency(r->q, i) ||
+		    (check_marks && is_stopped(r->q, i) && has_lost_restart_mark(r, i)))
 			start = describe_superseded(r);
 		else if (is_stopped(r->q, i))
 			start = run_step(r, "ResourceStart", name, NULL);
@@ -301,6 +316,20 @@ static void refuse_clone_in_maintenance(const struct restart *r, const json_t *s
 	}
 }
 
+/* Refuses the restart while a probe fails, because the start would have to wait for it (G22b). */
+static void refuse_failed_probe(const struct restart *r, const char *resource)
+{
+	int i = config_find_resource(r->q->config, resource);
+	node_mask nodes = i < 0 ? 0 : core_get_failed_probes(r->q->core, (uint16_t)i);
+
+	if (nodes)
+		fail_exit(reply_code_to_string(REPLY_UNMET_PREREQ),
+			  "%s %s was not stopped: it is unknown whether resource %s runs on %s. "
+			  "For the reason: holdfast events",
+			  r->kind, r->name, resource,
+			  config_node_name(r->q->config, (uint8_t)__builtin_ctz(nodes)));
+}
+
 /* ---- the methods ---- */
 
 static void format_requester(struct restart *r)
@@ -342,6 +371,9 @@ static json_t *restart_object(struct request_context *q, const char *kind)
 			refuse_clone_in_maintenance(&r, before, resource);
 
 	r.group = field_get_string(group, "name");
+	field_each (resource, before, "resources")
+		if (field_equals(resource, "group", r.group))
+			refuse_failed_probe(&r, field_get_string(resource, "name"));
 	format_requester(&r);
 	agent_conn_enter_queue(QUEUE_WAITING);
 	(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_EFFECTS_BEGIN});

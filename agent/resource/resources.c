@@ -16,6 +16,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -161,14 +162,16 @@ static int on_probe_timer(sd_event_source *, uint64_t, void *userdata)
 
 /*
  * Handles a probe that gave no answer although the core is waiting for one. The resource's state
- * stays unknown, and the probe is repeated (G22b). A resource that cannot change shared data once
- * another node has taken over need not hold its group back.
+ * stays unknown, and the probe is repeated (G22b). A resource need not hold its group back if the
+ * group never runs here, or if it cannot change shared data once another node has taken over.
  */
 static void handle_probe_failure(struct resources *r, uint16_t index, const char *text)
 {
 	const struct resource_config *config = resources_config_at(r, index);
+	struct exec_context context = {0};
 
-	if (config->type->is_address || resource_is_self_fencing(config)) {
+	r->ctx.describe(index, &context, r->ctx.userdata);
+	if (config->type->is_address || !context.priority || resource_is_self_fencing(config)) {
 		resources_post_found(r, index, UNMANAGED_NONE, NULL);
 		return;
 	}
@@ -796,6 +799,12 @@ static bool look_up_last_output(struct resources *r, uint16_t index, const struc
 	return true;
 }
 
+/* A generic error, or the status by which a shell reports that its child was killed. */
+static bool is_failure_status(int code)
+{
+	return code == EXIT_FAILURE || (code > 128 && code <= 128 + SIGSYS);
+}
+
 /*
  * Whether a probe that the core is waiting for has left open if the service runs: the agent has
  * hung, was killed, or has reported a generic error, as it does for a service that runs badly. Such
@@ -809,7 +818,7 @@ static bool leaves_state_unknown(const struct resources *r, uint16_t index,
 	return config->type->untrusted_probe && !config->everywhere && !r->runs[index].background &&
 	       !run_marker_exists(r->marker_dir_fd, config->name) &&
 	       (end->aborted || end->outcome == PROC_SIGNALLED ||
-		(end->outcome == PROC_EXITED && end->code == EXIT_FAILURE));
+		(end->outcome == PROC_EXITED && is_failure_status(end->code)));
 }
 
 /*

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <systemd/sd-daemon.h>
 
 struct unit_watch {
 	struct unit_watch *next;
@@ -254,7 +255,7 @@ static int on_reconnect_timer(sd_event_source *, uint64_t, void *userdata)
 	if (r < 0)
 		systemd_schedule_reconnect(systemd);
 	/* Without a connection the probes fail, and the state of the units is unknown (G22b). */
-	if (systemd->config.changed)
+	if (systemd->config.changed && (r >= 0 || sd_booted() > 0))
 		systemd->config.changed(NULL, systemd->config.userdata);
 	return 0;
 }

@@ -251,6 +251,29 @@ def test_node_dies_during_a_restart(c, what):
     c.wait_for('n2', 'systemctl is-active app')
 
 
+def test_stop_command_during_a_resource_restart(c):
+    c.create(unit('db.service'), unit('app.service', 'depends = [ "db" ];'))
+    c.path('n1', '/etc/systemd/system/app.service').write_text(
+        UNITS['app.service'].replace('sleep 1', 'sh -c "sleep 7007; true"')
+    )
+    c.run('n1', 'systemctl daemon-reload; systemd-run --unit=restart holdfast resource restart db')
+    c.wait('the stop to begin', lambda: c.copies(7007))
+    c.run('n2', 'holdfast resource stop app --no-wait')
+    c.run('n1', "pkill -xf 'sleep 7007'")
+    c.wait_for('n1', '! systemctl is-active restart')
+    assert (c.nodes_with(7002), c.nodes_with(7003)) == (['n1'], [])
+
+
+def test_changed_type_ends_a_failed_probe(c):
+    c.create(unit('db.service'))
+    c.run('n1', 'holdfast group stop g --wait')
+    c.run('n2', 'systemctl mask --runtime --now dbus.socket dbus.service')
+    c.wait('the failed probe', lambda: 'unknown whether' in str(c.status('n1')['verdict']))
+    c.write('n1', '/root/new.conf', CLUSTER.format(resources=EXEC.replace('"svc"', '"db"')))
+    c.run('n1', 'holdfast config apply /root/new.conf --yes; holdfast group start g --no-wait')
+    c.wait_online('n1')
+
+
 def test_restart_of_holdfast_in_maintenance_mode(c):
     c.create(EXEC, unit('db.service'))
     before = c.copies('700[12]')

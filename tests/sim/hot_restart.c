@@ -77,7 +77,7 @@ bool sim_try_hot_restart(struct world *w, struct node *n)
 	sim_trace(w, n->id, "goes on, last step %.6f s ago",
 		  (double)ha_time_since(local_now(w, n), (ha_time){n->killed_local}) / 1e6);
 	node_set_timer(w, n);
-	if (w->s->by_hand)
+	if (w->s->by_hand || w->s->started_at_boot)
 		sim_resource_probe_unmanaged(w, n, (bool[RESOURCES_MAX]){false}, false);
 	report_lost_resources(w, n);
 	return true;

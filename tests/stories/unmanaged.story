@@ -53,6 +53,17 @@ story after maintenance, a lost service without a probe is first stopped on the 
 	n0 requests CLUSTER_RESUME -> ACCEPTED; during 300ms starts = 0
 	r1 succeeds on n1; within 1s n0.r1 = RESOURCE_ONLINE
 
+story after maintenance, the owner does not mount a disk that another node uses (G37)
+	r1 was stopped by hand on n0 and needs PROBE; n1 finds r1 DISK_IN_USE
+	n0 requests CLUSTER_RESUME -> ACCEPTED; n2 does not find r1; during 2s starts = 0
+	n1 does not find r1; within 1s n0.r1 = RESOURCE_ONLINE
+
+story the end of the owner's node maintenance makes the standbys probe (G37)
+	cluster of 3; give r1 recheck=RECHECK_PROBE; boot all; within 10s g0 on n0
+	n0 requests NODE_SUSPEND for n0 -> ACCEPTED; n0 gets RESOURCE_LOST resource=r1 text="exited"
+	clear starts; n0 requests NODE_RESUME for n0 -> ACCEPTED; during 2s starts = 0
+	n1 does not find r1; n2 does not find r1; within 1s n0.r1 = RESOURCE_ONLINE
+
 story a failed probe holds the group back until a probe succeeds (G22b)
 	cluster of 3; n2 probes r1; n2 finds r1 PROBE_FAILED; during 10s g0 nowhere
 	n2 probes r1; n2 finds r1 PROBE_FAILED; event RESOURCE_UNKNOWN once

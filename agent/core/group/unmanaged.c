@@ -75,7 +75,8 @@ static bool is_lost_on_owner(const struct core *c, uint16_t group, uint16_t inde
 	const struct group_desired *record = &c->desired.groups[group];
 	uint8_t state;
 
-	if (record->owner == NODE_NONE || record->target_state != TARGET_ONLINE ||
+	if (!c->groups.entries[group].owner_hands_off || record->owner == NODE_NONE ||
+	    record->target_state != TARGET_ONLINE ||
 	    record_stops_resource(record, index - c->groups.entries[group].first))
 		return false;
 	state = c->peers[record->owner].resources[index].state;
@@ -89,6 +90,8 @@ static bool is_lost_on_owner(const struct core *c, uint16_t group, uint16_t inde
 static void recheck_resources(struct core *c, uint16_t group, bool may_stop)
 {
 	const struct group *g = &c->groups.entries[group];
+	/* Where a program is not installed, its stop would fail and hold the group back. */
+	bool can_stop = !g->run && g->unmet_prereq != PREREQ_MISSING;
 	bool any = false;
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
@@ -99,7 +102,7 @@ static void recheck_resources(struct core *c, uint16_t group, bool may_stop)
 			continue;
 		if (recheck == RECHECK_PROBE)
 			r->unmanaged = UNMANAGED_PROBING;
-		else if (recheck == RECHECK_STOP && !g->run &&
+		else if (recheck == RECHECK_STOP && can_stop &&
 			 (may_stop || is_lost_on_owner(c, group, i)))
 			r->state = RESOURCE_UNKNOWN;
 		else
@@ -120,7 +123,8 @@ static bool have_members_rechecked(struct core *c, uint16_t group)
 		    c->peers[n].groups[group].unmanaged != UNMANAGED_NONE)
 			return false;
 	}
-	return placement_members_in_sync(c);
+	return !(placement_disk_in_use_nodes(c, group) & ~node_bit(c->self)) &&
+	       placement_members_in_sync(c);
 }
 
 void unmanaged_track_maintenance(struct core *c, uint16_t group)
@@ -128,10 +132,12 @@ void unmanaged_track_maintenance(struct core *c, uint16_t group)
 	const struct group_desired *record = &c->desired.groups[group];
 	struct group *g = &c->groups.entries[group];
 	bool was_hands_off = g->hands_off;
+	bool on_owner = core_in_maintenance_mode(c) || group_has_maintenance_flag(c, group) ||
+			(record->owner != NODE_NONE && c->desired.nodes[record->owner].maintenance);
 
-	g->hands_off = core_in_maintenance_mode(c) || group_has_maintenance_flag(c, group) ||
-		       c->desired.nodes[c->self].maintenance;
+	g->hands_off = on_owner || c->desired.nodes[c->self].maintenance;
 	if (g->hands_off) {
+		g->owner_hands_off = on_owner;
 		g->was_home |= record->owner == c->self || record->target == c->self;
 		return;
 	}

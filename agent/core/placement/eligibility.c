@@ -142,8 +142,7 @@ node_mask placement_disk_in_use_nodes(const struct core *c, uint16_t group)
 	return mask;
 }
 
-/* Whether a failed probe on some member would keep the group from starting again (G22b). */
-static bool has_failed_probe(const struct core *c, uint16_t group)
+bool placement_has_failed_probe(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 	bool probing = false;
@@ -160,7 +159,6 @@ static bool has_failed_probe(const struct core *c, uint16_t group)
 bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned int node)
 {
 	return lacks_prerequisite(c, group, node) || placement_disk_in_use_nodes(c, group) ||
-	       has_failed_probe(c, group) ||
 	       c->peers[node].groups[group].unmet_prereq == PREREQ_NO_LINK;
 }
 
