@@ -80,6 +80,11 @@ FAKE(enum resource_state, core_get_resource_state)
 	return fake_core.resource[resource][node];
 }
 
+FAKE(node_mask, core_get_failed_probes)(const struct core *, uint16_t)
+{
+	return 0;
+}
+
 FAKE(uint8_t, core_get_working_links)(const struct core *, uint8_t, uint8_t)
 {
 	return 1;

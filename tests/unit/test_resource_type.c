@@ -331,6 +331,7 @@ static void open_resources(struct fixture *f)
 {
 	const struct resource_context host = {.types = resource_types,
 					      .config = f->config,
+					      .event = f->loop,
 					      .jobs = f->jobs,
 					      .userdata = f,
 					      .post = on_core_event,
@@ -614,8 +615,8 @@ TEST(inconclusive_probe_is_no_loss, setup, teardown)
 		{"/bin/sh", "exit 0", 0, UNMANAGED_RUNNING},
 		{"/bin/sh", "exit 7", 1, UNMANAGED_NONE},
 		{"/bin/sh", "exit 8", 0, UNMANAGED_RUNNING}, /* the type treats 8 as running */
-		{"/bin/sh", "exit 3", 0, UNMANAGED_NONE},
-		{"/bin/sh", "kill -9 $$", 0, UNMANAGED_NONE},
+		{"/bin/sh", "exit 3", 0, UNMANAGED_PROBE_FAILED},
+		{"/bin/sh", "kill -9 $$", 0, UNMANAGED_PROBE_FAILED},
 		{"/no/such/program", "", 0, UNMANAGED_NONE},
 	};
 	struct fixture *f = *state;

@@ -125,6 +125,7 @@ TEST(full_state_fits)
 	for (unsigned int i = 0; i < GROUPS_MAX; i++) {
 		(void)snprintf(in.group_names[i], NAME_SIZE, "a-name-of-31-characters-for-%03u", i);
 		memset(in.desired_groups[i].stopped, 0xff, sizeof in.desired_groups[i].stopped);
+		in.desired_groups[i].restarting = 0; /* shares the space of `stopped` */
 	}
 	for (unsigned int i = 0; i < RESOURCES_MAX; i++) {
 		(void)snprintf(in.resource_names[i], NAME_SIZE, "a-name-of-31-characters-for-%03u",
