@@ -33,6 +33,10 @@ story the coordinator completes a resource restart whose start command never com
 	started; n2 stops r0 for a restart; wait 9s; n0 runs none of r0 r1
 	within 2s n0 runs r0 r1; event RESOURCE_RESTART_RESUMED once
 
+story the coordinator notices the end of its own stop for a restart (G49)
+	started; set slow[n0]={r0}; n0 stops r0 for a restart; r0 succeeds on n0
+	within 11s n0 runs r0 r1
+
 story the coordinator starts the dependents if a restart ends after the first start (G49)
 	started; n2 stops r0 for a restart; n2 requests RESOURCE_START of r0 -> ACCEPTED
 	not n0 runs r1; power off n2; within 3s n0 runs r0 r1

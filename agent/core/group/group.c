@@ -1144,11 +1144,14 @@ static void publish_observed_state(struct core *c)
 					   c->groups.entries[i].awaits_recheck;
 	c->groups.deadline = HA_TIME_NEVER;
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
+		const struct group_desired *record = &c->desired.groups[c->cfg.resources[i].group];
+
 		/*
 		 * Re-evaluate placement when a replicating clone changes state, because a failback
-		 * may be waiting for it to be in sync (G80).
+		 * may be waiting for it to be in sync (G80). A restart waits for its stops (G49).
 		 */
-		if (c->cfg.resources[i].replication &&
+		if ((c->cfg.resources[i].replication || record->restarting ||
+		     record_awaits_restart(record)) &&
 		    local->resources[i].state != core_get_resource_state(c, i, c->self))
 			core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 		local->resources[i] = (struct resource_observed){
