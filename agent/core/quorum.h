@@ -215,6 +215,11 @@ node_mask split_find_local_half(const struct core *c);
  * online.
  */
 bool split_half_can_serve(const struct core *c, node_mask nodes);
+/*
+ * Whether a lost client link keeps `half` from serving a group that the other nodes could serve,
+ * according to their last reports (X10).
+ */
+bool split_half_has_lost_clients(const struct core *c, node_mask half);
 /* Like split_half_can_serve(), but counts only the nodes in `nodes` that write to the quorum
  * disk. */
 bool split_writers_can_serve(const struct core *c, node_mask nodes);

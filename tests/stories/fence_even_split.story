@@ -68,6 +68,11 @@ story an owner without a client link does not fence the node that has one (X10)
 	cut n0 n1; n0 gets PREREQ prereq=PREREQ_NO_LINK
 	within 1s n0 is down; within 300ms g0 on n1; n0 has not tried to power off n1
 
+story a group without an address does not let an unplugged owner fence first (X10)
+	fencing cluster of 2 with fence_priority_us=200ms; add group g1 like g0 with nodes=[n0,n1]
+	bring it up; cut n0 n1; n0 gets PREREQ prereq=PREREQ_NO_LINK
+	within 1s n0 is down; within 300ms g0 on n1; n0 has not tried to power off n1
+
 story with equally many groups, the half with the lowest node fences first (X10)
 	fencing cluster of 2 with fence_priority_us=200ms; add group g1 like g0 with nodes=[n1,n0]
 	bring it up; cut n0 n1; during 2s g0 on n0; n1 is down; n1 has not tried to power off n0

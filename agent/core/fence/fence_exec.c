@@ -14,15 +14,16 @@
 
 /*
  * Returns how long this node's half of an even split waits before fencing the other half (X10). The
- * half with priority does not wait. A half that cannot run any of the desired groups waits longest,
- * so that it does not power off a half that can run them.
+ * half with priority does not wait. A half that cannot run any of the desired groups, or has lost
+ * the clients of one, waits longest, so that it does not power off a half that can serve them.
  */
 static uint64_t even_split_fence_delay_us(const struct core *c)
 {
 	uint64_t wait_us = c->cfg.fence_priority_us;
+	node_mask half = local_hb(c)->proposed;
+	bool serves = split_half_can_serve(c, half) && !split_half_has_lost_clients(c, half);
 
-	return (split_half_has_priority(c, local_hb(c)->proposed) ? 0 : wait_us) +
-	       (split_half_can_serve(c, local_hb(c)->proposed) ? 0 : 2 * wait_us);
+	return (split_half_has_priority(c, half) ? 0 : wait_us) + (serves ? 0 : 2 * wait_us);
 }
 
 static void apply_fence_delay(struct core *c, uint8_t target, bool even_split)

@@ -44,6 +44,28 @@ bool split_half_can_serve(const struct core *c, node_mask nodes)
 	return !any;
 }
 
+bool split_half_has_lost_clients(const struct core *c, node_mask half)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		const struct core_group_config *group = &c->cfg.groups[g];
+		bool lost = false, here = false, there = false;
+
+		for (uint8_t i = 0; i < group->n_nodes; i++) {
+			uint8_t n = group->nodes[i];
+
+			if (!node_mask_has(half, n)) {
+				there |= node_could_run_group(c, g, n);
+				continue;
+			}
+			here |= node_could_run_group(c, g, n);
+			lost |= c->peers[n].groups[g].unmet_prereq == PREREQ_NO_LINK;
+		}
+		if (c->desired.groups[g].target_state == TARGET_ONLINE && lost && !here && there)
+			return true;
+	}
+	return false;
+}
+
 /*
  * Returns whether any node in `nodes` writes to the quorum disk and could run a group that should
  * be online. Nodes without access to the disk are ignored, because they cannot take the lock and so
