@@ -24,6 +24,11 @@ bool placement_is_eligible(const struct core *c, uint16_t group, unsigned int no
 bool placement_lacks_standby(const struct core *c, uint16_t group, unsigned int node);
 /* Whether one of `nodes` is eligible for the group and meets its prerequisites. */
 bool placement_any_eligible(const struct core *c, uint16_t group, node_mask nodes);
+/*
+ * Whether the members' reports can be trusted: each member has accepted this view and has the same
+ * desired records as this node, and all its observed records have arrived (N3).
+ */
+bool placement_members_in_sync(struct core *c);
 /* Whether a failed probe on some member would keep the group from starting again (G22b). */
 bool placement_has_failed_probe(const struct core *c, uint16_t group);
 /* Whether the group could not run on `node`, or clients could not reach it there (G16). */
@@ -169,11 +174,6 @@ bool auto_move_colocation_set(struct core *c, uint16_t group);
 
 /* ---- agent/core/placement/scheduler.c: the coordinator's assignment of groups to nodes ---- */
 void scheduler_place_groups(struct core *c);
-/*
- * Whether the members' reports can be trusted: each member has accepted this view and has the same
- * desired records as this node, and all its observed records have arrived (N3).
- */
-bool placement_members_in_sync(struct core *c);
 
 /* ---- agent/core/placement/switchover.c: planned moves of replicated data (G80) ---- */
 /* Whether the group has several nodes, and a volume, a database or a replicating clone. */

@@ -152,7 +152,7 @@ void unmanaged_track_maintenance(struct core *c, uint16_t group)
 	g->was_home = false;
 	/* The coordinator waits for the members only before a new assignment. */
 	g->awaits_recheck =
-		record->owner == c->self &&
+		record->owner != NODE_NONE && is_self(c, record->owner) &&
 		(was_hands_off || (g->awaits_recheck && !have_members_rechecked(c, group)));
 }
 

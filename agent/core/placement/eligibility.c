@@ -337,3 +337,37 @@ uint8_t placement_find_blocking_absentee(const struct core *c, uint16_t group,
 	}
 	return NODE_NONE;
 }
+
+/*
+ * Returns whether two heartbeat intervals have passed since member `n` changed its configuration.
+ * The member needs that time to report that it is checking whether newly configured resources are
+ * already running (G22).
+ */
+static bool had_time_to_report_unmanaged(struct core *c, unsigned int n)
+{
+	ha_time at = ha_time_add(c->peers[n].objects_differ_since, 2 * c->cfg.interval_us);
+
+	if (ha_time_reached(at, c->now))
+		return true;
+	c->placement.deadline = ha_time_min(c->placement.deadline, at);
+	return false;
+}
+
+bool placement_members_in_sync(struct core *c)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		if (!node_has_accepted_view(c, n) || !had_time_to_report_unmanaged(c, n))
+			return false;
+		if (is_self(c, n))
+			continue;
+		/* The member's indexes may refer to other groups (C3). */
+		if (!node_has_same_objects(c, n))
+			return false;
+		if (c->peers[n].header.desired_digest != local_hb(c)->desired_digest ||
+		    !records_peer_is_complete(c, n))
+			return false;
+	}
+	return true;
+}
