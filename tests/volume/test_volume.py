@@ -513,6 +513,12 @@ def test_stale_peer_state_forces_resync(lab, stale):
     """
     lab.standin.stale_state = stale
     a, b = lab.up()
+
+    def resynced():
+        return any('invalidate-remote' in words for words in a.node.log + b.node.log)
+
+    if stale:  # The replicas look complete until the outdated state has been noticed.
+        wait('the full resync', lambda: a.hear() and b.hear() and resynced())
     wait(
         'both to be complete',
         lambda: a.hear()
@@ -520,9 +526,7 @@ def test_stale_peer_state_forces_resync(lab, stale):
         and a.resource().other_state == 'UpToDate'
         and a.report.in_sync,
     )
-    assert (
-        any('invalidate-remote' in words for words in a.node.log + b.node.log) == stale
-    ), 'all is copied if, and only if, it must'
+    assert resynced() == stale, 'all is copied if, and only if, it must'
 
 
 @drbd_8_only
