@@ -256,6 +256,11 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 		return;
 	}
 	config_check_local_watchdog(config, ctx->config, report);
+	/* The daemon that is restarted for this change would refuse to run (W1). */
+	if (a->watchdog_error && *a->watchdog_error && config_relies_on_watchdogs(config) &&
+	    !config_relies_on_watchdogs(ctx->config))
+		config_report_error(report, 0, "groups would need this node's watchdog, but %s",
+				    a->watchdog_error);
 	config_check_storage_change(ctx->config, config, ctx->self, report);
 	for (uint16_t i = 0; n == ctx->self && i < config->n_resources; i++)
 		check_fip_interface_exists(a, config, i, report);

@@ -220,6 +220,23 @@ static bool are_node_ids_preserved(const struct config *from, const struct confi
 	return true;
 }
 
+static bool changes_use_of_watchdogs(const struct config *from, const struct config *to)
+{
+	return config_relies_on_watchdogs(from) != config_relies_on_watchdogs(to) ||
+	       (config_relies_on_watchdogs(to) &&
+		from->timing.lease_margin_us != to->timing.lease_margin_us);
+}
+
+/*
+ * Returns whether a takeover waits equally long for watchdogs in both configurations. It then does
+ * not matter which of the two a node uses when another node fails (rule W3).
+ */
+static bool waits_equally_for_watchdogs(const struct config *from, const struct config *to)
+{
+	return config_watchdog_enforces(from) && config_watchdog_enforces(to) &&
+	       from->timing.lease_margin_us == to->timing.lease_margin_us;
+}
+
 char *config_list_restart_reasons(const struct config *from, const struct config *to,
 				  bool hot_restart)
 {
@@ -244,13 +261,11 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 			    "devices\n",
 			    out);
 	/*
-	 * A restart is required if the change affects whether or how long a failover waits for
-	 * watchdogs. This matters only in takeover modes that rely on lease expiry, because the
-	 * other modes never wait for a watchdog (docs/design/protocol.md, J9).
+	 * This matters only in takeover modes that rely on lease expiry, because the other modes
+	 * never wait for a watchdog (docs/design/protocol.md, J9).
 	 */
-	if (!takeover && (config_relies_on_watchdogs(from) != config_relies_on_watchdogs(to) ||
-			  (config_relies_on_watchdogs(to) &&
-			   from->timing.lease_margin_us != to->timing.lease_margin_us)))
+	if (!takeover && changes_use_of_watchdogs(from, to) &&
+	    !(hot_restart && waits_equally_for_watchdogs(from, to)))
 		(void)fputs("use of watchdogs, or their lease_margin\n", out);
 	for (uint8_t n = 0; r >= 0 && same && n < from->n_nodes; n++) {
 		if (config_storage_fence_levels(from, n) != config_storage_fence_levels(to, n))
