@@ -64,6 +64,11 @@ struct resource_config {
 	void *priv;	/* Type-specific settings, described by the keys of the resource type. */
 	/* After a stop, verify from the kernel's state that the resource has stopped (rule G33). */
 	bool verify_stop;
+	/*
+	 * The resource's network traffic is blocked while its node has no lease. A new lease would
+	 * unblock the traffic, so the resource must be stopped first (rule K18).
+	 */
+	bool isolated;
 	/* Points into `priv` for a floating IP; otherwise NULL. */
 	const struct net_fip_config *fip;
 };
@@ -601,6 +606,11 @@ bool config_watchdog_enforces(const struct config *config);
  * must then agree on lease_margin.
  */
 bool config_relies_on_watchdogs(const struct config *config);
+/*
+ * Returns whether the group would need neither a watchdog nor fencing if all its services had
+ * isolate_on_quorum_loss (rule K18).
+ */
+bool config_could_isolate_group(const struct config *config, uint16_t group);
 /*
  * Returns the time limit for one attempt of a fencing level, or 0 if the level does not exist.
  * Devices run in parallel, and the plugs of one device in sequence.

@@ -241,10 +241,15 @@ unsigned int hb_bpf_prune_addresses_except(struct hb_bpf *kernel,
 _must_check_ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path,
 					char error[HB_ERROR_SIZE]);
 /*
- * Returns 1 if the unit filter is attached to this cgroup in both directions and uses this node's
- * lease, 0 if not, or -errno.
+ * Attaches the filter that is pinned at `path` to a cgroup, in both directions. Returns 0 or
+ * -errno.
  */
-_must_check_ int hb_bpf_is_cgroup_filtered(const struct hb_bpf *kernel, int cgroup_fd);
+_must_check_ int hb_bpf_attach_unit_filter(const char *path, int cgroup_fd);
+/*
+ * Returns 1 if a filter that uses the same lease as the one pinned at `path` applies to this cgroup
+ * in both directions, 0 if not, or -errno.
+ */
+_must_check_ int hb_bpf_is_cgroup_filtered(const char *path, int cgroup_fd);
 /*
  * Lets all traffic of filtered systemd units pass until the next daemon starts, so that the
  * administrator can run the units. Call this function when the daemon exits after stopping

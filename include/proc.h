@@ -47,6 +47,13 @@ struct proc_program {
 	char *const *secrets;
 	const char *user; /* The user to run as; NULL for root. */
 	/*
+	 * If set, the new process calls this function with `confine_argument`, as root and in its
+	 * cgroup. The function returns NULL, or the step that has failed with errno set, in which
+	 * case the program is not run. Not available with a fork server.
+	 */
+	const char *(*confine)(const char *argument);
+	const char *confine_argument;
+	/*
 	 * Descriptors for standard input and output; the caller keeps ownership. An `input` of 0
 	 * means /dev/null, and an `output` of 0 means the journal. proc_watch_start() takes the
 	 * destination of the output as an argument instead.
@@ -301,6 +308,11 @@ bool proc_evict_device_users(struct proc_users *users);
 bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE]);
 /* Returns true if the cgroup contains a process that does not descend from a `tracked` program. */
 bool proc_cgroup_has_untracked(const char *path);
+/*
+ * Returns true if a process outside the cgroup with this descriptor descends from a process inside
+ * it, and names that process in `ret_process`. A failure to list the processes counts as one.
+ */
+bool proc_cgroup_find_escaped(int cgroup, char ret_process[static PROC_NAME_SIZE]);
 /*
  * Sends SIGTERM to the processes in the cgroup, and SIGKILL after `grace_us`. Waits for up to
  * PROC_KILL_GRACE_US after that.

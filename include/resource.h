@@ -110,6 +110,8 @@ struct resource_command {
 	 * instance's start or promotion.
 	 */
 	const char *wait_reason;
+	/* For an isolated resource: the path of its filter; NULL in a stop if there is none. */
+	const char *lease_filter;
 	bool pending; /* for kill(): the operation has no result yet */
 	struct exec_context context;
 };
@@ -174,11 +176,10 @@ struct resource_type {
 	 */
 	bool (*uses_reservation)(const struct resource_config *resource);
 	/*
-	 * Returns whether the resource's network traffic is blocked while its node has no lease.
-	 * Acquiring a new lease would unblock the traffic, so the resource must be stopped first
-	 * (K18). A NULL callback means false.
+	 * Returns the systemd unit whose cgroup has the resource's processes. NULL for types whose
+	 * programs run in a cgroup of holdfastd.
 	 */
-	bool (*is_isolated)(const struct resource_config *resource);
+	const char *(*get_unit)(const struct resource_config *resource);
 
 	/*
 	 * Returns whether a clone is promotable (G42). Promotion and demotion call start_stop()
@@ -288,6 +289,8 @@ struct resource_type {
 	 * callback NULL.
 	 */
 	void (*reload)(const struct resource_command *order);
+	/* Called once for the type, before the configuration `next` is loaded. May be NULL. */
+	void (*before_reload)(struct resources *resources, const struct config *next);
 	/*
 	 * Processes the pending events of this type; called by resources_dispatch_events(). May be
 	 * NULL.
@@ -326,12 +329,6 @@ static inline bool resource_starts_quickly(const struct resource_config *resourc
 {
 	return resource->fip || resource_is_plain_clone(resource) ||
 	       (resource->type && resource->type->starts_quickly);
-}
-
-static inline bool resource_is_isolated(const struct resource_config *resource)
-{
-	return resource->type && resource->type->is_isolated &&
-	       resource->type->is_isolated(resource);
 }
 
 /*
@@ -394,6 +391,13 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 			.live = true, .default_value = "true"               \
 	}
 
+/* Key table entry for isolate_on_quorum_loss, for types that run processes (K18). */
+#define RESOURCE_ISOLATE                                                            \
+	{                                                                           \
+		KEY("isolate_on_quorum_loss", bool), AT(resource_config, isolated), \
+			.default_value = "false"                                    \
+	}
+
 /* ---- The resource layer ---- */
 
 /* The services that the daemon provides to the resource layer. */
@@ -429,17 +433,15 @@ struct resource_context {
 	 */
 	void (*unprotect)(const struct net_fip_config *fip, void *userdata);
 	/*
-	 * Returns the path of the BPF program that systemd attaches to a unit to block the unit's
-	 * traffic when the lease expires (K18). Returns -errno and sets `errmsg` if there is no
+	 * Returns the path of the BPF program that blocks the traffic of an isolated resource
+	 * when the lease expires (K18). Returns -errno and sets `errmsg` if there is no
 	 * such program.
 	 */
 	int (*get_lease_filter)(char ret_path[static PATH_MAX], char errmsg[static EVENT_TEXT_SIZE],
 				void *userdata);
-	/*
-	 * Whether the program of get_lease_filter() applies to this process. Sets `errmsg` if not.
-	 */
-	bool (*is_filter_attached)(pid_t process, char errmsg[static EVENT_TEXT_SIZE],
-				   void *userdata);
+	/* The functions of agent/node/confine.h, which run in the process of a job. */
+	const char *(*confine)(const char *filter);
+	int (*check_isolation)(int argc, char **argv);
 	/*
 	 * Called after a local network change. `addresses` is true if IP addresses have changed,
 	 * and false if only interfaces have.

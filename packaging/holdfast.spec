@@ -22,7 +22,7 @@ Source0:        @URL@holdfast-%{version}.tar.gz
 # Dependencies are named by capability, because package names differ between distributions.
 BuildRequires:  gcc make clang llvm pkgconfig pam-devel (sg3_utils-devel or libsgutils-devel)
 BuildRequires:  pkgconfig(libsystemd) pkgconfig(libnl-3.0) pkgconfig(libconfig) pkgconfig(jansson) pkgconfig(expat) pkgconfig(zlib) pkgconfig(gnutls)
-BuildRequires:  pkgconfig(nettle) pkgconfig(libbpf) pkgconfig(libfreeipmi) pkgconfig(libmodbus) pkgconfig(libmicrohttpd) pkgconfig(mount)
+BuildRequires:  pkgconfig(nettle) pkgconfig(libbpf) pkgconfig(libseccomp) pkgconfig(libfreeipmi) pkgconfig(libmodbus) pkgconfig(libmicrohttpd) pkgconfig(mount)
 BuildRequires:  pkgconfig(blkid) pkgconfig(libcurl) pkgconfig(libpq)
 Suggests:       python3 libpq
 Requires:       systemd

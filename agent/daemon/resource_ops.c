@@ -4,6 +4,7 @@
  * local resources.
  */
 #include "agent/daemon/agent.h"
+#include "agent/node/confine.h"
 #include "agent/node/bpf.h"
 #include "agent/daemon/orphans.h"
 
@@ -120,17 +121,6 @@ static int offer_lease_filter(char ret_path[static PATH_MAX], char errmsg[static
 	return r;
 }
 
-static bool is_process_lease_filtered(pid_t process, char errmsg[static EVENT_TEXT_SIZE],
-				      void *userdata)
-{
-	const struct agent *agent = userdata;
-	char error[HB_ERROR_SIZE] = "";
-	bool held = datapath_enforces_process(&agent->bpf, process, error);
-
-	(void)snprintf(errmsg, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1, error);
-	return held;
-}
-
 void resource_report_macs(struct agent *agent)
 {
 	const struct config *config = agent->ctx.config;
@@ -185,7 +175,8 @@ int resource_ops_init(struct agent *agent)
 		.instance = get_clone_instance_input,
 		.unprotect = unprotect_fip,
 		.get_lease_filter = offer_lease_filter,
-		.is_filter_attached = is_process_lease_filtered,
+		.confine = confine_this_process,
+		.check_isolation = confine_check_main,
 		.network_changed = on_network_changed,
 	};
 	int r = resources_new(&callbacks, agent->ctx.config->run_directory, &agent->resources);

@@ -418,20 +418,3 @@ int datapath_pin_unit_filter(const struct bpf_datapath *k, char ret[static PATH_
 			*c = '-';
 	return hb_bpf_pin_unit_filter(k->programs, ret, errmsg);
 }
-
-bool datapath_enforces_process(const struct bpf_datapath *k, pid_t process,
-			       char errmsg[HB_ERROR_SIZE])
-{
-	_cleanup_close_ int cgroup = proc_open_cgroup(process);
-	int r = !k->programs ? -EOPNOTSUPP
-		: cgroup < 0 ? cgroup
-			     : hb_bpf_is_cgroup_filtered(k->programs, cgroup);
-
-	if (r < 0)
-		(void)snprintf(errmsg, HB_ERROR_SIZE, "cannot inspect its cgroup: %s",
-			       strerror(-r));
-	else if (r == 0)
-		(void)snprintf(errmsg, HB_ERROR_SIZE,
-			       "the eBPF lease filter cannot isolate the unit on quorum loss");
-	return r > 0;
-}

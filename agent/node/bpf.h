@@ -136,11 +136,5 @@ bool datapath_enforces_group(const struct bpf_datapath *kernel, uint16_t group);
  */
 _must_check_ int datapath_pin_unit_filter(const struct bpf_datapath *kernel,
 					  char ret[static PATH_MAX], char errmsg[HB_ERROR_SIZE]);
-/*
- * Returns true if the lease is enforced on the traffic of `process`. If the result is false,
- * `errmsg` has the reason.
- */
-bool datapath_enforces_process(const struct bpf_datapath *kernel, pid_t process,
-			       char errmsg[HB_ERROR_SIZE]);
 
 #endif

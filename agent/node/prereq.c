@@ -352,6 +352,19 @@ static void check_storage_access(const struct prereqs *o, bool here, struct find
 			       "the node cannot restore its storage access after fencing");
 }
 
+/* Records an unmet prerequisite if the start of an isolated resource would fail here (K18). */
+static void check_isolation_prereq(const struct prereqs *o, const struct resource_config *r,
+				   struct finding *finding)
+{
+	char path[PATH_MAX], errmsg[HB_ERROR_SIZE] = "", text[2 * EVENT_TEXT_SIZE];
+
+	if (!r->isolated || datapath_pin_unit_filter(o->bpf, path, errmsg) >= 0)
+		return;
+	(void)snprintf(text, sizeof text, "resource %s cannot be isolated: %.100s", r->name,
+		       errmsg);
+	record_finding(finding, PREREQ_MISSING, text);
+}
+
 static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 {
 	bool listed = may_run_here(o->ctx, &o->ctx->config->groups[g]);
@@ -388,6 +401,8 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 				       prereq_scan_get_message(&o->scan, i, here));
 		if (!r->fip)
 			check_storage_access(o, here, &finding);
+		if (!here)
+			check_isolation_prereq(o, r, &finding);
 		record_check_warning(o, i, &finding);
 		if (resources_clone_storage_warning(o->conflicts.resources, i))
 			record_finding(&finding, PREREQ_DISK_FULL,

@@ -26,6 +26,7 @@ static const struct config_key keys[] = {
 	{KEY("user", account), PRIV_AT(exec_priv, user)},
 	{KEY("watch_processes", bool), PRIV_AT(exec_priv, watch_processes), .live = true,
 	 .default_value = "true"},
+	RESOURCE_ISOLATE,
 	RESOURCE_VERIFY_STOP,
 	RESOURCE_TIMEOUT_KEYS(MS(100), HOURS(24), "30m"),
 	{.name = NULL},

@@ -813,6 +813,21 @@ static int verify_resource_stopped(const struct query *query)
 	return r == 0 ? delete_footprint_file(query) : r;
 }
 
+int footprint_find_recorded_item(char **argv, char ret[static PROC_TEXT_SIZE])
+{
+	const struct query query = {argv[1], argv[2], argv[3], argv + 4};
+	_cleanup_(items_free) struct items record = {0}, kernel = {0};
+	int r = load_footprint_file(&query, query.resource, &record);
+
+	if (r >= 0 && record.n > 0)
+		r = read_kernel_items(&kernel);
+	for_each_item (item, &record)
+		if (r >= 0 && !item->baseline && (item->kind != FOOTPRINT_MOUNT || item->block) &&
+		    recorded_item_remains(&query, &kernel, item, ret))
+			return FOOTPRINT_PRESENT;
+	return r < 0 ? r : 0;
+}
+
 static int probe_declared_items(const struct query *query)
 {
 	char evidence[PROC_TEXT_SIZE];

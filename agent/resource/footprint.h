@@ -26,6 +26,8 @@
  *   window=MICROSECONDS      how long after `before` a new item can be due to the start
  */
 
+#include "include/proc.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -37,6 +39,12 @@
 enum { FOOTPRINT_ERROR = 1, FOOTPRINT_PRESENT = 2 };
 
 int footprint_main(int argc, char **argv);
+/*
+ * Looks for a mounted disk, an address or a login session that the resource's start has added. The
+ * lease filter does not stop any of them (K18). `argv` is as for footprint_main(). Returns 0,
+ * FOOTPRINT_PRESENT with a description in `ret`, or -errno.
+ */
+int footprint_find_recorded_item(char **argv, char ret[static PROC_TEXT_SIZE]);
 
 /*
  * These values are stored in footprint files, which the next version of holdfastd reads. Add new

@@ -26,6 +26,7 @@ struct driver_run {
 	uint32_t job;	    /* ID of the job that runs the operation's program, if any */
 	/* ID of the job that ends when the resource's last process exits; 0: none */
 	uint32_t watch_job;
+	uint32_t recheck_job; /* ID of the job that checks the isolation again; 0: none */
 	bool stop;
 	bool role_change;  /* the operation is a promotion or a demotion */
 	bool demote;	   /* with `role_change`: the operation is a demotion */
@@ -76,7 +77,14 @@ enum monitor_trust {
  * (agent/resource/verify.c). struct verification holds the state needed to continue the operation
  * after the job.
  */
-enum verify_stage { STAGE_BEFORE, STAGE_AFTER, STAGE_VERIFY, STAGE_PROBE, STAGE_FORGET };
+enum verify_stage {
+	STAGE_BEFORE,
+	STAGE_AFTER,
+	STAGE_VERIFY,
+	STAGE_PROBE,
+	STAGE_FORGET,
+	STAGE_RECHECK
+};
 
 struct verification {
 	enum verify_stage stage;
@@ -108,7 +116,8 @@ struct resources {
 	uint64_t findings[RESOURCES_MAX];
 	bool logged_no_cgroups;
 	struct unmanaged_scan *unmanaged;
-	sd_event_source *probe_timer; /* NULL while no failed probe waits for its repetition */
+	sd_event_source *probe_timer;	/* NULL while no failed probe waits for its repetition */
+	sd_event_source *recheck_timer; /* NULL while no resource is isolated */
 };
 
 static inline const struct resource_config *resources_config_at(const struct resources *r,
@@ -147,7 +156,7 @@ void resources_post_lost(struct resources *r, uint16_t index, const char *text);
 bool verify_before_start(struct resources *r, uint16_t index, const struct resource_command *cmd);
 /*
  * Starts a job that verifies the driver's result, if one is needed. Returns 1 if a job was started,
- * 0 if the driver's result is final, or -errno if a stop cannot be verified.
+ * 0 if the driver's result is final, or -errno if it cannot be verified.
  */
 int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, const char *text);
 /*
@@ -165,6 +174,8 @@ bool verify_abort_job(struct resources *r, uint16_t index, uint32_t operation);
 bool verify_defer_failure_report(struct resources *r, uint16_t index, const char *text);
 /* Ends the verification job of the resource with this number, without reporting a result. */
 void verify_cancel_job(struct resources *r, uint16_t number);
+/* Starts or ends the periodic check of isolated resources, as the configuration requires (K18). */
+void verify_schedule_rechecks(struct resources *r);
 
 /* ---- Clones (G40 to G47) ---- */
 void clones_execute_action(struct resources *r, const struct core_action *action);

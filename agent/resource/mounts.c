@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Finds shared file systems that a systemd unit could still write to after its network traffic has
+ * Finds shared file systems that a service could still write to after its network traffic has
  * been blocked (docs/design/kernel.md, K18).
  */
 #include "agent/resource/mounts.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,8 +18,8 @@ static const char *const shared[] = {"nfs",  "nfs4",	 "cifs",   "smb3",     "smb
 				     "gfs2", "ocfs2",	 "9p",	   "virtiofs", "afs",	"glusterfs",
 				     "gpfs", "orangefs", "beegfs", "lustre",   "coda",	"pvfs2"};
 /* FUSE file systems that are known to be local. */
-static const char *const local[] = {"fuse.lxcfs", "fuse.portal", "fuse.gvfsd-fuse", "fuse.snapfuse",
-				    "fuse.squashfuse"};
+static const char *const local[] = {"fuse.lxcfs",    "fuse.portal",	"fuse.gvfsd-fuse",
+				    "fuse.snapfuse", "fuse.squashfuse", "fuse.fuse-overlayfs"};
 
 static bool is_type_in_list(const char *type, const char *const *types, size_t n)
 {
@@ -70,14 +71,15 @@ bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]
 
 	(void)snprintf(path, sizeof path, "/proc/%d/mountinfo", (int)process);
 	lines = fopen(path, "re");
-	if (!lines) { /* if the mounts cannot be read, assume that a shared one is writable */
-		(void)snprintf(ret, EVENT_TEXT_SIZE, "cannot read its mounts");
-		return true;
+	if (!lines) { /* unless the process has exited, assume that a shared mount is writable */
+		found = errno != ENOENT && errno != EINVAL && errno != ESRCH;
+		(void)snprintf(ret, EVENT_TEXT_SIZE, "has mounts that cannot be read");
+		return found;
 	}
 	while (!found && getline(&line, &size, lines) > 0)
 		found = mounts_line_is_shared(line, &where, &type);
 	if (found)
-		(void)snprintf(ret, EVENT_TEXT_SIZE, "it can write to %.40s (%.12s)", where, type);
+		(void)snprintf(ret, EVENT_TEXT_SIZE, "can write to %.40s (%.12s)", where, type);
 	(void)fclose(lines);
 	return found;
 }

@@ -98,6 +98,7 @@ static const struct config_key keys[] = {
 	 .min = SECONDS(1), .max = HOURS(1), .default_value = "5s"},
 	{KEY("replication_check", command), PRIV_AT(ocf_priv, replication_check),
 	 .min = 1, .max = CONFIG_ARGV_MAX},
+	RESOURCE_ISOLATE,
 	RESOURCE_VERIFY_STOP,
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "1m"),
 	{.name = NULL},

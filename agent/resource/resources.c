@@ -315,7 +315,9 @@ static void handle_driver_result(struct resources *r, uint32_t operation, uint8_
 		complete_operation(r, operation, result, text);
 	if (k >= 0)
 		return;
-	(void)snprintf(errmsg, sizeof errmsg, "the stop cannot be verified: %s", strerror(-k));
+	(void)snprintf(errmsg, sizeof errmsg, "the %s cannot be verified: %s",
+		       r->runs[index].stop || r->runs[index].demote ? "stop" : "start",
+		       strerror(-k));
 	complete_operation(r, operation, RESOURCE_RESULT_FAILED, errmsg);
 }
 
@@ -361,11 +363,21 @@ static void fail_operation(struct resources *r, uint32_t operation, const char *
 	handle_driver_result(r, operation, RESOURCE_RESULT_FAILED, text);
 }
 
-static void call_driver_start_stop(struct resources *r, const struct resource_command *cmd)
+static void call_driver_start_stop(struct resources *r, struct resource_command *cmd)
 {
 	const struct resource_type *type = cmd->config->type;
-	int k = type->start_stop(cmd);
+	char filter[PATH_MAX], errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
+	int k = cmd->config->isolated ? r->ctx.get_lease_filter(filter, errmsg, r->ctx.userdata)
+				      : 0;
 
+	if (k < 0 && !cmd->stop) {
+		(void)snprintf(text, sizeof text, "cannot be isolated: %.70s", errmsg);
+		handle_driver_result(r, cmd->operation, RESOURCE_RESULT_FAILED, text);
+		return;
+	}
+	cmd->lease_filter = cmd->config->isolated && k >= 0 ? filter : NULL;
+	k = type->start_stop(cmd);
+	cmd->lease_filter = NULL;
 	if (k < 0)
 		fail_operation(r, cmd->operation, type->error_prefix[cmd->stop], k);
 	else if (k == RESOURCE_DONE)
@@ -864,12 +876,21 @@ static void on_program_exit(uint32_t job, const struct proc_result *end, void *u
 int resources_run_program(const struct resource_command *cmd, struct proc_program *program)
 {
 	struct resources *r = cmd->resources;
-	char part[NAME_SIZE + sizeof PROBE_CGROUP];
+	char part[NAME_SIZE + sizeof PROBE_CGROUP], filter[PATH_MAX + 1];
 	int k = proc_jobs_check_cgroups(r->ctx.jobs);
 
 	if (k < 0 && !r->logged_no_cgroups) {
 		r->logged_no_cgroups = true;
 		resources_log_event(r, cmd->number, EVENT_NO_CGROUPS, strerror(-k));
+	}
+	/* Without its own cgroup, the filter would be attached to that of holdfastd. */
+	if (cmd->lease_filter && k < 0 && !cmd->stop)
+		return k;
+	if (cmd->lease_filter && k >= 0) {
+		(void)snprintf(filter, sizeof filter, "%s%s", cmd->stop ? "-" : "",
+			       cmd->lease_filter);
+		program->confine = r->ctx.confine;
+		program->confine_argument = filter;
 	}
 	program->name = program->cgroup = cmd->config->name;
 	program->kill_remaining = cmd->stop;
@@ -954,6 +975,9 @@ void resources_reload(struct resources *r, const struct config *config)
 	bool is_new[RESOURCES_MAX] = {false};
 	uint16_t next = 0;
 
+	for (size_t i = 0; r->ctx.types[i]; i++)
+		if (r->ctx.types[i]->before_reload)
+			r->ctx.types[i]->before_reload(r, config);
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		uint16_t from = find_matching_resource(r->ctx.config, config, i);
 
@@ -980,6 +1004,7 @@ void resources_reload(struct resources *r, const struct config *config)
 	forget_removed_resources(r, config);
 	r->ctx.config = config;
 	unmanaged_reload(r->unmanaged);
+	verify_schedule_rechecks(r);
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		struct resource_command cmd = resources_make_command(r, i, 0);
 
@@ -1028,6 +1053,7 @@ int resources_new(const struct resource_context *ctx, const char *run_directory,
 		(void)resources_free(r);
 		return k;
 	}
+	verify_schedule_rechecks(r);
 	*ret = r;
 	return 0;
 }
@@ -1038,6 +1064,7 @@ struct resources *resources_free(struct resources *r)
 		return NULL;
 	r->unmanaged = unmanaged_scan_free(r->unmanaged);
 	(void)sd_event_source_disable_unref(r->probe_timer);
+	(void)sd_event_source_disable_unref(r->recheck_timer);
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		free(r->verifications[i]);
 	for (size_t i = 0; r->ctx.types[i]; i++)

@@ -30,8 +30,6 @@
 /* longest unit name that fits into the journalctl command in an error message */
 #define MAX_UNIT_IN_HINT 32
 #define OPERATIONS_MAX	 (2 * RESOURCES_MAX)
-#define FILTER_RETRY_US	 (100 * USEC_PER_MSEC)
-#define FILTER_RETRIES	 30
 
 static void query_active_state(struct unit_operation *op);
 
@@ -44,7 +42,6 @@ static void operation_free(struct unit_operation *op)
 	*at = op->next;
 	op->systemd->n_operations--;
 	sd_bus_slot_unref(op->call);
-	sd_event_source_disable_unref(op->retry_timer);
 	free(op->program);
 	free(op->remaining_cgroup);
 	for (unsigned int i = 0; i < op->n_units; i++)
@@ -247,40 +244,6 @@ static void complete_running(struct unit_operation *op, const char *text)
 	complete_operation(op, RESOURCE_RESULT_OK, text);
 }
 
-static void finish_start_after_isolation_check(struct unit_operation *op);
-
-static int on_isolation_retry(sd_event_source *, uint64_t, void *userdata)
-{
-	struct unit_operation *op = userdata;
-
-	op->retry_timer = sd_event_source_disable_unref(op->retry_timer);
-	finish_start_after_isolation_check(op);
-	return 0;
-}
-
-/*
- * Verifies that the BPF lease filter applies to the unit's main process, because systemd starts a
- * unit even if it could not attach the filter (K18). The check is repeated for a while, because
- * systemd reports a unit as active before the new process has moved itself into the cgroup.
- */
-static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
-{
-	struct unit_operation *op = userdata;
-	const struct systemd_config *config = &op->systemd->config;
-	uint32_t process = systemd_read_main_pid(m);
-	char errmsg[EVENT_TEXT_SIZE] = "it has no main process";
-
-	op->call = sd_bus_slot_unref(op->call);
-	if (process && config->is_isolated(process, errmsg, config->userdata))
-		complete_running(op, NULL);
-	else if (op->filter_checks++ == FILTER_RETRIES ||
-		 sd_event_add_time_relative(config->event, &op->retry_timer, CLOCK_BOOTTIME,
-					    FILTER_RETRY_US, USEC_PER_MSEC, on_isolation_retry,
-					    op) < 0)
-		systemd_fail_operation(op, "cannot be isolated: %s", errmsg);
-	return 0;
-}
-
 static bool is_service(const char *unit)
 {
 	const char *suffix = strrchr(unit, '.');
@@ -410,18 +373,6 @@ static void query_remaining_work(struct unit_operation *op, const char *state)
 		query_unit(op, UNIT_INTERFACE, "Triggers", on_triggers_reply);
 }
 
-/* Reports success, after checking the isolation of the main process if that is required. */
-static void finish_start_after_isolation_check(struct unit_operation *op)
-{
-	const struct systemd_call call = {&op->call, on_main_pid_reply, op};
-
-	if (!op->program)
-		complete_running(op, NULL);
-	else if (systemd_get_main_pid(op->systemd, op->unit, &call) < 0)
-		systemd_fail_operation(op,
-				       "the unit cannot be isolated: systemd is not responding");
-}
-
 static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error *error)
 {
 	struct unit_operation *op = userdata;
@@ -446,7 +397,7 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	else if ((op->probe_only || op->stop) && systemd_is_stopped(state))
 		query_remaining_work(op, state);
 	else if (!op->stop && systemd_is_running(state))
-		finish_start_after_isolation_check(op);
+		complete_running(op, NULL);
 	else if (op->program && strcmp(state, "failed") == 0)
 		systemd_fail_operation(
 			op,

@@ -40,11 +40,6 @@ struct systemd_config {
 	 */
 	void (*lost)(const char *unit, const char *text, void *userdata);
 	/*
-	 * Returns whether the kernel will block the network traffic of this process, the main
-	 * process of a unit, when the node's lease expires (K18). Sets `errmsg` if not.
-	 */
-	bool (*is_isolated)(uint32_t process, char errmsg[static EVENT_TEXT_SIZE], void *userdata);
-	/*
 	 * Called when any unit was started or stopped outside Holdfast. `unit` is NULL if changes
 	 * may have been missed. May be NULL.
 	 */
@@ -73,7 +68,7 @@ _must_check_ int systemd_start_stop_unit(struct systemd *systemd, uint32_t opera
 /*
  * Like systemd_start_stop_unit(), for an isolated unit: one whose traffic is blocked when the
  * node's lease expires (K18). systemd attaches the BPF program at the path `program` to the unit's
- * cgroup at every start. A start succeeds only if the program applies to the unit's main process.
+ * cgroup at every start. It starts the unit even if that fails, so the caller must check.
  */
 _must_check_ int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation,
 					     const char *unit, bool stop, const char *program);
@@ -88,17 +83,14 @@ _must_check_ int systemd_probe_unit(struct systemd *systemd, uint32_t operation,
  */
 _must_check_ int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation,
 					     const char *unit, const char *program);
+/* Undoes the configuration of an isolated unit. A failure is only logged. */
+void systemd_end_isolation(struct systemd *systemd, const char *unit);
 /*
  * Watches `unit`, and calls the callback `lost` whenever the unit stops and is not restarted at
  * once. Stops during Holdfast's own operations are ignored. `number` is the caller's key for the
  * watch.
  */
 void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *unit);
-/*
- * Extends the watch `number`, so that the callback `lost` is also called if the BPF lease filter no
- * longer isolates the unit.
- */
-void systemd_watch_unit_isolation(struct systemd *systemd, uint16_t number);
 void systemd_unwatch_unit(struct systemd *systemd, uint16_t number);
 /*
  * Returns the cgroup of an inactive or failed unit if systemd has not released it because processes

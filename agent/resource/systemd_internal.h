@@ -44,10 +44,7 @@ struct unit_operation {
 	char *remaining_cgroup; /* of a stopped service that still has processes, or NULL */
 	bool ignores_order;	/* the machine is shutting down; see systemd_order_shutdown() */
 	char *program;		/* path of the BPF lease filter to attach (K18); NULL: none */
-	/* timer for checking again whether the lease filter is attached */
-	sd_event_source *retry_timer;
-	unsigned int filter_checks;
-	bool reloaded;	/* systemd has read the drop-in that attaches the filter */
+	bool reloaded;		/* systemd has read the drop-in that attaches the filter */
 	bool rewritten; /* the drop-in was rewritten, so systemd may have an older version loaded */
 	char job[PATH_SIZE]; /* D-Bus object path of the systemd job; "": not known yet */
 	/* a job of this unit that ended before systemd replied to our request */
@@ -82,14 +79,6 @@ struct systemd_call {
 /* Requests a property of a unit asynchronously. Returns -errno if the request was not sent. */
 int systemd_get_property(struct systemd *systemd, const char *unit, const char *interface,
 			 const char *property, const struct systemd_call *call);
-/*
- * Requests the main PID of a unit; systemd_read_main_pid() parses the reply (K18). Returns -errno
- * on failure.
- */
-int systemd_get_main_pid(struct systemd *systemd, const char *unit,
-			 const struct systemd_call *call);
-/* Returns the PID, or 0 if the unit has no main process or the reply is an error. */
-uint32_t systemd_read_main_pid(sd_bus_message *m);
 /*
  * Configures systemd to attach the BPF program to the unit's cgroup. The operation then continues
  * or fails asynchronously. Returns -errno if it could not begin.

@@ -3,8 +3,10 @@
  * Configures systemd to attach the BPF lease filter to a unit with isolate_on_quorum_loss
  * (docs/design/kernel.md, K18).
  */
+#include "agent/resource/isolation.h"
 #include "agent/resource/systemd_internal.h"
 #include "lib/util/file.h"
+#include "lib/util/log.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -12,26 +14,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define DROP_IN	 "50-holdfast.conf"
-#define FILE_MAX 4096
-/*
- * Socket families that an isolated unit must not use. They can reach other machines, but the BPF
- * lease filter sees only IP sockets.
- */
-#define UNFILTERED_FAMILIES \
-	"AF_PACKET AF_XDP AF_LLC AF_TIPC AF_RDS AF_SMC AF_IB AF_VSOCK AF_CAN AF_PPPOX AF_BLUETOOTH"
-
-int systemd_get_main_pid(struct systemd *systemd, const char *unit, const struct systemd_call *call)
-{
-	return systemd_get_property(systemd, unit, SERVICE_INTERFACE, "MainPID", call);
-}
-
-uint32_t systemd_read_main_pid(sd_bus_message *m)
-{
-	uint32_t pid = 0;
-
-	return sd_bus_message_get_error(m) || sd_bus_message_read(m, "v", "u", &pid) < 0 ? 0 : pid;
-}
+#define DROP_IN		    "50-holdfast.conf"
+#define FILE_MAX	    4096
+#define FAMILY_NAME(family) #family " "
 
 static bool read_triggering_socket(sd_bus_message *m, char ret[static EVENT_TEXT_SIZE])
 {
@@ -85,7 +70,7 @@ static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
 	n = snprintf(text, sizeof text,
 		     "# By holdfastd, for isolate_on_quorum_loss\n[Service]\n"
 		     "IPIngressFilterPath=%s\nIPEgressFilterPath=%s\n"
-		     "RestrictAddressFamilies=~" UNFILTERED_FAMILIES "\n",
+		     "RestrictAddressFamilies=~" ISOLATION_UNFILTERED_FAMILIES(FAMILY_NAME) "\n",
 		     program, program);
 	if (n < 0 || (size_t)n >= sizeof text)
 		return -ENAMETOOLONG;
@@ -100,6 +85,20 @@ static int request_daemon_reload(struct systemd *systemd, const struct systemd_c
 	return sd_bus_call_method_async(systemd->bus, call->slot, MANAGER_NAME, MANAGER_PATH,
 					MANAGER_INTERFACE, "Reload", call->on_reply, call->userdata,
 					NULL);
+}
+
+void systemd_end_isolation(struct systemd *systemd, const char *unit)
+{
+	char path[PATH_MAX];
+	int r;
+
+	(void)snprintf(path, sizeof path, "%s/%s.d/" DROP_IN, systemd->config.directory, unit);
+	r = unlink(path) < 0 ? -errno : systemd_connect(systemd);
+	if (r >= 0)
+		r = request_daemon_reload(systemd, &(struct systemd_call){0});
+	if (r < 0 && r != -ENOENT)
+		log_warning("cannot end the isolation of %s: %s. Remove %s, and reload systemd",
+			    unit, strerror(-r), path);
 }
 
 /* ---- before a start or a probe ---- */

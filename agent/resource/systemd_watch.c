@@ -25,12 +25,6 @@ struct unit_watch {
 	 */
 	sd_event_source *restart_loop_timer;
 	/*
-	 * Timer for the periodic check of the lease filter (K18); NULL if the unit is not isolated.
-	 */
-	sd_event_source *isolation_timer;
-	sd_bus_slot *main_pid_call;
-	bool isolation_lost; /* the previous check found the unit no longer isolated */
-	/*
 	 * When the unit became active, and when it began restarting. Each is HA_TIME_NEVER while
 	 * the unit is not in that state.
 	 */
@@ -46,11 +40,8 @@ struct unit_watch {
  * A unit is considered failed after this long in a restart loop. The loop ends only when the unit
  * stays active for the same period. Without this limit, systemd would restart some units forever.
  */
-#define RESTART_LOOP_US	   (20 * USEC_PER_SEC)
-#define ISOLATION_CHECK_US (20 * USEC_PER_SEC)
-/* delay before a failed isolation check is repeated, in case the unit was restarting */
-#define ISOLATION_RECHECK_US (2 * USEC_PER_SEC)
-#define RECONNECT_US	     USEC_PER_SEC /* delay before the next connection attempt */
+#define RESTART_LOOP_US (20 * USEC_PER_SEC)
+#define RECONNECT_US	USEC_PER_SEC /* delay before the next connection attempt */
 
 static void query_active_state(struct unit_watch *watch);
 
@@ -167,63 +158,6 @@ static int on_properties_changed(sd_bus_message *, void *userdata, sd_bus_error 
 	return 0;
 }
 
-/* ---- isolated units ---- */
-
-/*
- * Checks that the main process of a running unit is still isolated. An administrator may have
- * restarted the unit without the BPF lease filter, or mounted shared storage.
- */
-static int on_main_pid_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
-{
-	struct unit_watch *watch = userdata;
-	const struct systemd_config *config = &watch->systemd->config;
-	uint32_t process = systemd_read_main_pid(m);
-	char errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
-
-	watch->main_pid_call = sd_bus_slot_unref(watch->main_pid_call);
-	/*
-	 * Skip the check while the unit is stopping or restarting; on_active_state_reply() handles
-	 * that.
-	 */
-	if (!process || systemd_has_pending_operation(watch->systemd, watch->unit) ||
-	    config->is_isolated(process, errmsg, config->userdata)) {
-		watch->isolation_lost = false;
-		return 0;
-	}
-	watch->isolation_lost = !watch->isolation_lost;
-	if (watch->isolation_lost)
-		return sd_event_source_set_time_relative(watch->isolation_timer,
-							 ISOLATION_RECHECK_US);
-	(void)snprintf(text, sizeof text, "not isolated: %.80s", errmsg);
-	config->lost(watch->unit, text, config->userdata);
-	return 0;
-}
-
-static int on_isolation_timer(sd_event_source *source, uint64_t, void *userdata)
-{
-	struct unit_watch *watch = userdata;
-	const struct systemd_call call = {&watch->main_pid_call, on_main_pid_reply, watch};
-	int r = sd_event_source_set_time_relative(source, ISOLATION_CHECK_US);
-
-	if (!watch->main_pid_call && watch->systemd->bus)
-		/* If the request fails, it is repeated when the timer next fires. */
-		(void)systemd_get_main_pid(watch->systemd, watch->unit, &call);
-	return r < 0 ? r : sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
-}
-
-void systemd_watch_unit_isolation(struct systemd *systemd, uint16_t number)
-{
-	struct unit_watch *watch = systemd->watches;
-
-	while (watch && watch->number != number)
-		watch = watch->next;
-	if (watch && !watch->isolation_timer &&
-	    sd_event_add_time_relative(systemd->config.event, &watch->isolation_timer,
-				       CLOCK_BOOTTIME, ISOLATION_CHECK_US, USEC_PER_SEC,
-				       on_isolation_timer, watch) < 0)
-		log_err("out of memory; cannot watch the isolation of %s", watch->unit);
-}
-
 static int subscribe_to_unit(struct unit_watch *watch)
 {
 	_cleanup_free_ char *path = NULL;
@@ -232,7 +166,6 @@ static int subscribe_to_unit(struct unit_watch *watch)
 	watch->signals = sd_bus_slot_unref(watch->signals);
 	watch->call = sd_bus_slot_unref(watch->call);
 	watch->substate_call = sd_bus_slot_unref(watch->substate_call);
-	watch->main_pid_call = sd_bus_slot_unref(watch->main_pid_call);
 	if (r >= 0)
 		r = sd_bus_match_signal_async(watch->systemd->bus, &watch->signals, MANAGER_NAME,
 					      path, "org.freedesktop.DBus.Properties",
@@ -282,8 +215,6 @@ void systemd_unwatch_unit(struct systemd *systemd, uint16_t number)
 	sd_bus_slot_unref(watch->signals);
 	sd_bus_slot_unref(watch->call);
 	sd_bus_slot_unref(watch->substate_call);
-	sd_bus_slot_unref(watch->main_pid_call);
-	sd_event_source_disable_unref(watch->isolation_timer);
 	sd_event_source_disable_unref(watch->timer);
 	sd_event_source_disable_unref(watch->restart_loop_timer);
 	free(watch->unit);

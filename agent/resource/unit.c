@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Driver for resources of type systemd. */
 #include "agent/resource/env.h"
-#include "agent/resource/mounts.h"
 #include "agent/resource/nfs.h"
 #include "agent/resource/systemd.h"
 #include "agent/resource/types.h"
@@ -9,22 +8,17 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/xattr.h>
 #include <systemd/sd-daemon.h>
 
-#define DESCRIPTORS_INSPECTED 128
-
 struct unit_priv {
-	char *unit;    /* the unit's name, such as "nginx.service" */
-	bool isolated; /* the unit's traffic is blocked when the lease expires (K18) */
+	char *unit; /* the unit's name, such as "nginx.service" */
 };
 
 /* clang-format off */
 static const struct config_key keys[] = {
 	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
 	 .help = "name of the unit, such as nginx.service"},
-	{KEY("isolate_on_quorum_loss", bool), PRIV_AT(unit_priv, isolated),
-	 .default_value = "false"},
+	RESOURCE_ISOLATE,
 	RESOURCE_EVERYWHERE,
 	RESOURCE_VERIFY_STOP,
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),
@@ -32,9 +26,9 @@ static const struct config_key keys[] = {
 };
 /* clang-format on */
 
-static bool is_isolated(const struct resource_config *r)
+static const char *get_unit(const struct resource_config *r)
 {
-	return ((const struct unit_priv *)r->priv)->isolated;
+	return ((const struct unit_priv *)r->priv)->unit;
 }
 
 static bool is_service_unit(const char *unit)
@@ -62,15 +56,7 @@ static void check_unit_config(const struct config *config, uint16_t index,
 			"run nor whether they have stopped. Add each service as a resource",
 			unit);
 	nfs_check_unit_resource(config, r, unit, report);
-	if (is_isolated(r) && config->kernel_support == KERNEL_SUPPORT_OFF)
-		config_error(report, CONFIG_RESOURCE, r,
-			     "isolate_on_quorum_loss requires the eBPF lease filter. Remove "
-			     "ebpf = \"off\"");
-	if (is_isolated(r) && r->everywhere)
-		config_error(report, CONFIG_RESOURCE, r,
-			     "isolate_on_quorum_loss cannot be used with a clone, which runs on "
-			     "all nodes. Remove one of the two settings");
-	if (is_isolated(r) && !is_service_unit(unit))
+	if (r->isolated && !is_service_unit(unit))
 		config_error(
 			report, CONFIG_RESOURCE, r,
 			"isolate_on_quorum_loss applies only to service units: unit \"%.100s\" "
@@ -102,13 +88,11 @@ static void on_operation_done(uint32_t operation, uint8_t result, const char *te
 }
 
 /* Returns the resource index, or UINT16_MAX if no resource has this unit. */
-static uint16_t find_resource_by_unit(const struct resources *resources, const char *unit)
+static uint16_t find_resource_by_unit(const struct config *config, const char *unit)
 {
-	const struct config *config = resources_get_context(resources)->config;
-
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type == &resource_systemd &&
-		    strcmp(((const struct unit_priv *)config->resources[i].priv)->unit, unit) == 0)
+		    strcmp(get_unit(&config->resources[i]), unit) == 0)
 			return i;
 	return UINT16_MAX;
 }
@@ -116,7 +100,7 @@ static uint16_t find_resource_by_unit(const struct resources *resources, const c
 static void on_unit_lost(const char *unit, const char *text, void *userdata)
 {
 	const struct resource_context *ctx = resources_get_context(userdata);
-	uint16_t index = find_resource_by_unit(userdata, unit);
+	uint16_t index = find_resource_by_unit(ctx->config, unit);
 
 	if (index == UINT16_MAX)
 		return;
@@ -127,7 +111,7 @@ static void on_unit_lost(const char *unit, const char *text, void *userdata)
 static void on_unit_changed(const char *unit, void *userdata)
 {
 	const struct config *config = resources_get_context(userdata)->config;
-	uint16_t index = unit ? find_resource_by_unit(userdata, unit) : UINT16_MAX;
+	uint16_t index = unit ? find_resource_by_unit(config, unit) : UINT16_MAX;
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (unit ? i == index : config->resources[i].type == &resource_systemd)
@@ -136,7 +120,7 @@ static void on_unit_changed(const char *unit, void *userdata)
 
 static bool is_unit_a_resource(const char *unit, void *userdata)
 {
-	return find_resource_by_unit(userdata, unit) != UINT16_MAX;
+	return find_resource_by_unit(resources_get_context(userdata)->config, unit) != UINT16_MAX;
 }
 
 static bool is_daemon_leaving(void *userdata)
@@ -148,47 +132,6 @@ static bool is_daemon_leaving(void *userdata)
 	return context.leaving;
 }
 
-/*
- * Returns whether the process has an AF_PACKET or AF_XDP socket, which bypasses the lease filter.
- * RestrictAddressFamilies= does not rule out these sockets. The setting does not apply to a command
- * with the prefix "+", another drop-in can override it, and the unit may have been started without
- * it. Only the first descriptors are inspected, because servers open such sockets early and the
- * daemon must not spend much time here.
- */
-static bool has_packet_socket(pid_t process, char errmsg[static EVENT_TEXT_SIZE])
-{
-	for (int fd = 0; fd < DESCRIPTORS_INSPECTED; fd++) {
-		char path[48], target[8], protocol[32] = "";
-
-		(void)snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)process, fd);
-		/*
-		 * Check first that the descriptor is a socket, because getxattr() on a file could
-		 * block on a disk.
-		 */
-		if (readlink(path, target, sizeof target) != sizeof target ||
-		    memcmp(target, "socket:[", sizeof target) != 0 ||
-		    getxattr(path, "system.sockprotoname", protocol, sizeof protocol - 1) < 0 ||
-		    (strcmp(protocol, "PACKET") != 0 && strcmp(protocol, "XDP") != 0))
-			continue;
-		(void)snprintf(
-			errmsg, EVENT_TEXT_SIZE,
-			"the service has an AF_%.6s socket, which bypasses isolate_on_quorum_loss",
-			protocol);
-		return true;
-	}
-	return false;
-}
-
-static bool is_process_isolated(uint32_t process, char errmsg[static EVENT_TEXT_SIZE],
-				void *userdata)
-{
-	const struct resource_context *ctx = resources_get_context(userdata);
-
-	return ctx->is_filter_attached((pid_t)process, errmsg, ctx->userdata) &&
-	       !mounts_find_writable_shared((pid_t)process, errmsg) &&
-	       !has_packet_socket((pid_t)process, errmsg);
-}
-
 static int init_systemd_driver(struct resources *resources, void **ret_state)
 {
 	const struct resource_context *ctx = resources_get_context(resources);
@@ -197,7 +140,6 @@ static int init_systemd_driver(struct resources *resources, void **ret_state)
 					      .priority = ctx->priority,
 					      .done = on_operation_done,
 					      .lost = on_unit_lost,
-					      .is_isolated = is_process_isolated,
 					      .changed = on_unit_changed,
 					      .is_resource = is_unit_a_resource,
 					      .is_leaving = is_daemon_leaving,
@@ -220,25 +162,13 @@ static void update_unit_watch(const struct resource_command *cmd)
 		return;
 	}
 	systemd_watch_unit(cmd->state, cmd->number, priv->unit);
-	if (priv->isolated)
-		systemd_watch_unit_isolation(cmd->state, cmd->number);
 }
 
 static int start_stop_unit(const struct resource_command *cmd)
 {
-	const struct resource_context *ctx = resources_get_context(cmd->resources);
-	const struct unit_priv *priv = cmd->priv;
-	char program[PATH_MAX] = "", errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
-
-	if (priv->isolated && !cmd->stop &&
-	    ctx->get_lease_filter(program, errmsg, ctx->userdata) < 0) {
-		(void)snprintf(text, sizeof text, "cannot be isolated: %.70s", errmsg);
-		resources_report_driver_outcome(cmd->resources, cmd->number, false, text);
-		return 0;
-	}
 	update_unit_watch(cmd);
-	return systemd_start_stop_isolated(cmd->state, cmd->operation, priv->unit, cmd->stop,
-					   priv->isolated ? program : NULL);
+	return systemd_start_stop_isolated(cmd->state, cmd->operation, get_unit(cmd->config),
+					   cmd->stop, cmd->lease_filter);
 }
 
 static int cancel_unit_job(const struct resource_command *cmd)
@@ -256,7 +186,7 @@ static int probe_unit(const struct resource_command *cmd)
 
 	update_unit_watch(cmd);
 	/* Configure the lease filter in systemd now, so that this does not delay a later start. */
-	if (priv->isolated && ctx->get_lease_filter(program, errmsg, ctx->userdata) >= 0)
+	if (cmd->config->isolated && ctx->get_lease_filter(program, errmsg, ctx->userdata) >= 0)
 		r = systemd_probe_isolated_unit(cmd->state, cmd->operation, priv->unit, program);
 	else
 		r = systemd_probe_unit(cmd->state, cmd->operation, priv->unit);
@@ -266,6 +196,24 @@ static int probe_unit(const struct resource_command *cmd)
 	if (sd_booted() == 0)
 		return -ENOENT;
 	return r == -ENOENT ? -ENOTCONN : r;
+}
+
+/* A unit that is no longer an isolated resource must run without a lease when started by hand. */
+static void release_units(struct resources *resources, const struct config *next)
+{
+	const struct config *config = resources_get_context(resources)->config;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+		uint16_t k;
+
+		if (r->type != &resource_systemd || !r->isolated)
+			continue;
+		k = find_resource_by_unit(next, get_unit(r));
+		if (k == UINT16_MAX || !next->resources[k].isolated)
+			systemd_end_isolation(resources_get_driver_state(resources, r->type),
+					      get_unit(r));
+	}
 }
 
 static void add_footprint_options(const struct resource_config *, const void *state,
@@ -292,7 +240,7 @@ const struct resource_type resource_systemd = {
 	.keys = keys,
 	.priv_size = sizeof(struct unit_priv),
 	.check = check_unit_config,
-	.is_isolated = is_isolated,
+	.get_unit = get_unit,
 	.get_prerequisite = get_required_unit,
 	.init = init_systemd_driver,
 	.destroy = destroy_systemd_driver,
@@ -301,4 +249,5 @@ const struct resource_type resource_systemd = {
 	.kill = cancel_unit_job,
 	.probe = probe_unit,
 	.footprint = add_footprint_options,
+	.before_reload = release_units,
 };

@@ -6,6 +6,9 @@
  * A start runs the stage "before", then the driver, and after a success the stage "after". A stop
  * runs the driver, and after a success the stage "verify". A probe runs the driver, and then the
  * stage "probe" unless the driver found the resource running.
+ *
+ * For an isolated resource, "after" also checks the isolation, and "recheck" repeats that check
+ * while the resource runs (K18).
  */
 #include "agent/resource/env.h"
 #include "agent/resource/footprint.h"
@@ -18,9 +21,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-#define OBSERVE_US (5 * USEC_PER_SEC)
-#define VERIFY_US  (20 * USEC_PER_SEC)
+#define OBSERVE_US	    (5 * USEC_PER_SEC)
+#define VERIFY_US	    (20 * USEC_PER_SEC)
+#define RECHECK_INTERVAL_US (20 * USEC_PER_SEC)
 /*
  * A new mount or address is attributed to a resource's start if it appears within the resource's
  * timeouts plus this margin. The margin allows for a daemon restart.
@@ -85,6 +90,21 @@ static void add_other_resources_option(const struct config *config, uint16_t ind
 		b->failed = true;
 }
 
+static bool checks_isolation(const struct resource_config *config, enum verify_stage stage)
+{
+	return config->isolated && (stage == STAGE_AFTER || stage == STAGE_RECHECK);
+}
+
+static void add_isolation_arguments(const struct resources *r, const struct resource_config *config,
+				    struct env_builder *b)
+{
+	char filter[PATH_MAX], errmsg[EVENT_TEXT_SIZE];
+
+	env_add(b, "%s",
+		r->ctx.get_lease_filter(filter, errmsg, r->ctx.userdata) < 0 ? "" : filter);
+	env_add(b, "%s", config->type->get_unit ? config->type->get_unit(config) : "");
+}
+
 /*
  * Builds the arguments of a verification job, or returns NULL if memory is short. Sets
  * *ret_declares if the resource declares a mount, an address or a cgroup.
@@ -92,12 +112,15 @@ static void add_other_resources_option(const struct config *config, uint16_t ind
 static char **build_footprint_argv(struct resources *r, uint16_t index, enum verify_stage stage,
 				   bool *ret_declares)
 {
-	static const char *const actions[] = {"before", "after", "verify", "probe", "forget"};
+	static const char *const actions[] = {"before", "after",  "verify",
+					      "probe",	"forget", "recheck"};
 	const struct config *config = r->ctx.config;
 	const struct resource_config *resource = resources_config_at(r, index);
 	struct env_builder b = env_builder_init(NULL);
 	size_t first;
 
+	if (checks_isolation(resource, stage))
+		add_isolation_arguments(r, resource, &b);
 	env_add(&b, "%s", actions[stage]);
 	env_add(&b, "%s", config->run_directory);
 	env_add(&b, "%s", resource->name);
@@ -115,7 +138,7 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 		resource->start_timeout_us + resource->stop_timeout_us + (uint64_t)WINDOW_US);
 	if (r->runs[index].urgent)
 		env_add(&b, "urgent=true");
-	if (stage == STAGE_VERIFY)
+	if (stage == STAGE_VERIFY || checks_isolation(resource, stage))
 		add_other_resources_option(config, index, &b);
 	return env_builder_finish(&b);
 }
@@ -140,13 +163,22 @@ static void evaluate_stop_verification(struct verification *v, const struct proc
 			       end->aborted ? "the check did not finish in time" : end->text);
 }
 
+static bool has_found_item(const struct proc_result *end)
+{
+	return end->outcome == PROC_EXITED && end->code == FOOTPRINT_PRESENT;
+}
+
 static void evaluate_stage_result(const struct resource_config *config, struct verification *v,
 				  const struct proc_result *end)
 {
 	if (v->stage == STAGE_VERIFY) {
 		evaluate_stop_verification(v, end);
-	} else if (v->stage == STAGE_PROBE && end->outcome == PROC_EXITED &&
-		   end->code == FOOTPRINT_PRESENT) {
+	} else if (checks_isolation(config, v->stage) && !proc_succeeded(end)) {
+		v->result = end->aborted ? RESOURCE_RESULT_TIMEOUT : RESOURCE_RESULT_FAILED;
+		(void)snprintf(v->text, sizeof v->text, "%s: %.70s",
+			       has_found_item(end) ? "cannot be isolated" : "isolation unverified",
+			       end->text);
+	} else if (v->stage == STAGE_PROBE && has_found_item(end)) {
 		v->result = RESOURCE_RESULT_OK;
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 	} else if (v->stage == STAGE_PROBE && !proc_succeeded(end)) {
@@ -189,6 +221,40 @@ struct verification *verify_collect_job(struct resources *r, uint32_t job,
 
 /* ---- the beginning of a stage ---- */
 
+/* A job must reach the same systemd as the daemon. */
+static char *find_bus_variable(void)
+{
+	static const char prefix[] = "DBUS_SYSTEM_BUS_ADDRESS=";
+	char **variable = environ;
+
+	while (*variable && strncmp(*variable, prefix, strlen(prefix)) != 0)
+		variable++;
+	return *variable;
+}
+
+/* Returns the number of the job, 0 if there is nothing to verify, or -errno. */
+static int start_job(struct resources *r, uint16_t index, enum verify_stage stage,
+		     proc_done_fn *done)
+{
+	bool declares = false, isolation = checks_isolation(resources_config_at(r, index), stage);
+	char **argv = build_footprint_argv(r, index, stage, &declares);
+	const struct proc_program program = {
+		.name = "verify",
+		.argv = argv,
+		.env = (char *[]){find_bus_variable(), NULL},
+		.entry = isolation ? r->ctx.check_isolation : footprint_main,
+		.reason_prefix = FOOTPRINT_REASON,
+		.reason_on_success = true,
+		.timeout_us = stage == STAGE_VERIFY || isolation ? VERIFY_US : OBSERVE_US,
+		.dies_with_parent = true};
+	int k = argv ? 0 : -ENOMEM;
+
+	if (k == 0 && (stage != STAGE_PROBE || declares))
+		k = proc_job_start(r->ctx.jobs, &program, done, r);
+	(void)exec_env_free(argv);
+	return k;
+}
+
 /*
  * Starts the verification job for one stage of an operation. Returns 1 if the job was started, 0 if
  * there is nothing to verify, or -errno.
@@ -197,21 +263,8 @@ static int start_verification_job(struct resources *r, uint16_t index,
 				  const struct verification *initial)
 {
 	_cleanup_free_ struct verification *v = malloc(sizeof *v);
-	bool declares = false;
-	char **argv = build_footprint_argv(r, index, initial->stage, &declares);
-	const struct proc_program program = {
-		.name = "verify",
-		.argv = argv,
-		.entry = footprint_main,
-		.reason_prefix = FOOTPRINT_REASON,
-		.reason_on_success = true,
-		.timeout_us = initial->stage == STAGE_VERIFY ? VERIFY_US : OBSERVE_US,
-		.dies_with_parent = true};
-	int k = v && argv ? 0 : -ENOMEM;
+	int k = v ? start_job(r, index, initial->stage, r->on_verified) : -ENOMEM;
 
-	if (k == 0 && (initial->stage != STAGE_PROBE || declares))
-		k = proc_job_start(r->ctx.jobs, &program, r->on_verified, r);
-	(void)exec_env_free(argv);
 	if (k <= 0)
 		return k;
 	*v = *initial;
@@ -267,7 +320,8 @@ int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, co
 		return 0;
 	if (!run->stop && !run->demote) {
 		v.stage = STAGE_AFTER;
-		return needs_footprint_record(r, index) && start_verification_job(r, index, &v) > 0;
+		k = needs_footprint_record(r, index) ? start_verification_job(r, index, &v) : 0;
+		return k < 0 && !config->isolated ? 0 : k;
 	}
 	v.stage = config->verify_stop ? STAGE_VERIFY : STAGE_FORGET;
 	k = start_verification_job(r, index, &v);
@@ -302,4 +356,64 @@ void verify_cancel_job(struct resources *r, uint16_t number)
 
 	if (v)
 		proc_job_abort(r->ctx.jobs, v->job);
+}
+
+/* ---- the periodic check of isolated resources ---- */
+
+/*
+ * An inconclusive check does not stop the resource, because the filter that the last check found
+ * stays attached.
+ */
+static void on_recheck_done(uint32_t job, const struct proc_result *end, void *userdata)
+{
+	struct resources *r = userdata;
+	char text[EVENT_TEXT_SIZE];
+
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		if (r->runs[i].recheck_job != job)
+			continue;
+		r->runs[i].recheck_job = 0;
+		(void)snprintf(text, sizeof text, "not isolated: %.80s", end->text);
+		if (has_found_item(end))
+			resources_post_lost(r, i, text);
+		else if (!proc_succeeded(end))
+			log_warning("cannot check the isolation of resource %s: %s",
+				    resources_config_at(r, i)->name, end->text);
+	}
+	r->ctx.process_events(r->ctx.userdata);
+}
+
+/* An administrator may have restarted a service without the filter, or mounted shared storage. */
+static int on_recheck_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	struct resources *r = userdata;
+
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		const struct resource_config *config = resources_config_at(r, i);
+		struct driver_run *run = &r->runs[i];
+		int job;
+
+		if (!config->isolated || run->operation || run->stop || run->recheck_job ||
+		    !run_marker_exists(r->marker_dir_fd, config->name))
+			continue;
+		job = start_job(r, i, STAGE_RECHECK, on_recheck_done);
+		run->recheck_job = job < 0 ? 0 : (uint32_t)job;
+	}
+	r->recheck_timer = sd_event_source_disable_unref(r->recheck_timer);
+	verify_schedule_rechecks(r);
+	return 0;
+}
+
+void verify_schedule_rechecks(struct resources *r)
+{
+	bool needed = false;
+
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
+		needed |= resources_config_at(r, i)->isolated;
+	if (needed && !r->recheck_timer &&
+	    (sd_event_add_time_relative(r->ctx.event, &r->recheck_timer, CLOCK_BOOTTIME,
+					RECHECK_INTERVAL_US, USEC_PER_SEC, on_recheck_timer,
+					r) < 0 ||
+	     sd_event_source_set_priority(r->recheck_timer, r->ctx.priority) < 0))
+		log_err("out of memory; cannot watch the isolation of resources");
 }

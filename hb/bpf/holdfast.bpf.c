@@ -73,17 +73,45 @@ int hf_egress(struct __sk_buff *skb)
 	return TC_ACT_UNSPEC;
 }
 
+#ifndef HF_BPF_SHIM
+/* Has an entry for each socket whose latest packet hf_unit has blocked. */
+struct {
+	__uint(type, BPF_MAP_TYPE_SK_STORAGE);
+	__uint(map_flags, BPF_F_NO_PREALLOC);
+	__type(key, int);
+	__type(value, __u32);
+} hf_blocked SEC(".maps");
+
 /*
- * Blocks all network traffic of a systemd unit, on any address and interface, while the node has no
- * valid lease. It is attached to the unit's cgroup (rule K18).
+ * Returns whether a packet of this socket may pass. TCP retransmits what a service wrote without a
+ * lease, even after the service has exited, and would deliver it as soon as the node has a new
+ * lease. A connection that was closed while it was blocked therefore stays blocked.
+ */
+PACKET_INLINE int may_socket_pass(struct bpf_sock *sk, int has_lease)
+{
+	if (!bpf_sk_storage_get(&hf_blocked, sk, NULL, has_lease ? 0 : BPF_SK_STORAGE_GET_F_CREATE))
+		return has_lease;
+	if (!has_lease || sk->state == BPF_TCP_FIN_WAIT1 || sk->state == BPF_TCP_CLOSING ||
+	    sk->state == BPF_TCP_LAST_ACK)
+		return 0;
+	(void)bpf_sk_storage_delete(&hf_blocked, sk);
+	return 1;
+}
+
+/*
+ * Blocks all network traffic of an isolated resource, on any address and interface, while the node
+ * has no valid lease. It is attached to the resource's cgroup (rule K18).
  */
 SEC("cgroup/skb")
 int hf_unit(struct __sk_buff *skb)
 {
 	struct kernel_state *s = lookup_node_state();
 	int passes = s && (LEASE_READ(s->released) || lease_is_valid_at(s, filter_now_us()));
+	struct bpf_sock *sk = skb->sk;
 
-	(void)skb;
+	sk = sk ? bpf_sk_fullsock(sk) : NULL;
+	if (sk)
+		passes = may_socket_pass(sk, passes);
 	/*
 	 * The BPF verifier needs the mask below to prove that the result is 0 or 1. This barrier
 	 * keeps clang 19 from optimising the mask away.
@@ -91,6 +119,7 @@ int hf_unit(struct __sk_buff *skb)
 	__asm__ volatile("" : "+r"(passes));
 	return passes & 1;
 }
+#endif
 
 /*
  * The size, in 32-bit words, of the buffer for packet headers on devices without a link-layer

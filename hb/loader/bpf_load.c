@@ -13,6 +13,7 @@
 #include <bpf/bpf.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/membarrier.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -73,7 +74,8 @@ static const char *const PROGRAM_NAMES[PROGRAM_COUNT_] = {
 	[PROGRAM_EGRESS_L3] = "hf_egress_l3",
 };
 
-#define UNIT_NAME "hf_unit"
+#define UNIT_NAME     "hf_unit"
+#define UNIT_MAP_NAME "hf_blocked"
 
 static void record_program_info(struct hb_bpf *kernel, enum kernel_program p, uint64_t load_us)
 {
@@ -107,8 +109,11 @@ static int reuse_map_fd(struct bpf_object *object, const char *name, int fd)
  */
 static void select_programs_to_load(struct bpf_object *object, bool unit)
 {
+	struct bpf_map *map = bpf_object__find_map_by_name(object, UNIT_MAP_NAME);
 	struct bpf_program *program = NULL;
 
+	if (map)
+		(void)bpf_map__set_autocreate(map, unit);
 	while ((program = bpf_object__next_program(object, program)))
 		(void)bpf_program__set_autoload(
 			program, (strcmp(bpf_program__name(program), UNIT_NAME) == 0) == unit);
@@ -234,21 +239,33 @@ int hb_bpf_get_program_info(const struct hb_bpf *kernel, unsigned int index,
 
 int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path, char error[HB_ERROR_SIZE])
 {
-	loader_reset_libbpf_log();
-	if (kernel->unit_fd < 0) {
-		int r = load_unit_program(kernel, error);
+	char temporary[PATH_MAX];
+	int r;
 
-		if (r < 0)
-			return r;
-	}
-	/*
-	 * Replace the pinned program. A systemd unit that starts between the unlink and the new pin
-	 * gets no filter. The daemon detects the missing filter once the unit has started.
-	 */
-	if (unlink(path) < 0 && errno != ENOENT)
-		return loader_format_error(error, -errno, "cannot replace its BPF program");
-	if (bpf_obj_pin(kernel->unit_fd, path) < 0)
-		return loader_format_error(error, -errno, "cannot write its BPF program");
+	if (kernel->unit_pinned && access(path, F_OK) == 0)
+		return 0;
+	loader_reset_libbpf_log();
+	r = kernel->unit_fd < 0 ? load_unit_program(kernel, error) : 0;
+	if (r < 0)
+		return r;
+	/* Replace the pin atomically, because a unit may be starting. */
+	(void)snprintf(temporary, sizeof temporary, "%s-new", path);
+	(void)unlink(temporary);
+	kernel->unit_pinned =
+		bpf_obj_pin(kernel->unit_fd, temporary) >= 0 && rename(temporary, path) >= 0;
+	return kernel->unit_pinned
+		       ? 0
+		       : loader_format_error(error, -errno, "cannot write to /sys/fs/bpf");
+}
+
+int hb_bpf_attach_unit_filter(const char *path, int cgroup_fd)
+{
+	_cleanup_close_ int program = bpf_obj_get(path);
+
+	/* Without flags, this replaces an earlier filter, and no child cgroup can override it. */
+	if (program < 0 || bpf_prog_attach(program, cgroup_fd, BPF_CGROUP_INET_INGRESS, 0) < 0 ||
+	    bpf_prog_attach(program, cgroup_fd, BPF_CGROUP_INET_EGRESS, 0) < 0)
+		return -errno;
 	return 0;
 }
 
@@ -274,16 +291,18 @@ static int has_unit_filter_at(int cgroup_fd, enum bpf_attach_type direction, __u
 	return 0;
 }
 
-int hb_bpf_is_cgroup_filtered(const struct hb_bpf *kernel, int cgroup_fd)
+int hb_bpf_is_cgroup_filtered(const char *path, int cgroup_fd)
 {
-	struct bpf_map_info info = {};
-	__u32 size = sizeof info;
+	_cleanup_close_ int program = bpf_obj_get(path);
+	struct bpf_prog_info info = {};
+	__u32 size = sizeof info, state;
 	int r;
 
-	if (bpf_obj_get_info_by_fd(kernel->state_fd, &info, &size) < 0)
+	if (program < 0 || bpf_obj_get_info_by_fd(program, &info, &size) < 0)
 		return -errno;
-	r = has_unit_filter_at(cgroup_fd, BPF_CGROUP_INET_INGRESS, info.id);
-	return r <= 0 ? r : has_unit_filter_at(cgroup_fd, BPF_CGROUP_INET_EGRESS, info.id);
+	state = loader_get_state_map_id(info.id);
+	r = state ? has_unit_filter_at(cgroup_fd, BPF_CGROUP_INET_INGRESS, state) : -EIO;
+	return r <= 0 ? r : has_unit_filter_at(cgroup_fd, BPF_CGROUP_INET_EGRESS, state);
 }
 
 void hb_bpf_release_units(struct hb_bpf *kernel)

@@ -97,6 +97,7 @@ struct hb_bpf {
 	 * The BPF program that filters the traffic of systemd units, or -1 if it is not loaded yet.
 	 */
 	int unit_fd;
+	bool unit_pinned; /* false as long as the pin may be that of a previous daemon */
 	struct hb_bpf_program_info program[PROGRAM_COUNT_];
 	struct kernel_interfaces interfaces;
 	/*

@@ -610,6 +610,19 @@ static void check_group_priorities(const struct config *config, const struct gro
 			     "remove stickiness");
 }
 
+static void check_isolation(const struct config *config, const struct resource_config *r,
+			    struct config_report *report)
+{
+	if (r->isolated && config->kernel_support == KERNEL_SUPPORT_OFF)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "isolate_on_quorum_loss requires the eBPF lease filter. Remove "
+			     "ebpf = \"off\"");
+	if (r->isolated && r->everywhere)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "isolate_on_quorum_loss cannot be used with a clone, which runs on "
+			     "all nodes. Remove one of the two settings");
+}
+
 static void check_lease_enforcement(const struct config *config, uint16_t i,
 				    struct config_report *report)
 {
@@ -628,6 +641,9 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 
 	if (!found.addresses && !found.programs)
 		return;
+	if (config_could_isolate_group(config, i))
+		remedy = "Set isolate_on_quorum_loss = true for each service, set takeover = "
+			 "\"fence\" with fencing devices, or configure a watchdog on every node";
 	/*
 	 * Services are at risk even if holdfastd does not hang, because the other nodes take over
 	 * when the lease expires, without waiting for the services to stop.
@@ -748,9 +764,11 @@ static void check_parsed_parts(const struct config *config, unsigned int parts,
 		check_lease_enforcement(config, i, report);
 	}
 	config_check_each_field(config, CONFIG_RESOURCE, validate_field_by_value_type, report);
-	for (uint16_t i = 0; i < config->n_resources; i++)
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		check_isolation(config, &config->resources[i], report);
 		if (config->resources[i].type->check)
 			config->resources[i].type->check(config, i, report);
+	}
 	config_check_mounts(config, report);
 	check_ordering_constraints(config, report);
 }

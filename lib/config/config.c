@@ -71,7 +71,7 @@ static void set_default_u32(uint32_t *field, uint32_t v)
  * little where fencing or starting services takes seconds, and would cause too many heartbeats in a
  * large cluster.
  *
- * A small cluster with majority quorum that runs only floating IPs gets 250 ms, unless the file
+ * A small cluster with majority quorum and only floating IPs or isolated services gets 250 ms, unless the file
  * sets the interval, timeout or lease. A false failover is cheap in such a cluster. A false
  * failover is also unlikely, because the BPF responder answers heartbeat probes even while the
  * daemon is delayed.
@@ -87,7 +87,9 @@ static uint64_t default_detection_us(const struct config *config)
 	    config_count_nodes(config) > SMALL_CLUSTER_NODES)
 		return USEC_PER_SEC;
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (!resource_starts_quickly(&config->resources[i]))
+		/* An administrator chooses isolation for the sake of a fast failover. */
+		if (!resource_starts_quickly(&config->resources[i]) &&
+		    !config->resources[i].isolated)
 			return USEC_PER_SEC;
 	return MS(250);
 }

@@ -127,17 +127,28 @@ uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node
 /* ---- resources that only the daemon or a watchdog can stop ---- */
 
 /*
- * Returns whether the kernel's lease filter alone makes a takeover of this resource safe (rule
- * K18). The filter acts only when the node's own lease expires. The filter is insufficient with an
+ * Returns whether the kernel's lease filter alone makes a takeover of an isolated resource
+ * safe (rule K18). The filter acts only when the node's own lease expires. The filter is insufficient with an
  * arbiter, where two nodes can hold a lease at once (rule A5). It is also insufficient for groups
  * that must stop when the site lease expires (rule Z3).
  */
-static bool is_cut_off_at_lease_expiry(const struct config *config,
-				       const struct resource_config *resource)
+static bool does_isolation_count(const struct config *config, uint16_t group)
 {
-	return resource_is_isolated(resource) && config->kernel_support != KERNEL_SUPPORT_OFF &&
-	       !config_has_arbiter(config) &&
-	       !config_group_needs_site_lease(config, resource->group);
+	return config->kernel_support != KERNEL_SUPPORT_OFF && !config_has_arbiter(config) &&
+	       !config_group_needs_site_lease(config, group);
+}
+
+bool config_could_isolate_group(const struct config *config, uint16_t group)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->group == group && !r->fip && !resource_is_self_fencing(r) &&
+		    (r->everywhere ||
+		     !config_key_find(CONFIG_RESOURCE, r, "isolate_on_quorum_loss")))
+			return false;
+	}
+	return config->takeover == TAKEOVER_LEASE && does_isolation_count(config, group);
 }
 
 /*
@@ -155,7 +166,7 @@ static struct config_unenforced find_resources_needing_watchdog(const struct con
 		const struct resource_config *resource = &config->resources[i];
 
 		if (resource->group != group || resource_is_self_fencing(resource) ||
-		    is_cut_off_at_lease_expiry(config, resource))
+		    (resource->isolated && does_isolation_count(config, group)))
 			continue;
 		if (!resource->fip)
 			found.programs = true;
@@ -178,7 +189,7 @@ bool config_waits_for_watchdogs(const struct config *config)
 	if (!config_relies_on_leases(config))
 		return false;
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		isolated |= resource_is_isolated(&config->resources[i]);
+		isolated |= config->resources[i].isolated;
 	for (uint16_t g = 0; isolated && g < config->n_groups; g++) {
 		struct config_unenforced found = find_resources_needing_watchdog(config, g);
 

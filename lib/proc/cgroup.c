@@ -186,6 +186,16 @@ static int open_cgroup_file(int home, const char *name, const char *file, int fl
 	return fd < 0 ? -errno : fd;
 }
 
+int cgroup_open_by_name(const char *run_directory, const char *name)
+{
+	char path[LINE_SIZE];
+	int fd;
+
+	(void)snprintf(path, sizeof path, "%s/" HOME_LINK "/%s", run_directory, name);
+	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	return fd < 0 ? -errno : fd;
+}
+
 static int create_cgroup(int home, const char *name)
 {
 	char parent_name[CGROUP_NAME_SIZE];

@@ -57,6 +57,11 @@ void cgroup_for_each_process(int home, const char *name, void (*visit)(pid_t pid
  * descriptor, or -errno.
  */
 _must_check_ int cgroup_open_by_path(const char *path);
+/*
+ * Opens the cgroup `name` of the daemon with this run directory, from any process. Returns a
+ * directory descriptor, or -errno.
+ */
+_must_check_ int cgroup_open_by_name(const char *run_directory, const char *name);
 /* Moves a process into the cgroup. Returns false if the kernel refuses. */
 bool cgroup_move_process(int home, const char *name, pid_t pid);
 /*

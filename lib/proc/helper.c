@@ -350,6 +350,7 @@ static int handle_start_command(struct helper *h, const struct proc_command *com
 				       .env = lists[COMMAND_ENV],
 				       .secrets = lists[COMMAND_SECRETS],
 				       .entry = h->job_main ? h->job_main : command->entry,
+				       .confine = h->job_main ? NULL : command->confine,
 				       .kill_remaining = command->kill_remaining,
 				       .tracked = command->tracked,
 				       .reason_on_success = command->reason_on_success,
@@ -362,6 +363,7 @@ static int handle_start_command(struct helper *h, const struct proc_command *com
 			return -EBADMSG;
 	program.name = params[PARAM_NAME];
 	program.cgroup = params[PARAM_CGROUP];
+	program.confine_argument = params[PARAM_CONFINE];
 	program.user = *params[PARAM_USER] ? params[PARAM_USER] : NULL;
 	program.reason_prefix = *params[PARAM_REASON_PREFIX] ? params[PARAM_REASON_PREFIX] : NULL;
 	if (command->has_input && n < passed->n)

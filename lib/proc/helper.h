@@ -28,7 +28,7 @@ enum { COMMAND_PARAMS, COMMAND_ARGV, COMMAND_ENV, COMMAND_SECRETS, COMMAND_LISTS
  * The positions of the strings in the COMMAND_PARAMS list. An empty string means that the parameter
  * is not set.
  */
-enum { PARAM_NAME, PARAM_CGROUP, PARAM_USER, PARAM_REASON_PREFIX, PARAM_COUNT };
+enum { PARAM_NAME, PARAM_CGROUP, PARAM_USER, PARAM_REASON_PREFIX, PARAM_CONFINE, PARAM_COUNT };
 struct proc_command {
 	uint32_t job;
 	int32_t signal; /* The signal to send to the job, or 0 to start the job. */
@@ -36,10 +36,11 @@ struct proc_command {
 	bool has_input, has_output;
 	bool dies_with_agent, kill_remaining, tracked, reason_on_success;
 	/*
-	 * A function to call instead of a program. The helper is a fork of the daemon, so the
-	 * function has the same address in both.
+	 * The functions of struct proc_program. The helper is a fork of the daemon, so they have
+	 * the same addresses in both.
 	 */
 	int (*entry)(int argc, char **argv);
+	const char *(*confine)(const char *argument);
 };
 
 /*

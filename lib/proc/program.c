@@ -200,7 +200,9 @@ void program_exec(const struct proc_program *program, pid_t parent, const int fd
 		exit_with_error(FAILURE_FD, "cannot change directory to /");
 	if (!build_environment(program, &env))
 		exit_with_error(FAILURE_FD, "cannot read the secret files; see the journal");
-	failed_step = program->user ? switch_to_user(program->user) : NULL;
+	failed_step = program->confine ? program->confine(program->confine_argument) : NULL;
+	if (!failed_step && program->user)
+		failed_step = switch_to_user(program->user);
 	if (failed_step)
 		exit_with_error(FAILURE_FD, failed_step);
 	/* Set the parent-death signal only now, because switching users clears it. */

@@ -371,6 +371,30 @@ unsigned int reaper_reclaim_escaped(int home, const char *name, int signal)
 	return counts.owned;
 }
 
+bool proc_cgroup_find_escaped(int cgroup, char ret_process[static PROC_NAME_SIZE])
+{
+	_cleanup_(free_task_list) struct tasks tasks = {0};
+	char path[32], name[16];
+	struct task now;
+
+	if (!read_all_tasks(&tasks)) {
+		(void)snprintf(ret_process, PROC_NAME_SIZE, "an unknown process");
+		return true;
+	}
+	cgroup_for_each_process(cgroup, ".", mark_cgroup_member, &tasks);
+	mark_escaped_descendants(&tasks);
+	for (const struct task *task = tasks.list; task < tasks.list + tasks.n; task++) {
+		(void)snprintf(path, sizeof path, "/proc/%d/comm", (int)task->pid);
+		/* A process that has exited since the scan is missing from the cgroup too. */
+		if (task->relation != ESCAPED || !read_task_status(task->pid, &now) ||
+		    !file_read_line(path, name, sizeof name))
+			continue;
+		(void)snprintf(ret_process, PROC_NAME_SIZE, "%s (PID %d)", name, (int)task->pid);
+		return true;
+	}
+	return false;
+}
+
 static void flag_process_without_reaper(pid_t pid, void *found)
 {
 	struct task task;

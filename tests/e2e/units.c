@@ -141,6 +141,20 @@ static int complete_job(sd_bus_message *m, int (*reply)(sd_bus_message *, const 
 	return 0;
 }
 
+static int reply_control_group(sd_bus_message *m)
+{
+	char path[32], line[512], found[512] = "";
+	FILE *in;
+
+	snprintf(path, sizeof path, "/proc/%d/cgroup", (int)pid);
+	in = fopen(path, "re");
+	while (in && fgets(line, sizeof line, in))
+		sscanf(line, "0::%511s", found);
+	if (in)
+		fclose(in);
+	return sd_bus_reply_method_return(m, "v", "s", found);
+}
+
 static int reply_get_property(sd_bus_message *m)
 {
 	const char *interface, *name;
@@ -149,6 +163,8 @@ static int reply_get_property(sd_bus_message *m)
 		return -1;
 	if (strcmp(name, "MainPID") == 0)
 		return sd_bus_reply_method_return(m, "v", "u", (unsigned int)pid);
+	if (strcmp(name, "ControlGroup") == 0)
+		return reply_control_group(m);
 	if (strcmp(name, "TriggeredBy") == 0 || strcmp(name, "ConsistsOf") == 0)
 		return sd_bus_reply_method_return(m, "v", "as", 0);
 	if (strcmp(name, "IPEgressFilterPath") == 0)

@@ -280,7 +280,6 @@ static inline int bpf_redirect(__u32 ifindex, __u64 flags)
 int hf_ingress(struct __sk_buff *skb);
 int hf_egress(struct __sk_buff *skb);
 int hf_ingress_l3(struct __sk_buff *skb);
-int hf_unit(struct __sk_buff *skb);
 int hf_egress_l3(struct __sk_buff *skb);
 extern char LICENSE[];
 

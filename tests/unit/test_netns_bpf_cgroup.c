@@ -43,6 +43,15 @@ static bool set_up_cgroup(void)
 	       join_cgroup(unit.cgroup) && join_cgroup(unit.home);
 }
 
+/* Replaces the cgroup, to which an earlier test has attached its filter. */
+static void renew_cgroup(void)
+{
+	(void)close(unit.cgroup);
+	assert_int_equal(unlinkat(unit.home, unit.name, AT_REMOVEDIR), 0);
+	assert_int_equal(mkdirat(unit.home, unit.name, 0755), 0);
+	unit.cgroup = openat(unit.home, unit.name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
 static void attach_to_unit(enum bpf_attach_type direction)
 {
 	int fd = bpf_obj_get(unit.program);
@@ -50,6 +59,12 @@ static void attach_to_unit(enum bpf_attach_type direction)
 	assert_true(fd >= 0);
 	assert_int_equal(bpf_prog_attach(fd, unit.cgroup, direction, BPF_F_ALLOW_MULTI), 0);
 	(void)close(fd);
+}
+
+static int is_filtered(struct bpf_net_fixture *k, int cgroup)
+{
+	assert_int_equal(hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error), 0);
+	return hb_bpf_is_cgroup_filtered(unit.program, cgroup);
 }
 
 /* Opens a socket inside the unit's cgroup, on a port other than the daemon's. */
@@ -91,15 +106,14 @@ KERNEL_TEST(unit_traffic_ends_with_the_lease)
 {
 	int unit_fd;
 
-	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 0);
 	for (int i = 0; i < 2; i++) /* pin twice, as a restarted daemon would */
 		if (hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error) < 0)
 			fail_msg("%s", k->error);
 	attach_to_unit(BPF_CGROUP_INET_INGRESS);
-	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 0);
+	assert_int_equal(is_filtered(k, unit.cgroup), 0);
 	attach_to_unit(BPF_CGROUP_INET_EGRESS);
-	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 1);
-	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.home), 0);
+	assert_int_equal(is_filtered(k, unit.cgroup), 1);
+	assert_int_equal(is_filtered(k, unit.home), 0);
 	unit_fd = open_unit_socket();
 	check_traffic(k, unit_fd, false);
 	set_lease_duration(k, 2, LONG_US);
@@ -119,20 +133,62 @@ KERNEL_TEST(unit_traffic_ends_with_the_lease)
 	(void)close(unit_fd);
 }
 
+/* Returns the unit's end of a loopback connection, and the other end in *ret_server. */
+static int connect_from_unit(int listener, int *ret_server)
+{
+	struct sockaddr_storage to = endpoint("127.0.0.1", 7778);
+	int fd;
+
+	assert_true(join_cgroup(unit.cgroup));
+	fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	assert_true(join_cgroup(unit.home));
+	assert_int_equal(connect(fd, (struct sockaddr *)&to, sizeof to), 0);
+	*ret_server = accept(listener, NULL, NULL);
+	return fd;
+}
+
+/*
+ * A service writes without a lease and is stopped. TCP must not deliver the write with the next
+ * lease. A connection that is still open continues, and shows when TCP has retransmitted.
+ */
+KERNEL_TEST(write_without_lease_is_never_delivered)
+{
+	int listener = listener_at("127.0.0.1", 7778), closed, open, server[2];
+
+	renew_cgroup();
+	assert_int_equal(hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error), 0);
+	assert_int_equal(hb_bpf_attach_unit_filter(unit.program, unit.cgroup), 0);
+	set_lease_duration(k, 2, LONG_US);
+	closed = connect_from_unit(listener, &server[0]);
+	open = connect_from_unit(listener, &server[1]);
+	hb_bpf_set_lease(k->kernel, 3, HA_TIME_ZERO, 0, 0);
+	assert_int_equal(write(closed, "x", 1), 1);
+	(void)close(closed);
+	assert_int_equal(write(open, "x", 1), 1);
+	set_lease_duration(k, 4, LONG_US);
+	assert_true(readable(server[1], WAIT_LIMIT_MS));
+	assert_false(readable(server[0], 500));
+	(void)close(open);
+	(void)close(server[0]);
+	(void)close(server[1]);
+	(void)close(listener);
+}
+
 /* The next daemon loads new programs but keeps the maps, so the unit's filter stays valid. */
 KERNEL_TEST(filter_survives_agent_restart)
 {
+	renew_cgroup();
 	assert_int_equal(hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error), 0);
 	attach_to_unit(BPF_CGROUP_INET_INGRESS);
 	attach_to_unit(BPF_CGROUP_INET_EGRESS);
 	k->kernel = hb_bpf_free(k->kernel);
 	start_datapath(k, KW_INC + 1);
-	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 1);
+	assert_int_equal(is_filtered(k, unit.cgroup), 1);
 	/* The filter is no longer valid for a daemon that had to create new maps. */
 	k->kernel = hb_bpf_free(k->kernel);
 	assert_true(hb_bpf_detach_all(k->error) >= 0);
 	start_datapath(k, KW_INC + 2);
-	assert_int_equal(hb_bpf_is_cgroup_filtered(k->kernel, unit.cgroup), 0);
+	assert_int_equal(is_filtered(k, unit.cgroup), 0);
 }
 
 int main(void)

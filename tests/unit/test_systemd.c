@@ -56,10 +56,9 @@ struct fixture {
 	char text[EVENT_TEXT_SIZE];
 	unsigned int lost;
 	/* State of a unit that is isolated by the lease filter. */
-	/* isolation_error is NULL if the unit is isolated. */
-	const char *trigger, *program, *isolation_error;
+	const char *trigger, *program;
 	bool overrides_filter; /* another drop-in removes the filter program */
-	unsigned int isolation_checks, reloads;
+	unsigned int reloads;
 };
 
 static void on_unit_lost(const char *unit, const char *text, void *userdata)
@@ -79,16 +78,6 @@ static void on_operation_done(uint32_t operation, uint8_t result, const char *te
 	w->operation = operation;
 	w->result = result;
 	(void)snprintf(w->text, sizeof w->text, "%s", text ? text : "");
-}
-
-static bool check_isolation(uint32_t process, char errmsg[static EVENT_TEXT_SIZE], void *userdata)
-{
-	struct fixture *w = userdata;
-
-	assert_int_equal(process, 4711);
-	w->isolation_checks++;
-	(void)snprintf(errmsg, EVENT_TEXT_SIZE, "%s", w->isolation_error ? w->isolation_error : "");
-	return !w->isolation_error && w->program;
 }
 
 /* ---- the fake systemd ---- */
@@ -209,8 +198,6 @@ static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *)
 
 		assert_string_equal(sd_bus_message_get_path(m), UNIT_PATH);
 		assert_true(sd_bus_message_read(m, "ss", &interface, &property) >= 0);
-		if (strcmp(property, "MainPID") == 0)
-			return sd_bus_reply_method_return(m, "v", "u", 4711);
 		if (strcmp(property, "IPEgressFilterPath") == 0)
 			return sd_bus_reply_method_return(m, "v", "as", !!w->program, w->program);
 		if (strcmp(property, "ConsistsOf") == 0 || strcmp(property, "Triggers") == 0)
@@ -250,7 +237,6 @@ static int setup(void **state)
 	struct systemd_config config = {.directory = scratch,
 					.done = on_operation_done,
 					.lost = on_unit_lost,
-					.is_isolated = check_isolation,
 					.userdata = w};
 
 	*w = (struct fixture){.state = "inactive", .trigger = "web.path"};
@@ -515,7 +501,6 @@ UNIT_TEST(isolation_drop_in_is_loaded_once)
 	assert_int_equal(w->reloads, 1);
 	for (int i = 0; i < 2; i++) {
 		run_isolated(w, false, RESOURCE_RESULT_OK, "");
-		assert_int_equal(w->isolation_checks, i + 1);
 		run_isolated(w, true, RESOURCE_RESULT_OK, "");
 	}
 	assert_int_equal(w->reloads, 1);
@@ -536,39 +521,6 @@ UNIT_TEST(start_fails_without_isolation)
 	w->overrides_filter = true;
 	run_isolated(w, false, RESOURCE_RESULT_FAILED, "it already sets other IP filters");
 	assert_int_equal(w->jobs, 0);
-	w->overrides_filter = false;
-	w->isolation_error = "it can write to /mnt (nfs4)";
-	run_isolated(w, false, RESOURCE_RESULT_FAILED, "isolated: it can write to /mnt (nfs4)");
-	/* the check is repeated, as the process may still be starting */
-	assert_true(w->isolation_checks > 10);
-}
-
-/*
- * The driver detects that a running unit has lost its isolation because a network file system was
- * mounted.
- */
-UNIT_TEST(loss_of_isolation_is_detected)
-{
-	run_isolated(w, false, RESOURCE_RESULT_OK, "");
-	systemd_watch_unit(w->systemd, 5, UNIT);
-	systemd_watch_unit_isolation(w->systemd, 5);
-	for (unsigned int i = 0; i < 3; i++) {
-		unsigned int checks = w->isolation_checks;
-
-		assert_int_equal(w->lost, 0);
-		w->isolation_error = i == 2 ? "it can write to /mnt (nfs4)" : NULL;
-		clock_offset_s += 30;
-		UNTIL (w->isolation_checks > checks)
-			run_loop_once(w, 100);
-	}
-	flush_bus(w);
-	/* One failed check is tolerated, because a restarting unit is briefly not isolated. */
-	assert_int_equal(w->lost, 0);
-	clock_offset_s += 3;
-	UNTIL (w->lost)
-		run_loop_once(w, 100);
-	assert_int_equal(w->lost, 1);
-	assert_string_equal(w->text, "not isolated: it can write to /mnt (nfs4)");
 }
 
 TEST(writable_network_mounts_are_detected)
@@ -627,8 +579,7 @@ UNIT_TEST(reload_drops_watch_of_removed_unit)
 							    NULL};
 	struct {
 		char *unit;
-		bool isolated;
-	} priv = {(char[]){UNIT}, false};
+	} priv = {(char[]){UNIT}};
 	static struct config before, after;
 	struct resources *resources = NULL;
 	const struct resource_context host = {.types = types,
