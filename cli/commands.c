@@ -204,6 +204,25 @@ static const struct cli_option cutover_options[] = {
 	{0},
 };
 
+static const struct cli_option service_add_options[] = {
+	{"address", 0, "IP", "floating IP of the service, such as 10.0.0.100/24"},
+	{"disk", 0, "DEVICE", "shared disk with the data of the service"},
+	{"mount-point", 0, "DIR", "directory on which the disk is mounted"},
+	{"check", 0, "URL", "restart or move the service if this URL stops answering"},
+	{"isolate", 0, NULL, "have the kernel cut the service off when its node loses quorum"},
+	{"clone", 0, NULL, "run a stateless service on all nodes, and move only its address"},
+	{"dry-run", 0, NULL, "check all nodes and show the plan without changing anything"},
+	{"timeout", 0, "TIME", "stop waiting for the start after TIME (default 5m)"},
+	YES_OPTION,
+	{0},
+};
+
+static const struct cli_option service_remove_options[] = {
+	{"dry-run", 0, NULL, "show the plan without changing anything"},
+	YES_OPTION,
+	{0},
+};
+
 static const struct cli_option postgres_options[] = {
 	{"address", 0, "IP", "floating IP for clients, such as 10.0.0.100/24 (default: ask)"},
 	{"standby", 0, "NODES", "nodes on which to run standby servers, such as n2,n3 (at most 4)"},
@@ -379,6 +398,7 @@ static const struct cli_option setup_options[] = {
 
 static const struct cli_option join_options[] = {
 	{"code", 0, "FILE", "read the join code from FILE, readable only by root (default: ask)"},
+	{"witness", 0, NULL, "join as a witness, which votes but runs no groups"},
 	BMC_OPTIONS,
 	{0},
 };
@@ -434,6 +454,14 @@ const struct cli_command cli_commands[] = {
 	 cli_show_events, NULL},
 	{"explain", "[GROUP]", 0, 1, "explain the last failover and its cause", NULL,
 	 explain_options, cli_explain_failover, NULL},
+	{"service add", "UNIT", 1, 1, "make a systemd service highly available",
+	 "Checks the unit on every node, adds it to the running cluster, and waits until it has "
+	 "started. A running instance is adopted. If the service does not start, it is removed "
+	 "again.",
+	 service_add_options, cli_service_add, NULL},
+	{"service remove", "UNIT", 1, 1, "stop a systemd service and remove it from the cluster",
+	 "Also removes the address, disk and health check that 'service add' has created.",
+	 service_remove_options, cli_service_remove, NULL},
 	{"group list", "[GROUP]", 0, 1, "list the groups", NULL, NULL, cli_list_objects, NULL},
 	{"group start", "GROUP [NODE]", 1, 2,
 	 "start a group on NODE, or on a node that the cluster selects",

@@ -184,6 +184,8 @@ static void print_protection_advice(FILE *out, const json_t *status)
 	/* True for a two-node cluster without fencing, whose tie-breaker is an arbiter. */
 	bool arbiter = json_array_size(field_get_array(status, "arbiters")) > 0 && !fencing &&
 		       json_array_size(field_get_array(status, "nodes")) == 2;
+	const char *purpose = arbiter ? " (needed for services other than floating IPs)"
+				      : " (needed for services that are not isolated)";
 	const char *programs = arbiter ? "fencing, a third node or a quorum disk" : NULL;
 	bool link = heartbeat_link_count(status) == 1;
 
@@ -195,8 +197,7 @@ static void print_protection_advice(FILE *out, const json_t *status)
 		return;
 	fprintf(out, "  for full protection, add %s%s%s%s\n",
 		link ? "a second network for heartbeats (links)" : "", link && programs ? "; " : "",
-		programs ? programs : "",
-		programs ? " (needed for services other than floating IPs)" : "");
+		programs ? programs : "", programs ? purpose : "");
 }
 
 /* Queries the status once and prints it to cli->out. */

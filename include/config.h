@@ -784,10 +784,15 @@ char *config_text_add_node(const char *text, const char *name, const char *entry
  */
 char *config_text_remove_node(const char *text, const char *name);
 /*
- * Returns `text` with `entry` appended to the groups. The caller frees the result; NULL if out of
- * memory.
+ * Return `text` with `entry` appended to a list, or without the list's entry `name`. The list is at
+ * the top level, such as "groups", or inside `group` if that is not NULL. A missing top-level list
+ * is created. The caller frees the result, which is NULL if the group or the entry is not found or
+ * memory runs out.
  */
-char *config_text_add_group(const char *text, const char *entry);
+char *config_text_add_entry(const char *text, const char *group, const char *list,
+			    const char *entry);
+char *config_text_remove_entry(const char *text, const char *group, const char *list,
+			       const char *name);
 
 /* ---- printing, in the file's own syntax ---- */
 

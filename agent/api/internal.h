@@ -251,14 +251,15 @@ bool pair_get_local_side(struct api *api, const struct pair_config *pair,
  */
 void pair_update_all(struct api *api, ha_time now);
 
-/* ---- agent/api/database_step.c ---- */
+/* ---- agent/api/steps.c ---- */
 
 void method_database_step(struct varlink_call *call, json_t *parameters, void *userdata);
+void method_unit_step(struct varlink_call *call, json_t *parameters, void *userdata);
 /*
  * Detaches a call whose client has disconnected, without interrupting its step. Returns true if the
- * call was a pending DatabaseStep call.
+ * call was a pending step.
  */
-bool database_step_drop_call(struct api *api, const struct varlink_call *call);
+bool step_drop_call(struct api *api, const struct varlink_call *call);
 
 /* ---- agent/api/fence_methods.c, agent/api/ocf_methods.c, agent/api/config_txn.c ---- */
 

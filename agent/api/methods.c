@@ -184,6 +184,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("AccountRemove"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("AccountList"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("DatabaseStep"), VARLINK_ACCESS_ADMIN, method_database_step},
+	{METHOD("UnitStep"), VARLINK_ACCESS_ADMIN, method_unit_step},
 	{METHOD("OcfGetContext"), VARLINK_ACCESS_ADMIN, method_ocf_get_context},
 	{METHOD("OcfExchange"), VARLINK_ACCESS_ADMIN, method_ocf_exchange},
 	{METHOD("ConfigState"), VARLINK_ACCESS_VIEW, method_config_state},
@@ -205,7 +206,7 @@ static void on_call_abandoned(struct varlink_call *call, void *userdata)
 	if (!manager_drop_call(api->manager, call) && !site_pairing_drop_call(api, call) &&
 	    !site_role_drop_call(api, call) && !script_drop_call(api, call) &&
 	    !config_txn_drop_call(api, call) && !fence_methods_drop_call(api, call) &&
-	    !ocf_exchange_drop_call(api, call) && !database_step_drop_call(api, call))
+	    !ocf_exchange_drop_call(api, call) && !step_drop_call(api, call))
 		command_drop_call(api, call);
 }
 

@@ -70,7 +70,7 @@ struct api {
 	struct pending_command pending_commands[COMMANDS_MAX];
 	struct fault_injection injections[INJECTIONS_MAX];
 	struct script scripts[SCRIPTS_MAX];
-	struct database_step database_steps[DATABASE_STEPS_MAX];
+	struct step steps[STEPS_MAX];
 	struct ocf_exchange *exchanges; /* pending OcfExchange calls */
 	struct config_calls config_calls;
 	struct fence_client fence_clients[FENCE_CLIENTS_MAX];

@@ -130,12 +130,13 @@ struct remote_demotion {
 	ha_time until;
 };
 
-/* ---- agent/api/database_step.c ---- */
+/* ---- agent/api/steps.c ---- */
 
-#define DATABASE_STEPS_MAX 8
+#define STEPS_MAX 8
 
-struct database_step {
+struct step {
 	uint32_t job;		   /* 0: the slot is free */
+	const char *program;	   /* static name of the helper */
 	int output;		   /* the memory file that receives the output */
 	struct varlink_call *call; /* NULL: the client has disconnected */
 };

@@ -182,7 +182,7 @@ static int print_new_node_entry(struct new_node *s, FILE *out)
 				s->machine.name, text);
 		confwrite_print(out, k ? ", \"%s\"" : " \"%s\"", found->text);
 	}
-	(void)fputs(" ]; }", out);
+	(void)fputs(s->machine.witness ? " ]; witness = true; }" : " ]; }", out);
 	return 0;
 }
 

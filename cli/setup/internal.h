@@ -108,6 +108,7 @@ struct bmc {
 
 struct machine {
 	char name[NAME_SIZE];
+	bool witness; /* The machine will vote, but run no groups. */
 	uint8_t n_addresses;
 	struct machine_address address[ADDRESSES_MAX];
 	struct bmc bmc;

@@ -284,6 +284,7 @@ static int join_cluster(struct joiner *joiner)
 
 	if (r < 0)
 		return r;
+	joiner->self.witness = setup_get_option(joiner->options, "witness");
 	r = connect_to_first_machine(joiner, address ? address : "");
 	if (r < 0)
 		return r;

@@ -211,8 +211,8 @@ json_t *machine_to_json(const struct machine *machine)
 						      "prefix", a->prefix, "interface",
 						      a->interface, "shares", a->shares));
 	}
-	return json_pack("{s:s, s:o, s:o}", "name", machine->name, "addresses", addresses, "bmc",
-			 bmc_to_json(&machine->bmc));
+	return json_pack("{s:s, s:b, s:o, s:o}", "name", machine->name, "witness", machine->witness,
+			 "addresses", addresses, "bmc", bmc_to_json(&machine->bmc));
 }
 
 static int address_from_json(const json_t *json, struct machine_address *ret)
@@ -238,7 +238,8 @@ int machine_from_json(const json_t *json, struct machine *ret)
 	const char *name = json_string_value(json_object_get(json, "name"));
 	size_t n = json_array_size(addresses);
 
-	*ret = (struct machine){.n_addresses = (uint8_t)n};
+	*ret = (struct machine){.witness = json_is_true(json_object_get(json, "witness")),
+				.n_addresses = (uint8_t)n};
 	if (!name || parse_object_name(name) < 0 || n == 0 || n > ADDRESSES_MAX)
 		return -EINVAL;
 	memcpy(ret->name, name, strlen(name) + 1);

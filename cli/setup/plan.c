@@ -169,6 +169,8 @@ static void print_node_entries(const struct cluster_plan *plan, FILE *out)
 			confwrite_print(out, k ? ", \"%s\"" : " \"%s\"",
 					plan_get_link_address(plan, n, k));
 		(void)fputs(" ];", out);
+		if (plan->node[n].witness)
+			(void)fputs(" witness = true;", out);
 		if (plan->fence)
 			confwrite_print(out, " fence = ( { devices = \"bmc%u\"; } );", n + 1U);
 		(void)fputs(n + 1 < plan->n_nodes ? " },\n" : " }\n", out);

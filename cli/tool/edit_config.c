@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#define ERRMSG_SIZE 600
+#define ERRMSG_SIZE CONFIG_EDIT_ERRMSG_SIZE
 
 /*
  * Returns whether the configurations `from` and `to` list the same nodes, except that node `name`
@@ -25,7 +25,7 @@ static bool are_other_nodes_unchanged(const struct config *from, const struct co
 	return to->n_nodes == from->n_nodes;
 }
 
-static int parse_config_text(const char *text, struct config **ret, char errmsg[ERRMSG_SIZE])
+int edit_parse_config(const char *text, struct config **ret, char errmsg[ERRMSG_SIZE])
 {
 	_cleanup_free_ struct config_report *report = check_alloc(calloc(1, sizeof *report));
 	int r = config_load_text("", text, ret, report);
@@ -118,7 +118,7 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 	char problem[ERRMSG_SIZE] = "";
 	bool ok = false;
 
-	if (parse_config_text(text, &from, problem) >= 0) {
+	if (edit_parse_config(text, &from, problem) >= 0) {
 		volume = find_volume_on_node(from, name);
 		rest = drop_purged_volumes(text, from, name, purged);
 		next = config_text_remove_node(rest, name);
@@ -126,7 +126,7 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 	(void)json_object_set_new(reply, "purged", purged);
 	if (volume)
 		format_move_replica_first_error(from, volume, name, errmsg);
-	else if (!from || (next && parse_config_text(next, &to, problem) < 0))
+	else if (!from || (next && edit_parse_config(next, &to, problem) < 0))
 		(void)snprintf(errmsg, ERRMSG_SIZE,
 			       "removing %s makes the configuration invalid: %.500s", name,
 			       problem);
@@ -173,7 +173,7 @@ static char *set_volume_storage(const char *text, const char *location, json_t *
 	struct config *from = NULL, *to = NULL;
 	bool same, needs;
 
-	if (!managed || parse_config_text(text, &from, errmsg) < 0)
+	if (!managed || edit_parse_config(text, &from, errmsg) < 0)
 		return NULL;
 	needs = !from->storage.volume_group && !config_has_arbiter(from);
 	same = !from->storage.volume_group ||
@@ -192,7 +192,7 @@ static char *set_volume_storage(const char *text, const char *location, json_t *
 	if (asprintf(&next, "%.*s%s%s\n%s", n, text, n && text[n - 1] != '\n' ? "\n" : "", setting,
 		     managed) < 0)
 		next = NULL;
-	if (!next || parse_config_text(next, &to, errmsg) < 0)
+	if (!next || edit_parse_config(next, &to, errmsg) < 0)
 		return NULL;
 	(void)config_free(to);
 	return TAKE_PTR(next);
@@ -203,10 +203,10 @@ static char *set_volume_storage(const char *text, const char *location, json_t *
 static char *add_group_to_config(const char *text, const char *group, json_t *,
 				 char errmsg[ERRMSG_SIZE])
 {
-	_cleanup_free_ char *next = check_alloc(config_text_add_group(text, group));
+	_cleanup_free_ char *next = check_alloc(config_text_add_entry(text, NULL, "groups", group));
 	struct config *to = NULL;
 
-	if (parse_config_text(next, &to, errmsg) < 0)
+	if (edit_parse_config(next, &to, errmsg) < 0)
 		return NULL;
 	(void)config_free(to);
 	return TAKE_PTR(next);

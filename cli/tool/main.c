@@ -21,6 +21,8 @@ static const struct {
 	{"storage", edit_set_storage_main}, {"group", edit_add_group_main},
 	{"report", archive_report_main},    {"backup", archive_backup_main},
 	{"restore", archive_restore_main},  {"fence-agents", fence_agents_main},
+	{"add-service", service_plan_main}, {"remove-service", service_plan_main},
+	{"unit", unit_step_main},
 };
 
 int main(int argc, char **argv)

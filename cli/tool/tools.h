@@ -16,6 +16,11 @@ static inline void *check_alloc(void *memory)
 	return memory;
 }
 
+struct config;
+#define CONFIG_EDIT_ERRMSG_SIZE 600
+/* Parses a configuration. Returns 0, or -errno with the first error in `errmsg`. */
+int edit_parse_config(const char *text, struct config **ret, char errmsg[CONFIG_EDIT_ERRMSG_SIZE]);
+
 /*
  * The subcommands of holdfast-tool. Each gets its own name as argv[0], and returns an exit code
  * from sysexits.h unless noted otherwise.
@@ -54,6 +59,18 @@ int edit_set_storage_main(int argc, char **argv);
  * that group added.
  */
 int edit_add_group_main(int argc, char **argv);
+/*
+ * The subcommands `add-service` and `remove-service` read {"text", "unit"}, and the first also
+ * "address", "disk", "mount_point", "check" and "mode" ("", "isolate" or "clone"). They print the
+ * new "text" with the fields of `holdfast service add --json`. "needs" names the mode that was used
+ * because the cluster cannot protect the service without it.
+ */
+int service_plan_main(int argc, char **argv);
+/*
+ * The subcommand `unit` reads {"unit": NAME, "step": "inspect" or "start"}, and prints the output
+ * of the method UnitStep.
+ */
+int unit_step_main(int argc, char **argv);
 /*
  * The subcommand `install FILE [CONFIG]` validates FILE and replaces CONFIG with it, provided that
  * no agent is running.

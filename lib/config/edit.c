@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Edits the lists of nodes and groups in the text of a configuration file, preserving everything
+ * Edits the lists in the text of a configuration file, preserving everything
  * else, including comments.
  */
 #include "lib/config/internal.h"
@@ -43,10 +43,11 @@ struct entry {
 	 * there is no entry.
 	 */
 	const char *begin, *end;
+	const char *comma; /* The comma before the entry, or NULL if it is the first. */
 };
 
 struct scan {
-	const char *list; /* The name of the list to search: "nodes" or "groups". */
+	const char *list; /* The name of the list to search, such as "nodes". */
 	const char *open; /* The opening bracket of the list. */
 	const char *name; /* The name of the entry to find, or NULL to find the last entry. */
 	/* The most recently scanned key name. It is reset to "" after the key's string value. */
@@ -63,7 +64,10 @@ static void scan_punctuation(struct scan *s, const char *at)
 	if (*at == '(' && s->depth == 0) {
 		s->inside = token_is_name(s->last_name, s->list);
 		s->open = at;
+		s->current.comma = NULL;
 	}
+	if (*at == ',' && s->depth == 1)
+		s->current.comma = at;
 	if (*at == '{' && s->depth == 1) {
 		s->current.begin = at;
 		s->matches = !s->name;
@@ -71,7 +75,7 @@ static void scan_punctuation(struct scan *s, const char *at)
 	s->depth +=
 		(*at == '(' || *at == '{' || *at == '[') - (*at == ')' || *at == '}' || *at == ']');
 	if (s->inside && *at == '}' && s->depth == 1 && s->matches)
-		s->found = (struct entry){s->current.begin, at + 1};
+		s->found = (struct entry){s->current.begin, at + 1, s->current.comma};
 }
 
 static struct scan scan_list_for_entry(const char *text, const char *list, const char *name)
@@ -136,27 +140,61 @@ char *config_text_remove_node(const char *text, const char *name)
 	return old.end && left ? splice_text(text, old.begin, old.end, left) : NULL;
 }
 
-char *config_text_add_group(const char *text, const char *entry)
+/* Scans a top-level list, or a list in the entry of `group` if that is not NULL. */
+static struct scan scan_list_in_group(const char *text, const char *group, const char *list,
+				      const char *name)
 {
-	struct scan s = scan_list_for_entry(text, "groups", NULL);
-	_cleanup_free_ char *managed = config_replace_managed_part("", text), *more = NULL;
-	const char *at;
+	struct entry outer =
+		group ? scan_list_for_entry(text, "groups", group).found : (struct entry){0};
+	struct scan s = scan_list_for_entry(!group	? text
+					    : outer.end ? outer.begin + 1
+							: "",
+					    list, name);
 
-	if (!managed)
+	s.closed &= !outer.end || s.open < outer.end;
+	return s;
+}
+
+char *config_text_add_entry(const char *text, const char *group, const char *list,
+			    const char *entry)
+{
+	struct scan s = scan_list_in_group(text, group, list, NULL);
+	_cleanup_free_ char *managed = config_replace_managed_part("", text), *more = NULL;
+	const char *at = s.found.end;
+	int r;
+
+	if (!managed || (group && !s.closed))
 		return NULL;
-	if (s.closed)
-		at = s.found.end ? s.found.end : s.open + 1;
-	/*
-	 * There is no list of groups yet, so create one before the part of the file that Holdfast
-	 * writes itself.
-	 */
-	else
+	if (s.closed) {
+		r = asprintf(&more, "%s\n\t%s%s", at ? "," : "", group ? "\t" : "", entry);
+		at = at ?: s.open + 1;
+	} else {
+		/* Create the list before the part of the file that Holdfast writes itself. */
+		r = asprintf(&more, "\n%s = (\n\t%s\n);\n", list, entry);
 		at = text + strlen(text) - strlen(managed);
-	if (asprintf(&more, "%s\n\t%s%s",
-		     !s.closed	   ? "\ngroups = ("
-		     : s.found.end ? ","
-				   : "",
-		     entry, s.closed ? "" : "\n);\n") < 0)
+	}
+	return r < 0 ? NULL : splice_text(text, at, at, more);
+}
+
+char *config_text_remove_entry(const char *text, const char *group, const char *list,
+			       const char *name)
+{
+	struct scan s = scan_list_in_group(text, group, list, name);
+	const char *begin = s.found.begin, *comma;
+	char *ret;
+
+	if (!s.closed || !s.found.end)
 		return NULL;
-	return splice_text(text, at, at, more);
+	while (strchr(" \t", begin[-1]))
+		begin--;
+	/* After a comment, the line break must stay, or the comment would take in the next token. */
+	if (begin[-1] == '\n' && (begin - 2 == s.found.comma || begin - 2 == s.open))
+		begin--;
+	ret = splice_text(text, begin, s.found.end, "");
+	comma = skip_space_and_comments(s.found.end);
+	comma = *comma == ',' ? comma - (s.found.end - begin) : s.found.comma;
+	if (ret && comma)
+		memmove(ret + (comma - text), ret + (comma - text) + 1,
+			strlen(ret + (comma - text)));
+	return ret;
 }

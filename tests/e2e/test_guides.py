@@ -15,6 +15,7 @@ PAIR = next(read_blocks('configuration.md')).text
 TRIO = PAIR.replace(' arbiter = "10.0.0.254";', '').replace(
     '"10.0.0.2" ]; }', '"10.0.0.2" ]; },\n    { name = "n3"; links = [ "10.0.0.3" ]; }'
 )
+WITNESSED = TRIO.replace('"10.0.0.3" ];', '"10.0.0.3" ]; witness = true;')
 CURL = 'curl --fail --silent --max-time 2'
 PING = 'ping -c 1 -W 1'
 
@@ -44,11 +45,11 @@ def starts(c, node):
     return count
 
 
-def join(c, invitation, node, command):
+def join(c, invitation, node, command, options=''):
     """Runs `invitation` on n1, and enters its join code into `command` on the new node."""
     inviter = c.terminal('n1', invitation)
     code = inviter.expect(re.escape(command.strip()) + r'\s.*?code: (\S+)\s')[1]
-    joiner = c.terminal(node, command)
+    joiner = c.terminal(node, f'{command.strip()} {options}')
     joiner.expect('(?i)code.*: ')
     joiner.child.sendline(code)
     for terminal in inviter, joiner:
@@ -138,9 +139,9 @@ printf '[containers]\\npids_limit=0\\ndefault_ulimits=["nofile=1024:1024","nproc
 '''
 
 
-def enable_watchdogs(c, service_guide):
+def enable_watchdogs(c, commands=None):
     c.add_watchdogs()
-    commands = service_guide.custom()
+    commands = commands or next(b.text for b in read_blocks('service.md') if b.action == 'custom')
     for node in c.names:
         c.run(node, commands)
         c.wait_members(node, c.names)
@@ -148,9 +149,9 @@ def enable_watchdogs(c, service_guide):
 
 
 def test_service_and_container(packages, use_cluster):
-    c = use_cluster(Machines(3)).up().create_cluster(TRIO)
+    c = use_cluster(Machines(3)).up().create_cluster(WITNESSED)
     with Guide(c, 'service.md') as guide:
-        enable_watchdogs(c, guide)
+        enable_watchdogs(c, guide.custom())
     request, identify = f'{CURL} http://10.0.0.101/', 'podman ps --quiet'
     with Guide(c, 'container.md') as guide:
         guide.through('Install Podman')
@@ -184,9 +185,8 @@ def test_service_and_container(packages, use_cluster):
 
 
 def test_promotable_clones(packages, use_cluster):
-    c = use_cluster(Machines(3)).up().create_cluster(TRIO)
-    with Guide(c, 'service.md') as guide:
-        enable_watchdogs(c, guide)
+    c = use_cluster(Machines(3)).up().create_cluster(WITNESSED)
+    enable_watchdogs(c)
     # The node may inherit the redis-tools package from the host, but not the package's files in
     # /var.
     for node in 'n1', 'n2':
@@ -204,7 +204,7 @@ def test_shared_disk(use_cluster):
     c.add_disk('/dev/mapper/quorum', '/dev/holdfast/quorum')
     c.add_disk('/dev/mapper/data')
     c.up().create_cluster(PAIR)
-    enable_watchdogs(c, Guide(c, 'service.md'))
+    enable_watchdogs(c)
     with Guide(c, 'shared-disk.md') as guide:
         identifier = re.search(r'id = "(\w+)"', guide.through('Prepare the disks'))[1]
         guide.substitute('0123456789abcdef', identifier)

@@ -37,6 +37,24 @@ static struct config *load_and_compare_nodes(const char *text, const struct conf
 	return config;
 }
 
+/* The edits of `service add` and `service remove`. An added entry can always be removed again. */
+static void edit_groups(const char *text)
+{
+	static const char entry[] =
+		"{ name = \"" NEW_NODE "\"; resources = ( { name = \"r\"; } ); }";
+	_cleanup_free_ char *more = config_text_add_entry(text, NULL, "groups", entry);
+	struct config *config = load_and_compare_nodes(text, NULL);
+
+	for (int nested = 0; more && nested < 2; nested++) {
+		_cleanup_free_ char *less =
+			nested ? config_text_remove_entry(more, NEW_NODE, "resources", "r")
+			       : config_text_remove_entry(more, NULL, "groups", NEW_NODE);
+
+		assert(less || !config);
+	}
+	(void)config_free(config);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	_cleanup_free_ char *text = strndup((const char *)data, size), *more = NULL, *less = NULL;
@@ -44,6 +62,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char entry[] = "{ name = \"" NEW_NODE "\"; links = [ \"203.0.113.77\" ]; }";
 
 	assert(text);
+	edit_groups(text);
 	config = load_and_compare_nodes(text, NULL);
 	more = config_text_add_node(text, NEW_NODE, entry);
 	if (!more) {

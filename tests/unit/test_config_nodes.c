@@ -95,8 +95,43 @@ TEST(add_group_appends_to_list)
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		_cleanup_free_ char *next = config_text_add_group(cases[i][0], "NEW");
+		_cleanup_free_ char *next =
+			config_text_add_entry(cases[i][0], NULL, "groups", "NEW");
 
 		assert_string_equal(next, cases[i][1]);
 	}
+}
+
+TEST(remove_entry_keeps_comments_and_commas_valid)
+{
+	static const char *const cases[][2] = {
+		{"groups = (\n\t{name=\"a\";}\n);", "groups = (\n);"},
+		{"groups = ({name=\"a\";} /* , */ , {name=\"b\";});",
+		 "groups = ( /* , */  {name=\"b\";});"},
+		{"groups = ({name=\"b\";},\n\t{name=\"a\";});", "groups = ({name=\"b\";});"},
+		{"groups = ({name=\"b\";}, # b\n {name=\"a\";});",
+		 "groups = ({name=\"b\";} # b\n);"},
+	};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		_cleanup_free_ char *next =
+			config_text_remove_entry(cases[i][0], NULL, "groups", "a");
+
+		assert_string_equal(next, cases[i][1]);
+		assert_null(config_text_remove_entry(cases[i][0], NULL, "groups", "c"));
+	}
+}
+
+TEST(resources_are_edited_only_in_their_group)
+{
+	static const char text[] =
+		"groups = ({name=\"a\";}, {name=\"b\"; resources=({name=\"r\";});});";
+	_cleanup_free_ char *more = config_text_add_entry(text, "b", "resources", "{name=\"s\";}");
+	_cleanup_free_ char *less = config_text_remove_entry(more, "b", "resources", "s");
+
+	assert_has(more, "{name=\"r\";},\n\t\t{name=\"s\";});");
+	assert_string_equal(less, text);
+	assert_null(config_text_add_entry(text, "a", "resources", "{}"));
+	assert_null(config_text_remove_entry(text, "a", "resources", "r"));
+	assert_null(config_text_add_entry(text, "c", "resources", "{}"));
 }

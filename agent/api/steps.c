@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The method DatabaseStep runs one step of `holdfast postgres create` or `set` in holdfast-postgres
- * (docs/design/postgres-admin.md). The input and the output are passed in memory files.
+ * Methods that run one step of a command in a helper program. DatabaseStep serves `holdfast
+ * postgres create` and `set` (docs/design/postgres-admin.md), and UnitStep serves `holdfast service
+ * add`. The input and the output are passed in memory files.
  */
 #include "agent/api/internal.h"
 
@@ -16,13 +17,13 @@
 #define OUTPUT_MAX (48 * 1024)
 
 /*
- * Handles the exit of holdfast-postgres. The output is untrusted, because the database server's
+ * Handles the exit of the helper. The output is untrusted, because the database server's
  * user can control it. The daemon therefore limits its size, and only forwards it to the client.
  */
 static void on_step_exit(uint32_t job, const struct proc_result *end, void *userdata)
 {
 	struct api *api = userdata;
-	struct database_step *step = api->database_steps;
+	struct step *step = api->steps;
 	_cleanup_free_ char *text = malloc(OUTPUT_MAX);
 	json_t *output;
 	ssize_t n;
@@ -34,18 +35,18 @@ static void on_step_exit(uint32_t job, const struct proc_result *end, void *user
 	if (step->call && json_is_object(output))
 		api_reply_or_oom(step->call, json_pack("{s:O}", "output", output));
 	else if (step->call)
-		api_reject_call(step->call, "failed", POSTGRES_PROGRAM ": %s",
+		api_reject_call(step->call, "failed", "%s: %s", step->program,
 				*end->text ? end->text : "invalid output");
 	json_decref(output);
 	(void)close(step->output);
-	*step = (struct database_step){0};
+	*step = (struct step){0};
 }
 
-bool database_step_drop_call(struct api *api, const struct varlink_call *call)
+bool step_drop_call(struct api *api, const struct varlink_call *call)
 {
-	for (size_t i = 0; i < DATABASE_STEPS_MAX; i++)
-		if (api->database_steps[i].job && api->database_steps[i].call == call) {
-			api->database_steps[i].call = NULL;
+	for (size_t i = 0; i < STEPS_MAX; i++)
+		if (api->steps[i].job && api->steps[i].call == call) {
+			api->steps[i].call = NULL;
 			return true;
 		}
 	return false;
@@ -100,52 +101,71 @@ static int complete_input(const struct daemon_context *ctx, const json_t *parame
 	return r;
 }
 
-static int spawn_step(struct api *api, const char *text, struct database_step *step)
+struct step_helper {
+	const char *name, *program, *subcommand;
+};
+
+static int spawn_step(struct api *api, const struct step_helper *helper, const char *text,
+		      struct step *step)
 {
 	_cleanup_close_ int input = file_create_memfd("step-input", text, strlen(text));
 	_cleanup_close_ int output = file_create_memfd("step-output", "", 0);
-	char path[PATH_MAX], *argv[] = {path, (char[]){"step"}, NULL};
-	const struct proc_program program = {.name = "postgres",
+	char path[PATH_MAX], *argv[] = {path, (char *)(uintptr_t)helper->subcommand, NULL};
+	const struct proc_program program = {.name = helper->name,
 					     .argv = argv,
 					     .input = input,
 					     .output = output,
 					     .timeout_us = POSTGRES_STEP_TIMEOUT_US};
 	int r = input < 0    ? input
 		: output < 0 ? output
-			     : program_find_executable(POSTGRES_PROGRAM, path);
+			     : program_find_executable(helper->program, path);
 
 	if (r >= 0)
 		r = proc_job_start(api->ctx->jobs, &program, on_step_exit, api);
 	if (r >= 0)
-		*step = (struct database_step){.job = (uint32_t)r, .output = TAKE_FD(output)};
+		*step = (struct step){
+			.job = (uint32_t)r, .program = helper->program, .output = TAKE_FD(output)};
 	return r;
+}
+
+/* `input` is NULL if memory has run out. */
+static void begin_step(struct api *api, struct varlink_call *call, const struct step_helper *helper,
+		       const json_t *input)
+{
+	_cleanup_free_ char *text = input ? json_dumps(input, JSON_COMPACT) : NULL;
+	size_t i = 0;
+	int r;
+
+	while (i < STEPS_MAX && api->steps[i].job)
+		i++;
+	if (i == STEPS_MAX) {
+		api_reject_call(call, "busy", "too many commands are running on this node");
+		return;
+	}
+	r = text ? spawn_step(api, helper, text, &api->steps[i]) : -ENOMEM;
+	if (r < 0)
+		api_reject_call(call, "not-run", "cannot run %s: %s", helper->program,
+				strerror(-r));
+	else
+		api->steps[i].call = call;
 }
 
 void method_database_step(struct varlink_call *call, json_t *parameters, void *userdata)
 {
+	static const struct step_helper helper = {"postgres", POSTGRES_PROGRAM, "step"};
 	struct api *api = userdata;
 	json_t *input = json_object_get(parameters, "input");
-	_cleanup_free_ char *text = NULL;
-	size_t i = 0;
-	int r;
 
-	if (!json_is_object(input)) {
+	if (!json_is_object(input))
 		varlink_reply_invalid_param(call, "input");
-		return;
-	}
-	while (i < DATABASE_STEPS_MAX && api->database_steps[i].job)
-		i++;
-	if (i == DATABASE_STEPS_MAX) {
-		api_reject_call(call, "busy",
-				"too many database commands are running on this node");
-		return;
-	}
-	if (complete_input(api->ctx, parameters, input) >= 0)
-		text = json_dumps(input, JSON_COMPACT);
-	r = text ? spawn_step(api, text, &api->database_steps[i]) : -ENOMEM;
-	if (r < 0)
-		api_reject_call(call, "not-run", "cannot run " POSTGRES_PROGRAM ": %s",
-				strerror(-r));
 	else
-		api->database_steps[i].call = call;
+		begin_step(api, call, &helper,
+			   complete_input(api->ctx, parameters, input) < 0 ? NULL : input);
+}
+
+void method_unit_step(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	static const struct step_helper helper = {"unit", "holdfast-tool", "unit"};
+
+	begin_step(userdata, call, &helper, parameters);
 }

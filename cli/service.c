@@ -1,0 +1,463 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `holdfast service add` and `service remove`. holdfast-tool computes the new configuration (the
+ * plan; cli/tool/service.c), and `config apply` installs it on all nodes or on none.
+ */
+#include "cli/call.h"
+#include "cli/change.h"
+#include "cli/config.h"
+#include "cli/text.h"
+#include "cli/tool.h"
+#include "include/status.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+
+#define STEP_TIMEOUT_US	 (60 * USEC_PER_SEC)
+#define START_TIMEOUT_US (300 * USEC_PER_SEC)
+/* A new group is briefly blocked while the nodes probe it. A longer block counts as a failure. */
+#define BLOCKED_MAX_US (15 * USEC_PER_SEC)
+#define POLL_MS	       100
+#define UNIT_SIZE      256
+#define LINE_SIZE      400
+
+#define ISOLATION_LIMITS                                                                           \
+	"Isolation makes the kernel block the service's network traffic when its node loses\n"     \
+	"quorum. It does not cover work that other programs do for the service, such as a\n"       \
+	"container engine or a relay behind a Unix socket, or a virtual machine that is paused.\n" \
+	"See \"Isolation\" in the manual's guarantees.\n"
+
+struct service {
+	struct cli *cli;
+	char unit[UNIT_SIZE];
+	const char *old_text; /* the configuration from which the plan was made */
+	const json_t *plan;
+	const char *running_on; /* the node on which the unit already runs, or NULL */
+	unsigned int problems;
+};
+
+static void begin_command(struct service *s, const struct cli_args *args)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				      "0123456789:-_.\\@";
+	static const char *const types[] = {".service", ".socket", ".timer",  ".path",
+					    ".mount",	".swap",   ".target", ".automount"};
+	const char *name = args->arg[0], *suffix = ".service";
+
+	for (size_t i = 0; i < sizeof types / sizeof *types; i++)
+		if (strcmp(strrchr(name, '.') ?: "", types[i]) == 0)
+			suffix = "";
+	if (!*name || name[strspn(name, allowed)] ||
+	    snprintf(s->unit, sizeof s->unit, "%s%s", name, suffix) >= (int)sizeof s->unit)
+		cli_usage_error(s->cli, "'%s' is not the name of a systemd unit", name);
+	call_redirect_to_member(s->cli, s->cli->err);
+	s->old_text = config_fetch_text(s->cli, NULL);
+}
+
+static void make_plan(struct service *s, const char *subcommand, json_t *input)
+{
+	char *argv[] = {(char *)TOOL, (char *)(uintptr_t)subcommand, NULL};
+
+	if (json_object_update_new(
+		    input, json_pack("{s:s, s:s}", "text", s->old_text, "unit", s->unit)) < 0)
+		cli_usage_error(s->cli, "the options must be valid UTF-8");
+	s->plan = tool_run_and_parse_json(s->cli, argv, input);
+}
+
+/*
+ * Runs another holdfast command with --json, and returns its output. On a failure, prints the
+ * message of that command and returns NULL.
+ */
+static json_t *run_command(struct cli *cli, const char *const words[], FILE *err)
+{
+	const char *argv[16] = {"holdfast"};
+	FILE *out = cli_capture_open();
+	_cleanup_free_ char *text = NULL;
+	size_t n = 1;
+
+	if (!out)
+		cli_fail_exit(cli, CLI_FAILED, "Error", "%s", strerror(errno));
+	while (*words)
+		argv[n++] = *words++;
+	memcpy(argv + n,
+	       (const char *[]){"--json", "--socket", cli->socket, cli->host ? "--host" : NULL,
+				cli->host},
+	       5 * sizeof *argv);
+	cli->failure = cli->run_nested((char **)argv, cli->in, out, err);
+	text = cli_capture_finish(out);
+	return cli->failure == CLI_OK && text ? json_loads(text, 0, NULL) : NULL;
+}
+
+static json_t *apply_text(struct cli *cli, const char *text, const char *option, FILE *err)
+{
+	_cleanup_close_ int fd = file_create_memfd("service", text, strlen(text));
+	char path[32];
+
+	if (fd < 0)
+		cli_fail_exit(cli, CLI_FAILED, "Error", "%s", strerror(-fd));
+	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+	return run_command(cli, (const char *[]){"config", "apply", path, "--yes", option, NULL},
+			   err);
+}
+
+static bool is_config_active(struct cli *cli, const char *expected)
+{
+	_cleanup_free_ char *text = config_fetch_text(cli, NULL);
+
+	return strcmp(text, expected) == 0;
+}
+
+/* Has every node validate the plan, and refuses a plan that needs a cluster stop. */
+static void validate_plan(struct service *s)
+{
+	FILE *err = cli_capture_open();
+	const json_t *result = apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run",
+					  err ?: s->cli->err);
+	_cleanup_free_ char *messages = err ? cli_capture_finish(err) : NULL;
+	const json_t *reason;
+
+	if (!result) {
+		fputs(messages ?: "", s->cli->err);
+		cli_fail_exit(s->cli, s->cli->failure ?: CLI_FAILED, "NotApplied",
+			      "the nodes did not accept the new configuration");
+	}
+	field_each (reason, result, "restart")
+		text_printf(s->cli->err, "  %s\n", json_string_value(reason));
+	if (json_array_size(field_get_array(result, "restart")))
+		cli_fail_exit(s->cli, CLI_FAILED, "NeedsClusterStop",
+			      "nothing was changed, because this change is not possible while the "
+			      "cluster runs. See \"Changes that need a cluster stop\" in the "
+			      "service guide");
+}
+
+static void apply_plan(struct service *s, const char *option)
+{
+	if (!is_config_active(s->cli, s->old_text))
+		cli_fail_exit(s->cli, CLI_FAILED, "Conflict",
+			      "the configuration has changed meanwhile. Repeat this command");
+	if (!apply_text(s->cli, field_get_string(s->plan, "text"), option, s->cli->err))
+		cli_fail_exit(s->cli, s->cli->failure ?: CLI_FAILED, "NotApplied",
+			      "the new configuration was not confirmed. Check: holdfast status");
+}
+
+/* Prints the plan without the configuration text, which may contain secrets. */
+static enum cli_exit print_json_result(const struct service *s, bool applied, const char *node)
+{
+	json_t *result = json_deep_copy(s->plan);
+
+	(void)json_object_del(result, "text");
+	(void)json_object_del(result, "needs");
+	(void)json_object_update_new(result, json_pack("{s:s, s:b, s:s*}", "unit", s->unit,
+						       "applied", applied, "node", node));
+	return cli_print_json(s->cli, result);
+}
+
+/* ---- service add: checks ---- */
+
+static json_t *run_step(const struct service *s, const char *node, const char *step)
+{
+	struct cli target = cli_copy_nonfatal(s->cli);
+
+	target.json = false; /* Standard output is reserved for the final result. */
+	target.host = node;
+	return json_object_get(call_agent(&target, "UnitStep",
+					  json_pack("{s:s, s:s}", "unit", s->unit, "step", step),
+					  STEP_TIMEOUT_US),
+			       "output");
+}
+
+#define add_problem(s, node, format, ...) \
+	((s)->problems++, text_printf((s)->cli->err, "%s: " format "\n", node, __VA_ARGS__))
+
+static void check_isolation(struct service *s, const char *node, const json_t *unit)
+{
+	if (*field_get_string(unit, "socket"))
+		add_problem(s, node, "%s cannot be isolated: it is socket-activated by %s", s->unit,
+			    field_get_string(unit, "socket"));
+	else if (*field_get_string(unit, "leak"))
+		add_problem(s, node, "%s cannot be isolated: %s", s->unit,
+			    field_get_string(unit, "leak"));
+}
+
+/* `owner` runs the group that the service joins, or is "". */
+static void check_node(struct service *s, const char *node, const char *owner)
+{
+	const json_t *unit = run_step(s, node, "inspect");
+
+	if (!unit)
+		add_problem(s, node, "cannot check %s on this node", s->unit);
+	else if (field_equals(unit, "load_state", "not-found"))
+		add_problem(s, node, "%s is not installed", s->unit);
+	else if (!field_equals(unit, "load_state", "loaded"))
+		add_problem(s, node, "%s cannot be loaded (%s)", s->unit,
+			    field_get_string(unit, "load_state"));
+	else if (field_get_bool(unit, "enabled"))
+		add_problem(s, node, "%s starts at boot. Run there: systemctl disable %s", s->unit,
+			    s->unit);
+	else if (*field_get_string(unit, "wanted_by"))
+		add_problem(s, node, "%s starts with %s. Remove that dependency", s->unit,
+			    field_get_string(unit, "wanted_by"));
+	if (field_get_bool(s->plan, "isolated"))
+		check_isolation(s, node, unit);
+	if (!field_get_bool(unit, "running") || field_equals(s->plan, "protection", "clone"))
+		return;
+	if (*owner && strcmp(owner, node) != 0)
+		add_problem(s, node,
+			    "%s runs here, but its floating IP is on %s. Stop the unit here, or "
+			    "run: holdfast group move %s %s",
+			    s->unit, owner, field_get_string(s->plan, "group"), node);
+	else if (s->running_on)
+		add_problem(s, node,
+			    "%s runs here and on %s. Run on one of them: systemctl stop %s",
+			    s->unit, s->running_on, s->unit);
+	else
+		s->running_on = node;
+}
+
+static void check_nodes(struct service *s)
+{
+	const json_t *status = call_get_status(s->cli), *name;
+	const json_t *group =
+		field_find_by_name(status, "groups", field_get_string(s->plan, "group"));
+
+	if (field_equals(status, "mode", "suspended") || field_get_bool(group, "maintenance"))
+		cli_fail_exit(s->cli, CLI_FAILED, "InMaintenance",
+			      "no service starts in maintenance mode. End it first");
+	if (group && !field_equals(group, "status", "Online"))
+		cli_fail_exit(s->cli, CLI_FAILED, "NotOnline",
+			      "the address belongs to group %s, which is not online",
+			      field_get_string(group, "name"));
+	field_each (name, s->plan, "nodes")
+		check_node(s, json_string_value(name), field_get_string(group, "current"));
+	if (s->problems)
+		cli_fail_exit(
+			s->cli, CLI_FAILED, "CheckFailed",
+			"nothing was changed. Correct these problems, and repeat this command");
+}
+
+/*
+ * Asks for consent if the cluster can protect the service only in a way that was not requested.
+ * --yes does not answer this question, because it needs knowledge of the service.
+ */
+static void offer_protection(const struct service *s)
+{
+	struct cli *cli = s->cli;
+
+	if (field_equals(s->plan, "needs", "isolate")) {
+		text_printf(cli->err, "The cluster has neither fencing nor watchdogs.\n");
+		fputs(ISOLATION_LIMITS, cli->err);
+		confirm_prompt(cli, "--isolate", "Protect the service by isolation");
+	} else if (field_equals(s->plan, "needs", "clone")) {
+		fputs("With only an arbiter, both nodes could run the service at once. A stateless\n"
+		      "service can run on both nodes as a clone, so that only the address moves. For\n"
+		      "any other service, add a witness first: run 'holdfast node add' here, and\n"
+		      "'holdfast join --witness' on a third machine.\n",
+		      cli->err);
+		confirm_prompt(cli, "--clone", "Run the service on both nodes");
+	}
+}
+
+static bool needs_restart(const struct service *s)
+{
+	return s->running_on && field_get_bool(s->plan, "isolated");
+}
+
+static void print_plan(const struct service *s, FILE *out)
+{
+	static const char *const texts[][2] = {
+		{"isolation", "the kernel blocks its network traffic when its node loses quorum"},
+		{"watchdog", "the watchdog resets a node that cannot stop it in time"},
+		{"fencing", "a failed node is fenced before another node starts it"},
+		{"clone", "none is needed; it runs on all nodes, and only the address moves"},
+		{"none", "none; nothing prevents a second instance"}};
+	bool clone = field_equals(s->plan, "protection", "clone");
+
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		if (field_equals(s->plan, "protection", texts[i][0]))
+			text_printf(out, "Protection of %s: %s.\n", s->unit, texts[i][1]);
+	if (json_array_size(field_get_array(s->plan, "nodes")) < 2)
+		text_printf(out, "No other node can take it over.\n");
+	else
+		text_printf(out, "A failover takes about %s%s%s.\n",
+			    text_duration(field_get_int(s->plan, "failover_us")),
+			    field_get_bool(s->plan, "waits_for_watchdog")
+				    ? " (the cluster waits for watchdogs)"
+				    : "",
+			    clone ? "" : ", plus the time that the service needs to start");
+	if (s->running_on)
+		text_printf(out, "It runs on %s, and %s.\n", s->running_on,
+			    needs_restart(s) ? "will be restarted once to isolate it"
+					     : "will be adopted there");
+	fflush(out);
+}
+
+/* ---- service add: the start ---- */
+
+static json_int_t get_last_event_number(struct cli *cli)
+{
+	const json_t *reply =
+		call_agent(cli, "GetEvents", json_pack("{s:i}", "limit", 1), CALL_TIMEOUT_US);
+
+	return field_get_int(json_array_get(field_get_array(reply, "events"), 0), "number");
+}
+
+/* Looks for a failed start in the group among the events after number `since`. */
+static bool find_failed_start(const struct service *s, json_int_t since, char ret[static LINE_SIZE])
+{
+	struct cli quiet = cli_copy_quiet(s->cli);
+	_cleanup_json_ json_t *reply = call_agent(
+		&quiet, "GetEvents", json_pack("{s:I}", "since", since), CALL_TIMEOUT_US);
+	const json_t *event;
+
+	field_each (event, reply, "events")
+		if (field_equals(event, "name", "resource-start-failed") &&
+		    field_equals(event, "group", field_get_string(s->plan, "group"))) {
+			(void)snprintf(ret, LINE_SIZE, "%s", field_get_string(event, "message"));
+			return true;
+		}
+	return false;
+}
+
+/* Returns the node on which the service has started, or NULL with the reason in `ret_failure`. */
+static const char *wait_for_start(const struct service *s, json_int_t since, uint64_t timeout_us,
+				  char ret_failure[static LINE_SIZE])
+{
+	const ha_time deadline = ha_time_add(clock_boottime(), timeout_us);
+	struct cli quiet = cli_copy_quiet(s->cli);
+	ha_time unblocked_at = clock_boottime();
+
+	while (!find_failed_start(s, since, ret_failure)) {
+		_cleanup_json_ json_t *status = call_get_status(&quiet);
+		const json_t *group =
+			field_find_by_name(status, "groups", field_get_string(s->plan, "group"));
+		const json_t *resource = field_find_by_name(status, "resources",
+							    field_get_string(s->plan, "resource"));
+		const char *blocked = field_get_string(field_get_object(group, "blocked"), "text");
+
+		if (field_equals(group, "status", "Online") &&
+		    field_equals(resource, "status", "Online"))
+			return json_incref(status), field_get_string(group, "current");
+		(void)snprintf(ret_failure, LINE_SIZE, "%s", blocked);
+		if (!*blocked)
+			unblocked_at = clock_boottime();
+		else if (ha_time_since(clock_boottime(), unblocked_at) > BLOCKED_MAX_US)
+			break;
+		if (ha_time_reached(deadline, clock_boottime()))
+			cli_fail_exit(
+				s->cli, CLI_TIMEOUT, "Timeout",
+				"%s was added, but has not started yet. Check: holdfast status",
+				s->unit);
+		(void)poll(NULL, 0, POLL_MS);
+	}
+	return NULL;
+}
+
+/* `new_text` is the configuration as the node has installed it. */
+static _Noreturn void undo_addition(const struct service *s, const char *new_text,
+				    const char *failure)
+{
+	struct cli *cli = s->cli;
+
+	text_printf(cli->err, "%s\nRemoving %s from the cluster again.\n", failure, s->unit);
+	if (!is_config_active(cli, new_text) ||
+	    !apply_text(cli, s->old_text, "--stop-groups", cli->err))
+		cli_fail_exit(cli, CLI_FAILED, "UndoFailed",
+			      "%s did not start, and is still configured. To remove it: holdfast "
+			      "service remove %s",
+			      s->unit, s->unit);
+	if (s->running_on && !run_step(s, s->running_on, "start"))
+		text_printf(cli->err, "%s has stopped on %s. Start it there with systemctl.\n",
+			    s->unit, s->running_on);
+	cli_fail_exit(cli, CLI_FAILED, "Undone", "%s was not added: %s", s->unit, failure);
+}
+
+static json_t *read_add_options(struct cli *cli, const struct cli_args *args)
+{
+	const char *disk = cli_option_value(args, "disk");
+	bool isolate = cli_has_option(args, "isolate"), clone = cli_has_option(args, "clone");
+
+	if (!disk != !cli_has_option(args, "mount-point"))
+		cli_usage_error(cli, "--disk and --mount-point must be given together");
+	if (clone && (isolate || disk || !cli_has_option(args, "address")))
+		cli_usage_error(cli, "--clone needs --address, and excludes --isolate and --disk");
+	return json_pack("{s:s?, s:s?, s:s?, s:s?, s:s}", "address",
+			 cli_option_value(args, "address"), "disk", disk, "mount_point",
+			 cli_option_value(args, "mount-point"), "check",
+			 cli_option_value(args, "check"), "mode",
+			 isolate ? "isolate"
+			 : clone ? "clone"
+				 : "");
+}
+
+enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
+{
+	uint64_t timeout_us = cli_option_duration_us(cli, args, "timeout", START_TIMEOUT_US);
+	json_t *options = read_add_options(cli, args);
+	struct service s = {.cli = cli};
+	const char *new_text, *node;
+	char failure[LINE_SIZE];
+	json_int_t since;
+
+	begin_command(&s, args);
+	make_plan(&s, "add-service", options);
+	check_nodes(&s);
+	validate_plan(&s);
+	offer_protection(&s);
+	print_plan(&s, cli_progress_stream(cli));
+	if (cli_has_option(args, "dry-run") && cli->json)
+		return print_json_result(&s, false, s.running_on);
+	if (cli_has_option(args, "dry-run")) {
+		text_printf(cli->out, "All checks passed. Nothing was changed.\n");
+		return CLI_OK;
+	}
+	if (needs_restart(&s))
+		confirm_unless_yes(cli, args, "Add and restart %s", s.unit);
+	since = get_last_event_number(cli);
+	apply_plan(&s, NULL);
+	new_text = config_fetch_text(cli, NULL);
+	node = wait_for_start(&s, since, timeout_us, failure);
+	if (!node)
+		undo_addition(&s, new_text, failure);
+	/* The filter is attached already, but only a new process loses the other socket families. */
+	if (needs_restart(&s) &&
+	    !run_command(cli,
+			 (const char *[]){"resource", "restart",
+					  field_get_string(s.plan, "resource"), NULL},
+			 cli->err))
+		undo_addition(&s, new_text, "the restart has failed");
+	if (cli->json)
+		return print_json_result(&s, true, node);
+	text_printf(cli->out, "%s runs on %s, in group %s.\n", s.unit, node,
+		    field_get_string(s.plan, "group"));
+	return CLI_OK;
+}
+
+/* ---- service remove ---- */
+
+enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
+{
+	bool dry_run = cli_has_option(args, "dry-run");
+	struct service s = {.cli = cli};
+
+	begin_command(&s, args);
+	make_plan(&s, "remove-service", json_object());
+	validate_plan(&s);
+	text_printf(
+		cli_progress_stream(cli),
+		field_get_bool(s.plan, "removes_group")
+			? "%s will be stopped, and group %s removed with its address.\n"
+			: "%s will be stopped and removed. The rest of group %s will restart.\n",
+		s.unit, field_get_string(s.plan, "group"));
+	fflush(NULL);
+	if (!dry_run) {
+		confirm_unless_yes(cli, args, "Remove %s", s.unit);
+		apply_plan(&s, "--stop-groups");
+	}
+	if (cli->json)
+		return print_json_result(&s, !dry_run, NULL);
+	text_printf(cli->out, dry_run ? "%s was not changed.\n" : "%s was removed.\n", s.unit);
+	return CLI_OK;
+}

@@ -1,0 +1,326 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Computes the configuration that `holdfast service add` or `service remove` applies. */
+#include "cli/tool/tools.h"
+#include "include/config.h"
+#include "include/net.h"
+#include "include/resource.h"
+#include "include/status.h"
+#include "lib/util/confwrite.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <string.h>
+
+/* The objects of a service are named after its unit, with these suffixes. */
+#define ADDRESS_SUFFIX "-ip"
+#define DISK_SUFFIX    "-disk"
+#define CHECK_SUFFIX   "-check"
+
+enum mode { MODE_PLAIN, MODE_ISOLATE, MODE_CLONE };
+
+struct service {
+	const char *text; /* the active configuration, which `config` is parsed from */
+	struct config *config;
+	const char *unit, *address, *disk, *mount_point, *url; /* "" if not given */
+	char name[NAME_SIZE - sizeof CHECK_SUFFIX + 1];
+	/* The floating IP that already has `address`, or NULL. The service joins its group. */
+	const struct resource_config *fip;
+	char errmsg[CONFIG_EDIT_ERRMSG_SIZE];
+};
+
+static json_t *make_error(const char *name, json_t *message)
+{
+	return json_pack("{s:{s:s, s:o}}", "error", "name", name, "message", message);
+}
+
+static void derive_name(struct service *s)
+{
+	size_t n = (size_t)((strrchr(s->unit, '.') ?: strchr(s->unit, '\0')) - s->unit);
+
+	for (size_t i = 0; i < n && i < sizeof s->name - 1; i++)
+		s->name[i] =
+			isalnum((unsigned char)s->unit[i]) || s->unit[i] == '_' ? s->unit[i] : '-';
+}
+
+static const struct resource_config *find_unit(const struct config *config, const char *unit)
+{
+	const struct resource_config *r;
+
+	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++)
+		if (r->type->get_unit && strcmp(r->type->get_unit(r), unit) == 0)
+			return r;
+	return NULL;
+}
+
+static const struct resource_config *find_fip(const struct config *config, const char *address)
+{
+	_cleanup_free_ char *text = check_alloc(strndup(address, strcspn(address, "/")));
+	int family = strchr(text, ':') ? AF_INET6 : AF_INET;
+	const struct resource_config *r;
+	struct in6_addr ip;
+
+	if (inet_pton(family, text, &ip) != 1)
+		return NULL;
+	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++)
+		if (r->fip && r->fip->family == family &&
+		    memcmp(&r->fip->address, &ip, family == AF_INET ? 4 : 16) == 0)
+			return r;
+	return NULL;
+}
+
+/* ---- service add ---- */
+
+static void print_dependencies(const struct service *s, FILE *out)
+{
+	if (!*s->address && !*s->disk)
+		return;
+	confwrite_print(out, "\n\t\t  depends = [ ");
+	if (s->fip)
+		confwrite_print(out, "\"%s\"", s->fip->name);
+	else if (*s->address)
+		confwrite_print(out, "\"%s" ADDRESS_SUFFIX "\"", s->name);
+	if (*s->disk)
+		confwrite_print(out,
+				*s->address ? ", \"%s" DISK_SUFFIX "\"" : "\"%s" DISK_SUFFIX "\"",
+				s->name);
+	confwrite_print(out, " ];");
+}
+
+static void print_resources(const struct service *s, enum mode mode, FILE *out)
+{
+	if (*s->address && !s->fip) {
+		confwrite_print(
+			out, "{ type = \"fip\"; name = \"%s" ADDRESS_SUFFIX "\"; address = \"%s\";",
+			s->name, s->address);
+		if (mode == MODE_CLONE)
+			confwrite_print(out, " depends = \"%s\";", s->name);
+		confwrite_print(out, " },\n\t\t");
+	}
+	if (*s->disk) {
+		confwrite_print(out,
+				"{ type = \"disk\"; name = \"%s" DISK_SUFFIX "\"; device = \"%s\"; "
+				"mount_point = \"%s\";",
+				s->name, s->disk, s->mount_point);
+		/* The lease filter does not stop the kernel's writes to the disk (E5). */
+		confwrite_print(out, mode == MODE_ISOLATE ? " reservation = true; },\n\t\t"
+							  : " },\n\t\t");
+	}
+	confwrite_print(out, "{ type = \"systemd\"; name = \"%s\"; unit = \"%s\";", s->name,
+			s->unit);
+	if (mode == MODE_ISOLATE)
+		confwrite_print(out, " isolate_on_quorum_loss = true;");
+	if (mode == MODE_CLONE)
+		confwrite_print(out, " clone = true;");
+	else
+		print_dependencies(s, out);
+	confwrite_print(out, " }");
+}
+
+static const char *get_group_name(const struct service *s)
+{
+	return s->fip ? s->config->groups[s->fip->group].name : s->name;
+}
+
+static char *add_monitor(const struct service *s, enum mode mode, const char *text)
+{
+	_cleanup_free_ char *entry = check_alloc(confwrite_format(
+		"{ type = \"http\"; name = \"%s" CHECK_SUFFIX "\"; target = \"%s\"; url = \"%s\";\n"
+		"\t  interval = \"5s\"; timeout = \"4s\"; retries = 2; restarts = %u; }",
+		s->name, mode == MODE_CLONE ? get_group_name(s) : s->name, s->url,
+		(unsigned int)(mode != MODE_CLONE)));
+
+	return config_text_add_entry(text, NULL, "monitors", entry);
+}
+
+/* Returns the new text, or NULL if the entry of the group was not found. */
+static char *add_service_to_text(const struct service *s, enum mode mode)
+{
+	_cleanup_free_ char *entry = NULL, *text = NULL;
+	size_t size;
+	FILE *out = check_alloc(open_memstream(&entry, &size));
+
+	if (!s->fip)
+		confwrite_print(out, "{ name = \"%s\"; resources = (\n\t\t", s->name);
+	print_resources(s, mode, out);
+	if (!s->fip)
+		confwrite_print(out, " ); }");
+	(void)check_alloc(fclose(out) == 0 ? entry : NULL);
+	text = s->fip ? config_text_add_entry(s->text, get_group_name(s), "resources", entry)
+		      : config_text_add_entry(s->text, NULL, "groups", entry);
+	return text && *s->url ? add_monitor(s, mode, text) : TAKE_PTR(text);
+}
+
+static const char *name_protection(const struct config *config, const struct resource_config *r)
+{
+	if (r->everywhere)
+		return "clone";
+	if (config_is_group_unenforced(config, r->group) || config_count_nodes(config) == 1)
+		return "none";
+	if (config_group_needs_watchdog(config, r->group))
+		return "watchdog";
+	return config->takeover == TAKEOVER_FENCE ? "fencing"
+	       : r->isolated			  ? "isolation"
+						  : "watchdog";
+}
+
+static json_t *describe_plan(const struct config *config, const char *unit, const char *text)
+{
+	const struct resource_config *r = find_unit(config, unit);
+	const struct group_config *group = &config->groups[r->group];
+	struct config_failover_times times;
+	json_t *nodes = json_array();
+
+	config_compute_failover_times(config, &times);
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		(void)json_array_append_new(nodes,
+					    json_string(config->nodes[group->nodes[i]].name));
+	return json_pack("{s:s, s:s, s:s, s:o, s:s, s:b, s:I, s:b}", "text", text, "group",
+			 group->name, "resource", r->name, "nodes", nodes, "protection",
+			 name_protection(config, r), "isolated", r->isolated, "failover_us",
+			 (json_int_t)times.takeover.typical_us, "waits_for_watchdog",
+			 config_watchdog_enforces(config));
+}
+
+/* Returns the plan, or NULL with the reason in s->errmsg. */
+static json_t *try_mode(struct service *s, enum mode mode)
+{
+	_cleanup_free_ char *text = add_service_to_text(s, mode);
+	struct config *next = NULL;
+	json_t *plan;
+
+	(void)snprintf(s->errmsg, sizeof s->errmsg,
+		       "cannot find group %s in the configuration file", get_group_name(s));
+	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
+		return NULL;
+	plan = describe_plan(next, s->unit, text);
+	(void)config_free(next);
+	return plan;
+}
+
+static json_t *plan_addition(struct service *s, const char *wanted)
+{
+	enum mode mode = strcmp(wanted, "isolate") == 0 ? MODE_ISOLATE
+			 : strcmp(wanted, "clone") == 0 ? MODE_CLONE
+							: MODE_PLAIN;
+	const struct resource_config *existing = find_unit(s->config, s->unit);
+	bool arbiter = config_has_arbiter(s->config);
+	json_t *plan;
+
+	if (existing)
+		return make_error("Exists", json_sprintf("%s is already resource %s of group %s",
+							 s->unit, existing->name,
+							 s->config->groups[existing->group].name));
+	if (arbiter && (mode == MODE_ISOLATE || *s->disk || !*s->address))
+		return make_error(
+			"NeedsWitness",
+			json_sprintf(
+				"with only an arbiter, both nodes could run %s at "
+				"once. Add a witness first: run 'holdfast node add' here, and 'holdfast join --witness' on a third machine",
+				s->unit));
+	s->fip = find_fip(s->config, s->address);
+	plan = try_mode(s, mode);
+	if (!plan && mode == MODE_PLAIN &&
+	    (plan = try_mode(s, arbiter ? MODE_CLONE : MODE_ISOLATE)))
+		(void)json_object_set_new(plan, "needs",
+					  json_string(arbiter ? "clone" : "isolate"));
+	return plan ?: make_error("NotChanged", status_string_to_json(s->errmsg));
+}
+
+/* ---- service remove ---- */
+
+static bool has_suffix(const struct resource_config *r, const char *name, const char *suffix)
+{
+	return strncmp(r->name, name, strlen(name)) == 0 &&
+	       strcmp(r->name + strlen(name), suffix) == 0;
+}
+
+/* Returns whether the group has only the resources that `service add` creates for `unit`. */
+static bool is_group_of_service(const struct config *config, const struct resource_config *unit)
+{
+	const struct resource_config *r;
+
+	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++)
+		if (r->group == unit->group && r != unit &&
+		    !has_suffix(r, unit->name, ADDRESS_SUFFIX) &&
+		    !has_suffix(r, unit->name, DISK_SUFFIX))
+			return false;
+	return true;
+}
+
+static bool is_monitor_of_service(const struct config *config, const struct monitor_config *m,
+				  const struct resource_config *unit, bool whole_group)
+{
+	char name[NAME_SIZE + sizeof CHECK_SUFFIX];
+
+	(void)snprintf(name, sizeof name, "%s" CHECK_SUFFIX, unit->name);
+	return config_get_monitor_group(config, m) == unit->group &&
+	       (whole_group || strcmp(m->name, name) == 0 ||
+		(m->recovery == RECOVER_RESOURCE && &config->resources[m->target] == unit));
+}
+
+static void remove_entry(char **text, const char *group, const char *list, const char *name)
+{
+	_cleanup_free_ char *old = *text;
+
+	*text = old ? config_text_remove_entry(old, group, list, name) : NULL;
+}
+
+static json_t *plan_removal(struct service *s)
+{
+	const struct config *config = s->config;
+	const struct resource_config *unit = find_unit(config, s->unit), *r;
+	_cleanup_free_ char *text = check_alloc(strdup(s->text));
+	const struct monitor_config *m;
+	struct config *next = NULL;
+	const char *group;
+	bool whole;
+
+	if (!unit)
+		return make_error("NoSuchService",
+				  json_sprintf("%s is not a resource of the cluster. To list the "
+					       "resources: holdfast resource list",
+					       s->unit));
+	group = config->groups[unit->group].name;
+	whole = is_group_of_service(config, unit);
+	for (size_t i = 0; (m = config_get_object(config, CONFIG_MONITOR, i)); i++)
+		if (is_monitor_of_service(config, m, unit, whole))
+			remove_entry(&text, NULL, "monitors", m->name);
+	if (whole)
+		remove_entry(&text, NULL, "groups", group);
+	for (size_t i = 0; !whole && (r = config_get_object(config, CONFIG_RESOURCE, i)); i++)
+		if (r == unit ||
+		    (r->group == unit->group && has_suffix(r, unit->name, DISK_SUFFIX)))
+			remove_entry(&text, group, "resources", r->name);
+	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
+	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
+		return make_error("NotChanged",
+				  json_sprintf("cannot remove %s: %s. Use holdfast config edit",
+					       s->unit, s->errmsg));
+	(void)config_free(next);
+	return json_pack("{s:s, s:s, s:s, s:b}", "text", text, "group", group, "resource",
+			 unit->name, "removes_group", whole);
+}
+
+int service_plan_main(int argc, char **argv)
+{
+	json_auto_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL, *reply = NULL;
+	struct service s = {.text = field_get_string(input, "text"),
+			    .unit = field_get_string(input, "unit"),
+			    .address = field_get_string(input, "address"),
+			    .disk = field_get_string(input, "disk"),
+			    .mount_point = field_get_string(input, "mount_point"),
+			    .url = field_get_string(input, "check")};
+
+	if (!*s.text || !*s.unit)
+		return EX_USAGE;
+	derive_name(&s);
+	if (edit_parse_config(s.text, &s.config, s.errmsg) < 0)
+		reply = make_error("NotChanged", status_string_to_json(s.errmsg));
+	else if (strcmp(argv[0], "add-service") == 0)
+		reply = plan_addition(&s, field_get_string(input, "mode"));
+	else
+		reply = plan_removal(&s);
+	(void)config_free(s.config);
+	return json_dumpf(reply, stdout, JSON_ENSURE_ASCII) < 0 || fflush(stdout) != 0 ? EX_IOERR
+										       : EX_OK;
+}

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The steps of `holdfast service add` that holdfastd runs on each node (method UnitStep). */
+#include "agent/resource/isolation.h"
+#include "agent/resource/systemd_internal.h"
+#include "cli/tool/tools.h"
+#include "include/status.h"
+
+#include <string.h>
+
+/* Returns a unit's property, or NULL if systemd does not answer. The caller frees it. */
+static char *get_string(sd_bus *bus, const char *path, const char *property)
+{
+	char *value = NULL;
+
+	return sd_bus_get_property_string(bus, MANAGER_NAME, path, UNIT_INTERFACE, property, NULL,
+					  &value) < 0
+		       ? NULL
+		       : value;
+}
+
+/* Returns the first unit with this suffix in a list of dependencies, or "", or NULL on an error. */
+static json_t *find_dependency(sd_bus *bus, const char *path, const char *property,
+			       const char *suffix)
+{
+	json_t *found = NULL;
+	char **units = NULL;
+
+	if (sd_bus_get_property_strv(bus, MANAGER_NAME, path, UNIT_INTERFACE, property, NULL,
+				     &units) < 0)
+		return NULL;
+	for (char **unit = units; unit && *unit; unit++) {
+		if (!found && strcmp(strrchr(*unit, '.') ?: "", suffix) == 0)
+			found = json_string(*unit);
+		free(*unit);
+	}
+	free(units);
+	return found ?: json_string("");
+}
+
+static json_t *inspect_unit(sd_bus *bus, const char *unit, const char *path)
+{
+	_cleanup_free_ char *load = get_string(bus, path, "LoadState");
+	_cleanup_free_ char *state = get_string(bus, path, "ActiveState");
+	_cleanup_free_ char *file = get_string(bus, path, "UnitFileState");
+	_cleanup_close_ int cgroup = isolation_open_unit_cgroup(unit);
+	char leak[PROC_TEXT_SIZE] = "";
+
+	if (!load || !state || !file)
+		return NULL;
+	if (!systemd_is_running(state) || !isolation_find_leak(cgroup, leak))
+		leak[0] = '\0';
+	return json_pack("{s:s, s:b, s:b, s:o, s:o, s:o}", "load_state", load, "running",
+			 !systemd_is_stopped(state), "enabled", strncmp(file, "enabled", 7) == 0,
+			 "wanted_by", find_dependency(bus, path, "WantedBy", ".target"), "socket",
+			 find_dependency(bus, path, "TriggeredBy", ".socket"), "leak",
+			 status_string_to_json(leak));
+}
+
+int unit_step_main(int argc, char **)
+{
+	json_auto_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL, *reply = NULL;
+	_cleanup_(sd_bus_flush_close_unrefp) sd_bus *bus = NULL;
+	const char *unit = field_get_string(input, "unit");
+	_cleanup_free_ char *path = NULL;
+
+	if (sd_bus_open_system(&bus) < 0 || sd_bus_path_encode(UNIT_PREFIX, unit, &path) < 0)
+		errx(EX_UNAVAILABLE, "cannot connect to systemd");
+	if (field_equals(input, "step", "inspect"))
+		reply = inspect_unit(bus, unit, path);
+	else if (field_equals(input, "step", "start") &&
+		 sd_bus_call_method(bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE, "StartUnit",
+				    NULL, NULL, "ss", unit, "replace") >= 0)
+		reply = json_object();
+	if (!reply)
+		errx(EX_UNAVAILABLE, "systemd has refused a request about %s", unit);
+	return json_dumpf(reply, stdout, JSON_ENSURE_ASCII) < 0 || fflush(stdout) != 0 ? EX_IOERR
+										       : EX_OK;
+}

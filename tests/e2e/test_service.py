@@ -1,0 +1,209 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests `holdfast service add` and the isolation of every resource type (K18), on nodes that boot
+systemd.
+"""
+import json
+import re
+import signal
+
+import pytest
+
+from lib import check
+from machines import CONFIG, Machines
+from test_guides import CURL, PAIR, enable_watchdogs, join
+
+pytestmark = [pytest.mark.root, pytest.mark.netns]
+
+CLUSTER = """
+cluster = { name = "c"; stall_timeout = "1s"; };
+nodes = (
+  { name = "n1"; links = [ "10.0.0.1" ]; },
+  { name = "n2"; links = [ "10.0.0.2" ]; },
+  { name = "n3"; links = [ "10.0.0.3" ]; witness = true; } );
+groups = (
+  { name = "other"; resources = ( { type = "fip"; name = "ip"; address = "10.0.0.99/24"; } ); } );
+"""
+SERVER = '/usr/bin/python3 -m http.server --directory /etc'
+ADD = 'holdfast service add app --address 10.0.0.100/24'
+# Works as an init script and as an OCF agent. /opt/command is the server.
+SCRIPT = """#!/bin/sh
+pid=/run/${OCF_RESOURCE_INSTANCE:-script}.pid
+case $1 in
+start) setsid sh /opt/command ${OCF_RESKEY_port:-8080} >/dev/null 2>&1 & echo $! >$pid ;;
+stop) pkill -F $pid; rm -f $pid ;;
+monitor) pgrep -F $pid >/dev/null 2>&1 || exit 7 ;;
+meta-data) echo '<resource-agent name="Web"><parameters><parameter name="port"/></parameters>
+  <actions><action name="monitor" interval="10" timeout="20"/></actions></resource-agent>' ;;
+esac
+"""
+AGENT = '/usr/lib/ocf/resource.d/test/Web'
+PROGRAMS = f"""groups = ( {{ name = "web"; failback = "manual"; resources = (
+  {{ type = "exec"; name = "script"; isolate_on_quorum_loss = true;
+    start = [ "{AGENT}", "start" ]; stop = [ "{AGENT}", "stop" ]; }},
+  {{ type = "ocf"; name = "agent"; agent = "test:Web"; parameters = {{ port = "8081"; }};
+    isolate_on_quorum_loss = true; }} ); }},"""
+
+
+class Services(Machines):
+    def install_unit(self, lines=f'ExecStart={SERVER} 8080', name='app'):
+        for node in 'n1', 'n2':
+            unit = f'[Service]\n{lines}\n[Install]\nWantedBy=multi-user.target\n'
+            self.write(node, f'/etc/systemd/system/{name}.service', unit)
+            self.run(node, 'systemctl daemon-reload')
+
+    def main_pid(self, node):
+        return int(self.run(node, 'systemctl show --value -p MainPID app'))
+
+    def expect_answer(self, address, node):
+        self.wait_for('client', f'{CURL} http://{address}/hostname | grep -x {node}')
+
+    def refuses(self, command, *texts, status=1):
+        before = self.status('n1')['config_hash']
+        output = self.run('n1', f'{command} </dev/null', status)
+        for text in texts:
+            check(re.search(text, output), f'"{text}" is missing from:\n{output}')
+        check(self.status('n1')['config_hash'] == before, 'the configuration has changed')
+
+
+@pytest.fixture
+def c(use_cluster):
+    return use_cluster(Services(3)).up().create_cluster(CLUSTER)
+
+
+def test_add_isolate_and_remove(c):
+    c.refuses(f'{ADD} --isolate', 'n1: app.service is not installed', 'n2: app.service is not')
+    c.install_unit()
+    c.run('n1', 'systemctl enable --now app')
+    c.run('n2', 'systemctl start app')
+    c.refuses(f'{ADD} --isolate', 'n1: .*systemctl disable app', 'n2: .*runs here and on n1')
+    c.run('n1', 'systemctl disable --now app')
+    c.refuses(f'{ADD} --yes', 'Unix socket', 'add --isolate', status=64)
+    c.refuses(f'{ADD} --isolate --dry-run', 'runs on n2, and will be restarted once', status=0)
+
+    before = c.main_pid('n2')
+    result = json.loads(c.run('n1', f'{ADD} --isolate --yes --json 2>/dev/null'))
+    assert (result['node'], result['protection']) == ('n2', 'isolation')
+    assert result['failover_us'] < 600000 and 'text' not in result
+    assert c.main_pid('n2') not in (0, before)
+    c.expect_answer('10.0.0.100:8080', 'n2')
+    c.refuses(f'{ADD} --isolate', 'already resource app')
+
+    daemon = int(c.run('n2', 'systemctl show --value -p MainPID holdfast'))
+    c.run('n2', f'kill -{signal.SIGSTOP.value} {daemon}')
+    c.expect_answer('10.0.0.100:8080', 'n1')
+    assert c.main_pid('n2')
+    c.run('client', 'curl --silent --max-time 0.5 http://10.0.0.2:8080/', status=28)
+    c.run('n2', f'kill -CONT {daemon}')
+    c.wait_healthy()
+
+    c.run('n2', 'holdfast service remove app --yes')
+    for node in 'n1', 'n2':
+        c.wait_for(node, 'test -z "$(systemctl show --value -p IPEgressFilterPath app)"')
+        assert not c.main_pid(node)
+    assert [g['name'] for g in c.status('n1')['groups']] == ['other']
+
+
+@pytest.mark.slow
+def test_service_that_cannot_be_isolated_is_removed_again(c):
+    for node in 'n1', 'n2':
+        c.run(node, 'cp /usr/bin/sleep /root/docker; mkdir /sys/fs/cgroup/away')
+        c.run(node, 'mknod /dev/shared b 7 0')
+    leave = 'echo 0 >/sys/fs/cgroup/away/cgroup.procs; exec sleep 20'
+    address = 'ip addr %s 10.0.0.77/24 dev eth0'
+    for lines, reason in (
+        ('ExecStart=/root/docker 999', 'docker leaves its work to a container engine'),
+        ('Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true', 'no process runs'),
+        (f'ExecStart=/bin/sh -c "({leave}) & wait"', r'sleep \(PID \d+\) has moved'),
+        ('ExecStart=/bin/sh -c "exec sleep 999 3>/dev/shared"', 'can write to the device'),
+        (
+            f'ExecStartPre={address % "add"}\nExecStart=sleep 999\nExecStopPost={address % "del"}',
+            'address 10.0.0.77',
+        ),
+    ):
+        c.install_unit(lines)
+        c.refuses(f'{ADD} --isolate', f'cannot be isolated: .*{reason}')
+    c.wait_healthy()
+
+    # A standby that could not start the service is reported before it is needed.
+    c.install_unit()
+    c.run('n1', f'{ADD} --isolate')
+    standby = 'n2' if c.group('n1', 'app')['current'] == 'n1' else 'n1'
+    c.run(standby, 'umount /sys/fs/bpf')
+    c.wait_for('n3', '{ holdfast status || true; } | grep "cannot be isolated"')
+
+
+@pytest.mark.slow
+def test_running_instance_survives_a_failed_addition(c):
+    c.install_unit()
+    c.run('n2', 'systemctl start app')
+    c.refuses('holdfast service add app --address 10.0.0.254/24 --isolate --yes', 'was not added')
+    c.expect_answer('10.0.0.2:8080', 'n2')
+
+
+@pytest.mark.slow
+def test_programs_and_agents_are_isolated(c):
+    packet_socket = 'import socket; socket.socket(socket.AF_PACKET, socket.SOCK_RAW)'
+    for node in 'n1', 'n2':
+        c.write(node, AGENT, SCRIPT)
+        c.write(node, '/opt/command', f'python3 -c "{packet_socket}" && exit\nexec {SERVER} $1\n')
+        c.run(node, f'chmod 755 {AGENT}')
+    c.write('n1', '/root/new.conf', CLUSTER.replace('groups = (', PROGRAMS))
+    c.run('n1', 'holdfast config apply new.conf')
+    for _ in range(2):
+        old = c.wait_group('n3', 'web')['current']
+        new = 'n2' if old == 'n1' else 'n1'
+        for port in 8080, 8081:
+            c.expect_answer(f'10.0.0.{old[1]}:{port}', old)
+        c.run(old, 'systemctl kill --kill-whom=main -s STOP holdfast')
+        for port in 8080, 8081:
+            c.expect_answer(f'10.0.0.{new[1]}:{port}', new)
+            c.run(old, f'pgrep -f "http.server.* {port}"')
+            c.run('client', f'curl --silent --max-time 0.5 http://10.0.0.{old[1]}:{port}', 28)
+        c.run(old, 'systemctl kill --kill-whom=main -s CONT holdfast')
+        c.wait_healthy()
+
+    # The agent's monitor still reports "running", but the server has left the filtered cgroup.
+    c.run(new, 'cat /run/agent.pid >/sys/fs/cgroup/terminal/cgroup.procs')
+    c.wait_for(new, 'holdfast events | grep "not isolated: python3 .* has moved"')
+
+
+@pytest.mark.slow
+def test_first_watchdog_service_needs_no_cluster_stop(c):
+    enable_watchdogs(c)
+    c.install_unit()
+    c.run('n2', 'systemctl start app')
+    before, starts = c.main_pid('n2'), len(c.events('n3', 'group-online'))
+    output = c.run('n1', ADD)
+    assert 'the watchdog resets' in output and 'will be adopted' in output, output
+    assert c.main_pid('n2') == before
+    c.wait_healthy()
+    assert len(c.events('n3', 'group-online')) == starts + 1
+
+    c.run('n1', 'holdfast service remove app --yes')
+    c.wait_healthy()
+    assert len(c.events('n3', 'group-online')) == starts + 1
+
+    # This change would lengthen the wait for a lease, which is not safe while groups run.
+    c.run('n1', f'{ADD} --isolate')
+    c.install_unit('ExecStart=/bin/sleep 999', 'second')
+    c.refuses('holdfast service add second', 'not possible while the cluster runs')
+
+
+@pytest.mark.slow
+def test_pair_is_offered_a_clone_or_a_witness(use_cluster):
+    c = use_cluster(Services(3)).up().create_cluster(PAIR, ['n1', 'n2'])
+    c.install_unit()
+    c.refuses(f'{ADD} --isolate', 'holdfast join --witness')
+    c.refuses(f'{ADD} --yes', 'holdfast join --witness', 'add --clone', status=64)
+    c.run('n1', f'{ADD} --check http://127.0.0.1:8080/')  # the terminal answers the question
+    for node in 'n1', 'n2':
+        c.expect_answer(f'10.0.0.{node[1]}:8080', node)
+    c.run('n1', 'holdfast service remove app')
+
+    join(c, 'holdfast node add', 'n3', 'holdfast join 10.0.0.1/7413', '--witness')
+    c.wait_healthy()
+    assert 'witness = true' in c.path('n3', CONFIG).read_text()
+    starts = len(c.events('n1', 'resource-online'))
+    c.run('n1', f'{ADD} --isolate')
+    c.expect_answer('10.0.0.100:8080', c.group('n1', 'web')['current'])
+    assert len(c.events('n1', 'resource-online')) == starts + 1
