@@ -30,6 +30,12 @@
 	"container engine or a relay behind a Unix socket, or a virtual machine that is paused.\n" \
 	"See \"Isolation\" in the manual's guarantees.\n"
 
+#define CLONE_OFFER                                                                       \
+	"With only an arbiter, both nodes could run the service at once. A stateless\n"   \
+	"service can run on both nodes as a clone, so that only the address moves. For\n" \
+	"any other service, add a witness first: run 'holdfast node add' here, and\n"     \
+	"'holdfast join --witness' on a third machine.\n"
+
 struct service {
 	struct cli *cli;
 	char unit[UNIT_SIZE];
@@ -251,11 +257,7 @@ static void offer_protection(const struct service *s)
 		fputs(ISOLATION_LIMITS, cli->err);
 		confirm_prompt(cli, "--isolate", "Protect the service by isolation");
 	} else if (field_equals(s->plan, "needs", "clone")) {
-		fputs("With only an arbiter, both nodes could run the service at once. A stateless\n"
-		      "service can run on both nodes as a clone, so that only the address moves. For\n"
-		      "any other service, add a witness first: run 'holdfast node add' here, and\n"
-		      "'holdfast join --witness' on a third machine.\n",
-		      cli->err);
+		fputs(CLONE_OFFER, cli->err);
 		confirm_prompt(cli, "--clone", "Run the service on both nodes");
 	}
 }
@@ -421,7 +423,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	node = wait_for_start(&s, since, timeout_us, failure);
 	if (!node)
 		undo_addition(&s, new_text, failure);
-	/* The filter is attached already, but only a new process loses the other socket families. */
+	/* The filter is attached already, but the socket restrictions need a new process. */
 	if (needs_restart(&s) &&
 	    !run_command(cli,
 			 (const char *[]){"resource", "restart",

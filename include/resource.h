@@ -439,7 +439,7 @@ struct resource_context {
 	 */
 	int (*get_lease_filter)(char ret_path[static PATH_MAX], char errmsg[static EVENT_TEXT_SIZE],
 				void *userdata);
-	/* The functions of agent/node/confine.h, which run in the process of a job. */
+	/* The functions of agent/resource/confine.h, which run in the process of a job. */
 	const char *(*confine)(const char *filter);
 	int (*check_isolation)(int argc, char **argv);
 	/*

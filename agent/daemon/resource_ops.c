@@ -4,7 +4,7 @@
  * local resources.
  */
 #include "agent/daemon/agent.h"
-#include "agent/node/confine.h"
+#include "agent/resource/confine.h"
 #include "agent/node/bpf.h"
 #include "agent/daemon/orphans.h"
 

@@ -29,7 +29,7 @@ int isolation_open_unit_cgroup(const char *unit)
 
 	if (r >= 0)
 		r = sd_bus_path_encode(UNIT_PREFIX, unit, &path);
-	/* In the opposite order, a unit that has just stopped would seem active without a cgroup. */
+	/* In the opposite order, a unit that has just stopped would seem to lack a cgroup. */
 	if (r >= 0)
 		r = sd_bus_get_property_string(bus, MANAGER_NAME, path, SERVICE_INTERFACE,
 					       "ControlGroup", NULL, &cgroup);

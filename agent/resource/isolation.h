@@ -5,7 +5,7 @@
 /*
  * Finds the ways in which a service could still reach other machines after the lease filter has
  * blocked its IP sockets (docs/design/kernel.md, K18). The functions may block, so holdfastd calls
- * them only in a job (agent/node/confine.h).
+ * them only in a job (agent/resource/confine.h).
  */
 
 #include "include/proc.h"

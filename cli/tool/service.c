@@ -211,12 +211,12 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 							 s->unit, existing->name,
 							 s->config->groups[existing->group].name));
 	if (arbiter && (mode == MODE_ISOLATE || *s->disk || !*s->address))
-		return make_error(
-			"NeedsWitness",
-			json_sprintf(
-				"with only an arbiter, both nodes could run %s at "
-				"once. Add a witness first: run 'holdfast node add' here, and 'holdfast join --witness' on a third machine",
-				s->unit));
+		return make_error("NeedsWitness",
+				  json_sprintf("with only an arbiter, both nodes could run %s at "
+					       "once. Add a witness first: "
+					       "run 'holdfast node add' here, "
+					       "and 'holdfast join --witness' on a third machine",
+					       s->unit));
 	s->fip = find_fip(s->config, s->address);
 	plan = try_mode(s, mode);
 	if (!plan && mode == MODE_PLAIN &&

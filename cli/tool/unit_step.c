@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The steps of `holdfast service add` that holdfastd runs on each node (method UnitStep). */
 #include "agent/resource/isolation.h"
-#include "agent/resource/systemd_internal.h"
 #include "cli/tool/tools.h"
 #include "include/status.h"
 
+#include <errno.h>
 #include <string.h>
+#include <systemd/sd-bus.h>
+
+#define MANAGER_NAME   "org.freedesktop.systemd1"
+#define MANAGER_PATH   "/org/freedesktop/systemd1"
+#define UNIT_INTERFACE MANAGER_NAME ".Unit"
 
 /* Returns a unit's property, or NULL if systemd does not answer. The caller frees it. */
 static char *get_string(sd_bus *bus, const char *path, const char *property)
@@ -47,11 +52,12 @@ static json_t *inspect_unit(sd_bus *bus, const char *unit, const char *path)
 
 	if (!load || !state || !file)
 		return NULL;
-	if (!systemd_is_running(state) || !isolation_find_leak(cgroup, leak))
+	if ((cgroup < 0 && cgroup != -ENOENT) || !isolation_find_leak(cgroup, leak))
 		leak[0] = '\0';
 	return json_pack("{s:s, s:b, s:b, s:o, s:o, s:o}", "load_state", load, "running",
-			 !systemd_is_stopped(state), "enabled", strncmp(file, "enabled", 7) == 0,
-			 "wanted_by", find_dependency(bus, path, "WantedBy", ".target"), "socket",
+			 strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0, "enabled",
+			 strncmp(file, "enabled", 7) == 0, "wanted_by",
+			 find_dependency(bus, path, "WantedBy", ".target"), "socket",
 			 find_dependency(bus, path, "TriggeredBy", ".socket"), "leak",
 			 status_string_to_json(leak));
 }
@@ -63,13 +69,14 @@ int unit_step_main(int argc, char **)
 	const char *unit = field_get_string(input, "unit");
 	_cleanup_free_ char *path = NULL;
 
-	if (sd_bus_open_system(&bus) < 0 || sd_bus_path_encode(UNIT_PREFIX, unit, &path) < 0)
+	if (sd_bus_open_system(&bus) < 0 ||
+	    sd_bus_path_encode(MANAGER_PATH "/unit", unit, &path) < 0)
 		errx(EX_UNAVAILABLE, "cannot connect to systemd");
 	if (field_equals(input, "step", "inspect"))
 		reply = inspect_unit(bus, unit, path);
 	else if (field_equals(input, "step", "start") &&
-		 sd_bus_call_method(bus, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE, "StartUnit",
-				    NULL, NULL, "ss", unit, "replace") >= 0)
+		 sd_bus_call_method(bus, MANAGER_NAME, MANAGER_PATH, MANAGER_NAME ".Manager",
+				    "StartUnit", NULL, NULL, "ss", unit, "replace") >= 0)
 		reply = json_object();
 	if (!reply)
 		errx(EX_UNAVAILABLE, "systemd has refused a request about %s", unit);

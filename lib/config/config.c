@@ -71,10 +71,10 @@ static void set_default_u32(uint32_t *field, uint32_t v)
  * little where fencing or starting services takes seconds, and would cause too many heartbeats in a
  * large cluster.
  *
- * A small cluster with majority quorum and only floating IPs or isolated services gets 250 ms, unless the file
- * sets the interval, timeout or lease. A false failover is cheap in such a cluster. A false
- * failover is also unlikely, because the BPF responder answers heartbeat probes even while the
- * daemon is delayed.
+ * A small cluster with majority quorum that runs only floating IPs and isolated services gets
+ * 250 ms, unless the file sets the interval, timeout or lease. A false failover is safe and brief
+ * in such a cluster. It is also unlikely, because the BPF responder answers heartbeat probes even
+ * while the daemon is delayed.
  */
 static uint64_t default_detection_us(const struct config *config)
 {

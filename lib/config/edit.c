@@ -187,7 +187,7 @@ char *config_text_remove_entry(const char *text, const char *group, const char *
 		return NULL;
 	while (strchr(" \t", begin[-1]))
 		begin--;
-	/* After a comment, the line break must stay, or the comment would take in the next token. */
+	/* A line break that ends a comment must stay. */
 	if (begin[-1] == '\n' && (begin - 2 == s.found.comma || begin - 2 == s.open))
 		begin--;
 	ret = splice_text(text, begin, s.found.end, "");

@@ -127,10 +127,10 @@ uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node
 /* ---- resources that only the daemon or a watchdog can stop ---- */
 
 /*
- * Returns whether the kernel's lease filter alone makes a takeover of an isolated resource
- * safe (rule K18). The filter acts only when the node's own lease expires. The filter is insufficient with an
- * arbiter, where two nodes can hold a lease at once (rule A5). It is also insufficient for groups
- * that must stop when the site lease expires (rule Z3).
+ * Returns whether the kernel's lease filter alone makes a takeover of an isolated resource safe
+ * (rule K18). The filter acts only when the node's own lease expires. The filter is insufficient
+ * with an arbiter, where two nodes can hold a lease at once (rule A5). It is also insufficient for
+ * groups that must stop when the site lease expires (rule Z3).
  */
 static bool does_isolation_count(const struct config *config, uint16_t group)
 {

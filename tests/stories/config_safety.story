@@ -95,7 +95,7 @@ story the lease margin covers the watchdog timeout, unless takeover is by fencin
 	a program with a watchdog of 4s; timing.lease_margin_us = 8008ms
 	config_watchdog_enforces(); config_relies_on_watchdogs()
 	not config_is_group_unenforced(g0); config_group_needs_watchdog(g0)
-	config_group_has_watched_services(g0)
+	config_group_has_watched_services(g0); config_could_isolate_group(g0)
 	set timing.lease_margin_us=8007999us
 	not config_watchdog_enforces(); config_is_group_unenforced(g0)
 	two nodes that fence; add a watchdog of 4s

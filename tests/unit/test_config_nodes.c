@@ -129,7 +129,7 @@ TEST(resources_are_edited_only_in_their_group)
 	_cleanup_free_ char *more = config_text_add_entry(text, "b", "resources", "{name=\"s\";}");
 	_cleanup_free_ char *less = config_text_remove_entry(more, "b", "resources", "s");
 
-	assert_has(more, "{name=\"r\";},\n\t\t{name=\"s\";});");
+	assert_non_null(strstr(more, "{name=\"r\";},\n\t\t{name=\"s\";});"));
 	assert_string_equal(less, text);
 	assert_null(config_text_add_entry(text, "a", "resources", "{}"));
 	assert_null(config_text_remove_entry(text, "a", "resources", "r"));

@@ -237,6 +237,32 @@ static void stop_tracked(struct fixture *f, const char *cgroup)
 		fail_msg("the stop has failed: %s", f->end.text);
 }
 
+static bool has_escaped(const struct fixture *f, const char *name, char ret[PROC_NAME_SIZE])
+{
+	_cleanup_close_ int cgroup = cgroup_open_by_name(f->dir, name);
+
+	assert_true(cgroup >= 0);
+	return proc_cgroup_find_escaped(cgroup, ret);
+}
+
+TEST(escaped_process_is_named, proc_fixture_setup, proc_fixture_teardown)
+{
+	struct fixture *f = *state;
+	char process[PROC_NAME_SIZE];
+	pid_t server;
+
+	if (!has_cgroups(f))
+		skip();
+	assert_true(run_in_cgroup(f, DAEMON_AND_WAIT, false) > 0);
+	wait_for_completions(f, f->completions + 1);
+	server = start_escaped(f, "web", "sleep");
+	assert_false(has_escaped(f, "db", process));
+	assert_true(has_escaped(f, "web", process));
+	assert_non_null(strstr(process, format_text("(PID %d)", (int)server)));
+	stop_tracked(f, "db");
+	stop_tracked(f, "web");
+}
+
 /*
  * A stop kills processes that have escaped from the cgroup, even after a restart of holdfastd, and
  * spares those of other resources (case ocf-1).

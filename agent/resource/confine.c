@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Confines the programs of an isolated resource, and checks the result for every type (K18). */
-#include "agent/node/confine.h"
+#include "agent/resource/confine.h"
 
 #include "agent/resource/footprint.h"
 #include "agent/resource/isolation.h"

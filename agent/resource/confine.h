@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_AGENT_NODE_CONFINE_H
-#define HF_AGENT_NODE_CONFINE_H
+#ifndef HF_AGENT_RESOURCE_CONFINE_H
+#define HF_AGENT_RESOURCE_CONFINE_H
 
 /*
  * Applies and verifies isolate_on_quorum_loss (docs/design/kernel.md, K18). Both functions run in a
