@@ -642,8 +642,9 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 	if (!found.addresses && !found.programs)
 		return;
 	if (config_could_isolate_group(config, i))
-		remedy = "Set isolate_on_quorum_loss = true for each service, set takeover = "
-			 "\"fence\" with fencing devices, or configure a watchdog on every node";
+		remedy = "Set isolate_on_quorum_loss = true (limits: holdfast.conf(5)), set "
+			 "takeover = \"fence\" with fencing devices, or configure a watchdog on "
+			 "every node";
 	/*
 	 * Services are at risk even if holdfastd does not hang, because the other nodes take over
 	 * when the lease expires, without waiting for the services to stop.

@@ -258,7 +258,7 @@ TEST(escaped_process_is_named, proc_fixture_setup, proc_fixture_teardown)
 	server = start_escaped(f, "web", "sleep");
 	assert_false(has_escaped(f, "db", process));
 	assert_true(has_escaped(f, "web", process));
-	assert_non_null(strstr(process, format_text("(PID %d)", (int)server)));
+	assert_int_equal(atoi(strstr(process, "(PID ") + 5), server);
 	stop_tracked(f, "db");
 	stop_tracked(f, "web");
 }
