@@ -12,6 +12,7 @@
 #include <string.h>
 
 /* The objects of a service are named after its unit, with these suffixes. */
+#define UNIT_SUFFIX    "-service"
 #define ADDRESS_SUFFIX "-ip"
 #define DISK_SUFFIX    "-disk"
 #define CHECK_SUFFIX   "-check"
@@ -22,7 +23,7 @@ struct service {
 	const char *text; /* the active configuration, which `config` is parsed from */
 	struct config *config;
 	const char *unit, *address, *disk, *mount_point, *url; /* "" if not given */
-	char name[NAME_SIZE - sizeof CHECK_SUFFIX + 1];
+	char name[NAME_SIZE - sizeof UNIT_SUFFIX + 1];
 	/* The floating IP that already has `address`, or NULL. The service joins its group. */
 	const struct resource_config *fip;
 	char errmsg[CONFIG_EDIT_ERRMSG_SIZE];
@@ -93,7 +94,7 @@ static void print_resources(const struct service *s, enum mode mode, FILE *out)
 			out, "{ type = \"fip\"; name = \"%s" ADDRESS_SUFFIX "\"; address = \"%s\";",
 			s->name, s->address);
 		if (mode == MODE_CLONE)
-			confwrite_print(out, " depends = \"%s\";", s->name);
+			confwrite_print(out, " depends = \"%s" UNIT_SUFFIX "\";", s->name);
 		confwrite_print(out, " },\n\t\t");
 	}
 	if (*s->disk) {
@@ -105,8 +106,8 @@ static void print_resources(const struct service *s, enum mode mode, FILE *out)
 		confwrite_print(out, mode == MODE_ISOLATE ? " reservation = true; },\n\t\t"
 							  : " },\n\t\t");
 	}
-	confwrite_print(out, "{ type = \"systemd\"; name = \"%s\"; unit = \"%s\";", s->name,
-			s->unit);
+	confwrite_print(out, "{ type = \"systemd\"; name = \"%s" UNIT_SUFFIX "\"; unit = \"%s\";",
+			s->name, s->unit);
 	if (mode == MODE_ISOLATE)
 		confwrite_print(out, " isolate_on_quorum_loss = true;");
 	if (mode == MODE_CLONE)
@@ -123,11 +124,14 @@ static const char *get_group_name(const struct service *s)
 
 static char *add_monitor(const struct service *s, enum mode mode, const char *text)
 {
+	/* The other instance of a clone already runs, so moving the group is the faster repair. */
+	bool clone = mode == MODE_CLONE;
 	_cleanup_free_ char *entry = check_alloc(confwrite_format(
-		"{ type = \"http\"; name = \"%s" CHECK_SUFFIX "\"; target = \"%s\"; url = \"%s\";\n"
+		"{ type = \"http\"; name = \"%s" CHECK_SUFFIX
+		"\"; target = \"%s%s\"; url = \"%s\";\n"
 		"\t  interval = \"5s\"; timeout = \"4s\"; retries = 2; restarts = %u; }",
-		s->name, mode == MODE_CLONE ? get_group_name(s) : s->name, s->url,
-		(unsigned int)(mode != MODE_CLONE)));
+		s->name, clone ? get_group_name(s) : s->name, clone ? "" : UNIT_SUFFIX, s->url,
+		(unsigned int)!clone));
 
 	return config_text_add_entry(text, NULL, "monitors", entry);
 }
@@ -235,24 +239,24 @@ static bool has_suffix(const struct resource_config *r, const char *name, const 
 }
 
 /* Returns whether the group has only the resources that `service add` creates for `unit`. */
-static bool is_group_of_service(const struct config *config, const struct resource_config *unit)
+static bool is_group_of_service(const struct service *s, const struct resource_config *unit)
 {
 	const struct resource_config *r;
 
-	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++)
+	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
 		if (r->group == unit->group && r != unit &&
-		    !has_suffix(r, unit->name, ADDRESS_SUFFIX) &&
-		    !has_suffix(r, unit->name, DISK_SUFFIX))
+		    !has_suffix(r, s->name, ADDRESS_SUFFIX) && !has_suffix(r, s->name, DISK_SUFFIX))
 			return false;
 	return true;
 }
 
-static bool is_monitor_of_service(const struct config *config, const struct monitor_config *m,
+static bool is_monitor_of_service(const struct service *s, const struct monitor_config *m,
 				  const struct resource_config *unit, bool whole_group)
 {
-	char name[NAME_SIZE + sizeof CHECK_SUFFIX];
+	const struct config *config = s->config;
+	char name[NAME_SIZE];
 
-	(void)snprintf(name, sizeof name, "%s" CHECK_SUFFIX, unit->name);
+	(void)snprintf(name, sizeof name, "%s" CHECK_SUFFIX, s->name);
 	return config_get_monitor_group(config, m) == unit->group &&
 	       (whole_group || strcmp(m->name, name) == 0 ||
 		(m->recovery == RECOVER_RESOURCE && &config->resources[m->target] == unit));
@@ -281,15 +285,14 @@ static json_t *plan_removal(struct service *s)
 					       "resources: holdfast resource list",
 					       s->unit));
 	group = config->groups[unit->group].name;
-	whole = is_group_of_service(config, unit);
+	whole = is_group_of_service(s, unit);
 	for (size_t i = 0; (m = config_get_object(config, CONFIG_MONITOR, i)); i++)
-		if (is_monitor_of_service(config, m, unit, whole))
+		if (is_monitor_of_service(s, m, unit, whole))
 			remove_entry(&text, NULL, "monitors", m->name);
 	if (whole)
 		remove_entry(&text, NULL, "groups", group);
 	for (size_t i = 0; !whole && (r = config_get_object(config, CONFIG_RESOURCE, i)); i++)
-		if (r == unit ||
-		    (r->group == unit->group && has_suffix(r, unit->name, DISK_SUFFIX)))
+		if (r == unit || (r->group == unit->group && has_suffix(r, s->name, DISK_SUFFIX)))
 			remove_entry(&text, group, "resources", r->name);
 	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
 	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)

@@ -25,6 +25,7 @@ groups = (
 """
 SERVER = '/usr/bin/python3 -m http.server --directory /etc'
 ADD = 'holdfast service add app --address 10.0.0.100/24'
+CHECK = '--check http://10.0.0.100:8080/'
 # Works as an init script and as an OCF agent. /opt/command is the server.
 SCRIPT = """#!/bin/sh
 pid=/run/${OCF_RESOURCE_INSTANCE:-script}.pid
@@ -81,7 +82,7 @@ def test_add_isolate_and_remove(c):
     c.refuses(f'{ADD} --isolate --dry-run', 'runs on n2, and will be restarted once', status=0)
 
     before = c.main_pid('n2')
-    result = json.loads(c.run('n1', f'{ADD} --isolate --yes --json 2>/dev/null'))
+    result = json.loads(c.run('n1', f'{ADD} {CHECK} --isolate --yes --json 2>/dev/null'))
     assert (result['node'], result['protection']) == ('n2', 'isolation')
     assert result['failover_us'] < 600000 and 'text' not in result
     assert c.main_pid('n2') not in (0, before)
@@ -101,6 +102,7 @@ def test_add_isolate_and_remove(c):
         c.wait_for(node, 'test -z "$(systemctl show --value -p IPEgressFilterPath app)"')
         assert not c.main_pid(node)
     assert [g['name'] for g in c.status('n1')['groups']] == ['other']
+    assert not c.status('n1')['monitors']
 
 
 @pytest.mark.slow
