@@ -233,6 +233,11 @@ def test_nested_mounts(use_cluster):
     check(not left, f'still mounted on {owner}: {left}')
 
 
+def build_scsi_target(path):
+    flags = '-std=gnu17', '-O2', '-D_GNU_SOURCE', f'-I{TOP}', '-shared', '-fPIC'
+    sh('gcc', *flags, '-o', path, f'{TOP}/tests/e2e/scsi_target.c')
+
+
 class ReservedDiskCluster(DiskCluster):
     """A disk with SCSI reservations. A fake libsgutils2 simulates the SCSI target."""
 
@@ -255,18 +260,7 @@ class ReservedDiskCluster(DiskCluster):
     def up(self, start=True):
         for name in ('holdfast-disk', 'fence_holdfast_scsi'):
             shutil.copy(f'{BIN}/{name}', self.dir)
-        sh(
-            'gcc',
-            '-std=gnu17',
-            '-O2',
-            '-D_GNU_SOURCE',
-            '-I' + TOP,
-            '-shared',
-            '-fPIC',
-            '-o',
-            f'{self.dir}/target.so',
-            f'{TOP}/tests/e2e/scsi_target.c',
-        )
+        build_scsi_target(f'{self.dir}/target.so')
         return super().up(start)
 
     def fence(self, node, action, target):

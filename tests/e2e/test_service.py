@@ -3,6 +3,7 @@
 systemd.
 """
 import json
+import os
 import re
 import signal
 
@@ -10,6 +11,7 @@ import pytest
 
 from lib import check
 from machines import CONFIG, Machines
+from test_disks import build_scsi_target
 from test_guides import CURL, PAIR, enable_watchdogs, join
 
 pytestmark = [pytest.mark.root, pytest.mark.netns]
@@ -51,6 +53,18 @@ class Services(Machines):
             unit = f'[Service]\n{lines}\n[Install]\nWantedBy=multi-user.target\n'
             self.write(node, f'/etc/systemd/system/{name}.service', unit)
             self.run(node, 'systemctl daemon-reload')
+
+    def emulate_reservations(self):
+        """Makes holdfast-disk talk to an emulated SCSI target that all nodes share."""
+        build_scsi_target(f'{self.dir}/target.so')
+        open(f'{self.dir}/target', 'wb').close()
+        program = '/usr/libexec/holdfast/holdfast-disk'
+        for host, node in enumerate(('n1', 'n2')):
+            for name in 'target', 'target.so':
+                os.link(f'{self.dir}/{name}', f'{self.dir}/{node}/root/var/{name}')
+            variables = f'LD_PRELOAD=/var/target.so SCSI_TARGET=/var/target SCSI_HOST={host}'
+            self.run(node, f'mv {program} {program}.real; install /dev/null {program}')
+            self.write(node, program, f'#!/bin/sh\n{variables} exec {program}.real "$@"\n')
 
     def main_pid(self, node):
         return int(self.run(node, 'systemctl show --value -p MainPID app'))
@@ -209,3 +223,24 @@ def test_pair_is_offered_a_clone_or_a_witness(use_cluster):
     c.run('n1', f'{ADD} --isolate')
     c.expect_answer('10.0.0.100:8080', c.group('n1', 'web')['current'])
     assert len(c.events('n1', 'resource-online')) == starts + 1
+
+
+@pytest.mark.slow
+def test_isolated_service_on_a_reserved_disk(use_cluster):
+    c = use_cluster(Services(3))
+    c.add_disk('/dev/mapper/data')
+    c.up().create_cluster(CLUSTER)
+    c.run('n1', 'mkfs.ext4 -q /dev/mapper/data')
+    c.install_unit(f'ExecStartPre=/bin/sh -c "hostname >>/srv/starts"\nExecStart={SERVER} 8080')
+    add = f'{ADD} --disk /dev/mapper/data --mount-point /srv --isolate'
+    c.refuses(add, '(?i)reservation')  # a loop device has none
+
+    c.emulate_reservations()
+    assert 'the kernel blocks' in c.run('n1', add)
+    old = c.group('n3', 'app')['current']
+    new = 'n2' if old == 'n1' else 'n1'
+    c.run(old, 'sync; systemctl kill --kill-whom=main -s STOP holdfast')
+    c.expect_answer('10.0.0.100:8080', new)
+    assert c.run(new, 'cat /srv/starts').split() == [old, new]
+    assert c.main_pid(old)
+    c.run('client', f'curl --silent --max-time 0.5 http://10.0.0.{old[1]}:8080/', status=28)
