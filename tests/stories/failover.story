@@ -80,6 +80,21 @@ story a group that starts nowhere is retried with backoff until the cause is gon
 	nothing is tried until shortly before the time
 	clear broken; wait 3s; g0.state = GROUP_ONLINE; not g0.failed; g0.retry_us = 0
 
+# r0 opens a device, such as a LUKS mapping, that r1 needs to have opened again.
+story a new attempt restarts the whole group on the node where its start has failed
+	two groups on 3 nodes; give r1 failovers=0; set broken[n0]={r1}
+	start all; wait 1s; g0.failed; n0 runs r0; clear broken n_stopped
+	within 11s g0.state = GROUP_ONLINE
+	n_stopped = 2; stopped[0] = r1; stopped[1] = r0; n0 runs r0 r1 r2
+
+story an immediate retry of a start leaves the dependencies running
+	two groups on 3 nodes; give r1 failovers=0 start_retries=2; set broken[n0]={r1}
+	start all; wait 1s; event RESOURCE_START_FAILED 3 times; n_stopped = 2; n0 runs r0
+
+story a new attempt restarts nothing that is healthy on the node that has taken over
+	two groups on 3 nodes; configure failure_expiry_us=5s; set broken[n0]={r1}
+	start all; g0 is online on n1; clear n_stopped; wait 20s; g0.failed_on = {}; n_stopped = 0
+
 define a bad second passes
 	if g0.state = GROUP_ONLINE: let there = g0.current; r1 is lost on there
 	wait 1s

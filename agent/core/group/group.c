@@ -176,16 +176,25 @@ static void set_group_goal(struct core *c, uint16_t group, bool run)
 		       g->cause);
 }
 
+static bool is_out_of_start_retries(const struct core *c, uint16_t i)
+{
+	const struct resource *r = &c->groups.resources[i];
+
+	return r->state == RESOURCE_START_FAILED && !r->stop && !r->failure_ignored &&
+	       r->failures > c->cfg.resources[i].start_retries;
+}
+
 /*
- * Reacts to a new start attempt in the group's record by retrying failed stops immediately. If a
- * request began the attempt, failed starts are retried too, because an administrator may have fixed
- * the cause.
+ * Reacts to a new start attempt in the group's record by retrying failed stops and starts
+ * immediately. An automatic attempt restarts the whole group after a failed start, because the
+ * cause may be in a resource that did start, such as a LUKS mapping of the wrong size (G20).
  */
 static void apply_new_attempt(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 	const struct group_desired *record = &c->desired.groups[group];
 	bool requested = !request_id_equal(&g->last_request, &record->request);
+	bool restart = false;
 
 	g->last_request = record->request;
 	if (g->tried_attempt == record->attempt)
@@ -198,18 +207,23 @@ static void apply_new_attempt(struct core *c, uint16_t group)
 			r->stop_tries = 0;
 			r->deadline = c->now;
 		}
-		if (!requested && r->state == RESOURCE_START_FAILED && !r->failure_ignored)
+		if (!requested && r->state == RESOURCE_START_FAILED && !r->failure_ignored) {
+			restart |= is_out_of_start_retries(c, i);
 			/*
 			 * Reset the counters, since the cause of the failure may have gone away by
 			 * now (G20).
 			 */
 			r->failures = r->losses = 0;
+		}
 		if (!requested || !g->run)
 			continue;
 		if (r->state == RESOURCE_START_FAILED || r->halted)
 			reset_resource_failures(r);
 		overrule_pending_stop(c, group, i);
 	}
+	/* A restart would fail the I/O that is waiting for a storage path (E21). */
+	if (restart && g->run && !g->storage.access && !group_in_maintenance_mode(c, group))
+		group_restart_in_place(c, group, UINT16_MAX);
 }
 
 /*
@@ -833,14 +847,6 @@ static void stop_misplaced_resources(struct core *c, uint16_t group)
 }
 
 /* ---- 3a. a start that has failed after all retries (G14) ---- */
-
-static bool is_out_of_start_retries(const struct core *c, uint16_t i)
-{
-	const struct resource *r = &c->groups.resources[i];
-
-	return r->state == RESOURCE_START_FAILED && !r->stop && !r->failure_ignored &&
-	       r->failures > c->cfg.resources[i].start_retries;
-}
 
 /*
  * Counts the failovers that this resource has caused in the group's current start attempt. The
