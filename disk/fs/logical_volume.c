@@ -44,21 +44,39 @@ bool lv_run_lvchange(const char *volume, const char *option)
 	       run_command((const char *[]){"lvchange", option, volume, NULL}) == 0;
 }
 
+static int list_disks(const char *volume, struct disk_list *ret,
+		      char errmsg[static DISK_ERRMSG_SIZE])
+{
+	ret->n = 0;
+	return disk_list_add_volume_group(ret, volume, errmsg);
+}
+
+/*
+ * A missing physical volume may be a partition or a LUN that another node has added. The search
+ * begins with the volume group's own disks, and widens only while the volume is missing (E32).
+ */
 int lv_find_disks(const char *volume, struct disk_list *ret, char errmsg[static DISK_ERRMSG_SIZE])
 {
 	const struct timespec pause = {.tv_nsec = NEW_LUN_NS};
 	char error[DISK_ERRMSG_SIZE], group[LVM_GROUP_SIZE];
-	int r, tries = 0;
+	int r = list_disks(volume, ret, error), tries = 0;
 
-	ret->n = 0;
-	r = disk_list_add_volume_group(ret, volume, error);
+	if (r == -ENODEV) {
+		r = refresh_sizes_and_partitions(ret, errmsg);
+		if (r < 0)
+			return r;
+		r = list_disks(volume, ret, error);
+	}
+	if (r < 0) {
+		refresh_unused_disks();
+		r = list_disks(volume, ret, error);
+	}
 	if (r < 0 && refresh_scan_for_luns())
 		tries = NEW_LUN_TRIES;
 	for (int i = 0; r < 0 && i < tries; i++) {
 		if (i > 0)
 			(void)nanosleep(&pause, NULL);
-		ret->n = 0;
-		r = disk_list_add_volume_group(ret, volume, error);
+		r = list_disks(volume, ret, error);
 	}
 	lvm_volume_group_name(volume, group);
 	if (r >= 0 && tries)

@@ -14,8 +14,8 @@
 bool lv_run_lvchange(const char *volume, const char *option);
 
 /*
- * Lists the disks of the volume's LVM volume group, like disk_list_add_volume_group(), but scans
- * for new LUNs if this node lacks a physical volume.
+ * Lists the disks of the volume's LVM volume group, like disk_list_add_volume_group(), but looks
+ * for new partitions and LUNs if this node lacks a physical volume (E32).
  */
 _must_check_ int lv_find_disks(const char *volume, struct disk_list *ret,
 			       char errmsg[static DISK_ERRMSG_SIZE]);

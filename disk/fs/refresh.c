@@ -175,8 +175,6 @@ static int refresh_kernel_partitions(const char *disk, char errmsg[static DISK_E
 	blkid_probe probe;
 	int r = 0;
 
-	if (!kernel_has_partition(disk, NULL))
-		return 0;
 	(void)snprintf(device, sizeof device, "/dev/%s", disk);
 	drop_page_cache(device);
 	probe = blkid_new_probe_from_filename(device);
@@ -212,14 +210,80 @@ int refresh_sizes_and_partitions(const struct disk_list *disks,
 		const char *disk = disks->name[i];
 
 		r = refresh_disk_size(disk, errmsg);
-		if (r == 0)
-			r = disk_is_multipath(disk) ? refresh_multipath_partitions(disk, errmsg)
-						    : refresh_kernel_partitions(disk, errmsg);
+		if (r == 0 && disk_is_multipath(disk))
+			r = refresh_multipath_partitions(disk, errmsg);
+		else if (r == 0 && kernel_has_partition(disk, NULL))
+			r = refresh_kernel_partitions(disk, errmsg);
 	}
 	return r;
 }
 
-/* ---- new LUNs ---- */
+/* ---- new partitions on other disks, and new LUNs ---- */
+
+static bool has_holder(const char *disk, const char *uuid_prefix)
+{
+	_cleanup_list_ struct sysfs_list holders = sysfs_list_directory(disk, "holders");
+
+	for (int i = 0; i < holders.n; i++)
+		if (sysfs_dm_uuid_has_prefix(holders.entry[i]->d_name, uuid_prefix))
+			return true;
+	return false;
+}
+
+/*
+ * Returns whether the block device is a multipath map with a running path, or a whole disk that is
+ * not itself a path. Other devices, such as replicated volumes, may block a read.
+ */
+static bool is_reachable_disk(const char *name)
+{
+	char path[PATH_MAX], state[SYSFS_TEXT_SIZE];
+	struct disk_list paths;
+
+	if (has_holder(name, "mpath-") || sysfs_read_number(name, "size") == 0)
+		return false;
+	sysfs_list_running_paths(name, &paths);
+	if (paths.n > 0)
+		return true;
+	/* A virtio disk has no state, and a working NVMe controller is "live". */
+	return access(sysfs_path("block", name, "device", path), F_OK) == 0 &&
+	       (!*sysfs_read_text(name, "device/state", state) || strcmp(state, "live") == 0);
+}
+
+static int refresh_unused_disk(const char *disk, char errmsg[static DISK_ERRMSG_SIZE])
+{
+	char path[PATH_MAX];
+	int r = refresh_disk_size(disk, errmsg);
+
+	if (r < 0)
+		return r;
+	if (!disk_is_multipath(disk))
+		return refresh_kernel_partitions(disk, errmsg);
+	if (has_holder(disk, "part"))
+		return refresh_multipath_partitions(disk, errmsg);
+	/*
+	 * Leave a map's first partitions to udev, whose rules know how to name them and whether
+	 * multipath.conf forbids them (skip_kpartx).
+	 */
+	(void)snprintf(path, sizeof path, "/dev/%s", disk);
+	drop_page_cache(path);
+	(void)sysfs_write(sysfs_path("block", disk, "uevent", path), "change");
+	return 0;
+}
+
+void refresh_unused_disks(void)
+{
+	_cleanup_list_ struct sysfs_list all = sysfs_list_directory("", "");
+	char errmsg[DISK_ERRMSG_SIZE];
+
+	for (int i = 0; i < all.n; i++) {
+		const char *name = all.entry[i]->d_name;
+
+		if (is_reachable_disk(name) && !disk_is_in_use(name) &&
+		    refresh_unused_disk(name, errmsg) < 0)
+			(void)fprintf(stderr, "%s\n", errmsg);
+	}
+	wait_for_udev();
+}
 
 bool refresh_scan_for_luns(void)
 {

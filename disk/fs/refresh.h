@@ -16,6 +16,12 @@
 _must_check_ int refresh_sizes_and_partitions(const struct disk_list *disks,
 					      char errmsg[static DISK_ERRMSG_SIZE]);
 
+/*
+ * Updates the size and the partitions of every disk that is reachable and not in use on this node,
+ * and waits for udev (E32). Failures are only logged, because most of these disks are unrelated.
+ */
+void refresh_unused_disks(void);
+
 /* Rule E32: scans the iSCSI, Fibre Channel and SAS adapters for new LUNs, and waits for udev.
  * Returns whether a block device appeared. */
 bool refresh_scan_for_luns(void);

@@ -193,6 +193,7 @@ int disk_list_add_vg_with_timeout(struct disk_list *disks, const char *volume, u
 					     .timeout_us = limit_us};
 	struct proc_output output = {
 		.inherit_stderr = true, .data = found, .size = sizeof found - 1};
+	bool missing = false;
 	int r;
 
 	lvm_volume_group_name(volume, group);
@@ -202,14 +203,14 @@ int disk_list_add_vg_with_timeout(struct disk_list *disks, const char *volume, u
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
 				  "cannot find the volume group %.48s", group);
 	while ((device = strsep(&rest, " \t\n"))) {
-		if (*device && *device != '/') /* LVM prints "[unknown]" for a missing disk */
-			return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENODEV,
-					  "a disk of volume group %.48s is missing", group);
-		r = *device ? disk_list_add_backing(disks, device, errmsg) : 0;
+		missing |= *device && *device != '/'; /* LVM prints "[unknown]" for such a disk */
+		r = *device == '/' ? disk_list_add_backing(disks, device, errmsg) : 0;
 		if (r < 0)
 			return r;
 	}
-	return 0;
+	return missing ? set_errmsg(errmsg, DISK_ERRMSG_SIZE, -ENODEV,
+				    "a disk of volume group %.48s is missing", group)
+		       : 0;
 }
 
 int disk_list_add_volume_group(struct disk_list *disks, const char *volume,

@@ -87,11 +87,19 @@ multipathd() {
 }
 
 udevadm() {
+	! grep -qs change $B/bare/uevent || kpartx -u -s /dev/mapper/bare
 	[ ! -e unscanned ] || ! grep -q '^- - -' /sys/class/scsi_host/host2/scan ||
 		disk "$(cat unscanned)"
 }
 
-kpartx() { :; }
+# The file MAP.table names a partition that another node has created on that multipath map.
+kpartx() {
+	[ ! -e "${3##*/}.table" ] || {
+		disk "$(cat "${3##*/}.table")"
+		cp $B/sda/size "$B/$(cat "${3##*/}.table")"
+	}
+}
+
 lvmconfig() { :; }
 
 set_up() {

@@ -263,6 +263,38 @@ TEST(missing_lun_is_rescanned, setup, teardown)
 	assert_true(is_reserved(sda) && is_reserved(&luns[3]));
 }
 
+/* The previous owner has grown the LUN, and added a new partition on it to the volume group. */
+TEST(new_partition_of_volume_group_is_found, setup, teardown)
+{
+	run("mapping map lun mpath-1 sda; mapping part lun1 part1-mpath-1 map;"
+	    "ln -sfn $B/part /sys/dev/block/240:97; echo 2000 >$B/sda/size; echo sdd >lun.table;"
+	    "echo sdd >extents; echo sdd sda >pvs; touch multipathd.fails");
+	luns[3].sectors = sda->sectors = 2 * SECTORS;
+	mount_config.node.cluster = "";
+	assert_int_equal(start(), MOUNT_FAILED);
+	assert_errmsg("the LUN's size has changed, and \"multipathd resize map lun\" failed");
+	run("rm multipathd.fails; ! grep kpartx log");
+	assert_int_equal(start(), MOUNT_DONE);
+}
+
+/* The new partition is on a LUN that was not part of the volume group before. */
+TEST(new_partition_on_other_lun_is_found, setup, teardown)
+{
+	run("mapping map lun mpath-1 sdb; mapping part lun1 part1-mpath-1 map; echo sdd >lun.table;"
+	    "mapping dead dead mpath-2 sdc; mapping part2 dead1 part1-mpath-2 dead;"
+	    "echo blocked >$B/sdc/device/state; echo sdd >extents; echo sda sdd >pvs");
+	assert_int_equal(start(), MOUNT_DONE);
+	assert_true(is_reserved(sda) && is_reserved(&luns[3]));
+	run("! grep kpartx.*dead log");
+}
+
+TEST(first_partition_of_lun_is_found, setup, teardown)
+{
+	run("mapping bare bare mpath-1 sdb; : >$B/bare/uevent; echo sdd >bare.table;"
+	    "echo sdd >extents; echo sda sdd >pvs");
+	assert_int_equal(start(), MOUNT_DONE);
+}
+
 TEST(resized_lun_is_rescanned, setup, teardown)
 {
 	const struct disk_list map = {.n = 1, .name = {"map"}};
