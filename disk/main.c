@@ -107,7 +107,7 @@ static int run_mount_action(const char *action, const struct mount_spec *v)
 	else if (strcmp(action, "unblock") == 0)
 		r = mount_fail_queued_io(v, errmsg);
 	else if (strcmp(action, "requeue") == 0)
-		r = queueing_restore(v->record_path, false, errmsg) < 0 ? MOUNT_FAILED : MOUNT_DONE;
+		r = queueing_restore(v->record_path, errmsg) < 0 ? MOUNT_FAILED : MOUNT_DONE;
 	else if (strcmp(action, "find") == 0)
 		r = mount_probe(v, errmsg);
 	else if (strcmp(action, "test") == 0)
@@ -149,8 +149,8 @@ static int run_filesystem_command(const char *action, char **args)
 		{0},
 	};
 
-	if (!parse_arguments(args, all) || !v.device || !v.mount_point ||
-	    parse_u64(epoch, 0, UINT64_MAX, &number) < 0)
+	if (!parse_arguments(args, all) || parse_u64(epoch, 0, UINT64_MAX, &number) < 0 ||
+	    ((!v.device || !v.mount_point) && strcmp(action, "requeue") != 0))
 		return -1;
 	v.node.epoch = (uint32_t)number;
 	return run_mount_action(action, &v);

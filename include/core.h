@@ -1003,7 +1003,11 @@ enum resource_state core_get_resource_state(const struct core *core, uint16_t re
 					    uint8_t node);
 /* Returns the members on which the resource is unknown because its probe has failed (G22b). */
 node_mask core_get_failed_probes(const struct core *core, uint16_t resource);
-/* Whether the resource is being stopped on this node, or waits for its dependents to stop. */
+/*
+ * Whether the resource is being stopped on this node, or waits for its dependents to stop. After
+ * the resource has stopped, the result stays true until the resources on which it depends have
+ * finished stopping, or all resources if the whole group stops (E15).
+ */
 bool core_resource_must_stop(const struct core *core, uint16_t resource);
 /*
  * Returns the other nodes on which the resource is not confirmed to be stopped (E8). A member is

@@ -42,7 +42,7 @@ struct exec_context {
 	 * although this replica is not consistent (U6, U12).
 	 */
 	bool standalone, force;
-	/* the resource is stopping here, or will be once its dependents have stopped */
+	/* a stop that includes the resource is not complete; see core_resource_must_stop() */
 	bool must_stop;
 	/* Bit mask of the nodes on which the resource is not confirmed to have stopped (E8). */
 	uint32_t unconfirmed;

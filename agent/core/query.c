@@ -210,7 +210,7 @@ void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct 
 		ret->down_confirmation = (uint8_t)down_get_confirmation(c, node, &at);
 }
 
-bool core_resource_must_stop(const struct core *c, uint16_t resource)
+static bool is_due_to_stop(const struct core *c, uint16_t resource)
 {
 	const struct resource *r = &c->groups.resources[resource];
 
@@ -219,6 +219,26 @@ bool core_resource_must_stop(const struct core *c, uint16_t resource)
 	return !c->groups.entries[c->cfg.resources[resource].group].run || r->stop || r->restart ||
 	       r->state == RESOURCE_STOPPING || r->state == RESOURCE_STOP_FAILED ||
 	       (r->state == RESOURCE_START_FAILED && !r->failure_ignored);
+}
+
+bool core_resource_must_stop(const struct core *c, uint16_t resource)
+{
+	const struct group *g = &c->groups.entries[c->cfg.resources[resource].group];
+	bool below[RESOURCES_MAX] = {false};
+
+	if (c->groups.resources[resource].state != RESOURCE_OFFLINE)
+		return is_due_to_stop(c, resource);
+	below[resource] = true;
+	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;) {
+		/* In a running group, a failed start waits for a retry and not for a stop. */
+		bool waits = c->groups.resources[i].state == RESOURCE_START_FAILED;
+
+		if ((!g->run || (below[i] && !waits)) && is_due_to_stop(c, i))
+			return true;
+		for (uint8_t d = 0; below[i] && d < c->cfg.resources[i].n_deps; d++)
+			below[c->cfg.resources[i].deps[d]] = true;
+	}
+	return false;
 }
 
 node_mask core_nodes_not_confirmed_stopped(const struct core *c, uint16_t resource)

@@ -7,11 +7,14 @@
 
 #include "include/ipc/disk.h"
 #include "agent/resource/disk.h"
+#include "agent/resource/env.h"
 #include "agent/resource/internal.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
+#include "lib/util/program.h"
 
 #include <errno.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -34,6 +37,7 @@ struct unblock {
 	struct resources *resources;
 	sd_event_source *timer;
 	struct task tasks[RESOURCES_MAX]; /* indexed by resource number */
+	struct task removed;		  /* for the disks that are no longer configured */
 };
 
 static void schedule_cycle(struct unblock *u, uint64_t us)
@@ -48,6 +52,11 @@ static void on_queueing_job_done(uint32_t job, const struct proc_result *end, vo
 {
 	struct unblock *u = userdata;
 
+	if (u->removed.job == job) {
+		u->removed.job = 0;
+		if (!proc_succeeded(end))
+			u->removed.retry_at = ha_time_add(clock_boottime(), RETRY_US);
+	}
 	for (uint16_t number = 0; number < RESOURCES_MAX; number++) {
 		struct task *task = &u->tasks[number];
 		bool failed = !proc_succeeded(end);
@@ -68,16 +77,31 @@ static void on_queueing_job_done(uint32_t job, const struct proc_result *end, vo
 	}
 }
 
-static void start_multipath_queueing_job(struct unblock *u, const struct resource_config *disk,
-					 struct task *task, bool restores)
+static char **build_requeue_argv(const struct config *config, const char *name)
+{
+	struct env_builder b = env_builder_init(NULL);
+	char path[PATH_MAX] = DISK_PROGRAM;
+
+	if (program_find_executable(DISK_PROGRAM, path) < 0)
+		b.failed = true;
+	env_add(&b, "%s", path);
+	env_add(&b, "requeue");
+	env_add(&b, "note=" DISK_MOUNT_RECORD_FORMAT, config->run_directory, name);
+	return env_builder_finish(&b);
+}
+
+/* Disables the queueing of `disk`. If `disk` is NULL, restores that of the resource `name`. */
+static void start_multipath_queueing_job(struct unblock *u, const char *name,
+					 const struct resource_config *disk, struct task *task)
 {
 	const struct resource_context *ctx = resources_get_context(u->resources);
-	char **argv = disk_build_argv(disk, restores ? "requeue" : "unblock", ctx->config, NULL);
+	char **argv = disk ? disk_build_argv(disk, "unblock", ctx->config, NULL)
+			   : build_requeue_argv(ctx->config, name);
 	/*
 	 * The helper runs outside the resource's cgroup, because a stop kills all processes in that
 	 * cgroup.
 	 */
-	const struct proc_program program = {.name = disk->name,
+	const struct proc_program program = {.name = name,
 					     .argv = argv,
 					     .reason_prefix = DISK_REASON,
 					     .reason_on_success = true,
@@ -88,20 +112,19 @@ static void start_multipath_queueing_job(struct unblock *u, const struct resourc
 	(void)exec_env_free(argv);
 	if (r < 0 && !task->failing)
 		log_warning("cannot run " DISK_PROGRAM " for the queued I/O of %s: %s, retrying",
-			    disk->name, strerror(-r));
+			    name, strerror(-r));
 	task->failing |= r < 0;
 	task->job = r < 0 ? 0 : (uint32_t)r;
-	task->restores = restores;
+	task->restores = !disk;
 }
 
-static bool must_restore_multipath_queueing(const struct config *config,
-					    const struct resource_config *disk)
+static bool must_restore_multipath_queueing(const struct config *config, const char *name)
 {
 	char path[PATH_MAX];
 	struct stat st;
 
 	(void)snprintf(path, sizeof path, DISK_MOUNT_RECORD_FORMAT DISK_QUEUEING_SUFFIX,
-		       config->run_directory, disk->name);
+		       config->run_directory, name);
 	return stat(path, &st) == 0 && st.st_size > 0;
 }
 
@@ -135,17 +158,54 @@ static bool update_multipath_queueing(struct unblock *u, uint16_t index)
 	if (task->job)
 		return true;
 	ctx->describe(index, &context, ctx->userdata);
-	if (!context.must_stop && !must_restore_multipath_queueing(ctx->config, disk))
+	if (!context.must_stop && !must_restore_multipath_queueing(ctx->config, disk->name))
 		return has_stop_in_progress(u->resources, disk->group);
 	if (context.must_stop || ha_time_reached(task->retry_at, clock_boottime()))
-		start_multipath_queueing_job(u, disk, task, !context.must_stop);
+		start_multipath_queueing_job(u, disk->name, context.must_stop ? disk : NULL, task);
 	return true;
+}
+
+static bool is_configured_disk(const struct config *config, const char *name)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (strcmp(config->resources[i].name, name) == 0)
+			return config->resources[i].type == &resource_disk &&
+			       !disk_is_on_volume(config->resources[i].priv);
+	return false;
+}
+
+/*
+ * Restores the queueing of a disk that a configuration change has removed or renamed right after
+ * its stop. Returns whether there is such a disk.
+ */
+static bool restore_queueing_of_removed_disk(struct unblock *u)
+{
+	const struct config *config = resources_get_context(u->resources)->config;
+	char pattern[PATH_MAX], name[NAME_SIZE];
+	bool found = false;
+	glob_t journals;
+
+	(void)snprintf(pattern, sizeof pattern, DISK_MOUNT_RECORD_FORMAT DISK_QUEUEING_SUFFIX,
+		       config->run_directory, "*");
+	if (glob(pattern, 0, NULL, &journals) != 0)
+		return false;
+	for (size_t i = 0; !found && i < journals.gl_pathc; i++) {
+		const char *at = strchr(strrchr(journals.gl_pathv[i], '/'), '-') + 1;
+
+		(void)snprintf(name, sizeof name, "%.*s", (int)strcspn(at, ":"), at);
+		found = !is_configured_disk(config, name) &&
+			must_restore_multipath_queueing(config, name);
+	}
+	globfree(&journals);
+	if (found && !u->removed.job && ha_time_reached(u->removed.retry_at, clock_boottime()))
+		start_multipath_queueing_job(u, name, NULL, &u->removed);
+	return found;
 }
 
 static int on_cycle_timer(sd_event_source *, uint64_t, void *userdata)
 {
 	struct unblock *u = userdata;
-	bool again = false;
+	bool again = restore_queueing_of_removed_disk(u);
 
 	for (uint16_t i = 0; i < resources_get_context(u->resources)->config->n_resources; i++)
 		again |= update_multipath_queueing(u, i);
@@ -191,10 +251,36 @@ int unblock_init(struct resources *resources, void **ret_state)
 	return 0;
 }
 
+/*
+ * Starts a helper that outlives the daemon. The daemon must not wait for multipathd, because the
+ * watchdog stays armed in a hot restart. A disk that is still mounted is left to the next daemon.
+ */
+static void restore_queueing_before_exit(const struct config *config, const char *name)
+{
+	struct proc_watch helper = {0};
+	char record[PATH_MAX], **argv;
+
+	(void)snprintf(record, sizeof record, DISK_MOUNT_RECORD_FORMAT, config->run_directory,
+		       name);
+	if (!must_restore_multipath_queueing(config, name) || access(record, F_OK) == 0)
+		return;
+	argv = build_requeue_argv(config, name);
+	if (argv)
+		proc_watch_start(&helper, &(struct proc_program){.argv = argv}, NULL);
+	if (helper.pid <= 0)
+		log_warning("cannot restore the multipath queueing of %s. Run: multipathd "
+			    "restorequeueing maps",
+			    name);
+	(void)exec_env_free(argv);
+}
+
 void unblock_destroy(void *state)
 {
 	struct unblock *u = state;
+	const struct config *config = resources_get_context(u->resources)->config;
 
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		restore_queueing_before_exit(config, config->resources[i].name);
 	(void)sd_event_source_disable_unref(u->timer);
 	free(u);
 }

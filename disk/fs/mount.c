@@ -545,7 +545,8 @@ static bool verify_backing_disks(struct mount_op *w)
 				   sysfs_display_name(below.name[i], label));
 			return false;
 		}
-	if (reserved && reserved_set_save(&set, &w->disks, w->errmsg) < 0)
+	/* The list is saved without a reservation too, for mount_fail_queued_io(). */
+	if (reserved_set_save(&set, reserved ? &w->disks : &below, w->errmsg) < 0)
 		return false;
 	if (is_device_replicated(w->device))
 		return true; /* the disks below a DRBD device are not shared */
@@ -738,6 +739,8 @@ enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static 
 	if (is_stale_mount(spec, errmsg) && mount_stop(spec, errmsg) != MOUNT_DONE &&
 	    has_mount_failed_with_io_errors(spec))
 		return MOUNT_FAILED;
+	/* A stop may have just turned queueing off. The daemon retries if this fails (E15). */
+	(void)queueing_restore(spec->record_path, errmsg);
 	errmsg[0] = '\0';
 	/*
 	 * An error is ignored, because the mount record goes into the same directory, and a failure
@@ -1005,8 +1008,6 @@ static bool fail_queued_io(struct mount_op *w)
  */
 static enum mount_result unmount_and_release(struct mount_op *w)
 {
-	char ignored[MOUNT_ERRMSG_SIZE];
-
 	if (!load_mounts_and_device(w))
 		return MOUNT_FAILED;
 	/*
@@ -1023,11 +1024,7 @@ static enum mount_result unmount_and_release(struct mount_op *w)
 		return MOUNT_FAILED;
 	(void)unlink(w->spec->record_path); /* fails with ENOENT if the device was not mounted */
 	release_backing_disks(w);
-	/*
-	 * Restore multipath queueing now, because the daemon may exit right after this stop. If
-	 * this fails and the daemon keeps running, the daemon retries later.
-	 */
-	(void)queueing_restore(w->spec->record_path, true, ignored);
+	/* Queueing stays off until the daemon has stopped the rest of the group (E15). */
 	return MOUNT_DONE;
 }
 
@@ -1035,6 +1032,7 @@ enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 				       char errmsg[static MOUNT_ERRMSG_SIZE])
 {
 	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	struct disk_list below;
 
 	errmsg[0] = '\0';
 	/*
@@ -1048,8 +1046,16 @@ enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 		 * missing if an older version of Holdfast mounted the device.
 		 */
 		(void)!queueing_create_journal(spec->record_path);
+	else
+		/*
+		 * After the unmount, the device may be gone while a layer below it, such as a LUKS
+		 * mapping, has yet to be closed (E15).
+		 */
+		reserved_set_list_saved_disks(spec->record_path, &w.disks);
 	w.device = w.record.device ? strdup(w.record.device) : mnt_resolve_spec(spec->device, NULL);
-	w.disks = list_disks_with_possible_io(&w);
+	below = list_disks_with_possible_io(&w);
+	for (size_t i = 0; i < below.n; i++)
+		(void)disk_list_add(&w.disks, below.name[i]);
 	return queueing_disable(spec->record_path, &w.disks, errmsg) < 0 ? MOUNT_FAILED
 									 : MOUNT_DONE;
 }

@@ -15,7 +15,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 
 #define TOOL_LIMIT_US (10 * USEC_PER_SEC)
 
@@ -41,24 +40,18 @@ static bool journal_contains_map(const struct journal *journal, const char *name
 	return false;
 }
 
-/*
- * Opens, locks and reads the journal of maps whose queueing is off. Returns -ENOENT if there is
- * none, or if a stop has just removed it.
- */
+/* Opens, locks and reads the journal of maps whose queueing is off. Returns 0 or -errno. */
 static int journal_open(const char *record_path, int flags, struct journal *ret)
 {
 	char text[DISK_LIST_MAX * DISK_NAME_SIZE + 1], *rest = text, *name;
-	struct stat st;
 	ssize_t n;
 
 	if (!*record_path)
 		return -ENOENT;
 	(void)snprintf(ret->path, sizeof ret->path, "%s" DISK_QUEUEING_SUFFIX, record_path);
 	ret->fd = open(ret->path, O_RDWR | O_APPEND | O_CLOEXEC | flags, 0600);
-	if (ret->fd < 0 || flock(ret->fd, LOCK_EX) < 0 || fstat(ret->fd, &st) < 0)
+	if (ret->fd < 0 || flock(ret->fd, LOCK_EX) < 0)
 		return -errno;
-	if (st.st_nlink == 0)
-		return -ENOENT;
 	n = file_read(ret->fd, text, sizeof text - 1);
 	if (n < 0)
 		return (int)n;
@@ -182,7 +175,7 @@ static int restore_map_queueing(const char *name, char text[static DISK_ERRMSG_S
 			  "multipathd did not restore queueing on map %.48s", map.alias);
 }
 
-int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE])
+int queueing_restore(const char *record_path, char text[static DISK_ERRMSG_SIZE])
 {
 	_cleanup_(journal_close) struct journal journal = {.fd = -1};
 	int r = journal_open(record_path, 0, &journal), restored = 0, failure = 0;
@@ -200,7 +193,7 @@ int queueing_restore(const char *record_path, bool end, char text[static DISK_ER
 	}
 	if (failure < 0)
 		return failure;
-	if (r >= 0 && (end ? unlink(journal.path) : ftruncate(journal.fd, 0)) < 0)
+	if (r >= 0 && ftruncate(journal.fd, 0) < 0)
 		r = -errno;
 	return r < 0 ? set_errmsg(text, DISK_ERRMSG_SIZE, r, "cannot update %.44s: %.32s",
 				  journal.path, strerror(-r))

@@ -8,9 +8,8 @@
  *
  * A journal in the run directory lists the maps whose queueing is off, one kernel name per line.
  * The journal's path is the path of the resource's mount record plus DISK_QUEUEING_SUFFIX. The
- * journal exists from the beginning of a start to the end of a complete stop. A lock on the journal
- * serializes these functions across processes. With an empty `record_path` the functions do
- * nothing.
+ * journal exists from the resource's first start on this node. A lock on the journal serializes
+ * these functions across processes. With an empty `record_path` the functions do nothing.
  */
 
 #include "include/scsi_pr.h"
@@ -28,11 +27,11 @@ _must_check_ int queueing_disable(const char *record_path, const struct disk_lis
 
 /*
  * Restores the configured queueing setting of the maps that queueing_disable() has changed. The
- * journal that lists the maps is then emptied, or removed if `end` is set. On success, returns the
- * number of maps, and `text` names the last map. On failure, returns -errno, `text` has the reason,
- * and the journal stays for another attempt.
+ * journal that lists the maps is then emptied. On success, returns the number of maps, and `text`
+ * names the last map. On failure, returns -errno, `text` has the reason, and the journal stays for
+ * another attempt.
  */
-int queueing_restore(const char *record_path, bool end, char text[static DISK_ERRMSG_SIZE]);
+int queueing_restore(const char *record_path, char text[static DISK_ERRMSG_SIZE]);
 
 /*
  * Returns whether an LVM command would fail or hang. This is the case if a multipath map in `disks`

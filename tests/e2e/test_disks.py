@@ -3,6 +3,7 @@
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import time
 
@@ -394,6 +395,49 @@ def test_incomplete_stop(use_cluster):
     c.wait_group(left, 'db', current=[n for n in c.names if n != lost])
     c.cli(left, 'group', 'stop', 'db', '--wait')
     check(c.fence(left, 'status', lost) == 2, f'{lost} can write again')
+
+
+class DiskOnMapping(SlowToStop):
+    """The disk depends on a resource that stands for a LUKS mapping, and stops before it."""
+
+    MORE = SlowToStop.MORE + ' depends = [ "luks" ];'
+
+    def make_groups(self, arg):
+        disk = '{ type = "disk";'
+        return [super().make_groups(arg)[0].replace(disk, f'{self.service("luks")}, {disk}')]
+
+    def service(self, name, extra=''):
+        return (SlowToStop if name == 'luks' else DiskCluster).service(self, name, extra)
+
+
+@pytest.mark.parametrize('end', ['group stop', 'daemon exit', 'removal'])
+def test_queueing_stays_off_until_group_has_stopped(use_cluster, end):
+    """`cryptsetup close` hangs if multipath queues I/O again as soon as the disk has stopped. The
+    queueing is restored afterwards, even if the daemon or the resource is gone by then (E15)."""
+    c = use_cluster(DiskOnMapping())
+    c.up()
+    c.ready('db')
+    owner = c.group('n1', 'db')['current']
+    note = c.calls(owner, 'start')[0].split('note=')[1].split()[0]
+    journal = pathlib.Path(f'/proc/{c.daemon_pid(owner)}/root{note}:queueing')
+    if end == 'removal':
+        journal = journal.with_name('mounted-removed:queueing')
+    hold = pathlib.Path(c.dir, 'hold')
+    hold.touch()
+    # The disk is not part of a multipath map, so the test adds a map to the journal.
+    with journal.open('w') as f:
+        print('dm-9999', file=f, flush=True)
+        if end == 'daemon exit':
+            os.kill(c.daemon_pid(owner), signal.SIGTERM)
+        else:
+            c.cli(owner, 'group', 'stop', 'db')
+        if end != 'removal':
+            c.wait('the unmount', lambda: owner not in c.mounted())
+            calls = len(c.calls(owner, 'unblock'))
+            c.wait('queued I/O to be failed', lambda: len(c.calls(owner, 'unblock')) > calls + 1)
+            check(os.fstat(f.fileno()).st_size > 0, 'queueing was restored too early')
+        hold.unlink()
+        c.wait('queueing to be restored', lambda: os.fstat(f.fileno()).st_size == 0)
 
 
 class StorageFencedCluster(ReservedDiskCluster):

@@ -20,6 +20,14 @@ story the disk is due to stop when it has failed, but not when only the service 
 	r1 ends on n0; wait a moment; n0.r1 = RESOURCE_STOPPING; not must_stop(n0, r0)
 	r0 ends on n0; wait a moment; must_stop(n0, r0)
 
+# Here r1 is the disk, and r0 the LUKS mapping below it.
+story the stop of a disk lasts until the resources below it have stopped (E15)
+	for stop,target in GROUP_STOP,g0 RESOURCE_STOP,r0
+		a disk and its service; set slow[n0]={r0}
+		n1 requests $stop of $target -> ACCEPTED; n0.r1 = RESOURCE_OFFLINE
+		must_stop(n0, r1); not must_stop(n1, r1); not must_stop(n0, r3)
+		r0 succeeds on n0; wait a moment; not must_stop(n0, r1)
+
 story a failed stop is retried after a start command, when the disk below it has failed
 	a disk and its service; set stuck[n0]={r1}
 	n1 requests GROUP_STOP of g0; n1.g0.state = GROUP_STOP_FAILED

@@ -96,8 +96,8 @@ static int teardown(void **)
 	return rmdir(sys.directory);
 }
 
-#define disable()    queueing_disable(sys.state_file, &disks, sys.text)
-#define restore(end) queueing_restore(sys.state_file, end, sys.text)
+#define disable() queueing_disable(sys.state_file, &disks, sys.text)
+#define restore() queueing_restore(sys.state_file, sys.text)
 
 TEST(disables_only_own_maps_without_paths, setup, teardown)
 {
@@ -114,13 +114,10 @@ TEST(disables_only_own_maps_without_paths, setup, teardown)
 	assert_int_equal(disable(), 0);
 	assert_string_equal(sys.text, "");
 
-	assert_int_equal(restore(true), 1);
+	assert_int_equal(restore(), 1);
 	simulate_path_check();
 	assert_true(sys.map[1].queueing);
-	/* A poll cycle that started before the stop ended must not disable queueing again. */
-	assert_int_equal(disable(), 0);
-	assert_true(sys.map[1].queueing);
-	assert_int_equal(journal_size(), -1);
+	assert_int_equal(journal_size(), 0);
 }
 
 TEST(map_without_queueing_is_untouched, setup, teardown)
@@ -129,7 +126,7 @@ TEST(map_without_queueing_is_untouched, setup, teardown)
 	sys.map[0].working_paths = 0;
 	simulate_path_check();
 	assert_int_equal(disable(), 0);
-	assert_int_equal(restore(true), 0);
+	assert_int_equal(restore(), 0);
 	assert_int_equal(sys.calls, 0);
 	assert_true(queueing_would_block_lvm(&disks));
 }
@@ -152,11 +149,11 @@ TEST(falls_back_to_dmsetup, setup, teardown)
 	assert_int_equal(disable(), 0);
 	assert_false(sys.map[0].queueing);
 
-	assert_int_equal(restore(true), -EIO);
+	assert_int_equal(restore(), -EIO);
 	assert_true(sys.map[0].queueing);
 	assert_true(journal_size() > 0);
 	sys.multipathd_down = false;
-	assert_int_equal(restore(false), 1);
+	assert_int_equal(restore(), 1);
 	assert_int_equal(journal_size(), 0);
 }
 
@@ -167,6 +164,6 @@ TEST(fails_if_no_tool_works, setup, teardown)
 	assert_int_equal(disable(), -EIO);
 	assert_string_equal(sys.text, "cannot turn off queueing on map lun0");
 	sys.removed = true;
-	assert_int_equal(restore(true), 0);
-	assert_int_equal(journal_size(), -1);
+	assert_int_equal(restore(), 0);
+	assert_int_equal(journal_size(), 0);
 }
