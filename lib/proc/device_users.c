@@ -10,13 +10,17 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/kcmp.h>
 #include <linux/magic.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <sys/wait.h>
 #include <time.h>
 
 #define PATH_SIZE   32
@@ -29,6 +33,8 @@
  * the device.
  */
 #define EMPTY_SCANS_MAX 3
+/* Entering a mount namespace can hang if its root is on a network file system. */
+#define NAMESPACE_LIMIT_S 2
 
 /*
  * Returns whether the file is on an XFS file system on `device`. This is a fallback for an XFS that
@@ -90,9 +96,10 @@ static bool has_open_file_on_device(const char *path, const struct proc_users *u
  * Returns true if a line of the /proc file `path` contains the device number `number`. The caller
  * supplies the number as text, because `maps` prints it in hexadecimal and `mountinfo` in decimal.
  */
-static bool file_mentions_device(const char *path, const char *number)
+static bool file_mentions_device(int dir, const char *path, const char *number)
 {
-	FILE *file = fopen(path, "re");
+	int fd = openat(dir, path, O_RDONLY | O_CLOEXEC);
+	FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
 	char line[PATH_MAX + 128];
 	bool found = false;
 
@@ -100,27 +107,108 @@ static bool file_mentions_device(const char *path, const char *number)
 		found = strstr(line, number) != NULL;
 	if (file)
 		(void)fclose(file);
+	else if (fd >= 0)
+		(void)close(fd);
 	return found;
 }
 
-static bool process_uses_device(pid_t pid, const struct proc_users *users)
+/* Returns the identity of the thread's mount namespace, or 0 if the thread has exited. */
+static ino_t get_mount_namespace(pid_t tid)
 {
-	bool mounts = users->kind == PROC_USERS_OF_MOUNTS;
+	char path[PATH_SIZE];
+	struct stat st;
+
+	return stat(format_proc_path(tid, "ns/mnt", path), &st) < 0 ? 0 : st.st_ino;
+}
+
+/*
+ * Returns whether the device is mounted anywhere in the thread's mount namespace. The thread's own
+ * `mountinfo` omits the mounts outside its chroot. A child process therefore enters the namespace,
+ * which puts it at the namespace's root, and reads its own table through our /proc.
+ */
+static bool namespace_has_mount(pid_t tid, const char *number)
+{
+	char path[PATH_SIZE];
+	pid_t child = fork();
+	int status = -1;
+
+	if (child == 0) {
+		int self = open("/proc/self", O_PATH | O_CLOEXEC);
+		int namespace = open(format_proc_path(tid, "ns/mnt", path), O_RDONLY | O_CLOEXEC);
+
+		(void)alarm(NAMESPACE_LIMIT_S);
+		_exit(setns(namespace, CLONE_NEWNS) < 0 ||
+		      !file_mentions_device(self, "mountinfo", number));
+	}
+	while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR)
+		;
+	return status == 0;
+}
+
+static bool thread_has_mount(pid_t tid, dev_t device)
+{
 	char path[PATH_SIZE], number[24];
 
-	(void)snprintf(number, sizeof number, mounts ? " %u:%u " : " %02x:%02x ",
-		       major(users->device), minor(users->device));
-	if (mounts)
-		return file_mentions_device(format_proc_path(pid, "mountinfo", path), number);
+	(void)snprintf(number, sizeof number, " %u:%u ", major(device), minor(device));
+	return file_mentions_device(AT_FDCWD, format_proc_path(tid, "mountinfo", path), number) ||
+	       (get_mount_namespace(tid) != get_mount_namespace(getpid()) &&
+		namespace_has_mount(tid, number));
+}
+
+static bool thread_has_file(pid_t tid, const struct proc_users *users)
+{
+	char path[PATH_SIZE], number[24];
+
+	(void)snprintf(number, sizeof number, " %02x:%02x ", major(users->device),
+		       minor(users->device));
 	/*
 	 * The `maps` file reveals files that are still mapped although no longer open, such as
 	 * libraries.
 	 */
-	return is_file_on_device(AT_FDCWD, format_proc_path(pid, "cwd", path), users) ||
-	       is_file_on_device(AT_FDCWD, format_proc_path(pid, "root", path), users) ||
-	       is_file_on_device(AT_FDCWD, format_proc_path(pid, "exe", path), users) ||
-	       has_open_file_on_device(format_proc_path(pid, "fd", path), users) ||
-	       file_mentions_device(format_proc_path(pid, "maps", path), number);
+	return is_file_on_device(AT_FDCWD, format_proc_path(tid, "cwd", path), users) ||
+	       is_file_on_device(AT_FDCWD, format_proc_path(tid, "root", path), users) ||
+	       is_file_on_device(AT_FDCWD, format_proc_path(tid, "exe", path), users) ||
+	       has_open_file_on_device(format_proc_path(tid, "fd", path), users) ||
+	       file_mentions_device(AT_FDCWD, format_proc_path(tid, "maps", path), number);
+}
+
+static bool thread_uses_device(pid_t tid, const struct proc_users *users)
+{
+	return users->kind == PROC_USERS_OF_MOUNTS ? thread_has_mount(tid, users->device)
+						   : thread_has_file(tid, users);
+}
+
+/* Returns whether two threads of a process may hold different files or mounts. */
+static bool threads_differ(pid_t a, pid_t b)
+{
+	return get_mount_namespace(a) != get_mount_namespace(b) ||
+	       syscall(SYS_kcmp, a, b, KCMP_FS, 0, 0) > 0 ||
+	       syscall(SYS_kcmp, a, b, KCMP_FILES, 0, 0) > 0;
+}
+
+/*
+ * /proc/PID describes only the main thread, which may have exited. Another thread may also have its
+ * own namespace, directories or descriptors.
+ */
+static bool process_uses_device(pid_t pid, const struct proc_users *users)
+{
+	bool found = thread_uses_device(pid, users);
+	char path[PATH_SIZE];
+	DIR *threads = found ? NULL : opendir(format_proc_path(pid, "task", path));
+	const struct dirent *entry;
+	pid_t checked = pid;
+	uint64_t tid;
+
+	while (threads && !found && (entry = readdir(threads))) {
+		if (parse_u64(entry->d_name, 1, INT_MAX, &tid) < 0 || (pid_t)tid == pid ||
+		    !threads_differ(checked, (pid_t)tid))
+			continue;
+		checked = (pid_t)tid;
+		found = thread_uses_device(checked, users);
+	}
+	if (threads)
+		(void)closedir(threads);
+	return found;
 }
 
 static void append_process_name(pid_t pid, const char *number, char names[static PROC_USERS_SIZE])

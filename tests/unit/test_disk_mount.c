@@ -7,12 +7,17 @@
 #include "disk/fs/mount.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include "scsi_target.h"
@@ -140,6 +145,90 @@ TEST(stop_kills_processes_using_mount, setup, teardown)
 		assert_non_null(strstr(f->errmsg, "killed sleep ("));
 		assert_non_null(strstr(f->errmsg, pid));
 	}
+}
+
+enum hideout { IN_CHROOT, THREAD_IN_NAMESPACE, THREAD_WITH_OWN_FILES, MAIN_THREAD_EXITED };
+
+static struct {
+	const struct fixture *fixture;
+	enum hideout hideout;
+	int ready[2];
+} holder;
+
+static void *hold_file_system(void *)
+{
+	static const int unshared[] = {CLONE_NEWNS, CLONE_NEWNS, CLONE_FILES, 0};
+	const struct fixture *f = holder.fixture;
+
+	if (unshare(unshared[holder.hideout]) < 0 || chdir(f->directory) < 0 ||
+	    (holder.hideout == IN_CHROOT && (mkdir("jail", 0700) < 0 || chroot("jail") < 0)) ||
+	    (holder.hideout >= THREAD_WITH_OWN_FILES && open(f->mount_point, O_RDONLY) < 0) ||
+	    write(holder.ready[1], "", 1) < 0)
+		_exit(1);
+	sleep(60);
+	_exit(0);
+}
+
+static pid_t start_holder(const struct fixture *f, enum hideout hideout)
+{
+	pthread_t thread;
+	pid_t pid;
+	char byte;
+
+	holder.fixture = f;
+	holder.hideout = hideout;
+	assert_int_equal(pipe(holder.ready), 0);
+	pid = fork();
+	if (pid == 0) {
+		if (hideout == IN_CHROOT || pthread_create(&thread, NULL, hold_file_system, NULL))
+			hold_file_system(NULL);
+		if (hideout == MAIN_THREAD_EXITED)
+			syscall(SYS_exit, 0);
+		pthread_join(thread, NULL);
+	}
+	close(holder.ready[1]);
+	assert_int_equal(read(holder.ready[0], &byte, 1), 1);
+	close(holder.ready[0]);
+	return pid;
+}
+
+/* /proc/PID shows neither the mounts outside a chroot, nor what only another thread holds. */
+static void check_holder_is_killed(struct fixture *f, enum hideout hideout)
+{
+	pid_t bystander = start_holder(f, THREAD_IN_NAMESPACE), pid; /* it predates the mount */
+	char name[16];
+	int status;
+
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	pid = start_holder(f, hideout);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	snprintf(name, sizeof name, "(%d)", (int)pid);
+	assert_non_null(strstr(f->errmsg, name));
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_int_equal(WTERMSIG(status), SIGTERM);
+	assert_int_equal(kill(bystander, SIGUSR1), 0);
+	assert_int_equal(waitpid(bystander, &status, 0), bystander);
+	assert_int_equal(WTERMSIG(status), SIGUSR1);
+}
+
+TEST(stop_kills_holder_in_chroot, setup, teardown)
+{
+	check_holder_is_killed(*state, IN_CHROOT);
+}
+
+TEST(stop_kills_thread_in_own_namespace, setup, teardown)
+{
+	check_holder_is_killed(*state, THREAD_IN_NAMESPACE);
+}
+
+TEST(stop_kills_thread_with_own_files, setup, teardown)
+{
+	check_holder_is_killed(*state, THREAD_WITH_OWN_FILES);
+}
+
+TEST(stop_kills_holder_without_main_thread, setup, teardown)
+{
+	check_holder_is_killed(*state, MAIN_THREAD_EXITED);
 }
 
 /*
@@ -400,6 +489,19 @@ TEST(reservation_kept_if_owner_unconfirmed, setup, teardown)
 	f->spec.unconfirmed = "";
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	assert_int_equal(target.key[0], 0);
+}
+
+/* The daemon restores multipath queueing once the layers below the disk have stopped too (E15). */
+TEST(stop_leaves_queueing_off, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "echo dm-9999 >note:queueing");
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	must_run(f, "test -s note:queueing && grep -q \"^${L##*/} \" note:disks");
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "test ! -s note:queueing");
 }
 
 /* After `umount -l` the file system is in no mount table, but its users can still write to it. */
