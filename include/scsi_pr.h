@@ -27,8 +27,9 @@ struct disk_list {
 _must_check_ int disk_list_add_backing(struct disk_list *disks, const char *device,
 				       char errmsg[static DISK_ERRMSG_SIZE]);
 /*
- * Adds all disks in the volume group of a logical volume, which need not be active. Returns 0 or
- * -errno.
+ * Adds all disks in the volume group of a logical volume, which need not be active. Returns 0,
+ * -ENODEV if a disk is missing (the others are added), -EACCES if the volume group has another
+ * host's system ID, or another -errno.
  */
 _must_check_ int disk_list_add_volume_group(struct disk_list *disks, const char *volume,
 					    char errmsg[static DISK_ERRMSG_SIZE]);

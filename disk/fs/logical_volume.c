@@ -61,6 +61,8 @@ int lv_find_disks(const char *volume, struct disk_list *ret, char errmsg[static 
 	char error[DISK_ERRMSG_SIZE], group[LVM_GROUP_SIZE];
 	int r = list_disks(volume, ret, error), tries = 0;
 
+	if (r == -EACCES)
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, r, "%s", error);
 	if (r == -ENODEV) {
 		r = refresh_sizes_and_partitions(ret, errmsg);
 		if (r < 0)

@@ -347,6 +347,8 @@ static void check_multipath_settings(const struct audit *a, const struct stack *
 
 /* ---- LVM ---- */
 
+#define LVM_ERROR_SIZE 112
+
 struct logical_volume {
 	char group[LVM_NAME_SIZE], name[LVM_NAME_SIZE];
 };
@@ -363,6 +365,53 @@ static int query_lvm(const struct audit *a, const struct logical_volume *volume,
 		fields,	 "--config",   lvm_config_argument(), volume->group, NULL};
 
 	return capture_command_output(a, argv, ret);
+}
+
+/*
+ * Repeats an LVM reporting command that has failed, and returns its first error message in the form
+ * " (LVM: ...)", or "" if there is none.
+ */
+static const char *quote_lvm_error(const struct audit *a, const struct logical_volume *volume,
+				   const char *command, char ret[static LVM_ERROR_SIZE])
+{
+	const char *const argv[] = {command,	   "--readonly", "--config", lvm_config_argument(),
+				    volume->group, NULL};
+	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv,
+					     .timeout_us = a->tool_limit_us};
+	char text[4096], *rest = text;
+	struct proc_output output = {.data = text, .size = sizeof text - 1};
+
+	if (proc_run_command(&program, &output) <= 0)
+		return "";
+	text[output.n] = '\0';
+	for (const char *line; (line = strsep(&rest, "\n"));) {
+		/* LVM indents its messages, but not its remarks on inherited descriptors. */
+		if (strncmp(line, "  ", 2) != 0 || strstr(line, "WARNING:"))
+			continue;
+		(void)snprintf(ret, LVM_ERROR_SIZE, " (LVM: %.100s)", line + 2);
+		return ret;
+	}
+	return "";
+}
+
+/*
+ * Reports a system ID, which Pacemaker's LVM-activate sets to keep other nodes out. Holdfast never
+ * changes the ID, so only one node could start the resource. Returns whether there is an ID.
+ */
+static bool check_system_id(const struct audit *a, const struct logical_volume *volume,
+			    enum disk_finding kind)
+{
+	char id[LVM_GROUP_SIZE];
+
+	if (!lvm_read_system_id(volume->group, a->tool_limit_us, id))
+		return false;
+	report_finding(
+		a, kind,
+		"volume group %s has the LVM system ID %.64s, so only that host can activate "
+		"it. When no other cluster manager uses the volume group any more, run on "
+		"that host: vgchange --systemid '' %s",
+		volume->group, id, volume->group);
+	return true;
 }
 
 /*
@@ -400,15 +449,17 @@ static void check_logical_volume(const struct audit *a, const struct logical_vol
 	_cleanup_free_ char *rows = NULL;
 	int r = query_lvm(a, volume, "lvs", "lv_name,lv_autoactivation,vg_autoactivation", &rows);
 	bool has_property = r == 0; /* LVM has the autoactivation property since version 2.03.12 */
+	char error[LVM_ERROR_SIZE];
 	const char *row;
 
 	if (r > 0)
 		r = query_lvm(a, volume, "lvs", "lv_name", &rows);
 	if (r != 0) {
 		report_finding(a, DISK_FINDING_UNKNOWN,
-			       "cannot list the logical volumes of %s. To diagnose the problem, "
+			       "cannot list the logical volumes of %s%s. To diagnose the problem, "
 			       "run: lvs %s",
-			       volume->group, volume->group);
+			       volume->group, r > 0 ? quote_lvm_error(a, volume, "lvs", error) : "",
+			       volume->group);
 		return;
 	}
 	row = find_lvs_row(rows, volume->name);
@@ -438,20 +489,24 @@ static void add_and_check_volume_group(const struct audit *a, struct stack *stac
 {
 	struct logical_volume volume;
 	_cleanup_free_ char *devices = NULL;
-	char *rest;
+	char error[LVM_ERROR_SIZE], *rest;
 	int r;
 
 	lvm_split_path(a->device, volume.group, volume.name);
 	r = query_lvm(a, &volume, "vgs", "pv_name", &devices);
+	if (r == 0)
+		(void)check_system_id(a, &volume, DISK_FINDING_ADVICE);
+	else if (r > 0 && check_system_id(a, &volume, DISK_FINDING_NOT_READY))
+		return;
 	if (r == -ENOENT)
 		report_finding(a, DISK_FINDING_MISSING, "%s needs LVM. Install the package lvm2",
 			       a->device);
 	else if (r > 0)
 		report_finding(
 			a, DISK_FINDING_MISSING,
-			"volume group %s of %s was not found. Correct the name, or connect its "
+			"volume group %s of %s was not found%s. Correct the name, or connect its "
 			"disks; to list the volume groups: vgs",
-			volume.group, a->device);
+			volume.group, a->device, quote_lvm_error(a, &volume, "vgs", error));
 	else if (r < 0)
 		report_finding(
 			a, DISK_FINDING_UNKNOWN,

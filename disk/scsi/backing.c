@@ -183,6 +183,23 @@ const char *lvm_config_argument(void)
 	return settings;
 }
 
+bool lvm_read_system_id(const char *group, uint64_t limit_us, char ret[static LVM_GROUP_SIZE])
+{
+	const char *argv[] = {"vgs", "--readonly",  "--foreign", "--noheadings",
+			      "-o",  "vg_systemid", "--config",	 lvm_config_argument(),
+			      group, NULL};
+	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv,
+					     .timeout_us = limit_us};
+	char printed[2 * LVM_GROUP_SIZE];
+	struct proc_output output = {
+		.discard_stderr = true, .data = printed, .size = sizeof printed - 1};
+
+	if (proc_run_command(&program, &output) != 0)
+		return false;
+	printed[output.n] = '\0';
+	return sscanf(printed, " %127[A-Za-z0-9._+-]", ret) == 1;
+}
+
 int disk_list_add_vg_with_timeout(struct disk_list *disks, const char *volume, uint64_t limit_us,
 				  char errmsg[static DISK_ERRMSG_SIZE])
 {
@@ -199,6 +216,11 @@ int disk_list_add_vg_with_timeout(struct disk_list *disks, const char *volume, u
 	lvm_volume_group_name(volume, group);
 	r = proc_run_command(&program, &output);
 	found[output.n] = '\0';
+	if (r > 0 && lvm_read_system_id(group, limit_us, found))
+		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EACCES,
+				  "volume group %.20s has another host's LVM system ID. Run: "
+				  "holdfast config check",
+				  group);
 	if (r != 0)
 		return set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
 				  "cannot find the volume group %.48s", group);

@@ -26,6 +26,11 @@ void lvm_volume_group_name(const char *volume, char ret[static LVM_GROUP_SIZE]);
  * (the hints), because another node may have added or removed a physical volume.
  */
 const char *lvm_config_argument(void);
+/*
+ * Reads the system ID of a volume group, which restricts the group to one host (lvmsystemid(7)).
+ * Returns false if the group has none, or if LVM does not answer within `limit_us` (0: no limit).
+ */
+bool lvm_read_system_id(const char *group, uint64_t limit_us, char ret[static LVM_GROUP_SIZE]);
 /* Like disk_list_add_volume_group(), with a timeout in microseconds; 0 means none. */
 _must_check_ int disk_list_add_vg_with_timeout(struct disk_list *disks, const char *volume,
 					       uint64_t limit_us,

@@ -65,7 +65,13 @@ lvchange() {
 	ln -s /dev/data /dev/vg/data
 }
 
+# The file `system_id` exists if the volume group belongs to another host.
 vgs() {
+	if [ "$2" = --foreign ]; then
+		cat system_id 2>/dev/null
+		return
+	fi
+	[ ! -e system_id ] || return 5
 	read -r all <pvs
 	for pv in $all; do
 		if [ -e "$B/$pv" ]; then echo "  /dev/pv-$pv"; else echo '  [unknown]'; fi

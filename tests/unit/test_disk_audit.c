@@ -240,6 +240,31 @@ TEST(logical_volumes, setup, teardown)
 	expect_single_finding(DISK_FINDING_MISSING, "volume group san", "vgs");
 }
 
+TEST(lvm_refusals_are_explained, setup, teardown)
+{
+	/* On the node whose system ID the volume group has, LVM does not complain. */
+	run_script("echo '  n1       ' >id; sed -i '2a [ $2 = --foreign ] && exec cat id' bin/vgs");
+	AUDIT("/dev/san/data", .lvm = true);
+	expect_single_finding(DISK_FINDING_ADVICE, "system ID n1", "vgchange --systemid '' san");
+
+	run_script("sed -i '3a [ ! -e refusal ] || { cat refusal >&2; exit 5; }' bin/vgs\n"
+		   "echo '  Cannot access VG san with system ID n1 with local system ID n2.' "
+		   ">refusal");
+	AUDIT("/dev/san/data", .lvm = true);
+	expect_single_finding(DISK_FINDING_NOT_READY, "system ID n1", "vgchange --systemid '' san");
+
+	run_script("rm id; printf '  WARNING: x\\n  Cannot access VG san with lock type dlm.\\n' "
+		   ">refusal");
+	AUDIT("/dev/san/data", .lvm = true);
+	expect_single_finding(DISK_FINDING_MISSING,
+			      "(LVM: Cannot access VG san with lock type dlm.)", "vgs");
+
+	run_script("rm refusal; sed -i '2a echo \"  Volume group san is exported\" >&2; exit 5' "
+		   "bin/lvs");
+	AUDIT("/dev/san/data", .lvm = true);
+	expect_single_finding(DISK_FINDING_UNKNOWN, "Volume group san is exported", "lvs san");
+}
+
 /*
  * The audit times out if the tools never return, as happens when LVM reads a multipath map that
  * queues I/O.

@@ -295,6 +295,15 @@ TEST(first_partition_of_lun_is_found, setup, teardown)
 	assert_int_equal(start(), MOUNT_DONE);
 }
 
+TEST(foreign_system_id_is_named, setup, teardown)
+{
+	run("echo '  n2   ' >system_id");
+	assert_int_equal(start(), MOUNT_FAILED);
+	assert_errmsg(
+		"volume group vg has another host's LVM system ID. Run: holdfast config check");
+	run("! grep udevadm log");
+}
+
 TEST(resized_lun_is_rescanned, setup, teardown)
 {
 	const struct disk_list map = {.n = 1, .name = {"map"}};
