@@ -39,8 +39,10 @@
 struct service {
 	struct cli *cli;
 	char unit[UNIT_SIZE];
-	const char *old_text; /* the configuration from which the plan was made */
+	const char *old_text;	 /* the configuration from which the plan was made */
+	const char *mount_point; /* of the disk to add, or NULL */
 	const json_t *plan;
+	bool joins_group;	/* the address belongs to a group that already runs */
 	const char *running_on; /* the node on which the unit already runs, or NULL */
 	unsigned int problems;
 };
@@ -170,7 +172,8 @@ static json_t *run_step(const struct service *s, const char *node, const char *s
 	target.json = false; /* Standard output is reserved for the final result. */
 	target.host = node;
 	return json_object_get(call_agent(&target, "UnitStep",
-					  json_pack("{s:s, s:s}", "unit", s->unit, "step", step),
+					  json_pack("{s:s, s:s, s:s*}", "unit", s->unit, "step",
+						    step, "mount_point", s->mount_point),
 					  STEP_TIMEOUT_US),
 			       "output");
 }
@@ -178,12 +181,24 @@ static json_t *run_step(const struct service *s, const char *node, const char *s
 #define add_problem(s, node, format, ...) \
 	((s)->problems++, text_printf((s)->cli->err, "%s: " format "\n", node, __VA_ARGS__))
 
-static void check_isolation(struct service *s, const char *node, const json_t *unit)
+/* Checks that the unit can start on the node, and that only Holdfast will start it. */
+static void check_unit(struct service *s, const char *node, const json_t *unit)
 {
-	if (*field_get_string(unit, "socket"))
-		add_problem(s, node, "%s cannot be isolated: it is socket-activated by %s", s->unit,
-			    field_get_string(unit, "socket"));
-	else if (*field_get_string(unit, "leak"))
+	const json_t *other;
+
+	if (field_equals(unit, "load_state", "not-found"))
+		add_problem(s, node, "%s is not installed", s->unit);
+	else if (!field_equals(unit, "load_state", "loaded"))
+		add_problem(s, node, "%s cannot be loaded (%s)", s->unit,
+			    field_get_string(unit, "load_state"));
+	if (field_get_bool(unit, "enabled"))
+		add_problem(s, node, "%s starts at boot. Run there: systemctl disable %s", s->unit,
+			    s->unit);
+	field_each (other, unit, "started_by")
+		if (json_string_length(other) && !field_get_bool(unit, "enabled"))
+			add_problem(s, node, "%s is started by %s. Remove that dependency", s->unit,
+				    json_string_value(other));
+	if (field_get_bool(s->plan, "isolated") && *field_get_string(unit, "leak"))
 		add_problem(s, node, "%s cannot be isolated: %s", s->unit,
 			    field_get_string(unit, "leak"));
 }
@@ -191,26 +206,26 @@ static void check_isolation(struct service *s, const char *node, const json_t *u
 /* `owner` runs the group that the service joins, or is "". */
 static void check_node(struct service *s, const char *node, const char *owner)
 {
+	bool listed = string_array_contains(field_get_array(s->plan, "nodes"), node);
 	const json_t *unit = run_step(s, node, "inspect");
 
 	if (!unit)
 		add_problem(s, node, "cannot check %s on this node", s->unit);
-	else if (field_equals(unit, "load_state", "not-found"))
-		add_problem(s, node, "%s is not installed", s->unit);
-	else if (!field_equals(unit, "load_state", "loaded"))
-		add_problem(s, node, "%s cannot be loaded (%s)", s->unit,
-			    field_get_string(unit, "load_state"));
-	else if (field_get_bool(unit, "enabled"))
-		add_problem(s, node, "%s starts at boot. Run there: systemctl disable %s", s->unit,
-			    s->unit);
-	else if (*field_get_string(unit, "wanted_by"))
-		add_problem(s, node, "%s starts with %s. Remove that dependency", s->unit,
-			    field_get_string(unit, "wanted_by"));
-	if (field_get_bool(s->plan, "isolated"))
-		check_isolation(s, node, unit);
+	else if (listed)
+		check_unit(s, node, unit);
 	if (!field_get_bool(unit, "running") || field_equals(s->plan, "protection", "clone"))
 		return;
-	if (*owner && strcmp(owner, node) != 0)
+	if (s->mount_point && !field_get_bool(unit, "mounted"))
+		add_problem(
+			s, node,
+			"%s runs here without the disk, which would hide its files in %s. Stop the "
+			"unit, and move the files to the disk",
+			s->unit, s->mount_point);
+	if (!listed)
+		add_problem(s, node,
+			    "%s runs here, but its group cannot. Run there: systemctl stop %s",
+			    s->unit, s->unit);
+	else if (*owner && strcmp(owner, node) != 0)
 		add_problem(s, node,
 			    "%s runs here, but its floating IP is on %s. Stop the unit here, or "
 			    "run: holdfast group move %s %s",
@@ -225,7 +240,7 @@ static void check_node(struct service *s, const char *node, const char *owner)
 
 static void check_nodes(struct service *s)
 {
-	const json_t *status = call_get_status(s->cli), *name;
+	const json_t *status = call_get_status(s->cli), *node;
 	const json_t *group =
 		field_find_by_name(status, "groups", field_get_string(s->plan, "group"));
 
@@ -236,8 +251,11 @@ static void check_nodes(struct service *s)
 		cli_fail_exit(s->cli, CLI_FAILED, "NotOnline",
 			      "the address belongs to group %s, which is not online",
 			      field_get_string(group, "name"));
-	field_each (name, s->plan, "nodes")
-		check_node(s, json_string_value(name), field_get_string(group, "current"));
+	s->joins_group = group;
+	field_each (node, status, "nodes")
+		if (field_get_bool(node, "can_host"))
+			check_node(s, field_get_string(node, "name"),
+				   field_get_string(group, "current"));
 	if (s->problems)
 		cli_fail_exit(
 			s->cli, CLI_FAILED, "CheckFailed",
@@ -293,6 +311,11 @@ static void print_plan(const struct service *s, FILE *out)
 		text_printf(out, "It runs on %s, and %s.\n", s->running_on,
 			    needs_restart(s) ? "will be restarted once to isolate it"
 					     : "will be adopted there");
+	if (s->joins_group)
+		text_printf(
+			out,
+			"It joins group %s, which is interrupted if the service fails to start.\n",
+			field_get_string(s->plan, "group"));
 	fflush(out);
 }
 
@@ -370,7 +393,11 @@ static _Noreturn void undo_addition(const struct service *s, const char *new_tex
 			      "%s did not start, and is still configured. To remove it: holdfast "
 			      "service remove %s",
 			      s->unit, s->unit);
-	if (s->running_on && !run_step(s, s->running_on, "start"))
+	/* The stop has unmounted the disk, and the service must not start on an empty directory. */
+	if (s->running_on && s->mount_point)
+		text_printf(cli->err, "%s has stopped on %s. Mount %s there, and start it again.\n",
+			    s->unit, s->running_on, s->mount_point);
+	else if (s->running_on && !run_step(s, s->running_on, "start"))
 		text_printf(cli->err, "%s has stopped on %s. Start it there with systemctl.\n",
 			    s->unit, s->running_on);
 	cli_fail_exit(cli, CLI_FAILED, "Undone", "%s was not added: %s", s->unit, failure);
@@ -398,7 +425,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 {
 	uint64_t timeout_us = cli_option_duration_us(cli, args, "timeout", START_TIMEOUT_US);
 	json_t *options = read_add_options(cli, args);
-	struct service s = {.cli = cli};
+	struct service s = {.cli = cli, .mount_point = cli_option_value(args, "mount-point")};
 	const char *new_text, *node;
 	char failure[LINE_SIZE];
 	json_int_t since;
@@ -417,6 +444,8 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	}
 	if (needs_restart(&s))
 		confirm_unless_yes(cli, args, "Add and restart %s", s.unit);
+	else if (s.joins_group && cli->interactive)
+		confirm_unless_yes(cli, args, "Add %s", s.unit);
 	since = get_last_event_number(cli);
 	apply_plan(&s, NULL);
 	new_text = config_fetch_text(cli, NULL);

@@ -434,8 +434,8 @@ struct resource_context {
 	void (*unprotect)(const struct net_fip_config *fip, void *userdata);
 	/*
 	 * Returns the path of the BPF program that blocks the traffic of an isolated resource
-	 * when the lease expires (K18). Returns -errno and sets `errmsg` if there is no
-	 * such program.
+	 * when the lease expires (K18). Returns -errno and sets `errmsg` on a failure, which
+	 * is -EOPNOTSUPP if the daemon runs without BPF.
 	 */
 	int (*get_lease_filter)(char ret_path[static PATH_MAX], char errmsg[static EVENT_TEXT_SIZE],
 				void *userdata);

@@ -30,6 +30,13 @@ static void print_resource_needs(const struct resource_config *r, uint16_t i, FI
 		(void)fprintf(out, "%u %s\n", i, need);
 }
 
+static void print_isolation_need(const struct resource_config *r, uint16_t i, FILE *out)
+{
+	if (r->isolated)
+		(void)fprintf(out, "%u isolation %s\n", i,
+			      r->type->get_unit ? r->type->get_unit(r) : "");
+}
+
 /*
  * Builds the request text for the scan; the caller frees it. Resources with dependencies are
  * skipped, because a dependency such as a file system may provide what they need.
@@ -56,6 +63,7 @@ static char *build_scan_request(struct prereq_scan *m)
 			(void)fprintf(out, "%u room %s\n", i, mounted);
 		else if (config->resources[i].n_deps == 0)
 			print_resource_needs(&config->resources[i], i, out);
+		print_isolation_need(&config->resources[i], i, out);
 	}
 	if (fclose(out) == 0)
 		return text;

@@ -6,6 +6,7 @@
 #include "agent/resource/isolation.h"
 #include "include/hb_bpf.h"
 #include "lib/proc/cgroup.h"
+#include "lib/util/clock.h"
 
 #include <errno.h>
 #include <seccomp.h>
@@ -16,7 +17,7 @@
  * A finding counts only if it lasts. systemd reports a unit as active before the new process has
  * joined the cgroup, and a service may run a short command in another cgroup.
  */
-#define CHECK_TRIES    30
+#define CHECK_US       (3 * USEC_PER_SEC)
 #define CHECK_PAUSE_US 100000
 
 #define LIST_ITEM(family) family,
@@ -44,9 +45,12 @@ const char *confine_this_process(const char *filter)
 {
 	_cleanup_close_ int cgroup = proc_open_cgroup(getpid());
 	bool optional = filter[0] == '-';
-	int r = cgroup < 0 ? cgroup : hb_bpf_attach_unit_filter(filter + optional, cgroup);
+	int r = cgroup < 0 ? cgroup : hb_bpf_is_cgroup_filtered(filter + optional, cgroup);
 	const char *step = "cannot attach the lease filter";
 
+	/* Keep an attached filter, which knows the sockets that it has blocked. */
+	if (r == 0)
+		r = hb_bpf_attach_unit_filter(filter + optional, cgroup);
 	if (r >= 0) {
 		step = "cannot restrict the socket families";
 		r = restrict_socket_families();
@@ -60,8 +64,9 @@ enum { ARG_FILTER, ARG_UNIT, ARG_ACTION, ARG_RUN_DIRECTORY, ARG_RESOURCE, ARG_GR
 /* Returns 0, FOOTPRINT_PRESENT with the reason in `ret`, or -errno. */
 static int check_once(char **argv, bool started_now, char ret[static PROC_TEXT_SIZE])
 {
+	pid_t main_pid = 0;
 	_cleanup_close_ int cgroup =
-		*argv[ARG_UNIT] ? isolation_open_unit_cgroup(argv[ARG_UNIT])
+		*argv[ARG_UNIT] ? isolation_open_unit_cgroup(argv[ARG_UNIT], &main_pid)
 				: cgroup_open_by_name(argv[ARG_RUN_DIRECTORY], argv[ARG_RESOURCE]);
 	int r;
 
@@ -70,7 +75,7 @@ static int check_once(char **argv, bool started_now, char ret[static PROC_TEXT_S
 	if (cgroup < 0 && cgroup != -ESRCH && cgroup != -ENOENT)
 		return cgroup;
 	r = footprint_find_recorded_item(argv + ARG_ACTION, ret);
-	if (r != 0 || isolation_find_leak(cgroup, ret))
+	if (r != 0 || isolation_find_leak(cgroup, main_pid, ret))
 		return r ?: FOOTPRINT_PRESENT;
 	r = *argv[ARG_FILTER] ? hb_bpf_is_cgroup_filtered(argv[ARG_FILTER], cgroup) : 0;
 	(void)snprintf(ret, PROC_TEXT_SIZE, "the lease filter is not attached to its cgroup");
@@ -81,13 +86,15 @@ int confine_check_main(int argc, char **argv)
 {
 	bool started_now = argc >= ARG_COUNT && strcmp(argv[ARG_ACTION], "after") == 0;
 	char reason[PROC_TEXT_SIZE] = "";
+	ha_time until;
 	int r;
 
 	if (argc < ARG_COUNT ||
 	    (started_now && footprint_main(argc - ARG_ACTION, argv + ARG_ACTION) != 0))
 		return FOOTPRINT_ERROR;
 	r = check_once(argv, started_now, reason);
-	for (int i = 0; r != 0 && i < CHECK_TRIES; i++) {
+	until = ha_time_add(clock_boottime(), CHECK_US);
+	while (r != 0 && ha_time_before(clock_boottime(), until)) {
 		(void)usleep(CHECK_PAUSE_US);
 		r = check_once(argv, started_now, reason);
 	}

@@ -17,8 +17,9 @@
 const char *confine_this_process(const char *filter);
 
 /*
- * Checks that a running resource is isolated. The arguments are FILTER, UNIT ("" for a resource
- * that runs programs), and then those of footprint_main(), with one of these actions:
+ * Checks that a running resource is isolated. The arguments are FILTER ("" if the daemon has
+ * none), UNIT ("" for a resource that runs programs), and then those of footprint_main(), with
+ * one of these actions:
  *
  *   after    after a start; also does what that action of footprint_main() does
  *   recheck  later; a unit that is not active passes

@@ -4,6 +4,7 @@
 
 #include "agent/resource/mounts.h"
 #include "agent/resource/systemd_internal.h"
+#include "include/resource.h"
 #include "lib/proc/cgroup.h"
 #include "lib/util/file.h"
 
@@ -21,11 +22,12 @@
 #define DESCRIPTORS_INSPECTED 128
 #define DRBD_MAJOR	      147
 
-int isolation_open_unit_cgroup(const char *unit)
+int isolation_open_unit_cgroup(const char *unit, pid_t *ret_main)
 {
 	_cleanup_(sd_bus_flush_close_unrefp) sd_bus *bus = NULL;
 	_cleanup_free_ char *path = NULL, *state = NULL, *cgroup = NULL;
 	int r = sd_bus_open_system(&bus);
+	uint32_t pid = 0;
 
 	if (r >= 0)
 		r = sd_bus_path_encode(UNIT_PREFIX, unit, &path);
@@ -34,6 +36,10 @@ int isolation_open_unit_cgroup(const char *unit)
 		r = sd_bus_get_property_string(bus, MANAGER_NAME, path, SERVICE_INTERFACE,
 					       "ControlGroup", NULL, &cgroup);
 	if (r >= 0)
+		r = sd_bus_get_property_trivial(bus, MANAGER_NAME, path, SERVICE_INTERFACE,
+						"MainPID", NULL, 'u', &pid);
+	*ret_main = (pid_t)pid;
+	if (r >= 0)
 		r = sd_bus_get_property_string(bus, MANAGER_NAME, path, UNIT_INTERFACE,
 					       "ActiveState", NULL, &state);
 	if (r < 0)
@@ -41,6 +47,46 @@ int isolation_open_unit_cgroup(const char *unit)
 	if (!systemd_is_running(state))
 		return -ESRCH;
 	return cgroup[0] == '/' ? cgroup_open_by_path(cgroup) : -ENOENT;
+}
+
+/* An error counts as "yes". */
+static bool may_hide_mounts(const char *unit)
+{
+	static const char *const lists[] = {"ReadOnlyPaths", "InaccessiblePaths"};
+	/* The settings, each with the values that hide nothing. */
+	static const char *const settings[][2] = {
+		{"ProtectSystem", "no yes full"}, {"ProtectHome", "no"}, {"RootDirectory", ""}};
+	_cleanup_(sd_bus_flush_close_unrefp) sd_bus *bus = NULL;
+	_cleanup_free_ char *path = NULL;
+	bool hides =
+		sd_bus_open_system(&bus) < 0 || sd_bus_path_encode(UNIT_PREFIX, unit, &path) < 0;
+
+	for (size_t i = 0; !hides && i < sizeof lists / sizeof *lists; i++) {
+		char **paths = NULL;
+
+		hides = sd_bus_get_property_strv(bus, MANAGER_NAME, path, SERVICE_INTERFACE,
+						 lists[i], NULL, &paths) < 0 ||
+			(paths && paths[0]);
+		(void)exec_env_free(paths);
+	}
+	for (size_t i = 0; !hides && i < sizeof settings / sizeof *settings; i++) {
+		_cleanup_free_ char *value = NULL;
+
+		hides = sd_bus_get_property_string(bus, MANAGER_NAME, path, SERVICE_INTERFACE,
+						   settings[i][0], NULL, &value) < 0 ||
+			!strstr(settings[i][1], value);
+	}
+	return hides;
+}
+
+bool isolation_predict_leak(const char *unit, char ret[static PROC_TEXT_SIZE])
+{
+	char problem[PROC_TEXT_SIZE];
+
+	if (!mounts_find_writable_shared(getpid(), problem) || (*unit && may_hide_mounts(unit)))
+		return false;
+	(void)snprintf(ret, PROC_TEXT_SIZE, "it %.90s", problem);
+	return true;
 }
 
 static bool starts_with_any(const char *text, const char *const *prefixes)
@@ -122,6 +168,7 @@ static bool has_unfiltered_descriptor(pid_t pid, char ret[static PROC_TEXT_SIZE]
 
 struct scan {
 	unsigned int processes;
+	pid_t missing;	    /* the main process, until it has been seen */
 	ino_t clean_mounts; /* the last mount namespace that had no shared file system */
 	char leak[PROC_TEXT_SIZE];
 };
@@ -151,20 +198,24 @@ static void inspect_process(pid_t pid, void *userdata)
 	if (scan->leak[0] || !file_read_line(path, name, sizeof name))
 		return;
 	scan->processes++;
+	if (pid == scan->missing)
+		scan->missing = 0;
 	if (is_engine_client(name) || has_shared_mount(scan, pid, problem) ||
 	    has_unfiltered_descriptor(pid, problem))
 		(void)snprintf(scan->leak, sizeof scan->leak, "%s %.79s", name, problem);
 }
 
-bool isolation_find_leak(int cgroup, char ret[static PROC_TEXT_SIZE])
+bool isolation_find_leak(int cgroup, pid_t main_pid, char ret[static PROC_TEXT_SIZE])
 {
 	char process[PROC_NAME_SIZE];
-	struct scan scan = {0};
+	struct scan scan = {.missing = main_pid};
 
 	if (cgroup >= 0)
 		cgroup_for_each_process(cgroup, ".", inspect_process, &scan);
 	if (scan.leak[0])
 		(void)snprintf(ret, PROC_TEXT_SIZE, "%s", scan.leak);
+	else if (scan.missing)
+		(void)snprintf(ret, PROC_TEXT_SIZE, "its main process has moved to another cgroup");
 	else if (scan.processes == 0)
 		(void)snprintf(ret, PROC_TEXT_SIZE, "no process runs in its cgroup");
 	else if (proc_cgroup_find_escaped(cgroup, process))

@@ -32,15 +32,23 @@
 /*
  * Asks systemd for the cgroup of a service, and opens it. Returns a descriptor that the caller
  * closes, -ESRCH if the unit is not active, -ENOENT if it is active without a cgroup, or another
- * -errno if its state is unknown.
+ * -errno if its state is unknown. *ret_main is the main process, or 0 if there is none.
  */
-_must_check_ int isolation_open_unit_cgroup(const char *unit);
+_must_check_ int isolation_open_unit_cgroup(const char *unit, pid_t *ret_main);
 
 /*
  * Returns whether the processes in the cgroup, including its child cgroups, cannot be isolated.
  * `ret` then has the reason. An empty cgroup, and a negative `cgroup`, cannot be isolated, because
- * any work is then done elsewhere. The lease filter itself is not checked.
+ * any work is then done elsewhere. `main_pid`, unless 0, must be in the cgroup. The lease filter
+ * itself is not checked.
  */
-bool isolation_find_leak(int cgroup, char ret[static PROC_TEXT_SIZE]);
+bool isolation_find_leak(int cgroup, pid_t main_pid, char ret[static PROC_TEXT_SIZE]);
+
+/*
+ * Returns whether the service would see a writable shared file system if it were started now.
+ * `unit` is "" for a resource that runs programs. The result is false for a unit whose settings may
+ * hide such a file system.
+ */
+bool isolation_predict_leak(const char *unit, char ret[static PROC_TEXT_SIZE]);
 
 #endif

@@ -39,6 +39,16 @@ static bool has_rw_option(const char *options)
 	return strcmp(options, "rw") == 0 || strncmp(options, "rw,", 3) == 0;
 }
 
+/* An unknown FUSE file system counts as shared, unless it emulates a device below /dev. */
+static bool is_shared_type(const char *type, const char *where)
+{
+	if (strcmp(type, "fuse") == 0)
+		return strncmp(where, "/dev/", 5) != 0;
+	if (strncmp(type, "fuse.", 5) == 0)
+		return !is_type_in_list(type, local, sizeof local / sizeof *local);
+	return is_type_in_list(type, shared, sizeof shared / sizeof *shared);
+}
+
 bool mounts_line_is_shared(char *line, const char **ret_where, const char **ret_type)
 {
 	char *parts = strstr(line, " - "), *rest = NULL, *field = NULL;
@@ -54,10 +64,7 @@ bool mounts_line_is_shared(char *line, const char **ret_where, const char **ret_
 	*ret_where = field;
 	field = field ? strtok_r(NULL, " ", &rest) : NULL;
 	*ret_type = type;
-	return type && field && has_rw_option(field) &&
-	       (is_type_in_list(type, shared, sizeof shared / sizeof *shared) ||
-		(strncmp(type, "fuse.", 5) == 0 &&
-		 !is_type_in_list(type, local, sizeof local / sizeof *local)));
+	return type && field && has_rw_option(field) && is_shared_type(type, *ret_where);
 }
 
 bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE])

@@ -99,9 +99,10 @@ static void add_isolation_arguments(const struct resources *r, const struct reso
 				    struct env_builder *b)
 {
 	char filter[PATH_MAX], errmsg[EVENT_TEXT_SIZE];
+	int k = r->ctx.get_lease_filter(filter, errmsg, r->ctx.userdata);
 
-	env_add(b, "%s",
-		r->ctx.get_lease_filter(filter, errmsg, r->ctx.userdata) < 0 ? "" : filter);
+	/* A failed pin says nothing about the service. With "/", the job has no result. */
+	env_add(b, "%s", k == -EOPNOTSUPP ? "" : k < 0 ? "/" : filter);
 	env_add(b, "%s", config->type->get_unit ? config->type->get_unit(config) : "");
 }
 
@@ -361,8 +362,8 @@ void verify_cancel_job(struct resources *r, uint16_t number)
 /* ---- the periodic check of isolated resources ---- */
 
 /*
- * An inconclusive check does not stop the resource, because the filter that the last check found
- * stays attached.
+ * An inconclusive check does not stop the resource. It is no evidence of a change since the start,
+ * and the next check follows soon.
  */
 static void on_recheck_done(uint32_t job, const struct proc_result *end, void *userdata)
 {

@@ -4,6 +4,7 @@
  * free space. These checks may block.
  */
 #include "agent/node/prereq_client.h"
+#include "agent/resource/isolation.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -74,6 +75,14 @@ static void check_unit_loadable(sd_bus *bus, const char *number, const char *uni
 		(void)fprintf(reply, "%s %s: the unit is masked\n", number, unit);
 }
 
+static void check_isolation(const char *number, const char *unit, FILE *reply)
+{
+	char leak[PROC_TEXT_SIZE];
+
+	if (isolation_predict_leak(unit, leak))
+		(void)fprintf(reply, "%s cannot be isolated: %s\n", number, leak);
+}
+
 void prereq_scan_run(const char *request, FILE *reply)
 {
 	_cleanup_free_ char *text = strdup(request);
@@ -91,6 +100,8 @@ void prereq_scan_run(const char *request, FILE *reply)
 			check_device_exists(number, line, reply);
 		else if (strcmp(kind, "room") == 0)
 			check_free_space(number, line, reply);
+		else if (strcmp(kind, "isolation") == 0)
+			check_isolation(number, line, reply);
 		else if (bus || sd_bus_open_system(&bus) >= 0)
 			check_unit_loadable(bus, number, line, reply);
 	}

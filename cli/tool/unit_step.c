@@ -5,7 +5,9 @@
 #include "include/status.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <systemd/sd-bus.h>
 
 #define MANAGER_NAME   "org.freedesktop.systemd1"
@@ -23,7 +25,10 @@ static char *get_string(sd_bus *bus, const char *path, const char *property)
 		       : value;
 }
 
-/* Returns the first unit with this suffix in a list of dependencies, or "", or NULL on an error. */
+/*
+ * Returns the first unit in a list of dependencies that has the suffix, unless that is NULL.
+ * Returns "" if there is none, and NULL on an error.
+ */
 static json_t *find_dependency(sd_bus *bus, const char *path, const char *property,
 			       const char *suffix)
 {
@@ -34,7 +39,7 @@ static json_t *find_dependency(sd_bus *bus, const char *path, const char *proper
 				     &units) < 0)
 		return NULL;
 	for (char **unit = units; unit && *unit; unit++) {
-		if (!found && strcmp(strrchr(*unit, '.') ?: "", suffix) == 0)
+		if (!found && (!suffix || strcmp(strrchr(*unit, '.') ?: "", suffix) == 0))
 			found = json_string(*unit);
 		free(*unit);
 	}
@@ -42,24 +47,35 @@ static json_t *find_dependency(sd_bus *bus, const char *path, const char *proper
 	return found ?: json_string("");
 }
 
-static json_t *inspect_unit(sd_bus *bus, const char *unit, const char *path)
+static bool is_mount_point(const char *path)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, path, 0, 0, &st) == 0 && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
+static json_t *inspect_unit(sd_bus *bus, const char *unit, const char *path,
+			    const char *mount_point)
 {
 	_cleanup_free_ char *load = get_string(bus, path, "LoadState");
 	_cleanup_free_ char *state = get_string(bus, path, "ActiveState");
 	_cleanup_free_ char *file = get_string(bus, path, "UnitFileState");
-	_cleanup_close_ int cgroup = isolation_open_unit_cgroup(unit);
+	pid_t main_pid = 0;
+	_cleanup_close_ int cgroup = isolation_open_unit_cgroup(unit, &main_pid);
 	char leak[PROC_TEXT_SIZE] = "";
 
 	if (!load || !state || !file)
 		return NULL;
-	if ((cgroup < 0 && cgroup != -ENOENT) || !isolation_find_leak(cgroup, leak))
+	if (cgroup >= 0 || cgroup == -ENOENT ? !isolation_find_leak(cgroup, main_pid, leak)
+					     : !isolation_predict_leak(unit, leak))
 		leak[0] = '\0';
-	return json_pack("{s:s, s:b, s:b, s:o, s:o, s:o}", "load_state", load, "running",
+	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:[o, o, o]}", "load_state", load, "running",
 			 strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0, "enabled",
-			 strncmp(file, "enabled", 7) == 0, "wanted_by",
-			 find_dependency(bus, path, "WantedBy", ".target"), "socket",
-			 find_dependency(bus, path, "TriggeredBy", ".socket"), "leak",
-			 status_string_to_json(leak));
+			 strncmp(file, "enabled", 7) == 0, "mounted", is_mount_point(mount_point),
+			 "leak", status_string_to_json(leak), "started_by",
+			 find_dependency(bus, path, "WantedBy", ".target"),
+			 find_dependency(bus, path, "RequiredBy", ".target"),
+			 find_dependency(bus, path, "TriggeredBy", NULL));
 }
 
 int unit_step_main(int argc, char **)
@@ -73,7 +89,7 @@ int unit_step_main(int argc, char **)
 	    sd_bus_path_encode(MANAGER_PATH "/unit", unit, &path) < 0)
 		errx(EX_UNAVAILABLE, "cannot connect to systemd");
 	if (field_equals(input, "step", "inspect"))
-		reply = inspect_unit(bus, unit, path);
+		reply = inspect_unit(bus, unit, path, field_get_string(input, "mount_point"));
 	else if (field_equals(input, "step", "start") &&
 		 sd_bus_call_method(bus, MANAGER_NAME, MANAGER_PATH, MANAGER_NAME ".Manager",
 				    "StartUnit", NULL, NULL, "ss", unit, "replace") >= 0)

@@ -28,6 +28,7 @@ groups = (
 SERVER = '/usr/bin/python3 -m http.server --directory /etc'
 ADD = 'holdfast service add app --address 10.0.0.100/24'
 CHECK = '--check http://10.0.0.100:8080/'
+MOUNT_FUSE = 'mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 nas /home 3<>/dev/fuse'
 # Works as an init script and as an OCF agent. /opt/command is the server.
 SCRIPT = """#!/bin/sh
 pid=/run/${OCF_RESOURCE_INSTANCE:-script}.pid
@@ -130,6 +131,7 @@ def test_service_that_cannot_be_isolated_is_removed_again(c):
         ('ExecStart=/root/docker 999', 'docker leaves its work to a container engine'),
         ('Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true', 'no process runs'),
         (f'ExecStart=/bin/sh -c "({leave}) & wait"', r'sleep \(PID \d+\) has moved'),
+        (f'ExecStart=/bin/sh -c "sleep 999 & {leave}"', 'its main process has moved'),
         ('ExecStart=/bin/sh -c "exec sleep 999 3>/dev/shared"', 'can write to the device'),
         (
             f'ExecStartPre={address % "add"}\nExecStart=sleep 999\nExecStopPost={address % "del"}',
@@ -142,10 +144,17 @@ def test_service_that_cannot_be_isolated_is_removed_again(c):
 
     # A standby that could not start the service is reported before it is needed.
     c.install_unit()
+    c.run('n2', MOUNT_FUSE)
+    c.refuses(f'{ADD} --isolate', r'n2: app.service cannot be isolated: it can write to /home')
+    c.run('n2', 'umount -l /home')
     c.run('n1', f'{ADD} --isolate')
     standby = 'n2' if c.group('n1', 'app')['current'] == 'n1' else 'n1'
+    c.run(standby, f'{MOUNT_FUSE}; systemctl restart holdfast')  # which scans at once
+    c.wait_for('n3', '{ holdfast status || true; } | grep "can write to /home"')
+    c.run(standby, 'umount -l /home')
+    c.wait_healthy()
     c.run(standby, 'umount /sys/fs/bpf')
-    c.wait_for('n3', '{ holdfast status || true; } | grep "cannot be isolated"')
+    c.wait_for('n3', '{ holdfast status || true; } | grep "cannot write to /sys/fs/bpf"')
 
 
 @pytest.mark.slow
@@ -233,6 +242,9 @@ def test_isolated_service_on_a_reserved_disk(use_cluster):
     c.run('n1', 'mkfs.ext4 -q /dev/mapper/data')
     c.install_unit(f'ExecStartPre=/bin/sh -c "hostname >>/srv/starts"\nExecStart={SERVER} 8080')
     add = f'{ADD} --disk /dev/mapper/data --mount-point /srv --isolate'
+    c.run('n1', 'systemctl start app')
+    c.refuses(add, 'runs here without the disk')
+    c.run('n1', 'systemctl stop app')
     c.refuses(add, '(?i)reservation')  # a loop device has none
 
     c.emulate_reservations()

@@ -536,6 +536,8 @@ TEST(writable_network_mounts_are_detected)
 		{"32 30 0:42 / /s rw - cifs //nas/s rw", "/s"},
 		{"33 30 0:43 / /g rw,nosuid master:3 - fuse.glusterfs g:/v rw", "/g"},
 		{"34 30 0:44 / /var/lib/lxcfs rw,nosuid - fuse.lxcfs lxcfs rw", NULL},
+		{"35 30 0:46 / /dav rw,nosuid - fuse https://nas/dav rw", "/dav"},
+		{"35 30 0:47 / /dev/emulated rw - fuse watchdog rw", NULL},
 		{"35 30 0:45 / /proc/fs/nfsd rw - nfsd nfsd rw", NULL},
 		{"36", NULL},
 		{"36 30 - nfs", NULL},
