@@ -7,6 +7,8 @@ also the gateway.
 """
 import contextlib
 import os
+import shutil
+import signal
 import sys
 import time
 from pathlib import Path
@@ -14,7 +16,7 @@ from pathlib import Path
 import pexpect
 
 import loop_device
-from lib import BUILD, TOP, WAIT_TIMEOUT, build_helper, check, report, sh
+from lib import BUILD, TOP, WAIT_TIMEOUT, Failure, build_helper, check, report, sh
 from power import PoweredCluster
 
 ENVIRONMENT = {
@@ -30,6 +32,21 @@ ENVIRONMENT = {
 CONFIRMATION = r'\[(y/N|Y/n)\]'
 PROMPTS_MAX = 30
 CONFIG = '/etc/holdfast/holdfast.conf'
+WATCHDOG_LOG = '/var/log/watchdog'
+# The device has a slice of its own, which keeps running when the rest of the node hangs.
+WATCHDOG_UNITS = {
+    'watchdog-device.service': f'''[Unit]
+DefaultDependencies=no
+[Service]
+Slice=hardware.slice
+CPUSchedulingPolicy=fifo
+CPUSchedulingPriority=99
+ExecStartPre=mkdir /dev/emulated
+ExecStart=sh -c "sleep infinity | watchdog_device /dev/emulated >{WATCHDOG_LOG}"
+ExecStartPost=sh -c "until [ -e /dev/emulated/watchdog ]; do sleep 0.02; done"
+''',
+    'hardware.slice': '[Unit]\nDefaultDependencies=no\n',
+}
 
 
 class Terminal:
@@ -225,3 +242,54 @@ class Machines(PoweredCluster):
                 os.rmdir(directory)
         for device in {device for disks in self.disks.values() for device in disks.values()}:
             sh('losetup', '-d', device)
+
+
+class RebootingMachines(Machines):
+    """Containers that reboot, power off and are reset by their watchdogs like real machines."""
+
+    def install_watchdog(self, image, user='holdfast.service'):
+        """Adds /dev/emulated/watchdog to the image. It appears before the unit `user` starts."""
+        dependency = '[Unit]\nWants=watchdog-device.service\nAfter=watchdog-device.service\n'
+        for name, text in {**WATCHDOG_UNITS, f'{user}.d/watchdog.conf': dependency}.items():
+            file = image / 'usr/lib/systemd/system' / name
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(text, encoding='ascii')
+        shutil.copy(build_helper('watchdog_device'), image / 'usr/bin')
+
+    def disk_path(self, node, path):
+        """Like path(), for files below /var, but also works while the node is off."""
+        return Path(f'{self.dir}/{node}/root{path}')
+
+    def start(self, node, programs=None):
+        self.disk_path(node, WATCHDOG_LOG).unlink(missing_ok=True)
+        super().start(node)
+
+    def boot_powered_nodes(self):
+        while not self.ended.wait(0.03):
+            for node in list(self.agents):
+                try:
+                    self.follow_firmware(node)
+                    self.boot_after_delay(node)
+                except (Failure, OSError) as error:
+                    self.trouble.append(f'{node} did not boot: {error}')
+
+    def follow_firmware(self, node):
+        """Carries out a reboot or power-off that the node or its watchdog has asked for."""
+        if not self.has_power(node):
+            return
+        # reboot(2) in a PID namespace ends its init with SIGHUP, or with SIGINT for a power-off.
+        status = self.agents[node].poll()
+        if status == -signal.SIGINT:
+            self.die(node)
+        elif status == -signal.SIGHUP or self.has_watchdog_expired(node):
+            self.crash(node)
+            if self.bmc[node].power() == '1':
+                sh(f'{self.bmc[node].dir}/machine', '1')
+
+    def has_watchdog_expired(self, node):
+        with contextlib.suppress(FileNotFoundError):
+            return ' reset ' in self.disk_path(node, WATCHDOG_LOG).read_text(encoding='ascii')
+        return False
+
+    def has_power(self, node):
+        return os.path.exists(f'/run/netns/{self.ns(node)}')

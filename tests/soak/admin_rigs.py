@@ -4,19 +4,17 @@ import contextlib
 import os
 import re
 import shutil
-import signal
 import subprocess
 import typing
 from pathlib import Path
 
 import lib
 from lib import PORT, build_helper, sh
-from machines import ENVIRONMENT, Machines
+from machines import ENVIRONMENT, RebootingMachines
 
 ADDRESS = '10.0.0.100'
 HOSTS = ('n1', 'n2')
 LEDGER = '/var/soak/ledger'
-WATCHDOG_LOG = '/var/soak/watchdog'
 MONITOR = 'web-check'
 OCF_AGENT = '/usr/lib/ocf/resource.d/soak/service'
 TIMEOUTS = 'start_timeout = "8s"; stop_timeout = "8s";'
@@ -72,23 +70,6 @@ UNITS = {
     'wants.target': '[Unit]\nWants=wanted.service\n',
     'job.service': service_unit('job', seconds=3),
     'job.timer': '[Timer]\nOnActiveSec=10ms\nOnUnitInactiveSec=100ms\nAccuracySec=10ms\n',
-}
-# The device has a slice of its own, which keeps running when the rest of the node hangs.
-WATCHDOG_UNITS = {
-    'watchdog-device.service': f'''[Unit]
-DefaultDependencies=no
-[Service]
-Slice=hardware.slice
-CPUSchedulingPolicy=fifo
-CPUSchedulingPriority=99
-ExecStartPre=mkdir /dev/emulated
-ExecStart=sh -c "sleep infinity | watchdog_device /dev/emulated >{WATCHDOG_LOG}"
-ExecStartPost=sh -c "until [ -e /dev/emulated/watchdog ]; do sleep 0.02; done"
-''',
-    'hardware.slice': '[Unit]\nDefaultDependencies=no\n',
-    'holdfast.service.d/watchdog.conf': (
-        '[Unit]\nWants=watchdog-device.service\nAfter=watchdog-device.service\n'
-    ),
 }
 
 
@@ -147,8 +128,8 @@ def select_resources(kinds):
     }
 
 
-class Rig(Machines):
-    """Containers that reboot, power off and are reset by their watchdogs like real machines."""
+class Rig(RebootingMachines):
+    """A cluster whose services record their work in a ledger."""
 
     title = None
     size, heartbeat_link = 2, 1
@@ -206,8 +187,9 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
             sh('env', f'DESTDIR={image}', 'BUILD=build', script)
         else:
             super().install(image)
-        units = {**UNITS, **(WATCHDOG_UNITS if self.has_watchdog else {})}
-        files = {f'/usr/lib/systemd/system/{name}': text for name, text in units.items()}
+        if self.has_watchdog:
+            self.install_watchdog(image)
+        files = {f'/usr/lib/systemd/system/{name}': text for name, text in UNITS.items()}
         files['/usr/lib/systemd/journald.conf.d/soak.conf'] = (
             '[Journal]\nStorage=persistent\nReadKMsg=no\n'
         )
@@ -217,8 +199,7 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(text, encoding='ascii')
         os.chmod(f'{image}{OCF_AGENT}', 0o755)
-        for helper in 'writer', 'watchdog_device':
-            shutil.copy(build_helper(helper), image / 'usr/bin')
+        shutil.copy(build_helper('writer'), image / 'usr/bin')
         Path(self.ledger_path).touch()
         for node in self.names:
             self.disk_path(node, LEDGER).parent.mkdir(parents=True)
@@ -244,10 +225,6 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
                 if re.search(r'error.*target', output):
                     self.resources[name] = resource._replace(kind='service', unit=f'{name}.service')
 
-    def disk_path(self, node, path):
-        """Like path(), for files below /var, but also works while the node is off."""
-        return Path(f'{self.dir}/{node}/root{path}')
-
     def make_host(self, name):
         super().make_host(name)
         for node, link in list(self.unplugged):
@@ -255,7 +232,6 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
                 self.port(node, link, False)
 
     def start(self, node, programs=None):
-        self.disk_path(node, WATCHDOG_LOG).unlink(missing_ok=True)
         self.responders[node] = self.spawn(
             node, [self.probe, 'respond', node, str(PORT)], f'{node}.responder'
         )
@@ -263,36 +239,6 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
         self.boots[node] += 1
 
     # ---- Hardware ----
-    def boot_powered_nodes(self):
-        while not self.ended.wait(0.03):
-            for node in list(self.agents):
-                try:
-                    self.follow_firmware(node)
-                    self.boot_after_delay(node)
-                except (lib.Failure, OSError) as error:
-                    self.trouble.append(f'{node} did not boot: {error}')
-
-    def follow_firmware(self, node):
-        """Carries out a reboot or power-off that the node or its watchdog has asked for."""
-        if not self.has_power(node):
-            return
-        # reboot(2) in a PID namespace ends its init with SIGHUP, or with SIGINT for a power-off.
-        status = self.agents[node].poll()
-        if status == -signal.SIGINT:
-            self.die(node)
-        elif status == -signal.SIGHUP or self.has_watchdog_expired(node):
-            self.crash(node)
-            if self.bmc[node].power() == '1':
-                sh(f'{self.bmc[node].dir}/machine', '1')
-
-    def has_watchdog_expired(self, node):
-        with contextlib.suppress(FileNotFoundError):
-            return ' reset ' in self.disk_path(node, WATCHDOG_LOG).read_text(encoding='ascii')
-        return False
-
-    def has_power(self, node):
-        return os.path.exists(f'/run/netns/{self.ns(node)}')
-
     def power_on(self, node, after=0):
         """Presses the power button if the node has been off for `after` seconds."""
         if self.has_power(node) or os.path.exists(f'{self.dir}/{node}.boot'):
