@@ -14,6 +14,7 @@ import time
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PAGE = os.environ.get('PAGE', os.path.join(TOP, 'docs/benchmarks.md'))
 PLOTS = os.path.splitext(PAGE)[0]
+WRK_REPORT = os.path.join(TOP, 'tests/bench/wrk_report.lua')
 LIMITS = '### Limiting factors\n'
 
 
