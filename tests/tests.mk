@@ -195,6 +195,11 @@ bench-clients: $(PROGRAMS) ## time until real TCP, BGP and NFS clients work agai
 	$(Q)set -e; export BUILD=$(B); for part in $(CLIENT_PARTS); do case $$part in \
 	  nfs) tests/lab/bench-nfs;; bgp) tests/bench/bgp;; *) tests/bench/clients $$part;; esac; done
 .PHONY: bench-clients
+bench-service: $(PROGRAMS) $(B)/test/fence_pdu ## failover of nginx with isolation, with a watchdog and under Pacemaker with sbd (root): make bench-service [REPS=5] [ONLY=NAME] [PUBLISH=1]
+	$(needs) check bench-service
+	$(Q)BUILD=$(B) tests/bench/service
+	$(Q)BUILD=$(B) tests/bench/publish service
+.PHONY: bench-service
 bench-overload: $(PROGRAMS) ## behaviour under overload, with and without the BPF datapath: make bench-overload [REPS=1]
 	$(needs) check
 	$(Q)BUILD=$(B) REPS=$(or $(REPS),1) tests/bench/overload

@@ -9,7 +9,7 @@ from xml.sax.saxutils import escape
 # follows its bar.
 WIDTH, LEFT, RIGHT = 760, 130, 620
 BAR, ROW, HEAD, GAP = 12, 20, 24, 12  # heights in pixels
-COMPETITORS = ('keepalived', 'Node.js', 'fence_redfish')
+COMPETITORS = ('keepalived', 'Node.js', 'fence_redfish', 'Pacemaker', 'plain', 'control')
 STYLE = """
 text { font: 13px system-ui, sans-serif; fill: var(--text); stroke: var(--paper); stroke-width: 4; \
 paint-order: stroke }
