@@ -175,7 +175,7 @@ soak-admin: $(PROGRAMS) $(B)/test/fence_pdu ## a random administrator on contain
 	$(needs) check
 	$(Q)BUILD=$(B) tests/soak/admin $(STEPS:%=--steps %) $(SEED:%=--seed %) $(TREE:%=--tree %) $(COMMIT:%=--commit %)
 .PHONY: soak-faults soak-admin
-DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel holdfast-tcp $(if $(filter 1,$(KEEP)),holdfast-rest holdfast-tool))
+DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel holdfast-tcp holdfast-tool $(if $(filter 1,$(KEEP)),holdfast-rest))
 demo: ##! show a failover in a cluster on this machine; KEEP=1 leaves the cluster running
 	$(needs) demo
 	+$(Q)tests/build $(DEMO)

@@ -28,13 +28,12 @@ class DemoCluster(lib.Cluster):
     url = None
 
     def __init__(self, directory, detection):
+        super().__init__(nodes=3)
+        self.detection = detection
         # Users of the demo cause failures in quick succession. These settings keep the cluster from
         # quarantining the affected node for a long time.
-        super().__init__(
-            detection=detection,
-            extra='flap_limit = 8; flap_window = "20s"; failure_expiry = "10s";',
-        )
-        os.rmdir(self.dir)
+        self.extra = 'flap_limit = 8; flap_window = "20s"; failure_expiry = "10s";'
+        shutil.rmtree(self.dir)
         self.dir = f'{directory}/cluster'
         os.mkdir(self.dir, 0o700)
         os.chmod(shutil.copy(f'{HERE}/service', self.dir), 0o755)
@@ -59,6 +58,10 @@ monitors = ( {{ name = "web-check"; type = "http"; url = "{self.url}"; target = 
 '''
         )
 
+    def changed_config(self, node):
+        """Returns the configuration with a health check every two seconds."""
+        return self.config_text(node).replace('interval = "1s"', 'interval = "2s"')
+
     def server_keys(self, *addresses):
         """Returns the configuration keys of the resource that runs the HTTP server."""
         program = [f'{self.dir}/service', self.dir]
@@ -69,6 +72,16 @@ monitors = ( {{ name = "web-check"; type = "http"; url = "{self.url}"; target = 
     def request(self):
         """Sends a request to the service from the client, and returns curl's result."""
         return self.run_client('curl', '-q', '-sS', '--noproxy', '*', '--max-time', '5', self.url)
+
+    def ask(self, address, connect_timeout):
+        """Returns the name of the node that answers an HTTP request, or None."""
+        connection = http.client.HTTPConnection(address, HTTP_PORT, timeout=connect_timeout)
+        with contextlib.suppress(OSError), contextlib.closing(connection):
+            connection.connect()
+            connection.sock.settimeout(5)
+            connection.request('GET', '/')
+            return connection.getresponse().read().decode().strip()
+        return None
 
     def kill_server(self, node):
         """Kills the node's HTTP server through its pid file, because the server is no longer a
@@ -168,13 +181,7 @@ class LoopbackCluster(DemoCluster):
 
     def serving(self):
         """Returns the nodes that answer an HTTP request."""
-        nodes = []
-        for node in self.names:
-            connection = http.client.HTTPConnection(self.address(node), HTTP_PORT, timeout=5)
-            with contextlib.suppress(OSError), contextlib.closing(connection):
-                connection.request('GET', '/')
-                nodes.append(connection.getresponse().read().decode().strip())
-        return nodes
+        return list(filter(None, (self.ask(self.address(node), 5) for node in self.names)))
 
     def start_cluster(self):
         lib.sh(f'{lib.BIN}/holdfast', 'keygen', f'{self.dir}/key')

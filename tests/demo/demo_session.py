@@ -21,7 +21,7 @@ from harness import environment
 USER = PASSWORD = 'demo'  # only the demo's API server knows this account; see login.c
 
 HOLDFAST = '''#!/bin/sh
-HOLDFAST_SOCKET={cluster}/$(cat {directory}/node)/sock exec {program} "$@"
+HOLDFAST_SOCKET=$(cat {directory}/socket-path) exec {program} "$@"
 '''
 DEMOCTL = '''#!/bin/sh
 reply=$(curl -q -sS --noproxy '*' --unix-socket {directory}/control --fail-with-body \\
@@ -56,7 +56,7 @@ Operate the cluster (holdfast connects to node {node}, or to another node if you
 These commands of the README do not apply to the demo:
   holdfast fence test               # the nodes have no fencing devices
   holdfast node add                 # needs another machine
-  holdfast node remove              # needs systemd, which restarts holdfastd on each node
+  holdfast node remove              # the demo needs all three nodes
   ansible-playbook                  # needs machines that it can reach with SSH
   holdfast import                   # needs the configuration of another cluster manager
 
@@ -104,7 +104,7 @@ class Session:
 
     def connect_to(self, node):
         self.node = node
-        write(f'{self.directory}/node', node)
+        write(f'{self.directory}/socket-path', self.cluster.socket(node))
         link = f'{self.cluster.dir}/api.sock'
         os.symlink(self.cluster.socket(node), f'{link}.new')
         os.replace(f'{link}.new', link)
@@ -217,17 +217,10 @@ class Session:
         for name, script in (('holdfast', HOLDFAST), ('democtl', DEMOCTL)):
             write(
                 f'{self.directory}/bin/{name}',
-                script.format(
-                    directory=self.directory,
-                    cluster=cluster.dir,
-                    program=shlex.quote(f'{lib.BIN}/holdfast'),
-                ),
+                script.format(directory=self.directory, program=shlex.quote(f'{lib.BIN}/holdfast')),
                 0o755,
             )
-        write(
-            f'{self.directory}/new.conf',
-            cluster.config_text(self.node).replace('interval = "1s"', 'interval = "2s"'),
-        )
+        write(f'{self.directory}/new.conf', cluster.changed_config(self.node))
 
     def run(self, failed, owner):
         """Repairs the node `failed`, and executes democtl commands until a line arrives on standard

@@ -121,7 +121,7 @@ def visit(mode, options=(), prefix=()):
 
 
 def check_break_and_repair(visitor):
-    assert 'web-check' in visitor.run('holdfast status --detail')
+    assert re.search(r'(web|app)-check', visitor.run('holdfast status --detail'))
     node = visitor.serving_node()
     assert visitor.printed('democtl break') == f'democtl break {node}'
     visitor.run(visitor.printed('democtl break'))
@@ -197,7 +197,10 @@ def check_stop(visitor, interrupt=False):
     'options, mode',
     [
         pytest.param(['--loopback'], 'loopback', id='loopback'),
-        pytest.param([], 'network namespaces', id='namespaces', marks=pytest.mark.netns),
+        pytest.param(
+            ['--no-containers'], 'network namespaces', id='namespaces', marks=pytest.mark.netns
+        ),
+        pytest.param([], 'containers', id='containers', marks=[pytest.mark.root, pytest.mark.slow]),
     ],
 )
 def test_demo(options, mode):
@@ -223,7 +226,7 @@ def test_demo_without_privileges(name, mode):
 @pytest.mark.slow
 def test_interrupt_after_breaking_the_connected_node():
     namespaces = environment.has_namespaces() or environment.can_enter_user_namespace()
-    with visit('network namespaces' if namespaces else 'loopback') as visitor:
+    with visit('network namespaces' if namespaces else 'loopback', ['--no-containers']) as visitor:
         node = re.search(r'holdfast connects to node (n\d)', visitor.output)[1]
         visitor.run(f'democtl break {node}')
         assert 'nodes 2 of 3' in visitor.attempt('holdfast status')[1]

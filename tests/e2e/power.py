@@ -263,12 +263,15 @@ class PoweredCluster(Cluster):
             )
             self.connect_management(n, f'10.80.0.{int(n[1:])}')
             self.make_machine(n)
+        self.start_fence_devices()
+        self.boot_thread.start()
+
+    def start_fence_devices(self):
         self.start_pdu()
         for b in self.bmc.values():
             b.start()
         for n in self.with_redfish:
             self.bmc[n].start_redfish()
-        self.boot_thread.start()
 
     def connect_management(self, name, address):
         """Connects a host to the management network of the BMCs and the PDU."""
