@@ -174,7 +174,11 @@ soak-faults: $(PROGRAMS) $(B)/test/fence_pdu ## random faults, faulty fence devi
 soak-admin: $(PROGRAMS) $(B)/test/fence_pdu ## a random administrator on containers that boot systemd (root): make soak-admin [STEPS=1000] [SEED=0] [TREE=DIR] [COMMIT=ID]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/soak/admin $(STEPS:%=--steps %) $(SEED:%=--seed %) $(TREE:%=--tree %) $(COMMIT:%=--commit %)
-.PHONY: soak-faults soak-admin
+soak-isolation: $(PROGRAMS) $(B)/test/fence_pdu ## faults against isolated services, watched by clients and a database (root): make soak-isolation [FAULTS=200] [SEED=0] [RIG=unprotected]
+	$(needs) check
+	$(Q)steps=$$(($(or $(FAULTS),200) + 1)); BUILD=$(B) tests/soak/admin --rig $(or $(RIG),isolated) --kinds=service,exec,ocf \
+		--only disrupt --steps $$steps --length $$steps --shorten 0 $(SEED:%=--seed %) --logs $(B)/soak-isolation
+.PHONY: soak-faults soak-admin soak-isolation
 DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel holdfast-tcp holdfast-tool $(if $(filter 1,$(KEEP)),holdfast-rest))
 demo: ##! show a failover in a cluster on this machine; KEEP=1 leaves the cluster running
 	$(needs) demo

@@ -12,6 +12,7 @@ from admin_rigs import HOSTS
 
 SECOND = 1000000
 FRESH_US = SECOND // 2  # A service runs if its last write or reply is at most this old.
+QUEUED_US = SECOND // 10  # A record that takes longer to arrive has waited in a queue.
 CERTAIN, POSSIBLE = 'certain', 'possible'
 
 
@@ -32,13 +33,15 @@ class Instance:
     last_write: int = 0
     stopping: int = None
     has_exited: bool = False
+    heard: dict = dataclasses.field(default_factory=dict)  # channel -> time of the last arrival
 
 
 class Ledger:
     """Follows the ledger, and checks the safety properties on every line."""
 
-    def __init__(self, path, resources):
+    def __init__(self, path, resources, has_outside=False):
         self.path, self.offset, self.resources = path, 0, resources
+        self.has_outside = has_outside  # if so, an old instance may keep running on another node
         self.instances = {}  # (service, node, start time) -> Instance
         self.newest = {}  # service -> the instance that started last
         self.unordered = set()  # the groups whose stop order is not Holdfast's responsibility
@@ -71,11 +74,25 @@ class Ledger:
 
     def check_single_writer(self, instance):
         newest = self.newest[instance.service]
-        if newest is not instance:
+        if newest is not instance and (not self.has_outside or newest.node == instance.node):
             raise Violation(
                 'two-writers',
                 f'{instance.service} wrote on {instance.node} after it had started on '
                 f'{newest.node}',
+            )
+
+    def record_arrival(self, arrival):
+        """Checks that the outside hears no instance after a newer one has started."""
+        instance = self.instances[arrival.instance]
+        instance.heard[arrival.channel] = arrival.time
+        newest = self.newest[instance.service]
+        if newest is not instance and arrival.time > newest.started:
+            age = arrival.time - arrival.written
+            raise Violation(
+                'late-data' if age > QUEUED_US else 'two-instances',
+                f'{instance.service} on {instance.node} was heard ({arrival.channel}) '
+                f'{(arrival.time - newest.started) // 1000} ms after it had started on '
+                f'{newest.node}; the record was {age // 1000} ms old',
             )
 
     def check_stop_order(self, instance):
@@ -213,8 +230,21 @@ def check_service(notes, seen):
             raise Violation('not-stopped', f'group {group}: {notes.describe(group, seen)}')
 
 
+def check_heard(notes, ledger, expected_channels, since):
+    """Checks that each served service reaches the outside in every way. A channel that is always
+    silent could not show a second instance."""
+    for name, instance in ledger.running(since).items():
+        resource = notes.resources[name]
+        heard = {channel for channel, time in instance.heard.items() if time >= since}
+        silent = expected_channels(resource, instance.node) - heard
+        if silent and resource.group in notes.groups and notes.must_run(resource.group):
+            raise Violation('not-served', f'{name} on {instance.node} is silent: {sorted(silent)}')
+
+
 def check_group_status(notes, seen, node, status):
     for entry in status['groups']:
+        if entry['name'] not in notes.groups:
+            raise Violation('status', f'{node} lists group {entry["name"]}, which was removed')
         group, actual = entry['name'], notes.serving_node(entry['name'], seen)
         claimed = entry['current'] if entry['status'] == 'Online' else None
         if status['verdict']['level'] == 'healthy' and not actual:

@@ -9,10 +9,13 @@ import typing
 from pathlib import Path
 
 import lib
+from admin_outside import Outside, channels
 from lib import PORT, build_helper, sh
 from machines import ENVIRONMENT, RebootingMachines
+from soak_switch import Switch, port_set
 
 ADDRESS = '10.0.0.100'
+ADDED_ADDRESS = '10.0.0.101'  # for `service add`
 HOSTS = ('n1', 'n2')
 LEDGER = '/var/soak/ledger'
 MONITOR = 'web-check'
@@ -64,6 +67,7 @@ UNITS = {
     'basic.target.d/journal.conf': '[Unit]\nWants=systemd-journal-flush.service\n',
     'db.service': service_unit('db'),
     'app.service': service_unit('app'),
+    'mail.service': service_unit('mail'),
     'part.service': service_unit('part', 'PartOf=parts.target'),
     'parts.target': '[Unit]\nWants=part.service\n',
     'wanted.service': service_unit('wanted'),
@@ -82,7 +86,7 @@ class Resource(typing.NamedTuple):
     unit: str = None
     depends: str = None
 
-    def config(self):
+    def config(self, service_keys=''):
         if self.kind == 'fip':
             keys = f'type = "fip"; address = "{ADDRESS}/24"; check = "50ms";'
         elif self.unit:
@@ -97,6 +101,7 @@ class Resource(typing.NamedTuple):
                 for verb in ('start', 'stop')
             )
         depends = f' depends = "{self.depends}-r";' if self.depends else ''
+        keys += service_keys * (self.kind != 'fip')
         return f'{{ name = "{self.name}-r"; {keys} {TIMEOUTS}{depends} }}'
 
     def command_by_hand(self, verb):
@@ -117,6 +122,7 @@ RESOURCES = (
     Resource('wanted', 'batch', 'loose-target', 'wants.target'),
     Resource('job', 'batch', 'timer', 'job.timer'),
 )
+ADDED = Resource('mail', 'mail', 'service', 'mail.service')  # by `service add`
 KINDS = sorted({resource.kind for resource in RESOURCES} - {'fip'})
 
 
@@ -134,8 +140,9 @@ class Rig(RebootingMachines):
     title = None
     size, heartbeat_link = 2, 1
     has_services = True
-    has_watchdog = has_fencing = False
-    cluster_keys = ''
+    has_watchdog = has_fencing = has_outside = False
+    cluster_keys = group_keys = service_keys = ''
+    timing = 'detection_time = "500ms"; stall_timeout = "3s";'
 
     def __init__(self, kinds, source_tree):
         super().__init__(nodes=self.size)
@@ -144,6 +151,7 @@ class Rig(RebootingMachines):
         self.boot_delay = 0.1
         self.boots = dict.fromkeys(self.names, 0)
         self.unplugged = set()  # (node, link)
+        self.switch_rules = contextlib.ExitStack()
         self.ledger_path = f'{self.dir}/ledger'
         self.env['PROBE_PERIOD_US'] = '20000'
 
@@ -155,10 +163,12 @@ class Rig(RebootingMachines):
         return f'{{ name = "{node}"; links = [ "{address}" ]; {keys}}}'
 
     def group_entry(self, group):
-        resources = ',\n    '.join(r.config() for r in self.resources.values() if r.group == group)
+        resources = ',\n    '.join(
+            r.config(self.service_keys) for r in self.resources.values() if r.group == group
+        )
         return (
             f'{{ name = "{group}"; comment = "revision 0"; nodes = [ "n1", "n2" ]; '
-            f'failover_limit = 0; resources = (\n    {resources} ); }}'
+            f'failover_limit = 0;{self.group_keys} resources = (\n    {resources} ); }}'
         )
 
     def config_text(self, node=None):
@@ -169,7 +179,7 @@ class Rig(RebootingMachines):
             check, target = '"/usr/bin/true"', 'ip'
         separator = ',\n  '
         return f'''cluster = {{ name = "soak"; {self.cluster_keys}
-  detection_time = "500ms"; stall_timeout = "3s"; failure_expiry = "1s";
+  {self.timing} failure_expiry = "1s";
   flap_limit = 8; flap_window = "8s"; quarantine = "1s"; quarantine_max = "1s"; }};
 nodes = ( {separator.join(map(self.node_entry, self.names))} );
 groups = ( {separator.join(map(self.group_entry, groups))} );
@@ -225,6 +235,10 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
                 if re.search(r'error.*target', output):
                     self.resources[name] = resource._replace(kind='service', unit=f'{name}.service')
 
+    def close(self):
+        self.switch_rules.close()
+        super().close()
+
     def make_host(self, name):
         super().make_host(name)
         for node, link in list(self.unplugged):
@@ -262,6 +276,13 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
                 (self.unplugged.discard if is_plugged else self.unplugged.add)((node, link))
                 if self.has_power(node):
                     self.port(node, link, is_plugged)
+
+    def drop_frames(self, node, sides, links):
+        """Makes switch ports drop frames but keep their carrier. Returns the repair function."""
+        ports = port_set(f'p{node}-{link}' for link in links)
+        rules = Switch(self.ns('sw')).rules(*(f'{side} {ports} drop' for side in sides))
+        self.switch_rules.enter_context(rules)
+        return self.switch_rules.close
 
     def set_frozen(self, node, is_frozen):
         """Freezes or thaws all processes of the node. Its kernel and its watchdog keep running."""
@@ -353,4 +374,50 @@ class Fenced(Rig):
         )
 
 
-RIGS = {'pair': Pair, 'watchdog': Watchdog, 'fenced': Fenced}
+class Isolated(Rig):
+    title = 'two nodes and a witness, without watchdogs, with isolated services'
+    size, has_outside = 3, True
+    service_keys = ' isolate_on_quorum_loss = true;'
+    timing = 'detection_time = "300ms"; stall_timeout = "1s";'
+    outside = None
+
+    def install(self, image):
+        super().install(image)
+        (image / 'etc/writer-database').write_text(self.address('c', 0))
+
+    def node_addresses(self, node):
+        return [self.address(node, 0), self.address(node, 1), f'fd00::{self.number(node)}']
+
+    def expected_channels(self, resource, node):
+        floating = {'web': [ADDRESS], ADDED.group: [ADDED_ADDRESS]}.get(resource.group, [])
+        return channels(self.node_addresses(node) + floating)
+
+    def create(self):
+        super().create()
+        # The clients must find a node again as soon as it is repaired.
+        settings = 'retrans_time_ms=50', 'base_reachable_time_ms=200', 'delay_first_probe_time=0'
+        tables = 'ipv4.neigh.eth0', 'ipv4.neigh.eth1', 'ipv6.neigh.eth0'
+        self.run_in('c', 'sysctl', *(f'net.{table}.{s}' for table in tables for s in settings))
+        addresses = [ADDRESS, ADDED_ADDRESS, *self.node_addresses('n1'), *self.node_addresses('n2')]
+        services = [r.name for r in (*self.resources.values(), ADDED) if r.kind != 'fip']
+        self.outside = Outside(self.ns('c'), addresses, services)
+        self.outside.start()
+
+    def close(self):
+        if self.outside:
+            self.outside.close()
+        super().close()
+
+
+class Unprotected(Isolated):
+    title = 'the same without isolation, to show that the oracles can fail'
+    group_keys, service_keys = ' accept_split_brain_risk = true;', ''
+
+
+RIGS = {
+    'pair': Pair,
+    'watchdog': Watchdog,
+    'fenced': Fenced,
+    'isolated': Isolated,
+    'unprotected': Unprotected,
+}

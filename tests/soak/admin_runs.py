@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Runs a sequence of steps on a new cluster, and shortens a sequence that fails."""
+import collections
 import contextlib
 import dataclasses
 import io
@@ -14,13 +15,14 @@ from admin_rigs import RIGS
 from admin_session import Session
 from admin_steps import Generator, Step
 
-RIG_CYCLE = ('watchdog', 'fenced', 'watchdog', 'fenced', 'pair')
+RIG_CYCLE = ('watchdog', 'fenced', 'watchdog', 'fenced', 'pair', 'isolated')
 
 
 @dataclasses.dataclass
 class Result:
     steps: list = dataclasses.field(default_factory=list)  # includes the step that has failed
     violation: Violation = None
+    counts: collections.Counter = None
 
 
 def choose_kinds(seed, rig):
@@ -30,12 +32,14 @@ def choose_kinds(seed, rig):
         return []
     chance = random.Random(f'kinds {seed}')
     kinds = [kind for kind in ('service', 'exec', 'ocf') if chance.random() < 0.7] or ['exec']
+    if RIGS[rig].has_outside:  # Only a unit with a main process can be isolated.
+        return kinds
     return kinds + chance.choice([[], [], [], ['target'], ['loose-target'], ['timer']])
 
 
-def random_steps(seed, count, without=()):
+def random_steps(seed, count, without=(), only=()):
     def steps(session):
-        generator = Generator(seed, without)
+        generator = Generator(seed, without, only)
         for _ in range(count - 1):
             yield generator.next_step(session)
         yield Step('restore', {})
@@ -50,7 +54,8 @@ def given_steps(sequence):
 
 def run_steps(rig, steps, logs=None, show=lambda text: None):
     """Runs `steps(session)` on the rig, which it creates and removes. Saves the logs if asked."""
-    result, session = Result(), Session(rig, Ledger(rig.ledger_path, rig.resources))
+    session = Session(rig, Ledger(rig.ledger_path, rig.resources, rig.has_outside))
+    result = Result(counts=session.counts)
     try:
         rig.create()
         session.settle()

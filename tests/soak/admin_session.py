@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """An administrator's session on one cluster: it runs commands, and waits for the oracles."""
+import collections
 import contextlib
 import re
 import signal
@@ -30,6 +31,7 @@ class Session:
         self.step = {}  # the parameters of the current step
         self.edit = None  # (node, the original text, the pid of its daemon) for an unapplied edit
         self.address_checked = lib.Watch.now()
+        self.counts = collections.Counter()  # for the summary
 
     def note(self, text):
         self.timeline.append((lib.Watch.now(), text))
@@ -163,7 +165,11 @@ class Session:
             self.notes.diverged = self.edit[0]
         since_checked, self.address_checked = self.address_checked, lib.Watch.now()
         oracles.check_single_address(self.rig.watch, since_checked - SECOND // 10)
+        # The ledger is read later, so that it has the start of every instance that was heard.
+        arrivals = self.rig.outside.take_arrivals() if self.rig.has_outside else []
         seen = oracles.observe(self.ledger, self.rig.watch, since)
+        for arrival in arrivals:
+            self.ledger.record_arrival(arrival)
         for name, node in reversed(seen.nodes.items()):
             self.notes.owners[self.rig.resources[name].group] = node
         return seen
@@ -190,6 +196,9 @@ class Session:
             try:
                 oracles.check_service(self.notes, seen)
                 oracles.check_status(self.notes, seen, statuses)
+                if self.rig.has_outside:
+                    fresh = max(start, now - oracles.FRESH_US)
+                    oracles.check_heard(self.notes, self.ledger, self.rig.expected_channels, fresh)
                 also(seen, statuses)
             except Violation:
                 if now > start + SETTLE_LIMIT * SECOND:
@@ -244,7 +253,7 @@ class Session:
             entries += [
                 (float(at) * SECOND, f'        {text}')
                 for at, text in re.findall(r'^\[ *([\d.]+)\] (.*)', self.rig.journal(node), re.M)
-                if re.search(r'holdfast|\b(db|app|parts?|wants|wanted|job|dbus)\.', text)
+                if re.search(r'holdfast|\b(db|app|mail|parts?|wants|wanted|job|dbus)\.', text)
             ]
         entries.sort(key=lambda entry: entry[0])
         Path(directory).mkdir(parents=True, exist_ok=True)

@@ -10,12 +10,13 @@ import signal
 import types
 import typing
 
-from admin_oracles import CERTAIN, POSSIBLE, check_healthy
-from admin_rigs import HOSTS, MONITOR
+from admin_oracles import CERTAIN, POSSIBLE, Violation, check_healthy
+from admin_rigs import ADDED, ADDED_ADDRESS, HOSTS, MONITOR
 from machines import CONFIG
 
 WAIT = '--wait --timeout 15s'
 KEY = '/etc/holdfast/key'
+HANG_STOP = '/run/hang-stop'  # see tests/e2e/writer.c
 # Holdfast switches a fenced node on again. A power button that is pressed before that makes the
 # fence device look faulty.
 FENCE_PATIENCE = 5
@@ -139,6 +140,10 @@ def has_fencing(s, _):
     return s.rig.has_fencing
 
 
+def is_idle_and_isolated(s, _):
+    return s.rig.has_outside and not (s.notes.settings or s.notes.outage or s.edit)
+
+
 def groups_at_rest(s):
     """Returns the groups that Holdfast has no reason to stop or move."""
     notes = s.notes
@@ -176,6 +181,8 @@ def start_group(s, p):
 
 def resource_name(s, name):
     """Returns the resource's current name in the configuration."""
+    if name == ADDED.name:
+        return name
     return re.search(rf'name = "({name}-rx*)"', s.applied_config())[1]
 
 
@@ -336,7 +343,7 @@ def unstandby(s, _):
 def change_config(s, p):
     """Returns the configuration with a new comment, or with a new name for one resource."""
     text = s.applied_config()
-    if p.change == 'rename':
+    if p.change == 'rename' and p.resource != ADDED.name:
         name = resource_name(s, p.resource)
         return text.replace(f'"{name}"', f'"{name[:-1] if name[-1] == "x" else name + "x"}"')
     return re.sub(r'revision (\d+)', lambda match: f'revision {int(match[1]) + 1}', text)
@@ -388,6 +395,43 @@ def rotate_key(s, _):
             for node in s.rig.names:
                 s.shell(node, f'{script}; systemctl reload holdfast')
             s.settle()
+
+
+def has_added(s):
+    return ADDED.group in s.notes.groups
+
+
+def change_services(s, command):
+    with s.undisturbed([group for group in s.notes.groups if group != ADDED.group]):
+        if not s.holdfast(f'service {command} --yes'):
+            raise Violation('refused', f'"service {command}" has failed in a healthy cluster')
+        if command.startswith('remove'):
+            s.notes.groups.remove(ADDED.group)
+        else:
+            s.notes.groups.append(ADDED.group)
+
+
+@action(
+    'routine',
+    25,
+    lambda s, p: is_idle_and_isolated(s, p) and not has_added(s),
+    running=('no', 'yes'),
+    on=HOST,
+    via=HOST,
+)
+def add_service(s, p):
+    s.settle(lambda seen, statuses: check_healthy(statuses))
+    s.rig.resources[ADDED.name], s.notes.owners[ADDED.group] = ADDED, p.node
+    if p.running == 'yes':
+        s.shell(p.node, ADDED.command_by_hand('start'))
+    change_services(s, f'add {ADDED.name} --address {ADDED_ADDRESS}/24 --isolate')
+
+
+@action('routine', 12, lambda s, p: is_idle_and_isolated(s, p) and has_added(s), via=HOST)
+def remove_service(s, _):
+    s.settle(lambda seen, statuses: check_healthy(statuses))
+    change_services(s, f'remove {ADDED.name}')
+    s.expect([ADDED.name], None)
 
 
 # ---- System services ----
@@ -560,6 +604,10 @@ def crash_kernel(s, p):
 
 def pull_cables(s, p, links, is_symmetric):
     def plug():
+        # Packets that have passed the lease filter wait for up to 3 s for an ARP reply, which is a
+        # known limit of isolation. The flush makes the outage appear longer than that.
+        if s.rig.has_outside and s.rig.has_power(p.node) and not hasattr(p, 'arp_queue'):
+            s.rig.ip(p.node, 'neigh flush all')
         s.rig.set_cables(p.node, links, True)
         for node in s.rig.names:  # A node that has lost a fence race may have stayed off.
             s.power_on(node, FENCE_PATIENCE)
@@ -643,6 +691,133 @@ def hang_service(s, p):
     signal_service(s, p, 'STOP')
 
 
+# ---- Attacks on isolation ----
+
+
+def drop_frames(s, p, sides, links):
+    s.begin_outage(p.node, s.rig.drop_frames(p.node, sides, links), lambda: True)
+
+
+def lose_daemon(s, p):
+    """Kills the daemon, and keeps systemd from restarting it."""
+    directory = '/run/systemd/system/holdfast.service.d'
+    s.shell(
+        p.node,
+        f'mkdir -p {directory}; printf "[Service]\\nRestart=no\\n" >{directory}/soak.conf; '
+        'systemctl daemon-reload',
+    )
+    kill_daemon(s, p)
+    script = f'rm {directory}/soak.conf; systemctl daemon-reload; systemctl start holdfast'
+    s.begin_outage(p.node, lambda: s.shell(p.node, script), lambda: True)
+
+
+def restart_daemon(s, p):
+    kill_daemon(s, p)
+    s.begin_outage(p.node, lambda: s.power_on(p.node), lambda: False)
+
+
+def stop_daemon(s, p):
+    s.shell(p.node, 'systemctl stop --no-block holdfast')
+    script = 'systemctl start --no-block holdfast'
+    s.begin_outage(p.node, lambda: s.shell(p.node, script), lambda: True)
+
+
+def lose_clients(s, p):
+    """The node keeps its lease, so it stops its services while their data is still queued."""
+    pull_cables(s, p, (0,), False)
+    s.wait('the floating IP to move', lambda: s.observe().nodes.get('ip') not in (None, p.node))
+
+
+# These faults end the node's lease, so the other node must take over even if a stop hangs.
+LEASE_FAULTS = {
+    'power': cut_power,
+    'cables': unplug,
+    'heartbeats': cut_heartbeats,
+    'dead-ports': lambda s, p: drop_frames(s, p, ('iifname', 'oifname'), (0, 1)),
+    'inbound': lambda s, p: drop_frames(s, p, ('oifname',), (1,)),
+    'outbound': lambda s, p: drop_frames(s, p, ('iifname',), (0, 1)),
+    'hung-node': hang_node,
+    'hung-daemon': hang_daemon,
+    'lost-daemon': lose_daemon,
+}
+RANDOM_FAULTS = {**LEASE_FAULTS, 'killed-daemon': restart_daemon, 'stopped-daemon': stop_daemon}
+# A known limit, which only --replay injects; see README.md.
+FAULTS = {**RANDOM_FAULTS, 'client-cable': lose_clients}
+# For how many seconds a stop continues to hang after the repair. The rigs' stop_timeout is 8 s.
+STOP_OVERRUN = {'hangs': 0.7, 'times-out': 9}
+
+
+def start_command(s, p):
+    """Starts the step's `group move` or `config apply`, and lets it run for a moment."""
+    name, _, delay = p.during.partition('@')
+    command = f'holdfast group move {p.group} --wait --timeout 2s'
+    if name == 'apply':
+        change = types.SimpleNamespace(change='comment')
+        s.rig.path(s.console(), '/root/new.conf').write_text(change_config(s, change))
+        command = 'holdfast config apply --yes new.conf'
+    s.note(f'{s.console()}# {command} &')
+    process = s.rig.start_shell(s.console(), command)
+    s.pause(float(delay))
+    return process
+
+
+def end_hanging_stops(s, p):
+    s.pause(STOP_OVERRUN[p.stop])
+    s.note(f'ends the hanging stops on {p.node}')
+    if p.stop == 'hangs':
+        s.rig.path(p.node, HANG_STOP).unlink(missing_ok=True)
+    else:  # A failed stop needs an administrator, who resets the node.
+        s.rig.die(p.node)
+        s.power_on(p.node)
+
+
+def count_takeovers(s, before):
+    for name, old in before.items():
+        new = s.ledger.newest[name]
+        if new.node != old.node:
+            is_alive = old.last_write > new.started
+            s.counts['takeovers of a service' + ' that was still running' * is_alive] += 1
+
+
+@action(
+    'fault',
+    10,
+    is_idle_and_isolated,
+    fault=(*RANDOM_FAULTS, 'hung-daemon', 'heartbeats'),
+    on=('owner',) * 8 + ('peer', 'witness'),
+    stop=[None] * 16 + ['hangs'] * 7 + ['times-out'],
+    during=[None] * 10 + [f'{name}@{delay}' for name in ('move', 'apply') for delay in DELAYS],
+    via=HOST,
+    brief=(None,) * 12 + (0.2, 0.3, 0.4, 1.1),  # about when the lease or stall_timeout ends
+)
+def disrupt(s, p):
+    """Injects and repairs one fault, perhaps during a command and with stops that hang."""
+    before, stop = dict(s.ledger.newest), getattr(p, 'stop', None)
+    if stop:
+        s.rig.path(p.node, HANG_STOP).touch()
+    command = hasattr(p, 'during') and start_command(s, p)
+    s.note(f'injects {p.fault} on {p.node}')
+    FAULTS[p.fault](s, p)
+    if hasattr(p, 'brief'):
+        s.pause(float(p.brief))
+    elif p.fault in LEASE_FAULTS:
+        s.settle()
+    elif p.fault == 'stopped-daemon':
+        s.pause(2, lambda: not s.rig.find_daemon(p.node))
+    s.note(f'repairs {p.node}')
+    repair(s, p)
+    if stop:
+        end_hanging_stops(s, p)
+    if command:
+        s.wait('the command to end', lambda: command.poll() is not None)
+        s.note(f'    {command.communicate()[0].strip()}')
+    s.settle(lambda seen, statuses: check_healthy(statuses))
+    s.counts[f'faults: {p.fault}'] += 1
+    s.counts[f'faults with a stop that {stop}'] += bool(stop)
+    s.counts['faults during a command'] += bool(command)
+    count_takeovers(s, before)
+
+
 # ---- The end of a run ----
 
 
@@ -684,13 +859,15 @@ class Generator:
     more often.
     """
 
-    def __init__(self, seed, without=()):
+    def __init__(self, seed, without=(), only=()):
         self.random = random.Random(f'steps {seed}')
         self.weights = {
             name: entry.weight * self.random.choice(SCALES[entry.kind])
             for name, entry in ACTIONS.items()
         }
         self.weights.update(dict.fromkeys(without, 0))
+        if only:
+            self.weights = {name: ACTIONS[name].weight for name in only}
         self.group = None
         self.fault = None  # the last fault, until it has been repeated
 

@@ -12,6 +12,7 @@ import pytest
 import admin_oracles as oracles
 import lib
 from admin_oracles import CERTAIN, POSSIBLE, Ledger, Notes, Observation, Outage, Violation
+from admin_outside import Arrival
 from admin_rigs import RIGS, select_resources
 from admin_runs import RIG_CYCLE, choose_kinds, random_steps, shorten
 from admin_session import Session
@@ -89,6 +90,44 @@ def test_restart_is_an_interruption(ledger):
     feed(ledger, 'db n1 1 start', 'db n1 1 write', 'db n1 2 start', 'db n1 2 write')
     with violates('interrupted'):
         oracles.check_undisturbed(before, ledger.running(0))
+
+
+# ---- The outside of isolated services ----
+
+OLD, NEW = ('db', 'n1', 1), ('db', 'n2', 500000)
+
+
+@pytest.fixture
+def takeover(tmp_path):
+    """The ledger of an isolated service whose old instance is still running."""
+    ledger = Ledger(tmp_path / 'ledger', RESOURCES, has_outside=True)
+    feed(ledger, 'db n1 1 start', 'db n2 500000 start', 'db n2 500000 write', 'db n1 1 write')
+    return ledger
+
+
+@pytest.mark.parametrize('oracle, written', [('two-instances', 500000), ('late-data', 1000)])
+def test_old_instance_must_not_be_heard_after_the_takeover(takeover, oracle, written):
+    takeover.record_arrival(Arrival(500001, 'TCP database', NEW, 500000))
+    takeover.record_arrival(Arrival(499999, 'TCP database', OLD, 1000))
+    with violates(oracle):
+        takeover.record_arrival(Arrival(500001, 'TCP database', OLD, written))
+
+
+def test_isolation_does_not_excuse_two_writers_on_one_node(tmp_path):
+    ledger = Ledger(tmp_path / 'ledger', RESOURCES, has_outside=True)
+    with violates('two-writers'):
+        feed(ledger, 'db n1 1 start', 'db n1 2 start', 'db n1 1 write')
+
+
+def test_service_must_be_heard_on_every_channel(takeover):
+    def check():
+        oracles.check_heard(Notes(RESOURCES), takeover, lambda *_: {'TCP a', 'UDP a'}, 10)
+
+    takeover.record_arrival(Arrival(500001, 'TCP a', NEW, 500000))
+    with violates('not-served'):
+        check()
+    takeover.record_arrival(Arrival(500001, 'UDP a', NEW, 500000))
+    check()
 
 
 # ---- The floating IP ----
@@ -211,10 +250,11 @@ class DrySession(Session):
             names=[f'n{i + 1}' for i in range(rig_class.size)],
             resources=select_resources(kinds),
             has_fencing=rig_class.has_fencing,
+            has_outside=rig_class.has_outside,
             heartbeat_link=rig_class.heartbeat_link,
             has_power=lambda node: False,
         )
-        writer = types.SimpleNamespace(is_by_hand=False)
+        writer = types.SimpleNamespace(is_by_hand=False, node='n1')
         super().__init__(rig, mock.Mock(newest=dict.fromkeys(rig.resources, writer)))
         self.scripts = []
 
