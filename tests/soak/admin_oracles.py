@@ -33,6 +33,7 @@ class Instance:
     last_write: int = 0
     stopping: int = None
     has_exited: bool = False
+    successor: 'Instance' = None  # the first later instance on another node
     heard: dict = dataclasses.field(default_factory=dict)  # channel -> time of the last arrival
 
 
@@ -62,6 +63,9 @@ class Ledger:
             self.history.append((time, f'{key[0]} on {key[1]}: {event}'))
         if event.startswith('start'):
             self.instances[key] = self.newest[key[0]] = Instance(*key, event == 'start-by-hand')
+            for old in self.instances.values():
+                if old.service == key[0] and old.node != key[1] and not old.successor:
+                    old.successor = self.instances[key]
         instance = self.instances[key]
         if event == 'stopping':
             instance.stopping = time
@@ -82,17 +86,17 @@ class Ledger:
             )
 
     def record_arrival(self, arrival):
-        """Checks that the outside hears no instance after a newer one has started."""
+        """Checks that the outside hears no instance after another node has taken over."""
         instance = self.instances[arrival.instance]
         instance.heard[arrival.channel] = arrival.time
-        newest = self.newest[instance.service]
-        if newest is not instance and arrival.time > newest.started:
+        successor = instance.successor
+        if successor and arrival.time > successor.started:
             age = arrival.time - arrival.written
             raise Violation(
                 'late-data' if age > QUEUED_US else 'two-instances',
                 f'{instance.service} on {instance.node} was heard ({arrival.channel}) '
-                f'{(arrival.time - newest.started) // 1000} ms after it had started on '
-                f'{newest.node}; the record was {age // 1000} ms old',
+                f'{(arrival.time - successor.started) // 1000} ms after it had started on '
+                f'{successor.node}; the record was {age // 1000} ms old',
             )
 
     def check_stop_order(self, instance):

@@ -427,7 +427,7 @@ def add_service(s, p):
     change_services(s, f'add {ADDED.name} --address {ADDED_ADDRESS}/24 --isolate')
 
 
-@action('routine', 12, lambda s, p: is_idle_and_isolated(s, p) and has_added(s), via=HOST)
+@action('routine', 25, lambda s, p: is_idle_and_isolated(s, p) and has_added(s), via=HOST)
 def remove_service(s, _):
     s.settle(lambda seen, statuses: check_healthy(statuses))
     change_services(s, f'remove {ADDED.name}')

@@ -113,6 +113,15 @@ def test_old_instance_must_not_be_heard_after_the_takeover(takeover, oracle, wri
         takeover.record_arrival(Arrival(500001, 'TCP database', OLD, written))
 
 
+def test_late_data_counts_only_after_a_start_on_another_node(ledger):
+    late, starts = Arrival(500001, 'TCP database', OLD, 1000), ['db n1 1 start', 'db n1 2 start']
+    feed(ledger, *starts)
+    ledger.record_arrival(late)
+    feed(ledger, *starts, 'db n2 3 start', 'db n1 4 start')
+    with violates('late-data'):
+        ledger.record_arrival(late)
+
+
 def test_isolation_does_not_excuse_two_writers_on_one_node(tmp_path):
     ledger = Ledger(tmp_path / 'ledger', RESOURCES, has_outside=True)
     with violates('two-writers'):
