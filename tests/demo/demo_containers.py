@@ -80,15 +80,13 @@ agent = {{ socket = "{SOCKET}"; {self.agent} }};
 nodes = ( {{ name = "n1"; links = [ "10.0.0.1" ]; }},
           {{ name = "n2"; links = [ "10.0.0.2" ]; }},
           {{ name = "n3"; links = [ "10.0.0.3" ]; witness = true; }} );
-groups = ( {{ name = "web"; resources = (
-    {{ type = "fip"; name = "web-ip"; address = "{ADDRESS}/24"; }} ); }} );
 '''
         )
         shutil.copy(self.path('n1', '/etc/holdfast/key'), self.dir)  # for the API server
         for node in HOSTS:
-            self.write(node, '/etc/systemd/system/app.service', UNIT)
+            self.write(node, '/etc/systemd/system/web.service', UNIT)
             self.run(node, 'mkdir /srv/www; hostname >/srv/www/index.html; systemctl daemon-reload')
-        command = f'holdfast service add app --address {ADDRESS}/24 --check {self.url} --isolate'
+        command = f'holdfast service add web --address {ADDRESS}/24 --check {self.url} --isolate'
         print(f'n1# {command}\n{self.run("n1", f"{command} --yes")}', flush=True)
         owner = self.wait('the service to reply', self.serving)[0]
         self.wait_healthy()

@@ -121,7 +121,7 @@ def visit(mode, options=(), prefix=()):
 
 
 def check_break_and_repair(visitor):
-    assert re.search(r'(web|app)-check', visitor.run('holdfast status --detail'))
+    assert 'web-check' in visitor.run('holdfast status --detail')
     node = visitor.serving_node()
     assert visitor.printed('democtl break') == f'democtl break {node}'
     visitor.run(visitor.printed('democtl break'))
