@@ -99,16 +99,27 @@ static json_t *run_command(struct cli *cli, const char *const words[], FILE *err
 	return cli->failure == CLI_OK && text ? json_loads(text, 0, NULL) : NULL;
 }
 
-static json_t *apply_text(struct cli *cli, const char *text, const char *option, FILE *err)
+/*
+ * Without `warn`, the messages of `config apply` are printed only if it fails. It would warn that a
+ * removal reverts the last change.
+ */
+static json_t *apply_text(struct cli *cli, const char *text, const char *option, bool warn)
 {
 	_cleanup_close_ int fd = file_create_memfd("service", text, strlen(text));
+	FILE *err = warn ? NULL : cli_capture_open();
+	_cleanup_free_ char *messages = NULL;
+	json_t *result;
 	char path[32];
 
 	if (fd < 0)
 		cli_fail_exit(cli, CLI_FAILED, "Error", "%s", strerror(-fd));
 	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-	return run_command(cli, (const char *[]){"config", "apply", path, "--yes", option, NULL},
-			   err);
+	result = run_command(cli, (const char *[]){"config", "apply", path, "--yes", option, NULL},
+			     err ?: cli->err);
+	messages = err ? cli_capture_finish(err) : NULL;
+	if (!result && messages)
+		fputs(messages, cli->err);
+	return result;
 }
 
 static bool is_config_active(struct cli *cli, const char *expected)
@@ -121,17 +132,13 @@ static bool is_config_active(struct cli *cli, const char *expected)
 /* Has every node validate the plan, and refuses a plan that needs a cluster stop. */
 static void validate_plan(struct service *s)
 {
-	FILE *err = cli_capture_open();
-	const json_t *result = apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run",
-					  err ?: s->cli->err);
-	_cleanup_free_ char *messages = err ? cli_capture_finish(err) : NULL;
+	const json_t *result =
+		apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run", false);
 	const json_t *reason;
 
-	if (!result) {
-		fputs(messages ?: "", s->cli->err);
+	if (!result)
 		cli_fail_exit(s->cli, s->cli->failure ?: CLI_FAILED, "NotApplied",
 			      "the nodes did not accept the new configuration");
-	}
 	field_each (reason, result, "restart")
 		text_printf(s->cli->err, "  %s\n", json_string_value(reason));
 	if (json_array_size(field_get_array(result, "restart")))
@@ -141,12 +148,13 @@ static void validate_plan(struct service *s)
 			      "service guide");
 }
 
-static void apply_plan(struct service *s, const char *option)
+static void apply_plan(struct service *s, bool removes)
 {
 	if (!is_config_active(s->cli, s->old_text))
 		cli_fail_exit(s->cli, CLI_FAILED, "Conflict",
 			      "the configuration has changed meanwhile. Repeat this command");
-	if (!apply_text(s->cli, field_get_string(s->plan, "text"), option, s->cli->err))
+	if (!apply_text(s->cli, field_get_string(s->plan, "text"), removes ? "--stop-groups" : NULL,
+			!removes))
 		cli_fail_exit(s->cli, s->cli->failure ?: CLI_FAILED, "NotApplied",
 			      "the new configuration was not confirmed. Check: holdfast status");
 }
@@ -388,7 +396,7 @@ static _Noreturn void undo_addition(const struct service *s, const char *new_tex
 
 	text_printf(cli->err, "%s\nRemoving %s from the cluster again.\n", failure, s->unit);
 	if (!is_config_active(cli, new_text) ||
-	    !apply_text(cli, s->old_text, "--stop-groups", cli->err))
+	    !apply_text(cli, s->old_text, "--stop-groups", false))
 		cli_fail_exit(cli, CLI_FAILED, "UndoFailed",
 			      "%s did not start, and is still configured. To remove it: holdfast "
 			      "service remove %s",
@@ -447,7 +455,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	else if (s.joins_group && cli->interactive)
 		confirm_unless_yes(cli, args, "Add %s", s.unit);
 	since = get_last_event_number(cli);
-	apply_plan(&s, NULL);
+	apply_plan(&s, false);
 	new_text = config_fetch_text(cli, NULL);
 	node = wait_for_start(&s, since, timeout_us, failure);
 	if (!node)
@@ -485,7 +493,7 @@ enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
 	fflush(NULL);
 	if (!dry_run) {
 		confirm_unless_yes(cli, args, "Remove %s", s.unit);
-		apply_plan(&s, "--stop-groups");
+		apply_plan(&s, true);
 	}
 	if (cli->json)
 		return print_json_result(&s, !dry_run, NULL);

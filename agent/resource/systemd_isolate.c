@@ -77,6 +77,8 @@ static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
 	if (file_load(path, FILE_MAX, &old_text, &size, &mode) >= 0 && strcmp(old_text, text) == 0)
 		return 0;
 	n = file_write_atomic(path, text, (size_t)n, NULL);
+	if (n >= 0) /* systemd warns at each reload about a file that only root can read */
+		(void)chmod(path, 0644);
 	return n < 0 ? n : 1;
 }
 
