@@ -246,6 +246,12 @@ _must_check_ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path,
  */
 _must_check_ int hb_bpf_attach_unit_filter(const char *path, int cgroup_fd);
 /*
+ * Attaches the filter that is pinned at `path` to the outgoing traffic of a cgroup through a link,
+ * which no other program can detach. The link is pinned at `name`, and replaces an earlier one
+ * without a gap. It ends with the cgroup, or when its pin is removed. Returns 0 or -errno.
+ */
+_must_check_ int hb_bpf_link_unit_filter(const char *path, int cgroup_fd, const char *name);
+/*
  * Returns 1 if a filter that uses the same lease as the one pinned at `path` applies to this cgroup
  * in both directions, 0 if not, or -errno.
  */

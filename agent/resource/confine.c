@@ -68,6 +68,7 @@ static int check_once(char **argv, bool started_now, char ret[static PROC_TEXT_S
 	_cleanup_close_ int cgroup =
 		*argv[ARG_UNIT] ? isolation_open_unit_cgroup(argv[ARG_UNIT], &main_pid)
 				: cgroup_open_by_name(argv[ARG_RUN_DIRECTORY], argv[ARG_RESOURCE]);
+	char name[PATH_MAX];
 	int r;
 
 	if (cgroup == -ESRCH && !started_now)
@@ -79,7 +80,11 @@ static int check_once(char **argv, bool started_now, char ret[static PROC_TEXT_S
 		return r ?: FOOTPRINT_PRESENT;
 	r = *argv[ARG_FILTER] ? hb_bpf_is_cgroup_filtered(argv[ARG_FILTER], cgroup) : 0;
 	(void)snprintf(ret, PROC_TEXT_SIZE, "the lease filter is not attached to its cgroup");
-	return r < 0 ? r : r ? 0 : FOOTPRINT_PRESENT;
+	if (r <= 0)
+		return r ?: FOOTPRINT_PRESENT;
+	/* systemd owns its attachment, and may replace it while the unit runs without a lease. */
+	isolation_format_link_name(argv[ARG_FILTER], argv[ARG_RESOURCE], name);
+	return *argv[ARG_UNIT] ? hb_bpf_link_unit_filter(argv[ARG_FILTER], cgroup, name) : 0;
 }
 
 int confine_check_main(int argc, char **argv)

@@ -49,6 +49,14 @@ int isolation_open_unit_cgroup(const char *unit, pid_t *ret_main)
 	return cgroup[0] == '/' ? cgroup_open_by_path(cgroup) : -ENOENT;
 }
 
+void isolation_format_link_name(const char *filter, const char *resource, char ret[static PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "%s@%s", filter, resource);
+	for (char *c = strrchr(ret, '/'); c && *c; c++)
+		if (*c == '.') /* bpffs allows no dots in names */
+			*c = '+';
+}
+
 /* An error counts as "yes". */
 static bool may_hide_mounts(const char *unit)
 {

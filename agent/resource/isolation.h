@@ -51,4 +51,8 @@ bool isolation_find_leak(int cgroup, pid_t main_pid, char ret[static PROC_TEXT_S
  */
 bool isolation_predict_leak(const char *unit, char ret[static PROC_TEXT_SIZE]);
 
+/* Writes the path at which the link of a unit is pinned, next to the pin `filter`. */
+void isolation_format_link_name(const char *filter, const char *resource,
+				char ret[static PATH_MAX]);
+
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Driver for resources of type systemd. */
 #include "agent/resource/env.h"
+#include "agent/resource/isolation.h"
 #include "agent/resource/nfs.h"
 #include "agent/resource/systemd.h"
 #include "agent/resource/types.h"
@@ -201,7 +202,9 @@ static int probe_unit(const struct resource_command *cmd)
 /* A unit that is no longer an isolated resource must run without a lease when started by hand. */
 static void release_units(struct resources *resources, const struct config *next)
 {
-	const struct config *config = resources_get_context(resources)->config;
+	const struct resource_context *ctx = resources_get_context(resources);
+	const struct config *config = ctx->config;
+	char filter[PATH_MAX], link[PATH_MAX], errmsg[EVENT_TEXT_SIZE];
 
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
@@ -210,6 +213,13 @@ static void release_units(struct resources *resources, const struct config *next
 		if (r->type != &resource_systemd || !r->isolated)
 			continue;
 		k = find_resource_by_unit(next, get_unit(r));
+		if (k != UINT16_MAX && next->resources[k].isolated &&
+		    strcmp(next->resources[k].name, r->name) == 0)
+			continue;
+		if (ctx->get_lease_filter(filter, errmsg, ctx->userdata) >= 0) {
+			isolation_format_link_name(filter, r->name, link);
+			(void)unlink(link);
+		}
 		if (k == UINT16_MAX || !next->resources[k].isolated)
 			systemd_end_isolation(resources_get_driver_state(resources, r->type),
 					      get_unit(r));

@@ -376,7 +376,10 @@ static void on_recheck_done(uint32_t job, const struct proc_result *end, void *u
 		r->runs[i].recheck_job = 0;
 		(void)snprintf(text, sizeof text, "not isolated: %.80s", end->text);
 		if (has_found_item(end))
-			resources_post_lost(r, i, text);
+			r->ctx.post(&(struct core_event){.type = CORE_EVENT_RESOURCE_LOST,
+							 .resource_lost = {.resource = i,
+									   .text = text}},
+				    r->ctx.userdata);
 		else if (!proc_succeeded(end))
 			log_warning("cannot check the isolation of resource %s: %s",
 				    resources_config_at(r, i)->name, end->text);

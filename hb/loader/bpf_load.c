@@ -269,6 +269,19 @@ int hb_bpf_attach_unit_filter(const char *path, int cgroup_fd)
 	return 0;
 }
 
+int hb_bpf_link_unit_filter(const char *path, int cgroup_fd, const char *name)
+{
+	_cleanup_close_ int program = bpf_obj_get(path), link = -1;
+	char temporary[PATH_MAX + 1];
+
+	(void)snprintf(temporary, sizeof temporary, "%s~", name);
+	if (program < 0 ||
+	    (link = bpf_link_create(program, cgroup_fd, BPF_CGROUP_INET_EGRESS, NULL)) < 0)
+		return -errno;
+	(void)unlink(temporary);
+	return bpf_obj_pin(link, temporary) < 0 || rename(temporary, name) < 0 ? -errno : 0;
+}
+
 /*
  * Returns 1 if the lease filter is in effect on the cgroup in this direction, 0 if not, or -errno.
  * The filter is recognized by its state map, not by its program ID. A systemd unit that was started

@@ -610,6 +610,19 @@ static void check_group_priorities(const struct config *config, const struct gro
 			     "remove stickiness");
 }
 
+bool config_could_isolate_group(const struct config *config, uint16_t group)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->group == group && !r->fip && !resource_is_self_fencing(r) &&
+		    (r->everywhere ||
+		     !config_key_find(CONFIG_RESOURCE, r, "isolate_on_quorum_loss")))
+			return false;
+	}
+	return config->takeover == TAKEOVER_LEASE && config_isolation_counts(config, group);
+}
+
 static void check_isolation(const struct config *config, const struct resource_config *r,
 			    struct config_report *report)
 {

@@ -132,23 +132,10 @@ uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node
  * with an arbiter, where two nodes can hold a lease at once (rule A5). It is also insufficient for
  * groups that must stop when the site lease expires (rule Z3).
  */
-static bool does_isolation_count(const struct config *config, uint16_t group)
+bool config_isolation_counts(const struct config *config, uint16_t group)
 {
 	return config->kernel_support != KERNEL_SUPPORT_OFF && !config_has_arbiter(config) &&
 	       !config_group_needs_site_lease(config, group);
-}
-
-bool config_could_isolate_group(const struct config *config, uint16_t group)
-{
-	for (uint16_t i = 0; i < config->n_resources; i++) {
-		const struct resource_config *r = &config->resources[i];
-
-		if (r->group == group && !r->fip && !resource_is_self_fencing(r) &&
-		    (r->everywhere ||
-		     !config_key_find(CONFIG_RESOURCE, r, "isolate_on_quorum_loss")))
-			return false;
-	}
-	return config->takeover == TAKEOVER_LEASE && does_isolation_count(config, group);
 }
 
 /*
@@ -166,7 +153,7 @@ static struct config_unenforced find_resources_needing_watchdog(const struct con
 		const struct resource_config *resource = &config->resources[i];
 
 		if (resource->group != group || resource_is_self_fencing(resource) ||
-		    (resource->isolated && does_isolation_count(config, group)))
+		    (resource->isolated && config_isolation_counts(config, group)))
 			continue;
 		if (!resource->fip)
 			found.programs = true;

@@ -102,6 +102,7 @@ def test_add_isolate_and_remove(c):
     assert result['failover_us'] < 600000 and 'text' not in result
     assert c.main_pid('n2') not in (0, before)
     c.expect_answer('10.0.0.100:8080', 'n2')
+    c.run('n2', 'ls /sys/fs/bpf/*@app-service')
     c.refuses(f'{ADD} --isolate', 'already resource app')
 
     daemon = int(c.run('n2', 'systemctl show --value -p MainPID holdfast'))
@@ -115,6 +116,7 @@ def test_add_isolate_and_remove(c):
     c.run('n2', 'holdfast service remove app --yes')
     for node in 'n1', 'n2':
         c.wait_for(node, 'test -z "$(systemctl show --value -p IPEgressFilterPath app)"')
+        c.run(node, '! ls /sys/fs/bpf/*@*')
         assert not c.main_pid(node)
     assert [g['name'] for g in c.status('n1')['groups']] == ['other']
     assert not c.status('n1')['monitors']

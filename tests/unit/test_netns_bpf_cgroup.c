@@ -174,6 +174,28 @@ KERNEL_TEST(write_without_lease_is_never_delivered)
 	(void)close(listener);
 }
 
+KERNEL_TEST(link_outlasts_the_attachment_of_systemd)
+{
+	int unit_fd, program;
+
+	renew_cgroup();
+	assert_int_equal(hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error), 0);
+	attach_to_unit(BPF_CGROUP_INET_INGRESS);
+	attach_to_unit(BPF_CGROUP_INET_EGRESS);
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(
+			hb_bpf_link_unit_filter(unit.program, unit.cgroup, in_scratch("link")), 0);
+	program = bpf_obj_get(unit.program);
+	assert_int_equal(bpf_prog_detach2(program, unit.cgroup, BPF_CGROUP_INET_INGRESS), 0);
+	assert_int_equal(bpf_prog_detach2(program, unit.cgroup, BPF_CGROUP_INET_EGRESS), 0);
+	unit_fd = open_unit_socket();
+	assert_false(packet_arrives(unit_fd, k->peer[1][0], "10.0.0.2", KW_PORT, 50));
+	set_lease_duration(k, 2, LONG_US);
+	check_traffic(k, unit_fd, true);
+	(void)close(unit_fd);
+	(void)close(program);
+}
+
 /* The next daemon loads new programs but keeps the maps, so the unit's filter stays valid. */
 KERNEL_TEST(filter_survives_agent_restart)
 {
