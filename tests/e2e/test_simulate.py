@@ -32,7 +32,14 @@ def make_three_node_cluster():
     return c
 
 
-def stable_placement(c, node):
+def awaits_start(group):
+    """Whether the group is between two owners. In these clusters, every group can run on some node
+    at all times, because each has two nodes or more and only one node is stopped at a time.
+    """
+    return group['target_state'] == 'online' and group['status'] == 'Offline'
+
+
+def stable_placement(c):
     """Returns the node of each group, or None while a change is pending or the nodes disagree."""
     reported = []
     for n in c.names:
@@ -40,6 +47,8 @@ def stable_placement(c, node):
         if not s or any('Pending' in o['status'] for o in s['groups'] + s['nodes']):
             return None
         if s['quorate']:
+            if any(map(awaits_start, s['groups'])):
+                return None
             reported.append({g['name']: g['current'] for g in s['groups']})
     return reported[0] if reported and all(t == reported[0] for t in reported) else None
 
@@ -68,7 +77,7 @@ def check_random_commands(c, orders, seed):
     """
     rng, prediction_count = random.Random(seed), 0
     for i in range(orders):
-        c.wait('all to be at rest', lambda: stable_placement(c, 'n1'))
+        c.wait('all to be at rest', lambda: stable_placement(c))
         member = next(n for n in c.names if (c.status(n) or {}).get('quorate'))
         option, value, command = choose_command(rng, c, c.status(member))
         predicted = None
@@ -77,7 +86,7 @@ def check_random_commands(c, orders, seed):
             predicted = {g['name']: g['after'] for g in reported['groups']}
             prediction_count += 1
         done = c.cli(member, *command, '--wait', check=False)
-        actual = c.wait('all to be at rest', lambda: stable_placement(c, 'n1'))
+        actual = c.wait('all to be at rest', lambda: stable_placement(c))
         check(
             predicted is None or predicted == actual,
             f'order {i} of SEED={seed}, {" ".join(command)}: foretold {predicted}, but {actual} '
@@ -106,3 +115,19 @@ def test_predictions_match_commands():
     seed = int(os.environ.get('SEED') or 1)
     count = int(os.environ.get('ORDERS') or 2 * DEFAULT_COMMAND_COUNT)
     report(f'{check_both_clusters(count // 2, seed)} commands had the predicted effect')
+
+
+def test_group_starts_after_its_node_has_left():
+    """A node whose group stops slowly leaves before the group is assigned again. Its peer must then
+    claim the address (A6), and the group is offline for that time, with nothing pending.
+    """
+    c = test_arbiter.Pair()
+    c.groups = f'''( {{ name = "db"; nodes = [ "n2", "n1" ]; accept_split_brain_risk = true;
+  resources = ( {{ type = "fip"; name = "ip"; address = "{VIP}/24"; }},
+    {{ type = "exec"; name = "slow"; start = [ "/bin/true" ]; stop = [ "/bin/sleep", "0.3" ]; }} );
+}} )'''
+    with c.up():
+        c.wait_group('n1', 'db', current=['n2'])
+        c.cli('n1', 'node', 'stop', 'n2', '--yes')
+        placement = c.wait('all to be at rest', lambda: stable_placement(c))
+        check(placement == {'db': 'n1'}, f'the cluster came to rest with {placement}')
