@@ -21,6 +21,8 @@ struct setting_change {
 	json_t *previous[NODES_MAX];
 	json_t *restarted; /* Names of the restarted nodes, in order. */
 	uint64_t timeout_us;
+	/* Whether the command may continue if a server is down, and whether one is (U54). */
+	bool may_be_down, is_down;
 };
 
 static json_t *parse_settings(struct cli *cli, const struct cli_args *args, bool reset)
@@ -58,8 +60,9 @@ static const json_t *choose_database(struct cli *cli, const json_t *status, cons
 static json_t *run_settings_step(struct setting_change *change, size_t node, const char *step)
 {
 	return postgres_run_step(&change->command, node, step,
-				 json_pack("{s:O, s:b, s:b}", "settings", change->settings,
-					   "verify", true, "primary", node == 0));
+				 json_pack("{s:O, s:b, s:b, s:b}", "settings", change->settings,
+					   "verify", !change->is_down, "primary", node == 0,
+					   "may_be_down", change->may_be_down));
 }
 
 /* Validates the settings on all nodes. Returns true if any of the settings needs a restart. */
@@ -71,6 +74,7 @@ static bool check_all_nodes(struct setting_change *change)
 		const json_t *output = run_settings_step(change, n, "check-settings");
 
 		change->previous[n] = json_object_get(output, "previous");
+		change->is_down |= field_get_bool(output, "down");
 		restart |= json_array_size(field_get_array(output, "need_restart")) > 0;
 	}
 	if (postgres_count_problems(&change->command))
@@ -85,6 +89,9 @@ static void revert_and_exit_on_problem(struct setting_change *change)
 
 	if (!problems)
 		return;
+	if (change->is_down) /* The previous values of a server that is down are unknown. */
+		postgres_fail_exit(command, "Incomplete",
+				   "not all nodes have stored the change. Repeat this command");
 	for (size_t n = 0; n < command->n_nodes; n++)
 		(void)postgres_run_step(command, n, "write-settings",
 					json_pack("{s:O?}", "settings", change->previous[n]));
@@ -188,16 +195,14 @@ static enum cli_exit change_settings(struct cli *cli, const struct cli_args *arg
 	bool restart, deferred;
 
 	*command = postgres_begin_command(cli, field_get_string(database, "name"), status);
-	if (!*primary)
-		cli_fail_exit(cli, CLI_FAILED, "NoPrimary",
-			      "database %s has no primary. For the reason: holdfast status",
-			      command->name);
-	postgres_add_node(command, primary);
+	change.may_be_down = reset || !*primary || field_equals(database, "status", "Error");
+	if (*primary)
+		postgres_add_node(command, primary);
 	field_each (replica, database, "replicas")
 		if (!field_equals(replica, "node", primary))
 			postgres_add_node(command, field_get_string(replica, "node"));
 	restart = check_all_nodes(&change);
-	deferred = restart && cli_has_option(args, "no-restart");
+	deferred = change.is_down || !*primary || (restart && cli_has_option(args, "no-restart"));
 	if (restart && !deferred)
 		confirm_unless_yes(cli, args,
 				   "Restart the standbys of %s, and then its primary on %s",
@@ -215,8 +220,12 @@ static enum cli_exit change_settings(struct cli *cli, const struct cli_args *arg
 						change.restarted, "restart_deferred", deferred));
 	text_printf(cli->out, "database %s: the change is %s on all %zu nodes%s\n", command->name,
 		    deferred ? "stored" : "in effect", command->n_nodes,
-		    deferred ? ". To restart the servers, repeat this command without --no-restart"
-			     : "");
+		    change.is_down || !*primary
+			    ? ". To make sure that it is in effect, repeat this command when all "
+			      "servers run"
+		    : deferred
+			    ? ". To restart the servers, repeat this command without --no-restart"
+			    : "");
 	return CLI_OK;
 }
 

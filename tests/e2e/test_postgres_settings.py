@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests `holdfast postgres set` and the warnings about settings (docs/design/postgres-admin.md)."""
 import json
+import signal
 import time
 from pathlib import Path
 
@@ -71,6 +72,7 @@ def test_postgres_set_rejects_or_reverts(use_cluster):
         ('synchronous_standby_names=', 'managed by Holdfast'),
         ('synchronous_commit=local', 'Holdfast needs on'),
         ('ssl=off', 'needs TLS'),
+        ('ssl_cert_file=missing', 'n2: PostgreSQL would not start'),
         ('a b=1', 'not the name of a setting'),
         ('session_preload_libraries=not_installed', 'reverted on all nodes'),
         ('unix_socket_directories=/nonexistent', 'reverted on all nodes'),
@@ -79,6 +81,23 @@ def test_postgres_set_rejects_or_reverts(use_cluster):
         assert failed.returncode == 1 and words in failed.stderr, failed.stderr
         assert (read_auto_conf(c), c.postmaster('n1')) == before
     assert c.settle() == 'n1' and show(c, 'work_mem') == {'5MB'}
+    c.check_rows('in the end')
+
+
+@pytest.mark.slow
+def test_postgres_reset_repairs_servers_that_do_not_start(use_cluster):
+    c = use_cluster(pair())
+    for nodes in (['n2'], c.PAIR):
+        for node in nodes:
+            c.ask("ALTER SYSTEM SET ssl_cert_file = 'missing'", node)
+            c.wait_status_reason('n3', f'on {node}: ssl_cert_file does not exist')
+        for node in nodes:
+            c.send(node, 'postgres', signal.SIGKILL)
+        c.wait_status_reason('n3', 'PostgreSQL exited')
+        assert c.holdfast('n3', 'postgres', 'reset', 'work_mem', check=False).returncode == 1
+        assert 'is stored on all' in c.holdfast('n3', 'postgres', 'reset', 'ssl_cert_file').stdout
+        c.settle()
+        wait_no_warnings(c)
     c.check_rows('in the end')
 
 

@@ -61,6 +61,10 @@ static const char durability_query[] =
 static const char restart_query[] =
 	"SELECT format('pg_hba.conf has an error in line %s, so PostgreSQL cannot restart', "
 	"line_number) FROM pg_hba_file_rules WHERE error IS NOT NULL AND type IS NULL UNION ALL "
+	"SELECT format('%s does not exist, so PostgreSQL cannot restart', lower(name)) "
+	"FROM pg_file_settings WHERE applied AND name ~* '^ssl_(cert|key|ca)_file$' "
+	"AND setting <> '' AND current_setting('ssl') = 'on' "
+	"AND (pg_stat_file(setting, true)).size IS NULL UNION ALL "
 	"SELECT format('%s is not in effect until a restart. Use: holdfast postgres set', name) "
 	"FROM pg_settings WHERE pending_restart AND source <> 'command line' "
 	"UNION ALL SELECT format('%s stays at %s although %s is configured. Use: holdfast "

@@ -225,6 +225,15 @@ static char *append_operational_settings(const char *base, const struct pg_insta
 	return fclose(out) == 0 ? TAKE_PTR(text) : NULL;
 }
 
+void pg_server_format_tls_settings(const struct pg_instance *instance,
+				   char ret[static TLS_SETTINGS_SIZE])
+{
+	(void)snprintf(
+		ret, TLS_SETTINGS_SIZE,
+		"ssl = on\nssl_cert_file = '%s/server.crt'\nssl_key_file = '%s/server.key'\n",
+		instance->runtime_dir, instance->runtime_dir);
+}
+
 /*
  * Builds the generated postgresql.conf, which includes the administrator's file in the middle. The
  * administrator can override the settings before the include, but not the settings after it.
@@ -236,14 +245,11 @@ static char *build_postgresql_conf(const struct pg_server *server,
 {
 	char admin_config[PATH_MAX], names[STANDBY_NAMES_SIZE], source[PATH_MAX] = "", *text;
 	enum pgdata_state state = instance->data.record.state;
-	char ssl[PATH_MAX + 128] = "";
+	char ssl[TLS_SETTINGS_SIZE] = "";
 
 	find_included_config_file(instance, admin_config);
 	if (server->own_certificate)
-		(void)snprintf(ssl, sizeof ssl,
-			       "ssl = on\nssl_cert_file = '%s/server.crt'\n"
-			       "ssl_key_file = '%s/server.key'\n",
-			       instance->runtime_dir, instance->runtime_dir);
+		pg_server_format_tls_settings(instance, ssl);
 	pg_server_format_standby_names(directive, settings->rule, names);
 	if (settings->source)
 		pg_server_format_conninfo(instance, settings->source, source, sizeof source);
@@ -398,9 +404,9 @@ bool pg_server_is_config_valid(const struct pg_instance *instance, const char *f
  * A self-signed certificate is enough, because peers authenticate by SCRAM with channel binding and
  * do not verify it.
  */
-int pg_server_ensure_certificate(struct pg_server *server, const struct pg_instance *instance)
+int pg_server_create_certificate(const struct pg_instance *instance)
 {
-	char ssl[PATH_MAX], key[PATH_MAX], certificate[PATH_MAX];
+	char printed[PATH_MAX], key[PATH_MAX], certificate[PATH_MAX];
 	const char *const argv[] = {"openssl",
 				    "req",
 				    "-x509",
@@ -418,19 +424,26 @@ int pg_server_ensure_certificate(struct pg_server *server, const struct pg_insta
 				    "-out",
 				    certificate,
 				    NULL};
-	struct proc_output output = {.data = ssl, .size = sizeof ssl};
+	struct proc_output output = {.data = printed, .size = sizeof printed};
 
-	pg_server_query_setting(instance, "ssl", ssl);
-	server->own_certificate = strcmp(ssl, "off") == 0;
 	(void)snprintf(key, sizeof key, "%s/server.key", instance->runtime_dir);
 	(void)snprintf(certificate, sizeof certificate, "%s/server.crt", instance->runtime_dir);
-	if (!server->own_certificate || access(certificate, F_OK) == 0)
+	if (access(certificate, F_OK) == 0)
 		return 0;
 	return proc_run_command(&(struct proc_program){.argv = (char **)(uintptr_t)argv,
 						       .timeout_us = HELPER_TIMEOUT_US},
 				&output) == 0
 		       ? 0
 		       : -ENOPKG;
+}
+
+int pg_server_ensure_certificate(struct pg_server *server, const struct pg_instance *instance)
+{
+	char ssl[PATH_MAX];
+
+	pg_server_query_setting(instance, "ssl", ssl);
+	server->own_certificate = strcmp(ssl, "off") == 0;
+	return server->own_certificate ? pg_server_create_certificate(instance) : 0;
 }
 
 /*

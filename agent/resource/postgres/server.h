@@ -120,6 +120,12 @@ char *pg_server_replace_hba_block(const char *text, const char *lines);
 /* Removes the lines that Holdfast added to pg_hba.conf. Returns false if there are none. */
 bool pg_server_remove_hba_block(char *text);
 
+/* Creates a certificate in the runtime directory, unless it exists. Returns 0 or -errno. */
+_must_check_ int pg_server_create_certificate(const struct pg_instance *instance);
+/* Formats the lines of postgresql.conf that enable TLS with that certificate. */
+#define TLS_SETTINGS_SIZE (PATH_MAX + 128)
+void pg_server_format_tls_settings(const struct pg_instance *instance,
+				   char ret[static TLS_SETTINGS_SIZE]);
 /*
  * Called before a start: creates a certificate unless the administrator has set up TLS. Returns 0
  * or -errno.

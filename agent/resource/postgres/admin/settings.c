@@ -193,17 +193,29 @@ static void check_existing_slots(struct pg_step *step, const struct step_config 
 				 value);
 }
 
-/*
- * Checks that postgresql.auto.conf does not set `ssl = off`. Replication needs TLS, and the
- * supervisor can override that setting only in postgresql.conf.
- */
-static void check_ssl_setting(struct pg_step *step, struct step_config config)
+static bool is_tls_off(const struct step_config *config)
 {
 	char *value;
 
-	config.file = step_format("%s/.ssl.conf", config.directory);
-	if (step_write_file(step, config.file, "ssl = on\n") &&
-	    step_read_setting(&config, "ssl", &value) && strcmp(value, "on") != 0)
+	return step_read_setting(config, "ssl", &value) && strcmp(value, "off") == 0;
+}
+
+/*
+ * If TLS is off, adds Holdfast's certificate to the trial as the supervisor would add it. The
+ * settings in postgresql.auto.conf override those lines.
+ */
+static void add_tls_settings(struct pg_step *step, struct step_config *config)
+{
+	char *file = step_format("%s/.tls.conf", config->directory), lines[TLS_SETTINGS_SIZE];
+
+	if (!is_tls_off(config))
+		return;
+	pg_server_format_tls_settings(&step->instance, lines);
+	if (pg_server_create_certificate(&step->instance) < 0)
+		step_add_problem(step, "cannot create a certificate with openssl");
+	else if (step_write_file(step, file, step_format("include '%s'\n%s", config->file, lines)))
+		config->file = file;
+	if (config->file == file && is_tls_off(config))
 		step_add_problem(step,
 				 "replication needs TLS, so " AUTO_CONF " must not set ssl = off");
 }
@@ -226,11 +238,11 @@ void step_try_settings(struct pg_step *step, json_t *changes)
 				 strerror(errno));
 	} else if (write_edited_file(step, step_get_data_path(step, AUTO_CONF),
 				     step_format("%s/" AUTO_CONF, directory), changes)) {
+		add_tls_settings(step, &config);
 		if (!step_read_setting(&config, "shared_memory_size", &error))
 			step_add_problem(step, "PostgreSQL would not start: %s", error);
 		check_replication_settings(step, &config);
 		check_existing_slots(step, &config);
-		check_ssl_setting(step, config);
 	}
 	if (directory)
 		(void)nftw(directory, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
@@ -251,14 +263,31 @@ static bool check_setting_names(struct pg_step *step, json_t *changes)
 	return !json_array_size(field_get_array(step->output, "problems"));
 }
 
+static bool accepts_connections(const struct pg_step *step)
+{
+	PGconn *conn = step_try_connect(step, "postgres");
+	bool connected = PQstatus(conn) == CONNECTION_OK;
+
+	PQfinish(conn);
+	return connected;
+}
+
 void step_check_settings(struct pg_step *step)
 {
 	json_t *changes = json_object_get(step->input, "settings"), *previous = json_object(),
 	       *value;
-	PGconn *conn = check_setting_names(step, changes) ? step_connect(step) : NULL;
 	const char *name;
+	PGconn *conn;
 
 	step_set_output(step, "previous", previous);
+	if (!check_setting_names(step, changes))
+		return;
+	if (field_get_bool(step->input, "may_be_down") && !accepts_connections(step)) {
+		step_set_output(step, "down", json_true());
+		step_try_settings(step, changes);
+		return;
+	}
+	conn = step_connect(step);
 	if (!conn)
 		return;
 	step_try_settings(step, changes);
