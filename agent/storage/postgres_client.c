@@ -22,11 +22,10 @@
  */
 struct directive_state {
 	uint32_t chosen, change, number;
-	node_mask members, in_record, unusable;
+	node_mask members, in_record, unusable, out_of_service, lacks_space;
 	uint8_t peer;
 	uint8_t working_links; /* the working links to `peer`, one bit per link */
-	bool follow, stale, maybe_stale, recorded, stays_online;
-	uint8_t padding[1];
+	bool follow, stale, maybe_stale, recorded, stays_online, in_maintenance;
 };
 
 struct pg_replica {
@@ -253,19 +252,22 @@ static int on_supervisor_message(sd_event_source *, int, uint32_t, void *userdat
 
 /* ---- to the supervisor ---- */
 
-static node_mask find_unusable_replicas(const struct core_volume_info *info, node_mask nodes)
+static void classify_peers(const struct core_volume_info *info, node_mask peers,
+			   struct directive_state *ret)
 {
-	node_mask unusable = 0;
 	unsigned int n;
 
-	node_mask_for_each (n, nodes) {
+	ret->in_record = info->desired.up_to_date;
+	ret->out_of_service = info->out_of_service & peers;
+	node_mask_for_each (n, peers) {
 		uint8_t state = info->on[n].replica_state;
 
 		if (info->on[n].database.diverged ||
 		    (state != REPLICA_UNKNOWN && state != REPLICA_CONSISTENT))
-			unusable |= node_bit(n);
+			ret->unusable |= node_bit(n);
+		if (info->on[n].database.lacks_space)
+			ret->lacks_space |= node_bit(n);
 	}
-	return unusable;
 }
 
 static struct directive_state compute_directive_state(const struct pg_replica *replica,
@@ -279,21 +281,23 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 	struct core_volume_info info;
 	struct core_self_info self;
 	struct core_group_info group;
+	struct core_peer_info node;
 	const struct request_id *by = &info.desired.request;
 
 	core_get_self_info(ctx->core, now, &self);
+	core_get_peer_info(ctx->core, ctx->self, now, &node);
 	core_get_volume_info(ctx->core, config_database_volume_index(ctx->config, database), &info);
 	core_get_group_info(ctx->core, ctx->config->resources[database->resource].group, now,
 			    &group);
 	state.stays_online = group.desired.target_state == TARGET_ONLINE;
+	state.in_maintenance = group.in_maintenance || node.maintenance;
 	state.number = info.directive.number;
 	state.peer = node_mask_has(peers, info.desired.last_owner)
 			     ? info.desired.last_owner
 			     : (uint8_t)node_mask_first(peers);
 	state.follow = node_mask_has(info.directive.may_connect, state.peer);
 	state.members = self.view.epoch ? self.view.members & peers : peers;
-	state.in_record = info.desired.up_to_date;
-	state.unusable = find_unusable_replicas(&info, peers);
+	classify_peers(&info, peers, &state);
 	/*
 	 * The cluster's record of the in-sync replicas is not confirmed for the current view. Allow
 	 * at most an existing stream to continue, and no replica to be overwritten.
@@ -350,6 +354,8 @@ static void fill_peer_list(const struct daemon_context *ctx, const struct databa
 		peer->member = node_mask_has(state->members, n);
 		peer->in_record = node_mask_has(state->in_record, n);
 		peer->unusable = node_mask_has(state->unusable, n);
+		peer->out_of_service = node_mask_has(state->out_of_service, n);
+		peer->lacks_space = node_mask_has(state->lacks_space, n);
 	}
 }
 
@@ -365,6 +371,7 @@ static void send_directive(struct pg_replica *replica, const struct database_con
 		.peer_is_member = node_mask_has(state->members, other),
 		.follow = state->follow,
 		.stays_online = state->stays_online,
+		.in_maintenance = state->in_maintenance,
 		.stale = state->stale,
 		.chosen = state->chosen,
 		.newest_unknown = state->maybe_stale,

@@ -38,7 +38,9 @@ struct postgres_peer {
 	bool member;				     /* The node is a member of the cluster. */
 	/* The cluster's record lists this peer's replica as in sync. */
 	bool in_record;
-	bool unusable; /* The peer's replica must be repaired before it can stream. */
+	bool unusable;	     /* The peer's replica must be repaired before it can stream. */
+	bool out_of_service; /* The node is in standby or maintenance mode, and takes no groups. */
+	bool lacks_space;    /* as in struct database_observed */
 };
 
 /*
@@ -51,6 +53,7 @@ struct postgres_directive {
 	uint8_t n_peers;
 	bool stays_online;    /* The group should run, so another primary will follow a demotion. */
 	bool strict;	      /* Commits always need a standby. */
+	bool in_maintenance;  /* Maintenance mode applies, so a stalled server is not killed. */
 	char peer[NAME_SIZE]; /* the peer to follow, if `follow` is set; otherwise any peer */
 	/* The addresses of the peer, best first, and of this node. Unused entries are "". */
 	char peer_addresses[LINKS_MAX][INET6_ADDRSTRLEN],
@@ -96,7 +99,8 @@ enum postgres_warning {
 	PG_WARNING_HBA,	       /* pg_hba.conf differs between the nodes */
 	PG_WARNING_DURABILITY, /* a setting weakens durability */
 	PG_WARNING_RESTART,    /* a setting waits for a restart */
-	PG_WARNING_STALL,      /* the primary or its disk does not respond */
+	PG_WARNING_STALL,      /* the server or its disk does not work */
+	PG_WARNING_SPACE,      /* a disk is nearly full */
 	PG_WARNING_COUNT_
 };
 

@@ -319,6 +319,28 @@ def test_quorum_commit_and_read_only_address(use_cluster):
 
 
 @pytest.mark.slow
+def test_commits_do_not_rely_on_a_node_in_standby(use_cluster):
+    """n2 cannot take over, so commits must wait for n3, however much it lags (U38)."""
+    c = use_cluster(replicas(3))
+    c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1h";')
+    c.cli('n1', 'node', 'standby', 'n2', '--wait')
+    wait_commit_rule(c, 1, ['n3'])
+    assert c.wait_pair() == 'n1'
+    c.power_off('n3')
+    wait_commit_rule(c, 1, ['n2'])
+    c.boot('n3')
+    wait_commit_rule(c, 1, ['n3'])
+    c.wait_pair()
+    write_rows(c)
+    c.power_off('n1')
+    c.wait_written(['n3'])
+    c.check_rows('after the failover')
+    c.boot('n1')
+    c.cli('n3', 'node', 'unstandby', 'n2')
+    wait_commit_rule(c, 1, ['n1', 'n2'])
+
+
+@pytest.mark.slow
 def test_four_standbys_survive_two_failures(use_cluster):
     c = use_cluster(replicas(5))
     for node in ('n1', 'n2'):
@@ -352,7 +374,7 @@ def test_strict_primary_without_standby_survives_a_stall(use_cluster):
     c.power_off('n2')
     postmaster = c.postmaster('n1')
     os.kill(postmaster, signal.SIGSTOP)
-    c.wait('a warning', lambda: 'not responding to new' in c.cli('n1', 'events').stdout)
+    c.wait('a warning', lambda: 'process is suspended' in c.cli('n1', 'events').stdout)
     os.kill(postmaster, signal.SIGCONT)
     assert c.ask('SELECT 1') == ['1'] and c.postmaster('n1') == postmaster
 

@@ -23,6 +23,7 @@ import pytest
 import ledger
 from lib import BIN, VIP, Failure, check, report, sh
 from postgres_cluster import Databases
+from test_postgres_hangs import suspend, wait_killed
 from test_postgres_operations import make_directory, program, run_as_postgres, wait_archived
 from test_postgres_replication import crash_server, write_rows
 
@@ -170,6 +171,21 @@ def fault_daemon_hangs(c, node):
 
 def fault_server_killed(c, node):
     os.kill(c.postmaster(node), signal.SIGKILL)
+    yield
+
+
+def fault_server_hangs(c, node):
+    yield from hang_until_killed(c, node, 'postmaster')
+
+
+def fault_process_hangs(c, node):
+    is_standby = c.ask('SELECT pg_is_in_recovery()', node) == ['t']
+    processes = ['checkpointer', *(['startup', 'walreceiver'] if is_standby else [])]
+    yield from hang_until_killed(c, node, c.random.choice(processes))
+
+
+def hang_until_killed(c, node, process):
+    wait_killed(c, node, suspend(c, node, process))
     yield
 
 

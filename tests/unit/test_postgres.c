@@ -66,7 +66,11 @@ TEST(replica_that_went_back_in_time)
 				       .probe = {.at_end = true, .local_lsn = 151}};
 
 	assert_int_equal(pg_job_choose_sync_action(&c), SYNC_REFUSE);
+	c.stuck = true;
+	assert_int_equal(pg_job_choose_sync_action(&c), SYNC_REFUSE);
 	c.probe.local_lsn = 149;
+	assert_int_equal(pg_job_choose_sync_action(&c), SYNC_BASEBACKUP);
+	c.stuck = false;
 	assert_int_equal(pg_job_choose_sync_action(&c), SYNC_STREAM);
 	c.was_only_standby = false;
 	c.was_primary = true;

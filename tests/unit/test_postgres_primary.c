@@ -18,7 +18,7 @@ struct model {
 	 * too.
 	 */
 	uint64_t lsn, acknowledged, standby_lsn[STANDBYS_MAX];
-	unsigned int streaming, members;
+	unsigned int streaming, members, out_of_service;
 	struct commit_rule rule;
 	bool commits_wait;
 	struct primary_input query_result, seen;
@@ -75,6 +75,7 @@ static void step_server(struct model *w)
 					: 0;
 		w->members ^=
 			w->faults && !random_below(w, w->members >> i & 1 ? 60 : 10) ? 1U << i : 0;
+		w->out_of_service ^= w->faults && !random_below(w, 60) ? 1U << i : 0;
 		break;
 	case 4:
 		probe_server(w);
@@ -102,6 +103,7 @@ static void step_supervisor(struct model *w)
 	if (w->p.has_report && w->stored_change == w->change && !random_below(w, 5))
 		primary_set_recorded(&w->p);
 	w->seen.members = w->members;
+	w->seen.out_of_service = w->out_of_service;
 	primary_update_sync_state(&w->p, &w->seen);
 	if (primary_needs_sync_confirmation(&w->p) && commit_rule_equal(w->rule, w->p.rule) &&
 	    !random_below(w, 5)) {
@@ -167,6 +169,10 @@ TEST(majority_of_every_record_has_all_commits)
 		w.faults = false;
 		w.streaming = w.members = all;
 		run_model(&w, 4000);
+		/* Standbys that are out of service count only if there are no others (U38). */
+		assert_int_equal(w.p.in_sync, all & ~w.out_of_service ?: all);
+		w.out_of_service = 0;
+		run_model(&w, 4000);
 		assert_int_equal(w.p.in_sync, all);
 		assert_int_equal(w.p.rule.acks, (w.n_peers + 1) / 2);
 		assert_true(w.p.acknowledged_lsn + 100 > w.lsn && !primary_is_frozen(&w.p));
@@ -201,6 +207,32 @@ TEST(silent_standby_is_dropped_after_grace_period)
 	primary_set_recorded(&p);
 	observe(&p, 5400, 13, 10);
 	assert_false(primary_is_frozen(&p) || p.rule.acks);
+}
+
+TEST(standby_out_of_service_replaces_the_last_other_one)
+{
+	struct primary_input in = {.probed_at = {2 * USEC_PER_SEC},
+				   .local_lsn = 10,
+				   .standby_lsn = {10, 10},
+				   .members = 3,
+				   .out_of_service = 1,
+				   .timeout_us = USEC_PER_SEC};
+	struct primary_state p;
+
+	primary_init(&p, 2, 3, HA_TIME_ZERO);
+	for (int i = 0; i < 6; i++) {
+		primary_update_sync_state(&p, &in);
+		assert_int_equal(p.rule.acks, i ? 1 : 2);
+		if (primary_needs_sync_confirmation(&p))
+			primary_set_sync_confirmed(&p, in.probed_at);
+		else
+			primary_set_recorded(&p);
+		if (i == 2) {
+			assert_int_equal(p.rule.standbys, 2);
+			in.members = 1;
+		}
+	}
+	assert_true(p.in_sync == 1 && p.rule.standbys == 1);
 }
 
 TEST(standby_that_went_back_is_dropped)

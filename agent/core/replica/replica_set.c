@@ -580,6 +580,7 @@ void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volu
 	}
 	node_mask_for_each (n, local_hb(c)->installed.members | node_bit(c->self)) {
 		ret->on[n] = c->peers[n].volumes[volume];
+		ret->out_of_service |= node_is_out_of_service(c, n) ? node_bit(n) : 0;
 		ret->lacks_standby |= ret->on[n].database.lacks_standby;
 		ret->up_to_date |= is_replica_up_to_date(c, volume, n) ? node_bit(n) : 0;
 	}

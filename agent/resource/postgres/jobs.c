@@ -33,7 +33,7 @@ static struct {
 	const struct postgres_directive *directive;
 	const struct pg_probe *probe;
 	struct pg_job_result *result;
-	bool starved, damaged;
+	bool starved, damaged, stuck;
 	struct log_position position;
 } task;
 
@@ -244,7 +244,8 @@ enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 	 */
 	if (!same && c->was_primary && c->probe.local_lsn < c->fork)
 		return SYNC_RENAME_AND_BASEBACKUP;
-	return c->probe.local_lsn < c->primary_oldest_lsn ? SYNC_BASEBACKUP : SYNC_STREAM;
+	return c->stuck || c->probe.local_lsn < c->primary_oldest_lsn ? SYNC_BASEBACKUP
+								      : SYNC_STREAM;
 }
 
 /*
@@ -366,6 +367,7 @@ static int compare_over_connection(PGconn *conn)
 		.newly_chosen =
 			task.directive->chosen && task.directive->chosen != data->record.chosen,
 		.damaged = task.damaged,
+		.stuck = task.stuck,
 		.timeline = task.position.timeline ? task.position.timeline
 						   : pgdata_newest_timeline(data),
 		.probe = *task.probe};
@@ -548,6 +550,7 @@ void pg_job_start(struct pg_job *job, enum pg_job_kind kind, const struct pg_ins
 	task.result = job->result;
 	task.starved = job->starved;
 	task.damaged = job->damaged;
+	task.stuck = job->stuck;
 	task.position = job->position;
 	job->result->errmsg[0] = '\0';
 	proc_watch_start(&job->process,

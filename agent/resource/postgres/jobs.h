@@ -62,6 +62,7 @@ struct replica_comparison {
 	bool adoptable; /* `postgres create` has seen this server stream from the primary. */
 	/* The replica's WAL is unreadable, or belongs to a diverged timeline. */
 	bool damaged;
+	bool stuck;	       /* Replay stops at a record that the primary has sent again (U37). */
 	bool was_primary;      /* The local replica was the primary on `timeline`. */
 	bool was_only_standby; /* The present primary was also the primary on `timeline`. */
 	uint32_t timeline, primary_timeline;
@@ -82,6 +83,7 @@ struct pg_job {
 	struct pg_job_result *result; /* shared with the child; persists for the next job */
 	bool starved; /* input for JOB_COMPARE: an attempt to stream received nothing */
 	bool damaged; /* input for JOB_COMPARE: JOB_CHECK_WAL has found damage */
+	bool stuck;   /* input for JOB_COMPARE: as in struct replica_comparison */
 	struct log_position
 		position; /* input for JOB_COMPARE: the result of JOB_READ_POSITION, if any */
 	/* The remaining fields are private. */

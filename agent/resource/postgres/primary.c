@@ -129,13 +129,21 @@ static unsigned int observe_standbys(struct primary_state *p, const struct prima
 /*
  * Chooses the next set of in-sync standbys. All lost standbys are removed in one step. Standbys are
  * added one at a time, because adding several would block commits.
+ *
+ * A standby that is out of service counts only while no other one does (U38). It replaces the last
+ * other standby directly, so that commits do not become asynchronous in between.
  */
 static void choose_next_set(struct primary_state *p, const struct primary_input *in,
 			    unsigned int near)
 {
 	unsigned int wanted = p->wanted & p->alive, candidates = near & ~wanted;
 
-	if (candidates && ((p->recorded && wanted == p->in_sync) || (in->strict && !wanted)))
+	if (wanted & p->in_sync & ~in->out_of_service)
+		wanted &= ~in->out_of_service;
+	if ((wanted | candidates) & ~in->out_of_service)
+		candidates &= ~in->out_of_service;
+	if (candidates && ((p->recorded && wanted == p->in_sync) ||
+			   (!wanted && (in->strict || (near & in->out_of_service)))))
 		wanted |= 1U << __builtin_ctz(candidates);
 	if (wanted != p->wanted)
 		p->barrier_lsn = 0;

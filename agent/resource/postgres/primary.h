@@ -34,11 +34,12 @@ struct primary_input {
 	ha_time probed_at;
 	uint64_t local_lsn;		    /* position flushed by the primary */
 	uint64_t standby_lsn[STANDBYS_MAX]; /* flushed by each standby; 0: it is not streaming */
-	bool overridden;       /* An administrator's setting overrides the commit rule. */
-	bool strict;	       /* Commits always need a standby. */
-	unsigned int members;  /* standbys whose nodes are cluster members */
-	unsigned int unusable; /* standbys that must be repaired before they can stream */
-	uint64_t timeout_us;   /* how long a standby may make no progress */
+	bool overridden;	     /* An administrator's setting overrides the commit rule. */
+	bool strict;		     /* Commits always need a standby. */
+	unsigned int members;	     /* standbys whose nodes are cluster members */
+	unsigned int unusable;	     /* standbys that must be repaired before they can stream */
+	unsigned int out_of_service; /* standbys whose nodes cannot take over */
+	uint64_t timeout_us;	     /* how long a standby may make no progress */
 };
 
 struct standby_progress {

@@ -34,7 +34,8 @@ static const char probe_query[] =
 	"current_setting('synchronous_commit') IN ('on', 'remote_apply'), "
 	"CASE WHEN r THEN pg_is_wal_replay_paused() END, "
 	"(SELECT min(replay_lsn) - '0/0' FROM pg_stat_replication "
-	"WHERE usename = '" SERVER_ROLE "' AND state = 'streaming') FROM pg_is_in_recovery() r";
+	"WHERE usename = '" SERVER_ROLE "' AND state = 'streaming'), "
+	"pg_last_wal_receive_lsn() - '0/0' FROM pg_is_in_recovery() r";
 enum {
 	AT_END,
 	STANDBY,
@@ -46,6 +47,7 @@ enum {
 	DURABLE,
 	PAUSED,
 	REPLAYED,
+	RECEIVED,
 	COLUMNS
 };
 
@@ -188,6 +190,7 @@ static void read_standby_columns(const PGresult *result, struct pg_probe *probe)
 	char *at = PQgetvalue(result, 0, STANDBY_LSNS), *names = PQgetvalue(result, 0, NAMES);
 
 	probe->replayed_lsn = strtoull(PQgetvalue(result, 0, REPLAYED), NULL, 10);
+	probe->received_lsn = strtoull(PQgetvalue(result, 0, RECEIVED), NULL, 10);
 	probe->overridden = strcmp(names, PQgetvalue(result, 0, OUR_NAMES)) != 0;
 	(void)snprintf(probe->standby_names, sizeof probe->standby_names, "%s", names);
 	for (size_t i = 0; !probe->standby && i < POSTGRES_PEERS_MAX; i++) {

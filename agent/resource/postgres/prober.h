@@ -21,6 +21,7 @@ struct pg_probe {
 	uint64_t local_lsn; /* flushed by a primary, or replayed by a standby */
 	/* flushed by the primary, or by the slowest streaming standby; 0: nothing is streaming */
 	uint64_t peer_lsn;
+	uint64_t received_lsn; /* flushed by a standby since its server started; 0: nothing */
 	uint64_t replayed_lsn; /* replayed by the slowest streaming standby; 0: unknown */
 	uint64_t standby_lsn[POSTGRES_PEERS_MAX]; /* flushed by each peer; 0: it is not streaming */
 	char standby_names[STANDBY_NAMES_SIZE];	  /* synchronous_standby_names */

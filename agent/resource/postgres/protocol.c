@@ -49,9 +49,11 @@ static json_t *peers_to_json(const struct postgres_directive *d)
 
 	for (const struct postgres_peer *p = d->peers; p < d->peers + d->n_peers; p++)
 		(void)json_array_append_new(
-			list, json_pack("{s:s, s:o, s:b, s:b, s:b}", "name", p->name, "addresses",
-					addresses_to_json(p->addresses), "member", p->member,
-					"in_record", p->in_record, "unusable", p->unusable));
+			list, json_pack("{s:s, s:o, s:b, s:b, s:b, s:b, s:b}", "name", p->name,
+					"addresses", addresses_to_json(p->addresses), "member",
+					p->member, "in_record", p->in_record, "unusable",
+					p->unusable, "out_of_service", p->out_of_service,
+					"lacks_space", p->lacks_space));
 	return list;
 }
 
@@ -71,6 +73,8 @@ static bool peers_from_json(const json_t *list, struct postgres_directive *ret)
 		peer->member = json_is_true(json_object_get(json, "member"));
 		peer->in_record = json_is_true(json_object_get(json, "in_record"));
 		peer->unusable = json_is_true(json_object_get(json, "unusable"));
+		peer->out_of_service = json_is_true(json_object_get(json, "out_of_service"));
+		peer->lacks_space = json_is_true(json_object_get(json, "lacks_space"));
 	}
 	return ret->n_peers > 0;
 }
@@ -78,14 +82,15 @@ static bool peers_from_json(const json_t *list, struct postgres_directive *ret)
 json_t *postgres_directive_to_json(const struct postgres_directive *d)
 {
 	return json_pack(
-		"{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I, s:o, s:b, s:I, s:b}",
+		"{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I, s:o, s:b, s:I, s:b, "
+		"s:b}",
 		"other", d->peer, "peer_addresses", addresses_to_json(d->peer_addresses),
 		"local_addresses", addresses_to_json(d->local_addresses), "secret", d->secret,
 		"timeout_ms", (json_int_t)d->timeout_ms, "member", d->peer_is_member, "follow",
 		d->follow, "stale", d->stale, "chosen", (json_int_t)d->chosen, "newest_unknown",
 		d->newest_unknown, "recorded", d->recorded, "change", (json_int_t)d->change,
 		"peers", peers_to_json(d), "strict", d->strict, "number", (json_int_t)d->number,
-		"stays_online", d->stays_online);
+		"stays_online", d->stays_online, "in_maintenance", d->in_maintenance);
 }
 
 int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret)
@@ -119,6 +124,7 @@ int postgres_directive_from_json(const json_t *json, struct postgres_directive *
 	l.recorded = recorded;
 	l.number = (uint32_t)json_integer_value(json_object_get(json, "number"));
 	l.stays_online = json_is_true(json_object_get(json, "stays_online"));
+	l.in_maintenance = json_is_true(json_object_get(json, "in_maintenance"));
 	l.strict = json_is_true(json_object_get(json, "strict"));
 	*ret = l;
 	return 0;
@@ -157,10 +163,10 @@ static struct log_position position_from_json(const json_t *json)
 
 static json_t *replica_to_json(const struct database_observed *d)
 {
-	return json_pack("{s:o, s:b, s:b, s:b, s:b, s:b}", "position",
+	return json_pack("{s:o, s:b, s:b, s:b, s:b, s:b, s:b}", "position",
 			 position_to_json(d->position), "verified", d->verified, "primary",
 			 d->primary, "diverged", d->diverged, "readable", d->readable, "has_slots",
-			 d->has_slots);
+			 d->has_slots, "lacks_space", d->lacks_space);
 }
 
 static struct database_observed replica_from_json(const json_t *json)
@@ -172,6 +178,7 @@ static struct database_observed replica_from_json(const json_t *json)
 		.diverged = json_is_true(json_object_get(json, "diverged")),
 		.readable = json_is_true(json_object_get(json, "readable")),
 		.has_slots = json_is_true(json_object_get(json, "has_slots")),
+		.lacks_space = json_is_true(json_object_get(json, "lacks_space")),
 	};
 }
 

@@ -3,11 +3,19 @@
 #define HF_AGENT_RESOURCE_POSTGRES_STALL_H
 
 /*
- * Detects a primary whose disk is frozen or that accepts no new connection (U45). A child process
- * performs the probes, because they may block uninterruptibly.
+ * Detects a server that runs but does not work (U45), and watches its free disk space (U45a). A
+ * child process performs the probes, because they may block uninterruptibly.
  */
 
-#include "agent/resource/postgres/server.h"
+#include "agent/resource/postgres/prober.h"
+
+enum pg_stall_kind {
+	STALL_NONE,
+	STALL_DISK_HANGS,
+	STALL_DISK_FULL,   /* a disk is full, or returns errors for writes */
+	STALL_CONNECTIONS, /* a new connection or its first query gets no response */
+	STALL_SUSPENDED,   /* a signal has stopped a process that the server needs */
+};
 
 /* What the block device below a probed directory has done since the probe began. */
 enum device_activity {
@@ -18,26 +26,29 @@ enum device_activity {
 
 struct pg_stall {
 	uint64_t waited_us; /* how long the current probe has taken, without other progress */
+	bool lacks_space;   /* as in struct database_observed */
 	/* The remaining fields are private. */
 	struct proc_watch process;
 	struct stall_probe *probe; /* shared with the child */
 	unsigned int sequence;
 	enum device_activity activity;
-	uint64_t lsn, writes;
+	uint64_t lsn, writes, full_us;
 	ha_time checked_at;
 };
 
 /* Returns 0 or -errno. */
 _must_check_ int pg_stall_init(struct pg_stall *stall);
-/* Starts the probes, unless they are running. */
+/* Starts the probes, unless they are running. The caller must stop them when the server exits. */
 void pg_stall_start(struct pg_stall *stall, const struct pg_instance *instance);
 void pg_stall_stop(struct pg_stall *stall);
 /*
- * Returns why the primary counts as stalled, as a static string, or NULL. Call this several times
- * a second. `postmaster` is a child of the caller, or 0. `lsn` is the server's flush position, and
- * `timeout_us` is standby_timeout.
+ * Returns the stall that has lasted long enough to count, and sets PG_WARNING_STALL accordingly.
+ * Call this several times a second. `postmaster` may be 0. `last` is the server's latest answer to
+ * the prober, and `timeout_us` is standby_timeout.
  */
-const char *pg_stall_check(struct pg_stall *stall, pid_t postmaster, uint64_t lsn,
-			   uint64_t timeout_us);
+enum pg_stall_kind pg_stall_check(struct pg_stall *stall, pid_t postmaster,
+				  const struct pg_probe *last, uint64_t timeout_us);
+/* Returns a static text for logs and warnings; "" for STALL_NONE. */
+const char *pg_stall_describe(enum pg_stall_kind kind);
 
 #endif

@@ -42,6 +42,10 @@
 #define PAUSE_MAX_US	(60 * USEC_PER_SEC)
 /* check for damaged WAL if a start takes longer than this */
 #define CHECK_WAL_US (2 * USEC_PER_SEC)
+/* how long a primary that was killed for a full disk stays down, so that a standby takes over */
+#define YIELD_US (10 * USEC_PER_SEC)
+/* Attempts to stream that end at the same position, before a standby is restarted or rebuilt. */
+#define REPLAY_ATTEMPTS 2
 
 enum supervisor_command { COMMAND_NONE, COMMAND_PROMOTE, COMMAND_DEMOTE, COMMAND_STOP };
 enum role { ROLE_STANDBY, ROLE_PROMOTING, ROLE_PRIMARY };
@@ -73,8 +77,9 @@ struct supervisor {
 	struct pg_job sync_job;
 	struct pg_maintenance maintenance;
 	struct pg_stall stall;
-	/* why the stalled primary was killed; set until the blocked probe returns (U45) */
-	const char *stalled;
+	/* why the server was killed; set until the blocked probe returns, and `stalled_until` */
+	enum pg_stall_kind stalled;
+	ha_time stalled_until;
 	bool has_unlogged; /* The files of unlogged tables were saved (U47). */
 	enum role role;
 	bool exiting;
@@ -110,6 +115,9 @@ struct supervisor {
 	struct log_position
 		caught_up_at; /* the primary's position when this server first streamed */
 	struct log_position promoted_at; /* this replica's position before its last promotion */
+	/* where replay has ended although more WAL had arrived, and how often in a row (U37) */
+	uint64_t stuck_lsn;
+	unsigned int stuck_attempts;
 	bool verified; /* `position` includes all WAL that this replica has ever confirmed */
 	/* Primary only. */
 	struct primary_state primary;
@@ -500,6 +508,7 @@ static void on_resync_done(struct supervisor *k, enum pg_job_kind kind)
 {
 	pg_rebuild_finish(k->data);
 	k->diverged = k->start_failed = k->job.damaged = false;
+	k->stuck_attempts = 0;
 	k->caught_up_at = k->promoted_at = (struct log_position){0};
 	if (check_write_result(k, pgdata_create_standby_signal(k->data), "to its data directory") &&
 	    save_data_state(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) &&
@@ -539,10 +548,28 @@ static void start_resync(struct supervisor *k)
 	if (!check_write_result(k, pgdata_save_state(k->data, DATA_COPYING),
 				"the state file next to its data directory"))
 		return;
+	if (action == SYNC_BASEBACKUP && k->job.stuck)
+		pg_log_action("taking a base backup, because the standby cannot replay its WAL");
 	log_notice("%s from %s", action == SYNC_REWIND ? "pg_rewind" : "a new copy",
 		   k->directive.peer);
 	k->prepared = false;
 	start_job_if_idle(k, action == SYNC_REWIND ? JOB_REWIND : JOB_BASEBACKUP);
+}
+
+/*
+ * Counts an attempt to stream that has failed. If WAL has arrived that cannot be replayed, the
+ * server is restarted, which makes it fetch that WAL again (U37).
+ */
+static void count_failed_stream(struct supervisor *k)
+{
+	const struct pg_probe *probe = &k->prober.last;
+
+	if (probe->local_lsn != k->stuck_lsn)
+		k->stuck_attempts = 0;
+	k->stuck_lsn = probe->local_lsn;
+	if (probe->received_lsn > probe->local_lsn && !k->directive.in_maintenance &&
+	    ++k->stuck_attempts == REPLAY_ATTEMPTS)
+		begin_restart(k, false, "because the standby cannot replay its WAL");
 }
 
 /*
@@ -571,6 +598,8 @@ static void check_wal_stream(struct supervisor *k)
 		return;
 	k->source[0] = '\0';
 	k->job.starved = ha_time_since(probe->sent_at, k->streamed_at) >= STREAM_US;
+	if (k->job.starved)
+		count_failed_stream(k);
 	schedule_retry(&k->jobs,
 		       "the standby is not receiving WAL from the primary. See the standby's "
 		       "journal");
@@ -608,6 +637,7 @@ static void advance_standby(struct supervisor *k)
 	if (!is_server_running(k))
 		pgdata_load_state(k->data);
 	k->job.position = k->position;
+	k->job.stuck = k->stuck_attempts >= 2 * REPLAY_ATTEMPTS && probe->local_lsn == k->stuck_lsn;
 	start_job_if_idle(k, JOB_COMPARE);
 }
 
@@ -713,6 +743,7 @@ static void update_commit_rule(struct supervisor *k)
 	for (unsigned int i = 0; i < k->directive.n_peers; i++) {
 		input.standby_lsn[i] = probe->standby_lsn[i];
 		input.unusable |= k->directive.peers[i].unusable ? 1U << i : 0;
+		input.out_of_service |= k->directive.peers[i].out_of_service ? 1U << i : 0;
 	}
 	primary_update_sync_state(&k->primary, &input);
 	if (input.overridden || !commit_rule_equal(before, k->primary.rule))
@@ -850,39 +881,64 @@ static void advance_demote_or_stop(struct supervisor *k)
 	reply_to_command(k, "");
 }
 
+/* Returns whether this server is the primary, and a standby could take over from it. */
+static bool is_replaceable(const struct supervisor *k, bool needs_space)
+{
+	for (unsigned int i = 0; i < k->directive.n_peers; i++) {
+		const struct postgres_peer *peer = &k->directive.peers[i];
+
+		if (k->primary.in_sync & 1U << i && peer->member && !peer->out_of_service &&
+		    !(needs_space && peer->lacks_space))
+			return k->role == ROLE_PRIMARY && k->primary.has_report;
+	}
+	return false;
+}
+
 /*
- * Kills a stalled primary if a standby can replace it (U45). Returns true if the caller must skip
- * this iteration, because accessing the disk could block the supervisor too.
+ * Returns whether a restart or a failover would end the stall. In strict mode, a primary without a
+ * standby might not be promoted again (U33).
+ */
+static bool should_kill_server(const struct supervisor *k, enum pg_stall_kind kind)
+{
+	if (!kind || k->directive.in_maintenance || !is_server_running(k))
+		return false;
+	if (k->role != ROLE_PRIMARY)
+		return kind == STALL_CONNECTIONS || kind == STALL_SUSPENDED;
+	return is_replaceable(k, kind == STALL_DISK_FULL) ||
+	       (kind == STALL_SUSPENDED && !k->directive.strict);
+}
+
+/*
+ * Kills a stalled server if that helps (U45). Returns true if the caller must skip this iteration,
+ * because accessing the disk could block the supervisor too.
  *
  * A demotion succeeds without waiting for the killed processes to exit. They may be stuck in disk
  * I/O, but after SIGKILL they run no more code.
  */
 static bool handle_stall(struct supervisor *k)
 {
-	const char *reason =
-		pg_stall_check(&k->stall, k->server.process.pid, k->prober.last.local_lsn,
-			       k->directive.timeout_ms * USEC_PER_MSEC);
-	bool replaceable = k->role == ROLE_PRIMARY && k->primary.has_report &&
-			   (k->primary.in_sync & get_member_peers(&k->directive));
+	enum pg_stall_kind kind = pg_stall_check(&k->stall, k->server.process.pid, &k->prober.last,
+						 k->directive.timeout_ms * USEC_PER_MSEC);
 
-	if (reason && replaceable && !k->stalled) {
-		pg_log_action("killed the primary, because %s", reason);
+	if (!k->stall.waited_us && ha_time_reached(k->stalled_until, clock_boottime()))
+		k->stalled = STALL_NONE;
+	if (!k->stalled && should_kill_server(k, kind)) {
+		pg_log_action("killed the %s, because %s",
+			      k->role == ROLE_PRIMARY ? "primary" : "standby",
+			      pg_stall_describe(kind));
 		proc_kill_tree(k->server.process.pid);
 		k->server.signal = SIGKILL;
-		k->stalled = reason;
+		k->stalled = kind;
+		k->stalled_until =
+			ha_time_add(clock_boottime(), kind == STALL_DISK_FULL ? YIELD_US : 0);
 	}
-	if (reason)
-		pg_warning_set(PG_WARNING_STALL, "%s", reason);
-	else
-		pg_warning_clear(PG_WARNING_STALL);
-	if (!k->stall.waited_us)
-		k->stalled = NULL;
 	if (!k->stalled)
-		return replaceable && k->server.signal && k->stall.waited_us >= USEC_PER_SEC;
+		return is_replaceable(k, false) && k->server.signal &&
+		       k->stall.waited_us >= USEC_PER_SEC;
 	if (k->command == COMMAND_DEMOTE || k->command == COMMAND_STOP)
 		k->role = ROLE_STANDBY;
 	k->exiting |= k->command == COMMAND_STOP;
-	reply_to_command(k, k->command == COMMAND_PROMOTE ? k->stalled : "");
+	reply_to_command(k, k->command == COMMAND_PROMOTE ? pg_stall_describe(k->stalled) : "");
 	return true;
 }
 
@@ -915,7 +971,7 @@ static void advance_state_machine(struct supervisor *k)
 	if (is_server_running(k))
 		(void)write_server_config(k);
 	pg_maintenance_update(&k->maintenance, k->instance, &k->directive, k->role == ROLE_PRIMARY);
-	if (k->role == ROLE_PRIMARY)
+	if (is_server_running(k))
 		pg_stall_start(&k->stall, k->instance);
 }
 
@@ -996,6 +1052,7 @@ static struct database_observed describe_replica(const struct supervisor *k)
 					  .primary = k->role == ROLE_PRIMARY,
 					  .diverged = k->diverged,
 					  .has_slots = k->maintenance.flags->has_slots,
+					  .lacks_space = k->stall.lacks_space,
 					  .readable = probe->sent_at.us && !probe->paused &&
 						      !k->server.signal};
 }
@@ -1203,6 +1260,7 @@ static void wait_and_serve_clients(struct supervisor *k)
 {
 	bool busy = k->command || k->repair ||
 		    ha_time_since(clock_boottime(), k->changed_at) < FAST_POLL_WINDOW_US;
+	bool stalled = k->stalled || (k->server.signal && k->stall.waited_us >= USEC_PER_SEC);
 	struct pollfd fds[CLIENTS_MAX + 6] = {
 		[CLIENTS_MAX] = {.fd = k->listener, .events = POLLIN},
 		{.fd = is_server_running(k) ? k->server.process.pidfd : -1, .events = POLLIN},
@@ -1214,12 +1272,10 @@ static void wait_and_serve_clients(struct supervisor *k)
 	if (k->server.signal)
 		fds[CLIENTS_MAX + 4].fd = -1;
 	/*
-	 * During a disk stall, poll only the sockets. Exited children are not reaped then, so their
+	 * During a stall, poll only the sockets. Exited children are not reaped then, so their
 	 * descriptors would make this loop spin.
 	 */
-	for (size_t i = CLIENTS_MAX + 1;
-	     k->server.signal && k->stall.waited_us >= USEC_PER_SEC && i < sizeof fds / sizeof *fds;
-	     i++)
+	for (size_t i = CLIENTS_MAX + 1; stalled && i < sizeof fds / sizeof *fds; i++)
 		fds[i].fd = -1;
 	for (int i = 0; i < CLIENTS_MAX; i++)
 		fds[i] = (struct pollfd){.fd = k->clients[i], .events = POLLIN};

@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests PostgreSQL servers that run but do not work: suspended processes, full disks and WAL that
+cannot be replayed (docs/design/postgres.md, U37 and U45).
+"""
+import contextlib
+import os
+import signal
+import time
+
+import pytest
+
+import ledger
+from lib import VIP, report, sh
+from postgres_cluster import pair
+from test_postgres_replication import checkpoint, damage_wal, write_rows
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+
+def suspend(c, node, process):
+    """Stops the postmaster, or the process with that backend_type. Returns its PID."""
+    query = f"SELECT pid FROM pg_stat_activity WHERE backend_type = '{process}'"
+    pid = (
+        c.postmaster(node)
+        if process == 'postmaster'
+        else int(c.wait(f'the {process} process', lambda: c.ask(query, node))[0])
+    )
+    os.kill(pid, signal.SIGSTOP)
+    return pid
+
+
+def wait_killed(c, node, pid):
+    c.wait('the server to be killed', lambda: pid not in c.find_processes(node, 'postgres'))
+
+
+def wait_event(c, words):
+    c.wait(f'the event "{words}"', lambda: words in c.cli('n3', 'events').stdout)
+
+
+def test_suspended_standby_is_restarted(use_cluster):
+    c = use_cluster(pair())
+    for process in ('postmaster', 'startup', 'walreceiver'):
+        c.settle()
+        since = time.monotonic()
+        wait_killed(c, 'n2', suspend(c, 'n2', process))
+        c.ask('SELECT 1', 'n2')
+        report(f'{process}: the standby answered after {time.monotonic() - since:.1f} s')
+    assert c.settle() == 'n1'
+    wait_event(c, 'killed the standby')
+    suspend(c, 'n2', 'postmaster')
+    c.power_off('n1')
+    c.wait_written(['n2'])
+    c.check_rows('after the failover')
+
+
+def test_suspended_primary_is_restarted(use_cluster):
+    """The checkpointer must run for commits to resume after the loss of the standby."""
+    c = use_cluster(pair())
+    primary = c.settle()
+    wait_killed(c, primary, suspend(c, primary, 'checkpointer'))
+    primary = c.settle()
+    c.power_off(c.other(primary))
+    c.wait('asynchronous commits', lambda: c.ask('SHOW synchronous_standby_names') == [''])
+    since = time.monotonic()
+    wait_killed(c, primary, suspend(c, primary, 'postmaster'))
+    c.ask('SELECT 1')
+    report(f'the only server answered after {time.monotonic() - since:.1f} s')
+    c.check_rows('in the end')
+
+
+def test_maintenance_mode_leaves_the_servers_alone(use_cluster):
+    c = use_cluster(pair())
+    c.settle()
+    c.cli('n3', 'maintenance', 'on')
+    c.wait_status_reason('n1', 'is in maintenance mode')
+    pid = suspend(c, 'n1', 'postmaster')
+    c.wait_status_reason('n3', 'on n1: a PostgreSQL process is suspended')
+    os.kill(pid, signal.SIGCONT)
+    assert c.ask('SELECT 1') == ['1'] and c.postmaster('n1') == pid
+    # The same as `pg_ctlcluster restart`, which would ask the systemd of the test machine.
+    c.on('n1', 'pg_ctlcluster', '--skip-systemctl-redirect', str(c.version), 'main', 'stop')
+    c.start_unmanaged('n1')
+    c.wait_status_reason('n3', 'has no primary, and none is promoted in maintenance mode')
+    c.wait_status_reason('n3', 'is not restarted until maintenance mode ends')
+    assert 'starting' not in str(c.status('n3')['verdict'])
+    c.cli('n3', 'maintenance', 'off')
+    c.settle()
+    c.cli('n3', 'resource', 'restart', 'db')
+    c.settle()
+    c.check_rows('in the end')
+
+
+def fill_disk(c, node, leave_percent=0):
+    directory = f'{c.dir}/{node}/lib'
+    disk = os.statvfs(directory)
+    blocks = disk.f_bavail - disk.f_blocks * leave_percent // 100
+    size = [f'count={blocks}'] if leave_percent else []
+    output = [f'of={directory}/full', 'oflag=append', 'conv=notrunc']
+    sh('dd', 'if=/dev/zero', *output, f'bs={disk.f_frsize}', *size, check=False)
+
+
+def test_full_disk_of_the_primary(use_cluster):
+    """The servers have spare WAL segments, so they keep running on a full disk."""
+    c = use_cluster(pair())
+    c.holdfast('n1', 'postgres', 'set', 'min_wal_size=16MB', 'wal_keep_size=0')
+    for _ in range(4):
+        c.ask("SELECT pg_logical_emit_message(true, 'fill', repeat('x', 4000000))")
+        checkpoint(c)
+    assert c.settle() == 'n1'
+    pid = c.postmaster('n1')
+    fill_disk(c, 'n2', leave_percent=3)
+    c.wait_status_reason('n3', 'on n2: the disk of the data directory is more than 90 % full')
+    fill_disk(c, 'n1')
+    c.wait_status_reason('n3', 'on n1: PostgreSQL cannot write')
+    assert c.postmaster('n1') == pid and c.database('n3')['current'] == 'n1'
+    os.unlink(f'{c.dir}/n2/lib/full')
+    c.wait_written(['n2'])
+    wait_event(c, 'killed the primary, because PostgreSQL cannot write')
+    ledger.run_query(c.ns('c'), VIP, 'CREATE TABLE large AS SELECT generate_series(1, 100000)')
+    os.unlink(f'{c.dir}/n1/lib/full')
+    assert c.settle() == 'n2'
+    c.wait('the warnings to end', lambda: 'disk' not in str(c.status('n3')['verdict']))
+    c.check_rows('in the end')
+
+
+@contextlib.contextmanager
+def unreplayed_rows(c):
+    """Commits rows that n2 receives but does not replay. Yields their place in the WAL."""
+    checkpoint(c)
+    c.settle()
+    c.ask('SELECT pg_wal_replay_pause()', 'n2')
+    c.wait('the pause', lambda: c.ask('SELECT pg_get_wal_replay_pause_state()', 'n2') == ['paused'])
+    c.ask('SELECT pg_switch_wal()')  # The paused process has already read its present page.
+    c.ask("SELECT pg_logical_emit_message(true, 'fill', repeat('x', 20000))")
+    place = write_rows(c)
+    c.ask("SELECT pg_logical_emit_message(true, 'fill', repeat('x', 20000))")
+    yield place
+    c.ask('SELECT pg_wal_replay_resume()', 'n2')
+
+
+@pytest.mark.parametrize(
+    'damaged, repair', [(['n2'], 'restarting PostgreSQL'), (['n1', 'n2'], 'taking a base backup')]
+)
+def test_standby_that_cannot_replay_a_record_is_repaired(use_cluster, damaged, repair):
+    """A restart fetches the record again, which does not help if the primary's copy is damaged."""
+    c = use_cluster(pair())
+    with unreplayed_rows(c) as place:
+        for node in damaged:
+            damage_wal(c, node, place)
+    wait_event(c, repair)
+    assert c.settle() == 'n1'
+    assert ('taking a base backup' in c.cli('n3', 'events').stdout) == ('n1' in damaged)
+    c.power_off('n1')
+    c.wait_written(['n2'])
+    c.check_rows('after a failover')
