@@ -132,6 +132,8 @@ void render_replica_state(const struct render *render, const json_t *replica)
 	enum text_color color = get_replica_color(state);
 
 	text_printf_color(render->out, render->color, color, "%s", state);
+	if (*field_get_string(replica, "position"))
+		text_printf(render->out, " at %s", field_get_string(replica, "position"));
 	if (strcmp(state, "syncing") != 0)
 		return;
 	fprintf(render->out, " %d %%", (int)percent);

@@ -378,6 +378,7 @@ FIELD(replica, NUMBER, percent,
 FIELD(replica, US, left_us,
       METRIC("volume_resync_left_seconds", "Estimated time until a replica is in sync."))
 FIELD(replica, TEXT, problem)
+FIELD(replica, TEXT, position)
 FIELD(replica, WALL, stale_since_wall_us)
 END
 

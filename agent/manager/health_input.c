@@ -296,6 +296,9 @@ static void collect_resource_health(const struct request_context *q)
 		if (group->current < config->n_nodes &&
 		    core_get_resource_state(q->core, i, group->current) == RESOURCE_STOPPING)
 			group->stopping = resource->name;
+		if (group->current < config->n_nodes && group->in_maintenance &&
+		    core_get_resource_state(q->core, i, group->current) == RESOURCE_START_FAILED)
+			group->left_failed = resource->name;
 		if (group->failure && is_last_failed_resource(q, i)) {
 			group->failed_resource = resource->name;
 			if (resource->type && resource->type->describe)

@@ -19,6 +19,7 @@ static json_t *replicas_to_json(const struct request_context *q, const uint8_t *
 		bool syncing = strcmp(state, "syncing") == 0;
 		bool stale = syncing || strcmp(state, "stale") == 0;
 		uint64_t lost_s = fact->desired.lost_s;
+		char position[HEALTH_POSITION_SIZE];
 
 		(void)json_array_append_new(
 			replicas,
@@ -27,6 +28,8 @@ static json_t *replicas_to_json(const struct request_context *q, const uint8_t *
 				    .left_us =
 					    syncing && fact->left_us ? fact->left_us : STATUS_NONE,
 				    .problem = fact->problem[node],
+				    .position = health_format_wal_position(
+					    fact->on[node].database.position, position),
 				    .stale_since_wall_us =
 					    stale && lost_s ? lost_s * USEC_PER_SEC : STATUS_NONE));
 	}
@@ -186,7 +189,8 @@ json_t *status_database_to_json(const struct request_context *q, size_t index)
 	/* The database's group is assigned to a node, but no primary is running on that node. */
 	else if (!fact->on[group->current].in_sync)
 		status = "Offline";
-	else if (verdict.level != HEALTH_HEALTHY || fact->up_to_date != fact->replicas)
+	else if (verdict.level != HEALTH_HEALTHY ||
+		 (fact->up_to_date | health_get_uncounted_replicas(fact)) != fact->replicas)
 		status = "Caution";
 	return status_json(database, .name = fact->name, .status = status,
 			   .message = verdict.n_reasons ? verdict.reasons[0] : NULL,

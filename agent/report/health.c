@@ -110,8 +110,8 @@ enum group_service health_classify_group(const struct health_input *f, const str
 		return SERVICE_ANSWERED;
 	if (g->failed)
 		return SERVICE_FAILED;
-	/* The group is in the stop phase of a restart. */
-	if (g->state == GROUP_STARTING && g->stopping)
+	/* The group is in the stop phase of a restart, or its restart has not begun. */
+	if (g->state == GROUP_STARTING && (g->stopping || g->left_failed))
 		return SERVICE_DOWN;
 	return g->state == GROUP_STARTING || health_group_awaits_volume(f, g) ? SERVICE_STARTING
 									      : SERVICE_DOWN;
@@ -492,6 +492,11 @@ static void check_group_running(const struct health_input *f, const struct healt
 		health_add_reason(
 			v, "group %s is waiting for resource %s to stop on %s before restarting it",
 			g->name, g->stopping, f->nodes[g->current].name);
+	else if (g->state == GROUP_STARTING && g->left_failed)
+		health_add_reason(v,
+				  "resource %s of group %s has failed, and is not restarted until "
+				  "maintenance mode ends",
+				  g->left_failed, g->name);
 	else if (g->state == GROUP_STARTING && g->current < f->n_nodes)
 		health_add_reason(v, "group %s is starting on %s", g->name,
 				  f->nodes[g->current].name);

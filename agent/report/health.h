@@ -137,6 +137,8 @@ struct health_group {
 	bool stopped_by_command;
 	bool still_runs;      /* The resource in `stopped` may still be running. */
 	const char *stopping; /* A resource that is being stopped on the group's node, or NULL. */
+	const char
+		*left_failed; /* A failed resource that maintenance mode leaves alone, or NULL. */
 	node_mask stop_failed_on; /* members on which a resource has failed to stop */
 	/* A resource whose probe has failed on the members in `unknown_on` (G22b), or NULL. */
 	const char *unknown;
@@ -299,6 +301,12 @@ bool health_is_new_database(const struct health_volume *volume);
 /* Returns the state of one replica: "in-sync", "syncing", "stale", and so on. */
 const char *health_replica_state_name(const struct health_input *facts,
 				      const struct health_volume *volume, uint8_t node);
+/* Returns the standbys that are not in sync because their nodes are out of service (U38). */
+node_mask health_get_uncounted_replicas(const struct health_volume *volume);
+/* Formats a text such as "0/3000060 on timeline 2". Returns `ret`, or NULL if it is unknown. */
+#define HEALTH_POSITION_SIZE 48
+const char *health_format_wal_position(struct log_position position,
+				       char ret[static HEALTH_POSITION_SIZE]);
 /* Reports the problems of a single volume. */
 void health_check_volume(const struct health_input *facts, const struct health_volume *volume,
 			 struct health_report *verdict);

@@ -7,6 +7,7 @@
 
 #include "lib/util/parse.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -62,6 +63,21 @@ const char *health_replica_state_name(const struct health_input *f,
 	}
 }
 
+node_mask health_get_uncounted_replicas(const struct health_volume *volume)
+{
+	return volume->database && node_mask_count(volume->up_to_date) > 1
+		       ? volume->replicas & volume->out_of_service & ~volume->up_to_date
+		       : 0;
+}
+
+const char *health_format_wal_position(struct log_position position,
+				       char ret[static HEALTH_POSITION_SIZE])
+{
+	(void)snprintf(ret, HEALTH_POSITION_SIZE, "%" PRIX64 "/%" PRIX32 " on timeline %" PRIu32,
+		       position.lsn >> 32, (uint32_t)position.lsn, position.timeline);
+	return position.timeline ? ret : NULL;
+}
+
 /* ---- Problems ---- */
 
 static bool can_node_host_groups(const struct health_input *f, uint8_t node)
@@ -114,10 +130,8 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
 					   volume->name, name, volume->problem[node]);
 		return;
 	}
-	if (strcmp(state, "stale") == 0)
-		state = "stale";
-	else if (strcmp(state, "syncing") == 0)
-		state = "syncing";
+	if (node_mask_has(health_get_uncounted_replicas(volume), node) && !volume->problem[node])
+		return;
 	format_resync_progress(volume, node, state, how);
 	health_add_problem(v, HEALTH_AT_RISK, "%s %s %s: the replica on %s cannot be used (%s)%s%s",
 			   health_volume_type_name(volume), volume->name,
@@ -191,6 +205,62 @@ static void report_stale_replica(const struct health_input *f, const struct heal
 }
 
 /*
+ * Returns the replicas whose final WAL position is known. If there are any, *ret_best is the most
+ * advanced one.
+ */
+static node_mask find_final_positions(const struct health_volume *volume, unsigned int *ret_best)
+{
+	struct log_position best = {0};
+	node_mask known = 0;
+	unsigned int n;
+
+	*ret_best = 0;
+	node_mask_for_each (n, volume->replicas) {
+		if (volume->on[n].database.position.timeline)
+			known |= node_bit(n);
+		if (log_position_before(best, volume->on[n].database.position)) {
+			best = volume->on[n].database.position;
+			*ret_best = n;
+		}
+	}
+	return known;
+}
+
+/*
+ * Helps to choose a replica if the cluster has lost its record of a database. Returns false, and
+ * reports nothing, until a replica has reported its position.
+ */
+static bool report_positions_to_choose_from(const struct health_input *f,
+					    const struct health_volume *volume,
+					    struct health_report *v)
+{
+	char position[HEALTH_POSITION_SIZE], names[HEALTH_NAMES_SIZE];
+	unsigned int best;
+	node_mask known = find_final_positions(volume, &best);
+
+	if (!known)
+		return false;
+	(void)health_format_wal_position(volume->on[best].database.position, position);
+	if (known == volume->replicas)
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"database %s: it is unknown which replica has all commits. For their WAL "
+			"positions: holdfast postgres list. To use the most advanced one: holdfast "
+			"postgres promote %s %s --accept-data-loss",
+			volume->name, volume->name, f->nodes[best].name);
+	else
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"database %s: it is unknown which replica has all commits. The WAL of %s "
+			"ends at %s. Wait for the position of %s, or accept a possible loss: "
+			"holdfast postgres promote %s %s --accept-data-loss",
+			volume->name, f->nodes[best].name, position,
+			health_format_node_names(f, volume->replicas & ~known, names), volume->name,
+			f->nodes[best].name);
+	return true;
+}
+
+/*
  * Reports that the comparison of WAL positions forbids a promotion (U29, U30), and names the most
  * advanced replica. Returns false, and reports nothing, if the list of up-to-date replicas may
  * itself be stale, or if none of them has reported a WAL position.
@@ -198,19 +268,13 @@ static void report_stale_replica(const struct health_input *f, const struct heal
 static bool report_refused_promotion(const struct health_input *f,
 				     const struct health_volume *volume, struct health_report *v)
 {
-	struct log_position best = {0}, needed = volume->desired.acknowledged;
-	node_mask missing = volume->desired.up_to_date & volume->replicas;
+	unsigned int node;
+	node_mask missing = volume->desired.up_to_date & volume->replicas &
+			    ~find_final_positions(volume, &node);
+	struct log_position best = volume->on[node].database.position,
+			    needed = volume->desired.acknowledged;
 	char names[HEALTH_NAMES_SIZE] = "";
-	unsigned int n, node = 0;
 
-	node_mask_for_each (n, volume->replicas) {
-		if (volume->on[n].database.position.timeline)
-			missing &= ~node_bit(n);
-		if (log_position_before(best, volume->on[n].database.position)) {
-			best = volume->on[n].database.position;
-			node = n;
-		}
-	}
 	if (volume->maybe_stale || missing == (volume->desired.up_to_date & volume->replicas))
 		return false;
 	if (missing)
@@ -238,6 +302,8 @@ static void report_no_usable_replica(const struct health_input *f,
 	if (!newest || volume->maybe_stale)
 		newest = volume->replicas & ~available;
 	if (!newest && volume->maybe_stale) {
+		if (report_positions_to_choose_from(f, volume, v))
+			return;
 		health_add_problem(
 			v, HEALTH_DOWN,
 			"%s %s: it is unknown which replica is the newest. The group will start "
@@ -428,6 +494,36 @@ static bool check_database_initialized(const struct health_volume *volume,
 	return false;
 }
 
+/* Explains what an administrator must do if a database could have a primary, but has none. */
+static bool report_missing_primary(const struct health_input *f, const struct health_volume *volume,
+				   const struct health_group *g, struct health_report *v)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, volume->replicas)
+		if (volume->on[n].database.primary)
+			return false;
+	if (g->in_maintenance) {
+		health_add_problem(
+			v, HEALTH_DOWN,
+			"database %s has no primary, and none is promoted in maintenance "
+			"mode. A server that is started by hand is read-only. To get a "
+			"primary: holdfast maintenance off",
+			volume->name);
+		return true;
+	}
+	if (!g->blocked || !volume->up_to_date || (volume->up_to_date & ~volume->out_of_service))
+		return false;
+	n = node_mask_first(volume->up_to_date);
+	health_add_problem(v, HEALTH_DOWN,
+			   "database %s has no primary: only a node that is out of service has all "
+			   "commits. To use it: holdfast %s %s",
+			   volume->name,
+			   f->nodes[n].standby ? "node unstandby" : "maintenance off --node",
+			   f->nodes[n].name);
+	return true;
+}
+
 void health_check_volume(const struct health_input *f, const struct health_volume *volume,
 			 struct health_report *v)
 {
@@ -475,7 +571,8 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 	}
 	if (report_rolled_back_replicas(f, volume, g, v))
 		return;
-	if (volume->database && !check_database_initialized(volume, g, v))
+	if (volume->database &&
+	    (!check_database_initialized(volume, g, v) || report_missing_primary(f, volume, g, v)))
 		return;
 	if (g && health_group_awaits_volume(f, g)) {
 		report_volume_creation(f, volume, v);

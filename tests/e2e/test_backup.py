@@ -345,6 +345,8 @@ def test_restore_waits_for_choice_of_primary():
         time.sleep(3)
         assert not c.database('n1')['current']
         command = ['postgres', 'promote', 'db', c.other(stale), '--accept-data-loss']
+        c.wait_status_reason('n3', 'To use the most advanced one: holdfast ' + ' '.join(command))
+        assert all(replica['position'] for replica in c.database('n3')['replicas'])
         c.wait('the promotion', lambda: c.cli('n1', *command, check=False).returncode == 0)
         c.settle()
         c.check_rows('after the restore')

@@ -42,6 +42,11 @@ story a restart whose stop hangs is not called starting
 	it is DOWN with "group g0 is waiting for resource ledger to stop on n0"
 	verdict().text contains "1 of 2 groups is down"
 
+story a resource that fails in maintenance mode is not called starting
+	five nodes; give g0 state=GROUP_STARTING left_failed="ledger"
+	it is DOWN with "resource ledger of group g0 has failed, and is not restarted until"
+	verdict().text contains "1 of 2 groups is down"
+
 story a node that may still write to a reserved disk is named
 	five nodes; n2 is out as UNREACHABLE; set g0.late_writers={n2}
 	it is AT_RISK with "node n2 has not released a disk of group g0"
@@ -560,6 +565,22 @@ story the peer wrote to a volume standalone and is now absent
 	it is DOWN with "the replica on n0 is incomplete for 3 h, n1 has newer data"
 	the replicas are PARTIAL and PARTIAL; give v0 database=yes desired.report_seq=1
 	it is DOWN with "restore a backup"
+
+define a database: a volume; give v0 database=yes desired.report_seq=1
+define the WAL of $n ends at $lsn: give v0 on[$n].database.position.timeline=2 on[$n].database.position.lsn=$lsn
+
+story a database whose record is lost names its most advanced replica
+	a database; only n0 has the data; set v0.maybe_stale=yes; the WAL of n0 ends at 16
+	it is DOWN with "The WAL of n0 ends at 0/10 on timeline 2. Wait for the position of n1"
+	the WAL of n1 ends at 17
+	it is DOWN with "To use the most advanced one: holdfast postgres promote db n1 --accept"
+
+story a database with a node in standby (U38)
+	a database; give v0 replicas={n0,n1,n2} out_of_service={n2}
+	set v0.on[n2].replica_state=REPLICA_CONSISTENT; it is HEALTHY
+	set v0.out_of_service={}; it is AT_RISK with "lacks a standby: the replica on n2"
+	only n1 has the data; give v0 up_to_date={n1} out_of_service={n1}; set n1.standby=yes
+	it is DOWN with "has all commits. To use it: holdfast node unstandby n1"
 
 story the disk of a replica was rolled back (U18)
 	a volume; the replicas are CONSISTENT and ROLLED_BACK; set v0.up_to_date={n0}
