@@ -295,14 +295,14 @@ struct database_observed {
 	 * usable copy of each (U43).
 	 */
 	bool has_slots;
-	bool lacks_space; /* A disk of the replica is nearly full, or rejects writes (U45a). */
+	bool has_space; /* The server runs, and its disks were found to have space (U45a). */
 };
 
 static inline unsigned int database_observed_flags(const struct database_observed *d)
 {
 	return (d->verified ? 1U : 0) | (d->primary ? 2U : 0) | (d->diverged ? 4U : 0) |
 	       (d->readable ? 8U : 0) | (d->lacks_standby ? 16U : 0) | (d->has_slots ? 32U : 0) |
-	       (d->lacks_space ? 64U : 0);
+	       (d->has_space ? 64U : 0);
 }
 
 static inline bool database_observed_equal(const struct database_observed *a,

@@ -978,8 +978,13 @@ const char *monitor_status_to_string(enum monitor_status status);
 
 struct core_volume_info {
 	struct volume_desired desired;
-	node_mask up_to_date;	  /* members to which the volume could be assigned (U5) */
-	node_mask out_of_service; /* members in standby or maintenance mode (O7, O8) */
+	node_mask up_to_date; /* members to which the volume could be assigned (U5) */
+	/*
+	 * For databases only. Commits must not rely on the nodes in `out_of_service`, and `reserves`
+	 * are those of them whose standbys work (U38). A failover could choose any of `successors`,
+	 * and they have disk space (U45a).
+	 */
+	node_mask out_of_service, reserves, successors;
 	bool maybe_stale; /* An absent node may have newer data than the record says (U11). */
 	/* The volume has never been assigned to a node, so there is no data to lose. */
 	bool never_used;

@@ -145,6 +145,10 @@ node_mask database_primary_to_follow(const struct core *c, unsigned int volume);
 bool database_update_local(struct core *c, unsigned int volume);
 /* Returns which of the `available` nodes may run a group that has `standby_of` set (U34). */
 node_mask database_nodes_for_readers(const struct core *c, uint16_t group, node_mask available);
+/* These return the sets of the same names in struct core_volume_info. */
+node_mask database_out_of_service_nodes(const struct core *c, unsigned int volume);
+node_mask database_reserve_standbys(const struct core *c, unsigned int volume);
+node_mask database_successors_with_space(const struct core *c, unsigned int volume);
 /* Returns the standbys that lack a failover slot of a database in the group (U43). */
 node_mask database_standbys_without_slots(const struct core *c, uint16_t group);
 

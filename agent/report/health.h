@@ -301,7 +301,7 @@ bool health_is_new_database(const struct health_volume *volume);
 /* Returns the state of one replica: "in-sync", "syncing", "stale", and so on. */
 const char *health_replica_state_name(const struct health_input *facts,
 				      const struct health_volume *volume, uint8_t node);
-/* Returns the standbys that are not in sync because their nodes are out of service (U38). */
+/* Returns the working standbys that need not be in sync, as they are out of service (U38). */
 node_mask health_get_uncounted_replicas(const struct health_volume *volume);
 /* Formats a text such as "0/3000060 on timeline 2". Returns `ret`, or NULL if it is unknown. */
 #define HEALTH_POSITION_SIZE 48

@@ -65,9 +65,7 @@ const char *health_replica_state_name(const struct health_input *f,
 
 node_mask health_get_uncounted_replicas(const struct health_volume *volume)
 {
-	return volume->database && node_mask_count(volume->up_to_date) > 1
-		       ? volume->replicas & volume->out_of_service & ~volume->up_to_date
-		       : 0;
+	return node_mask_count(volume->up_to_date) > 1 ? volume->reserves : 0;
 }
 
 const char *health_format_wal_position(struct log_position position,
@@ -506,9 +504,9 @@ static bool report_missing_primary(const struct health_input *f, const struct he
 	if (g->in_maintenance) {
 		health_add_problem(
 			v, HEALTH_DOWN,
-			"database %s has no primary, and none is promoted in maintenance "
-			"mode. A server that is started by hand is read-only. To get a "
-			"primary: holdfast maintenance off",
+			"database %s has no primary, and none is promoted in maintenance mode. A "
+			"server that is started by hand is read-only. To get a primary, end "
+			"maintenance mode",
 			volume->name);
 		return true;
 	}

@@ -22,7 +22,7 @@
  */
 struct directive_state {
 	uint32_t chosen, change, number;
-	node_mask members, in_record, unusable, out_of_service, lacks_space;
+	node_mask members, in_record, unusable, out_of_service, successors;
 	uint8_t peer;
 	uint8_t working_links; /* the working links to `peer`, one bit per link */
 	bool follow, stale, maybe_stale, recorded, stays_online, in_maintenance;
@@ -259,14 +259,13 @@ static void classify_peers(const struct core_volume_info *info, node_mask peers,
 
 	ret->in_record = info->desired.up_to_date;
 	ret->out_of_service = info->out_of_service & peers;
+	ret->successors = info->successors & peers;
 	node_mask_for_each (n, peers) {
 		uint8_t state = info->on[n].replica_state;
 
 		if (info->on[n].database.diverged ||
 		    (state != REPLICA_UNKNOWN && state != REPLICA_CONSISTENT))
 			ret->unusable |= node_bit(n);
-		if (info->on[n].database.lacks_space)
-			ret->lacks_space |= node_bit(n);
 	}
 }
 
@@ -355,7 +354,7 @@ static void fill_peer_list(const struct daemon_context *ctx, const struct databa
 		peer->in_record = node_mask_has(state->in_record, n);
 		peer->unusable = node_mask_has(state->unusable, n);
 		peer->out_of_service = node_mask_has(state->out_of_service, n);
-		peer->lacks_space = node_mask_has(state->lacks_space, n);
+		peer->is_successor = node_mask_has(state->successors, n);
 	}
 }
 

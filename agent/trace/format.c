@@ -529,7 +529,7 @@ static const struct {
 	TRACED_FIELD(VOLUME, volume.database.diverged),
 	TRACED_FIELD(VOLUME, volume.database.readable),
 	TRACED_FIELD(VOLUME, volume.database.has_slots),
-	TRACED_FIELD(VOLUME, volume.database.lacks_space),
+	TRACED_FIELD(VOLUME, volume.database.has_space),
 	TRACED_FIELD(VOLUME, volume.acknowledged.lsn),
 	TRACED_FIELD(VOLUME, volume.acknowledged.timeline), TRACED_FIELD(VOLUME, volume.stamp),
 	TRACED_FIELD(SITE_REPORT, site_report.term), TRACED_FIELD(SITE_REPORT, site_report.role),

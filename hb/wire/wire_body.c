@@ -522,7 +522,7 @@ static void codec_database_fields(struct codec *c, struct volume_desired *desire
 	codec_bit(c, &flags, &observed->database.readable);
 	codec_bit(c, &flags, &observed->database.lacks_standby);
 	codec_bit(c, &flags, &observed->database.has_slots);
-	codec_bit(c, &flags, &observed->database.lacks_space);
+	codec_bit(c, &flags, &observed->database.has_space);
 	codec_bits_end(c, &flags);
 	codec_validate(c, has_database_fields(desired, observed));
 }

@@ -40,7 +40,7 @@ struct postgres_peer {
 	bool in_record;
 	bool unusable;	     /* The peer's replica must be repaired before it can stream. */
 	bool out_of_service; /* The node is in standby or maintenance mode, and takes no groups. */
-	bool lacks_space;    /* as in struct database_observed */
+	bool is_successor;   /* A failover could choose this peer, and it has disk space. */
 };
 
 /*

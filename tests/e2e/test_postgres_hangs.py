@@ -113,7 +113,12 @@ def test_full_disk_of_the_primary(use_cluster):
     fill_disk(c, 'n1')
     c.wait_status_reason('n3', 'on n1: PostgreSQL cannot write')
     assert c.postmaster('n1') == pid and c.database('n3')['current'] == 'n1'
+    c.change('{ name = "db"; nodes', '{ name = "db"; failover = "manual"; nodes')
     os.unlink(f'{c.dir}/n2/lib/full')
+    c.wait('n2 to have space', lambda: 'on n2: the disk' not in str(c.status('n1')['verdict']))
+    time.sleep(1)
+    assert c.postmaster('n1') == pid and c.ask('SELECT 1') == ['1']
+    c.change('failover = "manual";', '')
     c.wait_written(['n2'])
     wait_event(c, 'killed the primary, because PostgreSQL cannot write')
     ledger.run_query(c.ns('c'), VIP, 'CREATE TABLE large AS SELECT generate_series(1, 100000)')

@@ -576,9 +576,9 @@ story a database whose record is lost names its most advanced replica
 	it is DOWN with "To use the most advanced one: holdfast postgres promote db n1 --accept"
 
 story a database with a node in standby (U38)
-	a database; give v0 replicas={n0,n1,n2} out_of_service={n2}
+	a database; give v0 replicas={n0,n1,n2} out_of_service={n2} reserves={n2}
 	set v0.on[n2].replica_state=REPLICA_CONSISTENT; it is HEALTHY
-	set v0.out_of_service={}; it is AT_RISK with "lacks a standby: the replica on n2"
+	set v0.reserves={}; it is AT_RISK with "lacks a standby: the replica on n2"
 	only n1 has the data; give v0 up_to_date={n1} out_of_service={n1}; set n1.standby=yes
 	it is DOWN with "has all commits. To use it: holdfast node unstandby n1"
 

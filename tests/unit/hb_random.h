@@ -360,7 +360,7 @@ static inline void rng_volumes(struct rng *rng, const struct hb_limits *limits,
 		actual->database.diverged = rng_below(rng, 2);
 		actual->database.readable = rng_below(rng, 2);
 		actual->database.has_slots = rng_below(rng, 2);
-		actual->database.lacks_space = rng_below(rng, 2);
+		actual->database.has_space = rng_below(rng, 2);
 	}
 }
 

@@ -104,7 +104,7 @@ node_mask switchover_needed_for_commits(const struct core *c, uint16_t group)
 		    c->cfg.resources[cfg->resource].group != group ||
 		    c->desired.groups[group].target_state != TARGET_ONLINE)
 			continue;
-		in_sync = switchover_in_sync_standbys(c, group);
+		in_sync = switchover_in_sync_standbys(c, group) | database_reserve_standbys(c, v);
 		if (owner != NODE_NONE && !node_is_leaving(c, owner))
 			in_sync |= node_bit(owner);
 		return node_mask_count(in_sync) == 2 ? in_sync : 0;

@@ -573,6 +573,11 @@ void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volu
 		.frozen = c->replicas.entries[volume].reported &&
 			  c->replicas.entries[volume].report.frozen,
 	};
+	if (resource != UINT16_MAX && get_volume_config(c, volume)->database) {
+		ret->out_of_service = database_out_of_service_nodes(c, volume);
+		ret->reserves = database_reserve_standbys(c, volume);
+		ret->successors = database_successors_with_space(c, volume);
+	}
 	if (resource != UINT16_MAX) {
 		ret->at_other_site =
 			replicas_used_by_other_site(c, c->cfg.resources[resource].group);
@@ -580,7 +585,6 @@ void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volu
 	}
 	node_mask_for_each (n, local_hb(c)->installed.members | node_bit(c->self)) {
 		ret->on[n] = c->peers[n].volumes[volume];
-		ret->out_of_service |= node_is_out_of_service(c, n) ? node_bit(n) : 0;
 		ret->lacks_standby |= ret->on[n].database.lacks_standby;
 		ret->up_to_date |= is_replica_up_to_date(c, volume, n) ? node_bit(n) : 0;
 	}

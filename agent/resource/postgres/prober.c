@@ -35,7 +35,10 @@ static const char probe_query[] =
 	"CASE WHEN r THEN pg_is_wal_replay_paused() END, "
 	"(SELECT min(replay_lsn) - '0/0' FROM pg_stat_replication "
 	"WHERE usename = '" SERVER_ROLE "' AND state = 'streaming'), "
-	"pg_last_wal_receive_lsn() - '0/0' FROM pg_is_in_recovery() r";
+	/* Until WAL arrives, the received position is the start of the requested segment. */
+	"(SELECT lsn FROM (SELECT pg_last_wal_receive_lsn() - '0/0' AS lsn) l "
+	"WHERE lsn % pg_size_bytes(current_setting('wal_segment_size')) <> 0) "
+	"FROM pg_is_in_recovery() r";
 enum {
 	AT_END,
 	STANDBY,

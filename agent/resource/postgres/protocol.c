@@ -53,7 +53,7 @@ static json_t *peers_to_json(const struct postgres_directive *d)
 					"addresses", addresses_to_json(p->addresses), "member",
 					p->member, "in_record", p->in_record, "unusable",
 					p->unusable, "out_of_service", p->out_of_service,
-					"lacks_space", p->lacks_space));
+					"is_successor", p->is_successor));
 	return list;
 }
 
@@ -74,7 +74,7 @@ static bool peers_from_json(const json_t *list, struct postgres_directive *ret)
 		peer->in_record = json_is_true(json_object_get(json, "in_record"));
 		peer->unusable = json_is_true(json_object_get(json, "unusable"));
 		peer->out_of_service = json_is_true(json_object_get(json, "out_of_service"));
-		peer->lacks_space = json_is_true(json_object_get(json, "lacks_space"));
+		peer->is_successor = json_is_true(json_object_get(json, "is_successor"));
 	}
 	return ret->n_peers > 0;
 }
@@ -166,7 +166,7 @@ static json_t *replica_to_json(const struct database_observed *d)
 	return json_pack("{s:o, s:b, s:b, s:b, s:b, s:b, s:b}", "position",
 			 position_to_json(d->position), "verified", d->verified, "primary",
 			 d->primary, "diverged", d->diverged, "readable", d->readable, "has_slots",
-			 d->has_slots, "lacks_space", d->lacks_space);
+			 d->has_slots, "has_space", d->has_space);
 }
 
 static struct database_observed replica_from_json(const json_t *json)
@@ -178,7 +178,7 @@ static struct database_observed replica_from_json(const json_t *json)
 		.diverged = json_is_true(json_object_get(json, "diverged")),
 		.readable = json_is_true(json_object_get(json, "readable")),
 		.has_slots = json_is_true(json_object_get(json, "has_slots")),
-		.lacks_space = json_is_true(json_object_get(json, "lacks_space")),
+		.has_space = json_is_true(json_object_get(json, "has_space")),
 	};
 }
 

@@ -37,7 +37,7 @@
 #define FULL_BYTES (1U << 20)
 
 enum probe_kind { PROBE_NONE, PROBE_WRITE, PROBE_CONNECT, PROBE_PROCESS };
-enum disk_space { SPACE_ENOUGH, SPACE_LOW, SPACE_NONE };
+enum disk_space { SPACE_UNKNOWN, SPACE_ENOUGH, SPACE_LOW, SPACE_NONE };
 
 struct stall_probe {
 	const struct pg_instance *instance;
@@ -101,7 +101,7 @@ static void add_disk_usage(struct disk_usage *worst, int fd, const char *name)
 	free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
 	if (free_bytes < FULL_BYTES || (fs.f_files && !fs.f_favail))
 		worst->space = SPACE_NONE;
-	else if (!worst->space && percent >= LOW_PERCENT && free_bytes < LOW_BYTES)
+	else if (worst->space == SPACE_ENOUGH && percent >= LOW_PERCENT && free_bytes < LOW_BYTES)
 		worst->space = SPACE_LOW;
 	if (percent > worst->percent) {
 		worst->percent = percent;
@@ -158,7 +158,7 @@ static void publish_disk_usage(const struct disk_usage *worst)
 static void probe_disks(const char *data)
 {
 	_cleanup_glob_ glob_t tablespaces = {0};
-	struct disk_usage worst = {0};
+	struct disk_usage worst = {.space = SPACE_ENOUGH};
 
 	probe_directory(data, "the data directory", &worst);
 	probe_directory(PG_PATH("%s/pg_wal", data), "pg_wal", &worst);
@@ -256,7 +256,7 @@ void pg_stall_start(struct pg_stall *stall, const struct pg_instance *instance)
 		return;
 	current = stall->probe;
 	current->instance = instance;
-	current->space = SPACE_ENOUGH;
+	current->space = SPACE_UNKNOWN;
 	begin_probe(PROBE_NONE);
 	proc_watch_start(&stall->process,
 			 &(struct proc_program){.name = "pg-probe",
@@ -338,8 +338,8 @@ enum pg_stall_kind pg_stall_check(struct pg_stall *stall, pid_t postmaster,
 	stall->checked_at = clock_boottime();
 	if (stall->process.pid > 0)
 		proc_watch_process_events(&stall->process);
-	space = stall->process.pid > 0 ? stall->probe->space : SPACE_ENOUGH;
-	stall->lacks_space = space != SPACE_ENOUGH;
+	space = stall->process.pid > 0 ? stall->probe->space : SPACE_UNKNOWN;
+	stall->has_space = space == SPACE_ENOUGH;
 	stall->full_us = space == SPACE_NONE ? stall->full_us + step_us : 0;
 	kind = check_current_probe(stall, postmaster, last, step_us, limit_us);
 	if (!kind && stall->full_us >= limit_us)

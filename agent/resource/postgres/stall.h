@@ -26,7 +26,7 @@ enum device_activity {
 
 struct pg_stall {
 	uint64_t waited_us; /* how long the current probe has taken, without other progress */
-	bool lacks_space;   /* as in struct database_observed */
+	bool has_space;	    /* as in struct database_observed */
 	/* The remaining fields are private. */
 	struct proc_watch process;
 	struct stall_probe *probe; /* shared with the child */

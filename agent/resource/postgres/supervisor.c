@@ -417,7 +417,7 @@ static void poll_server(struct supervisor *k)
 	}
 	if (k->prober.last.sent_at.us && ha_time_since(now, k->changed_at) >= REPORT_AFTER_US)
 		k->starts = (struct retry){0};
-	if (k->prober.last.sent_at.us &&
+	if (k->prober.last.sent_at.us && !k->directive.in_maintenance &&
 	    ha_time_since(now, k->prober.pending_since) >= HUNG_SERVER_US) {
 		log_err("stopping PostgreSQL, which has not answered for 30 s");
 		pg_server_stop(&k->server, true);
@@ -881,14 +881,17 @@ static void advance_demote_or_stop(struct supervisor *k)
 	reply_to_command(k, "");
 }
 
-/* Returns whether this server is the primary, and a standby could take over from it. */
+/*
+ * Returns whether this server is the primary, and a standby could take over from it. A full disk
+ * needs more certainty, because the primary still serves reads, and a restart in place may fail.
+ */
 static bool is_replaceable(const struct supervisor *k, bool needs_space)
 {
 	for (unsigned int i = 0; i < k->directive.n_peers; i++) {
 		const struct postgres_peer *peer = &k->directive.peers[i];
 
 		if (k->primary.in_sync & 1U << i && peer->member && !peer->out_of_service &&
-		    !(needs_space && peer->lacks_space))
+		    (!needs_space || (peer->is_successor && k->prober.last.standby_lsn[i])))
 			return k->role == ROLE_PRIMARY && k->primary.has_report;
 	}
 	return false;
@@ -900,7 +903,9 @@ static bool is_replaceable(const struct supervisor *k, bool needs_space)
  */
 static bool should_kill_server(const struct supervisor *k, enum pg_stall_kind kind)
 {
-	if (!kind || k->directive.in_maintenance || !is_server_running(k))
+	bool must_stop = k->command == COMMAND_DEMOTE || k->command == COMMAND_STOP;
+
+	if (!kind || !is_server_running(k) || (k->directive.in_maintenance && !must_stop))
 		return false;
 	if (k->role != ROLE_PRIMARY)
 		return kind == STALL_CONNECTIONS || kind == STALL_SUSPENDED;
@@ -1052,7 +1057,7 @@ static struct database_observed describe_replica(const struct supervisor *k)
 					  .primary = k->role == ROLE_PRIMARY,
 					  .diverged = k->diverged,
 					  .has_slots = k->maintenance.flags->has_slots,
-					  .lacks_space = k->stall.lacks_space,
+					  .has_space = k->stall.has_space,
 					  .readable = probe->sent_at.us && !probe->paused &&
 						      !k->server.signal};
 }
