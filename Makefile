@@ -163,7 +163,7 @@ $(B)/lib/libagent-daemon.a: $(B)/obj/agent/work_form.o
 # ---- programs ----
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
               $(addprefix holdfast-,work https once manager ocf channel tcp site etcd tool import connections nfs postgres \
-                replication-redis replication-mariadb \
+                replication-redis replication-mariadb hook-mariadb \
                 bgp setup compat rest clients disk volume drbd) \
               $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(wildcard fence/agents/main_*.c)) \
               $(if $(wildcard tests/sim/main.c),holdfast-sim))
@@ -212,6 +212,8 @@ own_link = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -
 $(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/config lib/varlink lib/proc lib/events lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libconfig jansson) $(REST_LIBS))
 $(B)/bin/holdfast-replication-%: agent/resource/ocf/holdfast-replication-%
+	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
+$(B)/bin/holdfast-hook-%: agent/resource/ocf/holdfast-hook-%
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-connections: agent/resource/holdfast-connections
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@

@@ -197,17 +197,31 @@ static bool is_promotable(const struct resource_config *resource)
 	return ((const struct ocf_priv *)resource->priv)->promotable;
 }
 
-/*
- * Returns the name of the replication check that Holdfast ships for the agent, or NULL. The
- * provider is ignored, because users keep modified copies of the standard agents.
- */
+/* The provider is ignored, because users keep modified copies of the standard agents. */
+static bool uses_agent(const struct ocf_priv *priv, const char *name)
+{
+	const char *colon = priv->agent ? strrchr(priv->agent, ':') : NULL;
+
+	return colon && strcmp(colon + 1, name) == 0;
+}
+
+/* Returns the name of the replication check that Holdfast ships for the agent, or NULL. */
 static const char *get_shipped_check(const struct ocf_priv *priv)
 {
-	const char *name = priv->agent ? strrchr(priv->agent, ':') : NULL;
-
-	if (name && strcmp(name, ":redis") == 0)
+	if (uses_agent(priv, "redis"))
 		return "holdfast-replication-redis";
-	return name && strcmp(name, ":mariadb") == 0 ? "holdfast-replication-mariadb" : NULL;
+	return uses_agent(priv, "mariadb") ? "holdfast-replication-mariadb" : NULL;
+}
+
+/*
+ * A missing script is not an error here, because that would prevent a stop or a demotion. The
+ * script fails later, when it is run.
+ */
+static char *find_shipped_script(const char *name, char path[static PATH_MAX])
+{
+	if (program_find_executable(name, path) < 0)
+		(void)snprintf(path, PATH_MAX, "/usr/libexec/holdfast/%s", name);
+	return path;
 }
 
 static enum clone_replication get_replication(const struct resource_config *resource)
@@ -231,15 +245,8 @@ static void get_check_command(const struct ocf_priv *priv, char *argv[static CON
 
 	for (size_t i = 0; priv->replication_check && priv->replication_check[i]; i++)
 		argv[i] = priv->replication_check[i];
-	if (priv->replication_check || !shipped)
-		return;
-	/*
-	 * A missing check program is not an error here, because that would prevent a stop or a
-	 * demotion. The check fails later, when it is run.
-	 */
-	if (program_find_executable(shipped, path) < 0)
-		(void)snprintf(path, PATH_MAX, "/usr/libexec/holdfast/%s", shipped);
-	argv[0] = path;
+	if (!priv->replication_check && shipped)
+		argv[0] = find_shipped_script(shipped, path);
 }
 
 static void check_ocf_config(const struct config *config, uint16_t index,
@@ -261,7 +268,7 @@ static char **add_cluster_variables(const struct resource_command *cmd, char **b
 	const struct group_config *group = &config->groups[cmd->config->group];
 	const struct ocf_priv *priv = cmd->priv;
 	struct env_builder b = env_builder_init(base);
-	char nodes[NODES_MAX * NAME_SIZE + 1] = "";
+	char nodes[NODES_MAX * NAME_SIZE + 1] = "", path[PATH_MAX];
 	int n = 0;
 
 	for (uint8_t i = 0; i < group->n_nodes; i++)
@@ -277,6 +284,8 @@ static char **add_cluster_variables(const struct resource_command *cmd, char **b
 	env_add(&b, OCF_ENV_PROMOTABLE "=%s", priv->promotable ? "true" : "false");
 	env_add(&b, OCF_ENV_MONITOR "=%llu",
 		(unsigned long long)(priv->monitor_interval_us / USEC_PER_MSEC));
+	if (priv->promotable && uses_agent(priv, "mariadb"))
+		env_add(&b, OCF_ENV_HOOK "=%s", find_shipped_script("holdfast-hook-mariadb", path));
 	return env_builder_finish(&b);
 }
 

@@ -27,6 +27,8 @@
 #define OCF_ENV_NODES	   "HOLDFAST_NODES" /* the nodes of the group, separated by spaces */
 #define OCF_ENV_PROMOTABLE "OCF_RESKEY_CRM_meta_promotable"
 #define OCF_ENV_MONITOR	   "HOLDFAST_MONITOR_MS"
+/* The program, if any, that is run with the argument "before-start" or "after-promote" (G88). */
+#define OCF_ENV_HOOK "HOLDFAST_HOOK"
 /*
  * The reason, if any, that the previous periodic check gave for delaying the instance's start or
  * promotion.

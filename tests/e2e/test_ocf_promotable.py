@@ -449,7 +449,7 @@ class Mariadb(DatabaseMixin, Cluster):
             write_text(
                 f'{self.home(n)}/my.cnf',
                 f'[mysqld]\nserver_id = {self.number(n)}\nlog_basename = db\nlog_bin\n'
-                f'skip_name_resolve\ninit_file = {self.dir}/init.sql\n'
+                f'read_only = 1\nskip_name_resolve\ninit_file = {self.dir}/init.sql\n'
                 'innodb_buffer_pool_size = 16M\ninnodb_log_file_size = 4M\n'
                 'innodb_use_native_aio = 0\naria_pagecache_buffer_size = 1M\n'
                 'key_buffer_size = 1M\n',

@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from lib import VIP, Cluster, check, report, sh
+from lib import VIP, Cluster, check, report, require_dependency, sh
 from test_backup import back_up, lose_all_nodes, rebuild
 from test_ocf_promotable import DatabaseMixin, Mariadb, RedisCluster, write_text
 
@@ -388,6 +388,58 @@ def test_mariadb_replayed_transactions_survive_a_move(use_cluster):
         assert c.sql(primary, 'set global gtid_slave_pos = @@gtid_binlog_pos') is not None
         switch(c, primary, standby)
     assert c.settle() == (standby, primary)
+
+
+@pytest.mark.slow
+def test_mariadb_is_read_only_and_waits_only_for_connected_replicas(use_cluster):
+    c = make_cluster(use_cluster, 'mariadb')
+    primary, standby = c.start_load()
+
+    def counter(node, name):
+        return int(c.sql(node, f"show status like 'Rpl_semi_sync_master_{name}'")[1])
+
+    with c.idle(standby):
+        c.lose(primary)
+    c.serving(WITNESS, [standby])
+    c.wait_written()
+    assert counter(standby, 'no_times') == 0, 'a commit waited for the absent replica'
+    options = Path(c.home(primary), 'my.cnf')
+    complete = options.read_text()
+    options.write_text(complete.replace('read_only = 1', ''))
+    c.boot(primary)
+    c.says(WITNESS, 'set read_only = 1')
+    assert c.sql(primary, 'select 1') is None
+    options.write_text(complete)
+    assert c.settle() == (standby, primary)
+    before = counter(standby, 'yes_tx')
+    c.until('semi-synchronous commits', lambda: counter(standby, 'yes_tx') > before)
+
+
+@pytest.mark.parametrize(
+    'options, arguments, accepted',
+    [
+        ('[mysqld]\nread_only = 1', '', True),
+        ('[mariadb]\nread-only', '', True),
+        ('[server]\nloose_read_only = On', '', True),
+        ('[mysqld]', '--read-only', True),
+        ('[mysqld]\ninnodb_read_only = 1', '', False),
+        ('[client]\nread_only = 1', '', False),
+        ('[mysqld]\nread_only = 1\nread_only = 0', '', False),
+        ('[mysqld]\nread_only = 1', '--skip-read-only', False),
+    ],
+)
+def test_mariadb_option_file(tmp_path, options, arguments, accepted):
+    require_dependency('databases')
+    (tmp_path / 'my.cnf').write_text(f'{options}\n')
+    result = sh(
+        'env',
+        f'OCF_RESKEY_config={tmp_path}/my.cnf',
+        f'OCF_RESKEY_additional_parameters={arguments}',
+        str(Path(__file__).parents[2] / 'agent/resource/ocf/holdfast-hook-mariadb'),
+        'before-start',
+        check=False,
+    )
+    assert (result.returncode == 0) == accepted, result.stdout + result.stderr
 
 
 @pytest.mark.parametrize(

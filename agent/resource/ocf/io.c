@@ -276,6 +276,27 @@ int ocf_io_run_check(struct ocf *o, char ret[static POSITION_TEXT_SIZE])
 	return 0;
 }
 
+int ocf_io_run_hook(struct ocf *o, const char *occasion)
+{
+	char *argv[] = {getenv(OCF_ENV_HOOK), (char *)(uintptr_t)occasion, NULL};
+	const struct proc_program program = {.argv = argv,
+					     .env = environ,
+					     .timeout_us = CHECK_TIMEOUT_US,
+					     .dies_with_parent = true};
+	char text[OCF_ERRMSG_SIZE] = "";
+	struct proc_output output = {.inherit_stderr = true, .data = text, .size = sizeof text - 1};
+	struct proc_result end;
+
+	if (!argv[0])
+		return 0;
+	end = proc_run_and_wait(&program, &output);
+	if (proc_succeeded(&end))
+		return 0;
+	if (!text[0])
+		return ocf_set_error(o, -EIO, "the %s hook failed: %s", occasion, end.text);
+	return ocf_set_error(o, -EIO, "%.*s", (int)strcspn(text, "\n"), text);
+}
+
 /* ---- time ---- */
 
 uint64_t ocf_io_now_us(void)

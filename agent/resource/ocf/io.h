@@ -47,6 +47,8 @@ _must_check_ int ocf_io_provide_tools(struct ocf *o);
 int ocf_io_run_agent(struct ocf *o, const char *action);
 /* Runs the replication check and stores its output. Returns 0 or -errno, with o->errmsg set. */
 _must_check_ int ocf_io_run_check(struct ocf *o, char ret[static POSITION_TEXT_SIZE]);
+/* Runs the agent's hook, if it has one (G88). Returns 0 or -errno, with o->errmsg set. */
+_must_check_ int ocf_io_run_hook(struct ocf *o, const char *occasion);
 /* Passes the reason for the exit status to holdfastd. */
 void ocf_io_report_reason(const char *reason);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Executes one step on the local instance of a clone, as requested by holdfastd (G73 to G87). The
+ * Executes one step on the local instance of a clone, as requested by holdfastd (G73 to G88). The
  * state that is saved between steps has these keys:
  *
  *   promoted       the agent was told to promote, and has not demoted since
@@ -493,7 +493,8 @@ static int start_instance(struct ocf *o)
 {
 	int code;
 
-	if (retry_while_eagain(o, try_record_start_on_members) < 0)
+	if (ocf_io_run_hook(o, "before-start") < 0 ||
+	    retry_while_eagain(o, try_record_start_on_members) < 0)
 		return report_result(o, AGENT_FAILED);
 	(void)json_object_del(o->step_state, "last_promoted");
 	ocf_record_notified_state(o);
@@ -563,6 +564,8 @@ static int promote_instance(struct ocf *o)
 	code = ocf_run_local_action(o, "promote");
 	if (code != AGENT_OK)
 		return code;
+	if (ocf_io_run_hook(o, "after-promote") < 0)
+		(void)fprintf(stderr, "after the promotion: %s, ignoring\n", o->errmsg);
 	ocf_notify_local_action(o, "post", "promote");
 	if (retry_while_eagain(o, try_record_promotion) < 0)
 		return report_result(o, AGENT_FAILED);
@@ -580,7 +583,8 @@ static int reconcile_stopped_instance(struct ocf *o)
 
 	if (!o->promotable)
 		return RECONCILE_READY;
-	if (r < 0 || check_local_promotability(o) == UNPROMOTABLE_BANNED)
+	if (r < 0 || check_local_promotability(o) == UNPROMOTABLE_BANNED ||
+	    ocf_io_run_hook(o, "before-start") < 0)
 		return report_result(o, RECONCILE_NO_START);
 	return report_result(
 		o, ocf_set_error(o, RECONCILE_NO_PROMOTION, "the instance has not started yet"));

@@ -240,6 +240,11 @@ int ocf_io_provide_tools(struct ocf *)
 	return 0;
 }
 
+int ocf_io_run_hook(struct ocf *, const char *)
+{
+	return 0;
+}
+
 static bool variable_equals(const char *name, const char *text)
 {
 	const char *value = getenv(name);
