@@ -313,6 +313,24 @@ bool proc_cgroup_has_untracked(const char *path);
  * it, and names that process in `ret_process`. A failure to list the processes counts as one.
  */
 bool proc_cgroup_find_escaped(int cgroup, char ret_process[static PROC_NAME_SIZE]);
+
+enum proc_activity {
+	PROC_ACTIVITY_UNKNOWN, /* There is no process, or the processes cannot be listed. */
+	PROC_ACTIVITY_IDLE,
+	PROC_ACTIVITY_WORKING, /* A thread is runnable or in uninterruptible sleep. */
+};
+/*
+ * Returns what the processes in the cgroup with this descriptor and their descendants are doing at
+ * this moment. The caller, its descendants and reapers are ignored. As an exception, the result is
+ * also PROC_ACTIVITY_WORKING if the caller's child `client` or a descendant of it is working.
+ */
+enum proc_activity proc_cgroup_sample_activity(int cgroup, pid_t client);
+/*
+ * Sends SIGKILL to the same processes, without that exception, until they are gone. Gives up after
+ * PROC_KILL_GRACE_US, so they may still exist afterwards.
+ */
+void proc_cgroup_kill_others(int cgroup);
+
 /*
  * Sends SIGTERM to the processes in the cgroup, and SIGKILL after `grace_us`. Waits for up to
  * PROC_KILL_GRACE_US after that.

@@ -506,6 +506,8 @@ uint64_t resources_instance_timeout_us(const struct resource_command *cmd);
  * The string is valid until the next reconciliation.
  */
 const char *resources_clone_storage_warning(const struct resources *resources, uint16_t index);
+/* Whether the local instance of a clone has stopped answering its checks (G89). */
+bool resources_clone_is_silent(const struct resources *resources, uint16_t index);
 /* Whether any clone instance may be running on this node. */
 bool resources_have_active_clones(const struct resources *resources);
 /*

@@ -407,7 +407,8 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 		if (resources_clone_storage_warning(o->conflicts.resources, i))
 			record_finding(&finding, PREREQ_DISK_FULL,
 				       resources_clone_storage_warning(o->conflicts.resources, i));
-		if (!here && resources_clone_wait_reason(o->conflicts.resources, i)) {
+		if ((!here || resources_clone_is_silent(o->conflicts.resources, i)) &&
+		    resources_clone_wait_reason(o->conflicts.resources, i)) {
 			record_instance_waiting(o, i, &finding);
 			finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
 		}

@@ -123,7 +123,7 @@ static void report_instance_state(struct resources *r, uint16_t index)
 
 static void reset_reconcile_result(struct clone_state *s)
 {
-	s->ready = s->may_start = s->storage_full = false;
+	s->ready = s->may_start = s->storage_full = s->silent = false;
 	s->wait_reason[0] = '\0';
 }
 
@@ -220,7 +220,7 @@ void clones_on_step_done(struct resources *r, uint16_t index, uint8_t result, co
 	if (step == CLONE_START || step == CLONE_STOP)
 		reset_reconcile_result(s);
 	if (step == CLONE_DEMOTE) {
-		s->ready = s->storage_full = false;
+		s->ready = s->storage_full = s->silent = false;
 		(void)snprintf(s->wait_reason, sizeof s->wait_reason,
 			       "the instance was demoted and has not been monitored since");
 	}
@@ -268,7 +268,8 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 	bool timed_out =
 		end->aborted && end->elapsed_us >= resources_config_at(r, index)->start_timeout_us;
 	bool known = code == RECONCILE_READY || code == RECONCILE_NO_PROMOTION ||
-		     code == RECONCILE_NO_START || code == RECONCILE_STORAGE_FULL;
+		     code == RECONCILE_NO_START || code == RECONCILE_STORAGE_FULL ||
+		     code == RECONCILE_SILENT;
 	bool failed = (timed_out && s->timed_out) || (!known && code != RECONCILE_UNKNOWN);
 
 	r->runs[index].operation = 0;
@@ -276,7 +277,9 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 	if (known || failed || timed_out || end->outcome == PROC_NOT_RUN) {
 		s->storage_full = code == RECONCILE_STORAGE_FULL;
 		s->ready = code == RECONCILE_READY || s->storage_full;
-		s->may_start = s->ready || code == RECONCILE_NO_PROMOTION;
+		s->silent = !failed && (code == RECONCILE_SILENT || timed_out);
+		s->may_start =
+			s->ready || code == RECONCILE_NO_PROMOTION || code == RECONCILE_SILENT;
 		(void)snprintf(s->wait_reason, sizeof s->wait_reason, "%s",
 			       timed_out ? "the resource agent is not responding" : text);
 	}
@@ -352,6 +355,11 @@ const char *resources_clone_wait_reason(const struct resources *r, uint16_t inde
 	    (s->ready && s->instance.up))
 		return NULL;
 	return s->wait_reason[0] ? s->wait_reason : "the instance has not started yet";
+}
+
+bool resources_clone_is_silent(const struct resources *r, uint16_t index)
+{
+	return resources_config_at(r, index)->everywhere && r->clones[r->runs[index].number].silent;
 }
 
 const char *resources_clone_storage_warning(const struct resources *r, uint16_t index)

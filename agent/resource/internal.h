@@ -56,6 +56,7 @@ struct clone_state {
 	bool reported_ready; /* the value of `ready` that was last reported to the daemon */
 	/* a state directory is full; `wait_reason` holds the warning, but promotion is allowed */
 	bool storage_full;
+	bool silent;	/* the instance does not answer, which is reported even if it is promoted */
 	bool timed_out; /* the last periodic check timed out */
 	ha_time reconcile_at;
 	char wait_reason[EVENT_TEXT_SIZE];

@@ -96,6 +96,8 @@ static const struct config_key keys[] = {
 	{KEY("promotable", bool), PRIV_AT(ocf_priv, promotable), .default_value = "true"},
 	{KEY("monitor_interval", duration), PRIV_AT(ocf_priv, monitor_interval_us), .live = true,
 	 .min = SECONDS(1), .max = HOURS(1), .default_value = "5s"},
+	{KEY("hang_timeout", duration), PRIV_AT(ocf_priv, hang_timeout_us), .live = true,
+	 .min = SECONDS(5), .max = HOURS(1), .default_value = "8s"},
 	{KEY("replication_check", command), PRIV_AT(ocf_priv, replication_check),
 	 .min = 1, .max = CONFIG_ARGV_MAX},
 	RESOURCE_ISOLATE,
@@ -284,6 +286,12 @@ static char **add_cluster_variables(const struct resource_command *cmd, char **b
 	env_add(&b, OCF_ENV_PROMOTABLE "=%s", priv->promotable ? "true" : "false");
 	env_add(&b, OCF_ENV_MONITOR "=%llu",
 		(unsigned long long)(priv->monitor_interval_us / USEC_PER_MSEC));
+	env_add(&b, OCF_ENV_HANG_TIMEOUT "=%llu",
+		(unsigned long long)(priv->hang_timeout_us / USEC_PER_MSEC));
+	env_add(&b, OCF_ENV_BUSY_TIMEOUT "=%llu",
+		(unsigned long long)((cmd->config->start_timeout_us +
+				      cmd->config->stop_timeout_us) /
+				     USEC_PER_MSEC));
 	if (priv->promotable && uses_agent(priv, "mariadb"))
 		env_add(&b, OCF_ENV_HOOK "=%s", find_shipped_script("holdfast-hook-mariadb", path));
 	return env_builder_finish(&b);
@@ -306,6 +314,9 @@ static int run_clone_step(const struct resource_command *cmd, const char *step)
 	if (r->replication == REPLICATION_CHECKED)
 		get_check_command(r->priv, argv + 4, check);
 	action.program.argv = argv;
+	/* A successful stop reports that the instance had to be killed (G89). */
+	action.program.reason_on_success =
+		r->replication == REPLICATION_CHECKED && strcmp(step, "stop") == 0;
 	action.program.reason_prefix = OCF_REASON;
 	return k < 0 ? k : resources_run_program(cmd, &action.program);
 }

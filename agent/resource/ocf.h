@@ -42,7 +42,7 @@ struct ocf_priv {
 	char **secrets;	   /* "name=file": the value is the first line of the file */
 	/* The remaining fields apply only to clones. */
 	bool promotable;
-	uint64_t monitor_interval_us;
+	uint64_t monitor_interval_us, hang_timeout_us;
 	char **replication_check; /* program and arguments; NULL: the shipped check, if any */
 };
 

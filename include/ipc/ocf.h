@@ -27,6 +27,9 @@
 #define OCF_ENV_NODES	   "HOLDFAST_NODES" /* the nodes of the group, separated by spaces */
 #define OCF_ENV_PROMOTABLE "OCF_RESKEY_CRM_meta_promotable"
 #define OCF_ENV_MONITOR	   "HOLDFAST_MONITOR_MS"
+/* How long a silent instance is tolerated if it is idle, and if it is working (G89). */
+#define OCF_ENV_HANG_TIMEOUT "HOLDFAST_HANG_TIMEOUT_MS"
+#define OCF_ENV_BUSY_TIMEOUT "HOLDFAST_BUSY_TIMEOUT_MS"
 /* The program, if any, that is run with the argument "before-start" or "after-promote" (G88). */
 #define OCF_ENV_HOOK "HOLDFAST_HOOK"
 /*
@@ -60,6 +63,7 @@ enum reconcile_result {
 	RECONCILE_NO_START,	/* neither start nor promotion is allowed */
 	RECONCILE_UNKNOWN,	/* inconclusive; the previous result stands */
 	RECONCILE_STORAGE_FULL, /* ready, but a member cannot write its state directory (G87) */
+	RECONCILE_SILENT,	/* not ready, and reported even for a promoted instance (G89) */
 };
 
 #endif

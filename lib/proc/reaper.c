@@ -24,6 +24,7 @@
  * enough, because a process may fork just before it is moved.
  */
 #define RECLAIM_ROUNDS 4
+#define KILL_PAUSE_US  50000
 
 /* ---- the proxy and the reaper ---- */
 
@@ -171,6 +172,7 @@ struct task {
 	pid_t pid, parent;
 	uint8_t relation;
 	bool reaper;
+	bool working; /* This thread is runnable or in uninterruptible sleep. */
 	/* The process is Podman's DNS server, aardvark-dns; see is_shared_podman_helper(). */
 	bool dns;
 };
@@ -208,6 +210,7 @@ static bool read_task_status(pid_t pid, struct task *ret)
 	*ret = (struct task){.pid = pid,
 			     .parent = (pid_t)strtol(parent + strlen("\nPPid:\t"), NULL, 10),
 			     .reaper = strstr(text, "Name:\t" REAPER_NAME "\n") == text,
+			     .working = strstr(text, "\nState:\tR") || strstr(text, "\nState:\tD"),
 			     .dns = strstr(text, "Name:\taardvark-dns\n") == text};
 	return true;
 }
@@ -393,6 +396,93 @@ bool proc_cgroup_find_escaped(int cgroup, char ret_process[static PROC_NAME_SIZE
 		return true;
 	}
 	return false;
+}
+
+static bool is_in_tree(const struct tasks *tasks, const struct task *task, pid_t root)
+{
+	for (int depth = 0; task && depth < ANCESTORS_MAX; depth++) {
+		if (task->pid == root)
+			return true;
+		task = find_task(tasks, task->parent);
+	}
+	return false;
+}
+
+static bool read_tasks_of_cgroup(int cgroup, struct tasks *tasks)
+{
+	if (cgroup < 0 || !read_all_tasks(tasks))
+		return false;
+	cgroup_for_each_process(cgroup, ".", mark_cgroup_member, tasks);
+	mark_escaped_descendants(tasks);
+	return true;
+}
+
+static bool is_other_process(const struct tasks *tasks, const struct task *task)
+{
+	return (task->relation == MEMBER || task->relation == ESCAPED) && !task->reaper &&
+	       !is_in_tree(tasks, task, getpid());
+}
+
+static bool has_working_thread(pid_t pid)
+{
+	const struct dirent *entry;
+	bool working = false;
+	char path[32];
+	DIR *threads;
+
+	(void)snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
+	threads = opendir(path);
+	while (threads && !working && (entry = readdir(threads))) {
+		struct task thread;
+		uint64_t id;
+
+		working = parse_u64(entry->d_name, 1, INT_MAX, &id) >= 0 &&
+			  read_task_status((pid_t)id, &thread) && thread.working;
+	}
+	if (threads)
+		(void)closedir(threads);
+	return working;
+}
+
+enum proc_activity proc_cgroup_sample_activity(int cgroup, pid_t client)
+{
+	_cleanup_(free_task_list) struct tasks tasks = {0};
+	bool any = false, working = false;
+
+	if (!read_tasks_of_cgroup(cgroup, &tasks))
+		return PROC_ACTIVITY_UNKNOWN;
+	for (const struct task *task = tasks.list; task < tasks.list + tasks.n; task++) {
+		bool other = is_other_process(&tasks, task);
+
+		any |= other;
+		if (!working && (other || is_in_tree(&tasks, task, client)))
+			working = has_working_thread(task->pid);
+	}
+	return !any ? PROC_ACTIVITY_UNKNOWN : working ? PROC_ACTIVITY_WORKING : PROC_ACTIVITY_IDLE;
+}
+
+/* Returns whether any process was found. */
+static bool kill_others_once(int cgroup)
+{
+	_cleanup_(free_task_list) struct tasks tasks = {0};
+	bool any = false;
+
+	if (!read_tasks_of_cgroup(cgroup, &tasks))
+		return false;
+	for (const struct task *task = tasks.list; task < tasks.list + tasks.n; task++)
+		if (is_other_process(&tasks, task)) {
+			(void)kill(task->pid, SIGKILL);
+			any = true;
+		}
+	return any;
+}
+
+void proc_cgroup_kill_others(int cgroup)
+{
+	/* One pass is not enough, because a wrapper such as mysqld_safe restarts its server. */
+	for (uint64_t us = 0; us < PROC_KILL_GRACE_US && kill_others_once(cgroup);
+	     us += KILL_PAUSE_US)
+		(void)usleep(KILL_PAUSE_US);
 }
 
 static void flag_process_without_reaper(pid_t pid, void *found)

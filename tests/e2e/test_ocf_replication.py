@@ -137,9 +137,33 @@ class LoadMixin:
     def try_command(self, *command):
         return self.cli(WITNESS, *command, check=False)
 
-    def kill_server(self, node):
-        with open(f'{self.home(node)}/{self.PID_FILE}', encoding='ascii') as f:
-            os.kill(int(f.read()), signal.SIGKILL)
+    def server_pid(self, node):
+        return int(Path(self.home(node), self.PID_FILE).read_text(encoding='ascii'))
+
+    def kill_server(self, node, number=signal.SIGKILL):
+        os.kill(self.server_pid(node), number)
+
+    def says_silent(self, node):
+        self.says(WITNESS, f'on {node}: resource db: the instance does not answer')
+
+    @contextlib.contextmanager
+    def hung_server(self, node):
+        """Stops the server with a signal. Afterwards, requires that it was killed for a stated
+        reason, and that no stop has failed.
+        """
+
+        def count(condition):
+            return len([e for e in self.events(node) if e['origin'] == node and condition(e)])
+
+        def kills():
+            return count(lambda e: e['name'] == 'instance-stopped' and 'was killed' in str(e))
+
+        pid, before = self.server_pid(node), kills()
+        os.kill(pid, signal.SIGSTOP)
+        yield pid
+        self.until('the event', lambda: kills() > before)
+        assert not os.path.exists(f'/proc/{pid}')
+        assert not count(lambda e: 'stop-failed' in e['name'])
 
 
 class LoadedRedis(LoadMixin, RedisCluster):
@@ -197,9 +221,11 @@ class LoadedMariadb(LoadMixin, Mariadb):
         self.sql(node, 'flush binary logs')
 
 
-def make_cluster(use_cluster, kind):
+def make_cluster(use_cluster, kind, keys=''):
     cluster = {'redis': LoadedRedis, 'mariadb': LoadedMariadb}[kind]
-    return use_cluster(cluster(witnesses=[WITNESS], detection='1s').prepare(HOSTS))
+    c = use_cluster(cluster(witnesses=[WITNESS], detection='1s').prepare(HOSTS))
+    c.groups = c.groups.replace('monitor_interval', f'{keys} monitor_interval')
+    return c
 
 
 # ---- rounds: each starts with a healthy cluster, and repairs its faults ----
@@ -276,6 +302,25 @@ def crash_primary(c, primary, standby):
         c.kill_server(primary)
 
 
+def hang_primary(c, primary, standby):
+    with c.idle(standby), c.hung_server(primary) as pid:
+        c.says_silent(primary)
+        assert c.group(WITNESS, 'app')['standbys_in_sync'] == [standby]
+        c.until('the failover', lambda: c.group(WITNESS, 'app')['current'] == standby)
+        assert not os.path.exists(f'/proc/{pid}'), 'the former primary must be gone first'
+
+
+def hang_standby(c, primary, standby):
+    with c.hung_server(standby):
+        c.says_silent(standby)
+    assert c.serving(WITNESS) == primary
+
+
+def switch_as_primary_hangs(c, primary, standby):
+    with c.idle(standby), c.hung_server(primary):
+        switch(c, primary, standby)
+
+
 def lose_primary_with_full_witness(c, primary, standby):
     with c.full_witness():
         with c.idle(standby):
@@ -317,6 +362,9 @@ ROUNDS = (
     restart_group,
     switch_as_standby_crashes,
     crash_primary,
+    hang_primary,
+    hang_standby,
+    switch_as_primary_hangs,
     lose_primary_with_full_witness,
     lose_both_with_full_witness,
     lose_primary_with_broken_replication,
@@ -342,6 +390,85 @@ def test_soak(use_cluster, kind):
         roles = c.settle()
         print(f', {time.monotonic() - began:.0f} s', flush=True)
     report(f'{kind}: {count} rounds, none of {len(c.writer.acknowledged)} acknowledged writes lost')
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('kind', ['redis', 'mariadb'])
+def test_hung_server_is_killed(use_cluster, kind):
+    c = make_cluster(use_cluster, kind)
+    primary, standby = c.start_load()
+    for run in (hang_standby, hang_primary, switch_as_primary_hangs):
+        run(c, primary, standby)
+        primary, standby = c.settle()
+    with c.hung_server(standby):
+        c.cli(WITNESS, 'group', 'stop', 'app', '--wait')
+
+
+# Keeps Redis computing for 20 s, which is longer than an idle server may be silent.
+BUSY_SCRIPT = """local last = redis.call('time')[1] + 20
+while redis.call('time')[1] + 0 < last do end return 'done'"""
+
+
+@pytest.mark.slow
+def test_busy_server_is_not_killed(use_cluster):
+    c = make_cluster(use_cluster, 'redis', 'hang_timeout = "5s";')
+    primary, standby = c.start_load()
+    pid = c.server_pid(primary)
+    os.setpriority(os.PRIO_PROCESS, pid, 19)
+    assert c.ask(primary, 'config', 'set', 'busy-reply-threshold', '0') == 'OK'
+    socket = f'{c.home(primary)}/run/redis.sock'
+    with subprocess.Popen(
+        ['redis-cli', '-s', socket, 'eval', BUSY_SCRIPT, '0'], stdout=subprocess.PIPE
+    ) as client:
+        c.says_silent(primary)
+        assert client.stdout.read() == b'done\n'
+    assert c.settle() == (primary, standby) and c.server_pid(primary) == pid
+
+
+@pytest.mark.slow
+def test_slow_server_is_not_killed(use_cluster):
+    """The server misses the timeout of every check, but answers within hang_timeout."""
+    c = make_cluster(use_cluster, 'redis', 'hang_timeout = "15s";')
+    primary, standby = c.start_load()
+    pid = c.server_pid(primary)
+    for _ in range(4):
+        os.kill(pid, signal.SIGSTOP)
+        time.sleep(7)
+        os.kill(pid, signal.SIGCONT)
+        assert c.ask(primary, 'ping') == 'PONG'
+    assert c.settle() == (primary, standby) and c.server_pid(primary) == pid
+
+
+@pytest.mark.slow
+def test_hung_primary_is_spared_without_replica_and_in_maintenance(use_cluster):
+    c = make_cluster(use_cluster, 'redis', 'hang_timeout = "5s";')
+    primary, standby = c.start_load()
+    pid = c.server_pid(primary)
+
+    def hang_and_recover():
+        os.kill(pid, signal.SIGSTOP)
+        c.says_silent(primary)
+        time.sleep(10)  # Nothing must happen, so there is no condition to wait for.
+        os.kill(pid, signal.SIGCONT)
+        c.repair_replication(standby)
+        assert c.settle() == (primary, standby) and c.server_pid(primary) == pid
+
+    c.break_replication(standby)
+    c.says(WITNESS, f'replication from node {primary} is down')
+    hang_and_recover()
+    c.cli(WITNESS, 'maintenance', 'on', '--node', primary, '--wait')
+    hang_and_recover()
+
+
+@pytest.mark.slow
+def test_hung_primary_without_replica_is_restarted_in_the_end(use_cluster):
+    c = make_cluster(use_cluster, 'redis', 'start_timeout = "20s"; stop_timeout = "10s";')
+    primary, standby = c.start_load()
+    c.lose(standby)
+    with c.hung_server(primary):
+        c.says_silent(primary)
+    c.wait_written()
+    assert not c.missing_on(primary)
 
 
 @pytest.mark.slow

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/ocf/io.h"
 
+#include "agent/resource/ocf/hang.h"
 #include "include/proc.h"
 #include "include/varlink.h"
 #include "lib/util/clock.h"
@@ -18,11 +19,6 @@
 
 /* The directory next to this program that holds the replacements for Pacemaker's tools. */
 #define TOOLS_DIRECTORY "pacemaker"
-/*
- * Timeout of the replication check. It must exceed the 2 s for which the redis agent pauses all
- * clients during a demotion.
- */
-#define CHECK_TIMEOUT_US (5 * USEC_PER_SEC)
 /* How often to check, while waiting for another node, whether that node has failed. */
 #define RECHECK_MS 500
 
@@ -120,8 +116,7 @@ static json_t *call_local_daemon(const struct ocf *o, const char *method, json_t
 	return reply;
 }
 
-/* Queries and returns the current cluster status, or NULL on failure. o->status is not changed. */
-static json_t *peek_status(const struct ocf *o)
+json_t *ocf_io_peek_status(const struct ocf *o)
 {
 	_cleanup_json_ json_t *reply = call_local_daemon(
 		o, "OcfGetContext", json_pack("{s:s}", "resource", o->resource), USEC_PER_SEC);
@@ -131,7 +126,7 @@ static json_t *peek_status(const struct ocf *o)
 
 static bool has_left_view(const struct ocf *o, const char *node)
 {
-	_cleanup_json_ json_t *status = peek_status(o);
+	_cleanup_json_ json_t *status = ocf_io_peek_status(o);
 
 	return status && !ocf_is_member(&(struct ocf_context){.status = status}, node);
 }
@@ -203,33 +198,40 @@ static void forward_to_stderr(const char *data, size_t n, void *)
 
 static bool has_primary_changed(const struct ocf *o)
 {
-	_cleanup_json_ json_t *status = peek_status(o);
+	_cleanup_json_ json_t *status = ocf_io_peek_status(o);
 	const struct ocf_context now = {.resource = o->resource, .status = status};
 
 	return status && strcmp(ocf_promoted_node(&now), ocf_promoted_node(OCF_CONTEXT(o))) != 0;
 }
 
 /*
- * Waits for the agent's notify action to finish on a replica, and aborts the action if the primary
- * disappears. The redis agent would otherwise wait forever for a connection to that primary, which
- * would prevent the primary's restart (G79).
+ * Waits for an action of the agent of a clone with a replication check. Returns false if the action
+ * must be aborted, because the instance does not answer (G89), or because a replica is being
+ * notified of a primary that has disappeared. The redis agent would wait forever for a connection
+ * to that primary, which would prevent the primary's restart (G79).
  */
-static void await_notification(const struct ocf *o, struct proc_watch *watch)
+static bool await_action(struct ocf *o, struct proc_watch *watch, const char *action)
 {
-	ha_time check_at = ha_time_add(clock_boottime(), RECHECK_MS * USEC_PER_MSEC);
+	bool follows = strcmp(action, "notify") == 0 && *ocf_promoted_node(OCF_CONTEXT(o)) &&
+		       !field_get_bool(o->step_state, "promoted");
+	ha_time check_at = ha_time_add(clock_boottime(), HANG_POLL_MS * USEC_PER_MSEC);
+	_cleanup_(hang_watch_done) struct hang_watch hang;
 
+	hang_watch_init(&hang, o);
 	while (watch->pid > 0) {
 		struct pollfd fds[] = {{.fd = watch->pidfd, .events = POLLIN},
 				       {.fd = watch->output, .events = POLLIN}};
 
 		if (ha_time_reached(check_at, clock_boottime())) {
-			if (has_primary_changed(o))
-				proc_kill_tree(watch->pid);
-			check_at = ha_time_add(clock_boottime(), RECHECK_MS * USEC_PER_MSEC);
+			if ((follows && has_primary_changed(o)) ||
+			    (!o->starts && !o->killed && hang_watch_poll(&hang, o, action)))
+				return false;
+			check_at = ha_time_add(clock_boottime(), HANG_POLL_MS * USEC_PER_MSEC);
 		}
-		(void)poll(fds, 2, RECHECK_MS);
+		(void)poll(fds, 2, ha_time_poll_timeout_ms(check_at, clock_boottime()));
 		proc_watch_process_events(watch);
 	}
+	return true;
 }
 
 int ocf_io_run_agent(struct ocf *o, const char *action)
@@ -243,9 +245,11 @@ int ocf_io_run_agent(struct ocf *o, const char *action)
 	struct proc_watch watch;
 
 	proc_watch_start(&watch, &program, &output);
-	if (o->check && strcmp(action, "notify") == 0 && *ocf_promoted_node(OCF_CONTEXT(o)) &&
-	    !field_get_bool(o->step_state, "promoted"))
-		await_notification(o, &watch);
+	if (o->check && !await_action(o, &watch, action)) {
+		proc_kill_tree(watch.pid);
+		proc_watch_wait(&watch);
+		return 1;
+	}
 	proc_watch_wait(&watch);
 	if (watch.result.outcome == PROC_EXITED)
 		return watch.result.code;
@@ -257,7 +261,7 @@ int ocf_io_run_check(struct ocf *o, char ret[static POSITION_TEXT_SIZE])
 {
 	const struct proc_program program = {.argv = o->check,
 					     .env = environ,
-					     .timeout_us = CHECK_TIMEOUT_US,
+					     .timeout_us = OCF_CHECK_TIMEOUT_US,
 					     .dies_with_parent = true};
 	struct proc_output output = {
 		.inherit_stderr = true, .data = ret, .size = POSITION_TEXT_SIZE - 1};
@@ -267,8 +271,8 @@ int ocf_io_run_check(struct ocf *o, char ret[static POSITION_TEXT_SIZE])
 	proc_watch_wait(&watch);
 	ret[output.n] = '\0';
 	if (!proc_succeeded(&watch.result))
-		return ocf_set_error(o, -EIO, "the replication check failed: %s",
-				     watch.result.text);
+		return ocf_set_error(o, watch.result.aborted ? -ETIME : -EIO,
+				     "the replication check failed: %s", watch.result.text);
 	if (output.total != strlen(ret))
 		return ocf_set_error(o, -E2BIG,
 				     "the output of the replication check is too long or "
@@ -281,7 +285,7 @@ int ocf_io_run_hook(struct ocf *o, const char *occasion)
 	char *argv[] = {getenv(OCF_ENV_HOOK), (char *)(uintptr_t)occasion, NULL};
 	const struct proc_program program = {.argv = argv,
 					     .env = environ,
-					     .timeout_us = CHECK_TIMEOUT_US,
+					     .timeout_us = OCF_CHECK_TIMEOUT_US,
 					     .dies_with_parent = true};
 	char text[OCF_ERRMSG_SIZE] = "";
 	struct proc_output output = {.inherit_stderr = true, .data = text, .size = sizeof text - 1};

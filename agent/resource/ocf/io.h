@@ -9,6 +9,12 @@
 
 #include "agent/resource/ocf/ocf.h"
 
+/*
+ * Timeout of the replication check. It must exceed the 2 s for which the redis agent pauses all
+ * clients during a demotion.
+ */
+#define OCF_CHECK_TIMEOUT_US (5 * USEC_PER_SEC)
+
 /* The files of one resource on one node. */
 enum ocf_file {
 	/* In the run directory, which a reboot empties: */
@@ -41,11 +47,17 @@ _must_check_ int ocf_io_lock(struct ocf *o, int *ret_fd);
 json_t *ocf_io_call(const struct ocf *o, const char *node, const char *method, json_t *parameters,
 		    uint64_t timeout_us);
 
+/* Returns a new reference to the current status, or NULL on failure. o->status is not changed. */
+json_t *ocf_io_peek_status(const struct ocf *o);
+
 /* Puts the replacements for Pacemaker's tools into the agent's PATH. Returns 0 or -errno. */
 _must_check_ int ocf_io_provide_tools(struct ocf *o);
 /* Runs an action of the agent. Returns its exit status, or 1 if it did not exit normally. */
 int ocf_io_run_agent(struct ocf *o, const char *action);
-/* Runs the replication check and stores its output. Returns 0 or -errno, with o->errmsg set. */
+/*
+ * Runs the replication check and stores its output. Returns 0 or -errno, with o->errmsg set. The
+ * result is -ETIME if the check has timed out.
+ */
 _must_check_ int ocf_io_run_check(struct ocf *o, char ret[static POSITION_TEXT_SIZE]);
 /* Runs the agent's hook, if it has one (G88). Returns 0 or -errno, with o->errmsg set. */
 _must_check_ int ocf_io_run_hook(struct ocf *o, const char *occasion);

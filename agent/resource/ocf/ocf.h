@@ -46,6 +46,10 @@ struct ocf {
 	struct position position;	   /* the result of the last check */
 	char check_error[OCF_ERRMSG_SIZE]; /* why the last check failed, or "" */
 	bool verified; /* The last check has shown that this replica is in sync. */
+	/* These fields are for the handling of a hung instance (G89). */
+	bool starts, stops, reconciles; /* the kind of the step; a demotion counts as `stops` */
+	bool was_silent;		/* The instance was silent when this step began. */
+	bool killed;			/* This step has killed the instance. */
 };
 
 #define OCF_CONTEXT(o) (&(struct ocf_context){(o)->resource, (o)->status, (o)->values})
@@ -132,6 +136,10 @@ int ocf_record_followed_node(struct ocf *o, const char *node);
 
 /* Runs the check, and sets o->position and o->check_error. Returns false if the check failed. */
 bool replication_read_position(struct ocf *o);
+/* Whether the last check has timed out, and the instance has not answered one since (G89). */
+bool replication_is_silent(const struct ocf *o);
+/* Records that the instance has been silent since this time or earlier. 0: it has answered. */
+void replication_set_silent(struct ocf *o, uint64_t since_us);
 /* Callbacks that record o->position as the primary's last known position (G83, G86). */
 change_fn replication_record_promotion, replication_record_position, replication_record_demotion;
 /* Callback that keeps the recorded position, but lets no replica qualify by it (G83). */

@@ -7,6 +7,7 @@
 #include "lib/util/time.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 /* How long a connected replica may lag behind the recorded position and still count as in sync. */
@@ -17,11 +18,28 @@ static void set_attr(struct ocf *o, const struct attr_name *name, const char *te
 	attrs_set(o->values, name, text, ocf_view_epoch(OCF_CONTEXT(o)));
 }
 
+bool replication_is_silent(const struct ocf *o)
+{
+	return o->check && field_get_int(o->step_state, "silent_us");
+}
+
+void replication_set_silent(struct ocf *o, uint64_t since_us)
+{
+	if (replication_is_silent(o) == (since_us != 0))
+		return;
+	(void)json_object_set_new(o->step_state, "silent_us", json_integer((json_int_t)since_us));
+	/* Save at once, because holdfastd may abort this process while it waits for an answer. */
+	if (ocf_save_step_state(o) < 0)
+		(void)fprintf(stderr, "%s, ignoring\n", o->errmsg);
+}
+
 bool replication_read_position(struct ocf *o)
 {
+	uint64_t began_us = ocf_io_now_us();
 	char text[POSITION_TEXT_SIZE];
 	int r = ocf_io_run_check(o, text);
 
+	replication_set_silent(o, r == -ETIME ? began_us : 0);
 	if (!position_parse(r < 0 ? NULL : text, &o->position) && r >= 0)
 		r = ocf_set_error(o, -EINVAL, "the replication check printed no valid position");
 	o->check_error[0] = '\0';

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Executes one step on the local instance of a clone, as requested by holdfastd (G73 to G88). The
+ * Executes one step on the local instance of a clone, as requested by holdfastd (G73 to G89). The
  * state that is saved between steps has these keys:
  *
  *   promoted       the agent was told to promote, and has not demoted since
@@ -15,6 +15,9 @@
  *   notifying      the notifications about a change of the promoted node are incomplete
  *   verified_us    when the replication check last showed this replica to be in sync
  *   storage_full   a member that could not write its state directory at the last replication
+ *   silent_us      since when the instance has not answered; 0 if it answers
+ *   killed         why the instance was killed, until its stop has reported that
+ *   successor      the node that had the data when the instance was killed, until the next start
  */
 #include "agent/resource/ocf/io.h"
 #include "lib/util/hash.h"
@@ -489,11 +492,30 @@ static int demote_instance(struct ocf *o)
 					    ocf_view_epoch(OCF_CONTEXT(o)));
 }
 
+/*
+ * Returns whether this start would restart a killed primary in place, although a replica can take
+ * over (G89). The failover would have to wait for the start. Only one start is refused.
+ */
+static bool leaves_promotion_to_successor(struct ocf *o)
+{
+	const char *successor = field_get_string(o->step_state, "successor");
+	bool leaves = field_get_bool(o->step_state, "fell") &&
+		      strcmp(ocf_promoting_node(OCF_CONTEXT(o)), o->self) == 0 &&
+		      ocf_is_instance_active(OCF_CONTEXT(o), successor) &&
+		      ocf_is_node_available(OCF_CONTEXT(o), successor);
+
+	if (leaves)
+		(void)ocf_set_error(o, 0, "the primary was hung, and %s can be promoted",
+				    successor);
+	(void)json_object_del(o->step_state, "successor");
+	return leaves;
+}
+
 static int start_instance(struct ocf *o)
 {
 	int code;
 
-	if (ocf_io_run_hook(o, "before-start") < 0 ||
+	if (leaves_promotion_to_successor(o) || ocf_io_run_hook(o, "before-start") < 0 ||
 	    retry_while_eagain(o, try_record_start_on_members) < 0)
 		return report_result(o, AGENT_FAILED);
 	(void)json_object_del(o->step_state, "last_promoted");
@@ -522,8 +544,15 @@ static int stop_instance(struct ocf *o)
 	if (!promoted)
 		ocf_notify_local_action(o, "pre", "stop");
 	code = ocf_run_local_action(o, "stop");
+	/* A kill proves nothing. The agent must still confirm that the instance is gone (G89). */
+	if (code != AGENT_OK && o->killed)
+		code = ocf_run_local_action(o, "stop");
 	if (code != AGENT_OK)
 		return code;
+	if (json_object_get(o->step_state, "killed"))
+		ocf_io_report_reason(field_get_string(o->step_state, "killed"));
+	(void)json_object_del(o->step_state, "killed");
+	replication_set_silent(o, 0);
 	/*
 	 * Record that the instance no longer replicates. If recording fails, the next periodic
 	 * check tries again.
@@ -607,15 +636,28 @@ static bool is_monitor_due(const struct ocf *o)
 		       strtoull(interval ? interval : "0", NULL, 10);
 }
 
+/* A new silence ends the reconciliation, so that the status shows it at once (G89). */
+static bool has_become_silent(const struct ocf *o)
+{
+	return replication_is_silent(o) && !o->was_silent;
+}
+
 static int monitor_instance(struct ocf *o)
 {
 	int expected = field_get_bool(o->step_state, "promoted") ? AGENT_PROMOTED : AGENT_OK;
 	uint64_t began_us = ocf_io_now_us();
-	int code = monitor_result_to_exit_status(o, run_monitor_action(o), expected);
+	int code = has_become_silent(o) ? AGENT_FAILED : run_monitor_action(o);
 
-	if (code == AGENT_OK)
-		set_step_state(o, "monitored_us", json_integer((json_int_t)began_us));
-	return code;
+	if (has_become_silent(o))
+		return RECONCILE_SILENT;
+	code = monitor_result_to_exit_status(o, code, expected);
+	if (code != AGENT_OK)
+		return code;
+	set_step_state(o, "monitored_us", json_integer((json_int_t)began_us));
+	/* The instance has answered the agent, so it is the check that hangs. */
+	if (replication_is_silent(o))
+		set_step_state(o, "silent_us", json_integer((json_int_t)ocf_io_now_us()));
+	return AGENT_OK;
 }
 
 static int notify_and_monitor(struct ocf *o)
@@ -776,6 +818,25 @@ static int reconcile_candidate(struct ocf *o)
 	return replication_is_catching_up(o) ? RECONCILE_UNKNOWN : check_ready_for_promotion(o);
 }
 
+static int reconcile_checked_instance(struct ocf *o)
+{
+	/* A hung instance is killed only during an action of its agent, so begin with one (G89). */
+	int code = o->was_silent && !is_in_maintenance(o) ? monitor_instance(o) : AGENT_OK;
+
+	if (code != AGENT_OK)
+		return code;
+	if (field_get_bool(o->step_state, "promoted"))
+		code = reconcile_primary(o);
+	else
+		code = *ocf_promoted_node(OCF_CONTEXT(o)) ? reconcile_replica(o)
+							  : reconcile_candidate(o);
+	if (!replication_is_silent(o) || (code != RECONCILE_READY && code < RECONCILE_NO_PROMOTION))
+		return code;
+	return report_result(o,
+			     ocf_set_error(o, RECONCILE_SILENT,
+					   "the instance does not answer the replication check"));
+}
+
 static int reconcile_running_instance(struct ocf *o)
 {
 	bool promoted = field_get_bool(o->step_state, "promoted");
@@ -797,11 +858,10 @@ static int reconcile_running_instance(struct ocf *o)
 	if (state == UNPROMOTABLE_STOPPED || state == UNPROMOTABLE_BANNED)
 		return report_result(o,
 				     is_in_maintenance(o) ? RECONCILE_NO_PROMOTION : AGENT_FAILED);
+	if (o->check)
+		return reconcile_checked_instance(o);
 	if (promoted)
 		return reconcile_primary(o);
-	if (o->check)
-		return *ocf_promoted_node(OCF_CONTEXT(o)) ? reconcile_replica(o)
-							  : reconcile_candidate(o);
 	r = is_in_maintenance(o) ? AGENT_OK : notify_and_monitor(o);
 	return r != AGENT_OK ? r : check_ready_for_promotion(o);
 }
@@ -817,7 +877,6 @@ int ocf_run_step(struct ocf *o, const char *step)
 		     {"demote", demote_instance},
 		     {"tend", reconcile_running_instance},
 		     {"tend-stopped", reconcile_stopped_instance}};
-	bool reconciles = strncmp(step, "tend", 4) == 0;
 	size_t i = 0;
 	int code;
 
@@ -825,14 +884,21 @@ int ocf_run_step(struct ocf *o, const char *step)
 		i++;
 	if (i == sizeof steps / sizeof *steps)
 		return report_result(o, ocf_set_error(o, AGENT_FAILED, "unknown step %s", step));
+	o->starts = steps[i].run == start_instance;
+	o->stops = steps[i].run == stop_instance || steps[i].run == demote_instance;
+	o->reconciles = strncmp(step, "tend", 4) == 0;
 	if (ocf_prepare_agent(o) < 0)
-		return report_result(o, reconciles ? RECONCILE_NO_START : AGENT_FAILED);
+		return report_result(o, o->reconciles ? RECONCILE_NO_START : AGENT_FAILED);
 	ocf_load_step_state(o);
 	attr_sync_load_local(o);
 	ocf_refresh_status(o);
-	if (reconciles && !ocf_view_epoch(OCF_CONTEXT(o)))
+	if (o->reconciles && !ocf_view_epoch(OCF_CONTEXT(o)))
 		return RECONCILE_UNKNOWN;
+	o->was_silent = replication_is_silent(o);
 	code = steps[i].run(o);
+	if (o->killed && steps[i].run != stop_instance)
+		code = report_result(o, ocf_set_error(o, AGENT_FAILED, "%s",
+						      field_get_string(o->step_state, "killed")));
 	if (ocf_save_step_state(o) < 0)
 		(void)fprintf(stderr, "%s, ignoring\n", o->errmsg);
 	return code;
