@@ -30,7 +30,7 @@
 /* How long a silent instance is tolerated if it is idle, and if it is working (G89). */
 #define OCF_ENV_HANG_TIMEOUT "HOLDFAST_HANG_TIMEOUT_MS"
 #define OCF_ENV_BUSY_TIMEOUT "HOLDFAST_BUSY_TIMEOUT_MS"
-/* The program, if any, that is run with the argument "before-start" or "after-promote" (G88). */
+/* The program, if any, that is run with "before-start", "after-start" or "after-promote" (G88). */
 #define OCF_ENV_HOOK "HOLDFAST_HOOK"
 /*
  * The reason, if any, that the previous periodic check gave for delaying the instance's start or

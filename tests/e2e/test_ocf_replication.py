@@ -525,6 +525,7 @@ def test_mariadb_is_read_only_and_waits_only_for_connected_replicas(use_cluster)
     def counter(node, name):
         return int(c.sql(node, f"show status like 'Rpl_semi_sync_master_{name}'")[1])
 
+    assert c.sql(standby, 'select @@rpl_semi_sync_slave_kill_conn_timeout') == ['1']
     with c.idle(standby):
         c.lose(primary)
     c.serving(WITNESS, [standby])

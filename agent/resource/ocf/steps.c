@@ -103,6 +103,12 @@ static int monitor_result_to_exit_status(struct ocf *o, int code, int expected)
 			      code == AGENT_OK ? "not promoted" : "unexpectedly promoted"));
 }
 
+static void run_optional_hook(struct ocf *o, const char *occasion)
+{
+	if (ocf_io_run_hook(o, occasion) < 0)
+		(void)fprintf(stderr, "%s: %s, ignoring\n", occasion, o->errmsg);
+}
+
 /* ---- attributes ---- */
 
 static json_int_t hash_attributes(const struct ocf *o)
@@ -523,6 +529,7 @@ static int start_instance(struct ocf *o)
 	code = ocf_run_local_action(o, "start");
 	if (code != AGENT_OK)
 		return code;
+	run_optional_hook(o, "after-start");
 	ocf_notify_local_action(o, "post", "start");
 	code = run_monitor_action(o);
 	if (code != AGENT_PROMOTED || !o->promotable)
@@ -593,8 +600,7 @@ static int promote_instance(struct ocf *o)
 	code = ocf_run_local_action(o, "promote");
 	if (code != AGENT_OK)
 		return code;
-	if (ocf_io_run_hook(o, "after-promote") < 0)
-		(void)fprintf(stderr, "after the promotion: %s, ignoring\n", o->errmsg);
+	run_optional_hook(o, "after-promote");
 	ocf_notify_local_action(o, "post", "promote");
 	if (retry_while_eagain(o, try_record_promotion) < 0)
 		return report_result(o, AGENT_FAILED);
