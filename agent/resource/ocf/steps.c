@@ -16,6 +16,7 @@
  *   verified_us    when the replication check last showed this replica to be in sync
  *   storage_full   a member that could not write its state directory at the last replication
  *   silent_us      since when the instance has not answered; 0 if it answers
+ *   awaited        the last reconciliation has waited for a silent instance, and got an answer
  *   killed         why the instance was killed, until its stop has reported that
  *   successor      the node that had the data when the instance was killed, until the next start
  */
@@ -559,6 +560,7 @@ static int stop_instance(struct ocf *o)
 	if (json_object_get(o->step_state, "killed"))
 		ocf_io_report_reason(field_get_string(o->step_state, "killed"));
 	(void)json_object_del(o->step_state, "killed");
+	(void)json_object_del(o->step_state, "awaited");
 	replication_set_silent(o, 0);
 	/*
 	 * Record that the instance no longer replicates. If recording fails, the next periodic
@@ -824,13 +826,30 @@ static int reconcile_candidate(struct ocf *o)
 	return replication_is_catching_up(o) ? RECONCILE_UNKNOWN : check_ready_for_promotion(o);
 }
 
-static int reconcile_checked_instance(struct ocf *o)
+/*
+ * Runs only the monitor action, during which a hung instance is killed (G89). The regular work is
+ * left to the next reconciliation, because both together could exceed the timeout on a slow server.
+ */
+static int await_silent_instance(struct ocf *o)
 {
-	/* A hung instance is killed only during an action of its agent, so begin with one (G89). */
-	int code = o->was_silent && !is_in_maintenance(o) ? monitor_instance(o) : AGENT_OK;
+	int code = monitor_instance(o);
 
 	if (code != AGENT_OK)
 		return code;
+	set_step_state(o, "awaited", json_true());
+	return RECONCILE_UNKNOWN;
+}
+
+static int reconcile_checked_instance(struct ocf *o)
+{
+	bool awaited = field_get_bool(o->step_state, "awaited");
+	int code;
+
+	if (o->was_silent && !awaited && !is_in_maintenance(o))
+		return await_silent_instance(o);
+	/* Another timeout is then no new silence, so a slow primary still updates its record. */
+	o->was_silent |= awaited;
+	(void)json_object_del(o->step_state, "awaited");
 	if (field_get_bool(o->step_state, "promoted"))
 		code = reconcile_primary(o);
 	else
