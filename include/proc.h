@@ -320,16 +320,18 @@ enum proc_activity {
 	PROC_ACTIVITY_WORKING, /* A thread is runnable or in uninterruptible sleep. */
 };
 /*
- * Returns what the processes in the cgroup with this descriptor and their descendants are doing at
- * this moment. The caller, its descendants and reapers are ignored. As an exception, the result is
- * also PROC_ACTIVITY_WORKING if the caller's child `client` or a descendant of it is working.
+ * Returns what the processes in the job cgroup `name` and their descendants are doing at this
+ * moment. `run_directory` is as for proc_jobs_new(). The caller, its descendants and reapers are
+ * ignored. As an exception, the result is also PROC_ACTIVITY_WORKING if the caller's child `client`
+ * (0: none) or a descendant of it is working.
  */
-enum proc_activity proc_cgroup_sample_activity(int cgroup, pid_t client);
+enum proc_activity proc_cgroup_sample_activity(const char *run_directory, const char *name,
+					       pid_t client);
 /*
  * Sends SIGKILL to the same processes, without that exception, until they are gone. Gives up after
  * PROC_KILL_GRACE_US, so they may still exist afterwards.
  */
-void proc_cgroup_kill_others(int cgroup);
+void proc_cgroup_kill_others(const char *run_directory, const char *name);
 
 /*
  * Sends SIGTERM to the processes in the cgroup, and SIGKILL after `grace_us`. Waits for up to

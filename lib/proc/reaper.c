@@ -444,8 +444,10 @@ static bool has_working_thread(pid_t pid)
 	return working;
 }
 
-enum proc_activity proc_cgroup_sample_activity(int cgroup, pid_t client)
+enum proc_activity proc_cgroup_sample_activity(const char *run_directory, const char *name,
+					       pid_t client)
 {
+	_cleanup_close_ int cgroup = cgroup_open_by_name(run_directory, name);
 	_cleanup_(free_task_list) struct tasks tasks = {0};
 	bool any = false, working = false;
 
@@ -477,8 +479,10 @@ static bool kill_others_once(int cgroup)
 	return any;
 }
 
-void proc_cgroup_kill_others(int cgroup)
+void proc_cgroup_kill_others(const char *run_directory, const char *name)
 {
+	_cleanup_close_ int cgroup = cgroup_open_by_name(run_directory, name);
+
 	/* One pass is not enough, because a wrapper such as mysqld_safe restarts its server. */
 	for (uint64_t us = 0; us < PROC_KILL_GRACE_US && kill_others_once(cgroup);
 	     us += KILL_PAUSE_US)

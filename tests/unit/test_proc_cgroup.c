@@ -263,6 +263,37 @@ TEST(escaped_process_is_named, proc_fixture_setup, proc_fixture_teardown)
 	stop_tracked(f, "web");
 }
 
+static void wait_for_activity(const struct fixture *f, const char *name, enum proc_activity wanted)
+{
+	while (proc_cgroup_sample_activity(f->dir, name, 0) != wanted)
+		(void)usleep(10000);
+}
+
+/* A server that has left its cgroup is still observed and killed, and only that server (G89). */
+TEST(escaped_process_is_sampled_and_killed, proc_fixture_setup, proc_fixture_teardown)
+{
+	struct fixture *f = *state;
+	pid_t server, neighbour;
+
+	if (!has_cgroups(f))
+		skip();
+	assert_int_equal(proc_cgroup_sample_activity(f->dir, "db", 0), PROC_ACTIVITY_UNKNOWN);
+	neighbour = start_escaped(f, "web", "sleep");
+	server = start_escaped(f, "db", "sh -c \"while :; do :; done\"");
+	wait_for_activity(f, "web", PROC_ACTIVITY_IDLE);
+	wait_for_activity(f, "db", PROC_ACTIVITY_WORKING);
+	assert_int_equal(proc_cgroup_sample_activity(f->dir, "web", server), PROC_ACTIVITY_WORKING);
+	assert_int_equal(kill(server, SIGSTOP), 0);
+	wait_for_activity(f, "db", PROC_ACTIVITY_IDLE);
+	proc_cgroup_kill_others(f->dir, "db");
+	wait_for_activity(f, "db", PROC_ACTIVITY_UNKNOWN);
+	assert_false(is_process_alive(server));
+	assert_true(is_process_alive(neighbour));
+	proc_cgroup_kill_others(f->dir, "web");
+	stop_tracked(f, "db");
+	stop_tracked(f, "web");
+}
+
 /*
  * A stop kills processes that have escaped from the cgroup, even after a restart of holdfastd, and
  * spares those of other resources (case ocf-1).

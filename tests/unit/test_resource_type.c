@@ -784,9 +784,15 @@ TEST(clone_reconcile_results, setup, teardown)
 		await_reconcile(f);
 	assert_string_equal(resources_clone_storage_warning(f->resources, 1), "no space");
 	assert_null(resources_clone_wait_reason(f->resources, 1));
+	reconcile_script = "echo reason: no answer >&2; exit 104";
+	while (!resources_clone_is_silent(f->resources, 1))
+		await_reconcile(f);
+	assert_string_equal(resources_clone_wait_reason(f->resources, 1), "no answer");
+	assert_string_equal(toy_state.last_call, "start");
 	reconcile_script = "echo reason: broken >&2; exit 7";
 	while (f->last_logged != EVENT_INSTANCE_FAILED)
 		await_reconcile(f);
+	assert_false(resources_clone_is_silent(f->resources, 1));
 	assert_string_equal(toy_state.last_call, "stop");
 	/* an action must not wait for the reconcile program */
 	reconcile_script = "exec sleep 1000";

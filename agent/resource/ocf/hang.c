@@ -2,7 +2,6 @@
 #include "agent/resource/ocf/hang.h"
 
 #include "agent/resource/ocf/io.h"
-#include "lib/proc/cgroup.h"
 #include "lib/util/clock.h"
 
 #include <inttypes.h>
@@ -31,7 +30,7 @@ void hang_watch_init(struct hang_watch *w, const struct ocf *o)
 					replication_is_silent(o) ? 0 : PROBE_INTERVAL_US)};
 }
 
-static void kill_instance(struct ocf *o, int cgroup, const char *successor, uint64_t silent_us)
+static void kill_instance(struct ocf *o, const char *successor, uint64_t silent_us)
 {
 	json_t *reason = json_sprintf("it did not answer for %" PRIu64 " s and was killed",
 				      (uint64_t)(silent_us / USEC_PER_SEC));
@@ -43,14 +42,14 @@ static void kill_instance(struct ocf *o, int cgroup, const char *successor, uint
 	/* Save first, so that the stop can report the reason even if this process is aborted. */
 	if (ocf_save_step_state(o) < 0)
 		(void)fprintf(stderr, "%s, ignoring\n", o->errmsg);
-	proc_cgroup_kill_others(cgroup);
+	proc_cgroup_kill_others(o->run_directory, o->resource);
 }
 
 /*
  * Kills the instance if it is hung, and returns whether it did. An instance that may have the only
  * usable data, or that is working, gets the longer timeout.
  */
-static bool kill_if_hung(const struct hang_watch *w, struct ocf *o, int cgroup, ha_time now)
+static bool kill_if_hung(const struct hang_watch *w, struct ocf *o, ha_time now)
 {
 	const ha_time silent_at = {(uint64_t)field_get_int(o->step_state, "silent_us")};
 	uint64_t silent_us = ha_time_since(now, ha_time_min(w->probe_at, silent_at));
@@ -64,15 +63,15 @@ static bool kill_if_hung(const struct hang_watch *w, struct ocf *o, int cgroup, 
 		return false;
 	if (!overdue && !(idle && (o->stops || other)))
 		return false;
-	kill_instance(o, cgroup, o->reconciles ? other : NULL, silent_us);
+	kill_instance(o, o->reconciles ? other : NULL, silent_us);
 	return true;
 }
 
 static bool judge_unanswered_probe(struct hang_watch *w, struct ocf *o, const char *action,
 				   ha_time now)
 {
-	_cleanup_close_ int cgroup = cgroup_open_by_name(o->run_directory, o->resource);
-	enum proc_activity activity = proc_cgroup_sample_activity(cgroup, w->probe.pid);
+	enum proc_activity activity =
+		proc_cgroup_sample_activity(o->run_directory, o->resource, w->probe.pid);
 	uint64_t waited_us = ha_time_since(now, w->probe_at);
 
 	w->idle_us = activity == PROC_ACTIVITY_IDLE ? w->idle_us + HANG_POLL_MS * USEC_PER_MSEC : 0;
@@ -83,7 +82,7 @@ static bool judge_unanswered_probe(struct hang_watch *w, struct ocf *o, const ch
 		return true;
 	/* Without known processes, the instance is left to the timeouts of holdfastd (G48). */
 	return activity != PROC_ACTIVITY_UNKNOWN &&
-	       waited_us >= get_timeout_us(OCF_ENV_HANG_TIMEOUT) && kill_if_hung(w, o, cgroup, now);
+	       waited_us >= get_timeout_us(OCF_ENV_HANG_TIMEOUT) && kill_if_hung(w, o, now);
 }
 
 bool hang_watch_poll(struct hang_watch *w, struct ocf *o, const char *action)
