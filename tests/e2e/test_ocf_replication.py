@@ -160,7 +160,7 @@ class LoadMixin:
 
         pid, before = self.server_pid(node), kills()
         os.kill(pid, signal.SIGSTOP)
-        yield pid
+        yield
         self.until('the event', lambda: kills() > before)
         assert not os.path.exists(f'/proc/{pid}')
         assert not count(lambda e: 'stop-failed' in e['name'])
@@ -303,11 +303,9 @@ def crash_primary(c, primary, standby):
 
 
 def hang_primary(c, primary, standby):
-    with c.idle(standby), c.hung_server(primary) as pid:
+    with c.idle(standby), c.hung_server(primary):
         c.says_silent(primary)
         assert c.group(WITNESS, 'app')['standbys_in_sync'] == [standby]
-        c.until('the failover', lambda: c.group(WITNESS, 'app')['current'] == standby)
-        assert not os.path.exists(f'/proc/{pid}'), 'the former primary must be gone first'
 
 
 def hang_standby(c, primary, standby):

@@ -30,15 +30,13 @@ void hang_watch_init(struct hang_watch *w, const struct ocf *o)
 					replication_is_silent(o) ? 0 : PROBE_INTERVAL_US)};
 }
 
-static void kill_instance(struct ocf *o, const char *successor, uint64_t silent_us)
+static void kill_instance(struct ocf *o, uint64_t silent_us)
 {
 	json_t *reason = json_sprintf("it did not answer for %" PRIu64 " s and was killed",
 				      (uint64_t)(silent_us / USEC_PER_SEC));
 
 	o->killed = true;
 	(void)json_object_set_new(o->step_state, "killed", reason);
-	if (successor)
-		(void)json_object_set_new(o->step_state, "successor", json_string(successor));
 	/* Save first, so that the stop can report the reason even if this process is aborted. */
 	if (ocf_save_step_state(o) < 0)
 		(void)fprintf(stderr, "%s, ignoring\n", o->errmsg);
@@ -63,7 +61,7 @@ static bool kill_if_hung(const struct hang_watch *w, struct ocf *o, ha_time now)
 		return false;
 	if (!overdue && !(idle && (o->stops || other)))
 		return false;
-	kill_instance(o, o->reconciles ? other : NULL, silent_us);
+	kill_instance(o, silent_us);
 	return true;
 }
 

@@ -221,7 +221,8 @@ static bool is_marked_behind(const struct ocf_context *s, const char *node)
 	return attrs_get(s->values, PERMANENT_ATTR(node, ATTR_BEHIND));
 }
 
-bool ocf_is_node_available(const struct ocf_context *s, const char *node)
+/* Whether the coordinator could assign the group to the node once its instance is ready. */
+static bool is_node_available(const struct ocf_context *s, const char *node)
 {
 	const json_t *server = field_find_by_name(s->status, "nodes", node);
 
@@ -237,7 +238,7 @@ const char *ocf_find_unreported_node(const struct ocf_context *s)
 	field_each (name, ocf_group_status(s), "nodes") {
 		const char *node = json_string_value(name);
 
-		if (node && ocf_is_node_available(s, node) && !is_marked_behind(s, node) &&
+		if (node && is_node_available(s, node) && !is_marked_behind(s, node) &&
 		    ocf_get_data_evidence(s, node) == DATA_UNREPORTED)
 			return node;
 	}
@@ -336,7 +337,7 @@ const char *ocf_find_intact_instance(const struct ocf_context *s, const char *no
 		const char *other = json_string_value(name);
 
 		if (other && strcmp(other, node) != 0 && ocf_is_instance_active(s, other) &&
-		    ocf_is_node_available(s, other) && !has_unmet_prerequisite(s, other))
+		    is_node_available(s, other) && !has_unmet_prerequisite(s, other))
 			return other;
 	}
 	return NULL;
@@ -349,7 +350,7 @@ const char *ocf_find_intact_instance(const struct ocf_context *s, const char *no
 static bool is_promotion_candidate(const struct ocf_context *s, const char *node,
 				   bool include_blocked)
 {
-	return ocf_is_instance_active(s, node) && ocf_is_node_available(s, node) &&
+	return ocf_is_instance_active(s, node) && is_node_available(s, node) &&
 	       (include_blocked || !has_unmet_prerequisite(s, node)) &&
 	       ocf_check_promotability(s, node) == PROMOTABLE;
 }

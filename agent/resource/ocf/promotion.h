@@ -103,8 +103,6 @@ bool ocf_has_admin_override(const struct ocf_context *s, const char *node);
 const char *ocf_find_better_candidate(const struct ocf_context *s, const char *node, bool failed,
 				      bool include_blocked);
 
-/* Whether the coordinator could assign the group to the node once its instance is ready. */
-bool ocf_is_node_available(const struct ocf_context *s, const char *node);
 /*
  * Returns a node that can serve the data without `node`, or NULL (G89). For the primary, that is a
  * replica that is in sync and could take over. For a replica, it is the primary, if that answers.

@@ -18,7 +18,6 @@
  *   silent_us      since when the instance has not answered; 0 if it answers
  *   awaited        the last reconciliation has waited for a silent instance, and got an answer
  *   killed         why the instance was killed, until its stop has reported that
- *   successor      the node that had the data when the instance was killed, until the next start
  */
 #include "agent/resource/ocf/io.h"
 #include "lib/util/hash.h"
@@ -499,30 +498,11 @@ static int demote_instance(struct ocf *o)
 					    ocf_view_epoch(OCF_CONTEXT(o)));
 }
 
-/*
- * Returns whether this start would restart a killed primary in place, although a replica can take
- * over (G89). The failover would have to wait for the start. Only one start is refused.
- */
-static bool leaves_promotion_to_successor(struct ocf *o)
-{
-	const char *successor = field_get_string(o->step_state, "successor");
-	bool leaves = field_get_bool(o->step_state, "fell") &&
-		      strcmp(ocf_promoting_node(OCF_CONTEXT(o)), o->self) == 0 &&
-		      ocf_is_instance_active(OCF_CONTEXT(o), successor) &&
-		      ocf_is_node_available(OCF_CONTEXT(o), successor);
-
-	if (leaves)
-		(void)ocf_set_error(o, 0, "the primary was hung, and %s can be promoted",
-				    successor);
-	(void)json_object_del(o->step_state, "successor");
-	return leaves;
-}
-
 static int start_instance(struct ocf *o)
 {
 	int code;
 
-	if (leaves_promotion_to_successor(o) || ocf_io_run_hook(o, "before-start") < 0 ||
+	if (ocf_io_run_hook(o, "before-start") < 0 ||
 	    retry_while_eagain(o, try_record_start_on_members) < 0)
 		return report_result(o, AGENT_FAILED);
 	(void)json_object_del(o->step_state, "last_promoted");
