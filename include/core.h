@@ -980,9 +980,9 @@ struct core_volume_info {
 	struct volume_desired desired;
 	node_mask up_to_date; /* members to which the volume could be assigned (U5) */
 	/*
-	 * For databases only. Commits must not rely on the nodes in `out_of_service`, and `reserves`
-	 * are those of them whose standbys work (U38). A failover could choose any of `successors`,
-	 * and they have disk space (U45a).
+	 * For databases only. Commits must not rely on the nodes in `out_of_service`, of which the
+	 * `reserves` have working standbys (U38). The `successors` are the nodes that a failover
+	 * could choose and that have disk space (U45a).
 	 */
 	node_mask out_of_service, reserves, successors;
 	bool maybe_stale; /* An absent node may have newer data than the record says (U11). */
