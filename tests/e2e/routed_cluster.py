@@ -88,7 +88,9 @@ class RoutedCluster(Cluster):
                 f'link add br-{name} up address 02:00:00:00:00:0{subnet} type bridge '
                 'mcast_snooping 0',
                 f'link add stub-{name} master br-{name} up type veth peer name end-{name}',
-                f'link set end-{name} up',
+                # If this end answered ARP for the router, the BGP packets that then arrive on it
+                # would reset the session, because BIRD binds its socket to the bridge.
+                f'link set end-{name} arp off up',
                 f'addr add 10.0.{subnet}.1/24 dev br-{name}',
                 f'addr add fd00:{subnet}::1/64 dev br-{name} nodad',
             )
