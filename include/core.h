@@ -906,6 +906,8 @@ struct core_group_info {
 	uint8_t switchover; /* enum switchover_state, for a move to any other node */
 	/* The nodes with an in-sync standby, or 0 for a group without replicated data. */
 	node_mask standbys_in_sync;
+	/* The standbys that a failover could choose, and whose databases have space (U45a). */
+	node_mask successors;
 	/*
 	 * For a database in strict mode with only two in-sync replicas, the nodes of those
 	 * replicas. Losing either node would block commits.
@@ -981,10 +983,9 @@ struct core_volume_info {
 	node_mask up_to_date; /* members to which the volume could be assigned (U5) */
 	/*
 	 * For databases only. Commits must not rely on the nodes in `out_of_service`, of which the
-	 * `reserves` have working standbys (U38). The `successors` are the nodes that a failover
-	 * could choose and that have disk space (U45a).
+	 * `reserves` have working standbys (U38).
 	 */
-	node_mask out_of_service, reserves, successors;
+	node_mask out_of_service, reserves;
 	bool maybe_stale; /* An absent node may have newer data than the record says (U11). */
 	/* The volume has never been assigned to a node, so there is no data to lose. */
 	bool never_used;

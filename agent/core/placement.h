@@ -180,6 +180,8 @@ void scheduler_place_groups(struct core *c);
 bool switchover_group_has_replicas(const struct core *c, uint16_t group);
 /* Returns the members, other than the owner, on which all replicas of the group are in sync. */
 node_mask switchover_in_sync_standbys(const struct core *c, uint16_t group);
+/* Returns the set `successors` of struct core_group_info. */
+node_mask switchover_successors_with_space(const struct core *c, uint16_t group);
 /*
  * Returns the nodes that a database in strict mode depends on. Losing any one of these nodes would
  * block commits.

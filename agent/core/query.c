@@ -377,6 +377,7 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 	ret->switchover = (uint8_t)switchover_check(c, group, votes_all_nodes(c));
 	if (switchover_group_has_replicas(c, group) && ret->switchover == SWITCHOVER_SAFE)
 		ret->standbys_in_sync = switchover_in_sync_standbys(c, group);
+	ret->successors = switchover_successors_with_space(c, group);
 	ret->without_slots = database_standbys_without_slots(c, group);
 	ret->needed_for_commits = switchover_needed_for_commits(c, group);
 	ret->failed_on = node_set_where_group_failed(c, group);

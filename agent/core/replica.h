@@ -148,7 +148,6 @@ node_mask database_nodes_for_readers(const struct core *c, uint16_t group, node_
 /* These return the sets of the same names in struct core_volume_info. */
 node_mask database_out_of_service_nodes(const struct core *c, unsigned int volume);
 node_mask database_reserve_standbys(const struct core *c, unsigned int volume);
-node_mask database_successors_with_space(const struct core *c, unsigned int volume);
 /* Returns the standbys that lack a failover slot of a database in the group (U43). */
 node_mask database_standbys_without_slots(const struct core *c, uint16_t group);
 

@@ -259,7 +259,6 @@ static void classify_peers(const struct core_volume_info *info, node_mask peers,
 
 	ret->in_record = info->desired.up_to_date;
 	ret->out_of_service = info->out_of_service & peers;
-	ret->successors = info->successors & peers;
 	node_mask_for_each (n, peers) {
 		uint8_t state = info->on[n].replica_state;
 
@@ -290,6 +289,7 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 			    &group);
 	state.stays_online = group.desired.target_state == TARGET_ONLINE;
 	state.in_maintenance = group.in_maintenance || node.maintenance;
+	state.successors = group.successors & peers;
 	state.number = info.directive.number;
 	state.peer = node_mask_has(peers, info.desired.last_owner)
 			     ? info.desired.last_owner

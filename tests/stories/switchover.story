@@ -33,10 +33,10 @@ story a planned action waits for the standby's copy of the failover slots (U43)
 story a standby is a successor if it has space, and a reserve if it is out of service (U38, U45a)
 	a running volume; give v0 database=yes; for n in all: $n is reconfigured
 	DRBD of n0 reports database.primary=yes
-	wait 100ms without DRBD; n0.v0.successors = {}
+	wait 100ms without DRBD; g0.successors = {}
 	DRBD of n1 reports database.has_space=yes
-	wait 100ms without DRBD; n0.v0.successors = {n1}; request NODE_STANDBY for n1 -> ACCEPTED
-	wait 100ms without DRBD; n0.v0.successors = {}; n0.v0.out_of_service = {n1}; n0.v0.reserves = {}
+	wait 100ms without DRBD; g0.successors = {n1}; request NODE_STANDBY for n1 -> ACCEPTED
+	wait 100ms without DRBD; g0.successors = {}; n0.v0.out_of_service = {n1}; n0.v0.reserves = {}
 	DRBD of n1 reports database.readable=yes
 	wait 100ms without DRBD; n0.v0.reserves = {n1}
 

@@ -56,6 +56,34 @@ node_mask switchover_in_sync_standbys(const struct core *c, uint16_t group)
 	return in_sync;
 }
 
+static bool has_database_space(const struct core *c, uint16_t group, unsigned int node)
+{
+	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
+		const struct core_volume_config *cfg = &c->cfg.volumes[v];
+
+		if (cfg->database && cfg->resource != UINT16_MAX &&
+		    c->cfg.resources[cfg->resource].group == group &&
+		    !c->peers[node].volumes[v].database.has_space)
+			return false;
+	}
+	return true;
+}
+
+node_mask switchover_successors_with_space(const struct core *c, uint16_t group)
+{
+	node_mask nodes = 0;
+	unsigned int n;
+
+	if (!switchover_group_has_replicas(c, group) || c->cfg.groups[group].failover_manual ||
+	    placement_at_failover_limit(c, group))
+		return 0;
+	node_mask_for_each (n, switchover_in_sync_standbys(c, group))
+		if (has_database_space(c, group, n) &&
+		    placement_any_eligible(c, group, node_bit(n)))
+			nodes |= node_bit(n);
+	return nodes;
+}
+
 enum switchover_state switchover_check(const struct core *c, uint16_t group, node_mask targets)
 {
 	unsigned int n;

@@ -322,7 +322,7 @@ bool database_update_local(struct core *c, unsigned int v)
 	return !database_observed_equal(&before, observed);
 }
 
-/* ---- standbys that cannot take over (U38, U45a) ---- */
+/* ---- standbys that cannot take over (U38) ---- */
 
 node_mask database_out_of_service_nodes(const struct core *c, unsigned int v)
 {
@@ -331,7 +331,7 @@ node_mask database_out_of_service_nodes(const struct core *c, unsigned int v)
 
 	node_mask_for_each (n, c->cfg.volumes[v].replica_nodes & local_hb(c)->installed.members)
 		nodes |= node_is_out_of_service(c, n) ? node_bit(n) : 0;
-	/* A standby that left the record would lose its readers when maintenance mode ends (U34). */
+	/* Outside the record, a standby would lose its readers after maintenance mode (U34). */
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		uint8_t owner = c->desired.groups[g].owner;
 
@@ -355,21 +355,6 @@ node_mask database_reserve_standbys(const struct core *c, unsigned int v)
 		    !node_is_leaving(c, n))
 			nodes |= node_bit(n);
 	}
-	return nodes;
-}
-
-node_mask database_successors_with_space(const struct core *c, unsigned int v)
-{
-	uint16_t group = c->cfg.resources[c->cfg.volumes[v].resource].group;
-	node_mask nodes = 0;
-	unsigned int n;
-
-	if (c->cfg.groups[group].failover_manual || placement_at_failover_limit(c, group))
-		return 0;
-	node_mask_for_each (n, get_present_replicas(c, v))
-		if (get_replica(c, v, n)->has_space &&
-		    placement_any_eligible(c, group, node_bit(n)))
-			nodes |= node_bit(n);
 	return nodes;
 }
 

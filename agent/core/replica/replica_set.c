@@ -576,7 +576,6 @@ void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volu
 	if (resource != UINT16_MAX && get_volume_config(c, volume)->database) {
 		ret->out_of_service = database_out_of_service_nodes(c, volume);
 		ret->reserves = database_reserve_standbys(c, volume);
-		ret->successors = database_successors_with_space(c, volume);
 	}
 	if (resource != UINT16_MAX) {
 		ret->at_other_site =

@@ -5,7 +5,7 @@
 /*
  * Detects and kills a hung instance while an action of its agent is running (G89). The duration of
  * the action proves nothing, because agents sleep and wait for other nodes. The replication check
- * is therefore run beside the action, without a timeout, as the probe. Only io.c uses this file.
+ * is therefore run beside the action, without a timeout, as the probe. Only io_agent.c uses it.
  */
 
 #include "agent/resource/ocf/ocf.h"
