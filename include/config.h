@@ -418,10 +418,11 @@ struct config {
 	struct storage_config storage;
 	struct local_site_config site;
 	struct managed_config managed;
-	uint8_t n_volumes, n_databases, n_sites, n_pairs, n_accounts;
+	uint8_t n_volumes, n_databases, n_promotable, n_sites, n_pairs, n_accounts;
 	struct volume_config volumes[VOLUMES_MAX];
-	/* Volumes and databases together are limited to VOLUMES_MAX. */
+	/* Volumes, databases and promotable clones together are limited to VOLUMES_MAX. */
 	struct database_config databases[VOLUMES_MAX];
+	uint16_t promotable[VOLUMES_MAX]; /* the resources that are promotable OCF clones */
 	struct site_config sites[SITES_MAX];
 	struct pair_config pairs[VOLUMES_MAX];
 	struct account_config accounts[ACCOUNTS_MAX];
@@ -457,7 +458,28 @@ static inline uint8_t config_database_volume_index(const struct config *config,
 
 static inline uint8_t config_count_core_volumes(const struct config *config)
 {
-	return (uint8_t)(config->n_volumes + config->n_databases);
+	return (uint8_t)(config->n_volumes + config->n_databases + config->n_promotable);
+}
+
+/*
+ * Returns the resource of a database or promotable clone, given its volume index in the core. The
+ * core numbers promotable clones after the databases.
+ */
+static inline uint16_t config_replicated_resource(const struct config *config, uint8_t volume)
+{
+	unsigned int i = (unsigned int)volume - config->n_volumes;
+
+	return i < config->n_databases ? config->databases[i].resource
+				       : config->promotable[i - config->n_databases];
+}
+
+/* Returns the core's volume index for a database or promotable clone, or -1 for other resources. */
+static inline int config_resource_volume_index(const struct config *config, uint16_t resource)
+{
+	for (uint8_t v = config->n_volumes; v < config_count_core_volumes(config); v++)
+		if (config_replicated_resource(config, v) == resource)
+			return v;
+	return -1;
 }
 
 struct config_problem {

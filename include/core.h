@@ -150,6 +150,12 @@ struct replica_report {
 	struct log_position acknowledged;
 	/* For DRBD volumes only: the stamp on the replica's disk; 0: none or unreadable (U18). */
 	uint64_t stamp;
+	/*
+	 * The report of a promotable clone is a single request, and uses only these fields:
+	 *  - `acknowledged`: the primary has published this position (G83).
+	 *  - `in_sync` and `database.position`: only these nodes have stored that position (G71).
+	 *  - `database.verified` and `database.position`: this replica has reached it (G84).
+	 */
 };
 
 /*
@@ -1003,6 +1009,23 @@ struct core_volume_info {
 	struct volume_observed on[NODES_MAX];
 };
 void core_get_volume_info(const struct core *core, uint8_t volume, struct core_volume_info *ret);
+
+/*
+ * The record of a promotable clone (G71 to G78). Its positions are the sequence numbers of the
+ * clone's attributes: an epoch in `timeline`, and a counter in `lsn`.
+ */
+struct core_clone_record {
+	struct volume_desired desired;
+	/* On the primary: the position that a replica must verify to join the in-sync set. */
+	struct log_position required;
+	bool maybe_stale; /* An absent node may have a newer record (U11). */
+	/* On the primary: the record has its newest in-sync set, and every later view will know it. */
+	bool committed;
+	bool may_promote; /* This node may be promoted now. */
+};
+/* `volume` must stand for a clone. `position` is the number of this node's attributes. */
+void core_get_clone_record(const struct core *core, uint8_t volume, struct log_position position,
+			   ha_time now, struct core_clone_record *ret);
 const char *replica_state_to_string(enum replica_state state);
 
 /* Returns the state of a resource on `node`; for a peer, according to its newest heartbeat. */

@@ -68,16 +68,17 @@ static uint8_t request_kind_from_method(const char *method)
 	return REQUEST_NONE;
 }
 
-/* Returns the core's index of the volume or database. Returns -1 after rejecting the call. */
+/* Returns the core's index of the volume, database or clone, or -1 after rejecting the call. */
 static int resolve_volume_param(const struct config *config, struct varlink_call *call,
 				const json_t *parameters)
 {
 	const char *name = json_string_value(json_object_get(parameters, "volume"));
 	int i = name ? config_find_volume(config, name) : -1;
 
-	for (uint8_t k = 0; name && k < config->n_databases; k++)
-		if (strcmp(config->resources[config->databases[k].resource].name, name) == 0)
-			return config_database_volume_index(config, &config->databases[k]);
+	for (uint8_t v = config->n_volumes; name && v < config_count_core_volumes(config); v++)
+		if (strcmp(config->resources[config_replicated_resource(config, v)].name, name) ==
+		    0)
+			return v;
 	return i >= 0 ? i : api_get_object_param(config, call, parameters, "volume");
 }
 
@@ -101,7 +102,9 @@ static bool resolve_replica_params(struct api *api, struct varlink_call *call,
 	command->group = volume_owning_group(config, (uint8_t)i);
 	command->value = clock_wall_us() / USEC_PER_SEC;
 	core_get_volume_info(api->ctx->core, (uint8_t)i, &info);
-	if (consent || node_mask_has(info.up_to_date, command->target))
+	/* The promotion of a clone is forced even if the record names it (G78). */
+	if (consent || (node_mask_has(info.up_to_date, command->target) &&
+			i < config->n_volumes + config->n_databases))
 		return true;
 	reject_command(api, call, *command, REPLY_STALE_REPLICA);
 	return false;

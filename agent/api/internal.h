@@ -16,7 +16,7 @@
 
 varlink_handler method_core_command, method_ratio_set, method_volume_step;
 varlink_handler method_fence_history, method_fence_action, method_ocf_get_context,
-	method_ocf_exchange;
+	method_ocf_report, method_ocf_exchange;
 varlink_handler method_config_state;
 varlink_handler method_config_put, method_config_prepare, method_config_reserve,
 	method_config_forget;

@@ -186,6 +186,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("DatabaseStep"), VARLINK_ACCESS_ADMIN, method_database_step},
 	{METHOD("UnitStep"), VARLINK_ACCESS_ADMIN, method_unit_step},
 	{METHOD("OcfGetContext"), VARLINK_ACCESS_ADMIN, method_ocf_get_context},
+	{METHOD("OcfReport"), VARLINK_ACCESS_ADMIN, method_ocf_report},
 	{METHOD("OcfExchange"), VARLINK_ACCESS_ADMIN, method_ocf_exchange},
 	{METHOD("ConfigState"), VARLINK_ACCESS_VIEW, method_config_state},
 	{METHOD("ConfigPut"), VARLINK_ACCESS_ADMIN, method_config_put},

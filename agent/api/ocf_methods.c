@@ -17,99 +17,163 @@
 
 #define EXCHANGE_TIMEOUT_US (10 * USEC_PER_SEC)
 
-/* ---- OcfGetContext: the status of one resource, with the field names of GetStatus ---- */
+/* ---- OcfGetContext: what the core knows about one clone (include/ipc/ocf.h) ---- */
 
-static json_t *ocf_nodes_to_json(const struct daemon_context *ctx, ha_time now)
+/* Returns the members to which the coordinator could assign the group once its clone is ready. */
+static node_mask find_available_nodes(const struct daemon_context *ctx, node_mask members,
+				      ha_time now)
 {
 	const struct config *config = ctx->config;
-	json_t *servers = json_array();
-	node_mask unfit = 0;
+	node_mask nodes = 0;
+	unsigned int n;
 
+	node_mask_for_each (n, members) {
+		struct core_peer_info info;
+
+		core_get_peer_info(ctx->core, (uint8_t)n, now, &info);
+		if (info.phase == NODE_MODE_ONLINE && !info.standby && !info.maintenance)
+			nodes |= node_bit(n);
+	}
 	for (uint16_t m = 0; m < config->n_monitors; m++) {
 		struct core_monitor_info info;
 
 		if (!monitor_error_bans_groups(&config->monitors[m]))
 			continue;
 		core_get_monitor_info(ctx->core, m, &info);
-		for (uint8_t n = 0; n < config->n_nodes; n++)
-			unfit |= info.on[n].status == MONITOR_ERROR ? node_bit(n) : 0;
+		node_mask_for_each (n, members)
+			nodes &= info.on[n].status == MONITOR_ERROR ? ~node_bit(n) : nodes;
 	}
-	for (size_t i = 0; i < config_count_nodes(config); i++) {
-		const struct node_config *node = config_get_present_node(config, i);
-		uint8_t n = (uint8_t)(node - config->nodes);
-		struct core_peer_info info;
-
-		core_get_peer_info(ctx->core, n, now, &info);
-		(void)json_array_append_new(
-			servers,
-			json_pack("{s:s, s:i, s:I, s:s, s:b}", "name", node->name, "votes",
-				  node->votes, "incarnation", (json_int_t)info.incarnation, "mode",
-				  node_mode_to_string((enum node_mode)info.phase), "ineligible",
-				  node_mask_has(unfit, n) || info.standby || info.maintenance));
-	}
-	return servers;
+	return nodes;
 }
 
-static json_t *ocf_group_to_json(const struct daemon_context *ctx, uint16_t g, ha_time now)
+static node_mask find_blocked_nodes(const struct core_group_info *group)
 {
-	const struct config *config = ctx->config;
-	struct core_group_info info;
+	node_mask nodes = group->banned_on;
 
-	core_get_group_info(ctx->core, g, now, &info);
-	return json_pack("{s:s, s:s, s:s?, s:o, s:o, s:o}", "name", config->groups[g].name,
-			 "target_state",
-			 info.desired.target_state == TARGET_ONLINE ? "online" : "offline", "owner",
-			 config_node_name(config, info.desired.owner), "nodes",
-			 status_group_nodes_json(config, g), "failed_on",
-			 status_node_names_json(config, info.failed_on), "unmet_prerequisites",
-			 status_unmet_prereqs_json(config, g, &info));
+	for (unsigned int n = 0; n < NODES_MAX; n++)
+		nodes |= group->unmet_prereq[n] == PREREQ_MISSING ? node_bit(n) : 0;
+	return nodes;
 }
 
-static json_t *ocf_resource_to_json(const struct daemon_context *ctx, uint16_t i, ha_time now)
+static json_t *record_to_json(const struct daemon_context *ctx, uint16_t resource,
+			      struct log_position sequence, ha_time now)
 {
+	int volume = config_resource_volume_index(ctx->config, resource);
+	struct core_clone_record record;
+
+	if (volume < 0)
+		return json_null();
+	core_get_clone_record(ctx->core, (uint8_t)volume, sequence, now, &record);
+	return json_pack("{s:o, s:s?, s:o, s:o, s:b, s:b, s:b, s:b}", "in_sync",
+			 status_node_names_json(ctx->config, record.desired.up_to_date),
+			 "last_owner", config_node_name(ctx->config, record.desired.last_owner),
+			 "acknowledged", ocf_sequence_to_json(record.desired.acknowledged),
+			 "required", ocf_sequence_to_json(record.required), "maybe_stale",
+			 record.maybe_stale, "forced", record.desired.force, "committed",
+			 record.committed, "may_promote", record.may_promote);
+}
+
+static void add_instances(const struct daemon_context *ctx, uint16_t i, node_mask members,
+			  ha_time now, json_t *context)
+{
+	static const char *const roles[RESOURCE_STATE_COUNT_] = {[RESOURCE_STARTING] = "promoting",
+								 [RESOURCE_ONLINE] = "promoted",
+								 [RESOURCE_STOPPING] = "demoting"};
 	const struct config *config = ctx->config;
-	const struct resource_config *resource = &config->resources[i];
 	struct resource_summary all = status_summarize_resource(
 		config, ctx->core, i, status_reporting_nodes(config, ctx->core, ctx->self, now));
+	node_mask active = all.standby;
 
-	return json_pack("{s:s, s:s, s:s, s:s, s:s?, s:o, s:b}", "name", resource->name, "type",
-			 resource->type->name, "group", config->groups[resource->group].name,
-			 "status", resource_state_display_name(all.state), "current",
-			 config_node_name(config, all.current), "standby",
-			 status_node_names_json(config, all.standby), "replication_checked",
-			 resource->replication == REPLICATION_CHECKED);
+	if (roles[all.state]) {
+		active |= node_bit(all.current);
+		(void)json_object_set_new(context, roles[all.state],
+					  json_string(config->nodes[all.current].name));
+	}
+	(void)json_object_set_new(context, "active",
+				  status_node_names_json(config, active & members));
+}
+
+static json_t *context_to_json(const struct daemon_context *ctx, uint16_t i,
+			       struct log_position sequence)
+{
+	const struct config *config = ctx->config;
+	uint16_t g = config->resources[i].group;
+	ha_time now = clock_boottime();
+	struct core_group_info group;
+	struct core_peer_info node;
+	struct core_self_info self;
+	node_mask available, absent = 0;
+	json_t *context;
+
+	core_get_self_info(ctx->core, now, &self);
+	core_get_group_info(ctx->core, g, now, &group);
+	core_get_peer_info(ctx->core, ctx->self, now, &node);
+	for (size_t k = 0; k < config_count_nodes(config); k++)
+		absent |= node_bit(
+			(unsigned int)(config_get_present_node(config, k) - config->nodes));
+	absent &= ~self.view.members;
+	available = find_available_nodes(ctx, self.view.members, now) & ~group.failed_on;
+	context = json_pack("{s:s, s:s, s:I, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "self",
+			    config->nodes[ctx->self].name, "group", config->groups[g].name, "epoch",
+			    (json_int_t)(self.lease_valid ? self.view.epoch : 0), "maintenance",
+			    group.in_maintenance || node.maintenance, "checked",
+			    config->resources[i].replication == REPLICATION_CHECKED, "members",
+			    status_node_names_json(config, self.view.members), "absent",
+			    status_node_names_json(config, absent), "nodes",
+			    status_group_nodes_json(config, g), "available",
+			    status_node_names_json(config, available), "failed_on",
+			    status_node_names_json(config, group.failed_on), "blocked",
+			    status_node_names_json(config, find_blocked_nodes(&group)), "record",
+			    record_to_json(ctx, i, sequence, now));
+	if (context)
+		add_instances(ctx, i, self.view.members, now, context);
+	return context;
 }
 
 void method_ocf_get_context(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	const struct daemon_context *ctx = ((struct api *)userdata)->ctx;
-	const struct config *config = ctx->config;
-	int i = config_find_resource(config, field_get_string(parameters, "resource"));
-	ha_time now = clock_boottime();
-	struct core_group_info group;
-	struct core_peer_info node;
-	struct core_disk_info disk;
-	struct core_self_info self;
+	int i = config_find_resource(ctx->config, field_get_string(parameters, "resource"));
+	struct log_position sequence = ocf_sequence_from_json(parameters, "sequence");
+	bool is_ocf = i >= 0 && strcmp(ctx->config->resources[i].type->name, "ocf") == 0;
 
-	if (i < 0) {
-		api_reply_or_oom(call, json_pack("{s:{}}", "context"));
+	api_reply_or_oom(call, json_pack("{s:o}", "context",
+					 is_ocf ? context_to_json(ctx, (uint16_t)i, sequence)
+						: json_object()));
+}
+
+/* ---- OcfReport: evidence for the record of a promotable clone (G71, G83, G84) ---- */
+
+void method_ocf_report(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct daemon_context *ctx = ((struct api *)userdata)->ctx;
+	int i = config_find_resource(ctx->config, field_get_string(parameters, "resource"));
+	int volume = i < 0 ? -1 : config_resource_volume_index(ctx->config, (uint16_t)i);
+	struct log_position sequence = ocf_sequence_from_json(parameters, "sequence");
+	struct replica_report report = {.volume = (uint8_t)volume};
+
+	if (volume < 0 || ctx->config->resources[i].replication == REPLICATION_NONE) {
+		varlink_reply_invalid_param(call, "resource");
 		return;
 	}
-	core_get_self_info(ctx->core, now, &self);
-	core_get_group_info(ctx->core, config->resources[i].group, now, &group);
-	core_get_peer_info(ctx->core, ctx->self, now, &node);
-	core_get_disk_info(ctx->core, now, &disk);
-	api_reply_or_oom(call,
-			 json_pack("{s:{s:s, s:b, s:b, s:b, s:b, s:{s:I, s:o}, s:o, s:[o], s:[o]}}",
-				   "context", "self", config->nodes[ctx->self].name, "suspended",
-				   group.in_maintenance || node.maintenance, "lease_valid",
-				   self.lease_valid, "arbiter_quorum", self.arbiter_quorum,
-				   "has_disk", disk.state != QDISK_STATE_NONE, "view", "epoch",
-				   (json_int_t)self.view.epoch, "members",
-				   status_node_names_json(config, self.view.members), "nodes",
-				   ocf_nodes_to_json(ctx, now), "groups",
-				   ocf_group_to_json(ctx, config->resources[i].group, now),
-				   "resources", ocf_resource_to_json(ctx, (uint16_t)i, now)));
+	if (field_equals(parameters, "kind", OCF_REPORT_PUBLISHED)) {
+		report.acknowledged = sequence;
+	} else if (field_equals(parameters, "kind", OCF_REPORT_VERIFIED)) {
+		report.database =
+			(struct database_observed){.position = sequence, .verified = true};
+	} else if (field_equals(parameters, "kind", OCF_REPORT_STORED)) {
+		report.database.position = sequence;
+		report.in_sync = node_bit(ctx->self);
+		for (uint8_t n = 0; n < ctx->config->n_nodes; n++)
+			if (string_array_contains(field_get_array(parameters, "nodes"),
+						  ctx->config->nodes[n].name))
+				report.in_sync |= node_bit(n);
+	} else {
+		varlink_reply_invalid_param(call, "kind");
+		return;
+	}
+	ctx->post_event(ctx, &(struct core_event){.type = CORE_EVENT_VOLUME, .volume = report});
+	api_reply_or_oom(call, json_object());
 }
 
 /* ---- OcfExchange: values that OCF agents store in the cluster (G71) ---- */
@@ -146,33 +210,6 @@ void ocf_exchange_free_all(struct api *api)
 		free_exchange(&api->exchanges);
 }
 
-/*
- * Returns an upper bound for the newest membership epoch in which any absent node took part, or
- * JSON null if no bound is known (G72). The bound is read from the quorum disk, where each node
- * records its epoch before it acquires the disk lock (B12).
- */
-static json_t *find_absent_nodes_epoch(const struct daemon_context *ctx)
-{
-	struct core_disk_info disk;
-	struct core_self_info self;
-	uint64_t newest = 0;
-
-	core_get_disk_info(ctx->core, clock_boottime(), &disk);
-	core_get_self_info(ctx->core, clock_boottime(), &self);
-	for (uint8_t n = 0; n < ctx->config->n_nodes; n++) {
-		const struct qdisk_heartbeat *slot = &disk.slots[n];
-		bool idle = !slot->lock_us && slot->installed && slot->installed < slot->epoch;
-		uint64_t most = idle ? slot->installed : slot->epoch;
-
-		if (node_mask_has(self.view.members, n))
-			continue;
-		if (!disk.locked || !node_mask_has(disk.against, n) || !slot->incarnation)
-			return json_null();
-		newest = most > newest ? most : newest;
-	}
-	return json_integer((json_int_t)newest);
-}
-
 static void on_values_stored(uint32_t job, const struct proc_result *end, void *userdata)
 {
 	struct api *api = userdata;
@@ -186,8 +223,7 @@ static void on_values_stored(uint32_t job, const struct proc_result *end, void *
 		return;
 	if ((*at)->call && proc_succeeded(end) && lseek((*at)->output, 0, SEEK_SET) == 0 &&
 	    file_read_all((*at)->output, OCF_VALUES_MAX, &text, &n) >= 0)
-		api_reply_or_oom((*at)->call, json_pack("{s:s, s:o}", "values", text, "disk_epoch",
-							find_absent_nodes_epoch(api->ctx)));
+		api_reply_or_oom((*at)->call, json_pack("{s:s}", "values", text));
 	else if ((*at)->call)
 		api_reject_call((*at)->call, "failed", "the node attributes cannot be stored: %s",
 				end->text);

@@ -7,6 +7,12 @@
 #include "agent/core/state.h"
 
 /* ---- agent/core/replica/replica_set.c: which replicas of a volume have the current data ---- */
+/* Whether the volume stands for a promotable clone, whose replicas are its instances. */
+bool replicas_is_clone(const struct core *c, unsigned int volume);
+/* Whether the record is from this view and names this node as the volume's last owner. */
+bool replicas_is_assigned_locally(const struct core *c, unsigned int volume);
+/* Whether the record is assigned locally, and contains this node's newest report (U4). */
+bool replicas_record_matches_report(const struct core *c, unsigned int volume);
 /*
  * Returns whether a replica in this state is neither outdated nor partly written, according to its
  * own metadata.
@@ -94,6 +100,16 @@ bool replica_prepare_promotion(struct core *c, uint16_t index);
 /* Sets `standalone` and `force` in the action that starts a volume's resource. */
 void replica_set_promotion_flags(const struct core *c, uint16_t index, struct core_action *start);
 
+/* ---- agent/core/replica/clone_record.c: the record of a promotable clone (G71 to G78) ---- */
+/* Returns the in-sync set that this node reports as the primary, or 0 if it reports none. */
+node_mask clone_record_compute_in_sync(struct core *c, unsigned int volume);
+/*
+ * Applies the positions that holdfast-ocf has reported, and discards its report. Returns true if
+ * this node's observed state has changed.
+ */
+bool clone_record_update_local(struct core *c, unsigned int volume);
+bool clone_record_allows_promotion(const struct core *c, unsigned int volume);
+
 /* ---- agent/core/replica/stamp.c: detecting a DRBD replica that was rolled back (U18) ---- */
 /* Raises the remembered stamps to those of `record`, whatever its version. */
 void stamp_merge_record(struct core *c, unsigned int volume, const struct volume_desired *record);
@@ -124,6 +140,8 @@ void stamp_invalidate_other_replica(struct core *c, unsigned int volume, unsigne
  */
 void database_merge_record(struct core *c, unsigned int volume, const struct volume_desired *record,
 			   bool newer);
+/* Raises the record's acknowledged position. Returns false if it was at least that high. */
+bool database_raise_acknowledged(struct core *c, unsigned int volume, struct log_position position);
 /*
  * Schedules a write of the state file if an acknowledged WAL position or a stamp has advanced. Such
  * writes happen at most once a second.

@@ -527,6 +527,8 @@ struct local_replica {
 	bool behind_logged;
 	bool comparing;	  /* `comparing_since` is valid. */
 	bool position_ok; /* the last result of database_may_promote() */
+	/* Clones only: the lowest position with which a replica may join the in-sync set (G75). */
+	struct log_position required_position;
 	/* DRBD volumes only (agent/core/replica/stamp.c). */
 	node_mask stamps_heard; /* the nodes whose remembered stamps have arrived */
 	/* the remembered stamp with which the other replica's node has compared its own */

@@ -542,7 +542,7 @@ void health_input_collect(const struct request_context *q)
 	facts->n_nodes = q->config->n_nodes;
 	facts->n_groups = q->config->n_groups;
 	facts->n_monitors = q->config->n_monitors;
-	facts->n_volumes = config_count_core_volumes(q->config);
+	facts->n_volumes = (uint8_t)(q->config->n_volumes + q->config->n_databases);
 	collect_cluster_health(q);
 	collect_remote_view(q);
 	collect_arbiter_health(q);

@@ -58,13 +58,13 @@ static inline bool node_is_unconfirmed_down(const struct core *core, uint8_t nod
 
 /*
  * Returns the index of the group that uses a replicated volume or database, or UINT16_MAX if none
- * does. The index `volume` counts all volumes first, followed by the databases.
+ * does. The index `volume` counts all volumes first, followed by the databases and promotable
+ * clones.
  */
 static inline uint16_t volume_owning_group(const struct config *config, uint8_t volume)
 {
-	uint16_t resource = volume < config->n_volumes
-				    ? config_get_volume_resource(config, volume)
-				    : config->databases[volume - config->n_volumes].resource;
+	uint16_t resource = volume < config->n_volumes ? config_get_volume_resource(config, volume)
+						       : config_replicated_resource(config, volume);
 
 	return resource == UINT16_MAX ? UINT16_MAX : config->resources[resource].group;
 }

@@ -3,9 +3,8 @@
 #define HF_AGENT_REPORT_STATUS_COMMON_H
 
 /*
- * The parts of the status that OCF agents rely on. The manager displays them, and holdfastd passes
- * them to holdfast-ocf directly so that no failover waits for the manager. The caller owns returned
- * JSON, which is NULL if out of memory.
+ * Helpers for describing the cluster, which both the manager and holdfastd use. The caller owns
+ * returned JSON, which is NULL if out of memory.
  */
 
 #include "include/config.h"

@@ -2,7 +2,6 @@
 /* `holdfast restore`: rebuilds one node from a backup. All checks precede the first write. */
 #include "cli/archive/archive.h"
 
-#include "include/ipc/ocf.h"
 #include "include/store.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
@@ -226,7 +225,7 @@ static void plan_file(struct restore *r, const char *name, const json_t *entry, 
 	(void)json_object_set_new_nocheck(r->plan, path, check_alloc(json_deep_copy(entry)));
 }
 
-/* Until the node reboots, it keeps old clone attributes that could override the restored values. */
+/* Until the node reboots, it keeps old clone attributes in its run directory. */
 static void plan_clone_leftovers(struct restore *r, const char *resource)
 {
 	static const char *const suffixes[] = {"reboot", "unsaved", "memory"};
@@ -313,8 +312,8 @@ static struct state_reset_options choose_counters(const struct restore *r)
 }
 
 /*
- * Marks every volume and database as holding data, with no replica known to be in sync. This keeps
- * a stale replica from being promoted automatically after the restore (BK8).
+ * Marks every volume, database and promotable clone as holding data, with no replica known to be
+ * in sync. This keeps a stale replica from being promoted automatically after the restore (BK8).
  */
 static void mark_replicas_unverified(const struct config *config, struct durable_state *state)
 {
@@ -335,29 +334,19 @@ static void mark_replicas_unverified(const struct config *config, struct durable
 	}
 }
 
-/*
- * Marks the promotable clones as restored. An unmarked clone would be treated as newly created, and
- * could then be promoted on any node (BK8).
- */
-static void mark_clones_unverified(const struct restore *r)
+/* Moves the attributes of promotable clones aside, because they describe the data of the past. */
+static void discard_clone_attributes(const struct restore *r)
 {
-	const json_t *values = archive_keep(json_string(OCF_RESTORED_VALUES));
-	const json_t *owner = archive_keep(
-		json_pack("{s:i, s:s, s:s}", "mode", 0600, "user", "root", "group", "root"));
 	const char *path;
 	json_t *unused;
 
 	json_object_foreach (r->leftovers, path, unused) {
 		destination_move_aside(path);
 	}
-	for (uint16_t i = 0; i < r->config->n_resources; i++) {
-		const struct resource_config *resource = &r->config->resources[i];
-
-		if (resource->replication == REPLICATION_NONE)
-			continue;
-		path = archive_format("%s/ocf-%s.forever", r->state_directory, resource->name);
-		destination_write_file(path, values, owner);
-	}
+	for (uint8_t i = 0; i < r->config->n_promotable; i++)
+		destination_move_aside(
+			archive_format("%s/ocf-%s.forever", r->state_directory,
+				       r->config->resources[r->config->promotable[i]].name));
 }
 
 static void write_node(const struct restore *r)
@@ -384,7 +373,7 @@ static void write_node(const struct restore *r)
 			     error);
 	for (size_t i = 0; i < sizeof outdated / sizeof *outdated; i++)
 		destination_move_aside(archive_format("%s/%s", r->state_directory, outdated[i]));
-	mark_clones_unverified(r);
+	discard_clone_attributes(r);
 	json_object_foreach (r->plan, path, entry) {
 		destination_write_file(path, get_content(r, entry), entry);
 	}

@@ -16,6 +16,10 @@
  * them all. Both forms get the variables below. A step also gets the variables of its OCF agent.
  */
 
+#include "include/log_position.h"
+
+#include <jansson.h>
+
 #define OCF_ROLES_PROGRAM "holdfast-ocf"
 
 #define OCF_ENV_RESOURCE "OCF_RESOURCE_INSTANCE"
@@ -41,11 +45,48 @@
 /* Prefix of the line on standard error that gives the reason for a failure. */
 #define OCF_REASON "ocf-exit-reason:"
 
-/* A permanent attribute of the whole cluster: no primary has been chosen since a restore (BK8). */
-#define OCF_ATTR_RESTORED "@restored"
-/* The permanent attributes of a restored node. With epoch 0, every real write supersedes them. */
-#define OCF_RESTORED_VALUES \
-	"{\"era\":0,\"values\":{\"forever//" OCF_ATTR_RESTORED "\":[0,0,\"1\"]}}"
+/*
+ * The reply to OcfGetContext. It is independent of the status, and has no text for display.
+ *
+ *   self, group      the names of this node and of the resource's group
+ *   epoch            the epoch of the view; 0 without a view or a lease
+ *   maintenance      the group or this node is in maintenance mode
+ *   checked          the clone has a replication check
+ *   members, absent  the members of the view, and the other nodes of the cluster
+ *   nodes            the nodes of the group
+ *   available        the members that could be assigned the group once their instance is ready
+ *   failed_on        the nodes on which the group has failed
+ *   blocked          the nodes with an unmet prerequisite
+ *   active           the members that run an instance, in any role
+ *   promoting, promoted, demoting
+ *                    the node in that state; at most one of these keys is present
+ *   record           null unless the clone is promotable, or else struct core_clone_record with
+ *                    the keys in_sync, last_owner, acknowledged, required, maybe_stale, forced,
+ *                    committed and may_promote
+ */
+
+/* The kinds of OcfReport. */
+#define OCF_REPORT_PUBLISHED "published" /* The primary has sent this sequence number (G83). */
+#define OCF_REPORT_STORED    "stored"	 /* Only the listed nodes have stored it (G71). */
+#define OCF_REPORT_VERIFIED  "verified"	 /* This replica is in sync with it (G84). */
+
+/* In JSON, the sequence number of a clone's attributes is [epoch, counter]. */
+static inline json_t *ocf_sequence_to_json(struct log_position sequence)
+{
+	return json_pack("[I, I]", (json_int_t)sequence.timeline, (json_int_t)sequence.lsn);
+}
+
+/* Reads a sequence number from the field `name`. A missing or malformed number is zero. */
+static inline struct log_position ocf_sequence_from_json(const json_t *object, const char *name)
+{
+	const json_t *pair = json_object_get(object, name);
+	json_int_t epoch = json_integer_value(json_array_get(pair, 0)),
+		   counter = json_integer_value(json_array_get(pair, 1));
+
+	if (epoch <= 0 || epoch > UINT32_MAX || counter < 0)
+		return (struct log_position){0};
+	return (struct log_position){.timeline = (uint32_t)epoch, .lsn = (uint64_t)counter};
+}
 
 /*
  * The maximum size of one resource's attributes, in bytes. The limit ensures that the attributes

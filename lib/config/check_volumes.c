@@ -69,7 +69,9 @@ static void check_no_arbiter_with_volumes(const struct config *config, struct co
 			"arbiter: with an arbiter alone, both nodes could write to a %s while "
 			"they cannot reach each other. Use a quorum_disk, fencing, or a third "
 			"node (witness = true) instead",
-			config->n_volumes ? "volume" : "database");
+			config->n_volumes     ? "volume"
+			: config->n_databases ? "database"
+					      : "promotable clone");
 }
 
 /*

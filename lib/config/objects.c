@@ -192,8 +192,7 @@ static const char *lookup_object_name(void *userdata, enum event_name_kind kind,
 
 	if (kind == NAMED_VOLUME && index >= config->n_volumes &&
 	    index < config_count_core_volumes(config))
-		return config->resources[config->databases[index - config->n_volumes].resource]
-			.name;
+		return config->resources[config_replicated_resource(config, (uint8_t)index)].name;
 	/*
 	 * The name is the first member of every object, so the object pointer also points to its
 	 * name.

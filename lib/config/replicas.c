@@ -86,10 +86,11 @@ void config_collect_databases(struct config *config, struct config_report *repor
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
 
-		if (!r->type->database)
+		if (!r->type->database && r->replication == REPLICATION_NONE)
 			continue;
-		if (config->groups[r->group].n_nodes < 2 ||
-		    config->groups[r->group].n_nodes > DATABASE_REPLICAS_MAX) {
+		if (r->type->database &&
+		    (config->groups[r->group].n_nodes < 2 ||
+		     config->groups[r->group].n_nodes > DATABASE_REPLICAS_MAX)) {
 			config_error(
 				report, CONFIG_RESOURCE, r,
 				"a database needs a primary and one to four standbys. List two to "
@@ -100,8 +101,11 @@ void config_collect_databases(struct config *config, struct config_report *repor
 			config_error(report, CONFIG_RESOURCE, r, "a volume has the same name");
 		} else if (config_count_core_volumes(config) == VOLUMES_MAX) {
 			config_error(report, CONFIG_RESOURCE, r,
-				     "a cluster can have at most %d volumes and databases",
+				     "a cluster can have at most %d volumes, databases and "
+				     "promotable clones",
 				     VOLUMES_MAX);
+		} else if (!r->type->database) {
+			config->promotable[config->n_promotable++] = i;
 		} else {
 			config->databases[config->n_databases] = r->type->database(r);
 			config->databases[config->n_databases++].resource = i;

@@ -80,6 +80,8 @@ static uint64_t compute_objects_hash(const struct config *config)
 	}
 	for (uint8_t i = 0; i < config->n_databases; i++)
 		hash = hash64_u64(hash, config->databases[i].id);
+	for (uint8_t i = 0; i < config->n_promotable; i++)
+		hash = hash64_u64(hash, config->promotable[i]);
 	return hash;
 }
 
@@ -188,7 +190,7 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 
 static void volumes_to_core(const struct config *config, struct core_config *ret)
 {
-	ret->n_volumes = config->n_volumes;
+	ret->n_volumes = config_count_core_volumes(config);
 	for (uint8_t i = 0; i < config->n_volumes; i++) {
 		const struct volume_config *volume = &config->volumes[i];
 
@@ -201,16 +203,18 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 		ret->volumes[i].descending = volume->nodes[0] > volume->nodes[1];
 		ret->volumes[i].id = volume->id;
 	}
-	for (uint8_t i = 0; i < config->n_databases; i++) {
-		const struct database_config *database = &config->databases[i];
-		const struct resource_config *r = &config->resources[database->resource];
+	for (uint8_t i = 0; i < config->n_databases; i++)
+		ret->volumes[config->n_volumes + i] =
+			(struct core_volume_config){.database = true,
+						    .strict = config->databases[i].strict,
+						    .id = config->databases[i].id};
+	for (uint8_t v = config->n_volumes; v < ret->n_volumes; v++) {
+		struct core_volume_config *volume = &ret->volumes[v];
+		uint16_t resource = config_replicated_resource(config, v);
+		const struct resource_config *r = &config->resources[resource];
 		const struct group_config *group = &config->groups[r->group];
-		struct core_volume_config *volume = &ret->volumes[ret->n_volumes++];
 
-		*volume = (struct core_volume_config){.resource = database->resource,
-						      .database = true,
-						      .strict = database->strict,
-						      .id = database->id};
+		volume->resource = resource;
 		memcpy(volume->name, r->name, sizeof volume->name);
 		for (uint8_t k = 0; k < group->n_nodes; k++)
 			volume->replica_nodes |= node_bit(group->nodes[k]);

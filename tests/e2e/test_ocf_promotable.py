@@ -108,6 +108,15 @@ class DatabaseMixin:
             for line in self.tool(node, 'show', 'db', check=False).stdout.splitlines()
         )
 
+    def wait_in_sync(self):
+        self.until('a standby in sync', lambda: self.group('n3', 'app')['standbys_in_sync'])
+
+    def wait_behind(self, node, standby):
+        self.until(
+            f'{standby} to leave the in-sync set',
+            lambda: standby not in self.values(node).get('in-sync', standby).split(),
+        )
+
     def says(self, node, words):
         self.until(
             f'the status to say "{words}"',
@@ -222,7 +231,7 @@ def test_ocf_redis(use_cluster):
     c.wait_eligible_standby(b)
     # The standby misses a write while it is down, and returns after the primary has failed.
     c.lose(b)
-    c.until('it to be noted', lambda: c.values('n3').get(f'forever/{b}/@behind') == a)
+    c.wait_behind('n3', b)
     c.put('missed')
     c.lose(a)
     c.boot(b)
@@ -339,11 +348,11 @@ def test_ocf_quorum_disk(use_cluster):
     c.wait_disk()
     c.hang_disk(b, True)
     c.block(b)
-    c.until('it to be noted', lambda: c.values(a).get(f'forever/{b}/@behind') == a)
+    c.wait_behind(a, b)
     c.put('missed')
     c.lose(a)
     c.hang_disk(b, False)
-    c.says(b, f'waiting for node {a}, which may have newer replication state')
+    c.says(b, f'its data is older than that of node {a}')
     check(c.ask(b, 'role').startswith('slave'), 'the older copy is not promoted')
 
 

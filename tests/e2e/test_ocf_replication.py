@@ -330,7 +330,7 @@ def lose_primary_with_full_witness(c, primary, standby):
 def lose_both_with_full_witness(c, primary, standby):
     with c.full_witness():
         c.lose(standby)
-        c.until('the mark', lambda: c.values(primary).get(f'forever/{standby}/@behind'))
+        c.wait_behind(primary, standby)
         c.wait_written()
         c.lose(primary)
     c.boot(standby)
@@ -508,7 +508,7 @@ def test_mariadb_replayed_transactions_survive_a_move(use_cluster):
         assert not c.missing_on(c.serving(WITNESS))
         c.run_in(standby, 'nft', 'delete table ip stall')
         c.until('the rows', lambda: not c.missing_on(standby))
-        c.until('a standby in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'])
+        c.wait_in_sync()
         # The manual's step, without which the former primary cannot rejoin.
         assert c.sql(primary, 'set global gtid_slave_pos = @@gtid_binlog_pos') is not None
         switch(c, primary, standby)
@@ -603,7 +603,9 @@ start) echo 0 >role; crm_master -l reboot -v 1 ;;
 promote) echo 8 >role ;;
 demote) [ ! -e hang ] || sleep 1000; echo 0 >role ;;
 stop) rm -f role hang ;;
-monitor) exit "$(cat role || echo 7)" ;;
+monitor)
+    [ ! -e note ] || ! crm_attribute -l forever -n note -v "$(cat note)" || rm note
+    exit "$(cat role || echo 7)" ;;
 esac
 """
 
@@ -629,6 +631,15 @@ class CustomAgent(DatabaseMixin, Cluster):
     def set_output(self, node, text):
         write_text(f'{self.home(node)}/new', text)
         os.rename(f'{self.home(node)}/new', f'{self.home(node)}/position')
+
+    def cut_channel(self, node):
+        """Breaks the node's TCP connections to the other daemons. Heartbeats continue."""
+        rules = ' '.join(f'tcp {end} 7411 reject with tcp reset;' for end in ('dport', 'sport'))
+        chain = f'chain input {{ type filter hook input priority 0; {rules} }}'
+        self.run_in(node, 'nft', f'table inet channel {{ {chain}; }}')
+
+    def repair_channel(self, node):
+        self.run_in(node, 'nft', 'delete table inet channel')
 
     def start_pair(self):
         self.up()
@@ -680,6 +691,56 @@ def test_custom_replication_check(use_cluster):
     c.serving(WITNESS, ['n1'])
 
 
+def test_failover_needs_no_channel_to_the_witness(use_cluster):
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
+    c.prepare_with_check()
+    primary, standby = c.start_pair()
+    c.wait_in_sync()
+    c.cut_channel(WITNESS)
+    c.lose(primary)
+    c.serving(WITNESS, [standby])
+
+
+def test_standby_that_misses_a_write_of_the_agent_is_not_promoted(use_cluster):
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s')).prepare('')
+    primary, standby = c.start_pair()
+    c.wait_in_sync()
+
+    def write_note(text):
+        write_text(f'{c.home(primary)}/new', text)
+        os.rename(f'{c.home(primary)}/new', f'{c.home(primary)}/note')
+        c.until('the write', lambda: not os.path.exists(f'{c.home(primary)}/note'))
+
+    c.cut_channel(standby)
+    write_note('first')
+    assert c.values(WITNESS)['in-sync'] == primary
+    c.repair_channel(standby)
+    c.wait_in_sync()
+    c.cut_channel(standby)
+    write_note('second')
+    c.lose(primary)
+    c.says(WITNESS, f'its data is older than that of node {primary}')
+    assert not c.has_address(standby)
+
+
+def test_standby_with_an_old_position_record_is_not_promoted(use_cluster):
+    """No member but the primary receives the position, so only the core's record reveals it."""
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
+    c.prepare_with_check()
+    primary, standby = c.start_pair()
+    c.wait_in_sync()
+    c.cut_channel(primary)
+    c.set_output(primary, 'position=log:9')
+    waiting = f'waiting for node {primary}, which may have newer replication state'
+    c.says(WITNESS, waiting)
+    c.lose(primary)
+    c.wait_members(WITNESS, [standby, WITNESS])
+    c.says(WITNESS, waiting)
+    c.repair_channel(primary)
+    c.boot(primary)
+    assert c.serving(WITNESS) == primary
+
+
 def test_recorded_position_does_not_return_to_its_history(use_cluster):
     c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
     c.prepare_with_check()
@@ -695,7 +756,7 @@ def test_recorded_position_does_not_return_to_its_history(use_cluster):
     c.until('no standby in sync', lambda: not c.group(WITNESS, 'app')['standbys_in_sync'])
     for node in (standby, primary):
         c.set_output(node, 'position=next:10 link=up')
-    c.until('a standby in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'])
+    c.wait_in_sync()
 
 
 def test_failing_check_in_maintenance_prevents_failover(use_cluster):
@@ -706,7 +767,7 @@ def test_failing_check_in_maintenance_prevents_failover(use_cluster):
     c.cli(WITNESS, 'maintenance', 'on', '--node', primary, '--wait')
     for output in ('position=log:4', 'access denied'):
         c.set_output(primary, 'position=log:5')
-        c.until('a standby in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'])
+        c.wait_in_sync()
         c.set_output(primary, output)
         c.until('no standby in sync', lambda: not c.group(WITNESS, 'app')['standbys_in_sync'])
     c.until(

@@ -5,6 +5,7 @@
  */
 #include "agent/resource/ocf/attr_args.h"
 #include "agent/resource/ocf/promotion.h"
+#include "include/ipc/ocf.h"
 #include "tests/unit/test.h"
 
 #include <stdarg.h>
@@ -12,10 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/*
- * Returns a JSON list with one node name for each letter. Every node has one vote and incarnation
- * 1.
- */
+/* Returns a JSON list with one node name for each letter. */
 static json_t *make_name_list(const char *letters)
 {
 	json_t *list = json_array();
@@ -27,94 +25,51 @@ static json_t *make_name_list(const char *letters)
 
 static json_t *make_status(const char *nodes, const char *members, int epoch)
 {
-	json_t *servers = json_array();
-
-	for (const char *n = nodes; *n; n++)
-		(void)json_array_append_new(servers, json_pack("{s:s#, s:i, s:i, s:s}", "name", n,
-							       1, "votes", 1, "incarnation", 1,
-							       "mode", "online"));
-	return json_pack("{s:b, s:{s:i, s:o}, s:o, s:[{s:s, s:o}], s:[{s:s, s:s, s:o}]}",
-			 "lease_valid", 1, "view", "epoch", epoch, "members",
-			 make_name_list(members), "nodes", servers, "groups", "name", "g", "nodes",
-			 make_name_list(nodes), "resources", "name", "db", "group", "g", "standby",
-			 make_name_list(members));
+	return json_pack("{s:i, s:o, s:o, s:o, s:o, s:{s:o}}", "epoch", epoch, "members",
+			 make_name_list(members), "available", make_name_list(members), "active",
+			 make_name_list(members), "nodes", make_name_list(nodes), "record",
+			 "in_sync", make_name_list(nodes));
 }
 
-/* Returns attributes that were current on the nodes in `letters` in epoch 5. */
-static json_t *make_attrs_known_by(const char *letters, int incarnation)
+static void set_in_record(json_t *status, const char *key, json_t *value)
 {
-	json_t *values = attrs_new(), *incarnations = json_object();
-
-	for (const char *n = letters; *n; n++)
-		(void)json_object_set_new(incarnations, (char[]){*n, 0}, json_integer(incarnation));
-	(void)json_object_set_new(values, "known",
-				  json_pack("{s:i, s:o}", "epoch", 5, "lives", incarnations));
-	return values;
+	(void)json_object_set_new(json_object_get(status, "record"), key, value);
 }
 
-TEST(attributes_are_current)
+TEST(attributes_must_reach_the_published_sequence)
 {
-	static const struct {
-		const char *name, *nodes, *members, *knowing, *last;
-		int epoch;
-		bool restarted, alone, current;
-	} cases[] = {
-		{"the first start, with all", "abc", "abc", "", "", 1, false, false, true},
-		{"the first start, without one", "abc", "ab", "", "", 1, false, false, false},
-		{"a majority knows", "abc", "bc", "bc", "ac", 9, true, false, true},
-		{"the witness was replaced", "abc", "bc", "b", "abc", 9, false, false, false},
-		{"the survivor of two", "ab", "b", "b", "ab", 6, false, false, true},
-		{"a view may have been between", "ab", "b", "b", "ab", 7, false, false, false},
-		{"it was off meanwhile", "ab", "b", "b", "ab", 6, true, false, false},
-		{"with an arbiter", "ab", "b", "b", "ab", 6, false, true, false},
-		{"the last one comes back", "ab", "b", "b", "b", 9, true, false, true},
-		{"half of four", "abcd", "cd", "cd", "abc", 9, false, false, false},
-		{"no view", "abc", "abc", "abc", "abc", 0, false, false, false},
-	};
+	_cleanup_json_ json_t *status = make_status("ab", "ab", 5), *values = attrs_new(),
+			      *primary = attrs_new();
+	const struct ocf_context *s = &(struct ocf_context){"db", status, values};
 
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		_cleanup_json_ json_t *status =
-			make_status(cases[i].nodes, cases[i].members, cases[i].epoch);
-		_cleanup_json_ json_t *values =
-			make_attrs_known_by(cases[i].last, cases[i].restarted ? 2 : 1);
-		_cleanup_json_ json_t *knowing = make_name_list(cases[i].knowing);
-
-		(void)json_object_set_new(status, "arbiter_quorum", json_boolean(cases[i].alone));
-		if (ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing,
-					  true) != cases[i].current)
-			fail_msg("%s", cases[i].name);
-	}
+	assert_true(ocf_attrs_reach_record(s));
+	ocf_set_position_record(primary, "a", false, "position=x:1", 5);
+	attrs_merge(values, primary);
+	ocf_set_position_record(primary, "a", false, "position=x:1", 5);
+	set_in_record(status, "acknowledged", ocf_sequence_to_json(attrs_get_sequence(primary)));
+	assert_true(ocf_attrs_reach_record(s));
+	attrs_advance_sequence(primary, 5);
+	set_in_record(status, "acknowledged", ocf_sequence_to_json(attrs_get_sequence(primary)));
+	/* Other writes do not make up for the missing one. */
+	for (const char *n = "abc"; *n; n++)
+		attrs_set(values, PERMANENT_ATTR(((char[]){*n, 0}), ATTR_UP), "1", 6);
+	assert_int_equal(ocf_check_promotability(s, "b"), UNPROMOTABLE_UNINFORMED);
+	attrs_merge(values, primary);
+	assert_true(ocf_attrs_reach_record(s));
+	set_in_record(status, "maybe_stale", json_true());
+	assert_false(ocf_attrs_reach_record(s));
 }
 
-TEST(attributes_are_current_by_quorum_disk)
+/* The pgsql agent forgets that it was promoted if a demotion lists no possible successor. */
+TEST(nothing_is_concluded_without_the_daemon)
 {
-	_cleanup_json_ json_t *status = make_status("ab", "b", 30), *knowing = make_name_list("b");
-	_cleanup_json_ json_t *values = make_attrs_known_by("ab", 1),
-			      *restarted = make_attrs_known_by("ab", 2);
+	_cleanup_json_ json_t *values = attrs_new();
+	const struct ocf_context *s = &(struct ocf_context){"db", NULL, values};
 
-	(void)json_object_set_new(status, "disk_epoch", json_null());
-	assert_false(
-		ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing, true));
-	(void)json_object_set_new(status, "disk_epoch", json_integer(6));
-	assert_false(
-		ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing, true));
-	(void)json_object_set_new(status, "disk_epoch", json_integer(5));
-	assert_true(
-		ocf_attrs_are_current(&(struct ocf_context){"db", status, values}, knowing, true));
-	assert_false(ocf_attrs_are_current(&(struct ocf_context){"db", status, restarted}, knowing,
-					   true));
-}
-
-TEST(attributes_stay_current_in_same_view)
-{
-	_cleanup_json_ json_t *same = make_status("ab", "a", 5), *later = make_status("ab", "a", 6);
-	_cleanup_json_ json_t *other = make_status("ab", "b", 5),
-			      *values = make_attrs_known_by("a", 1);
-
-	assert_true(ocf_attrs_still_current(&(struct ocf_context){"db", same, values}));
-	assert_false(ocf_attrs_still_current(&(struct ocf_context){"db", later, values}));
-	assert_false(ocf_attrs_still_current(&(struct ocf_context){"db", other, values}));
-	assert_false(ocf_attrs_still_current(&(struct ocf_context){"db", NULL, values}));
+	assert_null(ocf_core_record(s));
+	assert_false(ocf_is_behind(s, "b"));
+	assert_false(ocf_is_last_owner(s, "a"));
+	assert_false(ocf_attrs_reach_record(s));
 }
 
 TEST(merge_prefers_newer_epoch)
@@ -156,13 +111,15 @@ TEST(promotion_eligibility)
 	assert_string_equal(ocf_find_better_candidate(s, "a", true, false), "b");
 	attrs_set(v, TRANSIENT_ATTR("b", "master-db"), "INFINITY", 5);
 	assert_string_equal(ocf_find_better_candidate(s, "a", false, false), "b");
-	attrs_set(v, PERMANENT_ATTR("b", ATTR_BEHIND), "a", 5);
+	set_in_record(status, "in_sync", make_name_list("a"));
 	assert_int_equal(ocf_check_promotability(s, "b"), UNPROMOTABLE_BEHIND);
 	assert_null(ocf_find_better_candidate(s, "a", false, false));
-	attrs_set(v, PERMANENT_ATTR("b", ATTR_OVERRIDE), "4", 5);
+	attrs_set(v, TRANSIENT_ATTR("a", "master-db"), "-1", 5);
+	set_in_record(status, "forced", json_true());
+	assert_int_equal(ocf_check_promotability(s, "a"), PROMOTABLE);
 	assert_int_equal(ocf_check_promotability(s, "b"), UNPROMOTABLE_BEHIND);
-	attrs_set(v, PERMANENT_ATTR("b", ATTR_OVERRIDE), "5", 5);
-	assert_int_equal(ocf_check_promotability(s, "b"), PROMOTABLE);
+	set_in_record(status, "in_sync", json_array());
+	assert_int_equal(ocf_check_promotability(s, "a"), UNPROMOTABLE_RESTORED);
 }
 
 /*
@@ -197,7 +154,7 @@ TEST(parse_attribute_tool_arguments)
 	assert_parsed_call(TOOL_CRM_MASTER, "-N a -l reboot -D", "x r a - -");
 	assert_parsed_call(TOOL_ATTRD_UPDATER, "-p -n g -U 0-1-2", "= r - g 0-1-2");
 	assert_parsed_call(TOOL_ATTRD_UPDATER, "-p -N b -n g -Q", "? r b g -");
-	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-N a -n @behind -D", "refused");
+	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-N a -n @sequence -D", "refused");
 	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-N a -z -n cpu -v 2", "refused");
 	assert_parsed_call(TOOL_CRM_ATTRIBUTE, "-l never -n s", "refused");
 	assert_parsed_call(TOOL_ATTRD_UPDATER, "-Q", "refused");

@@ -40,7 +40,7 @@ static bool check_deadline(struct core *c, ha_time at)
 
 /* ---- the acknowledged position (U30) ---- */
 
-static bool raise_acknowledged(struct core *c, unsigned int v, struct log_position position)
+bool database_raise_acknowledged(struct core *c, unsigned int v, struct log_position position)
 {
 	if (!log_position_before(c->desired.volumes[v].acknowledged, position))
 		return false;
@@ -58,7 +58,7 @@ void database_merge_record(struct core *c, unsigned int v, const struct volume_d
 		replicas_replace_record(c, v, record);
 	stamp_merge_record(c, v, record);
 	if (older.history == c->desired.volumes[v].history &&
-	    raise_acknowledged(c, v, older.acknowledged))
+	    database_raise_acknowledged(c, v, older.acknowledged))
 		core_set_pending(c, TODO_PLACE);
 }
 
@@ -309,7 +309,8 @@ bool database_update_local(struct core *c, unsigned int v)
 		c->peers[c->self].volumes[v].replica_state = REPLICA_FAILED;
 	if (before.primary)
 		replica->primary_until = c->now;
-	if (owner && observed->primary && raise_acknowledged(c, v, replica->report.acknowledged))
+	if (owner && observed->primary &&
+	    database_raise_acknowledged(c, v, replica->report.acknowledged))
 		core_set_pending(c, TODO_SEND);
 	if (!replica->comparing)
 		replica->comparing_since = c->now;

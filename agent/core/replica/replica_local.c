@@ -16,26 +16,6 @@ static const struct core_volume_config *get_volume_config(const struct core *c, 
 
 /* ---- the owner's report (U4, U6) ---- */
 
-/* Whether the record is from this view and names this node as the volume's last owner. */
-static bool is_assigned_locally(const struct core *c, unsigned int v)
-{
-	const struct volume_desired *record = &c->desired.volumes[v];
-
-	return local_hb(c)->installed.epoch &&
-	       record->version.epoch == local_hb(c)->installed.epoch &&
-	       record->last_owner == c->self;
-}
-
-static bool record_matches_local_report(const struct core *c, unsigned int v)
-{
-	const struct volume_desired *record = &c->desired.volumes[v];
-	const struct volume_observed *observed = &c->peers[c->self].volumes[v];
-
-	return is_assigned_locally(c, v) && observed->in_sync &&
-	       record->report_seq >= observed->report_seq &&
-	       record->up_to_date == observed->in_sync;
-}
-
 static bool is_promoted_locally(const struct core *c, unsigned int v)
 {
 	return node_mask_has(c->replicas.entries[v].report.promoted, c->self);
@@ -75,7 +55,7 @@ static bool is_standalone_record_unused(const struct core *c, unsigned int v)
 	/* A rollback can erase the evidence that the replica was written on its own (U18b). */
 	if (get_volume_config(c, v)->database || !stamp_is_verified(c, v))
 		return false;
-	return is_assigned_locally(c, v) && record->up_to_date == node_bit(c->self) &&
+	return replicas_is_assigned_locally(c, v) && record->up_to_date == node_bit(c->self) &&
 	       !record->request.number && replica_is_consistent(report->state) && !report->ahead &&
 	       !c->replicas.entries[v].used && !c->replicas.entries[v].ran;
 }
@@ -101,7 +81,7 @@ static void update_standalone_state(struct core *c, unsigned int v)
 	if (replica->standalone == STANDALONE_NO)
 		return;
 	if (is_promoted_locally(c, v) || c->desired.volumes[v].last_owner != c->self ||
-	    (replica->standalone == STANDALONE_REVERTING && record_matches_local_report(c, v)))
+	    (replica->standalone == STANDALONE_REVERTING && replicas_record_matches_report(c, v)))
 		replica->standalone = STANDALONE_NO;
 	else if (is_promotion_abandoned(c, v))
 		replica->standalone = replica->report.ahead || replica->ran ? STANDALONE_NO
@@ -124,7 +104,8 @@ static node_mask replicas_resynced_while_idle(const struct core *c, unsigned int
 		return 0;
 	if (replicas_record_maybe_stale(c, v))
 		return (same | node_bit(c->self)) == replica_nodes ? replica_nodes : 0;
-	return is_assigned_locally(c, v) && node_mask_has(current, c->self) && (same & ~current)
+	return replicas_is_assigned_locally(c, v) && node_mask_has(current, c->self) &&
+			       (same & ~current)
 		       ? (current & replica_nodes) | same
 		       : 0;
 }
@@ -167,12 +148,11 @@ static node_mask compute_in_sync_replicas(const struct core *c, unsigned int v)
 /*
  * Updates this node's report of which replicas are in sync. Returns true if the report has changed.
  */
-static bool update_in_sync_report(struct core *c, unsigned int v)
+static bool update_in_sync_report(struct core *c, unsigned int v, node_mask in_sync)
 {
 	const struct volume_desired *record = &c->desired.volumes[v];
 	struct volume_observed *observed = &c->peers[c->self].volumes[v];
-	node_mask in_sync = compute_in_sync_replicas(c, v);
-	bool overwritten = is_assigned_locally(c, v) &&
+	bool overwritten = replicas_is_assigned_locally(c, v) &&
 			   record->report_seq >= observed->report_seq &&
 			   record->up_to_date != in_sync;
 
@@ -319,8 +299,8 @@ static const char *describe_write_suspension(const struct core *c, unsigned int 
 		return "no node has a record of which replica is in sync";
 	if (get_volume_config(c, v)->strict)
 		return "synchronous_strict requires a standby";
-	return record_matches_local_report(c, v) ? "too few nodes can write their state file"
-						 : "the other nodes have not answered yet";
+	return replicas_record_matches_report(c, v) ? "too few nodes can write their state file"
+						    : "the other nodes have not answered yet";
 }
 
 static void log_suspended_writes(struct core *c, unsigned int v)
@@ -407,6 +387,12 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 	bool committed;
 
 	observed->maybe_stale = replicas_local_staleness(c, v);
+	if (replicas_is_clone(c, v)) {
+		bool changed = update_in_sync_report(c, v, clone_record_compute_in_sync(c, v));
+
+		changed |= clone_record_update_local(c, v);
+		return changed || observed->maybe_stale != before.maybe_stale;
+	}
 	/* The volume's resource was deleted from the configuration, so cancel any promotion. */
 	if (get_volume_config(c, v)->resource == UINT16_MAX) {
 		replica->standalone = STANDALONE_NO;
@@ -418,8 +404,8 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 	observed->replica_state = stamp_adjust_replica_state(c, v);
 	observed->percent = replica->report.percent;
 	update_standalone_state(c, v);
-	bool report_changed = update_in_sync_report(c, v);
-	committed = durable && record_matches_local_report(c, v);
+	bool report_changed = update_in_sync_report(c, v, compute_in_sync_replicas(c, v));
+	committed = durable && replicas_record_matches_report(c, v);
 	if (replica->standalone == STANDALONE_REQUESTED && committed && !replica->ready)
 		core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
 	replica->ready = replica->standalone == STANDALONE_REQUESTED && committed;
@@ -509,8 +495,10 @@ bool replica_prepare_promotion(struct core *c, uint16_t index)
 
 	if (v == c->cfg.n_volumes)
 		return true;
+	if (replicas_is_clone(c, v))
+		return clone_record_allows_promotion(c, v);
 	replica->waits = false;
-	if (!replica->reported || !is_assigned_locally(c, v))
+	if (!replica->reported || !replicas_is_assigned_locally(c, v))
 		return false;
 	if (!replica_is_consistent(replica->report.state) && !record->force)
 		/*

@@ -46,11 +46,37 @@ static bool may_be_promoted_on(const struct core *c, uint16_t resource, unsigned
 	return state != RESOURCE_OFFLINE && state != RESOURCE_STANDBY;
 }
 
+bool replicas_is_clone(const struct core *c, unsigned int v)
+{
+	uint16_t resource = get_volume_config(c, v)->resource;
+
+	return resource != UINT16_MAX && c->cfg.resources[resource].replication;
+}
+
+bool replicas_is_assigned_locally(const struct core *c, unsigned int v)
+{
+	const struct volume_desired *record = &c->desired.volumes[v];
+
+	return local_hb(c)->installed.epoch &&
+	       record->version.epoch == local_hb(c)->installed.epoch &&
+	       record->last_owner == c->self;
+}
+
+bool replicas_record_matches_report(const struct core *c, unsigned int v)
+{
+	const struct volume_desired *record = &c->desired.volumes[v];
+	const struct volume_observed *observed = &c->peers[c->self].volumes[v];
+
+	return replicas_is_assigned_locally(c, v) && observed->in_sync &&
+	       record->report_seq >= observed->report_seq &&
+	       record->up_to_date == observed->in_sync;
+}
+
 struct event *replicas_adapt_database_event(const struct core *c, struct event *e)
 {
 	const struct core_volume_config *cfg = get_volume_config(c, (unsigned int)e->arg[0]);
 
-	if (!cfg->database)
+	if (!cfg->database && !replicas_is_clone(c, (unsigned int)e->arg[0]))
 		return e;
 	/* The database events are numbered in the same order as the volume events. */
 	e->id += EVENT_DATABASE_DEGRADED - EVENT_VOLUME_DEGRADED;
@@ -153,6 +179,18 @@ static bool is_online_on_last_owner(const struct core *c, unsigned int v)
 	return resource != UINT16_MAX &&
 	       node_mask_has(local_hb(c)->installed.members, last_owner) &&
 	       c->peers[last_owner].resources[resource].state == RESOURCE_ONLINE;
+}
+
+/* Whether every node is a member, and its copy of the records has arrived. */
+static bool have_all_nodes_reported(struct core *c)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self))
+		if (!node_mask_has(local_hb(c)->installed.members, n) ||
+		    !node_has_same_objects(c, n) || !records_peer_is_complete(c, n))
+			return false;
+	return true;
 }
 
 /*
@@ -306,7 +344,7 @@ bool replicas_resource_is_volume(const struct core *c, uint16_t resource)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++)
 		if (get_volume_config(c, v)->resource == resource)
-			return true;
+			return !replicas_is_clone(c, v);
 	return false;
 }
 
@@ -367,7 +405,7 @@ static void begin_new_history(struct core *c, unsigned int v)
 {
 	struct volume_desired *record = &c->desired.volumes[v];
 
-	if (get_volume_config(c, v)->database)
+	if (get_volume_config(c, v)->database || replicas_is_clone(c, v))
 		record->history = record->version.epoch << 32 | record->version.counter;
 }
 
@@ -389,7 +427,8 @@ static bool reset_record_if_all_in_sync(struct core *c, unsigned int v)
 	node_mask replica_nodes = get_volume_config(c, v)->replica_nodes;
 	unsigned int n;
 
-	if ((replica_nodes & ~local_hb(c)->installed.members) || volume_group_has_owner(c, v))
+	if ((replica_nodes & ~local_hb(c)->installed.members) || volume_group_has_owner(c, v) ||
+	    replicas_is_clone(c, v))
 		return false;
 	node_mask_for_each (n, replica_nodes) {
 		const struct volume_observed *observed = get_observed_volume(c, v, n);
@@ -445,8 +484,9 @@ bool replicas_update_records(struct core *c)
 
 		if (record->version.epoch == local_hb(c)->installed.epoch) {
 			changed |= apply_owner_report(c, v) || assign_volume_to_group_owner(c, v);
-		} else if (is_record_known_newest(c, v)) {
-			/* Rewrite the record in the epoch of this view (N3). */
+		} else if (is_record_known_newest(c, v) ||
+			   (replicas_is_clone(c, v) && have_all_nodes_reported(c))) {
+			/* Rewrite the record in the epoch of this view (N3, G72). */
 			record->version = records_next_version(c);
 			(void)apply_owner_report(c, v);
 			changed = true;
@@ -506,13 +546,15 @@ uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 {
 	struct volume_desired *record = &c->desired.volumes[r->object];
 	uint8_t state = c->peers[r->target].volumes[r->object].replica_state;
+	/* A clone in the record can still be refused for its position or by its agent (G78). */
+	bool clone = replicas_is_clone(c, r->object);
 
 	if (!node_mask_has(get_volume_config(c, r->object)->replica_nodes, r->target))
 		return REPLY_BAD_TARGET;
 	if (!node_mask_has(local_hb(c)->installed.members, r->target) ||
 	    node_is_leaving(c, r->target))
 		return REPLY_TARGET_DOWN;
-	if (is_replica_up_to_date(c, r->object, r->target))
+	if (!clone && is_replica_up_to_date(c, r->object, r->target))
 		return REPLY_NOTHING_TO_DO;
 	if (!replica_has_data(state))
 		return REPLY_UNMET_PREREQ;
@@ -526,7 +568,7 @@ uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 					.last_owner = NODE_NONE,
 					.report_seq = record->report_seq,
 					.lost_s = r->value,
-					.force = !replica_is_consistent(state),
+					.force = clone || !replica_is_consistent(state),
 				});
 	if (state == REPLICA_ROLLED_BACK)
 		stamp_invalidate_other_replica(c, r->object, r->target);

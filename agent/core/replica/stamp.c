@@ -24,7 +24,8 @@ static uint64_t get_remembered_stamp(const struct core *c, unsigned int v, unsig
 
 static bool uses_stamps(const struct core *c, unsigned int v)
 {
-	return !c->cfg.volumes[v].database && node_mask_count(c->cfg.volumes[v].replica_nodes) == 2;
+	return !c->cfg.volumes[v].database && !replicas_is_clone(c, v) &&
+	       node_mask_count(c->cfg.volumes[v].replica_nodes) == 2;
 }
 
 static bool has_local_replica(const struct core *c, unsigned int v)

@@ -4,7 +4,7 @@
  * G74).
  */
 #include "agent/resource/ocf/io.h"
-#include "lib/util/clock.h"
+#include "lib/util/time.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -14,6 +14,10 @@
 /* The timeout of a status query is short, because a demotion may be waiting for it. */
 #define STATUS_US   (2 * USEC_PER_SEC)
 #define EXCHANGE_US (12 * USEC_PER_SEC)
+/* The core's record is polled after this pause, which then doubles up to the given limits. */
+#define FIRST_PAUSE_US	(5 * USEC_PER_MSEC)
+#define COMMIT_PAUSE_US (3 * USEC_PER_SEC)
+#define JOIN_PAUSE_US	(200 * USEC_PER_MSEC)
 
 int ocf_set_error(struct ocf *o, int result, const char *format, ...)
 {
@@ -42,8 +46,11 @@ void ocf_cleanup(struct ocf *o)
 
 void ocf_refresh_status(struct ocf *o)
 {
-	_cleanup_json_ json_t *reply = ocf_io_call(
-		o, NULL, "OcfGetContext", json_pack("{s:s}", "resource", o->resource), STATUS_US);
+	_cleanup_json_ json_t *reply =
+		ocf_io_call(o, NULL, "OcfGetContext",
+			    json_pack("{s:s, s:o}", "resource", o->resource, "sequence",
+				      ocf_sequence_to_json(attrs_get_sequence(o->values))),
+			    STATUS_US);
 
 	replace_json(&o->status, json_incref(json_object_get(reply, "context")));
 }
@@ -58,12 +65,6 @@ static bool merge_attr_file(struct ocf *o, enum ocf_file file)
 
 	if (!part)
 		return false;
-	/*
-	 * An outdated file may lack recent writes. Drop its "known" field, which claims that the
-	 * attributes were up to date (G87).
-	 */
-	if (file == OCF_FILE_OUTDATED)
-		(void)json_object_del(part, "known");
 	attrs_merge(o->values, part);
 	return true;
 }
@@ -78,8 +79,7 @@ static bool load_attr_files(struct ocf *o)
 
 	replace_json(&o->values, attrs_new());
 	unsaved = merge_attr_file(o, OCF_FILE_UNSAVED);
-	if (!merge_attr_file(o, OCF_FILE_PERMANENT))
-		(void)merge_attr_file(o, OCF_FILE_OUTDATED);
+	(void)merge_attr_file(o, OCF_FILE_PERMANENT);
 	(void)merge_attr_file(o, OCF_FILE_TRANSIENT);
 	return unsaved;
 }
@@ -107,10 +107,9 @@ static int save_permanent_attrs(struct ocf *o, const json_t *before, bool unsave
 		return 0;
 	if (write_json_file(o, OCF_FILE_PERMANENT, part) >= 0) {
 		ocf_io_remove(o, OCF_FILE_UNSAVED);
-		ocf_io_remove(o, OCF_FILE_OUTDATED);
 		return 0;
 	}
-	o->storage = ocf_io_mark_outdated(o) < 0 ? STORAGE_FAILED : STORAGE_VOLATILE;
+	o->storage = STORAGE_VOLATILE;
 	return write_json_file(o, OCF_FILE_UNSAVED, part);
 }
 
@@ -241,36 +240,51 @@ static int fail_with_node(struct ocf *o, const char *node)
 	return ocf_set_error(o, -EIO, "the replication state cannot be stored on node %s", node);
 }
 
-static int fail_with_stale_attrs(struct ocf *o)
+/* Returns the node that most likely has the newest state but cannot be asked, or NULL. */
+static const char *find_awaited_node(const struct ocf *o)
 {
-	const json_t *known = field_get_object(o->values, "known"), *server;
-	const char *absent = NULL;
+	const char *last_owner = field_get_string(ocf_core_record(OCF_CONTEXT(o)), "last_owner");
+	const json_t *name;
 
-	field_each (server, o->status, "nodes") {
-		const char *name = field_get_string(server, "name");
-
-		if (!ocf_is_member(OCF_CONTEXT(o), name) &&
-		    (!absent || json_object_get(field_get_object(known, "lives"), name)))
-			absent = name;
-	}
-	return ocf_set_error(o, -ESTALE,
-			     "waiting for node %s, which may have newer replication state",
-			     absent ? absent : "?");
+	if (*last_owner && (!ocf_is_member(OCF_CONTEXT(o), last_owner) ||
+			    (o->answers && !json_object_get(o->answers, last_owner))))
+		return last_owner;
+	field_each (name, o->status, "nodes")
+		if (!ocf_is_member(OCF_CONTEXT(o), json_string_value(name)))
+			return json_string_value(name);
+	return json_string_value(json_array_get(field_get_array(o->status, "absent"), 0));
 }
 
-/*
- * Adds the epoch stored on the quorum disk to o->status. A gap between two epochs normally means
- * that this node has missed a view, but claiming the quorum disk also skips epochs. The disk's
- * epoch tells the two cases apart.
- */
-static void fetch_qdisk_epoch(struct ocf *o, const json_t *empty)
+int attr_sync_describe_missing_state(struct ocf *o)
 {
-	_cleanup_free_ char *text = attrs_to_string(empty);
-	_cleanup_json_ json_t *reply = ocf_io_call(
-		o, NULL, "OcfExchange",
-		json_pack("{s:s, s:s}", "resource", o->resource, "values", text), EXCHANGE_US);
+	const json_t *record = ocf_core_record(OCF_CONTEXT(o));
+	const char *newer =
+		json_string_value(json_array_get(field_get_array(record, "in_sync"), 0));
+	const char *last_owner = field_get_string(record, "last_owner");
+	const char *awaited = find_awaited_node(o);
 
-	(void)json_object_set(o->status, "disk_epoch", json_object_get(reply, "disk_epoch"));
+	if (*last_owner && !ocf_is_behind(OCF_CONTEXT(o), last_owner))
+		newer = last_owner;
+	if (newer && ocf_is_behind(OCF_CONTEXT(o), o->self) &&
+	    !field_get_bool(record, "maybe_stale"))
+		return ocf_set_error(o, -ESTALE, "its data is older than that of node %s", newer);
+	if (awaited)
+		return ocf_set_error(o, -ESTALE,
+				     "waiting for node %s, which may have newer replication state",
+				     awaited);
+	return ocf_set_error(o, -ESTALE,
+			     "the newest replication state is missing; see holdfast-ocf promote");
+}
+
+/* Only the nodes of the group write attributes, so no newer ones exist if all have answered. */
+static bool have_all_writers_answered(const struct ocf *o)
+{
+	const json_t *name;
+
+	field_each (name, o->status, "nodes")
+		if (!json_object_get(o->answers, json_string_value(name)))
+			return false;
+	return true;
 }
 
 /*
@@ -279,8 +293,7 @@ static void fetch_qdisk_epoch(struct ocf *o, const json_t *empty)
  */
 static int gather_member_attrs(struct ocf *o, json_t *copies)
 {
-	_cleanup_json_ json_t *empty = attrs_new(), *informed = json_array();
-	const char *silent = NULL;
+	_cleanup_json_ json_t *empty = attrs_new();
 	const json_t *member;
 
 	replace_json(&o->answers, json_object());
@@ -288,27 +301,21 @@ static int gather_member_attrs(struct ocf *o, json_t *copies)
 	if (!ocf_view_epoch(OCF_CONTEXT(o)))
 		return ocf_set_error(o, -ENOLINK, "the node has no quorum");
 	replace_json(&o->values, attrs_new());
-	field_each (member, field_get_object(o->status, "view"), "members") {
+	field_each (member, o->status, "members") {
 		const char *name = json_string_value(member);
 		json_t *copy = name ? exchange_attrs_with_node(o, name, empty) : NULL;
 
-		if (!copy) {
-			silent = name ? name : "?";
+		if (!copy)
 			continue;
-		}
 		attrs_merge(o->values, copy);
-		if (json_object_get(copy, "known"))
-			(void)json_array_append_new(informed, json_string(name));
 		(void)json_object_set_new(copies, name, copy);
 	}
 	if (!json_object_get(copies, o->self))
 		return fail_with_node(o, o->self);
-	if (field_get_bool(o->status, "has_disk") &&
-	    !ocf_attrs_are_current(OCF_CONTEXT(o), informed, !silent))
-		fetch_qdisk_epoch(o, empty);
-	if (!o->promotable || ocf_attrs_are_current(OCF_CONTEXT(o), informed, !silent))
+	if (!o->promotable || ocf_attrs_reach_record(OCF_CONTEXT(o)) ||
+	    have_all_writers_answered(o))
 		return 0;
-	return silent ? fail_with_node(o, silent) : fail_with_stale_attrs(o);
+	return attr_sync_describe_missing_state(o);
 }
 
 int attr_sync_gather(struct ocf *o)
@@ -318,27 +325,108 @@ int attr_sync_gather(struct ocf *o)
 	return gather_member_attrs(o, copies);
 }
 
-/*
- * Records the epoch and the members of this view as the last in which the attributes were up to
- * date. Also deletes the transient attributes of nodes outside the view.
- */
-static void mark_attrs_current_in_view(struct ocf *o)
+/* Deletes the transient attributes of nodes outside the view (G74). */
+static void forget_absent_nodes(struct ocf *o)
 {
-	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
-	json_t *lives = json_object();
-	const json_t *server;
+	const json_t *name;
 
-	field_each (server, o->status, "nodes") {
-		const char *name = field_get_string(server, "name");
-
-		if (ocf_is_member(OCF_CONTEXT(o), name))
-			(void)json_object_set(lives, name, json_object_get(server, "incarnation"));
-		else
-			attrs_clear_transient(o->values, name, epoch);
-	}
-	(void)json_object_set_new(o->values, "known",
-				  json_pack("{s:I, s:o}", "epoch", epoch, "lives", lives));
+	field_each (name, o->status, "absent")
+		attrs_clear_transient(o->values, json_string_value(name),
+				      ocf_view_epoch(OCF_CONTEXT(o)));
 }
+
+/* ---- the core's record ---- */
+
+/* A lost report needs no handling, because the callers repeat it until the record shows it. */
+static void report_to_core(const struct ocf *o, const char *kind, struct log_position sequence,
+			   json_t *nodes)
+{
+	json_decref(ocf_io_call(o, NULL, "OcfReport",
+				json_pack("{s:s, s:s, s:o, s:O*}", "resource", o->resource, "kind",
+					  kind, "sequence", ocf_sequence_to_json(sequence), "nodes",
+					  nodes),
+				STATUS_US));
+}
+
+/* Returns a new list of the members that have their attributes on disk. */
+static json_t *list_durable_nodes(const struct ocf *o)
+{
+	json_t *nodes = json_array(), *storage;
+	const char *node;
+
+	json_object_foreach (o->answers, node, storage)
+		if (json_integer_value(storage) != STORAGE_VOLATILE)
+			(void)json_array_append_new(nodes, json_string(node));
+	return nodes;
+}
+
+static bool is_restriction_committed(const struct ocf *o, const json_t *allowed)
+{
+	const json_t *record = ocf_core_record(OCF_CONTEXT(o)), *name;
+
+	field_each (name, record, "in_sync")
+		if (strcmp(json_string_value(name), o->self) != 0 &&
+		    !string_array_contains(allowed, json_string_value(name)))
+			return false;
+	return field_get_bool(record, "committed") &&
+	       !log_position_before(ocf_sequence_from_json(record, "required"),
+				    attrs_get_sequence(o->values));
+}
+
+/*
+ * Has the core remove the nodes that lack o->values on disk from the in-sync set, or with `alone`
+ * all other nodes, and waits until every later view will know that (G71). Returns 0 or -errno.
+ */
+static int restrict_in_sync_set(struct ocf *o, bool alone)
+{
+	_cleanup_json_ json_t *allowed = list_durable_nodes(o);
+	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
+
+	if (!json_array_size(allowed))
+		return fail_with_node(o, o->self);
+	if (alone)
+		(void)json_array_clear(allowed);
+	for (uint64_t pause_us = FIRST_PAUSE_US;; pause_us *= 2) {
+		report_to_core(o, OCF_REPORT_STORED, attrs_get_sequence(o->values), allowed);
+		ocf_refresh_status(o);
+		if (ocf_view_epoch(OCF_CONTEXT(o)) != epoch)
+			return ocf_set_error(o, -EAGAIN, "the cluster membership is changing");
+		if (is_restriction_committed(o, allowed))
+			return 0;
+		if (pause_us > COMMIT_PAUSE_US)
+			return ocf_set_error(o, -EIO,
+					     "too few nodes can record which replicas are in sync");
+		ocf_io_sleep(pause_us);
+	}
+}
+
+/* Makes the sequence number binding for later primaries, if it would survive a power loss (G72). */
+static void publish_sequence(const struct ocf *o)
+{
+	struct log_position sequence = attrs_get_sequence(o->values);
+	const json_t *record = ocf_core_record(OCF_CONTEXT(o));
+	_cleanup_json_ json_t *durable = list_durable_nodes(o);
+
+	if (ocf_is_last_owner(OCF_CONTEXT(o), o->self) && json_array_size(durable) &&
+	    log_position_before(ocf_sequence_from_json(record, "acknowledged"), sequence))
+		report_to_core(o, OCF_REPORT_PUBLISHED, sequence, NULL);
+}
+
+void attr_sync_report_verified(struct ocf *o, struct log_position sequence)
+{
+	report_to_core(o, OCF_REPORT_VERIFIED, sequence, NULL);
+	/* Wait briefly, so that this reconciliation can already report the replica as ready. */
+	for (uint64_t pause_us = FIRST_PAUSE_US;; pause_us *= 2) {
+		ocf_refresh_status(o);
+		if (!ocf_is_behind(OCF_CONTEXT(o), o->self) || pause_us > JOIN_PAUSE_US)
+			return;
+		ocf_io_sleep(pause_us);
+	}
+}
+
+/* ---- writing ---- */
+
+enum write_kind { WRITE_PLAIN, WRITE_COMMITTED, WRITE_ALONE };
 
 static void push_attrs_to_node(struct ocf *o, const char *node, const json_t *copy)
 {
@@ -347,97 +435,61 @@ static void push_attrs_to_node(struct ocf *o, const char *node, const json_t *co
 }
 
 /*
- * Checks that enough nodes have stored the attributes: either every member, or nodes with a
- * majority of the votes. At least one of these nodes must have written the attributes to disk
- * (G71). Returns 0 or -EIO.
+ * Sends the attributes to every member that has answered. The local copy is written last, because
+ * agents treat a value that they read back as committed. It is written only if the view is
+ * unchanged: after a view change, another node may already have collected the members' attributes
+ * without this update.
  */
-static int check_write_quorum(struct ocf *o)
-{
-	json_int_t votes = 0, total = 0;
-	const char *failed = NULL;
-	const json_t *server;
-	bool on_disk = false;
-
-	field_each (server, o->status, "nodes") {
-		const char *name = field_get_string(server, "name");
-		json_int_t storage = json_object_get(o->answers, name)
-					     ? field_get_int(o->answers, name)
-					     : STORAGE_FAILED;
-
-		total += field_get_int(server, "votes");
-		on_disk |= storage <= STORAGE_DURABLE_FULL;
-		if (storage <= STORAGE_VOLATILE)
-			votes += field_get_int(server, "votes");
-		else if (ocf_is_member(OCF_CONTEXT(o), name))
-			failed = name;
-	}
-	if (!on_disk || !json_object_get(o->answers, o->self))
-		return fail_with_node(o, o->self);
-	return failed && 2 * votes <= total ? fail_with_node(o, failed) : 0;
-}
-
-/*
- * Sends the attributes to every member that has answered. The local copy is written last, and only
- * if the view is unchanged. After a view change, another node may already have collected the
- * members' attributes without this update.
- */
-static int push_attrs_to_members(struct ocf *o, json_t *copies)
+static int push_attrs_to_members(struct ocf *o, json_t *copies, enum write_kind kind)
 {
 	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
 	const char *node;
 	json_t *copy;
+	/* Send nothing that cannot be committed, because it would return with another's write. */
+	int r = kind == WRITE_PLAIN ? 0 : restrict_in_sync_set(o, kind == WRITE_ALONE);
 
+	if (r < 0)
+		return r;
 	json_object_foreach (copies, node, copy)
 		if (strcmp(node, o->self) != 0)
 			push_attrs_to_node(o, node, copy);
+	r = kind == WRITE_COMMITTED ? restrict_in_sync_set(o, false) : 0;
+	if (r < 0)
+		return r;
 	ocf_refresh_status(o);
 	if (ocf_view_epoch(OCF_CONTEXT(o)) != epoch)
 		return ocf_set_error(o, -EAGAIN, "the cluster membership is changing");
-	if (check_write_quorum(o) < 0)
-		return -EIO;
 	push_attrs_to_node(o, o->self, json_object_get(copies, o->self));
-	return check_write_quorum(o);
+	if (!json_object_get(o->answers, o->self))
+		return fail_with_node(o, o->self);
+	publish_sequence(o);
+	return 0;
 }
 
-/*
- * Starts a new generation of the attributes (the key "era"), which supersedes all earlier ones. The
- * number is based on the wall clock, so that it also exceeds the generations that absent nodes
- * hold.
- */
-static void bump_attribute_generation(struct ocf *o)
-{
-	json_int_t next = field_get_int(o->values, "era") + 1;
-	json_int_t now = (json_int_t)(clock_wall_us() / USEC_PER_SEC);
-
-	(void)json_object_set_new(o->values, "era", json_integer(now > next ? now : next));
-}
-
-static int replicate_change(struct ocf *o, bool force, change_fn *change, const void *arg)
+static int replicate_change(struct ocf *o, enum write_kind kind, change_fn *change, const void *arg)
 {
 	_cleanup_json_ json_t *copies = json_object();
 	int r = gather_member_attrs(o, copies);
 
-	if (r >= 0 && field_get_int(field_get_object(o->values, "known"), "epoch") >
-			      ocf_view_epoch(OCF_CONTEXT(o)))
-		r = ocf_set_error(o, force ? -ESTALE : -EAGAIN,
-				  "the cluster membership is changing");
-	if (r < 0 && !(r == -ESTALE && force))
-		return r;
 	if (r < 0)
-		bump_attribute_generation(o);
-	mark_attrs_current_in_view(o);
+		return r;
+	if (kind != WRITE_PLAIN && !ocf_is_last_owner(OCF_CONTEXT(o), o->self))
+		return ocf_set_error(o, -EPERM, "the resource is not assigned to this node");
+	forget_absent_nodes(o);
 	r = change ? change(o, arg) : 0;
+	if (kind != WRITE_PLAIN)
+		attrs_advance_sequence(o->values, ocf_view_epoch(OCF_CONTEXT(o)));
 	if (r >= 0)
 		r = check_attrs_size(o);
-	return r < 0 ? r : push_attrs_to_members(o, copies);
+	return r < 0 ? r : push_attrs_to_members(o, copies, kind);
 }
 
 int attr_sync_replicate(struct ocf *o, change_fn *change, const void *arg)
 {
-	return replicate_change(o, false, change, arg);
+	return replicate_change(o, WRITE_PLAIN, change, arg);
 }
 
-int attr_sync_force_replicate(struct ocf *o, change_fn *change, const void *arg)
+int attr_sync_commit(struct ocf *o, bool alone, change_fn *change, const void *arg)
 {
-	return replicate_change(o, true, change, arg);
+	return replicate_change(o, alone ? WRITE_ALONE : WRITE_COMMITTED, change, arg);
 }

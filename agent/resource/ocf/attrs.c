@@ -57,15 +57,11 @@ static bool is_valid_entry(const char *key, const json_t *entry)
 json_t *attrs_parse(const char *text, size_t n)
 {
 	_cleanup_json_ json_t *values = n <= OCF_VALUES_MAX ? json_loadb(text, n, 0, NULL) : NULL;
-	const json_t *known = json_object_get(values, "known");
 	const char *key;
 	json_t *entry;
 
 	if (!is_valid_counter(json_object_get(values, "era")) ||
 	    !json_is_object(get_entry_table(values)))
-		return NULL;
-	if (known && (!is_valid_counter(json_object_get(known, "epoch")) ||
-		      !json_object_size(json_object_get(known, "lives"))))
 		return NULL;
 	json_object_foreach (get_entry_table(values), key, entry)
 		if (!is_valid_entry(key, entry))
@@ -104,19 +100,15 @@ static bool is_entry_newer(const json_t *entry, const json_t *than)
 
 void attrs_merge(json_t *values, const json_t *other)
 {
-	json_t *known = json_object_get(other, "known"), *entry;
 	const char *key;
+	json_t *entry;
 
 	if (field_get_int(other, "era") < field_get_int(values, "era"))
 		return;
 	if (field_get_int(other, "era") > field_get_int(values, "era")) {
 		(void)json_object_set(values, "era", json_object_get(other, "era"));
-		(void)json_object_del(values, "known");
 		(void)json_object_clear(get_entry_table(values));
 	}
-	if (field_get_int(known, "epoch") >
-	    field_get_int(field_get_object(values, "known"), "epoch"))
-		(void)json_object_set(values, "known", known);
 	json_object_foreach (get_entry_table(other), key, entry)
 		if (is_entry_newer(entry, json_object_get(get_entry_table(values), key)))
 			(void)json_object_set(get_entry_table(values), key, entry);
@@ -128,8 +120,6 @@ json_t *attrs_filter_by_lifetime(const json_t *values, enum attr_lifetime lifeti
 	const char *key;
 
 	(void)json_object_set(part, "era", json_object_get(values, "era"));
-	if (lifetime == LIFETIME_FOREVER && json_object_get(values, "known"))
-		(void)json_object_set(part, "known", json_object_get(values, "known"));
 	json_object_foreach (get_entry_table(values), key, entry)
 		if (has_prefix(key, lifetimes[lifetime]))
 			(void)json_object_set(get_entry_table(part), key, entry);
@@ -178,12 +168,20 @@ static void change_entry(json_t *values, const char *key, const char *text, json
 		write_entry(values, key, text, epoch);
 }
 
-void attrs_renew(json_t *values, const struct attr_name *name, json_int_t epoch)
+struct log_position attrs_get_sequence(const json_t *values)
 {
 	char key[KEY_SIZE];
 
-	format_attr_key(name, key);
-	write_entry(values, key, get_entry_text(values, key), epoch);
+	format_attr_key(PERMANENT_ATTR("", ATTR_SEQUENCE), key);
+	return ocf_sequence_from_json(get_entry_table(values), key);
+}
+
+void attrs_advance_sequence(json_t *values, json_int_t epoch)
+{
+	char key[KEY_SIZE];
+
+	format_attr_key(PERMANENT_ATTR("", ATTR_SEQUENCE), key);
+	write_entry(values, key, NULL, epoch);
 }
 
 void attrs_set(json_t *values, const struct attr_name *name, const char *text, json_int_t epoch)

@@ -6,16 +6,13 @@
  * The attributes that the OCF agents of one resource store in the cluster. This module does no I/O.
  * The JSON form is:
  *
- *   {"era": 0,
- *    "known": {"epoch": 7, "lives": {"n1": 3}},
- *    "values": {"forever/n1/name": [7, 12, "text"]}}
+ *   {"era": 0, "values": {"forever/n1/name": [7, 12, "text"]}}
  *
  * "era" is a generation number: a later generation replaces all attributes of an earlier
- * one (G78). "known" is the last view in which the attributes were current, with the
- * incarnation of each member; it may be missing. Each value has an epoch, a counter, and
- * a text, which is null after deletion.
+ * one (G78). Each value has an epoch, a counter, and a text, which is null after deletion.
  */
 
+#include "include/log_position.h"
 #include "include/status.h"
 
 static inline void attrs_unrefp(json_t **json)
@@ -30,14 +27,10 @@ enum attr_lifetime { LIFETIME_REBOOT, LIFETIME_FOREVER };
  * The attributes that Holdfast itself sets. They are permanent, and begin with "@", which an agent
  * cannot use in a name.
  */
-#define ATTR_UP "@up" /* the instance was started, and its node has been a member since (G74) */
-/* Names a promoted node with which this node's instance has not caught up yet (G75, G84). */
-#define ATTR_BEHIND "@behind"
+#define ATTR_UP	    "@up" /* the instance was started, and its node has been a member since (G74) */
 #define ATTR_BANNED "@banned" /* the resource agent has banned the resource from this node */
-/*
- * Holds the epoch in which an administrator allowed a promotion despite possibly stale data (G78).
- */
-#define ATTR_OVERRIDE "@word"
+/* Rewritten by the primary at each of its changes. Its version is the sequence number (G72). */
+#define ATTR_SEQUENCE "@sequence"
 /*
  * Names the promoted node from which this node's instance may copy data (G79). Unlike the
  * attributes above, it is transient.
@@ -78,11 +71,9 @@ const char *attrs_get(const json_t *values, const struct attr_name *name);
  * 0 if there is none.
  */
 void attrs_set(json_t *values, const struct attr_name *name, const char *text, json_int_t epoch);
-/*
- * Writes an attribute again with its current value, or deletes it again if it is unset. The new
- * entry supersedes all earlier writes.
- */
-void attrs_renew(json_t *values, const struct attr_name *name, json_int_t epoch);
+/* Returns the sequence number of the attributes, or zero if no primary has written them (G72). */
+struct log_position attrs_get_sequence(const json_t *values);
+void attrs_advance_sequence(json_t *values, json_int_t epoch);
 /* Deletes the attributes of a node that are valid only while its instance runs (G74). */
 void attrs_clear_transient(json_t *values, const char *node, json_int_t epoch);
 

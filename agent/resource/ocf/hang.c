@@ -57,7 +57,7 @@ static bool kill_if_hung(const struct hang_watch *w, struct ocf *o, ha_time now)
 	const struct ocf_context context = {.resource = o->resource, .status = status};
 	const char *other = status ? ocf_find_intact_instance(&context, o->self) : NULL;
 
-	if (!o->stops && (!status || field_get_bool(status, "suspended")))
+	if (!o->stops && (!status || field_get_bool(status, "maintenance")))
 		return false;
 	if (!overdue && !(idle && (o->stops || other)))
 		return false;

@@ -26,9 +26,10 @@
 static char *format_path(const struct ocf *o, enum ocf_file file, char ret[static PATH_MAX])
 {
 	static const char *const suffixes[OCF_FILE_COUNT_] = {
-		[OCF_FILE_STEP_STATE] = "memory", [OCF_FILE_TRANSIENT] = "reboot",
-		[OCF_FILE_UNSAVED] = "unsaved",	  [OCF_FILE_PERMANENT] = "forever",
-		[OCF_FILE_OUTDATED] = "outdated",
+		[OCF_FILE_STEP_STATE] = "memory",
+		[OCF_FILE_TRANSIENT] = "reboot",
+		[OCF_FILE_UNSAVED] = "unsaved",
+		[OCF_FILE_PERMANENT] = "forever",
 	};
 
 	(void)snprintf(ret, PATH_MAX, "%s/ocf-%s.%s",
@@ -60,17 +61,6 @@ void ocf_io_remove(const struct ocf *o, enum ocf_file file)
 	char path[PATH_MAX];
 
 	(void)unlink(format_path(o, file, path));
-}
-
-int ocf_io_mark_outdated(const struct ocf *o)
-{
-	char from[PATH_MAX], to[PATH_MAX];
-
-	if (rename(format_path(o, OCF_FILE_PERMANENT, from),
-		   format_path(o, OCF_FILE_OUTDATED, to)) < 0 &&
-	    errno != ENOENT)
-		return -errno;
-	return file_sync_parent_dir(to);
 }
 
 bool ocf_io_has_space(const struct ocf *o)

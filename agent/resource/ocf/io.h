@@ -24,7 +24,6 @@ enum ocf_file {
 	OCF_FILE_UNSAVED,
 	/* In the state directory: */
 	OCF_FILE_PERMANENT,
-	OCF_FILE_OUTDATED, /* a former OCF_FILE_PERMANENT that has missed a write (G87) */
 	OCF_FILE_COUNT_
 };
 
@@ -33,8 +32,6 @@ char *ocf_io_read(const struct ocf *o, enum ocf_file file);
 /* Replaces the file atomically and durably. Returns 0 or -errno, with o->errmsg set. */
 _must_check_ int ocf_io_write(struct ocf *o, enum ocf_file file, const char *text);
 void ocf_io_remove(const struct ocf *o, enum ocf_file file);
-/* Durably renames OCF_FILE_PERMANENT, if it exists, to OCF_FILE_OUTDATED. Returns 0 or -errno. */
-_must_check_ int ocf_io_mark_outdated(const struct ocf *o);
 /* Whether the state directory is writable, and has room for the largest set of attributes. */
 bool ocf_io_has_space(const struct ocf *o);
 /* Locks the attribute files until the caller closes *ret_fd. Returns 0 or -errno. */

@@ -7,11 +7,14 @@
 
 #include "include/varlink.h"
 #include "lib/util/file.h"
+#include "lib/util/time.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>
+
+#define PROMOTE_TIMEOUT_US (60 * USEC_PER_SEC)
 
 /* ---- commands for administrators: holdfast-ocf(8) ---- */
 
@@ -27,6 +30,7 @@ static int show_attributes(struct ocf *o)
 	int r = attr_sync_gather(o);
 	_cleanup_free_ char *text = NULL;
 	_cleanup_json_ json_t *sorted = NULL;
+	const json_t *name;
 	const char *key;
 	json_t *entry;
 
@@ -37,33 +41,46 @@ static int show_attributes(struct ocf *o)
 	json_object_foreach (sorted, key, entry)
 		if (json_is_string(json_array_get(entry, 2)))
 			(void)printf("%s = %s\n", key, json_string_value(json_array_get(entry, 2)));
+	if (!o->promotable)
+		return r;
+	(void)fputs("in-sync =", stdout);
+	field_each (name, ocf_core_record(OCF_CONTEXT(o)), "in_sync")
+		(void)printf(" %s", json_string_value(name));
+	(void)puts(json_array_size(field_get_array(ocf_core_record(OCF_CONTEXT(o)), "in_sync"))
+			   ? ""
+			   : " none");
 	return r;
 }
 
-/* Records that the administrator allows the promotion of this node in the present view (G78). */
-static int record_admin_override(struct ocf *o, const void *)
+/* Has the core write a record that names only this node, and waives all comparisons (G78). */
+static int force_promotion(struct ocf *o)
 {
-	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
-	char text[24];
+	_cleanup_json_ json_t *reply = NULL;
+	struct varlink_client *client = NULL;
+	int r;
 
 	if (*ocf_promoted_node(OCF_CONTEXT(o)))
 		return ocf_set_error(o, -EBUSY,
 				     "the resource is promoted on %s. Stop its group first",
 				     ocf_promoted_node(OCF_CONTEXT(o)));
-	(void)snprintf(text, sizeof text, "%" JSON_INTEGER_FORMAT, epoch);
-	attrs_set(o->values, PERMANENT_ATTR(o->self, ATTR_OVERRIDE), text, epoch);
-	return 0;
-}
-
-static int force_promotion(struct ocf *o)
-{
-	int r = attr_sync_force_replicate(o, record_admin_override, NULL);
-
+	r = varlink_client_connect(o->socket, &client);
+	if (r >= 0)
+		r = varlink_client_call(client, "VolumePromote",
+					json_pack("{s:s, s:s, s:b, s:b}", "volume", o->resource,
+						  "node", o->self, "accept_data_loss", true, "wait",
+						  false),
+					PROMOTE_TIMEOUT_US, &reply);
 	if (r >= 0)
 		(void)printf("resource %s may be promoted on %s now. If its group has failed in "
 			     "the meantime: holdfast group start %s\n",
-			     o->resource, o->self,
-			     field_get_string(ocf_group_status(OCF_CONTEXT(o)), "name"));
+			     o->resource, o->self, field_get_string(o->status, "group"));
+	else
+		(void)ocf_set_error(
+			o, r, "%s",
+			r == -EREMOTEIO ? field_get_string(varlink_client_error_parameters(client),
+							   "message")
+					: strerror(-r));
+	(void)varlink_client_free(client);
 	return r;
 }
 
@@ -84,17 +101,18 @@ static int run_admin_command(struct ocf *o, int (*command)(struct ocf *o))
 	if (!o->status)
 		return ocf_set_error(o, -EIO, "holdfastd is not responding on socket %s",
 				     o->socket);
-	if (!field_equals(field_find_by_name(o->status, "resources", o->resource), "type", "ocf"))
+	if (!json_object_get(o->status, "self"))
 		return ocf_set_error(o, -ENOENT, "there is no such resource of type ocf");
 	o->self = self = strdup(field_get_string(o->status, "self"));
 	if (!self)
 		return ocf_set_error(o, -ENOMEM, "out of memory");
 	if (command != show_attributes &&
-	    !string_array_contains(field_get_array(ocf_group_status(OCF_CONTEXT(o)), "nodes"),
-				   self))
+	    !string_array_contains(field_get_array(o->status, "nodes"), self))
 		return ocf_set_error(o, -EINVAL,
 				     "the resource's group is not configured to run on %s", self);
-	o->promotable = true;
+	o->promotable = ocf_core_record(OCF_CONTEXT(o));
+	if (command == force_promotion && !o->promotable)
+		return ocf_set_error(o, -EINVAL, "the resource is not a promotable clone");
 	return command(o);
 }
 

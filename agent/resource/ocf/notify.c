@@ -88,7 +88,7 @@ static bool is_node_unpromoted(const struct ocf *o, const char *node,
 		return false;
 	return ocf_is_instance_active(OCF_CONTEXT(o), node) ||
 	       (strcmp(operation->action, "demote") == 0 && strcmp(node, operation->node) != 0 &&
-		!attrs_get(o->values, PERMANENT_ATTR(node, ATTR_BEHIND)));
+		!ocf_is_behind(OCF_CONTEXT(o), node));
 }
 
 static bool is_in_notify_list(const struct ocf *o, const char *list, const char *node,

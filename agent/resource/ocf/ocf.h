@@ -13,11 +13,7 @@
 enum attr_storage {
 	STORAGE_DURABLE,
 	STORAGE_DURABLE_FULL, /* on disk, but the next write is likely to fail */
-	STORAGE_VOLATILE,     /* in memory only; the file on disk is marked as outdated */
-	/*
-	 * not saved, and after a reboot the node would mistake its outdated file for a current one
-	 */
-	STORAGE_FAILED
+	STORAGE_VOLATILE      /* in memory only; the file on disk has an older sequence number */
 };
 
 struct ocf {
@@ -77,15 +73,20 @@ typedef int change_fn(struct ocf *o, const void *arg);
 _must_check_ int attr_sync_update_local(struct ocf *o, change_fn *change, const void *arg);
 /*
  * Merges the attributes of the members, applies `change` (which may be NULL), and writes the result
- * to a quorum of the members (G71 to G74). Returns 0, -ESTALE if an absent node may hold newer
+ * to all members that answer (G71 to G74). Returns 0, -ESTALE if an absent node may hold newer
  * attributes, or another -errno.
  */
 _must_check_ int attr_sync_replicate(struct ocf *o, change_fn *change, const void *arg);
 /*
- * Like attr_sync_replicate(), but accepts stale attributes on an administrator's confirmation
- * (G78).
+ * Like attr_sync_replicate(), for a change by the primary that every later primary must know. The
+ * core removes the nodes that have not stored it from the in-sync set (G71). With `alone`, it
+ * removes all other nodes.
  */
-_must_check_ int attr_sync_force_replicate(struct ocf *o, change_fn *change, const void *arg);
+_must_check_ int attr_sync_commit(struct ocf *o, bool alone, change_fn *change, const void *arg);
+/* Tells the core that this replica is in sync with the attributes of this number (G75). */
+void attr_sync_report_verified(struct ocf *o, struct log_position sequence);
+/* Sets o->errmsg to the reason why this node lacks the newest state, and returns -ESTALE. */
+int attr_sync_describe_missing_state(struct ocf *o);
 /*
  * Merges the attributes of all members into o->values, without writing them back. If the result is
  * -ESTALE, o->values is filled in, but an absent node may hold newer attributes.

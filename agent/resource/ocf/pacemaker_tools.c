@@ -55,6 +55,19 @@ static const char *resolve_node_name(const struct ocf *o, const char *name)
 	return NULL;
 }
 
+/* Returns whether this is a change by the primary, on which its agent may rely at once (G71). */
+static bool needs_commit(struct ocf *o, const struct attr_setting *setting)
+{
+	const char *before;
+
+	attr_sync_load_local(o);
+	before = attrs_get(o->values, &setting->name);
+	if (before && setting->text ? strcmp(before, setting->text) == 0 : before == setting->text)
+		return false;
+	ocf_load_step_state(o);
+	return o->promotable && field_get_bool(o->step_state, "promoted");
+}
+
 /*
  * Sets or deletes an attribute. A node's own transient attributes are written locally and
  * replicated later, because agents write them during a demotion, when there may be no quorum. All
@@ -65,9 +78,11 @@ static int write_attribute(struct ocf *o, const struct tool_call *invocation,
 {
 	bool is_local = setting->name.lifetime == LIFETIME_REBOOT &&
 			strcmp(setting->name.node, o->self) == 0;
+	int r = is_local		   ? attr_sync_update_local(o, attr_change_set, setting)
+		: needs_commit(o, setting) ? attr_sync_commit(o, false, attr_change_set, setting)
+					   : attr_sync_replicate(o, attr_change_set, setting);
 
-	if ((is_local ? attr_sync_update_local : attr_sync_replicate)(o, attr_change_set,
-								      setting) >= 0)
+	if (r >= 0)
 		return EXIT_SUCCESS;
 	(void)fprintf(stderr, "%s: %s is not changed: %s\n", invocation->name, setting->name.name,
 		      o->errmsg);

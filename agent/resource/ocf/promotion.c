@@ -8,127 +8,67 @@
 
 #define SCORE_MAX 1000000 /* the numeric value of Pacemaker's score INFINITY */
 
-/* ---- the status ---- */
+/* ---- what the core knows ---- */
 
-static const json_t *get_resource_status(const struct ocf_context *s)
+static bool is_listed(const json_t *object, const char *list, const char *node)
 {
-	return field_find_by_name(s->status, "resources", s->resource);
+	return string_array_contains(field_get_array(object, list), node);
 }
 
 json_int_t ocf_view_epoch(const struct ocf_context *s)
 {
-	return field_get_bool(s->status, "lease_valid")
-		       ? field_get_int(field_get_object(s->status, "view"), "epoch")
-		       : 0;
+	return field_get_int(s->status, "epoch");
 }
 
 bool ocf_is_member(const struct ocf_context *s, const char *node)
 {
-	return string_array_contains(
-		field_get_array(field_get_object(s->status, "view"), "members"), node);
-}
-
-const json_t *ocf_group_status(const struct ocf_context *s)
-{
-	return field_find_by_name(s->status, "groups",
-				  field_get_string(get_resource_status(s), "group"));
+	return is_listed(s->status, "members", node);
 }
 
 const char *ocf_promoted_node(const struct ocf_context *s)
 {
-	return field_equals(get_resource_status(s), "status", "Online")
-		       ? field_get_string(get_resource_status(s), "current")
-		       : "";
+	return field_get_string(s->status, "promoted");
 }
 
 bool ocf_is_demoting(const struct ocf_context *s, const char *node)
 {
-	return field_equals(get_resource_status(s), "status", "Offline Pending") &&
-	       field_equals(get_resource_status(s), "current", node);
+	return *node && field_equals(s->status, "demoting", node);
 }
 
 const char *ocf_promoting_node(const struct ocf_context *s)
 {
-	return field_equals(get_resource_status(s), "status", "Online Pending")
-		       ? field_get_string(get_resource_status(s), "current")
-		       : "";
+	return field_get_string(s->status, "promoting");
 }
 
 bool ocf_is_instance_active(const struct ocf_context *s, const char *node)
 {
-	const json_t *entry = get_resource_status(s);
-	bool has_group = field_equals(entry, "current", node) &&
-			 (field_equals(entry, "status", "Online") ||
-			  field_equals(entry, "status", "Online Pending") ||
-			  field_equals(entry, "status", "Offline Pending"));
-
-	return ocf_is_member(s, node) &&
-	       (has_group || string_array_contains(field_get_array(entry, "standby"), node));
+	return is_listed(s->status, "active", node);
 }
 
-/* ---- are the attributes current? (G72) ---- */
-
-/*
- * Returns whether `server` cannot have missed a view since the attributes were last up to date. The
- * node must not have restarted, and either the epoch has advanced by at most one, or the quorum
- * disk shows no later epoch.
- *
- * With an arbiter as the tie-breaker, an advance by one proves nothing, because each of the two
- * nodes can form its own view with that epoch.
- */
-static bool has_no_intervening_view(const struct ocf_context *s, const json_t *server)
+const json_t *ocf_core_record(const struct ocf_context *s)
 {
-	const json_t *known = field_get_object(s->values, "known");
-	json_int_t step = ocf_view_epoch(s) - field_get_int(known, "epoch");
-	const json_t *disk = json_object_get(s->status, "disk_epoch");
-	bool by_disk =
-		json_is_integer(disk) && json_integer_value(disk) <= field_get_int(known, "epoch");
+	const json_t *record = json_object_get(s->status, "record");
 
-	return (step == 0 || (step == 1 && !field_get_bool(s->status, "arbiter_quorum")) ||
-		by_disk) &&
-	       field_get_int(field_get_object(known, "lives"), field_get_string(server, "name")) ==
-		       field_get_int(server, "incarnation");
+	return json_is_object(record) ? record : NULL;
 }
 
-bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed, bool all_answered)
+bool ocf_is_behind(const struct ocf_context *s, const char *node)
 {
-	const json_t *incarnations =
-			     field_get_object(field_get_object(s->values, "known"), "lives"),
-		     *server;
-	json_int_t votes = 0, total = 0;
-	bool all = all_answered, members_know = true, last = true, direct = false, any = false;
-
-	field_each (server, s->status, "nodes") {
-		const char *name = field_get_string(server, "name");
-		bool member = ocf_is_member(s, name),
-		     knows = member && string_array_contains(informed, name);
-		bool was_there = json_object_get(incarnations, name);
-
-		total += field_get_int(server, "votes");
-		votes += knows ? field_get_int(server, "votes") : 0;
-		all &= member;
-		members_know &= knows || !member;
-		any |= was_there;
-		last &= knows || !was_there;
-		direct |= knows && was_there && has_no_intervening_view(s, server);
-	}
-	return ocf_view_epoch(s) &&
-	       (all || 2 * votes > total || (any && last) || (direct && members_know));
+	return ocf_core_record(s) && !is_listed(ocf_core_record(s), "in_sync", node);
 }
 
-bool ocf_attrs_still_current(const struct ocf_context *s)
+bool ocf_is_last_owner(const struct ocf_context *s, const char *node)
 {
-	const json_t *known = field_get_object(s->values, "known"), *server;
-	bool same = ocf_view_epoch(s) && ocf_view_epoch(s) == field_get_int(known, "epoch");
+	return field_equals(ocf_core_record(s), "last_owner", node);
+}
 
-	/* Two partitions may have used the same epoch, so compare the members too. */
-	field_each (server, s->status, "nodes") {
-		const char *name = field_get_string(server, "name");
+bool ocf_attrs_reach_record(const struct ocf_context *s)
+{
+	const json_t *record = ocf_core_record(s);
 
-		same &= field_get_int(field_get_object(known, "lives"), name) ==
-			(ocf_is_member(s, name) ? field_get_int(server, "incarnation") : 0);
-	}
-	return same;
+	return record && !field_get_bool(record, "maybe_stale") &&
+	       !log_position_before(attrs_get_sequence(s->values),
+				    ocf_sequence_from_json(record, "acknowledged"));
 }
 
 /* ---- positions (G83, G85) ---- */
@@ -153,6 +93,16 @@ bool ocf_get_position_record(const struct ocf_context *s, struct position_record
 	return true;
 }
 
+static void store_record_text(json_t *values, const char *text, json_int_t epoch)
+{
+	const char *before = attrs_get(values, PERMANENT_ATTR("", ATTR_RECORD));
+
+	if (before && strcmp(before, text) == 0)
+		return;
+	attrs_set(values, PERMANENT_ATTR("", ATTR_RECORD), text, epoch);
+	attrs_advance_sequence(values, epoch);
+}
+
 void ocf_set_position_record(json_t *values, const char *node, bool final, const char *position,
 			     json_int_t epoch)
 {
@@ -160,7 +110,7 @@ void ocf_set_position_record(json_t *values, const char *node, bool final, const
 
 	(void)snprintf(text, sizeof text, "%s%s%s", node, final ? RECORD_FINAL : RECORD_RUNNING,
 		       position);
-	attrs_set(values, PERMANENT_ATTR("", ATTR_RECORD), text, epoch);
+	store_record_text(values, text, epoch);
 }
 
 void ocf_set_outdated_record(json_t *values, const struct position_record *record, json_int_t epoch)
@@ -169,7 +119,7 @@ void ocf_set_outdated_record(json_t *values, const struct position_record *recor
 
 	(void)snprintf(text, sizeof text, "%s" RECORD_OUTDATED "%s", record->node,
 		       record->position.text);
-	attrs_set(values, PERMANENT_ATTR("", ATTR_RECORD), text, epoch);
+	store_record_text(values, text, epoch);
 }
 
 static bool get_position(const struct ocf_context *s, const char *node, struct position *ret)
@@ -186,7 +136,7 @@ static bool are_all_instances_empty(const struct ocf_context *s)
 	struct position position;
 	const json_t *name;
 
-	field_each (name, ocf_group_status(s), "nodes")
+	field_each (name, s->status, "nodes")
 		if (!get_position(s, json_string_value(name), &position) || !position.empty)
 			return false;
 	return true;
@@ -197,7 +147,7 @@ enum data_evidence ocf_get_data_evidence(const struct ocf_context *s, const char
 	struct position_record record;
 	struct position position;
 
-	if (!field_get_bool(get_resource_status(s), "replication_checked"))
+	if (!field_get_bool(s->status, "checked"))
 		return DATA_UNRECORDED;
 	if (!get_position(s, node, &position))
 		return DATA_UNREPORTED;
@@ -216,29 +166,19 @@ enum data_evidence ocf_get_data_evidence(const struct ocf_context *s, const char
 	return position.unknown || !record.position.n_points ? DATA_PRESUMED : DATA_STALE;
 }
 
-static bool is_marked_behind(const struct ocf_context *s, const char *node)
-{
-	return attrs_get(s->values, PERMANENT_ATTR(node, ATTR_BEHIND));
-}
-
-/* Whether the coordinator could assign the group to the node once its instance is ready. */
 static bool is_node_available(const struct ocf_context *s, const char *node)
 {
-	const json_t *server = field_find_by_name(s->status, "nodes", node);
-
-	return ocf_is_member(s, node) && field_equals(server, "mode", "online") &&
-	       !field_get_bool(server, "ineligible") &&
-	       !string_array_contains(field_get_array(ocf_group_status(s), "failed_on"), node);
+	return is_listed(s->status, "available", node);
 }
 
 const char *ocf_find_unreported_node(const struct ocf_context *s)
 {
 	const json_t *name;
 
-	field_each (name, ocf_group_status(s), "nodes") {
+	field_each (name, s->status, "nodes") {
 		const char *node = json_string_value(name);
 
-		if (node && is_node_available(s, node) && !is_marked_behind(s, node) &&
+		if (node && is_node_available(s, node) && !ocf_is_behind(s, node) &&
 		    ocf_get_data_evidence(s, node) == DATA_UNREPORTED)
 			return node;
 	}
@@ -283,14 +223,14 @@ static bool get_promotion_score(const struct ocf_context *s, const char *node, l
 
 bool ocf_has_admin_override(const struct ocf_context *s, const char *node)
 {
-	const char *override = attrs_get(s->values, PERMANENT_ATTR(node, ATTR_OVERRIDE));
-
-	return override && ocf_view_epoch(s) && strtoll(override, NULL, 10) == ocf_view_epoch(s);
+	return field_get_bool(ocf_core_record(s), "forced") && !ocf_is_behind(s, node) &&
+	       !field_get_bool(ocf_core_record(s), "maybe_stale");
 }
 
 enum promotability ocf_check_promotability(const struct ocf_context *s, const char *node)
 {
 	enum data_evidence evidence = ocf_get_data_evidence(s, node);
+	const json_t *record = ocf_core_record(s);
 	long score = 0;
 
 	if (attrs_get(s->values, PERMANENT_ATTR(node, ATTR_BANNED)))
@@ -299,10 +239,13 @@ enum promotability ocf_check_promotability(const struct ocf_context *s, const ch
 		return UNPROMOTABLE_STOPPED;
 	if (ocf_has_admin_override(s, node))
 		return PROMOTABLE;
-	if (attrs_get(s->values, PERMANENT_ATTR("", OCF_ATTR_RESTORED)))
+	/* Only `holdfast restore` writes a record that names no replica (BK8). */
+	if (record && !json_array_size(field_get_array(record, "in_sync")))
 		return UNPROMOTABLE_RESTORED;
-	if (is_marked_behind(s, node) && evidence != DATA_COMPLETE)
+	if (ocf_is_behind(s, node) && !field_get_bool(record, "maybe_stale"))
 		return UNPROMOTABLE_BEHIND;
+	if (!ocf_attrs_reach_record(s))
+		return UNPROMOTABLE_UNINFORMED;
 	if (evidence <= DATA_STALE && !*ocf_promoted_node(s))
 		return UNPROMOTABLE_POSITION;
 	/*
@@ -316,14 +259,7 @@ enum promotability ocf_check_promotability(const struct ocf_context *s, const ch
 
 static bool has_unmet_prerequisite(const struct ocf_context *s, const char *node)
 {
-	const json_t *obstacle;
-
-	field_each (obstacle, ocf_group_status(s), "unmet_prerequisites")
-		if (field_equals(obstacle, "node", node) &&
-		    (field_equals(obstacle, "reason", "missing") ||
-		     field_equals(obstacle, "reason", "monitor")))
-			return true;
-	return false;
+	return is_listed(s->status, "blocked", node);
 }
 
 const char *ocf_find_intact_instance(const struct ocf_context *s, const char *node)
@@ -333,7 +269,7 @@ const char *ocf_find_intact_instance(const struct ocf_context *s, const char *no
 
 	if (strcmp(primary, node) != 0)
 		return *primary && !has_unmet_prerequisite(s, primary) ? primary : NULL;
-	field_each (name, ocf_group_status(s), "nodes") {
+	field_each (name, s->status, "nodes") {
 		const char *other = json_string_value(name);
 
 		if (other && strcmp(other, node) != 0 && ocf_is_instance_active(s, other) &&
@@ -361,11 +297,11 @@ const char *ocf_find_newer_candidate(const struct ocf_context *s, const char *no
 
 	if (ocf_has_admin_override(s, node))
 		return NULL;
-	field_each (name, ocf_group_status(s), "nodes") {
+	field_each (name, s->status, "nodes") {
 		const char *other = json_string_value(name);
 
 		if (other && is_promotion_candidate(s, other, true) &&
-		    !is_marked_behind(s, other) && has_newer_data(s, other, node))
+		    has_newer_data(s, other, node))
 			return other;
 	}
 	return NULL;
@@ -382,7 +318,7 @@ const char *ocf_find_better_candidate(const struct ocf_context *s, const char *n
 		return NULL;
 	if (!failed)
 		(void)get_promotion_score(s, node, &best_score);
-	field_each (name, ocf_group_status(s), "nodes") {
+	field_each (name, s->status, "nodes") {
 		const char *other = json_string_value(name);
 		long score = 0;
 

@@ -3,8 +3,9 @@
 #define HF_AGENT_RESOURCE_OCF_PROMOTION_H
 
 /*
- * Decides, from the attributes and the status of holdfastd, whether the attributes are current and
- * which node may be promoted (G72, G76, G77). This module does no I/O.
+ * Compares the instances of a clone by their positions and promotion scores (G76, G77, G85). The
+ * core decides which nodes may be promoted at all; this module can only narrow that choice. It does
+ * no I/O.
  */
 
 #include "agent/resource/ocf/attrs.h"
@@ -14,7 +15,7 @@
 
 struct ocf_context {
 	const char *resource;
-	/* the reply of holdfastd to the method OcfGetContext; NULL: there was none */
+	/* the reply to OcfGetContext (include/ipc/ocf.h); NULL: there was none */
 	const json_t *status;
 	const json_t *values;
 };
@@ -22,7 +23,6 @@ struct ocf_context {
 /* Returns the epoch of the view, or 0 without a view or a lease. */
 json_int_t ocf_view_epoch(const struct ocf_context *s);
 bool ocf_is_member(const struct ocf_context *s, const char *node);
-const json_t *ocf_group_status(const struct ocf_context *s);
 /* Returns the name of the node on which the resource is fully promoted, or "" if there is none. */
 const char *ocf_promoted_node(const struct ocf_context *s);
 bool ocf_is_demoting(const struct ocf_context *s, const char *node);
@@ -31,17 +31,14 @@ const char *ocf_promoting_node(const struct ocf_context *s);
 /* Returns whether the node runs an instance of the clone, in any role. */
 bool ocf_is_instance_active(const struct ocf_context *s, const char *node);
 
-/*
- * Returns whether the attributes collected from the members are up to date (G72), which means that
- * no absent node can hold a change that all members have missed.
- *
- * `informed` lists the members whose own copy has been up to date at some point. `all_answered` is
- * true if every member sent its copy. The status may contain "disk_epoch", the epoch stored on the
- * quorum disk.
- */
-bool ocf_attrs_are_current(const struct ocf_context *s, const json_t *informed, bool all_answered);
-/* Returns whether the attributes were already found to be current in the present view. */
-bool ocf_attrs_still_current(const struct ocf_context *s);
+/* Returns the core's record of the clone, or NULL if there is none. */
+const json_t *ocf_core_record(const struct ocf_context *s);
+/* Whether the core has removed the node from the in-sync set (G75). False if that is unknown. */
+bool ocf_is_behind(const struct ocf_context *s, const char *node);
+/* Whether the clone was last assigned to the node. */
+bool ocf_is_last_owner(const struct ocf_context *s, const char *node);
+/* Whether the attributes have everything that the core knows to have been published (G72). */
+bool ocf_attrs_reach_record(const struct ocf_context *s);
 
 /*
  * A recent replication position of the last primary. Every later primary must have all writes up to
@@ -58,6 +55,7 @@ struct position_record {
  * position that no node can have reached.
  */
 bool ocf_get_position_record(const struct ocf_context *s, struct position_record *ret);
+/* Advances the sequence number if the record changes. */
 void ocf_set_position_record(json_t *values, const char *node, bool final, const char *position,
 			     json_int_t epoch);
 /* Stores `record` again, marked as outdated. */
@@ -85,14 +83,12 @@ enum promotability {
 	UNPROMOTABLE_STOPPED,
 	UNPROMOTABLE_RESTORED,
 	UNPROMOTABLE_BEHIND,
-	UNPROMOTABLE_POSITION, /* The node is not known to have reached the recorded position. */
+	UNPROMOTABLE_UNINFORMED, /* The core's record or the attributes may be out of date. */
+	UNPROMOTABLE_POSITION,	 /* The node is not known to have reached the recorded position. */
 	UNPROMOTABLE_NO_SCORE,
 	UNPROMOTABLE_LOW_SCORE
 };
-/*
- * Returns PROMOTABLE if the node may be promoted, and otherwise the reason why not. The caller must
- * have checked that the attributes are current (G76).
- */
+/* Returns PROMOTABLE if the node may be promoted, and otherwise the reason why not (G76). */
 enum promotability ocf_check_promotability(const struct ocf_context *s, const char *node);
 bool ocf_has_admin_override(const struct ocf_context *s, const char *node);
 /*

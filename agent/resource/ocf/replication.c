@@ -102,8 +102,6 @@ int replication_record_promotion(struct ocf *o, const void *)
 
 		set_attr(o, TRANSIENT_ATTR(node, ATTR_POSITION), NULL);
 		set_attr(o, TRANSIENT_ATTR(node, ATTR_LAGGING), NULL);
-		if (strcmp(node, o->self) != 0)
-			set_attr(o, PERMANENT_ATTR(node, ATTR_BEHIND), o->self);
 	}
 	write_record(o, false);
 	return 0;
@@ -137,7 +135,7 @@ bool replication_record_is_urgent(const struct ocf *o)
 
 	json_array_foreach (o->nodes, i, name)
 		if (attrs_get(o->values, TRANSIENT_ATTR(json_string_value(name), ATTR_LAGGING)) ||
-		    attrs_get(o->values, PERMANENT_ATTR(json_string_value(name), ATTR_BEHIND)))
+		    ocf_is_behind(OCF_CONTEXT(o), json_string_value(name)))
 			return true;
 	return !ocf_get_position_record(OCF_CONTEXT(o), &record) || record.outdated ||
 	       record.position.empty != o->position.empty ||
@@ -174,24 +172,15 @@ int replication_verify_replica(struct ocf *o, const char *primary)
 		return 0;
 	}
 	if (verified_us && ocf_io_now_us() - verified_us < LAG_TOLERANCE_US &&
-	    !attrs_get(o->values, PERMANENT_ATTR(o->self, ATTR_BEHIND)))
+	    !ocf_is_behind(OCF_CONTEXT(o), o->self))
 		return 0;
 	return ocf_set_error(o, -ESTALE, "not in sync: the replica lags behind node %s", primary);
 }
 
 int replication_publish_sync_state(struct ocf *o, const void *)
 {
-	const char *primary = ocf_promoted_node(OCF_CONTEXT(o));
-
 	set_attr(o, TRANSIENT_ATTR(o->self, ATTR_POSITION), NULL);
 	set_attr(o, TRANSIENT_ATTR(o->self, ATTR_LAGGING), o->verified ? NULL : "1");
-	/*
-	 * Clear ATTR_BEHIND only if the check's result is still valid: the primary is unchanged,
-	 * and has not marked this instance as down in the meantime.
-	 */
-	if (o->verified && *primary && field_equals(o->step_state, "promoted_one", primary) &&
-	    attrs_get(o->values, PERMANENT_ATTR(o->self, ATTR_UP)))
-		set_attr(o, PERMANENT_ATTR(o->self, ATTR_BEHIND), NULL);
 	return 0;
 }
 

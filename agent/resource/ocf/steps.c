@@ -11,7 +11,7 @@
  *   monitored_us   time of the last successful monitor action
  *   outranked_us   since when another node has had a greater score
  *   agreed         hash of the attributes as last replicated to all members
- *   replicated_us  when the attributes were last replicated
+ *   current_epoch  the epoch in which the attributes were last replicated
  *   notifying      the notifications about a change of the promoted node are incomplete
  *   verified_us    when the replication check last showed this replica to be in sync
  *   storage_full   a member that could not write its state directory at the last replication
@@ -20,8 +20,8 @@
  *   killed         why the instance was killed, until its stop has reported that
  */
 #include "agent/resource/ocf/io.h"
+#include "lib/util/clock.h"
 #include "lib/util/hash.h"
-#include "lib/util/time.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -36,8 +36,6 @@
 #define OUTRANKED_US (5 * USEC_PER_SEC)
 /* How long a replica remains promotable while neither the primary nor its node answers. */
 #define PRIMARY_SILENT_US (30 * USEC_PER_SEC)
-/* How long a replica that cannot reach a quorum keeps trusting its copy of the position record. */
-#define RECORD_MAX_AGE_US (30 * USEC_PER_SEC)
 
 enum {
 	AGENT_OK = 0,
@@ -72,11 +70,6 @@ static uint64_t elapsed_since_saved_us(const struct ocf *o, const char *name)
 static const char *get_local_attr(const struct ocf *o, const char *name)
 {
 	return attrs_get(o->values, PERMANENT_ATTR(o->self, name));
-}
-
-static void set_permanent_attr(struct ocf *o, const char *node, const char *name, const char *text)
-{
-	attrs_set(o->values, PERMANENT_ATTR(node, name), text, ocf_view_epoch(OCF_CONTEXT(o)));
 }
 
 /* ---- the agent ---- */
@@ -121,12 +114,18 @@ static json_int_t hash_attributes(const struct ocf *o)
 static bool all_members_answered(const struct ocf *o)
 {
 	return json_object_size(o->answers) ==
-	       json_array_size(field_get_array(field_get_object(o->status, "view"), "members"));
+	       json_array_size(field_get_array(o->status, "members"));
 }
 
-static int replicate_attrs(struct ocf *o, change_fn *change)
+static bool was_replicated_in_view(const struct ocf *o)
 {
-	int r = attr_sync_replicate(o, change, NULL);
+	return ocf_view_epoch(OCF_CONTEXT(o)) &&
+	       field_get_int(o->step_state, "current_epoch") == ocf_view_epoch(OCF_CONTEXT(o));
+}
+
+/* Saves the outcome of a replication in the step state, and returns its result `r`. */
+static int finish_replication(struct ocf *o, int r)
+{
 	const char *node;
 	json_t *storage;
 
@@ -139,8 +138,24 @@ static int replicate_attrs(struct ocf *o, change_fn *change)
 	if (r < 0)
 		attr_sync_load_local(o); /* discard the change, which was not replicated */
 	else
-		set_step_state(o, "replicated_us", json_integer((json_int_t)ocf_io_now_us()));
+		set_step_state(o, "current_epoch", json_integer(ocf_view_epoch(OCF_CONTEXT(o))));
 	return r;
+}
+
+static int replicate_attrs(struct ocf *o, change_fn *change)
+{
+	return finish_replication(o, attr_sync_replicate(o, change, NULL));
+}
+
+/* Whether the core's record names a newer state, or on the primary an older one (G72). */
+static bool differs_from_core_record(const struct ocf *o)
+{
+	struct log_position published =
+		ocf_sequence_from_json(ocf_core_record(OCF_CONTEXT(o)), "acknowledged");
+
+	return o->promotable && (!ocf_attrs_reach_record(OCF_CONTEXT(o)) ||
+				 (ocf_is_last_owner(OCF_CONTEXT(o), o->self) &&
+				  log_position_before(published, attrs_get_sequence(o->values))));
 }
 
 /*
@@ -152,7 +167,7 @@ static int replicate_attrs_if_changed(struct ocf *o, change_fn *change)
 	attr_sync_load_local(o);
 	if (change)
 		(void)change(o, NULL);
-	if (ocf_attrs_still_current(OCF_CONTEXT(o)) &&
+	if (was_replicated_in_view(o) && !differs_from_core_record(o) &&
 	    hash_attributes(o) == field_get_int(o->step_state, "agreed"))
 		return 0;
 	return replicate_attrs(o, change);
@@ -201,69 +216,46 @@ static int record_instance_started(struct ocf *o, const void *)
 	if (*promoted)
 		attrs_set(o->values, TRANSIENT_ATTR(o->self, ATTR_FOLLOWS), promoted,
 			  ocf_view_epoch(OCF_CONTEXT(o)));
-	set_permanent_attr(o, o->self, ATTR_UP, "1");
+	attrs_set(o->values, PERMANENT_ATTR(o->self, ATTR_UP), "1", ocf_view_epoch(OCF_CONTEXT(o)));
+	return 0;
+}
+
+/* On the primary: makes the sequence number high enough for replicas to join with it (G75). */
+static int reach_required_sequence(struct ocf *o, const void *)
+{
+	if (ocf_is_last_owner(OCF_CONTEXT(o), o->self) &&
+	    log_position_before(
+		    attrs_get_sequence(o->values),
+		    ocf_sequence_from_json(ocf_core_record(OCF_CONTEXT(o)), "required")))
+		attrs_advance_sequence(o->values, ocf_view_epoch(OCF_CONTEXT(o)));
 	return 0;
 }
 
 /*
- * On the promoted node: marks every node without a running instance as behind (G75). The first
- * primary after a restore marks all other nodes (BK8).
+ * Starts a new generation of the attributes (the key "era"), which supersedes all earlier ones
+ * (G78). The number is based on the wall clock, so that it also exceeds the generations that absent
+ * nodes hold.
  */
-static int mark_absent_instances(struct ocf *o, const void *)
+static int begin_attribute_generation(struct ocf *o, const void *)
 {
-	bool restored = attrs_get(o->values, PERMANENT_ATTR("", OCF_ATTR_RESTORED));
-	const json_t *name;
-	size_t i;
+	json_int_t next = field_get_int(o->values, "era") + 1;
+	json_int_t now = (json_int_t)(clock_wall_us() / USEC_PER_SEC);
 
-	set_permanent_attr(o, "", OCF_ATTR_RESTORED, NULL);
-	json_array_foreach (o->nodes, i, name) {
-		const char *node = json_string_value(name);
-
-		set_permanent_attr(o, node, ATTR_OVERRIDE, NULL);
-		if (strcmp(node, o->self) == 0)
-			set_permanent_attr(o, node, ATTR_BEHIND, NULL);
-		else if (restored || !ocf_is_instance_active(OCF_CONTEXT(o), node) ||
-			 !attrs_get(o->values, PERMANENT_ATTR(node, ATTR_UP)))
-			set_permanent_attr(o, node, ATTR_BEHIND, o->self);
-	}
-	return 0;
-}
-
-static int record_promotion(struct ocf *o, const void *)
-{
-	json_int_t epoch = ocf_view_epoch(OCF_CONTEXT(o));
-	const json_t *name;
-	size_t i;
-
-	(void)mark_absent_instances(o, NULL);
-	(void)replication_record_promotion(o, NULL);
-	/*
-	 * Rewrite the stale-data marks and the position record with a new version number. Without a
-	 * new version, a returning node could override them with an older update that never reached
-	 * a quorum.
-	 */
-	json_array_foreach (o->nodes, i, name) {
-		const char *node = json_string_value(name);
-
-		attrs_renew(o->values, PERMANENT_ATTR(node, ATTR_BEHIND), epoch);
-	}
-	attrs_renew(o->values, PERMANENT_ATTR("", ATTR_RECORD), epoch);
+	(void)json_object_set_new(o->values, "era", json_integer(now > next ? now : next));
 	return 0;
 }
 
 /*
- * Marks the local replica as no longer stale, for a clone without a replication check. This
- * requires that the node it replicates from is still the primary, and has not marked this instance
- * as down.
+ * Asks the core to add this replica to the in-sync set. This requires that the node it replicates
+ * from is still the primary, and that no node has marked this instance as down.
  */
-static int clear_stale_data_attribute(struct ocf *o, const void *)
+static void join_in_sync_set(struct ocf *o, struct log_position sequence)
 {
 	const char *promoted = ocf_promoted_node(OCF_CONTEXT(o));
 
-	if (*promoted && field_equals(o->step_state, "promoted_one", promoted) &&
-	    get_local_attr(o, ATTR_UP))
-		set_permanent_attr(o, o->self, ATTR_BEHIND, NULL);
-	return 0;
+	if (ocf_is_behind(OCF_CONTEXT(o), o->self) && *promoted &&
+	    field_equals(o->step_state, "promoted_one", promoted) && get_local_attr(o, ATTR_UP))
+		attr_sync_report_verified(o, sequence);
 }
 
 /* ---- may this instance be promoted? ---- */
@@ -278,8 +270,7 @@ static bool group_was_moved_deliberately(const struct ocf *o)
 
 	return *last && !field_get_bool(o->step_state, "fell") &&
 	       ocf_is_member(OCF_CONTEXT(o), last) &&
-	       !string_array_contains(
-		       field_get_array(ocf_group_status(OCF_CONTEXT(o)), "failed_on"), last);
+	       !string_array_contains(field_get_array(o->status, "failed_on"), last);
 }
 
 static bool better_candidate_exists(struct ocf *o, bool include_blocked)
@@ -340,11 +331,13 @@ static enum promotability check_local_promotability(struct ocf *o)
 		[UNPROMOTABLE_NO_SCORE] = "waiting for the resource agent to set a promotion score",
 		[UNPROMOTABLE_LOW_SCORE] =
 			"the resource agent does not allow promotion; the data may be stale"};
-	enum promotability state = ocf_check_promotability(OCF_CONTEXT(o), o->self);
+	enum promotability state;
 
-	if (state == UNPROMOTABLE_BEHIND)
-		(void)ocf_set_error(o, 0, "its data is older than that of node %s",
-				    get_local_attr(o, ATTR_BEHIND));
+	/* The primary sends its attributes before the core learns their number, so read them last. */
+	attr_sync_load_local(o);
+	state = ocf_check_promotability(OCF_CONTEXT(o), o->self);
+	if (state == UNPROMOTABLE_BEHIND || state == UNPROMOTABLE_UNINFORMED)
+		(void)attr_sync_describe_missing_state(o);
 	else if (state == UNPROMOTABLE_POSITION)
 		describe_stale_position(o);
 	else if (state != PROMOTABLE)
@@ -495,7 +488,8 @@ static int demote_and_record(struct ocf *o, bool records)
 static int demote_instance(struct ocf *o)
 {
 	return demote_and_record(o, o->check && field_get_bool(o->step_state, "promoted") &&
-					    ocf_view_epoch(OCF_CONTEXT(o)));
+					    ocf_view_epoch(OCF_CONTEXT(o)) &&
+					    ocf_is_last_owner(OCF_CONTEXT(o), o->self));
 }
 
 static int start_instance(struct ocf *o)
@@ -555,30 +549,44 @@ static int stop_instance(struct ocf *o)
 
 static int try_record_promotion(struct ocf *o)
 {
+	int r;
+
 	/*
 	 * Do not record the promotion if the server has just died. Its position would be recorded
 	 * as unknown, which would make all replicas stale.
 	 */
 	if (o->check && !replication_read_position(o) && run_monitor_action(o) != AGENT_PROMOTED)
 		return -EIO;
-	return replicate_attrs(o, record_promotion) < 0 ? -EAGAIN : 0;
+	/* With a replication check, the replicas must first show that they follow this node (G84). */
+	r = attr_sync_commit(o, o->check, replication_record_promotion, NULL);
+	return finish_replication(o, r) < 0 ? -EAGAIN : 0;
+}
+
+static int try_begin_attribute_generation(struct ocf *o)
+{
+	return replicate_attrs(o, begin_attribute_generation) < 0 ? -EAGAIN : 0;
 }
 
 static int promote_instance(struct ocf *o)
 {
 	int code;
 
+	if (ocf_has_admin_override(OCF_CONTEXT(o), o->self) &&
+	    retry_while_eagain(o, try_begin_attribute_generation) < 0)
+		return report_result(o, AGENT_FAILED);
 	if (retry_while_eagain(o, check_promotion_allowed) < 0)
 		return report_result(o, AGENT_FAILED);
 	ocf_notify_local_action(o, "pre", "promote");
 	set_step_state(o, "promoted", json_true());
 	if (ocf_save_step_state(o) < 0)
 		return report_result(o, AGENT_FAILED);
-	ocf_refresh_status(o); /* The node's lease may have expired meanwhile (G42). */
-	if (!ocf_view_epoch(OCF_CONTEXT(o)) ||
-	    !field_equals(ocf_group_status(OCF_CONTEXT(o)), "owner", o->self))
-		return report_result(o, ocf_set_error(o, AGENT_FAILED,
-						      "the node lost quorum before the promotion"));
+	/* The core has the last word. The node's lease may have expired meanwhile (G42, G76). */
+	ocf_refresh_status(o);
+	if (!field_get_bool(ocf_core_record(OCF_CONTEXT(o)), "may_promote"))
+		return report_result(o, ocf_set_error(o, AGENT_FAILED, "%s before the promotion",
+						      ocf_view_epoch(OCF_CONTEXT(o))
+							      ? "the replication state changed"
+							      : "the node lost quorum"));
 	code = ocf_run_local_action(o, "promote");
 	if (code != AGENT_OK)
 		return code;
@@ -617,7 +625,7 @@ static bool is_monitor_due(const struct ocf *o)
 	const char *interval = getenv(OCF_ENV_MONITOR);
 
 	if (o->promotable &&
-	    (!*ocf_promoted_node(OCF_CONTEXT(o)) || get_local_attr(o, ATTR_BEHIND)))
+	    (!*ocf_promoted_node(OCF_CONTEXT(o)) || ocf_is_behind(OCF_CONTEXT(o), o->self)))
 		return true;
 	return !field_get_int(o->step_state, "monitored_us") ||
 	       elapsed_since_saved_us(o, "monitored_us") / USEC_PER_MSEC >=
@@ -650,23 +658,26 @@ static int monitor_instance(struct ocf *o)
 
 static int notify_and_monitor(struct ocf *o)
 {
+	const struct log_position sequence = attrs_get_sequence(o->values);
 	int code;
 
 	if (!ocf_send_missed_notifications(o) && !is_monitor_due(o))
 		return AGENT_OK;
 	code = monitor_instance(o);
+	if (code != AGENT_OK || o->check)
+		return code;
 	/*
 	 * If the attributes cannot be sent to the other nodes, the next periodic check tries again.
 	 */
-	if (code == AGENT_OK && !o->check)
-		(void)replicate_attrs_if_changed(o, clear_stale_data_attribute);
+	if (replicate_attrs_if_changed(o, NULL) >= 0)
+		join_in_sync_set(o, sequence);
 	return code;
 }
 
 /* In maintenance mode, the agent is not run, because an administrator may be using the service. */
 static bool is_in_maintenance(const struct ocf *o)
 {
-	return field_get_bool(o->status, "suspended");
+	return field_get_bool(o->status, "maintenance");
 }
 
 static int check_ready_for_promotion(struct ocf *o)
@@ -741,6 +752,7 @@ static int reconcile_replica(struct ocf *o)
 	const char *waits = getenv(OCF_ENV_WAIT_REASON);
 	char primary[ATTR_NAME_MAX], reason[OCF_ERRMSG_SIZE];
 	bool was_ready = !waits || !*waits;
+	struct log_position sequence;
 	int r;
 
 	/*
@@ -753,13 +765,12 @@ static int reconcile_replica(struct ocf *o)
 	r = is_in_maintenance(o) ? AGENT_OK : notify_and_monitor(o);
 	if (r != AGENT_OK)
 		return r;
+	sequence = attrs_get_sequence(o->values);
 	r = replication_verify_replica(o, primary);
 	memcpy(reason, o->errmsg, sizeof reason);
-	if (elapsed_since_saved_us(o, "replicated_us") > RECORD_MAX_AGE_US / 3)
-		(void)json_object_del(o->step_state, "agreed");
-	if (replicate_attrs_if_changed(o, replication_publish_sync_state) == -EIO &&
-	    elapsed_since_saved_us(o, "replicated_us") > RECORD_MAX_AGE_US)
-		return report_result(o, RECONCILE_NO_PROMOTION);
+	(void)replicate_attrs_if_changed(o, replication_publish_sync_state);
+	if (o->verified)
+		join_in_sync_set(o, sequence);
 	/*
 	 * Discard the result if the primary has changed meanwhile. A switchover may be in progress,
 	 * and this node must remain eligible as its target.
@@ -845,8 +856,6 @@ static int reconcile_checked_instance(struct ocf *o)
 static int reconcile_running_instance(struct ocf *o)
 {
 	bool promoted = field_get_bool(o->step_state, "promoted");
-	bool serves = promoted &&
-		      field_equals(ocf_group_status(OCF_CONTEXT(o)), "target_state", "online");
 	enum promotability state;
 	int r;
 
@@ -854,9 +863,8 @@ static int reconcile_running_instance(struct ocf *o)
 		(void)replicate_attrs_if_changed(o, NULL);
 		return is_in_maintenance(o) ? RECONCILE_READY : notify_and_monitor(o);
 	}
-	r = serves ? replicate_restriction(o, mark_absent_instances)
-		   : replicate_attrs_if_changed(o, NULL);
-	if (r < 0 && !ocf_attrs_still_current(OCF_CONTEXT(o)))
+	r = replicate_attrs_if_changed(o, promoted ? reach_required_sequence : NULL);
+	if (r < 0 && !was_replicated_in_view(o))
 		return r == -ENOLINK || r == -EAGAIN ? RECONCILE_UNKNOWN
 						     : report_result(o, RECONCILE_NO_START);
 	state = check_local_promotability(o);

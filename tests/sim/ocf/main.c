@@ -56,21 +56,20 @@ void check_promotion(const struct node *n)
 }
 
 /*
- * Returns whether the primary can store a record. The record must reach a majority of the nodes and
- * at least one disk.
+ * Returns whether the primary can store a record. The position must reach one disk, and its
+ * sequence number a majority of the state files.
  */
 static bool can_record(void)
 {
-	int stores = 0, disks = 0;
+	bool on_disk = false;
 
 	for_each_node (n) {
-		bool reached = n->member && !n->channel_down && !world.owner->channel_down;
-		bool informed = n->files[OCF_FILE_PERMANENT] || n->files[OCF_FILE_UNSAVED];
+		bool reached = n == world.owner ||
+			       (n->member && !n->channel_down && !world.owner->channel_down);
 
-		stores += reached && informed && n->disk != DISK_READ_ONLY;
-		disks += reached && n->disk == DISK_OK;
+		on_disk |= reached && n->disk == DISK_OK;
 	}
-	return 2 * stores > NODES && disks;
+	return on_disk && world_can_commit();
 }
 
 /* ---- the coordinator ---- */
@@ -79,7 +78,7 @@ static void demote(void)
 {
 	struct node *n = world.owner;
 
-	world.resource_state = "Offline Pending";
+	world.role = "demoting";
 	if (world_run_step(n, "demote") != 0)
 		world_stop_instance(n);
 	world.owner = NULL;
@@ -90,14 +89,14 @@ static void demote(void)
 static void promote(struct node *n)
 {
 	world.owner = n;
-	world.resource_state = "Online Pending";
+	world.role = "promoting";
 	if (world_run_step(n, "promote") != 0) {
 		demote();
 		n->failed = true;
 		refusals++;
 		return;
 	}
-	world.resource_state = "Online";
+	world.role = "promoted";
 	promotions++;
 	run.recorded = n->head;
 	for_each_node (other) {
@@ -114,7 +113,8 @@ static void place_group(void)
 	for (unsigned int i = 0; i < NODES && !world.owner && world_has_quorum(); i++) {
 		struct node *n = &world.nodes[(first + i) % NODES];
 
-		if (n->member && n->up && n->ready)
+		world_update_record();
+		if (n->member && n->up && n->ready && world_is_in_sync(n))
 			promote(n);
 	}
 	for_each_node (n)
@@ -166,6 +166,7 @@ static void power_off(struct node *n)
 {
 	crash_service(n);
 	n->on = n->up = n->ready = false;
+	n->record = n->stored_record;
 	n->wait_reason[0] = '\0';
 	for (size_t file = 0; file < OCF_FILE_PERMANENT; file++)
 		free(TAKE_PTR(n->files[file]));
@@ -176,7 +177,6 @@ static void power_off(struct node *n)
 
 static void rejoin(struct node *n)
 {
-	n->incarnation += !n->on;
 	n->on = true;
 	if (!n->member)
 		set_membership(n, true);
@@ -237,7 +237,8 @@ static void switch_to(struct node *n)
 {
 	unsigned int before = n->required;
 
-	if (!world.owner || !world.owner->running || n == world.owner || !n->member || !n->ready)
+	if (!world.owner || !world.owner->running || n == world.owner || !n->member || !n->ready ||
+	    !world_is_in_sync(n))
 		return;
 	write_to_primary();
 	n->required = world.owner->head;

@@ -13,13 +13,13 @@ pytestmark = pytest.mark.compute
 # Each mutant has a file in agent/resource/ocf/, a text that occurs once in it, the replacement,
 # and the first seed to try.
 MUTANTS = {
-    'g71-all-members': ('attr_sync.c', 'storage <= STORAGE_VOLATILE', 'storage == 0', 1),
-    'g71-old-mark-returns': ('attrs.c', 'write_entry(values, key, get', '(void)(0, get', 39),
+    'g72-not-published': ('attr_sync.c', 'report_to_core(o, OCF_REPORT_PUB', '(0, o, OCF_REPORT_PUB', 1),
+    'g72-not-numbered': ('promotion.c', 'attrs_advance_sequence(values, epoch)', '', 1),
+    'g72-only-in-memory': ('attr_sync.c', '&& json_array_size(durable)', '', 1),
     'g83-not-recorded': ('steps.c', 'o->check && (due || urgent)', 'false', 1),
     'g84-link-ignored': ('replication.c', 'if (!o->position.link_up)', 'if (false)', 1),
     'g84-old-evidence': ('replication.c', '< LAG_TOLERANCE_US', '< UINT64_MAX', 1),
-    'g84-old-record': ('steps.c', '> RECORD_MAX_AGE_US)', '> UINT64_MAX)', 1),
-    'g84-demoted-in-sync': ('replication.c', 'strcmp(node, o->self) != 0', 'false', 1),
+    'g84-demoted-in-sync': ('steps.c', 'attr_sync_commit(o, o->check', 'attr_sync_commit(o, 0', 1),
     'g85-not-compared': ('promotion.c', 'evidence <= DATA_STALE', 'false', 1),
     'g85-primary-trusted': ('promotion.c', 'return position.unknown', 'return true', 1),
     'g85-empty-primary': ('promotion.c', 'position.empty && !record.position.empty', 'false', 116),
@@ -27,7 +27,6 @@ MUTANTS = {
     'g85-no-wait': ('steps.c', 'o->attempt < POSITION_TRIES', 'false', 1),
     'g85-rebooted-replica': ('replication.c', '!replication_may_have_missed_record(o)', 'true', 1),
     'g86-no-final-position': ('steps.c', 'record(o, o->check', 'record(o, false', 1),
-    'g87-outdated-counts': ('attr_sync.c', 'file == OCF_FILE_OUTDATED', 'false', 1),
     'g87-no-warning': ('attr_sync.c', ': STORAGE_DURABLE_FULL', ': STORAGE_DURABLE', 1),
 }
 

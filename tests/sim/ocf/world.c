@@ -51,19 +51,6 @@ int ocf_io_write(struct ocf *o, enum ocf_file file, const char *text)
 	return 0;
 }
 
-int ocf_io_mark_outdated(const struct ocf *o)
-{
-	struct node *n = find_node(o->self);
-
-	if (n->disk == DISK_READ_ONLY)
-		return -EROFS;
-	if (n->files[OCF_FILE_PERMANENT]) {
-		ocf_io_remove(o, OCF_FILE_OUTDATED);
-		n->files[OCF_FILE_OUTDATED] = TAKE_PTR(n->files[OCF_FILE_PERMANENT]);
-	}
-	return 0;
-}
-
 int ocf_io_lock(struct ocf *, int *ret_fd)
 {
 	*ret_fd = -1;
@@ -87,48 +74,165 @@ static void add_name_if(json_t *list, const struct node *n, bool condition)
 		(void)json_array_append_new(list, json_string(n->name));
 }
 
-static json_t *build_status(const struct node *self)
+static unsigned int bit_of(const struct node *n)
 {
-	json_t *servers = json_array(), *members = json_array(), *hosts = json_array();
-	json_t *failed = json_array(), *standby = json_array(), *obstacles = json_array();
-	const char *owner = world.owner ? world.owner->name : NULL;
+	return 1U << (n - world.nodes);
+}
+
+bool world_can_commit(void)
+{
+	int stores = 0;
+
+	/* The state file is written in place, so a full disk does not matter. */
+	for_each_node (n)
+		stores += n->member && n->disk != DISK_READ_ONLY;
+	return 2 * stores > NODES;
+}
+
+static void spread_record(void)
+{
+	struct record newest = {0};
+	struct log_position acknowledged = {0};
 
 	for_each_node (n) {
-		(void)json_array_append_new(servers, json_pack("{s:s, s:i, s:i, s:s}", "name",
-							       n->name, "votes", 1, "incarnation",
-							       n->incarnation, "mode", "online"));
-		add_name_if(members, n, n->member);
-		add_name_if(hosts, n, n->hosts);
-		add_name_if(failed, n, n->failed);
-		add_name_if(standby, n, n->member && n->up && n != world.owner);
-		if (!n->ready && n != world.owner)
-			(void)json_array_append_new(
-				obstacles,
-				json_pack("{s:s, s:s}", "node", n->name, "reason", "missing"));
+		if (n->member && n->record.version >= newest.version)
+			newest = n->record;
+		if (n->member && log_position_before(acknowledged, n->record.acknowledged))
+			acknowledged = n->record.acknowledged;
 	}
-	return json_pack("{s:b, s:{s:i, s:o}, s:o, s:[o], s:[o]}", "lease_valid",
-			 self->member && world_has_quorum(), "view", "epoch", world.epoch,
-			 "members", members, "nodes", servers, "groups",
-			 json_pack("{s:s, s:s, s:s?, s:o, s:o, s:o}", "name", "g", "target_state",
-				   "online", "owner", owner, "nodes", hosts, "failed_on", failed,
-				   "unmet_prerequisites", obstacles),
-			 "resources",
-			 json_pack("{s:s, s:s, s:s, s:s?, s:o, s:b}", "name", "db", "group", "g",
-				   "status", owner ? world.resource_state : "Offline", "current",
-				   owner, "standby", standby, "replication_checked", 1));
+	newest.acknowledged = acknowledged;
+	for_each_node (n) {
+		if (n->member)
+			n->record = newest;
+		if (n->member && n->disk != DISK_READ_ONLY)
+			n->stored_record = newest;
+	}
+}
+
+static void change_record(struct node *owner, unsigned int behind)
+{
+	static unsigned int version;
+
+	if (owner->record.last_owner == owner && owner->record.behind == behind)
+		return;
+	owner->record = (struct record){++version, behind, owner, owner->record.acknowledged};
+	spread_record();
+}
+
+static bool is_serving(void)
+{
+	return world.owner && strcmp(world.role, "promoted") == 0;
+}
+
+void world_update_record(void)
+{
+	const struct log_position view = {.timeline = (uint32_t)world.epoch};
+	unsigned int behind;
+
+	if (!world_has_quorum())
+		return;
+	spread_record();
+	if (log_position_before(world.required, view))
+		world.required = view;
+	if (!world.owner || !world.owner->member)
+		return;
+	behind = world.owner->record.behind;
+	for_each_node (n)
+		behind |= is_serving() && !(n->member && n->up) ? bit_of(n) : 0;
+	change_record(world.owner, behind & ~bit_of(world.owner));
+}
+
+static void apply_report(struct node *from, const json_t *report)
+{
+	struct log_position sequence = ocf_sequence_from_json(report, "sequence");
+	unsigned int behind = from->record.behind;
+
+	if (field_equals(report, "kind", OCF_REPORT_PUBLISHED)) {
+		if (from->record.last_owner == from &&
+		    log_position_before(from->record.acknowledged, sequence))
+			from->record.acknowledged = sequence;
+	} else if (!from->member || !world.owner) {
+		return;
+	} else if (field_equals(report, "kind", OCF_REPORT_VERIFIED)) {
+		if (is_serving() && !log_position_before(sequence, world.required))
+			change_record(world.owner, behind & ~bit_of(from));
+	} else if (from == world.owner) {
+		for_each_node (n)
+			if (!string_array_contains(field_get_array(report, "nodes"), n->name))
+				behind |= bit_of(n);
+		world.required = sequence;
+		change_record(from, behind & ~bit_of(from));
+	}
+	world_update_record();
+}
+
+static json_t *build_record(const struct node *self, struct log_position sequence)
+{
+	const struct record *record = &self->record;
+	bool owns = world.owner == self && self->member && world_has_quorum();
+	json_t *in_sync = json_array();
+
+	for_each_node (n)
+		add_name_if(in_sync, n, n->hosts && !(record->behind & bit_of(n)));
+	return json_pack("{s:o, s:s?, s:o, s:o, s:b, s:b}", "in_sync", in_sync, "last_owner",
+			 record->last_owner ? record->last_owner->name : NULL, "acknowledged",
+			 ocf_sequence_to_json(record->acknowledged), "required",
+			 ocf_sequence_to_json(world.required), "committed",
+			 owns && world_can_commit(), "may_promote",
+			 owns && !log_position_before(sequence, record->acknowledged));
+}
+
+static json_t *build_context(const struct node *self, struct log_position sequence)
+{
+	json_t *context = json_pack("{s:i, s:b, s:o}", "epoch",
+				    self->member && world_has_quorum() ? world.epoch : 0, "checked",
+				    true, "record", build_record(self, sequence));
+
+	for_each_node (n) {
+		const struct {
+			const char *list;
+			bool listed;
+		} lists[] = {{"members", n->member},
+			     {"absent", !n->member},
+			     {"nodes", n->hosts},
+			     {"available", n->member && !n->failed},
+			     {"failed_on", n->failed},
+			     {"blocked", !n->ready && n != world.owner},
+			     {"active", n->member && (n->up || n == world.owner)}};
+
+		for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+			if (n == world.nodes)
+				(void)json_object_set_new(context, lists[i].list, json_array());
+			add_name_if(json_object_get(context, lists[i].list), n, lists[i].listed);
+		}
+	}
+	if (world.owner)
+		(void)json_object_set_new(context, world.role, json_string(world.owner->name));
+	return context;
+}
+
+bool world_is_in_sync(const struct node *n)
+{
+	return !(n->record.behind & bit_of(n));
 }
 
 json_t *ocf_io_call(const struct ocf *o, const char *node, const char *method, json_t *parameters,
 		    uint64_t)
 {
 	_cleanup_json_ json_t *owned = parameters;
-	const struct node *from = find_node(o->self), *to = node ? find_node(node) : from;
+	struct node *from = find_node(o->self), *to = node ? find_node(node) : from;
 	_cleanup_(ocf_cleanup) struct ocf peer = make_ocf(to);
 	const char *text = field_get_string(owned, "values");
 	_cleanup_free_ char *reply = NULL;
 
+	world_update_record();
 	if (strcmp(method, "OcfGetContext") == 0)
-		return json_pack("{s:o}", "context", build_status(from));
+		return json_pack("{s:o}", "context",
+				 build_context(from, ocf_sequence_from_json(owned, "sequence")));
+	if (strcmp(method, "OcfReport") == 0) {
+		apply_report(from, owned);
+		return json_object();
+	}
 	if (from != to && (from->channel_down || to->channel_down))
 		return NULL;
 	reply = attr_sync_receive(&peer, text, strlen(text));

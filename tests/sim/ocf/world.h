@@ -18,15 +18,23 @@ enum disk_state { DISK_OK, DISK_FULL, DISK_READ_ONLY };
 /* The state of a replication link. A stalled link transfers no data but is reported as up. */
 enum link_state { LINK_OK, LINK_DOWN, LINK_STALLED };
 
+/* The core's record of the clone. */
+struct record {
+	unsigned int version;
+	unsigned int behind; /* the nodes outside the in-sync set, one bit each */
+	const struct node *last_owner;
+	struct log_position acknowledged;
+};
+
 struct node {
 	char name[4];
 	bool hosts, on, member;
-	int incarnation;
 	/* Injected faults. */
 	enum disk_state disk;
 	enum link_state link;
 	bool channel_down, check_fails;
 	char *files[OCF_FILE_COUNT_];
+	struct record record, stored_record; /* in memory, and in the state file */
 	/* The state of the replicated service. */
 	bool running, writable, position_lost;
 	unsigned int head; /* the newest write that this node has */
@@ -47,7 +55,8 @@ struct world {
 	int epoch;
 	uint64_t now_us;
 	struct node *owner;
-	const char *resource_state;
+	const char *role;	      /* the key of OcfGetContext that names the owner */
+	struct log_position required; /* what a replica must verify to join the in-sync set */
 	/* A restart loses the replication position, as in Redis with an append-only file. */
 	bool restart_loses_position;
 	bool verbose;
@@ -57,6 +66,11 @@ extern struct world world;
 #define for_each_node(n) for (struct node *n = world.nodes; n < world.nodes + NODES; n++)
 
 bool world_has_quorum(void);
+/* Does the core's work on the record, and spreads the record among the members. */
+void world_update_record(void);
+/* Whether a record that is written now would be known to every later view (U4a). */
+bool world_can_commit(void);
+bool world_is_in_sync(const struct node *n);
 bool world_has_write(const struct node *n, unsigned int write);
 /* Copies new writes to every replica whose replication link works. */
 void world_replicate(void);
