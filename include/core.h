@@ -146,6 +146,7 @@ struct replica_report {
 	 * known, and then includes the primary itself (U22).
 	 */
 	struct database_observed database;
+	struct log_history history; /* the ancestors of `database.position` */
 	/* The WAL position that a write quorum has stored, as reported by a primary (U30). */
 	struct log_position acknowledged;
 	/* For DRBD volumes only: the stamp on the replica's disk; 0: none or unreadable (U18). */

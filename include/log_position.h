@@ -15,7 +15,17 @@ struct log_position {
 	uint32_t timeline; /* Each promotion begins a timeline with a higher number. */
 };
 
-/* Orders positions by timeline, and within a timeline by offset. */
+#define LOG_HISTORY_DEPTH 4
+
+/* Where the most recent ancestors of a timeline end, newest first. Unused entries are zero. */
+struct log_history {
+	struct log_position ends[LOG_HISTORY_DEPTH];
+};
+
+/*
+ * Orders positions by timeline, and within a timeline by offset. This says which has more WAL only
+ * if both descend from the acknowledged position; see log_position_in_history().
+ */
 static inline bool log_position_before(struct log_position a, struct log_position b)
 {
 	return a.timeline != b.timeline ? a.timeline < b.timeline : a.lsn < b.lsn;
@@ -24,6 +34,25 @@ static inline bool log_position_before(struct log_position a, struct log_positio
 static inline bool log_position_equal(struct log_position a, struct log_position b)
 {
 	return a.timeline == b.timeline && a.lsn == b.lsn;
+}
+
+/*
+ * Returns how far `position`, whose ancestors are `history`, counts towards a history that contains
+ * `acknowledged` (U29). A later timeline that does not descend from `acknowledged` counts only up
+ * to the point where it left that history, or not at all if that point is unknown.
+ */
+static inline struct log_position log_position_in_history(struct log_position position,
+							  const struct log_history *history,
+							  struct log_position acknowledged)
+{
+	if (!acknowledged.timeline || position.timeline <= acknowledged.timeline)
+		return position;
+	for (unsigned int i = 0; i < LOG_HISTORY_DEPTH && history->ends[i].timeline; i++)
+		if (history->ends[i].timeline <= acknowledged.timeline)
+			return log_position_before(history->ends[i], acknowledged)
+				       ? history->ends[i]
+				       : position;
+	return (struct log_position){.timeline = 1};
 }
 
 /*

@@ -134,6 +134,7 @@ static void post_replica_state(const struct pg_replica *replica)
 		.promoted = r->database.primary ? node_bit(ctx->self) : 0,
 		.wall_s = clock_wall_us() / USEC_PER_SEC,
 		.database = r->database,
+		.history = r->history,
 		.acknowledged = r->acknowledged,
 	};
 

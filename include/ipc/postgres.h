@@ -113,6 +113,7 @@ struct postgres_report {
 	uint8_t percent;       /* progress of a resync; otherwise 0 */
 	uint32_t applied;      /* sequence number of the last postgres_directive that was applied */
 	struct database_observed database;
+	struct log_history history; /* the ancestors of `database.position` */
 	/* The WAL position that a write quorum has stored. Only a primary reports it (U30). */
 	struct log_position acknowledged;
 	/* A counter that changes whenever the role, `in_sync`, `frozen` or `ahead` changes. */

@@ -192,6 +192,34 @@ def test_restored_snapshot_of_the_only_replica(use_cluster):
 
 
 @pytest.mark.slow
+def test_later_timeline_without_the_acknowledged_commits_is_not_promoted(use_cluster):
+    """While all nodes are off, the standby's disk is rolled back, and someone promotes that copy
+    for a moment. Its timeline then has the highest number."""
+    c = use_cluster(pair())
+    c.send('n2', 'postgres', signal.SIGSTOP)
+    sh('cp', '-a', c.data('n2'), f'{c.dir}/snapshot')
+    c.send('n2', 'postgres', signal.SIGCONT)
+    write_rows(c)
+    wait_position_stored(c, 'n3')
+    for node in ('n3', 'n1', 'n2'):
+        c.power_off(node)
+    for path in glob.glob(f'{c.data("n2")}/pg_wal/0*'):
+        os.unlink(path)
+    sh('cp', '-aT', f'{c.dir}/snapshot', c.data('n2'))
+    for lock in (f'{c.data("n2")}/postmaster.pid', f'{c.dir}/n2/sockets/.s.PGSQL.5432.lock'):
+        os.unlink(lock)
+    control = ('pg_ctlcluster', '--skip-systemctl-redirect', str(c.version), 'main')
+    for action in (('start', '--', '-o', '--listen_addresses='), ('promote',), ('stop',)):
+        c.on('n2', *control, *action)
+    sh('install', '-o', 'postgres', '/dev/null', f'{c.data("n2")}/standby.signal')
+    for node in c.names:
+        c.boot(node)
+    primary = c.settle()
+    c.check_rows('after the return')
+    assert primary == 'n1'
+
+
+@pytest.mark.slow
 def test_standby_beyond_the_fork_is_not_overwritten(use_cluster):
     """A replica that has lost commits is promoted while the standby is down. The cluster cannot
     detect the loss, because the commits are newer than the last recorded position. When the standby

@@ -52,6 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (pgdata_parse_record(text, &note) >= 0)
 		assert(note.state < DATA_STATE_COUNT_);
 	(void)pgdata_find_timeline_end(text, 2);
+	(void)pgdata_parse_history(text);
 	once = pg_server_replace_hba_block(text, "local\n");
 	twice = once ? pg_server_replace_hba_block(once, "local\n") : NULL;
 	assert(once && twice && strcmp(once, twice) == 0);

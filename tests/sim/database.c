@@ -56,6 +56,17 @@ static struct log_position get_position(const struct sim_database *d, struct sim
 				     .timeline = d->branch[wal.branch].timeline};
 }
 
+static struct log_history get_history(const struct sim_database *d, struct sim_wal wal)
+{
+	struct log_history history = {0};
+
+	for (unsigned int i = 0; i < LOG_HISTORY_DEPTH && wal.branch; i++) {
+		wal = d->branch[wal.branch].fork;
+		history.ends[i] = get_position(d, wal);
+	}
+	return history;
+}
+
 /* ---- the primary ---- */
 
 /* Converts a set of nodes to a set of standbys of `self`, or the reverse. */
@@ -265,6 +276,7 @@ static void send_report(struct world *w, struct node *n, struct sim_server *s)
 				     .database = {.primary = s->primary, .diverged = s->diverged}};
 	if (s->has_position) {
 		r->database.position = position;
+		r->history = get_history(&w->volumes.database, s->wal);
 		r->database.verified =
 			s->caught_up_at.timeline && !log_position_before(position, s->caught_up_at);
 	}

@@ -75,3 +75,15 @@ story a failback waits for a verified replica
 		a clone that is $kind; give g0 failback=yes; boot all; later; later
 		power off n0; later; boot n0; later; later; g0 is online on n1
 		the instance on n0 is up; g0 is online on $node
+
+story a later timeline counts only if it descends from the acknowledged position (U29)
+	for parent,end,timeline,offset in 2,500,3,900 2,499,2,499 1,800,1,800 0,0,1,0
+		a running volume; give v0 database=yes; for n in all: $n is reconfigured
+		DRBD of n0 reports database.primary=yes acknowledged.timeline=2 acknowledged.lsn=500
+		wait 100ms without DRBD; DRBD of n0 reports database.primary=no
+		wait 100ms without DRBD
+		DRBD of n1 reports applied_directive=clearance[n1].number database.position.timeline=3 \
+			database.position.lsn=900 history.ends[0].timeline=$parent history.ends[0].lsn=$end
+		wait 100ms without DRBD; n2.v0.on[n1].database.position.timeline = $timeline
+		n2.v0.on[n1].database.position.lsn = $offset
+		if $timeline < 3: n2.v0.up_to_date != {n0,n1} and n2.v0.up_to_date != {n1}

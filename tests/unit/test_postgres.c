@@ -56,6 +56,24 @@ TEST(standby_repair_action)
 			 0x90);
 }
 
+TEST(position_counts_only_within_the_acknowledged_history)
+{
+	const struct log_history history = pgdata_parse_history(
+		"1\t0/10\ta\n2\t0/20\tb\n\n3\t0/30\tc\n5\t0/50\td\n6\t0/60\te\n");
+	const struct log_position own = {0x99, 7};
+	static const struct {
+		struct log_position acknowledged, counted;
+	} cases[] = {{{0, 0}, {0x99, 7}},    {{0xa0, 7}, {0x99, 7}}, {{0x60, 6}, {0x99, 7}},
+		     {{0x61, 6}, {0x60, 6}}, {{0x20, 2}, {0x99, 7}}, {{0x31, 4}, {0x30, 3}},
+		     {{0x10, 1}, {0, 1}}};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+		if (!log_position_equal(
+			    log_position_in_history(own, &history, cases[i].acknowledged),
+			    cases[i].counted))
+			fail_msg("case %zu", i);
+}
+
 TEST(replica_that_went_back_in_time)
 {
 	struct replica_comparison c = {.state = DATA_CONSISTENT,

@@ -305,6 +305,10 @@ bool database_update_local(struct core *c, unsigned int v)
 		observed->position = (struct log_position){0};
 		observed->verified = false;
 	}
+	observed->position = log_position_in_history(observed->position, &replica->report.history,
+						     c->desired.volumes[v].acknowledged);
+	observed->verified &=
+		log_position_equal(observed->position, replica->report.database.position);
 	if (is_position_overdue(c, v))
 		c->peers[c->self].volumes[v].replica_state = REPLICA_FAILED;
 	if (before.primary)

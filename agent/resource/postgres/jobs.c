@@ -204,6 +204,10 @@ static int read_final_position(void)
 			     : fail_job(PQerrorMessage(conn), "cannot read the WAL position");
 
 	PQfinish(conn);
+	if (status == EXIT_SUCCESS &&
+	    !pg_position_read_history(&task.instance->data, task.result->position.timeline,
+				      &task.result->history))
+		return fail_job("", "cannot read the timeline history");
 	return status;
 }
 

@@ -43,6 +43,7 @@ struct pg_job_result {
 	enum sync_action action;
 	/* The primary's position after JOB_COMPARE, or this replica's after JOB_READ_POSITION. */
 	struct log_position position;
+	struct log_history history;	/* JOB_READ_POSITION: the ancestors of `position` */
 	bool complete;			/* JOB_READ_POSITION: all received WAL was replayed */
 	bool has_slot;			/* The primary has a replication slot for this node. */
 	char address[INET6_ADDRSTRLEN]; /* the address at which the peer replied */

@@ -268,20 +268,44 @@ uint32_t pgdata_newest_timeline(const struct pgdata *data)
 }
 
 /* A history file has one line for each ancestor: its number, the switch point, and the reason. */
-uint64_t pgdata_find_timeline_end(const char *history, uint32_t timeline)
+/* Reads the entry at or after *cursor in a history file, and advances. Returns false at the end. */
+static bool read_history_entry(const char **cursor, struct log_position *ret)
 {
-	uint64_t end = 0;
-
-	for (const char *line = history; *line; line += strcspn(line, "\n")) {
+	while (**cursor) {
+		const char *line = *cursor + strspn(*cursor, "\n");
 		uint32_t number, high, low;
 
-		line += strspn(line, "\n");
+		*cursor = line + strcspn(line, "\n");
 		/* NOLINTNEXTLINE(cert-err34-c): the server has written it */
-		if (sscanf(line, "%" SCNu32 " %" SCNx32 "/%" SCNx32, &number, &high, &low) == 3 &&
-		    (number == timeline || timeline == DATA_PARENT))
-			end = (uint64_t)high << 32 | low;
+		if (sscanf(line, "%" SCNu32 " %" SCNx32 "/%" SCNx32, &number, &high, &low) == 3) {
+			*ret = (struct log_position){(uint64_t)high << 32 | low, number};
+			return true;
+		}
 	}
+	return false;
+}
+
+uint64_t pgdata_find_timeline_end(const char *history, uint32_t timeline)
+{
+	struct log_position entry;
+	uint64_t end = 0;
+
+	while (read_history_entry(&history, &entry))
+		if (entry.timeline == timeline || timeline == DATA_PARENT)
+			end = entry.lsn;
 	return end;
+}
+
+struct log_history pgdata_parse_history(const char *text)
+{
+	struct log_history history = {0};
+	struct log_position entry;
+
+	while (read_history_entry(&text, &entry)) {
+		memmove(history.ends + 1, history.ends, sizeof history.ends - sizeof entry);
+		history.ends[0] = entry;
+	}
+	return history;
 }
 
 /* ---- changes ---- */

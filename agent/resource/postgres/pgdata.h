@@ -7,6 +7,7 @@
  * (U20). All functions run as the server's user. Unless stated otherwise, they return 0 or -errno.
  */
 
+#include "include/log_position.h"
 #include "lib/util/cleanup.h"
 
 #include <limits.h>
@@ -91,6 +92,8 @@ uint32_t pgdata_newest_timeline(const struct pgdata *data);
 uint64_t pgdata_find_timeline_end(const char *history, uint32_t timeline);
 /* special value for `timeline` that selects the last entry of the history file */
 #define DATA_PARENT 0
+/* Returns the last entries of a history file. */
+struct log_history pgdata_parse_history(const char *text);
 
 /* Creates standby.signal, so that any server started on these data is read-only. */
 _must_check_ int pgdata_create_standby_signal(const struct pgdata *data);

@@ -5,6 +5,7 @@
 #include "agent/resource/postgres/query.h"
 #include "lib/util/file.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
@@ -83,6 +84,17 @@ bool pg_position_read_final(PGconn *conn, struct log_position *ret, bool *ret_co
 	}
 	ret->timeline = query_replay_timeline(conn);
 	return ret->timeline != 0;
+}
+
+bool pg_position_read_history(const struct pgdata *data, uint32_t timeline, struct log_history *ret)
+{
+	_cleanup_free_ char *text = NULL;
+	size_t n;
+	int r = file_load(PG_PATH("%s/pg_wal/%08" PRIX32 ".history", data->path, timeline),
+			  HISTORY_MAX, &text, &n, NULL);
+
+	*ret = pgdata_parse_history(r < 0 ? "" : text);
+	return r >= 0 || r == -ENOENT;
 }
 
 /* ---- timelines with the same number (U31) ---- */

@@ -16,6 +16,9 @@
  * query fails.
  */
 bool pg_position_read_final(PGconn *conn, struct log_position *ret, bool *ret_complete);
+/* Reads the ancestors of a timeline. A missing file means none. Returns false on other errors. */
+bool pg_position_read_history(const struct pgdata *data, uint32_t timeline,
+			      struct log_history *ret);
 /*
  * Returns whether the local WAL, which ends at `position`, is known to differ from the primary's
  * WAL although both have the same timeline ID.

@@ -161,6 +161,15 @@ static struct log_position position_from_json(const json_t *json)
 				     .lsn = (uint64_t)json_integer_value(json_array_get(json, 1))};
 }
 
+static json_t *history_to_json(const struct log_history *history)
+{
+	json_t *ends = json_array();
+
+	for (size_t i = 0; i < LOG_HISTORY_DEPTH && history->ends[i].timeline; i++)
+		(void)json_array_append_new(ends, position_to_json(history->ends[i]));
+	return ends;
+}
+
 static json_t *replica_to_json(const struct database_observed *d)
 {
 	return json_pack("{s:o, s:b, s:b, s:b, s:b, s:b, s:b}", "position",
@@ -184,13 +193,14 @@ static struct database_observed replica_from_json(const json_t *json)
 
 json_t *postgres_report_to_json(const struct postgres_report *r)
 {
-	return json_pack(
-		"{s:I, s:i, s:i, s:I, s:o, s:o, s:s, s:b, s:b, s:I, s:s, s:o, s:b}", "applied",
-		(json_int_t)r->applied, "copy", r->replica_state, "percent", r->percent, "change",
-		(json_int_t)r->change, "replica", replica_to_json(&r->database), "acknowledged",
-		position_to_json(r->acknowledged), "in_sync", r->in_sync, "frozen", r->frozen,
-		"ahead", r->ahead, "behind_bytes", (json_int_t)r->behind_bytes, "problem",
-		r->problem, "warnings", warnings_to_json(r), "stalled", r->stalled);
+	return json_pack("{s:I, s:i, s:i, s:I, s:o, s:o, s:s, s:b, s:b, s:I, s:s, s:o, s:b, s:o}",
+			 "applied", (json_int_t)r->applied, "copy", r->replica_state, "percent",
+			 r->percent, "change", (json_int_t)r->change, "replica",
+			 replica_to_json(&r->database), "acknowledged",
+			 position_to_json(r->acknowledged), "in_sync", r->in_sync, "frozen",
+			 r->frozen, "ahead", r->ahead, "behind_bytes", (json_int_t)r->behind_bytes,
+			 "problem", r->problem, "warnings", warnings_to_json(r), "stalled",
+			 r->stalled, "history", history_to_json(&r->history));
 }
 
 int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
@@ -215,6 +225,9 @@ int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
 	ret->stalled = json_is_true(json_object_get(json, "stalled"));
 	ret->database = replica_from_json(json_object_get(json, "replica"));
 	ret->acknowledged = position_from_json(json_object_get(json, "acknowledged"));
+	for (size_t i = 0; i < LOG_HISTORY_DEPTH; i++)
+		ret->history.ends[i] =
+			position_from_json(json_array_get(json_object_get(json, "history"), i));
 	(void)snprintf(ret->in_sync, sizeof ret->in_sync, "%s", in_sync);
 	copy_printable_text(problem, ret->problem);
 	for (size_t i = 0; i < PG_WARNING_COUNT_; i++)

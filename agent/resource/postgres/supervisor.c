@@ -112,6 +112,7 @@ struct supervisor {
 	ha_time check_wal_at; /* when to look for damaged WAL if the server has not answered */
 	/* the end of the standby's WAL while it follows no primary (U28) */
 	struct log_position position;
+	struct log_history history; /* the ancestors of `position` */
 	struct log_position
 		caught_up_at; /* the primary's position when this server first streamed */
 	struct log_position promoted_at; /* this replica's position before its last promotion */
@@ -447,6 +448,7 @@ static void on_position_read(struct supervisor *k)
 	const struct pg_job_result *result = k->sync_job.result;
 
 	k->position = result->position;
+	k->history = result->history;
 	k->verified = result->complete && k->caught_up_at.timeline &&
 		      !log_position_before(k->position, k->caught_up_at);
 }
@@ -1075,6 +1077,7 @@ static void send_report_if_changed(struct supervisor *k)
 				    .percent = pg_job_percent_done(&k->job),
 				    .applied = k->directive.number,
 				    .database = describe_replica(k),
+				    .history = k->history,
 				    .frozen = promoted && primary_is_frozen(&k->primary),
 				    .ahead = ahead,
 				    .stalled = promoted && k->stalled,
