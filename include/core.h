@@ -1020,7 +1020,7 @@ struct core_clone_record {
 	/* On the primary: the position that a replica must verify to join the in-sync set. */
 	struct log_position required;
 	bool maybe_stale; /* An absent node may have a newer record (U11). */
-	/* On the primary: the record has its newest in-sync set, and every later view will know it. */
+	/* On the primary: its newest in-sync set is in the record, and safely stored (U4a). */
 	bool committed;
 	bool may_promote; /* This node may be promoted now. */
 };

@@ -52,7 +52,7 @@ static node_mask follow_instances(struct core *c, unsigned int v, node_mask in_s
 			in_sync &= ~node_bit(n);
 		} else if (!log_position_before(p->volumes[v].database.position,
 						get_required_position(c, v))) {
-			/* It may have the attributes only in memory, so make their number binding. */
+			/* It may have the attributes only in memory, so publish their number. */
 			if (!node_mask_has(in_sync, n))
 				(void)database_raise_acknowledged(
 					c, v, c->replicas.entries[v].required_position);

@@ -333,7 +333,7 @@ static enum promotability check_local_promotability(struct ocf *o)
 			"the resource agent does not allow promotion; the data may be stale"};
 	enum promotability state;
 
-	/* The primary sends its attributes before the core learns their number, so read them last. */
+	/* New attributes arrive before the core learns their number, so read them last. */
 	attr_sync_load_local(o);
 	state = ocf_check_promotability(OCF_CONTEXT(o), o->self);
 	if (state == UNPROMOTABLE_BEHIND || state == UNPROMOTABLE_UNINFORMED)
@@ -557,7 +557,7 @@ static int try_record_promotion(struct ocf *o)
 	 */
 	if (o->check && !replication_read_position(o) && run_monitor_action(o) != AGENT_PROMOTED)
 		return -EIO;
-	/* With a replication check, the replicas must first show that they follow this node (G84). */
+	/* With a check, the replicas must first show that they follow this node (G84). */
 	r = attr_sync_commit(o, o->check, replication_record_promotion, NULL);
 	return finish_replication(o, r) < 0 ? -EAGAIN : 0;
 }

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.compute
 # Each mutant has a file in agent/resource/ocf/, a text that occurs once in it, the replacement,
 # and the first seed to try.
 MUTANTS = {
-    'g72-not-published': ('attr_sync.c', 'report_to_core(o, OCF_REPORT_PUB', '(0, o, OCF_REPORT_PUB', 1),
+    'g72-not-published': ('attr_sync.c', 'OCF_REPORT_PUBLISHED', 'OCF_REPORT_VERIFIED', 1),
     'g72-not-numbered': ('promotion.c', 'attrs_advance_sequence(values, epoch)', '', 1),
     'g72-only-in-memory': ('attr_sync.c', '&& json_array_size(durable)', '', 1),
     'g83-not-recorded': ('steps.c', 'o->check && (due || urgent)', 'false', 1),
