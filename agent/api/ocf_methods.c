@@ -64,13 +64,14 @@ static json_t *record_to_json(const struct daemon_context *ctx, uint16_t resourc
 	if (volume < 0)
 		return json_null();
 	core_get_clone_record(ctx->core, (uint8_t)volume, sequence, now, &record);
-	return json_pack("{s:o, s:s?, s:o, s:o, s:b, s:b, s:b, s:b}", "in_sync",
+	return json_pack("{s:o, s:s?, s:o, s:o, s:b, s:b, s:b, s:b, s:b}", "in_sync",
 			 status_node_names_json(ctx->config, record.desired.up_to_date),
 			 "last_owner", config_node_name(ctx->config, record.desired.last_owner),
 			 "acknowledged", ocf_sequence_to_json(record.desired.acknowledged),
 			 "required", ocf_sequence_to_json(record.required), "maybe_stale",
 			 record.maybe_stale, "forced", record.desired.force, "committed",
-			 record.committed, "may_promote", record.may_promote);
+			 record.committed, "may_promote", record.may_promote, "unused",
+			 !record.desired.acknowledged.timeline && !record.desired.history);
 }
 
 static void add_instances(const struct daemon_context *ctx, uint16_t i, node_mask members,

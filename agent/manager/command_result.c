@@ -41,7 +41,9 @@ static const char *command_object_name(const struct config *config, const struct
 		return format_object_name("monitor", config->monitors[c->object].name);
 	if (type == REQUEST_ON_VOLUME)
 		return format_object_name(
-			c->object < config->n_volumes ? "volume" : "database",
+			c->object < config->n_volumes			      ? "volume"
+			: c->object < config->n_volumes + config->n_databases ? "database"
+									      : "resource",
 			event_resolve_object_name(&names, NAMED_VOLUME, c->object));
 	if (type == REQUEST_ON_NODE)
 		return format_object_name("node", config->nodes[c->target].name);

@@ -2,6 +2,7 @@
 /* `holdfast restore`: rebuilds one node from a backup. All checks precede the first write. */
 #include "cli/archive/archive.h"
 
+#include "include/ipc/ocf.h"
 #include "include/store.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
@@ -225,7 +226,7 @@ static void plan_file(struct restore *r, const char *name, const json_t *entry, 
 	(void)json_object_set_new_nocheck(r->plan, path, check_alloc(json_deep_copy(entry)));
 }
 
-/* Until the node reboots, it keeps old clone attributes in its run directory. */
+/* Until the node reboots, it keeps old clone attributes that could override the restored values. */
 static void plan_clone_leftovers(struct restore *r, const char *resource)
 {
 	static const char *const suffixes[] = {"reboot", "unsaved", "memory"};
@@ -334,19 +335,29 @@ static void mark_replicas_unverified(const struct config *config, struct durable
 	}
 }
 
-/* Moves the attributes of promotable clones aside, because they describe the data of the past. */
-static void discard_clone_attributes(const struct restore *r)
+/*
+ * Marks the promotable clones as restored. A node that was not restored may have a record that still
+ * names this node as in sync (BK8).
+ */
+static void mark_clones_unverified(const struct restore *r)
 {
+	const json_t *values = archive_keep(json_string(OCF_RESTORED_VALUES));
+	const json_t *owner = archive_keep(
+		json_pack("{s:i, s:s, s:s}", "mode", 0600, "user", "root", "group", "root"));
 	const char *path;
 	json_t *unused;
 
 	json_object_foreach (r->leftovers, path, unused) {
 		destination_move_aside(path);
 	}
-	for (uint8_t i = 0; i < r->config->n_promotable; i++)
-		destination_move_aside(
-			archive_format("%s/ocf-%s.forever", r->state_directory,
-				       r->config->resources[r->config->promotable[i]].name));
+	for (uint16_t i = 0; i < r->config->n_resources; i++) {
+		const struct resource_config *resource = &r->config->resources[i];
+
+		if (resource->replication == REPLICATION_NONE)
+			continue;
+		path = archive_format("%s/ocf-%s.forever", r->state_directory, resource->name);
+		destination_write_file(path, values, owner);
+	}
 }
 
 static void write_node(const struct restore *r)
@@ -373,7 +384,7 @@ static void write_node(const struct restore *r)
 			     error);
 	for (size_t i = 0; i < sizeof outdated / sizeof *outdated; i++)
 		destination_move_aside(archive_format("%s/%s", r->state_directory, outdated[i]));
-	discard_clone_attributes(r);
+	mark_clones_unverified(r);
 	json_object_foreach (r->plan, path, entry) {
 		destination_write_file(path, get_content(r, entry), entry);
 	}

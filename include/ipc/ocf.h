@@ -62,7 +62,7 @@
  *                    the node in that state; at most one of these keys is present
  *   record           null unless the clone is promotable, or else struct core_clone_record with
  *                    the keys in_sync, last_owner, acknowledged, required, maybe_stale, forced,
- *                    committed and may_promote
+ *                    committed and may_promote, and with unused: it knows of no primary so far
  */
 
 /* The kinds of OcfReport. */
@@ -87,6 +87,12 @@ static inline struct log_position ocf_sequence_from_json(const json_t *object, c
 		return (struct log_position){0};
 	return (struct log_position){.timeline = (uint32_t)epoch, .lsn = (uint64_t)counter};
 }
+
+/* A permanent attribute of the whole cluster: no primary has been chosen since a restore (BK8). */
+#define OCF_ATTR_RESTORED "@restored"
+/* The permanent attributes of a restored node. With epoch 0, every real write supersedes them. */
+#define OCF_RESTORED_VALUES \
+	"{\"era\":0,\"values\":{\"forever//" OCF_ATTR_RESTORED "\":[0,0,\"1\"]}}"
 
 /*
  * The maximum size of one resource's attributes, in bytes. The limit ensures that the attributes

@@ -18,7 +18,7 @@ from pathlib import Path
 import pytest
 
 from lib import VIP, Cluster, check, report, require_dependency, sh
-from test_backup import back_up, lose_all_nodes, rebuild
+from test_backup import back_up, lose_all_nodes, rebuild, restore
 from test_ocf_promotable import DatabaseMixin, Mariadb, RedisCluster, write_text
 
 pytestmark = pytest.mark.root
@@ -704,7 +704,7 @@ def test_failover_needs_no_channel_to_the_witness(use_cluster):
 def test_standby_that_misses_a_write_of_the_agent_is_not_promoted(use_cluster):
     c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s')).prepare('')
     primary, standby = c.start_pair()
-    c.wait_in_sync()
+    c.wait_eligible_standby(standby)
 
     def write_note(text):
         write_text(f'{c.home(primary)}/new', text)
@@ -715,7 +715,7 @@ def test_standby_that_misses_a_write_of_the_agent_is_not_promoted(use_cluster):
     write_note('first')
     assert c.values(WITNESS)['in-sync'] == primary
     c.repair_channel(standby)
-    c.wait_in_sync()
+    c.until('it to rejoin', lambda: standby in c.values(WITNESS)['in-sync'])
     c.cut_channel(standby)
     write_note('second')
     c.lose(primary)
@@ -802,3 +802,33 @@ def test_restored_clone_waits_for_choice_of_primary(use_cluster, checked):
     c.wait_eligible_standby('n1')
     c.lose('n2')
     c.serving(WITNESS, ['n1'])
+
+
+def test_restored_primary_waits_although_the_witness_names_it(use_cluster):
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s')).prepare('')
+    primary, standby = c.start_pair()
+    back_up(c)
+    c.lose(standby)
+    c.wait_behind(WITNESS, standby)
+    c.lose(primary)
+    c.ip(primary, 'link set eth0 down')
+    restore(c, primary, '--force')
+    c.boot(primary)
+    c.says(WITNESS, 'restored from a backup and may be stale')
+    assert not c.has_address(primary)
+
+
+def test_clone_waits_after_all_records_are_lost(use_cluster):
+    c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s')).prepare('')
+    primary, _ = c.start_pair()
+    for node in reversed(c.names):
+        c.lose(node)
+    for node in c.names:
+        for path in Path(c.dir, node, 'state').iterdir():
+            if path.is_file() and not path.name.startswith('ocf-'):
+                path.unlink()
+        c.boot(node)
+    c.says(WITNESS, 'the newest replication state is missing')
+    assert not c.address_owners()
+    c.tool(primary, 'promote', 'db', '--accept-data-loss')
+    assert c.serving(WITNESS) == primary

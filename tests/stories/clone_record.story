@@ -84,3 +84,24 @@ story a forced promotion begins a new history, even for a node in the record (G7
 	the record lists {n1}; n1.v0.desired.force; n0.v0.desired.acknowledged.lsn = 0
 	request GROUP_START of g0 -> ACCEPTED; wait 1s; g0 is online on n1; not n1.v0.desired.force
 	n2 requests VOLUME_PROMOTE of v0 on n0 -> RUNS_ELSEWHERE
+
+story a promotion can be forced while the group is on a node that has refused it (G78)
+	started; set broken[n0]={r0} broken[n1]={r0}; r0 ends on n0; wait 2s; g0 is not online
+	n2 requests VOLUME_PROMOTE of v0 on n1 -> ACCEPTED; clear broken
+	request GROUP_START of g0 -> ACCEPTED; wait 1s; g0 is online on n1; the record lists {n1}
+
+story an old record does not count after the last primary has lost its own (G72)
+	a clone on 2 nodes; set strict=yes device_us=1ms
+	configure takeover=TAKEOVER_FENCE fence_tie=yes fence_retry_wait_us=1s fence_reboot=no
+	for n in all: give $n n_fence_levels=1 fence_timeout_us[0]=1s
+	it comes up; power off n1; wait 3s; n0.v0.desired.up_to_date = {n0}
+	the state of n0 is lost; n0 returns; n1 returns; wait 5s; g0 nowhere; n1.v0.maybe_stale
+
+story a clone is added to a running group without stopping it
+	cluster of 3 with 1 witness; give r0 name="r0"; give r1 name="r1"
+	boot all; wait 3s; g0 is online on n0
+	add resource r2 like r1 with everywhere=yes replication=REPLICATION_CHECKED
+	configure n_volumes=1 objects_hash=7 config_hash=7
+	give v0 name="db" replica_nodes={n0,n1} resource=r2
+	for n in all: $n is reconfigured
+	wait 2s; n0 runs r0 r1 r2; n_stopped = 0

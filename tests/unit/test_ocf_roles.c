@@ -118,7 +118,11 @@ TEST(promotion_eligibility)
 	set_in_record(status, "forced", json_true());
 	assert_int_equal(ocf_check_promotability(s, "a"), PROMOTABLE);
 	assert_int_equal(ocf_check_promotability(s, "b"), UNPROMOTABLE_BEHIND);
-	set_in_record(status, "in_sync", json_array());
+	set_in_record(status, "forced", json_false());
+	set_in_record(status, "unused", json_true());
+	attrs_advance_sequence(v, 5);
+	assert_int_equal(ocf_check_promotability(s, "a"), UNPROMOTABLE_UNINFORMED);
+	attrs_set(v, PERMANENT_ATTR("", OCF_ATTR_RESTORED), "1", 0);
 	assert_int_equal(ocf_check_promotability(s, "a"), UNPROMOTABLE_RESTORED);
 }
 

@@ -181,11 +181,19 @@ static bool is_online_on_last_owner(const struct core *c, unsigned int v)
 	       c->peers[last_owner].resources[resource].state == RESOURCE_ONLINE;
 }
 
-/* Whether every node is a member, and its copy of the records has arrived. */
-static bool have_all_nodes_reported(struct core *c)
+/*
+ * Whether a clone's record is the newest because every node has sent its copy (G72). That does not
+ * hold if a replica has lost its copy, unless the record names no history.
+ */
+static bool has_all_clone_records(struct core *c, unsigned int v)
 {
+	const struct volume_desired *record = &c->desired.volumes[v];
 	unsigned int n;
 
+	if (!replicas_is_clone(c, v) ||
+	    ((get_volume_config(c, v)->replica_nodes & ~members_with_volume_record(c, v)) &&
+	     !replicas_never_assigned(c, v) && !replicas_record_is_from_backup(record)))
+		return false;
 	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self))
 		if (!node_mask_has(local_hb(c)->installed.members, n) ||
 		    !node_has_same_objects(c, n) || !records_peer_is_complete(c, n))
@@ -307,6 +315,10 @@ bool replicas_unavailable_on(const struct core *c, uint16_t group, unsigned int 
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
 		uint16_t resource = get_volume_config(c, v)->resource;
 
+		/* A clone that has just been configured has no state yet. */
+		if (replicas_is_clone(c, v) &&
+		    get_observed_volume(c, v, node)->replica_state == REPLICA_UNKNOWN)
+			continue;
 		if (resource != UINT16_MAX && c->cfg.resources[resource].group == group &&
 		    !may_be_promoted_on(c, resource, node) && !is_replica_up_to_date(c, v, node))
 			return true;
@@ -484,8 +496,7 @@ bool replicas_update_records(struct core *c)
 
 		if (record->version.epoch == local_hb(c)->installed.epoch) {
 			changed |= apply_owner_report(c, v) || assign_volume_to_group_owner(c, v);
-		} else if (is_record_known_newest(c, v) ||
-			   (replicas_is_clone(c, v) && have_all_nodes_reported(c))) {
+		} else if (is_record_known_newest(c, v) || has_all_clone_records(c, v)) {
 			/* Rewrite the record in the epoch of this view (N3, G72). */
 			record->version = records_next_version(c);
 			(void)apply_owner_report(c, v);
@@ -538,6 +549,22 @@ bool replicas_volume_in_use(const struct core *c, unsigned int v)
 }
 
 /*
+ * Whether a member has promoted the clone or may be doing so. A refused promotion does not count,
+ * although the group stays on its node. It cannot complete without the record (G71).
+ */
+static bool is_clone_in_use(const struct core *c, unsigned int v)
+{
+	uint16_t resource = get_volume_config(c, v)->resource;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		if (may_be_promoted_on(c, resource, n) &&
+		    c->peers[n].resources[resource].state != RESOURCE_START_FAILED)
+			return true;
+	return false;
+}
+
+/*
  * Handles `volume promote`, which declares the stale replica on the target node to be the only
  * up-to-date one. Data that only other replicas have is discarded. Returns an enum reply_code,
  * which is REPLY_NONE if the record was written.
@@ -558,7 +585,8 @@ uint8_t replicas_handle_promote_request(struct core *c, const struct request *r)
 		return REPLY_NOTHING_TO_DO;
 	if (!replica_has_data(state))
 		return REPLY_UNMET_PREREQ;
-	if (volume_group_has_owner(c, r->object) || replicas_volume_in_use(c, r->object))
+	if (clone ? is_clone_in_use(c, r->object)
+		  : volume_group_has_owner(c, r->object) || replicas_volume_in_use(c, r->object))
 		return REPLY_RUNS_ELSEWHERE;
 	replicas_replace_record(c, r->object,
 				&(struct volume_desired){

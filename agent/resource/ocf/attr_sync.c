@@ -407,6 +407,9 @@ static void publish_sequence(const struct ocf *o)
 	const json_t *record = ocf_core_record(OCF_CONTEXT(o));
 	_cleanup_json_ json_t *durable = list_durable_nodes(o);
 
+	/* Only a promotion may confirm attributes of which the record knows nothing. */
+	if (field_get_bool(record, "unused") && !field_get_bool(o->step_state, "promoted"))
+		return;
 	if (ocf_is_last_owner(OCF_CONTEXT(o), o->self) && json_array_size(durable) &&
 	    log_position_before(ocf_sequence_from_json(record, "acknowledged"), sequence))
 		report_to_core(o, OCF_REPORT_PUBLISHED, sequence, NULL);

@@ -3,7 +3,7 @@
  * holdfast-ocf has three kinds of callers: holdfastd (include/ipc/ocf.h), resource agents, which
  * call it by the names of Pacemaker's tools, and administrators.
  */
-#include "agent/resource/ocf/ocf.h"
+#include "agent/resource/ocf/io.h"
 
 #include "include/varlink.h"
 #include "lib/util/file.h"
@@ -15,6 +15,7 @@
 #include <sysexits.h>
 
 #define PROMOTE_TIMEOUT_US (60 * USEC_PER_SEC)
+#define PROMOTE_POLL_US	   (200 * USEC_PER_MSEC)
 
 /* ---- commands for administrators: holdfast-ocf(8) ---- */
 
@@ -52,6 +53,11 @@ static int show_attributes(struct ocf *o)
 	return r;
 }
 
+static bool is_role_changing(const struct ocf *o)
+{
+	return json_object_get(o->status, "promoting") || json_object_get(o->status, "demoting");
+}
+
 /* Has the core write a record that names only this node, and waives all comparisons (G78). */
 static int force_promotion(struct ocf *o)
 {
@@ -59,6 +65,12 @@ static int force_promotion(struct ocf *o)
 	struct varlink_client *client = NULL;
 	int r;
 
+	/* The group may be in the middle of another attempt, which usually fails soon. */
+	for (uint64_t waited_us = 0; is_role_changing(o) && waited_us < PROMOTE_TIMEOUT_US;
+	     waited_us += PROMOTE_POLL_US) {
+		ocf_io_sleep(PROMOTE_POLL_US);
+		ocf_refresh_status(o);
+	}
 	if (*ocf_promoted_node(OCF_CONTEXT(o)))
 		return ocf_set_error(o, -EBUSY,
 				     "the resource is promoted on %s. Stop its group first",

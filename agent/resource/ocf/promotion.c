@@ -239,12 +239,13 @@ enum promotability ocf_check_promotability(const struct ocf_context *s, const ch
 		return UNPROMOTABLE_STOPPED;
 	if (ocf_has_admin_override(s, node))
 		return PROMOTABLE;
-	/* Only `holdfast restore` writes a record that names no replica (BK8). */
-	if (record && !json_array_size(field_get_array(record, "in_sync")))
+	if (attrs_get(s->values, PERMANENT_ATTR("", OCF_ATTR_RESTORED)))
 		return UNPROMOTABLE_RESTORED;
 	if (ocf_is_behind(s, node) && !field_get_bool(record, "maybe_stale"))
 		return UNPROMOTABLE_BEHIND;
-	if (!ocf_attrs_reach_record(s))
+	/* If the attributes show a primary that the core does not know, its record was lost. */
+	if (!ocf_attrs_reach_record(s) ||
+	    (field_get_bool(record, "unused") && attrs_get_sequence(s->values).timeline))
 		return UNPROMOTABLE_UNINFORMED;
 	if (evidence <= DATA_STALE && !*ocf_promoted_node(s))
 		return UNPROMOTABLE_POSITION;

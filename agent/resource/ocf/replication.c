@@ -89,6 +89,7 @@ int replication_record_promotion(struct ocf *o, const void *)
 	const json_t *name;
 	size_t i;
 
+	set_attr(o, PERMANENT_ATTR("", OCF_ATTR_RESTORED), NULL);
 	if (!o->check) {
 		/*
 		 * No replication check is configured, so delete the position record. It would be

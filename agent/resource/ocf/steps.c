@@ -220,14 +220,21 @@ static int record_instance_started(struct ocf *o, const void *)
 	return 0;
 }
 
-/* On the primary: makes the sequence number high enough for replicas to join with it (G75). */
-static int reach_required_sequence(struct ocf *o, const void *)
+/*
+ * On the primary: makes the sequence number high enough for replicas to join with it (G75). Also
+ * deletes the mark of a restored node, which has left the in-sync set while it was absent (BK8).
+ */
+static int admit_replicas(struct ocf *o, const void *)
 {
-	if (ocf_is_last_owner(OCF_CONTEXT(o), o->self) &&
-	    log_position_before(
-		    attrs_get_sequence(o->values),
-		    ocf_sequence_from_json(ocf_core_record(OCF_CONTEXT(o)), "required")))
-		attrs_advance_sequence(o->values, ocf_view_epoch(OCF_CONTEXT(o)));
+	const struct ocf_context *context = OCF_CONTEXT(o);
+
+	if (!ocf_is_last_owner(context, o->self) ||
+	    strcmp(ocf_promoted_node(context), o->self) != 0)
+		return 0;
+	attrs_set(o->values, PERMANENT_ATTR("", OCF_ATTR_RESTORED), NULL, ocf_view_epoch(context));
+	if (log_position_before(attrs_get_sequence(o->values),
+				ocf_sequence_from_json(ocf_core_record(context), "required")))
+		attrs_advance_sequence(o->values, ocf_view_epoch(context));
 	return 0;
 }
 
@@ -863,7 +870,7 @@ static int reconcile_running_instance(struct ocf *o)
 		(void)replicate_attrs_if_changed(o, NULL);
 		return is_in_maintenance(o) ? RECONCILE_READY : notify_and_monitor(o);
 	}
-	r = replicate_attrs_if_changed(o, promoted ? reach_required_sequence : NULL);
+	r = replicate_attrs_if_changed(o, promoted ? admit_replicas : NULL);
 	if (r < 0 && !was_replicated_in_view(o))
 		return r == -ENOLINK || r == -EAGAIN ? RECONCILE_UNKNOWN
 						     : report_result(o, RECONCILE_NO_START);
