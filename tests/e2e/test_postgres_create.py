@@ -15,7 +15,7 @@ import pytest
 import ledger
 from lib import VIP, Failure, require_dependency
 from machines import Machines
-from postgres_cluster import Databases
+from postgres_cluster import Databases, postgres_version
 
 pytestmark = pytest.mark.root
 
@@ -182,7 +182,7 @@ def test_postgres_undo_returns_server_to_systemd(use_cluster):
     nodes = ', '.join(f'{{ name = "n{i}"; links = [ "10.0.0.{i}" ]; }}' for i in (1, 2, 3))
     c = use_cluster(Machines(3)).up()
     c.create_cluster(f'cluster = {{ name = "test"; }};\nnodes = ( {nodes} );\n')
-    version = max(os.listdir('/usr/lib/postgresql'))
+    version = postgres_version()
     for node in Databases.PAIR:
         c.run(node, 'install -d -o postgres -g postgres /{etc,var/lib,var/log}/postgresql')
         c.run(node, f'pg_createcluster --start {version} main -- --no-sync')
@@ -290,7 +290,7 @@ def start_patroni(c, node):
             'connect_address': f'{address}:5432',
             'data_dir': '/var/lib/postgresql/patroni',
             'bin_dir': f'/usr/lib/postgresql/{c.version}/bin',
-            'parameters': {'ledger.node': node},
+            'parameters': {'ledger.node': node, 'unix_socket_directories': '/run/postgresql'},
             'pgpass': '/var/lib/postgresql/pgpass',
             'pg_hba': ['local all all peer', 'host all,replication all 0.0.0.0/0 trust'],
             'basebackup': {'checkpoint': 'fast'},
