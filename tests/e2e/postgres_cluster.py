@@ -11,6 +11,7 @@ import shutil
 import signal
 import time
 
+import data_disk
 import ledger
 from lib import BIN, VIP, Cluster, Skipped, check, require_dependency, sh
 
@@ -274,11 +275,7 @@ class Databases(Cluster):
         self.ledger.close()
         self.kill_all_processes()
         for path in self.disks:
-            sh('umount', '--lazy', path)
-            # Removing the mount point also removes the copies of the mount in the namespaces of
-            # concurrent tests.
-            with contextlib.suppress(OSError):
-                os.rmdir(path)
+            data_disk.unmount(path)
         super().close()
 
 

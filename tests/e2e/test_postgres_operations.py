@@ -2,7 +2,6 @@
 """Tests the WAL archive, replication slots, rebuilds and other operational behaviour of PostgreSQL
 (docs/design/postgres.md, U40 to U49).
 """
-import contextlib
 import glob
 import os
 import shutil
@@ -12,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
+import data_disk
 import ledger
-import loop_device
 from lib import VIP, Skipped, check, report, sh
 from postgres_cluster import Databases, pair, postgres_version
 
@@ -41,7 +40,9 @@ def switch(c):
 
 
 def run_as_postgres(c, node, *args):
-    return c.on(node, 'setpriv', '--reuid=postgres', '--regid=postgres', '--init-groups', *args)
+    # Only Debian's build of libpq looks for the socket in this directory by default.
+    user = ('setpriv', '--reuid=postgres', '--regid=postgres', '--init-groups')
+    return c.on(node, *user, 'env', 'PGHOST=/run/postgresql', *args)
 
 
 def program(c, name):
@@ -146,7 +147,7 @@ def test_postgres_point_in_time_restore(use_cluster):
     run_as_postgres(c, 'n1', *backrest, *options, 'restore')
     script = (
         f'cd {data}; echo port=5433 >postgresql.conf; echo local all all trust >pg_hba.conf; '
-        f'{program(c, "pg_ctl")} -D {data} -l log start || {{ cat log >&2; exit 1; }}'
+        f'{program(c, "pg_ctl")} -D . -o "-k $PGHOST" -l log start || {{ cat log >&2; exit 1; }}'
     )
     run_as_postgres(c, 'n1', 'sh', '-c', script)
 
@@ -498,20 +499,11 @@ class BlockDeviceDatabases(Databases):
     """Each server has an ext4 file system on its own loop device."""
 
     def make_disk(self, path):
-        sh('truncate', '-s', '2G', f'{path}.img')
-        sh('mkfs.ext4', '-q', '-E', 'assume_storage_prezeroed=1', f'{path}.img')
-        device = loop_device.attach(f'{path}.img')
-        sh('mount', device, path)
-        sh('losetup', '-d', device)  # takes effect after the unmount
+        data_disk.mount(path, '2G')
         self.disks.append(path)
 
-    @contextlib.contextmanager
     def frozen_disk(self, node):
-        sh('fsfreeze', '--freeze', f'{self.dir}/{node}/lib')
-        try:
-            yield
-        finally:
-            sh('fsfreeze', '--unfreeze', f'{self.dir}/{node}/lib')
+        return data_disk.frozen(f'{self.dir}/{node}/lib')
 
 
 def test_postgres_stalled_primary(use_cluster):

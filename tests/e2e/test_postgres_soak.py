@@ -20,11 +20,17 @@ import time
 
 import pytest
 
+import data_disk
 import ledger
 from lib import BIN, VIP, Failure, check, report, sh
-from postgres_cluster import Databases
 from test_postgres_hangs import suspend, wait_killed
-from test_postgres_operations import make_directory, program, run_as_postgres, wait_archived
+from test_postgres_operations import (
+    BlockDeviceDatabases,
+    make_directory,
+    program,
+    run_as_postgres,
+    wait_archived,
+)
 from test_postgres_replication import crash_server, write_rows
 
 pytestmark = pytest.mark.root
@@ -38,7 +44,7 @@ ARCHIVE_COMMAND = (
 )
 
 
-class SoakCluster(Databases):
+class SoakCluster(BlockDeviceDatabases):
     def __init__(self, mode, seed):
         super().__init__(
             witnesses=() if mode == 'quorum' else ['n3'],
@@ -135,7 +141,6 @@ def fault_replication_cut(c, node):
 def fault_full_disk(c, node):
     """Fills the disk, and writes until the server exits or cannot receive more WAL."""
     pid, log_offset = c.postmaster(node), len(c.log(node))
-    sh('dd', 'if=/dev/zero', f'of={c.dir}/{node}/lib/full', 'bs=1M', check=False)
 
     def ended():
         with contextlib.suppress(OSError):
@@ -148,9 +153,27 @@ def fault_full_disk(c, node):
         receiver_failed = re.search('FATAL: .*xlogtemp.*No space', c.log(node)[log_offset:])
         return receiver_failed or pid not in c.find_processes(node, 'postgres')
 
-    c.wait('the server to end', ended)
+    def is_healthy():
+        return c.status(c.other(node))['verdict']['level'] == 'healthy'
+
+    c.wait('a healthy cluster', is_healthy)
+    with data_disk.full(f'{c.dir}/{node}/lib'):
+        c.wait('the server to end', ended)
+        c.wait('the status to report the fault', lambda: not is_healthy())
+        yield
+
+
+def fault_disk_hangs(c, node):
+    with c.frozen_disk(node):
+        c.wait_status_reason(c.other(node), f'on {node}: writes to the PostgreSQL disk are hanging')
+        yield
+
+
+def fault_disk_hangs_briefly(c, node):
+    """Thaws the disk at about the time at which Holdfast gives the server up."""
+    with c.frozen_disk(node):
+        time.sleep(c.random.uniform(2, 5))
     yield
-    os.unlink(f'{c.dir}/{node}/lib/full')
 
 
 def fault_daemon_killed(c, node):
@@ -324,7 +347,7 @@ def check_restore(c):
 echo local all all trust >pg_hba.conf
 printf '%s\\n' port=5433 fsync=off max_connections=200 "restore_command='cp {c.archive}/%f %p'" \\
     >postgresql.conf
-{program(c, "pg_ctl")} -D . -l log start || {{ cat log >&2; exit 1; }}"""
+{program(c, "pg_ctl")} -D . -o "-k $PGHOST" -l log start || {{ cat log >&2; exit 1; }}"""
     run_as_postgres(c, 'n1', 'sh', '-c', script)
 
     def query(text):
