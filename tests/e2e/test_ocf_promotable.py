@@ -80,7 +80,7 @@ class DatabaseMixin:
 
     def own_mounts(self, node):
         return (
-            f'mount --bind {self.home(node)} {self.here}; mount --bind {self.dir}/hosts '
+            f'mount --rbind {self.home(node)} {self.here}; mount --bind {self.dir}/hosts '
             '/etc/hosts; '
             f'mount --bind {self.dir}/nsswitch /etc/nsswitch.conf; mount -t tmpfs tmpfs /dev/shm; '
             f'mkdir -p {self.dir}/{node}/agents {AGENTS_RUN}; mount --bind '

@@ -7,6 +7,7 @@ import contextlib
 import itertools
 import os
 import random
+import re
 import select
 import shutil
 import signal
@@ -17,7 +18,8 @@ from pathlib import Path
 
 import pytest
 
-from lib import VIP, Cluster, check, report, require_dependency, sh
+import data_disk
+from lib import VIP, Cluster, Failure, check, report, require_dependency, sh
 from test_backup import back_up, lose_all_nodes, rebuild, restore
 from test_ocf_promotable import DatabaseMixin, Mariadb, RedisCluster, write_text
 
@@ -33,6 +35,7 @@ class Writer(threading.Thread):
         super().__init__(daemon=True)
         self.cluster = cluster
         self.acknowledged = []
+        self.failures = 0
         self.numbers = itertools.count()
         self.paused = threading.Lock()
         self.done = threading.Event()
@@ -44,17 +47,28 @@ class Writer(threading.Thread):
             if select.select([client.stdout], [], [], 2)[0] and client.stdout.readline() == b'1\n':
                 self.acknowledged.append(number)
                 return True
+        self.failures += 1
         return False
+
+    def connect(self, address):
+        return subprocess.Popen(
+            ['ip', 'netns', 'exec', self.cluster.ns('c'), *self.cluster.CLIENT, '-h', address],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            bufsize=0,
+        )
+
+    def write_to(self, node):
+        """Tries one write at the node's own address. If it is acknowledged, it must survive."""
+        with self.connect(self.cluster.address(node, 0)) as client:
+            acknowledged = self.write_one(client)
+            client.kill()
+        return acknowledged
 
     def run(self):
         while not self.done.wait(0.2):
-            with subprocess.Popen(
-                ['ip', 'netns', 'exec', self.cluster.ns('c'), *self.cluster.CLIENT],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.DEVNULL,
-                bufsize=0,
-            ) as client:
+            with self.connect(VIP) as client:
                 while not self.done.wait(0.01) and self.write_one(client):
                     pass
                 client.kill()
@@ -66,6 +80,32 @@ class LoadMixin:
     """
 
     writer = None
+    disks = ()
+
+    def disk(self, node):
+        return f'{self.home(node)}/data'
+
+    def make_disks(self):
+        """Moves the data to file systems of their own. The socket, the PID file and the log stay
+        outside, as they do in /run and /var/log.
+        """
+        for node in HOSTS:
+            path = self.disk(node)
+            os.rename(path, f'{path}.old')
+            os.mkdir(path)
+            data_disk.mount(path, '500M')
+            self.disks += (path,)
+            os.rmdir(f'{path}/lost+found')
+            sh('cp', '-aT', f'{path}.old', path)
+            shutil.rmtree(f'{path}.old')
+
+    def add_disk_monitor(self):
+        """Adds the health check that docs/promotable-clones.md recommends."""
+        self.more = (
+            f'monitors = ( {{ name = "db-disk"; type = "disk"; method = "write"; path = '
+            f'"{self.here}/data"; target = "app"; recovery = "none"; interval = "2s"; '
+            'timeout = "5s"; } );'
+        )
 
     def start_load(self):
         self.up()
@@ -78,6 +118,9 @@ class LoadMixin:
         if self.writer:
             self.writer.done.set()
             self.writer.join()
+        self.kill_all_processes()
+        for path in self.disks:
+            data_disk.unmount(path)
         return super().close()
 
     def own_mounts(self, node):
@@ -109,6 +152,25 @@ class LoadMixin:
         count = len(self.writer.acknowledged)
         self.until('the client to write', lambda: len(self.writer.acknowledged) > count + 5)
 
+    def is_healthy(self):
+        return self.status(WITNESS)['verdict']['level'] == 'healthy'
+
+    @contextlib.contextmanager
+    def outage(self, fault, node):
+        """Applies a fault to the disk of a healthy primary, and waits until a write has failed."""
+        self.until('a healthy cluster', self.is_healthy)
+        self.wait_written()
+        count = self.writer.failures
+        with fault(self.disk(node)):
+            self.until('a write to fail', lambda: self.writer.failures > count)
+            yield
+
+    def wait_outage_reported(self):
+        self.until('the status to report the outage', lambda: not self.is_healthy())
+
+    def wait_out_of_sync(self):
+        self.until('no standby in sync', lambda: not self.group(WITNESS, 'app')['standbys_in_sync'])
+
     def wait_recorded(self):
         """Waits until the cluster has recorded a replication position that the primary read after
         this function was called."""
@@ -132,6 +194,7 @@ class LoadMixin:
         primary, standby = self.until('a standby that is in sync', roles)[0]
         lost = self.missing_on(primary)
         check(not lost, f'{len(lost)} acknowledged writes are missing on {primary}: {lost[:20]}')
+        check(not self.writer.write_to(standby), f'the standby {standby} accepts writes')
         return primary, standby
 
     def try_command(self, *command):
@@ -167,9 +230,14 @@ class LoadMixin:
 
 
 class LoadedRedis(LoadMixin, RedisCluster):
-    CLIENT = ['redis-cli', '-h', VIP]
+    CLIENT = ['redis-cli']
     WRITE = 'sadd numbers {}\n'
     PID_FILE = 'run/redis-server.pid'
+
+    def make_disks(self):
+        sh('sed', '-i', '/^dir /s|$|/data|', f'{self.dir}/redis.conf')
+        sh('install', '-d', '-o', 'nobody', *map(self.disk, HOSTS))
+        super().make_disks()
 
     def initialize(self):
         self.serving(WITNESS)
@@ -189,7 +257,7 @@ class LoadedRedis(LoadMixin, RedisCluster):
 
 
 class LoadedMariadb(LoadMixin, Mariadb):
-    CLIENT = ['mariadb', '--no-defaults', '--skip-ssl', '-nsN', '-u', 'app', '-papp', '-h', VIP]
+    CLIENT = ['mariadb', '--no-defaults', '--skip-ssl', '-nsN', '-u', 'app', '-papp']
     # The database client exits on the first error.
     WRITE = 'insert into d.numbers values ({}); select 1;\n'
     PID_FILE = 'pid'
@@ -319,6 +387,58 @@ def switch_as_primary_hangs(c, primary, standby):
         switch(c, primary, standby)
 
 
+def hang_disk_of_primary(c, primary, _):
+    with c.outage(data_disk.frozen, primary):
+        c.wait_outage_reported()
+
+
+def hang_disk_of_standby(c, primary, standby):
+    with data_disk.frozen(c.disk(standby)):
+        c.wait_out_of_sync()
+        c.wait_written()
+    assert c.serving(WITNESS) == primary
+
+
+def switch_as_disk_hangs(c, primary, standby):
+    """The demotion waits for the disk, and the blocked writes complete in the middle of it."""
+    with data_disk.frozen(c.disk(primary)):
+        # MariaDB can be stuck in a write that makes the standby appear to lag.
+        if c.try_command('group', 'move', 'app', standby).returncode == 0:
+            c.until('the address to be removed', lambda: not c.has_address(primary))
+        c.wait_outage_reported()
+        check(not c.writer.write_to(standby), 'the standby was promoted before the demotion')
+    c.writer.write_to(primary)
+
+
+def fill_disk_of_primary(c, primary, standby):
+    """Redis exits, because it syncs every write. MariaDB waits for free space."""
+    with c.outage(data_disk.full, primary):
+        c.wait_outage_reported()
+        if isinstance(c, LoadedRedis):
+            c.serving(WITNESS, [standby])
+            c.wait_written()
+
+
+def fill_disk_of_standby(c, primary, standby):
+    with data_disk.full(c.disk(standby)):
+        c.wait_out_of_sync()
+        c.wait_written()
+    # A start on the full disk may have to time out first, and its retry is delayed.
+    c.wait('a standby in sync', lambda: c.group(WITNESS, 'app')['standbys_in_sync'], limit=420)
+    assert c.serving(WITNESS) == primary
+
+
+def switch_as_full_disk_rejects_writes(c, primary, standby):
+    """Redis keeps running on a full disk unless it syncs every write."""
+    assert c.ask(primary, 'config', 'set', 'appendfsync', 'everysec') == 'OK'
+    with c.outage(data_disk.full, primary):
+        c.wait_outage_reported()
+        switch(c, primary, standby)
+        c.wait_written()
+    c.settle()
+    assert c.ask(primary, 'config', 'set', 'appendfsync', 'always') == 'OK'
+
+
 def lose_primary_with_full_witness(c, primary, standby):
     with c.full_witness():
         with c.idle(standby):
@@ -363,25 +483,40 @@ ROUNDS = (
     hang_primary,
     hang_standby,
     switch_as_primary_hangs,
+    hang_disk_of_primary,
+    hang_disk_of_standby,
+    switch_as_disk_hangs,
+    fill_disk_of_primary,
+    fill_disk_of_standby,
     lose_primary_with_full_witness,
     lose_both_with_full_witness,
     lose_primary_with_broken_replication,
 )
+REDIS_ROUNDS = (switch_as_full_disk_rejects_writes,)
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(0 if 'ROUNDS' in os.environ else 1800)
 @pytest.mark.parametrize('kind', ['redis', 'mariadb'])
 def test_soak(use_cluster, kind):
-    """Runs the rounds in a random order, by default each of them once."""
+    """Runs the rounds in a random order, by default each of them once. ONLY is a regular expression
+    that selects rounds by name.
+    """
+    rounds = [
+        run
+        for run in ROUNDS + (REDIS_ROUNDS if kind == 'redis' else ())
+        if re.search(os.environ.get('ONLY', ''), run.__name__)
+    ]
     rng = random.Random(int(os.environ.get('SEED', '1')))
-    count = int(os.environ.get('ROUNDS', len(ROUNDS)))
+    count = int(os.environ.get('ROUNDS', len(rounds)))
     pending = collections.deque()
     c = make_cluster(use_cluster, kind)
+    c.make_disks()
+    c.add_disk_monitor()
     roles = c.start_load()
     for number in range(count):
         if not pending:
-            pending.extend(rng.sample(ROUNDS, len(ROUNDS)))
+            pending.extend(rng.sample(rounds, len(rounds)))
         run, began = pending.popleft(), time.monotonic()
         print(f'round {number + 1}: {run.__name__}', end='', flush=True)
         run(c, *roles)
@@ -400,6 +535,62 @@ def test_hung_server_is_killed(use_cluster, kind):
         primary, standby = c.settle()
     with c.hung_server(standby):
         c.cli(WITNESS, 'group', 'stop', 'app', '--wait')
+
+
+@pytest.mark.slow
+def test_no_failover_while_a_hung_disk_keeps_the_primary_from_exiting(use_cluster):
+    c = make_cluster(use_cluster, 'redis', 'start_timeout = "20s"; stop_timeout = "10s";')
+    c.make_disks()
+    primary, standby = c.start_load()
+    with c.outage(data_disk.frozen, primary):
+        c.says(WITNESS, f'did not stop on {primary}')
+        assert not c.writer.write_to(standby)
+    c.settle()
+
+
+class KnownDefect(Exception):
+    """Only this exception satisfies an xfail marker, so that another failure is still reported."""
+
+
+@pytest.mark.slow
+@pytest.mark.xfail(raises=KnownDefect, reason='a replication check cannot report failing writes')
+@pytest.mark.parametrize('kind, fault', [('redis', 'full'), ('mariadb', 'frozen')])
+def test_failing_writes_are_reported_without_a_disk_monitor(use_cluster, kind, fault):
+    c = make_cluster(use_cluster, kind)
+    c.make_disks()
+    primary, _ = c.start_load()
+    if kind == 'redis':
+        assert c.ask(primary, 'config', 'set', 'appendfsync', 'everysec') == 'OK'
+    with contextlib.ExitStack() as stack:
+        # Freeze between two writes. In the middle of one, the standby could appear to lag.
+        with c.writer.paused:
+            stack.enter_context(getattr(data_disk, fault)(c.disk(primary)))
+            failures = c.writer.failures
+        c.until('writes to fail', lambda: c.writer.failures > failures + 5)
+        try:
+            c.wait('the status to report it', lambda: not c.is_healthy(), limit=10)
+        except Failure as error:
+            raise KnownDefect from error
+
+
+@pytest.mark.slow
+@pytest.mark.xfail(raises=KnownDefect, reason='findings/mariadb-counts-an-unwritten-gtid.sh')
+def test_mariadb_primary_returns_after_a_crash_on_a_full_disk(use_cluster):
+    c = make_cluster(use_cluster, 'mariadb')
+    c.make_disks()
+    primary, _ = c.start_load()
+    with c.outage(data_disk.full, primary):
+        c.wait_outage_reported()
+        c.kill_server(primary)
+    count = len(c.writer.acknowledged)
+
+    def resumed():
+        if 'failed on every available node (the replica is stale' in str(c.status(WITNESS)):
+            raise KnownDefect
+        return len(c.writer.acknowledged) > count
+
+    c.until('the client to write', resumed)
+    c.settle()
 
 
 # Keeps Redis computing for 20 s, which is longer than an idle server may be silent.
