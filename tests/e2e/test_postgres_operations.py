@@ -168,6 +168,7 @@ def test_postgres_archive_backlog(use_cluster):
     outage = create_archiving(c, f'test ! -f {archive}/%f && cp %p {archive}/%f')
     # The standby does not learn that a segment was archived, and submits it again.
     wait_archived(c, 'n1')
+    c.wait('a saved backlog', lambda: os.path.exists(f'{c.data("n2")}.archive/backlog'))
     c.send('n2', 'pg-maintenance', signal.SIGSTOP)
     wait_archived(c, 'n1')
     c.power_off('n1')
