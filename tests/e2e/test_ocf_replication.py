@@ -1004,7 +1004,8 @@ def test_restored_primary_waits_although_the_witness_names_it(use_cluster):
     c.lose(primary)
     c.ip(primary, 'link set eth0 down')
     restore(c, primary, '--force')
-    c.boot(primary)
+    for node in HOSTS:
+        c.boot(node)
     c.says(WITNESS, 'restored from a backup and may be stale')
     assert not c.has_address(primary)
 
