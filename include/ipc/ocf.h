@@ -109,7 +109,7 @@ enum reconcile_result {
 	RECONCILE_NO_PROMOTION = 100,
 	RECONCILE_NO_START,	/* neither start nor promotion is allowed */
 	RECONCILE_UNKNOWN,	/* inconclusive; the previous result stands */
-	RECONCILE_STORAGE_FULL, /* ready, but a member cannot write its state directory (G87) */
+	RECONCILE_STORAGE_FULL, /* ready, but the instance or a member cannot write (G82, G87) */
 	RECONCILE_SILENT,	/* not ready, and reported even for a promoted instance (G89) */
 };
 

@@ -172,6 +172,7 @@ TEST(positions_are_compared)
 	} cases[] = {
 		{"position=x:10", "position=x:9", true, false},
 		{"position=x:9", "position=x:10", false, true},
+		{"position=x:10 writes=failing", "position=x:10", true, false},
 		{"position=y:99", "position=x:10", false, false},
 		{"position=y:12 history=x:10", "position=x:10", true, false},
 		{"position=y:12 history=x:9", "position=x:10", false, true},

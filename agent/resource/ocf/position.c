@@ -32,11 +32,10 @@ static bool parse_word(struct position *p, const char *word, bool *none)
 	const struct {
 		const char *word;
 		bool *flag, value;
-	} flags[] = {{POSITION_UNKNOWN, &p->unknown, true},
-		     {POSITION_NONE, none, true},
-		     {"data=empty", &p->empty, true},
-		     {"link=up", &p->link_up, true},
-		     {"link=down", &p->link_up, false}};
+	} flags[] = {
+		{POSITION_UNKNOWN, &p->unknown, true}, {POSITION_NONE, none, true},
+		{"data=empty", &p->empty, true},       {"writes=failing", &p->writes_failing, true},
+		{"link=up", &p->link_up, true},	       {"link=down", &p->link_up, false}};
 
 	for (size_t i = 0; i < sizeof flags / sizeof *flags; i++)
 		if (strcmp(word, flags[i].word) == 0) {

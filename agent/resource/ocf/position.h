@@ -34,6 +34,7 @@ struct position {
 	bool unknown; /* The instance has kept its data across a restart, but not its position. */
 	bool empty;   /* The instance holds no data. */
 	bool link_up; /* The instance receives and applies the writes of another instance. */
+	bool writes_failing; /* The instance answers, but cannot store writes. */
 	size_t n_points;
 	struct position_point points[POSITION_POINTS_MAX];
 	char text[POSITION_TEXT_SIZE]; /* the parsed words, on one line */

@@ -853,6 +853,9 @@ static int reconcile_checked_instance(struct ocf *o)
 	else
 		code = *ocf_promoted_node(OCF_CONTEXT(o)) ? reconcile_replica(o)
 							  : reconcile_candidate(o);
+	if (code == RECONCILE_READY && o->position.writes_failing)
+		return report_result(o, ocf_set_error(o, RECONCILE_STORAGE_FULL,
+						      "the instance cannot write; check its disk"));
 	if (!replication_is_silent(o) || (code != RECONCILE_READY && code < RECONCILE_NO_PROMOTION))
 		return code;
 	return report_result(o,
