@@ -7,15 +7,8 @@
  * child process performs the probes, because they may block uninterruptibly.
  */
 
+#include "agent/resource/postgres/fsm.h"
 #include "agent/resource/postgres/prober.h"
-
-enum pg_stall_kind {
-	STALL_NONE,
-	STALL_DISK_HANGS,
-	STALL_DISK_FULL,   /* a disk is full, or returns errors for writes */
-	STALL_CONNECTIONS, /* a new connection or its first query gets no response */
-	STALL_SUSPENDED,   /* a signal has stopped a process that the server needs */
-};
 
 /* What the block device below a probed directory has done since the probe began. */
 enum device_activity {

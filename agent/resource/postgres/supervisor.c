@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The supervisor of one PostgreSQL server. Each iteration observes the current state and takes the
- * next step towards the desired one. It never waits for the network or the server; jobs do that.
- *
- *   no usable data --copy--> standby --promote--> promoting --> primary
- *         ^                  |  ^  ^                               |
- *         +---rewind, copy---+  |  +------ demote (a restart) -----+
- *                               +-- restarted after it has exited
+ * The supervisor of one PostgreSQL server. Each iteration observes the server, its jobs and its
+ * clients, and raises events. The table in fsm.c decides what follows from an event. The supervisor
+ * never waits for the network or the server; jobs do that.
  */
 #include "agent/resource/postgres/supervisor.h"
 
 #include "agent/resource/postgres/archive.h"
+#include "agent/resource/postgres/fsm.h"
 #include "agent/resource/postgres/jobs.h"
 #include "agent/resource/postgres/primary.h"
 #include "agent/resource/postgres/rebuild.h"
@@ -46,9 +43,7 @@
 #define YIELD_US (10 * USEC_PER_SEC)
 /* Attempts to stream that end at the same position, before a standby is restarted or rebuilt. */
 #define REPLAY_ATTEMPTS 2
-
-enum supervisor_command { COMMAND_NONE, COMMAND_PROMOTE, COMMAND_DEMOTE, COMMAND_STOP };
-enum role { ROLE_STANDBY, ROLE_PROMOTING, ROLE_PRIMARY };
+#define SENTENCE_SIZE	(2 * POSTGRES_TEXT_SIZE) /* a sentence of the table, with its text */
 
 /* Backoff state of an action that is being retried. */
 struct retry {
@@ -63,11 +58,12 @@ struct retry {
 /* A process has only one instance, so the fields are ordered by topic rather than by size. */
 /* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding) */
 struct supervisor {
+	enum pg_state state; /* Only pg_fsm_handle() changes this. */
 	struct pg_instance *instance;
 	struct pgdata *data;
 	struct pg_server server;
 	unsigned int version; /* the major version of the data at the last start */
-	bool restarting;      /* the server is shutting down in order to apply settings */
+	enum pg_exit last_exit;
 	struct prober prober;
 	struct pg_job job;
 	/*
@@ -77,38 +73,35 @@ struct supervisor {
 	struct pg_job sync_job;
 	struct pg_maintenance maintenance;
 	struct pg_stall stall;
+	enum pg_stall_kind found_stall; /* the last result of pg_stall_check() */
 	/* why the server was killed; set until the blocked probe returns, and `stalled_until` */
-	enum pg_stall_kind stalled;
+	enum pg_stall_kind killed_for;
 	ha_time stalled_until;
-	bool has_unlogged; /* The files of unlogged tables were saved (U47). */
-	enum role role;
-	bool exiting;
+	bool has_unlogged;  /* The files of unlogged tables were saved (U47). */
 	ha_time changed_at; /* when the role of this server or its peer last changed */
 
 	int listener, clients[CLIENTS_MAX];
 	int daemon_client, command_client; /* indexes into `clients`; -1: none */
+	struct pg_request request;
 	struct postgres_directive directive;
 	struct postgres_report report;
-	bool has_directive, reported, prepared;
-	enum supervisor_command command;
-	bool force, urgent; /* flags of the command */
+	bool has_directive;
+	bool reported;	      /* holdfastd has received `report`. */
+	bool has_admin_files; /* pg_hba.conf and the other files are adjusted to the directive. */
 
 	struct retry starts, jobs, sync_jobs, files;
 	enum pg_job_kind failed_job; /* the job whose error is in `jobs` */
 	bool certificate_checked;    /* The next start need not check the TLS settings again. */
 	/* Standby only. */
 	ha_time demoted_at;
-	char source[INET6_ADDRSTRLEN]; /* address that the standby streams from; "": none */
+	char source[INET6_ADDRSTRLEN]; /* the address to stream from in PG_STATE_STREAMING */
 	/* when the standby was last told to stream, or seen streaming */
 	ha_time streamed_at;
-	ha_time no_stream_at;	 /* when the standby was last seen not streaming */
-	enum sync_action repair; /* the resync to perform once the server has exited */
-	bool replicas_equal;	 /* the peer is a standby too, and neither is ahead */
+	ha_time no_stream_at;	     /* when the standby was last seen not streaming */
+	enum sync_action comparison; /* the result of the last comparison with the primary */
 	/* the last comparison with the primary showed that a resync is needed */
 	bool diverged;
-	bool start_failed; /* the server has exited by itself, and has not answered since */
-	/* the standby has streamed from the present primary since the server started */
-	bool following;
+	bool start_failed;    /* the server has exited by itself, and has not answered since */
 	ha_time check_wal_at; /* when to look for damaged WAL if the server has not answered */
 	/* the end of the standby's WAL while it follows no primary (U28) */
 	struct log_position position;
@@ -122,8 +115,8 @@ struct supervisor {
 	/* Primary only. */
 	struct primary_state primary;
 	uint32_t timeline;
-	bool has_role;
-	/* deadline for preparing a planned shutdown; zero: no preparation has begun */
+	bool has_role; /* The replication role exists, with the present secret. */
+	/* deadline for preparing a planned shutdown; zero: none is planned */
 	ha_time shutdown_at;
 	/* synchronous_standby_names has changed, and waiting commits must be re-evaluated */
 	bool wake_commits;
@@ -180,7 +173,7 @@ static void reply_to_command(struct supervisor *sup, const char *failed)
 		(void)postgres_send_message(sup->clients[sup->command_client],
 					    json_pack("{s:s}", "failed", failed));
 	sup->command_client = -1;
-	sup->command = COMMAND_NONE;
+	sup->request = (struct pg_request){0};
 }
 
 /* ---- the server ---- */
@@ -214,21 +207,21 @@ static void start_sync_job_if_idle(struct supervisor *sup, enum pg_job_kind kind
  */
 static bool write_server_config(struct supervisor *sup)
 {
+	bool primary = pg_state_is_primary(sup->state);
 	const struct server_settings settings = {
 		.version = sup->version,
-		.rule = sup->role == ROLE_PRIMARY ? sup->primary.rule
-						  : commit_rule_for_all(sup->directive.n_peers),
-		.source = sup->source[0] ? sup->source : NULL,
+		.rule = primary ? sup->primary.rule : commit_rule_for_all(sup->directive.n_peers),
+		.source = sup->state == PG_STATE_STREAMING ? sup->source : NULL,
 		.use_slot = sup->job.result->has_slot,
 		.failover_slots = sup->maintenance.flags->failover_slots,
 		.may_sync_slots = sup->maintenance.flags->may_sync_slots,
-		.promoted = sup->role == ROLE_PRIMARY,
+		.promoted = primary,
 		.just_demoted =
-			sup->role == ROLE_STANDBY &&
+			pg_state_is_standby(sup->state) &&
 			ha_time_since(clock_boottime(), sup->demoted_at) < FAST_POLL_WINDOW_US,
 		.hold_wal = sup->maintenance.flags->hold_wal,
-		.pause_archiving =
-			sup->shutdown_at.us && sup->directive.stays_online && sup->primary.in_sync,
+		.pause_archiving = sup->state == PG_STATE_PREPARING_SHUTDOWN &&
+				   sup->directive.stays_online && sup->primary.in_sync,
 		.restore_unlogged = sup->has_unlogged};
 
 	if (!check_write_result(
@@ -236,8 +229,9 @@ static bool write_server_config(struct supervisor *sup)
 		    pg_server_write_config(&sup->server, sup->instance, &sup->directive, &settings),
 		    "to the run directory"))
 		return false;
-	if ((!sup->prepared || pg_server_hba_was_edited(&sup->server)) && retry_is_due(&sup->files))
-		sup->prepared = check_write_result(
+	if ((!sup->has_admin_files || pg_server_hba_was_edited(&sup->server)) &&
+	    retry_is_due(&sup->files))
+		sup->has_admin_files = check_write_result(
 			sup,
 			pg_server_adjust_admin_files(&sup->server, sup->instance, &sup->directive),
 			"pg_hba.conf, start.conf or postgresql.auto.conf");
@@ -308,368 +302,6 @@ static void kill_remaining_children(struct supervisor *sup)
 }
 
 /*
- * Begins a restart of the server. `primary` is the role that the requester expects, so that no
- * restart happens if a failover has changed the role in the meantime.
- */
-static void begin_restart(struct supervisor *sup, bool primary, const char *reason)
-{
-	if (sup->role != (primary ? ROLE_PRIMARY : ROLE_STANDBY) || sup->command ||
-	    !is_server_running(sup) || sup->server.signal)
-		return;
-	pg_log_action("restarting PostgreSQL (PID %d) %s", (int)sup->server.process.pid, reason);
-	sup->restarting = true;
-	pg_server_stop(&sup->server, false);
-}
-
-/*
- * Completes a restart that begin_restart() requested for a primary. The server starts as a primary
- * again, instead of as a standby, because only then can a setting such as max_connections be
- * lowered (U56). Returns false if the server was not restarted, for example after an unclean
- * shutdown.
- */
-static bool restart_primary_in_place(struct supervisor *sup)
-{
-	bool requested = sup->restarting;
-
-	sup->restarting = false;
-	if (!requested || sup->role != ROLE_PRIMARY || sup->command ||
-	    sup->server.signal != SIGINT || !proc_succeeded(&sup->server.process.result) ||
-	    pgdata_is_replaced(sup->data))
-		return false;
-	kill_remaining_children(sup);
-	if ((sup->data->record.state == DATA_CONSISTENT && !save_data_state(sup, DATA_FORKED)) ||
-	    pgdata_remove_standby_signal(sup->data) < 0)
-		return false;
-	prober_reset(&sup->prober);
-	sup->changed_at = clock_boottime();
-	sup->server.overrides = (struct pg_limits){0};
-	pg_server_start(&sup->server, sup->instance);
-	return is_server_running(sup);
-}
-
-static void on_server_exit(struct supervisor *sup)
-{
-	bool requested = sup->server.signal, answered = sup->prober.last.sent_at.us;
-	char errmsg[POSTGRES_TEXT_SIZE];
-
-	kill_remaining_children(sup);
-	/*
-	 * A standby exits if a limit such as max_connections is lower than the primary's. That is
-	 * not a failure, because the next start raises the limit (U55).
-	 */
-	if (!requested && sup->role == ROLE_STANDBY)
-		requested = pg_limits_update_overrides(&sup->server.overrides, sup->instance);
-	prober_reset(&sup->prober);
-	sup->source[0] = '\0';
-	sup->replicas_equal = false;
-	sup->position = sup->caught_up_at = (struct log_position){0};
-	sup->following = false;
-	sup->certificate_checked &= sup->shutdown_at.us != 0;
-	if (sup->shutdown_at.us)
-		sup->demoted_at = clock_boottime();
-	sup->shutdown_at = HA_TIME_ZERO;
-	sup->start_failed = !requested && !answered;
-	if (sup->role != ROLE_STANDBY)
-		(void)check_write_result(sup, pgdata_create_standby_signal(sup->data),
-					 "to its data directory");
-	/* holdfastd learns of a primary's failure from the exit of the supervisor. */
-	sup->exiting |= sup->role == ROLE_PRIMARY && sup->command != COMMAND_DEMOTE;
-	(void)snprintf(errmsg, sizeof errmsg, "PostgreSQL exited. See: journalctl -t holdfast-%s",
-		       sup->instance->name);
-	if (sup->command == COMMAND_PROMOTE &&
-	    (!requested || !sup->force || sup->role == ROLE_PROMOTING))
-		reply_to_command(sup, errmsg);
-	sup->role = ROLE_STANDBY;
-	if (requested)
-		return;
-	schedule_retry(&sup->starts, errmsg);
-	if (sup->data->record.state == DATA_REWOUND && !answered)
-		(void)save_data_state(sup, DATA_COPYING); /* fall back to a base backup */
-}
-
-static void poll_server(struct supervisor *sup)
-{
-	ha_time now = clock_boottime();
-	bool poll_fast = sup->command || ha_time_since(now, sup->changed_at) < FAST_POLL_WINDOW_US;
-
-	if (pg_server_poll_exit(&sup->server) && !restart_primary_in_place(sup))
-		on_server_exit(sup);
-	if (!is_server_running(sup) || sup->server.signal)
-		return;
-	if (sup->role == ROLE_PRIMARY && !sup->prober.last.sent_at.us &&
-	    (sup->prober.refusal[0] || ha_time_since(now, sup->changed_at) >= HUNG_SERVER_US)) {
-		pg_log_action(
-			"stopping the primary, because it is not accepting connections after a "
-			"restart");
-		pg_server_stop(&sup->server, true);
-	}
-	if (atomic_exchange(&sup->maintenance.flags->limit_too_low, false) &&
-	    sup->prober.last.paused)
-		begin_restart(sup, false, "because a max_* setting was raised on the primary");
-	/*
-	 * If the data directory was replaced, the server must not keep running: it would
-	 * acknowledge writes to deleted files.
-	 */
-	if (pgdata_is_replaced(sup->data)) {
-		log_err("stopping PostgreSQL, because its data was removed or replaced");
-		pgdata_load_state(sup->data);
-		pg_server_stop(&sup->server, true);
-		return;
-	}
-	prober_advance(&sup->prober, sup->instance, &sup->directive,
-		       poll_fast ? FAST_POLL_US : SLOW_POLL_US);
-	if (sup->prober.last.sent_at.us) {
-		sup->start_failed = sup->job.damaged = false;
-		sup->check_wal_at = HA_TIME_ZERO;
-	}
-	if (sup->prober.last.sent_at.us && ha_time_since(now, sup->changed_at) >= REPORT_AFTER_US)
-		sup->starts = (struct retry){0};
-	if (sup->prober.last.sent_at.us && !sup->directive.in_maintenance &&
-	    ha_time_since(now, sup->prober.pending_since) >= HUNG_SERVER_US) {
-		log_err("stopping PostgreSQL, which has not answered for 30 s");
-		pg_server_stop(&sup->server, true);
-	}
-}
-
-/* ---- standby (U23 to U25) ---- */
-
-static void set_stream_source(struct supervisor *sup, const char *address)
-{
-	(void)snprintf(sup->source, sizeof sup->source, "%s", address);
-	sup->streamed_at = clock_boottime();
-	sup->following = true;
-	if (sup->has_unlogged)
-		pg_unlogged_discard(sup->instance);
-	sup->has_unlogged = false;
-	pg_job_cancel(&sup->sync_job);
-	/* A streaming standby does not read its position, so no success would clear a failure. */
-	sup->sync_jobs = (struct retry){0};
-	sup->position = (struct log_position){0};
-	if (!sup->caught_up_at.timeline)
-		sup->caught_up_at = sup->job.result->position;
-}
-
-static void on_position_read(struct supervisor *sup)
-{
-	const struct pg_job_result *result = sup->sync_job.result;
-
-	sup->position = result->position;
-	sup->verified = result->complete && sup->caught_up_at.timeline &&
-			!log_position_before(sup->position, sup->caught_up_at);
-}
-
-/*
- * Examines the WAL of a standby that is not streaming: finds where it ends (U28) or, if the server
- * does not come up, whether it is damaged (U32). Returns true while the caller must wait for the
- * result before comparing the replica with the primary.
- */
-static bool examine_local_wal(struct supervisor *sup)
-{
-	if (!is_data_consistent(sup) || sup->following || sup->position.timeline ||
-	    sup->job.damaged)
-		return false;
-	if (sup->prober.last.sent_at.us) {
-		if (sup->sync_job.kind == JOB_CHECK_WAL)
-			pg_job_cancel(&sup->sync_job);
-		(void)check_write_result(sup,
-					 pg_server_clean_auto_conf(&sup->server, sup->instance),
-					 "postgresql.auto.conf");
-		if (write_server_config(sup))
-			start_sync_job_if_idle(sup, JOB_READ_POSITION);
-	} else if (sup->check_wal_at.us && ha_time_reached(sup->check_wal_at, clock_boottime())) {
-		start_sync_job_if_idle(sup, JOB_CHECK_WAL);
-	}
-	return is_server_running(sup);
-}
-
-/*
- * Returns whether a resync may overwrite the local data (U25). There must be a primary to copy
- * from, and the local data must be inconsistent or recorded as stale by the cluster.
- */
-static bool may_overwrite_replica(const struct supervisor *sup)
-{
-	return sup->directive.follow && sup->directive.chosen == sup->job.result->chosen &&
-	       (sup->directive.stale || !is_data_consistent(sup));
-}
-
-static void on_compare_done(struct supervisor *sup)
-{
-	enum sync_action action = sup->job.result->action;
-
-	/*
-	 * Do not stream until the local server answers. The server may be failing to start because
-	 * its WAL is damaged (U32).
-	 */
-	if (action == SYNC_STREAM && is_data_consistent(sup) && !sup->prober.last.sent_at.us)
-		action = SYNC_UNDECIDED;
-	sup->replicas_equal = action == SYNC_EQUAL;
-	sup->diverged = action > SYNC_STREAM;
-	if (action == SYNC_STREAM && sup->directive.follow &&
-	    sup->directive.chosen == sup->job.result->chosen)
-		set_stream_source(sup, sup->job.result->address);
-	else if (action > SYNC_STREAM && may_overwrite_replica(sup))
-		sup->repair = action;
-	if (!sup->repair)
-		schedule_retry(&sup->jobs, action == SYNC_STREAM ? sup->jobs.errmsg : "");
-}
-
-static void on_resync_done(struct supervisor *sup, enum pg_job_kind kind)
-{
-	pg_rebuild_finish(sup->data);
-	sup->diverged = sup->start_failed = sup->job.damaged = false;
-	sup->stuck_attempts = 0;
-	sup->caught_up_at = sup->promoted_at = (struct log_position){0};
-	if (check_write_result(sup, pgdata_create_standby_signal(sup->data),
-			       "to its data directory") &&
-	    save_data_state(sup, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) &&
-	    sup->directive.follow)
-		set_stream_source(sup, sup->job.result->address);
-	sup->starts = sup->sync_jobs = (struct retry){0};
-}
-
-static void start_resync(struct supervisor *sup)
-{
-	enum sync_action action = sup->repair;
-	enum pgdata_state state = sup->data->record.state;
-	char kept[PATH_MAX];
-
-	pg_server_stop(&sup->server, false);
-	if (may_overwrite_replica(sup) &&
-	    (is_server_running(sup) || sup->maintenance.flags->hold_wal ||
-	     !ensure_no_unmanaged_server(sup) || !retry_is_due(&sup->jobs)))
-		return;
-	sup->repair = SYNC_UNDECIDED;
-	pgdata_load_state(sup->data);
-	if (!may_overwrite_replica(sup) || sup->data->record.state != state)
-		return;
-	if (action == SYNC_RENAME_AND_BASEBACKUP) {
-		if (!check_write_result(sup, pgdata_rename_aside(sup->data, kept),
-					"next to its data directory")) {
-			schedule_retry(&sup->jobs, sup->files.errmsg);
-			return;
-		}
-		log_warning("the previous data is kept in %s", kept);
-	}
-	sup->data->record.chosen = sup->directive.chosen;
-	if (action == SYNC_ADOPT) {
-		pg_log_action("adopting the existing standby of %s", sup->directive.peer);
-		on_resync_done(sup, JOB_NONE);
-		return;
-	}
-	if (!check_write_result(sup, pgdata_save_state(sup->data, DATA_COPYING),
-				"the state file next to its data directory"))
-		return;
-	if (action == SYNC_BASEBACKUP && sup->job.stuck)
-		pg_log_action("taking a base backup, because the standby cannot replay its WAL");
-	log_notice("%s from %s", action == SYNC_REWIND ? "pg_rewind" : "a new copy",
-		   sup->directive.peer);
-	sup->prepared = false;
-	start_job_if_idle(sup, action == SYNC_REWIND ? JOB_REWIND : JOB_BASEBACKUP);
-}
-
-/*
- * Counts an attempt to stream that has failed. If WAL has arrived that cannot be replayed, the
- * server is restarted, which makes it fetch that WAL again (U37).
- */
-static void count_failed_stream(struct supervisor *sup)
-{
-	const struct pg_probe *probe = &sup->prober.last;
-
-	if (probe->local_lsn != sup->stuck_lsn)
-		sup->stuck_attempts = 0;
-	sup->stuck_lsn = probe->local_lsn;
-	if (probe->received_lsn > probe->local_lsn && !sup->directive.in_maintenance &&
-	    ++sup->stuck_attempts == REPLAY_ATTEMPTS)
-		begin_restart(sup, false, "because the standby cannot replay its WAL");
-}
-
-/*
- * Checks that the standby is still streaming. When the stream ends, the replicas are compared again
- * before it resumes, because the primary may have other data by then.
- */
-static void check_wal_stream(struct supervisor *sup)
-{
-	const struct pg_probe *probe = &sup->prober.last;
-
-	if (!probe->peer_lsn) {
-		sup->no_stream_at = clock_boottime();
-	} else if (ha_time_before(sup->streamed_at, probe->sent_at) &&
-		   ha_time_since(probe->sent_at, sup->no_stream_at) >= STEADY_US) {
-		sup->streamed_at = probe->sent_at;
-		sup->jobs = (struct retry){0};
-		sup->job.starved = false;
-	}
-	if (!sup->directive.follow) {
-		sup->source[0] = '\0';
-		sup->following = sup->diverged = false;
-	}
-	if (!sup->source[0] || !probe->at_end || probe->peer_lsn ||
-	    ha_time_since(probe->sent_at, sup->streamed_at) <
-		    (sup->jobs.since.us ? STREAM_US : SLOW_POLL_US))
-		return;
-	sup->source[0] = '\0';
-	sup->job.starved = ha_time_since(probe->sent_at, sup->streamed_at) >= STREAM_US;
-	if (sup->job.starved)
-		count_failed_stream(sup);
-	schedule_retry(&sup->jobs,
-		       "the standby is not receiving WAL from the primary. See the standby's "
-		       "journal");
-}
-
-static void advance_standby(struct supervisor *sup)
-{
-	const struct pg_probe *probe = &sup->prober.last;
-
-	if (sup->repair) {
-		start_resync(sup);
-		return;
-	}
-	if (sup->job.kind == JOB_REWIND || sup->job.kind == JOB_BASEBACKUP) {
-		if (!sup->directive.peer_is_member)
-			pg_job_cancel(
-				&sup->job); /* the source node has left, so the job may hang */
-		return;
-	}
-	if (probe->sent_at.us && !probe->standby) {
-		log_err("this standby was promoted outside Holdfast; stopping and rebuilding it");
-		(void)save_data_state(sup, DATA_FOREIGN);
-		pg_server_stop(&sup->server, true);
-		return;
-	}
-	if (sup->data->record.state >= DATA_REWOUND)
-		start_server_if_due(sup);
-	/* PostgreSQL accepts connections only after it has reached a consistent state. */
-	if (probe->sent_at.us && !is_data_consistent(sup))
-		(void)save_data_state(sup, DATA_CONSISTENT);
-	check_wal_stream(sup);
-	sup->replicas_equal &= sup->directive.newest_unknown;
-	if (examine_local_wal(sup) || sup->job.kind || sup->source[0] || sup->replicas_equal ||
-	    !retry_is_due(&sup->jobs) || !(sup->directive.follow || sup->directive.newest_unknown))
-		return;
-	if (!is_server_running(sup))
-		pgdata_load_state(sup->data);
-	sup->job.position = sup->position;
-	sup->job.stuck =
-		sup->stuck_attempts >= 2 * REPLAY_ATTEMPTS && probe->local_lsn == sup->stuck_lsn;
-	start_job_if_idle(sup, JOB_COMPARE);
-}
-
-/* ---- primary (U21, U22) ---- */
-
-/*
- * Accepts data of unknown origin as the database. This needs the administrator's confirmation
- * (`force`).
- */
-static void adopt_foreign_data(struct supervisor *sup)
-{
-	if (sup->data->record.state != DATA_FOREIGN || !sup->force ||
-	    !pgdata_major_version(sup->data))
-		reply_to_command(sup, "the replica on this node is not in sync");
-	else if (ensure_no_unmanaged_server(sup) && !save_data_state(sup, DATA_AHEAD))
-		reply_to_command(sup, sup->files.errmsg);
-}
-
-/*
  * Returns the WAL position to report to holdfastd. After a promotion that failed before its new
  * timeline was used, this is the position before the promotion. The higher timeline would otherwise
  * make this replica appear newer than all others (U28).
@@ -691,43 +323,147 @@ static unsigned int get_peers_in_record(const struct postgres_directive *directi
 	return set;
 }
 
-static unsigned int get_member_peers(const struct postgres_directive *directive)
-{
-	unsigned int set = 0;
+/* ---- actions ---- */
 
-	for (unsigned int i = 0; i < directive->n_peers; i++)
-		set |= directive->peers[i].member ? 1U << i : 0;
-	return set;
+/* The server starts as a primary again, instead of as a standby (U56). */
+static enum pg_event start_primary(struct supervisor *sup)
+{
+	if ((sup->data->record.state == DATA_CONSISTENT && !save_data_state(sup, DATA_FORKED)) ||
+	    pgdata_remove_standby_signal(sup->data) < 0)
+		return PG_ON_EXIT;
+	prober_reset(&sup->prober);
+	sup->changed_at = clock_boottime();
+	sup->server.overrides = (struct pg_limits){0};
+	pg_server_start(&sup->server, sup->instance);
+	if (is_server_running(sup))
+		return PG_ON_NOTHING;
+	sup->last_exit = PG_EXIT_UNEXPECTED;
+	return PG_ON_EXIT;
 }
 
-static void advance_promotion(struct supervisor *sup)
+static void describe_exit(const struct supervisor *sup, char ret[static POSTGRES_TEXT_SIZE])
 {
-	const struct pg_probe *probe = &sup->prober.last;
-	bool ahead = sup->data->record.state == DATA_AHEAD;
+	(void)snprintf(ret, POSTGRES_TEXT_SIZE, "PostgreSQL exited. See: journalctl -t holdfast-%s",
+		       sup->instance->name);
+}
 
-	if (!is_data_consistent(sup)) {
-		adopt_foreign_data(sup);
+static void clean_up_after_exit(struct supervisor *sup)
+{
+	bool expected = sup->last_exit != PG_EXIT_UNEXPECTED,
+	     answered = sup->prober.last.sent_at.us;
+	char errmsg[POSTGRES_TEXT_SIZE];
+
+	prober_reset(&sup->prober);
+	sup->position = sup->caught_up_at = (struct log_position){0};
+	sup->certificate_checked &= sup->shutdown_at.us != 0;
+	if (sup->shutdown_at.us)
+		sup->demoted_at = clock_boottime();
+	sup->shutdown_at = HA_TIME_ZERO;
+	sup->start_failed = !expected && !answered;
+	if (expected)
 		return;
-	}
-	start_server_if_due(sup);
-	if (!probe->sent_at.us) {
-		if (sup->prober.refusal[0]) /* the server is ready but rejects connections (U23a) */
-			reply_to_command(sup, sup->prober.refusal);
-		return;
-	}
-	if (sup->role == ROLE_STANDBY) {
-		sup->promoted_at = get_reported_position(sup);
-		if (!save_data_state(sup, ahead ? DATA_AHEAD : DATA_FORKED)) {
-			reply_to_command(sup, sup->files.errmsg);
-			return;
-		}
-		sup->role = ROLE_PROMOTING;
-		start_job_if_idle(sup, JOB_PROMOTE);
-	}
-	if (probe->standby || (sup->has_unlogged && sup->job.kind == JOB_PROMOTE))
-		return;
+	describe_exit(sup, errmsg);
+	schedule_retry(&sup->starts, errmsg);
+	if (sup->data->record.state == DATA_REWOUND && !answered)
+		(void)save_data_state(sup, DATA_COPYING); /* fall back to a base backup */
+}
+
+static void kill_stalled_server(struct supervisor *sup)
+{
+	proc_kill_tree(sup->server.process.pid);
+	sup->server.signal = SIGKILL;
+	sup->killed_for = sup->found_stall;
+	sup->stalled_until =
+		ha_time_add(clock_boottime(), sup->killed_for == STALL_DISK_FULL ? YIELD_US : 0);
+}
+
+static void begin_streaming(struct supervisor *sup)
+{
+	(void)snprintf(sup->source, sizeof sup->source, "%s", sup->job.result->address);
+	sup->streamed_at = clock_boottime();
+	if (sup->has_unlogged)
+		pg_unlogged_discard(sup->instance);
 	sup->has_unlogged = false;
-	sup->role = ROLE_PRIMARY;
+	pg_job_cancel(&sup->sync_job);
+	/* A streaming standby does not read its position, so no success would clear a failure. */
+	sup->sync_jobs = (struct retry){0};
+	sup->position = (struct log_position){0};
+	if (!sup->caught_up_at.timeline)
+		sup->caught_up_at = sup->job.result->position;
+}
+
+/* Returns PG_ON_RESYNC_DONE, unless the result of the resync cannot be recorded. */
+static enum pg_event finish_resync(struct supervisor *sup, enum pgdata_state state)
+{
+	pg_rebuild_finish(sup->data);
+	sup->diverged = sup->start_failed = sup->job.damaged = false;
+	sup->stuck_attempts = 0;
+	sup->caught_up_at = sup->promoted_at = (struct log_position){0};
+	sup->starts = sup->sync_jobs = (struct retry){0};
+	if (check_write_result(sup, pgdata_create_standby_signal(sup->data),
+			       "to its data directory") &&
+	    save_data_state(sup, state))
+		return PG_ON_RESYNC_DONE;
+	return PG_ON_NOTHING;
+}
+
+static enum pg_event begin_resync(struct supervisor *sup)
+{
+	enum sync_action action = sup->comparison;
+	char kept[PATH_MAX];
+
+	if (action == SYNC_RENAME_AND_BASEBACKUP) {
+		if (!check_write_result(sup, pgdata_rename_aside(sup->data, kept),
+					"next to its data directory")) {
+			schedule_retry(&sup->jobs, sup->files.errmsg);
+			return PG_ON_NOTHING;
+		}
+		log_warning("the previous data is kept in %s", kept);
+	}
+	sup->data->record.chosen = sup->directive.chosen;
+	if (action == SYNC_ADOPT) {
+		pg_log_action("adopting the existing standby of %s", sup->directive.peer);
+		return finish_resync(sup, DATA_COPIED);
+	}
+	if (!check_write_result(sup, pgdata_save_state(sup->data, DATA_COPYING),
+				"the state file next to its data directory"))
+		return PG_ON_NOTHING;
+	if (action == SYNC_BASEBACKUP && sup->job.stuck)
+		pg_log_action("taking a base backup, because the standby cannot replay its WAL");
+	log_notice("%s from %s", action == SYNC_REWIND ? "pg_rewind" : "a new copy",
+		   sup->directive.peer);
+	sup->has_admin_files = false;
+	start_job_if_idle(sup, action == SYNC_REWIND ? JOB_REWIND : JOB_BASEBACKUP);
+	return PG_ON_NOTHING;
+}
+
+static void accept_promotion(struct supervisor *sup)
+{
+	if (is_data_consistent(sup) || sup->request.force)
+		pg_job_cancel(&sup->job);
+	sup->jobs = (struct retry){0};
+	sup->starts.at = HA_TIME_ZERO;
+}
+
+static enum pg_event adopt_foreign_data(struct supervisor *sup)
+{
+	if (ensure_no_unmanaged_server(sup) && !save_data_state(sup, DATA_AHEAD))
+		return PG_ON_WRITE_FAILED;
+	return PG_ON_NOTHING;
+}
+
+static enum pg_event begin_promotion(struct supervisor *sup)
+{
+	sup->promoted_at = get_reported_position(sup);
+	if (!save_data_state(sup, sup->data->record.state == DATA_AHEAD ? DATA_AHEAD : DATA_FORKED))
+		return PG_ON_WRITE_FAILED;
+	start_job_if_idle(sup, JOB_PROMOTE);
+	return PG_ON_NOTHING;
+}
+
+static void become_primary(struct supervisor *sup)
+{
+	sup->has_unlogged = false;
 	sup->changed_at = clock_boottime();
 	sup->has_role = false;
 	sup->position = (struct log_position){0};
@@ -739,8 +475,436 @@ static void advance_promotion(struct supervisor *sup)
 	sup->data->record.primary_timeline = sup->timeline = pgdata_newest_timeline(sup->data);
 	sup->data->record.chosen = sup->directive.chosen;
 	primary_init(&sup->primary, sup->directive.n_peers, get_peers_in_record(&sup->directive),
-		     probe->sent_at);
-	reply_to_command(sup, "");
+		     sup->prober.last.sent_at);
+}
+
+/* The primary keeps serving clients while a job prepares its shutdown (U46). */
+static void prepare_shutdown(struct supervisor *sup)
+{
+	sup->shutdown_at = ha_time_add(clock_boottime(), SWITCHOVER_PREPARE_US);
+	pg_job_cancel(&sup->job);
+	sup->certificate_checked = pg_server_ensure_certificate(&sup->server, sup->instance) >= 0;
+	(void)write_server_config(sup);
+	pg_job_start(&sup->job, JOB_PREPARE_SHUTDOWN, sup->instance, &sup->directive,
+		     &sup->prober.last);
+}
+
+/* Returns the event that results from the action, or PG_ON_NOTHING. */
+static enum pg_event perform_action(struct supervisor *sup, enum pg_action action)
+{
+	switch (action) {
+	case PG_DO_NOTHING:
+		break;
+	case PG_DO_STOP:
+	case PG_DO_STOP_NOW:
+		pg_server_stop(&sup->server, action == PG_DO_STOP_NOW);
+		break;
+	case PG_DO_KILL:
+		kill_stalled_server(sup);
+		break;
+	case PG_DO_CLEAN_UP:
+		clean_up_after_exit(sup);
+		break;
+	case PG_DO_CLEAN_UP_PRIMARY:
+		(void)check_write_result(sup, pgdata_create_standby_signal(sup->data),
+					 "to its data directory");
+		clean_up_after_exit(sup);
+		break;
+	case PG_DO_END_STALL:
+		sup->killed_for = STALL_NONE;
+		break;
+	case PG_DO_STREAM:
+		begin_streaming(sup);
+		break;
+	case PG_DO_BEGIN_RESYNC:
+		return begin_resync(sup);
+	case PG_DO_CANCEL_RESYNC:
+		pg_job_cancel(&sup->job);
+		break;
+	case PG_DO_DISOWN_DATA:
+		(void)save_data_state(sup, DATA_FOREIGN);
+		pg_server_stop(&sup->server, true);
+		break;
+	case PG_DO_ACCEPT_PROMOTION:
+		accept_promotion(sup);
+		break;
+	case PG_DO_ADOPT_DATA:
+		return adopt_foreign_data(sup);
+	case PG_DO_PROMOTE:
+		return begin_promotion(sup);
+	case PG_DO_BECOME_PRIMARY:
+		become_primary(sup);
+		break;
+	case PG_DO_START_PRIMARY:
+		return start_primary(sup);
+	case PG_DO_PREPARE_SHUTDOWN:
+		prepare_shutdown(sup);
+		break;
+	case PG_DO_CANCEL_SHUTDOWN:
+		sup->shutdown_at = HA_TIME_ZERO;
+		break;
+	}
+	return PG_ON_NOTHING;
+}
+
+/* ---- facts and events ---- */
+
+/*
+ * Returns whether a standby could take over from this server, if that is the primary. A full disk
+ * needs more certainty, because the primary still serves reads, and a restart in place may fail.
+ */
+static bool is_replaceable(const struct supervisor *sup, bool needs_space)
+{
+	for (unsigned int i = 0; i < sup->directive.n_peers; i++) {
+		const struct postgres_peer *peer = &sup->directive.peers[i];
+
+		if (sup->primary.in_sync & 1U << i && peer->member && !peer->out_of_service &&
+		    (!needs_space || (peer->is_successor && sup->prober.last.standby_lsn[i])))
+			return sup->primary.has_report;
+	}
+	return false;
+}
+
+static enum pg_process get_process_state(const struct supervisor *sup)
+{
+	if (!is_server_running(sup))
+		return PG_PROCESS_NONE;
+	if (!sup->server.signal)
+		return PG_PROCESS_RUNNING;
+	return sup->server.signal == SIGINT ? PG_PROCESS_STOPPING : PG_PROCESS_STOPPING_NOW;
+}
+
+/* This must not access the disk, because it also runs during a stall (U45). */
+static struct pg_facts gather_facts(const struct supervisor *sup)
+{
+	const struct postgres_directive *d = &sup->directive;
+
+	return (struct pg_facts){.request = sup->request,
+				 .process = get_process_state(sup),
+				 .last_exit = sup->last_exit,
+				 .stall = sup->found_stall,
+				 .answers = sup->prober.last.sent_at.us,
+				 .in_recovery = sup->prober.last.standby,
+				 .refuses = sup->prober.refusal[0],
+				 .consistent = is_data_consistent(sup),
+				 .has_position = sup->position.timeline,
+				 .restoring_unlogged =
+					 sup->has_unlogged && sup->job.kind == JOB_PROMOTE,
+				 .preparing = sup->job.kind == JOB_PREPARE_SHUTDOWN &&
+					      ha_time_before(clock_boottime(), sup->shutdown_at),
+				 .same_choice = d->chosen == sup->job.result->chosen,
+				 .follow = d->follow,
+				 .stale = d->stale,
+				 .newest_unknown = d->newest_unknown,
+				 .peer_is_member = d->peer_is_member,
+				 .strict = d->strict,
+				 .in_maintenance = d->in_maintenance,
+				 .replaceable = is_replaceable(sup, false),
+				 .replaceable_if_full = is_replaceable(sup, true)};
+}
+
+static void insert_text(const char *pattern, const char *text, char ret[static SENTENCE_SIZE])
+{
+	const char *mark = strstr(pattern, PG_FSM_TEXT);
+
+	if (mark)
+		(void)snprintf(ret, SENTENCE_SIZE, "%.*s%s%s", (int)(mark - pattern), pattern, text,
+			       mark + strlen(PG_FSM_TEXT));
+	else
+		(void)snprintf(ret, SENTENCE_SIZE, "%s", pattern);
+}
+
+static void log_transition(const struct pg_transition *row, enum pg_state from, const char *text)
+{
+	static const enum log_level levels[] = {[PG_LOG_INFO] = LOG_LEVEL_INFO,
+						[PG_LOG_DEBUG] = LOG_LEVEL_DEBUG,
+						[PG_LOG_ACTION] = LOG_LEVEL_NOTICE,
+						[PG_LOG_ERROR] = LOG_LEVEL_ERR};
+	char sentence[SENTENCE_SIZE];
+
+	insert_text(row->sentence, text, sentence);
+	if (row->to && row->to != from)
+		log_at_level(levels[row->log_as], "%s (%s -> %s)", sentence, pg_state_name(from),
+			     pg_state_name(row->to));
+	else
+		log_at_level(levels[row->log_as], "%s", sentence);
+	if (row->log_as == PG_LOG_ACTION)
+		pg_warning_set(PG_LAST_ACTION, "%s", sentence);
+}
+
+/*
+ * Passes an event to the state machine, and carries out its transition and any that follow from
+ * the action. `text` is the event's text (enum pg_event). Returns false if nothing matched.
+ */
+static bool raise_event(struct supervisor *sup, enum pg_event event, const char *text)
+{
+	bool handled = false;
+
+	while (event) {
+		const struct pg_facts facts = gather_facts(sup);
+		const enum pg_state from = sup->state;
+		const struct pg_transition *row = pg_fsm_handle(&sup->state, event, &facts);
+		char reply[SENTENCE_SIZE];
+
+		if (!row)
+			break;
+		handled = true;
+		log_transition(row, from, text);
+		event = perform_action(sup, row->action);
+		if (row->reply) {
+			insert_text(row->reply, text, reply);
+			reply_to_command(sup, reply);
+		}
+		if (event == PG_ON_WRITE_FAILED)
+			text = sup->files.errmsg;
+	}
+	return handled;
+}
+
+static void raise_restart_event(struct supervisor *sup, enum pg_event event)
+{
+	char pid[16];
+
+	(void)snprintf(pid, sizeof pid, "%d", (int)sup->server.process.pid);
+	raise_event(sup, event, pid);
+}
+
+/* ---- observing the server ---- */
+
+static enum pg_exit classify_exit(struct supervisor *sup)
+{
+	if (sup->server.signal == SIGINT && proc_succeeded(&sup->server.process.result) &&
+	    !pgdata_is_replaced(sup->data))
+		return PG_EXIT_CLEAN;
+	/*
+	 * A standby exits if a limit such as max_connections is lower than the primary's. That is
+	 * not a failure, because the next start raises the limit (U55).
+	 */
+	if (sup->server.signal ||
+	    (pg_state_is_standby(sup->state) &&
+	     pg_limits_update_overrides(&sup->server.overrides, sup->instance)))
+		return PG_EXIT_EXPECTED;
+	return PG_EXIT_UNEXPECTED;
+}
+
+static void on_server_exit(struct supervisor *sup)
+{
+	char errmsg[POSTGRES_TEXT_SIZE];
+
+	kill_remaining_children(sup);
+	sup->last_exit = classify_exit(sup);
+	describe_exit(sup, errmsg);
+	raise_event(sup, PG_ON_EXIT, errmsg);
+}
+
+static void poll_server(struct supervisor *sup)
+{
+	const struct pg_probe *probe = &sup->prober.last;
+	ha_time now = clock_boottime();
+	bool poll_fast =
+		sup->request.kind || ha_time_since(now, sup->changed_at) < FAST_POLL_WINDOW_US;
+
+	if (pg_server_poll_exit(&sup->server))
+		on_server_exit(sup);
+	if (get_process_state(sup) != PG_PROCESS_RUNNING)
+		return;
+	if (!probe->sent_at.us &&
+	    (sup->prober.refusal[0] || ha_time_since(now, sup->changed_at) >= HUNG_SERVER_US))
+		raise_event(sup, PG_ON_NO_CONNECTION, "");
+	if (atomic_exchange(&sup->maintenance.flags->limit_too_low, false) && probe->paused)
+		raise_restart_event(sup, PG_ON_LIMIT_RAISED);
+	if (pgdata_is_replaced(sup->data)) {
+		pgdata_load_state(sup->data);
+		raise_event(sup, PG_ON_DATA_REPLACED, "");
+		return;
+	}
+	prober_advance(&sup->prober, sup->instance, &sup->directive,
+		       poll_fast ? FAST_POLL_US : SLOW_POLL_US);
+	if (!probe->sent_at.us)
+		return;
+	sup->start_failed = sup->job.damaged = false;
+	sup->check_wal_at = HA_TIME_ZERO;
+	if (ha_time_since(now, sup->changed_at) >= REPORT_AFTER_US)
+		sup->starts = (struct retry){0};
+	if (ha_time_since(now, sup->prober.pending_since) >= HUNG_SERVER_US)
+		raise_event(sup, PG_ON_HUNG, "");
+}
+
+/* ---- standby (U23 to U25) ---- */
+
+static void on_position_read(struct supervisor *sup)
+{
+	const struct pg_job_result *result = sup->sync_job.result;
+
+	sup->position = result->position;
+	sup->verified = result->complete && sup->caught_up_at.timeline &&
+			!log_position_before(sup->position, sup->caught_up_at);
+}
+
+/*
+ * Examines the WAL of a standby that follows no primary: finds where it ends (U28) or, if the
+ * server does not come up, whether it is damaged (U32). Returns true while the caller must wait for
+ * the result before comparing the replica with the primary.
+ */
+static bool examine_local_wal(struct supervisor *sup)
+{
+	if (!is_data_consistent(sup) || sup->position.timeline || sup->job.damaged)
+		return false;
+	if (sup->prober.last.sent_at.us) {
+		if (sup->sync_job.kind == JOB_CHECK_WAL)
+			pg_job_cancel(&sup->sync_job);
+		(void)check_write_result(sup,
+					 pg_server_clean_auto_conf(&sup->server, sup->instance),
+					 "postgresql.auto.conf");
+		if (write_server_config(sup))
+			start_sync_job_if_idle(sup, JOB_READ_POSITION);
+	} else if (sup->check_wal_at.us && ha_time_reached(sup->check_wal_at, clock_boottime())) {
+		start_sync_job_if_idle(sup, JOB_CHECK_WAL);
+	}
+	return is_server_running(sup);
+}
+
+static void on_compare_done(struct supervisor *sup)
+{
+	enum sync_action action = sup->job.result->action;
+
+	/*
+	 * Do not stream until the local server answers. The server may be failing to start because
+	 * its WAL is damaged (U32).
+	 */
+	if (action == SYNC_STREAM && is_data_consistent(sup) && !sup->prober.last.sent_at.us)
+		action = SYNC_UNDECIDED;
+	sup->comparison = action;
+	sup->diverged = action > SYNC_STREAM;
+	if (action == SYNC_EQUAL)
+		raise_event(sup, PG_ON_FOUND_EQUAL, "");
+	else if (action == SYNC_STREAM)
+		raise_event(sup, PG_ON_FOUND_BEHIND, "");
+	else if (sup->diverged && raise_event(sup, PG_ON_FOUND_DIVERGED, ""))
+		return; /* A delay before the next job would hold up the resync. */
+	schedule_retry(&sup->jobs, action == SYNC_STREAM ? sup->jobs.errmsg : "");
+}
+
+static void await_resync(struct supervisor *sup)
+{
+	const struct pg_facts facts = gather_facts(sup);
+	enum pgdata_state state = sup->data->record.state;
+
+	raise_event(sup, PG_ON_STEP, "");
+	if (pg_fsm_may_overwrite(&facts) &&
+	    (is_server_running(sup) || sup->maintenance.flags->hold_wal ||
+	     !ensure_no_unmanaged_server(sup) || !retry_is_due(&sup->jobs)))
+		return;
+	pgdata_load_state(sup->data);
+	raise_event(sup, sup->data->record.state == state ? PG_ON_RESYNC_DUE : PG_ON_DATA_CHANGED,
+		    "");
+}
+
+/*
+ * Counts an attempt to stream that has failed. If WAL has arrived that cannot be replayed, the
+ * server is restarted, which makes it fetch that WAL again (U37).
+ */
+static void count_failed_stream(struct supervisor *sup)
+{
+	const struct pg_probe *probe = &sup->prober.last;
+
+	if (probe->local_lsn != sup->stuck_lsn)
+		sup->stuck_attempts = 0;
+	sup->stuck_lsn = probe->local_lsn;
+	if (probe->received_lsn > probe->local_lsn && !sup->directive.in_maintenance &&
+	    ++sup->stuck_attempts == REPLAY_ATTEMPTS)
+		raise_restart_event(sup, PG_ON_REPLAY_STUCK);
+}
+
+/*
+ * Checks that the standby is still streaming. When the stream ends, the replicas are compared again
+ * before it resumes, because the primary may have other data by then.
+ */
+static void check_wal_stream(struct supervisor *sup)
+{
+	const struct pg_probe *probe = &sup->prober.last;
+
+	if (!probe->peer_lsn) {
+		sup->no_stream_at = clock_boottime();
+	} else if (ha_time_before(sup->streamed_at, probe->sent_at) &&
+		   ha_time_since(probe->sent_at, sup->no_stream_at) >= STEADY_US) {
+		sup->streamed_at = probe->sent_at;
+		sup->jobs = (struct retry){0};
+		sup->job.starved = false;
+	}
+	if (!sup->directive.follow) {
+		sup->diverged = false;
+		raise_event(sup, PG_ON_PRIMARY_CHANGED, "");
+	}
+	if (sup->state != PG_STATE_STREAMING || !probe->at_end || probe->peer_lsn ||
+	    ha_time_since(probe->sent_at, sup->streamed_at) <
+		    (sup->jobs.since.us ? STREAM_US : SLOW_POLL_US))
+		return;
+	raise_event(sup, PG_ON_STREAM_ENDED, "");
+	sup->job.starved = ha_time_since(probe->sent_at, sup->streamed_at) >= STREAM_US;
+	if (sup->job.starved)
+		count_failed_stream(sup);
+	schedule_retry(&sup->jobs,
+		       "the standby is not receiving WAL from the primary. See the standby's "
+		       "journal");
+}
+
+static void compare_if_due(struct supervisor *sup)
+{
+	if (sup->job.kind || !retry_is_due(&sup->jobs) ||
+	    !(sup->directive.follow || sup->directive.newest_unknown))
+		return;
+	if (!is_server_running(sup))
+		pgdata_load_state(sup->data);
+	sup->job.position = sup->position;
+	sup->job.stuck = sup->stuck_attempts >= 2 * REPLAY_ATTEMPTS &&
+			 sup->prober.last.local_lsn == sup->stuck_lsn;
+	start_job_if_idle(sup, JOB_COMPARE);
+}
+
+static void advance_standby(struct supervisor *sup)
+{
+	if (raise_event(sup, PG_ON_STEP, ""))
+		return;
+	if (sup->data->record.state >= DATA_REWOUND)
+		start_server_if_due(sup);
+	/* PostgreSQL accepts connections only after it has reached a consistent state. */
+	if (sup->prober.last.sent_at.us && !is_data_consistent(sup))
+		(void)save_data_state(sup, DATA_CONSISTENT);
+	check_wal_stream(sup);
+	if (!sup->directive.newest_unknown)
+		raise_event(sup, PG_ON_NEWEST_KNOWN, "");
+	if ((sup->state == PG_STATE_DETACHED || sup->state == PG_STATE_EQUAL) &&
+	    examine_local_wal(sup))
+		return;
+	if (sup->state == PG_STATE_DETACHED || sup->state == PG_STATE_RECONNECTING)
+		compare_if_due(sup);
+}
+
+/* ---- primary (U21, U22) ---- */
+
+static unsigned int get_member_peers(const struct postgres_directive *directive)
+{
+	unsigned int set = 0;
+
+	for (unsigned int i = 0; i < directive->n_peers; i++)
+		set |= directive->peers[i].member ? 1U << i : 0;
+	return set;
+}
+
+static void await_promotion(struct supervisor *sup)
+{
+	if (!is_data_consistent(sup)) {
+		bool foreign =
+			sup->data->record.state == DATA_FOREIGN && pgdata_major_version(sup->data);
+
+		raise_event(sup, foreign ? PG_ON_DATA_FOREIGN : PG_ON_DATA_UNUSABLE, "");
+		return;
+	}
+	start_server_if_due(sup);
+	raise_event(sup, PG_ON_STEP, sup->prober.refusal);
+	if (sup->state == PG_STATE_PROMOTING) /* The server may have left recovery already. */
+		raise_event(sup, PG_ON_STEP, sup->prober.refusal);
 }
 
 static void update_commit_rule(struct supervisor *sup)
@@ -790,7 +954,7 @@ static void advance_primary(struct supervisor *sup)
 		sup->promoted_at = (struct log_position){0}; /* The new timeline is in use (U28). */
 	if (!is_commit_rule_loaded(sup) &&
 	    ha_time_since(clock_boottime(), sup->changed_at) >= REPORT_AFTER_US) {
-		sup->prepared = false; /* ALTER SYSTEM may have overridden our setting */
+		sup->has_admin_files = false; /* ALTER SYSTEM may have overridden our setting */
 		sup->changed_at = clock_boottime();
 	}
 	if (check_write_result(sup, pgdata_create_standby_signal(sup->data),
@@ -826,14 +990,16 @@ static void on_job_ended(struct supervisor *sup, enum pg_job_kind kind, bool ok)
 	if (!ok) {
 		schedule_retry(&sup->jobs, sup->job.result->errmsg);
 		sup->failed_job = kind;
-		if (kind == JOB_PROMOTE && sup->role == ROLE_PROMOTING)
-			reply_to_command(sup, sup->job.result->errmsg);
+		if (kind == JOB_PROMOTE)
+			raise_event(sup, PG_ON_PROMOTION_FAILED, sup->job.result->errmsg);
 		return;
 	}
 	if (kind == JOB_COMPARE)
 		on_compare_done(sup);
 	else if (kind == JOB_REWIND || kind == JOB_BASEBACKUP)
-		on_resync_done(sup, kind);
+		raise_event(sup,
+			    finish_resync(sup, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED),
+			    "");
 	else
 		sup->jobs = (struct retry){0};
 	sup->has_role |= kind == JOB_CREATE_ROLE;
@@ -863,109 +1029,80 @@ static void poll_sync_job(struct supervisor *sup)
 		primary_set_sync_confirmed(&sup->primary, clock_boottime());
 }
 
-/* Returns true while the primary keeps serving clients, to prepare a planned shutdown (U46). */
-static bool prepare_shutdown(struct supervisor *sup)
+/* One command can take several transitions, for example from a promotion to a stop. */
+static void poll_request(struct supervisor *sup)
 {
-	if (sup->role != ROLE_PRIMARY || sup->urgent || sup->server.signal)
-		return false;
-	if (!sup->shutdown_at.us) {
-		sup->shutdown_at = ha_time_add(clock_boottime(), SWITCHOVER_PREPARE_US);
-		pg_job_cancel(&sup->job);
-		sup->certificate_checked =
-			pg_server_ensure_certificate(&sup->server, sup->instance) >= 0;
-		(void)write_server_config(sup);
-		pg_job_start(&sup->job, JOB_PREPARE_SHUTDOWN, sup->instance, &sup->directive,
-			     &sup->prober.last);
-	}
-	return sup->job.kind == JOB_PREPARE_SHUTDOWN &&
-	       ha_time_before(clock_boottime(), sup->shutdown_at);
+	enum pg_state before;
+
+	do {
+		before = sup->state;
+		raise_event(sup, PG_ON_POLL, pg_stall_describe(sup->killed_for));
+	} while (sup->state != before);
 }
 
 /*
- * Takes the next step of a demotion or stop. While a primary shuts down, it keeps reporting the
- * last known state of its standbys, which remains valid.
- */
-static void advance_demote_or_stop(struct supervisor *sup)
-{
-	bool stays = sup->command == COMMAND_DEMOTE && sup->role == ROLE_STANDBY;
-
-	if (!stays && !prepare_shutdown(sup))
-		pg_server_stop(&sup->server, sup->urgent || sup->role == ROLE_PROMOTING);
-	if (!stays && is_server_running(sup))
-		return;
-	sup->exiting |= sup->command == COMMAND_STOP;
-	reply_to_command(sup, "");
-}
-
-/*
- * Returns whether this server is the primary, and a standby could take over from it. A full disk
- * needs more certainty, because the primary still serves reads, and a restart in place may fail.
- */
-static bool is_replaceable(const struct supervisor *sup, bool needs_space)
-{
-	for (unsigned int i = 0; i < sup->directive.n_peers; i++) {
-		const struct postgres_peer *peer = &sup->directive.peers[i];
-
-		if (sup->primary.in_sync & 1U << i && peer->member && !peer->out_of_service &&
-		    (!needs_space || (peer->is_successor && sup->prober.last.standby_lsn[i])))
-			return sup->role == ROLE_PRIMARY && sup->primary.has_report;
-	}
-	return false;
-}
-
-/*
- * Returns whether a restart or a failover would end the stall. In strict mode, a primary without a
- * standby might not be promoted again (U33).
- */
-static bool should_kill_server(const struct supervisor *sup, enum pg_stall_kind kind)
-{
-	bool must_stop = sup->command == COMMAND_DEMOTE || sup->command == COMMAND_STOP;
-
-	if (!kind || !is_server_running(sup) || (sup->directive.in_maintenance && !must_stop))
-		return false;
-	if (sup->role != ROLE_PRIMARY)
-		return kind == STALL_CONNECTIONS || kind == STALL_SUSPENDED;
-	return is_replaceable(sup, kind == STALL_DISK_FULL) ||
-	       (kind == STALL_SUSPENDED && !sup->directive.strict);
-}
-
-/*
- * Kills a stalled server if that helps (U45). Returns true if the caller must skip this iteration,
- * because accessing the disk could block the supervisor too.
- *
- * A demotion succeeds without waiting for the killed processes to exit. They may be stuck in disk
- * I/O, but after SIGKILL they run no more code.
+ * Looks for a stall (U45). Returns true if the caller must skip this iteration, because accessing
+ * the disk could block the supervisor too.
  */
 static bool handle_stall(struct supervisor *sup)
 {
-	enum pg_stall_kind kind =
-		pg_stall_check(&sup->stall, sup->server.process.pid, &sup->prober.last,
-			       sup->directive.timeout_ms * USEC_PER_MSEC);
-
+	sup->found_stall = pg_stall_check(&sup->stall, sup->server.process.pid, &sup->prober.last,
+					  sup->directive.timeout_ms * USEC_PER_MSEC);
 	if (!sup->stall.waited_us && ha_time_reached(sup->stalled_until, clock_boottime()))
-		sup->stalled = STALL_NONE;
-	if (!sup->stalled && should_kill_server(sup, kind)) {
-		pg_log_action("killed the %s, because %s",
-			      sup->role == ROLE_PRIMARY ? "primary" : "standby",
-			      pg_stall_describe(kind));
-		proc_kill_tree(sup->server.process.pid);
-		sup->server.signal = SIGKILL;
-		sup->stalled = kind;
-		sup->stalled_until =
-			ha_time_add(clock_boottime(), kind == STALL_DISK_FULL ? YIELD_US : 0);
-	}
-	if (!sup->stalled)
-		return is_replaceable(sup, false) && sup->server.signal &&
-		       sup->stall.waited_us >= USEC_PER_SEC;
-	if (sup->command == COMMAND_DEMOTE || sup->command == COMMAND_STOP)
-		sup->role = ROLE_STANDBY;
-	sup->exiting |= sup->command == COMMAND_STOP;
-	reply_to_command(sup,
-			 sup->command == COMMAND_PROMOTE ? pg_stall_describe(sup->stalled) : "");
+		raise_event(sup, PG_ON_STALL_ENDED, "");
+	if (sup->found_stall)
+		raise_event(sup, PG_ON_STALL, pg_stall_describe(sup->found_stall));
+	if (!pg_state_is_killed(sup->state))
+		return pg_state_is_primary(sup->state) && is_replaceable(sup, false) &&
+		       sup->server.signal && sup->stall.waited_us >= USEC_PER_SEC;
+	poll_request(sup);
 	return true;
 }
 
-static void advance_state_machine(struct supervisor *sup)
+static bool is_resync_running(const struct supervisor *sup)
+{
+	return sup->job.kind == JOB_REWIND || sup->job.kind == JOB_BASEBACKUP;
+}
+
+/* Does the recurring work of the present state. */
+static void advance_state(struct supervisor *sup)
+{
+	switch (sup->state) {
+	case PG_STATE_DETACHED:
+	case PG_STATE_EQUAL:
+	case PG_STATE_STREAMING:
+	case PG_STATE_RECONNECTING:
+		advance_standby(sup);
+		break;
+	case PG_STATE_AWAITING_RESYNC:
+		await_resync(sup);
+		break;
+	case PG_STATE_AWAITING_PROMOTION:
+		await_promotion(sup);
+		break;
+	case PG_STATE_PRIMARY:
+	case PG_STATE_PREPARING_SHUTDOWN:
+		advance_primary(sup);
+		break;
+	case PG_STATE_RESYNCING:
+	case PG_STATE_PROMOTING:
+		raise_event(sup, PG_ON_STEP, sup->prober.refusal);
+		break;
+	/* These wait for the exit of the server, or for the end of its stall. */
+	case PG_STATE_ABORTING:
+	case PG_STATE_RESTARTING:
+	case PG_STATE_SHUTTING_DOWN:
+	case PG_STATE_KILLED_STANDBY:
+	case PG_STATE_KILLED_PROMOTING:
+	case PG_STATE_KILLED_PRIMARY:
+	case PG_STATE_EXITED:
+	case PG_STATE_UNCHANGED:
+	case PG_STATE_COUNT_:
+		break;
+	}
+}
+
+static void run_iteration(struct supervisor *sup)
 {
 	enum pg_job_kind ended;
 	bool ok = false;
@@ -979,22 +1116,17 @@ static void advance_state_machine(struct supervisor *sup)
 	ended = pg_job_poll(&sup->job, &ok);
 	if (ended)
 		on_job_ended(sup, ended, ok);
-	if (sup->command == COMMAND_DEMOTE || sup->command == COMMAND_STOP)
-		advance_demote_or_stop(sup);
-	if (sup->exiting || !sup->has_directive || (is_server_running(sup) && sup->server.signal))
+	if (!is_resync_running(sup))
+		raise_event(sup, PG_ON_NO_RESYNC, "");
+	poll_request(sup);
+	if (sup->state == PG_STATE_EXITED || !sup->has_directive ||
+	    get_process_state(sup) >= PG_PROCESS_STOPPING)
 		return;
-	if (sup->role == ROLE_PRIMARY)
-		advance_primary(sup);
-	else if (sup->command == COMMAND_PROMOTE)
-		advance_promotion(sup);
-	else if (sup->role == ROLE_PROMOTING) /* the promotion was cancelled */
-		pg_server_stop(&sup->server, true);
-	else
-		advance_standby(sup);
+	advance_state(sup);
 	if (is_server_running(sup))
 		(void)write_server_config(sup);
 	pg_maintenance_update(&sup->maintenance, sup->instance, &sup->directive,
-			      sup->role == ROLE_PRIMARY);
+			      pg_state_is_primary(sup->state));
 	if (is_server_running(sup))
 		pg_stall_start(&sup->stall, sup->instance);
 }
@@ -1007,9 +1139,9 @@ static uint8_t get_replica_state(const struct supervisor *sup)
 		return pgdata_major_version(sup->data) ? REPLICA_OUTDATED : REPLICA_NONE;
 	if (!is_data_consistent(sup))
 		return REPLICA_PARTIAL;
-	if (sup->stalled && sup->role == ROLE_STANDBY)
+	if (sup->killed_for && pg_state_is_standby(sup->state))
 		return REPLICA_FAILED;
-	if (sup->role != ROLE_STANDBY || sup->position.timeline)
+	if (!pg_state_is_standby(sup->state) || sup->position.timeline)
 		return REPLICA_CONSISTENT;
 	/*
 	 * Report a failure if this replica cannot determine its position, so that the other
@@ -1054,9 +1186,9 @@ static void report_in_sync_replicas(const struct supervisor *sup, struct postgre
 	enum pgdata_state state = sup->data->record.state;
 	size_t n;
 
-	if (sup->role != ROLE_PRIMARY && sup->replicas_equal && !sup->command)
+	if (sup->state == PG_STATE_EQUAL && !sup->request.kind)
 		memcpy(r->in_sync, sup->directive.peer, NAME_SIZE);
-	if (sup->role != ROLE_PRIMARY || !p->has_report || !is_data_consistent(sup) ||
+	if (!pg_state_is_primary(sup->state) || !p->has_report || !is_data_consistent(sup) ||
 	    (p->in_sync && state != DATA_CONSISTENT))
 		return;
 	n = (size_t)snprintf(r->in_sync, sizeof r->in_sync, "%s", sup->instance->node);
@@ -1075,7 +1207,7 @@ static struct database_observed describe_replica(const struct supervisor *sup)
 
 	return (struct database_observed){.position = get_reported_position(sup),
 					  .verified = sup->position.timeline && sup->verified,
-					  .primary = sup->role == ROLE_PRIMARY,
+					  .primary = pg_state_is_primary(sup->state),
 					  .diverged = sup->diverged,
 					  .has_slots = sup->maintenance.flags->has_slots,
 					  .has_space = sup->stall.has_space,
@@ -1087,7 +1219,8 @@ static void send_report_if_changed(struct supervisor *sup)
 {
 	const struct pg_probe *probe = &sup->prober.last;
 	const struct postgres_report *last = &sup->report;
-	bool promoted = sup->role == ROLE_PRIMARY, ahead = sup->data->record.state == DATA_AHEAD;
+	bool promoted = pg_state_is_primary(sup->state),
+	     ahead = sup->data->record.state == DATA_AHEAD;
 	uint64_t first = promoted ? probe->local_lsn : probe->peer_lsn,
 		 second = !promoted		? probe->local_lsn
 			  : probe->replayed_lsn ? probe->replayed_lsn
@@ -1098,7 +1231,7 @@ static void send_report_if_changed(struct supervisor *sup)
 				    .database = describe_replica(sup),
 				    .frozen = promoted && primary_is_frozen(&sup->primary),
 				    .ahead = ahead,
-				    .stalled = promoted && sup->stalled,
+				    .stalled = sup->state == PG_STATE_KILLED_PRIMARY,
 				    .behind_bytes = !probe->peer_lsn ? -1
 						    : first > second ? (int64_t)(first - second)
 								     : 0};
@@ -1135,12 +1268,12 @@ static void apply_peer_list(struct supervisor *sup, const struct postgres_direct
 		changed |= strcmp(last->peers[i].name, d->peers[i].name) != 0;
 		if (memcmp(last->peers[i].addresses, d->peers[i].addresses,
 			   sizeof d->peers[i].addresses) != 0)
-			sup->prepared = false;
+			sup->has_admin_files = false;
 	}
 	if (!changed)
 		return;
 	pgdata_set_peer(sup->data, d->n_peers == 1 ? d->peers[0].name : NULL);
-	if (sup->role == ROLE_STANDBY)
+	if (pg_state_is_standby(sup->state))
 		return;
 	/* Discard the last probe, because its positions are indexed by the old peer list. */
 	prober_reset(&sup->prober);
@@ -1155,11 +1288,8 @@ static void apply_peer_list(struct supervisor *sup, const struct postgres_direct
  */
 static void forget_primary(struct supervisor *sup, bool other_node)
 {
-	sup->source[0] = '\0';
-	sup->following = false;
-	sup->repair = SYNC_UNDECIDED;
-	if (sup->job.kind == JOB_COMPARE ||
-	    (other_node && (sup->job.kind == JOB_REWIND || sup->job.kind == JOB_BASEBACKUP)))
+	raise_event(sup, PG_ON_PRIMARY_CHANGED, "");
+	if (sup->job.kind == JOB_COMPARE || (other_node && is_resync_running(sup)))
 		pg_job_cancel(&sup->job);
 }
 
@@ -1181,7 +1311,7 @@ static void apply_directive(struct supervisor *sup, const struct postgres_direct
 		sup->has_role = false;
 	if (memcmp(last.local_addresses, directive->local_addresses, sizeof last.local_addresses) !=
 	    0)
-		sup->prepared = false;
+		sup->has_admin_files = false;
 	if (peer_changed || (last.follow && !directive->follow) ||
 	    (directive->chosen && directive->chosen != last.chosen))
 		forget_primary(sup, peer_changed);
@@ -1200,7 +1330,7 @@ static void apply_directive(struct supervisor *sup, const struct postgres_direct
  */
 static void apply_recorded_report(struct supervisor *sup)
 {
-	if (sup->role == ROLE_PRIMARY && !sup->server.signal && sup->directive.recorded &&
+	if (pg_state_is_primary(sup->state) && !sup->server.signal && sup->directive.recorded &&
 	    sup->directive.change == sup->report.change && sup->report.in_sync[0] &&
 	    sup->primary.has_report && (sup->primary.in_sync || save_data_state(sup, DATA_AHEAD))) {
 		primary_set_recorded(&sup->primary);
@@ -1214,30 +1344,13 @@ static void accept_command(struct supervisor *sup, int client, const json_t *jso
 
 	reply_to_command(sup, "superseded by another command");
 	sup->command_client = client;
-	sup->command = strcmp(name, "promote") == 0  ? COMMAND_PROMOTE
-		       : strcmp(name, "demote") == 0 ? COMMAND_DEMOTE
-						     : COMMAND_STOP;
-	sup->force = json_is_true(json_object_get(json, "force"));
-	sup->urgent = json_is_true(json_object_get(json, "urgent"));
-	if (sup->command != COMMAND_PROMOTE)
-		return;
-	if (sup->role == ROLE_PRIMARY) {
-		sup->shutdown_at = HA_TIME_ZERO;
-		reply_to_command(sup, sup->server.signal ? "PostgreSQL is shutting down" : "");
-		return;
-	}
-	if (!sup->force && !sup->position.timeline) {
-		reply_to_command(sup,
-				 "PostgreSQL has restarted since the WAL positions were compared");
-		return;
-	}
-	if (is_data_consistent(sup) || sup->force)
-		pg_job_cancel(&sup->job);
-	sup->repair = SYNC_UNDECIDED;
-	sup->source[0] = '\0';
-	sup->replicas_equal = false;
-	sup->jobs = (struct retry){0};
-	sup->starts.at = HA_TIME_ZERO;
+	sup->request = (struct pg_request){.kind = strcmp(name, "promote") == 0 ? PG_REQUEST_PROMOTE
+						   : strcmp(name, "demote") == 0 ? PG_REQUEST_DEMOTE
+										 : PG_REQUEST_STOP,
+					   .force = json_is_true(json_object_get(json, "force")),
+					   .urgent = json_is_true(json_object_get(json, "urgent"))};
+	if (sup->request.kind == PG_REQUEST_PROMOTE)
+		raise_event(sup, PG_ON_PROMOTE, "");
 }
 
 /*
@@ -1251,11 +1364,12 @@ static void drop_client(struct supervisor *sup, int client)
 		sup->daemon_client = -1;
 		sup->directive.stale = sup->directive.newest_unknown = sup->directive.recorded =
 			false;
-		sup->directive.follow &= sup->source[0] != '\0';
+		sup->directive.follow &= sup->state == PG_STATE_STREAMING;
 	}
 	if (client == sup->command_client) {
 		sup->command_client = -1;
-		sup->command = sup->command == COMMAND_PROMOTE ? COMMAND_NONE : sup->command;
+		if (sup->request.kind == PG_REQUEST_PROMOTE)
+			sup->request = (struct pg_request){0};
 	}
 }
 
@@ -1269,8 +1383,9 @@ static void read_client_messages(struct supervisor *sup, int client)
 		const char *restart = json_string_value(json_object_get(json, "restart"));
 
 		if (restart) {
-			begin_restart(sup, strcmp(restart, "primary") == 0,
-				      "to apply new settings");
+			raise_restart_event(sup, strcmp(restart, "primary") == 0
+							 ? PG_ON_RESTART_PRIMARY
+							 : PG_ON_RESTART_STANDBY);
 		} else if (json_is_string(json_object_get(json, "order"))) {
 			accept_command(sup, client, json);
 		} else if (postgres_directive_from_json(json, &directive) >= 0) {
@@ -1286,9 +1401,10 @@ static void read_client_messages(struct supervisor *sup, int client)
 
 static void wait_and_serve_clients(struct supervisor *sup)
 {
-	bool busy = sup->command || sup->repair ||
+	bool busy = sup->request.kind || sup->state == PG_STATE_AWAITING_RESYNC ||
 		    ha_time_since(clock_boottime(), sup->changed_at) < FAST_POLL_WINDOW_US;
-	bool stalled = sup->stalled || (sup->server.signal && sup->stall.waited_us >= USEC_PER_SEC);
+	bool stalled = pg_state_is_killed(sup->state) ||
+		       (sup->server.signal && sup->stall.waited_us >= USEC_PER_SEC);
 	struct pollfd fds[CLIENTS_MAX + 6] = {
 		[CLIENTS_MAX] = {.fd = sup->listener, .events = POLLIN},
 		{.fd = is_server_running(sup) ? sup->server.process.pidfd : -1, .events = POLLIN},
@@ -1319,7 +1435,8 @@ static void wait_and_serve_clients(struct supervisor *sup)
 
 int pg_supervisor_main(struct pg_instance *instance, int listener)
 {
-	struct supervisor sup = {.instance = instance,
+	struct supervisor sup = {.state = PG_STATE_DETACHED,
+				 .instance = instance,
 				 .data = &instance->data,
 				 .listener = listener,
 				 .clients = {-1, -1, -1, -1},
@@ -1337,10 +1454,10 @@ int pg_supervisor_main(struct pg_instance *instance, int listener)
 		return EXIT_FAILURE;
 	prober_reset(&sup.prober);
 	pgdata_load_state(sup.data);
-	while (!sup.exiting) {
+	while (sup.state != PG_STATE_EXITED) {
 		wait_and_serve_clients(&sup);
 		apply_recorded_report(&sup);
-		advance_state_machine(&sup);
+		run_iteration(&sup);
 		if (sup.has_directive)
 			send_report_if_changed(&sup);
 	}
