@@ -24,9 +24,10 @@ static const struct {
 	[PG_STATE_PREPARING_SHUTDOWN] = {"preparing-shutdown",
 					 "the primary still serves clients (U46)"},
 	[PG_STATE_SHUTTING_DOWN] = {"shutting-down", "the primary is stopping"},
-	[PG_STATE_KILLED_STANDBY] = {"killed-standby", "a standby's stall has not ended (U45)"},
-	[PG_STATE_KILLED_PROMOTING] = {"killed-promoting", "the same during a promotion"},
-	[PG_STATE_KILLED_PRIMARY] = {"killed-primary", "the same for the primary"},
+	[PG_STATE_KILLED_STANDBY] = {"killed-standby", "a standby was killed for a stall (U45)"},
+	[PG_STATE_KILLED_PROMOTING] = {"killed-promoting",
+				       "a server was killed for a stall during its promotion"},
+	[PG_STATE_KILLED_PRIMARY] = {"killed-primary", "the primary was killed for a stall"},
 	[PG_STATE_EXITED] = {"exited", "the supervisor exits"},
 };
 
