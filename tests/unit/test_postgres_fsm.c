@@ -426,6 +426,23 @@ TEST(cancelled_promotion_stops_the_server)
 	expect(&m, PG_ON_STEP, PG_STATE_ABORTING, PG_DO_STOP_NOW);
 }
 
+TEST(interrupted_promotion_job_fails_only_the_promotion)
+{
+	struct model m = make_promoting();
+
+	raise_event(&m, PG_ON_PROMOTION_FAILED);
+	assert_string_equal(m.reply, PG_FSM_TEXT);
+
+	m = make_promoting();
+	send_request(&m, (struct pg_request){.kind = PG_REQUEST_STOP});
+	expect(&m, PG_ON_POLL, PG_STATE_ABORTING, PG_DO_STOP_NOW);
+	raise_event(&m, PG_ON_PROMOTION_FAILED);
+	assert_null(m.reply);
+	exit_server(&m, PG_EXIT_EXPECTED);
+	expect(&m, PG_ON_POLL, PG_STATE_EXITED, PG_DO_NOTHING);
+	assert_string_equal(m.reply, "");
+}
+
 TEST(primary_restarts_in_place_only_after_a_clean_shutdown)
 {
 	struct model m = make_primary();

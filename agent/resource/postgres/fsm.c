@@ -282,7 +282,8 @@ static const struct pg_transition transitions[] = {
 	{.from = IN(PROMOTING), .on = PG_ON_STEP, .when = PROMOTE | REFUSES, .unless = ANSWERS,
 	 .reply = TEXT,
 	 .sentence = "the promotion has failed, because the server rejects connections"},
-	{.from = ANY_PROMOTING, .on = PG_ON_PROMOTION_FAILED,
+	/* A demotion or stop must not fail because its shutdown has interrupted the job. */
+	{.from = ANY_PROMOTING, .on = PG_ON_PROMOTION_FAILED, .when = PROMOTE,
 	 .reply = TEXT,
 	 .sentence = "the promotion has failed"},
 	{.from = IN(PROMOTING), .on = PG_ON_STEP, .unless = PROMOTE,
