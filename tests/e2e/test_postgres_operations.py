@@ -161,6 +161,14 @@ def test_postgres_point_in_time_restore(use_cluster):
     report(f'{len(expected)} rows restored across two changes of the primary')
 
 
+def suspend_maintenance(c, node):
+    """Suspends a standby's maintenance process, once it has stored the primary's backlog."""
+    name = 'holdfast-pg-maintenance'[:15]  # The kernel truncates the name of a process.
+    c.wait('the backlog to be stored', lambda: os.path.exists(f'{c.data(node)}.archive/backlog'))
+    c.wait('the maintenance process', lambda: c.find_processes(node, name))
+    c.send(node, name, signal.SIGSTOP)
+
+
 def test_postgres_archive_backlog(use_cluster):
     """Uses the archive_command of PostgreSQL's manual, which rejects duplicates."""
     c = use_cluster(Databases()).set_up()
@@ -169,7 +177,7 @@ def test_postgres_archive_backlog(use_cluster):
     # The standby does not learn that a segment was archived, and submits it again.
     wait_archived(c, 'n1')
     c.wait('a saved backlog', lambda: os.path.exists(f'{c.data("n2")}.archive/backlog'))
-    c.send('n2', 'pg-maintenance', signal.SIGSTOP)
+    suspend_maintenance(c, 'n2')
     wait_archived(c, 'n1')
     c.power_off('n1')
     c.wait_status_reason('n3', "archiving of the previous primary's WAL is failing")
@@ -185,7 +193,7 @@ def test_postgres_archive_backlog(use_cluster):
     rebuild_standby(c, 'n1', 'copying')
     c.settle()
     c.wait('the copies', lambda: {copied, lost} <= set(os.listdir(f'{c.data("n1")}.archive')))
-    c.send('n1', 'pg-maintenance', signal.SIGSTOP)
+    suspend_maintenance(c, 'n1')
     os.unlink(f'{c.data("n1")}.archive/{lost}')
     c.power_off('n2')
     os.unlink(outage)
