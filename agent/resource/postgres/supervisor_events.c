@@ -206,6 +206,7 @@ static void on_position_read(struct supervisor *sup)
 	const struct pg_job_result *result = sup->sync_job.result;
 
 	sup->position = result->position;
+	sup->history = result->history;
 	sup->verified = result->complete && sup->caught_up_at.timeline &&
 			!log_position_before(sup->position, sup->caught_up_at);
 }

@@ -77,6 +77,7 @@ struct supervisor {
 	ha_time check_wal_at; /* when to look for damaged WAL if the server has not answered */
 	/* the end of the standby's WAL while it follows no primary (U28) */
 	struct log_position position;
+	struct log_history history; /* the ancestors of `position` */
 	struct log_position
 		caught_up_at; /* the primary's position when this server first streamed */
 	struct log_position promoted_at; /* this replica's position before its last promotion */

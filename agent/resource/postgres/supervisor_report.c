@@ -109,6 +109,7 @@ void supervisor_send_report(struct supervisor *sup)
 				    .percent = pg_job_percent_done(&sup->job),
 				    .applied = sup->directive.number,
 				    .database = describe_replica(sup),
+				    .history = sup->history,
 				    .frozen = promoted && primary_is_frozen(&sup->primary),
 				    .ahead = ahead,
 				    .stalled = sup->state == PG_STATE_KILLED_PRIMARY,
