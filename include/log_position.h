@@ -15,7 +15,8 @@ struct log_position {
 	uint32_t timeline; /* Each promotion begins a timeline with a higher number. */
 };
 
-#define LOG_HISTORY_DEPTH 4
+/* How many promotions in a row may end before one of them has published a position (U29). */
+#define LOG_HISTORY_DEPTH 16
 
 /* Where the most recent ancestors of a timeline end, newest first. Unused entries are zero. */
 struct log_history {

@@ -445,6 +445,14 @@ static void serialize_disk_records(struct codec *c, struct trace_scratch *scratc
 	}
 
 /* clang-format off */
+#define TRACED_ANCESTOR(i) \
+	TRACED_FIELD(VOLUME, volume.history.ends[i].lsn), \
+	TRACED_FIELD(VOLUME, volume.history.ends[i].timeline)
+#define TRACED_ANCESTORS(i) \
+	TRACED_ANCESTOR(i), TRACED_ANCESTOR((i) + 1), TRACED_ANCESTOR((i) + 2), \
+	TRACED_ANCESTOR((i) + 3)
+_Static_assert(LOG_HISTORY_DEPTH == 16, "the table below lists each ancestor");
+
 static const struct {
 	uint16_t type, at;
 	field_serializer_fn *code;
@@ -530,14 +538,7 @@ static const struct {
 	TRACED_FIELD(VOLUME, volume.database.readable),
 	TRACED_FIELD(VOLUME, volume.database.has_slots),
 	TRACED_FIELD(VOLUME, volume.database.has_space),
-	TRACED_FIELD(VOLUME, volume.history.ends[0].lsn),
-	TRACED_FIELD(VOLUME, volume.history.ends[0].timeline),
-	TRACED_FIELD(VOLUME, volume.history.ends[1].lsn),
-	TRACED_FIELD(VOLUME, volume.history.ends[1].timeline),
-	TRACED_FIELD(VOLUME, volume.history.ends[2].lsn),
-	TRACED_FIELD(VOLUME, volume.history.ends[2].timeline),
-	TRACED_FIELD(VOLUME, volume.history.ends[3].lsn),
-	TRACED_FIELD(VOLUME, volume.history.ends[3].timeline),
+	TRACED_ANCESTORS(0), TRACED_ANCESTORS(4), TRACED_ANCESTORS(8), TRACED_ANCESTORS(12),
 	TRACED_FIELD(VOLUME, volume.acknowledged.lsn),
 	TRACED_FIELD(VOLUME, volume.acknowledged.timeline), TRACED_FIELD(VOLUME, volume.stamp),
 	TRACED_FIELD(SITE_REPORT, site_report.term), TRACED_FIELD(SITE_REPORT, site_report.role),

@@ -336,8 +336,8 @@ static void mark_replicas_unverified(const struct config *config, struct durable
 }
 
 /*
- * Marks the promotable clones as restored. A node that was not restored may have a record that still
- * names this node as in sync (BK8).
+ * Marks the promotable clones as restored. The record on a node that was not restored may still
+ * name this node as in sync (BK8).
  */
 static void mark_clones_unverified(const struct restore *r)
 {

@@ -65,13 +65,17 @@ TEST(position_counts_only_within_the_acknowledged_history)
 		struct log_position acknowledged, counted;
 	} cases[] = {{{0, 0}, {0x99, 7}},    {{0xa0, 7}, {0x99, 7}}, {{0x60, 6}, {0x99, 7}},
 		     {{0x61, 6}, {0x60, 6}}, {{0x20, 2}, {0x99, 7}}, {{0x31, 4}, {0x30, 3}},
-		     {{0x10, 1}, {0, 1}}};
+		     {{0x10, 1}, {0x99, 7}}};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
 		if (!log_position_equal(
 			    log_position_in_history(own, &history, cases[i].acknowledged),
 			    cases[i].counted))
 			fail_msg("case %zu", i);
+	/* Without a history file, nothing shows that the timeline descends from another. */
+	assert_true(log_position_before(
+		log_position_in_history(own, &(struct log_history){0}, cases[2].acknowledged),
+		cases[2].acknowledged));
 }
 
 TEST(replica_that_went_back_in_time)
