@@ -303,6 +303,9 @@ static void check_safety(const struct model *before, const struct pg_transition 
 	/* U23, U29 */
 	if (row->action == PG_DO_ACCEPT_PROMOTION)
 		assert_true(f->request.force || f->has_position);
+	/* That action cancels the running job, and nothing would start a promotion's job again. */
+	if (before->state == PG_STATE_PROMOTING)
+		assert_int_not_equal(row->action, PG_DO_ACCEPT_PROMOTION);
 	if (pg_state_is_standby(before->state) && !pg_state_is_standby(after->state))
 		assert_true(promote && f->consistent && row->action == PG_DO_PROMOTE);
 	if (!pg_state_is_primary(before->state) && pg_state_is_primary(after->state))
