@@ -496,8 +496,8 @@ static const struct event_info catalogue[] = {
 	{EVENT_INSTANCE_STOPPED, EVENT_INFO, "instance-stopped", {NULL},
 	 "resource {resource} of group {group} is no longer running on {node}{text}"},
 	{EVENT_INSTANCE_FAILED, EVENT_WARNING, "instance-failed", {NULL},
-	 "the clone instance of resource {resource} of group {group} failed on {node}{text}. The "
-	 "group is not moved. Holdfast retries within 5 minutes"},
+	 "the clone instance of resource {resource} of group {group} failed on {node}{text}. "
+	 "Holdfast retries within 5 minutes"},
 	{EVENT_QUEUEING_DISABLED, EVENT_WARNING, "queueing-disabled", {NULL},
 	 "{origin} disabled multipath queueing to stop disk {resource}, which has no working "
 	 "path{text}. Queued I/O will fail. Queueing is restored after the stop. Repair the "
@@ -758,8 +758,8 @@ static const struct event_info catalogue[] = {
 	{EVENT_DATABASE_CHOSEN, EVENT_WARNING, "database-selected",
 	 {"index of the database", "command number"},
 	 "an administrator selected the replica on {node} as the authoritative copy of database "
-	 "{resource}{text}. The other replicas are rebuilt from it; their old data directories "
-	 "are renamed and kept"},
+	 "{resource}{text}. The other replicas are rebuilt from it. Old PostgreSQL data "
+	 "directories are renamed and kept"},
 	{EVENT_DATABASE_BLOCKED, EVENT_ERROR, "database-blocked",
 	 {"index of the database", "time blocked"},
 	 "commits of database {resource} on {node} have been blocked for {1time}{text}. They "
