@@ -25,6 +25,7 @@ from volume import FENCED_NODES, SECRET
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
 ADDRESS = '10.77.0.100'
+BOOT_ID = 'cat /proc/sys/kernel/random/boot_id'
 rows = ledger.Ledger()
 
 
@@ -109,12 +110,19 @@ def test_one_command_creates_pair():
     ], 'the data of vm1 are not served'
 
 
-def test_switchover():
-    """The standby becomes the primary while a client writes."""
+def switch_over():
     other = 3 - wait_for_primary()
+    boots = on_both(BOOT_ID)
     guest(1, f'holdfast group move db vm{other} --wait')
     wait_for_write([f'vm{other}'])
     check_rows()
+    assert wait_for_primary() == other and on_both(BOOT_ID) == boots, 'a node was fenced'
+
+
+@pytest.mark.parametrize('_repetition', range(int(os.environ.get('SWITCHOVERS') or 1)))
+def test_switchover(_repetition):
+    """The standby becomes the primary while a client writes, and no node is fenced."""
+    switch_over()
 
 
 @pytest.mark.parametrize('repetition', range(int(os.environ.get('POWER_CUTS') or 1)))
@@ -130,4 +138,4 @@ def test_power_cut(repetition):
         and 'active' not in guest(lost, "systemctl is-active 'postgresql@*'", check=False).split()
     ), 'the node is not the standby, or Debian has started a second server'
     if repetition == 0:
-        test_switchover()
+        switch_over()
