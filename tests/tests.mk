@@ -165,6 +165,10 @@ soak-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## PostgreSQL with one standby, w
 bench-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair beside Patroni: a lost primary, a planned switch: make bench-postgres [REPS=5]
 	$(needs) check databases patroni tools
 	$(Q)BUILD=$(B) REPS=$(or $(REPS),5) tests/bench/postgres
+bench-replicas: $(PROGRAMS) $(B)/test/fence_pdu ## outages when a database server hangs or loses power: make bench-replicas [REPS=3] [OTHER=DIR]
+	$(needs) check databases
+	$(Q)BUILD=$(B) REPS=$(or $(REPS),3) tests/bench/replicas
+.PHONY: bench-replicas
 soak: $(PROGRAMS) ## endurance test with real daemons: make soak [MINUTES=10] [FLAPS=200]
 	$(needs) check
 	$(Q)BUILD=$(B) MINUTES=$(MINUTES) FLAPS=$(FLAPS) tests/e2e/soak
