@@ -428,7 +428,11 @@ def switch_as_full_disk_rejects_writes(c, primary, standby):
         switch(c, primary, standby)
         c.wait_written()
     c.settle()
-    assert c.ask(primary, 'config', 'set', 'appendfsync', 'always') == 'OK'
+    # The manual's repair of the append-only file. Without it, Redis may refuse to start again.
+    c.rotate_log(primary)
+    c.until('the rewrite', lambda: 'aof_rewrite_in_progress:0' in c.ask(primary, 'info'))
+    c.kill_server(primary)
+    c.wait_out_of_sync()
 
 
 def lose_primary_with_full_witness(c, primary, standby):
