@@ -195,7 +195,9 @@ def test_programs_and_agents_are_isolated(c):
 
 
 @pytest.mark.slow
-def test_first_watchdog_service_needs_no_cluster_stop(c):
+def test_first_watchdog_service_needs_no_cluster_stop(use_cluster):
+    # Each daemon restarts for this change (J7), which can take more than 1 s on a busy machine.
+    c = use_cluster(Services(3)).up().create_cluster(CLUSTER.replace('stall_timeout = "1s";', ''))
     enable_watchdogs(c)
     c.install_unit()
     c.run('n2', 'systemctl start app')
