@@ -145,6 +145,8 @@ enum event_id {
 	 */
 	EVENT_NODE_NEEDED = 368,
 	EVENT_FENCE_VERIFICATION = 369, /* The verification state of a fence level has changed. */
+	/* Quorum was lost during a node's reboot. The node is powered on if it is off (X7c). */
+	EVENT_FENCE_INTERRUPTED = 370,
 	/* 4xx: groups and resources */
 	EVENT_GROUP_PLACED = 400, /* The coordinator has chosen an owner. */
 	EVENT_GROUP_STARTING = 401,

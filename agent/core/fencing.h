@@ -13,9 +13,14 @@ ha_time fence_exec_next_deadline(const struct core *c);
 void fence_exec_log_request(struct core *c, uint8_t target, uint8_t executor,
 			    enum fence_reason reason);
 
-/* ---- agent/core/fence/power_on.c: powering on absent nodes that the surviving `nodes` need (X15)
- * ---- */
+/* ---- agent/core/fence/power_on.c: powering on absent nodes ---- */
+/* Powers on the nodes that the surviving `nodes` need (X15). */
 void power_on_needed_nodes(struct core *c, node_mask nodes);
+/*
+ * Powers `target` on if its reboot was interrupted and has left this node without quorum (X7c).
+ * `requested` says whether the installed view has a fence request for `target` now.
+ */
+void power_on_after_interrupted_reboot(struct core *c, uint8_t target, bool requested);
 
 /* ---- agent/core/fence/fence_plan.c: choosing fence targets and executors ---- */
 void fence_plan_and_execute(struct core *c);

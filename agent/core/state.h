@@ -583,6 +583,11 @@ struct fence_job {
 	ha_time power_check_at;
 	/* the delay from the check at `power_check_at` to the following check */
 	uint64_t power_check_interval_us;
+	/*
+	 * When a power-off that this node's view has requested must have taken effect, whichever
+	 * member sent it (X7c). ZERO if there is no recent request.
+	 */
+	ha_time request_settles_at;
 };
 
 enum fence_reason { FENCE_REASON_GROUP, FENCE_REASON_EVEN_SPLIT };

@@ -351,6 +351,11 @@ static const struct event_info catalogue[] = {
 	 "it controls another machine|: it failed the power-cycle test| without verification "
 	 "because it is a script| by its power status| by the machine identity| by a power-cycle "
 	 "test}{text}"},
+	{EVENT_FENCE_INTERRUPTED, EVENT_WARNING, "fence-interrupted",
+	 {"time since the last heartbeat"},
+	 "node {origin} has no quorum after an attempt to fence node {node}, which has been "
+	 "unreachable for {0time}{text}. If its fencing device confirms that it is off, Holdfast "
+	 "powers it on"},
 	/* ---- groups and resources ---- */
 	{EVENT_GROUP_PLACED, EVENT_NOTICE, "group-placed",
 	 {"reason", "previous node, 255 for none", "version counter"},

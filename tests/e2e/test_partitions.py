@@ -520,6 +520,24 @@ def test_random_partitions_keep_single_owner(mode, seconds=10):
         report(f'served {took:.0f} ms after the last cut')
 
 
+def test_nodes_that_fence_each_other_are_powered_on(use_cluster):
+    """n3 changes sides while the power-off of n1 is under way, and is then left alone (X7c)."""
+    c = use_cluster(make_cluster('fence').up())
+    place_group(c, 'n1')
+    for node in 'n1', 'n2':
+        c.bmc[node].set_behaviour('lie')  # The test decides when a command takes effect.
+    for node in 'n1', 'n2':
+        c.cut_links(isolating_cuts(node))
+        c.wait(f'a power-off command for {node}', lambda n=node: 'power 0' in c.bmc[n].orders())
+    for node in 'n1', 'n2':
+        c.die(node)
+    for node in 'n1', 'n2':
+        c.bmc[node].set_behaviour('honest')
+    c.cut_links(())
+    c.wait('a node to serve', lambda: serving_node(c))
+    assert c.events('n3', 'fence-interrupted')
+
+
 @pytest.fixture(scope='module')
 def shared_clusters():
     """One running cluster for each mode, which the cases of the stress test reuse."""

@@ -47,3 +47,44 @@ story with the fencing action off, power-on is left to the administrator
 story an ordinary failover does not power on the lost node
 	3 nodes that fence; power off n0; within 5s g0 on n1
 	wait 5s; looks[n0] = 0; no event NODE_NEEDED
+
+# ---- X7c: the executor of a reboot is lost ----
+
+# n1 sends a power-off for n0. Before the device acts, n2 changes sides, and n0 sends one for n1.
+define n0 and n1 power each other off [with $setting=fence_reboot=yes]
+	fencing cluster of 3 with $setting; set device_us=2s deaf=yes
+	for n in all: give $n fence_timeout_us[0]=3s
+	bring it up; isolate n0; within 1s n1 is fencing n0; wait 20ms
+	reconnect n0; isolate n1; within 1500ms n0 is fencing n1
+	within 2s n0 is down; power off n1; restore all
+
+story the last node powers on two nodes that have fenced each other (X7c)
+	n0 and n1 power each other off; within 20s g0 somewhere
+	ons[n0] = 1; event FENCE_INTERRUPTED
+
+story two nodes that have fenced each other stay off with the fencing action off (X7c)
+	n0 and n1 power each other off with fence_reboot=no; n0 stays off; n1 is down
+
+define the executor dies while it fences n0
+	3 nodes that fence with fence_reboot=yes
+	freeze n0; within 500ms n1 is fencing n0; wait 20ms; power off n1
+
+story a reboot is completed if its executor dies and takes the quorum with it (X7c)
+	the executor dies while it fences n0; within 20s ons[n0] = 1
+	event FENCE_INTERRUPTED once; last FENCE_INTERRUPTED has node n0
+	within 20s g0 somewhere
+
+story an interrupted reboot is not completed after an administrator's confirmation (X7c)
+	the executor dies while it fences n0; within 100ms n0 is down
+	n2 gets FENCED node=n0 incarnation=n0.incarnation since=now by_admin=yes
+	n0 stays off
+
+# The majority may enter maintenance mode or switch the target off later, unknown to this node.
+story a node without quorum reads the power state only once (X7c)
+	3 nodes that fence with fence_reboot=yes; the devices of n0 fail
+	freeze n0; within 500ms n1 is fencing n0; wait 20ms; power off n1
+	wait 20s; looks[n0] = 1; power off n0; n0 stays off
+
+story a node without quorum powers on no node that was not being fenced (X7c)
+	3 nodes that fence with fence_reboot=yes; power off n0; power off n1
+	n0 stays off; looks[n0] = 0; looks[n1] = 0

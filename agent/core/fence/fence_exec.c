@@ -387,6 +387,8 @@ ha_time fence_exec_next_deadline(const struct core *c)
 			t = ha_time_min(t, job->on_deadline);
 		if (job->power_check_at.us)
 			t = ha_time_min(t, job->power_check_at);
+		if (job->request_settles_at.us)
+			t = ha_time_min(t, job->request_settles_at);
 	}
 	return t;
 }

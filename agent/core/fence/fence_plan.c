@@ -337,6 +337,7 @@ void fence_plan_and_execute(struct core *c)
 
 		if (!is_self(c, n))
 			fence_exec_update_job(c, n, get_local_fence_mandate(c, n, even_split));
+		power_on_after_interrupted_reboot(c, n, get_assigned_executor(c, n) != NODE_NONE);
 		/*
 		 * FENCE_CONFIRMED without an executor means that an administrator has confirmed the
 		 * node off or had it fenced (X12).

@@ -2,7 +2,7 @@
 /*
  * Powers on an unreachable node that has lost power and is needed (docs/design/fencing.md, X15). A
  * node is needed if a group can run nowhere else, for example because only that node has the newest
- * data.
+ * data. Also completes a reboot whose executor was lost (X7c).
  */
 #include "agent/core/state.h"
 #include "lib/util/backoff.h"
@@ -83,11 +83,19 @@ static bool is_fence_job_busy(const struct fence_job *job)
 	return job->on_operation || (job->state != FENCE_IDLE && job->state != FENCE_CONFIRMED);
 }
 
+static void power_on_if_off(struct core *c, uint8_t node)
+{
+	struct core_action *a = core_emit_action(c, CORE_ACTION_FENCE);
+
+	a->fence.target = node;
+	a->fence.level = 0;
+	a->fence.command = FENCE_COMMAND_ON_IF_OFF;
+}
+
 static void power_on_if_off_when_due(struct core *c, uint8_t node, uint16_t group)
 {
 	struct fence_job *job = &c->fencing.jobs[node];
 	uint64_t first_us = c->cfg.fence_retry_wait_us;
-	struct core_action *a;
 
 	if (!job->power_check_at.us) {
 		job->power_check_at = c->now;
@@ -101,10 +109,7 @@ static void power_on_if_off_when_due(struct core *c, uint8_t node, uint16_t grou
 		backoff_delay_us(1, job->power_check_interval_us, 10 * first_us);
 	if (is_fence_job_busy(job))
 		return;
-	a = core_emit_action(c, CORE_ACTION_FENCE);
-	a->fence.target = node;
-	a->fence.level = 0;
-	a->fence.command = FENCE_COMMAND_ON_IF_OFF;
+	power_on_if_off(c, node);
 }
 
 void power_on_needed_nodes(struct core *c, node_mask nodes)
@@ -123,4 +128,23 @@ void power_on_needed_nodes(struct core *c, node_mask nodes)
 		else
 			power_on_if_off_when_due(c, n, group);
 	}
+}
+
+void power_on_after_interrupted_reboot(struct core *c, uint8_t target, bool requested)
+{
+	struct fence_job *job = &c->fencing.jobs[target];
+	uint64_t wait_us = c->cfg.nodes[target].fence_timeout_us[0] + local_hb(c)->timeout_us;
+	node_mask present = local_hb(c)->proposed;
+
+	if (requested || (job->request_settles_at.us && is_fence_job_busy(job)))
+		job->request_settles_at = ha_time_add(c->now, wait_us);
+	if (!job->request_settles_at.us || !ha_time_reached(job->request_settles_at, c->now))
+		return;
+	/* Read only once: a node without quorum does not learn of later administrator commands. */
+	job->request_settles_at = HA_TIME_ZERO;
+	if (!present || votes_is_quorate(c, present) || core_in_maintenance_mode(c) ||
+	    !may_power_on_node(c, target, votes_all_nodes(c)))
+		return;
+	core_log(c, EVENT_FENCE_INTERRUPTED, target, c->peers[target].silence_us);
+	power_on_if_off(c, target);
 }
