@@ -6,7 +6,8 @@
  *
  * A standby stops silently by never taking a step. One replica may lose the commit in a restart. A
  * node may be unable to store the record, so an election may use the last safely stored record or
- * any later one. A deposed primary keeps running, and serves the standbys that follow it.
+ * any later one. A deposed primary keeps running, and serves the standbys that follow it. A primary
+ * may also restart in place, without an election (docs/design/postgres-admin.md, U56).
  */
 
 #ifndef N
@@ -40,6 +41,11 @@ bool superseded; /* a replica without the commit was promoted, and has begun ano
 #define REACHED	       (!remembered || has & me)
 #define TRUSTED	       verified
 #define OVERWRITABLE   (!((stored | reported) & me) && primary)
+#define CLEAN_SHUTDOWN (!crashed)
+#ifdef MUTANT_UNCLEAN
+#undef CLEAN_SHUTDOWN
+#define CLEAN_SHUTDOWN true
+#endif
 #ifdef MUTANT_UNSTORED
 #undef COMMIT_RULE
 #define COMMIT_RULE(s) (MAJORITY(s, reported) && MAJORITY(s, wanted))
@@ -103,6 +109,7 @@ inline elect()
 active [N] proctype replica()
 {
 	byte me = BIT(_pid), present, record;
+	bool crashed;
 
 end:	do
 	/* ---- the primary ---- */
@@ -132,11 +139,17 @@ end:	do
 
 	/* ---- a restart, possibly with a loss of WAL ---- */
 	:: atomic {
-		primary = primary & ~me; follows = follows & ~me; verified = verified & ~me;
 		if
-		:: !damaged && has & me -> damaged = me; has = has & ~me
+		:: !damaged && has & me -> crashed = true; damaged = me; has = has & ~me
 		:: true
-		fi
+		fi;
+		if
+		/* In place, even if the primary was deposed meanwhile. Its standbys disconnect. */
+		:: primary == me && CLEAN_SHUTDOWN ->
+			assert(!acknowledged || has & me); follows = me
+		:: primary = primary & ~me; follows = follows & ~me; verified = verified & ~me
+		fi;
+		crashed = false
 	   }
 
 	/* ---- a promotion: U29, U30 ---- */

@@ -194,6 +194,7 @@ MUTANTS = {
     'd_forget': 'N=2',
     'd_restarted': 'N=2',
     'd_overwrite': 'N=2',
+    'd_unclean': 'N=2',
     'r_forgot': 'N=2 LOSES=1',
     'r_sure': 'N=2 EMAX=3 LOSES=1',
     's_free': '',
