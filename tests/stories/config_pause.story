@@ -40,6 +40,13 @@ story a paused group resumes only when all nodes have the new configuration
 	for n in all: wait 1s; g0 nowhere; $n takes the change
 	within 1s g0 on n1
 
+story a paused group resumes on its node although it also runs unmanaged on another (G22)
+	cluster of 3; wait 2s; g0 on n0
+	all prepare the change; n0 requests GROUP_PAUSE -> ACCEPTED; wait 1s; g0 nowhere
+	for n in n0 n2: $n gets UNMANAGED resource=r1 unmanaged=UNMANAGED_RUNNING text=""
+	clear n_stopped; wait 1s; n_stopped = 0
+	n2 gives up the change; within 2s g0 on n0; n_stopped = 1
+
 story if a paused group was started by hand on two nodes, one keeps it and the other stops
 	cluster of 3; wait 2s; all prepare the change; n0 requests GROUP_PAUSE -> ACCEPTED
 	clear n_stopped

@@ -526,7 +526,8 @@ static bool announce_next_owner(struct core *c, uint16_t group, uint8_t node)
 {
 	struct group_desired *record = &c->desired.groups[group];
 
-	if (record->target == node)
+	/* Members ignore the target while the record says that the group is paused (C7). */
+	if (record->target == node && !record->paused)
 		return false;
 	record->version = records_next_version(c);
 	record->target = node;
