@@ -3,6 +3,7 @@
 the fake DRBD. tests/lab/test_vm_rollback.py uses the real one.
 """
 import json
+import re
 import shutil
 import time
 
@@ -15,6 +16,8 @@ from test_volumes import VolumeCluster, start_cluster
 pytestmark = pytest.mark.root
 
 BOTH_IN_SYNC = {'n1': 'in-sync', 'n2': 'in-sync'}
+# The only volume record of a state file, followed by the two stamps.
+VOLUME_RECORD = re.compile(rb'\0\x01db\0{30}.{51}(.{8})\xff{4}(.{8})', re.DOTALL)
 
 
 class RollbackCluster(VolumeCluster):
@@ -39,22 +42,26 @@ class RollbackCluster(VolumeCluster):
 
     def wait_for_stamps(self):
         """Waits until the state files of all nodes have newer stamps than the disks have now."""
-        for node in self.drbd.nodes.values():
-            path = node.volumes['vg0/hf-1-stamp'].path
-            first, newer = read_stamp(path), set()
+        for index, replica in enumerate(('n1', 'n2')):
+            first = read_stamp(self.drbd.nodes[replica].volumes['vg0/hf-1-stamp'].path)
 
-            def is_remembered(path=path, first=first, newer=newer):
-                newer.update({read_stamp(path)} - {first})
-                return all(
-                    any(stamp.to_bytes(8, 'little') in self.read_state(name) for stamp in newer)
-                    for name in self.names
-                )
+            def is_remembered(index=index, first=first):
+                return all(self.read_stored_stamp(name, index) > first for name in self.names)
 
-            self.wait(f'the stamp of {node.name} to be remembered', is_remembered)
+            self.wait(f'the stamp of {replica} to be remembered', is_remembered)
 
-    def read_state(self, node):
+    def read_stored_stamp(self, node, index):
+        """Returns the stamp of replica `index` in the node's state file, or 0 if it has none
+        (docs/design/disk-formats.md)."""
+        stamps = [0]
         with open(self.state_file(node), 'rb') as f:
-            return f.read()
+            for _slot in range(2):
+                sectors = [f.read(512) for _ in range(160)]
+                record = VOLUME_RECORD.search(b''.join(sector[24:508] for sector in sectors))
+                is_complete = len({sector[8:16] for sector in sectors}) == 1
+                if record and is_complete:
+                    stamps.append(int.from_bytes(record[1 + index], 'big'))
+        return max(stamps)
 
     def cut_power_of_both(self):
         """Isolates both nodes first, so that neither continues alone in a new data generation."""
