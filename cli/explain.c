@@ -22,6 +22,11 @@ static void print_timeline_steps(FILE *out, const json_t *reply)
 			    field_get_string(step, "description"));
 }
 
+static const char *get_time_qualifier(const json_t *failover)
+{
+	return field_get_bool(failover, "start_unknown") ? "before " : "";
+}
+
 /* Prints the time at which the failover began, according to the clock of the queried node. */
 static void print_failover_start_time(FILE *out, const json_t *reply)
 {
@@ -32,7 +37,7 @@ static void print_failover_start_time(FILE *out, const json_t *reply)
 	int64_t wall_us = field_get_int(field_get_object(last, "event"), "local_wall_us");
 
 	if (wall_us > 0 && ms >= 0 && ms < 1e12)
-		fprintf(out, "%s  ",
+		fprintf(out, "%s%s  ", get_time_qualifier(reply),
 			text_timestamp(time_diff_saturated_us((int64_t)(ms * 1000), wall_us)));
 }
 
@@ -56,7 +61,8 @@ static enum cli_exit list_failovers(struct cli *cli, const char *group)
 		const json_t *row = json_array_get(rows, i);
 
 		if (!group || field_equals(row, "group", group))
-			text_printf(cli->out, "%6lld  %s  %s\n", field_get_int(row, "number"),
+			text_printf(cli->out, "%6lld  %s%s  %s\n", field_get_int(row, "number"),
+				    get_time_qualifier(row),
 				    text_timestamp(field_get_int(row, "started_wall_us")),
 				    field_get_string(row, "title"));
 	}

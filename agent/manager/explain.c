@@ -201,11 +201,12 @@ static json_t *timeline_to_json(const struct event_history *events, const struct
 
 	for (size_t i = 0; i < timeline->n_evidence; i++)
 		(void)json_array_append_new(evidence, status_string_to_json(timeline->evidence[i]));
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o}", "title",
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b}", "title",
 			 status_string_to_json(timeline->title), "steps",
 			 timeline_steps_to_json(events, timeline), "evidence", evidence, "waits",
 			 waits, "down_ms", milliseconds_to_json(timeline->down_us), "up_ms",
-			 milliseconds_to_json(timeline->up_us));
+			 milliseconds_to_json(timeline->up_us), "start_unknown",
+			 timeline->start_unknown, "planned", timeline->planned);
 }
 
 /*
@@ -271,7 +272,7 @@ json_t *handle_get_failovers(struct request_context *q)
 	for (const struct timeline_summary *entry = entries; entry < entries + n; entry++)
 		(void)json_array_append_new(
 			failovers,
-			json_pack("{s:I, s:o, s:I, s:I, s:o, s:b, s:o, s:o, s:o}", "number",
+			json_pack("{s:I, s:o, s:I, s:I, s:o, s:b, s:o, s:o, s:o, s:b}", "number",
 				  (json_int_t)entry->number, "origin",
 				  status_string_to_json(entry->origin), "wall_us",
 				  (json_int_t)entry->wall_us, "started_wall_us",
@@ -279,6 +280,7 @@ json_t *handle_get_failovers(struct request_context *q)
 				  status_string_to_json(entry->group), "planned", entry->planned,
 				  "took_us", duration_or_null_json(entry->took_us), "outage_us",
 				  duration_or_null_json(entry->outage_us), "title",
-				  status_string_to_json(entry->title)));
+				  status_string_to_json(entry->title), "start_unknown",
+				  entry->start_unknown));
 	return json_pack("{s:o}", "failovers", failovers);
 }

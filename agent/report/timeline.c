@@ -5,8 +5,6 @@
  */
 #include "agent/report/timeline_internal.h"
 
-#include "lib/util/parse.h"
-
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,102 +15,6 @@
 /* Length of the time window if the timeline has no end event. */
 #define LOOK_AHEAD_US ((int64_t)(600 * USEC_PER_SEC))
 #define SLACK_US      ((int64_t)(20 * USEC_PER_MSEC)) /* Tolerance for measured clock offsets. */
-
-/* ---- the clocks of the nodes ---- */
-
-/*
- * The period over which clock drift is negligible compared with the delay of replicating an event.
- */
-#define STEADY_US ((int64_t)(60 * USEC_PER_SEC))
-
-static bool is_from_incarnation(const struct incarnation_clock *incarnation,
-				const struct event_record *r)
-{
-	return incarnation->origin == r->event.origin &&
-	       incarnation->incarnation == r->origin_incarnation;
-}
-
-/*
- * Updates the estimated offset between this node's clock and the clock of the node that logged `r`.
- * A sample is the event's arrival time minus its timestamp. Each sample includes the network delay,
- * so the smallest sample is the best estimate.
- */
-static void measure_clock_lag(struct timeline_clock *clock, const struct event_record *r)
-{
-	int64_t at = (int64_t)r->event.at.us, lag = r->local_us - at;
-	int64_t wall = (int64_t)r->local_wall_us - (int64_t)clock->anchor->local_wall_us;
-	struct incarnation_clock *incarnation = clock->incarnations;
-	size_t i = 0;
-
-	while (i < clock->n && !(is_from_incarnation(&incarnation[i], r) &&
-				 incarnation[i].local_incarnation == r->local_incarnation))
-		i++;
-	if (i == TIMELINE_INCARNATIONS_MAX)
-		return;
-	if (i == clock->n) {
-		clock->n++;
-		incarnation[i] = (struct incarnation_clock){
-			.origin = r->event.origin,
-			.incarnation = r->origin_incarnation,
-			.local_incarnation = r->local_incarnation,
-			.near_us = at,
-			.lag_us = lag,
-			.shift_us = wall + (int64_t)clock->anchor->event.at.us - at,
-		};
-	}
-	if (lag < incarnation[i].lag_us && llabs(at - incarnation[i].near_us) < STEADY_US)
-		incarnation[i].lag_us = lag;
-}
-
-/*
- * Computes the offset between the clock of one daemon run (incarnation) and the timeline's
- * reference clock. This is possible only if the local daemon has received events from both clocks
- * without restarting in between.
- */
-static void relate_to_anchor_clock(const struct timeline_clock *clock,
-				   struct incarnation_clock *incarnation)
-{
-	for (size_t i = 0; i < clock->n && !incarnation->related; i++) {
-		const struct incarnation_clock *reference = &clock->incarnations[i];
-
-		if (!is_from_incarnation(reference, clock->anchor) ||
-		    reference->local_incarnation != incarnation->local_incarnation)
-			continue;
-		incarnation->shift_us = incarnation->lag_us - reference->lag_us;
-		incarnation->related = true;
-	}
-}
-
-void timeline_clock_init(const struct timeline_source *source, const struct event_record *anchor,
-			 struct timeline_clock *ret)
-{
-	size_t after = (size_t)(anchor - source->records), before = after;
-
-	ret->anchor = anchor;
-	ret->n = 0;
-	while (before > 0 || after < source->n) {
-		if (after < source->n)
-			measure_clock_lag(ret, &source->records[after++]);
-		if (before > 0)
-			measure_clock_lag(ret, &source->records[--before]);
-	}
-	for (size_t i = 0; i < ret->n; i++)
-		relate_to_anchor_clock(ret, &ret->incarnations[i]);
-}
-
-bool timeline_clock_convert(const struct timeline_clock *clock, const struct event_record *record,
-			    int64_t *ret_us)
-{
-	const struct incarnation_clock *best = NULL;
-
-	for (size_t i = 0; i < clock->n && !(best && best->related); i++)
-		if (is_from_incarnation(&clock->incarnations[i], record) &&
-		    (!best || clock->incarnations[i].related))
-			best = &clock->incarnations[i];
-	if (best)
-		*ret_us = (int64_t)record->event.at.us + best->shift_us;
-	return best;
-}
 
 /* ---- Monitors whose recovery affected the group ---- */
 
@@ -221,6 +123,26 @@ static bool was_resolved_before(const struct timeline_context *s,
 	return pass && timeline_clock_convert(&s->clock, pass, &at) && at < before_us;
 }
 
+/* Returns true for a monitor error on the previous owner that can have caused the recovery. */
+static bool is_suspect_check(const struct timeline_context *s, const struct event_record *r)
+{
+	const struct event *anchor = &s->anchor->event;
+	int64_t at;
+
+	if (r->event.id != EVENT_MONITOR_ERROR || r->event.origin != s->lost ||
+	    !timeline_clock_convert(&s->clock, r, &at) || at < s->previous_us ||
+	    at > (int64_t)anchor->at.us + SLACK_US)
+		return false;
+	if (timeline_is_restart_event(anchor))
+		return r->event.arg[0] == anchor->arg[0];
+	if (anchor->id != EVENT_GROUP_PLACED ||
+	    was_resolved_before(s, r, (s->ended ? s->ended_us : (int64_t)anchor->at.us) - SLACK_US))
+		return false;
+	/* No event links a placement monitor to the groups that it bans. */
+	return anchor->arg[0] == CAUSE_GATE ||
+	       (anchor->arg[0] == CAUSE_MONITOR && is_involved_monitor_event(s, &r->event));
+}
+
 /*
  * Returns the time of the first check failure that led to the group's recovery, or `to_us` if there
  * is none between `from_us` and `to_us`. A failure that cleared before the outage does not count.
@@ -234,12 +156,51 @@ static int64_t find_first_monitor_problem(const struct timeline_context *s, int6
 		const struct event_record *r = &s->source->records[i];
 
 		if (is_monitor_problem(&r->event) && r->event.origin == s->lost &&
-		    is_involved_monitor_event(s, &r->event) &&
+		    (is_involved_monitor_event(s, &r->event) || is_suspect_check(s, r)) &&
 		    timeline_clock_convert(&s->clock, r, &at) && at >= from_us && at < first &&
 		    !was_resolved_before(s, r, s->ended ? s->ended_us : to_us))
 			first = at;
 	}
 	return first;
+}
+
+/*
+ * Returns the first event `id` between the group's previous placement and the anchor, or NULL. An
+ * `origin` of NODE_NONE matches any node.
+ */
+static const struct event_record *find_since_last_placement(const struct timeline_context *s,
+							    uint16_t id, uint8_t origin)
+{
+	int64_t at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.id == id && (origin == NODE_NONE || r->event.origin == origin) &&
+		    timeline_clock_convert(&s->clock, r, &at) && at > s->previous_us &&
+		    at <= (int64_t)s->anchor->event.at.us + SLACK_US)
+			return r;
+	}
+	return NULL;
+}
+
+static const struct event_record *find_failed_check(const struct timeline_context *s)
+{
+	bool gate = timeline_is_placement(s->anchor) && s->anchor->event.arg[0] == CAUSE_GATE;
+	const struct event_record *found = NULL;
+
+	if (gate && find_since_last_placement(s, EVENT_WATCHDOG_UNAVAILABLE, s->lost))
+		return NULL;
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (!is_suspect_check(s, r))
+			continue;
+		if (gate && found && found->event.arg[0] != r->event.arg[0])
+			return NULL;
+		found = r;
+	}
+	return found;
 }
 
 /* ---- Choosing the central event (anchor) of a timeline ---- */
@@ -318,6 +279,9 @@ static int rank_placement_cause(const struct event_record *r)
 	};
 	uint64_t cause = r->event.arg[0];
 
+	/* The previous owner lacked the data (U5). */
+	if (cause == CAUSE_START && r->event.arg[1] < NODES_MAX && r->event.arg[1] != r->event.node)
+		return 3;
 	return 1 + (cause < CAUSE_COUNT_ ? above_start[cause] : 0);
 }
 
@@ -444,7 +408,7 @@ static const struct event_record *find_anchor_for_event(const struct timeline_so
 {
 	const struct event_record *placed;
 
-	if (is_group_still_blocked(source, r))
+	if (timeline_is_placement(r) || is_group_still_blocked(source, r))
 		return r;
 	if (timeline_find_link_recovery(source, r))
 		return timeline_find_link_recovery(source, r);
@@ -601,7 +565,6 @@ static void find_outage_start(struct timeline_context *s)
 	struct service_changes changes = {.n = 0};
 	const struct service_change *ended = NULL;
 
-	find_last_group_online(s);
 	if (!s->served)
 		return;
 	collect_service_changes(s, s->end ? s->end_us : INT64_MAX, &changes);
@@ -619,13 +582,49 @@ static void find_outage_start(struct timeline_context *s)
 	s->ended_us = ended->at_us > s->served_us ? ended->at_us : s->served_us;
 }
 
+/* Returns whether event `r` shows that s->ended_us is not the start of this outage. */
+static bool refutes_outage_start(const struct timeline_context *s, const struct event_record *r)
+{
+	const struct event *e = &r->event;
+	int64_t at;
+
+	switch (e->id) {
+	case EVENT_AGENT_STARTED: /* The owner had already failed once, unobserved. */
+		return e->origin == s->served->event.origin &&
+		       timeline_clock_convert(&s->clock, r, &at) && at > s->served_us &&
+		       at < s->ended_us;
+	case EVENT_GROUP_ONLINE: /* The group ran later, but a wrong clock hides that. */
+		return e->group == s->group && e->epoch > s->served->event.epoch &&
+		       e->epoch < s->anchor->event.epoch;
+	case EVENT_CLOCK_SET: /* A step after the anchor may correct a wrong time of the boot. */
+		return r > s->ended && r->local_incarnation <= s->anchor->local_incarnation &&
+		       !timeline_clock_is_measured(&s->clock, s->ended);
+	default:
+		return false;
+	}
+}
+
+/* A node that loses power logs nothing, so the time is known only if a peer has survived it. */
+static bool is_outage_start_unknown(const struct timeline_context *s)
+{
+	if (!timeline_is_placement(s->anchor))
+		return false;
+	for (size_t i = 0; s->ended && i < s->source->n; i++)
+		if (refutes_outage_start(s, &s->source->records[i]))
+			return true;
+	if (s->ended || (s->unreachable && !s->served))
+		return false;
+	return s->anchor->event.arg[0] == CAUSE_FAILOVER ||
+	       timeline_downtime_cause(s->source, s->anchor) != DOWNTIME_NONE;
+}
+
 /* ---- Causes of downtime that involve the whole cluster ---- */
 
 enum downtime_cause timeline_downtime_cause(const struct timeline_source *source,
 					    const struct event_record *placed)
 {
 	const struct event_record *served = NULL;
-	enum downtime_cause cause = DOWNTIME_ALL_NODES_LOST;
+	enum downtime_cause cause = DOWNTIME_UNRECORDED;
 
 	if (!timeline_is_placement(placed) || placed->event.arg[0] != CAUSE_START)
 		return DOWNTIME_NONE;
@@ -915,7 +914,7 @@ static int64_t find_command_time_us(const struct timeline_context *s, int64_t an
 
 		if (is_command_for_group(s, &r->event) &&
 		    timeline_clock_convert(&s->clock, r, &at) && at <= anchor + SLACK_US &&
-		    at > newest && !timeline_command_was_rejected(s, r))
+		    at > newest && at > s->previous_us && !timeline_command_was_rejected(s, r))
 			newest = at;
 	}
 	return newest > INT64_MIN && newest < anchor ? newest : anchor;
@@ -939,6 +938,21 @@ static int64_t find_next_placement_us(const struct timeline_context *s)
 			next = at;
 	}
 	return next;
+}
+
+static int64_t find_previous_placement_us(const struct timeline_context *s)
+{
+	int64_t previous = INT64_MIN, at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (is_other_placement(s, r) && timeline_is_placement(r) &&
+		    timeline_clock_convert(&s->clock, r, &at) &&
+		    at < (int64_t)s->anchor->event.at.us && at > previous)
+			previous = at;
+	}
+	return previous;
 }
 
 static void find_end_event(struct timeline_context *s)
@@ -1042,9 +1056,10 @@ static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t 
 {
 	const struct event *e = &s->anchor->event;
 	uint64_t cause = e->id == EVENT_GROUP_PLACED ? e->arg[0] : (uint64_t)CAUSE_NONE;
-	const struct event_record *placed = find_recent_match(s, is_other_placement), *leaving;
+	const struct event_record *leaving;
 	int64_t previous = find_previous_activity_us(s, anchor);
-	int64_t low = placed ? (int64_t)placed->event.at.us : anchor - LOOK_BACK_US;
+	int64_t low =
+		s->previous_us > anchor - LOOK_BACK_US ? s->previous_us : anchor - LOOK_BACK_US;
 	/*
 	 * If a monitor caused the recovery, start at its first unresolved failure. The timeline
 	 * then includes the local restarts that preceded the failover.
@@ -1075,6 +1090,22 @@ static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t 
 		       : find_first_change_us(s, previous, anchor);
 }
 
+/* Returns where to begin if the start of the outage is unknown: at the last start of a daemon. */
+static int64_t find_recovery_start_us(const struct timeline_context *s, int64_t anchor)
+{
+	int64_t previous = find_previous_activity_us(s, anchor), start = previous, at;
+
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.id == EVENT_AGENT_STARTED &&
+		    timeline_clock_is_measured(&s->clock, r) &&
+		    timeline_clock_convert(&s->clock, r, &at) && at > start && at < anchor)
+			start = at;
+	}
+	return start == previous && start < anchor - AROUND_US ? anchor - AROUND_US : start + 1;
+}
+
 static void compute_time_window(struct timeline_context *s)
 {
 	int64_t anchor = (int64_t)s->anchor->event.at.us;
@@ -1083,8 +1114,9 @@ static void compute_time_window(struct timeline_context *s)
 	s->to_us = anchor + AROUND_US;
 	if (s->group == UINT16_MAX)
 		return;
-	s->from_us = s->unreachable ? timeline_last_heartbeat_us(&s->unreachable->event)
-				    : find_timeline_start_us(s, anchor);
+	s->from_us = s->unreachable	? timeline_last_heartbeat_us(&s->unreachable->event)
+		     : s->start_unknown ? find_recovery_start_us(s, anchor)
+					: find_timeline_start_us(s, anchor);
 	if (s->ended && s->ended_us < s->from_us)
 		s->from_us = s->ended_us;
 	s->to_us = s->end ? s->end_us + ANNOUNCE_US : anchor + LOOK_AHEAD_US;
@@ -1119,6 +1151,11 @@ static void analyze_placement(struct timeline_context *s)
 	s->lost = e->arg[1] < NODES_MAX ? (uint8_t)e->arg[1] : NODE_NONE;
 	if (s->lost == NODE_NONE)
 		s->lost = find_previous_owner(s);
+	/* A new coordinator does not know the previous owner. */
+	if (s->lost == NODE_NONE && e->arg[0] == CAUSE_MONITOR) {
+		find_last_group_online(s);
+		s->lost = s->served ? s->served->event.origin : (uint8_t)NODE_NONE;
+	}
 	if (e->arg[0] == CAUSE_FAILOVER)
 		s->unreachable = find_unreachable_event(s);
 	if (s->unreachable)
@@ -1200,6 +1237,7 @@ static void analyze_anchor(struct timeline_context *s)
 	    is_group_still_blocked(s->source, s->anchor)) {
 		s->group = e->group;
 		s->next_us = find_next_placement_us(s);
+		s->previous_us = find_previous_placement_us(s);
 		if (e->id == EVENT_GROUP_PLACED)
 			analyze_placement(s);
 		else if (timeline_is_restart_event(e))
@@ -1210,8 +1248,13 @@ static void analyze_anchor(struct timeline_context *s)
 			analyze_blocked_group(s);
 		if (!link) {
 			find_involved_monitors(s);
+			find_last_group_online(s);
 			find_outage_start(s);
+			s->failed_check = find_failed_check(s);
 		}
+		s->start_unknown = is_outage_start_unknown(s);
+		if (s->start_unknown)
+			s->ended = s->unreachable = NULL;
 		find_gateway_recovery(s);
 	}
 	compute_time_window(s);
@@ -1274,7 +1317,7 @@ static void collect_timeline_steps(const struct timeline_context *s, struct time
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
 
-		if (!belongs_to_timeline(s, &r->event) ||
+		if (!(belongs_to_timeline(s, &r->event) || is_suspect_check(s, r)) ||
 		    !timeline_clock_convert(&s->clock, r, &at))
 			continue;
 		if (at < s->from_us || at > s->to_us)
@@ -1294,9 +1337,8 @@ static void collect_timeline_steps(const struct timeline_context *s, struct time
 /* Returns true for events that show that the group no longer serves clients. */
 static bool is_service_loss_event(const struct timeline_context *s, const struct event *e)
 {
-	/* belongs_to_timeline() has already checked that the monitor is involved. */
 	if (e->id == EVENT_MONITOR_ERROR)
-		return true;
+		return is_involved_monitor_event(s, e);
 	return e->group == s->group &&
 	       (e->id == EVENT_GROUP_STOPPING || e->id == EVENT_GROUP_OFFLINE ||
 		e->id == EVENT_GROUP_FAILED || e->id == EVENT_RESOURCE_LOST);
@@ -1321,8 +1363,28 @@ static void compute_outage_bounds(const struct timeline_context *s, int64_t firs
 		if (r == s->gateway)
 			x->up_us = x->steps[i].at_us;
 	}
-	if (x->up_us < x->down_us && s->group == UINT16_MAX)
+	if (s->start_unknown || (x->up_us < x->down_us && s->group == UINT16_MAX))
 		x->down_us = -1;
+	x->start_unknown = s->start_unknown;
+}
+
+/* Returns true if the interruption was intended, as with a command or a node that stops. */
+static bool is_planned_interruption(const struct timeline_context *s)
+{
+	enum downtime_cause downtime = timeline_downtime_cause(s->source, s->anchor);
+	uint64_t cause = s->anchor->event.arg[0];
+
+	if (!timeline_is_placement(s->anchor))
+		return false;
+	if (downtime == DOWNTIME_STOPPED || cause == CAUSE_LEAVE)
+		return !find_since_last_placement(s, EVENT_FINAL_ACTION, s->lost);
+	if (cause == CAUSE_SITE)
+		return !find_since_last_placement(s, EVENT_SITE_LEASE_LOST, NODE_NONE) &&
+		       !find_since_last_placement(s, EVENT_SITE_TAKEOVER, NODE_NONE);
+	if (cause == CAUSE_START) /* Only the first start of a group has the lowest rank. */
+		return rank_anchor_candidate(s->source, s->anchor) == 1;
+	return cause == CAUSE_ADMIN || cause == CAUSE_FAILBACK || cause == CAUSE_COLOCATION ||
+	       cause == CAUSE_CONFIG_CHANGE;
 }
 
 /*
@@ -1340,6 +1402,7 @@ static void build_timeline_for_anchor(const struct timeline_source *source,
 	collect_timeline_steps(&ctx, ret);
 	first = sort_steps_by_time(ret);
 	compute_outage_bounds(&ctx, first, ret);
+	ret->planned = is_planned_interruption(&ctx);
 	timeline_build_summary(&ctx, ret);
 	timeline_format_title(&ctx, ret);
 }
@@ -1364,19 +1427,6 @@ int timeline_build(const struct timeline_source *source, const struct timeline_q
 }
 
 /* ---- The list of timelines ---- */
-
-/* Returns true if the interruption was intended, as with a command or a node that stops. */
-static bool is_planned_interruption(const struct timeline_source *source,
-				    const struct event_record *anchor)
-{
-	uint64_t cause = anchor->event.arg[0];
-
-	if (timeline_downtime_cause(source, anchor) != DOWNTIME_NONE)
-		return timeline_downtime_cause(source, anchor) == DOWNTIME_STOPPED;
-	return timeline_is_placement(anchor) &&
-	       (cause == CAUSE_ADMIN || cause == CAUSE_LEAVE || cause == CAUSE_FAILBACK ||
-		cause == CAUSE_COLOCATION);
-}
 
 static uint64_t get_start_wall_us(const struct timeline *x, const struct event_record *anchor)
 {
@@ -1408,9 +1458,10 @@ static void fill_timeline_summary(const struct timeline_source *source,
 	*row = (struct timeline_summary){.number = anchor->number,
 					 .wall_us = anchor->wall_us,
 					 .began_wall_us = get_start_wall_us(x, anchor),
-					 .took_us = x->up_us,
+					 .took_us = x->start_unknown ? -1 : x->up_us,
+					 .start_unknown = x->start_unknown,
 					 .outage_us = known ? x->up_us - x->down_us : -1,
-					 .planned = is_planned_interruption(source, anchor)};
+					 .planned = x->planned};
 	copy_object_name(source, NAMED_NODE, anchor->event.origin, row->origin);
 	copy_object_name(source, NAMED_GROUP, anchor->event.group, row->group);
 	(void)snprintf(row->title, sizeof row->title, "%s", x->title);
@@ -1432,47 +1483,4 @@ size_t timeline_list_recent(const struct timeline_source *source,
 	}
 	free(x);
 	return n;
-}
-
-/* ---- Fence operations in progress ---- */
-
-static void record_fence_failure(const struct event_record *r, struct timeline_fence_state *ret)
-{
-	const struct event *e = &r->event;
-	char time[DURATION_STRLEN];
-
-	ret->failed_wall_us = r->local_wall_us;
-	(void)snprintf(ret->failed, sizeof ret->failed, "level %llu, attempt %llu, after %s%s%s",
-		       (unsigned long long)e->arg[0], (unsigned long long)e->arg[1],
-		       format_time_span(time, e->arg[2]), e->text[0] ? ": " : "", e->text);
-}
-
-void timeline_get_fence_state(const struct timeline_source *source, uint8_t node,
-			      struct timeline_fence_state *ret)
-{
-	memset(ret, 0, sizeof *ret);
-	for (size_t i = 0; i < source->n; i++) {
-		const struct event_record *r = &source->records[i];
-
-		if (r->event.node != node)
-			continue;
-		switch (r->event.id) {
-		case EVENT_FENCE_REQUESTED:
-		case EVENT_FENCE_DELAYED:
-		case EVENT_FENCE_STARTED:
-			if (!ret->since_wall_us)
-				ret->since_wall_us = r->local_wall_us;
-			break;
-		case EVENT_FENCE_FAILED:
-			record_fence_failure(r, ret);
-			break;
-		case EVENT_FENCE_CONFIRMED:
-		case EVENT_FENCE_CANCELLED:
-		case EVENT_FENCE_MANUAL_CONFIRM:
-			memset(ret, 0, sizeof *ret);
-			break;
-		default:
-			break;
-		}
-	}
 }

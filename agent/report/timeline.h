@@ -63,6 +63,8 @@ struct timeline {
 	 * or is unknown.
 	 */
 	int64_t down_us, up_us;
+	bool start_unknown; /* The outage began at an unknown time before the first step. */
+	bool planned;	    /* The interruption was intended rather than caused by a failure. */
 };
 
 /*
@@ -79,9 +81,10 @@ struct timeline_summary {
 	uint64_t number;	/* The record number that selects this timeline in a query. */
 	uint64_t wall_us;	/* Together with `origin`, identifies the timeline on all nodes. */
 	uint64_t began_wall_us; /* Start of the timeline, by this node's wall clock. */
-	int64_t took_us;	/* Time until the group was online; -1 if it did not come online. */
+	int64_t took_us;	/* Time until the group was online; -1 if unknown or never. */
 	int64_t outage_us;	/* Duration of the outage; -1 if unknown. */
 	bool planned;		/* The interruption was intended rather than caused by a failure. */
+	bool start_unknown;	/* The outage began at an unknown time before `began_wall_us`. */
 	char origin[NAME_SIZE], group[NAME_SIZE];
 	char title[TIMELINE_TEXT_SIZE];
 };

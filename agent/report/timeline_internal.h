@@ -70,6 +70,10 @@ struct timeline_context {
 	 */
 	const struct event_record *served, *ended;
 	int64_t served_us, ended_us;
+	bool start_unknown;  /* The group lost its node, and no event dates that loss. */
+	int64_t previous_us; /* Time of the group's previous placement, or INT64_MIN. */
+	/* The EVENT_MONITOR_ERROR that caused the recovery, or NULL if none or not certain. */
+	const struct event_record *failed_check;
 	/*
 	 * EVENT_GATEWAY_RECOVERED if the new owner's network started forwarding only after `end`;
 	 * otherwise NULL.
@@ -86,7 +90,7 @@ struct timeline_context {
 	uint8_t monitors[MONITORS_MAX / 8]; /* Bit i is set if monitor i was involved. */
 };
 
-/* ---- timeline.c ---- */
+/* ---- timeline_clock.c ---- */
 
 /*
  * Measures the offsets of all nodes' clocks from the clock of the `anchor` event, which must point
@@ -100,6 +104,11 @@ void timeline_clock_init(const struct timeline_source *source, const struct even
  */
 bool timeline_clock_convert(const struct timeline_clock *clock, const struct event_record *record,
 			    int64_t *ret_us);
+/* Returns whether the time of `r` relative to the anchor is independent of the wall clock. */
+bool timeline_clock_is_measured(const struct timeline_clock *clock, const struct event_record *r);
+
+/* ---- timeline.c ---- */
+
 /* Returns the time of the last heartbeat from the node that the event reports as unreachable. */
 static inline int64_t timeline_last_heartbeat_us(const struct event *unreachable)
 {
@@ -143,8 +152,8 @@ bool timeline_is_placement(const struct event_record *record);
 enum downtime_cause {
 	DOWNTIME_NONE, /* Not applicable: a first start, or a different kind of timeline. */
 	DOWNTIME_QUORUM_LOST,
-	DOWNTIME_STOPPED,	 /* The group's node was stopped by a command. */
-	DOWNTIME_ALL_NODES_LOST, /* All nodes were down, so no event gives the reason. */
+	DOWNTIME_STOPPED,    /* The group's node was stopped by a command. */
+	DOWNTIME_UNRECORDED, /* No event gives the reason, as after a power cut of all nodes. */
 };
 enum downtime_cause timeline_downtime_cause(const struct timeline_source *source,
 					    const struct event_record *placed);

@@ -276,12 +276,15 @@ void timeline_build_summary(const struct timeline_context *s, struct timeline *x
 
 /* ---- The title ---- */
 
+#define TOOK_SIZE   (DURATION_STRLEN + 56)
+#define REASON_SIZE (NAME_SIZE + EVENT_TEXT_SIZE + 40)
+
 /*
  * Chooses the verb and the reason for the title of a placement event. `from` is the name of the
  * node that the group left, or NULL.
  */
 static void describe_placement_cause(const struct event *e, const char *from, const char **ret_verb,
-				     char reason[TIMELINE_TEXT_SIZE / 4])
+				     char reason[REASON_SIZE])
 {
 	static const struct {
 		const char *verb, *why;
@@ -307,7 +310,7 @@ static void describe_placement_cause(const struct event *e, const char *from, co
 	bool of_node = *texts[cause].why == ' ';
 
 	*ret_verb = from ? texts[cause].verb : "started";
-	(void)snprintf(reason, TIMELINE_TEXT_SIZE / 4, "%s%s%s", of_node ? ": " : "",
+	(void)snprintf(reason, REASON_SIZE, "%s%s%s", of_node ? ": " : "",
 		       of_node ? (from ? from : "its node") : "", texts[cause].why);
 }
 
@@ -315,8 +318,7 @@ static void describe_placement_cause(const struct event *e, const char *from, co
  * Formats the time from the first step to the end, such as " in 380 ms", or "" if there is no end.
  */
 static const char *format_failover_duration(const struct timeline_context *s,
-					    const struct timeline *x,
-					    char took[DURATION_STRLEN + 24])
+					    const struct timeline *x, char took[TOOK_SIZE])
 {
 	bool online = s->end && s->end->event.id == EVENT_GROUP_ONLINE;
 	char time[DURATION_STRLEN];
@@ -326,44 +328,57 @@ static const char *format_failover_duration(const struct timeline_context *s,
 	for (size_t i = 0; i < x->n_steps; i++)
 		if (x->steps[i].record == s->end)
 			end = x->steps[i].at_us;
-	if (s->end)
-		(void)snprintf(took, DURATION_STRLEN + 24, "%s%s",
+	if (s->start_unknown)
+		(void)snprintf(took, TOOK_SIZE, " after an outage of unknown length%s",
+			       s->end && !online ? ", and failed there" : "");
+	else if (s->end)
+		(void)snprintf(took, TOOK_SIZE, "%s%s",
 			       online ? " in " : ", where it failed after ",
 			       format_time_span(time, (uint64_t)end));
 	return took;
 }
 
+static void describe_failed_check(const struct timeline_context *s, uint64_t monitor,
+				  char reason[REASON_SIZE])
+{
+	const char *name = event_resolve_object_name(s->source->names, NAMED_MONITOR, monitor);
+	const char *output = s->failed_check ? s->failed_check->event.text : "";
+
+	(void)snprintf(reason, REASON_SIZE, ": monitor %s reported an error%s%s", name ? name : "?",
+		       *output ? ": " : "", output);
+}
+
 static void format_restart_title(const struct timeline_context *s, const char *group,
 				 const char *took, struct timeline *x)
 {
-	const struct event_names *names = s->source->names;
-	const struct event *e = &s->anchor->event;
-	const char *node = event_resolve_object_name(names, NAMED_NODE, s->owner);
-	const char *monitor = event_resolve_object_name(names, NAMED_MONITOR, e->arg[0]);
+	const char *node = event_resolve_object_name(s->source->names, NAMED_NODE, s->owner);
+	char reason[REASON_SIZE];
 
-	(void)snprintf(x->title, sizeof x->title,
-		       "group %s was restarted on %s%s: monitor %s reported an error", group,
-		       node ? node : "?", took, monitor ? monitor : "?");
+	describe_failed_check(s, s->anchor->event.arg[0], reason);
+	(void)snprintf(x->title, sizeof x->title, "group %s was restarted on %s%s%s", group,
+		       node ? node : "?", took, reason);
 }
 
 /*
  * Formats the title for a group that was down on all nodes for a while and was then started again.
  */
-static void format_downtime_title(enum downtime_cause reason, const char *group, struct timeline *x)
+static void format_downtime_title(enum downtime_cause reason, const char *group, const char *node,
+				  struct timeline *x)
 {
 	static const char *const texts[] = {
 		[DOWNTIME_NONE] = "",
 		[DOWNTIME_QUORUM_LOST] = "quorum was lost",
 		[DOWNTIME_STOPPED] = "the cluster service was stopped",
-		[DOWNTIME_ALL_NODES_LOST] = "holdfastd was not running on any node",
+		[DOWNTIME_UNRECORDED] = "no node recorded the cause, as after a crash or power cut",
 	};
 	bool known = x->down_us >= 0 && x->up_us >= x->down_us;
 	char time[DURATION_STRLEN];
 
-	(void)snprintf(x->title, sizeof x->title, "group %s was down%s%s: %s", group,
-		       known ? " for " : "",
-		       known ? format_time_span(time, (uint64_t)(x->up_us - x->down_us)) : "",
-		       texts[reason]);
+	(void)snprintf(x->title, sizeof x->title,
+		       "group %s was down for %s: %s. It was then assigned to %s", group,
+		       known ? format_time_span(time, (uint64_t)(x->up_us - x->down_us))
+			     : "an unknown time",
+		       texts[reason], node ? node : "?");
 }
 
 /*
@@ -423,7 +438,7 @@ void timeline_format_title(const struct timeline_context *s, struct timeline *x)
 	const struct event_names *names = s->source->names;
 	const struct event *e = &s->anchor->event;
 	const char *group, *from, *to, *verb;
-	char took[DURATION_STRLEN + 24], reason[TIMELINE_TEXT_SIZE / 4];
+	char took[TOOK_SIZE], reason[REASON_SIZE];
 
 	if (s->group == UINT16_MAX) {
 		(void)snprintf(x->title, sizeof x->title, "around event %llu (%s)",
@@ -446,7 +461,7 @@ void timeline_format_title(const struct timeline_context *s, struct timeline *x)
 		return;
 	}
 	if (timeline_downtime_cause(s->source, s->anchor) != DOWNTIME_NONE) {
-		format_downtime_title(timeline_downtime_cause(s->source, s->anchor), group, x);
+		format_downtime_title(timeline_downtime_cause(s->source, s->anchor), group, to, x);
 		return;
 	}
 	if (e->id == EVENT_GROUP_BLOCKED) {
@@ -460,6 +475,8 @@ void timeline_format_title(const struct timeline_context *s, struct timeline *x)
 		if (x->steps[i].record->event.id == EVENT_NODE_STALL_EXPIRED)
 			(void)snprintf(reason, sizeof reason, ": holdfastd on %s did not respond",
 				       from);
+	if (s->failed_check)
+		describe_failed_check(s, s->failed_check->event.arg[0], reason);
 	if (s->cut && s->cut->event.id == EVENT_STORAGE_HANDOVER)
 		(void)snprintf(reason, sizeof reason, ": the node had lost all paths to the disk");
 	/* The group returned to its previous node, because no other node could run it meanwhile. */

@@ -34,7 +34,7 @@ async function load(node) {
 const MIN = 1e4, MAX = 6e8; // range of the chart's time axis in microseconds: 10 ms to 10 minutes
 const height = us => 8 + 84 * (1 - Math.log(Math.min(MAX, Math.max(MIN, us)) / MIN) / Math.log(MAX / MIN));
 const link = f => `#failover/${encodeURIComponent(f.origin)}/${f.wall_us}`;
-const kind = f => f.took_us == null ? 'bad' : f.planned ? 'planned' : 'failover';
+const kind = f => f.took_us == null && !f.start_unknown ? 'bad' : f.planned ? 'planned' : 'failover';
 
 function chart(list) {
 	const first = Math.min(...list.map(f => f.started_wall_us)), last = Math.max(first + 1, ...list.map(f => f.started_wall_us));
@@ -44,7 +44,7 @@ function chart(list) {
 		[[1e5, '100 ms'], [1e6, '1 s'], [1e7, '10 s'], [1e8, '100 s']].map(([us, text]) => h('g', {key: text, class: 'line'},
 			h('line', {x1: 0, x2: '100%', y1: height(us), y2: height(us)}), h('text', {x: 0, y: height(us) - 2}, text))),
 		dates.map(([us, at, name]) => h('text', {key: `at ${at}`, class: `date ${name}`, x: at, y: 116}, when(us / 1000))),
-		[...list].sort((a, b) => b.planned - a.planned).map(f => h('circle', {key: f.number, class: kind(f), cx: x(f), cy: height(f.took_us ?? MAX), r: 5, onclick: () => {
+		list.filter(f => !f.start_unknown).sort((a, b) => b.planned - a.planned).map(f => h('circle', {key: f.number, class: kind(f), cx: x(f), cy: height(f.took_us ?? MAX), r: 5, onclick: () => {
 			location.hash = link(f);
 		}}, h('title', null, `${when(f.started_wall_us / 1000)} ${f.title}`))));
 }
@@ -57,7 +57,7 @@ export function failovers(state) {
 		list.length === 0 ? h('p', {class: 'faint'}, rows ? 'No group has failed over or moved yet.' : '\u2026') : [
 			h('small', null, 'Each dot shows the duration of a failover. Hollow dots are planned moves.'), chart(list),
 			h('ol', null, list.slice(0, all ? list.length : NEWEST).map(f => h('li', {key: f.number, class: kind(f)},
-				h('time', null, when(f.started_wall_us / 1000)), ' ', h('a', {href: link(f)}, f.title)))),
+				h('time', null, f.start_unknown && 'before ', when(f.started_wall_us / 1000)), ' ', h('a', {href: link(f)}, f.title)))),
 			list.length > NEWEST && h('button', {class: 'quiet', 'aria-expanded': String(all), onclick: () => {
 				all = !all;
 				redraw();
@@ -117,7 +117,7 @@ function steps(incident) {
 function startTime(incident) {
 	const last = incident.steps.at(-1);
 	const ms = last && last.event.local_wall_us / 1000 - last.at_ms;
-	return ms ? `${day(ms)} ${clock(ms)}` : '';
+	return ms ? `${incident.start_unknown ? 'Before ' : ''}${day(ms)} ${clock(ms)}` : '';
 }
 
 export function timeline(state, hash) {

@@ -327,6 +327,27 @@ def test_timeline_matches_client():
     report(f'{len(names)} faults, each told by its cause and with the time that a client saw')
 
 
+@pytest.mark.slow
+def test_power_cut_of_all_nodes_has_no_duration(cluster):
+    c = cluster
+    c.wait_stable()
+    owner = c.wait_owner()
+    for action in c.freeze, c.power_off:
+        for n in c.names:
+            action(n)
+    for n in c.names:
+        c.boot(n)
+    c.wait_stable()
+    c.wait('all to be known', lambda: are_events_replicated(c, owner))
+    (row,) = call_method(c, owner, 'GetFailovers')['failovers']
+    assert row['took_us'] is row['outage_us'] is None and row['start_unknown']
+    assert not row['planned']
+    for options in (), ('--list',):
+        text = c.cli(owner, 'explain', *options).stdout
+        assert 'before ' in text and 'unknown' in text
+        report(text)
+
+
 def test_returning_node_causes_one_event(cluster):
     """The return of a gracefully stopped node causes exactly one notable event on the other
     nodes."""

@@ -537,7 +537,7 @@ def test_monitor_recovery(use_cluster):
         ),
     )
     for part in (
-        'a monitor reported an error',
+        'monitor follower reported an error',
         'monitor reports an error: follower',
         'restart by monitor: follower',
         # Wait for each entry, because the events of other nodes arrive with a short delay.

@@ -252,7 +252,7 @@ story a failover after an unsuccessful local restart includes that restart
 	at 500ms n1 has the view PROPOSED # a view change lets the timeline align the nodes' clocks
 	for n in n0 n2: at 501ms $n has the view ACCEPTED
 	at 62100ms n2 has web GROUP_ONLINE; explain g0
-	title contains "group web failed over from n0 to n2 in 2.1 s: a monitor reported an error"
+	title contains "group web failed over from n0 to n2 in 2.1 s: monitor http reported an"
 	record_of(0).event.id = EVENT_MONITOR_CAUTION; the first step is "check failed: http"
 	step MONITOR_RESTART of n0 is "restart by monitor: http"
 	step GROUP_RESTARTING of n0 is "group restarting"
@@ -300,3 +300,71 @@ story a problem that the group survived is not part of a later failover
 story an event without a failover is shown with the surrounding events of its node
 	at 1s n0 logs STORE_FAILED; at 2s n0 logs STORE_RECOVERED; at 9s n0 logs NO_REALTIME
 	explain record 0; n_steps = 2; title contains "around event 10"
+
+# ---- what the events do not tell ----
+
+define web has run on n0 for a while
+	at 1s n1 assigns g0 to n0 for START; set newest().event.epoch=5
+	at 1010ms n0 has web GROUP_ONLINE with epoch=5; at 2s n0 has web FIP_ANNOUNCED with epoch=5
+define all nodes booted before record $first
+	let i = $first
+	while i < n
+		set records[i].origin_incarnation=2 records[i].local_incarnation=2
+		let i = (i + 1)
+define the start is unknown
+	explain g0; title contains "unknown"; down_us = -1; up_us < 10s
+	list() = 1; rows[0].took_us = -1; rows[0].outage_us = -1; not rows[0].planned
+
+story nobody has recorded when all nodes lost power
+	web has run on n0 for a while; at 250s n1 logs AGENT_STARTED
+	at 252s n1 assigns g0 to n1 from n0 for FAILOVER; at 253s n1 has web GROUP_ONLINE
+	all nodes booted before record 3
+	for cause in FAILOVER START: set records[4].event.arg[0]=CAUSE_$cause; the start is unknown
+
+story the last heartbeat of a node that had rebooted is not the start of the outage
+	web has run on n0 for a while; for n in n0 n1: at 250s $n logs AGENT_STARTED
+	at 251s n1 misses n0
+	at 252s n1 assigns g0 to n1 from n0 for FAILOVER; at 253s n1 has web GROUP_ONLINE
+	all nodes booted before record 3; the start is unknown
+
+story only the wall clock spans a reboot of all nodes, and only if it was not set
+	web has run on n0 for a while; at 50s n0 logs LEASE_EXPIRED; at 250s n0 logs AGENT_STARTED
+	at 251s n0 logs NO_MEMLOCK
+	at 252s n0 assigns g0 to n0 for START; at 253s n0 has web GROUP_ONLINE
+	all nodes booted before record 4; explain g0; (up_us - down_us) = 203s
+	set records[5].event.id=EVENT_CLOCK_SET; the start is unknown
+
+story the command of an earlier move is not the start of this one
+	at 500ms n1 has web REQUEST_RECEIVED; web has run on n0 for a while
+	at 90s n0 has web GROUP_STOPPING; at 91s n1 assigns g0 to n1 from n0 for ADMIN
+	at 92s n1 has web GROUP_ONLINE; explain g0; up_us < 3s
+
+story the title names the failed monitor and its output, also after a change of the coordinator
+	web has run on n0 for a while
+	at 60s monitor m0 reports ERROR with text="exit code 1: queue is stuck"
+	at 60s monitor m0 reports FAILOVER with group=g0; at 61s monitor m1 reports ERROR
+	at 65s n2 assigns g0 to n2 for MONITOR; at 66s n2 has web GROUP_ONLINE; explain g0
+	title contains "from n0 to n2 in 6 s: monitor http reported an error: exit code 1: queue is"
+
+story a placement monitor is named if nothing else can have caused the move
+	web has run on n0 for a while; at 60s monitor m0 reports ERROR with text="no route"
+	at 61s n0 has web GROUP_STOPPING; at 62s n1 assigns g0 to n2 from n0 for GATE
+	explain g0; title contains "monitor http reported an error: no route"; down_us = 1s
+	evidence[0] contains "no route"
+	at 60500ms monitor m1 reports ERROR; explain g0; title contains "a placement monitor or"
+	evidence[0] contains "no route"; evidence[1] contains "monitor disk"
+
+story a stop of the node is not planned if a final action caused it
+	web has run on n0 for a while; at 60s n0 logs NO_MEMLOCK of n0
+	at 62s n1 assigns g0 to n2 from n0 for LEAVE; list() = 1; rows[0].planned
+	set records[3].event.id=EVENT_FINAL_ACTION; list() = 1; not rows[0].planned
+
+story a configuration change and a site switchover are planned
+	web has run on n0 for a while; at 60s n0 logs NO_MEMLOCK
+	at 62s n1 assigns g0 to n2 from n0 for CONFIG_CHANGE; list() = 1; rows[0].planned
+	set newest().event.arg[0]=CAUSE_SITE; list() = 1; rows[0].planned
+	set records[3].event.id=EVENT_SITE_LEASE_LOST; list() = 1; not rows[0].planned
+
+story a group that leaves a node without its data has moved unplanned
+	at 1s n0 has web GROUP_ONLINE; at 60s n0 has web GROUP_STOPPING
+	at 62s n1 assigns g0 to n2 from n0 for START; list() = 1; not rows[0].planned
