@@ -1,19 +1,24 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests holdfast-notify(7) on all nodes: one message when an incident begins, and one when it ends.
 """
+import email
+import email.policy
 import http.server
 import json
 import os
 import re
+import shutil
+import socket
 import subprocess
 import tempfile
 import threading
 import time
+from pathlib import Path
 
 import pytest
 
 from lib import BIN, TOP, check, report
-from test_groups import ServiceCluster, group_config
+from test_groups import ServiceCluster, group_config, script_monitor
 
 pytestmark = pytest.mark.netns
 
@@ -48,7 +53,8 @@ class NotifyingCluster(ServiceCluster):
         return [
             (m['state'], m['node'])
             for m in told
-            if any(re.search(what + ends[m['state']], r) for r in m['reasons'])
+            if m['state'] in ends
+            and any(re.search(what + ends[m['state']], r) for r in m['reasons'])
         ]
 
     def state_saved_at(self, node):
@@ -74,7 +80,8 @@ def check_isolated_node_is_quiet(c):
 
     def rows():
         with open(f'{c.dir}/{isolated}/told', encoding='utf-8') as f:
-            return [row for name, row in json.load(f).items() if name.startswith('group app')]
+            problems = json.load(f)['problems']
+        return [row for name, row in problems.items() if name.startswith('group app')]
 
     # Each notifier polls on its own schedule.
     c.wait(
@@ -83,7 +90,7 @@ def check_isolated_node_is_quiet(c):
     )
     c.cut(isolated)
     c.wait('it to be alone', lambda: not c.status(isolated)['quorate'])
-    since = time.time()
+    since = time.clock_gettime(time.CLOCK_BOOTTIME)
 
     def noted():  # Wait for longer than the notifier needs to report the end of an incident.
         return any(row['seen'] > since + 4 for row in rows())
@@ -166,6 +173,82 @@ def test_another_node_sends_the_alert(use_cluster, fault):
     report(brief)
     fact = 'node n3 is unreachable'
     check(0 < brief.count(fact) < full.count(fact), brief)
+
+
+@pytest.fixture(name='inbox')
+def receive_mail_and_webhooks(tmp_path):
+    """Runs an SMTP server and a web server. Yields the mails, the posted documents, and the
+    environment for the packaged examples."""
+    smtp = pytest.importorskip('aiosmtpd.controller', reason='packaging/install-deps tools')
+    mails, posts = [], []
+
+    class Mailbox:
+        async def handle_DATA(self, _server, _session, envelope):
+            mails.append(email.message_from_bytes(envelope.content, policy=email.policy.default))
+            return '250 OK'
+
+    class Hook(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            posts.append(json.loads(self.rfile.read(int(self.headers['Content-Length']))))
+            self.send_response_only(204)
+            self.end_headers()
+
+    with socket.create_server(('127.0.0.1', 0)) as probe:
+        port = probe.getsockname()[1]
+    (tmp_path / 'mail').symlink_to(shutil.which('s-nail') or pytest.skip('s-nail is missing'))
+    (tmp_path / 'mailrc').write_text(
+        f'set v15-compat sendwait nosave mta=smtp://127.0.0.1:{port} smtp-auth=none '
+        'from=root@example.com hostname=example.com\n'
+    )
+    mail_server = smtp.Controller(Mailbox(), '127.0.0.1', port, server_hostname='example.com')
+    mail_server.start()
+    with http.server.HTTPServer(('127.0.0.1', 0), Hook) as web_server:
+        threading.Thread(target=web_server.serve_forever, daemon=True).start()
+        yield mails, posts, {
+            'PATH': f'{tmp_path}:{BIN}:{os.environ["PATH"]}',
+            'MAILRC': tmp_path / 'mailrc',
+            'MAIL_TO': 'ops@example.com',
+            'URL': f'http://127.0.0.1:{web_server.server_port}/',
+        }
+        web_server.shutdown()
+    mail_server.stop()
+
+
+@pytest.mark.slow
+def test_failover_reaches_mail_server_and_webhook(use_cluster, inbox):
+    """A check fails once. The sender delivers the message, and dies before it can record that."""
+    mails, posts, settings = inbox
+
+    def monitors(c):
+        script = f'if rm {c.dir}/fault 2>/dev/null; then echo queue is stuck; exit 1; fi'
+        keys = 'target = "sapp"; retries = 0; restarts = 0;'
+        return [script_monitor('queue', ['/bin/sh', '-c', script], keys)]
+
+    c = NotifyingCluster(lambda c: [group_config('app', [c.service('sapp')])], monitors)
+    use_cluster(c.up().ready('app'))
+    sender = c.status('n1')['view']['coordinator']
+    program = Path(c.dir, 'program')
+    program.write_text(
+        f'#!/bin/sh -e\ncd {TOP}/packaging/examples\nsh notify-webhook\nsh notify-mail\n'
+        f'[ $HOLDFAST_NODE/$HOLDFAST_STATE != {sender}/event ] || kill -KILL $PPID\n'
+    )
+    program.chmod(0o755)
+    listeners = {n: c.listen(n, **settings) for n in c.names}
+    c.wait('the notifiers to start', lambda: all(map(c.state_saved_at, c.names)))
+    for target in [n for n in c.names if n != sender][-1], sender:
+        c.cli('n1', 'group', 'move', 'app', target, '--wait')
+    c.wait_monitor(sender, 'queue', 'Normal')
+    Path(c.dir, 'fault').touch()
+    c.wait('the first delivery', lambda: listeners[sender].poll() is not None)
+    c.power_off(sender)
+    c.wait('a mail about the node', lambda: any('unreachable' in m['Subject'] for m in mails))
+    first, second = (post for post in posts if post['state'] == 'event')
+    assert first['node'] == sender != second['node'] and first['incident'] == second['incident']
+    assert 'queue is stuck' in first['reasons'][0]
+    assert second['reasons'][0] in c.cli(second['node'], 'explain').stdout.splitlines()[0]
+    copies = [mail for mail in mails if first['incident'] in mail.get_content()]
+    assert len(copies) == 2 and first['reasons'][0] in copies[0]['Subject']
+    report(f'{copies[0]["Subject"]}\n{copies[0].get_content()}')
 
 
 def test_notify_examples():

@@ -2,6 +2,7 @@
 """Tests when holdfast-notify sends an alert, and with which subject, on a simulated clock."""
 import pathlib
 import runpy
+import time
 
 import pytest
 
@@ -56,3 +57,154 @@ def test_standby_is_reported_late_and_does_not_hide_a_failure(observe):
 
 def test_lost_quorum_is_not_delayed_by_a_stopped_node(observe):
     assert observe(0, 'no quorum', ['node n3 is unreachable'], state='left')
+
+
+class Notifiers:
+    """Three notifiers that share an event log. Their wall clock is set back at every poll."""
+
+    def __init__(self, directory):
+        self.directory, self.now, self.wall = directory, 1000, 2e9
+        self.members, self.reasons = ['n1', 'n2', 'n3'], []
+        self.events, self.sent, self.running = [], [], {}
+        self.timeline = {'title': 'web failed over', 'evidence': [], 'up_ms': 1}
+        self.program = lambda node: True
+        self.is_recording = True
+        self.log('group-placed')  # before the first start
+        for node in self.members:
+            self.start(node)
+        self.run(5)
+
+    def start(self, node):
+        def send(_, message):
+            succeeded = self.program(node)
+            self.sent += [(node, message)] * succeeded
+            return succeeded
+
+        module = runpy.run_path(str(NOTIFIER))['main'].__globals__
+        module.update(
+            STATE_FILE=self.directory / node,
+            clock=lambda: self.now,
+            run_notify_program=send,
+            call_daemon=lambda method, **parameters: self.call(node, method, parameters),
+        )
+        self.running[node] = module['Incidents']()
+
+    def log(self, name, origin='n1', **fields):
+        number = len(self.events) + 1
+        event = {'name': name, 'id': name, 'message': name, 'origin': origin, 'group': 'web'}
+        event |= {'number': number, 'boot_us': number, 'node': 'n2', 'args': [0, 0]}
+        self.events.append(event | fields | dict.fromkeys(('wall_us', 'local_wall_us'), self.wall))
+
+    def call(self, node, method, parameters):
+        if method == 'GetEvents':
+            return {'events': [dict(e) for e in self.events[parameters.get('since', -1) :][:50]]}
+        if method == 'Explain':
+            return dict(self.timeline)
+        if self.is_recording:
+            name = 'alert-sent' if parameters['sent'] else 'alert-failed'
+            self.log(name, node, text=parameters['subject'], args=[parameters['resolved']])
+        return {'ok': self.is_recording}
+
+    def poll(self, node):
+        nodes = [
+            {'name': n, 'self': n == node, 'mode': 'online', 'state': 'member'}
+            for n in (self.members if node in self.members else [node])
+        ]
+        status = {'self': node, 'quorate': node in self.members, 'nodes': nodes, 'groups': []}
+        verdict = {'level': 'degraded' if self.reasons else 'healthy', 'reasons': self.reasons}
+        view = {'coordinator': self.members[0]}
+        self.running[node].poll(status | {'verdict': verdict, 'view': view})
+
+    def run(self, seconds=300):
+        """Returns the sender and the state of each message of that period."""
+        before = len(self.sent)
+        for _ in range(seconds // 5):
+            self.now, self.wall = self.now + 5, self.wall - 3600
+            for node in self.running:
+                self.poll(node)
+        return [(node, message.state) for node, message in self.sent[before:]]
+
+
+@pytest.fixture(name='n')
+def make_notifiers(tmp_path, monkeypatch):
+    monkeypatch.setattr('os.fsync', lambda _: None)
+    notifiers = Notifiers(tmp_path)
+    monkeypatch.setattr(time, 'time', lambda: notifiers.wall)
+    return notifiers
+
+
+@pytest.mark.parametrize('name', ['group-placed', 'fence-confirmed', 'site-takeover'])
+def test_event_is_reported_once_by_its_origin(n, name):
+    n.log(name, 'n2')
+    assert n.run() == [('n2', 'event')]
+    n.start('n2')
+    assert not n.run()
+
+
+def test_past_and_planned_events_are_not_reported(n):
+    assert not n.run()
+    n.timeline['planned'] = True
+    n.log('group-placed')
+    n.log('site-takeover', args=[1, 2])
+    assert not n.run()
+
+
+def test_move_is_reported_without_an_explanation(n):
+    n.timeline = {}
+    n.log('group-placed')
+    assert n.run(25) == [('n1', 'event')]
+
+
+def test_event_survives_a_reboot_of_all_nodes(n):
+    n.program = lambda node: False
+    n.log('group-placed')
+    assert not n.run()
+    n.program, n.now = lambda node: True, 10
+    for node in n.members:
+        n.start(node)
+    assert n.run() == [('n1', 'event')]
+
+
+def test_isolated_origin_leaves_the_event_to_the_members(n):
+    n.log('group-placed')
+    n.members.remove('n1')
+    assert n.run(15) == [('n2', 'event')]
+    n.members.insert(0, 'n1')
+    assert not n.run()
+
+
+def test_delivery_is_recorded_when_the_daemon_returns(n):
+    n.is_recording = False
+    n.log('group-placed')
+    assert n.run(20) == [('n1', 'event')]
+    n.start('n1')
+    n.is_recording = True
+    assert not n.run()
+
+
+def test_long_queue_causes_no_duplicates(n):
+    def send_slowly(node):
+        if node == 'n1':
+            n.now += 20
+            n.poll('n2')
+        return True
+
+    n.program = send_slowly
+    for _ in range(128):
+        n.log('group-placed')
+    assert n.run(700) == [('n1', 'event')] * 128
+    assert len({message.incident for _, message in n.sent}) == 128
+
+
+def test_problem_keeps_its_id_and_mentions_the_move(n):
+    n.reasons = ['node n4 is unreachable']
+    n.log('group-placed')
+    assert n.run() == [('n1', 'event'), ('n1', 'problem')]
+    del n.running['n1']
+    n.reasons = []
+    assert n.run() == [('n2', 'resolved')]
+    n.reasons = ['node n4 is unreachable']
+    assert n.run() == [('n2', 'problem')]
+    first, resolved, second = (message for _, message in n.sent[1:])
+    assert first.incident == resolved.incident != second.incident
+    assert (first.details, second.details) == (['web failed over'], [])
