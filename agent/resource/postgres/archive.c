@@ -675,6 +675,8 @@ void pg_archive_maintain_primary(const struct maintenance_pass *pass)
 		return;
 	}
 	r = adopt_backlog(pass, timeline);
+	if (r == -ENOTCONN)
+		return; /* The server has shut down during this pass. */
 	if (r < 0) {
 		pg_warning_set(PG_WARNING_ARCHIVE,
 			       "cannot queue the previous primary's WAL for archiving: %s",
