@@ -19,7 +19,7 @@ class Machines:
 
     def __init__(self, patch):
         self.patch = patch
-        self.diagnostics = 'holdfast status --long; holdfast events -n 40'
+        self.diagnostics = 'holdfast status --long; holdfast events --all -n 100'
         self.started = False
 
     def use_image(self, suffix, more_packages):
@@ -68,8 +68,9 @@ class Machines:
                     check=False,
                 )
             except lab.Fail as error:
-                text = f'{error}\nThe end of its console:\n{lab.said(i)}'
-            yield f'vm{i}', text
+                text = str(error)
+            # Only the console shows why the kernel of a machine that was fenced had stopped.
+            yield f'vm{i}', f'{text}\nThe end of its console:\n{lab.said(i, 100)}'
 
 
 RUNNING = pytest.StashKey[Machines]()
