@@ -54,10 +54,7 @@ Operate the cluster (holdfast connects to node {node}, or to another node if you
 {web_ui}
 
 These commands of the README do not apply to the demo:
-  holdfast fence test               # the nodes have no fencing devices
   holdfast node add                 # needs another machine
-  holdfast node remove              # the demo needs all three nodes
-  ansible-playbook                  # needs machines that it can reach with SSH
   holdfast import                   # needs the configuration of another cluster manager
 
 Press Enter here to stop the cluster.'''
