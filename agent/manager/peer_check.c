@@ -24,18 +24,32 @@ static bool probe_proxy_connection(const struct config *config, struct manager_m
 					    errmsg, &client);
 
 	(void)varlink_client_free(client);
-	(void)snprintf(msg->text, sizeof msg->text, "%.63s", r < 0 ? errmsg : "");
+	(void)snprintf(msg->text, sizeof msg->text, "%.220s", r < 0 ? errmsg : "");
 	return r >= 0 || r == -EREMOTEIO || r == -ENXIO || r == -ETIMEDOUT || r == -EBADMSG;
 }
 
-static void check_and_report_peer(const struct request_context *q, uint8_t node)
+/* Returns the incarnation of a member whose heartbeats arrive, and 0 for any other node. */
+static uint64_t get_member_incarnation(const struct request_context *q, uint8_t node)
+{
+	struct core_peer_info info;
+
+	core_get_peer_info(q->core, node, q->now, &info);
+	return info.state == PEER_MEMBER ? info.incarnation : 0;
+}
+
+/* A failed connection to a node that was down or restarting says nothing about the network. */
+static void check_and_report_peer(struct request_context *q, uint8_t node)
 {
 	struct manager_msg msg = {.kind = MANAGER_MSG_PEER_CHECK, .id = node};
-	bool known = probe_proxy_connection(q->config, &msg);
+	uint64_t incarnation = get_member_incarnation(q, node);
+	bool known = !incarnation || probe_proxy_connection(q->config, &msg);
 
 	if (known && *msg.text && !*q->shm->nodes[node].command_error) {
 		(void)sleep(RETRY_DELAY_S); /* a single failure may be transient */
 		known = probe_proxy_connection(q->config, &msg);
+		state_copy_refresh(q);
+		if (get_member_incarnation(q, node) != incarnation)
+			*msg.text = '\0';
 	}
 	if (known)
 		(void)agent_conn_send(msg);
