@@ -9,6 +9,9 @@
 #include <errno.h>
 #include <string.h>
 
+/* With the wait on the status socket, a hung daemon is reported within 5 s. */
+#define DISPLAY_TIMEOUT_US 4000000ULL
+
 void call_cleanup_json(json_t **json)
 {
 	json_decref(*json);
@@ -258,15 +261,20 @@ json_t *call_agent(struct cli *cli, const char *method, json_t *parameters, uint
 	return reply;
 }
 
-json_t *call_read_only_method(struct cli *cli, const char *method)
+static json_t *query_within(struct cli *cli, const char *method, uint64_t timeout_us)
 {
 	struct cli trying = cli_copy_nonfatal(cli);
-	json_t *reply = call_agent(&trying, method, NULL, CALL_TIMEOUT_US);
+	json_t *reply = call_agent(&trying, method, NULL, timeout_us);
 
 	if (!reply)
 		(void)cli_exit_unless_keep_going(
 			cli, trying.failure == CLI_TIMEOUT ? CLI_NO_AGENT : trying.failure);
 	return reply;
+}
+
+json_t *call_read_only_method(struct cli *cli, const char *method)
+{
+	return query_within(cli, method, CALL_TIMEOUT_US);
 }
 
 json_t *call_get_status(struct cli *cli)
@@ -286,6 +294,13 @@ json_t *call_get_display_status(struct cli *cli, FILE *notice)
 		cli->host ? NULL
 			  : json_object_get(varlink_read_cached_status(cli->socket), "status");
 
+	if (!status && !cli->host) {
+		const json_t *reply = query_within(cli, "GetStatus", DISPLAY_TIMEOUT_US);
+
+		if (!reply)
+			return NULL;
+		status = json_object_get(reply, "status");
+	}
 	if (json_is_object(status) && (!notice || field_get_bool(status, "quorate")))
 		return status;
 	if (notice)

@@ -174,6 +174,10 @@ static const struct cli_option drill_options[] = {
 	{0},
 };
 
+static const struct cli_option is_active_options[] = {
+	{"quiet", 'q', NULL, "print only errors"},
+	{0},
+};
 static const struct cli_option may_options[] = {
 	{"take", 0, NULL,
 	 "acquire the reboot lock, which lets only one node reboot at a time, and move all groups "
@@ -448,7 +452,7 @@ const struct cli_command cli_commands[] = {
 	{"status", "[OBJECT]", 0, 1, "show the cluster's health and what runs where",
 	 "OBJECT limits the output to a group, node, resource, monitor or floating IP.\n"
 	 "Exit status: 0 healthy, 1 maintenance or degraded, 2 down or no quorum, 3 holdfastd is "
-	 "unreachable.",
+	 "unreachable or denies access.",
 	 status_options, cli_show_status, NULL},
 	{"events", "", 0, 0, "show the event log of all nodes", NULL, events_options,
 	 cli_show_events, NULL},
@@ -463,6 +467,9 @@ const struct cli_command cli_commands[] = {
 	 "Also removes the address, disk and health check that 'service add' has created.",
 	 service_remove_options, cli_service_remove, NULL},
 	{"group list", "[GROUP]", 0, 1, "list the groups", NULL, NULL, cli_list_objects, NULL},
+	{"group is-active", "GROUP", 1, 1, "check whether a group is online on this node",
+	 "Exit status: 0 it is online here, 1 it is not, 3 holdfastd is unreachable.",
+	 is_active_options, cli_group_is_active, NULL},
 	{"group start", "GROUP [NODE]", 1, 2,
 	 "start a group on NODE, or on a node that the cluster selects",
 	 "Also clears the recorded failures of the group. " ACCEPTED, wait_options,

@@ -200,6 +200,20 @@ static void print_protection_advice(FILE *out, const json_t *status)
 		programs ? programs : "", programs ? purpose : "");
 }
 
+/* Monitoring systems accept only the exit codes 0 to 3, of which 3 means "unknown". */
+static json_t *get_status_or_exit(struct cli *cli, FILE *notice)
+{
+	json_t *status;
+
+	cli->keep_going = true;
+	status = call_get_display_status(cli, notice);
+	cli->keep_going = false;
+	if (!status)
+		(void)cli_exit_unless_keep_going(cli, cli->failure == CLI_DENIED ? CLI_NO_AGENT
+										 : cli->failure);
+	return status;
+}
+
 /* Queries the status once and prints it to cli->out. */
 static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *args)
 {
@@ -216,8 +230,7 @@ static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *a
 	bool verdict = overview || view->render == render_status_summary;
 	/* The output of a map view must start with its title, so notices go to standard error. */
 	FILE *notice = verdict && !cli->json ? cli->out : cli->err;
-	json_t *status =
-		call_get_display_status(cli, cli_has_option(args, "local") ? NULL : notice);
+	json_t *status = get_status_or_exit(cli, cli_has_option(args, "local") ? NULL : notice);
 
 	if (name && overview) {
 		json_t *related = *name ? render_select_related(status, name) : NULL;
@@ -255,4 +268,27 @@ enum cli_exit cli_show_status(struct cli *cli, const struct cli_args *args)
 {
 	(void)parse_view_option(cli, args); /* Report usage errors before --watch starts. */
 	return cli_show_once_or_periodically(cli, args, print_status_view);
+}
+
+/* ---- group is-active ---- */
+
+enum cli_exit cli_group_is_active(struct cli *cli, const struct cli_args *args)
+{
+	/* Another member cannot know whether this node still has its lease. */
+	const json_t *status = call_get_status(cli);
+	const char *name = args->arg[0], *self = field_get_string(status, "self");
+	const json_t *group = field_find_by_name(status, "groups", name);
+	bool active = field_get_bool(status, "lease_valid") && field_get_bool(group, "served") &&
+		      field_equals(group, "current", self);
+
+	if (!group)
+		cli_fail_exit(cli, CLI_FAILED, "NoSuchGroup",
+			      "there is no group '%s'. To list them: holdfast group list", name);
+	if (cli->json)
+		(void)cli_print_json(cli, json_pack("{s:s, s:s, s:b}", "group", name, "node", self,
+						    "active", active));
+	else if (!cli_has_option(args, "quiet"))
+		text_printf(cli->out, "group %s is %s on %s\n", name,
+			    active ? "active" : "not active", self);
+	return active ? CLI_OK : CLI_FAILED;
 }

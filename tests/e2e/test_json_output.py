@@ -13,6 +13,7 @@ pytestmark = pytest.mark.root
 COMMANDS = '''version
 status
 group list
+group is-active web
 resource list
 monitor list
 node list

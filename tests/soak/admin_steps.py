@@ -27,7 +27,7 @@ EXCLUDED_COMMANDS = {
     'changes nothing in the cluster': (
         'status, events, explain, group list, resource list, monitor list, node list, '
         'fence status, fence history, timeouts show, config show, config check, config export, '
-        'config diff, backup, report, simulate, import, observe, version, help'
+        'config diff, backup, report, simulate, import, observe, version, help, group is-active'
     ),
     'needs DRBD, which containers lack; see make soak-volume and make soak-commands': 'volume',
     'needs a database; see make soak-postgres': 'postgres',
