@@ -728,18 +728,20 @@ struct connectivity {
 	/* The node's version supports node standby and per-object maintenance mode (O7, O8). */
 	bool knows_standby;
 	bool knows_restart; /* The node's version can read group_desired.restarting (G49). */
+	bool slow_disk;	    /* The quorum disk is too slow for a reliable takeover (B7a). */
 };
 
 /*
  * Packs a connectivity report into 32 bits. The result is sent in `age_us` of the sender's own peer
- * entry. Older versions set that field to 0 and never read it (docs/design/wire.md). Bits 6, 7
- * and 15 are reserved, and ignored on receipt.
+ * entry. Older versions set that field to 0 and never read it (docs/design/wire.md). Bits 6 and
+ * 7 are reserved, and ignored on receipt.
  */
 static inline uint32_t connectivity_pack(struct connectivity report)
 {
-	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.loss_percent << 8 |
-	       (uint32_t)report.knows_restart << 5 | (uint32_t)report.knows_standby << 4 |
-	       (uint32_t)report.checks_paths << 3 | (uint32_t)report.starved << 2 | report.arbiter;
+	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.slow_disk << 15 |
+	       (uint32_t)report.loss_percent << 8 | (uint32_t)report.knows_restart << 5 |
+	       (uint32_t)report.knows_standby << 4 | (uint32_t)report.checks_paths << 3 |
+	       (uint32_t)report.starved << 2 | report.arbiter;
 }
 
 static inline struct connectivity heartbeat_connectivity(const struct heartbeat_header *header)
@@ -752,6 +754,7 @@ static inline struct connectivity heartbeat_connectivity(const struct heartbeat_
 				     .knows_standby = bits >> 4 & 1,
 				     .knows_restart = bits >> 5 & 1,
 				     .loss_percent = bits >> 8 & 0x7f,
+				     .slow_disk = bits >> 15 & 1,
 				     .delay_ms = (uint16_t)(bits >> 16)};
 }
 

@@ -665,6 +665,8 @@ struct core_sim_state {
 	node_mask standby, maintenance; /* as in struct node_desired */
 	/* The nodes in `up` that get no reply from the arbiter. The core ignores this field. */
 	node_mask arbiter_lost;
+	/* The nodes that cannot use the quorum disk, or be fenced. The core ignores these too. */
+	node_mask disk_lost, unfenceable;
 	struct cluster_desired cluster;
 	uint64_t ratio_left_us;
 	struct group_desired desired_groups[GROUPS_MAX];
@@ -920,6 +922,7 @@ struct core_group_info {
 	 * replicas. Losing either node would block commits.
 	 */
 	node_mask needed_for_commits;
+	node_mask stale_on; /* the group's members that lack up-to-date replicas of its data */
 	node_mask failed_on;
 	node_mask banned_on; /* nodes that the group's location constraints exclude (M8) */
 	uint8_t unmet_prereq[NODES_MAX]; /* enum unmet_prereq, for the members and this node */
@@ -931,6 +934,25 @@ const char *unmet_prereq_to_string(enum unmet_prereq obstacle);
 const char *unmet_prereq_description(enum unmet_prereq obstacle);
 void core_get_group_info(const struct core *core, uint16_t group, ha_time now,
 			 struct core_group_info *ret);
+
+/* What the scheduler would do with a group if the group's owner failed (G95). */
+struct core_failover {
+	uint8_t node; /* the next owner; NODE_NONE if there would be none, or if there is none now */
+	/*
+	 * If there would be no next owner, the enum group_block. GROUP_BLOCK_NONE means that no
+	 * node is available.
+	 */
+	uint8_t blocked;
+	uint16_t waits_for; /* the group that this group would wait for, or UINT16_MAX */
+};
+/*
+ * Fills in one entry for each group. The prediction assumes that the other members keep their
+ * quorum, that the failed node is confirmed down, and that all starts succeed. It copies the core,
+ * so it is too slow for the daemon's loop. Returns 0 or -ENOMEM.
+ */
+_must_check_ int core_predict_failovers(const struct core *core,
+					struct core_failover ret[static GROUPS_MAX]);
+
 struct core_cluster_info {
 	struct cluster_desired desired;
 	uint64_t ratio_left_us;

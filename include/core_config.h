@@ -53,6 +53,7 @@ struct core_group_config {
 	 */
 	bool failover_manual;
 	bool failback; /* The group moves back automatically to a more preferred node (G9). */
+	uint64_t failback_delay_us; /* how long a failback must be possible before it begins */
 	/* maximum number of failovers caused by failures within failover_window_us; 0: no limit */
 	uint8_t failover_limit;
 	uint64_t failover_window_us;

@@ -139,11 +139,13 @@ FIELD(node, FLAG, config_differs,
              "Whether a node uses a different configuration than the local node."))
 FIELD(node, TEXT, disk_status, .words = "Normal",
       METRIC("node_disk_up", "Whether a node writes to the quorum disk."))
+FIELD(node, FLAG, disk_slow)
 FIELD(node, FLAG, grants_lease)
 FIELD(node, FLAG, reboot_lock)
 FIELD(node, FLAG, standby, METRIC("node_standby", "Whether a node is in standby."))
 FIELD(node, FLAG, maintenance,
       METRIC("node_maintenance", "Whether a node is in maintenance mode."))
+FIELD(node, FLAG, fenceable)
 FIELD(node, TEXT, arbiter)
 FIELD(node, US, lease_delay_us)
 FIELD(node, TEXT, down_confirmation)
@@ -244,6 +246,10 @@ FIELD(group, JSON, unmet_prerequisites)
 FIELD(group, TEXT, switchover)
 FIELD(group, JSON, standbys_in_sync)
 FIELD(group, JSON, needed_for_commits)
+FIELD(group, JSON, stale_on)
+FIELD(group, TEXT, failover_node,
+      METRIC("group_can_fail_over",
+             "Whether another node would serve a running group if the group's node failed."))
 END
 
 OBJECT(resource)

@@ -166,9 +166,8 @@ bool core_in_maintenance_mode(const struct core *c)
 
 bool group_has_maintenance_flag(const struct core *c, uint16_t group)
 {
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->desired.groups[g].maintenance &&
-		    c->groups.entries[g].colocation_set == c->groups.entries[group].colocation_set)
+	colocation_for_each (g, c, group)
+		if (c->desired.groups[g].maintenance)
 			return true;
 	return false;
 }

@@ -174,6 +174,11 @@ bool auto_move_colocation_set(struct core *c, uint16_t group);
 
 /* ---- agent/core/placement/scheduler.c: the coordinator's assignment of groups to nodes ---- */
 void scheduler_place_groups(struct core *c);
+/*
+ * Unassigns or assigns one group without waiting for absent nodes or for the members' reports. This
+ * is safe only on the copy of the core in forecast.c. Returns true if a record has changed.
+ */
+bool scheduler_update_owner(struct core *c, uint16_t group);
 
 /* ---- agent/core/placement/switchover.c: planned moves of replicated data (G80) ---- */
 /* Whether the group has several nodes, and a volume, a database or a replicating clone. */

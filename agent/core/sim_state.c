@@ -47,6 +47,22 @@ static void load_local_group_states(struct core *c, const struct core_sim_state 
 	}
 }
 
+/* A failing monitor continues its recovery with the step that the real node would take next. */
+static void load_failing_monitors(struct core *c, const struct core_sim_state *snapshot)
+{
+	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
+		const struct monitor_observed *observed = &snapshot->observed_monitors[c->self][i];
+		struct monitor *m = &c->monitors.entries[i];
+
+		if (observed->status != MONITOR_ERROR)
+			continue;
+		m->result = MONITOR_ERROR;
+		m->restarts = observed->restarts;
+		m->failovers = observed->failovers;
+		m->final = observed->final;
+	}
+}
+
 static void load_view_and_lease(struct core *c, const struct core_sim_state *snapshot)
 {
 	if (!node_mask_has(snapshot->view.members, c->self))
@@ -96,6 +112,7 @@ int core_new_from_sim_state(const struct core_config *config, const struct core_
 		c->cfg.lease_us * (snapshot->cluster.ratio > 1 ? snapshot->cluster.ratio : 1);
 	timeout_ratio_apply(c);
 	load_local_group_states(c, snapshot);
+	load_failing_monitors(c, snapshot);
 	load_view_and_lease(c, snapshot);
 	local_hb(c)->desired_digest = local_hb(c)->durable_digest = c->persist.digest =
 		records_desired_digest(c);

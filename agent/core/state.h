@@ -395,6 +395,7 @@ struct group {
 	 * this one (G21).
 	 */
 	uint16_t colocation_set;
+	uint16_t colocation_end; /* the highest index in the set, plus 1; 0: unknown */
 	/*
 	 * `banned_on`: the nodes on which a required location constraint fails. `unchecked`: the
 	 * nodes on which such a constraint has no result yet (M8).
@@ -445,6 +446,9 @@ struct group {
 	 * favour no other node.
 	 */
 	ha_time worse_since;
+	/* The node to which the group could fail back, and since when (G9); ZERO: to none. */
+	uint8_t failback_node;
+	ha_time failback_since;
 	/* when the coordinator completes an abandoned restart (G49); ZERO: it is not waiting */
 	ha_time restart_due;
 	/* delays repeated moves of the group's colocation set (G21) */
@@ -719,6 +723,7 @@ struct quorum_disk {
 	/* A node in the other half has held the disk lock since this node last renewed the lock. */
 	bool overtaken;
 	uint64_t took_us;
+	ha_time slow_until;	     /* The disk is reported as slow until this time (B7a). */
 	struct qdisk_heartbeat slot; /* this node's slot as last written */
 	/*
 	 * This node's disk lock has ended, but other nodes may still consider it valid until this
@@ -1269,6 +1274,22 @@ static inline bool is_coordinator(const struct core *c)
 {
 	return local_hb(c)->installed.epoch && local_hb(c)->installed.coordinator == c->self;
 }
+
+/* Returns the first group from index `g` on that is colocated with `group`, or UINT16_MAX. */
+static inline uint16_t colocation_next_group(const struct core *c, uint16_t group, unsigned int g)
+{
+	const struct group *entries = c->groups.entries;
+
+	for (; g < (entries[group].colocation_end ?: c->cfg.n_groups); g++)
+		if (entries[g].colocation_set == entries[group].colocation_set)
+			return (uint16_t)g;
+	return UINT16_MAX;
+}
+
+/* Declares `g`, and sets it to each group in the colocation set of `group`, including itself. */
+#define colocation_for_each(g, c, group)                                                \
+	for (uint16_t g = (c)->groups.entries[group].colocation_set; (g) != UINT16_MAX; \
+	     (g) = colocation_next_group(c, group, (g) + 1U))
 
 static inline bool view_equal(const struct view *a, const struct view *b)
 {

@@ -213,7 +213,8 @@ static void collect_group_health(const struct request_context *q, uint16_t g)
 	const struct group_config *config = &q->config->groups[g];
 	struct health_group *fact = &q->health->groups[g];
 
-	*fact = (struct health_group){.failover_manual = config->failover_manual};
+	*fact = (struct health_group){.failover_manual = config->failover_manual,
+				      .failover = {.node = NODE_NONE, .waits_for = UINT16_MAX}};
 	core_get_group_info(q->core, g, q->now, (struct core_group_info *)fact);
 	fact->wanted = fact->desired.target_state == TARGET_ONLINE;
 	fact->owner = fact->desired.owner;
@@ -334,10 +335,8 @@ static void collect_monitor_health(const struct request_context *q, uint16_t m)
 	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
 		if (info.on[n].status == MONITOR_CAUTION)
 			fact->in_caution |= node_bit(n);
-		if (info.on[n].status != MONITOR_ERROR)
-			continue;
-		fact->in_error |= node_bit(n);
-		q->health->nodes[n].ineligible |= config->critical;
+		if (info.on[n].status == MONITOR_ERROR)
+			fact->in_error |= node_bit(n);
 	}
 }
 
@@ -563,4 +562,14 @@ void health_input_collect(const struct request_context *q)
 		collect_volume_health(q, i);
 	for (uint8_t i = 0; i < q->config->n_databases; i++)
 		collect_database_health(q, &q->config->databases[i]);
+}
+
+void health_input_predict_failovers(const struct request_context *q)
+{
+	struct core_failover failovers[GROUPS_MAX];
+
+	if (core_predict_failovers(q->core, failovers) < 0)
+		fail_exit("failed", "out of memory");
+	for (uint16_t g = 0; g < q->health->n_groups; g++)
+		q->health->groups[g].failover = failovers[g];
 }

@@ -162,6 +162,7 @@ static void send_health_to_daemon(const struct request_context *q)
 	struct manager_msg msg = {.kind = MANAGER_MSG_HEALTH};
 	struct health_report verdict;
 
+	health_input_predict_failovers(q);
 	health_evaluate(q->health, &verdict);
 	msg.number = verdict.config_limited ? HEALTH_HEALTHY : verdict.level;
 	memcpy(msg.text, verdict.text, sizeof msg.text);

@@ -66,6 +66,8 @@ const struct varlink_groups *state_copy_access_groups(void);
 /* Sleeps briefly and calls state_copy_refresh(). */
 void state_copy_sleep_and_refresh(struct request_context *q);
 void health_input_collect(const struct request_context *q);
+/* Adds what health_evaluate() and health_get_failover_node() need, until the next refresh. */
+void health_input_predict_failovers(const struct request_context *q);
 /*
  * Returns the message in which `node` explains its unmet prerequisite for `group`. If `node` is
  * NODE_NONE, returns why the group last failed instead. Returns NULL if there is no message.

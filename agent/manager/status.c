@@ -192,6 +192,7 @@ static json_t *cluster_summary_to_json(const struct request_context *q)
 
 	core_get_self_info(q->core, q->now, &self);
 	core_get_cluster_info(q->core, q->now, &cluster);
+	health_input_predict_failovers(q);
 	health_evaluate(q->health, &verdict);
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, config->hash);
 	if (shm->pending_hash)

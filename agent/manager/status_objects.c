@@ -229,6 +229,8 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 		.disk_status = qdisk_status_name(q, n), .grants_lease = info.grants_us,
 		.reboot_lock = info.has_reboot_lock, .standby = info.standby,
 		.maintenance = info.maintenance,
+		.disk_slow = q->health->nodes[n].reachable && info.connectivity.slow_disk,
+		.fenceable = health_is_fenceable(&q->health->nodes[n]),
 		.down_confirmation =
 			down_confirmation_to_string((enum down_confirmation)info.down_confirmation),
 		.arbiter = arbiter_reachability_name(&q->health->nodes[n]),
@@ -381,6 +383,9 @@ json_t *status_group_to_json(const struct request_context *q, size_t index)
 		.failed_on = status_node_names_json(q->config, info.failed_on),
 		.switchover = switchover_state_to_string((enum switchover_state)info.switchover),
 		.needed_for_commits = status_node_names_json(q->config, info.needed_for_commits),
+		.stale_on = status_node_names_json(q->config, info.stale_on),
+		.failover_node = config_node_name(
+			q->config, health_get_failover_node(q->health, &q->health->groups[g])),
 		.standbys_in_sync = status_node_names_json(q->config, info.standbys_in_sync),
 		.may_run_on = config_node_name(q->config, info.may_run_on),
 		.cause = placement_cause_to_string((enum placement_cause)info.desired.cause),

@@ -168,8 +168,10 @@ static void check_cluster_mode(const struct health_input *f, struct health_repor
 				"failover. To end it: holdfast maintenance off --group %s",
 				g->name, g->name);
 	if (f->ratio > 1)
-		health_add_reason(v, "timeouts are multiplied by %u for another %s", f->ratio,
-				  format_time_span(time, f->ratio_left_us));
+		health_add_reason(v,
+				  "timeouts are multiplied by %u for another %s, which delays a "
+				  "failover. To end this: holdfast timeouts reset",
+				  f->ratio, format_time_span(time, f->ratio_left_us));
 }
 
 /*
@@ -445,9 +447,30 @@ static void report_group_on_lost_node(const struct health_input *f, const struct
 			g->name, node);
 }
 
+/* Returns a member that could start the group, if all such members are in standby; else NULL. */
+static const struct health_node *find_blocking_standby(const struct health_input *f,
+						       const struct health_group *g)
+{
+	const struct health_node *found = NULL;
+
+	if (g->state != GROUP_OFFLINE || g->failed ||
+	    (g->blocked != GROUP_BLOCK_NONE && g->blocked != GROUP_BLOCK_STANDBY))
+		return NULL;
+	for (uint8_t n = 0; n < f->n_nodes; n++) {
+		if (!f->nodes[n].member || !node_mask_has(g->allowed, n))
+			continue;
+		if (!f->nodes[n].standby)
+			return NULL;
+		found = found ?: &f->nodes[n];
+	}
+	return found;
+}
+
 static void check_group_running(const struct health_input *f, const struct health_group *g,
 				struct health_report *v)
 {
+	const struct health_node *standby = find_blocking_standby(f, g);
+
 	check_incomplete_stop(f, g, v);
 	check_queued_disk_writes(f, g, v);
 	if (health_classify_group(f, g) == SERVICE_STOPPED && !g->wanted)
@@ -471,6 +494,11 @@ static void check_group_running(const struct health_input *f, const struct healt
 									       : HEALTH_DOWN);
 	if (is_group_node_unreachable(f, g))
 		report_group_on_lost_node(f, g, v);
+	else if (standby)
+		health_add_reason(v,
+				  "group %s is not started: all available nodes are in standby. "
+				  "To start it: holdfast node unstandby %s",
+				  g->name, standby->name);
 	else if (g->blocked != GROUP_BLOCK_NONE)
 		report_blocked_group(f, g, v);
 	else if (g->failed)
@@ -677,49 +705,129 @@ static void check_quorum_redundancy(const struct health_input *f, struct health_
 	}
 }
 
-/* Returns true if the group's settings, or the nodes of its replicas, rule out a failover. */
-static bool lacks_automatic_failover(const struct health_group *g)
+/* ---- The failure of one node ---- */
+
+/*
+ * Returns whether `heir` would get a lease and could confirm that `lost` is down. The checks of the
+ * quorum, the tie-breaker and the fence devices report why it could not.
+ */
+static bool could_take_over(const struct health_input *f, uint8_t lost, uint8_t heir)
 {
-	return g->failover_manual || node_mask_count(g->allowed) < 2;
+	bool half = 2 * (f->votes_view - f->nodes[lost].votes) == f->votes_total;
+
+	if (f->takeover_fence && !health_is_fenceable(&f->nodes[lost]))
+		return false;
+	if (f->arbiter)
+		return !f->has_shared_mac && (heir != f->self || f->arbiter_answers) &&
+		       f->nodes[heir].connectivity.arbiter != ARBITER_REACH_LOST;
+	return !quorum_depends_on_node(f, lost) &&
+	       !(half && !f->fence_tie && health_lacks_qdisk(f, heir));
 }
 
-static void check_failover_target(const struct health_input *f, const struct health_group *g,
-				  struct health_report *v)
+/* A group that is being moved has no prediction until it runs on its new owner. */
+static bool runs_on_owner(const struct health_input *f, const struct health_group *g)
 {
-	node_mask spare = g->allowed & ~g->failed_on;
-	bool planned = false;
+	return g->wanted && g->state == GROUP_ONLINE && g->current < f->n_nodes &&
+	       g->current == g->owner;
+}
 
-	if (!g->wanted || g->state != GROUP_ONLINE || g->current >= f->n_nodes)
+uint8_t health_get_failover_node(const struct health_input *f, const struct health_group *g)
+{
+	uint8_t heir = g->failover.node;
+
+	if (!f->quorate || !runs_on_owner(f, g) || heir >= f->n_nodes ||
+	    !could_take_over(f, g->current, heir) || g->unmet_prereq[heir] == PREREQ_NO_LINK)
+		return NODE_NONE;
+	return heir;
+}
+
+/* Returns true if the settings of the group, or of one that it needs, rule out a failover. */
+static bool lacks_automatic_failover(const struct health_input *f, const struct health_group *g)
+{
+	for (uint16_t depth = 0; depth < f->n_groups; depth++) {
+		if (g->failover_manual || node_mask_count(g->allowed) < 2)
+			return true;
+		if (g->failover.waits_for >= f->n_groups)
+			break;
+		g = &f->groups[g->failover.waits_for];
+		if (!runs_on_owner(f, g) || g->failover.node != NODE_NONE)
+			break;
+	}
+	return false;
+}
+
+/* Returns whether an administrator has put a node or a group that a failover needs out of service. */
+static bool is_failover_suspended(const struct health_input *f, const struct health_group *g)
+{
+	if (g->failover.waits_for < f->n_groups) {
+		const struct health_group *needed = &f->groups[g->failover.waits_for];
+
+		if (needed->stopped_by_command || needed->in_maintenance)
+			return true;
+	}
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (n != g->current && node_mask_has(g->allowed & ~g->failed_on, n) &&
+		    health_is_planned_absence(&f->nodes[n]))
+			return true;
+	return false;
+}
+
+static void report_missing_failover(const struct health_input *f, const struct health_group *g,
+				    struct health_report *v)
+{
+	const struct core_failover *next = &g->failover;
+	const char *node = f->nodes[g->current].name;
+
+	if (node_mask_count(g->allowed) < 2)
+		health_add_reason(v,
+				  "if node %s fails, group %s stops: it can run on that node only",
+				  node, g->name);
+	else if (g->failover_manual)
+		health_add_reason(v,
+				  "if node %s fails, group %s stays down until you start it: its "
+				  "failover is manual",
+				  node, g->name);
+	else if (next->waits_for < f->n_groups)
+		health_add_reason(v, "if node %s fails, group %s stops: it would wait for group %s",
+				  node, g->name, f->groups[next->waits_for].name);
+	/* Every other cause has a reason of its own in the report. */
+	else if (next->blocked == GROUP_BLOCK_EXCLUDED || next->blocked == GROUP_BLOCK_UNCHECKED)
+		health_add_reason(v, "if node %s fails, group %s stops: %s", node, g->name,
+				  group_block_description((enum group_block)next->blocked));
+	else
+		health_add_reason(v, "if node %s fails, group %s stops: no other node can run it",
+				  node, g->name);
+}
+
+static void check_failover(const struct health_input *f, const struct health_group *g,
+			   struct health_report *v)
+{
+	uint8_t heir = g->failover.node;
+	char names[HEALTH_NAMES_SIZE];
+
+	if (!runs_on_owner(f, g) || count_configured_nodes(f) == 1)
 		return;
 	if (g->switchover == SWITCHOVER_UNVERIFIED)
 		health_add_problem(v, HEALTH_DEGRADED,
 				   "group %s: replication is not verified, so a failover may lose "
 				   "data. Set replication_check for its promotable clone",
 				   g->name);
-	spare &= ~node_bit(g->current);
-	for (uint8_t n = 0; n < f->n_nodes; n++)
-		planned |= node_mask_has(spare, n) && health_is_planned_absence(&f->nodes[n]);
-	for (uint8_t n = 0; n < f->n_nodes; n++)
-		if (!f->nodes[n].usable || !f->nodes[n].hosts || f->nodes[n].ineligible ||
-		    f->nodes[n].standby || f->nodes[n].maintenance ||
-		    g->unmet_prereq[n] == PREREQ_NO_LINK || g->unmet_prereq[n] == PREREQ_MISSING)
-			spare &= ~node_bit(n);
-	/* Both settings raise the level later, in raise_level_for_missing_failover(). */
-	if (node_mask_count(g->allowed) < 2 && count_configured_nodes(f) > 1)
-		health_add_reason(v,
-				  "if node %s fails, group %s stops: it can run on that node only",
-				  f->nodes[g->current].name, g->name);
-	else if (g->failover_manual && count_configured_nodes(f) > 1)
+	if (g->needed_for_commits)
 		health_add_reason(
 			v,
-			"if node %s fails, group %s stays down until you start it: its failover "
-			"is manual",
-			f->nodes[g->current].name, g->name);
-	if (spare || lacks_automatic_failover(g))
+			"if one of %s fails, commits in group %s block: synchronous_strict "
+			"needs two replicas in sync",
+			health_format_node_names(f, g->needed_for_commits, names), g->name);
+	if (heir < f->n_nodes && g->unmet_prereq[heir] != PREREQ_NO_LINK)
 		return;
-	health_add_problem(v, planned ? HEALTH_MAINTENANCE : HEALTH_AT_RISK,
-			   "if node %s fails, group %s stops: no other node can run it",
-			   f->nodes[g->current].name, g->name);
+	/* Settings raise the level later, in raise_level_for_missing_failover(). */
+	if (!lacks_automatic_failover(f, g)) {
+		if (g->failover.blocked == GROUP_BLOCK_SUSPENDED)
+			return; /* check_cluster_mode() reports this. */
+		health_raise_level(v, is_failover_suspended(f, g) ? HEALTH_MAINTENANCE
+								  : HEALTH_AT_RISK);
+	}
+	report_missing_failover(f, g, v);
 }
 
 /* Reports a resource that may be running on a node, which keeps its group from starting (G22b). */
@@ -878,12 +986,14 @@ static void summarize_excess_reasons(struct health_report *v)
 }
 
 /*
- * Raises the severity level for settings rather than failures: a paused monitor, or a node without
- * whose votes there can be no quorum. The other checks have already added the reasons to the
- * report.
+ * Raises the severity level for settings rather than failures: extended timeouts, a paused monitor,
+ * or a node without whose votes there can be no quorum. The other checks have already added the
+ * reasons to the report.
  */
 static void raise_level_for_settings(const struct health_input *f, struct health_report *v)
 {
+	if (f->ratio > 1)
+		health_raise_level(v, HEALTH_MAINTENANCE);
 	for (uint16_t m = 0; m < f->n_monitors; m++)
 		if (f->monitors[m].suspended)
 			health_raise_level(v, HEALTH_MAINTENANCE);
@@ -905,8 +1015,9 @@ static void raise_level_for_missing_failover(const struct health_input *f, struc
 		return;
 	v->config_limited = count_configured_nodes(f) == 1;
 	for (const struct health_group *g = f->groups; g < f->groups + f->n_groups; g++)
-		v->config_limited |= g->wanted && g->state == GROUP_ONLINE &&
-				     g->current < f->n_nodes && lacks_automatic_failover(g);
+		v->config_limited |=
+			runs_on_owner(f, g) &&
+			(health_get_failover_node(f, g) == NODE_NONE || g->needed_for_commits);
 	if (v->config_limited)
 		health_raise_level(v, HEALTH_DEGRADED);
 }
@@ -915,6 +1026,8 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 {
 	*ret = (struct health_report){.level = HEALTH_HEALTHY};
 	health_check_quorum(input, ret);
+	/* An absent node comes before the groups, because it is the usual cause of their problems. */
+	health_check_absent_nodes(input, ret);
 	check_cluster_mode(input, ret);
 	check_startup_wait(input, ret);
 	check_site_role(input, ret);
@@ -934,7 +1047,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 	if (input->quorate) {
 		check_quorum_redundancy(input, ret);
 		for (uint16_t g = 0; g < input->n_groups; g++)
-			check_failover_target(input, &input->groups[g], ret);
+			check_failover(input, &input->groups[g], ret);
 	}
 	if (!input->store_ok)
 		health_add_problem(

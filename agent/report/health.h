@@ -74,7 +74,6 @@ struct health_node {
 	bool config_differs;
 	const char *command_error; /* Reason why commands do not reach this member, or NULL. */
 	uint64_t unresponsive_us;  /* How long this member's daemon has been unresponsive, or 0. */
-	bool ineligible; /* A critical monitor is in error on the node, so it gets no groups. */
 	/* This and the next two fields are as in struct core_peer_info. */
 	struct connectivity connectivity;
 	bool lacks_lease;
@@ -118,6 +117,7 @@ struct health_group {
 	bool wanted;
 	uint8_t owner; /* The assigned node, or NODE_NONE. */
 	bool failover_manual;
+	struct core_failover failover; /* Set only by health_input_predict_failovers(). */
 	node_mask allowed; /* Nodes that may run the group and have replicas of its volumes. */
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
 	const char *prereq_text[NODES_MAX];
@@ -311,6 +311,17 @@ const char *health_format_wal_position(struct log_position position,
 void health_check_volume(const struct health_input *facts, const struct health_volume *volume,
 			 struct health_report *verdict);
 
+/*
+ * Returns the node that would serve a running group if the group's node failed, or NODE_NONE. The
+ * result combines the scheduler's choice with the quorum and the fencing that a takeover needs.
+ */
+uint8_t health_get_failover_node(const struct health_input *facts,
+				 const struct health_group *group);
+/* Returns false if the node has no fence device, or none that is verified and responds. */
+bool health_is_fenceable(const struct health_node *node);
+/* Returns true if the node has lost the quorum disk, or if the disk is too slow for it. */
+bool health_lacks_qdisk(const struct health_input *facts, uint8_t node);
+
 enum group_service health_classify_group(const struct health_input *facts,
 					 const struct health_group *group);
 const char *health_service_name(enum group_service service);
@@ -334,7 +345,9 @@ char *health_format_node_names(const struct health_input *facts, node_mask nodes
 			       char text[HEALTH_NAMES_SIZE]);
 /* Adds a problem and its cause to the report if this node may not run groups. */
 void health_check_quorum(const struct health_input *facts, struct health_report *verdict);
-/* Reports nodes that are not members, are leaving, or have link problems. */
+/* Reports nodes that are not members. */
+void health_check_absent_nodes(const struct health_input *facts, struct health_report *verdict);
+/* Reports nodes that are leaving or out of service, or have link problems. */
 void health_check_nodes(const struct health_input *facts, struct health_report *verdict);
 /* Reports nodes that do not reach the arbiter, or whose heartbeats are too slow for a lease. */
 void health_check_connectivity(const struct health_input *facts, struct health_report *verdict);

@@ -37,6 +37,37 @@ static bool would_need_qdisk_vote(const struct health_input *f, uint8_t node)
 	return false;
 }
 
+static bool has_lost_qdisk(const struct health_input *f, uint8_t node)
+{
+	return node == f->self ? is_qdisk_unusable(f) : f->nodes[node].off_disk;
+}
+
+bool health_lacks_qdisk(const struct health_input *f, uint8_t node)
+{
+	return has_lost_qdisk(f, node) || f->nodes[node].connectivity.slow_disk;
+}
+
+static void check_qdisk_latency(const struct health_input *f, struct health_report *v)
+{
+	char names[HEALTH_NAMES_SIZE];
+	node_mask slow = 0;
+	bool needed = 2 * f->votes_view == f->votes_total;
+
+	for (uint8_t n = 0; n < f->n_nodes; n++) {
+		if (!f->nodes[n].member || !f->nodes[n].connectivity.slow_disk ||
+		    has_lost_qdisk(f, n))
+			continue;
+		slow |= node_bit(n);
+		needed |= would_need_qdisk_vote(f, n);
+	}
+	if (slow)
+		health_add_problem(v, needed ? HEALTH_AT_RISK : HEALTH_DEGRADED,
+				   "the quorum disk responds too slowly on %s: its vote requires "
+				   "I/O within half of quorum_disk.timeout. Check the storage, or "
+				   "raise that timeout",
+				   health_format_node_names(f, slow, names));
+}
+
 static void check_peer_qdisk_writes(const struct health_input *f, struct health_report *v)
 {
 	for (uint8_t n = 0; n < f->n_nodes; n++) {
@@ -58,6 +89,7 @@ bool health_check_qdisk(const struct health_input *f, struct health_report *v)
 	bool needed = would_need_qdisk_vote(f, f->self);
 
 	check_peer_qdisk_writes(f, v);
+	check_qdisk_latency(f, v);
 	if (!is_qdisk_unusable(f))
 		return false;
 	if (2 * f->votes_view == f->votes_total) {
@@ -99,6 +131,10 @@ static bool report_missing_qdisk_vote(const struct health_input *f, struct healt
 			"no quorum yet: %s had the vote of the quorum disk and may still run "
 			"groups. This node waits until the vote has expired",
 			health_format_node_names(f, f->disk.holders, names));
+	else if (f->nodes[f->self].connectivity.slow_disk)
+		health_add_reason(v, "no quorum: this node cannot reach a majority of the cluster, "
+				     "and the quorum disk responds too slowly to give its vote. "
+				     "Check the storage");
 	else
 		return false;
 	return true;
@@ -175,13 +211,20 @@ static const struct health_group *find_group_needing_fence(const struct health_i
 	return NULL;
 }
 
+bool health_is_fenceable(const struct health_node *n)
+{
+	if (n->fence_fault)
+		return n->fence_check == FENCE_CHECK_NORMAL ||
+		       n->fence_check == FENCE_CHECK_DEGRADED;
+	return !n->fence_pending && n->fence_check != FENCE_CHECK_NONE &&
+	       n->fence_check != FENCE_CHECK_ERROR;
+}
+
 static void check_fence_devices(const struct health_input *f, uint8_t node, struct health_report *v)
 {
 	const struct health_node *n = &f->nodes[node];
 	const struct health_group *group = find_group_needing_fence(f, node);
 	enum health_level lost = n->member && group ? HEALTH_AT_RISK : HEALTH_DEGRADED;
-	bool fenceable =
-		n->fence_check == FENCE_CHECK_NORMAL || n->fence_check == FENCE_CHECK_DEGRADED;
 
 	if (n->fence_survived && n->member)
 		health_add_problem(v, HEALTH_AT_RISK,
@@ -196,7 +239,7 @@ static void check_fence_devices(const struct health_input *f, uint8_t node, stru
 				   n->name, n->fence_on_failure);
 	if (n->fence_race)
 		health_add_problem(v, HEALTH_DEGRADED, "%.250s", n->fence_race);
-	if (n->fence_fault && fenceable)
+	if (n->fence_fault && health_is_fenceable(n))
 		health_add_problem(v, HEALTH_DEGRADED, "fencing of node %s is degraded: %.200s",
 				   n->name, n->fence_fault);
 	else if (n->fence_fault)
@@ -208,6 +251,11 @@ static void check_fence_devices(const struct health_input *f, uint8_t node, stru
 			"node %s cannot be fenced until its fencing devices are verified. "
 			"Check: holdfast fence status %s",
 			n->name, n->name);
+	else if (n->fence_check == FENCE_CHECK_NONE && n->member && group)
+		health_add_reason(v,
+				  "node %s has no fencing device: if it fails, group %s stays down "
+				  "until you confirm that the node is off",
+				  n->name, group->name);
 	else if (n->fence_check == FENCE_CHECK_ERROR && n->member && group)
 		health_add_problem(
 			v, HEALTH_AT_RISK,
@@ -661,6 +709,13 @@ static void check_node_membership(const struct health_input *f, uint8_t node,
 	}
 }
 
+void health_check_absent_nodes(const struct health_input *f, struct health_report *v)
+{
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (!f->nodes[n].removed)
+			check_node_membership(f, n, v);
+}
+
 /* ---- members ---- */
 
 void health_check_unresponsive(const struct health_node *n, struct health_report *v)
@@ -696,8 +751,8 @@ static void check_command_port(const struct health_input *f, uint8_t node, struc
 	if (n->member && n->command_error && !n->unresponsive_us && !n->leaving)
 		health_add_problem(
 			v, HEALTH_DEGRADED,
-			"commands cannot be forwarded to node %s: %s. Groups are not affected. "
-			"Open TCP port %u between the nodes",
+			"commands cannot be forwarded to node %s: %.220s. Groups are not "
+			"affected. Commands use TCP port %u between the nodes",
 			n->name, n->command_error, f->channel_port);
 }
 
@@ -793,7 +848,6 @@ static void check_node_state(const struct health_input *f, uint8_t node, struct 
 		check_removed_node_runs(n, v);
 		return;
 	}
-	check_node_membership(f, node, v);
 	if (n->member && n->leaving)
 		health_add_problem(v, HEALTH_MAINTENANCE, "node %s is stopping", n->name);
 	if (n->standby)

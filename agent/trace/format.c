@@ -126,7 +126,11 @@ static void serialize_group_config(struct codec *c, struct core_group_config *g)
 	struct codec_bits flags = codec_bits_begin(c);
 	codec_bit(c, &flags, &g->failback);
 	codec_bit(c, &flags, &g->has_priorities);
+	bool delayed = g->failback_delay_us != 0;
+	codec_bit(c, &flags, &delayed);
 	codec_bits_end(c, &flags);
+	if (delayed)
+		codec_u64(c, &g->failback_delay_us);
 	codec_u8(c, &g->standby_of);
 	codec_bool(c, &g->needs_watchdog);
 	codec_u8(c, &g->failover_limit);

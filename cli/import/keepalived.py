@@ -74,8 +74,8 @@ REASONS = {
         'target) and to 250 ms without'
     ),
     'preempt_delay': (
-        'the group fails back without delay once the preferred node is healthy. To control when '
-        'the group fails back, set failback = "manual"'
+        'the group fails back without delay once the preferred node is healthy. To delay the '
+        'failback, set failback_delay in the group'
     ),
     'use_ipvlan': (
         "addresses are added directly to the interface. Remove use_ipvlan before 'holdfast "

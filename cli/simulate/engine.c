@@ -67,7 +67,7 @@ struct simulator {
 	struct core_actions *actions;
 	struct durable_state *durable;
 	struct sim_node nodes[NODES_MAX];
-	struct { /* The quorum disk, which always works and is reachable from every node. */
+	struct { /* The quorum disk, which never answers the nodes in seed->disk_lost. */
 		struct qdisk_heartbeat beats[NODES_MAX];
 		struct qdisk_poison_pill orders[NODES_MAX];
 		/* The state that each node has written to the disk, or NULL. */
@@ -183,6 +183,8 @@ static void simulate_qdisk_write(struct simulator *w, uint8_t node, const struct
 					.disk = {.round = a->disk.round, .slots = w->disk.beats}};
 	struct durable_state **state = &w->disk.states[node];
 
+	if (node_mask_has(w->seed->disk_lost, node))
+		return;
 	if (a->disk.state) {
 		*state = *state ? *state : check_alloc(malloc(sizeof **state));
 		core_get_durable_state(w->nodes[node].core, *state);
@@ -198,9 +200,8 @@ static bool is_monitor_failing(const struct simulator *w, uint8_t node, uint16_t
 {
 	const struct simulate_scenario *q = w->scenario;
 
-	/* No recovery step repairs a check that controls placement, so its error persists. */
-	if (w->config->monitors[monitor].gate &&
-	    w->seed->observed_monitors[node][monitor].status == MONITOR_ERROR)
+	/* It is unknown whether a recovery would repair the present error, so the error persists. */
+	if (w->seed->observed_monitors[node][monitor].status == MONITOR_ERROR)
 		return true;
 	for (uint8_t i = 0; w->faults_active && i < q->n_fails; i++)
 		if (q->fail[i].monitor == monitor && q->fail[i].node == node)
@@ -220,6 +221,8 @@ static void schedule_monitor_result(struct simulator *w, uint8_t node, uint16_t 
 
 	if (!is_monitor_failing(w, node, monitor))
 		failing = 0;
+	else if (!w->faults_active) /* The next recovery step belongs in the result. */
+		failing += ha_time_since(w->zero, w->now) + 1;
 	schedule_event(w, node, &event, failing)->round = w->nodes[node].round[monitor];
 }
 
@@ -304,8 +307,8 @@ static bool execute_core_action(struct simulator *w, uint8_t node, const struct 
 			return false;
 		break;
 	/*
-	 * Every fence device works in the simulation. A node that is powered on again does not
-	 * rejoin.
+	 * A fence device works unless the status says otherwise. A node that is powered on again
+	 * does not rejoin.
 	 */
 	case CORE_ACTION_FENCE:
 		if (a->fence.command == FENCE_COMMAND_ON_IF_OFF)
@@ -537,7 +540,6 @@ static void inject_scenario_faults(struct simulator *w)
 
 	for (uint16_t g = 0; g < w->config->n_groups; g++)
 		w->result->before[g] = find_node_where_group_is_online(w, g);
-	w->zero = w->now;
 	w->faults_active = true;
 	w->last_event_us = w->now.us;
 	node_mask_for_each (n, q->down)
@@ -551,6 +553,15 @@ static void inject_scenario_faults(struct simulator *w)
 	update_group_outages(w);
 }
 
+/* Returns whether the monitor has already had all its effects on the node before time 0. */
+static bool is_recovery_over(const struct simulator *w, uint8_t node, uint16_t monitor)
+{
+	const struct monitor_observed *observed = &w->seed->observed_monitors[node][monitor];
+
+	return observed->status == MONITOR_ERROR &&
+	       (observed->final || w->config->monitors[monitor].gate);
+}
+
 static uint64_t get_required_quiet_time_us(const struct simulator *w)
 {
 	uint64_t us = QUIET_ROUNDS * w->config->timing.timeout_us;
@@ -559,8 +570,9 @@ static uint64_t get_required_quiet_time_us(const struct simulator *w)
 		const struct monitor_config *c = &w->config->monitors[m];
 		uint64_t round = c->first_wait_us + (c->retries + 1U) * c->interval_us;
 
-		for (uint8_t i = 0; i < w->scenario->n_fails; i++)
-			if (w->scenario->fail[i].monitor == m && us < 2 * round)
+		for (uint8_t n = 0; n < w->config->n_nodes; n++)
+			if (is_monitor_failing(w, n, m) && !is_recovery_over(w, n, m) &&
+			    us < 2 * round)
 				us = 2 * round;
 	}
 	return us;
@@ -595,9 +607,12 @@ static int create_node_cores(struct simulator *w, const struct core_sim_state *s
 		config_to_core(w->config, n, core);
 		core->offload_interval_us = 0;
 		for (uint8_t k = 0; k < core->n_nodes; k++)
-			/* Every fence device works in the simulation. */
-			core->nodes[k].unverified_levels = 0;
-		core->n_volumes = 0; /* Ignore volumes: replica states are not simulated. */
+			core->nodes[k].unverified_levels =
+				node_mask_has(seed->unfenceable, k)
+					? (uint8_t)((1U << core->nodes[k].n_fence_levels) - 1)
+					: 0;
+		/* Replication is not simulated. A stale replica is a missing prerequisite. */
+		core->n_volumes = 0;
 		r = core_new_from_sim_state(core, seed, w->now, &w->nodes[n].core);
 	}
 	free(core);
@@ -643,8 +658,8 @@ int simulate_run_scenario(const struct config *config, const struct core_sim_sta
 	*ret = (struct simulate_result){0};
 	r = create_node_cores(w, seed);
 	if (r >= 0) {
-		advance_clock_until(
-			w, ha_time_add(w->now, WARMUP_HEARTBEATS * config->timing.interval_us));
+		w->zero = ha_time_add(w->now, WARMUP_HEARTBEATS * config->timing.interval_us);
+		advance_clock_until(w, w->zero);
 		inject_scenario_faults(w);
 		run_until_stable(w);
 		mark_unreachable_groups(w);

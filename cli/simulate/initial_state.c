@@ -85,6 +85,11 @@ static void load_node_states(struct reader *r, const json_t *status)
 		r->seed->maintenance |= field_get_bool(server, "maintenance") ? node_bit(n) : 0;
 		if (field_equals(server, "arbiter", "lost"))
 			r->seed->arbiter_lost |= node_bit(n);
+		if (field_equals(server, "disk_status", "Error") ||
+		    field_get_bool(server, "disk_slow"))
+			r->seed->disk_lost |= node_bit(n);
+		if (json_is_false(json_object_get(server, "fenceable")))
+			r->seed->unfenceable |= node_bit(n);
 	}
 }
 
@@ -165,6 +170,7 @@ static void load_group_state(struct reader *r, const json_t *group, uint16_t g)
 {
 	struct group_desired *row = &r->seed->desired_groups[g];
 	node_mask failed = names_to_node_mask(r, json_object_get(group, "failed_on"));
+	node_mask stale = names_to_node_mask(r, json_object_get(group, "stale_on"));
 	uint8_t current = find_node_index(r, field_get_string(group, "current"));
 	bool pending = strstr(field_get_string(group, "status"), "Pending") != NULL;
 
@@ -187,6 +193,9 @@ static void load_group_state(struct reader *r, const json_t *group, uint16_t g)
 		a->failed_attempt = node_mask_has(failed, n) ? SEED_ATTEMPT : 0;
 	}
 	load_unmet_prerequisites(r, group, g);
+	for (uint8_t n = 0; n < r->config->n_nodes; n++)
+		if (n != current && node_mask_has(stale, n))
+			r->seed->observed_groups[n][g].unmet_prereq = PREREQ_MISSING;
 }
 
 /*

@@ -604,6 +604,10 @@ static void check_group_priorities(const struct config *config, const struct gro
 				"node to the group's node list, or remove its entry from "
 				"priorities",
 				config->nodes[n].name);
+	if (group->failback_delay_us && !group->failback)
+		config_error(report, CONFIG_GROUP, group,
+			     "failback_delay has no effect with manual failback. Set failback = "
+			     "\"auto\", or remove failback_delay");
 	if (group->stickiness && !group->has_priorities)
 		config_error(report, CONFIG_GROUP, group,
 			     "stickiness has no effect without priorities. Set priorities, or "

@@ -42,9 +42,10 @@ bool config_contains_secret(const char *text);
 
 extern const struct config_type config_type_name, config_type_comment, config_type_socket,
 	config_type_links, config_type_cuts, config_type_takeover, config_type_kernel_support,
-	config_type_failover, config_type_failback, config_type_failovers, config_type_wait_end,
-	config_type_stop_wait, config_type_exclusion, config_type_method, config_type_timing,
-	config_type_gate, config_type_resource, config_type_monitor;
+	config_type_failover, config_type_failback, config_type_optional_duration,
+	config_type_failovers, config_type_wait_end, config_type_stop_wait, config_type_exclusion,
+	config_type_method, config_type_timing, config_type_gate, config_type_resource,
+	config_type_monitor;
 /*
  * These types print nothing while their key is not set. A configuration that does not use them
  * therefore keeps the hash that it had before the keys existed.

@@ -185,6 +185,8 @@ static const struct config_key group[] = {
 	{KEY("autostart", bool), AT(group_config, autostart), .default_value = "true"},
 	{KEY("failover", failover), AT(group_config, failover_manual), .default_value = "auto"},
 	{KEY("failback", failback), AT(group_config, failback), .default_value = "manual"},
+	{KEY("failback_delay", optional_duration), AT(group_config, failback_delay_us),
+	 .max = CONFIG_DURATION_MAX},
 	{KEY("priorities", priorities), AT(group_config, priorities), .min = 1, .max = NODES_MAX},
 	{KEY("stickiness", stickiness), AT(group_config, stickiness), .max = PRIORITY_MAX},
 	{KEY("failover_limit", number8), AT(group_config, failover_limit), .max = 100,

@@ -315,6 +315,12 @@ static void print_duration(struct config_slot *slot)
 			format_duration(text, load_slot_number(slot) * slot->key->type->unit));
 }
 
+static void print_nonzero_duration(struct config_slot *slot)
+{
+	if (load_slot_number(slot))
+		print_duration(slot);
+}
+
 static int parse_failover_count(const struct config_slot *slot, const char *text,
 				struct config_errmsg *errmsg)
 {
@@ -539,6 +545,9 @@ TYPE(weight, OPTIONAL_NUMBER(1));
 TYPE(percent, PERCENT(4));
 TYPE(percent8, PERCENT(1));
 TYPE(duration, DURATION(8, 1));
+TYPE(optional_duration, .expect = "a duration in quotes, such as \"5m\"",
+     .kinds = KIND_STRING | KIND_NUMBER, .width = 8, .unit = 1, .parse = parse_duration,
+     .print = print_nonzero_duration);
 TYPE(duration_ms, DURATION(4, 1000));
 TYPE(duration_s, DURATION(4, 1000000));
 TYPE(failovers, .expect = "a number, or \"nodes\"", .kinds = KIND_STRING | KIND_NUMBER, .width = 1,

@@ -3,6 +3,7 @@
 import re
 import shutil
 import sys
+import time
 
 import pytest
 
@@ -96,9 +97,11 @@ def test_placement(pair):
     pair.die('n1')
     for group in 'web', 'admin', 'mail':
         pair.wait_group('n2', group, current=['n2'])
+    booted = time.monotonic()
     pair.boot('n1')
     for group, node in ('web', 'n1'), ('admin', 'n1'), ('mail', 'n2'):
         pair.wait_group('n2', group, current=[node])
+    assert time.monotonic() - booted > 15, 'the failback has not waited for failback_delay'
 
 
 def test_health_checks(pair):
@@ -319,6 +322,10 @@ def test_everyday_and_maintenance(pair):
     with Guide(pair, 'everyday.md') as guide:
         guide.through('Move a group (manual failover or switchover)')
         assert pair.group('n1', 'web')['current'] == 'n2'
+    job = 'env -i PATH=/usr/bin:/bin sh -c "$(cut -d " " -f 7- /etc/cron.d/report)"'
+    for active, passive in ('n1', 'n2'), ('n2', 'n1'):
+        place(pair, 'web', active)
+        assert not pair.run(active, job) + pair.run(passive, job, status=1)
 
     def reboot(command):
         pair.terminal('n1', command).finish()

@@ -12,6 +12,7 @@ import pytest
 
 import test_arbiter
 from lib import VIP, Cluster, check, report
+from test_status_reasons import wait_status_reason
 
 pytestmark = pytest.mark.netns
 
@@ -131,3 +132,39 @@ def test_group_starts_after_its_node_has_left():
         c.cli('n1', 'node', 'stop', 'n2', '--yes')
         placement = c.wait('all to be at rest', lambda: stable_placement(c))
         check(placement == {'db': 'n1'}, f'the cluster came to rest with {placement}')
+
+
+def check_one_answer(c, group, heir):
+    """Checks that the status of each node, `simulate` and `may reboot` predict the same heir."""
+    owner = c.wait_group('n1', group)['current']
+    for node in c.names:
+        c.wait(f'{node} to predict {heir}', lambda n=node: c.group(n, group)['failover_node'] == heir)
+        assert heir or c.status(node)['verdict']['at_risk']
+    predicted = json.loads(c.cli('n1', 'simulate', '--down', owner, '--json').stdout)
+    assert {g['name']: g['after'] for g in predicted['groups']}[group] == heir
+    assert c.cli('n1', 'may', 'reboot', owner, check=False).returncode == (0 if heir else 1)
+
+
+def test_exclusion_rule_prevents_a_failover():
+    c = make_three_node_cluster()
+    c.groups += '; exclusions = ( { name = "x"; kind = "absolute"; groups = [ "g1", "g3" ]; } )'
+    with c.up():
+        c.wait('all to be at rest', lambda: stable_placement(c))
+        check_one_answer(c, 'g3', None)
+        wait_status_reason(c, 'n2', 'if node n1 fails, group g3 stops: an exclusion rule')
+        c.cli('n1', 'group', 'move', 'g1', 'n3', '--wait')
+        check_one_answer(c, 'g3', 'n2')
+        c.wait('a healthy status', lambda: c.status('n2')['verdict']['level'] == 'healthy')
+
+
+def test_failing_monitor_prevents_a_failover():
+    c = make_three_node_cluster()
+    c.groups += '''; monitors = ( { type = "script"; name = "power"; command = [ "/bin/true" ];
+      critical = true; interval = "100ms"; retries = 0; } )'''
+    with c.up():
+        c.wait('all to be at rest', lambda: stable_placement(c))
+        c.cli('n1', 'group', 'move', 'g1', 'n3', '--wait')
+        c.cli('n1', 'monitor', 'fail', 'power', '--node', 'n2', '--wait')
+        check_one_answer(c, 'g3', None)
+        c.cli('n1', 'monitor', 'unfail', 'power', '--wait')
+        check_one_answer(c, 'g3', 'n2')

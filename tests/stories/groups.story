@@ -215,3 +215,23 @@ story a stop mark returns to a node that once started with another name for the 
 	give r1 name="new"; boot n2; wait 1s; power off n2; give r1 name="old"; boot all
 	within 5s n2.g0.state = GROUP_ONLINE; n2.g0.desired.stopped[0] = n0.g0.desired.stopped[0]
 	n0.g0.state = GROUP_ONLINE; n0.r1 = RESOURCE_OFFLINE
+
+# ---- delayed failback (G9) ----
+
+define n0 returns while a failback is delayed by 3s
+	two groups on 3 nodes; give g0 failback=yes failback_delay_us=3s; start all
+	power off n0; within 1s g0 on n1; wait 4s; boot n0
+
+story a failback waits for its delay, each time
+	n0 returns while a failback is delayed by 3s; during 3s g0 on n1; within 1s g0 on n0
+	power off n0; within 1s g0 on n1; boot n0; during 3s g0 on n1; within 1s g0 on n0
+
+story the delay starts again if the preferred node fails or lacks a prerequisite
+	n0 returns while a failback is delayed by 3s; wait 2s
+	power off n0; wait 200ms; boot n0; during 2s g0 on n1
+	n0 gets PREREQ group=g0 prereq=PREREQ_MISSING; wait 200ms
+	n0 gets PREREQ group=g0 prereq=PREREQ_OK
+	during 3s g0 on n1; within 1s g0 on n0
+
+story a failover does not wait for the delay
+	n0 returns while a failback is delayed by 3s; wait 1s; power off n1; within 500ms g0 on n0

@@ -42,25 +42,36 @@ static inline void healthy(struct health_input *f)
 		(void)snprintf(node->name, sizeof node->name, "n%u", n);
 	}
 	for (uint16_t g = 0; g < f->n_groups; g++) {
-		f->groups[g] = (struct health_group){.wanted = true,
-						     .state = GROUP_ONLINE,
-						     .current = (uint8_t)g,
-						     .may_run_on = NODE_NONE,
-						     .allowed = 7};
+		f->groups[g] =
+			(struct health_group){.wanted = true,
+					      .state = GROUP_ONLINE,
+					      .current = (uint8_t)g,
+					      .failover = {.node = 2, .waits_for = UINT16_MAX},
+					      .may_run_on = NODE_NONE,
+					      .allowed = 7};
 		(void)snprintf(f->groups[g].name, NAME_SIZE, "g%u", g);
 	}
 }
 
-static inline const struct health_report *judge(const struct health_input *f)
+/* Evaluates the input, in which every group is assigned to the node where it runs. */
+static inline const struct health_report *judge(struct health_input *f)
 {
 	static struct health_report said;
 
+	for (uint16_t g = 0; g < f->n_groups; g++)
+		f->groups[g].owner = f->groups[g].current;
 	health_evaluate(f, &said);
 	return &said;
 }
 #define verdict(f) (*judge(f))
 
-static inline bool has_reason(const struct health_input *f, const char *part)
+static inline uint8_t failover_node(struct health_input *f, uint16_t group)
+{
+	(void)judge(f);
+	return health_get_failover_node(f, &f->groups[group]);
+}
+
+static inline bool has_reason(struct health_input *f, const char *part)
 {
 	const struct health_report *v = judge(f);
 

@@ -9,6 +9,9 @@ about health
 define five nodes: call healthy
 define two nodes
 	five nodes; set n_nodes=2 votes_total=2 votes_view=2 g0.allowed={n0,n1} g1.allowed={n0,n1}
+	set g0.failover.node=n1 g1.failover.node=n0
+define the scheduler has no node for $groups...: for g in $groups: set $g.failover.node=nobody
+condition $g would fail over to $n: failover_node($g) = $n
 define give $object $settings...: for s in $settings: set $object.$s
 
 define $nodes... is|are out as $state
@@ -55,6 +58,7 @@ story a node that may still write to a reserved disk is named
 
 story standby and maintenance mode are planned, and a failure outranks them
 	five nodes; set n1.standby=yes n2.maintenance=yes g1.current=n0
+	the scheduler has no node for g0
 	it is MAINTENANCE with "holdfast node unstandby n1" "maintenance off --node n2" \
 		"if node n0 fails, group g0 stops"
 	n4 is out as UNREACHABLE; it is DEGRADED with "node n4 is unreachable"
@@ -69,7 +73,7 @@ story a healthy cluster
 	the first line is "all groups are online (groups 2 of 2, nodes 5 of 5)"
 	set ratio=1; it is HEALTHY
 	set ratio=3 ratio_left_us=3725s
-	it is HEALTHY with "timeouts are multiplied by 3 for another 1 h"
+	it is MAINTENANCE with "timeouts are multiplied by 3 for another 1 h"
 
 story reasons why a node is not a member
 	five nodes; n4 is out as UNREACHABLE; it is DEGRADED with "node n4 is unreachable"
@@ -115,11 +119,12 @@ story problems of a member
 	five nodes; set n1.leaving=yes; it is MAINTENANCE with "node n1 is stopping"
 	five nodes; set n1.command_error="it does not answer" channel_port=7411
 	it is DEGRADED with "commands cannot be forwarded to node n1: it does not answer. \
-		Groups are not affected. Open TCP port 7411"
+		Groups are not affected. Commands use TCP port 7411"
 	five nodes; give n1 state=PEER_UNRESPONSIVE unresponsive_us=12990ms usable=no
 	it is DEGRADED with "holdfastd on n1 has not responded for 13 s"
 	# Keep all votes, so that only the lack of a spare node is reported.
 	n2 is out as UNREACHABLE; set votes_view=5
+	the scheduler has no node for g0
 	it is AT_RISK with "n0 fails, group g0 stops"
 	five nodes; give n1 state=PEER_UNREACHABLE reachable=no usable=no
 	it is DOWN with "the state of group g1 is unknown: it was running on node n1, which is \
@@ -446,24 +451,64 @@ story stopped by command
 story no other node can run a group
 	five nodes; n1 n2 are out as UNREACHABLE; set g1.current=n0
 	set votes_view=5 # keep all votes, so that only the lack of a spare node is reported
+	the scheduler has no node for g0 g1
 	it is AT_RISK with "n0 fails, group g0 stops"
 	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
 		2, nodes 3 of 5)"
-	five nodes; set g0.failed_on={n1,n2}; it is AT_RISK with "if node n0 fails, group"
+	five nodes; the scheduler has no node for g0; it is AT_RISK with "if node n0 fails, group"
 	set g0.failover_manual=yes # with manual failover, the lack of a spare is no problem
 	it is DEGRADED with "if node n0 fails, group g0 stays down until you start it"
-	five nodes; set n1.hosts=no n2.hosts=no g1.current=n0
-	it is AT_RISK with "no other node can run it"
+	five nodes; g0 meets NO_LINK on n2; it is AT_RISK with "no other node can run it"
+	g0 would fail over to nobody; g1 would fail over to n2
+
+story the status gives the scheduler's reason
+	five nodes; the scheduler has no node for g0; set g0.failover.blocked=GROUP_BLOCK_EXCLUDED
+	it is AT_RISK with "if node n0 fails, group g0 stops: an exclusion rule"
+	set g0.failover.blocked=GROUP_BLOCK_WAIT g0.failover.waits_for=g1
+	it is AT_RISK with "group g0 stops: it would wait for group g1"
+	the scheduler has no node for g1; give g1 current=n0 failover_manual=yes
+	it is DEGRADED with "it would wait for group g1"; verdict().config_limited
+	g1 is offline; give g1 wanted=no stopped_by_command=yes
+	it is MAINTENANCE with "it would wait for group g1"
+
+story a failover needs a quorum and a way to confirm that the node is down
+	two nodes; g0 would fail over to nobody
+	set disk.state=QDISK_STATE_OK; g0 would fail over to n1; it is HEALTHY
+	set n1.connectivity.slow_disk=yes; it is AT_RISK with "quorum disk responds too slowly on n1"
+	g0 would fail over to nobody; g1 would fail over to n0
+	five nodes; set takeover_fence=yes n1.fence_check=FENCE_CHECK_NORMAL
+	g0 would fail over to nobody; g1 would fail over to n2
+	it is DEGRADED with "node n0 has no fencing device"
+
+story a node without quorum blames a slow quorum disk
+	five nodes that hear nothing; set disk.state=QDISK_STATE_OK n0.connectivity.slow_disk=yes
+	it is NO_QUORUM with "the quorum disk responds too slowly to give its vote"
+
+story a database in strict mode with two replicas does not survive a failure
+	five nodes; set g0.needed_for_commits={n0,n1}
+	it is DEGRADED with "if one of n0, n1 fails, commits in group g0 block"
+	verdict().config_limited
+
+story a group that only a node in standby could take needs no fence confirmation
+	five nodes; n1 is out as UNREACHABLE; g1 is offline; give g1 allowed={n0,n1} may_run_on=n1
+	set n0.standby=yes; it is DOWN with "To start it: holdfast node unstandby n0"
+	not has_reason("confirm")
+
+story a failed node is reported before its consequences
+	five nodes; n1 is out as UNREACHABLE; g1 is offline; the scheduler has no node for g0
+	verdict().reasons[0] contains "node n1 is unreachable"
 
 story a cluster that is configured without failover is not healthy
 	five nodes; not verdict().config_limited
+	the scheduler has no node for g0
 	set g0.allowed={n0}; it is DEGRADED with "group g0 stops: it can run on that node only"
 	verdict().config_limited; verdict().all_working
 	the first line is "all groups are online, but a single failure can cause an outage (groups \
 		2 of 2, nodes 5 of 5)"
 	set suspended=yes; it is MAINTENANCE with "on that node only"; not verdict().config_limited
 	set suspended=no store_ok=no; it is DEGRADED with "state"; not verdict().config_limited
-	five nodes; set g1.failover_manual=yes; it is DEGRADED with "its failover is manual"
+	five nodes; the scheduler has no node for g1
+	set g1.failover_manual=yes; it is DEGRADED with "its failover is manual"
 	verdict().config_limited
 	g1 is offline; set g1.wanted=no; it is HEALTHY
 	five nodes; set n_nodes=1 votes_total=1 votes_view=1 n_groups=0
@@ -473,7 +518,8 @@ story an unmet prerequisite on other nodes
 	five nodes; g0 meets MISSING on n1
 	set g0.prereq_text[n1]="10.0.0.9: there is no interface eth7"
 	it is DEGRADED with "group g0 cannot run on n1: 10.0.0.9: there is no interface eth7"
-	five nodes; g0 meets MISSING on n1..n4; it is AT_RISK with "n0 fails, group g0 stops"
+	five nodes; g0 meets MISSING on n1..n4; the scheduler has no node for g0
+	it is AT_RISK with "n0 fails, group g0 stops"
 	give g0 wanted=no state=GROUP_OFFLINE; it is HEALTHY
 	five nodes; g0 meets DISK_IN_USE on n1; set g0.prereq_text[n1]="umount /mnt"
 	it is AT_RISK with "writes from two nodes would corrupt it. To release it on that node: \
@@ -517,9 +563,8 @@ story monitors
 	it is DEGRADED with "monitor m1 reports an error on n1: other nodes are preferred for \
 		group g0"
 	set m1.in_error={n0,n1,n2,n3,n4}; it is DEGRADED with "n3, n4: group g0 keeps running on n0"
-	a monitor with critical=yes in_error={n2}; set n2.ineligible=yes
+	a monitor with critical=yes in_error={n2}
 	it is DEGRADED with "critical monitor m1 reports an error on n2: no group starts there"
-	set n1.ineligible=yes; it is AT_RISK with "n0 fails, group g0 stops"
 
 # ---- volumes ----
 

@@ -123,3 +123,17 @@ story a reboot request is void once the target has rejoined the requesting node
 	restore all; wait 1s; move g0 to n1
 	cut n1 from the disk; set slow[n1]={r0,r1}; power off n0; wait 300ms; not n1.lease_valid
 	reconnect n1 to the disk; wait 300ms; power[n1] = FINAL_NONE
+
+# ---- slow disks ----
+
+story a disk is reported as slow before it becomes too slow for a takeover (B7a)
+	for took in 10ms..90ms/5ms
+		2 nodes with a disk; set round_us=$took; wait 500ms
+		during 500ms n0.n1.connectivity.slow_disk = ($took >= 40ms)
+		power off n0
+		if $took < 50ms: within 2s g0 on n1
+		if $took > 50ms: not within 1s g0 on n1
+
+story the report of a slow disk ends when the disk is fast again
+	2 nodes with a disk; set round_us=60ms; within 500ms n0.n1.connectivity.slow_disk
+	set round_us=1ms; within 500ms not n0.n1.connectivity.slow_disk

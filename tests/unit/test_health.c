@@ -53,6 +53,8 @@ static void randomize_group(struct rng *r, struct health_input *f, unsigned int 
 		(uint8_t)(rng_chance(r, 700) ? GROUP_ONLINE : rng_below(r, GROUP_STATE_COUNT_));
 	group->current =
 		(uint8_t)(group->state == GROUP_OFFLINE ? NODE_NONE : rng_below(r, f->n_nodes));
+	group->owner = group->current;
+	group->failover.node = (uint8_t)(rng_chance(r, 800) ? rng_below(r, f->n_nodes) : NODE_NONE);
 	group->failed = group->state != GROUP_ONLINE && rng_chance(r, 200);
 	group->address_holder = "02:00:00:00:00:02";
 	group->waits_for = rng_chance(r, 500) ? UINT16_MAX : 0;
@@ -100,6 +102,8 @@ static void check_health_invariants(const struct health_input *f, const struct h
 	for (unsigned int g = 0; g < f->n_groups; g++) {
 		const struct health_group *group = &f->groups[g];
 
+		if (group->wanted && v->level == HEALTH_HEALTHY)
+			assert_int_not_equal(health_get_failover_node(f, group), NODE_NONE);
 		if (!group->wanted ||
 		    (group->state == GROUP_ONLINE &&
 		     (group->current == f->self || !f->nodes[group->current].member ||

@@ -31,6 +31,7 @@ static void make_objects(struct core_config *c)
 		.has_priorities = true,
 		.priorities = {100, PRIORITY_MAX},
 		.stickiness = 20,
+		.failback_delay_us = 300000000,
 		.n_start_after = 1,
 		.n_stop_after = 2,
 		.stop_after = {0, 0},

@@ -33,7 +33,7 @@ bool connectivity_lacks_lease(const struct core *c, unsigned int node)
 uint8_t connectivity_placement_bits(const struct heartbeat_header *header,
 				    struct connectivity report)
 {
-	return (uint8_t)(report.arbiter << 2 | report.starved << 1 |
+	return (uint8_t)(report.slow_disk << 4 | report.arbiter << 2 | report.starved << 1 |
 			 (report.starved && !header->lease_epoch));
 }
 
@@ -277,6 +277,7 @@ void connectivity_update_report(struct core *c)
 
 	s->local.checks_paths = true;
 	s->local.knows_standby = s->local.knows_restart = true;
+	s->local.slow_disk = ha_time_before(c->now, c->qdisk.slow_until);
 	s->local.arbiter = (uint8_t)evaluate_arbiter_reach(c);
 	update_cut_off_groups(c);
 	detect_lease_starvation(c);

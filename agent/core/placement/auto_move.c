@@ -73,11 +73,9 @@ static bool failovers_prevent_failback(const struct core *c, uint16_t group)
  */
 static bool is_colocation_set_movable(const struct core *c, uint16_t group, bool failback)
 {
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+	colocation_for_each (g, c, group) {
 		const struct group_desired *record = &c->desired.groups[g];
 
-		if (!colocation_in_same_set(c, group, g))
-			continue;
 		/*
 		 * A group without an owner blocks only a failback, and only if it is still waiting
 		 * to be started automatically.
@@ -197,17 +195,26 @@ bool auto_move_to_better_node(struct core *c, uint16_t group)
  */
 bool auto_move_fail_back(struct core *c, uint16_t group)
 {
-	struct flap_damping *damping = &c->groups.entries[group].failback_damping;
+	struct group *g = &c->groups.entries[group];
+	struct flap_damping *damping = &g->failback_damping;
 	bool link = c->desired.groups[group].cause == CAUSE_LINK;
 	ha_time stable_at = ha_time_add(c->membership.installed_at, c->cfg.timeout_us);
-	uint8_t target;
+	uint8_t target = NODE_NONE;
 
-	if (!c->cfg.groups[group].failback || !is_group_movable(c, group) ||
-	    !is_colocation_set_movable(c, group, true))
+	if (c->cfg.groups[group].failback && is_group_movable(c, group) &&
+	    is_colocation_set_movable(c, group, true))
+		target = placement_find_failback_node(c, group);
+	if (target == NODE_NONE) {
+		g->failback_since = HA_TIME_ZERO;
 		return false;
-	target = placement_find_failback_node(c, group);
-	if (target == NODE_NONE)
-		return false;
+	}
+	/* Before the current view, the target may have been absent or another node coordinator. */
+	if (target != g->failback_node ||
+	    ha_time_before(g->failback_since, c->membership.installed_at))
+		g->failback_since = c->now;
+	g->failback_node = target;
+	stable_at = ha_time_max(
+		stable_at, ha_time_add(g->failback_since, c->cfg.groups[group].failback_delay_us));
 	if (!ha_time_reached(stable_at, c->now)) {
 		c->placement.deadline = ha_time_min(c->placement.deadline, stable_at);
 		return false;
@@ -216,6 +223,7 @@ bool auto_move_fail_back(struct core *c, uint16_t group)
 		return false;
 	if (link)
 		damping_record_move(c, damping);
+	g->failback_since = HA_TIME_ZERO;
 	return request_set_group_target(c, group, target, CAUSE_FAILBACK);
 }
 

@@ -36,6 +36,10 @@ void colocation_compute_sets(struct core *c)
 				changed = true;
 			}
 	}
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		for (uint16_t o = 0; o < c->cfg.n_groups; o++)
+			if (colocation_in_same_set(c, g, o))
+				c->groups.entries[g].colocation_end = (uint16_t)(o + 1);
 }
 
 bool colocation_in_same_set(const struct core *c, uint16_t group, uint16_t other)
@@ -125,9 +129,8 @@ static bool group_constrains_colocation_set(const struct core *c, uint16_t group
 
 bool colocation_set_fits_node(const struct core *c, uint16_t group, unsigned int node)
 {
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		if (g == group || !colocation_in_same_set(c, group, g) ||
-		    !group_constrains_colocation_set(c, g))
+	colocation_for_each (g, c, group) {
+		if (g == group || !group_constrains_colocation_set(c, g))
 			continue;
 		/*
 		 * Reject the node if the colocated group `g` cannot run there, or if `g` is running
@@ -143,9 +146,8 @@ bool colocation_set_fits_node(const struct core *c, uint16_t group, unsigned int
 
 bool colocation_set_stays_elsewhere(const struct core *c, uint16_t group, unsigned int node)
 {
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (g != group && colocation_in_same_set(c, group, g) &&
-		    has_no_reason_to_move(c, g) && c->desired.groups[g].owner != node)
+	colocation_for_each (g, c, group)
+		if (g != group && has_no_reason_to_move(c, g) && c->desired.groups[g].owner != node)
 			return true;
 	return false;
 }

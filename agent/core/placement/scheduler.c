@@ -16,7 +16,7 @@
  * is chosen as long as it is eligible.
  *
  * Rule numbers refer to docs/design/protocol.md and docs/design/operations.md.
- * scheduler_place_groups() is the only entry point, and works in this order:
+ * scheduler_place_groups() is the entry point, and works in this order:
  *   1. After a cold start, wait a while for all nodes.
  *   2. Once per view, when all members have the same records, recommit the records in the
  *      view's epoch, because nodes start nothing on older ones.
@@ -734,6 +734,19 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 	c->fencing.needed = needed | (c->desired.cluster.site == SITE_LEAVING ? need_fencing : 0);
 	site_update_drained_state(c, !unconfirmed && in_sync && !changed);
 	return changed;
+}
+
+bool scheduler_update_owner(struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	struct group_summary s;
+
+	clear_obsolete_waits(c, group);
+	if (record->owner != NODE_NONE)
+		return unassign_group_if_needed(c, group);
+	s = summarize_group_reports(c, group);
+	return record->target_state == TARGET_ONLINE && !s.not_offline &&
+	       assign_group_to_best_node(c, group, &s);
 }
 
 /*

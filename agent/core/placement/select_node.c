@@ -13,11 +13,10 @@
 #define RANK_COLOCATION_PENALTY (UINT64_C(4) * (GROUPS_MAX * (PRIORITY_MAX + UINT16_MAX + 1U) + 1U))
 #define RANK_RANGE		(2 * RANK_COLOCATION_PENALTY)
 
-/* Whether the preferences of group `g` count when `group` is placed (M9, M10). */
+/* Whether the preferences of the colocated group `g` count when `group` is placed (M9, M10). */
 static bool shares_preferences(const struct core *c, uint16_t group, uint16_t g)
 {
-	return g == group || (colocation_in_same_set(c, group, g) &&
-			      c->desired.groups[g].target_state == TARGET_ONLINE);
+	return g == group || c->desired.groups[g].target_state == TARGET_ONLINE;
 }
 
 /*
@@ -30,7 +29,7 @@ static unsigned int count_failed_preferences(const struct core *c, uint16_t grou
 {
 	unsigned int sum = 0;
 
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+	colocation_for_each (g, c, group) {
 		if (!shares_preferences(c, group, g))
 			continue;
 		sum += c->groups.entries[g].failed_preferences[node];
@@ -41,7 +40,7 @@ static unsigned int count_failed_preferences(const struct core *c, uint16_t grou
 
 bool placement_uses_priorities(const struct core *c, uint16_t group)
 {
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+	colocation_for_each (g, c, group)
 		if (c->cfg.groups[g].has_priorities && shares_preferences(c, group, g))
 			return true;
 	return false;
@@ -56,7 +55,7 @@ static unsigned int score_deficit(const struct core *c, uint16_t group, unsigned
 {
 	unsigned int sum = count_failed_preferences(c, group, node, runs);
 
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+	colocation_for_each (g, c, group)
 		if (c->cfg.groups[g].has_priorities && shares_preferences(c, group, g))
 			sum += PRIORITY_MAX - c->cfg.groups[g].priorities[node];
 	return sum;
@@ -199,7 +198,7 @@ static uint8_t find_higher_scoring_node(const struct core *c, uint16_t group, ui
 	node_mask nodes = local_hb(c)->installed.members, better = 0;
 	unsigned int n, stickiness = 0, now = score_deficit(c, group, owner, true);
 
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+	colocation_for_each (g, c, group) {
 		if (!shares_preferences(c, group, g))
 			continue;
 		stickiness += c->cfg.groups[g].stickiness;

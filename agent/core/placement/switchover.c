@@ -107,12 +107,11 @@ enum switchover_state switchover_check_colocated(const struct core *c, uint16_t 
 {
 	enum switchover_state worst = SWITCHOVER_SAFE;
 
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+	colocation_for_each (g, c, group) {
 		uint8_t owner = c->desired.groups[g].owner;
 		enum switchover_state state;
 
-		if (!colocation_in_same_set(c, group, g) || owner == NODE_NONE ||
-		    targets == node_bit(owner))
+		if (owner == NODE_NONE || targets == node_bit(owner))
 			continue;
 		state = switchover_check(c, g, targets);
 		worst = state > worst ? state : worst;

@@ -19,6 +19,11 @@
  * half of the votes normally needs no extra write (B12).
  */
 #define EPOCHS_AHEAD 16
+/*
+ * The lock gives no quorum if a cycle takes half of the lock's duration. The warning begins a little
+ * earlier (B7a).
+ */
+#define SLOW_CYCLE_PERCENT 40
 
 static struct qdisk_heartbeat *get_peer_slot(struct core *c, unsigned int n)
 {
@@ -574,6 +579,8 @@ void qdisk_on_cycle_done(struct core *c, const struct core_event *event)
 	d->round = 0;
 	d->replaced |= d->replaces;
 	d->took_us = ha_time_since(c->now, d->sent);
+	if (d->took_us >= qdisk_lock_duration_us(c) / 100 * SLOW_CYCLE_PERCENT)
+		d->slow_until = ha_time_add(c->now, 2 * c->cfg.disk_timeout_us);
 	d->overtaken = false;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		if (!is_self(c, n))
