@@ -17,14 +17,16 @@
 #define CALL_US	  (20 * USEC_PER_SEC)
 
 /*
- * Returns false and sets *f if the agent's reply reports a failed script or fence operation. These
- * calls wait for completion, so their reply contains the outcome.
+ * Returns false and sets *f if the agent's reply reports a failed script, restart or fence
+ * operation. These calls wait for completion, so their reply contains the outcome.
  */
-static bool check_script_or_fence_reply(const struct operate_call *call, const json_t *reply,
-					struct failure *f)
+static bool check_reply_outcome(const struct operate_call *call, const json_t *reply,
+				struct failure *f)
 {
 	if (strcmp(call->method, "ScriptRun") == 0)
 		return operate_check_script_reply(reply, f) >= 0;
+	if (strcmp(call->method, "GroupRestart") == 0)
+		return operate_check_restart_reply(reply, f) >= 0;
 	return operate_check_fence_reply(reply, f) >= 0;
 }
 
@@ -38,7 +40,7 @@ static void execute_plan(struct gateway *g, const struct operate_plan *plan, str
 		struct failure failure = {0};
 		json_t *reply = rest_call_agent(g, call, &failure);
 
-		if (reply && check_script_or_fence_reply(call, reply, &failure))
+		if (reply && check_reply_outcome(call, reply, &failure))
 			done++;
 		else if (first.kind == FAILURE_NONE &&
 			 !(call->already_requested && strcmp(failure.reason, "busy") == 0))

@@ -105,6 +105,7 @@ int operate_parse_body(const char *text, size_t n, json_t **ret, struct failure 
 #define SCRIPT_S	180   /* Default script timeout in seconds, according to the API guide. */
 #define SCRIPT_MAX_S	86400 /* Longest script timeout that the agent accepts, in seconds. */
 #define SCRIPT_GRACE_US (30 * USEC_PER_SEC)
+#define RESTART_US	(620 * USEC_PER_SEC) /* The agent waits up to 5 minutes for each step. */
 #define FENCING_US	(300 * USEC_PER_SEC)
 
 /* ---- parameters ---- */
@@ -232,6 +233,15 @@ static int plan_fence_command(const struct plan_input *a, struct operate_plan *p
 
 	if (r >= 0)
 		plan->calls->timeout_us = FENCING_US;
+	return r;
+}
+
+static int plan_restart(const struct plan_input *a, struct operate_plan *plan)
+{
+	int r = plan_single_command(a, plan);
+
+	if (r >= 0)
+		plan->calls->timeout_us = RESTART_US;
 	return r;
 }
 
@@ -525,6 +535,19 @@ static const struct operation operations[ENDPOINT_COUNT_] = {
 				  NULL, false},
 	[ENDPOINT_SERVER_UNFAIL] = {"MonitorUnfail", no_parameters,
 				    plan_test_failure_of_node_monitors, NULL, false},
+	[ENDPOINT_SERVER_STANDBY] = {"NodeStandby", force_optional, plan_single_command, "node",
+				     false},
+	[ENDPOINT_SERVER_UNSTANDBY] = {"NodeUnstandby", no_parameters, plan_single_command, "node",
+				       false},
+	[ENDPOINT_SERVER_SUSPEND] = {"NodeSuspend", no_parameters, plan_single_command, "node",
+				     false},
+	[ENDPOINT_SERVER_RESUME] = {"NodeResume", no_parameters, plan_single_command, "node",
+				    false},
+	[ENDPOINT_GROUP_RESTART] = {"GroupRestart", no_parameters, plan_restart, "group", false},
+	[ENDPOINT_GROUP_SUSPEND] = {"GroupSuspend", no_parameters, plan_single_command, "group",
+				    false},
+	[ENDPOINT_GROUP_RESUME] = {"GroupResume", no_parameters, plan_single_command, "group",
+				   false},
 	[ENDPOINT_SCRIPT_RUN] = {"ScriptRun", script_parameters, plan_script_run, NULL, false},
 	[ENDPOINT_FENCE_TEST] = {"FenceTest", no_parameters, plan_fence_command, "node", false},
 	[ENDPOINT_FENCE_OFF] = {"FenceOff", no_parameters, plan_fence_command, "node", false},
@@ -720,6 +743,15 @@ int operate_check_fence_reply(const json_t *reply, struct failure *f)
 		return 0;
 	(void)failure_set(f, FAILURE_REFUSED, "no fencing device confirmed the operation: %s",
 			  field_get_string(reply, "text"));
+	(void)snprintf(f->reason, sizeof f->reason, "failed");
+	return -EINVAL;
+}
+
+int operate_check_restart_reply(const json_t *reply, struct failure *f)
+{
+	if (field_get_bool(reply, "done"))
+		return 0;
+	(void)failure_set(f, FAILURE_REFUSED, "%s", field_get_string(reply, "progress"));
 	(void)snprintf(f->reason, sizeof f->reason, "failed");
 	return -EINVAL;
 }

@@ -73,5 +73,7 @@ int operate_translate_error(const char *varlink_error, const json_t *parameters,
 _must_check_ int operate_check_script_reply(const json_t *reply, struct failure *f);
 /* Like operate_check_script_reply(), for the reply to a fence command. */
 _must_check_ int operate_check_fence_reply(const json_t *reply, struct failure *f);
+/* Like operate_check_script_reply(), for the reply to GroupRestart. */
+_must_check_ int operate_check_restart_reply(const json_t *reply, struct failure *f);
 
 #endif

@@ -514,6 +514,7 @@ static void fill_requester_info(const struct daemon_context *ctx, const struct v
 	if (!call)
 		return;
 	request->uid = varlink_call_uid(call);
+	(void)varlink_call_format_requester(call, request->requester);
 	request->more = varlink_call_wants_more(call);
 	request->oneway = varlink_call_is_oneway(call);
 	request->admin = varlink_call_access(call) >= VARLINK_ACCESS_ADMIN;

@@ -24,7 +24,6 @@ struct restart {
 	const char *name;
 	const char *group;   /* the group itself, or the group of the resource */
 	uint64_t timeout_us; /* for each command */
-	char requester[VARLINK_REQUESTER_SIZE];
 };
 
 /* The result of one command. */
@@ -87,7 +86,7 @@ static int connect_for_requester(const struct restart *r, struct varlink_client 
 
 	return error < 0 ? error
 			 : varlink_client_call(*ret, "SetRequester",
-					       json_pack("{s:s}", "user", r->requester),
+					       json_pack("{s:s}", "user", r->q->requester),
 					       REQUESTER_TIMEOUT_US, &reply);
 }
 
@@ -332,18 +331,6 @@ static void refuse_failed_probe(const struct restart *r, const char *resource)
 
 /* ---- the methods ---- */
 
-static void format_requester(struct restart *r)
-{
-	const struct request_context *q = r->q;
-	const char *origin = q->from == q->self ? NULL : config_node_name(q->config, q->from);
-	char user[24] = "root";
-
-	if (q->uid != 0)
-		(void)snprintf(user, sizeof user, "user %u", q->uid);
-	(void)snprintf(r->requester, sizeof r->requester, "%s%s%.35s", user, origin ? " on " : "",
-		       origin ?: "");
-}
-
 static json_t *restart_object(struct request_context *q, const char *kind)
 {
 	struct restart r = {.q = q,
@@ -374,7 +361,6 @@ static json_t *restart_object(struct request_context *q, const char *kind)
 	field_each (resource, before, "resources")
 		if (field_equals(resource, "group", r.group))
 			refuse_failed_probe(&r, field_get_string(resource, "name"));
-	format_requester(&r);
 	agent_conn_enter_queue(QUEUE_WAITING);
 	(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_EFFECTS_BEGIN});
 	result = run_step(&r, whole ? "GroupStop" : "ResourceStop", r.name, NULL);

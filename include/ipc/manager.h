@@ -13,6 +13,7 @@
 
 #include "include/event.h"
 #include "include/ipc/site.h"
+#include "include/varlink.h"
 
 #define MANAGER_PROGRAM "holdfast-manager"
 
@@ -66,7 +67,8 @@ struct manager_request {
 	bool admin;    /* the client may change the configuration, and thus see all of it */
 	uint8_t from;  /* the client's node */
 	uint32_t uid;
-	uint32_t id;		/* the volume or site of an internal job */
+	char requester[VARLINK_REQUESTER_SIZE]; /* the client, as events name it */
+	uint32_t id;				/* the volume or site of an internal job */
 	struct command command; /* the command whose result to report, if `method` is "command" */
 	/*
 	 * Identifies the version of the configuration to which the object indexes in `command`

@@ -17,9 +17,19 @@ const fact = (name, value) => value != null && value !== '' && value !== 'none' 
 const upFor = (status, nodes) => nodes.filter(n => named(status.nodes, n)?.status === 'Online');
 const takesGroups = node => !node.standby && !node.maintenance;
 
+// Starts or ends maintenance mode. `kind` is the object's part of the path, and `list` its part of the status.
+function maintenanceCommand(kind, list, {name, maintenance}, note) {
+	const label = maintenance ? 'End maintenance' : 'Start maintenance';
+	return {title: `${label}: ${name}`, label, path: path(kind, name, maintenance ? 'resume' : 'suspend'), note: maintenance ? '' : note,
+		isDone: s => named(s[list], name)?.maintenance === !maintenance};
+}
+
 // ---- groups ----
 
-function groupCommands({name, current, nodes}, status) {
+const groupCommands = (group, status) => [...group.managed === false ? [] : placementCommands(group, status),
+	maintenanceCommand('groups', 'groups', group, 'This group and its colocated groups will not be restarted, moved or failed over, even if their node fails.')];
+
+function placementCommands({name, current, nodes}, status) {
 	const command = (verb, node, title, label, isDone) => ({title, label, path: path('groups', name, verb), body: node ? {target: node} : {},
 		scenario: {[verb]: node ? `${name}@${node}` : name}, isDone: s => isDone(named(s.groups, name))});
 	const isOn = node => group => group?.status === 'Online' && group.current === node;
@@ -27,6 +37,7 @@ function groupCommands({name, current, nodes}, status) {
 	if (!current)
 		return targets.map(n => command('start', n, `Start ${name} on ${n}`, `Start on ${n}`, isOn(n)));
 	return [...targets.map(n => command('move', n, `Move ${name} to ${n}`, `Move to ${n}`, isOn(n))),
+		{title: `Restart ${name}`, label: 'Restart', path: path('groups', name, 'restart'), note: 'The group stops and starts again, on the same node if possible. Its clients are interrupted.'},
 		command('stop', '', `Stop ${name}`, 'Stop', group => group?.status === 'Offline')];
 }
 
@@ -77,12 +88,19 @@ const monitorFacts = (m, status) => [fact('Type', typeLabel(m.type)), fact('Reco
 
 // ---- nodes ----
 
-function nodeCommands({name, state, status: word}, status) {
+const runsElsewhere = (group, node) => group?.status === 'Online' && group.current !== node;
+
+function nodeCommands({name, state, status: word, can_host, standby, maintenance}, status) {
 	const command = (verb, label, more) => ({title: `${label}: ${name}`, label, path: path('servers', name, verb), ...more});
 	const is = wanted => s => named(s.nodes, name)?.status === wanted;
 	const up = ['Online', 'Caution', 'Online Pending'].includes(word), leave = {scenario: {leave: name}, isDone: is('Offline')};
 	const commands = up ? [command('stop', 'Stop', leave), command('reboot', 'Reboot', leave), command('shutdown', 'Shut down', leave)]
 		: [command('start', 'Start', {isDone: is('Online')})];
+	if (can_host)
+		commands.unshift(standby ? command('unstandby', 'End standby', {note: 'Groups with automatic failback may move back to this node.', isDone: s => !named(s.nodes, name)?.standby})
+			: command('standby', 'Standby', {note: 'The groups of this node move to other nodes. The node keeps its vote, and runs no groups until you end the standby.',
+				isDone: s => named(s.nodes, name)?.standby && status.groups.every(g => g.current !== name || runsElsewhere(named(s.groups, g.name), name))}),
+		maintenanceCommand('servers', 'nodes', {name, maintenance}, 'The groups on this node keep running, but will not be restarted or moved. They still fail over if the node fails.'));
 	if (status.fencing?.some(f => f.node === name))
 		commands.push(command('fence/test', 'Test fencing', {note: 'Checks that the fence devices of this node respond. The node keeps running.'}),
 			command('fence/off', 'Power off', {note: 'The fence devices power the node off immediately, without a clean shutdown. Its groups then start on other nodes.', scenario: up && {down: name}}));
@@ -95,7 +113,8 @@ function nodeCommands({name, state, status: word}, status) {
 function nodeFacts(n, status) {
 	const fencing = status.fencing?.find(f => f.node === n.name);
 	const seen = currentPrediction(), texts = seen.node === n.name ? seen.groups?.map(g => g.text).filter(Boolean) : null;
-	return [fact('Status', stateOf(n, status).word), fact('Votes', n.votes), fact('Addresses', n.addresses?.join(', ')),
+	return [fact('Status', stateOf(n, status).word), fact('Standby', n.standby ? 'on' : ''), fact('Maintenance mode', n.maintenance ? 'on' : ''),
+		fact('Votes', n.votes), fact('Addresses', n.addresses?.join(', ')),
 		fact('Failed monitors', n.monitors_in_error.join(', ')), fact('Fence devices', fencing?.check_text ?? statusLabel(fencing?.check)),
 		fact('Fencing verification', fencing?.verification),
 		canPredict(n, status) && fact('If it fails', !texts ? '\u2026' : texts.length ? h('ul', null, texts.map(t => h('li', {key: t}, t))) : 'all groups keep running')];

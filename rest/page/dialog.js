@@ -59,15 +59,18 @@ async function sendCommand(command) {
 	try {
 		await net.post(command.path, command.body);
 		sentCommands.push({...command, began, ended: command.isDone ? 0 : Date.now()});
-		close();
+		if (pendingCommand === command)
+			close();
 	} catch (error) {
 		command.error = error instanceof net.Refused ? error.message : 'The API server did not respond. The command may still have taken effect.';
+		if (pendingCommand !== command) // the dialog was closed during a slow command, such as a restart
+			sentCommands.push({...command, began, ended: Date.now()});
 	}
 	command.busy = false;
 	redraw();
 }
 
-const isShown = o => Date.now() < (o.ended ? o.ended + SHOWN_MS : o.began + FOLLOWED_MS);
+const isShown = o => Date.now() < (o.ended ? o.ended + (o.error ? FOLLOWED_MS : SHOWN_MS) : o.began + FOLLOWED_MS);
 
 // Shows the progress of commands. The status may show completion before the command's reply
 // arrives.
@@ -76,7 +79,7 @@ export function commandProgress({status}) {
 		if (!command.ended && status && command.isDone(status))
 			command.ended = Date.now();
 	return h('div', {class: 'progress', role: 'status', 'aria-atomic': 'false', key: 'progress'}, sentCommands.filter(isShown).map(o => h('p', {key: o.began, 'aria-atomic': 'true'},
-		h('b', null, o.title), ': ', o.ended ? `completed in ${span(o.ended - o.began)}` : 'in progress \u2026')));
+		h('b', null, o.title), ': ', o.error ? o.error : o.ended ? `completed in ${span(o.ended - o.began)}` : 'in progress \u2026')));
 }
 
 // ---- rendering ----

@@ -104,7 +104,7 @@ function lanes({steps, down_ms, up_ms}) {
 function outageSummary({down_ms, up_ms}) {
 	if (down_ms == null)
 		return null;
-	return h('p', {class: 'outage'}, up_ms == null ? 'Out of service' : `Out of service for at least ${span(up_ms - down_ms)}`);
+	return h('p', {class: 'outage'}, up_ms == null ? 'Out of service' : `Out of service for about ${span(up_ms - down_ms)}`);
 }
 
 function steps(incident) {

@@ -250,25 +250,60 @@ def check_rejected_command(r, b):
     expect_group_on_node(b, 'failover1', 'server3')
 
 
+def run_command(b, kind, name, label):
+    if kind == 'group':
+        b.open_group(name)
+    else:
+        b.click(name, '.map')
+    b.click(label, 'dialog')
+    b.click(label, 'dialog form')
+
+
+def wait_for_completion(b):
+    b.do('await page.locator("dialog").waitFor({state: "detached"})')
+    b.see('.progress p:last-child', 'completed in')
+
+
+def check_group_restart(r, b):
+    """The events name the user, and a restart that does not complete is not shown as a success."""
+    before = len(r.events('server2', 'group-online'))
+    run_command(b, 'group', 'failover2', 'Restart')
+    wait_for_completion(b)
+    r.wait('the start', lambda: len(r.events('server2', 'group-online')) > before)
+    b.see('.events', 'from user: group start failover2')
+    r.flag('slow-stop-exec2')
+    run_command(b, 'group', 'failover2', 'Restart')
+    b.see('.pill', 'Stopping')
+    r.cli('server1', 'group', 'stop', 'failover2', '--no-wait')
+    r.flag('slow-stop-exec2', False)
+    b.see('dialog .refusal', 'superseded')
+    b.do('await page.keyboard.press("Escape")')
+    r.do('server1', 'group', 'start', 'failover2')
+
+
 def check_standby_and_maintenance(r, b):
     """Only the affected nodes and groups are labelled, and no move to such a node is offered."""
     node, group = '.node h3:has-text("server3")', '[aria-label=Groups] li:has(h3)'
-    r.do('server1', 'maintenance', 'on', '--group', 'failover2')
+    run_command(b, 'group', 'failover2', 'Start maintenance')
+    wait_for_completion(b)
     b.see(f'{group}:has-text("failover2")', '(in maintenance)')
     assert sum('in maintenance' in text for text in b.texts(f'{group}, .node')) == 1
-    r.do('server1', 'maintenance', 'off', '--group', 'failover2')
+    run_command(b, 'group', 'failover2', 'End maintenance')
+    wait_for_completion(b)
     for start, end, label in (
-        ('maintenance on --node', 'maintenance off --node', ', in maintenance'),
-        ('node standby', 'node unstandby', ', standby'),
+        ('Start maintenance', 'End maintenance', ', in maintenance'),
+        ('Standby', 'End standby', ', standby'),
     ):
-        r.do('server1', *start.split(), 'server3')
+        run_command(b, 'node', 'server3', start)
+        wait_for_completion(b)
         b.see(node, label)
         assert sum(label in text for text in b.texts('.node h3')) == 1
         b.open_group('failover2')
         b.see('dialog button', 'Move to server1')
         assert 'Move to server3' not in b.texts('dialog button')
         b.do('await page.keyboard.press("Escape")')
-        r.do('server1', *end.split(), 'server3')
+        run_command(b, 'node', 'server3', end)
+        wait_for_completion(b)
         b.see(f'{node}:not(:has-text("{label}"))')
     r.do('server1', 'group', 'move', 'failover3', 'server3')
 
@@ -401,7 +436,16 @@ def check_read_only_user(r, b):
         'a reader has buttons',
     )
     b.do('await page.keyboard.press("Escape")')
-    expect(r.main['server2'].ask('POST', 'groups/failover2/stop', user='reader'), 403)
+    b.click('server3', '.map')
+    b.see('dialog', 'Votes')
+    assert b.texts('dialog .buttons button') == ['Close']
+    b.do('await page.keyboard.press("Escape")')
+    for path, verbs in (
+        ('groups/failover2', ('stop', 'restart', 'suspend', 'resume')),
+        ('servers/server3', ('standby', 'unstandby', 'suspend', 'resume')),
+    ):
+        for verb in verbs:
+            expect(r.main['server2'].ask('POST', f'{path}/{verb}', user='reader'), 403)
     expect(r.main['server2'].ask('GET', 'report', user='reader'), 403)
     b.open_view('Report')
     b.see('.support', 'Only operators can download')
@@ -571,6 +615,7 @@ def test_web_ui(r):
             check_overview,
             check_configuration_and_report,
             check_standby_and_maintenance,
+            check_group_restart,
             check_rejected_command,
             check_node_loss,
             check_event_filters,
