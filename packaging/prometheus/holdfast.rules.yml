@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Alerts for Holdfast clusters, based on the metrics of holdfast-rest on every node. Each cluster is
 # a separate job, as in prometheus.yml in this directory. No alert fires for a move, stop or restart
-# by command, or in maintenance mode.
+# by command, or in maintenance mode, as long as one node still reports its metrics.
 groups:
   - name: holdfast
     rules:
@@ -17,6 +17,15 @@ groups:
         annotations:
           summary: "group {{ $labels.group }} serves no clients"
           description: "For details, run on a cluster node: holdfast status"
+      - alert: HoldfastNoMetrics
+        expr: |
+          max by (job) (last_over_time(holdfast_up[1d])) and on (job) up
+          unless on (job) holdfast_up == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "no node of {{ $labels.job }} reports its state, so no other alert can fire"
+          description: "Check that the nodes are up, and run: systemctl status holdfast holdfast-rest"
       - alert: HoldfastGroupTwice
         expr: sum by (job, group) (holdfast_group_online_local) > 1
         for: 1m
@@ -35,7 +44,11 @@ groups:
           summary: "node {{ $labels.node }} is not in the cluster, and was not stopped by command"
           description: "For details, run on another node: holdfast status"
       - alert: HoldfastFailover
-        expr: max by (job, group) (increase(holdfast_group_failovers_total[10m])) > 0
+        # A node that was cut off counts a failover only when it returns.
+        expr: |
+          max by (job, group) (
+            increase(holdfast_group_failovers_total[10m])
+            unless on (job, instance) holdfast_quorate offset 10m == 0) > 0
         labels: {severity: info}
         annotations:
           summary: "group {{ $labels.group }} has failed over"
