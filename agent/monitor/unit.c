@@ -2,6 +2,7 @@
 /* The systemd monitor asks systemd over the system bus whether a unit is active. */
 #include "agent/monitor/worker.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <systemd/sd-bus.h>
@@ -9,6 +10,7 @@
 #define DESTINATION "org.freedesktop.systemd1"
 #define OBJECT	    "/org/freedesktop/systemd1/unit"
 #define INTERFACE   "org.freedesktop.systemd1.Unit"
+#define RETRY_MS    50
 
 enum property { ACTIVE_STATE, SUB_STATE, LOAD_STATE, PROPERTY_COUNT_ };
 
@@ -53,12 +55,26 @@ static bool is_active_state(const char *active)
 	       strcmp(active, "refreshing") == 0;
 }
 
+/* Returns whether the bus has replied in place of systemd, as during `systemctl daemon-reexec`. */
+static bool is_systemd_off_bus(const sd_bus_error *error)
+{
+	return sd_bus_error_has_names(error, SD_BUS_ERROR_NO_REPLY, SD_BUS_ERROR_SERVICE_UNKNOWN,
+				      SD_BUS_ERROR_NAME_HAS_NO_OWNER,
+				      "org.freedesktop.DBus.Error.Spawn.ChildExited");
+}
+
 static void check_unit_active(const struct monitor *m, struct job_result *ret)
 {
 	_cleanup_(free_unit_query) struct unit_query unit = {.bus = NULL};
 	const char *name = m->config->unit;
 	int r = query_unit_state(name, &unit);
 
+	while (r < 0 && is_systemd_off_bus(&unit.error)) { /* until the check's timeout */
+		free_unit_query(&unit);
+		unit = (struct unit_query){.bus = NULL};
+		(void)poll(NULL, 0, RETRY_MS);
+		r = query_unit_state(name, &unit);
+	}
 	if (r >= 0 && is_active_state(unit.state[ACTIVE_STATE]))
 		return;
 	if (r >= 0)

@@ -260,3 +260,15 @@ def test_isolated_service_on_a_reserved_disk(use_cluster):
     assert c.run(new, 'cat /srv/starts').split() == [old, new]
     assert c.main_pid(old)
     c.run('client', f'curl --silent --max-time 0.5 http://10.0.0.{old[1]}:8080/', status=28)
+
+
+@pytest.mark.slow
+def test_systemd_monitor_survives_daemon_reexec(use_cluster):
+    monitor = """monitors = ( { type = "systemd"; name = "bus"; unit = "dbus.service";
+  target = "ip"; interval = "100ms"; first_wait = "0"; retries = 0; } );"""
+    c = use_cluster(Machines(nodes=3)).up().create_cluster(f'{CLUSTER}{monitor}\n')
+    owner = c.wait_group('n1', 'other')['current']
+    c.wait_monitor(owner, 'bus', 'Normal')
+    for _ in range(15):
+        c.run(owner, 'systemctl daemon-reexec; systemctl is-active dbus')
+    assert not [event['text'] for event in c.events(owner, 'monitor-error')]

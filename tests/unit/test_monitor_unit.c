@@ -13,7 +13,8 @@ struct fake_systemd {
 	sd_event_source *source;
 	sd_bus *server; /* the most recent connection */
 	unsigned int connections, calls;
-	bool ignore_calls; /* never reply to property requests */
+	unsigned int absent_calls; /* so many calls fail as if systemd had left the bus */
+	bool ignore_calls;	   /* never reply to property requests */
 	bool ignore_connections;
 	const char *error_text; /* if set, every call fails with this text */
 	const char *active, *load, *sub;
@@ -35,6 +36,8 @@ static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *error)
 	manager.calls++;
 	if (manager.ignore_calls)
 		return 1;
+	if (manager.calls <= manager.absent_calls)
+		return sd_bus_reply_method_errorf(m, SD_BUS_ERROR_NO_REPLY, "disconnected");
 	if (manager.error_text)
 		return sd_bus_reply_method_errorf(m, SD_BUS_ERROR_ACCESS_DENIED, "%s",
 						  manager.error_text);
@@ -145,6 +148,23 @@ TEST(dbus_error_is_reported, setup, teardown)
 	manager.error_text = "not for you";
 	enable_all_monitors(w);
 	expect_error(w, 0, "pg@14.service: not for you");
+}
+
+TEST(check_waits_for_systemd_to_return, setup, teardown)
+{
+	manager.absent_calls = 2;
+	enable_all_monitors(*state);
+	assert_int_equal(await_result(*state, 0)->status, MONITOR_NORMAL);
+}
+
+TEST(absent_systemd_times_out, setup, teardown)
+{
+	struct monitor_fixture *w = *state;
+
+	w->config->monitors[0].timeout_us = 200 * USEC_PER_MSEC;
+	manager.absent_calls = UINT32_MAX;
+	enable_all_monitors(w);
+	expect_error(w, 0, "pg@14.service: no answer from systemd within 200ms");
 }
 
 TEST(hung_systemd_times_out, setup, teardown)
