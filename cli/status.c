@@ -89,6 +89,19 @@ struct view_option {
 	unsigned int parts; /* Sections for render_config_list() to show, as render_part bits. */
 };
 
+/* The map itself has the format of CLUSTERPRO, which clpstat prints without a legend. */
+static void render_heartbeats_with_legend(const struct render *render, const json_t *status)
+{
+	render_heartbeat_map(render, status);
+	fputs("\nEach table shows which nodes the node in its heading can hear.\n"
+	      "  serverN  a node, as listed at the top; * marks the queried node\n"
+	      "  lanhbN   heartbeats of holdfastd on network link N\n"
+	      "  lankhbN  replies of the eBPF heartbeat responder on network link N\n"
+	      "  diskhb1  heartbeats on the quorum disk\n"
+	      "  o working, x failed, - unused or not known to the queried node\n",
+	      render->out);
+}
+
 /*
  * The views of `holdfast status`, by option name. The first is the default. The overview and the
  * summary begin with the cluster health line. The map views omit that line, because scripts expect
@@ -98,7 +111,7 @@ static const struct view_option views[] = {
 	{NULL, render_overview, 0},
 	{"summary", render_status_summary, 0},
 	{"groups", render_group_map, 0},
-	{"heartbeats", render_heartbeat_map, 0},
+	{"heartbeats", render_heartbeats_with_legend, 0},
 	{"monitors", render_monitor_map, 0},
 	{"info", render_config_list, RENDER_ALL},
 	{"cl", render_config_list, RENDER_CLUSTER},

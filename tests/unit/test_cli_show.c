@@ -54,6 +54,7 @@ TEST(status_views)
 		assert_ptr_equal(r.out, strstr(r.out, cases[i].begin));
 		result_free(&r);
 	}
+	expect_cli("status -n", CLI_OK, "o working, x failed", NULL);
 	agent_start("monitors");
 	expect_cli("status --mon web-http", CLI_FAILED, "   On gamma ", NULL);
 	expect_cli("status --mon db-unit --detail", CLI_FAILED,
