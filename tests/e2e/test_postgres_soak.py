@@ -48,7 +48,7 @@ class SoakCluster(BlockDeviceDatabases):
     def __init__(self, mode, seed):
         super().__init__(
             witnesses=() if mode == 'quorum' else ['n3'],
-            extra='takeover = "lease"; stall_timeout = "1s"; flap_limit = 8; flap_window = "5s";',
+            extra='takeover = "lease"; flap_limit = 8; flap_window = "5s";',
         )
         self.PAIR = tuple(node for node in self.names if node not in self.witnesses)
         self.mode, self.seed, self.random = mode, seed, random.Random(f'{mode} {seed}')
