@@ -327,7 +327,6 @@ def check_node_loss(r, b):
         '"detached"})'
     )
     b.see('.failovers', 'group failover1 failed over from server1 to')
-    b.screenshot('page-lost', full=False)
     b.do(
         'await page.locator(".failovers a", {hasText: "group failover1 failed '
         'over"}).first().click()'
