@@ -9,6 +9,7 @@ import subprocess
 import time
 import traceback
 
+import admin_health  # noqa: F401 (registers its actions)
 import lib
 from admin_oracles import Ledger, Violation
 from admin_rigs import RIGS
