@@ -571,10 +571,12 @@ static void find_outage_start(struct timeline_context *s)
 	for (size_t i = 0; i < changes.n; i++) {
 		const struct service_change *m = &changes.mark[i];
 
-		if (m->ended && !ended)
+		if (!m->ended)
+			ended = NULL;
+		else if (!ended)
 			ended = m;
-		else if (m->ended ? !m->transient : ended && ended->transient)
-			ended = m->ended ? ended : NULL;
+		if (m->ended && !m->transient)
+			break;
 	}
 	if (!ended)
 		return;

@@ -368,3 +368,11 @@ story a configuration change and a site switchover are planned
 story a group that leaves a node without its data has moved unplanned
 	at 1s n0 has web GROUP_ONLINE; at 60s n0 has web GROUP_STOPPING
 	at 62s n1 assigns g0 to n2 from n0 for START; list() = 1; not rows[0].planned
+
+story a link that returns while the group is stopping does not end the outage
+	web has run on n0 for a while
+	at 60300ms n0 has web PREREQUISITE_UNMET with arg[0]=PREREQ_NO_LINK arg[1]=300ms
+	at 60301ms n0 has web GROUP_STOPPING
+	at 60400ms n0 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK
+	at 61s n0 has web GROUP_OFFLINE; at 62s n0 assigns g0 to n2 from n0 for LINK
+	explain g0; down_us = 0
