@@ -11,6 +11,7 @@ import traceback
 
 import admin_health  # noqa: F401 (registers its actions)
 import lib
+from admin_alerts import Alerts
 from admin_oracles import Ledger, Violation
 from admin_rigs import RIGS
 from admin_session import Session
@@ -60,6 +61,7 @@ def run_steps(rig, steps, logs=None, show=lambda text: None):
     try:
         rig.create()
         session.settle()
+        alerts = None if rig.source_tree else Alerts(session)  # An older build has no incident IDs.
         for step in steps(session):
             result.steps.append(step)
             session.note(f'---- step {len(result.steps)}: {step}')
@@ -67,6 +69,8 @@ def run_steps(rig, steps, logs=None, show=lambda text: None):
             step.run(session)
             show(f'{len(result.steps):4} {time.monotonic() - start:4.1f}s {step}')
         session.check_crashes()
+        if alerts:
+            alerts.check()
     except Violation as violation:
         result.violation = violation
     except (AssertionError, OSError, subprocess.SubprocessError):
