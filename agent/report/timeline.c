@@ -1367,6 +1367,10 @@ static void compute_outage_bounds(const struct timeline_context *s, int64_t firs
 	}
 	if (s->start_unknown || (x->up_us < x->down_us && s->group == UINT16_MAX))
 		x->down_us = -1;
+	/* The services of a hung daemon outlive its last heartbeat by an unknown time. */
+	for (size_t i = 0; s->unreachable && s->ended == s->unreachable && i < x->n_steps; i++)
+		if (x->steps[i].record->event.id == EVENT_NODE_STALL_EXPIRED)
+			x->down_us = -1;
 	x->start_unknown = s->start_unknown;
 }
 

@@ -62,7 +62,10 @@ def check_move(move, reports):
     if report.is_planned:
         return report
     earliest = move.first_loss - LEASE_US * ('unreachable' in report.title)
-    is_start_right = report.is_start_unknown or (
+    if 'test failure' in report.title:  # The client cannot see when `monitor fail` took effect.
+        earliest = 0
+    is_unknown = report.is_start_unknown or report.down is None and 'not respond' in report.title
+    is_start_right = is_unknown or (
         report.down is not None
         and earliest - TOLERANCE_US <= report.down <= move.last_reply + TOLERANCE_US
     )
@@ -135,7 +138,7 @@ class Alerts:
         for move in moves:
             report = check_move(move, [r for r in reports.values() if r.group == 'web'])
             if not report.is_planned:
-                how = 'an unknown start' if report.is_start_unknown else "the client's times"
+                how = 'an unknown start' if report.down is None else "the client's times"
                 session.counts[f'unplanned moves explained with {how}'] += 1
         unplanned = {incident for incident, report in reports.items() if not report.is_planned}
         session.pause(25, lambda: unplanned <= set(self.sent()))

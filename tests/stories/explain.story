@@ -376,3 +376,8 @@ story a link that returns while the group is stopping does not end the outage
 	at 60400ms n0 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK
 	at 61s n0 has web GROUP_OFFLINE; at 62s n0 assigns g0 to n2 from n0 for LINK
 	explain g0; down_us = 0
+
+story the last heartbeat of a hung daemon dates the failover, but not the outage
+	web fails over; at 100299ms n1 logs NODE_STALL_EXPIRED of n0
+	explain g0; down_us = -1; title contains "in 38"
+	set records[9].event.arg[0]=DOWN_FIPS_BLOCKED; explain g0; down_us = 380ms
