@@ -376,8 +376,9 @@ enum group_state {
 enum unmet_prereq {
 	PREREQ_OK,
 	/*
-	 * The group runs on the node, and a resource has a problem that causes no recovery. Either
-	 * a route or rule of a floating IP cannot be added (G25), or a built-in check warns.
+	 * A resource has a problem that causes no recovery and does not affect placement. A route
+	 * or rule of a floating IP cannot be added (G25), a built-in check warns, or a start on
+	 * this standby may fail (G16a).
 	 */
 	PREREQ_WARNING,
 	/*

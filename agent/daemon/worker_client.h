@@ -44,7 +44,12 @@
 #define CONFIG_MANAGED_FILE "config.managed"
 
 /* Job queues. Each queue runs one job at a time. */
-enum worker_queue_id { WORKER_QUEUE_DISK, WORKER_QUEUE_NETWORK, WORKER_QUEUE_COUNT_ };
+enum worker_queue_id {
+	WORKER_QUEUE_DISK,
+	WORKER_QUEUE_NETWORK,
+	WORKER_QUEUE_CHECK, /* periodic checks, which must not delay a configuration change */
+	WORKER_QUEUE_COUNT_
+};
 
 #define WORKER_ARGS_MAX 6
 

@@ -233,7 +233,7 @@ static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time 
 	 * Do not report a missing interface yet, because one of the floating IP's dependencies may
 	 * create it.
 	 */
-	if (error < 0 && r->n_deps > 0 &&
+	if (error < 0 && prereq_may_be_provided(ctx->config, i) &&
 	    core_get_resource_state(ctx->core, i, ctx->self) != RESOURCE_ONLINE)
 		return;
 	if (error < 0 && !here)
@@ -365,6 +365,17 @@ static void check_isolation_prereq(const struct prereqs *o, const struct resourc
 	record_finding(finding, PREREQ_MISSING, text);
 }
 
+static void record_scan_result(const struct prereqs *o, uint16_t i, bool here,
+			       struct finding *finding)
+{
+	const char *text = prereq_scan_get_message(&o->scan, i, here);
+
+	if (text && o->scan.is_warning[i])
+		record_finding(finding, PREREQ_WARNING, text);
+	else if (text)
+		record_finding(finding, here ? PREREQ_DISK_FULL : PREREQ_MISSING, text);
+}
+
 static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 {
 	bool listed = may_run_here(o->ctx, &o->ctx->config->groups[g]);
@@ -396,9 +407,7 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 				       path_monitor_resource_blocker(&o->storage, i, here));
 		else if (!here && resources_clone_failure_reason(o->conflicts.resources, i))
 			record_instance_not_running(o, i, &finding);
-		else if (prereq_scan_get_message(&o->scan, i, here))
-			record_finding(&finding, here ? PREREQ_DISK_FULL : PREREQ_MISSING,
-				       prereq_scan_get_message(&o->scan, i, here));
+		record_scan_result(o, i, here, &finding);
 		if (!r->fip)
 			check_storage_access(o, here, &finding);
 		if (!here)

@@ -6,8 +6,10 @@
 #include "agent/node/prereq_client.h"
 
 #include "agent/daemon/worker_client.h"
+#include "agent/resource/types.h"
 #include "include/config_key.h"
 #include "include/resource.h"
+#include "lib/config/mounts.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 #include "lib/util/parse.h"
@@ -15,56 +17,134 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SCAN_INTERVAL_US (60 * USEC_PER_SEC)
-/* scan interval if there are file systems that may fill up */
-#define SPACE_INTERVAL_US  (10 * USEC_PER_SEC)
+#define SCAN_INTERVAL_US   (10 * USEC_PER_SEC)
 #define RESCAN_INTERVAL_US (5 * USEC_PER_SEC) /* scan interval while a prerequisite is missing */
 #define SCAN_TIMEOUT_US	   (20 * USEC_PER_SEC)
+#define FAILURES_TO_WARN   2
 
-static void print_resource_needs(const struct resource_config *r, uint16_t i, FILE *out)
+static bool may_provide_for(const struct resource_config *earlier, const struct resource_config *r)
 {
-	char need[RESOURCE_PREREQ_SIZE];
+	const struct resource_type *type = earlier->type;
 
-	for (unsigned int k = 0; r->type->get_prerequisite && r->type->get_prerequisite(r, k, need);
-	     k++)
-		(void)fprintf(out, "%u %s\n", i, need);
+	if (type->get_unit)
+		return strcmp(strrchr(type->get_unit(earlier), '.') ?: "", ".mount") != 0;
+	/* An address can select the interface of another one, and a disk can contain devices. */
+	return type == &resource_exec || type == &resource_ocf || (r->fip && earlier->fip) ||
+	       (r->type == &resource_disk && !earlier->fip);
 }
 
-static void print_isolation_need(const struct resource_config *r, uint16_t i, FILE *out)
+bool prereq_may_be_provided(const struct config *config, uint16_t resource)
 {
+	const struct resource_config *r = &config->resources[resource];
+	bool is_earlier[RESOURCES_MAX] = {false};
+
+	/* Dependencies have lower indexes than their dependents. */
+	for (uint16_t i = resource + 1; i-- > 0;) {
+		const struct resource_config *other = &config->resources[i];
+
+		if (is_earlier[i] && may_provide_for(other, r))
+			return true;
+		for (uint8_t d = 0; (is_earlier[i] || i == resource) && d < other->n_deps; d++)
+			is_earlier[other->deps[d]] = true;
+	}
+	return false;
+}
+
+static bool is_stopped_by_command(const struct daemon_context *ctx, uint16_t i)
+{
+	const struct resource_config *all = ctx->config->resources;
+	struct core_group_info info;
+	unsigned int bit = 0;
+
+	while (bit < i && all[i - bit - 1].group == all[i].group)
+		bit++;
+	core_get_group_info(ctx->core, all[i].group, clock_boottime(), &info);
+	return info.desired.stopped[bit / 8] & 1U << bit % 8;
+}
+
+static enum prereq_need classify_need(const struct daemon_context *ctx, uint16_t i)
+{
+	const struct resource_config *r = &ctx->config->resources[i];
+
+	if (prereq_may_be_provided(ctx->config, i) || ctx->config->groups[r->group].n_start_after)
+		return NEED_PROVIDED;
+	/* A cloned unit is already running when its group arrives. */
+	if (r->start_final == FINAL_CONTINUE || (r->everywhere && r->type->get_unit) ||
+	    is_stopped_by_command(ctx, i))
+		return NEED_OPTIONAL;
+	return NEED_REQUIRED;
+}
+
+static void print_resource_needs(const struct daemon_context *ctx, uint16_t i, FILE *out)
+{
+	const struct resource_config *r = &ctx->config->resources[i];
+	const char *user = r->type->output_user ? r->type->output_user(r) : NULL;
+	char item[RESOURCE_PREREQ_SIZE];
+	enum prereq_need need;
+
+	if (!r->type->get_prerequisite)
+		return;
+	need = classify_need(ctx, i);
+	(void)fprintf(out, "%u %c account %s\n", i, need, user ?: "");
+	for (unsigned int k = 0; r->type->get_prerequisite(r, k, item); k++)
+		(void)fprintf(out, "%u %c %s\n", i, need, item);
+}
+
+/* Lists the programs of the monitors of a group, under the index of its last resource. */
+static void print_monitor_needs(const struct daemon_context *ctx, uint16_t last, FILE *out)
+{
+	const struct config *config = ctx->config;
+
+	for (uint16_t k = 0; k < config->n_monitors; k++) {
+		const struct monitor_config *m = &config->monitors[k];
+
+		if (m->type == MONITOR_SCRIPT && node_mask_has(m->nodes, ctx->self) &&
+		    config_get_monitor_group(config, m) == config->resources[last].group)
+			(void)fprintf(out, "%u %c account %s\n%u %c program %s\n", last,
+				      NEED_PROVIDED, m->user ?: "", last, NEED_PROVIDED,
+				      m->command[0]);
+	}
+}
+
+static void print_resource_lines(struct prereq_scan *m, uint16_t i, FILE *out)
+{
+	const struct config *config = m->ctx->config;
+	const struct resource_config *r = &config->resources[i];
+	const struct group_config *group = &config->groups[r->group];
+	const char *mounted = config_get_mount_point(r);
+
+	if (!memchr(group->nodes, m->ctx->self, group->n_nodes))
+		return;
+	m->space_checked[i] = mounted && core_get_resource_state(m->ctx->core, i, m->ctx->self) ==
+						 RESOURCE_ONLINE;
+	if (m->space_checked[i]) {
+		(void)fprintf(out, "%u %c room %s\n", i, NEED_REQUIRED, mounted);
+		return;
+	}
+	print_resource_needs(m->ctx, i, out);
 	if (r->isolated)
-		(void)fprintf(out, "%u isolation %s\n", i,
+		(void)fprintf(out, "%u %c isolation %s\n", i, NEED_REQUIRED,
 			      r->type->get_unit ? r->type->get_unit(r) : "");
+	if (i + 1 == config->n_resources || r[1].group != r->group)
+		print_monitor_needs(m->ctx, i, out);
 }
 
-/*
- * Builds the request text for the scan; the caller frees it. Resources with dependencies are
- * skipped, because a dependency such as a file system may provide what they need.
- */
+/* Builds the request text for the scan; the caller frees it. */
 static char *build_scan_request(struct prereq_scan *m)
 {
 	const struct config *config = m->ctx->config;
+	_cleanup_(config_free_mounts) struct config_mounts *mounts = config_collect_mounts(config);
 	char *text = NULL;
 	size_t size;
-	FILE *out = open_memstream(&text, &size);
+	FILE *out = mounts ? open_memstream(&text, &size) : NULL;
 
 	if (!out)
 		return NULL;
-	for (uint16_t i = 0; i < config->n_resources; i++) {
-		const char *mounted = config_get_mount_point(&config->resources[i]);
-
-		if (mounted)
-			m->scan_at = ha_time_min(m->scan_at,
-						 ha_time_add(clock_boottime(), SPACE_INTERVAL_US));
-		m->space_checked[i] =
-			mounted &&
-			core_get_resource_state(m->ctx->core, i, m->ctx->self) == RESOURCE_ONLINE;
-		if (m->space_checked[i])
-			(void)fprintf(out, "%u room %s\n", i, mounted);
-		else if (config->resources[i].n_deps == 0)
-			print_resource_needs(&config->resources[i], i, out);
-		print_isolation_need(&config->resources[i], i, out);
-	}
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (mounts->path[i])
+			(void)fprintf(out, "%u %c mount %s\n", i, NEED_OPTIONAL, mounts->path[i]);
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		print_resource_lines(m, i, out);
 	if (fclose(out) == 0)
 		return text;
 	free(text);
@@ -74,11 +154,30 @@ static char *build_scan_request(struct prereq_scan *m)
 static void parse_scan_reply_line(struct prereq_scan *m, char *line)
 {
 	char *rest = line;
-	const char *number = strsep(&rest, " ");
+	const char *number = strsep(&rest, " "), *need = strsep(&rest, " ");
 	uint64_t i;
 
-	if (rest && parse_u64(number, 0, m->ctx->config->n_resources - 1U, &i) >= 0)
-		(void)snprintf(m->text[i], EVENT_TEXT_SIZE, "%s", rest);
+	if (!rest || parse_u64(number, 0, m->ctx->config->n_resources - 1U, &i) < 0)
+		return;
+	if (m->text[i][0] && (!m->is_warning[i] || *need != NEED_REQUIRED))
+		return;
+	m->is_warning[i] = *need != NEED_REQUIRED;
+	(void)snprintf(m->text[i], EVENT_TEXT_SIZE, "%s", rest);
+}
+
+/* Old results must not keep a group away for ever, and an unchecked standby is not healthy. */
+static void record_scan_failure(struct prereq_scan *m, const char *reason)
+{
+	log_debug("cannot check the programs that groups require: %s", reason);
+	if (++m->failures < FAILURES_TO_WARN)
+		return;
+	for (uint16_t i = 0; i < m->ctx->config->n_resources; i++) {
+		if (m->space_checked[i])
+			continue;
+		m->is_warning[i] = true;
+		(void)snprintf(m->text[i], EVENT_TEXT_SIZE, "cannot check its prerequisites: %s",
+			       reason);
+	}
 }
 
 static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
@@ -92,9 +191,10 @@ static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 		/* discard the reply, because the configuration has changed since the scan began */
 		return;
 	if (!text) {
-		log_debug("cannot check the programs that groups require: %s", reply);
+		record_scan_failure(m, reply);
 		return;
 	}
+	m->failures = 0;
 	memset(m->text, 0, sizeof m->text);
 	if (*text)
 		m->scan_at = ha_time_add(clock_boottime(), RESCAN_INTERVAL_US);
@@ -104,24 +204,29 @@ static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 
 void prereq_scan_start_if_due(struct prereq_scan *m, ha_time now)
 {
-	struct worker_job job = {.queue = WORKER_QUEUE_DISK,
+	struct worker_job job = {.queue = WORKER_QUEUE_CHECK,
 				 .limit_us = SCAN_TIMEOUT_US,
 				 .args = {"missing"},
 				 .done = on_scan_reply,
 				 .userdata = m};
 	_cleanup_free_ char *request = NULL;
+	int r;
 
 	if (m->in_progress || !ha_time_reached(m->scan_at, now))
 		return;
 	m->scan_at = ha_time_add(now, SCAN_INTERVAL_US);
 	request = build_scan_request(m);
+	if (request && !*request)
+		memset(m->text, 0, sizeof m->text);
 	if (!request || !*request)
 		return;
 	job.text = request;
 	job.n = strlen(request);
 	m->hash = m->ctx->config->hash;
-	/* if the job cannot be submitted, the scan is retried at scan_at */
-	m->in_progress = worker_submit_job(m->files, &job) >= 0;
+	r = worker_submit_job(m->files, &job);
+	m->in_progress = r >= 0;
+	if (r < 0)
+		record_scan_failure(m, strerror(-r));
 }
 
 const char *prereq_scan_get_message(const struct prereq_scan *m, uint16_t resource, bool runs)

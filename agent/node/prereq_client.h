@@ -7,17 +7,30 @@
  * devices, and free space on the file systems of running groups. A worker process does the scan,
  * because disks and systemd may block.
  *
- * Each line of the request consists of a resource index, followed by "program" PATH, "device" PATH,
- * "room" PATH (free space) or "unit" NAME. The reply has a line with the resource index and a
- * message for each missing item. Items that cannot be checked are left out.
+ * Each line of the request is "RESOURCE NEED KIND ARGUMENT", with a resource index and the
+ * character of an enum prereq_need. The kinds are "program" PATH, "device" PATH, "room" PATH (free
+ * space), "unit" NAME, "isolation" UNIT and "account" NAME. An account also runs the programs that
+ * follow it, and "" is root. Lines of the kind "mount" PATH come first, and name the file systems
+ * that the cluster mounts. The reply has a line "RESOURCE NEED MESSAGE" for each missing item.
+ * Items that cannot be checked are left out.
  */
 
 #include "agent/daemon/context.h"
+
+/* Only a missing NEED_REQUIRED keeps a group off this node. The others are warnings (G16a). */
+enum prereq_need {
+	NEED_REQUIRED = 'r',
+	NEED_OPTIONAL = 'o', /* The group can start without the item. */
+	NEED_PROVIDED = 'p', /* A service that starts earlier may create the item. */
+};
 
 struct prereq_scan {
 	struct daemon_context *ctx;
 	struct worker_client *files;
 	char text[RESOURCES_MAX][EVENT_TEXT_SIZE]; /* per resource: what is missing; "": nothing */
+	/* per resource: `text` does not prove that a start would fail */
+	bool is_warning[RESOURCES_MAX];
+	unsigned int failures; /* consecutive scans without a result */
 	/*
 	 * per resource: true if the resource is running, so the scan checks free space instead of
 	 * prerequisites
@@ -36,6 +49,12 @@ void prereq_scan_start_if_due(struct prereq_scan *missing, ha_time now);
  */
 const char *prereq_scan_get_message(const struct prereq_scan *missing, uint16_t resource,
 				    bool runs);
+
+/*
+ * Returns whether a resource that starts before `resource` may create anything that it needs, other
+ * than the files on a configured mount point.
+ */
+bool prereq_may_be_provided(const struct config *config, uint16_t resource);
 
 /* Runs the scan in the worker process. */
 void prereq_scan_run(const char *request, FILE *reply);

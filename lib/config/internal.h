@@ -13,6 +13,7 @@
 #include "include/config.h"
 #include "include/config_key.h"
 #include "include/config_refs.h"
+#include "lib/config/mounts.h"
 
 #define CONFIG_TEXT_MAX	    4095 /* Maximum length of a string in bytes. */
 #define CONFIG_DRIFT_PPM    1000
@@ -186,13 +187,6 @@ void config_add_warnings(const struct config *config, unsigned int parts,
 			 struct config_report *report);
 void config_check_timing(const struct config *config, struct config_report *report);
 
-/* The mount point of each resource, or NULL. */
-struct config_mounts {
-	char *path[RESOURCES_MAX];
-};
-struct config_mounts *config_collect_mounts(const struct config *config);
-void config_free_mounts(struct config_mounts **m);
-bool config_path_is_inside(const char *path, const char *outer);
 /* Adds a dependency from each resource to the mount that contains its files. */
 void config_add_mount_dependencies(struct config *config, struct config_report *report);
 void config_check_mounts(const struct config *config, struct config_report *report);

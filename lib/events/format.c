@@ -412,7 +412,7 @@ static void append_unmet_prereq(struct message_buffer *out, uint64_t value)
 {
 	static const char *const words[PREREQ_COUNT_][2] = {
 		[PREREQ_LEASE_UNENFORCED] = {"group ", " is not protected if holdfastd hangs on "},
-		[PREREQ_WARNING] = {"group ", " is running with a warning on "},
+		[PREREQ_WARNING] = {"group ", " has a warning on "},
 		[PREREQ_DISK_FULL] = {"a full disk affects group ", ", which runs on "},
 		[PREREQ_ADDRESS_CONFLICT] = {"group ", " has an address conflict on "},
 		[PREREQ_NO_LINK] = {"clients could not reach group ", " if it ran on "},

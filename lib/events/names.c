@@ -93,7 +93,7 @@ const char *unmet_prereq_description(enum unmet_prereq obstacle)
 	static const char *const reasons[PREREQ_COUNT_] = {
 		[PREREQ_OK] = "can run",
 		[PREREQ_LEASE_UNENFORCED] = "is not protected if holdfastd hangs",
-		[PREREQ_WARNING] = "is running with a warning",
+		[PREREQ_WARNING] = "has a warning",
 		/* The disk can belong to another node, such as the witness of a clone (G87). */
 		[PREREQ_DISK_FULL] = "is affected by a full disk while running",
 		[PREREQ_ADDRESS_CONFLICT] = "has an address conflict",

@@ -69,7 +69,7 @@ routes = "default via fd90::254"; }} ); }} )'''
     c.wait(
         'all nodes to say that it is missing',
         lambda: all(
-            f'group web is running with a warning on {owner}: missing route '
+            f'group web has a warning on {owner}: missing route '
             in c.cli(n, 'status', check=False).stdout
             for n in c.names
         ),

@@ -146,7 +146,7 @@ def test_inconclusive_check_degrades_every_node(use_cluster):
     c.groups = f'( {group("app", resource)} )'
     use_cluster(c.up())
     owner = c.wait_group('n1', 'app')['current']
-    warning = f'group app is running with a warning on {owner}: resource unsure: '
+    warning = f'group app has a warning on {owner}: resource unsure: '
 
     def count_warnings(reason=''):
         return sum(warning + reason in c.cli(n, 'status', check=False).stdout for n in c.names)

@@ -538,7 +538,7 @@ story an unmet prerequisite on the group's own node
 	the first line is "1 of 2 groups is affected by a full disk (nodes 5 of 5)"
 	g0 meets WARNING on n0
 	set g0.prereq_text[n0]="missing route 10.9.0.0/16 via 10.0.0.9: Network is unreachable"
-	it is DEGRADED with "group g0 is running with a warning on n0: missing route 10.9.0.0/16"
+	it is DEGRADED with "group g0 has a warning on n0: missing route 10.9.0.0/16"
 
 story the most important reasons come first, and a last line says that there are more
 	five nodes; set n_groups=40 lease_valid=no

@@ -156,7 +156,7 @@ static bool move_to_working_watchdog(struct core *c, uint16_t group)
 	    c->peers[owner].groups[group].unmet_prereq != PREREQ_LEASE_UNENFORCED)
 		return false;
 	node_mask_for_each (n, local_hb(c)->installed.members) {
-		if (c->peers[n].groups[group].unmet_prereq == PREREQ_OK)
+		if (c->peers[n].groups[group].unmet_prereq <= PREREQ_WARNING)
 			protected_nodes |= node_bit(n);
 	}
 	target = placement_select_among(c, group, protected_nodes);
