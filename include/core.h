@@ -824,7 +824,8 @@ struct core_peer_info {
 	uint8_t phase;
 	/* the peer's report about its own network, from its newest heartbeat */
 	struct connectivity connectivity;
-	bool lacks_lease; /* The peer has no lease now, because grants reach it too late (L21). */
+	bool store_failed; /* The peer's last write of its state file has failed. */
+	bool lacks_lease;  /* The peer has no lease now, because grants reach it too late (L21). */
 	/* The round-trip time to the peer if it is too long for lease renewal (L20), or else 0. */
 	uint64_t delay_us;
 };

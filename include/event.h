@@ -42,7 +42,9 @@ enum event_id {
 	EVENT_CLOCK_SET = 120,		/* An administrator or a program has set the wall clock. */
 	EVENT_MANAGER_EXITED = 121,	/* holdfast-manager has ended and is restarted. */
 	EVENT_INVARIANT_VIOLATED = 122, /* The core has found its own state inconsistent. */
-	EVENT_PORT_IN_USE = 130,	/* Another process uses the heartbeat port. */
+	EVENT_RESTART_BLOCKED = 128,	/* The daemon would not come up again (P10). */
+	EVENT_RESTART_POSSIBLE = 129,
+	EVENT_PORT_IN_USE = 130, /* Another process uses the heartbeat port. */
 	EVENT_PORT_FREE = 131,
 	EVENT_ARBITER_UNREACHABLE = 132, /* The arbiter has not answered this node for a while. */
 	EVENT_ARBITER_REACHABLE = 133,

@@ -70,6 +70,11 @@ _must_check_ int state_reset(const char *directory, const char *lock_name,
 			     const struct state_reset_options *options, struct durable_state *ret,
 			     char error[STORE_ERROR_SIZE]);
 /*
+ * Checks that the state directory of a running daemon is writable and has an intact state file.
+ * Changes nothing. Returns 0, or -errno with a message in `error`.
+ */
+_must_check_ int state_check_directory(const char *directory, char error[STORE_ERROR_SIZE]);
+/*
  * Like state_reset(), but also replaces an intact file, and keeps the records that the caller has
  * put in *state (BK7). Returns a descriptor or -errno. The state directory stays locked until the
  * caller closes the descriptor.

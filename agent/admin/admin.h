@@ -11,11 +11,14 @@
  *   holdfast-once --script ...        see agent/api/script.h
  *   holdfast-once --fence ... test    see include/fence.h
  *   holdfast-once --check NAME        reads a text, prints config_report_to_lines()
+ *   holdfast-once --check-restart CONFIG_FILE RUN_DIRECTORY
  *
  * ABI_HASH is hot_restart_abi_hash() of the calling holdfastd, on whose behalf the program decides
  * whether a hot restart is possible. After an upgrade, the old daemon may run a newer
- * holdfast-once, so the arguments of --script, --fence and --check must never change.
+ * holdfast-once, so the arguments of the other options must never change.
  */
+
+#include "include/config.h"
 
 #include <inttypes.h>
 
@@ -25,9 +28,18 @@
 
 /*
  * Replaces the running daemon with this build by a hot restart, while the groups keep running.
- * `config` is the hash of the configuration file that the new daemon will read. Returns 0 or
- * -errno.
+ * `config` was loaded from `path`, which the new daemon will read. Returns 0 or -errno.
  */
-int hot_restart_running_daemon(const char *run_directory, uint64_t config);
+int hot_restart_running_daemon(const struct config *config, const char *path);
+
+struct daemon_identity;
+/*
+ * Returns whether a daemon would start with `config`, which was loaded from `path`, and be accepted
+ * in place of the `running` one (P10). If not, logs the reason as an error.
+ */
+bool successor_can_start(const struct config *config, const char *path,
+			 const struct daemon_identity *running);
+/* Implements --check-restart: prints the problem, and returns the exit code. */
+int successor_print_problem(const char *path, const char *run_directory);
 
 #endif

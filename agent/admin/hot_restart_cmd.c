@@ -21,6 +21,8 @@
 #include <string.h>
 
 #define SIGNAL_INTERVAL_MS   500
+#define POLL_INTERVAL_MS     50
+#define CONFIRM_TIMEOUT_US   (5 * USEC_PER_SEC)
 #define HAND_OVER_TIMEOUT_US (60 * USEC_PER_SEC)
 
 /*
@@ -78,21 +80,136 @@ static enum successor_result wait_for_next_daemon(const char *run_directory,
 		if ((!blocker || *blocker) && now.pid != old->pid)
 			return now.n_restarts <= old->n_restarts ? SUCCESSOR_COLD_START
 								 : SUCCESSOR_HOT_START;
-		(void)poll(NULL, 0, SIGNAL_INTERVAL_MS / 10);
+		(void)poll(NULL, 0, POLL_INTERVAL_MS);
 	}
 	return SUCCESSOR_NONE;
+}
+
+static bool does_lease_need_daemon(const char *run_directory)
+{
+	_cleanup_free_ struct core *core = hot_restart_read_core(run_directory);
+
+	return core && core_lease_needs_daemon(core);
+}
+
+/* The groups that were online on this node when the old daemon exited. */
+struct local_groups {
+	ha_time at;
+	uint8_t self;
+	bool online[GROUPS_MAX];
+};
+
+/* Returns whether the group has been online on this node since `local->at`. */
+static bool has_stayed_online(const struct core *core, uint16_t group,
+			      const struct local_groups *local)
+{
+	ha_time now = clock_boottime();
+	struct core_group_info info;
+
+	core_get_group_info(core, group, now, &info);
+	return info.state == GROUP_ONLINE && info.current == local->self &&
+	       info.online_us >= ha_time_since(now, local->at);
+}
+
+static void list_local_groups(const struct config *config, const char *node,
+			      struct local_groups *ret)
+{
+	_cleanup_free_ struct core *core = hot_restart_read_core(config->run_directory);
+	int self = *node ? config_find_node(config, node) : config_find_local_node(config);
+
+	*ret = (struct local_groups){.at = clock_boottime(), .self = (uint8_t)self};
+	for (uint16_t g = 0; core && g < config->n_groups; g++)
+		ret->online[g] = has_stayed_online(core, g, ret);
+}
+
+static bool has_lease_and_groups(const struct config *config, const struct local_groups *local)
+{
+	_cleanup_free_ struct core *core = hot_restart_read_core(config->run_directory);
+	struct core_self_info self;
+
+	if (!core)
+		return false;
+	for (uint16_t g = 0; g < config->n_groups; g++)
+		if (local->online[g] && !has_stayed_online(core, g, local))
+			return false;
+	core_get_self_info(core, clock_boottime(), &self);
+	return self.lease_valid;
+}
+
+/*
+ * The new daemon may adopt the state and still be too late to renew the lease. Its state therefore
+ * counts only after the inherited lease would have ended.
+ */
+static bool confirm_groups_kept_running(const struct config *config,
+					const struct local_groups *local)
+{
+	struct running_daemon_info next = {0};
+	ha_time deadline;
+
+	(void)poll(NULL, 0, (int)(config->timing.lease_us / USEC_PER_MSEC) + POLL_INTERVAL_MS);
+	deadline = ha_time_add(clock_boottime(), CONFIRM_TIMEOUT_US);
+	while (!has_lease_and_groups(config, local)) {
+		if (ha_time_reached(deadline, clock_boottime()))
+			return false;
+		(void)poll(NULL, 0, POLL_INTERVAL_MS);
+	}
+	(void)!hot_restart_inspect_daemon(config->run_directory, &next);
+	return is_holdfastd_process(next.pid);
+}
+
+static int replace_daemon(const struct config *config, const struct running_daemon_info *old)
+{
+	struct local_groups local = {0};
+	ha_time deadline = ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US);
+	int r;
+
+	r = signal_daemon_until_exit(old->pid, deadline);
+	if (r == -ETIMEDOUT)
+		log_warning("the running holdfastd was not replaced: groups are still starting "
+			    "or stopping. Try again later: holdfastd --hand-over");
+	else if (r < 0)
+		log_err("cannot stop the running holdfastd: %s", strerror(-r));
+	if (r < 0)
+		return r == -ETIMEDOUT ? -EBUSY : r;
+	if (!old->stopped)
+		list_local_groups(config, old->identity.node, &local);
+	enum successor_result next = wait_for_next_daemon(
+		config->run_directory, old, ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US));
+	if (next == SUCCESSOR_NONE) {
+		log_err("the old holdfastd exited, but no new one has started. To see why: "
+			"systemctl status holdfast");
+		return -ECHILD;
+	}
+	if (old->stopped) {
+		log_notice("version %s of holdfastd has taken over. The cluster service on this "
+			   "node was stopped before the restart and remains stopped",
+			   HOLDFAST_VERSION);
+		return 0;
+	}
+	if (next == SUCCESSOR_COLD_START) {
+		log_warning("the new holdfastd did not resume the saved state. For the reason, "
+			    "run: holdfast events");
+		return -ECHILD;
+	}
+	if (!confirm_groups_kept_running(config, &local)) {
+		log_warning(
+			"the new holdfastd resumed the saved state, but this node has not kept its lease or its groups. For the reason, run: holdfast events");
+		return -ECHILD;
+	}
+	log_notice("version %s of holdfastd has taken over. The groups of this node kept running",
+		   HOLDFAST_VERSION);
+	return 0;
 }
 
 /*
  * The hot restart is refused if the configuration file was edited, because the next daemon would
  * then start cold and restart the groups.
  */
-int hot_restart_running_daemon(const char *run_directory, uint64_t config)
+int hot_restart_running_daemon(const struct config *config, const char *path)
 {
+	const char *run_directory = config->run_directory;
 	struct running_daemon_info old = {0};
 	const char *blocker = hot_restart_inspect_daemon(run_directory, &old);
-	ha_time deadline = ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US);
-	int r;
 
 	if ((blocker && !*blocker) || (old.pid && !is_holdfastd_process(old.pid))) {
 		log_notice("holdfastd is not running on this node");
@@ -105,13 +222,13 @@ int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 			    blocker);
 		return -EBUSY;
 	}
-	if (old.config_hash != config && !old.stopped) {
+	if (old.config_hash != config->hash && !old.stopped) {
 		log_warning("the running holdfastd was not replaced: its configuration file has "
 			    "changes that were not applied. Apply them (holdfast config apply) or "
 			    "revert them, then run: holdfastd --hand-over");
 		return -EBUSY;
 	}
-	if (!old.stopped && hot_restart_lease_needs_daemon(run_directory)) {
+	if (!old.stopped && does_lease_need_daemon(run_directory)) {
 		log_warning(
 			"the running holdfastd was not replaced, because a restart could interrupt "
 			"its groups. The other node is unreachable and did not stop cleanly, so "
@@ -126,33 +243,10 @@ int hot_restart_running_daemon(const char *run_directory, uint64_t config)
 			    "Holdfast");
 		return -EBUSY;
 	}
-	r = signal_daemon_until_exit(old.pid, deadline);
-	if (r == -ETIMEDOUT)
-		log_warning("the running holdfastd was not replaced: groups are still starting "
-			    "or stopping. Try again later: holdfastd --hand-over");
-	else if (r < 0)
-		log_err("cannot stop the running holdfastd: %s", strerror(-r));
-	if (r < 0)
-		return r == -ETIMEDOUT ? -EBUSY : r;
-	enum successor_result next = wait_for_next_daemon(
-		run_directory, &old, ha_time_add(clock_boottime(), HAND_OVER_TIMEOUT_US));
-	if (next == SUCCESSOR_NONE) {
-		log_err("the old holdfastd exited, but no new one has started. To see why: "
-			"systemctl status holdfast");
-		return -ECHILD;
+	if (!successor_can_start(config, path, &old.identity)) {
+		log_warning(
+			"the running holdfastd was not replaced, because the new one could not start. Correct the problem, then run: holdfastd --hand-over");
+		return -EBUSY;
 	}
-	if (old.stopped) {
-		log_notice("version %s of holdfastd has taken over. The cluster service on this "
-			   "node was stopped before the restart and remains stopped",
-			   HOLDFAST_VERSION);
-		return 0;
-	}
-	if (next == SUCCESSOR_COLD_START) {
-		log_warning("the new holdfastd did not resume the saved state. For the reason, "
-			    "run: holdfast events");
-		return -ECHILD;
-	}
-	log_notice("version %s of holdfastd has taken over. The groups of this node kept running",
-		   HOLDFAST_VERSION);
-	return 0;
+	return replace_daemon(config, &old);
 }

@@ -79,8 +79,7 @@ static int run_reset_or_hot_restart(const char *config_path,
 	if (r < 0)
 		return agent_exit_code(r);
 	code = reset ? reset_state_file(config, reset)
-		     : agent_exit_code(
-			       hot_restart_running_daemon(config->run_directory, config->hash));
+		     : agent_exit_code(hot_restart_running_daemon(config, config_path));
 	(void)config_free(config);
 	return code;
 }
@@ -116,6 +115,8 @@ int main(int argc, char **argv)
 		return fence_test_main(argc - 1, argv + 1);
 	if (argc == 3 && strcmp(option, "--check") == 0)
 		return validate_config_from_stdin(argv[2]);
+	if (argc == 4 && strcmp(option, "--check-restart") == 0)
+		return successor_print_problem(argv[2], argv[3]);
 	(void)snprintf(abi_hash, sizeof abi_hash, ABI_HASH_FORMAT, hot_restart_abi_hash());
 	if (argc > ARG_CONFIG && strcmp(argv[ARG_ABI_HASH], abi_hash) != 0) {
 		log_err(ADMIN_PROGRAM " does not match the version of holdfastd; nothing was "

@@ -332,6 +332,8 @@ static void write_node_status(const struct api *api, ha_time now, struct status_
 							     config->quorum_disk.timeout_us;
 		b->nodes[n].network = api->network->nodes[n];
 		b->nodes[n].storage = api->prereqs->storage.nodes[n];
+		memcpy(b->nodes[n].restart_problem, api->prereqs->restart.problems[n],
+		       EVENT_TEXT_SIZE);
 		write_fence_failure(api, config->nodes[n].name, &b->nodes[n]);
 		fencing_get_summary(api->fencing, n, &b->nodes[n].fence);
 	}

@@ -11,6 +11,7 @@
 
 #include "agent/api/methods.h"
 #include "agent/daemon/context.h"
+#include "agent/daemon/hot_restart.h"
 #include "agent/daemon/load_files.h"
 #include "agent/node/bpf.h"
 #include "include/resource.h"
@@ -33,12 +34,10 @@
 
 struct agent_options {
 	const char *config_path;
-	const char *node;	/* NULL: use the host name */
+	const char *node;	/* NULL: see node_name_find() */
 	const char *trace_path; /* NULL: do not write a trace */
 	bool debug;
 };
-
-struct hot_restart;
 
 /* A file descriptor that the event loop watches, and its handler. */
 #define LOOP_SOURCES 2
@@ -57,6 +56,7 @@ struct agent {
 	struct hb_udp *lan;
 	struct bpf_datapath bpf;
 	struct hot_restart *hot_restart; /* saved state for the next daemon; NULL: none */
+	struct daemon_identity identity;
 	bool hot_restarted; /* this daemon continues from the state of the previous one */
 	bool handed_over;   /* the previous daemon exited on purpose, to be replaced by this one */
 	/* why a hot restart was not possible after the previous daemon was killed */
@@ -135,6 +135,8 @@ static inline struct agent *agent_from_context(struct daemon_context *host)
  */
 int agent_new(const struct agent_options *options, struct agent **ret);
 struct agent *agent_free(struct agent *agent);
+/* Records the name and the keys with which this daemon runs, for the restart check (P10). */
+void agent_record_identity(struct agent *agent, const struct hb_keys *keys);
 /* Removes the floating IPs that a dead daemon left behind (holdfastd --cleanup). */
 int agent_cleanup_fips(const char *config_path);
 

@@ -77,6 +77,7 @@ struct state_header {
 	 * if an older build wrote the header.
 	 */
 	ha_time alone_at;
+	struct daemon_identity identity;
 };
 
 struct hot_restart {
@@ -441,6 +442,12 @@ void hot_restart_record_config(struct hot_restart *restart, const char *text)
 	restart->header->text_hash = hash_config_and_executable(text);
 }
 
+void hot_restart_record_identity(struct hot_restart *restart,
+				 const struct daemon_identity *identity)
+{
+	restart->header->identity = *identity;
+}
+
 bool hot_restart_is_possible(const struct hot_restart *restart)
 {
 	return restart->persistent && !find_restart_blocker(restart->header, "");
@@ -588,12 +595,13 @@ const char *hot_restart_inspect_daemon(const char *run_directory, struct running
 	*ret = (struct running_daemon_info){.pid = header.pid,
 					    .config_hash = header.config_hash,
 					    .n_restarts = header.n_restarts,
+					    .identity = header.identity,
 					    .stopped = header.stopped == ADMIN_STOP_DONE};
 	memcpy(ret->mismatch, mismatch, strlen(mismatch) + 1);
 	return find_restart_blocker(&header, ret->mismatch);
 }
 
-bool hot_restart_lease_needs_daemon(const char *run_directory)
+struct core *hot_restart_read_core(const char *run_directory)
 {
 	_cleanup_close_ int fd = open_state_file(run_directory, O_RDONLY);
 	_cleanup_free_ struct core *core = NULL;
@@ -601,12 +609,11 @@ bool hot_restart_lease_needs_daemon(const char *run_directory)
 	struct state_header header;
 
 	if (fd < 0 || !pread_exact(fd, &header, sizeof header, 0))
-		return false;
-	if (header.types_hash != header_for_this_build().types_hash) {
-		core = read_and_migrate_core(fd, &header, mismatch);
-		return core && core_lease_needs_daemon(core);
-	}
+		return NULL;
+	if (header.types_hash != header_for_this_build().types_hash)
+		return read_and_migrate_core(fd, &header, mismatch);
 	core = malloc(core_state_size());
-	return core && pread_exact(fd, core, core_state_size(), STATE_HEADER_SIZE) &&
-	       core_lease_needs_daemon(core);
+	if (!core || !pread_exact(fd, core, core_state_size(), STATE_HEADER_SIZE))
+		return NULL;
+	return TAKE_PTR(core);
 }

@@ -11,6 +11,7 @@
 
 #include "agent/daemon/btf_migrate.h"
 #include "include/core.h"
+#include "include/hb.h"
 
 #include <stdbool.h>
 #include <sys/types.h>
@@ -60,6 +61,14 @@ struct core *hot_restart_store_core(struct hot_restart *restart, struct core *co
 				    uint64_t config);
 /* Records the text of the active configuration, for hot_restart_config_matches(). */
 void hot_restart_record_config(struct hot_restart *restart, const char *text);
+/* Who the daemon is to its peers. It is part of the file's header, so its layout is fixed. */
+struct daemon_identity {
+	uint32_t key_ids[HB_KEYS_MAX];
+	char node[NAME_SIZE]; /* "" if an older build wrote the header */
+	uint8_t named_by_option;
+};
+void hot_restart_record_identity(struct hot_restart *restart,
+				 const struct daemon_identity *identity);
 /* Whether a daemon of this build could continue from the saved state now. */
 bool hot_restart_is_possible(const struct hot_restart *restart);
 /*
@@ -140,6 +149,7 @@ struct running_daemon_info {
 	uint64_t config_hash; /* hash of that daemon's active configuration */
 	uint32_t n_restarts;  /* hot restarts since the last cold start */
 	bool stopped; /* an administrator has stopped the node, so a restart harms nothing */
+	struct daemon_identity identity;
 	/* buffer for the string that hot_restart_inspect_daemon() returns */
 	char mismatch[HOT_RESTART_REASON_SIZE];
 };
@@ -150,9 +160,9 @@ struct running_daemon_info {
 _must_check_ const char *hot_restart_inspect_daemon(const char *run_directory,
 						    struct running_daemon_info *ret);
 /*
- * Returns whether this node's lease would expire while no daemon runs (see
- * core_lease_needs_daemon()). Returns false if the running daemon's state cannot be read.
+ * Returns a copy of the running daemon's core for queries, or NULL if it cannot be read. The daemon
+ * may be updating the core meanwhile. The caller frees the copy with free().
  */
-bool hot_restart_lease_needs_daemon(const char *run_directory);
+struct core *hot_restart_read_core(const char *run_directory);
 
 #endif

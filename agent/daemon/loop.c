@@ -80,6 +80,7 @@ static void on_event_published(const struct event_record *record, void *userdata
 	struct event event = event_names_map_to_config(record, agent->ctx.config);
 
 	prereq_apply_event(&agent->prereqs, &event);
+	restart_check_apply_event(&agent->prereqs.restart, &event);
 	network_apply_event(&agent->network, &event);
 	path_monitor_apply_event(&agent->prereqs.storage, &event);
 	status_shm_apply_event(&agent->api, &event, record);
@@ -1000,11 +1001,13 @@ static int on_reload_keys_signal(sd_event_source *, const struct signalfd_siginf
 	struct agent *agent = userdata;
 	struct hb_keys keys;
 
+	agent->prereqs.restart.check_at = HA_TIME_ZERO;
 	if (agent_load_keys(agent->ctx.config->key_file, &keys) < 0)
 		return 0; /* the old keys stay active; the error has been logged */
 	begin_iteration(agent);
 	hb_udp_set_keys(agent->lan, &keys);
 	modules_set_keys(agent, &keys);
+	agent_record_identity(agent, &keys);
 	log_notice("reloaded %s: %u key%s, signing with %08" PRIx32, agent->ctx.config->key_file,
 		   keys.n, keys.n == 1 ? "" : "s", keys.id[0]);
 	hb_keys_wipe(&keys);

@@ -11,6 +11,7 @@
 #include "agent/daemon/worker_client.h"
 #include "agent/daemon/orphans.h"
 #include "agent/node/disk_copy.h"
+#include "agent/node/node_name.h"
 #include "agent/node/path_perms.h"
 #include "agent/node/port_conflict.h"
 #include "agent/node/bpf.h"
@@ -22,7 +23,6 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/hash.h"
-#include "lib/util/hostname.h"
 #include "lib/util/log.h"
 
 #include <errno.h>
@@ -34,37 +34,6 @@
 #define STORE_WAIT_US (2 * USEC_PER_SEC)
 
 /* ---- configuration ---- */
-
-static int find_local_node(struct agent *agent)
-{
-	char hostname[HOSTNAME_SIZE];
-	const char *name = agent->options->node;
-	int n;
-
-	if (!name) {
-		n = hostname_get_node_name(hostname);
-		if (n < 0)
-			return n;
-		name = hostname;
-	}
-	n = config_find_node(agent->ctx.config, name);
-	if (n < 0 && config_find_node_slot(agent->ctx.config, name) >= 0) {
-		log_err("this node, %s, was removed from cluster %s, so holdfastd will not "
-			"start. To add it again, run on a node of that cluster: holdfast node add",
-			name, agent->ctx.config->cluster_name);
-		return -EINVAL;
-	}
-	if (n < 0) {
-		log_err("%s has no node named \"%s\"%s", agent->options->config_path, name,
-			agent->options->node
-				? ""
-				: " (the host name). Specify the node name with --node, or "
-				  "rename the host");
-		return -EINVAL;
-	}
-	agent->ctx.self = (uint8_t)n;
-	return 0;
-}
 
 static int load_startup_config(struct agent *agent)
 {
@@ -83,9 +52,13 @@ static int load_startup_config(struct agent *agent)
 						    &text);
 	if (r < 0)
 		return r;
-	r = find_local_node(agent);
-	if (r >= 0)
-		r = worker_client_new(&agent->ctx, &agent->files);
+	r = node_name_find(agent->ctx.config, agent->options->config_path, agent->options->node);
+	if (r < 0)
+		return r;
+	agent->ctx.self = (uint8_t)r;
+	r = worker_client_new(&agent->ctx, &agent->files);
+	restart_check_init(&agent->prereqs.restart, &agent->ctx, agent->files,
+			   agent->options->config_path);
 	agent->prereqs.scan.files = apply.files = agent->files;
 	return r < 0 ? r : config_txn_new(&apply, TAKE_PTR(text), &agent->config_txn);
 }
@@ -149,6 +122,18 @@ static int open_netlink(struct agent *agent)
 	return r;
 }
 
+void agent_record_identity(struct agent *agent, const struct hb_keys *keys)
+{
+	struct daemon_identity *identity = &agent->identity;
+
+	memcpy(identity->node, agent->ctx.config->nodes[agent->ctx.self].name, NAME_SIZE);
+	identity->named_by_option = agent->options->node != NULL;
+	for (uint8_t i = 0; i < HB_KEYS_MAX; i++)
+		identity->key_ids[i] = keys->id[i < keys->n ? i : 0];
+	if (agent->hot_restart)
+		hot_restart_record_identity(agent->hot_restart, identity);
+}
+
 static int start_cluster_transports(struct agent *agent)
 {
 	_cleanup_free_ struct hb_udp_config *lan = calloc(1, sizeof *lan);
@@ -194,6 +179,7 @@ static int start_cluster_transports(struct agent *agent)
 		r = volumes_new(&agent->ctx, &lan->keys, &agent->volumes);
 	if (r >= 0)
 		r = databases_new(&agent->ctx, &lan->keys, &agent->databases);
+	agent_record_identity(agent, &lan->keys);
 	hb_keys_wipe(&lan->keys);
 	return r;
 }
@@ -412,6 +398,7 @@ static int restore_or_create_core(struct agent *agent, const struct durable_stat
 	if (r < 0)
 		return r;
 	hot_restart_record_config(agent->hot_restart, agent->ctx.config_text);
+	hot_restart_record_identity(agent->hot_restart, &agent->identity);
 	agent_save_active_config(agent->ctx.config->run_directory, agent->ctx.config_text);
 	core_get_self_info(agent->ctx.core, clock_boottime(), &info);
 	event_log_set_incarnation(&agent->event_log, info.incarnation);
@@ -451,6 +438,8 @@ static int start_all_modules(struct agent *agent)
 		r = open_state_store(agent, state, &first);
 	if (r >= 0)
 		r = disk_copy_check(agent->ctx.config, agent->ctx.self);
+	if (r >= 0)
+		node_name_remember(agent->ctx.config, agent->ctx.self);
 	if (r >= 0)
 		r = sd_event_new(&agent->ctx.event);
 	if (r >= 0)

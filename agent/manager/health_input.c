@@ -137,6 +137,8 @@ static void collect_node_health(const struct request_context *q, uint8_t n,
 	fact->disks = q->shm->nodes[n].storage.disks;
 	fact->n_disks = NODE_DISKS_MAX;
 	fact->storage_problem = q->shm->nodes[n].storage.problem;
+	fact->restart_problem = q->shm->nodes[n].restart_problem;
+	fact->store_failed = info.store_failed;
 	collect_down_links(q, n);
 	collect_unreachable_hints(q, n);
 }

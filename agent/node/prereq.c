@@ -454,6 +454,7 @@ void prereq_check_all(struct prereqs *o)
 
 	o->check_at = HA_TIME_NEVER;
 	prereq_scan_start_if_due(&o->scan, now);
+	restart_check_start_if_due(&o->restart, now);
 	path_monitor_update(&o->storage, now);
 	conflicts_scan_local(&o->conflicts);
 	for (uint16_t g = 0; g < o->ctx->config->n_groups; g++)
@@ -474,6 +475,7 @@ void prereq_replay_events(struct prereqs *o, struct store *store)
 		struct event event = event_names_map_to_config(record, o->ctx->config);
 
 		prereq_apply_event(o, &event);
+		restart_check_apply_event(&o->restart, &event);
 		path_monitor_apply_event(&o->storage, &event);
 	}
 }

@@ -11,6 +11,7 @@
 #include "agent/node/bgp_client.h"
 #include "agent/node/bpf.h"
 #include "agent/node/prereq_client.h"
+#include "agent/node/restart_check.h"
 #include "agent/storage/path_monitor.h"
 #include "include/ipc/monitor.h"
 #include "include/ipc/status_shm.h"
@@ -36,6 +37,7 @@ struct prereqs {
 	bool storage_cut_off;	    /* this node has failed to undo its storage fencing (X14) */
 	const char *watchdog_error; /* why the watchdog cannot be trusted; "" if it can */
 	struct prereq_scan scan;
+	struct restart_check restart;
 	struct path_monitor storage;
 	struct address_conflicts conflicts;
 	struct bgp_client *bgp;

@@ -88,6 +88,9 @@ struct health_node {
 	uint8_t n_disks;
 	/* Any other storage problem that the node reports; NULL or "": none. */
 	const char *storage_problem;
+	/* Why the node would not rejoin after a restart (P10); NULL or "": no reason is known. */
+	const char *restart_problem;
+	bool store_failed; /* The node's last write of its state file has failed. */
 	/* Fencing state; see docs/design/fencing.md. */
 	uint8_t fence_check;	/* An enum fence_check, combined over all members. */
 	uint8_t fence_state;	/* The enum fence_state of an operation that targets this node. */

@@ -840,6 +840,21 @@ static void check_network_problems(const struct health_input *f, uint8_t node,
 			health_add_problem(v, HEALTH_DEGRADED, "%s", text);
 }
 
+static void check_node_files(const struct health_input *f, uint8_t node, struct health_report *v)
+{
+	const struct health_node *n = &f->nodes[node];
+
+	if (n->member && n->store_failed && node != f->self)
+		health_add_problem(
+			v, HEALTH_DEGRADED,
+			"node %s cannot write its state directory. For details: holdfast events",
+			n->name);
+	if (n->reachable && n->restart_problem && *n->restart_problem)
+		health_add_problem(v, HEALTH_DEGRADED,
+				   "node %s would not rejoin the cluster after a restart: %s",
+				   n->name, n->restart_problem);
+}
+
 static void check_node_state(const struct health_input *f, uint8_t node, struct health_report *v)
 {
 	const struct health_node *n = &f->nodes[node];
@@ -865,6 +880,7 @@ static void check_node_state(const struct health_input *f, uint8_t node, struct 
 	health_check_unresponsive(n, v);
 	check_config_differs(f, node, v);
 	check_command_port(f, node, v);
+	check_node_files(f, node, v);
 }
 
 /* ---- links ---- */

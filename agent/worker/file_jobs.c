@@ -3,6 +3,7 @@
  * The file jobs that holdfast-work runs for agent/daemon/worker_client.c. They may block on disks
  * and on other nodes.
  */
+#include "agent/admin/admin.h"
 #include "agent/fence/ledger.h"
 #include "agent/daemon/worker_client.h"
 
@@ -332,6 +333,18 @@ static int job_find_missing_prereqs(char *const *, char *text)
 	return fclose(out) == 0 && write_reply(found, n) >= 0 ? 0 : reply_error("out of memory");
 }
 
+/* The installed holdfast-once does the check, because a restart would run that version. */
+static int job_check_restart(char *const *args, char *)
+{
+	char path[PATH_MAX];
+	int r = program_find_executable(ADMIN_PROGRAM, path);
+
+	if (r >= 0 && (dup2(STDIN_FILENO, STDOUT_FILENO) < 0 ||
+		       execl(path, ADMIN_PROGRAM, "--check-restart", args[0], args[1], NULL) < 0))
+		r = -errno;
+	return reply_error("cannot run " ADMIN_PROGRAM ": %s. Reinstall Holdfast", strerror(-r));
+}
+
 static int job_save_fence_ledger(char *const *args, char *text)
 {
 	int r = write_file_in_dir(args[0], FENCE_LEDGER_FILE, text);
@@ -511,6 +524,7 @@ int file_jobs_main(int argc, char **argv)
 		     {"hash", 1, job_hash_config_file},
 		     {"fetch", 3, job_fetch_config},
 		     {"missing", 0, job_find_missing_prereqs},
+		     {"restart", 2, job_check_restart},
 		     {"change", 5, job_install_managed_section},
 		     {"warnings", 2, job_list_config_warnings},
 		     {"keep", 3, job_save_pending_from_admin},

@@ -105,6 +105,7 @@ struct shm_node {
 	struct hb_link_stats links[LINKS_MAX]; /* link statistics at the time `links_at` */
 	struct network_problems network;
 	struct node_storage storage;
+	char restart_problem[EVENT_TEXT_SIZE]; /* why the node would not rejoin (P10), or "" */
 };
 
 enum fence_device_state { FENCE_DEVICE_UNKNOWN, FENCE_DEVICE_NORMAL, FENCE_DEVICE_ERROR };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Identifies the local machine among the configured nodes. */
 #include "lib/config/internal.h"
+#include "lib/config/local_node.h"
 
 #include "lib/util/address.h"
 #include "lib/util/hostname.h"
@@ -20,14 +21,21 @@ bool config_is_local_address(const struct sockaddr_storage *to)
 	return found;
 }
 
+bool config_has_local_link(const struct node_config *node)
+{
+	for (uint8_t k = 0; k < node->n_links; k++)
+		if (config_is_local_address(&node->link[k]))
+			return true;
+	return false;
+}
+
 int config_find_local_node(const struct config *config)
 {
 	char name[HOSTNAME_SIZE];
 	int found = hostname_get_node_name(name) < 0 ? -1 : config_find_node(config, name);
 
 	for (uint8_t n = 0; n < config->n_nodes && found < 0; n++)
-		for (uint8_t k = 0; k < config->nodes[n].n_links; k++)
-			if (config_is_local_address(&config->nodes[n].link[k]))
-				found = n;
+		if (config_has_local_link(&config->nodes[n]))
+			found = n;
 	return found;
 }

@@ -78,6 +78,10 @@ static const struct event_info catalogue[] = {
 	{EVENT_INVARIANT_VIOLATED, EVENT_ERROR, "invariant-violated", {"lease given up"},
 	 "holdfastd on {origin} has found an internal inconsistency{text}. This is a defect in "
 	 "Holdfast. Report it, and restart holdfast.service on that node"},
+	{EVENT_RESTART_BLOCKED, EVENT_WARNING, "restart-blocked", {NULL},
+	 "{origin} would not rejoin the cluster after a restart{text}"},
+	{EVENT_RESTART_POSSIBLE, EVENT_NOTICE, "restart-possible", {NULL},
+	 "holdfastd on {origin} can be restarted again{text}"},
 	{EVENT_PORT_IN_USE, EVENT_ERROR, "port-in-use", {"port", "link"},
 	 "another program uses UDP port {0} on {origin}{text}. Heartbeat link {1link} is down "
 	 "until you stop that program"},

@@ -202,3 +202,41 @@ int store_fd(const struct store *store)
 {
 	return store->epoll_fd;
 }
+
+/*
+ * A file system that has stopped writing after an error may not be marked as read-only, so a file
+ * is created. A full disk is no obstacle, because the store overwrites its files in place.
+ */
+static int test_writable(int directory)
+{
+	_cleanup_close_ int fd = openat(directory, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+
+	if (fd < 0 && (errno == EROFS || errno == EIO))
+		return -errno;
+	return faccessat(directory, ".", W_OK, 0) < 0 ||
+			       (faccessat(directory, STATE_FILE, W_OK, 0) < 0 && errno != ENOENT)
+		       ? -errno
+		       : 0;
+}
+
+int state_check_directory(const char *directory, char error[STORE_ERROR_SIZE])
+{
+	_cleanup_free_ struct durable_state *state = malloc(sizeof *state);
+	_cleanup_close_ int fd = -1;
+	struct store_io io;
+	int r;
+
+	if (!state)
+		return store_fail(error, -ENOMEM, "store");
+	r = store_open_directory(directory, &fd, error);
+	if (r < 0)
+		return store_prefix_error_with_dir(directory, r, error);
+	r = test_writable(fd);
+	if (r < 0)
+		return store_fail(error, r, "cannot write the state directory");
+	store_io_init(&io, &fd);
+	r = state_file_load(&io, state, NULL, error);
+	if (r == 0)
+		return store_error(error, -ENOENT, "the state file '" STATE_FILE "' is missing");
+	return r < 0 ? r : 0;
+}

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests that a node knows whether it could start a group, and whether it could restart."""
 import os
+import signal
 from pathlib import Path
 
 import pytest
 
-from lib import VIP, Cluster, check
+from lib import BIN, VIP, Cluster, check, sh
+from test_bpf_datapath import make_bpf_cluster, wait_datapath_ready
 from test_reachability import wait_healthy, wait_reason
 from test_unknown_state import Services, unit
 
@@ -76,3 +78,72 @@ def test_settings_of_a_unit_are_checked(use_cluster):
         wait_unmet(c, 'n2', reason)
         if text:
             wait_reason(c, 'n1', text)
+
+
+def hand_over(c, node):
+    command = [f'{BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/{node}/conf']
+    return c.spawn(node, command, 'hand-over.log')
+
+
+def test_node_remembers_its_name(use_cluster):
+    c = use_cluster(Services()).up().create(unit('app.service'))
+    c.run('n2', 'hostname n2.example.com; systemctl restart holdfast')
+    c.wait_healthy()
+    c.run('n2', 'hostname n1; holdfastd --hand-over')
+    check(c.status('n2')['self'] == 'n2', 'the node has changed its name')
+    # A clone has another machine ID, or other addresses.
+    c.run('n2', 'hostname clone; systemd-id128 new >/run/id; mount --bind /run/id /etc/machine-id')
+    c.run('n2', 'holdfastd --hand-over', status=75)
+    c.run('n2', 'umount /etc/machine-id; systemctl stop holdfast; ip address flush eth0')
+    c.run('n2', 'holdfastd', status=78)
+
+
+@pytest.mark.parametrize(
+    'name, damage, status',
+    [
+        ('n2/conf', lambda old: old + b'{', 78),
+        ('n2/conf', lambda old: old.replace(b'100ms', b'200ms'), 75),
+        ('key', lambda old: b'', 75),
+        ('key', lambda old: os.urandom(32).hex().encode(), 75),
+        ('n2/state/state', lambda old: b'x' * len(old), 75),
+    ],
+    ids=['invalid', 'edited', 'no-key', 'other-key', 'state'],
+)
+def test_damaged_file_is_reported(use_cluster, name, damage, status):
+    c = use_cluster(make_bpf_cluster().up())
+    wait_datapath_ready(c)
+    path = Path(c.dir, name)
+    old = path.read_bytes()
+    path.write_bytes(damage(old))
+    check(hand_over(c, 'n2').wait(10) == status, 'the hand-over was not refused')
+    # The signal only saves the wait for the next check, but it would activate another key.
+    if name != 'key' or not path.read_bytes():
+        c.signal('n2', signal.SIGHUP, tree=False)
+    c.wait('the event', lambda: c.events('n1', 'restart-blocked'), 60)
+    for node in c.names:
+        wait_reason(c, node, 'n2 would not rejoin')
+    path.write_bytes(old)
+    wait_healthy(c)
+
+
+def test_read_only_state_directory(use_cluster):
+    c = use_cluster(Cluster().up())
+    wait_healthy(c)
+    state, enter = f'{c.dir}/n2/state', ['nsenter', '-m', '-t', str(c.daemon_pid('n2'))]
+    sh(*enter, 'mount', '--bind', '-o', 'ro', state, state)
+    c.signal('n2', signal.SIGHUP, tree=False)
+    for node in c.names:
+        wait_reason(c, node, 'Read-only')
+    sh(*enter, 'umount', '--lazy', state)
+    wait_healthy(c)
+
+
+def test_hand_over_reports_a_lost_lease(use_cluster):
+    c = use_cluster(make_bpf_cluster(detection='2s').up())
+    owner, _ = wait_datapath_ready(c)
+    command = hand_over(c, owner)
+    c.agents[owner].wait()
+    c.block(owner)
+    c.start(owner)
+    check(command.wait() == 1, 'the hand-over claims that the groups kept running')
+    check(c.events(owner, 'agent-resumed'), 'the start was cold')

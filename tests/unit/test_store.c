@@ -323,12 +323,14 @@ STORE_TEST(reset_of_damaged_state)
 	assert_int_equal(store_write_state(f->store, &s), 0);
 	assert_int_equal(wait_for_state_reply(f, 4), 0);
 	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), -EBUSY);
+	assert_int_equal(state_check_directory(scratch, f->error), 0);
 	close_store(f);
 	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), -EEXIST);
 	assert_has(f->error, "intact");
 
 	flip_byte(f, STATE_FILE, 5 * 512);
 	flip_byte(f, STATE_FILE, STATE_SLOT_BYTES + 100); /* the second slot's first sector */
+	assert_int_equal(state_check_directory(scratch, f->error), -EBADMSG);
 	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), 0);
 	assert_int_equal(out.epoch_reserve, 5000 + STATE_RESET_EPOCHS);
 	assert_int_equal(out.incarnation, 3 + STATE_RESET_INCARNATIONS);
