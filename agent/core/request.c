@@ -944,6 +944,23 @@ static uint8_t handle_resource_stop(struct core *c, const struct request *r)
 
 /* ---- groups: start, stop, pause ---- */
 
+/*
+ * Returns whether a member may remember a failed start of the group, which it reports as a warning
+ * unless it has a more severe problem (G16b).
+ */
+static bool may_have_failed_start(const struct core *c, uint16_t group)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		const struct group_observed *observed = &c->peers[n].groups[group];
+
+		if (observed->state != GROUP_ONLINE && observed->unmet_prereq != PREREQ_OK)
+			return true;
+	}
+	return node_set_where_group_failed(c, group) != 0;
+}
+
 static uint8_t handle_group_start(struct core *c, const struct request *r)
 {
 	struct group_desired *record = &c->desired.groups[r->group];
@@ -959,7 +976,14 @@ static uint8_t handle_group_start(struct core *c, const struct request *r)
 	bool in_transit = record->target_state == TARGET_ONLINE &&
 			  find_active_member(c, r->group) != NODE_NONE &&
 			  !is_active_on_owner(c, r->group) && r->target == NODE_NONE;
-	if (none_stopped && (in_transit || node_of_healthy_group(c, r->group) != NODE_NONE))
+	bool clears = !record_awaits_restart(record) && may_have_failed_start(c, r->group);
+	if (clears)
+		core_log_group(c, EVENT_FAILURES_CLEARED, r->group, c->self, 0);
+	/* Failure marks that have not expired yet end only with a new start attempt. */
+	bool needs_attempt = clears && node_set_where_group_failed(c, r->group) &&
+			     is_active_on_owner(c, r->group);
+	if (none_stopped &&
+	    (in_transit || (node_of_healthy_group(c, r->group) != NODE_NONE && !needs_attempt)))
 		return REPLY_NOTHING_TO_DO;
 	record_clear_stop_marks(record);
 	if (is_active_on_owner(c, r->group) &&

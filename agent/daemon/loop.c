@@ -80,6 +80,7 @@ static void on_event_published(const struct event_record *record, void *userdata
 	struct event event = event_names_map_to_config(record, agent->ctx.config);
 
 	prereq_apply_event(&agent->prereqs, &event);
+	failed_start_apply_event(&agent->prereqs.failed_starts, &agent->ctx, &event);
 	restart_check_apply_event(&agent->prereqs.restart, &event);
 	network_apply_event(&agent->network, &event);
 	path_monitor_apply_event(&agent->prereqs.storage, &event);

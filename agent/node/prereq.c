@@ -380,6 +380,7 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 {
 	bool listed = may_run_here(o->ctx, &o->ctx->config->groups[g]);
 	struct finding finding = {.obstacle = PREREQ_OK};
+	char text[EVENT_TEXT_SIZE];
 	struct core_group_info info;
 
 	core_get_group_info(o->ctx->core, g, now, &info);
@@ -424,6 +425,8 @@ static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
 	}
 	if (listed)
 		check_watchdog_prereq(o, g, info.current == o->ctx->self, &finding);
+	if (listed && failed_start_describe(&o->failed_starts, g, text))
+		record_finding(&finding, PREREQ_WARNING, text);
 	if (finding.obstacle == PREREQ_WARNING)
 		finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
 	bool outage_ended = finding.obstacle == PREREQ_OK && !finding.lost_us && finding.outage_us;
@@ -475,6 +478,7 @@ void prereq_replay_events(struct prereqs *o, struct store *store)
 		struct event event = event_names_map_to_config(record, o->ctx->config);
 
 		prereq_apply_event(o, &event);
+		failed_start_apply_event(&o->failed_starts, o->ctx, &event);
 		restart_check_apply_event(&o->restart, &event);
 		path_monitor_apply_event(&o->storage, &event);
 	}
@@ -486,6 +490,7 @@ void prereq_reset_for_reload(struct prereqs *o)
 	memset(o->reach, 0, sizeof o->reach);
 	memset(o->wait_checksum, 0, sizeof o->wait_checksum);
 	o->reported = false;
+	failed_start_reload(&o->failed_starts, o->ctx->config);
 	conflicts_reload(&o->conflicts);
 	path_monitor_reload(&o->storage);
 	memset(o->scan.text, 0, sizeof o->scan.text);

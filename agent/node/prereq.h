@@ -10,6 +10,7 @@
 #include "agent/node/address_conflict.h"
 #include "agent/node/bgp_client.h"
 #include "agent/node/bpf.h"
+#include "agent/node/failed_start.h"
 #include "agent/node/prereq_client.h"
 #include "agent/node/restart_check.h"
 #include "agent/storage/path_monitor.h"
@@ -38,6 +39,7 @@ struct prereqs {
 	const char *watchdog_error; /* why the watchdog cannot be trusted; "" if it can */
 	struct prereq_scan scan;
 	struct restart_check restart;
+	struct failed_starts failed_starts;
 	struct path_monitor storage;
 	struct address_conflicts conflicts;
 	struct bgp_client *bgp;

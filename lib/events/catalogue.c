@@ -592,6 +592,8 @@ static const struct event_info catalogue[] = {
 	{EVENT_RESOURCE_RESTART_RESUMED, EVENT_NOTICE, "resource-restart-resumed", {NULL},
 	 "starting resource {resource}, because {node} has not completed the restart that it "
 	 "began{text}"},
+	{EVENT_FAILURES_CLEARED, EVENT_INFO, "failures-cleared", {NULL},
+	 "the recorded failures of group {group} were cleared by a command{text}"},
 	{EVENT_ALERT_SENT, EVENT_INFO, "alert-sent", {"0 problem, 1 recovery"},
 	 "{origin} sent {0?an alert|a recovery notice}{text}"},
 	{EVENT_ALERT_FAILED, EVENT_WARNING, "alert-failed", {"0 problem, 1 recovery"},

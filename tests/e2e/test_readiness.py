@@ -147,3 +147,23 @@ def test_hand_over_reports_a_lost_lease(use_cluster):
     c.start(owner)
     check(command.wait() == 1, 'the hand-over claims that the groups kept running')
     check(c.events(owner, 'agent-resumed'), 'the start was cold')
+
+
+@pytest.mark.parametrize('command', [['start', 'g'], ['move', 'g', 'n1', '--wait']])
+def test_failed_start_outlasts_its_mark(use_cluster, command):
+    c = use_cluster(Cluster(extra='failure_expiry = "1s";'))
+    c.make_service()
+    c.groups = group(c.service('app'), more='failback = "manual";')
+    c.order('app', 'start', 'n1')
+    c.up().wait_group('n3', 'g', current=['n2'])
+    c.wait('the mark to expire', lambda: not c.group('n3', 'g')['failed_on'])
+    wait_reason(c, 'n3', 'last start of app failed')
+    c.cli('n3', 'group', 'restart', 'g')
+    c.agents['n1'].terminate()
+    c.agents['n1'].wait()
+    c.start('n1')
+    wait_reason(c, 'n1', 'last start of app failed')
+    c.wait_agreed()
+    c.repair('app', 'start', 'n1')
+    c.cli('n3', 'group', *command)
+    wait_healthy(c)
