@@ -271,7 +271,7 @@ _must_check_ int net_fip_locate(const struct net *net, const struct net_fip_conf
 				struct net_fip_location *ret);
 /* Returns true if an interface has this primary or alternative name. */
 bool net_has_interface(const struct net *net, const char *interface);
-/* Returns true if the interface exists and has a carrier. */
+/* Returns true if the interface has a carrier, as does one of its physical ports if it has any. */
 bool net_interface_has_carrier(const struct net *net, const char *interface);
 /*
  * Describes the problem with an interface as part of a sentence, or returns NULL if there is none.

@@ -116,6 +116,38 @@ bool net_find_degraded_bond(const struct net *net, int interface, struct net_bon
 	return found;
 }
 
+static bool has_lower_devices(const struct net_link *link)
+{
+	return link->kind != LINK_OTHER ||
+	       (link->parent && !link->parent_namespace && link->parent != link->index);
+}
+
+/* Returns whether a physical device lies below `top`, if `working` through running devices only. */
+static bool reaches_physical_device(const struct net_table *t, const struct net_link *top,
+				    bool working)
+{
+	struct stack stack = {.links = {top}, .n = 1};
+
+	for (size_t i = 0; i < stack.n; i++) {
+		const struct net_link *link = stack.links[i];
+
+		if (working && (!net_link_is_running(link) || link->port_failed))
+			continue;
+		if (!has_lower_devices(link))
+			return true;
+		for (const struct net_link *l = t->links; l < t->links + t->n_links; l++)
+			if (!l->guest &&
+			    (l->index == link->parent || (l->port && l->master == link->index)))
+				push_unique_link(&stack, l);
+	}
+	return false;
+}
+
+bool net_link_has_lost_uplink(const struct net_table *t, const struct net_link *link)
+{
+	return !reaches_physical_device(t, link, true) && reaches_physical_device(t, link, false);
+}
+
 bool net_has_bonds(const struct net *net)
 {
 	for (size_t i = 0; i < net->table.n_links; i++)

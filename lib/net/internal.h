@@ -513,4 +513,10 @@ bool fip_receive_claims(struct net *net, struct sock *s, ha_time now);
 ha_time fip_deadline(const struct fip *f);
 void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now);
 
+/*
+ * Returns true if the interface has physical devices below it, and none of them works. A bridge
+ * keeps its carrier in that case as long as a guest is attached.
+ */
+bool net_link_has_lost_uplink(const struct net_table *t, const struct net_link *link);
+
 #endif

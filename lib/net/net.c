@@ -234,7 +234,7 @@ bool net_interface_has_carrier(const struct net *net, const char *interface)
 {
 	const struct net_link *link = table_find_link_by_name(&net->table, interface);
 
-	return link && net_link_is_running(link);
+	return link && net_link_is_running(link) && !net_link_has_lost_uplink(&net->table, link);
 }
 
 const char *net_describe_link_fault(const struct net *net, const char *interface)
@@ -245,6 +245,8 @@ const char *net_describe_link_fault(const struct net *net, const char *interface
 		return "no such interface";
 	if (!(link->flags & IFF_UP))
 		return "the interface is down";
+	if (net_link_is_running(link) && net_link_has_lost_uplink(&net->table, link))
+		return "no physical port has a carrier";
 	return link->flags & LOWER_UP ? NULL : "no carrier";
 }
 

@@ -143,6 +143,18 @@ static void read_link_master(struct nlattr *const tb[], struct net_link *link)
 	link->port_failed = state && nla_len(state) > 0 && nla_get_u8(state) >= BOND_LINK_DOWN;
 }
 
+/*
+ * Inside a container, the uplink is a veth device too, and only its name tells it from the port of
+ * a guest. The ports of Xen guests have no kind.
+ */
+static bool is_guest_interface(const char *kind, const char *name)
+{
+	if (strcmp(kind, "veth") == 0 || strcmp(kind, "netkit") == 0)
+		return strncmp(name, "eth", 3) != 0 && strcmp(name, "host0") != 0;
+	return strcmp(kind, "tun") == 0 || strcmp(kind, "dummy") == 0 ||
+	       (!*kind && strncmp(name, "vif", 3) == 0);
+}
+
 static void read_link_parent(struct nlattr *const tb[], struct net_link *link)
 {
 	struct nlattr *parent = tb[IFLA_LINK];
@@ -150,6 +162,7 @@ static void read_link_parent(struct nlattr *const tb[], struct net_link *link)
 	uint32_t value;
 
 	read_link_kind(tb[IFLA_LINKINFO], IFLA_INFO_KIND, kind);
+	link->guest = is_guest_interface(kind, link->name);
 	if (strcmp(kind, "bond") == 0 || strcmp(kind, "team") == 0)
 		link->kind = LINK_BOND;
 	else if (strcmp(kind, "bridge") == 0)

@@ -43,7 +43,8 @@ struct net_link {
 	 */
 	bool promote;
 
-	uint8_t kind;	  /* enum link_kind */
+	uint8_t kind; /* enum link_kind */
+	bool guest;   /* The interface leads to a local guest or nowhere, and not to the network. */
 	bool port_failed; /* The bond does not use this port, even if the port has a carrier. */
 	/* The index of the master device, such as a bond or bridge, or 0 if there is none. */
 	int master;

@@ -8,7 +8,7 @@ import pytest
 
 from lib import BIN, VIP, Cluster, check, sh
 from test_bpf_datapath import make_bpf_cluster, wait_datapath_ready
-from test_reachability import wait_healthy, wait_reason
+from test_reachability import wait_healthy, wait_reason, with_heartbeat_network
 from test_unknown_state import Services, unit
 
 pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
@@ -166,4 +166,26 @@ def test_failed_start_outlasts_its_mark(use_cluster, command):
     c.wait_agreed()
     c.repair('app', 'start', 'n1')
     c.cli('n3', 'group', *command)
+    wait_healthy(c)
+
+
+def test_bridge_with_a_guest_loses_its_uplink(use_cluster):
+    c = use_cluster(with_heartbeat_network(Cluster(groups=group(FIP))).up(start=False))
+    c.ip(
+        'n1',
+        'link add br0 up type bridge',
+        'link add guest up master br0 type veth peer name inside',
+        'link set inside up',
+        'address flush eth0',
+        'link set eth0 master br0',
+        f'address add {c.address("n1", 0)}/24 dev br0',
+    )
+    for node in c.names:
+        c.start(node)
+    wait_healthy(c)
+    c.cli('n3', 'group', 'move', 'g', 'n1', '--wait', check=False)
+    c.wait_group('n3', 'g', current=['n1'])
+    c.cut('n1', 0)
+    c.wait_group('n3', 'g', current=['n2'])
+    c.mend('n1', 0)
     wait_healthy(c)

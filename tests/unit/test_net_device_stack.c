@@ -164,3 +164,31 @@ TEST(interface_lookup)
 	assert_false(net_interface_is_up(&net, OTHER_A, name));
 	assert_string_equal(name, "br0"); /* unchanged by a lookup of a missing interface */
 }
+
+TEST(bridge_needs_a_working_physical_port)
+{
+	build_stack();
+	for (int i = 0; i < 100; i++)
+		REPORT_LINK(100 + i, "guest", .kind = i % 2 ? "tun" : "veth",
+			    PORT_OF(BR0, "bridge"));
+	REPORT_LINK(OTHER_A, "br0.20", .kind = "vlan", .link = BR0);
+	REPORT_LINK(ETH0, "eth0", PORT_OF(BOND0, "bond"), .no_carrier = true);
+	assert_true(net_interface_has_carrier(&net, "br0.20"));
+	REPORT_LINK(ETH1, "eth1", PORT_OF(BOND0, "bond"), .mii = MII_DOWN);
+	assert_false(net_interface_has_carrier(&net, "br0"));
+	assert_false(net_interface_has_carrier(&net, "br0.20"));
+	assert_non_null(net_describe_link_fault(&net, "br0"));
+	REPORT_LINK(ETH2, "eth2", PORT_OF(BR0, "bridge"));
+	assert_true(net_interface_has_carrier(&net, "br0.20"));
+	assert_null(net_describe_link_fault(&net, "br0"));
+}
+
+TEST(virtual_bridge_follows_its_own_carrier)
+{
+	table_free_entries(&net.table);
+	REPORT_LINK(BR0, "br0", .kind = "bridge");
+	REPORT_LINK(OTHER_A, "tap0", .kind = "tun", PORT_OF(BR0, "bridge"));
+	REPORT_LINK(OTHER_B, "veth1", .kind = "veth", PORT_OF(BR0, "bridge"), .no_carrier = true);
+	assert_true(net_interface_has_carrier(&net, "br0"));
+	assert_true(net_interface_has_carrier(&net, "tap0"));
+}
