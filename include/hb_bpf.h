@@ -215,6 +215,8 @@ _must_check_ int hb_bpf_set_virtual_mac(struct hb_bpf *kernel, int family, const
  */
 _must_check_ int hb_bpf_mute_address(struct hb_bpf *kernel, int family, const void *ip);
 void hb_bpf_unmute_address(struct hb_bpf *kernel, int family, const void *ip);
+/* Also true if the previous daemon has muted the address, until it is pruned. */
+bool hb_bpf_is_address_muted(struct hb_bpf *kernel, int family, const void *ip);
 /*
  * Marks a floating IP as removed from its interface. The lease filter keeps covering the address
  * until the next hb_bpf_prune_addresses().

@@ -356,6 +356,8 @@ _must_check_ int net_remove_local_dup(struct net *net, const struct net_fip_conf
  */
 bool net_is_address_contended(const struct net *net, const struct net_fip_config *config,
 			      ha_time now);
+/* Records that a local duplicate of the address was removed. */
+void net_mark_address_contended(struct net *net, const struct net_fip_config *config, ha_time now);
 
 /*
  * A remote duplicate: another host that has answered for one of this node's floating IPs within the

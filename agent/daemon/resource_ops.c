@@ -313,6 +313,7 @@ void resource_probe_changed(struct agent *agent, const struct config *old)
 
 void resource_adopt_after_restart(struct agent *agent)
 {
+	conflicts_adopt_muted(&agent->prereqs.conflicts);
 	resource_probe_all(agent);
 	agent->resources_changed = true;
 	/*

@@ -67,6 +67,18 @@ static void update_fip_muting(struct address_conflicts *c, uint16_t i, ha_time n
 	c->muted[i] = want && datapath_mute_fip(c->bpf, fip);
 }
 
+void conflicts_adopt_muted(struct address_conflicts *c)
+{
+	for (uint16_t i = 0; c->bpf->programs && i < c->ctx->config->n_resources; i++) {
+		const struct net_fip_config *fip = get_resource_fip(c, i);
+
+		if (!fip || !hb_bpf_is_address_muted(c->bpf->programs, fip->family, &fip->address))
+			continue;
+		net_mark_address_contended(c->net, fip, clock_boottime());
+		c->muted[i] = datapath_mute_fip(c->bpf, fip);
+	}
+}
+
 void conflicts_scan_local(struct address_conflicts *c)
 {
 	char interface[NET_IFNAME_MAX], ip[INET6_ADDRSTRLEN], text[EVENT_TEXT_SIZE];

@@ -50,5 +50,7 @@ void conflicts_probe_failed_group(struct address_conflicts *conflicts, uint16_t 
 bool conflicts_on_probe_result(struct address_conflicts *conflicts, const struct core_event *event);
 /* Resets the state after a configuration change, because resource indexes have changed. */
 void conflicts_reload(struct address_conflicts *conflicts);
+/* After a hot restart, keeps the addresses muted that the previous daemon has muted (K17). */
+void conflicts_adopt_muted(struct address_conflicts *conflicts);
 
 #endif

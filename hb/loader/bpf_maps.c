@@ -303,7 +303,7 @@ static int set_address_rule(struct hb_bpf *kernel, int family, const void *ip,
 	 * Skip the update if the address already has this rule. That is common, because the daemon
 	 * calls this repeatedly for each active floating IP.
 	 */
-	if (a && (a->ours || a->muted) && a->muted == (rule == KERNEL_ADDRESS_MUTED))
+	if (a && a->ours && a->muted == (rule == KERNEL_ADDRESS_MUTED))
 		return 0;
 	if (!a) {
 		if (kernel->n_addresses == KERNEL_ADDRESSES_MAX)
@@ -359,6 +359,15 @@ int hb_bpf_set_virtual_mac(struct hb_bpf *kernel, int family, const void *ip, in
 int hb_bpf_mute_address(struct hb_bpf *kernel, int family, const void *ip)
 {
 	return set_address_rule(kernel, family, ip, KERNEL_ADDRESS_MUTED);
+}
+
+bool hb_bpf_is_address_muted(struct hb_bpf *kernel, int family, const void *ip)
+{
+	uint8_t key[16];
+	const struct kernel_address *a =
+		make_address_key(family, ip, key) ? find_protected_address(kernel, key) : NULL;
+
+	return a && a->muted;
 }
 
 static void delete_address_entry(struct hb_bpf *kernel, struct kernel_address *a)
@@ -449,9 +458,12 @@ static void load_protected_addresses(struct hb_bpf *kernel)
 
 	while (kernel->n_addresses < KERNEL_ADDRESSES_MAX) {
 		struct kernel_address *a = &kernel->address[kernel->n_addresses];
+		__u32 rule;
 
 		if (bpf_map_get_next_key(kernel->addresses_fd, last, a->key) < 0)
 			break;
+		a->muted = bpf_map_lookup_elem(kernel->addresses_fd, a->key, &rule) == 0 &&
+			   rule == KERNEL_ADDRESS_MUTED;
 		last = a->key;
 		kernel->n_addresses++;
 		loader_inherit_virtual_mac(kernel, a);

@@ -173,6 +173,12 @@ static unsigned int count_recent_removals(const struct net *net, const struct ne
 	return n;
 }
 
+void net_mark_address_contended(struct net *net, const struct net_fip_config *config, ha_time now)
+{
+	net->removals[net->n_removals++ % REMOVALS_MAX] =
+		(struct removal){.ip = net_ip_from(config->family, &config->address), .at = now};
+}
+
 bool net_is_address_contended(const struct net *net, const struct net_fip_config *config,
 			      ha_time now)
 {
@@ -215,12 +221,12 @@ int net_remove_local_dup(struct net *net, const struct net_fip_config *config, h
 	/* Update the cached table first, so that recently added copies are removed too. */
 	(void)net_drain_notifications(net);
 	while (find_worst_local_dup(net, config, &entry) == NET_LOCAL_DUP_REMOVABLE) {
-		struct removal removal = {.ip = entry->ip, .at = now};
-		int r = fip_remove_address_verified(net, entry->link, &removal.ip);
+		const struct net_ip ip = entry->ip;
+		int r = fip_remove_address_verified(net, entry->link, &ip);
 
 		if (r < 0)
 			return r;
-		net->removals[net->n_removals++ % REMOVALS_MAX] = removal;
+		net_mark_address_contended(net, config, now);
 	}
 	return 0;
 }

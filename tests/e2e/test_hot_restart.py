@@ -484,3 +484,34 @@ def test_pair_hot_restart_without_peer(use_cluster):
     kill_and_start(c, owner, 1)
     check(len(c.events(owner, 'agent-resumed')) == 2, 'a start was cold')
     check_no_request_lost(c, w, since)
+
+
+@pytest.mark.slow
+def test_muted_address_stays_muted(use_cluster):
+    c = use_cluster(make_bpf_cluster().up())
+    owner, _ = wait_datapath_ready(c)
+    standby = other_node(c, owner)
+    c.ip(standby, f'address add {VIP}/24 dev eth0')
+    c.wait('the removal', lambda: c.events(standby, 'resource-offline'))
+    time.sleep(SETTLE_TIME)
+    kill_and_start(c, standby, 0)
+    wait_datapath_ready(c)
+    # The stopped daemon cannot remove the address, so only the kernel keeps it silent.
+    c.stop_between_updates(standby)
+    c.ip(standby, f'address add {VIP}/24 dev eth0')
+    query = f"""
+import select, socket
+s = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM)
+s.bind(('eth0', 0x806))
+address = socket.inet_aton('{VIP}')
+request = bytes.fromhex('0001080006040001') + s.getsockname()[4] + bytes(10) + address
+s.sendto(request, ('eth0', 0x806, 0, 0, bytes([255] * 6)))
+while select.select([s], [], [], 0.3)[0]:
+    packet = s.recv(99)
+    if packet[14:18] == address:
+        print(packet[8:14].hex(':'))
+"""
+    c.client.terminate()
+    replies = set(c.run_in('c', 'python3', '-c', query).stdout.split())
+    c.thaw(standby)
+    check(replies == {c.macs[owner]}, f'ARP replies came from {replies}')

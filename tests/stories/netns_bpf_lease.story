@@ -21,6 +21,7 @@ story a muted address is not resolved, even with a lease, until it is started or
 		$ip is found; mute("$ip") = 0; call unprotect "$ip"
 		$ip is not found; $ip is reached
 	protect(V4) = 0; 10.0.0.99 is found; fd00::99 is not found
+	not is_muted(V4); is_muted(V6)
 	call unmute V6; fd00::99 is found
 	mute(V6) = 0; call unmute_all; lease 2 is none
 	# Without a lease, the IPv4 address is blocked because it is still protected.

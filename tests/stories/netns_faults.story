@@ -239,3 +239,6 @@ story a passive remote duplicate is detected, reported once, and cleared when it
 		the other host drops $ip; soon not has_rival()
 		the other host takes $ip; await CONFLICT of $ip number 2
 		stop $ip; not has_rival()
+
+story a daemon adopts the contended addresses of its predecessor (K17)
+	two hosts; take 10.0.0.99; not is_contended(); call mark_contended; is_contended()

@@ -226,6 +226,7 @@ static struct net_gateway GATEWAY __attribute__((unused));
 #define link_fault(w, interface)    net_describe_link_fault((w)->net, interface)
 #define has_address(w)		    net_is_fip_assigned((w)->net, &CONFIG, INTERFACE, &FOREIGN)
 #define is_local(w)		    net_is_local_address((w)->net, &CONFIG)
+#define mark_contended(w)	    net_mark_address_contended((w)->net, &CONFIG, clock_boottime())
 #define is_contended(w)		    net_is_address_contended((w)->net, &CONFIG, clock_boottime())
 #define remove_stray(w)		    net_remove_local_dup((w)->net, &CONFIG, clock_boottime())
 
