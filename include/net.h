@@ -443,6 +443,11 @@ _must_check_ int net_resolve_next_hop(struct net *net, const struct net_fip_conf
  */
 _must_check_ int net_find_twin(struct in_addr address, const char *previous_mac,
 			       char ret_mac[static MAC_TEXT_SIZE]);
+/*
+ * Asks for `address`, a struct in_addr or in6_addr, with ARP or neighbour discovery. Returns 1 if a
+ * host answers, 0 if none does, or -errno. Blocks for up to 300 ms.
+ */
+_must_check_ int net_query_neighbour(const char *interface, int family, const void *address);
 
 /*
  * Resets the expiry time (valid_lft) of each floating IP that has used up a third of its lifetime.

@@ -14,12 +14,15 @@
 #include "lib/util/log.h"
 #include "lib/util/parse.h"
 
+#include <arpa/inet.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 
 #define SCAN_INTERVAL_US   (10 * USEC_PER_SEC)
 #define RESCAN_INTERVAL_US (5 * USEC_PER_SEC) /* scan interval while a prerequisite is missing */
 #define SCAN_TIMEOUT_US	   (20 * USEC_PER_SEC)
+#define OWNER_PROBES_MAX   8 /* Each can take 1.2 s of the timeout. */
 #define FAILURES_TO_WARN   2
 
 static bool may_provide_for(const struct resource_config *earlier, const struct resource_config *r)
@@ -129,6 +132,54 @@ static void print_resource_lines(struct prereq_scan *m, uint16_t i, FILE *out)
 		print_monitor_needs(m->ctx, i, out);
 }
 
+/* Returns whether the peer has served floating IP `i` since the scan began, with working links. */
+static bool is_served_by_peer(const struct prereq_scan *m, uint16_t i)
+{
+	const struct daemon_context *ctx = m->ctx;
+	ha_time now = clock_boottime();
+	struct core_group_info info;
+
+	core_get_group_info(ctx->core, ctx->config->resources[i].group, now, &info);
+	return info.state == GROUP_ONLINE && info.current != ctx->self &&
+	       info.current != NODE_NONE && info.online_us >= ha_time_since(now, m->started_at) &&
+	       info.unmet_prereq[info.current] < PREREQ_NO_LINK &&
+	       info.unmet_prereq[ctx->self] < PREREQ_NO_LINK &&
+	       core_get_resource_state(ctx->core, i, info.current) == RESOURCE_ONLINE;
+}
+
+/* Probes one of the peer's floating IPs for each interface and address family (A26). */
+static void print_owner_probes(struct prereq_scan *m, FILE *out)
+{
+	const struct config *config = m->ctx->config;
+	char address[INET6_ADDRSTRLEN], interface[IF_NAMESIZE];
+	int links[OWNER_PROBES_MAX], families[OWNER_PROBES_MAX];
+	size_t n = 0;
+
+	memset(m->probed, 0, sizeof m->probed);
+	if (!config_has_arbiter(config))
+		return;
+	for (uint16_t i = 0; i < config->n_resources && n < OWNER_PROBES_MAX; i++) {
+		const struct net_fip_config *fip = config->resources[i].fip;
+		const struct group_config *group = &config->groups[config->resources[i].group];
+		struct net_fip_location place;
+		size_t k = 0;
+
+		if (!fip || !memchr(group->nodes, m->ctx->self, group->n_nodes) ||
+		    !is_served_by_peer(m, i) || !net_fip_can_probe(m->net, fip) ||
+		    net_fip_locate(m->net, fip, &place) < 0)
+			continue;
+		while (k < n && (links[k] != place.link || families[k] != fip->family))
+			k++;
+		if (k < n || !if_indextoname((unsigned int)place.link, interface) ||
+		    !inet_ntop(fip->family, &fip->address, address, sizeof address))
+			continue;
+		links[n] = place.link;
+		families[n++] = fip->family;
+		m->probed[i] = true;
+		(void)fprintf(out, "%u %c owner %s %s\n", i, NEED_OPTIONAL, address, interface);
+	}
+}
+
 /* Builds the request text for the scan; the caller frees it. */
 static char *build_scan_request(struct prereq_scan *m)
 {
@@ -145,6 +196,7 @@ static char *build_scan_request(struct prereq_scan *m)
 			(void)fprintf(out, "%u %c mount %s\n", i, NEED_OPTIONAL, mounts->path[i]);
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		print_resource_lines(m, i, out);
+	print_owner_probes(m, out);
 	if (fclose(out) == 0)
 		return text;
 	free(text);
@@ -158,6 +210,8 @@ static void parse_scan_reply_line(struct prereq_scan *m, char *line)
 	uint64_t i;
 
 	if (!rest || parse_u64(number, 0, m->ctx->config->n_resources - 1U, &i) < 0)
+		return;
+	if (m->probed[i] && !is_served_by_peer(m, (uint16_t)i))
 		return;
 	if (m->text[i][0] && (!m->is_warning[i] || *need != NEED_REQUIRED))
 		return;
@@ -215,6 +269,7 @@ void prereq_scan_start_if_due(struct prereq_scan *m, ha_time now)
 	if (m->in_progress || !ha_time_reached(m->scan_at, now))
 		return;
 	m->scan_at = ha_time_add(now, SCAN_INTERVAL_US);
+	m->started_at = now;
 	request = build_scan_request(m);
 	if (request && !*request)
 		memset(m->text, 0, sizeof m->text);

@@ -13,6 +13,8 @@
  * follow it, and "" is root. Lines of the kind "mount" PATH come first, and name the file systems
  * that the cluster mounts. The reply has a line "RESOURCE NEED MESSAGE" for each missing item.
  * Items that cannot be checked are left out.
+ *
+ * The kind "owner" ADDRESS INTERFACE probes a floating IP that the peer holds (A26).
  */
 
 #include "agent/daemon/context.h"
@@ -27,6 +29,9 @@ enum prereq_need {
 struct prereq_scan {
 	struct daemon_context *ctx;
 	struct worker_client *files;
+	const struct net *net;
+	ha_time started_at;			   /* of the latest scan */
+	bool probed[RESOURCES_MAX];		   /* per resource: that scan has a line "owner" */
 	char text[RESOURCES_MAX][EVENT_TEXT_SIZE]; /* per resource: what is missing; "": nothing */
 	/* per resource: `text` does not prove that a start would fail */
 	bool is_warning[RESOURCES_MAX];

@@ -8,6 +8,7 @@
 #include "lib/config/mounts.h"
 #include "lib/util/file.h"
 
+#include <arpa/inet.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -25,6 +26,7 @@
 #define SYSTEMD_BUS_NAME "org.freedesktop.systemd1"
 #define SYSTEMD_BUS_PATH "/org/freedesktop/systemd1"
 #define SERVICE		 SYSTEMD_BUS_NAME ".Service"
+#define OWNER_QUERIES	 4
 #define SYMLINKS_MAX	 16
 
 struct scan {
@@ -378,9 +380,25 @@ static void check_isolation(const struct scan *s, const char *unit)
 			      leak);
 }
 
+/* ---- the peer of a pair (A26) ---- */
+
+static void check_owner_answers(const struct scan *s, char *argument)
+{
+	const char *text = strsep(&argument, " ");
+	int family = strchr(text, ':') ? AF_INET6 : AF_INET;
+	struct in6_addr address;
+
+	if (!argument || inet_pton(family, text, &address) != 1)
+		return;
+	for (int i = 0; i < OWNER_QUERIES; i++)
+		if (net_query_neighbour(argument, family, &address) != 0)
+			return;
+	report_item(s, text, "its owner does not answer. Are the switch ports isolated?");
+}
+
 /* ---- the request ---- */
 
-static void check_item(struct scan *s, const char *kind, const char *argument)
+static void check_item(struct scan *s, const char *kind, char *argument)
 {
 	if (strcmp(kind, "mount") == 0)
 		add_mount(s, argument);
@@ -394,6 +412,8 @@ static void check_item(struct scan *s, const char *kind, const char *argument)
 		check_free_space(s, argument);
 	else if (strcmp(kind, "isolation") == 0)
 		check_isolation(s, argument);
+	else if (strcmp(kind, "owner") == 0)
+		check_owner_answers(s, argument);
 	else if (strcmp(kind, "unit") == 0)
 		check_unit(s, argument);
 }

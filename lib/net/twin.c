@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Finds out whether another machine uses one of this node's own addresses. These calls block. */
+/* Finds out whether another machine answers for an address. These calls block. */
 #include "include/net.h"
 
 #include "lib/net/sock.h"
@@ -51,37 +51,71 @@ static bool wait_for_reply(struct sock *s, const struct net_ip *ip, const char *
 	while (!ha_time_reached(until, clock_boottime())) {
 		(void)poll(&readable, 1, ha_time_poll_timeout_ms(until, clock_boottime()));
 		if (sock_receive_claim(s, &claim, &link) > 0 && link && !claim.probe &&
-		    net_ip_equal(&claim.ip, ip) && has_mac(claim.mac, mac))
+		    net_ip_equal(&claim.ip, ip) && (!mac || has_mac(claim.mac, mac)))
 			return true;
 	}
 	return false;
 }
 
-static int query_twin(const struct sockaddr_ll *link, struct in_addr address, const char *mac)
+/* `source` is used only for IPv6. If `mac` is not NULL, only replies from that address count. */
+static int query_address(const struct sockaddr_ll *link, const struct net_ip *ip,
+			 const struct net_ip *source, const char *mac)
 {
-	static const uint8_t broadcast[NET_MAC_SIZE] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
-	const struct net_ip ip = net_ip_from(AF_INET, &address);
-	uint32_t tail = net_ip_last_32_bits(&ip);
-	uint8_t packet[PACKET_ARP_SIZE];
+	uint8_t packet[PACKET_ND_SIZE], to[NET_MAC_SIZE] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
+	uint32_t tail = net_ip_last_32_bits(ip);
+	size_t size = PACKET_ARP_SIZE;
 	struct sock s;
-	int r = sock_open(&s, AF_INET);
+	int r = sock_open(&s, ip->family);
 
 	if (r < 0)
 		return r;
 	r = sock_listen_for_addresses(&s, &tail, 1);
-	packet_build_arp(packet, PACKET_ARP_QUERY, &ip, link->sll_addr);
+	if (ip->family == AF_INET) {
+		packet_build_arp(packet, PACKET_ARP_QUERY, ip, link->sll_addr);
+	} else {
+		size = packet_build_solicitation(packet, ip, source, link->sll_addr);
+		packet_solicited_mac(to, ip);
+	}
 	for (int i = 0; r == 0 && i < QUERIES; i++) {
-		r = sock_send(&s, link->sll_ifindex, broadcast, packet, sizeof packet);
+		r = sock_send(&s, link->sll_ifindex, to, packet, size);
 		if (r >= 0)
-			r = wait_for_reply(&s, &ip, mac);
+			r = wait_for_reply(&s, ip, mac);
 	}
 	sock_close(&s);
+	return r;
+}
+
+int net_query_neighbour(const char *interface, int family, const void *address)
+{
+	const struct net_ip ip = net_ip_from(family, address);
+	struct net_ip source = {.family = AF_UNSPEC};
+	const struct sockaddr_ll *link = NULL;
+	struct ifaddrs *all;
+	int r = -ENODEV;
+
+	if (getifaddrs(&all) < 0)
+		return -errno;
+	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+		const struct sockaddr_in6 *in6 = (const void *)a->ifa_addr;
+
+		if (!in6 || strcmp(a->ifa_name, interface) != 0)
+			continue;
+		if (!link)
+			link = get_ethernet_link(a);
+		if (in6->sin6_family == AF_INET6 && IN6_IS_ADDR_LINKLOCAL(&in6->sin6_addr))
+			source = net_ip_from(AF_INET6, &in6->sin6_addr);
+	}
+	/* A solicitation without a source address would be taken for a claim of the address. */
+	if (link && (family == AF_INET || source.family == AF_INET6))
+		r = query_address(link, &ip, &source, NULL);
+	freeifaddrs(all);
 	return r;
 }
 
 int net_find_twin(struct in_addr address, const char *previous_mac,
 		  char ret_mac[static MAC_TEXT_SIZE])
 {
+	const struct net_ip ip = net_ip_from(AF_INET, &address);
 	const struct sockaddr_ll *own = NULL;
 	bool is_local = !*previous_mac;
 	struct ifaddrs *all;
@@ -101,7 +135,7 @@ int net_find_twin(struct in_addr address, const char *previous_mac,
 			own = link;
 		is_local |= has_mac(link->sll_addr, previous_mac);
 	}
-	r = !own ? -ENODEV : is_local ? 0 : query_twin(own, address, previous_mac);
+	r = !own ? -ENODEV : is_local ? 0 : query_address(own, &ip, NULL, previous_mac);
 	if (own)
 		(void)mac_format(ret_mac, own->sll_addr);
 	freeifaddrs(all);

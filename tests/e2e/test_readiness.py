@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from lib import BIN, VIP, Cluster, check, sh
+from lib import BIN, VIP, VIP6, Cluster, check, sh
+from test_arbiter import Pair
 from test_bpf_datapath import make_bpf_cluster, wait_datapath_ready
 from test_reachability import wait_healthy, wait_reason, with_heartbeat_network
 from test_unknown_state import Services, unit
@@ -189,3 +190,21 @@ def test_bridge_with_a_guest_loses_its_uplink(use_cluster):
     c.wait_group('n3', 'g', current=['n2'])
     c.mend('n1', 0)
     wait_healthy(c)
+
+
+@pytest.mark.parametrize(
+    'address',
+    [f'"{VIP}/24"', f'"{VIP6}/64"', f'"{VIP}/24"; virtual_mac = "02:00:5e:00:01:07"'],
+    ids=['ipv4', 'ipv6', 'virtual-mac'],
+)
+def test_isolated_switch_ports(use_cluster, address):
+    c = with_heartbeat_network(Pair())
+    c.groups = group(FIP.replace(f'"{VIP}/24"', address))
+    c.groups = c.groups.replace('accept_split_brain_risk = true;', '')
+    wait_healthy(use_cluster(c.up()))
+    c.filter_between_nodes('drop')
+    for node in c.names:
+        wait_reason(c, node, 'switch ports')
+    c.filter_between_nodes()
+    wait_healthy(c)
+    check(len(c.events('n1', 'group-online')) == 1, 'the probes have disturbed the group')

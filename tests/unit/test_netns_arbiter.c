@@ -274,6 +274,16 @@ ARBITER_TEST(changed_mac_address_without_a_twin)
 	assert_string_equal(mac, again);
 }
 
+ARBITER_TEST(neighbour_answers_a_query)
+{
+	const struct in_addr used = {htonl(0x0a000002)}, unused = {htonl(0x0a00004d)};
+
+	(void)f;
+	assert_int_equal(net_query_neighbour("left", AF_INET, &used), 1);
+	assert_int_equal(net_query_neighbour("left", AF_INET, &unused), 0);
+	assert_int_equal(net_query_neighbour("absent", AF_INET, &used), -ENODEV);
+}
+
 /* Returns the most recent ICMP echo request in the packet trace. */
 static struct echo last_echo_request(struct fixture *f)
 {
