@@ -192,8 +192,8 @@ static int replace_daemon(const struct config *config, const struct running_daem
 		return -ECHILD;
 	}
 	if (!confirm_groups_kept_running(config, &local)) {
-		log_warning(
-			"the new holdfastd resumed the saved state, but this node has not kept its lease or its groups. For the reason, run: holdfast events");
+		log_warning("the new holdfastd resumed the saved state, but this node has not "
+			    "kept its lease or its groups. For the reason, run: holdfast events");
 		return -ECHILD;
 	}
 	log_notice("version %s of holdfastd has taken over. The groups of this node kept running",
@@ -244,8 +244,8 @@ int hot_restart_running_daemon(const struct config *config, const char *path)
 		return -EBUSY;
 	}
 	if (!successor_can_start(config, path, &old.identity)) {
-		log_warning(
-			"the running holdfastd was not replaced, because the new one could not start. Correct the problem, then run: holdfastd --hand-over");
+		log_warning("the running holdfastd was not replaced, because the new one could "
+			    "not start. Correct the problem, then run: holdfastd --hand-over");
 		return -EBUSY;
 	}
 	return replace_daemon(config, &old);

@@ -2,7 +2,7 @@
 /* Decides which of the configured nodes this machine is (P9). */
 #include "agent/node/node_name.h"
 
-#include "lib/config/local_node.h"
+#include "include/config_local_node.h"
 #include "lib/util/file.h"
 #include "lib/util/hostname.h"
 #include "lib/util/log.h"
@@ -67,9 +67,9 @@ int node_name_find(const struct config *config, const char *config_path, const c
 			name, config->cluster_name);
 	else
 		log_err("%s has no node named \"%s\"%s", config_path, name,
-			name == hostname
-				? " (the host name). Specify the node name with --node, or rename the host"
-				: "");
+			name == hostname ? " (the host name). Specify the node name with --node, "
+					   "or rename the host"
+					 : "");
 	return -EINVAL;
 }
 

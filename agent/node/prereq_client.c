@@ -6,10 +6,9 @@
 #include "agent/node/prereq_client.h"
 
 #include "agent/daemon/worker_client.h"
-#include "agent/resource/types.h"
 #include "include/config_key.h"
 #include "include/resource.h"
-#include "lib/config/mounts.h"
+#include "include/config_mounts.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 #include "lib/util/parse.h"
@@ -32,8 +31,8 @@ static bool may_provide_for(const struct resource_config *earlier, const struct 
 	if (type->get_unit)
 		return strcmp(strrchr(type->get_unit(earlier), '.') ?: "", ".mount") != 0;
 	/* An address can select the interface of another one, and a disk can contain devices. */
-	return type == &resource_exec || type == &resource_ocf || (r->fip && earlier->fip) ||
-	       (r->type == &resource_disk && !earlier->fip);
+	return strcmp(type->name, "exec") == 0 || strcmp(type->name, "ocf") == 0 ||
+	       (r->fip && earlier->fip) || (r->type->shared_disk && !earlier->fip);
 }
 
 bool prereq_may_be_provided(const struct config *config, uint16_t resource)

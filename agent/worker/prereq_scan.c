@@ -5,7 +5,7 @@
  */
 #include "agent/node/prereq_client.h"
 #include "agent/resource/isolation.h"
-#include "lib/config/mounts.h"
+#include "include/config_mounts.h"
 #include "lib/util/file.h"
 
 #include <arpa/inet.h>
@@ -355,7 +355,7 @@ static void check_unit(struct scan *s, const char *unit)
 			       unit) < 0 ||
 	    sd_bus_message_read(reply, "o", &object) < 0)
 		return;
-	/* systemd would load a stopped unit again for each query. The reference ends with the bus. */
+	/* Without a reference, systemd would load a stopped unit again for each query. */
 	(void)sd_bus_call_method(s->bus, SYSTEMD_BUS_NAME, object, SYSTEMD_BUS_NAME ".Unit", "Ref",
 				 NULL, NULL, "");
 	state = get_string(s, object, SYSTEMD_BUS_NAME ".Unit", "LoadState");

@@ -13,7 +13,7 @@
 #include "include/config.h"
 #include "include/config_key.h"
 #include "include/config_refs.h"
-#include "lib/config/mounts.h"
+#include "include/config_mounts.h"
 
 #define CONFIG_TEXT_MAX	    4095 /* Maximum length of a string in bytes. */
 #define CONFIG_DRIFT_PPM    1000

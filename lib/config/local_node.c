@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Identifies the local machine among the configured nodes. */
 #include "lib/config/internal.h"
-#include "lib/config/local_node.h"
+#include "include/config_local_node.h"
 
 #include "lib/util/address.h"
 #include "lib/util/hostname.h"

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests which absent files the worker reports on a standby (G16a). */
 #include "agent/node/prereq_client.h"
+#include "include/config_local_node.h"
+#include "include/config_mounts.h"
+#include "lib/util/address.h"
 #include "tests/unit/test.h"
 
 #include <stdio.h>
@@ -50,4 +53,35 @@ TEST(earlier_service_may_mount_a_directory)
 	assert_false(is_reported("true", NEED_PROVIDED, "d/app"));
 	assert_false(is_reported("mkdir d", NEED_PROVIDED, "d/app"));
 	assert_true(is_reported("mkdir d; touch d/other", NEED_PROVIDED, "d/app"));
+}
+
+TEST(mount_unit_provides_only_its_mount_point)
+{
+	static const char text[] =
+		"cluster = { name = \"c\"; };\n"
+		"nodes = ( { name = \"n1\"; links = [ \"10.0.0.1\" ]; } );\n"
+		"groups = ( { name = \"g\"; accept_split_brain_risk = true; resources = (\n"
+		"{ type = \"systemd\"; name = \"a\"; unit = \"srv-a.mount\"; },\n"
+		"{ type = \"systemd\"; name = \"b\"; unit = \"b.service\"; depends = \"a\"; },\n"
+		"{ type = \"systemd\"; name = \"c\"; unit = \"c.service\"; depends = \"b\"; }\n"
+		"); } );\n";
+	static struct config_report report;
+	struct config_mounts *mounts;
+	struct config *config = NULL;
+
+	assert_int_equal(config_load_text("test", text, &config, &report), 0);
+	assert_false(prereq_may_be_provided(config, 1));
+	assert_true(prereq_may_be_provided(config, 2));
+	mounts = config_collect_mounts(config);
+	assert_true(config_path_is_inside("/srv/a/app", mounts->path[0]));
+	config_free_mounts(&mounts);
+	(void)config_free(config);
+}
+
+TEST(node_with_foreign_addresses_is_not_local)
+{
+	struct node_config node = {.n_links = 1};
+
+	assert_true(address_parse("192.0.2.77", &node.link[0]) >= 0);
+	assert_false(config_has_local_link(&node));
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_LIB_CONFIG_LOCAL_NODE_H
-#define HF_LIB_CONFIG_LOCAL_NODE_H
+#ifndef HF_CONFIG_LOCAL_NODE_H
+#define HF_CONFIG_LOCAL_NODE_H
 
 /* Identifies the local machine among the configured nodes. */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_LIB_CONFIG_MOUNTS_H
-#define HF_LIB_CONFIG_MOUNTS_H
+#ifndef HF_CONFIG_MOUNTS_H
+#define HF_CONFIG_MOUNTS_H
 
 /* The file systems that the resources of a configuration mount. */
 
