@@ -106,7 +106,7 @@ static void print_apply_plan(const struct cli *cli, const struct transaction *t,
 		fputc('\n', out);
 	}
 	for (size_t i = 0; i < t->n; i++)
-		if (!t->nodes[i].client)
+		if (!t->nodes[i].client && !json_array_size(t->restart))
 			text_printf(out,
 				    "%s is unreachable: it will get the new configuration when it "
 				    "returns\n",
@@ -139,7 +139,7 @@ static void on_interrupt_signal(int)
 
 /*
  * Catches the first SIGINT, SIGTERM or SIGHUP, so that the command can report what happens to the
- * groups that it has stopped. A second signal terminates the program.
+ * groups that it has stopped, or finish installing the file on all nodes. A second signal terminates the program.
  */
 static void install_interrupt_handler(struct transaction *t)
 {
@@ -171,6 +171,10 @@ static enum cli_exit report_apply_failure(struct cli *cli, const struct transact
 					       node->error);
 		reported |= node->failed;
 	}
+	if (t->restarted)
+		text_printf(cli->err,
+			    "On each node that still has the old file, stop holdfastd and "
+			    "run: holdfast config apply --offline FILE\n");
 	if (strcmp(t->error_id, "NotPrepared") == 0)
 		return cli_report_error(cli, CLI_FAILED, t->error_id,
 					"nothing was changed: at least one node did not accept %s",
@@ -254,8 +258,7 @@ static enum cli_exit run_apply_transaction(struct cli *cli, struct transaction *
 	code = confirm_apply_plan(cli, t, args);
 	if (code != CLI_OK)
 		return code;
-	if (json_array_size(t->restart) == 0)
-		install_interrupt_handler(t);
+	install_interrupt_handler(t);
 	r = config_txn_commit(t);
 	return r < 0 ? report_apply_failure(cli, t, r, args->arg[0])
 		     : print_apply_result(cli, t, differences, "applied on all nodes\n");

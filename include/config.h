@@ -867,6 +867,12 @@ enum config_resource_change config_classify_change(const struct config *from,
 void config_find_affected_groups(const struct config *from, const struct config *to,
 				 uint8_t ret[GROUPS_MAX / 8]);
 /*
+ * Returns a mask of the links of `from` on which the nodes `a` and `b` still reach each other when
+ * one of them uses `to` (C10). Both configurations must have both node numbers.
+ */
+uint8_t config_find_kept_links(const struct config *from, const struct config *to, uint8_t a,
+			       uint8_t b);
+/*
  * Lists the changes that a running process cannot apply, one per line, or "" if there are none. If
  * `hot_restart` is set, changes of nodes, votes and links are not listed, because a hot restart can
  * apply them (docs/design/protocol.md, J1). The caller frees the result; NULL if out of memory.

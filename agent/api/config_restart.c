@@ -3,10 +3,13 @@
 #include "agent/api/config_restart.h"
 
 #include "agent/api/config_txn.h"
+#include "include/config_key.h"
+#include "lib/util/address.h"
 #include "lib/util/clock.h"
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 int config_restart_check_members(const struct daemon_context *ctx, const struct config *config)
 {
@@ -90,6 +93,32 @@ static const char *takeover_change_error(const struct config *from, const struct
 	       "the changes separately";
 }
 
+/*
+ * The nodes switch one after the other, so each pair needs a working link that both configurations
+ * have. An absent node needs such a link to fetch the configuration (C10).
+ */
+static const char *find_link_blocker(const struct daemon_context *ctx, const struct config *to)
+{
+	const struct config *from = ctx->config;
+	struct core_peer_info info;
+
+	for (uint8_t n = 0; n < from->n_nodes; n++) {
+		uint8_t kept = config_find_kept_links(from, to, ctx->self, n);
+
+		if (n == ctx->self || from->nodes[n].removed || to->nodes[n].removed)
+			continue;
+		if (!kept)
+			return "two nodes would keep no heartbeat link in common. To avoid a stop, "
+			       "first add the new addresses as a further link, and then remove the "
+			       "old link";
+		core_get_peer_info(ctx->core, n, clock_boottime(), &info);
+		if (info.paths && !(info.paths & kept))
+			return "the heartbeat links that remain unchanged are down. Repair one of "
+			       "them to avoid a stop";
+	}
+	return NULL;
+}
+
 const char *config_restart_find_blocker(const struct daemon_context *ctx,
 					const struct config *config, bool survives_restart)
 {
@@ -99,6 +128,8 @@ const char *config_restart_find_blocker(const struct daemon_context *ctx,
 		return NULL; /* start-up: the check is repeated once the core exists */
 	if (config_restart_is_node_stopped(ctx))
 		return "";
+	if (find_link_blocker(ctx, config))
+		return find_link_blocker(ctx, config);
 	if (context_restart_blocker(ctx))
 		return context_restart_blocker(ctx);
 	if (!survives_restart)
@@ -119,4 +150,76 @@ const char *config_restart_find_blocker(const struct daemon_context *ctx,
 	return r < 0 ? "this change is not possible online. Add or remove only one node or one "
 		       "vote at a time, and do not give a single node the majority of the votes"
 		     : NULL;
+}
+
+/* ---- new addresses and ports (C10) ---- */
+
+/* Returns 0 if a socket of this type could receive at the address and port, or -errno. */
+static int try_local_port(int type, struct sockaddr_storage address, uint16_t port)
+{
+	_cleanup_close_ int fd = socket(address.ss_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	const int reuse = type == SOCK_STREAM;
+
+	address_set_port(&address, port);
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof reuse) < 0 ||
+	    bind(fd, (struct sockaddr *)&address, address_size(&address)) < 0)
+		return -errno;
+	return 0;
+}
+
+static bool check_local_port(int type, const struct sockaddr_storage *address, uint16_t port,
+			     struct config_report *report)
+{
+	int r = try_local_port(type, *address, port);
+	char text[INET6_ADDRSTRLEN];
+
+	if (r == -EADDRNOTAVAIL)
+		config_report_error(
+			report, 0, "links: this node does not have the address %s. Assign it first",
+			address_format(address, text));
+	else if (r < 0)
+		config_report_error(report, 0, "this node cannot use %s port %u on %s: %s",
+				    type == SOCK_STREAM ? "TCP" : "UDP", port,
+				    address_format(address, text), strerror(-r));
+	return r >= 0;
+}
+
+/* An absent node would try to fetch the configuration from a port on which no node listens. */
+static void check_channel_port_change(const struct daemon_context *ctx,
+				      struct config_report *report)
+{
+	struct core_peer_info info;
+
+	for (uint8_t n = 0; n < ctx->config->n_nodes; n++) {
+		core_get_peer_info(ctx->core, n, clock_boottime(), &info);
+		if (n != ctx->self && !ctx->config->nodes[n].removed && info.state != PEER_MEMBER)
+			config_report_error(report, 0,
+					    "cluster: channel_port cannot change while %s is "
+					    "unreachable or stopped. Start that node first",
+					    ctx->config->nodes[n].name);
+	}
+}
+
+void config_restart_check_endpoints(const struct daemon_context *ctx, const struct config *to,
+				    struct config_report *report)
+{
+	const struct config *from = ctx->config;
+	const struct node_config *self = &from->nodes[ctx->self];
+	int n = config_find_node(to, self->name);
+
+	for (uint8_t k = 0; n >= 0 && k < to->nodes[n].n_links; k++) {
+		const struct sockaddr_storage *address = &to->nodes[n].link[k];
+		bool is_new = true;
+
+		for (uint8_t old = 0; old < self->n_links; old++)
+			is_new &= !address_equal(address, &self->link[old]);
+		if (!address->ss_family ||
+		    ((is_new || from->port != to->port) &&
+		     !check_local_port(SOCK_DGRAM, address, to->port, report)))
+			continue;
+		if (is_new || from->channel_port != to->channel_port)
+			(void)check_local_port(SOCK_STREAM, address, to->channel_port, report);
+	}
+	if (from->channel_port != to->channel_port && !config_restart_is_node_stopped(ctx))
+		check_channel_port_change(ctx, report);
 }

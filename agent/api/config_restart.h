@@ -30,4 +30,11 @@ bool config_restart_is_node_stopped(const struct daemon_context *ctx);
 const char *config_restart_find_blocker(const struct daemon_context *ctx,
 					const struct config *config, bool survives_restart);
 
+/*
+ * Adds an error to `report` for each new address or port of `to` that this node cannot use, and for
+ * each absent node that could not follow a change of the port (C10).
+ */
+void config_restart_check_endpoints(const struct daemon_context *ctx, const struct config *to,
+				    struct config_report *report);
+
 #endif

@@ -148,19 +148,21 @@ static void log_job_failure(void *, bool ok, const char *reply, size_t)
 		log_warning("%s", reply);
 }
 
+static bool is_config_agreed(const struct daemon_context *ctx, const struct config *config)
+{
+	struct core_cluster_info info;
+
+	core_get_cluster_info(ctx->core, clock_boottime(), &info);
+	return info.desired.config_hash == config->hash && config->hash != ctx->config->hash;
+}
+
 /*
  * Returns whether the cluster has agreed on the pending configuration, which can then no longer be
  * discarded.
  */
 static bool is_pending_config_agreed(const struct config_txn *a)
 {
-	struct core_cluster_info info;
-
-	if (!a->pending || !a->ctx->core)
-		return false;
-	core_get_cluster_info(a->ctx->core, clock_boottime(), &info);
-	return info.desired.config_hash == a->pending->hash &&
-	       info.desired.config_hash != a->ctx->config->hash;
+	return a->pending && a->ctx->core && is_config_agreed(a->ctx, a->pending);
 }
 
 static bool should_announce_pending(const struct config_txn *a)
@@ -262,6 +264,9 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 		config_report_error(report, 0, "groups would need this node's watchdog, but %s",
 				    a->watchdog_error);
 	config_check_storage_change(ctx->config, config, ctx->self, report);
+	/* A node that is starting or catching up cannot refuse the change any more. */
+	if (ctx->core && !is_config_agreed(ctx, config))
+		config_restart_check_endpoints(ctx, config, report);
 	for (uint16_t i = 0; n == ctx->self && i < config->n_resources; i++)
 		check_fip_interface_exists(a, config, i, report);
 }

@@ -6,6 +6,7 @@
 #include "lib/config/change.h"
 #include "include/config_tiebreakers.h"
 #include "include/ipc/volume.h"
+#include "lib/util/address.h"
 #include "lib/util/parse.h"
 
 #include <errno.h>
@@ -187,6 +188,24 @@ void config_find_affected_groups(const struct config *from, const struct config 
 		if (config_classify_change(from, to, i) != CONFIG_RESOURCE_UNCHANGED)
 			ret[g / 8] |= (uint8_t)(1U << g % 8);
 	}
+}
+
+/* ---- heartbeat links ---- */
+
+uint8_t config_find_kept_links(const struct config *from, const struct config *to, uint8_t a,
+			       uint8_t b)
+{
+	uint8_t kept = 0;
+
+	/* Heartbeats do not name their link, so its position in the list may change. */
+	for (uint8_t old = 0; old < from->n_links; old++)
+		for (uint8_t k = 0; k < to->n_links; k++)
+			if (from->nodes[a].link[old].ss_family &&
+			    from->nodes[b].link[old].ss_family &&
+			    address_equal(&from->nodes[a].link[old], &to->nodes[a].link[k]) &&
+			    address_equal(&from->nodes[b].link[old], &to->nodes[b].link[k]))
+				kept |= (uint8_t)(1U << old);
+	return kept;
 }
 
 /* ---- changes that need a restart ---- */
@@ -376,21 +395,29 @@ static int copy_local_field(const struct config_key *key, struct config *config,
 	return 1;
 }
 
+/*
+ * Returns whether this node's value of a local key still applies. The device of a quorum disk does
+ * not if the disk is replaced. An etcd file does not if the change adds or removes it.
+ */
+static bool local_value_applies(enum config_section section, const struct config_key *key,
+				struct config *config, const struct config *local)
+{
+	if (section == CONFIG_QUORUM_DISK)
+		return strcmp(config->quorum_disk.id, local->quorum_disk.id) == 0;
+	return section != CONFIG_LOCAL_SITE ||
+	       (*(char **)config_get_field(key, config) &&
+		*(char **)config_get_field(key, (struct config *)(uintptr_t)local));
+}
+
 int config_keep_local_settings(struct config *config, const struct config *local)
 {
-	static const enum config_section sections[] = {CONFIG_AGENT, CONFIG_WATCHDOG,
-						       CONFIG_QUORUM_DISK};
-	/*
-	 * The last section, the quorum disk, is skipped if the disk's ID has changed, because this
-	 * node's device path then refers to the old disk.
-	 */
-	bool same_disk = strcmp(config->quorum_disk.id, local->quorum_disk.id) == 0;
 	int changed = 0;
 
-	for (size_t i = 0; i < sizeof sections / sizeof *sections - !same_disk; i++)
-		for (const struct config_key *key = config_section_keys[sections[i]]; key->name;
-		     key++) {
-			int r = key->local ? copy_local_field(key, config, local) : 0;
+	for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
+		for (const struct config_key *key = config_section_keys[s]; key->name; key++) {
+			int r = key->local && local_value_applies(s, key, config, local)
+					? copy_local_field(key, config, local)
+					: 0;
 
 			if (r < 0)
 				return r;

@@ -463,12 +463,34 @@ static bool are_all_nodes_stopped(struct transaction *t)
 	return true;
 }
 
+/*
+ * A stopped cluster writes no record from which an absent node could learn of the change, and that
+ * node might not even reach the others afterwards (C10).
+ */
+static int check_all_nodes_answer(struct transaction *t)
+{
+	for (struct txn_participant *node = t->nodes; node < t->nodes + t->n; node++) {
+		if (fetch_config_state(node) >= 0)
+			continue;
+		t->permanent_error = true;
+		return set_txn_error(
+			t, -EHOSTUNREACH, "NotInstalled",
+			"nothing was changed: %s is unreachable, and could not catch up with this "
+			"change. Start holdfastd there. If the node is lost, stop holdfastd on all "
+			"others, and run on each: holdfast config apply --offline FILE",
+			node->name);
+	}
+	return 0;
+}
+
 int config_txn_check_restart(struct transaction *t)
 {
 	char reasons[512] = "";
 
-	if (json_array_size(t->restart) == 0 || are_all_nodes_stopped(t))
+	if (json_array_size(t->restart) == 0)
 		return 0;
+	if (are_all_nodes_stopped(t))
+		return check_all_nodes_answer(t);
 	for (size_t i = 0; i < json_array_size(t->restart); i++) {
 		size_t n = strlen(reasons);
 
@@ -667,8 +689,11 @@ static json_int_t next_config_generation(const struct transaction *t)
 static int commit_to_stopped_cluster(struct transaction *t)
 {
 	json_int_t generation = next_config_generation(t);
-	int r = 0;
+	/* A node may have failed or started while the administrator was reading the prompt. */
+	int r = check_all_nodes_answer(t) ?: config_txn_check_restart(t);
 
+	if (r < 0)
+		return r;
 	t->commit_sent = t->restarted = true;
 	for (int last = 0; last < 2; last++) {
 		for (struct txn_participant *node = t->nodes; node < t->nodes + t->n; node++) {

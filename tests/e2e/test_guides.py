@@ -300,6 +300,19 @@ def test_second_link_and_network_changes(pair):
     assert starts(pair, 'n2') == before
 
 
+def test_new_subnet(pair):
+    before = starts(pair, 'n1')
+    pair.ip('c', 'addr add 10.2.0.254/24 dev eth0')
+    with Guide(pair, 'new-subnet.md') as guide:
+        guide.through('Move the heartbeats')
+        assert starts(pair, 'n1') == before
+    pair.ip('c', 'addr del 10.0.0.254/24 dev eth0')
+    pair.wait_healthy()
+    pair.die('n1')
+    pair.wait_group('n2', 'web', current=['n2'])
+    pair.wait_for('client', f'{PING} 10.2.0.100')
+
+
 def test_ups(packages, pair):
     # NUT shuts n2 down first. If the cluster were not stopped beforehand, the group would move to
     # n1.

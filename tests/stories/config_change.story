@@ -129,6 +129,19 @@ story each node keeps its paths, also in the file that it writes
 	this node keeps something of its own; this node has nothing to keep; socket_path = "/a/s"
 	call print_it; key_file = "/a/key"; script_directory = "/a/sc"; hash = without
 
+define a site with $files
+	a cluster of three
+	add ("site = { address = '10.0.0.50'; etcd = [ 'https://10.0.0.9:2379' ]; " $files " };")
+	add "managed = { uuid = '11111111-1111-4111-8111-111111111111'; last_id = 1; };"
+	add "sites = ( { name = 'd'; id = 1; uuid = '33333333-3333-4333-8333-333333333333'; \
+		cluster_uuid = '22222222-2222-4222-8222-222222222222'; } );"
+
+story each node keeps the paths of its etcd files, unless the change adds or removes a file
+	a site with "etcd_ca_file = '/a/ca'; etcd_user = 'u'; etcd_password_file = '/a/p';"; it runs
+	a site with "etcd_ca_file = '/b/ca'; etcd_certificate_file = '/b/c'; etcd_key_file = '/b/k';"
+	this node keeps something of its own
+	site.etcd_ca = "/a/ca"; site.etcd_key = "/b/k"; not site.etcd_password_file
+
 # ---- hashes ----
 
 story layout and paths are not hashed

@@ -433,7 +433,10 @@ static bool all_use_new_config(const struct core *c)
 	node_mask_for_each (n, required) {
 		const struct heartbeat_header *h = &c->peers[n].header;
 
+		/* New link addresses do not change the safety hash. */
 		if (!node_mask_has(members, n) || h->safety_hash != c->cfg.safety_hash ||
+		    (h->pending_hash == c->cfg.config_hash &&
+		     h->config_hash != c->cfg.config_hash) ||
 		    (!is_self(c, n) &&
 		     record_version_compare(&h->cluster.version, &c->desired.cluster.version) != 0))
 			return false;
