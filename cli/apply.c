@@ -139,7 +139,8 @@ static void on_interrupt_signal(int)
 
 /*
  * Catches the first SIGINT, SIGTERM or SIGHUP, so that the command can report what happens to the
- * groups that it has stopped, or finish installing the file on all nodes. A second signal terminates the program.
+ * groups that it has stopped, or finish installing the file on all nodes. A second signal
+ * terminates the program.
  */
 static void install_interrupt_handler(struct transaction *t)
 {

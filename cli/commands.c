@@ -535,8 +535,8 @@ const struct cli_command cli_commands[] = {
 	 "confirm that it is powered off.",
 	 yes_options, cli_node_remove, NULL},
 	{"node replace", "NODE", 1, 1, "replace a lost node with a new machine",
-	 "Prints the command to run on the new machine, which must have the name and addresses of "
-	 "the old one. The old machine must stay off.",
+	 "Prints the command to run on the new machine, which may have another name and other "
+	 "addresses. The old machine must stay off.",
 	 NULL, cli_run_setup_tool, "replace"},
 	{"maintenance on", "", 0, 0, "leave services running, but suspend automatic recovery",
 	 "Applies to the whole cluster, unless --node or --group is given. You can then stop and "

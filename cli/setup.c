@@ -51,23 +51,6 @@ static enum cli_exit show_status_when_healthy(struct cli *cli)
 	cli_fail_exit(cli, CLI_FAILED, "Error", "to see the cluster: holdfast status");
 }
 
-/*
- * Applies the configuration that includes the new node to the existing nodes. Called once the new
- * machine is ready.
- */
-static enum cli_exit apply_config_with_new_node(struct cli *cli)
-{
-	char *argv[] = {(char *)"holdfast", (char *)"config",
-			(char *)"apply",    (char *)"/etc/holdfast/holdfast.conf.next",
-			(char *)"--yes",    NULL};
-
-	fflush(cli->out);
-	(void)execv("/proc/self/exe", argv);
-	cli_fail_exit(cli, CLI_FAILED, "Error",
-		      "to finish adding the node: holdfast config apply "
-		      "/etc/holdfast/holdfast.conf.next");
-}
-
 /* Appends "name=value" to the NULL-terminated vector. */
 static void append_argument(char **argv, const char *name, const char *value)
 {
@@ -101,10 +84,8 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 				"settings without prompting, use --yes",
 				cli->command);
 	code = tool_run_and_wait(cli, argv);
-	if (code == CLI_OK && adds)
-		return apply_config_with_new_node(cli);
 	/* Without systemd the daemon has not been started, so there is no status to wait for. */
-	return code == CLI_OK && access("/run/systemd/system", F_OK) == 0
+	return code == CLI_OK && !adds && access("/run/systemd/system", F_OK) == 0
 		       ? show_status_when_healthy(cli)
 		       : code;
 }

@@ -806,6 +806,13 @@ char *config_text_add_node(const char *text, const char *name, const char *entry
  */
 char *config_text_remove_node(const char *text, const char *name);
 /*
+ * Returns `text` with the name and link addresses of `to` in place of those of `from`, also in the
+ * lists that refer to the node. The caller frees the result; NULL if the node is not found or
+ * memory runs out.
+ */
+char *config_text_replace_node(const char *text, const struct node_config *from,
+			       const struct node_config *to);
+/*
  * Return `text` with `entry` appended to a list, or without the list's entry `name`. The list is at
  * the top level, such as "groups", or inside `group` if that is not NULL. A missing top-level list
  * is created. The caller frees the result, which is NULL if the group or the entry is not found or
@@ -867,11 +874,19 @@ enum config_resource_change config_classify_change(const struct config *from,
 void config_find_affected_groups(const struct config *from, const struct config *to,
 				 uint8_t ret[GROUPS_MAX / 8]);
 /*
+ * Returns whether the resource is a floating IP that `to` removes from a group that remains. It is
+ * stopped alone, and does not make its group affected.
+ */
+bool config_removes_single_fip(const struct config *from, const struct config *to,
+			       uint16_t resource);
+/*
  * Returns a mask of the links of `from` on which the nodes `a` and `b` still reach each other when
  * one of them uses `to` (C10). Both configurations must have both node numbers.
  */
 uint8_t config_find_kept_links(const struct config *from, const struct config *to, uint8_t a,
 			       uint8_t b);
+/* Returns the nodes that `to` gives a new name, or takes a link address from (J10). */
+node_mask config_find_replaced_nodes(const struct config *from, const struct config *to);
 /*
  * Lists the changes that a running process cannot apply, one per line, or "" if there are none. If
  * `hot_restart` is set, changes of nodes, votes and links are not listed, because a hot restart can

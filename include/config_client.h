@@ -58,6 +58,7 @@ struct transaction {
 	 */
 	const char *base;
 	bool leave_running;		   /* Removed resources do not have to be stopped. */
+	bool replaces_node;		   /* An absent node may get a new name or address (J10). */
 	volatile sig_atomic_t interrupted; /* May be set by a signal handler. */
 
 	/* Set by config_txn_prepare(). */

@@ -11,6 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define MAY_HAVE_POWER                                                                     \
+	"a node is unreachable and may still be running. Start it, or if it is off, run: " \
+	"holdfast fence confirm NODE"
+
 int config_restart_check_members(const struct daemon_context *ctx, const struct config *config)
 {
 	_cleanup_free_ struct core_config *next = calloc(1, sizeof *next);
@@ -30,6 +34,28 @@ node_mask config_restart_removed_nodes(const struct daemon_context *ctx,
 	for (uint8_t n = 0; n < from->n_nodes && n < config->n_nodes; n++)
 		mask |= !from->nodes[n].removed && config->nodes[n].removed ? node_bit(n) : 0;
 	return mask;
+}
+
+node_mask config_restart_replaced_nodes(const struct daemon_context *ctx,
+					const struct config *config)
+{
+	node_mask changed = config_find_replaced_nodes(ctx->config, config);
+	struct core_peer_info info;
+
+	if (__builtin_popcount(changed) != 1 || node_mask_has(changed, ctx->self))
+		return 0;
+	core_get_peer_info(ctx->core, (uint8_t)__builtin_ctz(changed), clock_boottime(), &info);
+	return info.paths || info.state == PEER_MEMBER ? 0 : changed;
+}
+
+bool config_restart_replaces_only_peer(const struct daemon_context *ctx,
+				       const struct config *config)
+{
+	node_mask replaced = config_restart_replaced_nodes(ctx, config), peers = 0;
+
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		peers |= n == ctx->self || config->nodes[n].removed ? 0 : node_bit(n);
+	return replaced && replaced == peers;
 }
 
 bool config_restart_is_node_stopped(const struct daemon_context *ctx)
@@ -100,12 +126,14 @@ static const char *takeover_change_error(const struct config *from, const struct
 static const char *find_link_blocker(const struct daemon_context *ctx, const struct config *to)
 {
 	const struct config *from = ctx->config;
+	node_mask replaced = config_restart_replaced_nodes(ctx, to);
 	struct core_peer_info info;
 
 	for (uint8_t n = 0; n < from->n_nodes; n++) {
 		uint8_t kept = config_find_kept_links(from, to, ctx->self, n);
 
-		if (n == ctx->self || from->nodes[n].removed || to->nodes[n].removed)
+		if (n == ctx->self || from->nodes[n].removed || to->nodes[n].removed ||
+		    node_mask_has(replaced, n))
 			continue;
 		if (!kept)
 			return "two nodes would keep no heartbeat link in common. To avoid a stop, "
@@ -128,6 +156,8 @@ const char *config_restart_find_blocker(const struct daemon_context *ctx,
 		return NULL; /* start-up: the check is repeated once the core exists */
 	if (config_restart_is_node_stopped(ctx))
 		return "";
+	if (config_restart_replaced_nodes(ctx, config) && absent_node_may_have_power(ctx))
+		return MAY_HAVE_POWER;
 	if (find_link_blocker(ctx, config))
 		return find_link_blocker(ctx, config);
 	if (context_restart_blocker(ctx))
@@ -145,8 +175,7 @@ const char *config_restart_find_blocker(const struct daemon_context *ctx,
 	if (r < 0 && config->takeover != ctx->config->takeover)
 		return takeover_change_error(ctx->config, config);
 	if (config->takeover != ctx->config->takeover && absent_node_may_have_power(ctx))
-		return "a node is unreachable and may still be running. Start it, or if it is "
-		       "off, run: holdfast fence confirm NODE";
+		return MAY_HAVE_POWER;
 	return r < 0 ? "this change is not possible online. Add or remove only one node or one "
 		       "vote at a time, and do not give a single node the majority of the votes"
 		     : NULL;

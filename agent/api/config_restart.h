@@ -17,6 +17,16 @@ node_mask config_restart_removed_nodes(const struct daemon_context *ctx,
 				       const struct config *config);
 
 /*
+ * Returns the absent node whose name or addresses `config` changes, provided that it changes those
+ * of no other node (J10).
+ */
+node_mask config_restart_replaced_nodes(const struct daemon_context *ctx,
+					const struct config *config);
+/* Returns whether `config` replaces the other node of a pair. */
+bool config_restart_replaces_only_peer(const struct daemon_context *ctx,
+				       const struct config *config);
+
+/*
  * Returns whether this node has been stopped as a cluster member. The daemon itself keeps running
  * in that state.
  */

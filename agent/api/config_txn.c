@@ -134,11 +134,15 @@ static void post_config_ready(struct config_txn *a)
 	event.config_ready.abandoned = a->abandoned;
 	/*
 	 * Treat a hot restart like a membership change: the core allows only one of the two
-	 * operations at a time.
+	 * operations at a time. The survivor of a pair restarts alone, and needs its tie-breaker
+	 * meanwhile (J10).
 	 */
-	event.config_ready.changes_members = r || a->pending_hot_restart;
+	event.config_ready.changes_members =
+		r ||
+		(a->pending_hot_restart && !config_restart_replaces_only_peer(a->ctx, a->pending));
 	event.config_ready.changes_takeover = a->ctx->config->takeover != a->pending->takeover;
-	event.config_ready.removes = config_restart_removed_nodes(a->ctx, a->pending);
+	event.config_ready.removes = config_restart_removed_nodes(a->ctx, a->pending) |
+				     config_restart_replaced_nodes(a->ctx, a->pending);
 	a->ctx->post_event(a->ctx, &event);
 }
 
@@ -1022,12 +1026,16 @@ static json_t *build_prepare_reply(const struct api *api, const struct config_re
 	char hash[24];
 
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, to->hash);
-	return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o}", "hash", hash, "removed",
+	return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o, s:o*}", "hash", hash, "removed",
 			 api->config_txn->pending_removes_us, "generation",
 			 (json_int_t)api->config_txn->generation_max, "problems",
 			 append_problems_json(json_array(), report), "affected",
 			 affected_groups_to_json(api->ctx->config, to), "restart",
-			 text_lines_to_json(api->config_txn->pending_reasons));
+			 text_lines_to_json(api->config_txn->pending_reasons), "replaces",
+			 api->config_txn->pending_hot_restart &&
+					 config_restart_replaced_nodes(api->ctx, to)
+				 ? json_true()
+				 : NULL);
 }
 
 /*

@@ -18,19 +18,51 @@ struct index_map {
 		volume[VOLUMES_MAX];
 };
 
+static node_mask find_renamed_nodes(const struct core_config *a, const struct core_config *b)
+{
+	node_mask mask = 0;
+
+	for (uint8_t n = 0; n < a->n_nodes && n < b->n_nodes; n++)
+		mask |= object_name_equal(a->nodes[n].name, b->nodes[n].name) ? 0 : node_bit(n);
+	return mask;
+}
+
+/*
+ * Returns whether the nodes that `next` renames may be replaced: one node at a time, which is off,
+ * while all others are members (J10). Once the cluster has agreed, that has been checked.
+ */
+static bool may_replace_nodes(const struct core *c, const struct core_config *next)
+{
+	node_mask renamed = find_renamed_nodes(&c->cfg, next);
+	node_mask members = local_hb(c)->installed.members;
+
+	if (!renamed || !local_hb(c)->installed.epoch)
+		return true;
+	if (member_change_newest_record(c)->config_hash == next->config_hash)
+		return !(renamed & members);
+	return __builtin_popcount(renamed) == 1 && renamed == (votes_all_nodes(c) & ~members) &&
+	       down_all_confirmed_stopped(c, renamed);
+}
+
 /*
  * Returns whether both configurations have the same nodes, votes, links and `takeover` setting.
- * Changing any of these requires the cluster's agreement (J3).
+ * Changing any of these requires the cluster's agreement (J3). The survivor of a pair replaces its
+ * peer without that procedure, since no other node has to switch (J10).
  */
-static bool has_same_membership(const struct core_config *a, const struct core_config *b)
+static bool has_same_membership(const struct core *c, const struct core_config *b)
 {
+	const struct core_config *a = &c->cfg;
+	node_mask renamed = find_renamed_nodes(a, b);
+
+	if (renamed && (__builtin_popcount(renamed) > 1 ||
+			renamed != (votes_all_nodes(c) & ~node_bit(c->self))))
+		return false;
 	if (a->n_nodes != b->n_nodes || a->self != b->self || a->n_links != b->n_links ||
 	    a->takeover != b->takeover || a->arbiter != b->arbiter ||
 	    !a->disk_timeout_us != !b->disk_timeout_us)
 		return false;
 	for (uint8_t n = 0; n < a->n_nodes; n++)
-		if (!object_name_equal(a->nodes[n].name, b->nodes[n].name) ||
-		    a->nodes[n].votes != b->nodes[n].votes ||
+		if (a->nodes[n].votes != b->nodes[n].votes ||
 		    a->nodes[n].removed != b->nodes[n].removed ||
 		    a->nodes[n].hosts != b->nodes[n].hosts)
 			return false;
@@ -333,8 +365,10 @@ static void migrate_core_state(const struct core *old, struct core *c, const str
 
 int core_check_member_change(const struct core *c, const struct core_config *config)
 {
-	int r = has_same_membership(&c->cfg, config) ? 0 : member_change_validate(c, config);
+	int r = has_same_membership(c, config) ? 0 : member_change_validate(c, config);
 
+	if (!may_replace_nodes(c, config))
+		return -EINVAL;
 	return r > 0 && !down_all_confirmed(c, member_change_removed_nodes(c, config)) ? -EADDRINUSE
 										       : r;
 }
@@ -348,8 +382,8 @@ int core_reconfigure(const struct core *old, const struct core_config *config, s
 
 	if (r < 0)
 		return r;
-	changes_members = !has_same_membership(&old->cfg, config);
-	r = changes_members ? core_check_member_change(old, config) : 0;
+	changes_members = !has_same_membership(old, config);
+	r = core_check_member_change(old, config);
 	if (r < 0)
 		return r;
 	/*

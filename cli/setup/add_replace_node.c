@@ -1,15 +1,20 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * With `holdfast node replace`, a new machine takes the name, addresses and slot of a lost node
+ * With `holdfast node replace`, a new machine takes the slot of a lost node
  * while the cluster runs. It receives this node's files, and learns the remaining state from the
  * other nodes' heartbeats (docs/design/protocol.md, P6 and P7).
  *
  * With `holdfast node add`, the machine becomes an additional node, and waits until the cluster
  * applies the configuration that includes it (J3).
+ *
+ * All nodes validate a changed configuration before the machine receives the cluster key.
  */
 #include "cli/setup/internal.h"
 
 #include "include/config.h"
+#include "include/config_client.h"
+#include "include/config_values.h"
+#include "include/status.h"
 #include "lib/util/address.h"
 #include "lib/util/confwrite.h"
 #include "lib/util/file.h"
@@ -18,6 +23,7 @@
 
 #include <errno.h>
 #include <glob.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>
@@ -27,13 +33,15 @@
 #define FILE_MAX_ (4096 * 1024)
 
 struct new_node {
-	/* The node's name. When adding a node, it is NULL until the machine has connected. */
+	/* The node to replace, or NULL. */
 	const char *name;
 	bool is_addition;
 	struct config *config;
 	json_t *files;
 	struct machine self, machine;
 	struct varlink_client *client;
+	/* The change of the configuration. Its `text` is NULL if none is needed. */
+	struct transaction txn;
 	char errmsg[SETUP_ERRMSG_SIZE];
 };
 
@@ -101,102 +109,138 @@ static int load_cluster_config(struct new_node *s)
 	return 0;
 }
 
-/*
- * Checks that the local daemon runs and that the node to be replaced is no longer reachable. If the
- * old machine were still running, it would compete with the new machine for the same addresses.
- */
-static int check_old_node_is_gone(struct new_node *s)
+static int fetch_cluster_status(struct new_node *s)
 {
 	struct varlink_client *client = NULL;
-	json_t *reply = NULL, *server;
-	const char *state = s->is_addition ? "unknown" : "";
-	size_t i;
+	json_auto_t *reply = NULL;
 	int r = varlink_client_connect(s->config->socket_path, &client);
 
 	if (r >= 0)
 		r = varlink_client_call(client, AGENT "GetStatus", NULL, CALL_US, &reply);
-	json_array_foreach (json_object_get(json_object_get(reply, "status"), "nodes"), i, server)
-		if (!s->is_addition &&
-		    strcmp(json_string_value(json_object_get(server, "name")), s->name) == 0)
-			state = json_string_value(json_object_get(server, "state"));
-	if (r < 0)
-		r = set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
-			       "holdfastd is not running on this machine. Run this command on a "
-			       "working node");
-	else if (strcmp(state, "unreachable") != 0 && strcmp(state, "unknown") != 0 &&
-		 strcmp(state, "left") != 0)
-		r = set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
-			       "%s is still running. Power it off first: holdfast node "
-			       "shutdown %s",
-			       s->name, s->name);
-	json_decref(reply);
 	(void)varlink_client_free(client);
+	if (r < 0)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
+				  "holdfastd is not running on this machine. Run this command on a "
+				  "working node");
+	json_decref(s->txn.status);
+	s->txn.status = json_incref(json_object_get(reply, "status"));
+	return 0;
+}
+
+/*
+ * A node that is replaced must be gone, or it would compete with the new machine. A change of the
+ * node list completes only when all other nodes take part (J4).
+ */
+static int check_node_state(struct new_node *s, const json_t *node)
+{
+	const char *name = field_get_string(node, "name");
+
+	if (s->is_addition || strcmp(name, s->name) != 0) {
+		if ((!s->is_addition && !s->txn.text) || field_equals(node, "state", "member"))
+			return 0;
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
+				  "all nodes must be online for this change, but %s is not. Start "
+				  "it, or if it is lost, run: holdfast node replace %s",
+				  name, name);
+	}
+	if (field_equals(node, "state", "unreachable") || field_equals(node, "state", "unknown") ||
+	    field_equals(node, "state", "left"))
+		return 0;
+	return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
+			  "%s is still running. Power it off first: holdfast node shutdown %s",
+			  name, name);
+}
+
+static int check_cluster_is_ready(struct new_node *s)
+{
+	const json_t *node;
+	char hash[17];
+	int r = fetch_cluster_status(s);
+
+	(void)snprintf(hash, sizeof hash, "%016" PRIx64, s->config->hash);
+	if (r >= 0 && !field_equals(s->txn.status, "config_hash", hash))
+		return set_errmsg(
+			s->errmsg, SETUP_ERRMSG_SIZE, -ESTALE,
+			SETUP_DIRECTORY
+			"/" SETUP_CONFIG " has edits that were not applied, or the configuration "
+			"has just changed. Apply or revert any edits, and repeat this command");
+	field_each (node, s->txn.status, "nodes")
+		r = r < 0 ? r : check_node_state(s, node);
 	return r;
 }
 
 /* ---- The new machine ---- */
 
-static int check_replacement_addresses(struct new_node *s)
-{
-	const struct node_config *node = &s->config->nodes[config_find_node(s->config, s->name)];
-	char address[INET6_ADDRSTRLEN];
-
-	for (uint8_t k = 0; k < node->n_links; k++) {
-		if (*address_format(&node->link[k], address) &&
-		    !machine_has_address(&s->machine, address))
-			return set_errmsg(
-				s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				"%s has the address %s in the configuration. Assign this address "
-				"to the new machine, then run 'holdfast join' again",
-				s->name, address);
-	}
-	return 0;
-}
-
-/*
- * Prints the new machine's entry for the configuration's node list, with its address on each
- * heartbeat network.
- */
-static int print_new_node_entry(struct new_node *s, FILE *out)
+/* Returns the new machine's address in the network of link `k`, or NULL with a message. */
+static const char *find_link_address(struct new_node *s, uint8_t k)
 {
 	int self = config_find_node(s->config, s->self.name);
-	const struct node_config *node = &s->config->nodes[self < 0 ? 0 : self];
+	const struct machine_address *local = NULL;
+	char text[INET6_ADDRSTRLEN] = "";
 
+	(void)address_format(&s->config->nodes[self < 0 ? 0 : self].link[k], text);
+	for (uint8_t i = 0; i < s->self.n_addresses; i++)
+		if (strcmp(s->self.address[i].text, text) == 0)
+			local = &s->self.address[i];
+	for (uint8_t i = 0; local && i < s->machine.n_addresses; i++)
+		if (plan_is_same_network(local, &s->machine.address[i]))
+			return s->machine.address[i].text;
+	(void)set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
+			 "%s has no address in the heartbeat network of %s. Connect the "
+			 "machine to that network, then run 'holdfast join' again",
+			 s->machine.name, text);
+	return NULL;
+}
+
+/* Prints the new machine's entry for the configuration's node list. */
+static int print_new_node_entry(struct new_node *s, FILE *out)
+{
 	confwrite_print(out, "{ name = \"%s\"; links = [", s->machine.name);
-	for (uint8_t k = 0; k < node->n_links; k++) {
-		const struct machine_address *local = NULL, *found = NULL;
-		char text[INET6_ADDRSTRLEN] = "";
+	for (uint8_t k = 0; k < s->config->n_links; k++) {
+		const char *address = find_link_address(s, k);
 
-		(void)address_format(&node->link[k], text);
-		for (uint8_t i = 0; i < s->self.n_addresses; i++)
-			if (strcmp(s->self.address[i].text, text) == 0)
-				local = &s->self.address[i];
-		for (uint8_t i = 0; local && i < s->machine.n_addresses; i++)
-			if (plan_is_same_network(local, &s->machine.address[i]))
-				found = &s->machine.address[i];
-		if (!found)
-			return set_errmsg(
-				s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
-				"%s has no address in the heartbeat network of %s. Connect the "
-				"machine to that network, then run 'holdfast join' again",
-				s->machine.name, text);
-		confwrite_print(out, k ? ", \"%s\"" : " \"%s\"", found->text);
+		if (!address)
+			return -ENOENT;
+		confwrite_print(out, k ? ", \"%s\"" : " \"%s\"", address);
 	}
 	(void)fputs(s->machine.witness ? " ]; witness = true; }" : " ]; }", out);
 	return 0;
 }
 
-/*
- * Builds the configuration that includes the new node. This configuration is installed on the new
- * machine first, and then applied on all other nodes.
- */
+/* Makes `next` the configuration that the new machine receives and all other nodes apply. */
+static int set_next_config(struct new_node *s, const char *next)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	struct config *config = NULL;
+	char error[CONFIG_BRIEF_SIZE];
+	int r;
+
+	if (!next || !report)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
+				  "cannot edit the node list in " SETUP_CONFIG);
+	r = config_load_text(SETUP_CONFIG, next, &config, report);
+	(void)config_free(config);
+	if (r < 0)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
+				  "adding %s makes the configuration invalid: %s", s->machine.name,
+				  config_report_first_error(report, error));
+	if (json_object_set_new(s->files, SETUP_CONFIG, json_string(next)) < 0)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");
+	s->txn.text = field_get_string(s->files, SETUP_CONFIG);
+	return 0;
+}
+
+static int reject_taken_name(struct new_node *s)
+{
+	return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
+			  "node %s already exists. Give the new machine another name: "
+			  "hostnamectl set-hostname NAME",
+			  s->machine.name);
+}
+
 static int add_node_to_config(struct new_node *s)
 {
-	const char *text = json_string_value(json_object_get(s->files, SETUP_CONFIG));
-	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-	_cleanup_free_ char *next = NULL;
-	struct config *config = NULL;
-	_cleanup_free_ char *entry = NULL;
+	_cleanup_free_ char *next = NULL, *entry = NULL;
 	size_t size;
 	FILE *out = open_memstream(&entry, &size);
 	int r = out ? print_new_node_entry(s, out) : 0;
@@ -206,27 +250,59 @@ static int add_node_to_config(struct new_node *s)
 	if (r < 0)
 		return r;
 	if (config_find_node(s->config, s->machine.name) >= 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
-				  "node %s already exists. Give the new machine another name: "
-				  "hostnamectl set-hostname NAME",
-				  s->machine.name);
-	next = config_text_add_node(text, s->machine.name, entry);
-	if (!next || !report)
+		return reject_taken_name(s);
+	next = config_text_add_node(field_get_string(s->files, SETUP_CONFIG), s->machine.name,
+				    entry);
+	return set_next_config(s, next);
+}
+
+/* DRBD and the databases identify their peers by name and address, outside the configuration. */
+static bool node_has_replicas(const struct config *config, int node)
+{
+	for (uint8_t i = 0; i < config->n_volumes; i++)
+		if (memchr(config->volumes[i].nodes, node, config->volumes[i].n_nodes))
+			return true;
+	return !config->nodes[node].witness && (config->n_databases || config->n_promotable);
+}
+
+/* Gives the lost node's entry the name and addresses of the new machine, if they differ (J10). */
+static int replace_node_in_config(struct new_node *s)
+{
+	int n = config_find_node(s->config, s->name);
+	struct node_config node = s->config->nodes[n];
+	bool differs = strcmp(s->machine.name, s->name) != 0;
+	_cleanup_free_ char *next = NULL;
+	char old[INET6_ADDRSTRLEN];
+
+	if (differs && config_find_node_slot(s->config, s->machine.name) >= 0)
+		return reject_taken_name(s);
+	memcpy(node.name, s->machine.name, sizeof node.name);
+	for (uint8_t k = 0; k < node.n_links; k++) {
+		const char *address;
+
+		if (!*address_format(&node.link[k], old) || machine_has_address(&s->machine, old))
+			continue;
+		address = find_link_address(s, k);
+		if (!address || address_parse(address, &node.link[k]) < 0)
+			return -ENOENT;
+		differs = true;
+	}
+	if (!differs)
+		return 0;
+	if (node_has_replicas(s->config, n))
 		return set_errmsg(
-			s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
-			"cannot find the node list in %s. Add this entry to a copy of the file, "
-			"and apply the copy: %s",
-			SETUP_CONFIG, entry);
-	r = config_load_text(SETUP_CONFIG, next, &config, report);
-	(void)config_free(config);
-	if (r < 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
-				  "adding %s makes the configuration invalid: %s", s->machine.name,
-				  report->n ? report->problem[0].text : "");
-	r = json_object_set_new(s->files, SETUP_CONFIG, json_string(next));
-	s->name = s->machine.name;
-	return r < 0 ? -ENOMEM
-		     : file_replace_with_backup(SETUP_DIRECTORY "/" SETUP_NEXT, next, strlen(next));
+			s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"%s may store replicas, so the new machine needs its addresses and "
+			"its name: hostnamectl set-hostname %s",
+			s->name, s->name);
+	if (node.n_fence_levels)
+		log_warning(
+			"%s inherits the fence devices of %s. They must switch the new machine. "
+			"To check: holdfast fence test %s",
+			node.name, s->name, node.name);
+	next = config_text_replace_node(field_get_string(s->files, SETUP_CONFIG),
+					&s->config->nodes[n], &node);
+	return set_next_config(s, next);
 }
 
 static int validate_new_machine(struct new_node *s, const struct join_connection *joiner)
@@ -237,12 +313,7 @@ static int validate_new_machine(struct new_node *s, const struct join_connection
 
 	if (r < 0)
 		return r;
-	if (!s->is_addition && strcmp(s->machine.name, s->name) != 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "the new machine is called %s. Give it the name of the old node: "
-				  "hostnamectl set-hostname %s",
-				  s->machine.name, s->name);
-	return s->is_addition ? add_node_to_config(s) : check_replacement_addresses(s);
+	return s->is_addition ? add_node_to_config(s) : replace_node_in_config(s);
 }
 
 /*
@@ -252,13 +323,11 @@ static int validate_new_machine(struct new_node *s, const struct join_connection
 static int wait_for_new_machine(struct new_node *s)
 {
 	struct join_connection joiner = {0};
-	char target[64];
 	int r;
 
-	(void)snprintf(target, sizeof target, "the new %s", s->is_addition ? "machine" : s->name);
 	while (!s->client) {
-		r = join_invite_machine(target, s->self.address[0].text, SETUP_PORT_RUNNING,
-					&joiner, s->errmsg);
+		r = join_invite_machine("the new machine", s->self.address[0].text,
+					SETUP_PORT_RUNNING, &joiner, s->errmsg);
 		if (r < 0)
 			return r;
 		s->client = joiner.client;
@@ -276,7 +345,93 @@ static int call_new_machine(struct new_node *s, const char *method, json_t *para
 	json_auto_t *reply = NULL;
 	int r = join_call_machine(s->client, method, parameters, &reply);
 
-	return r < 0 ? join_format_call_error(s->client, s->name, r, s->errmsg) : 0;
+	return r < 0 ? join_format_call_error(s->client, s->machine.name, r, s->errmsg) : 0;
+}
+
+/* ---- The change ---- */
+
+static int prepare_config_change(struct new_node *s)
+{
+	struct transaction *t = &s->txn;
+	int r;
+
+	(void)printf("waiting for all nodes to check the configuration with %s\n", s->machine.name);
+	t->socket = s->config->socket_path;
+	t->replaces_node = !s->is_addition;
+	r = config_txn_prepare(t);
+	if (r < 0)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r, "nothing was changed: %.600s",
+				  t->errmsg);
+	/* The list names the changes first, and then the obstacle. */
+	if (json_array_size(t->restart))
+		return set_errmsg(
+			s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
+			"nothing was changed, because the running cluster cannot accept %s: %s",
+			s->machine.name,
+			json_string_value(
+				json_array_get(t->restart, json_array_size(t->restart) - 1)));
+	if (json_array_size(t->running))
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
+				  "nothing was changed: group %s must be stopped first",
+				  json_string_value(json_array_get(t->running, 0)));
+	return 0;
+}
+
+/* Returns -EINPROGRESS if the change has not completed, but may still do so. */
+static int commit_config_change(struct new_node *s)
+{
+	int r;
+
+	(void)printf("waiting for holdfastd to restart on one node after the other\n");
+	r = config_txn_commit(&s->txn);
+	if (r >= 0)
+		return 0;
+	if (!s->txn.commit_sent)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r, "nothing was changed: %.600s",
+				  s->txn.errmsg);
+	return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINPROGRESS,
+			  "%.500s. The change may still complete. To check: holdfast status",
+			  s->txn.errmsg);
+}
+
+/* The daemon starts first, because the cluster has no tie-breaker until it has joined (J4). */
+static int admit_added_node(struct new_node *s)
+{
+	int r = call_new_machine(s, SETUP_INTERFACE "Start", json_pack("{s:b}", "provisional", 1));
+
+	if (r >= 0)
+		r = commit_config_change(s);
+	if (r >= 0 && call_new_machine(s, SETUP_INTERFACE "Accept", NULL) < 0)
+		log_warning("%s", s->errmsg);
+	return r;
+}
+
+/* The daemon starts last, because it must not vote while any node accepts the old machine (J10). */
+static int admit_replacement(struct new_node *s)
+{
+	int r = s->txn.text ? commit_config_change(s) : 0;
+
+	if (r >= 0)
+		r = call_new_machine(s, SETUP_INTERFACE "Start", NULL);
+	if (r < 0 && s->txn.commit_sent)
+		log_notice("if the cluster now lists %s, finish with: holdfast node replace %s",
+			   s->machine.name, s->machine.name);
+	return r;
+}
+
+static int hand_over_and_admit(struct new_node *s)
+{
+	int r = load_secret_files(s);
+
+	/* An interruption would leave the new machine without the outcome. */
+	(void)signal(SIGINT, SIG_IGN);
+	(void)signal(SIGHUP, SIG_IGN);
+	if (r >= 0)
+		r = call_new_machine(s, SETUP_INTERFACE "Write",
+				     json_pack("{s:O}", "files", s->files));
+	if (r < 0)
+		return r;
+	return s->is_addition ? admit_added_node(s) : admit_replacement(s);
 }
 
 static int provision_new_machine(struct new_node *s)
@@ -288,20 +443,19 @@ static int provision_new_machine(struct new_node *s)
 	if (r >= 0)
 		r = load_cluster_config(s);
 	if (r >= 0)
-		r = check_old_node_is_gone(s);
+		r = check_cluster_is_ready(s);
 	if (r >= 0)
 		r = wait_for_new_machine(s);
 	if (r >= 0)
-		/* The old node may have come back in the meantime. */
-		r = check_old_node_is_gone(s);
+		/* Up to ten minutes have passed. */
+		r = check_cluster_is_ready(s);
+	if (r >= 0 && s->txn.text)
+		r = prepare_config_change(s);
 	if (r >= 0)
-		r = load_secret_files(s);
-	if (r >= 0)
-		r = call_new_machine(s, SETUP_INTERFACE "Write",
-				     json_pack("{s:O}", "files", s->files));
-	if (r < 0 && s->client)
+		r = hand_over_and_admit(s);
+	if (r < 0 && r != -EINPROGRESS && s->client)
 		join_reject_machine(s->client, s->errmsg);
-	return r < 0 ? r : call_new_machine(s, SETUP_INTERFACE "Start", NULL);
+	return r;
 }
 
 static int add_or_replace_node(const struct setup_options *options, bool is_addition)
@@ -317,10 +471,9 @@ static int add_or_replace_node(const struct setup_options *options, bool is_addi
 	r = provision_new_machine(s);
 	if (r < 0)
 		log_err("%s", s->errmsg);
-	else if (is_addition)
-		(void)printf("%s is waiting for the other nodes to accept it\n", s->name);
 	else
-		(void)printf("the new machine is node %s of the cluster\n", s->name);
+		(void)printf("the new machine is node %s of the cluster\n", s->machine.name);
+	config_txn_cleanup(&s->txn);
 	(void)varlink_client_free(s->client);
 	(void)config_free(s->config);
 	json_decref(s->files);

@@ -40,8 +40,7 @@ static int install_one_file(const char *name, const char *text, char errmsg[SETU
 				  "the other machine sent an invalid file");
 	(void)snprintf(path, sizeof path, SETUP_DIRECTORY "/%s", name);
 	r = file_replace_with_backup(path, text, strlen(text));
-	/* Passwords are kept in separate files, so the configuration is world-readable. */
-	if (r >= 0 && chmod(path, strcmp(name, SETUP_CONFIG) == 0 ? 0644 : 0600) < 0)
+	if (r >= 0 && chmod(path, 0600) < 0)
 		r = -errno;
 	return r < 0 ? set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot write %s: %s", path,
 				  strerror(-r))
@@ -145,4 +144,13 @@ int install_start_service(char errmsg[SETUP_ERRMSG_SIZE])
 	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
 			  "holdfastd did not start: %.300s. For the reason: journalctl -u holdfast",
 			  *captured ? captured : "systemctl failed");
+}
+
+void install_stop_service(void)
+{
+	char captured[SETUP_ERRMSG_SIZE] = "";
+
+	if (access("/run/systemd/system", F_OK) == 0 &&
+	    RUN(captured, "systemctl", "disable", "--quiet", "--now", "holdfast") != 0)
+		log_warning("cannot stop holdfastd: %s", captured);
 }

@@ -19,10 +19,8 @@
 
 #define SETUP_DIRECTORY "/etc/holdfast"
 #define SETUP_CONFIG	"holdfast.conf"
-/* File for the configuration that includes a node being added. */
-#define SETUP_NEXT   "holdfast.conf.next"
-#define SETUP_SECRET ".secret" /* Suffix of password files. */
-#define SETUP_KEY    "key"
+#define SETUP_SECRET	".secret" /* Suffix of password files. */
+#define SETUP_KEY	"key"
 /* TCP port for joining. It is the TLS proxy's port, which firewalls must allow anyway. */
 #define SETUP_PORT 7411
 /* TCP port for joining a running cluster, whose proxy already occupies SETUP_PORT. */
@@ -278,6 +276,8 @@ void install_undo_files(const json_t *files);
 void install_firewall_service(const struct setup_options *options);
 /* Enables and starts holdfastd. Returns 0, or -errno with a message. */
 _must_check_ int install_start_service(char errmsg[SETUP_ERRMSG_SIZE]);
+/* Stops and disables holdfastd. */
+void install_stop_service(void);
 
 /* ---- The commands; each returns the exit code ---- */
 

@@ -32,6 +32,7 @@ struct joiner {
 	struct machine self;
 	json_t *files; /* Installed files, removed again if setup is aborted. */
 	bool started, refused;
+	bool awaits_commit; /* The daemon was started before the cluster has accepted this node. */
 	char errmsg[SETUP_ERRMSG_SIZE];
 };
 
@@ -119,11 +120,25 @@ static json_t *handle_write_files(struct joiner *joiner, const json_t *parameter
 	return json_object();
 }
 
-/* Starts holdfastd. From this point on the installed files are kept, even if the start fails. */
-static json_t *handle_start_service(struct joiner *joiner, const json_t *)
+/*
+ * Starts holdfastd. From this point on the installed files are kept, even if the start fails,
+ * unless the start is provisional and a rejection follows.
+ */
+static json_t *handle_start_service(struct joiner *joiner, const json_t *parameters)
 {
 	joiner->started = true;
-	return install_start_service(joiner->errmsg) < 0 ? NULL : json_object();
+	joiner->awaits_commit = json_is_true(json_object_get(parameters, "provisional"));
+	if (install_start_service(joiner->errmsg) < 0)
+		return NULL;
+	if (joiner->awaits_commit)
+		(void)printf("waiting for the other nodes to accept %s\n", joiner->self.name);
+	return json_object();
+}
+
+static json_t *handle_acceptance(struct joiner *joiner, const json_t *)
+{
+	joiner->awaits_commit = false;
+	return json_object();
 }
 
 static json_t *handle_rejection(struct joiner *joiner, const json_t *parameters)
@@ -145,6 +160,7 @@ static const struct {
 	{SETUP_INTERFACE "TestBmc", handle_test_bmc},
 	{SETUP_INTERFACE "Write", handle_write_files},
 	{SETUP_INTERFACE "Start", handle_start_service},
+	{SETUP_INTERFACE "Accept", handle_acceptance},
 	{SETUP_INTERFACE "Refuse", handle_rejection},
 	{SETUP_INTERFACE "DetectBmc", handle_detect_bmc},
 };
@@ -176,7 +192,7 @@ static int serve_setup_requests(struct joiner *joiner)
 	struct relay *relay = &joiner->relay;
 	int r = 0;
 
-	while (r >= 0 && !joiner->started && !joiner->refused) {
+	while (r >= 0 && (!joiner->started || joiner->awaits_commit) && !joiner->refused) {
 		json_auto_t *request = NULL;
 		json_t *reply;
 
@@ -291,8 +307,18 @@ static int join_cluster(struct joiner *joiner)
 	install_firewall_service(joiner->options);
 	joiner->errmsg[0] = '\0';
 	r = serve_setup_requests(joiner);
-	if (joiner->started)
+	/* The cluster may already count on this node's vote, so the daemon keeps running. */
+	if (joiner->awaits_commit && !joiner->refused) {
+		log_err("it is unknown whether the cluster has accepted %s. If 'holdfast node list' "
+			"on another node does not show it, run here: systemctl disable --now "
+			"holdfast, and remove the files in " SETUP_DIRECTORY,
+			joiner->self.name);
+		return -ECONNRESET;
+	}
+	if (joiner->started && !joiner->refused)
 		return joiner->errmsg[0] ? -EIO : 0;
+	if (joiner->started)
+		install_stop_service();
 	if (joiner->files)
 		install_undo_files(joiner->files);
 	if (!joiner->refused)

@@ -206,8 +206,9 @@ int join_invite_machine(const char *target, const char *address, uint16_t port,
 	if (r == 0)
 		(void)printf(
 			"\nOn %s, run this as root within 10 minutes:\n\n    holdfast join %s%s\n\n"
-			"When prompted, enter this code: %s\n\n",
-			target, address, suffix, code);
+			"When prompted, enter this code: %s\n\n"
+			"waiting for %s to connect to TCP port %u\n",
+			target, address, suffix, code, target, port);
 	explicit_bzero(code, sizeof code);
 	(void)fflush(stdout);
 	if (r == 0)

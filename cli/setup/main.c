@@ -35,7 +35,7 @@ int main(int argc, char **argv)
 	secret_harden_process();
 	if (strcmp(command, "tunnel") == 0)
 		return tunnel_main();
-	/* The configuration must be world-readable even if root has a stricter umask. */
+	/* Other services must be able to enter the directory even if root has a stricter umask. */
 	(void)umask(022);
 	(void)signal(SIGPIPE, SIG_IGN);
 	append_system_dirs_to_path();

@@ -208,6 +208,26 @@ uint8_t config_find_kept_links(const struct config *from, const struct config *t
 	return kept;
 }
 
+static bool is_node_renamed(const struct config *from, const struct config *to, uint8_t n)
+{
+	return !from->nodes[n].removed && !to->nodes[n].removed &&
+	       config_find_node_slot(from, to->nodes[n].name) < 0 &&
+	       config_find_node_slot(to, from->nodes[n].name) < 0;
+}
+
+node_mask config_find_replaced_nodes(const struct config *from, const struct config *to)
+{
+	node_mask mask = 0;
+
+	for (uint8_t n = 0; n < from->n_nodes && n < to->n_nodes; n++)
+		if (!from->nodes[n].removed && !to->nodes[n].removed &&
+		    (is_node_renamed(from, to, n) ||
+		     config_find_kept_links(from, to, n, n) !=
+			     config_find_kept_links(from, from, n, n)))
+			mask |= node_bit(n);
+	return mask;
+}
+
 /* ---- changes that need a restart ---- */
 
 static int print_restart_key_changes(const struct config *from, const struct config *to,
@@ -229,12 +249,13 @@ static int print_restart_key_changes(const struct config *from, const struct con
 
 /*
  * Returns whether every existing node keeps its ID, which is the case if new nodes are only
- * appended (docs/design/protocol.md, J1).
+ * appended, or replace a node (docs/design/protocol.md, J1 and J10).
  */
 static bool are_node_ids_preserved(const struct config *from, const struct config *to)
 {
 	for (uint8_t n = 0; n < from->n_nodes; n++)
-		if (n >= to->n_nodes || strcmp(from->nodes[n].name, to->nodes[n].name) != 0)
+		if (n >= to->n_nodes || (strcmp(from->nodes[n].name, to->nodes[n].name) != 0 &&
+					 !is_node_renamed(from, to, n)))
 			return false;
 	return true;
 }

@@ -365,6 +365,15 @@ static bool collect_prepare_result(struct transaction *t, struct txn_participant
 	}
 	field_each (problem, node->prepared, "problems")
 		add_validation_problem(t, node, problem);
+	if (field_get_bool(node->prepared, "replaces") && !t->replaces_node) {
+		_cleanup_json_ json_t *error = json_pack(
+			"{s:s}", "text",
+			"the name or address of an unreachable node cannot change. Start the node "
+			"first, or for a new machine, use: holdfast node replace NODE");
+
+		add_validation_problem(t, node, error);
+		hash = "";
+	}
 	t->permanent_error |= !*hash;
 	if (!*hash)
 		return false;
@@ -658,8 +667,13 @@ static int commit_to_running_cluster(struct transaction *t)
 	r = call_retrying_while_not_ready(
 		t, "ConfigCommit",
 		json_pack("{s:s, s:b}", "hash", t->hash, "leave_running", t->leave_running));
-	/* Treat a commit that timed out as sent, because it may still take effect. */
-	t->commit_sent = r >= 0 || r == -ETIMEDOUT || is_rejected_with(t, r, "timeout");
+	/*
+	 * A commit may still take effect if its answer was lost, or if the quorum was lost while it
+	 * was pending.
+	 */
+	t->commit_sent =
+		r != -EREMOTEIO || is_rejected_with(t, r, "timeout") ||
+		(is_rejected_with(t, r, "no-quorum") && field_get_bool(t->status, "quorate"));
 	return r < 0 ? r : wait_until_all_applied(t);
 }
 

@@ -211,6 +211,8 @@ def test_setup_and_join(use_cluster):
         check('for full protection, add ' in output and 'network' not in output, output)
     with open(f'{c.dir}/n2.root/etc/holdfast/holdfast.conf', encoding='utf-8') as f:
         text = f.read()
+    for n in c.names:
+        assert os.stat(f'{c.dir}/{n}.root/etc/holdfast/holdfast.conf').st_mode & 0o777 == 0o600
     check(
         '"10.0.0.2", "10.1.0.2"' in text
         and 'arbiter = "10.0.0.254"; detection_time = "240ms"' in text,
@@ -324,13 +326,9 @@ def test_node_replaced(use_cluster):
     )
     replace = c.begin('n1', 'node', 'replace', 'n2')
     first = c.command(of='node')
-    c.on('n2', 'hostname', 'n3')
+    c.on('n2', 'hostname', 'n1')
     named = c.join('n2', *first)
-    check(
-        named[0] == 1
-        and 'Give it the name of the old node: hostnamectl set-hostname n2' in named[1],
-        named,
-    )
+    check(named[0] == 1 and 'node n1 already exists' in named[1], named)
     c.on('n2', 'hostname', 'n2')
     joined = c.begin_join('n2', *c.command(but=[first], of='node'))
     check(

@@ -9,6 +9,16 @@
 #include <stdio.h>
 #include <string.h>
 
+static void rename_new_node(const char *text)
+{
+	static const struct node_config from = {.name = NEW_NODE, .n_links = 1},
+					to = {.name = "renamed", .n_links = 1};
+	_cleanup_free_ char *same = config_text_replace_node(text, &from, &from);
+	_cleanup_free_ char *renamed = config_text_replace_node(text, &from, &to);
+
+	assert(renamed && same && strcmp(same, text) == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 const char *__lsan_default_suppressions(void);
 
@@ -69,6 +79,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		(void)config_free(config);
 		return 0;
 	}
+	rename_new_node(more);
 	less = config_text_remove_node(more, NEW_NODE);
 	assert(less &&
 	       !strstr(less, "203.0.113.77\" ]; }") == !strstr(text, "203.0.113.77\" ]; }"));

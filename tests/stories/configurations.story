@@ -53,14 +53,14 @@ define started: boot all; wait 2s; configure self=n0
 define three nodes run
 	cluster of 3; configure config_hash=0x100 objects_hash=0x100 r0.name="r0" r1.name="r1"
 	started; g0 on n0
-define $setting gets $error
+define $setting yields $error
 	three nodes run; configure $setting; as_next() = -$error; wait 1s; g0 on n0
 
 story an invalid transition is rejected, and the core keeps running
-	n1.votes=3 gets EINVAL; n2.name="other" gets EINVAL; n2.hosts=no gets EINVAL
-	n_nodes=2 gets EINVAL; self=n1 gets EINVAL; timeout_us=config.interval_us gets EINVAL
+	n1.votes=3 yields EINVAL; n2.name="other" yields EINVAL; n2.hosts=no yields EINVAL
+	n_nodes=2 yields EINVAL; self=n1 yields EINVAL; timeout_us=config.interval_us yields EINVAL
 	# These changes are valid, but the other nodes have not agreed to them.
-	n1.votes=2 gets EBUSY; takeover=TAKEOVER_FENCE gets EBUSY
+	n1.votes=2 yields EBUSY; takeover=TAKEOVER_FENCE yields EBUSY
 
 define the votes are $votes...
 	configure n_nodes=0
@@ -100,3 +100,11 @@ story only a node known to run nothing is removed, and two nodes must remain (J8
 	power off n2; wait 5s; regroups() = 1
 	give n1 removed=yes votes=0; regroups() = -EINVAL
 	configure self=n1; no core starts with it # a removed node cannot run the configuration
+
+story a node gets a new name only while it is known to be off (J10)
+	three nodes run; power off n2; wait 5s; configure self=n0 config_hash=0x200 n2.name="new"
+	regroups() = -EINVAL # an expired lease is not enough
+	three nodes run; n2 leaves; wait 2s; power off n2; wait 2s
+	configure self=n0 config_hash=0x200 n2.name="new"; regroups() = 1
+	configure n2.votes=0; regroups() = -EINVAL
+	configure n2.votes=1 n1.name="other"; regroups() = -EINVAL

@@ -48,7 +48,7 @@ static bool node_loses_sole_majority(const struct core_config *a, const struct c
 
 /*
  * Returns whether every node keeps its number in `b`, so that heartbeats and records continue to
- * refer to the same nodes (J1).
+ * refer to the same nodes (J1). A replacement inherits the number (J10).
  */
 static bool node_numbers_are_preserved(const struct core_config *a, const struct core_config *b)
 {
@@ -56,8 +56,10 @@ static bool node_numbers_are_preserved(const struct core_config *a, const struct
 		return false;
 	for (uint8_t n = 0; n < a->n_nodes; n++) {
 		bool in_both = !a->nodes[n].removed && !b->nodes[n].removed;
+		bool replaceable =
+			in_both && n != a->self && a->nodes[n].votes == b->nodes[n].votes;
 
-		if (!object_name_equal(a->nodes[n].name, b->nodes[n].name) ||
+		if ((!replaceable && !object_name_equal(a->nodes[n].name, b->nodes[n].name)) ||
 		    (in_both && a->nodes[n].hosts != b->nodes[n].hosts))
 			return false;
 	}
