@@ -100,6 +100,11 @@ static void print_apply_plan(const struct cli *cli, const struct transaction *t,
 		text_put_joined(out, t->affected, ", ");
 		fputc('\n', out);
 	}
+	if (json_array_size(t->fips)) {
+		fputs("floating IPs that will be stopped: ", out);
+		text_put_joined(out, t->fips, ", ");
+		fputc('\n', out);
+	}
 	if (json_array_size(t->restart)) {
 		fputs("changes that require stopping the cluster: ", out);
 		text_put_joined(out, t->restart, "; ");
@@ -123,6 +128,7 @@ static enum cli_exit confirm_apply_plan(struct cli *cli, const struct transactio
 		return confirm_prompt(
 			cli, "--stop-groups",
 			"Stop these groups, apply the configuration and start them again");
+	stops |= json_array_size(t->fips) > 0 && cli_has_option(args, "stop-groups");
 	if (cli_has_option(args, "yes") || (stops && !cli->interactive))
 		return CLI_OK;
 	return confirm_prompt(cli, "--yes", "Apply the configuration");

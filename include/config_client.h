@@ -69,6 +69,7 @@ struct transaction {
 	json_t *problems;
 	json_t *affected; /* Groups whose resources change. */
 	json_t *running;  /* Affected groups that are not stopped. */
+	json_t *fips;	  /* Floating IPs that are removed from groups that keep running. */
 	json_t *restart;  /* Reasons why the whole cluster must be stopped for this change. */
 
 	/* Set by config_txn_commit(). */

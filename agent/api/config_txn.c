@@ -1020,18 +1020,35 @@ static json_t *affected_groups_to_json(const struct config *from, const struct c
 	return list;
 }
 
+/* Lists the floating IPs that must stop although their groups keep running. */
+static json_t *removed_fips_to_json(const struct config *from, const struct config *to)
+{
+	uint8_t affected[GROUPS_MAX / 8];
+	json_t *list = json_array();
+
+	config_find_affected_groups(from, to, affected);
+	for (uint16_t i = 0; list && i < from->n_resources; i++) {
+		uint16_t g = from->resources[i].group;
+
+		if (!(affected[g / 8] & 1U << g % 8) && config_removes_single_fip(from, to, i))
+			(void)json_array_append_new(list, json_string(from->resources[i].name));
+	}
+	return list;
+}
+
 static json_t *build_prepare_reply(const struct api *api, const struct config_report *report)
 {
 	const struct config *to = api->config_txn->pending;
 	char hash[24];
 
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, to->hash);
-	return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o, s:o*}", "hash", hash, "removed",
+	return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o, s:o, s:o*}", "hash", hash, "removed",
 			 api->config_txn->pending_removes_us, "generation",
 			 (json_int_t)api->config_txn->generation_max, "problems",
 			 append_problems_json(json_array(), report), "affected",
 			 affected_groups_to_json(api->ctx->config, to), "restart",
-			 text_lines_to_json(api->config_txn->pending_reasons), "replaces",
+			 text_lines_to_json(api->config_txn->pending_reasons), "removed_fips",
+			 removed_fips_to_json(api->ctx->config, to), "replaces",
 			 api->config_txn->pending_hot_restart &&
 					 config_restart_replaced_nodes(api->ctx, to)
 				 ? json_true()

@@ -110,7 +110,10 @@ static bool would_drop_running_resource(const struct core *old, const struct cor
 
 		if (now != UINT16_MAX && cfg->resources[now].address == r->address)
 			continue;
-		if (old->groups.entries[r->group].run || old->groups.resources[i].operation ||
+		if ((old->groups.entries[r->group].run &&
+		     !(old->groups.resources[i].stop &&
+		       old->groups.resources[i].state == RESOURCE_OFFLINE)) ||
+		    old->groups.resources[i].operation ||
 		    (old->groups.resources[i].state != RESOURCE_OFFLINE &&
 		     old->groups.resources[i].state != RESOURCE_STOP_FAILED))
 			return true;

@@ -309,7 +309,7 @@ static int join_cluster(struct joiner *joiner)
 	r = serve_setup_requests(joiner);
 	/* The cluster may already count on this node's vote, so the daemon keeps running. */
 	if (joiner->awaits_commit && !joiner->refused) {
-		log_err("it is unknown whether the cluster has accepted %s. If 'holdfast node list' "
+		log_err("it is unknown whether %s was accepted. If 'holdfast node list' "
 			"on another node does not show it, run here: systemctl disable --now "
 			"holdfast, and remove the files in " SETUP_DIRECTORY,
 			joiner->self.name);

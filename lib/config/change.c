@@ -178,6 +178,22 @@ enum config_resource_change config_classify_change(const struct config *from,
 	return is_different_resource(&a, &b) ? CONFIG_RESOURCE_REMOVED : CONFIG_RESOURCE_CHANGED;
 }
 
+bool config_removes_single_fip(const struct config *from, const struct config *to,
+			       uint16_t resource)
+{
+	const struct resource_config *r = &from->resources[resource];
+	struct config_item items[2];
+
+	if (!r->fip || !config_get_item(from, CONFIG_RESOURCE, resource, &items[0]) ||
+	    config_find_item(to, CONFIG_RESOURCE, &items[0], &items[1]))
+		return false;
+	for (uint16_t i = 0; i < from->n_resources; i++)
+		if (from->resources[i].group == r->group &&
+		    config_classify_change(from, to, i) == CONFIG_RESOURCE_UNCHANGED)
+			return true;
+	return false;
+}
+
 void config_find_affected_groups(const struct config *from, const struct config *to,
 				 uint8_t ret[GROUPS_MAX / 8])
 {
@@ -185,7 +201,8 @@ void config_find_affected_groups(const struct config *from, const struct config 
 	for (uint16_t i = 0; i < from->n_resources; i++) {
 		uint16_t g = from->resources[i].group;
 
-		if (config_classify_change(from, to, i) != CONFIG_RESOURCE_UNCHANGED)
+		if (config_classify_change(from, to, i) != CONFIG_RESOURCE_UNCHANGED &&
+		    !config_removes_single_fip(from, to, i))
 			ret[g / 8] |= (uint8_t)(1U << g % 8);
 	}
 }

@@ -42,6 +42,11 @@ enum key_filter {
 _must_check_ int config_collect_values(const struct config *config, enum config_section section,
 				       const void *object, enum key_filter filter,
 				       struct key_values *ret);
+/*
+ * Returns whether `value` equals the key's default. `value` is in printed form, with quotes and
+ * brackets, such as [ "n1" ].
+ */
+bool config_is_default_value(const struct config_key *key, const char *value);
 /* Returns the printed value of `key`, or "" if the key is not set. */
 const char *config_find_value(const struct key_values *values, const char *key);
 

@@ -65,11 +65,14 @@ static int print_added_item(const struct config *to, enum config_section section
 	if (!start_difference_line(report, section, item))
 		return 0;
 	(void)fputs(" added", report->out);
-	for_each_value(name, &values)
-	{
-		if (strcmp(name, "name") == 0 || !*next_string(name))
+	for (const struct config_key *key = NULL;
+	     (key = config_key_next(section, item->object, key));) {
+		const char *value = config_find_value(&values, key->name);
+
+		if (strcmp(key->name, "name") == 0 || !*value ||
+		    config_is_default_value(key, value))
 			continue;
-		(void)fprintf(report->out, "%s%s = %s", separator, name, next_string(name));
+		(void)fprintf(report->out, "%s%s = %s", separator, key->name, value);
 		separator = "; ";
 	}
 	(void)fputc('\n', report->out);

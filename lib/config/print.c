@@ -3,19 +3,15 @@
  * Prints the resolved configuration in the syntax of the file. The configuration hash is computed
  * over this text.
  */
-#include "lib/config/internal.h"
+#include "lib/config/change.h"
 
 #include <string.h>
 
-/*
- * Returns whether `value` equals the key's default. `value` is in printed form, with quotes and
- * brackets, such as [ "n1" ].
- */
-static bool is_default_value(const struct config_key *key, const char *value)
+bool config_is_default_value(const struct config_key *key, const char *value)
 {
 	const char *c = key->default_value;
 
-	for (bool quoted = false; c && (quoted || *value != ';'); value++) {
+	for (bool quoted = false; c && *value && (quoted || *value != ';'); value++) {
 		if (*value == '"')
 			quoted = !quoted;
 		else if ((quoted || !strchr("[] ", *value)) && *c++ != *value)
@@ -36,7 +32,7 @@ static void discard_output_if_default(const struct config_printer *p, const stru
 	if (fflush(p->out) != 0 || ftell(p->out) == start)
 		return;
 	value = strstr(p->text + start, " = ");
-	if (value && is_default_value(key, value + strlen(" = ")))
+	if (value && config_is_default_value(key, value + strlen(" = ")))
 		(void)fseek(p->out, start, SEEK_SET);
 }
 

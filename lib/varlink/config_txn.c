@@ -379,6 +379,7 @@ static bool collect_prepare_result(struct transaction *t, struct txn_participant
 		return false;
 	(void)snprintf(t->hash, sizeof t->hash, "%s", hash);
 	merge_string_array(t->affected, node->prepared, "affected");
+	merge_string_array(t->fips, node->prepared, "removed_fips");
 	merge_string_array(t->restart, node->prepared, "restart");
 	return true;
 }
@@ -436,6 +437,7 @@ int config_txn_prepare(struct transaction *t)
 	t->problems = json_array();
 	t->affected = json_array();
 	t->running = json_array();
+	t->fips = json_array();
 	t->restart = json_array();
 	connect_all_nodes(t);
 	r = reserve_first_node(t);
@@ -583,6 +585,20 @@ static int wait_for_group_stop(struct transaction *t, const char *name, uint64_t
 	return 0;
 }
 
+/*
+ * Stops a floating IP as for a restart, so that the cluster starts it again if no commit follows
+ * (C7, G49).
+ */
+static int stop_removed_fip(struct transaction *t, const char *name)
+{
+	int r = call_entry_node(
+		t, "ResourceStop",
+		json_pack("{s:s, s:b, s:b}", "resource", name, "wait", true, "restart", true),
+		GROUP_TIMEOUT_US, NULL);
+
+	return is_rejected_with(t, r, "nothing-to-do") ? 0 : r;
+}
+
 static int stop_affected_groups(struct transaction *t)
 {
 	int r = 0;
@@ -602,6 +618,8 @@ static int stop_affected_groups(struct transaction *t)
 		if (r >= 0)
 			r = wait_for_group_stop(t, name, online ? GROUP_TIMEOUT_US : HANGING_US);
 	}
+	for (size_t i = 0; i < json_array_size(t->fips) && r >= 0 && !t->interrupted; i++)
+		r = stop_removed_fip(t, json_string_value(json_array_get(t->fips, i)));
 	if (r >= 0 && t->interrupted)
 		return set_txn_error(
 			t, -EINTR, "Interrupted",
@@ -762,6 +780,7 @@ void config_txn_cleanup(struct transaction *t)
 	json_decref(t->problems);
 	json_decref(t->affected);
 	json_decref(t->running);
+	json_decref(t->fips);
 	json_decref(t->restart);
 	(void)varlink_client_free(t->client);
 	*t = (struct transaction){0};

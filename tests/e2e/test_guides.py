@@ -306,6 +306,7 @@ def test_new_subnet(pair):
     with Guide(pair, 'new-subnet.md') as guide:
         guide.through('Move the heartbeats')
         assert starts(pair, 'n1') == before
+    assert not pair.events('n1', 'group-stopping')
     pair.ip('c', 'addr del 10.0.0.254/24 dev eth0')
     pair.wait_healthy()
     pair.die('n1')

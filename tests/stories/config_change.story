@@ -36,11 +36,16 @@ story derived settings are listed as differences too
 		cluster: flap_window: '1m' -> '2m'\ncluster: failure_expiry: '1m' -> '2m'\n\
 		cluster: quarantine: '30s' -> '1m'\n"
 
-story an added object is listed in one line, with all keys except its name
+story an added object is listed in one line, without its name and the defaults
 	web runs with FIP("ip"); put (", " EXEC("app")) after FIP("ip")
 	differences() contains "resource app of group web added: type = 'exec'; "
 	differences() contains "start = [ '/a' ]"; not differences() contains "name = "
-	lines_of_differences() = 1
+	lines_of_differences() = 1; not differences() contains "retries"
+
+story a floating IP is removed without stopping its group, unless a resource depends on it
+	web runs; remove (FIP("ip") ", "); the groups {} must stop
+	web runs; app has "depends = 'ip';"; it runs
+	remove "depends = 'ip';"; remove (FIP("ip") ", "); the groups {g0} must stop
 
 story which groups must stop
 	web runs with FIP("ip") and db with EXEC("app"); the groups {} must stop
@@ -178,3 +183,8 @@ story changes that alter the objects hash
 	the objects differ
 	instead change "'web'" to "'www'"; the objects differ
 	instead change "'ip'" to "'pi'"; the objects differ
+
+story a link is kept only if neither of its ends changes (C10, J10)
+	web runs; change "10.0.0.2" to "10.0.0.9"
+	config_find_kept_links(RUNNING,0,1) = 0; config_find_kept_links(RUNNING,0,2) = 1
+	config_find_replaced_nodes(RUNNING) = 2; not config_removes_single_fip(RUNNING,r0)

@@ -61,7 +61,7 @@ story fence device changes need no restart, and may differ between nodes (C3)
 	change "devices = 'b'" to "devices = 'c:4'"
 	the differences are "fencing: priority_delay: '9s' -> '5s'\n\
 		device a: timeout: '11s' -> '12s'\ndevice b removed\n\
-		device c added: agent = 'fence_x'; mechanism = 'power'; check_identity = true; timeout = '20s'\n\
+		device c added: agent = 'fence_x'\n\
 		fence level 1 of node n1: devices: [ 'b' ] -> [ 'c:4' ]\n"
 	change "'off'" to "'reboot'"; change "fence_x" to "fence_y"
 	change "devices = 'a'" to "devices = 'c:1'"; it needs no restart; nodes may differ in that

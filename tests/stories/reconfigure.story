@@ -192,3 +192,9 @@ story a new mandatory monitor moves nothing before it has passed, but bans other
 	m0 reports ERROR on all; wait 1s; g0 on n0
 	n1.m0.on[n0].status = MONITOR_CAUTION; n1.m0.on[n1].status = MONITOR_ERROR
 	m0 reports NORMAL on n0 n2; m0 reports ERROR on n0; wait 1s; g0 on n2
+
+story a resource that was stopped for its removal stays stopped, and its group runs on (C4)
+	started; all have HASH_NEW ready; wait 100ms
+	n2 requests RESOURCE_STOP of r1 with value=VALUE_RESTART -> ACCEPTED
+	n2 proposes HASH_NEW -> ACCEPTED; clear n_stopped; power off n2; wait 12s; not n0 runs r1
+	remove r1; n0 n1 take it; wait 1s; n0 runs r0; n_stopped = 0

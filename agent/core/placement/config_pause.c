@@ -126,8 +126,11 @@ static bool is_restart_abandoned(struct core *c, uint16_t group, bool waits)
 	}
 	if (!due->us)
 		*due = ha_time_add(c->now, RESTART_WAIT_US);
-	if (!is_requesting_daemon_member(c, &c->desired.groups[group].request) ||
-	    ha_time_reached(*due, c->now))
+	/* The configuration may remove the resource, which must stay stopped until then (C4). */
+	if (is_config_being_applied(c))
+		*due = ha_time_max(*due, ha_time_add(c->now, c->cfg.interval_us));
+	else if (!is_requesting_daemon_member(c, &c->desired.groups[group].request) ||
+		 ha_time_reached(*due, c->now))
 		return true;
 	c->placement.deadline = ha_time_min(c->placement.deadline, *due);
 	return false;
