@@ -383,7 +383,7 @@ static int restore_or_create_core(struct agent *agent, const struct durable_stat
 	if (!config)
 		return -ENOMEM;
 	config_to_core(agent->ctx.config, agent->ctx.self, config);
-	config->config_generation = agent->config_txn->generation;
+	config->config_generation = agent->config_txn->generation_max;
 	config->kernel = true; /* a hot restart requires the BPF datapath */
 	agent->hot_restart = hot_restart_open(agent->ctx.config->run_directory);
 	if (!agent->hot_restart)

@@ -79,3 +79,11 @@ story a command given during a pause applies both during and after it
 	all forget the change; wait 5s; g0 nowhere
 	n2 requests GROUP_START -> ACCEPTED; g0 on n0
 	g0 is paused on n1; n2 requests GROUP_START on n2 -> ACCEPTED; g0 on n2
+
+story a node that has missed a change gets no group until it has caught up (C2)
+	cluster of 3; give g0 failback=yes; give r0 name="r0"; give r1 name="r1"
+	boot all; wait 2s; let old = config.config_hash
+	power off n0; within 2s g0 on n1; n1 n2 have 0xbeef ready; wait 100ms
+	n1 proposes 0xbeef -> ACCEPTED; n1 takes the change; n2 takes the change
+	configure config_hash=old; boot n0; during 20s g0 on n1
+	n0 takes the change; within 20s g0 on n0

@@ -2,6 +2,7 @@
 /*
  * This node's mode (S1, S3), and the power action that may follow a stop (F1, O2).
  *   STARTING -> ONLINE     all orphans are stopped
+ *   ONLINE   -> STARTING   a returning node must first fetch the configuration
  *   ONLINE   -> STOPPING   the node is told to leave
  *   STOPPING -> ONLINE     a later request cancels that
  *   STOPPING -> STOPPED    all groups are OFFLINE
@@ -198,10 +199,32 @@ ha_time node_mode_next_deadline(const struct core *c)
 		       : HA_TIME_NEVER;
 }
 
+/*
+ * Returns whether a peer uses a configuration that this node has missed (C2). A file that was
+ * edited by hand does not count, since it has the current generation.
+ */
+static bool has_missed_config(const struct core *c)
+{
+	const struct cluster_desired *record = &c->desired.cluster;
+
+	if (record->config_generation <= c->cfg.config_generation ||
+	    record->config_hash == c->cfg.config_hash)
+		return false;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		if (c->peers[n].reachable && !c->peers[n].mismatch &&
+		    c->peers[n].header.config_hash == record->config_hash)
+			return true;
+	return false;
+}
+
 void node_mode_advance(struct core *c)
 {
+	/* A resource that started with its old definition would block the new configuration. */
+	if (local_hb(c)->mode == NODE_MODE_ONLINE && has_missed_config(c) &&
+	    node_local_holds_nothing(c))
+		set_node_mode(c, NODE_MODE_STARTING);
 	if (local_hb(c)->mode == NODE_MODE_STARTING && c->node.incarnation_stored &&
-	    !is_stopping_orphans(c))
+	    !is_stopping_orphans(c) && !has_missed_config(c))
 		set_node_mode(c, NODE_MODE_ONLINE);
 	if ((local_hb(c)->mode == NODE_MODE_ONLINE || local_hb(c)->mode == NODE_MODE_STARTING) &&
 	    is_leave_requested(c))
