@@ -938,7 +938,7 @@ void core_get_group_info(const struct core *core, uint16_t group, ha_time now,
 
 /* What the scheduler would do with a group if the group's owner failed (G95). */
 struct core_failover {
-	uint8_t node; /* the next owner; NODE_NONE if there would be none, or if there is none now */
+	uint8_t node; /* the next owner; NODE_NONE if there would be none, or is none now */
 	/*
 	 * If there would be no next owner, the enum group_block. GROUP_BLOCK_NONE means that no
 	 * node is available.

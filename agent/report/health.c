@@ -756,7 +756,7 @@ static bool lacks_automatic_failover(const struct health_input *f, const struct 
 	return false;
 }
 
-/* Returns whether an administrator has put a node or a group that a failover needs out of service. */
+/* Whether an administrator has put a node or a group that a failover needs out of service. */
 static bool is_failover_suspended(const struct health_input *f, const struct health_group *g)
 {
 	if (g->failover.waits_for < f->n_groups) {
@@ -1026,7 +1026,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 {
 	*ret = (struct health_report){.level = HEALTH_HEALTHY};
 	health_check_quorum(input, ret);
-	/* An absent node comes before the groups, because it is the usual cause of their problems. */
+	/* An absent node comes first, because it is the usual cause of the groups' problems. */
 	health_check_absent_nodes(input, ret);
 	check_cluster_mode(input, ret);
 	check_startup_wait(input, ret);

@@ -200,7 +200,7 @@ static bool is_monitor_failing(const struct simulator *w, uint8_t node, uint16_t
 {
 	const struct simulate_scenario *q = w->scenario;
 
-	/* It is unknown whether a recovery would repair the present error, so the error persists. */
+	/* A present error persists, because it is unknown whether a recovery would repair it. */
 	if (w->seed->observed_monitors[node][monitor].status == MONITOR_ERROR)
 		return true;
 	for (uint8_t i = 0; w->faults_active && i < q->n_fails; i++)

@@ -138,7 +138,7 @@ def check_one_answer(c, group, heir):
     """Checks that the status of each node, `simulate` and `may reboot` predict the same heir."""
     owner = c.wait_group('n1', group)['current']
     for node in c.names:
-        c.wait(f'{node} to predict {heir}', lambda n=node: c.group(n, group)['failover_node'] == heir)
+        c.wait(f'{heir} as the heir', lambda n=node: c.group(n, group)['failover_node'] == heir)
         assert heir or c.status(node)['verdict']['at_risk']
     predicted = json.loads(c.cli('n1', 'simulate', '--down', owner, '--json').stdout)
     assert {g['name']: g['after'] for g in predicted['groups']}[group] == heir

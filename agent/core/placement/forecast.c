@@ -20,7 +20,7 @@ struct forecast {
 	struct core_actions discarded;
 };
 
-/* Removes the waits for a tie-breaker and for probes, which delay a failover but do not steer it. */
+/* Removes the waits for a tie-breaker and probes, which delay a failover but do not steer it. */
 static void skip_takeover_waits(struct core *c)
 {
 	c->cfg.disk_timeout_us = 0;

@@ -20,8 +20,8 @@
  */
 #define EPOCHS_AHEAD 16
 /*
- * The lock gives no quorum if a cycle takes half of the lock's duration. The warning begins a little
- * earlier (B7a).
+ * The lock gives no quorum if a cycle takes half of the lock's duration. The warning begins a
+ * little earlier (B7a).
  */
 #define SLOW_CYCLE_PERCENT 40
 
