@@ -295,6 +295,13 @@ static int replace_node_in_config(struct new_node *s)
 			"%s may store replicas, so the new machine needs its addresses and "
 			"its name: hostnamectl set-hostname %s",
 			s->name, s->name);
+	/* No model or test covers an old machine that returns and claims the disk's vote. */
+	if (*s->config->quorum_disk.id)
+		return set_errmsg(
+			s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"%s has a slot on the quorum disk, so the new machine needs its addresses "
+			"and its name: hostnamectl set-hostname %s",
+			s->name, s->name);
 	if (node.n_fence_levels)
 		log_warning(
 			"%s inherits the fence devices of %s. They must switch the new machine. "
