@@ -9,16 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static void rename_new_node(const char *text)
-{
-	static const struct node_config from = {.name = NEW_NODE, .n_links = 1},
-					to = {.name = "renamed", .n_links = 1};
-	_cleanup_free_ char *same = config_text_replace_node(text, &from, &from);
-	_cleanup_free_ char *renamed = config_text_replace_node(text, &from, &to);
-
-	assert(renamed && same && strcmp(same, text) == 0);
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 const char *__lsan_default_suppressions(void);
 
@@ -45,6 +35,16 @@ static struct config *load_and_compare_nodes(const char *text, const struct conf
 	for (uint8_t n = 0; reference && n < reference->n_nodes; n++)
 		assert(strcmp(reference->nodes[n].name, config->nodes[n].name) == 0);
 	return config;
+}
+
+static void rename_new_node(const char *text)
+{
+	static const struct node_config from = {.name = NEW_NODE, .n_links = 1},
+					to = {.name = "renamed", .n_links = 1};
+	_cleanup_free_ char *same = config_text_replace_node(text, &from, &from);
+	_cleanup_free_ char *renamed = config_text_replace_node(text, &from, &to);
+
+	assert(renamed && same && strcmp(same, text) == 0);
 }
 
 /* The edits of `service add` and `service remove`. An added entry can always be removed again. */
