@@ -69,7 +69,7 @@ def test_commands_and_options_exist():
     assert not help_text('group', 'teleport')
     unknown = []
     for page in PAGES:
-        pattern = r'(?m)(?:^ *|`)holdfast ([a-z]+(?: [a-z]+\b)?)([^`#|&;\n]*)'
+        pattern = r'(?m)(?:^ *|`)holdfast ([a-z]+(?: [a-z][a-z-]*\b)?)([^`#|&;\n]*)'
         for command, rest in re.findall(pattern, page.read_text()):
             options = re.findall(r'--[a-z-]+', help_text(*command.split()))
             if not options or set(re.findall(r'--[a-z-]+', rest)) - set(options):
