@@ -38,6 +38,12 @@ FAKE(const char *, varlink_call_origin)(const struct varlink_call *c)
 	return c->viewer ? "n2" : NULL;
 }
 
+FAKE(char *, varlink_call_format_requester)
+(const struct varlink_call *c, char requester[VARLINK_REQUESTER_SIZE])
+{
+	return strcpy(requester, c->viewer ? "alice on n2" : "bob");
+}
+
 FAKE(int, varlink_call_get_socket)(const struct varlink_call *)
 {
 	return api.shm_fd; /* any valid descriptor will do */
@@ -249,6 +255,7 @@ TEST(request_carries_caller_identity, setup, teardown)
 		    p.uid == 1017);
 	p = submit_and_accept(&viewer, QUEUE_SHORT);
 	assert_true(p.has_client && !p.admin && p.more && p.from == 1);
+	assert_string_equal(p.requester, "alice on n2");
 	p = submit_and_accept(NULL, QUEUE_JOB);
 	assert_true(!p.has_client && !p.admin && p.internal);
 	p = submit_and_accept(&oneway, QUEUE_JOB);
