@@ -64,12 +64,7 @@ def count_healthy_nodes(s):
 
 def wait_for_verdicts(s, healthy_nodes):
     """Returns whether that many nodes have said "healthy" within the detection limit."""
-    deadline = time.monotonic() + DETECTION_LIMIT
-    while count_healthy_nodes(s) != healthy_nodes:
-        if time.monotonic() > deadline:
-            return False
-        s.pause(0.5)
-    return True
+    return s.wait_up_to(DETECTION_LIMIT, lambda: count_healthy_nodes(s) == healthy_nodes)
 
 
 def check_single_failures(s, p, standby):

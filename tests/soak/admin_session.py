@@ -186,6 +186,15 @@ class Session:
         end = time.monotonic() + seconds
         self.wait('the end of a pause', lambda: until() or time.monotonic() > end)
 
+    def wait_up_to(self, seconds, condition):
+        """Returns whether the condition came true in time. Unlike in `wait`, it need not."""
+        deadline = time.monotonic() + seconds
+        while not condition():
+            if time.monotonic() > deadline:
+                return False
+            self.pause(0.5)
+        return True
+
     def settle(self, also=lambda seen, statuses: None):
         """Waits until the oracles, and the check `also`, have been satisfied for a moment."""
         start = satisfied_since = lib.Watch.now()

@@ -280,7 +280,7 @@ class DrySession(Session):
     def wait(self, *_):
         pass
 
-    settle = wait
+    settle = wait_up_to = wait
 
     def undisturbed(self, groups):
         return contextlib.nullcontext()
@@ -314,7 +314,8 @@ def test_every_command_is_used_or_excluded(dry_runs):
 
 
 def test_every_action_occurs(dry_runs):
-    assert {step.action for _, steps in dry_runs for step in steps} == set(ACTIONS)
+    taken = {step.action for _, steps in dry_runs for step in steps}
+    assert set(ACTIONS) - taken == {'stay-idle'}  # Only --replay runs that one.
 
 
 def test_a_run_ends_with_everything_undone(dry_runs):
