@@ -949,10 +949,12 @@ struct core_failover {
 /*
  * Fills in one entry for each group. The prediction assumes that the other members keep their
  * quorum, that the failed node is confirmed down, and that all starts succeed. It copies the core,
- * so it is too slow for the daemon's loop. Returns 0 or -ENOMEM.
+ * so it is too slow for the daemon's loop. `scratch` belongs to the caller, and has
+ * core_forecast_size() bytes that are aligned as by malloc() and need no initial value.
  */
-_must_check_ int core_predict_failovers(const struct core *core,
-					struct core_failover ret[static GROUPS_MAX]);
+void core_predict_failovers(const struct core *core, void *scratch,
+			    struct core_failover ret[static GROUPS_MAX]);
+size_t core_forecast_size(void);
 
 struct core_cluster_info {
 	struct cluster_desired desired;

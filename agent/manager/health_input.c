@@ -568,10 +568,12 @@ void health_input_collect(const struct request_context *q)
 
 void health_input_predict_failovers(const struct request_context *q)
 {
+	_cleanup_free_ void *scratch = malloc(core_forecast_size());
 	struct core_failover failovers[GROUPS_MAX];
 
-	if (core_predict_failovers(q->core, failovers) < 0)
+	if (!scratch)
 		fail_exit("failed", "out of memory");
+	core_predict_failovers(q->core, scratch, failovers);
 	for (uint16_t g = 0; g < q->health->n_groups; g++)
 		q->health->groups[g].failover = failovers[g];
 }

@@ -52,11 +52,11 @@ FAKE(void, core_get_group_info)
 	*ret = fake_core.group[group];
 }
 
-FAKE(int, core_predict_failovers)(const struct core *, struct core_failover ret[static GROUPS_MAX])
+FAKE(void, core_predict_failovers)
+(const struct core *, void *, struct core_failover ret[static GROUPS_MAX])
 {
 	for (unsigned int g = 0; g < GROUPS_MAX; g++)
 		ret[g] = (struct core_failover){.node = NODE_NONE, .waits_for = UINT16_MAX};
-	return 0;
 }
 
 FAKE(void, core_get_cluster_info)(const struct core *, ha_time, struct core_cluster_info *ret)

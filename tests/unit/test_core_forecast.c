@@ -66,6 +66,7 @@ static void break_random_standby(struct world *w)
 
 TEST(prediction_matches_a_power_cut)
 {
+	_cleanup_free_ void *scratch = malloc(core_forecast_size());
 	unsigned int seen[GROUP_BLOCK_COUNT_] = {0}, wrong = 0;
 	unsigned long seeds = strtoul(getenv("SEEDS") ?: "150", NULL, 10);
 
@@ -79,7 +80,7 @@ TEST(prediction_matches_a_power_cut)
 
 		break_random_standby(w);
 		/* Any node can predict, including the one that fails. */
-		assert_int_equal(core_predict_failovers(w->core[random_below(w->n)], predicted), 0);
+		core_predict_failovers(w->core[random_below(w->n)], scratch, predicted);
 		for (uint16_t g = 0; g < GROUP_COUNT; g++)
 			before[g] = owner_of(w, g);
 		power_off(w, lost);

@@ -6,9 +6,6 @@
  */
 #include "agent/core/state.h"
 
-#include <errno.h>
-#include <stdlib.h>
-
 /* A pass starts at least one group or ends a wait, and a colocated group may move again. */
 #define PASSES_MAX (8 * GROUPS_MAX)
 
@@ -158,15 +155,19 @@ static void predict_node_failure(struct forecast *f, unsigned int lost, struct c
 	restore_copy(f);
 }
 
-int core_predict_failovers(const struct core *core, struct core_failover ret[static GROUPS_MAX])
+size_t core_forecast_size(void)
 {
-	struct forecast *f = malloc(sizeof *f);
+	return sizeof(struct forecast);
+}
+
+void core_predict_failovers(const struct core *core, void *scratch,
+			    struct core_failover ret[static GROUPS_MAX])
+{
+	struct forecast *f = scratch;
 	unsigned int n;
 
 	for (uint16_t g = 0; g < GROUPS_MAX; g++)
 		ret[g] = (struct core_failover){.node = NODE_NONE, .waits_for = UINT16_MAX};
-	if (!f)
-		return -ENOMEM;
 	f->real = core;
 	f->copy = *core;
 	f->copy.actions = &f->discarded;
@@ -174,6 +175,4 @@ int core_predict_failovers(const struct core *core, struct core_failover ret[sta
 	node_mask_for_each (n, local_hb(core)->installed.members)
 		if (select_affected_groups(f, n))
 			predict_node_failure(f, n, ret);
-	free(f);
-	return 0;
 }
