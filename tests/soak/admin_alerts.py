@@ -131,8 +131,10 @@ class Alerts:
         return [m['incident'] for m in map(json.loads, filter(None, lines))]
 
     def check(self):
-        session, moves = self.session, list(self.observed_moves())
-        reports = dict(self.read_reports(session.console()))
+        session = self.session
+        node = min(session.joined, key=session.joined.get)  # It has the longest history.
+        moves = [m for m in self.observed_moves() if m.first_loss > session.joined[node]]
+        reports = dict(self.read_reports(node))
         for report in reports.values():
             session.note(str(report))
         for move in moves:

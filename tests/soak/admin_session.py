@@ -31,6 +31,7 @@ class Session:
         self.step = {}  # the parameters of the current step
         self.edit = None  # (node, the original text, the pid of its daemon) for an unapplied edit
         self.address_checked = lib.Watch.now()
+        self.joined = dict.fromkeys(rig.names, 0)  # node -> when it joined with an empty event log
         self.counts = collections.Counter()  # for the summary
 
     def note(self, text):
@@ -130,6 +131,7 @@ class Session:
             self.note(terminal.output + terminal.child.before)
         if any(statuses):
             raise Violation('stuck', f'{node} could not join the cluster')
+        self.joined[node] = lib.Watch.now()
 
     def set(self, setting, command):
         before = self.notes.settings.setdefault(setting, POSSIBLE)
