@@ -14,7 +14,6 @@
 #define LOOK_BACK_US ((int64_t)(600 * USEC_PER_SEC))
 /* Length of the time window if the timeline has no end event. */
 #define LOOK_AHEAD_US ((int64_t)(600 * USEC_PER_SEC))
-#define SLACK_US      ((int64_t)(20 * USEC_PER_MSEC)) /* Tolerance for measured clock offsets. */
 
 /* ---- Monitors whose recovery affected the group ---- */
 
@@ -164,32 +163,12 @@ static int64_t find_first_monitor_problem(const struct timeline_context *s, int6
 	return first;
 }
 
-/*
- * Returns the first event `id` between the group's previous placement and the anchor, or NULL. An
- * `origin` of NODE_NONE matches any node.
- */
-static const struct event_record *find_since_last_placement(const struct timeline_context *s,
-							    uint16_t id, uint8_t origin)
-{
-	int64_t at;
-
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
-
-		if (r->event.id == id && (origin == NODE_NONE || r->event.origin == origin) &&
-		    timeline_clock_convert(&s->clock, r, &at) && at > s->previous_us &&
-		    at <= (int64_t)s->anchor->event.at.us + SLACK_US)
-			return r;
-	}
-	return NULL;
-}
-
 static const struct event_record *find_failed_check(const struct timeline_context *s)
 {
 	bool gate = timeline_is_placement(s->anchor) && s->anchor->event.arg[0] == CAUSE_GATE;
 	const struct event_record *found = NULL;
 
-	if (gate && find_since_last_placement(s, EVENT_WATCHDOG_UNAVAILABLE, s->lost))
+	if (gate && timeline_find_since_placement(s, EVENT_WATCHDOG_UNAVAILABLE, s->lost))
 		return NULL;
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
@@ -1383,10 +1362,10 @@ static bool is_planned_interruption(const struct timeline_context *s)
 	if (!timeline_is_placement(s->anchor))
 		return false;
 	if (downtime == DOWNTIME_STOPPED || cause == CAUSE_LEAVE)
-		return !find_since_last_placement(s, EVENT_FINAL_ACTION, s->lost);
+		return !timeline_final_action_stopped_node(s);
 	if (cause == CAUSE_SITE)
-		return !find_since_last_placement(s, EVENT_SITE_LEASE_LOST, NODE_NONE) &&
-		       !find_since_last_placement(s, EVENT_SITE_TAKEOVER, NODE_NONE);
+		return !timeline_find_since_placement(s, EVENT_SITE_LEASE_LOST, NODE_NONE) &&
+		       !timeline_find_since_placement(s, EVENT_SITE_TAKEOVER, NODE_NONE);
 	if (cause == CAUSE_START) /* Only the first start of a group has the lowest rank. */
 		return rank_anchor_candidate(s->source, s->anchor) == 1;
 	return cause == CAUSE_ADMIN || cause == CAUSE_FAILBACK || cause == CAUSE_COLOCATION ||

@@ -10,6 +10,8 @@
 #include "agent/report/timeline.h"
 #include "include/core.h"
 
+#define SLACK_US ((int64_t)(20 * USEC_PER_MSEC)) /* Tolerance for measured clock offsets. */
+
 /*
  * Converts the boot-time clocks of several nodes to a common reference clock. Each incarnation of a
  * node is treated as a separate clock, because the node may have rebooted. The local node also
@@ -106,6 +108,17 @@ bool timeline_clock_convert(const struct timeline_clock *clock, const struct eve
 			    int64_t *ret_us);
 /* Returns whether the time of `r` relative to the anchor is independent of the wall clock. */
 bool timeline_clock_is_measured(const struct timeline_clock *clock, const struct event_record *r);
+
+/* ---- timeline_cause.c ---- */
+
+/*
+ * Returns the first event `id` between the group's previous placement and the anchor, or NULL. An
+ * `origin` of NODE_NONE matches any node.
+ */
+const struct event_record *timeline_find_since_placement(const struct timeline_context *s,
+							 uint16_t id, uint8_t origin);
+/* Returns whether a final action has stopped or reset the previous owner in that time. */
+bool timeline_final_action_stopped_node(const struct timeline_context *s);
 
 /* ---- timeline.c ---- */
 

@@ -357,7 +357,11 @@ story a placement monitor is named if nothing else can have caused the move
 story a stop of the node is not planned if a final action caused it
 	web has run on n0 for a while; at 60s n0 logs NO_MEMLOCK of n0
 	at 62s n1 assigns g0 to n2 from n0 for LEAVE; list() = 1; rows[0].planned
-	set records[3].event.id=EVENT_FINAL_ACTION; list() = 1; not rows[0].planned
+	set records[3].event.id=EVENT_FINAL_ACTION
+	for action in STOP_SERVICE SHUTDOWN REBOOT PANIC
+		set records[3].event.arg[0]=FINAL_$action; list() = 1; not rows[0].planned
+	for action in NONE CONTINUE STOP_GROUP STOP_RESOURCE
+		set records[3].event.arg[0]=FINAL_$action; list() = 1; rows[0].planned
 
 story a configuration change and a site switchover are planned
 	web has run on n0 for a while; at 60s n0 logs NO_MEMLOCK
