@@ -575,9 +575,8 @@ static bool choose_single_agent_action(struct level_run *level, enum fence_meta_
 {
 	const struct fence_meta_param *method = fence_metadata_find_param(level->meta, "method");
 
-	ret->mask = 1;
-	ret->extra = "";
-	ret->name = fence_op_to_string(level->task->op);
+	*ret = (struct fence_agent_call){
+		.name = fence_op_to_string(level->task->op), .extra = "", .mask = 1};
 	if (fence_metadata_has_action(level->meta, wanted))
 		return true;
 	/*
