@@ -20,6 +20,7 @@ HOSTS = ('n1', 'n2')
 LEDGER = '/var/soak/ledger'
 MONITOR = 'web-check'
 OCF_AGENT = '/usr/lib/ocf/resource.d/soak/service'
+SPARE_AGENT = '/usr/lib/ocf/resource.d/soak/spare'  # writes no ledger; see admin_keys.py
 TIMEOUTS = 'start_timeout = "8s"; stop_timeout = "8s";'
 
 # The init script of the exec resource is also the OCF agent and the health check.
@@ -68,6 +69,7 @@ UNITS = {
     'db.service': service_unit('db'),
     'app.service': service_unit('app'),
     'mail.service': service_unit('mail'),
+    'spare@.service': '[Service]\nExecStart=sleep infinity\n',
     'part.service': service_unit('part', 'PartOf=parts.target'),
     'parts.target': '[Unit]\nWants=part.service\n',
     'wanted.service': service_unit('wanted'),
@@ -140,7 +142,7 @@ class Rig(RebootingMachines):
     title = None
     size, heartbeat_link = 2, 1
     has_services = True
-    has_watchdog = has_fencing = has_outside = False
+    has_watchdog = has_fencing = has_outside = has_optional_witness = False
     cluster_keys = group_keys = service_keys = ''
     timing = 'detection_time = "500ms"; stall_timeout = "3s";'
 
@@ -204,11 +206,13 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
             '[Journal]\nStorage=persistent\nReadKMsg=no\n'
         )
         files[OCF_AGENT] = CONTROL_SCRIPT
+        files[SPARE_AGENT] = CONTROL_SCRIPT.replace(LEDGER, '/run/spare-ledger')
         for path, text in files.items():
             file = Path(f'{image}{path}')
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(text, encoding='ascii')
         os.chmod(f'{image}{OCF_AGENT}', 0o755)
+        os.chmod(f'{image}{SPARE_AGENT}', 0o755)
         shutil.copy(build_helper('writer'), image / 'usr/bin')
         Path(self.ledger_path).touch()
         for node in self.names:
@@ -264,7 +268,7 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
     def erase_holdfast(self, node):
         """Makes a node that is off look like a new machine with the package installed."""
         etc = Path(self.dir, node, 'upper/etc')
-        shutil.rmtree(self.disk_path(node, '/var/lib/holdfast'))
+        shutil.rmtree(self.disk_path(node, '/var/lib/holdfast'), ignore_errors=True)
         for pattern in 'holdfast/holdfast.conf*', 'holdfast/key', 'systemd/system/*/holdfast.*':
             for path in etc.glob(pattern):
                 path.unlink()
@@ -350,6 +354,11 @@ class Pair(Rig):
     cluster_keys = 'arbiter = "10.0.0.254";'
 
 
+class Trio(Pair):
+    title = 'the same with a witness, which can be removed and added'
+    size, has_optional_witness = 3, True
+
+
 class Watchdog(Rig):
     title = 'two nodes and a witness, with watchdogs'
     size, has_watchdog = 3, True
@@ -416,6 +425,7 @@ class Unprotected(Isolated):
 
 RIGS = {
     'pair': Pair,
+    'trio': Trio,
     'watchdog': Watchdog,
     'fenced': Fenced,
     'isolated': Isolated,

@@ -10,6 +10,7 @@ import time
 import traceback
 
 import admin_health  # noqa: F401 (registers its actions)
+import admin_changes  # noqa: F401 (registers its actions)
 import lib
 from admin_alerts import Alerts
 from admin_oracles import Ledger, Violation
@@ -17,7 +18,7 @@ from admin_rigs import RIGS
 from admin_session import Session
 from admin_steps import Generator, Step
 
-RIG_CYCLE = ('watchdog', 'fenced', 'watchdog', 'fenced', 'pair', 'isolated')
+RIG_CYCLE = ('watchdog', 'fenced', 'watchdog', 'fenced', 'pair', 'isolated', 'trio')
 
 
 @dataclasses.dataclass

@@ -112,7 +112,7 @@ class Session:
         may_repeat = self.step.get('interrupt', '')[:1].isupper()
         return self.holdfast(command, node) or may_repeat and self.holdfast(command, node)
 
-    def join(self, node, invitation):
+    def join(self, node, invitation, options=''):
         """Runs the command that prints a join code, and enters that code on the new node."""
         self.note(f'{invitation}; holdfast join on {node}')
         terminals = [self.rig.terminal(self.console(avoid=node), invitation)]
@@ -120,7 +120,7 @@ class Session:
             command, code = (
                 terminals[0].expect(r'(?s)(holdfast join [\d./]+)\s.*?code: (\S+)\s').groups()
             )
-            terminals.append(self.rig.terminal(node, command))
+            terminals.append(self.rig.terminal(node, f'{command} {options}'))
             terminals[1].expect('(?i)code.*: ')
             terminals[1].child.sendline(code)
             statuses = [terminal.finish() for terminal in terminals]

@@ -35,9 +35,6 @@ EXCLUDED_COMMANDS = {
     'needs a quorum disk, which no rig has; see tests/e2e/test_qdisk.py': 'disk',
     'needs another cluster manager; see tests/e2e/test_cutover.py': 'cutover',
     'runs only where no cluster exists; see tests/e2e/test_guides.py': 'setup, restore',
-    'changes the number of nodes, which defines a rig; see tests/e2e/test_member_change.py': (
-        'node add, node remove'
-    ),
 }
 
 

@@ -11,6 +11,7 @@ import pytest
 
 import admin_oracles as oracles
 import lib
+from admin_keys import EXCLUDED_KEYS, KEYS
 from admin_oracles import CERTAIN, POSSIBLE, Ledger, Notes, Observation, Outage, Violation
 from admin_outside import Arrival
 from admin_rigs import RIGS, select_resources
@@ -260,6 +261,7 @@ class DrySession(Session):
             resources=select_resources(kinds),
             has_fencing=rig_class.has_fencing,
             has_outside=rig_class.has_outside,
+            has_optional_witness=rig_class.has_optional_witness,
             heartbeat_link=rig_class.heartbeat_link,
             has_power=lambda node: False,
         )
@@ -271,11 +273,12 @@ class DrySession(Session):
         self.scripts.append(script)
         return True
 
-    def join(self, node, invitation):
+    def join(self, node, invitation, options=''):
         self.scripts += [invitation, 'holdfast join']
 
     def read_file(self, node, path):
-        return ' '.join(resource.config() for resource in self.rig.resources.values())
+        resources = ' '.join(resource.config() for resource in self.rig.resources.values())
+        return f'groups = ( {resources} );'
 
     def wait(self, *_):
         pass
@@ -311,6 +314,17 @@ def test_every_command_is_used_or_excluded(dry_runs):
     assert not table - used - excluded, 'add an action, or a reason to EXCLUDED_COMMANDS'
     assert not used & excluded
     assert entries <= table | {name.split()[0] for name in table}
+
+
+def test_every_key_is_changed_or_excluded():
+    snapshot = Path(lib.TOP, 'tests/golden/compat/config.txt').read_text(encoding='utf-8')
+    table = set(re.findall(r'^(\S+\.\w+): exists', snapshot, re.M))
+    entries = set(' '.join(EXCLUDED_KEYS.values()).split())
+    excluded = {key for key in table if {key, key.partition('.')[0]} & entries}
+    assert table - excluded == set(KEYS), 'add a value or a reason to admin_keys.py'
+    source = Path(lib.TOP, 'lib/config/keys.c').read_text(encoding='utf-8')
+    names = {key.partition('.')[2] for key in table}
+    assert set(re.findall(r'KEY\("(\w+)"', source)) <= names, 'run make compat-snapshot'
 
 
 def test_every_action_occurs(dry_runs):
