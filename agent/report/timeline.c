@@ -401,36 +401,6 @@ static const struct event_record *find_anchor_for_event(const struct timeline_so
 
 /* ---- The start of the outage, as reported by the previous owner or by its peers ---- */
 
-#define SERVICE_CHANGES_MAX 64
-
-/* A point at which service ended, or resumed after a transient interruption. */
-struct service_change {
-	const struct event_record *record;
-	int64_t at_us;
-	bool ended, transient;
-};
-
-struct service_changes {
-	size_t n;
-	struct service_change mark[SERVICE_CHANGES_MAX];
-};
-
-/*
- * Inserts `change` into the list, which is sorted by time. Entries with equal times stay in
- * insertion order.
- */
-static void insert_service_change(struct service_changes *changes, struct service_change change)
-{
-	size_t i = changes->n;
-
-	if (changes->n == SERVICE_CHANGES_MAX)
-		return;
-	changes->n++;
-	for (; i > 0 && changes->mark[i - 1].at_us > change.at_us; i--)
-		changes->mark[i] = changes->mark[i - 1];
-	changes->mark[i] = change;
-}
-
 static bool is_same_incarnation(const struct event_record *a, const struct event_record *b)
 {
 	return a->event.origin == b->event.origin && a->origin_incarnation == b->origin_incarnation;
@@ -450,41 +420,6 @@ static void find_last_group_online(struct timeline_context *s)
 			continue;
 		s->served = r;
 		s->served_us = best = at;
-	}
-}
-
-static void add_group_service_change(const struct timeline_context *s, const struct event_record *r,
-				     int64_t at, struct service_changes *changes)
-{
-	const struct event *e = &r->event;
-	bool link = e->arg[0] == PREREQ_NO_LINK;
-
-	switch (e->id) {
-	case EVENT_GROUP_STOPPING:
-	case EVENT_GROUP_OFFLINE:
-	case EVENT_GROUP_FAILED:
-		insert_service_change(changes, (struct service_change){r, at, true, false});
-		break;
-	case EVENT_RESOURCE_LOST:
-		insert_service_change(changes, (struct service_change){r, at, true, true});
-		break;
-	case EVENT_RESOURCE_ONLINE:
-		insert_service_change(changes, (struct service_change){r, at, false, false});
-		break;
-	case EVENT_PREREQUISITE_UNMET:
-		if (link)
-			insert_service_change(
-				changes,
-				(struct service_change){r, at - (int64_t)e->arg[1], true, true});
-		break;
-	case EVENT_PREREQUISITE_MET:
-		if (link)
-			insert_service_change(changes,
-					      (struct service_change){r, at, false, false});
-		break;
-	default:
-		if (e->id == EVENT_MONITOR_ERROR && is_involved_monitor_event(s, e))
-			insert_service_change(changes, (struct service_change){r, at, true, true});
 	}
 }
 
@@ -509,58 +444,103 @@ static const struct event_record *find_fips_blocked_event(const struct timeline_
 	return NULL;
 }
 
-static void collect_service_changes(const struct timeline_context *s, int64_t end,
-				    struct service_changes *changes)
+/* Returns true if the previous owner logged `r` after s->served and before `end_us`. */
+static bool was_logged_while_serving(const struct timeline_context *s, const struct event_record *r,
+				     int64_t end_us, int64_t *at_us)
 {
-	const struct event_record *blocked = find_fips_blocked_event(s);
+	return is_same_incarnation(r, s->served) && timeline_clock_convert(&s->clock, r, at_us) &&
+	       *at_us > s->served_us && *at_us < end_us;
+}
+
+static bool is_service_stop(const struct timeline_context *s, const struct event *e)
+{
+	return e->id == EVENT_LEASE_EXPIRED || e->id == EVENT_LEASE_REFUSED ||
+	       (e->group == s->group &&
+		(e->id == EVENT_GROUP_STOPPING || e->id == EVENT_GROUP_OFFLINE ||
+		 e->id == EVENT_GROUP_FAILED));
+}
+
+/* Returns true for a fault from which the group can recover without a stop. */
+static bool is_service_fault(const struct timeline_context *s, const struct event_record *r)
+{
+	if (r->event.id == EVENT_MONITOR_ERROR)
+		return is_involved_monitor_event(s, &r->event);
+	return r->event.group == s->group && (r->event.id == EVENT_RESOURCE_LOST ||
+					      is_client_link_event(r, EVENT_PREREQUISITE_UNMET));
+}
+
+/* A monitor error that has caused a failover counts even if the monitor passes before the stop. */
+static bool was_fault_cleared(const struct timeline_context *s, const struct event_record *fault,
+			      int64_t before_us)
+{
+	bool link = fault->event.id == EVENT_PREREQUISITE_UNMET;
+	bool monitor = fault->event.id == EVENT_MONITOR_ERROR;
+	int64_t at;
+
+	for (const struct event_record *r = fault + 1; r < s->source->records + s->source->n; r++) {
+		const struct event *e = &r->event;
+
+		if (!was_logged_while_serving(s, r, before_us, &at))
+			continue;
+		if (e->group == s->group && (link ? is_client_link_event(r, EVENT_PREREQUISITE_MET)
+						  : e->id == EVENT_RESOURCE_ONLINE))
+			return true;
+		if (monitor && e->arg[0] == fault->event.arg[0] &&
+		    (e->id == EVENT_MONITOR_NORMAL || e->id == EVENT_MONITOR_FAILOVER))
+			return e->id == EVENT_MONITOR_NORMAL;
+	}
+	return false;
+}
+
+/* Makes `r` the start of the outage, unless an earlier start is known. */
+static void propose_outage_start(struct timeline_context *s, const struct event_record *r,
+				 int64_t at_us)
+{
+	if (s->ended && (at_us > s->ended_us || (at_us == s->ended_us && r > s->ended)))
+		return;
+	s->ended = r;
+	s->ended_us = at_us > s->served_us ? at_us : s->served_us;
+}
+
+/* Finds the first event after which the previous owner no longer ran the group. */
+static void find_service_stop(struct timeline_context *s, int64_t end_us)
+{
+	const struct event_record *blocked = find_fips_blocked_event(s), *lost = s->unreachable;
 	int64_t at;
 
 	if (blocked && timeline_clock_convert(&s->clock, blocked, &at))
-		insert_service_change(changes, (struct service_change){blocked, at, true, false});
-	else if (s->unreachable && s->unreachable->event.node == s->served->event.origin)
-		insert_service_change(
-			changes,
-			(struct service_change){
-				s->unreachable,
-				timeline_last_heartbeat_us(&s->unreachable->event) +
-					(int64_t)timeline_failure_offset_us(&s->unreachable->event),
-				true, false});
+		propose_outage_start(s, blocked, at);
+	else if (lost && lost->event.node == s->served->event.origin)
+		propose_outage_start(s, lost,
+				     timeline_last_heartbeat_us(&lost->event) +
+					     (int64_t)timeline_failure_offset_us(&lost->event));
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
-		uint16_t id = r->event.id;
 
-		if (!is_same_incarnation(r, s->served) ||
-		    !timeline_clock_convert(&s->clock, r, &at) || at <= s->served_us || at >= end)
-			continue;
-		if (id == EVENT_LEASE_EXPIRED || id == EVENT_LEASE_REFUSED)
-			insert_service_change(changes, (struct service_change){r, at, true, false});
-		else if (r->event.group == s->group || id == EVENT_MONITOR_ERROR)
-			add_group_service_change(s, r, at, changes);
+		if (is_service_stop(s, &r->event) && was_logged_while_serving(s, r, end_us, &at))
+			propose_outage_start(s, r, at);
 	}
 }
 
+/* The outage starts with the earliest fault that lasted until the stop, or else with the stop. */
 static void find_outage_start(struct timeline_context *s)
 {
-	struct service_changes changes = {.n = 0};
-	const struct service_change *ended = NULL;
+	int64_t end_us = s->end ? s->end_us : INT64_MAX, stop_us, at;
 
 	if (!s->served)
 		return;
-	collect_service_changes(s, s->end ? s->end_us : INT64_MAX, &changes);
-	for (size_t i = 0; i < changes.n; i++) {
-		const struct service_change *m = &changes.mark[i];
+	find_service_stop(s, end_us);
+	stop_us = s->ended ? s->ended_us : end_us;
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
 
-		if (!m->ended)
-			ended = NULL;
-		else if (!ended)
-			ended = m;
-		if (m->ended && !m->transient)
-			break;
+		if (!is_service_fault(s, r) || !was_logged_while_serving(s, r, end_us, &at) ||
+		    was_fault_cleared(s, r, stop_us))
+			continue;
+		if (r->event.id == EVENT_PREREQUISITE_UNMET)
+			at -= (int64_t)r->event.arg[1]; /* how long the link had been down */
+		propose_outage_start(s, r, at);
 	}
-	if (!ended)
-		return;
-	s->ended = ended->record;
-	s->ended_us = ended->at_us > s->served_us ? ended->at_us : s->served_us;
 }
 
 /* Returns whether event `r` shows that s->ended_us is not the start of this outage. */

@@ -24,6 +24,7 @@ define at $time monitor $m reports $id [with $settings...]
 define explain $g: tell($g,0) = 0
 define explain record $index: tell(ANY,records[$index].number) = 0
 condition $value between $least $most: $value >= $least and $value <= $most
+condition the outage took $time: down_us >= 0 and (up_us - down_us) between $time ($time + 1ms)
 condition step $id of $n is at $time: step_of($n,EVENT_$id).at_us = $time
 condition step $id of $n is between $least $most: step_of($n,EVENT_$id).at_us between $least $most
 condition step $id of $n is $text: step_of($n,EVENT_$id).label = $text
@@ -385,3 +386,40 @@ story the last heartbeat of a hung daemon dates the failover, but not the outage
 	web fails over; at 100299ms n1 logs NODE_STALL_EXPIRED of n0
 	explain g0; down_us = -1; title contains "in 38"
 	set records[9].event.arg[0]=DOWN_FIPS_BLOCKED; explain g0; down_us = 380ms
+
+story a monitor error that has cleared does not start the outage of a later move
+	web has run on n0 for a while; at 55s monitor m0 reports ERROR
+	at 55s n0 has web FINAL_ACTION with arg[0]=FINAL_NONE arg[1]=m0
+	at 56s monitor m0 reports NORMAL
+	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for ADMIN
+	at 62100ms n2 has web GROUP_ONLINE; explain g0; the outage took 100ms; up_us < 1s
+
+story a monitor that passes does not end the outage that another monitor reports
+	web has run on n0 for a while; at 55s monitor m1 reports ERROR
+	at 55s n0 has web FINAL_ACTION with arg[0]=FINAL_NONE arg[1]=m1
+	at 60s monitor m0 reports ERROR; at 60s monitor m0 reports FAILOVER with group=g0
+	at 61s monitor m1 reports NORMAL
+	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for MONITOR
+	at 63s n2 has web GROUP_ONLINE; explain g0; the outage took 3s
+
+story a monitor that passes after it has requested the failover remains its cause
+	web has run on n0 for a while; at 60s monitor m0 reports ERROR
+	at 60s monitor m0 reports FAILOVER with group=g0; at 61s monitor m0 reports NORMAL
+	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for MONITOR
+	at 63s n2 has web GROUP_ONLINE; explain g0; title contains "in 3 s: monitor http"
+
+story a link that returns does not end the outage that a monitor reports
+	web has run on n0 for a while
+	at 59s n0 has web PREREQUISITE_UNMET with arg[0]=PREREQ_NO_LINK
+	at 60s monitor m0 reports ERROR; at 60s monitor m0 reports FAILOVER with group=g0
+	at 61s n0 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK
+	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for MONITOR
+	at 63s n2 has web GROUP_ONLINE; explain g0; the outage took 3s
+
+story any number of earlier interruptions leaves the start of the outage intact
+	web has run on n0 for a while; let t = 10s
+	while t < 50s
+		at t n0 has web RESOURCE_LOST; at (t + 1ms) n0 has web RESOURCE_ONLINE
+		let t = (t + 1s)
+	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for ADMIN
+	at 62100ms n2 has web GROUP_ONLINE; explain g0; the outage took 100ms
