@@ -117,10 +117,13 @@ def break_standby(s, p):
 def stay_idle(s, p):
     """Only --replay runs this step. No node may ever doubt the health of an undisturbed cluster."""
     deadline = time.monotonic() + float(p.seconds)
+    earlier = s.alerts and s.alerts.sent()
     with s.undisturbed(s.notes.groups):
         while time.monotonic() < deadline:
             statuses = {node: status for node in s.rig.names if (status := s.rig.status(node))}
             check_healthy(statuses)
+            if s.alerts and (sent := s.alerts.sent()[len(earlier) :]):
+                raise Violation('alert', f'an undisturbed cluster has reported {sent}')
             s.counts['healthy verdicts of an idle cluster'] += len(statuses)
             s.counts['status queries that took over 0.5 s'] += len(s.rig.names) - len(statuses)
             s.pause(0.5)

@@ -62,7 +62,8 @@ def run_steps(rig, steps, logs=None, show=lambda text: None):
     try:
         rig.create()
         session.settle()
-        alerts = None if rig.source_tree else Alerts(session)  # An older build has no incident IDs.
+        if not rig.source_tree:  # An older build has no incident IDs.
+            session.alerts = Alerts(session)
         for step in steps(session):
             result.steps.append(step)
             session.note(f'---- step {len(result.steps)}: {step}')
@@ -70,8 +71,8 @@ def run_steps(rig, steps, logs=None, show=lambda text: None):
             step.run(session)
             show(f'{len(result.steps):4} {time.monotonic() - start:4.1f}s {step}')
         session.check_crashes()
-        if alerts:
-            alerts.check()
+        if session.alerts:
+            session.alerts.check()
     except Violation as violation:
         result.violation = violation
     except (AssertionError, OSError, subprocess.SubprocessError):

@@ -33,6 +33,7 @@ class Session:
         self.address_checked = lib.Watch.now()
         self.joined = dict.fromkeys(rig.names, 0)  # node -> when it joined with an empty event log
         self.counts = collections.Counter()  # for the summary
+        self.alerts = None  # see admin_alerts.py
 
     def note(self, text):
         self.timeline.append((lib.Watch.now(), text))
