@@ -161,7 +161,7 @@ struct cluster_desired {
 	uint16_t ratio;
 	/* Generation of the newest applied configuration; 0 if none was ever applied (C1). */
 	uint64_t config_generation;
-	uint64_t config_hash; /* hash of the newest applied configuration */
+	uint64_t config_hash; /* hash of the agreed configuration; 0: none, or replaced (C6) */
 	/* The newest configuration changes nodes or votes, and not all voters use it yet (J4). */
 	bool changes_members;
 	/*

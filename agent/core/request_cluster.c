@@ -167,6 +167,24 @@ uint8_t cluster_commit_config(struct core *c, const struct request *r)
 	return REPLY_NONE;
 }
 
+/*
+ * A file that is installed in a stopped cluster or offline leaves the previous hash in the record.
+ * A node would apply that text again as soon as a client prepares it, even in a dry run (C6).
+ */
+void cluster_forget_replaced_config(struct core *c)
+{
+	struct cluster_desired *record = &c->desired.cluster;
+
+	if (!record->config_hash || record->config_generation > c->cfg.config_generation ||
+	    record->changes_members || !core_may_write_records(c) ||
+	    local_hb(c)->installed.members != votes_all_nodes(c) ||
+	    members_with_config(c, record->config_hash, true))
+		return;
+	record->config_hash = 0;
+	record->version = records_next_version(c);
+	records_on_desired_change(c);
+}
+
 static bool is_request_unanswered(const struct core *c, const struct request_id *id)
 {
 	uint8_t coordinator = local_hb(c)->installed.coordinator;

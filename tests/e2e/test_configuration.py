@@ -779,6 +779,49 @@ def test_vote_change_requires_stopped_cluster(use_cluster):
     check(r.returncode == 75, 'not while an agent runs')
 
 
+def apply_to_stopped_cluster(c, text):
+    c.cli('n1', 'cluster', 'stop', '--yes', '--wait')
+    c.apply(text)
+    for n in c.names:
+        c.wait_members(n, c.names)
+    c.wait_stable()
+    c.wait_forwarding()
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_replaced_configuration_is_no_longer_agreed(use_cluster):
+    """After a change in a stopped cluster, the previous file is a proposal like any other (C6)."""
+    c = use_cluster(ConfigCluster().up())
+    base = c.config_text('n1')
+    agreed = base.replace('name = "web";', 'name = "web"; comment = "agreed";')
+    votes = base.replace('{ name = "n1";', '{ name = "n1"; votes = 2;')
+    c.apply(agreed)
+    c.wait_config_applied(1)
+    apply_to_stopped_cluster(c, votes)
+    apply_to_stopped_cluster(c, base)
+    before = c.hashes()
+    c.apply(agreed, 'n1', '--dry-run')
+    wait_nothing_pending(c)
+    check(c.hashes() == before, 'a dry run changes nothing')
+    c.apply(agreed)
+    c.wait_config_applied(4)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_change_in_stopped_cluster_can_be_undone(use_cluster):
+    c = use_cluster(ConfigCluster().up())
+    agreed = c.config_text('n1').replace('name = "web";', 'name = "web"; comment = "agreed";')
+    c.apply(agreed)
+    c.wait_config_applied(1)
+    before = c.hashes()
+    apply_to_stopped_cluster(c, agreed.replace('port = 7410;', 'port = 7400;'))
+    c.apply(agreed, code=1)  # The nodes must discard the text that they have refused.
+    apply_to_stopped_cluster(c, agreed)
+    check(c.hashes() == before, 'all nodes use the previous configuration')
+
+
 @pytest.mark.root
 @pytest.mark.slow
 def test_commands_are_forwarded_between_nodes(use_cluster):

@@ -299,3 +299,26 @@ story a returning node receives the record, and applies it as soon as it has the
 story generations continue from the configured one if the records on disk were lost
 	cluster of 3; configure config_generation=7 config_hash=0xbeee; boot all; wait 2s
 	all prepare 0xbeef; n1 proposes 0xbeef -> ACCEPTED; apply_generation[n2] = 8
+
+# ---- a file that was installed without an agreement (C6) ----
+
+define all nodes are off after they have applied 0xbeef
+	started; all prepare 0xbeef; n1 proposes 0xbeef -> ACCEPTED
+	configure config_generation=1
+	for n in all: power off $n; set applied[$n]=0
+
+story a configuration that all nodes have replaced needs a new agreement
+	all nodes are off after they have applied 0xbeef
+	configure config_hash=0xbef0; boot all; wait 2s
+	all prepare 0xbeef; wait 1s; no node has applied it
+	n1 proposes 0xbeef -> ACCEPTED; each n in all: apply_generation[$n] = 2
+
+story the agreement stands while a node is absent, or still uses the configuration
+	all nodes are off after they have applied 0xbeef
+	configure config_hash=0xbef0; boot n0 n1; wait 20s; n0.cluster.desired.config_hash = 0xbeef
+	configure config_hash=0xbeef; boot n2; wait 2s; n0.cluster.desired.config_hash = 0xbeef
+
+story the agreement stands if all nodes restart before they have applied it
+	started; all prepare 0xbeef; n1 proposes 0xbeef -> ACCEPTED
+	for n in all: power off $n; set applied[$n]=0
+	boot all; wait 2s; all prepare 0xbeef; each n in all: applied[$n] = 1
