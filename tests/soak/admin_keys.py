@@ -86,7 +86,7 @@ VALUES = {
     'resources/exec': f'''{SERVICE} start = {ECHO}; stop = {ECHO}; promote = {TRUE};
         demote = {TRUE}; user = "nobody"; watch_processes = false;''',
     'resources/systemd': f'{SERVICE} unit = "spare@b.service";',
-    'resources/ocf': f'''{SERVICE} agent = "soak:missing"; parameters = {{ name = "a" }};
+    'resources/ocf': f'''{SERVICE} agent = "soak:other"; parameters = {{ name = "a" }};
         secrets = {{ word = "/etc/holdfast/bmc.secret" }}; promotable = false;
         monitor_interval = "2s"; hang_timeout = "9s"; replication_check = {TRUE};''',
     'monitors': f'''name = "other"; type = "link"; comment = "a"; nodes = [ "n2" ];

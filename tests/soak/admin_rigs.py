@@ -20,7 +20,8 @@ HOSTS = ('n1', 'n2')
 LEDGER = '/var/soak/ledger'
 MONITOR = 'web-check'
 OCF_AGENT = '/usr/lib/ocf/resource.d/soak/service'
-SPARE_AGENT = '/usr/lib/ocf/resource.d/soak/spare'  # writes no ledger; see admin_keys.py
+# Their services write no ledger; see admin_keys.py.
+SPARE_AGENTS = '/usr/lib/ocf/resource.d/soak/spare', '/usr/lib/ocf/resource.d/soak/other'
 TIMEOUTS = 'start_timeout = "8s"; stop_timeout = "8s";'
 
 # The init script of the exec resource is also the OCF agent and the health check.
@@ -206,13 +207,13 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
             '[Journal]\nStorage=persistent\nReadKMsg=no\n'
         )
         files[OCF_AGENT] = CONTROL_SCRIPT
-        files[SPARE_AGENT] = CONTROL_SCRIPT.replace(LEDGER, '/run/spare-ledger')
+        files |= dict.fromkeys(SPARE_AGENTS, CONTROL_SCRIPT.replace(LEDGER, '/dev/null'))
         for path, text in files.items():
             file = Path(f'{image}{path}')
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(text, encoding='ascii')
-        os.chmod(f'{image}{OCF_AGENT}', 0o755)
-        os.chmod(f'{image}{SPARE_AGENT}', 0o755)
+        for agent in OCF_AGENT, *SPARE_AGENTS:
+            os.chmod(f'{image}{agent}', 0o755)
         shutil.copy(build_helper('writer'), image / 'usr/bin')
         Path(self.ledger_path).touch()
         for node in self.names:
