@@ -16,9 +16,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#define WAIT_FOR_HOLDFAST                                           \
-	"if systemctl is-system-running | grep -qx stopping; then " \
-	"systemctl stop --job-mode=ignore-dependencies holdfast.service; fi"
+/*
+ * The script must not contain a semicolon, which systemd 252 changes at its next reload
+ * (findings/systemd-reload-changes-a-transient-command.sh).
+ */
+#define WAIT_FOR_HOLDFAST                                     \
+	"systemctl is-system-running | grep -qx stopping && " \
+	"systemctl stop --job-mode=ignore-dependencies holdfast.service"
 
 static int on_guard_started(sd_bus_message *m, void *, sd_bus_error *)
 {

@@ -284,8 +284,10 @@ def test_restart_of_holdfast_in_maintenance_mode(c):
     assert c.copies('700[12]') == before
 
 
-def test_reboot_stops_units_in_order(c):
+@pytest.mark.parametrize('before', ['true', 'systemctl daemon-reload'], ids=['fresh', 'reloaded'])
+def test_reboot_stops_units_in_order(c, before):
     c.create(unit('db.service'), unit('app.service', 'depends = [ "db" ];'))
+    c.run('n1', before)
     c.terminal('n1', 'systemctl reboot').finish()
     c.wait_group('n2', 'g', current=['n2'])
     c.wait_halted('n1')
