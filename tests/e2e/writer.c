@@ -154,6 +154,20 @@ static void write_to_outside(void)
 	answer_clients(text);
 }
 
+/* Reads the static host name, because a test may change the kernel's. */
+static int read_node_name(void)
+{
+	int fd = open("/etc/hostname", O_RDONLY | O_CLOEXEC);
+	ssize_t n;
+
+	if (fd < 0)
+		return -1;
+	n = read(fd, node, sizeof node - 1);
+	close(fd);
+	node[strcspn(node, "\n")] = '\0';
+	return n > 0 ? 0 : -1;
+}
+
 int main(int argc, char **argv)
 {
 	const struct timespec period = {.tv_nsec = WRITE_PERIOD_US * 1000};
@@ -170,7 +184,7 @@ int main(int argc, char **argv)
 	sigprocmask(SIG_BLOCK, &term, NULL);
 	service = argv[2];
 	ledger = open(argv[1], O_WRONLY | O_APPEND | O_CLOEXEC);
-	if (ledger < 0 || gethostname(node, sizeof node) < 0 || lock_pid_file() < 0) {
+	if (ledger < 0 || read_node_name() < 0 || lock_pid_file() < 0) {
 		perror("writer");
 		return 1;
 	}

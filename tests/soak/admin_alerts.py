@@ -118,6 +118,9 @@ class Alerts:
         for (last, old), (first, new) in zip(replies, replies[1:]):
             if old == new:
                 continue
+            if any(last < at < first for at in self.session.unwanted_at):
+                self.session.counts['moves of a stopped floating IP, which no client can time'] += 1
+                continue
             writes = {
                 i.service: i.last_write or i.started
                 for i in self.session.ledger.instances.values()

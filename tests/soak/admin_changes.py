@@ -18,6 +18,7 @@ DELAYS = (0.05, 0.1, 0.2, 0.4, 0.8, 1.5)
 FAULTS = [None] * 6 + [f'{how}@{delay}' for how in ('power', 'daemon') for delay in DELAYS]
 KEY_FAULTS = FAULTS + ['absent'] * 4
 APPLY = 'config apply --yes --stop-groups new.conf'
+RESERVATION_LIMIT = 20  # seconds for which the client on a dead node keeps its reservation (C1)
 
 
 def is_idle(s, _):
@@ -96,6 +97,10 @@ def apply_text(s, text, node='n1', fault=None):
 
     s.rig.path(console, '/root/new.conf').write_text(text)
     with failing(s, node, fault):
+        succeeded = s.holdfast(APPLY, console)
+    if not fault and said("another 'config apply' is in progress"):
+        s.pause(RESERVATION_LIMIT)
+        start = len(s.timeline)
         succeeded = s.holdfast(APPLY, console)
     if said('while the cluster is running'):
         wait_for_agreement(s, s.rig.names, [before])

@@ -282,6 +282,10 @@ def check_status(notes, seen, statuses):
             raise Violation('status', f'{node} counts {outage.node} as a member while it is out')
         if not status and (node in working or not outage):
             raise Violation('no-member', f'holdfastd on {node} does not reply')
+        # Such nodes form no common view, so only heartbeats show that a fault has ended.
+        if notes.diverged and not outage:
+            if not all(peer['self'] or peer['paths'] for peer in status['nodes']):
+                raise Violation('no-member', f'{node} does not reach all other nodes')
         if node not in working:
             continue
         if not working <= members and not notes.diverged:

@@ -143,7 +143,7 @@ class Rig(RebootingMachines):
     title = None
     size, heartbeat_link = 2, 1
     has_services = True
-    has_watchdog = has_fencing = has_outside = has_optional_witness = False
+    has_watchdog = has_fencing = has_outside = has_optional_witness = is_arbiter_pair = False
     cluster_keys = group_keys = service_keys = ''
     timing = 'detection_time = "500ms"; stall_timeout = "3s";'
 
@@ -353,11 +353,12 @@ class Pair(Rig):
     title = 'two nodes and an arbiter, with a floating IP'
     heartbeat_link, has_services = 0, False
     cluster_keys = 'arbiter = "10.0.0.254";'
+    is_arbiter_pair = True
 
 
 class Trio(Pair):
     title = 'the same with a witness, which can be removed and added'
-    size, has_optional_witness = 3, True
+    size, has_optional_witness, is_arbiter_pair = 3, True, False
 
 
 class Watchdog(Rig):

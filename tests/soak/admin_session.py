@@ -33,6 +33,7 @@ class Session:
         self.address_checked = lib.Watch.now()
         self.joined = dict.fromkeys(rig.names, 0)  # node -> when it joined with an empty event log
         self.counts = collections.Counter()  # for the summary
+        self.unwanted_at = []  # times at which a command may have kept the floating IP stopped
         self.alerts = None  # see admin_alerts.py
 
     def note(self, text):
@@ -134,15 +135,20 @@ class Session:
             raise Violation('stuck', f'{node} could not join the cluster')
         self.joined[node] = lib.Watch.now()
 
+    def change_setting(self, command):
+        """Returns whether the command is certain to last. An arbiter stores no commands, so one
+        that only half of a pair knows is lost if the other half takes over."""
+        return self.insist(command) and not (self.notes.diverged and self.rig.is_arbiter_pair)
+
     def set(self, setting, command):
         before = self.notes.settings.setdefault(setting, POSSIBLE)
         self.update_stop_order()
-        self.notes.settings[setting] = CERTAIN if self.insist(command) else before
+        self.notes.settings[setting] = CERTAIN if self.change_setting(command) else before
 
     def clear(self, setting, command):
         if setting in self.notes.settings:
             self.notes.settings[setting] = POSSIBLE
-        if self.insist(command):
+        if self.change_setting(command):
             self.notes.settings.pop(setting, None)
 
     def doubt(self, kind):
@@ -217,6 +223,8 @@ class Session:
                     raise
                 satisfied_since = now
             if now >= satisfied_since + STABLE_TIME * SECOND:
+                if not self.notes.is_wanted('web'):
+                    self.unwanted_at.append(now)
                 return self.update_stop_order()
 
     def expect(self, names, node):
