@@ -586,6 +586,7 @@ enum downtime_cause timeline_downtime_cause(const struct timeline_source *source
 {
 	const struct event_record *served = NULL;
 	enum downtime_cause cause = DOWNTIME_UNRECORDED;
+	bool offline = false;
 
 	if (!timeline_is_placement(placed) || placed->event.arg[0] != CAUSE_START)
 		return DOWNTIME_NONE;
@@ -605,9 +606,15 @@ enum downtime_cause timeline_downtime_cause(const struct timeline_source *source
 			continue;
 		if (r->event.id == EVENT_NODE_LEAVING && r->event.node == served->event.origin)
 			return DOWNTIME_STOPPED;
-		if (is_same_incarnation(r, served) &&
-		    (r->event.id == EVENT_LEASE_EXPIRED || r->event.id == EVENT_LEASE_REFUSED))
+		if (!is_same_incarnation(r, served))
+			continue;
+		if (r->event.id == EVENT_LEASE_EXPIRED || r->event.id == EVENT_LEASE_REFUSED)
 			cause = DOWNTIME_QUORUM_LOST;
+		offline |=
+			r->event.id == EVENT_GROUP_OFFLINE && r->event.group == served->event.group;
+		/* A change has removed the group, and this is its first start since it was added. */
+		if (offline && r->event.id == EVENT_CONFIG_APPLIED && cause == DOWNTIME_UNRECORDED)
+			return DOWNTIME_NONE;
 	}
 	return cause;
 }

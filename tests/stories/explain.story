@@ -423,3 +423,10 @@ story any number of earlier interruptions leaves the start of the outage intact
 		let t = (t + 1s)
 	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for ADMIN
 	at 62100ms n2 has web GROUP_ONLINE; explain g0; the outage took 100ms
+
+story a group that was removed and added again has not been down
+	web has run on n0 for a while; at 30s n0 logs CONFIG_APPLIED of n0
+	at 60s n0 has web GROUP_OFFLINE with epoch=5; at 61s n0 logs NO_MEMLOCK of n0
+	at 90s n0 assigns g0 to n0 for START; at 91s n0 has web GROUP_ONLINE
+	list() = 1; not rows[0].planned
+	set records[5].event.id=EVENT_CONFIG_APPLIED; list() = 0
