@@ -271,7 +271,8 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 	/* A node that is starting or catching up cannot refuse the change any more. */
 	if (ctx->core && !is_config_agreed(ctx, config))
 		config_restart_check_endpoints(ctx, config, report);
-	for (uint16_t i = 0; n == ctx->self && i < config->n_resources; i++)
+	/* A starting daemon knows no interfaces yet. Its predecessor has checked them (C5). */
+	for (uint16_t i = 0; a->net && n == ctx->self && i < config->n_resources; i++)
 		check_fip_interface_exists(a, config, i, report);
 }
 

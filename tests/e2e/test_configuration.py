@@ -779,6 +779,19 @@ def test_vote_change_requires_stopped_cluster(use_cluster):
     check(r.returncode == 75, 'not while an agent runs')
 
 
+@pytest.mark.root
+def test_daemon_starts_with_pending_interface(use_cluster):
+    """The daemon loads its pending configuration (C5) before it knows any interface."""
+    c = use_cluster(ConfigCluster().up())
+    text = c.config_text('n1').replace('name = "fip1";', 'name = "fip1"; interface = "eth0";')
+    client = DaemonConnection(c, 'n2')
+    check(client.prepare(text)['hash'], 'n2 accepts the text')
+    c.kill_agent('n2')
+    c.start('n2')
+    c.wait_members('n2', c.names)
+    check(os.path.exists(f'{c.dir}/n2/state/config.pending'), 'n2 has kept it')
+
+
 def apply_to_stopped_cluster(c, text):
     c.cli('n1', 'cluster', 'stop', '--yes', '--wait')
     c.apply(text)
