@@ -298,11 +298,11 @@ def consume_until_copied(c):
     c.wait('a copy of the slot', copied)
 
 
-def switch_with_slot(c):
+def switch_with_slot(c, meanwhile=lambda c: None):
     """Repeats the move until the cluster has noticed the copy, which takes up to a second."""
     target = c.other(c.settle())
     move = ('group', 'move', 'db', target)
-    c.wait('the move', lambda: c.cli('n3', *move, check=False).returncode == 0)
+    c.wait('the move', lambda: c.cli('n3', *move, check=False).returncode == 0 or meanwhile(c))
     c.wait_written([target])
     return c.settle()
 
@@ -320,8 +320,8 @@ def test_postgres_move_back_waits_for_failover_slot(use_cluster):
         result = c.cli('n3', *command, check=False)
         assert result.returncode and 'failover slot' in result.stderr, result
     assert c.cli('n3', 'may', 'reboot', 'n2', check=False).returncode
-    consume_until_copied(c)
-    assert switch_with_slot(c) == 'n1'
+    # The slot on n1 may still be its original, which it drops before it can get a copy.
+    assert switch_with_slot(c, consume_until_copied) == 'n1'
     consume_until_copied(c)
     # A slot that is dropped on purpose disappears from the standby too, and holds up nothing.
     c.ask("SELECT pg_drop_replication_slot('cdc')")
