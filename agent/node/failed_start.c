@@ -7,13 +7,26 @@
 #include <stdio.h>
 #include <string.h>
 
-static void apply_resource_event(struct failed_starts *all, const struct resource_config *r,
+/*
+ * Returns whether the usual reasons for a failed start are checked continuously: those of a
+ * floating IP (G16, G24), and the position of a replica whose promotion was refused.
+ */
+static bool is_checked_continuously(const struct config *config, uint16_t resource)
+{
+	for (uint8_t i = 0; i < config->n_promotable; i++)
+		if (config->promotable[i] == resource)
+			return true;
+	return config->resources[resource].fip != NULL;
+}
+
+static void apply_resource_event(struct failed_starts *all, const struct config *config,
 				 const struct event *event)
 {
+	const struct resource_config *r = &config->resources[event->resource];
 	struct failed_start *entry = &all->groups[r->group];
 
-	/* The reasons why a floating IP fails to start are checked continuously (G16, G24). */
-	if (event->id == EVENT_RESOURCE_START_FAILED && !r->fip && !entry->gave_up) {
+	if (event->id == EVENT_RESOURCE_START_FAILED && !entry->gave_up &&
+	    !is_checked_continuously(config, event->resource)) {
 		memcpy(entry->resource, r->name, sizeof entry->resource);
 		memcpy(entry->reason, event->text, sizeof entry->reason);
 	} else if ((event->id == EVENT_RESOURCE_ONLINE || event->id == EVENT_INSTANCE_STARTED) &&
@@ -29,7 +42,7 @@ void failed_start_apply_event(struct failed_starts *all, const struct daemon_con
 	struct failed_start *entry;
 
 	if (local && event->resource < ctx->config->n_resources)
-		apply_resource_event(all, &ctx->config->resources[event->resource], event);
+		apply_resource_event(all, ctx->config, event);
 	if (event->group >= ctx->config->n_groups)
 		return;
 	entry = &all->groups[event->group];
