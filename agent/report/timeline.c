@@ -612,7 +612,7 @@ enum downtime_cause timeline_downtime_cause(const struct timeline_source *source
 			cause = DOWNTIME_QUORUM_LOST;
 		offline |=
 			r->event.id == EVENT_GROUP_OFFLINE && r->event.group == served->event.group;
-		/* A change has removed the group, and this is its first start since it was added. */
+		/* A change has removed the group, and a later one has added it again. */
 		if (offline && r->event.id == EVENT_CONFIG_APPLIED && cause == DOWNTIME_UNRECORDED)
 			return DOWNTIME_NONE;
 	}
