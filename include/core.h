@@ -92,6 +92,8 @@ enum resource_result {
 	RESOURCE_RESULT_FAILED,
 	/* The operation timed out. This is handled like RESOURCE_RESULT_FAILED. */
 	RESOURCE_RESULT_TIMEOUT,
+	/* A promotion has failed because of the cluster's state, not a fault of the node (G16b). */
+	RESOURCE_RESULT_REFUSED,
 };
 
 /*

@@ -283,6 +283,8 @@ struct resource_type {
 	 */
 	const char *(*describe_exit)(const struct proc_result *end,
 				     char buf[static EVENT_TEXT_SIZE]);
+	/* The exit status of a promotion that means RESOURCE_RESULT_REFUSED, or 0. */
+	int refusal_status;
 	/*
 	 * Called after a configuration reload to apply the settings that may change while the
 	 * resource runs (config_key.live). Drivers that read these settings on demand leave the

@@ -8,15 +8,14 @@
 #include <string.h>
 
 /*
- * Returns whether the usual reasons for a failed start are checked continuously: those of a
- * floating IP (G16, G24), and the position of a replica whose promotion was refused.
+ * Returns whether the reasons for this failed start are checked continuously: those of a floating
+ * IP (G16, G24), and those for which a promotion is refused (G48).
  */
-static bool is_checked_continuously(const struct config *config, uint16_t resource)
+static bool is_checked_continuously(const struct resource_config *r, const struct event *failure)
 {
-	for (uint8_t i = 0; i < config->n_promotable; i++)
-		if (config->promotable[i] == resource)
-			return true;
-	return config->resources[resource].fip != NULL;
+	bool refused = failure->arg[2];
+
+	return refused || r->fip;
 }
 
 static void apply_resource_event(struct failed_starts *all, const struct config *config,
@@ -26,7 +25,7 @@ static void apply_resource_event(struct failed_starts *all, const struct config 
 	struct failed_start *entry = &all->groups[r->group];
 
 	if (event->id == EVENT_RESOURCE_START_FAILED && !entry->gave_up &&
-	    !is_checked_continuously(config, event->resource)) {
+	    !is_checked_continuously(r, event)) {
 		memcpy(entry->resource, r->name, sizeof entry->resource);
 		memcpy(entry->reason, event->text, sizeof entry->reason);
 	} else if ((event->id == EVENT_RESOURCE_ONLINE || event->id == EVENT_INSTANCE_STARTED) &&

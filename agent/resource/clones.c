@@ -97,6 +97,7 @@ static void report_operation_result(struct resources *r, uint16_t index, bool ok
 	struct clone_state *s = get_clone_state(r, index);
 	uint8_t result = ok			 ? RESOURCE_RESULT_OK
 			 : s->instance.cancelled ? RESOURCE_RESULT_TIMEOUT
+			 : s->refused		 ? RESOURCE_RESULT_REFUSED
 						 : RESOURCE_RESULT_FAILED;
 
 	if (ok && !s->instance.promoted)
@@ -215,6 +216,7 @@ void clones_on_step_done(struct resources *r, uint16_t index, uint8_t result, co
 	enum clone_step step = s->instance.in_progress;
 
 	record_result_text(s, result == RESOURCE_RESULT_OK, text);
+	s->refused = result == RESOURCE_RESULT_REFUSED;
 	s->reconcile_at = HA_TIME_ZERO;
 	s->timed_out = false;
 	if (step == CLONE_START || step == CLONE_STOP)
@@ -311,6 +313,7 @@ void clones_execute_action(struct resources *r, const struct core_action *action
 		s->urgent = action->resource.urgent;
 		s->standalone = action->resource.standalone;
 		s->force = action->resource.force;
+		s->refused = false;
 		s->text[0] = '\0';
 		clone_set_command(&s->instance, action->type == CORE_ACTION_RESOURCE_START
 							? CLONE_PROMOTE

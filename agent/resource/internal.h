@@ -45,6 +45,7 @@ struct clone_state {
 	/* `cause`, `urgent`, `standalone` and `force` are arguments of the core's request */
 	uint8_t cause;
 	bool urgent, standalone, force;
+	bool refused;	/* the driver has refused the promotion that the core requested */
 	uint8_t marker; /* the encoded instance state that was last saved in the run directory */
 	/* whether the core has been sent a state, and whether that state was "up" */
 	bool reported, reported_up;

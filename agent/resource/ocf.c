@@ -462,4 +462,5 @@ const struct resource_type resource_ocf = {
 	.untrusted_probe = true,
 	.needs_polling = ocf_monitor_reads_local_state,
 	.describe_exit = ocf_describe_exit,
+	.refusal_status = OCF_PROMOTION_REFUSED,
 };

@@ -833,6 +833,14 @@ static bool leaves_state_unknown(const struct resources *r, uint16_t index,
 		(end->outcome == PROC_EXITED && is_failure_status(end->code)));
 }
 
+static bool is_refused_promotion(const struct resources *r, uint16_t index,
+				 const struct proc_result *end)
+{
+	return r->runs[index].role_change && !r->runs[index].demote &&
+	       end->outcome == PROC_EXITED && end->code &&
+	       end->code == resources_config_at(r, index)->type->refusal_status;
+}
+
 /*
  * Handles the exit of a driver's program. The exit is ignored if the program's operation has been
  * superseded.
@@ -864,6 +872,8 @@ static void on_program_exit(uint32_t job, const struct proc_result *end, void *u
 		}
 		if (is_probe)
 			result = unmanaged_probe_result(resources_config_at(r, i)->type, end);
+		else if (is_refused_promotion(r, i, end))
+			result = RESOURCE_RESULT_REFUSED;
 		else if (look_up_last_output(r, i, end))
 			return;
 		text = started ? watch_started_processes(r, i, end)

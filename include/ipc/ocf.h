@@ -100,6 +100,9 @@ static inline struct log_position ocf_sequence_from_json(const json_t *object, c
  */
 #define OCF_VALUES_MAX (30U * 1024)
 
+/* The exit status of a promotion that has failed without a fault of the agent (G16b). */
+#define OCF_PROMOTION_REFUSED 99
+
 /*
  * Exit statuses of a reconciliation, the periodic check and repair of a clone instance (G48). Any
  * other status means that the instance has failed.

@@ -399,7 +399,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_RESOURCE_ONLINE, EVENT_INFO, "resource-online", {"operation", "duration"},
 	 "resource {resource} of group {group} is online on {node}, started in {1time}{text}"},
 	{EVENT_RESOURCE_START_FAILED, EVENT_ERROR, "resource-start-failed",
-	 {"operation", "duration"},
+	 {"operation", "duration", "1 if a promotion was refused"},
 	 "resource {resource} of group {group} failed to start on {node}{text}"},
 	{EVENT_RESOURCE_STOPPING, EVENT_INFO, "resource-stopping", {"operation", "duration"},
 	 "resource {resource} of group {group} is stopping on {node}{text}"},

@@ -253,6 +253,26 @@ def test_ocf_redis(use_cluster):
     check(len(c.keys()) == 6, c.keys())
 
 
+@pytest.mark.slow
+def test_failed_promotion_stays_in_the_status(use_cluster):
+    """The standby is in sync, but rejects the command with which the agent promotes it (G16b)."""
+    c = RedisCluster(witnesses=['n3'], detection='1s', extra='failure_expiry = "5s";')
+    use_cluster(c.prepare(['n1', 'n2'])).up()
+    a = c.serving('n3')
+    b = 'n2' if a == 'n1' else 'n1'
+    c.put('first', b)
+    c.wait_eligible_standby(b)
+    c.ask(b, 'acl', 'setuser', 'default', '-slaveof', f'+slaveof|{a}', '+slaveof|no-such-master')
+    c.cli('n3', 'group', 'move', 'app', b)
+    c.until('the promotion to fail', lambda: c.events(b, 'resource-start-failed'))
+    c.serving('n3', [a])
+    c.until('the mark to expire', lambda: not c.group('n3', 'app')['failed_on'])
+    c.put('second', b)
+    c.says('n3', 'last start of db failed')
+    c.cli('n3', 'group', 'start', 'app')
+    c.wait_eligible_standby(b)
+
+
 def test_ocf_without_managers(use_cluster):
     """Promotion and failover work even if the manager process cannot run on either database node.
     """

@@ -521,15 +521,17 @@ static void log_resource_retry(struct core *c, uint16_t index, uint8_t try, uint
 	e->arg[2] = stop;
 }
 
-static void on_start_finished(struct core *c, uint16_t index, bool ok, const char *text)
+static void on_start_finished(struct core *c, uint16_t index, enum resource_result result,
+			      const char *text)
 {
 	struct resource *r = &c->groups.resources[index];
 	const struct core_resource_config *cfg = &c->cfg.resources[index];
+	bool ok = result == RESOURCE_RESULT_OK && !r->killed;
+	struct event *e = core_log_resource_event(
+		c, ok ? EVENT_RESOURCE_ONLINE : EVENT_RESOURCE_START_FAILED, index);
 
-	core_set_event_text(
-		core_log_resource_event(c, ok ? EVENT_RESOURCE_ONLINE : EVENT_RESOURCE_START_FAILED,
-					index),
-		text);
+	e->arg[2] = result == RESOURCE_RESULT_REFUSED;
+	core_set_event_text(e, text);
 	r->state = ok ? RESOURCE_ONLINE : RESOURCE_START_FAILED;
 	if (ok)
 		return;
@@ -632,14 +634,13 @@ static void on_operation_finished(struct core *c, uint16_t index, enum resource_
 				  const char *text)
 {
 	struct resource *r = &c->groups.resources[index];
-	bool ok = result == RESOURCE_RESULT_OK;
 
 	r->deadline = HA_TIME_NEVER;
 	if (r->state == RESOURCE_STARTING) {
-		on_start_finished(c, index, ok && !r->killed, text);
+		on_start_finished(c, index, result, text);
 		r->operation = 0;
 	} else {
-		on_stop_finished(c, index, ok, text);
+		on_stop_finished(c, index, result == RESOURCE_RESULT_OK, text);
 	}
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 }

@@ -576,13 +576,13 @@ static int try_begin_attribute_generation(struct ocf *o)
 
 static int promote_instance(struct ocf *o)
 {
-	int code;
+	int code, r;
 
 	if (ocf_has_admin_override(OCF_CONTEXT(o), o->self) &&
 	    retry_while_eagain(o, try_begin_attribute_generation) < 0)
-		return report_result(o, AGENT_FAILED);
+		return report_result(o, OCF_PROMOTION_REFUSED);
 	if (retry_while_eagain(o, check_promotion_allowed) < 0)
-		return report_result(o, AGENT_FAILED);
+		return report_result(o, OCF_PROMOTION_REFUSED);
 	ocf_notify_local_action(o, "pre", "promote");
 	set_step_state(o, "promoted", json_true());
 	if (ocf_save_step_state(o) < 0)
@@ -590,7 +590,8 @@ static int promote_instance(struct ocf *o)
 	/* The core has the last word. The node's lease may have expired meanwhile (G42, G76). */
 	ocf_refresh_status(o);
 	if (!field_get_bool(ocf_core_record(OCF_CONTEXT(o)), "may_promote"))
-		return report_result(o, ocf_set_error(o, AGENT_FAILED, "%s before the promotion",
+		return report_result(o, ocf_set_error(o, OCF_PROMOTION_REFUSED,
+						      "%s before the promotion",
 						      ocf_view_epoch(OCF_CONTEXT(o))
 							      ? "the replication state changed"
 							      : "the node lost quorum"));
@@ -599,8 +600,9 @@ static int promote_instance(struct ocf *o)
 		return code;
 	run_optional_hook(o, "after-promote");
 	ocf_notify_local_action(o, "post", "promote");
-	if (retry_while_eagain(o, try_record_promotion) < 0)
-		return report_result(o, AGENT_FAILED);
+	r = retry_while_eagain(o, try_record_promotion);
+	if (r < 0)
+		return report_result(o, r == -EAGAIN ? OCF_PROMOTION_REFUSED : AGENT_FAILED);
 	set_step_state(o, "last_promoted", json_string(o->self));
 	set_step_state(o, "monitored_us", json_integer(0));
 	(void)json_object_del(o->step_state, "fell");
