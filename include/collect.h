@@ -9,6 +9,7 @@
  */
 
 #include "include/config.h"
+#include "lib/util/redact.h"
 
 #define CONFIG_DIRECTORY "/etc/holdfast"
 /*
@@ -19,21 +20,13 @@
 
 /* ---- removing secrets (BK2) ---- */
 
-/* The known secrets of this node. A zeroed redactor applies only the generic patterns. */
-struct redactor {
-	char **secrets;
-	size_t n;
-};
-
-void redactor_add_secret(struct redactor *redactor, const char *secret, size_t n);
-/* Adds the secrets in CONFIG_DIRECTORY. If `config` is not NULL, also adds the secrets in `config`.
- * Needs root. */
-void redactor_load_secrets(struct redactor *redactor, const struct config *config);
-void redactor_cleanup(struct redactor *redactor);
-/* Returns a copy of `text` with each secret replaced by CONFIG_HIDDEN. The caller frees it. */
-char *redactor_filter_text(const struct redactor *redactor, const char *text);
+/*
+ * Returns a new redactor with the secret files in CONFIG_DIRECTORY, and those of `config` unless it
+ * is NULL. Needs root.
+ */
+struct redactor *collect_load_secrets(const struct config *config);
 /* Filters all strings in `json` in place. */
-void redactor_filter_json(const struct redactor *redactor, json_t *json);
+void collect_filter_json(const struct redactor *redactor, json_t *json);
 
 /* ---- collecting ---- */
 
@@ -44,7 +37,7 @@ struct collector {
 	 */
 	void (*emit)(json_t *item, void *userdata);
 	void *userdata;
-	struct redactor redactor; /* Removes secrets from reports; backups keep them. */
+	struct redactor *redactor; /* Removes secrets from reports; backups keep them. */
 };
 
 enum diagnostics {

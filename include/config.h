@@ -486,6 +486,8 @@ struct config_problem {
 	bool warning;	   /* A warning does not make the configuration invalid. */
 	unsigned int line; /* line number, or 0 if the problem concerns the whole file */
 	char text[480];	   /* The problem, with its key and value, and how to fix it. */
+	/* If not 0, the text from this offset on may quote a secret, and is not logged (BK11). */
+	size_t quotation;
 };
 
 #define CONFIG_PROBLEMS_MAX 64
@@ -825,10 +827,9 @@ char *config_text_remove_entry(const char *text, const char *group, const char *
 
 /* ---- printing, in the file's own syntax ---- */
 
-#define CONFIG_HIDDEN "(hidden)"
 struct config_printer {
 	const struct config *config;
-	bool hide_secrets;  /* Print CONFIG_HIDDEN for values that may contain a secret. */
+	bool hide_secrets;  /* Print REDACTED for values that may contain a secret. */
 	bool shared_only;   /* Omit node-local settings. */
 	bool omit_implicit; /* Omit groups that do not appear in the file. */
 	bool managed_only;  /* Print only the managed part. */

@@ -2,7 +2,7 @@
 #ifndef HF_INCLUDE_CONFIG_REFS_H
 #define HF_INCLUDE_CONFIG_REFS_H
 
-/* Lists the files that a configuration refers to, and the values that may contain secrets. */
+/* Lists the files that a configuration refers to. */
 
 #include "include/config.h"
 
@@ -10,8 +10,6 @@ enum config_ref {
 	CONFIG_REF_SECRET_FILE, /* the path of a key or a password */
 	CONFIG_REF_PUBLIC_FILE, /* the path of a certificate */
 	CONFIG_REF_PROGRAM,	/* the path or name of a program */
-	CONFIG_REF_ARGUMENT,	/* an argument of the preceding program */
-	CONFIG_REF_PARAMETER,	/* the value of an agent's parameter, or the query of a URL */
 };
 
 /*
@@ -20,8 +18,5 @@ enum config_ref {
  */
 typedef void config_ref_fn(enum config_ref kind, const char *value, void *userdata);
 void config_visit_refs(const struct config *config, config_ref_fn *visit, void *userdata);
-
-/* Returns true if the parameter name (`n` bytes) suggests that its value is a secret. */
-bool config_is_secret_name(const char *name, size_t n);
 
 #endif

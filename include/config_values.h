@@ -18,7 +18,7 @@ _must_check_ int config_load_validated_text(const char *text, struct config **re
 
 /*
  * Serializes a report for holdfastd: one line "w LINE TEXT" per warning and "e LINE TEXT" per
- * error. The caller frees the result; NULL if out of memory.
+ * error. "/QUOTATION" may follow LINE. The caller frees the result; NULL if out of memory.
  */
 char *config_report_to_lines(const struct config_report *report);
 /* Adds the problems from the output of config_report_to_lines(). */

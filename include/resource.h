@@ -268,6 +268,8 @@ struct resource_type {
 	 * is set, the result of a failed start quotes the program's last line in the journal.
 	 */
 	const char *(*output_user)(const struct resource_config *resource);
+	/* Required with `output_user`: returns the command line of a start or a promotion. */
+	char *const *(*start_command)(const struct resource_config *resource, bool promote);
 	/*
 	 * Adds options (agent/resource/footprint.h) that describe how the running resource is
 	 * visible in the kernel, for example as a mount or a process. The options are used to

@@ -61,7 +61,7 @@ void event_log_append(struct event_log *r, const struct event *event)
 	record.origin_number = ++r->local_number;
 	event_filter_record(&r->filter, event, r->local_number);
 	record.local_wall_us = record.wall_us;
-	utf8_mark_truncation(record.event.text, sizeof record.event.text); /* BK2 */
+	utf8_mark_truncation(record.event.text, sizeof record.event.text);
 	event_names_store(&record, &names);
 	(void)store_append_event(r->store, &record);
 }

@@ -31,7 +31,7 @@ static void require_streaming(const struct request_context *q)
  */
 static void send_json_file(const struct collector *c, const char *name, json_t *json)
 {
-	redactor_filter_json(&c->redactor, exit_if_null(json));
+	collect_filter_json(c->redactor, exit_if_null(json));
 	send_item(json_pack("{s:s, s:s+}", "name", name, "text",
 			    exit_if_null(json_dumps(json, JSON_INDENT(1))), "\n"),
 		  NULL);
@@ -77,14 +77,14 @@ json_t *handle_get_report(struct request_context *q)
 	if (services && !q->admin)
 		fail_exit_with_error("PermissionDenied", json_pack("{s:s}", "needs", "admin"));
 	require_streaming(q);
-	redactor_load_secrets(&c.redactor, q->config);
+	c.redactor = collect_load_secrets(q->config);
 	collect_public_config(&c, q->config);
 	send_json_file(&c, "status.json", handle_get_status(q));
 	send_json_file(&c, "fencing.json", handle_fence_status(q));
 	send_events(&c, q->events);
 	collect_diagnostics(&c, DIAGNOSTICS_BASIC | (q->admin ? DIAGNOSTICS_KERNEL : 0) |
 					(services ? DIAGNOSTICS_SERVICES : 0));
-	redactor_cleanup(&c.redactor);
+	redactor_freep(&c.redactor);
 	return json_object();
 }
 

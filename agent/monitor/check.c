@@ -76,7 +76,7 @@ void check_finish(struct monitor *m, enum monitor_outcome outcome, const char *f
 		m->durations.stats.last_good_at = now;
 	m->stats_dirty = true;
 	(void)utf8_sanitize(clean, sizeof clean, text, strlen(text));
-	utf8_mark_truncation(clean, sizeof clean); /* BK2 */
+	utf8_mark_truncation(clean, sizeof clean);
 	if (monitor_plan_end_check(&m->plan, outcome, now) || is_new_warning(m, outcome, clean)) {
 		m->update.has_result = m->worker->has_results = true;
 		m->update.status = (uint8_t)m->plan.status;

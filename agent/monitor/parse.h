@@ -8,6 +8,7 @@
  */
 
 #include "lib/util/cleanup.h"
+#include "lib/util/redact.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -61,7 +62,7 @@ _must_check_ int proc_stat_parse(const char *text, size_t n, struct proc_stat *r
 
 /* ---- output of programs ---- */
 
-#define LINE_MAX_BYTES 192
+#define LINE_MAX_BYTES 192 /* of a line in the log */
 
 /*
  * Splits program output into lines. It holds the incomplete current line, and the last complete
@@ -69,7 +70,7 @@ _must_check_ int proc_stat_parse(const char *text, size_t n, struct proc_stat *r
  */
 struct line_buffer {
 	size_t n;
-	char current[LINE_MAX_BYTES], last[LINE_MAX_BYTES];
+	char current[REDACT_LINE_SIZE], last[REDACT_LINE_SIZE];
 };
 /*
  * Consumes bytes up to the end of the next line, and returns their number. Sets *ret_line if a line

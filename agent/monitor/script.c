@@ -27,7 +27,7 @@
 struct program_run {
 	struct line_buffer lines;
 	const char *mark;
-	char *reason;
+	char reason[REDACT_LINE_SIZE];
 	unsigned int n_lines; /* output lines so far */
 };
 
@@ -47,8 +47,7 @@ static void process_output_line(struct program_run *run)
 	size_t n = strlen(run->mark);
 
 	if (strncmp(run->lines.last, run->mark, n) == 0)
-		(void)snprintf(run->reason, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1,
-			       run->lines.last + n);
+		(void)snprintf(run->reason, sizeof run->reason, "%s", run->lines.last + n);
 	if (run->n_lines++ < LINES_OF_RUN)
 		job_log_line(run->lines.last);
 }
@@ -86,17 +85,23 @@ static bool reap_and_check_orphans(void)
 void job_run_program(struct proc_program *program, const char *mark, struct proc_result *ret,
 		     char ret_reason[static EVENT_TEXT_SIZE], void *userdata)
 {
-	struct program_run run = {.mark = mark, .reason = ret_reason};
+	struct program_run run = {.mark = mark};
 	struct job_result *result = userdata;
 
 	program->dies_with_parent = program->shares_process_group = true;
-	ret_reason[0] = '\0';
+	program->redactor = program->redact_reason ? redactor_new() : NULL;
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 	(void)sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_sigterm}, NULL);
 	*ret = proc_run_and_wait(
 		program, &(struct proc_output){.on_data = on_program_output, .userdata = &run});
 	if (line_buffer_flush(&run.lines))
 		process_output_line(&run);
+	if (program->redact_reason)
+		redactor_filter_line(program->redactor, run.reason, ret_reason, EVENT_TEXT_SIZE);
+	else
+		(void)snprintf(ret_reason, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1,
+			       run.reason);
+	redactor_freep(&program->redactor);
 	if (terminated)
 		_exit(0);
 	(void)signal(SIGTERM, SIG_DFL);
@@ -111,7 +116,8 @@ static void run_script_check(const struct monitor *m, struct job_result *ret)
 	char path[] = PATH_VARIABLE, user_variable[80], logname[80], name[80];
 	struct proc_program program = {.argv = config->command,
 				       .env = (char *[]){path, user_variable, logname, name, NULL},
-				       .user = config->user};
+				       .user = config->user,
+				       .redact_reason = true};
 	char last[EVENT_TEXT_SIZE], text[EVENT_TEXT_SIZE];
 	struct proc_result end;
 

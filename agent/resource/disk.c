@@ -10,6 +10,7 @@
 #include "agent/resource/types.h"
 #include "agent/resource/unblock.h"
 #include "lib/util/program.h"
+#include "lib/util/redact.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -76,10 +77,19 @@ static const struct config_type mount_point = {.expect = "a path in quotes",
 					       .print = config_print_text,
 					       .free = config_free_text};
 
+/* An option with a value may be a passphrase (BK11). */
+static void print_mount_options(struct config_slot *slot)
+{
+	const char *options = *(char *const *)slot->field;
+
+	config_put_text(slot,
+			slot->hide_secrets && options && strchr(options, '=') ? REDACTED : options);
+}
+
 static const struct config_type option_word = {.expect = "a word in quotes",
 					       .kinds = KIND_STRING,
 					       .parse = parse_mount_option,
-					       .print = config_print_text,
+					       .print = print_mount_options,
 					       .free = config_free_text};
 
 static const struct config_type device = {.expect = "a device in quotes",

@@ -71,6 +71,13 @@ static const char *get_user(const struct resource_config *resource)
 	return ((const struct exec_priv *)resource->priv)->user;
 }
 
+static char *const *get_start_command(const struct resource_config *resource, bool promote)
+{
+	const struct exec_priv *priv = resource->priv;
+
+	return promote ? priv->promote : priv->start;
+}
+
 /* ---- operations ---- */
 
 static int run_configured_command(const struct resource_command *cmd)
@@ -127,5 +134,6 @@ const struct resource_type resource_exec = {
 	.kill = resources_kill_program,
 	.watches_processes = watches_processes,
 	.output_user = get_user,
+	.start_command = get_start_command,
 	.footprint = add_footprint_options,
 };

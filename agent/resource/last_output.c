@@ -16,25 +16,27 @@
 #define SETTLE_US  (100 * USEC_PER_MSEC)
 #define TIMEOUT_US USEC_PER_SEC
 
-enum { ARG_MATCH = 1, ARG_USER, ARG_SINCE_US };
+#define ENV_MATCH    "MATCH"
+#define ENV_USER     "ACCOUNT"
+#define ENV_SINCE_US "SINCE_US"
 
 /* Any account can log under any identifier, so only root and the program's account count. */
-static bool seek_last_entry(sd_journal *journal, char **argv)
+static bool seek_last_entry(sd_journal *journal)
 {
-	const struct passwd *user = getpwnam(argv[ARG_USER]);
+	const struct passwd *user = getpwnam(getenv(ENV_USER) ?: "");
 	uint64_t logged_us;
 	char uid[32];
 
 	(void)snprintf(uid, sizeof uid, "_UID=%u", user ? user->pw_uid : 0);
-	return sd_journal_add_match(journal, argv[ARG_MATCH], 0) >= 0 &&
+	return sd_journal_add_match(journal, getenv(ENV_MATCH) ?: "", 0) >= 0 &&
 	       sd_journal_add_match(journal, "_UID=0", 0) >= 0 &&
 	       sd_journal_add_match(journal, uid, 0) >= 0 && sd_journal_seek_tail(journal) >= 0 &&
 	       sd_journal_previous(journal) > 0 &&
 	       sd_journal_get_realtime_usec(journal, &logged_us) >= 0 &&
-	       logged_us >= strtoull(argv[ARG_SINCE_US], NULL, 10);
+	       logged_us >= strtoull(getenv(ENV_SINCE_US) ?: "", NULL, 10);
 }
 
-static int print_last_line(int, char **argv)
+static int print_last_line(int, char **)
 {
 	const size_t skip = strlen(MESSAGE_FIELD);
 	sd_journal *journal;
@@ -44,8 +46,7 @@ static int print_last_line(int, char **argv)
 	(void)usleep(SETTLE_US);
 	if (sd_journal_open(&journal, SD_JOURNAL_LOCAL_ONLY) < 0)
 		return EXIT_FAILURE;
-	if (seek_last_entry(journal, argv) &&
-	    sd_journal_get_data(journal, "MESSAGE", &field, &n) >= 0)
+	if (seek_last_entry(journal) && sd_journal_get_data(journal, "MESSAGE", &field, &n) >= 0)
 		(void)dprintf(STDERR_FILENO, REASON_PREFIX "%.*s\n", (int)(n - skip),
 			      (const char *)field + skip);
 	sd_journal_close(journal);
@@ -55,10 +56,12 @@ static int print_last_line(int, char **argv)
 int last_output_start_job(struct proc_jobs *jobs, const struct last_output_query *query,
 			  proc_done_fn *done, void *userdata)
 {
-	char self[] = PROC_SELF, match[96], user[LOGIN_NAME_MAX], since[24];
-	char *argv[] = {self, match, user, since, NULL};
+	char match[96], user[sizeof ENV_USER + LOGIN_NAME_MAX], since[40];
+	/* The command is not executed. It is passed so that its secrets are removed from the line. */
 	const struct proc_program program = {.name = "last-output",
-					     .argv = argv,
+					     .argv = query->command,
+					     .env = (char *[]){match, user, since, NULL},
+					     .redact_reason = true,
 					     .entry = print_last_line,
 					     .reason_prefix = REASON_PREFIX,
 					     .reason_on_success = true,
@@ -67,8 +70,10 @@ int last_output_start_job(struct proc_jobs *jobs, const struct last_output_query
 
 	if (access("/run/systemd/journal/stdout", F_OK) < 0)
 		return -ENOENT;
-	(void)snprintf(match, sizeof match, "SYSLOG_IDENTIFIER=holdfast-%s", query->name);
-	(void)snprintf(user, sizeof user, "%s", query->user ? query->user : "root");
-	(void)snprintf(since, sizeof since, "%" PRIu64, clock_wall_us() - query->elapsed_us);
+	(void)snprintf(match, sizeof match, ENV_MATCH "=SYSLOG_IDENTIFIER=holdfast-%s",
+		       query->name);
+	(void)snprintf(user, sizeof user, ENV_USER "=%s", query->user ? query->user : "root");
+	(void)snprintf(since, sizeof since, ENV_SINCE_US "=%" PRIu64,
+		       clock_wall_us() - query->elapsed_us);
 	return proc_job_start(jobs, &program, done, userdata);
 }

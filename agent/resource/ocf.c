@@ -173,8 +173,11 @@ int ocf_action_init(struct ocf_action *action, const struct resource_config *r,
 	(void)snprintf(action->name, sizeof action->name, "%s", action_name);
 	action->argv[0] = action->path;
 	action->argv[1] = action->name;
-	action->program = (struct proc_program){
-		.argv = action->argv, .env = action->env, .secrets = action->secrets};
+	action->program = (struct proc_program){.argv = action->argv,
+						.env = action->env,
+						.secrets = action->secrets,
+						.parameter_prefix = "OCF_RESKEY_",
+						.redact_reason = true};
 	if (!action->env || !action->secrets)
 		return -ENOMEM;
 	return ocf_agent_path(((const struct ocf_priv *)r->priv)->agent, action->path);

@@ -125,6 +125,7 @@ static void run_validate_all(const struct agent_check *check)
 	const struct resource_config *r = check->resource;
 	const struct exec_context context = {.resource = r->name, .group = ""};
 	_cleanup_(ocf_action_free) struct ocf_action action;
+	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
 	char data[VALIDATE_OUTPUT], reason[PROC_TEXT_SIZE];
 	struct proc_output output = {.data = data, .size = sizeof data};
 	struct proc_watch watch;
@@ -134,9 +135,10 @@ static void run_validate_all(const struct agent_check *check)
 		return;
 	action.program.timeout_us = VALIDATE_US;
 	action.program.dies_with_parent = true;
+	action.program.redactor = redactor;
 	proc_watch_start(&watch, &action.program, &output);
 	proc_watch_wait(&watch);
-	proc_find_failure_reason(data, output.n, OCF_REASON, reason);
+	proc_find_redacted_reason(data, output.n, OCF_REASON, redactor, reason);
 	if (!proc_succeeded(&watch.result))
 		warn(check, "the resource agent's validation failed on this machine: %s",
 		     reason[0] ? reason : ocf_describe_exit(&watch.result, reason));

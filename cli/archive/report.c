@@ -51,14 +51,14 @@ static void collect_locally(struct node_files *target, bool without_daemon)
 		archive_warn("%s is not included, because it is missing or has errors. To list the "
 			     "errors, run: holdfast config check",
 			     path);
-	redactor_load_secrets(&c.redactor, config);
+	c.redactor = collect_load_secrets(config);
 	if (config && without_daemon)
 		collect_public_config(&c, config);
 	collect_diagnostics(&c, DIAGNOSTICS_FIREWALL);
 	if (without_daemon)
 		collect_diagnostics(&c, DIAGNOSTICS_BASIC | DIAGNOSTICS_KERNEL |
 						(wants_service_logs() ? DIAGNOSTICS_SERVICES : 0));
-	redactor_cleanup(&c.redactor);
+	redactor_freep(&c.redactor);
 	(void)config_free(config);
 }
 
@@ -98,7 +98,7 @@ static void add_readme(json_t *files)
 		files, "README.txt",
 		"This report was created by Holdfast " HOLDFAST_VERSION ".\n"
 		"It has one directory for each node. Start with status.json and events.txt.\n"
-		"The secrets that Holdfast recognizes have been replaced by " CONFIG_HIDDEN ".\n");
+		"The secrets that Holdfast recognizes have been replaced by " REDACTED ".\n");
 	json_array_foreach (archive_get_warnings(), i, warning) {
 		append_to_file(files, "README.txt",
 			       archive_format("\nWarning: %s.\n", json_string_value(warning)));

@@ -94,6 +94,22 @@ static void parse_identity_output(struct fence_runner *runner, size_t i)
 	memcpy(r->text, text, sizeof text);
 }
 
+/* The last line of another party's agent may also quote a secret among its parameters (BK10). */
+static void get_last_line(const struct fence_runner *runner, size_t i, char ret[static FENCE_TEXT])
+{
+	_cleanup_(redactor_freep) struct redactor *redactor = NULL;
+	char line[REDACT_LINE_SIZE];
+
+	fence_output_last_line(&runner->output[i], &runner->secrets, line, sizeof line);
+	if (runner->unit[i].kind != FENCE_UNIT_OWN) {
+		redactor = redactor_new();
+		for (char *const *p = runner->unit[i].device->parameters; p && *p; p++)
+			redactor_add_parameter(redactor, *p);
+		redactor_filter_line(redactor, line, line, sizeof line);
+	}
+	(void)utf8_sanitize(ret, FENCE_TEXT, line, strlen(line));
+}
+
 /*
  * Sets a device's result from the exit of its agent. In the fence agent interface, exit code 0 is
  * success. For the action "status", 0 means that the power is on and 2 that it is off.
@@ -118,7 +134,7 @@ static void evaluate_agent_exit(struct fence_runner *runner, size_t i,
 		r->power = FENCE_READ_OFF;
 		r->ok = true;
 	}
-	fence_output_last_line(&runner->output[i], &runner->secrets, printed, sizeof printed);
+	get_last_line(runner, i, printed);
 	if (r->ok && action->identifies)
 		parse_identity_output(runner, i);
 	explicit_bzero(runner->output_buffer[i], sizeof runner->output_buffer[i]);

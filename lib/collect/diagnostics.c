@@ -46,8 +46,10 @@ static const struct {
 	{DIAGNOSTICS_BASIC, "network.txt", "ip -6 rule"},
 	{DIAGNOSTICS_BASIC, "network.txt", "ip neighbour"},
 	{DIAGNOSTICS_BASIC, "network.txt", "ss --listening --numeric --tcp --udp"},
-	{DIAGNOSTICS_BASIC, "storage.txt", "lsblk --output NAME,TYPE,SIZE,RO,STATE"},
-	{DIAGNOSTICS_BASIC, "storage.txt", "grep -hs . /proc/mounts /proc/drbd"},
+	{DIAGNOSTICS_BASIC, "storage.txt", "lsblk --output NAME,MAJ:MIN,TYPE,SIZE,RO,STATE"},
+	{DIAGNOSTICS_BASIC, "storage.txt",
+	 "findmnt --list --output TARGET,FSTYPE,MAJ:MIN,VFS-OPTIONS"},
+	{DIAGNOSTICS_BASIC, "storage.txt", "grep -hs . /proc/drbd"},
 	/*
 	 * Services run in the daemon's unit, but log under other identifiers. The units that are
 	 * not listed run the administrator's scripts or the NFS server.
@@ -64,7 +66,7 @@ static const struct {
 
 void collect_text(const struct collector *c, const char *name, const char *text)
 {
-	_cleanup_free_ char *filtered = redactor_filter_text(&c->redactor, text);
+	_cleanup_free_ char *filtered = require_memory(redactor_filter_text(c->redactor, text));
 	json_t *valid = require_memory(status_string_to_json(filtered));
 	const char *at = json_string_value(valid);
 

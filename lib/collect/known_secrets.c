@@ -9,17 +9,8 @@
 #include <string.h>
 
 #define SECRET_FILE_MAX (16 * 1024)
-/*
- * The minimum length of a text that is only a possible secret, or a part of one. Shorter texts,
- * such as the argument "start", are too common to redact, and could be guessed on their own.
- */
-#define WORD_MIN 8
-
-struct search {
-	struct redactor *redactor;
-	const char *public_config;
-	bool expects_secret; /* The previous argument was an option such as --password. */
-};
+/* Further lines that are shorter than this could be guessed on their own. */
+#define LINE_MIN 8
 
 static void add_lines_of_file(struct redactor *redactor, const char *path)
 {
@@ -38,7 +29,7 @@ static void add_lines_of_file(struct redactor *redactor, const char *path)
 			length--;
 		if (length >= min)
 			redactor_add_secret(redactor, line, length);
-		min = length ? WORD_MIN : min;
+		min = length ? LINE_MIN : min;
 	}
 	explicit_bzero(text, n);
 }
@@ -61,74 +52,51 @@ static void add_private_files(struct redactor *redactor)
 	globfree(&found);
 }
 
-/*
- * Treats each word of a hidden configuration value as a possible password, except for paths and for
- * words that also appear in the public configuration.
- */
-static void add_private_words(struct search *s, const char *value)
+static void add_reference(enum config_ref kind, const char *path, void *redactor)
 {
-	static const char separators[] = " \t\n=&;:@'\"";
-
-	for (const char *word = value; *(word += strspn(word, separators));) {
-		size_t n = strcspn(word, separators);
-		bool names_secret =
-			config_is_secret_name(word, n) && (*word == '-' || word[n] == '=');
-
-		if (s->expects_secret)
-			/* The password may itself contain separators. */
-			redactor_add_secret(s->redactor, word, strcspn(word, " \t\n'\""));
-		if (strncmp(word, "-p", 2) == 0 && n >= WORD_MIN && !names_secret)
-			/*
-			 * The password may follow an option letter directly, as in mysql
-			 * -pPASSWORD.
-			 */
-			redactor_add_secret(s->redactor, word + 2, n - 2);
-		else if (n >= WORD_MIN &&
-			 (s->expects_secret ||
-			  (!names_secret && !strchr("/-", *word) &&
-			   !memmem(s->public_config, strlen(s->public_config), word, n))))
-			redactor_add_secret(s->redactor, word, n);
-		s->expects_secret = names_secret;
-		word += n;
-	}
-}
-
-static void add_reference(enum config_ref kind, const char *value, void *userdata)
-{
-	struct search *s = userdata;
-
-	if (kind != CONFIG_REF_ARGUMENT)
-		s->expects_secret = false;
-	if (s->expects_secret) {
-		redactor_add_secret(s->redactor, value, strlen(value));
-		s->expects_secret = false;
-	}
 	if (kind == CONFIG_REF_SECRET_FILE)
-		add_lines_of_file(s->redactor, value);
-	else if (kind == CONFIG_REF_ARGUMENT || kind == CONFIG_REF_PARAMETER)
-		add_private_words(s, value);
+		add_lines_of_file(redactor, path);
 }
 
-static char *print_public_config(const struct config *config)
+struct redactor *collect_load_secrets(const struct config *config)
 {
-	struct config_printer printer = {.config = config, .hide_secrets = true};
-
-	return require_memory(config_print_with_options(&printer, CONFIG_FILE, config));
-}
-
-void redactor_load_secrets(struct redactor *redactor, const struct config *config)
-{
-	_cleanup_free_ char *text = config ? print_public_config(config) : NULL;
+	struct redactor *redactor = require_memory(redactor_new());
 
 	add_private_files(redactor);
 	if (config)
-		config_visit_refs(config, add_reference,
-				  &(struct search){.redactor = redactor, .public_config = text});
+		config_visit_refs(config, add_reference, redactor);
+	return redactor;
+}
+
+void collect_filter_json(const struct redactor *redactor, json_t *json)
+{
+	const char *key;
+	json_t *child;
+	size_t i;
+
+	if (json_is_string(json)) {
+		_cleanup_free_ char *text =
+			require_memory(redactor_filter_text(redactor, json_string_value(json)));
+
+		/*
+		 * Removing a binary secret can split a multibyte character. If the result is
+		 * invalid UTF-8, hide the whole string.
+		 */
+		if (json_string_set(json, text) < 0 && json_string_set(json, REDACTED) < 0)
+			(void)require_memory(NULL);
+	}
+	json_array_foreach (json, i, child) {
+		collect_filter_json(redactor, child);
+	}
+	json_object_foreach (json, key, child) {
+		collect_filter_json(redactor, child);
+	}
 }
 
 void collect_public_config(const struct collector *c, const struct config *config)
 {
-	_cleanup_free_ char *text = print_public_config(config);
+	struct config_printer printer = {.config = config, .hide_secrets = true};
+	_cleanup_free_ char *text = config_print_with_options(&printer, CONFIG_FILE, config);
 
-	collect_text(c, "holdfast.conf", text);
+	collect_text(c, "holdfast.conf", require_memory(text));
 }

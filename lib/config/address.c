@@ -226,19 +226,16 @@ static int parse_host_name(const struct config_slot *slot, const char *text,
 	return config_set_text(slot, text);
 }
 
-/*
- * Prints a URL. The query string may contain an access token, so it is hidden whenever secrets are
- * hidden.
- */
+/* Prints a URL. Viewers see only its host and port, because the rest may hold a token (BK11). */
 static void print_url(struct config_slot *slot)
 {
 	const char *url = *(char *const *)slot->field;
-	size_t n = url ? strcspn(url, "?") : 0;
+	const char *path = url ? strchr(url + strlen("https://"), '/') : NULL;
 	_cleanup_free_ char *shown = NULL;
 
-	if (!slot->hide_secrets || !url || !url[n])
+	if (!slot->hide_secrets || !path || !path[1])
 		config_put_text(slot, url);
-	else if (asprintf(&shown, "%.*s?" CONFIG_HIDDEN, (int)n, url) > 0)
+	else if (asprintf(&shown, "%.*s/" REDACTED, (int)(path - url), url) > 0)
 		config_put_text(slot, shown);
 }
 

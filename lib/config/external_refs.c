@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Lists the files, programs and possible secrets that a configuration refers to. Keys are selected
+ * Lists the files and programs that a configuration refers to. Keys are selected
  * by their value type, so that new keys are covered automatically.
  */
 #include "include/config_refs.h"
@@ -29,20 +29,13 @@ static void visit_suffix(const struct visitor *v, enum config_ref kind, const ch
 
 static void visit_key(const struct visitor *v, const struct config_type *type, void *field)
 {
-	bool secrets = type == &config_type_secrets || type == &config_type_fence_secrets;
+	char ***list = field;
 
-	if (type == &config_type_url) {
-		visit_suffix(v, CONFIG_REF_PARAMETER, *(char **)field, '?');
-	} else if (type == &config_type_command) {
-		char **words = *(char ***)field;
-
-		for (size_t i = 0; words && words[i]; i++)
-			visit_value(v, i ? CONFIG_REF_ARGUMENT : CONFIG_REF_PROGRAM, words[i]);
-	} else if (secrets || type == &config_type_parameters) {
-		for (char **entry = *(char ***)field; entry && *entry; entry++)
-			visit_suffix(v, secrets ? CONFIG_REF_SECRET_FILE : CONFIG_REF_PARAMETER,
-				     *entry, '=');
-	}
+	if (type == &config_type_command && *list)
+		visit_value(v, CONFIG_REF_PROGRAM, **list);
+	else if (type == &config_type_secrets || type == &config_type_fence_secrets)
+		for (char **entry = *list; entry && *entry; entry++)
+			visit_suffix(v, CONFIG_REF_SECRET_FILE, *entry, '=');
 }
 
 /*

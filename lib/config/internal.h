@@ -14,6 +14,7 @@
 #include "include/config_key.h"
 #include "include/config_refs.h"
 #include "include/config_mounts.h"
+#include "lib/util/redact.h"
 
 #define CONFIG_TEXT_MAX	    4095 /* Maximum length of a string in bytes. */
 #define CONFIG_DRIFT_PPM    1000
@@ -33,6 +34,8 @@ void config_store_number(void *field, uint8_t width, uint64_t v);
 void config_print_field(struct config_slot *slot);
 /* Returns true if a value embeds a secret, as in "user=a,password=b" or "http://a:b@host/". */
 bool config_contains_secret(const char *text);
+/* Sets config_problem.quotation in the problem that was just added. */
+void config_report_mark_quotation(struct config_report *report, size_t offset);
 
 /* Helpers for defining value types. */
 #define TYPE(name, ...) const struct config_type config_type_##name = {__VA_ARGS__}

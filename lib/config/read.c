@@ -52,11 +52,11 @@ static bool may_contain_secret(const char *line, size_t n)
 	for (size_t at = 0; at < n;) {
 		size_t length = strcspn(line + at, " \t\r\n=:\"'");
 
-		if (config_is_secret_name(line + at, length))
+		if (redact_classify_name(line + at, length) >= SECRECY_LIKELY)
 			return true;
 		at += length + 1;
 	}
-	return config_is_secret_name(line, n);
+	return false;
 }
 
 /*
@@ -90,6 +90,8 @@ static void report_syntax_error(const char *text, const config_t *tree,
 				    "%s at or before: %.*s%s", config_error_text(tree), (int)n,
 				    text,
 				    n ? "" : "the end of the file (is a bracket or ';' missing?)");
+	if (n > 0)
+		config_report_mark_quotation(report, strlen(cause ?: config_error_text(tree)));
 }
 
 int config_read_tree(const char *text, config_t *ret, struct config_report *report)
@@ -187,6 +189,9 @@ static void read_scalar_value(const struct config_slot *slot, const char *label,
 		(void)snprintf(shown, sizeof shown, "(not shown)");
 	config_report_error(report, config_setting_source_line(setting), "%s: %s = %s: %s", label,
 			    slot->key->name, shown, r == -ENOMEM ? "out of memory" : errmsg.text);
+	if (slot->key->type == &config_type_url || slot->key->type == &config_type_command)
+		config_report_mark_quotation(report, strlen(label) + strlen(": ") +
+							     strlen(slot->key->name));
 }
 
 int config_check_list_length(const struct config_key *key, const char *label,
@@ -256,7 +261,7 @@ void config_read_value(const struct config_slot *slot, const char *label,
 	char shown[SHOWN_MAX];
 
 	format_setting_value(setting, shown);
-	if (key->type->hidden && kind == KIND_STRING)
+	if ((key->type->hidden || key->type == &config_type_command) && kind == KIND_STRING)
 		(void)snprintf(shown, sizeof shown, "(not shown)");
 	/*
 	 * Reject a value of the wrong kind. A single string may stand for a list of one element,

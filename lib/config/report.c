@@ -34,10 +34,26 @@ void config_report_add(struct config_report *report, bool warning, unsigned int 
 	problem = &report->problem[report->n++];
 	problem->warning = warning;
 	problem->line = line;
+	problem->quotation = 0;
 	va_start(args, format);
 	(void)vsnprintf(problem->text, sizeof problem->text, format, args);
 	va_end(args);
 	replace_non_ascii(problem->text);
+}
+
+void config_report_mark_quotation(struct config_report *report, size_t offset)
+{
+	if (!report->truncated)
+		report->problem[report->n - 1].quotation = offset;
+}
+
+static struct config_problem remove_quotation(struct config_problem problem)
+{
+	if (problem.quotation && problem.quotation < sizeof problem.text)
+		(void)snprintf(problem.text + problem.quotation,
+			       sizeof problem.text - problem.quotation,
+			       "; for details, run: holdfast config check");
+	return problem;
 }
 
 void config_report_add_lines(struct config_report *report, const char *lines)
@@ -45,10 +61,13 @@ void config_report_add_lines(struct config_report *report, const char *lines)
 	for (const char *end; (end = strchr(lines, '\n')); lines = end + 1) {
 		char *text;
 		unsigned long line = strtoul(lines + 1, &text, 10);
+		size_t quotation = *text == '/' ? strtoul(text + 1, &text, 10) : 0;
 
-		if (text < end)
-			config_report_add(report, *lines == 'w', (unsigned int)line, "%.*s",
-					  (int)(end - text - 1), text + 1);
+		if (text >= end)
+			continue;
+		config_report_add(report, *lines == 'w', (unsigned int)line, "%.*s",
+				  (int)(end - text - 1), text + 1);
+		config_report_mark_quotation(report, quotation);
 	}
 }
 
@@ -72,7 +91,8 @@ const char *config_report_first_error(const struct config_report *report,
 	while (p < end && p->warning)
 		p++;
 	if (p < end)
-		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "line %u: %.150s", p->line, p->text);
+		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "line %u: %.150s", p->line,
+			       remove_quotation(*p).text);
 	else
 		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "it cannot be used on this node");
 	return ret;
@@ -85,9 +105,9 @@ void config_report_log(const struct config_report *report, const char *name)
 		enum log_level level = p->warning ? LOG_LEVEL_WARNING : LOG_LEVEL_ERR;
 
 		if (p->line)
-			log_at_level(level, "%s:%u: %s", name, p->line, p->text);
+			log_at_level(level, "%s:%u: %s", name, p->line, remove_quotation(*p).text);
 		else
-			log_at_level(level, "%s: %s", name, p->text);
+			log_at_level(level, "%s: %s", name, remove_quotation(*p).text);
 	}
 }
 

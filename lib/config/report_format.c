@@ -42,9 +42,14 @@ char *config_report_to_lines(const struct config_report *report)
 
 	if (!out)
 		return NULL;
-	for (size_t i = 0; i < report->n; i++)
-		(void)fprintf(out, "%c %u %s\n", report->problem[i].warning ? 'w' : 'e',
-			      report->problem[i].line, report->problem[i].text);
+	for (size_t i = 0; i < report->n; i++) {
+		const struct config_problem *problem = &report->problem[i];
+
+		(void)fprintf(out, "%c %u", problem->warning ? 'w' : 'e', problem->line);
+		if (problem->quotation)
+			(void)fprintf(out, "/%zu", problem->quotation);
+		(void)fprintf(out, " %s\n", problem->text);
+	}
 	/*
 	 * If the report was truncated, all the listed problems may be warnings, so add an error
 	 * line to show that validation failed.

@@ -11,39 +11,6 @@
 #define NAME_LEN_MAX  63
 #define VALUE_LEN_MAX 1023
 
-/*
- * Returns whether a parameter name suggests a secret value, judging by substrings such as "passw"
- * and suffixes such as "_key". A name that ends in a suffix such as "_file" is not secret, because
- * its value only says where the secret is stored.
- */
-bool config_is_secret_name(const char *name, size_t n)
-{
-	static const char *const parts[] = {"passw",	 "passphrase", "passcode", "secret",
-					    "community", "token",      "apikey",   "credential"};
-	static const char *const ends[] = {"_key", "-key", "_kg", "-kg", "k_g"};
-	static const char *const files[] = {"_file", "_script", "_path",
-					    "-file", "-script", "-path"};
-	/*
-	 * The buffer is this large because some callers pass a whole line of the file instead of a
-	 * name.
-	 */
-	char text[CONFIG_TEXT_MAX + 1];
-
-	(void)snprintf(text, sizeof text, "%.*s", (int)(n < sizeof text ? n : sizeof text - 1),
-		       name);
-	n = strlen(text);
-	for (size_t i = 0; i < sizeof files / sizeof *files; i++)
-		if (n > strlen(files[i]) && strcasecmp(text + n - strlen(files[i]), files[i]) == 0)
-			return false;
-	for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
-		if (n >= strlen(ends[i]) && strcasecmp(text + n - strlen(ends[i]), ends[i]) == 0)
-			return true;
-	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-		if (strcasestr(text, parts[i]))
-			return true;
-	return false;
-}
-
 bool config_contains_secret(const char *text)
 {
 	static const char name_chars[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -55,7 +22,7 @@ bool config_contains_secret(const char *text)
 
 		while (s - n > text && strchr(name_chars, s[-(ptrdiff_t)n - 1]))
 			n++;
-		if (n > 0 && s[1] && config_is_secret_name(s - n, n))
+		if (n > 0 && s[1] && redact_classify_name(s - n, n) == SECRECY_CERTAIN)
 			return true;
 	}
 	/* Detects credentials in a URL, in the form user:password@host. */
@@ -108,7 +75,7 @@ static int parse_parameter(const struct config_slot *slot, const char *text,
 			   struct config_errmsg *errmsg)
 {
 	int n = parse_parameter_name(slot, text, errmsg);
-	bool named = n >= 0 && config_is_secret_name(text, (size_t)n);
+	bool named = n >= 0 && redact_classify_name(text, (size_t)n) == SECRECY_CERTAIN;
 
 	if (n < 0)
 		return n;
@@ -144,23 +111,22 @@ static int parse_secret_path(const struct config_slot *slot, const char *text,
 	return config_append_string(slot, text);
 }
 
-/*
- * Prints a group of parameters as { name = "value"; ... }. When secrets are hidden, all parameter
- * values of a resource agent are hidden, because there is no way to tell which of them are secret.
- */
+/* Prints parameters as { name = "value"; ... }. Viewers see only the harmless ones (BK11). */
 static void print_name_value_group(struct config_slot *slot)
 {
 	char *const *entries = *(char *const *const *)slot->field;
-	bool hide = slot->hide_secrets && slot->key->type == &config_type_parameters;
+	bool has_values = slot->key->type->parse == parse_parameter; /* rather than file names */
 
 	if (!entries)
 		return;
 	config_put_unquoted(slot, "{ ");
 	for (size_t i = 0; entries[i]; i++) {
 		int n = (int)strcspn(entries[i], "=");
+		bool hide = slot->hide_secrets && has_values &&
+			    redact_classify_name(entries[i], (size_t)n) != SECRECY_PUBLIC;
 
 		config_put_unquoted(slot, "%.*s = ", n, entries[i]);
-		config_print_quoted(hide ? CONFIG_HIDDEN : entries[i] + n + 1, slot->out);
+		config_print_quoted(hide ? REDACTED : entries[i] + n + 1, slot->out);
 		config_put_unquoted(slot, "; ");
 	}
 	config_put_unquoted(slot, "}");

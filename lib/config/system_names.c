@@ -153,8 +153,7 @@ static void print_command(struct config_slot *slot)
 	char *const *words = *(char *const *const *)slot->field;
 
 	for (size_t i = 0; words && words[i]; i++)
-		config_put_list_element(slot,
-					slot->hide_secrets && i > 0 ? CONFIG_HIDDEN : words[i]);
+		config_put_list_element(slot, slot->hide_secrets && i > 0 ? REDACTED : words[i]);
 }
 
 /* ---- types ---- */

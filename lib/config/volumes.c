@@ -97,7 +97,7 @@ static void print_encrypted_secret(struct config_slot *slot)
 {
 	const char *text = *(char *const *)slot->field;
 
-	config_put_text(slot, slot->hide_secrets && text ? CONFIG_HIDDEN : text);
+	config_put_text(slot, slot->hide_secrets && text ? REDACTED : text);
 }
 
 /* ---- references to volumes ---- */

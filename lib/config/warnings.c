@@ -130,7 +130,7 @@ static bool has_secret_argument(char *const *argv)
 		/* Matches "--password x", and any argument that contains "password=x". */
 		if (config_contains_secret(argv[i]) ||
 		    (argv[i][0] == '-' && !argv[i][n] && argv[i + 1] &&
-		     config_is_secret_name(argv[i], n)))
+		     redact_classify_name(argv[i], n) == SECRECY_CERTAIN))
 			return true;
 	}
 	return false;

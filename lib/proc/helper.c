@@ -54,6 +54,8 @@ struct process {
 	/* Both strings are set only if the program's standard error is captured. */
 	char *name, *reason_prefix;
 	int stderr_fd; /* Captured standard error; -1 if it is not captured. */
+	bool redacts;  /* `redactor` applies to the reason, even if it is NULL. */
+	struct redactor *redactor;
 	struct proc_result result;
 };
 
@@ -166,8 +168,14 @@ static void collect_stderr(struct process *p)
 	n = text ? pread(p->stderr_fd, text, STDERR_MAX, 0) : 0;
 	if (n <= 0)
 		return;
-	proc_find_failure_reason(text, (size_t)n, p->reason_prefix, reason);
 	forward_to_journal(p->name, text, (size_t)n);
+	if (n == STDERR_MAX) /* The last line may end in the middle of a secret. */
+		while (n > 0 && text[n - 1] != '\n')
+			n--;
+	if (p->redacts)
+		proc_find_redacted_reason(text, (size_t)n, p->reason_prefix, p->redactor, reason);
+	else
+		proc_find_failure_reason(text, (size_t)n, p->reason_prefix, reason);
 	p->result.has_reason = reason[0] && p->result.outcome == PROC_EXITED &&
 			       (p->result.code != 0 || p->reason_on_success);
 	if (p->result.has_reason)
@@ -207,12 +215,13 @@ static void process_free(const struct helper *h, struct process *p)
 	cleanup_closep(&p->events);
 	cleanup_closep(&p->failure_fd);
 	cleanup_closep(&p->stderr_fd);
+	redactor_freep(&p->redactor);
 	free(p->name);
 	free(p->reason_prefix);
 	free(p);
 }
 
-static int fork_job_program(struct helper *h, struct process *p, const struct proc_program *program)
+static int fork_job_program(struct helper *h, struct process *p, struct proc_program *program)
 {
 	_cleanup_close_ int write_fd = -1;
 	pid_t parent = getpid();
@@ -226,11 +235,16 @@ static int fork_job_program(struct helper *h, struct process *p, const struct pr
 	p->kill_remaining = program->kill_remaining;
 	if (program->reason_prefix)
 		capture_stderr(p, program);
+	p->redacts = program->redact_reason;
+	program->redactor = p->redactor = p->redacts ? redactor_new() : NULL;
+	program_record_private_values(program);
 	p->pid = p->cgroup[0] ? cgroup_fork(h->cgroups, p->cgroup) : fork();
 	if (p->pid < 0)
 		return p->cgroup[0] ? p->pid : -errno;
-	if (p->pid > 0)
+	if (p->pid > 0) {
+		redactor_stop_sharing(p->redactor);
 		return 1;
+	}
 	if (program->tracked && p->cgroup[0])
 		parent = reaper_interpose(parent, program->dies_with_parent, write_fd);
 	exec_job_program(program, parent, p->stderr_fd, write_fd);
@@ -301,7 +315,7 @@ static int start_cgroup_watch(struct helper *h, struct process *p)
 	return 1;
 }
 
-static int start_job(struct helper *h, uint32_t job, const struct proc_program *program)
+static int start_job(struct helper *h, uint32_t job, struct proc_program *program)
 {
 	struct process *p = malloc(sizeof *p);
 	int r;
@@ -353,6 +367,7 @@ static int handle_start_command(struct helper *h, const struct proc_command *com
 				       .confine = h->job_main ? NULL : command->confine,
 				       .kill_remaining = command->kill_remaining,
 				       .tracked = command->tracked,
+				       .redact_reason = command->redact_reason,
 				       .reason_on_success = command->reason_on_success,
 				       .dies_with_parent = command->dies_with_agent};
 	unsigned int n = 0;
@@ -366,6 +381,8 @@ static int handle_start_command(struct helper *h, const struct proc_command *com
 	program.confine_argument = params[PARAM_CONFINE];
 	program.user = *params[PARAM_USER] ? params[PARAM_USER] : NULL;
 	program.reason_prefix = *params[PARAM_REASON_PREFIX] ? params[PARAM_REASON_PREFIX] : NULL;
+	if (*params[PARAM_PARAMETER_PREFIX])
+		program.parameter_prefix = params[PARAM_PARAMETER_PREFIX];
 	if (command->has_input && n < passed->n)
 		program.input = passed->fd[n++];
 	if (command->has_output && n < passed->n)

@@ -123,6 +123,7 @@ static int send_start_command(struct proc_jobs *jobs, uint32_t job,
 				       .kill_remaining = program->kill_remaining,
 				       .tracked = program->tracked,
 				       .entry = program->entry,
+				       .redact_reason = program->redact_reason,
 				       .confine = program->confine,
 				       .reason_on_success = program->reason_on_success};
 	const char *params[PARAM_COUNT + 1] = {
@@ -130,6 +131,7 @@ static int send_start_command(struct proc_jobs *jobs, uint32_t job,
 		[PARAM_CGROUP] = program->cgroup ? program->cgroup : "",
 		[PARAM_USER] = program->user ? program->user : "",
 		[PARAM_CONFINE] = program->confine ? program->confine_argument : "",
+		[PARAM_PARAMETER_PREFIX] = program->parameter_prefix ?: "",
 		[PARAM_REASON_PREFIX] = program->reason_prefix ? program->reason_prefix : ""};
 	const void *lists[COMMAND_LISTS] = {params, program->argv, program->env, program->secrets};
 	struct passed_fds fds = {0};

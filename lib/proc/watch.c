@@ -69,8 +69,7 @@ static void read_program_output(struct proc_watch *watch)
 	explicit_bzero(data, sizeof data); /* The output may contain a secret. */
 }
 
-void proc_find_failure_reason(const char *text, size_t n, const char *prefix,
-			      char ret[static PROC_TEXT_SIZE])
+static void find_last_line(const char *text, size_t n, const char *prefix, char *ret, size_t size)
 {
 	const char *end = text + n;
 	size_t skip = strlen(prefix);
@@ -81,10 +80,25 @@ void proc_find_failure_reason(const char *text, size_t n, const char *prefix,
 		size_t length = (size_t)((next ? next : end) - line);
 
 		if (length > skip && strncmp(line, prefix, skip) == 0)
-			(void)snprintf(ret, PROC_TEXT_SIZE, "%.*s", (int)(length - skip),
-				       line + skip);
+			(void)snprintf(ret, size, "%.*s", (int)(length - skip), line + skip);
 		line = next ? next + 1 : end;
 	}
+}
+
+void proc_find_failure_reason(const char *text, size_t n, const char *prefix,
+			      char ret[static PROC_TEXT_SIZE])
+{
+	find_last_line(text, n, prefix, ret, PROC_TEXT_SIZE);
+}
+
+void proc_find_redacted_reason(const char *text, size_t n, const char *prefix,
+			       const struct redactor *redactor, char ret[static PROC_TEXT_SIZE])
+{
+	char line[REDACT_LINE_SIZE];
+
+	find_last_line(text, n, prefix, line, sizeof line);
+	redactor_filter_line(redactor, line, ret, PROC_TEXT_SIZE);
+	explicit_bzero(line, sizeof line);
 }
 
 /* ---- start ---- */
@@ -111,6 +125,7 @@ static pid_t spawn_program(const struct proc_watch *watch, const struct proc_pro
 	const int fds[3] = {program->input > 0 ? program->input : -1, out, errors};
 	pid_t parent = getpid(), pid;
 
+	program_record_private_values(program);
 	/*
 	 * vfork() avoids copying the address space, which dominates the cost of starting a small
 	 * program. It is unsafe if the child must call library functions before exec, for example

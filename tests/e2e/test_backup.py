@@ -107,13 +107,13 @@ fencing = {{ devices = ( {{ name = "bmc"; agent = "/bin/false";
         write_file(f'{c.dir}/{node}/etc/old.secret', f'CANARY5{node}\n')
         write_file(
             f'{c.dir}/{node}/journal',
-            f'x{key} CANARY2-positional CANARY3 CANARY4 "quoted" CANARY5{node}\n'
+            f'x{key} CANARY4 "quoted" CANARY5{node}\n'
             + 'a line that makes the journal larger than one reply\n' * 6000
             + f'mysql://app:CANARY6@db/ last line of {node}\n',
         )
     owner = c.wait_stable()
     c.wait_forwarding()
-    c.wait('a leak', lambda: any('CANARY' in e['text'] for e in c.events('n1')))
+    c.wait('the failed check', lambda: any('rejected' in e['text'] for e in c.events('n1')))
     for node in c.names:
         c.wait(f'{node} to list the start', lambda n=node: c.events(n, 'group-online'))
 
@@ -152,7 +152,7 @@ fencing = {{ devices = ( {{ name = "bmc"; agent = "/bin/false";
 
 
 def test_report_does_not_confirm_parts_of_a_secret(use_cluster):
-    """Guesses in the log stay as they are, but a secret that a truncation has cut is hidden
+    """Guesses in the log stay as they are, but a secret at the end of a long line is hidden
     (BK2)."""
     c = use_cluster(PrivateEtcCluster())
     secret = 'CANARY' + 'x' * 60
@@ -166,7 +166,7 @@ def test_report_does_not_confirm_parts_of_a_secret(use_cluster):
     with Varlink(c.socket('n1')) as client:
         for guess in guesses:
             assert 'error' not in client.call('AlertRecord', **alert, subject=guess)
-    c.wait('the cut secret', lambda: any('CANARY' in e['text'] for e in c.events('n1')))
+    c.wait('the failed check', lambda: any('no no' in e['text'] for e in c.events('n1')))
     c.wait_forwarding()
     run_on(c, 'n1', 'report', f'{c.dir}/report')
     files = read_archive(f'{c.dir}/report')

@@ -20,12 +20,12 @@ static void fuzz_line_splitter(const char *data, size_t size)
 
 		assert(n > 0 && n <= size - at);
 		if (line)
-			assert(lines.last[0] && strlen(lines.last) < LINE_MAX_BYTES &&
+			assert(lines.last[0] && strlen(lines.last) < sizeof lines.last &&
 			       !strchr(lines.last, '\n'));
 		at += n;
 	}
 	if (line_buffer_flush(&lines))
-		assert(lines.last[0] && strlen(lines.last) < LINE_MAX_BYTES);
+		assert(lines.last[0] && strlen(lines.last) < sizeof lines.last);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -14,11 +14,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
-	_cleanup_(redactor_cleanup) struct redactor redactor = {0};
+	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
 	_cleanup_free_ char *text = n ? strndup((const char *)data, n) : NULL, *result = NULL;
 
-	redactor_add_secret(&redactor, SECRET, strlen(SECRET));
-	result = redactor_filter_text(&redactor, text ? text : "");
+	redactor_add_secret(redactor, SECRET, strlen(SECRET));
+	redactor_add_parameter(redactor, text ? text : "");
+	redactor_add_arguments(redactor, (char *[]){text, NULL});
+	result = redactor_filter_text(redactor, text ? text : "");
 	assert(!strstr(result, SECRET));
 	return 0;
 }

@@ -36,22 +36,23 @@ TEST(unknown_secrets_are_recognized_by_their_context)
 		{"key_file = \"/etc/holdfast/key\";", NULL},
 		{"cannot read /etc/holdfast/bmc.secret: Permission denied", NULL},
 	};
+	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-		expect_filtered(&(struct redactor){0}, cases[i][0], cases[i][1]);
+		expect_filtered(redactor, cases[i][0], cases[i][1]);
 }
 
 TEST(known_secrets_are_removed_anywhere)
 {
 	static const char *const secrets[] = {"correct horse", "horse battery", "ab", "q\"uote"};
-	_cleanup_(redactor_cleanup) struct redactor redactor = {0};
+	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
 	json_t *json = json_pack("{s:[s]}", "a", "q\"uote");
 
 	for (size_t i = 0; i < sizeof secrets / sizeof *secrets; i++)
-		redactor_add_secret(&redactor, secrets[i], strlen(secrets[i]));
-	expect_filtered(&redactor, "-Pcorrect horse battery!", "-P(hidden)!");
-	expect_filtered(&redactor, "table ab about", "table (hidden) about");
-	redactor_filter_json(&redactor, json);
+		redactor_add_secret(redactor, secrets[i], strlen(secrets[i]));
+	expect_filtered(redactor, "-Pcorrect horse battery!", "-P(hidden)!");
+	expect_filtered(redactor, "table ab about", "table (hidden) about");
+	collect_filter_json(redactor, json);
 	assert_string_equal(json_string_value(json_array_get(json_object_get(json, "a"), 0)),
 			    "(hidden)");
 	json_decref(json);
@@ -60,18 +61,78 @@ TEST(known_secrets_are_removed_anywhere)
 TEST(a_part_of_a_secret_is_treated_like_any_other_text)
 {
 	static const char secret[] = "correct horse-battery";
-	_cleanup_(redactor_cleanup) struct redactor redactor = {0};
+	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
 	char text[64];
 
-	redactor_add_secret(&redactor, secret, strlen(secret));
+	redactor_add_secret(redactor, secret, strlen(secret));
 	for (int n = 1; n < (int)strlen(secret); n++) {
 		(void)snprintf(text, sizeof text, "%.*s !%s", n, secret, secret + n);
-		expect_filtered(&redactor, text, NULL);
+		expect_filtered(redactor, text, NULL);
 	}
-	expect_filtered(&redactor, "got correct hor[...]\n", "got (hidden)[...]\n");
-	expect_filtered(&redactor, "got correct hoX[...]\n", "got (hidden)[...]\n");
-	expect_filtered(&redactor, "a\ncorr[...] b", "a\n(hidden)[...] b");
-	expect_filtered(&(struct redactor){0}, "got a=corr[...]", "got (hidden)[...]");
+}
+
+TEST(possible_secrets_in_arguments_are_removed)
+{
+	static const struct {
+		char *arguments[3];
+		const char *output, *expected;
+	} cases[] = {
+		{{"correcthorse"}, "bad correcthorse", "bad (hidden)"},
+		{{"a:b@c&d;e"}, "bad a:b@c&d;e", "bad (hidden)"},
+		{{"-pa:b@c&d;e"}, "bad a:b@c&d;e", "bad (hidden)"},
+		{{"--login=a:b@c&d;e"}, "bad a:b@c&d;e", "bad (hidden)"},
+		{{"app:hunter22@db"}, "bad hunter22", "bad (hidden)"},
+		{{"--token", "xyz"}, "bad xyz", "bad (hidden)"},
+		{{"--secret", "ab cd"}, "ab, ab cd", "ab, (hidden)"},
+		{{"user=app;pwd=/x;ssl=1"}, "app /x", "app (hidden)"},
+		{{"-c", "cli -a correcthorse || echo database"},
+		 "database correcthorse",
+		 "database (hidden)"},
+		{{"--password=xyz", "start"}, "start xyz", "start (hidden)"},
+		{{"/srv/application", "192.168.10.20"}, "/srv/application 192.168.10.20", NULL},
+	};
+
+	EACH (c, cases) {
+		_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
+
+		redactor_add_arguments(redactor, c->arguments);
+		expect_filtered(redactor, c->output, c->expected);
+	}
+}
+
+TEST(only_harmless_parameters_are_kept)
+{
+	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
+
+	redactor_add_parameter(redactor, "ip=bmc.example.org");
+	redactor_add_parameter(redactor, "psk=abc");
+	redactor_add_parameter(redactor, "login=hunter22");
+	expect_filtered(redactor, "bmc.example.org abc hunter22",
+			"bmc.example.org (hidden) (hidden)");
+}
+
+TEST(truncation_reveals_no_part_of_a_secret)
+{
+	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
+	char line[REDACT_LINE_SIZE] = "", result[16];
+
+	redactor_add_secret(redactor, "hunter22", 8);
+	redactor_filter_line(redactor, "0123456789 hunter22", result, sizeof result);
+	assert_string_equal(result, "0123456789 (hid");
+	for (size_t i = 0; i < sizeof line - 1; i++)
+		line[i] = "hunter22"[i % 8];
+	redactor_filter_line(redactor, line, result, sizeof result);
+	assert_string_equal(result, "(hidden)");
+}
+
+TEST(missing_or_full_redactor_hides_everything)
+{
+	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
+
+	expect_filtered(NULL, "any text", "(hidden)");
+	for (int i = 0; i < 200000; i++)
+		redactor_add_secret(redactor, "hunter22", 8);
+	expect_filtered(redactor, "any text", "(hidden)");
 }
 
 TEST(only_a_text_that_fills_its_buffer_is_marked_as_truncated)
@@ -114,22 +175,20 @@ static const char *take_items(const struct collector *c)
 	return text;
 }
 
-TEST(report_hides_only_the_private_arguments)
+TEST(report_has_valid_text_and_no_arguments)
 {
 	struct collector c = {.emit = append_item, .userdata = json_array()};
 	struct config *config = load_example();
 
-	redactor_load_secrets(&c.redactor, config);
-	collect_text(&c, "log", "start first-node hunter22 xyz \xff");
-	assert_has(take_items(&c), "start first-node (hidden) (hidden) ?");
-	collect_text(&c, "log", "ab, ef, ab cd, ef@gh");
-	assert_has(take_items(&c), "ab, ef, (hidden), (hidden)");
+	c.redactor = collect_load_secrets(config);
+	collect_text(&c, "log", "start first-node \xff");
+	assert_has(take_items(&c), "start first-node ?");
 	collect_public_config(&c, config);
 	assert_lacks(take_items(&c), "hunter22");
 	collect_diagnostics(&c, DIAGNOSTICS_FIREWALL);
 	assert_int_equal(json_array_size(c.userdata), 1);
 	assert_has(take_items(&c), "$ nft list ruleset");
-	redactor_cleanup(&c.redactor);
+	redactor_freep(&c.redactor);
 	json_decref(c.userdata);
 	config_free(config);
 }
@@ -143,12 +202,12 @@ TEST(backup_names_missing_files_and_skips_packaged_programs)
 {
 	const struct collector c = {.emit = append_item, .userdata = json_array()};
 	struct config *config = load_example();
-	int counts[CONFIG_REF_PARAMETER + 1] = {0};
+	int counts[CONFIG_REF_PROGRAM + 1] = {0};
 	const char *items;
 
 	config_visit_refs(config, count_reference, counts);
 	assert_int_equal(counts[CONFIG_REF_SECRET_FILE], 1);
-	assert_int_equal(counts[CONFIG_REF_ARGUMENT], 8);
+	assert_int_equal(counts[CONFIG_REF_PROGRAM], 2);
 	collect_backup_files(&c, config);
 	items = take_items(&c);
 	assert_has(items, "\"/nonexistent/key\", \"omitted\"");

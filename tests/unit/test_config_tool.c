@@ -11,6 +11,7 @@
 #include "tests/unit/as_root.h"
 #include "tests/unit/config_text.h"
 #include "cli/tool/tools.h"
+#include "lib/util/redact.h"
 
 #include <jansson.h>
 #include <sys/stat.h>
@@ -165,9 +166,9 @@ TEST(secret_parameter_names)
 		"token_file", "passwd_script", "username",  "identity_file"};
 
 	for (size_t i = 0; i < sizeof secret / sizeof *secret; i++)
-		assert_true(config_is_secret_name(secret[i], strlen(secret[i])));
+		assert_true(redact_classify_name(secret[i], strlen(secret[i])) == SECRECY_CERTAIN);
 	for (size_t i = 0; i < sizeof plain / sizeof *plain; i++)
-		assert_false(config_is_secret_name(plain[i], strlen(plain[i])));
+		assert_false(redact_classify_name(plain[i], strlen(plain[i])) == SECRECY_CERTAIN);
 }
 
 /*

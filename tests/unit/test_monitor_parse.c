@@ -330,6 +330,6 @@ TEST(long_lines_are_truncated)
 	assert_false(line);
 	assert_int_equal(line_buffer_feed(&lines, "\nnext", 5, &line), 1);
 	assert_true(line);
-	assert_int_equal(strlen(lines.last), LINE_MAX_BYTES - 1);
+	assert_int_equal(strlen(lines.last), sizeof lines.last - 1);
 	assert_int_equal(lines.last[0], '?');
 }
