@@ -14,6 +14,7 @@
 #include "agent/resource/run_marker.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
+#include "lib/util/mountinfo.h"
 #include "lib/util/parse.h"
 
 #include <arpa/inet.h>
@@ -154,29 +155,16 @@ static bool text_mentions_item(const char *text, const struct footprint_item *it
 
 bool footprint_parse_mount(char *line, struct footprint_item *ret)
 {
-	char *tail = strstr(line, " - "), *field[6], *minor, *type;
-	uint64_t number[2];
+	struct mountinfo_entry mount;
 
-	if (!tail)
-		return false;
-	*tail = '\0';
-	tail += strlen(" - ");
-	for (size_t i = 0; i < 6; i++) /* ID, parent, device, root, mount point, options */
-		field[i] = strsep(&line, " ");
-	minor = field[5] ? strchr(field[2], ':') : NULL;
-	type = strsep(&tail, " ");
-	if (!minor || !tail || field[4][0] != '/')
-		return false;
-	*minor++ = '\0';
-	if (parse_u64(field[2], 0, UINT32_MAX, &number[0]) < 0 ||
-	    parse_u64(minor, 0, UINT32_MAX, &number[1]) < 0)
+	if (!mountinfo_parse_line(line, &mount))
 		return false;
 	*ret = (struct footprint_item){
-		.kind = strcmp(type, "autofs") == 0 ? FOOTPRINT_AUTOMOUNT : FOOTPRINT_MOUNT,
-		.name = field[4],
-		.source = strsep(&tail, " "),
-		.id = makedev((unsigned int)number[0], (unsigned int)number[1]),
-		.candidate = strncmp(field[5], "rw", 2) == 0};
+		.kind = strcmp(mount.type, "autofs") == 0 ? FOOTPRINT_AUTOMOUNT : FOOTPRINT_MOUNT,
+		.name = mount.target,
+		.source = mount.source,
+		.id = mount.device,
+		.candidate = mount.writable};
 	return true;
 }
 
@@ -219,7 +207,7 @@ static int read_kernel_items(struct items *ret)
 	struct footprint_item item;
 	char *rest, *line;
 	size_t size;
-	int r = file_load("/proc/self/mountinfo", TEXT_MAX, &ret->text, &size, NULL), n;
+	int r = file_load(MOUNTINFO_SELF, TEXT_MAX, &ret->text, &size, NULL), n;
 
 	for (rest = ret->text; r >= 0 && (line = strsep(&rest, "\n"));)
 		if (footprint_parse_mount(line, &item))

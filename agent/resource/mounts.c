@@ -6,6 +6,7 @@
 #include "agent/resource/mounts.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,16 +30,6 @@ static bool is_type_in_list(const char *type, const char *const *types, size_t n
 	return false;
 }
 
-/*
- * Returns whether mount options such as "rw,noatime" allow writing. Pass the per-mount options
- * rather than the superblock options, because a file system can be read-only at one mount point and
- * writable at another.
- */
-static bool has_rw_option(const char *options)
-{
-	return strcmp(options, "rw") == 0 || strncmp(options, "rw,", 3) == 0;
-}
-
 /* An unknown FUSE file system counts as shared, unless it emulates a device below /dev. */
 static bool is_shared_type(const char *type, const char *where)
 {
@@ -49,44 +40,28 @@ static bool is_shared_type(const char *type, const char *where)
 	return is_type_in_list(type, shared, sizeof shared / sizeof *shared);
 }
 
-bool mounts_line_is_shared(char *line, const char **ret_where, const char **ret_type)
+bool mounts_is_writable_shared(const struct mountinfo_entry *mount)
 {
-	char *parts = strstr(line, " - "), *rest = NULL, *field = NULL;
-	char *type = NULL;
-
-	if (!parts)
-		return false;
-	*parts = '\0';
-	type = strtok_r(parts + 3, " ", &rest);
-	field = strtok_r(line, " ", &rest);
-	for (int i = 0; field && i < 4; i++) /* skip ID, parent ID, device and root */
-		field = strtok_r(NULL, " ", &rest);
-	*ret_where = field;
-	field = field ? strtok_r(NULL, " ", &rest) : NULL;
-	*ret_type = type;
-	return type && field && has_rw_option(field) && is_shared_type(type, *ret_where);
+	return mount->writable && is_shared_type(mount->type, mount->target);
 }
 
 bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE])
 {
-	_cleanup_free_ char *line = NULL;
-	const char *where, *type;
-	bool found = false;
-	size_t size = 0;
+	_cleanup_(mountinfo_close) struct mountinfo table = {0};
+	const struct mountinfo_entry *mount;
 	char path[32];
-	FILE *lines;
 
 	(void)snprintf(path, sizeof path, "/proc/%d/mountinfo", (int)process);
-	lines = fopen(path, "re");
-	if (!lines) { /* unless the process has exited, assume that a shared mount is writable */
-		found = errno != ENOENT && errno != EINVAL && errno != ESRCH;
-		(void)snprintf(ret, EVENT_TEXT_SIZE, "has mounts that cannot be read");
-		return found;
-	}
-	while (!found && getline(&line, &size, lines) > 0)
-		found = mounts_line_is_shared(line, &where, &type);
-	if (found)
-		(void)snprintf(ret, EVENT_TEXT_SIZE, "can write to %.40s (%.12s)", where, type);
-	(void)fclose(lines);
-	return found;
+	table = mountinfo_open(AT_FDCWD, path);
+	while ((mount = mountinfo_next(&table)))
+		if (mounts_is_writable_shared(mount)) {
+			(void)snprintf(ret, EVENT_TEXT_SIZE, "can write to %.40s (%.12s)",
+				       mount->target, mount->type);
+			return true;
+		}
+	if (!table.error)
+		return false;
+	/* Unless the process has exited, assume that a shared mount is writable. */
+	(void)snprintf(ret, EVENT_TEXT_SIZE, "has mounts that cannot be read");
+	return table.error != -ENOENT && table.error != -EINVAL && table.error != -ESRCH;
 }

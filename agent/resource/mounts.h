@@ -3,7 +3,7 @@
 #define HF_AGENT_RESOURCE_MOUNTS_H
 
 #include "include/event.h"
-#include "lib/util/cleanup.h"
+#include "lib/util/mountinfo.h"
 
 #include <stdbool.h>
 #include <sys/types.h>
@@ -13,10 +13,7 @@
  * If so, `ret` describes the file system.
  */
 bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]);
-/*
- * Returns whether one line of /proc/PID/mountinfo describes a writable mount of a file system that
- * other machines may share. The line is modified in place. *ret_where may be set to NULL.
- */
-bool mounts_line_is_shared(char *line, const char **ret_where, const char **ret_type);
+/* Returns whether this is a writable mount of a file system that other machines may share. */
+bool mounts_is_writable_shared(const struct mountinfo_entry *mount);
 
 #endif

@@ -12,6 +12,7 @@
 #include "lib/util/cleanup.h"
 #include "lib/util/file.h"
 #include "lib/util/hash.h"
+#include "lib/util/mountinfo.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -256,12 +257,28 @@ static void mount_op_free(struct mount_op *w)
 	free(w->device);
 }
 
+/* A user's mount must not pass for a mount of our device. */
+static bool replace_sources_of_user_mounts(struct libmnt_table *mounts)
+{
+	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
+	struct libmnt_fs *fs;
+	bool ok = i;
+
+	while (ok && mnt_table_next_fs(mounts, i, &fs) == 0)
+		if (mountinfo_is_user_mount(mnt_fs_get_fstype(fs) ?: "",
+					    mnt_fs_get_fs_options(fs) ?: ""))
+			ok = mnt_fs_set_source(fs, MOUNTINFO_USER_SOURCE) == 0;
+	mnt_free_iter(i);
+	return ok;
+}
+
 static bool reload_mount_table(struct mount_op *w)
 {
 	mnt_unref_table(w->mounts);
 	w->mounts = mnt_new_table();
 	return w->mounts && mnt_table_set_cache(w->mounts, w->cache) == 0 &&
-	       mnt_table_parse_file(w->mounts, "/proc/self/mountinfo") == 0;
+	       mnt_table_parse_file(w->mounts, MOUNTINFO_SELF) == 0 &&
+	       replace_sources_of_user_mounts(w->mounts);
 }
 
 /*
@@ -1171,8 +1188,6 @@ enum mount_result mount_test_reservation(const struct mount_spec *spec,
 
 /* ---- waiting for a change of mounts ---- */
 
-#define MOUNTS "/proc/self/mountinfo"
-
 /* Hashes the lines of the mount table whose source is a device. Returns 0 or -errno. */
 static int hash_block_device_mounts(FILE *f, uint64_t *ret)
 {
@@ -1193,7 +1208,7 @@ static int hash_block_device_mounts(FILE *f, uint64_t *ret)
 
 int mount_wait_for_change(const char *old_hash)
 {
-	FILE *f = fopen(MOUNTS, "re");
+	FILE *f = fopen(MOUNTINFO_SELF, "re");
 	char now[20] = "";
 	uint64_t hash;
 	int r = f ? 0 : -errno;

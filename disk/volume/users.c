@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Finds and kills the processes that use a volume whose writes are blocked (U7). */
 #include "disk/volume/volume.h"
+#include "lib/util/mountinfo.h"
 
 #include <fcntl.h>
 #include <glob.h>
@@ -17,7 +18,6 @@
 
 #define TARGETS "/sys/kernel/config/target/core/*/*/udev_path"
 #define EXPORTS "/proc/fs/nfsd/exports"
-#define MOUNTS	"/proc/self/mountinfo"
 
 /* Returns whether another device, such as a logical volume, is stacked on this device. */
 static bool has_stacked_devices(dev_t device)
@@ -81,22 +81,14 @@ static bool is_exported_by_nfs(const char *path)
 
 static bool has_nfs_exported_mount(dev_t device)
 {
-	_cleanup_free_ char *line = NULL;
-	FILE *mounts = fopen(MOUNTS, "re");
-	bool found = false;
-	size_t size = 0;
+	_cleanup_(mountinfo_close) struct mountinfo table =
+		mountinfo_open(AT_FDCWD, MOUNTINFO_SELF);
+	const struct mountinfo_entry *mount;
 
-	while (mounts && !found && getline(&line, &size, mounts) > 0) {
-		unsigned int a, b;
-		char path[1024];
-
-		/* NOLINTNEXTLINE(cert-err34-c) */
-		found = sscanf(line, "%*s %*s %u:%u %*s %1023s", &a, &b, path) == 3 &&
-			makedev(a, b) == device && is_exported_by_nfs(path);
-	}
-	if (mounts)
-		(void)fclose(mounts);
-	return found;
+	while ((mount = mountinfo_next(&table)))
+		if (mount->device == device && is_exported_by_nfs(mount->target))
+			return true;
+	return false;
 }
 
 bool volume_kill_users(struct volume_op *w)

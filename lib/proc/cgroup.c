@@ -6,6 +6,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
+#include "lib/util/mountinfo.h"
 #include "lib/util/pidfd.h"
 
 #include <dirent.h>
@@ -36,16 +37,15 @@
 /* Finds the mount point of the cgroup2 hierarchy and the cgroup that is mounted there. */
 static bool find_cgroup2_mount(char point[static PATH_MAX], char top[static PATH_MAX])
 {
-	FILE *mounts = fopen("/proc/self/mountinfo", "re");
-	char line[LINE_SIZE];
-	bool found = false;
+	_cleanup_(mountinfo_close) struct mountinfo table =
+		mountinfo_open(AT_FDCWD, MOUNTINFO_SELF);
+	const struct mountinfo_entry *mount;
 
-	while (mounts && !found && fgets(line, sizeof line, mounts))
-		found = strstr(line, " - cgroup2 ") &&
-			sscanf(line, "%*s %*s %*s %4095s %4095s", top, point) == 2;
-	if (mounts)
-		(void)fclose(mounts);
-	return found;
+	while ((mount = mountinfo_next(&table)))
+		if (strcmp(mount->type, "cgroup2") == 0)
+			return snprintf(top, PATH_MAX, "%s", mount->root) < PATH_MAX &&
+			       snprintf(point, PATH_MAX, "%s", mount->target) < PATH_MAX;
+	return false;
 }
 
 /* Reads the cgroup path of a process from /proc. `process` is a PID in text form, or "self". */

@@ -3,6 +3,7 @@
 #include "include/proc.h"
 
 #include "lib/util/file.h"
+#include "lib/util/mountinfo.h"
 #include "lib/util/parse.h"
 #include "lib/util/pidfd.h"
 
@@ -92,24 +93,29 @@ static bool has_open_file_on_device(const char *path, const struct proc_users *u
 	return found;
 }
 
-/*
- * Returns true if a line of the /proc file `path` contains the device number `number`. The caller
- * supplies the number as text, because `maps` prints it in hexadecimal and `mountinfo` in decimal.
- */
-static bool file_mentions_device(int dir, const char *path, const char *number)
+static bool maps_mention_device(const char *path, dev_t device)
 {
-	int fd = openat(dir, path, O_RDONLY | O_CLOEXEC);
-	FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
-	char line[PATH_MAX + 128];
+	FILE *file = fopen(path, "re");
+	char line[PATH_MAX + 128], number[24];
 	bool found = false;
 
+	(void)snprintf(number, sizeof number, " %02x:%02x ", major(device), minor(device));
 	while (file && !found && fgets(line, sizeof line, file))
 		found = strstr(line, number) != NULL;
 	if (file)
 		(void)fclose(file);
-	else if (fd >= 0)
-		(void)close(fd);
 	return found;
+}
+
+static bool table_has_mount(int dir, const char *path, dev_t device)
+{
+	_cleanup_(mountinfo_close) struct mountinfo table = mountinfo_open(dir, path);
+	const struct mountinfo_entry *mount;
+
+	while ((mount = mountinfo_next(&table)))
+		if (mount->device == device)
+			return true;
+	return false;
 }
 
 /* Returns the identity of the thread's mount namespace, or 0 if the thread has exited. */
@@ -126,7 +132,7 @@ static ino_t get_mount_namespace(pid_t tid)
  * `mountinfo` omits the mounts outside its chroot. A child process therefore enters the namespace,
  * which puts it at the namespace's root, and reads its own table through our /proc.
  */
-static bool namespace_has_mount(pid_t tid, const char *number)
+static bool namespace_has_mount(pid_t tid, dev_t device)
 {
 	char path[PATH_SIZE];
 	pid_t child = fork();
@@ -138,7 +144,7 @@ static bool namespace_has_mount(pid_t tid, const char *number)
 
 		(void)alarm(NAMESPACE_LIMIT_S);
 		_exit(setns(namespace, CLONE_NEWNS) < 0 ||
-		      !file_mentions_device(self, "mountinfo", number));
+		      !table_has_mount(self, "mountinfo", device));
 	}
 	while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR)
 		;
@@ -147,20 +153,17 @@ static bool namespace_has_mount(pid_t tid, const char *number)
 
 static bool thread_has_mount(pid_t tid, dev_t device)
 {
-	char path[PATH_SIZE], number[24];
+	char path[PATH_SIZE];
 
-	(void)snprintf(number, sizeof number, " %u:%u ", major(device), minor(device));
-	return file_mentions_device(AT_FDCWD, format_proc_path(tid, "mountinfo", path), number) ||
+	return table_has_mount(AT_FDCWD, format_proc_path(tid, "mountinfo", path), device) ||
 	       (get_mount_namespace(tid) != get_mount_namespace(getpid()) &&
-		namespace_has_mount(tid, number));
+		namespace_has_mount(tid, device));
 }
 
 static bool thread_has_file(pid_t tid, const struct proc_users *users)
 {
-	char path[PATH_SIZE], number[24];
+	char path[PATH_SIZE];
 
-	(void)snprintf(number, sizeof number, " %02x:%02x ", major(users->device),
-		       minor(users->device));
 	/*
 	 * The `maps` file reveals files that are still mapped although no longer open, such as
 	 * libraries.
@@ -169,7 +172,7 @@ static bool thread_has_file(pid_t tid, const struct proc_users *users)
 	       is_file_on_device(AT_FDCWD, format_proc_path(tid, "root", path), users) ||
 	       is_file_on_device(AT_FDCWD, format_proc_path(tid, "exe", path), users) ||
 	       has_open_file_on_device(format_proc_path(tid, "fd", path), users) ||
-	       file_mentions_device(AT_FDCWD, format_proc_path(tid, "maps", path), number);
+	       maps_mention_device(format_proc_path(tid, "maps", path), users->device);
 }
 
 static bool thread_uses_device(pid_t tid, const struct proc_users *users)

@@ -14,15 +14,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	const char *where = NULL, *type = NULL;
+	struct mountinfo_entry mount;
 	struct footprint_item item;
 	char line[4096];
 	size_t n = size < sizeof line ? size : sizeof line - 1;
 
 	memcpy(line, data, n);
 	line[n] = '\0';
-	if (mounts_line_is_shared(line, &where, &type))
-		assert(where && *where && type && *type);
+	if (mountinfo_parse_line(line, &mount) && mounts_is_writable_shared(&mount))
+		assert(*mount.target && *mount.type);
 	memcpy(line, data, n);
 	if (footprint_parse_mount(line, &item))
 		assert(item.name[0] == '/' && !strchr(item.name, ' ') && !strchr(item.source, ' '));

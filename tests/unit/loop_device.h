@@ -20,4 +20,8 @@ __attribute__((constructor)) static void export_attach_command(void)
 	}
 }
 
+/* A shell command that makes a FUSE mount of user 1000, without a server. Add source and target. */
+#define MOUNT_AS_USER \
+	"mount -ic -t fuse -o fd=9,rootmode=40000,user_id=1000,group_id=1000 9<>/dev/fuse "
+
 #endif

@@ -111,6 +111,18 @@ TEST(mount_and_unmount_are_idempotent, setup, teardown)
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 }
 
+TEST(mount_of_a_user_is_not_taken_for_the_disk, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	if (access("/dev/fuse", W_OK) < 0)
+		skip();
+	must_run(f, "mkdir user && " MOUNT_AS_USER "$L user");
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	must_run(f, "umount -c $PWD/user");
+}
+
 /* Starts the shell command `user` in the background and stores its PID in `pid`. */
 static void start_user_process(const struct fixture *f, const char *user, char pid[static 16])
 {

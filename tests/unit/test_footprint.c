@@ -105,6 +105,17 @@ TEST(another_disk_on_the_declared_mount_point, setup, teardown)
 	assert_no_footprint("verify", "fs", declared, scratch_read("b.device"));
 }
 
+TEST(mount_of_a_user_is_not_attributed_by_its_source, setup, teardown)
+{
+	if (access("/dev/fuse", W_OK) < 0)
+		skip();
+	mount_disk("a");
+	assert_no_footprint("before", "app");
+	shell(MOUNT_AS_USER "$(findmnt -no SOURCE $PWD/a) b");
+	assert_no_footprint("after", "app");
+	assert_no_footprint("verify", "app");
+}
+
 TEST(declared_address, setup, teardown)
 {
 	struct net_local_address *list = NULL;

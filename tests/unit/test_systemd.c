@@ -546,12 +546,13 @@ TEST(writable_network_mounts_are_detected)
 	};
 
 	EACH (c, cases) {
-		const char *where = NULL, *type = NULL;
+		struct mountinfo_entry mount;
 
-		assert_int_equal(mounts_line_is_shared(format_text("%s\n", c->line), &where, &type),
+		assert_int_equal(mountinfo_parse_line(format_text("%s\n", c->line), &mount) &&
+					 mounts_is_writable_shared(&mount),
 				 !!c->where);
 		if (c->where)
-			assert_string_equal(where, c->where);
+			assert_string_equal(mount.target, c->where);
 	}
 }
 

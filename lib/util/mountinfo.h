@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_LIB_UTIL_MOUNTINFO_H
+#define HF_LIB_UTIL_MOUNTINFO_H
+
+/* Reads /proc/PID/mountinfo (see proc(5)) for the programs that do not link libmount. */
+
+#include "lib/util/cleanup.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <sys/types.h>
+
+#define MOUNTINFO_SELF "/proc/self/mountinfo"
+/* Replaces the source of a mount for which mountinfo_is_user_mount() holds. */
+#define MOUNTINFO_USER_SOURCE "fuse"
+
+/* One mount. The strings keep the kernel's octal escapes, so they contain no white space. */
+struct mountinfo_entry {
+	dev_t device;
+	const char *root; /* the directory of the file system that is mounted */
+	const char *target, *type, *source;
+	bool writable; /* at this mount point; another mount of the file system may differ */
+};
+
+/*
+ * Returns whether this is the FUSE mount of an unprivileged user, who has chosen the text of its
+ * source. `super_options` is the last field of the line.
+ */
+bool mountinfo_is_user_mount(const char *type, const char *super_options);
+/* Modifies `line`, into which the strings of *ret point. Returns false if it is malformed. */
+bool mountinfo_parse_line(char *line, struct mountinfo_entry *ret);
+
+struct mountinfo {
+	int error; /* 0, or the -errno with which opening or reading has failed */
+	struct mountinfo_entry entry;
+	FILE *file;
+	char *line;
+	size_t size;
+};
+
+/* `dir` and `path` are as for openat(). A table that cannot be opened is empty, with `error` set. */
+struct mountinfo mountinfo_open(int dir, const char *path);
+/* Returns the next mount, which is valid until the next call, or NULL. */
+const struct mountinfo_entry *mountinfo_next(struct mountinfo *table);
+void mountinfo_close(const struct mountinfo *table);
+
+#endif
