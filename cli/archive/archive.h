@@ -65,10 +65,13 @@ char *destination_resolve(const char *path);
 /* Returns whether the administrator allows a restore to write to this resolved path (BK5). */
 bool destination_is_allowed(const char *path);
 /* Fails unless the existing part of `directory` is a directory that only root can modify. */
-void destination_check_directory(const char *directory);
+void destination_check_directory(const char *path);
 void destination_create_directory(const char *path, mode_t mode);
 /* Renames the file, if it exists, to PATH.before-restore-N. */
-void destination_move_aside(const char *path);
+const char *destination_move_aside(const char *path); /* Returns the new name, or NULL. */
+bool destination_has_content(const char *path, const json_t *content);
+/* Returns whether a file has the owner and mode that a restore of the manifest's entry sets. */
+bool destination_has_permissions(const struct stat *st, const json_t *entry);
 /* Creates the file with the "mode", "user" and "group" of `entry`. */
 void destination_write_file(const char *path, const json_t *content, const json_t *entry);
 

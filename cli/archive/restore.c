@@ -32,7 +32,7 @@
 struct restore {
 	const json_t *files, *manifest;
 	const json_t *source; /* the manifest's entry from which this node is restored */
-	const char *node, *state_directory;
+	const char *node, *state_directory, *config_path;
 	struct config *config;
 	json_t *plan;	   /* maps each resolved path that must be written to its manifest entry */
 	json_t *forbidden; /* set of directories (as object keys) that need --allow */
@@ -171,15 +171,6 @@ static const json_t *get_content(const struct restore *r, const json_t *entry)
 	return json_object_get(r->files, field_get_string(entry, "member"));
 }
 
-static bool has_content(const char *path, const json_t *content)
-{
-	_cleanup_free_ char *data = NULL;
-	size_t n;
-
-	return file_load(path, json_string_length(content) + 1, &data, &n, NULL) >= 0 &&
-	       n == json_string_length(content) && memcmp(data, json_string_value(content), n) == 0;
-}
-
 static bool do_paths_overlap(const char *a, const char *b)
 {
 	return collect_path_is_within(a, b) || collect_path_is_within(b, a);
@@ -200,27 +191,32 @@ static void refuse_conflicts(const struct restore *r, const char *path, const js
 			     path);
 }
 
-static void plan_file(struct restore *r, const char *name, const json_t *entry, bool allowed)
+static void plan_file(struct restore *r, const char *name, const json_t *entry, bool is_config)
 {
 	const char *path = destination_resolve(name), *parent = dirname(archive_format("%s", path));
 	struct stat st;
-	bool exists = lstat(path, &st) == 0;
+	bool exists = lstat(path, &st) == 0, same, intact;
 
 	refuse_conflicts(r, path, get_content(r, entry));
 	if (exists && !S_ISREG(st.st_mode))
 		archive_fail(EXIT_FAILURE, "FileExists", "%s exists and is not a regular file",
 			     path);
-	if (exists && (size_t)st.st_size == json_string_length(get_content(r, entry)) &&
-	    has_content(path, get_content(r, entry))) {
-		archive_print("  unchanged  %s", path);
+	same = exists && (size_t)st.st_size == json_string_length(get_content(r, entry)) &&
+	       destination_has_content(path, get_content(r, entry));
+	intact = same && destination_has_permissions(&st, entry);
+	archive_print("  %-9s  %s",
+		      intact   ? "unchanged"
+		      : same   ? "set mode"
+		      : exists ? "replace"
+			       : "create",
+		      path);
+	if (intact && !is_config)
 		return;
-	}
 	destination_check_directory(parent);
-	if (!allowed && !destination_is_allowed(path))
+	if (!is_config && !destination_is_allowed(path))
 		(void)json_object_set_new_nocheck(r->forbidden, parent, json_true());
-	if (exists)
+	if (exists && !same)
 		r->replaced = path;
-	archive_print("  %-9s  %s", exists ? "replace" : "create", path);
 	/* If the path is already in the plan, move it to the end. */
 	(void)json_object_del(r->plan, path);
 	(void)json_object_set_new_nocheck(r->plan, path, check_alloc(json_deep_copy(entry)));
@@ -269,7 +265,8 @@ static void plan_restore(struct restore *r)
 	entry = archive_keep(json_pack("{s:s, s:i, s:s, s:s}", "member",
 				       field_get_string(r->source, "config"), "mode", 0600, "user",
 				       "root", "group", "root"));
-	plan_file(r, archive_get_option("config", CONFIG_PATH), entry, true);
+	r->config_path = destination_resolve(archive_get_option("config", CONFIG_PATH));
+	plan_file(r, r->config_path, entry, true);
 }
 
 static void require_consent(const struct restore *r)
@@ -278,8 +275,9 @@ static void require_consent(const struct restore *r)
 	json_t *unused;
 
 	json_object_foreach (r->forbidden, directory, unused)
-		directories =
-			archive_format("%s%s%s", directories, *directories ? "," : "", directory);
+		if (strlen(directories) < PATH_MAX) /* The next attempt names the others. */
+			directories = archive_format("%s%s%s", directories, *directories ? "," : "",
+						     directory);
 	if (json_object_size(r->forbidden))
 		archive_fail(EXIT_FAILURE, "PathNotAllowed",
 			     "nothing was restored: the backup has files outside " CONFIG_DIRECTORY
@@ -372,13 +370,17 @@ static void write_node(const struct restore *r)
 	const struct state_reset_options counters = choose_counters(r);
 	char error[STORE_ERROR_SIZE] = "";
 	_cleanup_close_ int lock = -1;
-	const char *path;
+	const char *path, *old_config;
 	json_t *entry;
 
 	state->lost_state = !archive_get_option("partial", NULL);
 	mark_replicas_unverified(r->config, state);
 	destination_create_directory(r->state_directory, 0750);
+	/* Without a configuration, holdfastd cannot start if the restore is interrupted. */
+	old_config = destination_move_aside(r->config_path);
 	lock = state_replace(r->state_directory, &counters, state, error);
+	if (lock == -EBUSY && old_config)
+		(void)rename(old_config, r->config_path);
 	if (lock < 0)
 		archive_fail(EXIT_FAILURE, lock == -EBUSY ? "ClusterRunning" : "CannotWrite", "%s",
 			     error);
@@ -388,6 +390,9 @@ static void write_node(const struct restore *r)
 	json_object_foreach (r->plan, path, entry) {
 		destination_write_file(path, get_content(r, entry), entry);
 	}
+	entry = json_object_get(r->plan, r->config_path);
+	if (old_config && destination_has_content(old_config, get_content(r, entry)))
+		(void)unlink(old_config);
 }
 
 static void print_origin(const struct restore *r)

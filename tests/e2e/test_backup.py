@@ -248,11 +248,11 @@ def test_restore_rejects_hostile_archives(tmp_path):
                 tar.addfile(member, io.BytesIO(text.encode()))
         return data.getvalue()
 
-    def run(data):
+    def run(data, *prefix):
         (tmp_path / 'backup').write_bytes(data)
         command = [f'{BIN}/holdfast', '--socket=/nonexistent', 'restore', f'{tmp_path}/backup']
         options = ['--node=n1', '--force', f'--allow={allowed}', f'--config={allowed}/conf']
-        return sh('unshare', '--net', *command, *options, check=False)
+        return sh(*prefix, 'unshare', '--net', *command, *options, check=False)
 
     before = sorted(root.rglob('*'))
     for data, message in (
@@ -279,6 +279,21 @@ def test_restore_rejects_hostile_archives(tmp_path):
         expect_refusal(run(data), message)
         assert sorted(root.rglob('*')) == before, message
     assert run(pack()).returncode == 0 and (allowed / 'key').read_text() == 'k'
+
+    (allowed / 'key').chmod(0o644)
+    assert run(pack()).returncode == 0
+    assert [path.stat().st_mode & 0o777 for path in allowed.glob('key*')] == [0o600]
+
+    entry = dict(mode=0o600, member='key', user='root', group='root')
+    deep = [entry | dict(path=f'{outside}/{i}' + '/d' * 450) for i in range(400)]
+    peak_kb = 'import os, sys; print(os.wait4(os.spawnvp(1, "env", sys.argv), 0)[2].ru_maxrss)'
+    result = run(pack(nodes=[dict(name='n1', config='conf', files=deep)]), 'python3', '-c', peak_kb)
+    assert '--allow' in result.stderr and int(result.stdout.split()[-1]) < 80_000
+
+    # This restore fails halfway, because the name of the file's copy is too long.
+    write_file(allowed / ('x' * 250), 'old')
+    expect_refusal(run(pack(allowed / ('x' * 250))), 'cannot restore')
+    assert not (allowed / 'conf').exists() and list(allowed.glob('conf.before-restore-*'))
 
 
 def test_restore_does_not_trust_stale_volume(use_cluster):
