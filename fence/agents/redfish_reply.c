@@ -4,6 +4,7 @@
 
 #include "lib/util/utf8.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 #include <strings.h>
@@ -86,6 +87,17 @@ static bool occurs_twice(const char *body, size_t n, const char *word)
 	return first && memmem(first + 1, n - (size_t)(first + 1 - body), word, strlen(word));
 }
 
+/* Returns whether a key could spell one of its letters as an escape sequence. */
+static bool has_escaped_letter(const char *body, size_t n)
+{
+	for (size_t i = 0; i + 6 <= n; i++)
+		if (memcmp(body + i, "\\u00", 4) == 0 &&
+		    isalpha((unsigned char)strtoul((char[]){body[i + 4], body[i + 5], '\0'}, NULL,
+						   16)))
+			return true;
+	return false;
+}
+
 json_t *redfish_parse_body(char *body, size_t n)
 {
 	json_error_t error;
@@ -103,7 +115,7 @@ json_t *redfish_parse_body(char *body, size_t n)
 	 * reply if the duplicate key may be PowerState.
 	 */
 	if (!json && json_error_code(&error) == json_error_duplicate_key &&
-	    !occurs_twice(body, n, "\"PowerState\""))
+	    !occurs_twice(body, n, "\"PowerState\"") && !has_escaped_letter(body, n))
 		json = json_loadb(body, n, JSON_ALLOW_NUL, &error);
 	if (json_is_object(json))
 		return json;

@@ -145,6 +145,7 @@ TEST(only_exact_off_counts_as_off)
 		"'PowerState':['Off']",
 		"'Oem':{'PowerState':'Off'}",
 		"'PowerState':'On','PowerState':'Off'",
+		"'PowerState':'On','Power\\u0053tate':'Off'",
 		"'PowerState':'Off','Status':{'State':'UnavailableOffline'}",
 		"'PowerState':'Off','Status':{'State':'Absent'}",
 	};
