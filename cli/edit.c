@@ -7,29 +7,42 @@
 #include "lib/util/file.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define SUFFIX ".conf"
+#define DRAFT_NAME "/holdfast.conf"
 
 /*
- * Writes the configuration to a temporary file for editing. The file gets mode 0600, because the
- * configuration may contain secrets.
+ * Writes the configuration, which may contain secrets, to a temporary file. The file is in a private
+ * directory, because editors create backups and replace files with their own permissions.
  */
 static void write_draft(struct cli *cli, const char *text, char ret[static PATH_MAX])
 {
 	_cleanup_close_ int fd = -1;
 	int r;
 
-	snprintf(ret, PATH_MAX, "%s/holdfast-XXXXXX" SUFFIX, getenv("TMPDIR") ?: "/tmp");
-	fd = mkstemps(ret, strlen(SUFFIX));
+	snprintf(ret, PATH_MAX - strlen(DRAFT_NAME), "%s/holdfast-XXXXXX",
+		 getenv("TMPDIR") ?: "/tmp");
+	if (mkdtemp(ret)) {
+		memcpy(ret + strlen(ret), DRAFT_NAME, sizeof DRAFT_NAME);
+		fd = open(ret, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	}
 	r = fd < 0 ? -errno : file_write_all(fd, text, strlen(text));
 	if (r < 0)
 		cli_fail_exit(cli, CLI_FAILED, "CannotWrite", "cannot write %s: %s", ret,
 			      strerror(-r));
+}
+
+/* The directory stays if the editor has left other files in it. */
+static void remove_draft(char *path)
+{
+	(void)unlink(path);
+	(void)rmdir(dirname(path));
 }
 
 /*
@@ -113,7 +126,7 @@ enum cli_exit cli_config_edit(struct cli *cli, const struct cli_args *args)
 				"Your version is in %s",
 				path);
 		if (file_has_text(path, original)) {
-			(void)unlink(path);
+			remove_draft(path);
 			fputs("the configuration was not modified\n", cli_progress_stream(cli));
 			return cli->json ? cli_print_json(cli, json_pack("{s:b}", "applied", false))
 					 : CLI_OK;
@@ -123,7 +136,7 @@ enum cli_exit cli_config_edit(struct cli *cli, const struct cli_args *args)
 	} while (code != CLI_OK && cli->interactive && !cli->json &&
 		 confirm_prompt(&nonfatal, "", "Edit the configuration again") == CLI_OK);
 	if (code == CLI_OK)
-		(void)unlink(path);
+		remove_draft(path);
 	else
 		text_printf(cli->err, "Your version is in %s\n", path);
 	return code;
