@@ -542,22 +542,15 @@ const struct cli_command cli_commands[] = {
 	 "Applies to the whole cluster, unless --node or --group is given. You can then stop and "
 	 "start the services by hand. Monitors keep reporting, and a node that loses quorum still "
 	 "stops its groups. Maintenance mode persists across reboots.",
-	 maintenance_options, cli_set_maintenance_mode, "Suspend"},
+	 maintenance_options, cli_set_maintenance_mode, "MaintenanceOn"},
 	{"maintenance off", "", 0, 0, "end maintenance mode",
 	 "Use the same --node or --group option as for 'maintenance on'.", maintenance_options,
-	 cli_set_maintenance_mode, "Resume"},
+	 cli_set_maintenance_mode, "MaintenanceOff"},
 	{"cluster start", "", 0, 0, "start the cluster service on all stopped nodes", ACCEPTED,
 	 wait_options, cli_run_change_command, CHANGE("ClusterStart", "cluster", NULL)},
 	{"cluster stop", "", 0, 0, "stop all groups and the cluster service on all nodes", ACCEPTED,
 	 stop_options, cli_run_change_command,
 	 CONFIRMED_CHANGE("ClusterStop", "cluster", NULL, "Stop", NULL)},
-	{"cluster suspend", "", 0, 0, "put the whole cluster into maintenance mode",
-	 "Nothing is started, stopped or failed over automatically, but monitors keep running. If "
-	 "a node fails, its groups stay down until 'cluster resume'. Maintenance mode persists "
-	 "across restarts.",
-	 wait_options, cli_run_change_command, CHANGE("ClusterSuspend", "cluster", NULL)},
-	{"cluster resume", "", 0, 0, "end maintenance mode for the whole cluster", ACCEPTED,
-	 wait_options, cli_run_change_command, CHANGE("ClusterResume", "cluster", NULL)},
 	{"cluster shutdown", "", 0, 0, "stop all groups and power off all nodes", ACCEPTED,
 	 stop_options, cli_run_change_command,
 	 CONFIRMED_CHANGE("ClusterShutdown", "cluster", NULL, "Shut down", "powered off")},

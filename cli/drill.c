@@ -114,7 +114,7 @@ static bool check_cluster_healthy(struct drill *d)
 
 	report_drill_step(d, healthy, limited ? "nothing has failed" : "the cluster is healthy",
 			  field_get_string(health, "text"));
-	if (field_equals(d->before, "mode", "suspended"))
+	if (field_equals(d->before, "mode", "maintenance"))
 		report_drill_step(
 			d, false, "maintenance mode is off",
 			"groups do not fail over in maintenance mode. To leave maintenance mode: "

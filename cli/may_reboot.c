@@ -185,7 +185,7 @@ static void evaluate_reboot_safety(struct reboot_check *m)
 	check_replicas_in_sync(m, status);
 	if (!field_get_bool(status, "quorate"))
 		add_blocking_reason(m, "node %s has no quorum", field_get_string(status, "self"));
-	else if (field_equals(status, "mode", "suspended"))
+	else if (field_equals(status, "mode", "maintenance"))
 		add_blocking_reason(
 			m,
 			"groups cannot be moved while the cluster is in maintenance mode. To end "

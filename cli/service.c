@@ -252,7 +252,7 @@ static void check_nodes(struct service *s)
 	const json_t *group =
 		field_find_by_name(status, "groups", field_get_string(s->plan, "group"));
 
-	if (field_equals(status, "mode", "suspended") || field_get_bool(group, "maintenance"))
+	if (field_equals(status, "mode", "maintenance") || field_get_bool(group, "maintenance"))
 		cli_fail_exit(s->cli, CLI_FAILED, "InMaintenance",
 			      "no service starts in maintenance mode. End it first");
 	if (group && !field_equals(group, "status", "Online"))

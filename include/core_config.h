@@ -144,7 +144,7 @@ struct core_resource_config {
 	bool address;
 	/*
 	 * The resource is a clone, which runs on all nodes of its group (G40). The core's decisions
-	 * do not depend on this flag.
+	 * do not depend on this flag. It keeps its old name, by which a hot restart finds it.
 	 */
 	bool everywhere;
 	uint8_t replication; /* enum clone_replication */

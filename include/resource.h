@@ -382,7 +382,7 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 		RESOURCE_TIMEOUT_KEY(stop, least, most, standard)
 
 /* Key table entry for `clone`, for types that can run as clones (G40). */
-#define RESOURCE_EVERYWHERE                                                                 \
+#define RESOURCE_CLONE_KEY                                                                  \
 	{                                                                                   \
 		KEY("clone", bool), .alias = "everywhere", AT(resource_config, everywhere), \
 				    .default_value = "false"                                \

@@ -32,8 +32,8 @@ FIELD(cluster, TEXT, version, .label = "Agent Version")
 FIELD(cluster, STATE, status, .label = "Status", .detail = true,
       .words = "Normal|Caution|Error|Suspend",
       METRIC("cluster_status", "State of the cluster, as this node sees it."))
-FIELD(cluster, TEXT, mode, .label = "Mode", .detail = true, .words = "suspended",
-      METRIC("suspended",
+FIELD(cluster, TEXT, mode, .label = "Mode", .detail = true, .words = "maintenance",
+      METRIC("maintenance",
              "Whether the cluster is in maintenance mode, which suspends automatic actions."))
 FIELD(cluster, FLAG, quorate, METRIC("quorate", "Whether this node has quorum."))
 FIELD(cluster, NUMBER, votes_view,

@@ -14,8 +14,8 @@ static void log_cluster_record_change(struct core *c, const struct cluster_desir
 
 	if (record->mode != previous->mode)
 		core_log(c,
-			 record->mode == CLUSTER_SUSPENDED ? EVENT_CLUSTER_SUSPENDED
-							   : EVENT_CLUSTER_RESUMED,
+			 record->mode == CLUSTER_SUSPENDED ? EVENT_MAINTENANCE_STARTED
+							   : EVENT_MAINTENANCE_ENDED,
 			 record->request.node, record->request.number);
 	if (record->config_generation > previous->config_generation) {
 		core_log(c, EVENT_CONFIG_AGREED, NODE_NONE, record->config_generation,

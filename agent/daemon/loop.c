@@ -191,7 +191,7 @@ static void handle_emitted_event(struct agent *agent, const struct event *event)
 		fencing_on_peer_late(agent->fencing, event->node);
 	if (event->id == EVENT_FENCE_DELAYED)
 		fencing_on_fence_delayed(agent->fencing, event->node);
-	if (event->id == EVENT_CLUSTER_RESUMED ||
+	if (event->id == EVENT_MAINTENANCE_ENDED ||
 	    (event->id == EVENT_GROUP_MAINTENANCE && !event->arg[0]))
 		resource_probe_deferred(agent);
 	if (event->id == EVENT_GROUP_RECHECK)

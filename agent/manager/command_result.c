@@ -76,7 +76,7 @@ static const struct {
 	[REPLY_TIMEOUT] = {": not confirmed in time. The command may still take effect. Check: "
 			   "holdfast status",
 			   NULL},
-	[REPLY_SUSPENDED] = {": refused in maintenance mode. To end it: holdfast cluster resume",
+	[REPLY_SUSPENDED] = {": refused in maintenance mode. To end it: holdfast maintenance off",
 			     NULL},
 	[REPLY_EXCLUDED] = {": an exclusion rule prevents the group from running on node ", ""},
 	[REPLY_UNMET_PREREQ] = {": cannot run on node ", ""},

@@ -308,7 +308,7 @@ static void refuse_clone_in_maintenance(const struct restart *r, const json_t *s
 
 		if (field_get_bool(node, "maintenance") &&
 		    string_array_contains(field_get_array(resource, "standby"), name))
-			fail_exit("suspended",
+			fail_exit("maintenance",
 				  "%s %s has an instance on node %s, which is in maintenance mode. "
 				  "To end maintenance mode: holdfast maintenance off --node %s",
 				  r->kind, r->name, name, name);

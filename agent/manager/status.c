@@ -201,7 +201,7 @@ static json_t *cluster_summary_to_json(const struct request_context *q)
 		cluster, .cluster = config->cluster_name, .self = config->nodes[q->self].name,
 		.version = HOLDFAST_VERSION, .now_wall_us = q->shm->wall_us,
 		.status = cluster_status_name(&verdict, q->health),
-		.mode = cluster.desired.mode == CLUSTER_SUSPENDED ? "suspended" : "running",
+		.mode = cluster.desired.mode == CLUSTER_SUSPENDED ? "maintenance" : "running",
 		.verdict = health_to_json(&verdict), .warnings = warnings_to_json(shm, q->health),
 		.view = view_to_json(config, &self.view), .quorate = self.quorate,
 		.votes_total = self.votes_total, .votes_view = self.votes_view,

@@ -46,8 +46,8 @@ static const struct timeline_event_info events[] = {
 	{EVENT_VOTES_WAIVED, "remaining half has quorum", SCOPE_ABOUT_LOST, false},
 
 	{EVENT_VIEW_PROPOSED, "new membership proposed", SCOPE_ANCHOR, false},
-	{EVENT_CLUSTER_SUSPENDED, "maintenance mode began", SCOPE_ANCHOR, true},
-	{EVENT_CLUSTER_RESUMED, "maintenance mode ended", SCOPE_ANCHOR, false},
+	{EVENT_MAINTENANCE_STARTED, "maintenance mode began", SCOPE_ANCHOR, true},
+	{EVENT_MAINTENANCE_ENDED, "maintenance mode ended", SCOPE_ANCHOR, false},
 	{EVENT_RATIO_SET, "timeouts multiplied", SCOPE_ANCHOR, false},
 	{EVENT_RATIO_ENDED, "timeouts reset", SCOPE_ANCHOR, false},
 	{EVENT_VIEW_ACCEPTED, "new membership accepted", SCOPE_NEW_OWNER, false},

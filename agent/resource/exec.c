@@ -18,7 +18,7 @@ static const struct config_key keys[] = {
 	{KEY("stop", command), PRIV_AT(exec_priv, stop), AUX_AT(exec_priv, user),
 	 .min = 1, .max = CONFIG_ARGV_MAX,
 	 .required = true, .help = "program that stops the resource, with arguments"},
-	RESOURCE_EVERYWHERE,
+	RESOURCE_CLONE_KEY,
 	{KEY("promote", command), PRIV_AT(exec_priv, promote), AUX_AT(exec_priv, user),
 	 .min = 1, .max = CONFIG_ARGV_MAX},
 	{KEY("demote", command), PRIV_AT(exec_priv, demote), AUX_AT(exec_priv, user),

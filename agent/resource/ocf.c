@@ -92,7 +92,7 @@ static const struct config_key keys[] = {
 	{KEY("parameters", parameters), PRIV_AT(ocf_priv, parameters), .max = 64},
 	{KEY("secrets", secrets), PRIV_AT(ocf_priv, secrets), AUX_AT(ocf_priv, parameters),
 	 .max = 32},
-	RESOURCE_EVERYWHERE,
+	RESOURCE_CLONE_KEY,
 	{KEY("promotable", bool), PRIV_AT(ocf_priv, promotable), .default_value = "true"},
 	{KEY("monitor_interval", duration), PRIV_AT(ocf_priv, monitor_interval_us), .live = true,
 	 .min = SECONDS(1), .max = HOURS(1), .default_value = "5s"},

@@ -20,7 +20,7 @@ static const struct config_key keys[] = {
 	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
 	 .help = "name of the unit, such as nginx.service"},
 	RESOURCE_ISOLATE,
-	RESOURCE_EVERYWHERE,
+	RESOURCE_CLONE_KEY,
 	RESOURCE_VERIFY_STOP,
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),
 	{.name = NULL},

@@ -163,7 +163,7 @@ static int run_clpcl(struct compat *c)
 		compat_usage_error(c);
 	if (compat_has_option(c, 'S') || compat_has_option(c, 'R'))
 		return compat_report_success(
-			compat_run(c, "cluster", compat_has_option(c, 'S') ? "suspend" : "resume"));
+			compat_run(c, "maintenance", compat_has_option(c, 'S') ? "on" : "off"));
 	/*
 	 * The options --ib, --web and --alert select CLUSTERPRO services that Holdfast does not
 	 * have.

@@ -112,8 +112,8 @@ static void load_cluster_mode(struct reader *r, const json_t *status)
 	json_int_t ratio = field_get_int(status, "ratio");
 	json_int_t left = field_get_int(status, "ratio_left_us");
 
-	c->mode = strcmp(field_get_string(status, "mode"), "suspended") == 0 ? CLUSTER_SUSPENDED
-									     : CLUSTER_RUN;
+	c->mode = strcmp(field_get_string(status, "mode"), "maintenance") == 0 ? CLUSTER_SUSPENDED
+									       : CLUSTER_RUN;
 	c->ratio = ratio > 1 && ratio <= RATIO_MAX && left > 0 ? (uint16_t)ratio : 1;
 	r->seed->ratio_left_us = c->ratio > 1 ? (uint64_t)left : 0;
 }

@@ -40,20 +40,20 @@ static const struct event_info catalogue[] = {
 	{EVENT_PROXY_EXITED, EVENT_WARNING, "proxy-exited", {"restart delay"},
 	 "{origin} cannot exchange commands with other nodes{text}. Retrying in {0time}. "
 	 "Services and failovers are not affected"},
-	{EVENT_BPF_ATTACHED, EVENT_NOTICE, "bpf-attached", {"number of interfaces"},
+	{EVENT_BPF_ATTACHED, EVENT_NOTICE, "ebpf-attached", {"number of interfaces"},
 	 "the eBPF heartbeat responder and lease filter are active on {0} network "
 	 "{0?interfaces|interface|interfaces} of {origin}{text}"},
-	{EVENT_BPF_UNAVAILABLE, EVENT_WARNING, "bpf-unavailable", {"errno"},
+	{EVENT_BPF_UNAVAILABLE, EVENT_WARNING, "ebpf-unavailable", {"errno"},
 	 "{origin} cannot load the eBPF heartbeat responder and lease filter{text}. Services "
 	 "keep running, but if holdfastd hangs, a floating IP could be active on two nodes at "
 	 "once"},
-	{EVENT_BPF_ATTACH_FAILED, EVENT_WARNING, "bpf-attach-failed", {"errno"},
+	{EVENT_BPF_ATTACH_FAILED, EVENT_WARNING, "ebpf-attach-failed", {"errno"},
 	 "{origin} cannot attach the eBPF lease filter to a network interface{text}. If "
 	 "holdfastd hangs, the floating IPs on that interface could be active on two nodes at "
 	 "once"},
-	{EVENT_BPF_REATTACHED, EVENT_NOTICE, "bpf-reattached", {NULL},
+	{EVENT_BPF_REATTACHED, EVENT_NOTICE, "ebpf-reattached", {NULL},
 	 "the eBPF lease filter is attached to interface{named} of {origin} again"},
-	{EVENT_BPF_ORDER_RESTORED, EVENT_WARNING, "bpf-order-restored", {NULL},
+	{EVENT_BPF_ORDER_RESTORED, EVENT_WARNING, "ebpf-order-restored", {NULL},
 	 "another program inserted a packet filter ahead of the eBPF lease filter on "
 	 "interface{named} of {origin}. holdfastd restored the order; services are not affected"},
 	{EVENT_AGENT_RESUMED, EVENT_NOTICE, "agent-resumed", {"incarnation", "pid"},
@@ -544,10 +544,10 @@ static const struct event_info catalogue[] = {
 	  "index of the resource or monitor, timeout multiplier, configuration hash, or 1 with "
 	  "--force"},
 	 "command '{3command}': {2answer}{text}"},
-	{EVENT_CLUSTER_SUSPENDED, EVENT_WARNING, "cluster-suspended", {"request number"},
+	{EVENT_MAINTENANCE_STARTED, EVENT_WARNING, "maintenance-started", {"request number"},
 	 "the cluster is in maintenance mode: no automatic start, stop or failover{text}. To end "
-	 "it: holdfast cluster resume"},
-	{EVENT_CLUSTER_RESUMED, EVENT_NOTICE, "cluster-resumed", {"request number"},
+	 "it: holdfast maintenance off"},
+	{EVENT_MAINTENANCE_ENDED, EVENT_NOTICE, "maintenance-ended", {"request number"},
 	 "maintenance mode has ended{text}"},
 	{EVENT_RATIO_SET, EVENT_NOTICE, "ratio-set", {"ratio", "time left"},
 	 "timeouts on {origin} are multiplied by {0} for the next {1time}, as requested by an "

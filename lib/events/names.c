@@ -45,7 +45,7 @@ DEFINE_ENUM_TO_STRING(group_state_to_string, group_state, state, GROUP_STATE_COU
 		      "offline", "starting", "online", "stopping", "stop-failed")
 
 DEFINE_ENUM_TO_STRING(group_block_to_string, group_block, block, GROUP_BLOCK_COUNT_, "?", "none",
-		      "suspended", "manual", "limit", "excluded", "monitor-error", "wait",
+		      "maintenance", "manual", "limit", "excluded", "monitor-error", "wait",
 		      "wait-failed", "stalled", "missing", "address-in-use", "unchecked", "halted",
 		      "data", "site", "in-use", "change", "standby")
 
@@ -152,8 +152,8 @@ const char *event_request_command_name(uint64_t kind)
 		[REQUEST_MONITOR_UNFAIL] = "monitor unfail",
 		[REQUEST_CLUSTER_START] = "cluster start",
 		[REQUEST_CLUSTER_STOP] = "cluster stop",
-		[REQUEST_CLUSTER_SUSPEND] = "cluster suspend",
-		[REQUEST_CLUSTER_RESUME] = "cluster resume",
+		[REQUEST_CLUSTER_SUSPEND] = "maintenance on",
+		[REQUEST_CLUSTER_RESUME] = "maintenance off",
 		[REQUEST_CLUSTER_SHUTDOWN] = "cluster shutdown",
 		[REQUEST_CLUSTER_REBOOT] = "cluster reboot",
 		[REQUEST_RATIO_SET] = "timeouts set",
@@ -177,7 +177,7 @@ const char *event_request_command_name(uint64_t kind)
 
 DEFINE_ENUM_TO_STRING(reply_code_to_string, reply_code, code, REPLY_CODE_COUNT_, "?", "none",
 		      "accepted", "nothing-to-do", "no-quorum", "busy", "bad-target", "target-down",
-		      "no-target", "offline", "store-failed", "timeout", "suspended", "excluded",
+		      "no-target", "offline", "store-failed", "timeout", "maintenance", "excluded",
 		      "monitor-error", "bad-value", "not-ready", "target-up", "not-confirmed-down",
 		      "unmet-prerequisite", "colocated", "wrong-node", "needed", "stale-replica",
 		      "old-version")

@@ -11,7 +11,7 @@ groups:
           unless max by (job, group) (holdfast_group_online) == 1
           unless max by (job, group) (holdfast_group_service{service=~"stopped|elsewhere"}) == 1
           unless max by (job, group) (holdfast_group_managed) == 0
-          unless on (job) max by (job) (holdfast_suspended) == 1
+          unless on (job) max by (job) (holdfast_maintenance) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -56,7 +56,7 @@ groups:
       - alert: HoldfastAtRisk
         expr: |
           max by (job) (holdfast_at_risk == 1 and on (job, instance) holdfast_quorate == 1)
-          unless on (job) max by (job) (holdfast_suspended) == 1
+          unless on (job) max by (job) (holdfast_maintenance) == 1
           unless on (job) max by (job) (holdfast_node_state{state="left"}) == 1
         for: 10m
         labels: {severity: warning}

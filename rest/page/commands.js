@@ -122,12 +122,12 @@ function nodeFacts(n, status) {
 
 // ---- the cluster ----
 
-const clusterCommands = (_, status) => status.mode === 'suspended'
-	? [{title: 'End maintenance mode', label: 'End maintenance mode', path: 'cluster/resume', isDone: s => s.mode !== 'suspended'}]
-	: [{title: 'Start maintenance mode', label: 'Start maintenance mode', path: 'cluster/suspend', isDone: s => s.mode === 'suspended',
+const clusterCommands = (_, status) => status.mode === 'maintenance'
+	? [{title: 'End maintenance mode', label: 'End maintenance mode', path: 'cluster/resume', isDone: s => s.mode !== 'maintenance'}]
+	: [{title: 'Start maintenance mode', label: 'Start maintenance mode', path: 'cluster/suspend', isDone: s => s.mode === 'maintenance',
 		note: 'In maintenance mode, groups are not started, stopped or failed over automatically. Monitors keep running.'}];
 
-const clusterFacts = s => [fact('Status', s.verdict.level), fact('Maintenance mode', s.mode === 'suspended' ? 'on' : 'off'), fact('Votes', `${s.votes_view} of ${s.votes_total}`), fact('Version', s.version),
+const clusterFacts = s => [fact('Status', s.verdict.level), fact('Maintenance mode', s.mode === 'maintenance' ? 'on' : 'off'), fact('Votes', `${s.votes_view} of ${s.votes_total}`), fact('Version', s.version),
 	fact('Failure detection time', span(s.timeout_in_force_us / 1000))];
 
 export const kinds = {

@@ -131,13 +131,13 @@ def test_manually_added_duplicate_is_removed(use_cluster):
     check(lost <= 50, f'the client did not reach the owner for {lost} ms')
     c.wait('a healthy status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
     other = next(n for n in c.names if n != owner)
-    c.cli(owner, 'cluster', 'suspend', '--wait')
+    c.cli(owner, 'maintenance', 'on', '--wait')
     c.wait_agreed()
     add_address(c, other, f'{VIP}/24')
     for n in c.names:
         c.wait('all to say so', lambda: find_status_reason(c, n, f'on {other}', VIP, 'eth0'))
     check(node_has_address(c, other, VIP), 'nothing is done in maintenance mode')
-    c.cli(owner, 'cluster', 'resume', '--wait')
+    c.cli(owner, 'maintenance', 'off', '--wait')
     c.wait('it to be gone', lambda: not node_has_address(c, other, VIP))
     c.wait('a healthy status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
 

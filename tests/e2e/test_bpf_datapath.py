@@ -694,13 +694,13 @@ def test_tc_filters_are_restored(use_cluster):
     for direction in ('ingress', 'egress'):
         c.run_in(owner, 'tc', 'filter', 'add', 'dev', 'eth0', direction, *ACCEPT)
     first = (
-        c.wait('the filter order', lambda: c.events(owner, 'bpf-order-restored'))[-1]['wall_us']
+        c.wait('the filter order', lambda: c.events(owner, 'ebpf-order-restored'))[-1]['wall_us']
         - began
     ) / 1000
-    reported, began = len(c.events(owner, 'bpf-attached')), time.time() * 1e6
+    reported, began = len(c.events(owner, 'ebpf-attached')), time.time() * 1e6
     c.run_in(owner, 'tc', 'qdisc', 'del', 'dev', 'eth0', 'clsact')
     c.wait('our programs to be back', lambda: len(attached_programs(c, owner)) == 2)
-    event = c.wait('the event', lambda: c.events(owner, 'bpf-attached')[reported:])[0]
+    event = c.wait('the event', lambda: c.events(owner, 'ebpf-attached')[reported:])[0]
     back = (event['wall_us'] - began) / 1000
     since = w.now()
     c.freeze(owner)
@@ -749,7 +749,7 @@ def test_ingress_qdisc(use_cluster):
     )
     c.wait(
         'the event on another node',
-        lambda: [e for e in c.events('n3', 'bpf-attach-failed') if 'eth0' in str(e)],
+        lambda: [e for e in c.events('n3', 'ebpf-attach-failed') if 'eth0' in str(e)],
     )
     since = w.now()
     c.freeze('n1')

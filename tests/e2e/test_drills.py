@@ -232,7 +232,7 @@ def test_scheduled_drill_reports_regressions(use_cluster):
         f.write('2026-01-01T04:30:00 -9000\n' * 3)
     check(sorted(run_scheduled_drill(c, *c.names)) == [0, 0, 1], 'it took longer')
     check(len(told()) == 1 and 'group app took ' in told()[0], f'{told()}')
-    c.cli('n1', 'cluster', 'suspend', '--wait')
+    c.cli('n1', 'maintenance', 'on', '--wait')
     check(
         run_scheduled_drill(c, *c.names) == [0, 0, 0] and len(told()) == 1,
         'nothing in maintenance mode',

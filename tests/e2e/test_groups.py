@@ -641,7 +641,7 @@ def test_maintenance_mode_allows_manual_changes(use_cluster):
     c = use_cluster(ServiceCluster(make))
     c.up().ready('g1', 'g2')
     at = [c.group('n1', f'g{i}')['current'] for i in '12']
-    c.cli('n1', 'cluster', 'suspend', '--wait')
+    c.cli('n1', 'maintenance', 'on', '--wait')
     for i, n in zip('12', at):
         os.unlink(f'{c.dir}/d{i}.state')
         c.wait(
@@ -655,7 +655,7 @@ def test_maintenance_mode_allows_manual_changes(use_cluster):
         c.apply(c.config_text('n1').replace(c.groups, f'( {", ".join(reversed(make(c)))} )'))
     with open(f'{c.dir}/d1.state', 'w', encoding='ascii'):
         pass
-    c.cli('n1', 'cluster', 'resume')
+    c.cli('n1', 'maintenance', 'off')
     c.wait('the other one to be started', lambda: os.path.exists(f'{c.dir}/d2.state'))
     c.wait_group('n1', 'g2')
     for n in set(at):

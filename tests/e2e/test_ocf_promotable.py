@@ -60,7 +60,7 @@ class DatabaseMixin:
             + group_config(
                 'app',
                 [
-                    f'{{ type = "ocf"; name = "db"; agent = "heartbeat:{agent}"; everywhere = '
+                    f'{{ type = "ocf"; name = "db"; agent = "heartbeat:{agent}"; clone = '
                     'true; monitor_interval = "2s"; '
                     f'parameters = {config_group(**parameters)}; secrets = '
                     f'{config_group(**secrets or {})}; }}',
@@ -422,7 +422,7 @@ def test_ocf_failures(use_cluster):
             + group_config(
                 'plain',
                 [
-                    '{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; everywhere = '
+                    '{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; clone = '
                     'true; promotable = false; monitor_interval = "1s"; '
                     f'parameters = {config_group(state=f"{c.here}/dummy")}; }}'
                 ],

@@ -227,15 +227,15 @@ def test_start_failure(use_cluster):
 @pytest.mark.slow
 def test_maintenance_mode_prevents_failover(use_cluster):
     """In maintenance mode, commands are rejected and a node failure moves nothing. The group is
-    placed after `cluster resume`.
+    placed after `maintenance off`.
     """
     c = use_cluster(FlagFileCluster(one_group).up())
-    c.do('n1', 'cluster', 'suspend')
+    c.do('n1', 'maintenance', 'on')
     owner = c.current('n1', 'web')
     rest = [n for n in c.names if n != owner]
     for n in c.names:
         check(
-            c.status(n)['status'] == 'Suspend' and c.status(n)['mode'] == 'suspended',
+            c.status(n)['status'] == 'Suspend' and c.status(n)['mode'] == 'maintenance',
             f'{n} does not say so',
         )
     check(
@@ -255,7 +255,7 @@ def test_maintenance_mode_prevents_failover(use_cluster):
     c.wait('the death to be seen', lambda: owner not in c.status(rest[0])['view']['members'])
     c.wait(
         'the group to be blocked',
-        lambda: (c.object(rest[0], 'groups', 'web')['blocked'] or {}).get('code') == 'suspended',
+        lambda: (c.object(rest[0], 'groups', 'web')['blocked'] or {}).get('code') == 'maintenance',
     )
     output = c.cli(rest[0], 'status', check=False).stdout
     check('not started: maintenance mode is on' in output, 'the verdict must say why')
@@ -270,11 +270,11 @@ def test_maintenance_mode_prevents_failover(use_cluster):
         c.start(n)
     for n in rest:
         c.wait_members(n, rest)
-        check(c.status(n)['mode'] == 'suspended', f'{n} has forgotten it')
+        check(c.status(n)['mode'] == 'maintenance', f'{n} has forgotten it')
     check(c.current(rest[0], 'web') is None, 'still nobody')
     c.boot(owner)
-    c.wait('the reborn node to know', lambda: (c.status(owner) or {}).get('mode') == 'suspended')
-    c.do(rest[0], 'cluster', 'resume')
+    c.wait('the reborn node to know', lambda: (c.status(owner) or {}).get('mode') == 'maintenance')
+    c.do(rest[0], 'maintenance', 'off')
     c.wait_state(rest[1], 'groups', 'web', 'Online')
     check(c.status(rest[1])['mode'] == 'running', 'resumed')
 
@@ -581,7 +581,7 @@ def test_invalid_commands_are_rejected(use_cluster):
     check(c.state('n1', 'groups', 'db') == 'Offline', 'nothing half done')
     c.cut('n3')
     c.wait('n3 to be alone', lambda: not (c.status('n3') or {}).get('quorate', True))
-    c.refused('n3', 'cluster', 'suspend', code=2, says='no quorum')
+    c.refused('n3', 'maintenance', 'on', code=2, says='no quorum')
     c.wait('n1 to miss n3', lambda: c.object('n1', 'nodes', 'n3')['state'] == 'unreachable')
     c.refused(
         'n1',
@@ -664,10 +664,10 @@ def test_concurrent_commands():
             and 'superseded by a later command issued on node n2' in output.stderr,
             f'{output}',
         )
-        c.cli('n3', 'cluster', 'suspend')  # A move that is in progress still completes.
+        c.cli('n3', 'maintenance', 'on')  # A move that is in progress still completes.
         c.flag('slow-stop-b', False)
         c.wait_group('n1', 'web', current=[others[1]])
-        c.do('n1', 'cluster', 'resume')
+        c.do('n1', 'maintenance', 'off')
         c.flag('fail-stop-a')
         c.refused(
             'n1',

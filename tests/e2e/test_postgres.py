@@ -338,7 +338,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.wait(
         'both to stop',
         lambda: all(replica['state'] != 'in-sync' for replica in c.database('n3')['replicas'])
-        and not any(c.find_processes(n, 'holdfast-keeper') for n in c.PAIR),
+        and not any(c.find_processes(n, 'holdfast-pgsup') for n in c.PAIR),
     )
     sh('cp', '-a', c.data('n1'), f'{c.data("n1")}.backup')
     for node in c.PAIR:
@@ -393,7 +393,7 @@ def test_postgres_is_watched_after_daemon_crash(use_cluster):
     c.wait_written(['n2'])
     c.start('n1')
     c.settle()
-    c.send('n1', 'holdfast-keeper', signal.SIGKILL)
+    c.send('n1', 'holdfast-pgsup', signal.SIGKILL)
     c.wait('the daemon to notice', lambda: 'its last process has exited' in c.log('n1'))
     c.settle()
     c.check_rows('in the end')

@@ -93,7 +93,7 @@ def test_postgres_refuses_privileged_users(use_cluster):
         f'name = "db"; data_directory = "{data}"; user = "games"; }} ); }} )',
     )
     c.wait('the supervisor to be refused', lambda: 'privileged (group games)' in c.log('n2'))
-    assert not c.find_processes('n2', 'holdfast-keeper')
+    assert not c.find_processes('n2', 'holdfast-pgsup')
     with pytest.raises(Failure, match='must be an unprivileged account'):
         c.change('user = "games"', 'user = "root"')
 

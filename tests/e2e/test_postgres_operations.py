@@ -79,7 +79,7 @@ def write_wal(c, megabytes):
 def rebuild_standby(c, node, state):
     """Forces a standby to take a new base backup, by writing `state` to its state file."""
     c.cli('n3', 'node', 'stop', node, '--wait', '--yes')
-    c.wait('its supervisor to exit', lambda: not c.find_processes(node, 'holdfast-keeper'))
+    c.wait('its supervisor to exit', lambda: not c.find_processes(node, 'holdfast-pgsup'))
     sh('sed', '-i', f's/^[a-z]* /{state} /', f'{c.data(node)}.holdfast')
     c.wait_written()
     c.cli('n3', 'node', 'start', node, '--wait')
@@ -415,7 +415,7 @@ def test_postgres_unlogged_tables(use_cluster):
     c.cli('n3', 'group', 'stop', 'db', '--wait')
     c.wait(
         'both supervisors to exit',
-        lambda: not any(c.find_processes(n, 'holdfast-keeper') for n in c.PAIR),
+        lambda: not any(c.find_processes(n, 'holdfast-pgsup') for n in c.PAIR),
     )
     # The former primary takes longer to start than the standby.
     c.send('n2', 'holdfast-exec', signal.SIGSTOP)

@@ -229,7 +229,7 @@ def test_standby_beyond_the_fork_is_not_overwritten(use_cluster):
     c.create()
     checkpoint(c)
     c.wait_pair()
-    c.send('n1', 'holdfast-keeper', signal.SIGSTOP)
+    c.send('n1', 'holdfast-pgsup', signal.SIGSTOP)
     place = write_rows(c)
     for node in ('n3', 'n1', 'n2'):
         c.power_off(node)

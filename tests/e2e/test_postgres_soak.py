@@ -213,7 +213,7 @@ def hang_until_killed(c, node, process):
 
 
 def fault_supervisor_killed(c, node):
-    c.send(node, 'holdfast-keeper', signal.SIGKILL)
+    c.send(node, 'holdfast-pgsup', signal.SIGKILL)
     yield
 
 

@@ -124,7 +124,7 @@ CASES = [
         'not confirmed off',
     ),
     ('it has left in good order', {'status': status('left')}, 1, 'not confirmed off'),
-    ('maintenance', {'status': status('unreachable', mode='suspended')}, 1, 'not confirmed off'),
+    ('maintenance', {'status': status('unreachable', mode='maintenance')}, 1, 'not confirmed off'),
     ('Holdfast does not run', {'status': ''}, 1, 'Holdfast does not answer'),
     (
         'the own copy may be old',

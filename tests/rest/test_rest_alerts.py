@@ -132,9 +132,9 @@ def test_alerts_fire_only_for_real_faults(r):
     r.do('server1', 'group', 'stop', 'failover2')
     stage()
     r.do('server1', 'group', 'start', 'failover2')
-    r.do('server1', 'cluster', 'suspend')
+    r.do('server1', 'maintenance', 'on')
     stage()
-    r.do('server1', 'cluster', 'resume')
+    r.do('server1', 'maintenance', 'off')
     r.tidy()
     stage()
     try:

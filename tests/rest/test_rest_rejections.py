@@ -304,7 +304,7 @@ def test_rejected_operations(r):
     expect(post('groups/failover1/start', target='server1'), 200)
     r.settle_group('failover1')
     expect(post('cluster/suspend'), 200)
-    no('suspended', 'groups/failover1/move')
+    no('maintenance', 'groups/failover1/move')
     expect(post('cluster/resume'), 200)
     no(None, 'scripts/run', script='no-such-script', target='server1')
     r.cut('server3')

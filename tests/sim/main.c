@@ -31,7 +31,7 @@ static const char usage[] =
 	"  --lying          with --fence: some devices are connected to something else\n"
 	"  --enabled        programs also run since the boot of each node, as systemd starts them\n"
 	"  --by-hand        an administrator starts and stops programs in maintenance mode\n"
-	"  --everywhere     programs run on all nodes, and are promoted where their group is\n"
+	"  --clones         programs run on all nodes, and are promoted where their group is\n"
 	"  --isolated       the kernel ends what programs do with the lease; no watchdog does\n"
 	"  --reach          the links of clients come and go, and some stay away\n"
 	"  --offload        offload the heartbeats of idle daemons; combines with other options\n"
@@ -115,7 +115,7 @@ enum {
 	OPTION_ENABLED,
 	OPTION_BY_HAND,
 	OPTION_ISOLATED,
-	OPTION_EVERYWHERE,
+	OPTION_CLONES,
 	OPTION_REACH,
 	OPTION_OFFLOAD,
 	OPTION_MEMBER_CHANGE,
@@ -150,7 +150,7 @@ static const struct option long_options[] = {
 	{"enabled", no_argument, NULL, OPTION_ENABLED},
 	{"by-hand", no_argument, NULL, OPTION_BY_HAND},
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
-	{"everywhere", no_argument, NULL, OPTION_EVERYWHERE},
+	{"clones", no_argument, NULL, OPTION_CLONES},
 	{"reach", no_argument, NULL, OPTION_REACH},
 	{"offload", no_argument, NULL, OPTION_OFFLOAD},
 	{"regroup", no_argument, NULL, OPTION_MEMBER_CHANGE},
@@ -176,7 +176,7 @@ static bool *flag_for_option(struct options *o, int option)
 {
 	return option == OPTION_ENABLED		? &o->schedule.enabled
 	       : option == OPTION_BY_HAND	? &o->schedule.by_hand
-	       : option == OPTION_EVERYWHERE	? &o->schedule.clones
+	       : option == OPTION_CLONES	? &o->schedule.clones
 	       : option == OPTION_ISOLATED	? &o->schedule.isolated
 	       : option == OPTION_REACH		? &o->schedule.client_links
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload

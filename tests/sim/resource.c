@@ -130,7 +130,7 @@ void sim_resource_on_logged_event(struct world *w, struct node *n, const struct 
 			continue;
 		if (e->id == EVENT_GROUP_RECHECK && e->group == config->group)
 			schedule_for_resource(w, n, SIM_EVENT_RESOURCE_PROBE, r);
-		if (e->id == EVENT_CLUSTER_SUSPENDED && rng_chance(&n->rng, 500))
+		if (e->id == EVENT_MAINTENANCE_STARTED && rng_chance(&n->rng, 500))
 			schedule_for_resource(w, n, SIM_EVENT_BY_HAND, r);
 	}
 }

@@ -167,7 +167,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"isolated", options->isolated},
 		{"reach", options->client_links},
 		{"offload", options->offload},
-		{"everywhere", options->clones},
+		{"clones", options->clones},
 		{"cuts", options->cuts},
 		{"two", options->arbiter},
 		{"disk", options->disk},

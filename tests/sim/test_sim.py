@@ -32,7 +32,7 @@ CAMPAIGNS = {
     'enabled': Campaign('--enabled', 'ENABLED_RUNS', 1000, 40, 1000),
     'by-hand': Campaign('--by-hand', 'ENABLED_RUNS', 1000, 40, 1000),
     'isolated': Campaign('--isolated', 'ISOLATED_RUNS', 1000, 40, 1000),
-    'everywhere': Campaign('--everywhere', 'EVERYWHERE_RUNS', 1000, 40, 1000),
+    'clones': Campaign('--clones', 'CLONE_RUNS', 1000, 40, 1000),
     'reach': Campaign('--reach', 'REACH_RUNS', 1000, 40, 1000),
     'regroup': Campaign('--regroup', 'REGROUP_RUNS', 2000, 50, 1000),
     'regroup-disk': Campaign('--regroup --disk', 'REGROUP_RUNS', 2000, 50, 1000),

@@ -275,13 +275,12 @@ def scope_option(subject):
     'routine',
     8,
     lambda s, p: not s.notes.subjects('maintenance'),
-    scope=('group', 'group', 'group', 'cluster', 'suspend', 'node'),
+    scope=('group', 'group', 'group', 'cluster', 'cluster', 'node'),
     **INTERRUPTED,
 )
 def begin_maintenance(s, p):
     subject = {'group': p.group, 'node': p.node}.get(p.scope, 'cluster')
-    command = 'cluster suspend ' if p.scope == 'suspend' else 'maintenance on '
-    s.set(('maintenance', subject), f'{command}{scope_option(subject)}{WAIT}')
+    s.set(('maintenance', subject), f'maintenance on {scope_option(subject)}{WAIT}')
 
 
 def may_work_by_hand(s, p):
@@ -318,9 +317,7 @@ def end_maintenance(s, p):
         if p.services == 'start' and may_work_by_hand(s, types.SimpleNamespace(group=group)):
             work_by_hand(s, group, 'start')
     for subject in s.notes.subjects('maintenance'):
-        is_resume = subject == 'cluster' and s.step.get('via') == 'peer'
-        command = 'cluster resume ' if is_resume else 'maintenance off '
-        s.clear(('maintenance', subject), f'{command}{scope_option(subject)}{WAIT}')
+        s.clear(('maintenance', subject), f'maintenance off {scope_option(subject)}{WAIT}')
 
 
 @action('command', 3, lambda s, p: len(s.notes.usable_hosts()) == 2, on=HOST, **INTERRUPTED)

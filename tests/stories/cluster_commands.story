@@ -79,12 +79,12 @@ define suspended: started; n1 requests CLUSTER_SUSPEND
 
 story each node logs a suspend or resume, and the node that requested it
 	started; n2 requests CLUSTER_RESUME -> NOTHING_TO_DO
-	n2 requests CLUSTER_SUSPEND -> ACCEPTED; event CLUSTER_SUSPENDED 3 times
+	n2 requests CLUSTER_SUSPEND -> ACCEPTED; event MAINTENANCE_STARTED 3 times
 	last CLUSTER_SUSPENDED has node n2; last CLUSTER_SUSPENDED has arg[0] n2
 	for n in all: $n.cluster.desired.mode = CLUSTER_SUSPENDED
 	n0 requests CLUSTER_SUSPEND -> NOTHING_TO_DO
 	n1 requests CLUSTER_RESUME -> ACCEPTED
-	event CLUSTER_RESUMED 3 times; last CLUSTER_RESUMED has node n1
+	event MAINTENANCE_ENDED 3 times; last MAINTENANCE_ENDED has node n1
 
 story a suspended cluster refuses commands that would start or stop anything
 	suspended

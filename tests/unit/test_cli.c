@@ -204,7 +204,7 @@ TEST(unreachable_daemon_is_reported)
 	expect_cli("group stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	expect_cli("node stop web", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	expect_cli("cluster stop", CLI_NO_AGENT, NULL, "holdfastd not reachable");
-	expect_cli("cluster suspend", CLI_NO_AGENT, NULL, "holdfastd not reachable");
+	expect_cli("maintenance on", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	expect_cli("timeouts show", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	expect_cli("timeouts set 2 1m", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 	expect_cli("events -f", CLI_NO_AGENT, NULL, "holdfastd not reachable");

@@ -43,8 +43,8 @@ TEST(cluster_resource_monitor_commands)
 
 	agent_start("monitors");
 	expect_cli("cluster start", CLI_OK, "cluster: accepted by the cluster\n", NULL);
-	expect_cli("cluster suspend --wait", CLI_OK, "cluster: done\n", NULL);
-	expect_cli("cluster resume", CLI_OK, "cluster: accepted", NULL);
+	expect_cli("maintenance on --wait", CLI_OK, "cluster: done\n", NULL);
+	expect_cli("maintenance off", CLI_OK, "cluster: accepted", NULL);
 	expect_cli("resource start fip1", CLI_OK, "resource fip1: accepted", NULL);
 	expect_cli("resource stop idle", CLI_OK, "is online on alpha: nothing to do\n", NULL);
 	expect_cli("resource start bad --wait", CLI_FAILED, "resource bad: starting fip1",
@@ -61,8 +61,8 @@ TEST(cluster_resource_monitor_commands)
 	json = run_cli_json("monitor fail disk --json", CLI_OK);
 	assert_string_equal(json_string_value(json_object_get(json, "monitor")), "disk");
 	json_decref(json);
-	json = run_cli_json("cluster resume --json", CLI_OK);
-	assert_string_equal(json_string_value(json_object_get(json, "command")), "cluster resume");
+	json = run_cli_json("maintenance off --json", CLI_OK);
+	assert_string_equal(json_string_value(json_object_get(json, "command")), "maintenance off");
 	json_decref(json);
 }
 

@@ -173,7 +173,7 @@ API_TEST(rejection_messages)
 		{REPLY_OFFLINE, "offline", "monitor http is stopped"},
 		{REPLY_STORE_FAILED, "store-failed", "cannot write its state directory"},
 		{REPLY_TIMEOUT, "timeout", "may still take effect"},
-		{REPLY_SUSPENDED, "suspended", "monitor http: refused in maintenance mode"},
+		{REPLY_SUSPENDED, "maintenance", "monitor http: refused in maintenance mode"},
 		{REPLY_EXCLUDED, "excluded", "prevents the group from running on node n2"},
 		{REPLY_MONITOR_ERROR, "monitor-error", "monitor reports an error on node n2"},
 		{REPLY_BAD_VALUE, "bad-value", "ratio must be between 1 and 10000"},
@@ -358,7 +358,7 @@ API_TEST(methods_map_to_requests)
 		{"ResourceStop", "{'resource':'exec1'}", REQUEST_RESOURCE_STOP, WEB, EXEC1, ANY},
 		{"MonitorFail", "{'monitor':'http','node':'n3'}", REQUEST_MONITOR_FAIL, 0, 0, 2},
 		{"NodeReboot", "{'node':'n2'}", REQUEST_NODE_REBOOT, 0, 0, 1},
-		{"ClusterResume", "{}", REQUEST_CLUSTER_RESUME, 0, 0, ANY},
+		{"ClusterMaintenanceOff", "{}", REQUEST_CLUSTER_RESUME, 0, 0, ANY},
 		{"FenceConfirm", "{'node':'n3'}", REQUEST_FENCE_CONFIRM, 0, 0, 2},
 	};
 

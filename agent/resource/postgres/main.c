@@ -83,7 +83,7 @@ static int spawn_supervisor(char **argv, const char *run_directory, const char *
 		return pid < 0 ? report_failure("cannot create a process", strerror(errno))
 			       : EXIT_SUCCESS;
 	(void)setsid();
-	(void)prctl(PR_SET_NAME, "holdfast-keeper");
+	(void)prctl(PR_SET_NAME, "holdfast-pgsup");
 	(void)signal(SIGPIPE, SIG_IGN);
 	/* send stderr to the journal; the server inherits this */
 	(void)dup2(STDOUT_FILENO, STDERR_FILENO);
