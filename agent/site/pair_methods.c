@@ -4,7 +4,7 @@
  * the site connection, and tracking of whether each site is connected. The manager authorizes
  * pairings, validates keys, and writes sites into the configuration (agent/manager/site_jobs.c).
  */
-#include "agent/api/internal.h"
+#include "agent/site/methods.h"
 
 #include "lib/util/clock.h"
 #include "lib/util/hex.h"

@@ -4,7 +4,7 @@
  * in docs/design/volumes.md). The node that uses the volume observes the state and announces it to
  * the other nodes in events.
  */
-#include "agent/api/internal.h"
+#include "agent/site/methods.h"
 
 #include "lib/util/clock.h"
 #include "lib/util/parse.h"

@@ -5,7 +5,7 @@
  * and the other site's messages. The node that uses the volume also executes the next step of the
  * switchover protocol between the sites (agent/site/proxy/terms.c).
  */
-#include "agent/api/internal.h"
+#include "agent/site/methods.h"
 
 #include "lib/util/clock.h"
 

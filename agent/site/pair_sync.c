@@ -5,7 +5,7 @@
  * use the volume (docs/design/volumes.md, Y7a). All messages are repeated periodically, so the loss
  * of a message is harmless.
  */
-#include "agent/api/internal.h"
+#include "agent/site/methods.h"
 
 #include "lib/util/clock.h"
 #include "lib/util/parse.h"

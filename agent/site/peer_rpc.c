@@ -5,7 +5,7 @@
  * the reply with its next PeerExchange. Another site can call only the Peer methods, and only on
  * its own behalf.
  */
-#include "agent/api/internal.h"
+#include "agent/site/methods.h"
 
 #include "lib/util/clock.h"
 #include "lib/util/hex.h"

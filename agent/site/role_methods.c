@@ -4,7 +4,7 @@
  * related messages between the sites. Promote and demote requests are both decided by the active
  * site, so the passive site forwards them.
  */
-#include "agent/api/internal.h"
+#include "agent/site/methods.h"
 
 #include "lib/util/clock.h"
 #include "lib/util/parse.h"

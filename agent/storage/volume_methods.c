@@ -3,7 +3,7 @@
  * Implements the method VolumeStep, which executes one step of a multi-node volume job on the local
  * replica (agent/manager/volume_steps.c).
  */
-#include "agent/api/internal.h"
+#include "agent/storage/volume_methods.h"
 
 #include "include/ipc/volume_steps.h"
 #include "lib/util/parse.h"
