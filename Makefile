@@ -98,8 +98,7 @@ $(B)/obj/%.o: %.c | libraries
 	$(call say,CC,$<)mkdir -p $(@D); $(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
 
 # Text files that are embedded in programs, each as a C array.
-text_array = $(call say,GEN,$@)mkdir -p $(@D); { printf 'extern const char $(1)[];\nconst char $(1)[] = {\n'; \
-	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '0};\n'; } >$@
+text_array = $(call say,GEN,$@)mkdir -p $(@D); packaging/embed-file text $< $(1) >$@
 $(B)/obj/lib/varlink/io.holdfast.Agent.varlink.c: lib/varlink/io.holdfast.Agent.varlink
 	$(call text_array,agent_varlink)
 $(B)/obj/lib/varlink/org.varlink.service.varlink.c: lib/varlink/org.varlink.service.varlink
@@ -126,8 +125,7 @@ BPF_CFLAGS = -target bpf -mcpu=v3 -O2 -g -fdebug-compilation-dir=. -Wall -Wextra
 $(B)/obj/hb/bpf/%.bpf.o: hb/bpf/%.bpf.c | libraries
 	$(call say,BPF,$<)mkdir -p $(@D); $(BPF_CC) $(BPF_CFLAGS) -MMD -MP -c -o $@ $< && $(BPF_STRIP) -g $@
 $(B)/obj/hb/bpf/object.c: $(B)/obj/hb/bpf/holdfast.bpf.o
-	$(call say,GEN,$@){ printf '#include "hb/bpf/object.h"\nconst unsigned char hb_bpf_object[] __attribute__((aligned(8))) = {\n'; \
-	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '};\nconst size_t hb_bpf_object_bytes = sizeof(hb_bpf_object);\n'; } >$@
+	$(call say,GEN,$@)packaging/embed-file bpf $< >$@
 $(B)/obj/hb/bpf/object.o: $(B)/obj/hb/bpf/object.c hb/bpf/object.h
 	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libhb-loader.a: $(B)/obj/hb/bpf/object.o
@@ -136,19 +134,13 @@ $(B)/lib/libhb-loader.a: $(B)/obj/hb/bpf/object.o
 # hot restart (agent/daemon/btf_migrate.h). The types must be those of the host, with its C library headers,
 # which clang does not read when it targets BPF. But only the BPF back end emits BTF, so the source
 # is compiled to LLVM IR for the host first.
-#
-# The state stores enums as uint8_t, which would omit them from the BTF. A variable is therefore
-# declared for each enum in its headers, except for the following enums, which are never stored.
-TRANSIENT_ENUMS := core_event_type core_action_type resource_result address_probe_result core_fence_command peer_state qdisk_reply_kind \
-                   event_id event_severity job_kind event_name_kind fence_on_outcome durability
-$(B)/obj/agent/core.btf: agent/core/state.h Makefile | libraries
-	$(call say,BTF,$@)mkdir -p $(@D); set -o pipefail; { printf '#include "agent/core/state.h"\nstruct core core;\n'; \
-	  $(BPF_CC) $(BTF_FLAGS) $(ALL_CPPFLAGS) -w -E $< | sed -n 's/^enum \([a-z0-9_]*\) {.*/enum \1 enum_\1;/p' | grep -vw $(TRANSIENT_ENUMS:%=-e %); } | \
+$(B)/obj/agent/core.btf: agent/core/state.h packaging/declare-core-types | libraries
+	$(call say,BTF,$@)mkdir -p $(@D); set -o pipefail; \
+	$(BPF_CC) $(BTF_FLAGS) $(ALL_CPPFLAGS) -w -E $< | packaging/declare-core-types | \
 	$(BPF_CC) $(BTF_FLAGS) $(ALL_CPPFLAGS) -std=gnu17 -fms-extensions -O2 -g -w -MMD -MP -MF $@.d -MT $@ -emit-llvm -x c -c -o $@.bc - && \
 	$(BPF_CC) -target bpf -g -Wno-override-module -x ir -c -o $@.o $@.bc && llvm-objcopy --dump-section .BTF=$@ $@.o /dev/null
 $(B)/obj/agent/core_layout.c: $(B)/obj/agent/core.btf
-	$(call say,GEN,$@){ printf '#include "agent/daemon/btf_migrate.h"\nstatic const unsigned char types[] __attribute__((aligned(8))) = {\n'; \
-	  od -An -v -tu1 $< | sed 's/\([0-9]\+\)/\1,/g'; printf '};\nconst struct struct_layout layout_of_core = {.types = types, .types_size = sizeof(types)};\n'; } >$@
+	$(call say,GEN,$@)packaging/embed-file btf $< >$@
 $(B)/obj/agent/core_layout.o: $(B)/obj/agent/core_layout.c agent/daemon/btf_migrate.h
 	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libagent-daemon.a: $(B)/obj/agent/core_layout.o
