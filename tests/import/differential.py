@@ -4,11 +4,10 @@ import os
 import re
 import types
 
-import command
-import foresight
+from holdfast_import import command, prediction
 from harness import BIN
 from lib import report
-from target import ConfigWriter, ImportReport
+from holdfast_import.target import ConfigWriter, ImportReport
 
 ANNOUNCED_SHARE_MAX = 0.2
 
@@ -40,7 +39,7 @@ class Imported:
         """Takes and returns {resource: node or None}. `down` is a node that loses power."""
         groups = [types.SimpleNamespace(name=g['name'], made=g) for g in self.config['groups']]
         owners = {g.name: before.get(g.made['resources'][0]['name']) for g in groups}
-        status = foresight.make_simulated_status(groups, dict(zip(nodes, nodes)), owners, nodes)
+        status = prediction.make_simulated_status(groups, dict(zip(nodes, nodes)), owners, nodes)
         status['groups'] = [row for row in status['groups'] if row['current']]
         status['resources'] = [one for row in status['groups'] for one in row['resources']]
         status['monitors'] = [
@@ -53,7 +52,7 @@ class Imported:
             }
             for monitor in self.config['monitors']
         ]
-        result = foresight.run_simulator(
+        result = prediction.run_simulator(
             f'{BIN}/holdfast-tool',
             {'config': self.text, 'status': status},
             'for=20s',

@@ -19,9 +19,9 @@ import traceback
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, f'{TOP}/cli/import')
-import command  # noqa: E402
-from repair import validate_and_repair  # noqa: E402
-from target import ImportReport, ImportRejected, ConfigWriter  # noqa: E402
+from holdfast_import import command  # noqa: E402
+from holdfast_import.repair import validate_and_repair  # noqa: E402
+from holdfast_import.target import ImportReport, ImportRejected, ConfigWriter  # noqa: E402
 
 LIMIT_S = 10  # CPU time of one round
 TOOL = os.path.join(TOP, os.environ.get('BUILD', 'build'), 'bin/holdfast-tool')

@@ -4,9 +4,9 @@ of the real tools (Pacemaker 2.1 and 3.0).
 """
 import pytest
 
-import command
+from holdfast_import import command
 from harness import BIN
-from target import ImportReport, ImportRejected, Commented
+from holdfast_import.target import ImportReport, ImportRejected, Commented
 
 
 def dummy(name, inner=''):

@@ -7,12 +7,9 @@ import subprocess
 
 import pytest
 
-import clptree
-import clusterpro
-import oldcluster
-import repair
+from holdfast_import import clptree, clusterpro, old_cluster, repair
 from harness import BIN, TOP
-from target import ImportReport, ImportRejected, ConfigWriter
+from holdfast_import.target import ImportReport, ImportRejected, ConfigWriter
 
 GOLDEN_DIR = f'{TOP}/tests/golden/import'
 XML = '<?xml version="1.0" encoding="UTF-8"?>\n'
@@ -187,7 +184,7 @@ def test_stopped_option():
         return re.sub(r'\n\t+autostart = [^\n]*', '', result)
 
     assert rest(text) == rest(plain), '--stopped changes more than autostart'
-    steps = oldcluster.format_manual_cutover_steps({'web': {'start_after': ['db']}, 'db': {}})
+    steps = old_cluster.format_manual_cutover_steps({'web': {'start_after': ['db']}, 'db': {}})
     assert re.findall(r'group (\w+ \w+)', steps) == [
         'start db',
         'start web',

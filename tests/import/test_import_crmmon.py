@@ -4,9 +4,7 @@ import types
 
 import pytest
 
-import crmmon
-import foresight
-import xmltree
+from holdfast_import import crmmon, prediction, xmltree
 
 UP, DOWN = 'online="true" expected_up="true"', 'online="false" expected_up="true"'
 LEAVES, STANDBY = (
@@ -128,7 +126,7 @@ def test_resource_problems_are_reported():
 
 def test_prediction_texts():
     words = [
-        foresight.describe_prediction(
+        prediction.describe_prediction(
             types.SimpleNamespace(made={'resources': [{'type': kind}]}), found, 'a'
         )
         for kind, found in (

@@ -10,8 +10,8 @@ import types
 
 import pytest
 
-import listen
-from owners import OwnershipTracker
+from holdfast_import import address_watch
+from holdfast_import.owners import OwnershipTracker
 
 IPV4_ADDRESS, IPV6_ADDRESS = '192.0.2.100', '2001:db8::100'
 
@@ -29,13 +29,13 @@ class FakeNetwork:
 
     def __init__(self, address):
         self.questions = 0
-        self.ear = object.__new__(listen.NdpProber if ':' in address else listen.ArpProber)
+        self.ear = object.__new__(address_watch.NdpProber if ':' in address else address_watch.ArpProber)
         self.ear.sock, self.other = socket.socketpair(
             socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK
         )
         self.ear.mac, self.ear.send_probe = bytes(6), self.asked
-        self.listener = listen.Listener([], {})
-        self.watched = listen.WatchedAddress(
+        self.listener = address_watch.Listener([], {})
+        self.watched = address_watch.WatchedAddress(
             OwnershipTracker(address, lambda _, text, *machines: text.format(*machines)),
             1,
             self.ear,
@@ -52,7 +52,7 @@ class FakeNetwork:
         self.listener.process_input(self.ear)
 
     def turn(self):
-        now = listen.time.monotonic()
+        now = address_watch.time.monotonic()
         self.listener.expire_silent_owners(now)
         self.watched.send_probe(now)
 
@@ -79,9 +79,9 @@ def feed_corrupt_packets(rng):
                 address_announcement(address, bytes([2, 0, 0, 0, 0, rng.randrange(4)])), rng
             )
         )
-        for _ in range(rng.choice((0, 0, 1, listen.MISSED_PROBES_MAX + 1))):
+        for _ in range(rng.choice((0, 0, 1, address_watch.MISSED_PROBES_MAX + 1))):
             wire.turn()
-    wire.watched.owners.finish(listen.time.monotonic())
+    wire.watched.owners.finish(address_watch.time.monotonic())
     wire.close()
 
 
@@ -109,7 +109,7 @@ def test_netlink_overrun_rereads_addresses():
     def overrun(_):
         raise OSError(errno.ENOBUFS, 'No buffer space available')
 
-    kernel = listen.NetlinkMonitor()
+    kernel = address_watch.NetlinkMonitor()
     kernel.addresses[IPV4_ADDRESS, 0] = 24
     kernel.sock = types.SimpleNamespace(recv=overrun, close=kernel.sock.close)
     assert list(kernel.read_changes()), 'nobody is told'

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-import command
+from holdfast_import import command
 from differential import Imported
 from test_import_agents import primitive
 from test_import_cases import (

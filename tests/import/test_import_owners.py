@@ -2,7 +2,7 @@
 """Tests how `holdfast observe` derives an address's owner from the hosts that answer for it."""
 import pytest
 
-from owners import OwnershipTracker
+from holdfast_import.owners import OwnershipTracker
 
 # A scenario is a list of steps, with times in tenths of a second:
 #   a5   host a answers at time 5         ?9   this node's link fails at time 9

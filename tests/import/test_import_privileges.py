@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests that the contents of an imported file gain no privileges."""
-import observe
-from target import Commented, ConfigWriter
+from holdfast_import import observe
+from holdfast_import.target import Commented, ConfigWriter
 
 
 def test_comments_cannot_become_settings():

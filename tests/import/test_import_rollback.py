@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-import oldcluster
+from holdfast_import import old_cluster
 
 FINAL_STEPS = ['refresh', 'wait', 'delete']
 # Each case: the step that fails, and the steps that are executed.
@@ -45,7 +45,7 @@ def test_return_group(fails, steps, tmp_path, monkeypatch):
         os.chmod(f'{here}/{name}', 0o755)
     monkeypatch.setenv('PATH', here, prepend=':')
     monkeypatch.setenv('FAILS', fails)
-    old = oldcluster.Pacemaker.__new__(oldcluster.Pacemaker)
+    old = old_cluster.Pacemaker.__new__(old_cluster.Pacemaker)
     old.lock, old.holdfast, old.multiple, old.ids = (
         os.open('/dev/null', os.O_RDONLY),
         Holdfast(here),
@@ -56,7 +56,7 @@ def test_return_group(fails, steps, tmp_path, monkeypatch):
     try:
         old.return_group_to_pacemaker('db')
         stopped = False
-    except oldcluster.CutoverAborted:
+    except old_cluster.CutoverAborted:
         stopped = True
     with open(f'{here}/done', encoding='ascii') as file:
         assert file.read().split() == steps

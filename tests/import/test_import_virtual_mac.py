@@ -2,9 +2,9 @@
 """Tests the import of keepalived's use_vmac as the key virtual_mac."""
 import pytest
 
-import command
-from oldcluster import unwrap_value
-from target import ImportReport
+from holdfast_import import command
+from holdfast_import.old_cluster import unwrap_value
+from holdfast_import.target import ImportReport
 
 CONFIG = '''vrrp_instance web {{
  interface eth0

@@ -5,17 +5,9 @@ import os
 import re
 import sys
 
-import clptree
-import clusterpro
-import corosync
-import here
-import keepalived
-import keepalivedconf
-import pacemaker
-import vrrpscripts
-import xmltree
-from repair import disable_group_autostart, validate_and_repair
-from target import UNTIL_CUTOVER, ImportReport, ImportRejected, mask_control_chars
+from . import clptree, clusterpro, corosync, keepalived, keepalivedconf, local_machine, pacemaker, vrrpscripts, xmltree
+from .repair import disable_group_autostart, validate_and_repair
+from .target import UNTIL_CUTOVER, ImportReport, ImportRejected, mask_control_chars
 
 EXIT_DONE, EXIT_NEEDS_EDITING, EXIT_ERRORS, EXIT_USAGE, EXIT_NO_INPUT, EXIT_CANNOT_CREATE = (
     0,
@@ -227,7 +219,7 @@ def load_local_cluster_config():
             'found no cluster configuration that this user can access ('
             f'{", ".join(LOCAL_CONFIG_PATHS)}). Specify a file. {SUPPORTED_FORMATS_HINT}',
         )
-    running = here.query_running_cib() if 'pacemaker' in files[0] else None
+    running = local_machine.query_running_cib() if 'pacemaker' in files[0] else None
     return [(files[0], running or read_input_file(files[0]))]
 
 

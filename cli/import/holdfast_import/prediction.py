@@ -6,7 +6,7 @@ Holdfast's own decision code replays the event, starting from the placement at t
 import json
 import subprocess
 
-from owners import format_duration
+from .owners import format_duration
 
 SIMULATIONS_MAX = 16  # limit on distinct simulations, because each costs CPU time
 

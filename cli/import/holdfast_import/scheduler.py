@@ -7,9 +7,9 @@ tests/import/test_import_vs_pacemaker.py checks its conclusions against crm_simu
 """
 import math
 
-from cib import NOT_MANAGED
-from constraints import Unit
-from rules import INFINITY, add_scores
+from .cib import NOT_MANAGED
+from .constraints import Unit
+from .rules import INFINITY, add_scores
 
 # Limits the run time for large CIBs to a few seconds. One step handles one score of one resource.
 STEPS_MAX = 1_000_000

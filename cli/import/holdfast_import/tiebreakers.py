@@ -6,7 +6,7 @@ values get a placeholder and a "to do" comment. No group starts until the placeh
 replaced."""
 import ipaddress
 
-from target import Commented, Settings
+from .target import Commented, Settings
 
 # These networks are reserved for documentation, so no real host has such an address.
 DOCUMENTATION_NETWORKS = ('192.0.2.0/24', '198.51.100.0/24', '203.0.113.0/24')

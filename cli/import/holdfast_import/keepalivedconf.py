@@ -7,7 +7,7 @@ import glob
 import os
 import re
 
-from target import NODES_MAX, ImportRejected
+from .target import NODES_MAX, ImportRejected
 
 KEEPALIVED_DIR = '/etc/keepalived/'
 # Pseudo-keywords that the parser inserts to record unbalanced braces, which keepalived tolerates.

@@ -2,10 +2,10 @@
 """Converts clp.conf of CLUSTERPRO X 4 and 5 for Linux."""
 import re
 
-from clpmonitor import MIRROR_DISK_REASON, convert_monitors
-from clptree import AUTO, BOOL, EMPTY_ITEM, NUMBER, SECONDS, walk_tree
-from tiebreakers import PlaceholderAddresses, has_movable_services, add_split_brain_protection
-from target import (
+from .clpmonitor import MIRROR_DISK_REASON, convert_monitors
+from .clptree import AUTO, BOOL, EMPTY_ITEM, NUMBER, SECONDS, walk_tree
+from .tiebreakers import PlaceholderAddresses, has_movable_services, add_split_brain_protection
+from .target import (
     COMMENT_MAX,
     DEPENDS_MAX,
     EXCLUSIONS_MAX,

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Parses a Pacemaker CIB into nodes, resources and the constraints between them.
 
-place.py turns the result into groups.
+placement.py turns the result into groups.
 """
 import datetime
 import re
 
-from agents import (
+from .agents import (
     MONITOR_OP_REASONS,
     NotImportable,
     convert_promotable_drbd,
@@ -15,9 +15,9 @@ from agents import (
     convert_promotable_operations,
     parse_duration,
 )
-from constraints import Constraints, Clone, Unit
-from rules import INFINITY, SCORE, add_scores, parse_score
-from target import (
+from .constraints import Constraints, Clone, Unit
+from .rules import INFINITY, SCORE, add_scores, parse_score
+from .target import (
     NAME_MAX,
     RESOURCES_MAX,
     NameMapper,

@@ -4,7 +4,7 @@
 import ipaddress
 import re
 
-from target import (
+from .target import (
     Settings,
     parse_unicast_address,
     sanitize_name,

@@ -6,12 +6,12 @@ import collections
 import os
 import re
 
-from election import OWNER_PRIORITY, Candidate, Router, find_differences
-from keepalivedconf import EXTRA_BRACE, MISSING_BRACE, names_in_path
-from virtualmac import convert_virtual_mac, report_virtual_mac_lines
-from vrrpscripts import NOTIFY_KEYWORDS, controls_keepalived, format_role_cases, select_by_node
-from tiebreakers import PlaceholderAddresses
-from target import (
+from .election import OWNER_PRIORITY, Candidate, Router, find_differences
+from .keepalivedconf import EXTRA_BRACE, MISSING_BRACE, names_in_path
+from .virtualmac import convert_virtual_mac, report_virtual_mac_lines
+from .vrrpscripts import NOTIFY_KEYWORDS, controls_keepalived, format_role_cases, select_by_node
+from .tiebreakers import PlaceholderAddresses
+from .target import (
     GROUPS_MAX,
     NODES_MAX,
     RESOURCES_MAX,

@@ -9,7 +9,7 @@ import re
 import subprocess
 import tempfile
 
-from target import UNTIL_CUTOVER, Commented, ConfigWriter
+from .target import UNTIL_CUTOVER, Commented, ConfigWriter
 
 REPAIR_ROUNDS_MAX = 40
 REQUIRED_KEYS = {

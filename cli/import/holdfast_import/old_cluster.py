@@ -15,15 +15,14 @@ import struct
 import subprocess
 import time
 
-import here
-import listen
-from keepalived import REASONS, walk_lines
-from keepalivedconf import KEEPALIVED_DIR
-from owners import format_duration
-from reachability import find_duplicate
-from target import Commented, parse_unicast_address, sanitize_name, split_command_line
-from virtualmac import find_virtual_mac
-from vrrpscripts import controls_keepalived
+from . import address_watch, local_machine
+from .keepalived import REASONS, walk_lines
+from .keepalivedconf import KEEPALIVED_DIR
+from .owners import format_duration
+from .reachability import find_duplicate
+from .target import Commented, parse_unicast_address, sanitize_name, split_command_line
+from .virtualmac import find_virtual_mac
+from .vrrpscripts import controls_keepalived
 
 TIMEOUT_S = 60
 ADDRESS_REPAIR_S = 10  # the time for Holdfast to restore an address that keepalived removed
@@ -184,7 +183,7 @@ class Keepalived:
         self.holdfast, self.groups, self.here = (
             holdfast,
             groups,
-            sanitize_name(here.local_host_name()),
+            sanitize_name(local_machine.local_host_name()),
         )
         own = source.nodes.index(self.here) if self.here in source.nodes else 0
         self.instances, self.lines = source.instances[own], list(walk_lines(source.roots[own]))
@@ -211,7 +210,7 @@ class Keepalived:
         states = {
             node: self.holdfast.run_remote_script(node, 'keepalived-status') for node in self.others
         }
-        script = os.path.join(os.path.dirname(__file__), 'scripts', 'keepalived-status')
+        script = os.path.join(os.path.dirname(__file__), '..', 'scripts', 'keepalived-status')
         states[self.here] = run_command('sh', script).returncode
         for node, status in states.items():
             if status not in range(STATUS_BASE, STATUS_BASE + RUNNING + ENABLED + 1):
@@ -235,7 +234,7 @@ class Keepalived:
         return run_command('systemctl', '--quiet', *verbs, 'keepalived').returncode
 
     def local_virtual_addresses(self):
-        kernel = listen.NetlinkMonitor()
+        kernel = address_watch.NetlinkMonitor()
         kernel.sock.close()
         return {address for address, _ in kernel.addresses} & self.addresses
 
@@ -373,7 +372,7 @@ class Keepalived:
             for node in self.holdfast.status()['nodes']
             for address in node['addresses']
         }
-        kernel = listen.NetlinkMonitor()
+        kernel = address_watch.NetlinkMonitor()
         kernel.sock.close()
         node_of.update({address: self.here for address, _ in kernel.addresses})
         for instance in self.instances if self.runs_here else []:

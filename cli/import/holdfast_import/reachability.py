@@ -12,8 +12,8 @@ import socket
 import struct
 import time
 
-import listen
-from owners import OwnershipTracker
+from . import address_watch
+from .owners import OwnershipTracker
 
 ROUND_S = 0.25
 ECHO_REQUEST = {socket.AF_INET: 8, socket.AF_INET6: 128}
@@ -71,7 +71,7 @@ def ping_from(addresses, hosts):
 def resolve(addresses):
     """Returns the addresses for which another host answers ARP or ND within one round."""
     owners = [OwnershipTracker(address, lambda *_: None) for address in addresses]
-    with contextlib.closing(listen.Listener(owners, {})) as listener:
+    with contextlib.closing(address_watch.Listener(owners, {})) as listener:
         end = time.monotonic() + ROUND_S
         while time.monotonic() < end and not all(one.runs for one in owners):
             listener.process_events()
@@ -83,7 +83,7 @@ def find_answering(addresses, hosts, seconds):
     machines that may reply to pings."""
     missing, end = set(addresses), time.monotonic() + seconds
     while missing and time.monotonic() < end:
-        kernel = listen.NetlinkMonitor()
+        kernel = address_watch.NetlinkMonitor()
         kernel.sock.close()
         local = dict(list(kernel.addresses))
         remote = missing - set(local)
@@ -98,9 +98,9 @@ def find_answering(addresses, hosts, seconds):
 def find_duplicate(addresses, seconds):
     """Returns the first of `addresses` that two hosts hold at once within `seconds`, or None."""
     owners = [OwnershipTracker(address, lambda *_: None) for address in addresses]
-    with contextlib.closing(listen.Listener(owners, {})) as listener:
+    with contextlib.closing(address_watch.Listener(owners, {})) as listener:
         # A new owner that does not announce itself is found by the next broadcast probe.
-        end = time.monotonic() + seconds + listen.BROADCAST_INTERVAL_S
+        end = time.monotonic() + seconds + address_watch.BROADCAST_INTERVAL_S
         while listener.watched and time.monotonic() < end:
             listener.process_events()
             for one in owners:

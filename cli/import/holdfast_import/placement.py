@@ -4,10 +4,10 @@ import contextlib
 import functools
 import itertools
 
-from constraints import Clone, Unit, block_autostart
-from rules import INFINITY, add_scores
-from scheduler import Scheduler, TooComplex
-from target import WAITS_MAX
+from .constraints import Clone, Unit, block_autostart
+from .rules import INFINITY, add_scores
+from .scheduler import Scheduler, TooComplex
+from .target import WAITS_MAX
 
 # The number of nodes in a group's order that the scheduler model chooses. Scores order the rest.
 MODELLED_FAILOVERS = 3

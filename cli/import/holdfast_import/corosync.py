@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Parses corosync.conf, which consists of nested blocks of `key: value` lines."""
-from target import ImportRejected
+from .target import ImportRejected
 
 DEPTH_MAX = 8
 # Settings left out of the import report. Logging and the wire format cannot affect placement, and

@@ -6,7 +6,7 @@ import pwd
 import socket
 import subprocess
 
-from target import parse_unicast_address
+from .target import parse_unicast_address
 
 
 def query_running_cib():

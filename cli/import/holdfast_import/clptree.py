@@ -3,8 +3,8 @@
 """
 import re
 
-import xmltree
-from target import ImportRejected
+from . import xmltree
+from .target import ImportRejected
 
 FILE_MAX, NODES_MAX, TEXT_MAX, TAG_MAX, NAME_MAX = 4 << 20, 100000, 4095, 64, 255
 # Converters from a number in clp.conf to a Holdfast value.

@@ -15,21 +15,19 @@ import sys
 import threading
 import time
 
-import command
-import here
-import listen
-from detach import run_detached
-from oldcluster import (
+from . import address_watch, command, local_machine
+from .detach import run_detached
+from .old_cluster import (
     Keepalived,
     Pacemaker,
     CutoverAborted,
     unwrap_value,
     format_manual_cutover_steps,
 )
-from owners import OwnershipTracker, format_duration
-from reachability import find_answering
-from repair import validate_and_repair
-from target import UNTIL_CUTOVER, ImportReport, ImportRejected, Commented, mask_control_chars
+from .owners import OwnershipTracker, format_duration
+from .reachability import find_answering
+from .repair import validate_and_repair
+from .target import UNTIL_CUTOVER, ImportReport, ImportRejected, Commented, mask_control_chars
 
 EXIT_DONE, EXIT_NOT_DONE, EXIT_DENIED = 0, 1, 77
 TIMEOUT_S = 60  # the time for either cluster to start or stop a group
@@ -152,7 +150,7 @@ class OutageMeter(threading.Thread):
     def __init__(self, addresses):
         super().__init__(daemon=True)
         self.owners = [OwnershipTracker(address, lambda *_: None) for address in addresses]
-        self.listener, self.ended = listen.Listener(self.owners, {}), False
+        self.listener, self.ended = address_watch.Listener(self.owners, {}), False
 
     def run(self):
         while not self.ended:
@@ -315,7 +313,7 @@ class Cutover:
         meter = OutageMeter(self.addresses)
         meter.start()
         try:
-            hosts = list(filter(None, [*self.holdfast.node_addresses(), here.default_gateway()]))
+            hosts = list(filter(None, [*self.holdfast.node_addresses(), local_machine.default_gateway()]))
             expected = find_answering(self.addresses, hosts, ANSWER_S)
 
             def require_answers(seconds):
@@ -405,7 +403,7 @@ def main(argv):
             options.add(option)
     if os.geteuid():
         return command.report_fatal_error(
-            command.Failed(EXIT_DENIED, here.local_host_name(), 'a cutover requires root'),
+            command.Failed(EXIT_DENIED, local_machine.local_host_name(), 'a cutover requires root'),
             '--json' in options,
         )
     try:

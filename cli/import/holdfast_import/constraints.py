@@ -2,8 +2,8 @@
 """Parses Pacemaker's location, colocation and order constraints."""
 import re
 
-from rules import INFINITY, add_scores, evaluate_rule, compile_name_pattern, parse_score
-from target import ImportRejected
+from .rules import INFINITY, add_scores, evaluate_rule, compile_name_pattern, parse_score
+from .target import ImportRejected
 
 PAIRS_MAX = 10000
 PROMOTED_ROLES, OTHER_ROLES = {'Master', 'Promoted'}, {'Slave', 'Unpromoted', 'Stopped'}

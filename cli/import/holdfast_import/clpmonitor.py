@@ -2,8 +2,8 @@
 """Converts the monitors of CLUSTERPRO X: their type-specific settings and their recovery steps."""
 import re
 
-from clptree import EMPTY_ITEM, NOT, NUMBER, SECONDS
-from target import Settings, parse_unicast_address, is_valid_config_text
+from .clptree import EMPTY_ITEM, NOT, NUMBER, SECONDS
+from .target import Settings, parse_unicast_address, is_valid_config_text
 
 ADDRESSES_MAX = 16
 MIRROR_DISK_REASON = "mirror disks are not imported. Use 'holdfast volume create'"

@@ -5,7 +5,7 @@ import os
 import re
 import shlex
 
-from keepalivedconf import KEEPALIVED_DIR
+from .keepalivedconf import KEEPALIVED_DIR
 
 STATES = {'online': 'MASTER', 'standby': 'BACKUP', 'unavailable': 'FAULT'}
 NOTIFY_KEYWORDS = 'notify_master', 'notify_backup', 'notify_fault', 'notify'

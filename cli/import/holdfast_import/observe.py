@@ -11,17 +11,13 @@ import subprocess
 import sys
 import time
 
-import command
-import crmmon
-import foresight
-import here
-import listen
-from clusterpro import Clusterpro
-from keepalived import CHECK_USER, Keepalived
-from owners import OwnershipTracker, format_duration
-from pacemaker import Pacemaker
-from repair import run_config_check, validate_and_repair
-from target import ImportReport, ImportRejected, Commented, mask_control_chars
+from . import address_watch, command, crmmon, local_machine, prediction
+from .clusterpro import Clusterpro
+from .keepalived import CHECK_USER, Keepalived
+from .owners import OwnershipTracker, format_duration
+from .pacemaker import Pacemaker
+from .repair import run_config_check, validate_and_repair
+from .target import ImportReport, ImportRejected, Commented, mask_control_chars
 
 EXIT_NO_FINDINGS, EXIT_FINDINGS, EXIT_DENIED = 0, 1, 77
 OCF_AGENT_DIR = '/usr/lib/ocf/resource.d'
@@ -68,8 +64,8 @@ class HealthCheckAudit:
         if isinstance(source, Clusterpro):
             return
         for monitor in config.get('monitors', []):
-            if monitor['type'] == 'script' and here.local_host_name() in monitor.get(
-                'nodes', [here.local_host_name()]
+            if monitor['type'] == 'script' and local_machine.local_host_name() in monitor.get(
+                'nodes', [local_machine.local_host_name()]
             ):
                 self.audit_script_check(
                     monitor['name'], monitor['command'], monitor.get('user', CHECK_USER)
@@ -228,7 +224,7 @@ class Observer:
         self.lost, self.to_check = notes.count(True), notes.count(False)
         self.kind, self.stopped = type(source).__name__.lower(), False
         try:
-            self.listener = listen.Listener(self.owners, interfaces)
+            self.listener = address_watch.Listener(self.owners, interfaces)
         except PermissionError:
             raise command.Failed(
                 EXIT_DENIED, 'this node', 'observing addresses requires root'
@@ -253,8 +249,8 @@ class Observer:
 
     def machine_name(self, machine):
         """Returns the machine's node name if it is known, otherwise its address."""
-        if machine is None or machine == listen.HERE:
-            return machine and here.local_host_name()
+        if machine is None or machine == address_watch.HERE:
+            return machine and local_machine.local_host_name()
         if isinstance(machine, str):  # a node name from Pacemaker
             return machine
         mac = ':'.join(f'{byte:02x}' for byte in machine)
@@ -275,7 +271,7 @@ class Observer:
         if not self.in_json:
             duration = f' for {format_duration(seconds)}' if seconds else ''
             print(
-                f'observing {self.kind} on {here.local_host_name()}{duration}. Press Ctrl-C to '
+                f'observing {self.kind} on {local_machine.local_host_name()}{duration}. Press Ctrl-C to '
                 'stop',
                 flush=True,
             )
@@ -299,7 +295,7 @@ class Observer:
         if self.groups:
             self.groups.finish(self.ended)
             self.checks.merge_problems(self.groups.problems())
-            self.predictions = foresight.predict_holdfast_outcomes(
+            self.predictions = prediction.predict_holdfast_outcomes(
                 self.tool, self.config, self.followed, self.groups.names
             )
         self.checks = self.checks.found
@@ -332,7 +328,7 @@ class Observer:
             {
                 'schema': 1,
                 'cluster': self.kind,
-                'node': here.local_host_name(),
+                'node': local_machine.local_host_name(),
                 'since': when(self.began),
                 'seconds': round(self.ended - self.began, 3),
                 'addresses': [
@@ -373,7 +369,7 @@ class Observer:
         )
         print(self.config)
         print(
-            f'Observed from {here.local_host_name()} for '
+            f'Observed from {local_machine.local_host_name()} for '
             f'{format_duration(self.ended - self.began)}:'
         )
         for one in self.owners + [group.owners for group in self.followed]:

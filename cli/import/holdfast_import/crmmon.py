@@ -7,9 +7,9 @@ import subprocess
 import threading
 import time
 
-import xmltree
-from owners import OwnershipTracker
-from target import ImportRejected, mask_control_chars
+from . import xmltree
+from .owners import OwnershipTracker
+from .target import ImportRejected, mask_control_chars
 
 COMMAND = ['/usr/sbin/crm_mon', '-1', '--output-as=xml']
 TIMEOUT_S = 30  # for one call of crm_mon

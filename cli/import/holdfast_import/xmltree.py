@@ -5,7 +5,7 @@ import codecs
 import re
 from xml.parsers import expat
 
-from target import ImportRejected
+from .target import ImportRejected
 
 FILE_MAX = 16 << 20
 DEPTH_MAX = 32

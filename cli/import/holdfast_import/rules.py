@@ -3,7 +3,7 @@
 import datetime
 import re
 
-from target import ImportRejected
+from .target import ImportRejected
 
 INFINITY = 1000000
 SCORE = re.compile(r'[+-]?(\d{1,15}|INFINITY)', re.A)
