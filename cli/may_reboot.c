@@ -26,7 +26,7 @@ struct reboot_check {
 };
 
 static void __attribute__((format(printf, 2, 3)))
-add_blocking_reason(struct reboot_check *m, const char *format, ...)
+add_blocking_reason(struct reboot_check *check, const char *format, ...)
 {
 	char text[512];
 	va_list args;
@@ -34,22 +34,22 @@ add_blocking_reason(struct reboot_check *m, const char *format, ...)
 	va_start(args, format);
 	(void)vsnprintf(text, sizeof text, format, args);
 	va_end(args);
-	(void)json_array_append_new(m->reasons, status_string_to_json(text));
+	(void)json_array_append_new(check->reasons, status_string_to_json(text));
 }
 
 /* ---- Checks ---- */
 
 /* Blocks the reboot while another node holds the reboot lock. */
-static void check_reboot_lock_free(struct reboot_check *m, const json_t *status)
+static void check_reboot_lock_free(struct reboot_check *check, const json_t *status)
 {
 	const json_t *server;
 
 	field_each (server, status, "nodes") {
 		const char *name = field_get_string(server, "name");
 
-		if (strcmp(name, m->node) != 0 && field_get_bool(server, "reboot_lock"))
+		if (strcmp(name, check->node) != 0 && field_get_bool(server, "reboot_lock"))
 			add_blocking_reason(
-				m,
+				check,
 				"node %s holds the reboot lock and has not rejoined the cluster. "
 				"If it stays down, release the lock with: holdfast may reboot %s "
 				"--release",
@@ -61,15 +61,15 @@ static void check_reboot_lock_free(struct reboot_check *m, const json_t *status)
  * Blocks the reboot if another node's heartbeats are too slow. Such a node can neither take over
  * groups nor renew the leases of other nodes (L21).
  */
-static void check_heartbeat_delays(struct reboot_check *m, const json_t *status)
+static void check_heartbeat_delays(struct reboot_check *check, const json_t *status)
 {
 	const json_t *server;
 
 	field_each (server, status, "nodes")
-		if (!field_equals(server, "name", m->node) &&
+		if (!field_equals(server, "name", check->node) &&
 		    field_get_int(server, "lease_delay_us") > 0)
 			add_blocking_reason(
-				m,
+				check,
 				"the heartbeat latency of node %s is too high for it to run groups",
 				field_get_string(server, "name"));
 }
@@ -77,17 +77,17 @@ static void check_heartbeat_delays(struct reboot_check *m, const json_t *status)
 /*
  * Blocks the reboot while a group is starting or stopping, because that group might need this node.
  */
-static void check_no_group_pending(struct reboot_check *m, const json_t *status)
+static void check_no_group_pending(struct reboot_check *check, const json_t *status)
 {
 	const json_t *group;
 
 	field_each (group, status, "groups")
 		if (strstr(field_get_string(group, "status"), "Pending"))
-			add_blocking_reason(m, "group %s is starting or stopping",
+			add_blocking_reason(check, "group %s is starting or stopping",
 					    field_get_string(group, "name"));
-		else if (field_equals(group, "current", m->node) &&
+		else if (field_equals(group, "current", check->node) &&
 			 json_is_false(json_object_get(group, "managed")))
-			add_blocking_reason(m,
+			add_blocking_reason(check,
 					    "group %s is in maintenance mode and cannot be moved",
 					    field_get_string(group, "name"));
 }
@@ -96,17 +96,17 @@ static void check_no_group_pending(struct reboot_check *m, const json_t *status)
  * Blocks the reboot if the group would move to a node that does not reach the arbiter reliably. The
  * simulation cannot detect this, because it assumes a perfect network.
  */
-static void check_target_reaches_arbiter(struct reboot_check *m, const json_t *status,
+static void check_target_reaches_arbiter(struct reboot_check *check, const json_t *status,
 					 const json_t *group)
 {
 	const char *name = field_get_string(group, "after");
-	const json_t *from = field_find_by_name(status, "nodes", m->node);
+	const json_t *from = field_find_by_name(status, "nodes", check->node);
 	const json_t *to = field_find_by_name(status, "nodes", name);
 
 	if (field_equals(from, "arbiter", "good") &&
 	    (field_equals(to, "arbiter", "unstable") || field_equals(to, "arbiter", "lost")))
 		add_blocking_reason(
-			m, "group %s would move to %s, which cannot reach the arbiter reliably",
+			check, "group %s would move to %s, which cannot reach the arbiter reliably",
 			field_get_string(group, "name"), name);
 }
 
@@ -114,86 +114,89 @@ static void check_target_reaches_arbiter(struct reboot_check *m, const json_t *s
  * Blocks the reboot if the node runs a replicated group for which no standby is known to be in sync
  * (G80).
  */
-static void check_replicas_in_sync(struct reboot_check *m, const json_t *status)
+static void check_replicas_in_sync(struct reboot_check *check, const json_t *status)
 {
 	const json_t *group;
 
 	field_each (group, status, "groups") {
 		const char *name = field_get_string(group, "name");
 
-		if (string_array_contains(field_get_array(group, "needed_for_commits"), m->node))
+		if (string_array_contains(field_get_array(group, "needed_for_commits"),
+					  check->node))
 			add_blocking_reason(
-				m,
+				check,
 				"group %s would have no standby in sync, so commits would block "
 				"because synchronous_strict is set",
 				name);
-		if (!field_equals(group, "current", m->node))
+		if (!field_equals(group, "current", check->node))
 			continue;
 		if (field_equals(group, "switchover", "not-in-sync"))
-			add_blocking_reason(m, "no other replica of group %s is in sync", name);
+			add_blocking_reason(check, "no other replica of group %s is in sync", name);
 		if (field_equals(group, "switchover", "unverified"))
 			add_blocking_reason(
-				m,
+				check,
 				"cannot verify that the replicas of group %s are in sync. Check "
 				"the replicas, then run: holdfast group move %s --force",
 				name, name);
 	}
 }
 
-static void check_groups_survive_node_stop(struct reboot_check *m, const json_t *status)
+static void check_groups_survive_node_stop(struct reboot_check *check, const json_t *status)
 {
-	_cleanup_json_ json_t *prediction = tool_simulate_fault(m->cli, "leave", m->node);
+	_cleanup_json_ json_t *prediction = tool_simulate_fault(check->cli, "leave", check->node);
 	const json_t *group;
 
 	field_each (group, prediction, "groups") {
-		bool moves = field_equals(group, "before", m->node);
+		bool moves = field_equals(group, "before", check->node);
 
 		if (*field_get_string(group, "before") &&
 		    (!*field_get_string(group, "after") ||
 		     (moves && field_get_bool(group, "unreachable"))))
-			add_blocking_reason(m, "%s", field_get_string(group, "text"));
+			add_blocking_reason(check, "%s", field_get_string(group, "text"));
 		else if (moves)
-			check_target_reaches_arbiter(m, status, group);
+			check_target_reaches_arbiter(check, status, group);
 	}
 }
 
-static void evaluate_reboot_safety(struct reboot_check *m)
+static void evaluate_reboot_safety(struct reboot_check *check)
 {
 	_cleanup_json_ json_t *status = NULL;
 	const json_t *server;
 
-	json_array_clear(m->reasons);
-	call_redirect_to_member(m->cli, m->cli->err);
-	status = call_get_status(m->cli);
-	server = field_find_by_name(status, "nodes", m->node);
+	json_array_clear(check->reasons);
+	call_redirect_to_member(check->cli, check->cli->err);
+	status = call_get_status(check->cli);
+	server = field_find_by_name(status, "nodes", check->node);
 	if (!server)
-		cli_fail_exit(m->cli, CLI_FAILED, "NoSuchNode",
-			      "there is no node '%s'. To list them: holdfast node list", m->node);
-	m->holds_lock =
+		cli_fail_exit(check->cli, CLI_FAILED, "NoSuchNode",
+			      "there is no node '%s'. To list them: holdfast node list",
+			      check->node);
+	check->holds_lock =
 		field_get_bool(server, "reboot_lock") && field_equals(server, "mode", "stopped");
-	if (m->holds_lock)
+	if (check->holds_lock)
 		return;
 	if (field_get_bool(server, "reboot_lock")) {
 		add_blocking_reason(
-			m,
+			check,
 			"node %s is still stopping, or has not fully rejoined since it was stopped",
-			m->node);
+			check->node);
 		return;
 	}
-	check_reboot_lock_free(m, status);
-	check_heartbeat_delays(m, status);
-	check_replicas_in_sync(m, status);
+	check_reboot_lock_free(check, status);
+	check_heartbeat_delays(check, status);
+	check_replicas_in_sync(check, status);
 	if (!field_get_bool(status, "quorate"))
-		add_blocking_reason(m, "node %s has no quorum", field_get_string(status, "self"));
+		add_blocking_reason(check, "node %s has no quorum",
+				    field_get_string(status, "self"));
 	else if (field_equals(status, "mode", "maintenance"))
 		add_blocking_reason(
-			m,
+			check,
 			"groups cannot be moved while the cluster is in maintenance mode. To end "
 			"it: holdfast maintenance off");
 	else
-		check_no_group_pending(m, status);
-	if (!json_array_size(m->reasons))
-		check_groups_survive_node_stop(m, status);
+		check_no_group_pending(check, status);
+	if (!json_array_size(check->reasons))
+		check_groups_survive_node_stop(check, status);
 }
 
 /* ---- Acquiring the lock ---- */
@@ -203,27 +206,28 @@ static void evaluate_reboot_safety(struct reboot_check *m)
  * agent's message is recorded as a blocking reason rather than as an error, because the next
  * attempt may succeed. Returns true if the request may have taken effect.
  */
-static bool send_reboot_lock_request(struct reboot_check *m, const char *method, uint64_t wait_us)
+static bool send_reboot_lock_request(struct reboot_check *check, const char *method,
+				     uint64_t wait_us)
 {
-	_cleanup_client_ struct varlink_client *client = call_connect_agent(m->cli);
+	_cleanup_client_ struct varlink_client *client = call_connect_agent(check->cli);
 	_cleanup_json_ json_t *reply = NULL;
 	int r;
 
 	if (!client)
 		return false;
 	r = varlink_client_call(client, method,
-				json_pack("{s:s, s:b, s:b}", "node", m->node, "reboot_lock", 1,
+				json_pack("{s:s, s:b, s:b}", "node", check->node, "reboot_lock", 1,
 					  "wait", wait_us > 0),
 				wait_us ?: TIMEOUT_US, &reply);
 	if (r == -EREMOTEIO &&
 	    strcmp(varlink_client_error(client), VARLINK_INTERFACE "Refused") == 0)
 		add_blocking_reason(
-			m, "%s",
+			check, "%s",
 			field_get_string(varlink_client_error_parameters(client), "message"));
 	else if (r < 0)
-		(void)call_report_error(m->cli, client, r);
+		(void)call_report_error(check->cli, client, r);
 	else if (field_get_bool(reply, "failed"))
-		add_blocking_reason(m, "%s", field_get_string(reply, "progress"));
+		add_blocking_reason(check, "%s", field_get_string(reply, "progress"));
 	return r != -EREMOTEIO;
 }
 
@@ -250,61 +254,61 @@ static size_t count_groups_not_back_online(const json_t *before, const json_t *n
  * groups run elsewhere. If the groups do not come up elsewhere, the cluster service on the node is
  * started again.
  */
-static void take_reboot_lock_and_move_groups(struct reboot_check *m)
+static void take_reboot_lock_and_move_groups(struct reboot_check *check)
 {
 	ha_time now = clock_boottime(),
-		until = ha_time_max(ha_time_add(now, TIMEOUT_US), m->deadline);
-	struct cli *cli = m->cli;
+		until = ha_time_max(ha_time_add(now, TIMEOUT_US), check->deadline);
+	struct cli *cli = check->cli;
 	_cleanup_json_ json_t *before = call_get_status(cli);
 	bool moved = false, requested;
 
 	/* Errors must not exit the process here, because that would leave the node stopped. */
 	cli->keep_going = true;
-	requested = send_reboot_lock_request(m, "NodeStop", ha_time_since(until, now));
-	while (requested && !cli->failure && !json_array_size(m->reasons) && !moved &&
+	requested = send_reboot_lock_request(check, "NodeStop", ha_time_since(until, now));
+	while (requested && !cli->failure && !json_array_size(check->reasons) && !moved &&
 	       !ha_time_reached(until, clock_boottime())) {
 		_cleanup_json_ json_t *status = NULL;
 
 		call_redirect_to_member(cli, cli->err);
 		status = call_get_status(cli);
-		moved = status && count_groups_not_back_online(before, status, m->node) == 0;
+		moved = status && count_groups_not_back_online(before, status, check->node) == 0;
 		if (!moved)
 			(void)usleep(100000);
 	}
 	if (requested && !moved) {
-		(void)send_reboot_lock_request(m, "NodeStart", 0);
+		(void)send_reboot_lock_request(check, "NodeStart", 0);
 		cli_fail_exit(
 			cli, CLI_FAILED, "NotMoved",
 			"not all groups could be moved off node %s, so the node was returned to "
 			"service. For details: holdfast status",
-			m->node);
+			check->node);
 	}
 	if (cli->failure)
 		cli_flush_and_exit(cli, cli->failure);
 	cli->keep_going = false;
-	m->holds_lock = moved;
+	check->holds_lock = moved;
 }
 
 /* ---- Running the command ---- */
 
-static enum cli_exit print_reboot_decision(struct reboot_check *m)
+static enum cli_exit print_reboot_decision(struct reboot_check *check)
 {
-	bool may = json_array_size(m->reasons) == 0;
+	bool may = json_array_size(check->reasons) == 0;
 
-	if (m->cli->json) {
-		cli_print_json(m->cli,
-			       json_pack("{s:s, s:b, s:b, s:O}", "node", m->node, "safe", may,
-					 "reboot_lock", m->holds_lock, "reasons", m->reasons));
+	if (check->cli->json) {
+		cli_print_json(check->cli, json_pack("{s:s, s:b, s:b, s:O}", "node", check->node,
+						     "safe", may, "reboot_lock", check->holds_lock,
+						     "reasons", check->reasons));
 		return may ? CLI_OK : CLI_FAILED;
 	}
-	text_printf(m->cli->out,
-		    m->holds_lock ? "node %s holds the reboot lock and may reboot\n"
-		    : may	  ? "node %s may reboot\n"
-				  : "node %s must not reboot now:\n",
-		    m->node);
-	for (size_t i = 0; i < json_array_size(m->reasons); i++)
-		text_printf(m->cli->out, "  %s\n",
-			    json_string_value(json_array_get(m->reasons, i)));
+	text_printf(check->cli->out,
+		    check->holds_lock ? "node %s holds the reboot lock and may reboot\n"
+		    : may	      ? "node %s may reboot\n"
+				      : "node %s must not reboot now:\n",
+		    check->node);
+	for (size_t i = 0; i < json_array_size(check->reasons); i++)
+		text_printf(check->cli->out, "  %s\n",
+			    json_string_value(json_array_get(check->reasons, i)));
 	return may ? CLI_OK : CLI_FAILED;
 }
 
@@ -312,41 +316,42 @@ static enum cli_exit print_reboot_decision(struct reboot_check *m)
  * Checks whether the node may reboot and prints the decision. With --wait, repeats the check until
  * the reboot is allowed or the timeout expires.
  */
-static enum cli_exit check_or_wait_until_reboot_allowed(struct reboot_check *m,
+static enum cli_exit check_or_wait_until_reboot_allowed(struct reboot_check *check,
 							const struct cli_args *args)
 {
 	for (bool reported = false;; reported = true) {
-		evaluate_reboot_safety(m);
-		if (!json_array_size(m->reasons) && cli_has_option(args, "take") && !m->holds_lock)
-			take_reboot_lock_and_move_groups(m);
-		if (!json_array_size(m->reasons) || !cli_has_option(args, "wait") ||
-		    ha_time_reached(m->deadline, clock_boottime()))
-			return print_reboot_decision(m);
+		evaluate_reboot_safety(check);
+		if (!json_array_size(check->reasons) && cli_has_option(args, "take") &&
+		    !check->holds_lock)
+			take_reboot_lock_and_move_groups(check);
+		if (!json_array_size(check->reasons) || !cli_has_option(args, "wait") ||
+		    ha_time_reached(check->deadline, clock_boottime()))
+			return print_reboot_decision(check);
 		if (!reported)
-			text_printf(cli_progress_stream(m->cli), "%s\n",
-				    json_string_value(json_array_get(m->reasons, 0)));
-		fflush(cli_progress_stream(m->cli));
+			text_printf(cli_progress_stream(check->cli), "%s\n",
+				    json_string_value(json_array_get(check->reasons, 0)));
+		fflush(cli_progress_stream(check->cli));
 		(void)sleep(1);
 	}
 }
 
 enum cli_exit cli_may_reboot(struct cli *cli, const struct cli_args *args)
 {
-	struct reboot_check m = {.cli = cli, .reasons = json_array()};
+	struct reboot_check check = {.cli = cli, .reasons = json_array()};
 
-	m.deadline = ha_time_add(clock_boottime(),
-				 cli_option_duration_us(cli, args, "timeout", TIMEOUT_US));
-	m.node = args->arg[0] ? args->arg[0] : field_get_string(call_get_status(cli), "self");
+	check.deadline = ha_time_add(clock_boottime(),
+				     cli_option_duration_us(cli, args, "timeout", TIMEOUT_US));
+	check.node = args->arg[0] ? args->arg[0] : field_get_string(call_get_status(cli), "self");
 	if (!cli_has_option(args, "release"))
-		return check_or_wait_until_reboot_allowed(&m, args);
+		return check_or_wait_until_reboot_allowed(&check, args);
 	call_redirect_to_member(cli, cli->err);
-	(void)send_reboot_lock_request(&m, "NodeStart", 0);
-	if (json_array_size(m.reasons))
+	(void)send_reboot_lock_request(&check, "NodeStart", 0);
+	if (json_array_size(check.reasons))
 		cli_fail_exit(cli, CLI_FAILED, "Refused", "refused: %s",
-			      json_string_value(json_array_get(m.reasons, 0)));
+			      json_string_value(json_array_get(check.reasons, 0)));
 	if (cli->json)
-		return cli_print_json(cli,
-				      json_pack("{s:s, s:b}", "node", m.node, "reboot_lock", 0));
-	text_printf(cli->out, "node %s no longer holds the reboot lock\n", m.node);
+		return cli_print_json(
+			cli, json_pack("{s:s, s:b}", "node", check.node, "reboot_lock", 0));
+	text_printf(cli->out, "node %s no longer holds the reboot lock\n", check.node);
 	return CLI_OK;
 }

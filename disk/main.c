@@ -271,12 +271,13 @@ static json_t *add_quorum_disk_audit_results(json_t *result, const char *device)
 
 /* ---- commands for administrators ---- */
 
-static int print_json_result(const struct qdisk_device *m, int r, json_t *result)
+static int print_json_result(const struct qdisk_device *disk, int r, json_t *result)
 {
 	const char *name = r == -EBUSY ? "InUse" : r == -EEXIST ? "NotEmpty" : "DiskFailed";
 
 	if (r < 0)
-		result = json_pack("{s:{s:s, s:s}}", "error", "name", name, "message", m->errmsg);
+		result =
+			json_pack("{s:{s:s, s:s}}", "error", "name", name, "message", disk->errmsg);
 	if (!result || json_dumpf(result, stdout, 0) < 0)
 		r = -ENOMEM;
 	json_decref(result);
@@ -298,7 +299,7 @@ static void read_cluster_name(char ret[NAME_SIZE])
 	config_destroy(&config);
 }
 
-static int init_quorum_disk(struct qdisk_device *m, const char *name, const char *cluster,
+static int init_quorum_disk(struct qdisk_device *disk, const char *name, const char *cluster,
 			    bool force)
 {
 	struct qdisk_label label = {0};
@@ -311,31 +312,31 @@ static int init_quorum_disk(struct qdisk_device *m, const char *name, const char
 	if (!*cluster)
 		read_cluster_name(label.cluster);
 	if (parse_object_name(label.name) < 0 || parse_object_name(label.cluster) < 0)
-		r = qdisk_fail(m, -EINVAL,
+		r = qdisk_fail(disk, -EINVAL,
 			       "cannot read the cluster name from " CONFIG ". Specify it with "
 			       "--cluster NAME");
 	else
-		r = qdisk_format(m, &label, force);
+		r = qdisk_format(disk, &label, force);
 	if (r < 0)
-		return print_json_result(m, r, NULL);
+		return print_json_result(disk, r, NULL);
 	made = json_pack("{s:s, s:s, s:s}", "id", qdisk_format_id(id, label.id), "name", label.name,
 			 "cluster", label.cluster);
-	return print_json_result(m, r, add_quorum_disk_audit_results(made, m->device));
+	return print_json_result(disk, r, add_quorum_disk_audit_results(made, disk->device));
 }
 
 /*
  * Prints the name of a quorum disk in the format that udev(7) imports. Prints nothing for any other
  * disk.
  */
-static int print_label_for_udev(struct qdisk_device *m)
+static int print_label_for_udev(struct qdisk_device *disk)
 {
-	int r = qdisk_open(m, O_RDONLY);
+	int r = qdisk_open(disk, O_RDONLY);
 
 	if (r >= 0)
-		r = qdisk_read_label(m);
+		r = qdisk_read_label(disk);
 	if (r >= 0)
-		(void)printf("HOLDFAST_DISK=%s\n", m->label.name);
-	qdisk_close(m);
+		(void)printf("HOLDFAST_DISK=%s\n", disk->label.name);
+	qdisk_close(disk);
 	return r < 0 ? DISK_FAILED : 0;
 }
 
@@ -343,16 +344,17 @@ static int print_label_for_udev(struct qdisk_device *m)
  * Opens the quorum disk. If its udev link is missing, triggers udev and tries again, because `disk
  * init` on another node has notified only that node's udev.
  */
-static int open_with_udev_retry(struct qdisk_device *m)
+static int open_with_udev_retry(struct qdisk_device *disk)
 {
-	int r = qdisk_open(m, O_RDONLY);
+	int r = qdisk_open(disk, O_RDONLY);
 
-	if (r != -ENOENT || !m->device || strncmp(m->device, UDEV_LINKS, strlen(UDEV_LINKS)) != 0)
+	if (r != -ENOENT || !disk->device ||
+	    strncmp(disk->device, UDEV_LINKS, strlen(UDEV_LINKS)) != 0)
 		return r;
 	udev_trigger_all_devices();
 	for (int i = 0; i < UDEV_TRIES && r == -ENOENT; i++) {
 		(void)poll(NULL, 0, UDEV_RETRY_MS);
-		r = qdisk_open(m, O_RDONLY);
+		r = qdisk_open(disk, O_RDONLY);
 	}
 	return r;
 }
@@ -361,51 +363,52 @@ static int open_with_udev_retry(struct qdisk_device *m)
  * Checks that the device is the quorum disk with this cluster name and ID. A wrong device is thus
  * detected when the configuration is checked, rather than during a failure.
  */
-static int verify_quorum_disk_identity(struct qdisk_device *m, const char *cluster, const char *id)
+static int verify_quorum_disk_identity(struct qdisk_device *disk, const char *cluster,
+				       const char *id)
 {
 	struct qdisk_settings q = {.cluster = cluster};
 	int r = qdisk_parse_id(id, &q.id);
 
 	if (r < 0)
 		return -1;
-	r = open_with_udev_retry(m);
+	r = open_with_udev_retry(disk);
 	if (r >= 0)
-		r = qdisk_read_label(m);
+		r = qdisk_read_label(disk);
 	if (r >= 0)
-		r = qdisk_verify_identity(m, &q);
+		r = qdisk_verify_identity(disk, &q);
 	if (r < 0)
-		(void)fprintf(stderr, DISK_REASON "%s\n", m->errmsg);
-	qdisk_close(m);
+		(void)fprintf(stderr, DISK_REASON "%s\n", disk->errmsg);
+	qdisk_close(disk);
 	return r < 0 ? DISK_FAILED : 0;
 }
 
 static int run_admin_command(const char *action, char **args)
 {
-	static struct qdisk_device m = {.fd = -1};
+	static struct qdisk_device disk = {.fd = -1};
 	const char *name = "", *cluster = "", *id = "";
 	bool force = false;
 	const struct argument all[] = {
-		{"device=", &m.device, NULL}, {"name=", &name, NULL},
-		{"cluster=", &cluster, NULL}, {"id=", &id, NULL},
-		{"force=", NULL, &force},     {0},
+		{"device=", &disk.device, NULL}, {"name=", &name, NULL},
+		{"cluster=", &cluster, NULL},	 {"id=", &id, NULL},
+		{"force=", NULL, &force},	 {0},
 	};
 	json_t *shown = NULL;
 	int r;
 
-	if (!parse_arguments(args, all) || !m.device)
+	if (!parse_arguments(args, all) || !disk.device)
 		return -1;
 	if (strcmp(action, "init") == 0)
-		return init_quorum_disk(&m, name, cluster, force);
+		return init_quorum_disk(&disk, name, cluster, force);
 	if (strcmp(action, "label") == 0)
-		return print_label_for_udev(&m);
+		return print_label_for_udev(&disk);
 	if (strcmp(action, "compare") == 0)
-		return verify_quorum_disk_identity(&m, cluster, id);
+		return verify_quorum_disk_identity(&disk, cluster, id);
 	if (strcmp(action, "wipe") == 0) {
-		r = qdisk_wipe_label(&m);
-		return print_json_result(&m, r, r < 0 ? NULL : json_object());
+		r = qdisk_wipe_label(&disk);
+		return print_json_result(&disk, r, r < 0 ? NULL : json_object());
 	}
-	r = qdisk_dump_json(&m, strcmp(action, "dump") == 0, &shown);
-	return print_json_result(&m, r, shown);
+	r = qdisk_dump_json(&disk, strcmp(action, "dump") == 0, &shown);
+	return print_json_result(&disk, r, shown);
 }
 
 static bool is_admin_command(const char *action)

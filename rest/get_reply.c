@@ -28,77 +28,80 @@ static void cleanup_json(json_t **json)
 
 /* ---- reading the status ---- */
 
-static json_t *require_field(struct reply_builder *s, const json_t *object, const char *key,
+static json_t *require_field(struct reply_builder *builder, const json_t *object, const char *key,
 			     json_type type)
 {
 	json_t *value = json_object_get(object, key);
 
 	if (value && json_typeof(value) == type)
 		return value;
-	if (!s->missing_field)
-		s->missing_field = key;
+	if (!builder->missing_field)
+		builder->missing_field = key;
 	return NULL;
 }
 
-static const char *require_string(struct reply_builder *s, const json_t *object, const char *key)
+static const char *require_string(struct reply_builder *builder, const json_t *object,
+				  const char *key)
 {
-	const char *value = json_string_value(require_field(s, object, key, JSON_STRING));
+	const char *value = json_string_value(require_field(builder, object, key, JSON_STRING));
 
 	return value ? value : "";
 }
 
-static json_int_t require_integer(struct reply_builder *s, const json_t *object, const char *key)
+static json_int_t require_integer(struct reply_builder *builder, const json_t *object,
+				  const char *key)
 {
-	return json_integer_value(require_field(s, object, key, JSON_INTEGER));
+	return json_integer_value(require_field(builder, object, key, JSON_INTEGER));
 }
 
 /*
  * Returns the name of the node that runs the object, or the string "None", which clients expect if
  * it runs nowhere.
  */
-static const char *get_running_node_name_or_none(struct reply_builder *s, const json_t *object)
+static const char *get_running_node_name_or_none(struct reply_builder *builder,
+						 const json_t *object)
 {
 	return json_is_null(json_object_get(object, "current"))
 		       ? "None"
-		       : require_string(s, object, "current");
+		       : require_string(builder, object, "current");
 }
 
 /* ---- Replies of the individual endpoints ---- */
 
-static json_t *build_cluster_reply(struct reply_builder *s, const json_t *status)
+static json_t *build_cluster_reply(struct reply_builder *builder, const json_t *status)
 {
-	return json_pack("{s:s, s:s}", "name", require_string(s, status, "cluster"), "status",
-			 require_string(s, status, "status"));
+	return json_pack("{s:s, s:s}", "name", require_string(builder, status, "cluster"), "status",
+			 require_string(builder, status, "status"));
 }
 
-static json_t *build_timeout_ratio_reply(struct reply_builder *s, const json_t *status)
+static json_t *build_timeout_ratio_reply(struct reply_builder *builder, const json_t *status)
 {
-	return json_pack("{s:I}", "toratio", require_integer(s, status, "ratio"));
+	return json_pack("{s:I}", "toratio", require_integer(builder, status, "ratio"));
 }
 
-static json_t *build_resource_names(struct reply_builder *s, const json_t *group)
+static json_t *build_resource_names(struct reply_builder *builder, const json_t *group)
 {
 	json_t *rows = json_array(), *name;
 
-	(void)require_field(s, group, "resources", JSON_ARRAY);
+	(void)require_field(builder, group, "resources", JSON_ARRAY);
 	field_each (name, group, "resources") {
-		if (!json_is_string(name) && !s->missing_field)
-			s->missing_field = "resources";
+		if (!json_is_string(name) && !builder->missing_field)
+			builder->missing_field = "resources";
 		(void)json_array_append_new(rows, json_pack("{s:O}", "name", name));
 	}
 	return rows;
 }
 
 /* Maps node names to the monitor's status, for the nodes that the status lists explicitly. */
-static json_t *map_nodes_to_monitor_status(struct reply_builder *s, const json_t *monitor)
+static json_t *map_nodes_to_monitor_status(struct reply_builder *builder, const json_t *monitor)
 {
 	json_t *by_name = json_object();
 	const json_t *on;
 
-	(void)require_field(s, monitor, "nodes", JSON_ARRAY);
+	(void)require_field(builder, monitor, "nodes", JSON_ARRAY);
 	field_each (on, monitor, "nodes")
-		(void)json_object_set(by_name, require_string(s, on, "node"),
-				      require_field(s, on, "status", JSON_STRING));
+		(void)json_object_set(by_name, require_string(builder, on, "node"),
+				      require_field(builder, on, "status", JSON_STRING));
 	return by_name;
 }
 
@@ -120,13 +123,13 @@ static json_t *build_node_status_entry(json_t *name, json_t *status)
  * "default_status" and lists only the nodes that differ from the default, but clients of this API
  * expect an entry for every node.
  */
-static json_t *build_monitor_node_list(struct reply_builder *s, const json_t *monitor)
+static json_t *build_monitor_node_list(struct reply_builder *builder, const json_t *monitor)
 {
-	_cleanup_(cleanup_json) json_t *by_node = map_nodes_to_monitor_status(s, monitor);
-	json_t *elsewhere = require_field(s, monitor, "default_status", JSON_STRING);
+	_cleanup_(cleanup_json) json_t *by_node = map_nodes_to_monitor_status(builder, monitor);
+	json_t *elsewhere = require_field(builder, monitor, "default_status", JSON_STRING);
 	bool all = json_is_null(json_object_get(monitor, "configured_nodes"));
-	const json_t *nodes = all ? require_field(s, s->status, "nodes", JSON_ARRAY)
-				  : require_field(s, monitor, "configured_nodes", JSON_ARRAY);
+	const json_t *nodes = all ? require_field(builder, builder->status, "nodes", JSON_ARRAY)
+				  : require_field(builder, monitor, "configured_nodes", JSON_ARRAY);
 	json_t *rows = json_array();
 
 	for (size_t i = 0; i < json_array_size(nodes); i++) {
@@ -137,7 +140,7 @@ static json_t *build_monitor_node_list(struct reply_builder *s, const json_t *mo
 		if (all)
 			name = json_object_get(name, "name");
 		if (!json_is_string(name)) {
-			s->missing_field = "configured_nodes";
+			builder->missing_field = "configured_nodes";
 			break;
 		}
 		status = json_object_get(by_node, json_string_value(name));
@@ -169,66 +172,67 @@ static const char *to_api_key(const char *key)
 	return strcmp(key, "nodes") == 0 ? "servers" : key;
 }
 
-static json_t *build_field_value(struct reply_builder *s, const struct status_field *field,
+static json_t *build_field_value(struct reply_builder *builder, const struct status_field *field,
 				 const json_t *source)
 {
-	bool monitor = s->route->endpoint == ENDPOINT_MONITORS;
+	bool monitor = builder->route->endpoint == ENDPOINT_MONITORS;
 
 	if (field->type == STATUS_JSON)
-		return monitor ? build_monitor_node_list(s, source)
-			       : build_resource_names(s, source);
+		return monitor ? build_monitor_node_list(builder, source)
+			       : build_resource_names(builder, source);
 	if (field->none && json_is_null(json_object_get(source, field->name)))
 		return json_string(field->none);
 	if (monitor && strcmp(field->name, "type") == 0)
 		return json_string(
-			to_clusterpro_monitor_type(require_string(s, source, field->name)));
-	return json_incref(require_field(s, source, field->name, JSON_STRING));
+			to_clusterpro_monitor_type(require_string(builder, source, field->name)));
+	return json_incref(require_field(builder, source, field->name, JSON_STRING));
 }
 
 /*
  * Builds the JSON for one object from those `fields` that exist in the requested API version. Name
  * and type come first, as in the API guide.
  */
-static json_t *build_object_fields(struct reply_builder *s, const struct status_field *fields,
+static json_t *build_object_fields(struct reply_builder *builder, const struct status_field *fields,
 				   const json_t *source)
 {
 	json_t *row = json_pack("{s:n, s:n}", "name", "type");
 
 	for (const struct status_field *f = fields; f->name; f++)
-		if (f->rest && f->rest <= s->version + 1)
+		if (f->rest && f->rest <= builder->version + 1)
 			(void)json_object_set_new(row, to_api_key(f->name),
-						  build_field_value(s, f, source));
+						  build_field_value(builder, f, source));
 	if (json_is_null(json_object_get(row, "type")))
 		(void)json_object_del(row, "type");
 	return row;
 }
 
-static json_t *build_group_uptime(struct reply_builder *s, const json_t *object)
+static json_t *build_group_uptime(struct reply_builder *builder, const json_t *object)
 {
-	json_int_t up_us = require_integer(s, object, "uptime_us");
+	json_int_t up_us = require_integer(builder, object, "uptime_us");
 	json_int_t up = up_us > 0 ? up_us / (json_int_t)USEC_PER_SEC : 0;
 
 	return json_pack("{s:s, s:s, s:{s:I, s:I, s:I, s:I}}", "name",
-			 require_string(s, object, "name"), "current",
-			 get_running_node_name_or_none(s, object), "uptime", "days", up / 86400,
-			 "hours", up / 3600 % 24, "minutes", up / 60 % 60, "seconds", up % 60);
+			 require_string(builder, object, "name"), "current",
+			 get_running_node_name_or_none(builder, object), "uptime", "days",
+			 up / 86400, "hours", up / 3600 % 24, "minutes", up / 60 % 60, "seconds",
+			 up % 60);
 }
 
 /*
  * Builds the reply with the time at which the configuration was last applied. It is in local time,
  * as in "2023-07-17T01:19:03+09:00".
  */
-static json_t *build_config_applied_date(struct reply_builder *s, const json_t *status)
+static json_t *build_config_applied_date(struct reply_builder *builder, const json_t *status)
 {
 	const char *key = "config_applied_wall_us";
-	time_t seconds = (time_t)(require_integer(s, status, key) / (json_int_t)USEC_PER_SEC);
+	time_t seconds = (time_t)(require_integer(builder, status, key) / (json_int_t)USEC_PER_SEC);
 	char date[32] = "", offset[8] = "", both[48];
 	struct tm tm;
 
 	if (seconds <= 0 || !localtime_r(&seconds, &tm) ||
 	    strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &tm) == 0 ||
 	    strftime(offset, sizeof offset, "%z", &tm) != strlen("+0900"))
-		s->missing_field = key;
+		builder->missing_field = key;
 	(void)snprintf(both, sizeof both, "%s%.3s:%s", date, offset, offset + 3);
 	return json_pack("{s:s}", "last-applied-date", both);
 }
@@ -239,7 +243,7 @@ static const struct shape {
 	const char *key; /* Key in the status, and through to_api_key() in the reply. */
 	/* Object type if the reply is an array; NULL if it describes the whole cluster. */
 	const char *object;
-	json_t *(*value)(struct reply_builder *s, const json_t *source);
+	json_t *(*value)(struct reply_builder *builder, const json_t *source);
 	/* Fields of each object; used if the function pointer `value` is NULL. */
 	const struct status_field *fields;
 	bool blank; /* If set, an error reply still contains this object, with empty values. */
@@ -254,38 +258,39 @@ static const struct shape {
 	[ENDPOINT_APPLIED] = {"config", NULL, build_config_applied_date, NULL, false},
 };
 
-static json_t *build_object_with_selected_fields(struct reply_builder *s, const struct shape *shape,
-						 const json_t *source)
+static json_t *build_object_with_selected_fields(struct reply_builder *builder,
+						 const struct shape *shape, const json_t *source)
 {
-	if (s->route->select == SELECT_NAME)
-		return json_pack("{s:s}", "name", require_string(s, source, "name"));
-	if (s->route->select == SELECT_RESOURCES)
-		return json_pack("{s:o}", "resources", build_resource_names(s, source));
-	return shape->fields ? build_object_fields(s, shape->fields, source)
-			     : shape->value(s, source);
+	if (builder->route->select == SELECT_NAME)
+		return json_pack("{s:s}", "name", require_string(builder, source, "name"));
+	if (builder->route->select == SELECT_RESOURCES)
+		return json_pack("{s:o}", "resources", build_resource_names(builder, source));
+	return shape->fields ? build_object_fields(builder, shape->fields, source)
+			     : shape->value(builder, source);
 }
 
 /*
  * Returns an array of all objects, or only of the one named in the URL. The array is empty if no
  * object has that name.
  */
-static json_t *build_object_list(struct reply_builder *s, const struct shape *shape)
+static json_t *build_object_list(struct reply_builder *builder, const struct shape *shape)
 {
-	const char *wanted = s->route->name;
+	const char *wanted = builder->route->name;
 	json_t *array = json_array();
 	const json_t *source;
 
-	(void)require_field(s, s->status, shape->key, JSON_ARRAY);
-	field_each (source, s->status, shape->key)
-		if (!*wanted || strcmp(require_string(s, source, "name"), wanted) == 0)
+	(void)require_field(builder, builder->status, shape->key, JSON_ARRAY);
+	field_each (source, builder->status, shape->key)
+		if (!*wanted || strcmp(require_string(builder, source, "name"), wanted) == 0)
 			(void)json_array_append_new(
-				array, build_object_with_selected_fields(s, shape, source));
+				array, build_object_with_selected_fields(builder, shape, source));
 	return array;
 }
 
-static json_t *build_reply_body(struct reply_builder *s, const struct shape *shape)
+static json_t *build_reply_body(struct reply_builder *builder, const struct shape *shape)
 {
-	return shape->object ? build_object_list(s, shape) : shape->value(s, s->status);
+	return shape->object ? build_object_list(builder, shape)
+			     : shape->value(builder, builder->status);
 }
 
 static json_t *build_success_result(void)
@@ -313,18 +318,18 @@ static int build_health_reply(const json_t *status, json_t **ret, struct failure
 int rest_build_get_reply(const struct route *route, unsigned int version, const json_t *status,
 			 json_t **ret, struct failure *f)
 {
-	struct reply_builder s = {.route = route, .version = version, .status = status};
+	struct reply_builder builder = {.route = route, .version = version, .status = status};
 	const struct shape *shape = &shapes[route->endpoint];
 	_cleanup_(cleanup_json) json_t *value = NULL;
 	json_t *reply;
 
 	if (route->endpoint == ENDPOINT_HEALTH)
 		return build_health_reply(status, ret, f);
-	value = build_reply_body(&s, shape);
-	if (s.missing_field)
+	value = build_reply_body(&builder, shape);
+	if (builder.missing_field)
 		return failure_set(f, FAILURE_ANALYZING,
 				   "the status reply from holdfastd has no valid field \"%s\"",
-				   s.missing_field);
+				   builder.missing_field);
 	if (value && *route->name && json_array_size(value) == 0)
 		return failure_set(f, FAILURE_URL, "there is no %s \"%s\"", shape->object,
 				   route->name);
@@ -343,7 +348,7 @@ int rest_build_get_reply(const struct route *route, unsigned int version, const 
 json_t *rest_build_empty_fields_for_error(const struct route *route, unsigned int version)
 {
 	struct route all = *route;
-	struct reply_builder s = {.route = &all, .version = version};
+	struct reply_builder builder = {.route = &all, .version = version};
 	_cleanup_(cleanup_json) json_t *nothing =
 		json_pack("{s:s, s:s, s:s, s:s, s:s, s:[], s:[], s:[], s:s}", "name", "", "type",
 			  "", "status", "", "current", "", "group", "", "resources",
@@ -357,6 +362,6 @@ json_t *rest_build_empty_fields_for_error(const struct route *route, unsigned in
 	status = json_pack("{s:s, s:s, s:i}", "cluster", "", "status", "", "ratio", 0);
 	if (shape->object)
 		(void)json_object_set_new(status, shape->key, json_pack("[O]", nothing));
-	s.status = status;
-	return json_pack("{s:o}", to_api_key(shape->key), build_reply_body(&s, shape));
+	builder.status = status;
+	return json_pack("{s:o}", to_api_key(shape->key), build_reply_body(&builder, shape));
 }

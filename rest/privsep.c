@@ -134,27 +134,27 @@ static int drop_privileges(pid_t parent, const struct settings *s)
 #define MEMORY_IS_SHADOWED 0
 #endif
 
-static struct login *find_free_login_slot(struct privsep *k)
+static struct login *find_free_login_slot(struct privsep *privsep)
 {
 	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++)
-		if (k->logins[i].pid == 0)
-			return &k->logins[i];
+		if (privsep->logins[i].pid == 0)
+			return &privsep->logins[i];
 	return NULL;
 }
 
-static bool has_free_login_slot(const struct privsep *k)
+static bool has_free_login_slot(const struct privsep *privsep)
 {
 	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++)
-		if (k->logins[i].pid == 0)
+		if (privsep->logins[i].pid == 0)
 			return true;
 	return false;
 }
 
 static void pause_or_resume_gateway_socket(struct gateway_process *g);
 
-static void pause_or_resume_gateway_sockets(struct privsep *k)
+static void pause_or_resume_gateway_sockets(struct privsep *privsep)
 {
-	for (struct gateway_process *g = k->gateways; g; g = g->next)
+	for (struct gateway_process *g = privsep->gateways; g; g = g->next)
 		pause_or_resume_gateway_socket(g);
 }
 
@@ -178,7 +178,7 @@ static void release_login_slot(struct login *login)
 
 static void compute_lockout_hashes(struct login *login, const struct login_request *q)
 {
-	struct privsep *k = login->parent;
+	struct privsep *privsep = login->parent;
 	struct sockaddr_storage address;
 	char text[sizeof q->source + sizeof q->user + sizeof q->password];
 	uint8_t digest[LOCKOUT_KEY_SIZE] = {0};
@@ -187,28 +187,28 @@ static void compute_lockout_hashes(struct login *login, const struct login_reque
 	(void)!address_parse(q->source, &address); /* The address has already been validated. */
 	login->source = client_source_from_address(&address);
 	n = snprintf(text, sizeof text, "%s%c%s", q->user, 0, q->password);
-	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, k->lockout_key, sizeof k->lockout_key, q->user,
-			       strlen(q->user), digest);
+	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, privsep->lockout_key, sizeof privsep->lockout_key,
+			       q->user, strlen(q->user), digest);
 	memcpy(&login->user, digest, sizeof login->user);
-	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, k->lockout_key, sizeof k->lockout_key, text,
-			       (size_t)n, digest);
+	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, privsep->lockout_key, sizeof privsep->lockout_key,
+			       text, (size_t)n, digest);
 	memcpy(&login->guess, digest, sizeof login->guess);
 	explicit_bzero(text, sizeof text);
 }
 
-static bool is_locked_out(struct privsep *k, const struct login *login)
+static bool is_locked_out(struct privsep *privsep, const struct login *login)
 {
-	const struct rest_config *config = k->settings->config;
+	const struct rest_config *config = privsep->settings->config;
 
-	k->lockout.failures = config->lockout_failures;
-	k->lockout.time_us = config->lockout_time_us;
-	return lockout_is_active(&k->lockout, &login->source, login->user, clock_boottime());
+	privsep->lockout.failures = config->lockout_failures;
+	privsep->lockout.time_us = config->lockout_time_us;
+	return lockout_is_active(&privsep->lockout, &login->source, login->user, clock_boottime());
 }
 
 static int on_login_process_exit(sd_event_source *, const siginfo_t *info, void *userdata)
 {
 	struct login *login = userdata;
-	struct privsep *k = login->parent;
+	struct privsep *privsep = login->parent;
 	uint32_t bits = LOGIN_UNKNOWN;
 
 	if (info->si_code == CLD_EXITED)
@@ -217,11 +217,11 @@ static int on_login_process_exit(sd_event_source *, const siginfo_t *info, void 
 		log_warning("the PAM authentication process was killed by signal %d (%s)",
 			    info->si_status, strsignal(info->si_status));
 	if (bits == 0)
-		(void)lockout_record_failure(&k->lockout, &login->source, login->user, login->guess,
-					     clock_boottime());
+		(void)lockout_record_failure(&privsep->lockout, &login->source, login->user,
+					     login->guess, clock_boottime());
 	send_login_reply(login->gateway, login->id, bits);
 	release_login_slot(login);
-	pause_or_resume_gateway_sockets(k);
+	pause_or_resume_gateway_sockets(privsep);
 	return 0;
 }
 
@@ -268,13 +268,13 @@ static void run_login_process(int fd, void *userdata)
 	_exit(login_to_exit_status(bits));
 }
 
-static int arm_oneshot_timer(struct privsep *k, sd_event_source **source, uint64_t us,
+static int arm_oneshot_timer(struct privsep *privsep, sd_event_source **source, uint64_t us,
 			     sd_event_time_handler_t handler, void *userdata);
 
 static int spawn_login_process(struct login *login, struct login_request *request)
 {
-	struct privsep *k = login->parent;
-	struct login_fork args = {k, request};
+	struct privsep *privsep = login->parent;
+	struct login_fork args = {privsep, request};
 	int fd, r;
 	pid_t pid = proc_fork_helper(&(struct proc_child){.name = "rest-login",
 							  .run = run_login_process,
@@ -287,10 +287,11 @@ static int spawn_login_process(struct login *login, struct login_request *reques
 		return pid;
 	(void)close(fd);
 	login->pid = pid;
-	r = sd_event_add_child(k->event, &login->child, pid, WEXITED, on_login_process_exit, login);
+	r = sd_event_add_child(privsep->event, &login->child, pid, WEXITED, on_login_process_exit,
+			       login);
 	if (r >= 0)
-		r = arm_oneshot_timer(k, &login->deadline, k->options->login_us, on_login_timeout,
-				      login);
+		r = arm_oneshot_timer(privsep, &login->deadline, privsep->options->login_us,
+				      on_login_timeout, login);
 	if (r < 0) {
 		proc_kill_tree(login->pid);
 		(void)waitpid(pid, NULL, 0);
@@ -312,21 +313,21 @@ static bool is_valid_login_request(const struct login_request *q)
 
 void privsep_start_login_check(struct gateway_process *g, struct login_request *request)
 {
-	struct privsep *k = g->parent;
-	struct login *login = find_free_login_slot(k);
+	struct privsep *privsep = g->parent;
+	struct login *login = find_free_login_slot(privsep);
 	unsigned int suppressed;
 	int r;
 
 	if (!is_valid_login_request(request) || !login) {
-		if (log_ratelimit(&k->malformed, clock_boottime().us, &suppressed))
+		if (log_ratelimit(&privsep->malformed, clock_boottime().us, &suppressed))
 			log_warning("API server %d sent an invalid request, which is ignored",
 				    (int)g->pid);
 		return;
 	}
-	*login = (struct login){.parent = k, .gateway = g, .id = request->id};
+	*login = (struct login){.parent = privsep, .gateway = g, .id = request->id};
 	compute_lockout_hashes(login, request);
 	/* A locked-out user gets the same reply as for a wrong password. */
-	if (is_locked_out(k, login)) {
+	if (is_locked_out(privsep, login)) {
 		send_login_reply(g, login->id, 0);
 		release_login_slot(login);
 		return;
@@ -337,20 +338,20 @@ void privsep_start_login_check(struct gateway_process *g, struct login_request *
 		send_login_reply(g, login->id, LOGIN_UNKNOWN);
 		release_login_slot(login);
 	}
-	pause_or_resume_gateway_sockets(k);
+	pause_or_resume_gateway_sockets(privsep);
 }
 
-void privsep_detach_logins_from_gateway(struct privsep *k, const struct gateway_process *g)
+void privsep_detach_logins_from_gateway(struct privsep *privsep, const struct gateway_process *g)
 {
 	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++)
-		if (k->logins[i].gateway == g)
-			k->logins[i].gateway = NULL;
+		if (privsep->logins[i].gateway == g)
+			privsep->logins[i].gateway = NULL;
 }
 
-static void kill_login_processes(struct privsep *k)
+static void kill_login_processes(struct privsep *privsep)
 {
 	for (size_t i = 0; i < PRIVSEP_LOGINS_MAX; i++) {
-		struct login *login = &k->logins[i];
+		struct login *login = &privsep->logins[i];
 
 		if (login->pid == 0)
 			continue;
@@ -473,17 +474,18 @@ static void free_gateway_process(struct gateway_process *g)
 /*
  * Handles the exit of a gateway process. `code` is its exit status, or 128 plus the signal number.
  */
-static void handle_gateway_exit(struct privsep *k, const struct gateway_process *was, int code);
+static void handle_gateway_exit(struct privsep *privsep, const struct gateway_process *was,
+				int code);
 
 static int on_gateway_exit(sd_event_source *, const siginfo_t *info, void *userdata)
 {
 	struct gateway_process *g = userdata;
-	struct privsep *k = g->parent;
+	struct privsep *privsep = g->parent;
 	const struct gateway_process was = *g;
 	bool exited = info->si_code == CLD_EXITED;
 
 	free_gateway_process(g);
-	handle_gateway_exit(k, &was, exited ? info->si_status : 128 + info->si_status);
+	handle_gateway_exit(privsep, &was, exited ? info->si_status : 128 + info->si_status);
 	return 0;
 }
 
@@ -511,20 +513,23 @@ static void stop_gateway(struct gateway_process *g)
 
 static int watch_gateway_process(struct gateway_process *g)
 {
-	struct privsep *k = g->parent;
-	int r = sd_event_add_io(k->event, &g->requests, g->fd, EPOLLIN, on_gateway_message, g);
+	struct privsep *privsep = g->parent;
+	int r = sd_event_add_io(privsep->event, &g->requests, g->fd, EPOLLIN, on_gateway_message,
+				g);
 
 	if (r >= 0)
-		r = sd_event_add_child(k->event, &g->child, g->pid, WEXITED, on_gateway_exit, g);
+		r = sd_event_add_child(privsep->event, &g->child, g->pid, WEXITED, on_gateway_exit,
+				       g);
 	if (r >= 0)
-		r = arm_oneshot_timer(k, &g->deadline, k->options->ready_us, on_gateway_timeout, g);
+		r = arm_oneshot_timer(privsep, &g->deadline, privsep->options->ready_us,
+				      on_gateway_timeout, g);
 	return r;
 }
 
-static int spawn_gateway(struct privsep *k, const struct settings *settings)
+static int spawn_gateway(struct privsep *privsep, const struct settings *settings)
 {
 	struct gateway_process *g = calloc(1, sizeof *g);
-	struct gateway_fork args = {k, settings, getpid()};
+	struct gateway_fork args = {privsep, settings, getpid()};
 	struct proc_child child = {.name = "rest-gateway",
 				   .run = run_gateway_process,
 				   .userdata = &args,
@@ -534,10 +539,10 @@ static int spawn_gateway(struct privsep *k, const struct settings *settings)
 
 	if (!g)
 		return -ENOMEM;
-	*g = (struct gateway_process){.parent = k, .next = k->gateways, .fd = -1};
-	g->successor = settings == k->successor;
+	*g = (struct gateway_process){.parent = privsep, .next = privsep->gateways, .fd = -1};
+	g->successor = settings == privsep->successor;
 	g->started = clock_boottime();
-	k->gateways = g;
+	privsep->gateways = g;
 	for (size_t i = 0; i < REST_PORTS; i++)
 		child.keep_fds[i] = settings->listen_fd[i];
 	r = g->pid = proc_fork_helper(&child, &g->fd);
@@ -556,32 +561,32 @@ static int spawn_gateway(struct privsep *k, const struct settings *settings)
 
 /* ---- Supervision ---- */
 
-static void start_reload(struct privsep *k);
-static void schedule_gateway_restart(struct privsep *k);
+static void start_reload(struct privsep *privsep);
+static void schedule_gateway_restart(struct privsep *privsep);
 
 #define DAY_US (24 * 3600 * USEC_PER_SEC)
 
 /* Replaces *source with a new one-shot timer. */
-static int arm_oneshot_timer(struct privsep *k, sd_event_source **source, uint64_t us,
+static int arm_oneshot_timer(struct privsep *privsep, sd_event_source **source, uint64_t us,
 			     sd_event_time_handler_t handler, void *userdata)
 {
 	*source = sd_event_source_disable_unref(*source);
-	return sd_event_add_time_relative(k->event, source, CLOCK_BOOTTIME, us, USEC_PER_MSEC,
+	return sd_event_add_time_relative(privsep->event, source, CLOCK_BOOTTIME, us, USEC_PER_MSEC,
 					  handler, userdata);
 }
 
-static void notify_systemd_ready(const struct privsep *k)
+static void notify_systemd_ready(const struct privsep *privsep)
 {
-	const struct rest_config *config = k->settings->config;
+	const struct rest_config *config = privsep->settings->config;
 	char name[LISTEN_NAME_SIZE];
 
 	(void)sd_notifyf(0, "READY=1\nSTATUS=Serving %s on %s", config->https ? "https" : "http",
 			 settings_format_endpoint(config, config->port, name));
 }
 
-static bool has_active_gateway(const struct privsep *k)
+static bool has_active_gateway(const struct privsep *privsep)
 {
-	for (const struct gateway_process *g = k->gateways; g; g = g->next)
+	for (const struct gateway_process *g = privsep->gateways; g; g = g->next)
 		if (g->state != GATEWAY_ENDING)
 			return true;
 	return false;
@@ -589,92 +594,96 @@ static bool has_active_gateway(const struct privsep *k)
 
 /* ---- reload ---- */
 
-static void finish_reload(struct privsep *k)
+static void finish_reload(struct privsep *privsep)
 {
-	k->successor = settings_free(k->successor);
-	notify_systemd_ready(k);
-	if (k->reload)
-		start_reload(k);
+	privsep->successor = settings_free(privsep->successor);
+	notify_systemd_ready(privsep);
+	if (privsep->reload)
+		start_reload(privsep);
 }
 
-static void start_reload(struct privsep *k)
+static void start_reload(struct privsep *privsep)
 {
 	int r;
 
-	k->reload = !k->ready || k->successor;
-	if (k->reload || k->stopping)
+	privsep->reload = !privsep->ready || privsep->successor;
+	if (privsep->reload || privsep->stopping)
 		return;
 	(void)sd_notify(0, "RELOADING=1\nSTATUS=Reading the settings");
-	r = settings_load(k->options->config_path, k->settings, &k->successor);
+	r = settings_load(privsep->options->config_path, privsep->settings, &privsep->successor);
 	if (r >= 0)
-		r = spawn_gateway(k, k->successor);
+		r = spawn_gateway(privsep, privsep->successor);
 	if (r >= 0)
 		return;
 	log_err("cannot reload the settings: %s. The previous settings remain in effect",
 		strerror(-r));
-	finish_reload(k);
+	finish_reload(privsep);
 }
 
 /* ---- Gateway startup and exit ---- */
 
-static void switch_to_new_gateway(struct privsep *k, struct gateway_process *successor)
+static void switch_to_new_gateway(struct privsep *privsep, struct gateway_process *successor)
 {
-	for (struct gateway_process *g = k->gateways; g; g = g->next)
+	for (struct gateway_process *g = privsep->gateways; g; g = g->next)
 		if (g != successor)
 			stop_gateway(g);
-	(void)settings_free(k->settings);
-	k->settings = TAKE_PTR(k->successor);
+	(void)settings_free(privsep->settings);
+	privsep->settings = TAKE_PTR(privsep->successor);
 	successor->successor = false;
 }
 
 static void handle_gateway_ready(struct gateway_process *g)
 {
-	struct privsep *k = g->parent;
+	struct privsep *privsep = g->parent;
 	char name[LISTEN_NAME_SIZE];
 
 	g->state = GATEWAY_SERVING;
 	g->deadline = sd_event_source_disable_unref(g->deadline);
-	k->restart = sd_event_source_disable_unref(k->restart);
+	privsep->restart = sd_event_source_disable_unref(privsep->restart);
 	if (g->successor)
-		switch_to_new_gateway(k, g);
+		switch_to_new_gateway(privsep, g);
 	pause_or_resume_gateway_socket(g);
-	log_info("serving %s on %s", k->settings->config->https ? "https" : "http",
-		 settings_format_endpoint(k->settings->config, k->settings->config->port, name));
-	k->ready = true;
-	finish_reload(k);
+	log_info("serving %s on %s", privsep->settings->config->https ? "https" : "http",
+		 settings_format_endpoint(privsep->settings->config,
+					  privsep->settings->config->port, name));
+	privsep->ready = true;
+	finish_reload(privsep);
 }
 
 /* Warns if the certificate expires soon. This runs daily, because the server may run for months. */
 static int on_certificate_timer(sd_event_source *, uint64_t, void *userdata)
 {
-	struct privsep *k = userdata;
+	struct privsep *privsep = userdata;
 
-	certificate_check_expiry(k->settings->config, &k->settings->certificate);
-	return arm_oneshot_timer(k, &k->certificate_timer, DAY_US, on_certificate_timer, k);
+	certificate_check_expiry(privsep->settings->config, &privsep->settings->certificate);
+	return arm_oneshot_timer(privsep, &privsep->certificate_timer, DAY_US, on_certificate_timer,
+				 privsep);
 }
 
 static int on_restart_timer(sd_event_source *, uint64_t, void *userdata)
 {
-	struct privsep *k = userdata;
+	struct privsep *privsep = userdata;
 	int r;
 
-	k->restart = sd_event_source_disable_unref(k->restart);
-	r = has_active_gateway(k) ? 0 : spawn_gateway(k, k->settings);
+	privsep->restart = sd_event_source_disable_unref(privsep->restart);
+	r = has_active_gateway(privsep) ? 0 : spawn_gateway(privsep, privsep->settings);
 	if (r < 0) {
 		log_err("cannot start the API server: %s", strerror(-r));
-		schedule_gateway_restart(k);
+		schedule_gateway_restart(privsep);
 	}
 	return 0;
 }
 
-static void schedule_gateway_restart(struct privsep *k)
+static void schedule_gateway_restart(struct privsep *privsep)
 {
-	const struct privsep_options *o = k->options;
+	const struct privsep_options *o = privsep->options;
 
-	k->backoff_us = backoff_next_us(k->backoff_us, o->backoff_min_us, o->backoff_max_us);
+	privsep->backoff_us =
+		backoff_next_us(privsep->backoff_us, o->backoff_min_us, o->backoff_max_us);
 	(void)sd_notify(0, "STATUS=The API server exited and is being restarted");
-	if (arm_oneshot_timer(k, &k->restart, k->backoff_us, on_restart_timer, k) < 0)
-		(void)sd_event_exit(k->event, EXIT_FAILURE);
+	if (arm_oneshot_timer(privsep, &privsep->restart, privsep->backoff_us, on_restart_timer,
+			      privsep) < 0)
+		(void)sd_event_exit(privsep->event, EXIT_FAILURE);
 }
 
 static void log_gateway_death(const struct gateway_process *was, int code)
@@ -688,28 +697,29 @@ static void log_gateway_death(const struct gateway_process *was, int code)
 		log_err("API server %d exited with status %d%s", (int)was->pid, code, when);
 }
 
-static void handle_gateway_exit(struct privsep *k, const struct gateway_process *was, int code)
+static void handle_gateway_exit(struct privsep *privsep, const struct gateway_process *was,
+				int code)
 {
 	if (was->state != GATEWAY_ENDING)
 		log_gateway_death(was, code);
-	if (k->stopping) {
-		if (!k->gateways)
-			(void)sd_event_exit(k->event, EXIT_SUCCESS);
+	if (privsep->stopping) {
+		if (!privsep->gateways)
+			(void)sd_event_exit(privsep->event, EXIT_SUCCESS);
 		return;
 	}
-	if (!k->ready) { /* Exit so that the service manager sees the failed start. */
-		(void)sd_event_exit(k->event, code > 0 && code < 128 ? code : EXIT_FAILURE);
+	if (!privsep->ready) { /* Exit so that the service manager sees the failed start. */
+		(void)sd_event_exit(privsep->event, code > 0 && code < 128 ? code : EXIT_FAILURE);
 		return;
 	}
 	if (was->successor) {
 		log_err("cannot reload the settings. The previous settings remain in effect. "
 			"To find the cause, run: holdfast-rest --check");
-		finish_reload(k);
+		finish_reload(privsep);
 	}
-	if (ha_time_since(clock_boottime(), was->started) >= k->options->backoff_max_us)
-		k->backoff_us = 0;
-	if (!has_active_gateway(k) && !k->restart)
-		schedule_gateway_restart(k);
+	if (ha_time_since(clock_boottime(), was->started) >= privsep->options->backoff_max_us)
+		privsep->backoff_us = 0;
+	if (!has_active_gateway(privsep) && !privsep->restart)
+		schedule_gateway_restart(privsep);
 }
 
 /* ---- signals ---- */
@@ -736,23 +746,23 @@ static void close_listen_sockets(struct settings *settings)
  */
 static int on_stop_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
-	struct privsep *k = userdata;
+	struct privsep *privsep = userdata;
 
-	if (!k->stopping)
+	if (!privsep->stopping)
 		(void)sd_notify(0, "STOPPING=1\nSTATUS=Finishing open requests");
-	for (struct gateway_process *g = k->gateways; g; g = g->next) {
-		if (k->stopping)
+	for (struct gateway_process *g = privsep->gateways; g; g = g->next) {
+		if (privsep->stopping)
 			(void)kill(g->pid, SIGKILL);
 		stop_gateway(g);
 	}
-	k->stopping = true;
-	close_listen_sockets(k->settings);
-	close_listen_sockets(k->successor);
-	k->restart = sd_event_source_disable_unref(k->restart);
-	return k->gateways ? 0 : sd_event_exit(k->event, EXIT_SUCCESS);
+	privsep->stopping = true;
+	close_listen_sockets(privsep->settings);
+	close_listen_sockets(privsep->successor);
+	privsep->restart = sd_event_source_disable_unref(privsep->restart);
+	return privsep->gateways ? 0 : sd_event_exit(privsep->event, EXIT_SUCCESS);
 }
 
-static int setup_signal_handlers(struct privsep *k)
+static int setup_signal_handlers(struct privsep *privsep)
 {
 	static const struct {
 		int signal;
@@ -770,35 +780,36 @@ static int setup_signal_handlers(struct privsep *k)
 	if (sigprocmask(SIG_BLOCK, &blocked, NULL) < 0)
 		return -errno;
 	for (size_t i = 0; i < PRIVSEP_SIGNALS && r >= 0; i++)
-		r = sd_event_add_signal(k->event, &k->signals[i], handlers[i].signal,
-					handlers[i].handler, k);
+		r = sd_event_add_signal(privsep->event, &privsep->signals[i], handlers[i].signal,
+					handlers[i].handler, privsep);
 	return r;
 }
 
 /* ---- Main loop ---- */
 
-static int run_event_loop(struct privsep *k)
+static int run_event_loop(struct privsep *privsep)
 {
 	/* Do not use the default event loop, which a forked gateway could otherwise inherit. */
-	int r = sd_event_new(&k->event);
+	int r = sd_event_new(&privsep->event);
 
 	if (r >= 0)
-		r = setup_signal_handlers(k);
+		r = setup_signal_handlers(privsep);
 	if (r >= 0)
-		r = spawn_gateway(k, k->settings);
+		r = spawn_gateway(privsep, privsep->settings);
 	if (r >= 0)
-		r = arm_oneshot_timer(k, &k->certificate_timer, DAY_US, on_certificate_timer, k);
+		r = arm_oneshot_timer(privsep, &privsep->certificate_timer, DAY_US,
+				      on_certificate_timer, privsep);
 	if (r >= 0)
-		r = sd_event_loop(k->event);
+		r = sd_event_loop(privsep->event);
 	if (r < 0)
 		log_err("exiting: %s", strerror(-r));
 	return r < 0 ? EXIT_FAILURE : r;
 }
 
-static void cleanup_privsep(struct privsep *k)
+static void cleanup_privsep(struct privsep *privsep)
 {
 	/* Gateway processes are still running at this point only if the event loop has failed. */
-	for (struct gateway_process *g = k->gateways, *next; g; g = next) {
+	for (struct gateway_process *g = privsep->gateways, *next; g; g = next) {
 		next = g->next;
 		(void)kill(g->pid, SIGKILL);
 		sd_event_source_disable_unref(g->requests);
@@ -808,32 +819,33 @@ static void cleanup_privsep(struct privsep *k)
 		(void)close(g->fd);
 		free(g);
 	}
-	kill_login_processes(k);
+	kill_login_processes(privsep);
 	for (size_t i = 0; i < PRIVSEP_SIGNALS; i++)
-		sd_event_source_disable_unref(k->signals[i]);
-	sd_event_source_disable_unref(k->restart);
-	sd_event_source_disable_unref(k->certificate_timer);
-	sd_event_unref(k->event);
-	(void)settings_free(k->settings);
-	(void)settings_free(k->successor);
+		sd_event_source_disable_unref(privsep->signals[i]);
+	sd_event_source_disable_unref(privsep->restart);
+	sd_event_source_disable_unref(privsep->certificate_timer);
+	sd_event_unref(privsep->event);
+	(void)settings_free(privsep->settings);
+	(void)settings_free(privsep->successor);
 }
 
 int privsep_run_with_options(const struct privsep_options *options)
 {
-	struct privsep k = {.options = options};
+	struct privsep privsep = {.options = options};
 	int r, code;
 
 	if (geteuid() != 0) {
 		log_err("must be started as root to authenticate users and read the TLS key");
 		return EX_NOPERM;
 	}
-	if (getrandom(k.lockout_key, sizeof k.lockout_key, 0) != sizeof k.lockout_key)
+	if (getrandom(privsep.lockout_key, sizeof privsep.lockout_key, 0) !=
+	    sizeof privsep.lockout_key)
 		return EX_OSERR;
-	r = settings_load(options->config_path, NULL, &k.settings);
+	r = settings_load(options->config_path, NULL, &privsep.settings);
 	if (r < 0)
 		return settings_exit_code(r);
-	code = run_event_loop(&k);
-	cleanup_privsep(&k);
+	code = run_event_loop(&privsep);
+	cleanup_privsep(&privsep);
 	return code;
 }
 

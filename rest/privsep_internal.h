@@ -96,6 +96,6 @@ int privsep_run_with_options(const struct privsep_options *options);
  */
 void privsep_start_login_check(struct gateway_process *g, struct login_request *request);
 /* Detaches the running login checks from gateway `g`, which has exited. */
-void privsep_detach_logins_from_gateway(struct privsep *k, const struct gateway_process *g);
+void privsep_detach_logins_from_gateway(struct privsep *privsep, const struct gateway_process *g);
 
 #endif

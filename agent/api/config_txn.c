@@ -50,68 +50,69 @@
  * Determines whether the pending configuration needs a hot restart or a cluster stop, and sets
  * pending_reasons.
  */
-static int classify_pending_change(struct config_txn *a, const struct config *config)
+static int classify_pending_change(struct config_txn *txn, const struct config *config)
 {
-	_cleanup_free_ char *all = config_list_restart_reasons(a->ctx->config, config, false);
-	_cleanup_free_ char *hard = config_list_restart_reasons(a->ctx->config, config, true);
+	_cleanup_free_ char *all = config_list_restart_reasons(txn->ctx->config, config, false);
+	_cleanup_free_ char *hard = config_list_restart_reasons(txn->ctx->config, config, true);
 	const char *errmsg =
 		all && *all && hard && !*hard
-			? config_restart_find_blocker(a->ctx, config, a->survives_restart)
+			? config_restart_find_blocker(txn->ctx, config, txn->survives_restart)
 			: "";
 
-	a->pending_removes_us =
-		node_mask_has(config_restart_removed_nodes(a->ctx, config), a->ctx->self);
-	if (a->pending_removes_us) { /* this node only writes the file and exits (J8) */
-		a->pending_reasons = strdup("");
-		return a->pending_reasons ? 0 : -ENOMEM;
+	txn->pending_removes_us =
+		node_mask_has(config_restart_removed_nodes(txn->ctx, config), txn->ctx->self);
+	if (txn->pending_removes_us) { /* this node only writes the file and exits (J8) */
+		txn->pending_reasons = strdup("");
+		return txn->pending_reasons ? 0 : -ENOMEM;
 	}
 
 	if (!all || !hard)
 		return -ENOMEM;
-	a->pending_hot_restart = *all && !errmsg;
-	a->pending_restart = *all && errmsg;
-	if (!a->pending_restart)
-		a->pending_reasons = strdup("");
-	else if (asprintf(&a->pending_reasons, "%s%s%s", all, errmsg, *errmsg ? "\n" : "") < 0)
-		a->pending_reasons = NULL;
-	return a->pending_reasons ? 0 : -ENOMEM;
+	txn->pending_hot_restart = *all && !errmsg;
+	txn->pending_restart = *all && errmsg;
+	if (!txn->pending_restart)
+		txn->pending_reasons = strdup("");
+	else if (asprintf(&txn->pending_reasons, "%s%s%s", all, errmsg, *errmsg ? "\n" : "") < 0)
+		txn->pending_reasons = NULL;
+	return txn->pending_reasons ? 0 : -ENOMEM;
 }
 
 /* ---- errors ---- */
 
-void config_txn_report_problem(struct config_txn *a, uint64_t generation, uint64_t hash,
+void config_txn_report_problem(struct config_txn *txn, uint64_t generation, uint64_t hash,
 			       const char *errmsg)
 {
-	bool same = a->problem_generation == generation && strcmp(a->problem, errmsg) == 0;
+	bool same = txn->problem_generation == generation && strcmp(txn->problem, errmsg) == 0;
 
-	(void)snprintf(a->problem, sizeof a->problem, "%s", errmsg);
+	(void)snprintf(txn->problem, sizeof txn->problem, "%s", errmsg);
 	if (same)
 		return;
-	a->problem_generation = generation;
-	context_log_event(
-		a->ctx, hash == a->ctx->config->hash ? EVENT_CONFIG_UNWRITTEN : EVENT_CONFIG_FAILED,
-		generation, hash, errmsg);
+	txn->problem_generation = generation;
+	context_log_event(txn->ctx,
+			  hash == txn->ctx->config->hash ? EVENT_CONFIG_UNWRITTEN
+							 : EVENT_CONFIG_FAILED,
+			  generation, hash, errmsg);
 }
 
-static void clear_problem(struct config_txn *a)
+static void clear_problem(struct config_txn *txn)
 {
-	a->problem[0] = '\0';
-	a->problem_generation = 0;
+	txn->problem[0] = '\0';
+	txn->problem_generation = 0;
 }
 
 /* ---- the pending configuration ---- */
 
-static void free_pending_config(struct config_txn *a)
+static void free_pending_config(struct config_txn *txn)
 {
-	a->pending = config_free(a->pending);
-	free(TAKE_PTR(a->pending_text));
-	free(TAKE_PTR(a->pending_reasons));
-	a->pending_hot_restart = a->pending_removes_us = a->installed_for_restart = a->abandoned =
-		false;
-	a->pending_until = HA_TIME_NEVER;
-	a->state = CONFIG_TXN_NONE;
-	a->on_saved = NULL;
-	a->due = false;
+	txn->pending = config_free(txn->pending);
+	free(TAKE_PTR(txn->pending_text));
+	free(TAKE_PTR(txn->pending_reasons));
+	txn->pending_hot_restart = txn->pending_removes_us = txn->installed_for_restart =
+		txn->abandoned = false;
+	txn->pending_until = HA_TIME_NEVER;
+	txn->state = CONFIG_TXN_NONE;
+	txn->on_saved = NULL;
+	txn->due = false;
 }
 
 static void post_no_config_ready(struct daemon_context *ctx)
@@ -119,31 +120,31 @@ static void post_no_config_ready(struct daemon_context *ctx)
 	ctx->post_event(ctx, &(struct core_event){.type = CORE_EVENT_CONFIG_READY});
 }
 
-static void post_config_ready(struct config_txn *a)
+static void post_config_ready(struct config_txn *txn)
 {
 	struct core_event event = {.type = CORE_EVENT_CONFIG_READY};
-	int r = config_restart_check_members(a->ctx, a->pending);
+	int r = config_restart_check_members(txn->ctx, txn->pending);
 
-	if ((r < 0 && r != -EADDRINUSE) || a->pending_removes_us)
+	if ((r < 0 && r != -EADDRINUSE) || txn->pending_removes_us)
 		/*
 		 * Do not report the configuration as ready while this node cannot apply its
 		 * membership change.
 		 */
 		return;
-	event.config_ready.hash = a->pending->hash;
-	event.config_ready.abandoned = a->abandoned;
+	event.config_ready.hash = txn->pending->hash;
+	event.config_ready.abandoned = txn->abandoned;
 	/*
 	 * Treat a hot restart like a membership change: the core allows only one of the two
 	 * operations at a time. The survivor of a pair restarts alone, and needs its tie-breaker
 	 * meanwhile (J10).
 	 */
 	event.config_ready.changes_members =
-		r ||
-		(a->pending_hot_restart && !config_restart_replaces_only_peer(a->ctx, a->pending));
-	event.config_ready.changes_takeover = a->ctx->config->takeover != a->pending->takeover;
-	event.config_ready.removes = config_restart_removed_nodes(a->ctx, a->pending) |
-				     config_restart_replaced_nodes(a->ctx, a->pending);
-	a->ctx->post_event(a->ctx, &event);
+		r || (txn->pending_hot_restart &&
+		      !config_restart_replaces_only_peer(txn->ctx, txn->pending));
+	event.config_ready.changes_takeover = txn->ctx->config->takeover != txn->pending->takeover;
+	event.config_ready.removes = config_restart_removed_nodes(txn->ctx, txn->pending) |
+				     config_restart_replaced_nodes(txn->ctx, txn->pending);
+	txn->ctx->post_event(txn->ctx, &event);
 }
 
 static void log_job_failure(void *, bool ok, const char *reply, size_t)
@@ -164,43 +165,43 @@ static bool is_config_agreed(const struct daemon_context *ctx, const struct conf
  * Returns whether the cluster has agreed on the pending configuration, which can then no longer be
  * discarded.
  */
-static bool is_pending_config_agreed(const struct config_txn *a)
+static bool is_pending_config_agreed(const struct config_txn *txn)
 {
-	return a->pending && a->ctx->core && is_config_agreed(a->ctx, a->pending);
+	return txn->pending && txn->ctx->core && is_config_agreed(txn->ctx, txn->pending);
 }
 
-static bool should_announce_pending(const struct config_txn *a)
+static bool should_announce_pending(const struct config_txn *txn)
 {
-	return a->state == CONFIG_TXN_READY && !a->pending_restart &&
-	       a->pending->hash != a->ctx->config->hash;
+	return txn->state == CONFIG_TXN_READY && !txn->pending_restart &&
+	       txn->pending->hash != txn->ctx->config->hash;
 }
 
-static void remove_pending_file(struct config_txn *a)
+static void remove_pending_file(struct config_txn *txn)
 {
 	const struct worker_job job = {
 		.queue = WORKER_QUEUE_DISK,
 		.limit_us = DISK_TIMEOUT_US,
-		.args = {"forget", a->ctx->config->state_directory},
+		.args = {"forget", txn->ctx->config->state_directory},
 		.done = log_job_failure,
-		.userdata = a,
+		.userdata = txn,
 	};
-	int r = worker_submit_job(a->files, &job);
+	int r = worker_submit_job(txn->files, &job);
 
 	if (r < 0)
 		log_warning("cannot remove " CONFIG_PENDING ": %s", strerror(-r));
 }
 
-void config_txn_discard(struct config_txn *a)
+void config_txn_discard(struct config_txn *txn)
 {
-	config_txn_done_fn on_saved = a->on_saved;
+	config_txn_done_fn on_saved = txn->on_saved;
 
-	if (a->state == CONFIG_TXN_NONE)
+	if (txn->state == CONFIG_TXN_NONE)
 		return;
-	free_pending_config(a);
-	post_no_config_ready(a->ctx);
-	remove_pending_file(a);
+	free_pending_config(txn);
+	post_no_config_ready(txn->ctx);
+	remove_pending_file(txn);
 	if (on_saved)
-		on_saved(a->on_saved_userdata, false, "the pending configuration was discarded");
+		on_saved(txn->on_saved_userdata, false, "the pending configuration was discarded");
 }
 
 /*
@@ -208,26 +209,26 @@ void config_txn_discard(struct config_txn *a)
  * configuration is kept, since a commit may already be in progress, but no new commit of it may
  * begin (C7).
  */
-static void abandon_pending_config(struct config_txn *a)
+static void abandon_pending_config(struct config_txn *txn)
 {
-	if (a->state == CONFIG_TXN_NONE || a->abandoned)
+	if (txn->state == CONFIG_TXN_NONE || txn->abandoned)
 		return;
-	a->abandoned = true;
-	if (should_announce_pending(a))
-		post_config_ready(a);
+	txn->abandoned = true;
+	if (should_announce_pending(txn))
+		post_config_ready(txn);
 }
 
 /* ---- preparing a new configuration ---- */
 
-static void check_fip_interface_exists(const struct config_txn *a, const struct config *config,
+static void check_fip_interface_exists(const struct config_txn *txn, const struct config *config,
 				       uint16_t index, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
 	const struct group_config *g = &config->groups[r->group];
 
 	for (uint8_t i = 0; i < g->n_nodes; i++)
-		if (g->nodes[i] == a->ctx->self && r->fip && r->fip->interface[0] &&
-		    !net_has_interface(a->net, r->fip->interface))
+		if (g->nodes[i] == txn->ctx->self && r->fip && r->fip->interface[0] &&
+		    !net_has_interface(txn->net, r->fip->interface))
 			config_report_error(report, r->line,
 					    "resource \"%s\": there is no interface \"%s\" on "
 					    "this node",
@@ -238,10 +239,10 @@ static void check_fip_interface_exists(const struct config_txn *a, const struct 
  * Adds an error to `report` for each requirement of the new configuration that this node does not
  * meet.
  */
-static void check_config_for_this_node(const struct config_txn *a, const struct config *config,
+static void check_config_for_this_node(const struct config_txn *txn, const struct config *config,
 				       struct config_report *report)
 {
-	const struct daemon_context *ctx = a->ctx;
+	const struct daemon_context *ctx = txn->ctx;
 	const char *self = ctx->config->nodes[ctx->self].name;
 	int n = config_find_node(config, self);
 
@@ -263,17 +264,17 @@ static void check_config_for_this_node(const struct config_txn *a, const struct 
 	}
 	config_check_local_watchdog(config, ctx->config, report);
 	/* The daemon that is restarted for this change would refuse to run (W1). */
-	if (a->watchdog_error && *a->watchdog_error && config_relies_on_watchdogs(config) &&
+	if (txn->watchdog_error && *txn->watchdog_error && config_relies_on_watchdogs(config) &&
 	    !config_relies_on_watchdogs(ctx->config))
 		config_report_error(report, 0, "groups would need this node's watchdog, but %s",
-				    a->watchdog_error);
+				    txn->watchdog_error);
 	config_check_storage_change(ctx->config, config, ctx->self, report);
 	/* A node that is starting or catching up cannot refuse the change any more. */
 	if (ctx->core && !is_config_agreed(ctx, config))
 		config_restart_check_endpoints(ctx, config, report);
 	/* A starting daemon knows no interfaces yet. Its predecessor has checked them (C5). */
-	for (uint16_t i = 0; a->net && n == ctx->self && i < config->n_resources; i++)
-		check_fip_interface_exists(a, config, i, report);
+	for (uint16_t i = 0; txn->net && n == ctx->self && i < config->n_resources; i++)
+		check_fip_interface_exists(txn, config, i, report);
 }
 
 #define OWN_PATHS                                                                   \
@@ -305,21 +306,21 @@ static char *text_with_local_settings(struct config *config, const struct config
 
 static void on_pending_saved(void *userdata, bool ok, const char *reply, size_t)
 {
-	struct config_txn *a = userdata;
-	config_txn_done_fn on_saved = a->on_saved;
+	struct config_txn *txn = userdata;
+	config_txn_done_fn on_saved = txn->on_saved;
 
-	a->n_saving--;
-	if (a->state != CONFIG_TXN_SAVING || a->n_saving > 0)
+	txn->n_saving--;
+	if (txn->state != CONFIG_TXN_SAVING || txn->n_saving > 0)
 		return; /* the result is for a text that was discarded meanwhile */
-	a->on_saved = NULL;
+	txn->on_saved = NULL;
 	if (ok) {
-		a->state = CONFIG_TXN_READY;
-		if (should_announce_pending(a))
-			post_config_ready(a);
+		txn->state = CONFIG_TXN_READY;
+		if (should_announce_pending(txn))
+			post_config_ready(txn);
 	} else {
-		free_pending_config(a);
+		free_pending_config(txn);
 	}
-	on_saved(a->on_saved_userdata, ok, reply);
+	on_saved(txn->on_saved_userdata, ok, reply);
 }
 
 /*
@@ -334,18 +335,18 @@ static bool is_admin_section_unchanged(const char *a, const char *b)
 	return one && other && strcmp(one, other) == 0;
 }
 
-static int start_saving_pending(struct config_txn *a)
+static int start_saving_pending(struct config_txn *txn)
 {
-	const struct config *active = a->ctx->config;
+	const struct config *active = txn->ctx->config;
 	char disks[DISK_AUDIT_LIST_SIZE] = "", changes[12 + sizeof disks], generation[24];
 	struct worker_job job = {
 		.queue = WORKER_QUEUE_DISK,
 		.limit_us = DISK_TIMEOUT_US,
-		.args = {"keep", a->ctx->config->state_directory, changes},
-		.text = a->pending_text,
-		.n = strlen(a->pending_text),
+		.args = {"keep", txn->ctx->config->state_directory, changes},
+		.text = txn->pending_text,
+		.n = strlen(txn->pending_text),
 		.done = on_pending_saved,
-		.userdata = a,
+		.userdata = txn,
 	};
 	_cleanup_free_ char *texts = NULL;
 	int r;
@@ -354,28 +355,28 @@ static int start_saving_pending(struct config_txn *a)
 	 * Skip the disk checks if the cluster has already agreed on the change. A node that is
 	 * catching up cannot reject the change, and must not wait for its storage.
 	 */
-	if (!is_pending_config_agreed(a))
-		disk_audit_list_changes(active, a->pending, active->nodes[a->ctx->self].name,
+	if (!is_pending_config_agreed(txn))
+		disk_audit_list_changes(active, txn->pending, active->nodes[txn->ctx->self].name,
 					disks);
 	(void)snprintf(changes, sizeof changes, "%u%s",
-		       config_changed_tiebreakers(active, a->pending), disks);
+		       config_changed_tiebreakers(active, txn->pending), disks);
 	/*
 	 * Also pass the active and the previous text, so that the worker can warn if the
 	 * administrator has edited an outdated copy of the file.
 	 */
-	if (a->previous_text && !is_admin_section_unchanged(a->text, a->pending_text)) {
-		(void)snprintf(generation, sizeof generation, "%" PRIu64, a->generation);
-		r = asprintf(&texts, "%s%c%s%c%s", a->pending_text, '\0', a->text, '\0',
-			     a->previous_text);
+	if (txn->previous_text && !is_admin_section_unchanged(txn->text, txn->pending_text)) {
+		(void)snprintf(generation, sizeof generation, "%" PRIu64, txn->generation);
+		r = asprintf(&texts, "%s%c%s%c%s", txn->pending_text, '\0', txn->text, '\0',
+			     txn->previous_text);
 		if (r < 0)
 			return -ENOMEM;
 		job.args[3] = generation;
 		job.text = texts;
 		job.n = (size_t)r;
 	}
-	r = worker_submit_job(a->files, &job);
+	r = worker_submit_job(txn->files, &job);
 	if (r >= 0)
-		a->n_saving++;
+		txn->n_saving++;
 	return r;
 }
 
@@ -383,7 +384,7 @@ static int start_saving_pending(struct config_txn *a)
  * Parses `text`, checks it against this node, and makes it the pending configuration. Returns
  * -EINVAL with the reasons in `report`.
  */
-static int load_text_as_pending(struct config_txn *a, const char *text,
+static int load_text_as_pending(struct config_txn *txn, const char *text,
 				struct config_report *report)
 {
 	struct config *config = NULL;
@@ -391,32 +392,32 @@ static int load_text_as_pending(struct config_txn *a, const char *text,
 
 	if (r < 0)
 		return r;
-	check_config_for_this_node(a, config, report);
+	check_config_for_this_node(txn, config, report);
 	config_report_sort(report);
 	if (report->errors) {
 		(void)config_free(config);
 		return -EINVAL;
 	}
-	free_pending_config(a);
-	a->pending = config;
-	a->pending_text = text_with_local_settings(config, a->ctx->config, text);
-	if (!a->pending_text || classify_pending_change(a, config) < 0) {
-		free_pending_config(a);
+	free_pending_config(txn);
+	txn->pending = config;
+	txn->pending_text = text_with_local_settings(config, txn->ctx->config, text);
+	if (!txn->pending_text || classify_pending_change(txn, config) < 0) {
+		free_pending_config(txn);
 		return -ENOMEM;
 	}
 	return 0;
 }
 
-int config_txn_set_pending(struct config_txn *a, const char *text, struct config_report *report,
+int config_txn_set_pending(struct config_txn *txn, const char *text, struct config_report *report,
 			   config_txn_done_fn on_saved, void *userdata)
 {
-	bool was_ready = a->state == CONFIG_TXN_READY;
+	bool was_ready = txn->state == CONFIG_TXN_READY;
 	int r;
 
 	memset(report, 0, sizeof *report);
-	if (a->state == CONFIG_TXN_SAVING || a->due || is_pending_config_agreed(a))
+	if (txn->state == CONFIG_TXN_SAVING || txn->due || is_pending_config_agreed(txn))
 		return -EBUSY;
-	r = load_text_as_pending(a, text, report);
+	r = load_text_as_pending(txn, text, report);
 	if (r < 0)
 		return r;
 	if (was_ready)
@@ -424,14 +425,14 @@ int config_txn_set_pending(struct config_txn *a, const char *text, struct config
 		 * Withdraw the replaced pending configuration from the core. The new one is
 		 * reported as ready once it is on disk.
 		 */
-		post_no_config_ready(a->ctx);
-	a->state = CONFIG_TXN_SAVING;
-	a->on_saved = on_saved;
-	a->on_saved_userdata = userdata;
-	a->pending_until = ha_time_add(clock_boottime(), CONFIG_TXN_PENDING_US);
-	r = start_saving_pending(a);
+		post_no_config_ready(txn->ctx);
+	txn->state = CONFIG_TXN_SAVING;
+	txn->on_saved = on_saved;
+	txn->on_saved_userdata = userdata;
+	txn->pending_until = ha_time_add(clock_boottime(), CONFIG_TXN_PENDING_US);
+	r = start_saving_pending(txn);
 	if (r < 0)
-		free_pending_config(a);
+		free_pending_config(txn);
 	return r;
 }
 
@@ -439,159 +440,160 @@ int config_txn_set_pending(struct config_txn *a, const char *text, struct config
 
 static void on_config_file_written(void *userdata, bool ok, const char *reply, size_t)
 {
-	struct config_txn *a = userdata;
+	struct config_txn *txn = userdata;
 
-	a->installing = false;
-	if (a->on_installed) {
-		config_txn_done_fn installed = TAKE_PTR(a->on_installed);
+	txn->installing = false;
+	if (txn->on_installed) {
+		config_txn_done_fn installed = TAKE_PTR(txn->on_installed);
 
-		installed(a->on_installed_userdata, ok, reply);
+		installed(txn->on_installed_userdata, ok, reply);
 		return;
 	}
 	if (ok) {
 		log_notice("the new configuration was written to %s; the old file was saved as "
 			   "%s.previous",
-			   a->path, a->path);
-		if (!a->install_due)
-			clear_problem(a);
+			   txn->path, txn->path);
+		if (!txn->install_due)
+			clear_problem(txn);
 		return;
 	}
 	/*
 	 * Writing the file failed, but the configuration stays active. Report the problem and try
 	 * again later.
 	 */
-	config_txn_report_problem(a, a->generation, a->ctx->config->hash, reply);
-	a->install_due = true;
-	a->install_at = ha_time_add(clock_boottime(), INSTALL_RETRY_US);
+	config_txn_report_problem(txn, txn->generation, txn->ctx->config->hash, reply);
+	txn->install_due = true;
+	txn->install_at = ha_time_add(clock_boottime(), INSTALL_RETRY_US);
 }
 
-static int start_install_job(struct config_txn *a, const char *text, uint64_t generation,
+static int start_install_job(struct config_txn *txn, const char *text, uint64_t generation,
 			     uint64_t hash)
 {
 	char numbers[3][24];
 	const struct worker_job job = {
 		.queue = WORKER_QUEUE_DISK,
 		.limit_us = DISK_TIMEOUT_US,
-		.args = {a->install_managed ? "change" : "install", a->ctx->config->state_directory,
-			 a->path, numbers[0], numbers[1], numbers[2]},
+		.args = {txn->install_managed ? "change" : "install",
+			 txn->ctx->config->state_directory, txn->path, numbers[0], numbers[1],
+			 numbers[2]},
 		.text = text,
 		.n = strlen(text),
 		.done = on_config_file_written,
-		.userdata = a,
+		.userdata = txn,
 	};
 
 	(void)snprintf(numbers[0], sizeof numbers[0], "%" PRIu64, generation);
 	(void)snprintf(numbers[1], sizeof numbers[1], "%016" PRIx64, hash);
-	(void)snprintf(numbers[2], sizeof numbers[2], "%" PRIu64, a->install_wall_us);
-	return worker_submit_job(a->files, &job);
+	(void)snprintf(numbers[2], sizeof numbers[2], "%" PRIu64, txn->install_wall_us);
+	return worker_submit_job(txn->files, &job);
 }
 
-static void write_active_config_file(struct config_txn *a, ha_time now)
+static void write_active_config_file(struct config_txn *txn, ha_time now)
 {
 	int r;
 
-	if (!a->install_due || a->installing)
+	if (!txn->install_due || txn->installing)
 		return;
-	r = start_install_job(a, a->text, a->generation, a->ctx->config->hash);
+	r = start_install_job(txn, txn->text, txn->generation, txn->ctx->config->hash);
 	if (r < 0) {
-		a->install_at = ha_time_add(now, INSTALL_RETRY_US);
+		txn->install_at = ha_time_add(now, INSTALL_RETRY_US);
 		return;
 	}
-	a->install_due = false;
-	a->installing = true;
+	txn->install_due = false;
+	txn->installing = true;
 }
 
 /* Starts writing the pending configuration to the file, and calls `on_done` afterwards. */
-static int write_pending_config_file(struct config_txn *a, uint64_t generation,
+static int write_pending_config_file(struct config_txn *txn, uint64_t generation,
 				     config_txn_done_fn on_done, void *userdata)
 {
 	int r;
 
-	if (a->state != CONFIG_TXN_READY)
+	if (txn->state != CONFIG_TXN_READY)
 		return -ENOENT;
-	if (a->installing)
+	if (txn->installing)
 		return -EBUSY;
-	a->install_wall_us = clock_wall_us();
-	a->install_managed = false;
-	r = start_install_job(a, a->pending_text, generation, a->pending->hash);
+	txn->install_wall_us = clock_wall_us();
+	txn->install_managed = false;
+	r = start_install_job(txn, txn->pending_text, generation, txn->pending->hash);
 	if (r < 0)
 		return r;
-	a->installing = true;
-	a->on_installed = on_done;
-	a->on_installed_userdata = userdata;
+	txn->installing = true;
+	txn->on_installed = on_done;
+	txn->on_installed_userdata = userdata;
 	return 0;
 }
 
 /* ---- activating an agreed configuration ---- */
 
-void config_txn_on_agreed(struct config_txn *a, const struct core_action *action)
+void config_txn_on_agreed(struct config_txn *txn, const struct core_action *action)
 {
-	if (a->state != CONFIG_TXN_READY || a->pending->hash != action->config.hash) {
-		config_txn_report_problem(a, action->config.generation, action->config.hash,
+	if (txn->state != CONFIG_TXN_READY || txn->pending->hash != action->config.hash) {
+		config_txn_report_problem(txn, action->config.generation, action->config.hash,
 					  "the new configuration is missing on this node");
 		return; /* the configuration will be fetched from a peer */
 	}
-	a->due = true;
-	a->due_generation = action->config.generation;
-	a->due_hash = action->config.hash;
-	a->due_at = HA_TIME_ZERO;
+	txn->due = true;
+	txn->due_generation = action->config.generation;
+	txn->due_hash = action->config.hash;
+	txn->due_at = HA_TIME_ZERO;
 }
 
-bool config_txn_is_due(const struct config_txn *a, ha_time now)
+bool config_txn_is_due(const struct config_txn *txn, ha_time now)
 {
-	return a->due && ha_time_reached(a->due_at, now);
+	return txn->due && ha_time_reached(txn->due_at, now);
 }
 
 static void on_restart_config_written(void *userdata, bool ok, const char *reply)
 {
-	struct config_txn *a = userdata;
+	struct config_txn *txn = userdata;
 
-	a->installed_for_restart = ok;
-	a->due_at = HA_TIME_ZERO;
+	txn->installed_for_restart = ok;
+	txn->due_at = HA_TIME_ZERO;
 	if (!ok)
-		config_txn_retry_later(a, clock_boottime(), reply);
+		config_txn_retry_later(txn, clock_boottime(), reply);
 }
 
-bool config_txn_prepare_restart(struct config_txn *a, ha_time now)
+bool config_txn_prepare_restart(struct config_txn *txn, ha_time now)
 {
-	if (a->installed_for_restart)
+	if (txn->installed_for_restart)
 		return true;
-	a->due_at = HA_TIME_NEVER;
-	if (write_pending_config_file(a, a->due_generation, on_restart_config_written, a) < 0)
-		a->due_at = ha_time_add(now, ACTIVATE_RETRY_US);
+	txn->due_at = HA_TIME_NEVER;
+	if (write_pending_config_file(txn, txn->due_generation, on_restart_config_written, txn) < 0)
+		txn->due_at = ha_time_add(now, ACTIVATE_RETRY_US);
 	return false;
 }
 
-void config_txn_complete(struct config_txn *a, ha_time now)
+void config_txn_complete(struct config_txn *txn, ha_time now)
 {
-	uint64_t generation = a->due_generation;
+	uint64_t generation = txn->due_generation;
 
-	a->install_managed = is_admin_section_unchanged(a->text, a->pending_text);
+	txn->install_managed = is_admin_section_unchanged(txn->text, txn->pending_text);
 
-	free(a->previous_text);
-	a->previous_text = a->text;
-	a->ctx->config_text = a->text = TAKE_PTR(a->pending_text);
-	a->generation = a->generation_max = generation;
-	free_pending_config(a);
-	clear_problem(a);
-	context_log_event(a->ctx, EVENT_CONFIG_APPLIED, generation, a->ctx->config->hash, "");
-	a->install_wall_us = a->wall_us = clock_wall_us();
-	a->install_due = true;
-	write_active_config_file(a, now);
+	free(txn->previous_text);
+	txn->previous_text = txn->text;
+	txn->ctx->config_text = txn->text = TAKE_PTR(txn->pending_text);
+	txn->generation = txn->generation_max = generation;
+	free_pending_config(txn);
+	clear_problem(txn);
+	context_log_event(txn->ctx, EVENT_CONFIG_APPLIED, generation, txn->ctx->config->hash, "");
+	txn->install_wall_us = txn->wall_us = clock_wall_us();
+	txn->install_due = true;
+	write_active_config_file(txn, now);
 }
 
-void config_txn_retry_later(struct config_txn *a, ha_time now, const char *errmsg)
+void config_txn_retry_later(struct config_txn *txn, ha_time now, const char *errmsg)
 {
-	config_txn_report_problem(a, a->due_generation, a->due_hash, errmsg);
-	a->due_at = ha_time_add(now, ACTIVATE_RETRY_US);
+	config_txn_report_problem(txn, txn->due_generation, txn->due_hash, errmsg);
+	txn->due_at = ha_time_add(now, ACTIVATE_RETRY_US);
 }
 
 static void on_removal_config_written(void *userdata, bool ok, const char *errmsg)
 {
-	struct config_txn *a = userdata;
+	struct config_txn *txn = userdata;
 
 	if (ok)
-		a->reexec_at = HA_TIME_ZERO;
+		txn->reexec_at = HA_TIME_ZERO;
 	else
 		log_err("this node was removed, but its configuration file cannot be updated: %s",
 			errmsg);
@@ -602,61 +604,63 @@ static void on_removal_config_written(void *userdata, bool ok, const char *errms
  * node can still be started again. The daemon writes the new configuration, which excludes this
  * node, and restarts itself. The restarted daemon logs the removal and exits.
  */
-static void finish_own_removal(struct config_txn *a, ha_time now)
+static void finish_own_removal(struct config_txn *txn, ha_time now)
 {
 	struct core_cluster_info info;
 
-	if (!a->pending_removes_us || a->state != CONFIG_TXN_READY || !is_pending_config_agreed(a))
+	if (!txn->pending_removes_us || txn->state != CONFIG_TXN_READY ||
+	    !is_pending_config_agreed(txn))
 		return;
-	core_get_cluster_info(a->ctx->core, now, &info);
-	if (write_pending_config_file(a, info.desired.config_generation, on_removal_config_written,
-				      a) >= 0)
-		a->pending_removes_us = false; /* prevents a second run of this function */
+	core_get_cluster_info(txn->ctx->core, now, &info);
+	if (write_pending_config_file(txn, info.desired.config_generation,
+				      on_removal_config_written, txn) >= 0)
+		txn->pending_removes_us = false; /* prevents a second run of this function */
 }
 
 /* ---- detecting manual edits that have not been applied (C9) ---- */
 
 static void on_config_file_hashed(void *userdata, bool ok, const char *reply, size_t)
 {
-	struct config_txn *a = userdata;
+	struct config_txn *txn = userdata;
 
-	if (!ok || worker_parse_config_hash(reply, &a->file_hash) < 0)
-		a->file_hash = 0;
-	a->edited = a->file_hash != a->ctx->config->hash && !a->install_due && !a->installing;
+	if (!ok || worker_parse_config_hash(reply, &txn->file_hash) < 0)
+		txn->file_hash = 0;
+	txn->edited =
+		txn->file_hash != txn->ctx->config->hash && !txn->install_due && !txn->installing;
 }
 
 /*
  * Starts a job that checks the configuration file for manual edits. It compares the parsed
  * configuration rather than the bytes, so a changed comment does not count as an edit.
  */
-static void check_file_for_edits(struct config_txn *a, ha_time now)
+static void check_file_for_edits(struct config_txn *txn, ha_time now)
 {
 	const struct worker_job job = {
 		.queue = WORKER_QUEUE_DISK,
 		.limit_us = DISK_TIMEOUT_US,
-		.args = {"hash", a->path},
-		.text = a->text,
-		.n = strlen(a->text),
+		.args = {"hash", txn->path},
+		.text = txn->text,
+		.n = strlen(txn->text),
 		.done = on_config_file_hashed,
-		.userdata = a,
+		.userdata = txn,
 	};
 
-	if (!ha_time_reached(a->file_check_at, now))
+	if (!ha_time_reached(txn->file_check_at, now))
 		return;
-	a->file_check_at = HA_TIME_NEVER;
-	if (worker_submit_job(a->files, &job) < 0)
-		a->file_check_at = ha_time_add(now, DISK_TIMEOUT_US);
+	txn->file_check_at = HA_TIME_NEVER;
+	if (worker_submit_job(txn->files, &job) < 0)
+		txn->file_check_at = ha_time_add(now, DISK_TIMEOUT_US);
 }
 
 static int on_config_file_changed(sd_event_source *, const struct inotify_event *event,
 				  void *userdata)
 {
-	struct config_txn *a = userdata;
+	struct config_txn *txn = userdata;
 
-	if (event->len == 0 || strcmp(event->name, strrchr(a->path, '/') + 1) != 0)
+	if (event->len == 0 || strcmp(event->name, strrchr(txn->path, '/') + 1) != 0)
 		return 0;
-	a->file_check_at = ha_time_add(clock_boottime(), EDIT_DEBOUNCE_US);
-	a->ctx->run_iteration(a->ctx);
+	txn->file_check_at = ha_time_add(clock_boottime(), EDIT_DEBOUNCE_US);
+	txn->ctx->run_iteration(txn->ctx);
 	return 0;
 }
 
@@ -664,51 +668,51 @@ static int on_config_file_changed(sd_event_source *, const struct inotify_event 
  * Watches the configuration file with inotify. A failure is not fatal: it only disables the warning
  * about manual edits.
  */
-static void watch_config_file(struct config_txn *a)
+static void watch_config_file(struct config_txn *txn)
 {
 	char directory[PATH_MAX];
 	int r;
 
-	(void)snprintf(directory, sizeof directory, "%.*s", (int)(strrchr(a->path, '/') - a->path),
-		       a->path);
-	r = sd_event_add_inotify(a->ctx->event, &a->watch, *directory ? directory : "/",
-				 IN_CLOSE_WRITE | IN_MOVED_TO, on_config_file_changed, a);
+	(void)snprintf(directory, sizeof directory, "%.*s",
+		       (int)(strrchr(txn->path, '/') - txn->path), txn->path);
+	r = sd_event_add_inotify(txn->ctx->event, &txn->watch, *directory ? directory : "/",
+				 IN_CLOSE_WRITE | IN_MOVED_TO, on_config_file_changed, txn);
 	if (r < 0)
-		log_warning("cannot watch %s: %s", a->path, strerror(-r));
+		log_warning("cannot watch %s: %s", txn->path, strerror(-r));
 }
 
 /* ---- timers ---- */
 
-ha_time config_txn_deadline(const struct config_txn *a)
+ha_time config_txn_deadline(const struct config_txn *txn)
 {
-	ha_time at = a->fetching ? HA_TIME_NEVER : a->fetch_at;
+	ha_time at = txn->fetching ? HA_TIME_NEVER : txn->fetch_at;
 
-	at = ha_time_min(ha_time_min(at, a->reexec_at), a->file_check_at);
-	if (a->state == CONFIG_TXN_READY)
-		at = ha_time_min(at, a->pending_until);
-	if (a->due)
-		at = ha_time_min(at, a->due_at);
-	if (a->install_due && !a->installing)
-		at = ha_time_min(at, a->install_at);
+	at = ha_time_min(ha_time_min(at, txn->reexec_at), txn->file_check_at);
+	if (txn->state == CONFIG_TXN_READY)
+		at = ha_time_min(at, txn->pending_until);
+	if (txn->due)
+		at = ha_time_min(at, txn->due_at);
+	if (txn->install_due && !txn->installing)
+		at = ha_time_min(at, txn->install_at);
 	return at;
 }
 
-bool config_txn_run_timers(struct config_txn *a, ha_time now)
+bool config_txn_run_timers(struct config_txn *txn, ha_time now)
 {
-	if (a->state == CONFIG_TXN_READY && ha_time_reached(a->pending_until, now)) {
-		if (is_pending_config_agreed(a)) {
-			a->pending_until = ha_time_add(now, CONFIG_TXN_PENDING_US);
+	if (txn->state == CONFIG_TXN_READY && ha_time_reached(txn->pending_until, now)) {
+		if (is_pending_config_agreed(txn)) {
+			txn->pending_until = ha_time_add(now, CONFIG_TXN_PENDING_US);
 		} else {
 			log_notice("discarding a pending configuration that was never applied");
-			config_txn_discard(a);
+			config_txn_discard(txn);
 		}
 	}
-	if (ha_time_reached(a->install_at, now))
-		write_active_config_file(a, now);
-	check_file_for_edits(a, now);
-	config_fetch_if_outdated(a, now);
-	finish_own_removal(a, now);
-	return ha_time_reached(a->reexec_at, now);
+	if (ha_time_reached(txn->install_at, now))
+		write_active_config_file(txn, now);
+	check_file_for_edits(txn, now);
+	config_fetch_if_outdated(txn, now);
+	finish_own_removal(txn, now);
+	return ha_time_reached(txn->reexec_at, now);
 }
 
 /* ---- life cycle ---- */
@@ -717,7 +721,7 @@ bool config_txn_run_timers(struct config_txn *a, ha_time now)
  * Loads the configuration that was pending when the previous daemon exited. The cluster may have
  * agreed on it since.
  */
-static int load_saved_pending_config(struct config_txn *a)
+static int load_saved_pending_config(struct config_txn *txn)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
@@ -726,7 +730,7 @@ static int load_saved_pending_config(struct config_txn *a)
 
 	if (!report)
 		return -ENOMEM;
-	if (snprintf(path, sizeof path, "%s/" CONFIG_PENDING, a->ctx->config->state_directory) >=
+	if (snprintf(path, sizeof path, "%s/" CONFIG_PENDING, txn->ctx->config->state_directory) >=
 	    (int)sizeof path)
 		return 0;
 	if (access(path, F_OK) < 0)
@@ -735,11 +739,11 @@ static int load_saved_pending_config(struct config_txn *a)
 	if (r >= 0)
 		r = worker_check_config_sync(path, text, report);
 	if (r >= 0)
-		r = load_text_as_pending(a, text, report);
+		r = load_text_as_pending(txn, text, report);
 	if (r == -ENOMEM || r == -ENOEXEC)
 		return r;
-	if (r < 0 || a->pending->hash == a->ctx->config->hash || a->pending_restart) {
-		free_pending_config(a);
+	if (r < 0 || txn->pending->hash == txn->ctx->config->hash || txn->pending_restart) {
+		free_pending_config(txn);
 		/*
 		 * The saved file is obsolete. A failure to remove it is harmless, because the next
 		 * pending configuration overwrites it.
@@ -747,9 +751,9 @@ static int load_saved_pending_config(struct config_txn *a)
 		(void)unlink(path);
 		return 0;
 	}
-	a->state = CONFIG_TXN_READY;
-	a->abandoned = true;
-	a->pending_until = ha_time_add(clock_boottime(), CONFIG_TXN_PENDING_US);
+	txn->state = CONFIG_TXN_READY;
+	txn->abandoned = true;
+	txn->pending_until = ha_time_add(clock_boottime(), CONFIG_TXN_PENDING_US);
 	return 0;
 }
 
@@ -778,68 +782,68 @@ static uint64_t file_mtime_us(const char *path)
 }
 
 /* Determines the generation and time of the configuration that the daemon starts with. */
-static void load_applied_generation(struct config_txn *a)
+static void load_applied_generation(struct config_txn *txn)
 {
 	struct config_applied last;
-	int r = worker_read_applied_marker(a->ctx->config->state_directory, &last);
+	int r = worker_read_applied_marker(txn->ctx->config->state_directory, &last);
 
-	a->wall_us = file_mtime_us(a->path);
+	txn->wall_us = file_mtime_us(txn->path);
 	if (r == -EBADMSG)
 		log_warning(CONFIG_APPLIED " in %s is damaged, ignoring",
-			    a->ctx->config->state_directory);
+			    txn->ctx->config->state_directory);
 	if (r < 0)
 		return;
-	a->generation_max = last.generation;
-	if (last.hash == a->ctx->config->hash) {
-		a->generation = last.generation;
-		a->wall_us = last.wall_us;
+	txn->generation_max = last.generation;
+	if (last.hash == txn->ctx->config->hash) {
+		txn->generation = last.generation;
+		txn->wall_us = last.wall_us;
 		return;
 	}
-	log_notice("%s was changed since configuration %" PRIu64 " was applied", a->path,
+	log_notice("%s was changed since configuration %" PRIu64 " was applied", txn->path,
 		   last.generation);
 }
 
 int config_txn_new(const struct config_txn_params *config, char *text, struct config_txn **ret)
 {
-	struct config_txn *a = calloc(1, sizeof *a);
+	struct config_txn *txn = calloc(1, sizeof *txn);
 	int r;
 
-	if (!a) {
+	if (!txn) {
 		free(text);
 		return -ENOMEM;
 	}
-	*ret = a;
-	a->ctx = config->ctx;
-	a->files = config->files;
-	a->ctx->config_text = a->text = text;
-	a->pending_until = a->due_at = a->install_at = a->reexec_at = a->file_check_at =
+	*ret = txn;
+	txn->ctx = config->ctx;
+	txn->files = config->files;
+	txn->ctx->config_text = txn->text = text;
+	txn->pending_until = txn->due_at = txn->install_at = txn->reexec_at = txn->file_check_at =
 		HA_TIME_NEVER;
-	a->fetch_at = ha_time_add(clock_boottime(), CONFIG_FETCH_POLL_US);
-	r = make_absolute_path(config->path, a->path);
+	txn->fetch_at = ha_time_add(clock_boottime(), CONFIG_FETCH_POLL_US);
+	r = make_absolute_path(config->path, txn->path);
 	if (r < 0)
 		return r;
-	load_applied_generation(a);
-	return load_saved_pending_config(a);
+	load_applied_generation(txn);
+	return load_saved_pending_config(txn);
 }
 
-void config_txn_start(struct config_txn *a)
+void config_txn_start(struct config_txn *txn)
 {
-	watch_config_file(a);
-	a->file_check_at =
+	watch_config_file(txn);
+	txn->file_check_at =
 		clock_boottime(); /* The daemon may not have started from the file (G38). */
-	if (a->state == CONFIG_TXN_READY)
-		post_config_ready(a);
+	if (txn->state == CONFIG_TXN_READY)
+		post_config_ready(txn);
 }
 
-struct config_txn *config_txn_free(struct config_txn *a)
+struct config_txn *config_txn_free(struct config_txn *txn)
 {
-	if (!a)
+	if (!txn)
 		return NULL;
-	free_pending_config(a);
-	sd_event_source_disable_unref(a->watch);
-	free(a->previous_text);
-	free(a->text);
-	free(a);
+	free_pending_config(txn);
+	sd_event_source_disable_unref(txn->watch);
+	free(txn->previous_text);
+	free(txn->text);
+	free(txn);
 	return NULL;
 }
 
@@ -1140,13 +1144,13 @@ static void reject_prepare_call(struct varlink_call *call, int error)
  * Warns the administrator if the local file has manual edits that the pending configuration will
  * overwrite.
  */
-static void warn_about_manual_edits(const struct config_txn *a, struct config_report *report)
+static void warn_about_manual_edits(const struct config_txn *txn, struct config_report *report)
 {
-	if (a->edited && a->file_hash != a->pending->hash)
+	if (txn->edited && txn->file_hash != txn->pending->hash)
 		config_report_warning(report, 0,
 				      "%s has manual edits on this node that were never applied; "
 				      "they are being overwritten",
-				      a->path);
+				      txn->path);
 }
 
 static void on_upload_validated(void *userdata, bool ok, const char *problems, size_t)
@@ -1334,7 +1338,7 @@ static bool may_change_arbiter(const struct api *api, struct varlink_call *call)
 void method_config_commit(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
-	const struct config_txn *a = api->config_txn;
+	const struct config_txn *txn = api->config_txn;
 	uint64_t hash;
 	bool leave_running, wait;
 
@@ -1342,7 +1346,7 @@ void method_config_commit(struct varlink_call *call, json_t *parameters, void *u
 	    !api_get_flag_param(call, parameters, "leave_running", &leave_running) ||
 	    !api_get_flag_param(call, parameters, "wait", &wait))
 		return;
-	if (a->state != CONFIG_TXN_READY || a->pending->hash != hash || a->pending_restart) {
+	if (txn->state != CONFIG_TXN_READY || txn->pending->hash != hash || txn->pending_restart) {
 		api_reject_call(call, "not-ready",
 				"this node has not received and validated the new configuration");
 		return;
@@ -1392,7 +1396,7 @@ static void send_install_reply(void *userdata, bool ok, const char *errmsg)
 void method_config_install(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
-	const struct config_txn *a = api->config_txn;
+	const struct config_txn *txn = api->config_txn;
 	struct core_self_info self;
 	uint64_t hash, generation;
 	int r;
@@ -1411,7 +1415,7 @@ void method_config_install(struct varlink_call *call, json_t *parameters, void *
 				"holdfast cluster stop");
 		return;
 	}
-	if (a->state != CONFIG_TXN_READY || a->pending->hash != hash) {
+	if (txn->state != CONFIG_TXN_READY || txn->pending->hash != hash) {
 		api_reject_call(call, "not-ready",
 				"this node has not received and validated the new configuration");
 		return;
@@ -1428,11 +1432,11 @@ void method_config_install(struct varlink_call *call, json_t *parameters, void *
 void method_config_get(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
-	const struct config_txn *a = api->config_txn;
+	const struct config_txn *txn = api->config_txn;
 	bool any = json_is_null(json_object_get(parameters, "hash")) ||
 		   !json_object_get(parameters, "hash");
 	uint64_t hash = api->ctx->config->hash, at;
-	const char *text = a->text;
+	const char *text = txn->text;
 	size_t n;
 	json_t *reply;
 	char hex[24];
@@ -1441,8 +1445,9 @@ void method_config_get(struct varlink_call *call, json_t *parameters, void *user
 	    !api_get_number_param(call, parameters, "offset", 0, &at))
 		return;
 	if (hash != api->ctx->config->hash)
-		text = a->state == CONFIG_TXN_READY && a->pending->hash == hash ? a->pending_text
-										: NULL;
+		text = txn->state == CONFIG_TXN_READY && txn->pending->hash == hash
+			       ? txn->pending_text
+			       : NULL;
 	if (!text) {
 		api_reject_call(call, "no-such-configuration",
 				"this node does not have the requested configuration");

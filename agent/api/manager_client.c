@@ -94,38 +94,39 @@ struct manager {
 /* ---- ending a request ---- */
 
 /* Closing the control socket terminates the request's process. */
-static void close_control_socket(struct queued_request *a)
+static void close_control_socket(struct queued_request *queued)
 {
-	a->source = sd_event_source_disable_unref(a->source);
-	cleanup_closep(&a->control_fd);
-	a->control_fd = -1;
-	a->pid = 0;
-	a->accepted = a->overdue = false;
-	a->due = HA_TIME_NEVER;
+	queued->source = sd_event_source_disable_unref(queued->source);
+	cleanup_closep(&queued->control_fd);
+	queued->control_fd = -1;
+	queued->pid = 0;
+	queued->accepted = queued->overdue = false;
+	queued->due = HA_TIME_NEVER;
 }
 
-static void free_request(struct queued_request *a)
+static void free_request(struct queued_request *queued)
 {
-	if (a->job)
-		jobs_on_process_exit(a->manager->api, a->job);
-	close_control_socket(a);
-	TAILQ_REMOVE(&a->manager->requests, a, link);
-	free(a->parameters);
-	free(a);
+	if (queued->job)
+		jobs_on_process_exit(queued->manager->api, queued->job);
+	close_control_socket(queued);
+	TAILQ_REMOVE(&queued->manager->requests, queued, link);
+	free(queued->parameters);
+	free(queued);
 }
 
 /*
  * Passes a call that the manager has validated to its callback, and frees the request. The callback
  * may run the core, which may end other requests too.
  */
-static void resume_call_after_validation(struct queued_request *a, const struct manager_msg *msg)
+static void resume_call_after_validation(struct queued_request *queued,
+					 const struct manager_msg *msg)
 {
-	json_t *parameters = json_loads(a->parameters, 0, NULL);
-	manager_validated_fn *on_checked = a->on_checked;
-	struct api *api = a->manager->api;
-	struct varlink_call *call = a->call;
+	json_t *parameters = json_loads(queued->parameters, 0, NULL);
+	manager_validated_fn *on_checked = queued->on_checked;
+	struct api *api = queued->manager->api;
+	struct varlink_call *call = queued->call;
 
-	free_request(a);
+	free_request(queued);
 	if (call && parameters)
 		on_checked(api, call, parameters, msg);
 	else if (call)
@@ -138,35 +139,36 @@ static void resume_call_after_validation(struct queued_request *a, const struct 
  * proceeds unvalidated. For any other request, the client gets the core's result code if there is
  * one, or else an error.
  */
-static void fail_request(struct queued_request *a)
+static void fail_request(struct queued_request *queued)
 {
-	const struct daemon_context *ctx = a->manager->api->ctx;
+	const struct daemon_context *ctx = queued->manager->api->ctx;
 
-	if (a->on_checked && a->command.kind && !a->replying) {
-		close_control_socket(a);
-		a->unchecked = true;
-		a->queued = false;
-		a->due = HA_TIME_ZERO;
+	if (queued->on_checked && queued->command.kind && !queued->replying) {
+		close_control_socket(queued);
+		queued->unchecked = true;
+		queued->queued = false;
+		queued->due = HA_TIME_ZERO;
 		return;
 	}
-	if (a->call && a->replying)
-		varlink_finish_delegated_call(a->call, false);
-	else if (a->call && a->command.kind)
-		command_reply_without_manager(a->call, &a->command);
-	else if (a->call && a->has_effects)
+	if (queued->call && queued->replying)
+		varlink_finish_delegated_call(queued->call, false);
+	else if (queued->call && queued->command.kind)
+		command_reply_without_manager(queued->call, &queued->command);
+	else if (queued->call && queued->has_effects)
 		api_reject_call(
-			a->call, "failed",
+			queued->call, "failed",
 			"the command was interrupted because a holdfast-manager process exited. "
 			"It may have taken effect. Check: holdfast status");
-	else if (a->call)
+	else if (queued->call)
 		api_reject_call(
-			a->call, "failed",
+			queued->call, "failed",
 			"holdfast-manager is not responding on %s. Groups keep running. For the "
 			"reason, run on that node: journalctl -u holdfast",
 			ctx->config->nodes[ctx->self].name);
-	else if (a->is_job)
-		log_warning("%s was not executed: holdfast-manager is not responding", a->method);
-	free_request(a);
+	else if (queued->is_job)
+		log_warning("%s was not executed: holdfast-manager is not responding",
+			    queued->method);
+	free_request(queued);
 }
 
 static void restart_hung_manager(struct manager *m)
@@ -179,37 +181,37 @@ static void restart_hung_manager(struct manager *m)
 	supervise_terminate_helper(&m->process);
 }
 
-static void retry_request(struct queued_request *a)
+static void retry_request(struct queued_request *queued)
 {
-	if (a->has_effects || ++a->tries == ATTEMPTS_MAX) {
-		fail_request(a);
+	if (queued->has_effects || ++queued->tries == ATTEMPTS_MAX) {
+		fail_request(queued);
 		return;
 	}
 	/*
 	 * After the second failure, restart the manager. Its request processes are forked from its
 	 * main process, so they may have inherited corrupt state.
 	 */
-	if (a->tries == 2 && a->manager->ready)
-		restart_hung_manager(a->manager);
-	close_control_socket(a);
-	a->queue = a->first_queue;
-	a->queued = true;
+	if (queued->tries == 2 && queued->manager->ready)
+		restart_hung_manager(queued->manager);
+	close_control_socket(queued);
+	queued->queue = queued->first_queue;
+	queued->queued = true;
 }
 
 bool manager_drop_call(struct manager *m, const struct varlink_call *call)
 {
-	struct queued_request *a = TAILQ_FIRST(&m->requests);
+	struct queued_request *queued = TAILQ_FIRST(&m->requests);
 
-	while (a && a->call != call)
-		a = TAILQ_NEXT(a, link);
-	if (!a)
+	while (queued && queued->call != call)
+		queued = TAILQ_NEXT(queued, link);
+	if (!queued)
 		return false;
-	a->call = NULL;
-	a->abandoned = !a->is_job;
-	if (a->on_checked)
+	queued->call = NULL;
+	queued->abandoned = !queued->is_job;
+	if (queued->on_checked)
 		log_notice("discarding a command: the client disconnected before it was validated");
-	if (a->abandoned && (a->control_fd < 0 || a->accepted)) {
-		free_request(a);
+	if (queued->abandoned && (queued->control_fd < 0 || queued->accepted)) {
+		free_request(queued);
 		m->retry_at = clock_boottime(); /* another request can start now */
 	}
 	return true;
@@ -217,37 +219,37 @@ bool manager_drop_call(struct manager *m, const struct varlink_call *call)
 
 /* ---- messages from a request's process ---- */
 
-static void reset_progress_deadline(struct queued_request *a)
+static void reset_progress_deadline(struct queued_request *queued)
 {
-	uint64_t us = a->queued ? 0 : queue_limits[a->queue].timeout_us;
+	uint64_t us = queued->queued ? 0 : queue_limits[queued->queue].timeout_us;
 
-	a->due = us ? ha_time_add(clock_boottime(), us) : HA_TIME_NEVER;
+	queued->due = us ? ha_time_add(clock_boottime(), us) : HA_TIME_NEVER;
 }
 
 /*
  * Updates the status snapshot and sends `number` to the request's process. A send error is ignored,
  * because an exited process is detected when its control socket closes.
  */
-static void reply_to_request_process(struct queued_request *a, uint64_t number)
+static void reply_to_request_process(struct queued_request *queued, uint64_t number)
 {
-	status_shm_write(a->manager->api, manager_is_changing_config(a->manager));
-	(void)send(a->control_fd, &number, sizeof number, MSG_DONTWAIT | MSG_NOSIGNAL);
+	status_shm_write(queued->manager->api, manager_is_changing_config(queued->manager));
+	(void)send(queued->control_fd, &number, sizeof number, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-static void handle_process_message(struct queued_request *a, const struct manager_msg *msg)
+static void handle_process_message(struct queued_request *queued, const struct manager_msg *msg)
 {
-	struct api *api = a->manager->api;
+	struct api *api = queued->manager->api;
 
 	switch ((enum manager_msg_kind)msg->kind) {
 	case MANAGER_MSG_EFFECTS_BEGIN:
-		a->has_effects = true;
+		queued->has_effects = true;
 		break;
 	case MANAGER_MSG_REPLY_BEGINS:
-		a->has_effects = a->replying = true;
+		queued->has_effects = queued->replying = true;
 		break;
 	case MANAGER_MSG_REPLY_ENDS:
-		if (a->call)
-			varlink_finish_delegated_call(TAKE_PTR(a->call), true);
+		if (queued->call)
+			varlink_finish_delegated_call(TAKE_PTR(queued->call), true);
 		break;
 	case MANAGER_MSG_HEALTH:
 		api->healthy = msg->number == 0;
@@ -260,24 +262,24 @@ static void handle_process_message(struct queued_request *a, const struct manage
 		status_shm_set_peer_error(api->shm, (uint8_t)(msg->id % NODES_MAX), msg->text);
 		break;
 	case MANAGER_MSG_REFRESH:
-		reply_to_request_process(a, 0);
+		reply_to_request_process(queued, 0);
 		break;
 	case MANAGER_MSG_ENTER_QUEUE:
-		a->queue = (uint8_t)(msg->number % QUEUE_COUNT_);
-		a->queued = true;
+		queued->queue = (uint8_t)(msg->number % QUEUE_COUNT_);
+		queued->queued = true;
 		break;
 	case MANAGER_MSG_JOB_BEGINS:
-		a->has_effects = true;
-		a->job = jobs_log_start(api, (const struct manager_request *)a, msg);
-		reply_to_request_process(a, a->job);
+		queued->has_effects = true;
+		queued->job = jobs_log_start(api, (const struct manager_request *)queued, msg);
+		reply_to_request_process(queued, queued->job);
 		break;
 	case MANAGER_MSG_JOB_ENDS:
 		jobs_log_end(api, msg->number, msg->text);
-		reply_to_request_process(a, 0);
+		reply_to_request_process(queued, 0);
 		break;
 	case MANAGER_MSG_ACCEPTED:
-		if (ha_time_since(clock_boottime(), a->sent_at) < ACCEPT_TIMEOUT_US / 2)
-			a->manager->accept_timeout_us = ACCEPT_TIMEOUT_US;
+		if (ha_time_since(clock_boottime(), queued->sent_at) < ACCEPT_TIMEOUT_US / 2)
+			queued->manager->accept_timeout_us = ACCEPT_TIMEOUT_US;
 		break;
 	case MANAGER_MSG_VALIDATED:
 	default:
@@ -286,35 +288,35 @@ static void handle_process_message(struct queued_request *a, const struct manage
 }
 
 /*
- * Handles all received messages. Returns false if the process has ended; `a` may then have been
+ * Handles all received messages. Returns false if the process has ended; `queued` may then have been
  * freed.
  */
-static bool read_process_messages(struct queued_request *a)
+static bool read_process_messages(struct queued_request *queued)
 {
 	struct manager_msg msg;
 	ssize_t n;
 
-	while ((n = recv(a->control_fd, &msg, sizeof msg, MSG_DONTWAIT)) == sizeof msg) {
+	while ((n = recv(queued->control_fd, &msg, sizeof msg, MSG_DONTWAIT)) == sizeof msg) {
 		msg.text[sizeof msg.text - 1] = '\0';
-		a->accepted = true;
-		a->pid = msg.pid;
-		a->overdue = false;
-		if (a->abandoned)
+		queued->accepted = true;
+		queued->pid = msg.pid;
+		queued->overdue = false;
+		if (queued->abandoned)
 			break;
-		if (msg.kind == MANAGER_MSG_VALIDATED && a->on_checked) {
-			resume_call_after_validation(a, &msg);
+		if (msg.kind == MANAGER_MSG_VALIDATED && queued->on_checked) {
+			resume_call_after_validation(queued, &msg);
 			explicit_bzero(&msg, sizeof msg);
 			return false;
 		}
-		handle_process_message(a, &msg);
-		reset_progress_deadline(a);
+		handle_process_message(queued, &msg);
+		reset_progress_deadline(queued);
 	}
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return true;
-	if (a->call || (a->is_job && !a->has_effects))
-		retry_request(a);
+	if (queued->call || (queued->is_job && !queued->has_effects))
+		retry_request(queued);
 	else
-		free_request(a);
+		free_request(queued);
 	return false;
 }
 
@@ -331,93 +333,95 @@ static int on_control_socket_readable(sd_event_source *, int, uint32_t, void *us
 
 /* ---- scheduling ---- */
 
-static int send_request_message(const struct queued_request *a, int control)
+static int send_request_message(const struct queued_request *queued, int control)
 {
-	size_t n = strlen(a->parameters);
+	size_t n = strlen(queued->parameters);
 	_cleanup_free_ struct manager_request *message = malloc(sizeof *message + n);
 	struct passed_fds fds = {1, {control}};
 
 	if (!message)
 		return -ENOMEM;
-	*message = *(const struct manager_request *)a;
-	memcpy(message + 1, a->parameters, n);
-	if (a->call && !a->oneway)
-		fds.fd[fds.n++] = varlink_call_get_socket(a->call);
-	return file_send_with_fds(a->manager->process.fd, message, sizeof *message + n, fds);
+	*message = *(const struct manager_request *)queued;
+	memcpy(message + 1, queued->parameters, n);
+	if (queued->call && !queued->oneway)
+		fds.fd[fds.n++] = varlink_call_get_socket(queued->call);
+	return file_send_with_fds(queued->manager->process.fd, message, sizeof *message + n, fds);
 }
 
-static int start_request_process(struct queued_request *a)
+static int start_request_process(struct queued_request *queued)
 {
-	struct api *api = a->manager->api;
+	struct api *api = queued->manager->api;
 	int control[2], r;
 
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, control) < 0)
 		return -errno;
-	a->control_fd = control[0];
-	status_shm_write(api, manager_is_changing_config(a->manager));
-	r = sd_event_add_io(api->ctx->event, &a->source, a->control_fd, EPOLLIN,
-			    on_control_socket_readable, a);
+	queued->control_fd = control[0];
+	status_shm_write(api, manager_is_changing_config(queued->manager));
+	r = sd_event_add_io(api->ctx->event, &queued->source, queued->control_fd, EPOLLIN,
+			    on_control_socket_readable, queued);
 	if (r >= 0)
-		r = sd_event_source_set_priority(a->source, AGENT_PRIORITY_STREAM);
+		r = sd_event_source_set_priority(queued->source, AGENT_PRIORITY_STREAM);
 	if (r >= 0)
-		r = send_request_message(a, control[1]);
+		r = send_request_message(queued, control[1]);
 	(void)close(control[1]);
 	if (r < 0)
-		close_control_socket(a);
+		close_control_socket(queued);
 	return r;
 }
 
 /* Starts or resumes a queued request. Returns false if the request must keep waiting. */
-static bool try_start_request(struct queued_request *a)
+static bool try_start_request(struct queued_request *queued)
 {
-	struct manager *m = a->manager;
+	struct manager *m = queued->manager;
 
-	if (a->control_fd >= 0) {
-		a->has_effects |= a->queue == QUEUE_CONFIG_CHANGE || a->queue == QUEUE_VOLUME_STEPS;
-		a->queued = false;
-		reset_progress_deadline(a);
-		reply_to_request_process(a, 0);
+	if (queued->control_fd >= 0) {
+		queued->has_effects |=
+			queued->queue == QUEUE_CONFIG_CHANGE || queued->queue == QUEUE_VOLUME_STEPS;
+		queued->queued = false;
+		reset_progress_deadline(queued);
+		reply_to_request_process(queued, 0);
 	} else if (m->process.fd >= 0 && !m->hangs && m->retry_at.us == HA_TIME_NEVER.us) {
-		a->queued = start_request_process(a) < 0;
-		a->sent_at = clock_boottime();
-		if (a->queued)
-			m->retry_at = ha_time_add(a->sent_at, SEND_RETRY_US);
+		queued->queued = start_request_process(queued) < 0;
+		queued->sent_at = clock_boottime();
+		if (queued->queued)
+			m->retry_at = ha_time_add(queued->sent_at, SEND_RETRY_US);
 		else
-			a->due = ha_time_add(a->sent_at,
-					     m->ready ? m->accept_timeout_us : PROGRESS_TIMEOUT_US);
+			queued->due = ha_time_add(queued->sent_at, m->ready ? m->accept_timeout_us
+									    : PROGRESS_TIMEOUT_US);
 	}
-	return !a->queued;
+	return !queued->queued;
 }
 
 static void schedule_queued_requests(struct manager *m)
 {
 	unsigned int working[QUEUE_COUNT_] = {0};
-	struct queued_request *a;
+	struct queued_request *queued;
 
 	if (ha_time_reached(m->retry_at, clock_boottime()))
 		m->retry_at = HA_TIME_NEVER;
-	TAILQ_FOREACH (a, &m->requests, link)
-		working[a->queue] += !a->queued;
-	TAILQ_FOREACH (a, &m->requests, link)
-		if (a->queued && (!queue_limits[a->queue].concurrency ||
-				  working[a->queue] < queue_limits[a->queue].concurrency))
-			working[a->queue] += try_start_request(a);
+	TAILQ_FOREACH (queued, &m->requests, link)
+		working[queued->queue] += !queued->queued;
+	TAILQ_FOREACH (queued, &m->requests, link)
+		if (queued->queued &&
+		    (!queue_limits[queued->queue].concurrency ||
+		     working[queued->queue] < queue_limits[queued->queue].concurrency))
+			working[queued->queue] += try_start_request(queued);
 }
 
 /*
  * Kills the process of a request that has timed out. If no process has started yet, the manager's
  * main process is hung, and is restarted instead.
  */
-static void kill_unresponsive_process(struct queued_request *a, ha_time now)
+static void kill_unresponsive_process(struct queued_request *queued, ha_time now)
 {
-	struct manager *m = a->manager;
+	struct manager *m = queued->manager;
 
-	a->overdue = true;
-	a->due = ha_time_add(now, PROGRESS_TIMEOUT_US);
-	if (a->pid > 0) {
+	queued->overdue = true;
+	queued->due = ha_time_add(now, PROGRESS_TIMEOUT_US);
+	if (queued->pid > 0) {
 		log_warning("the process handling the %s request stopped responding; killing it",
-			    a->method);
-		(void)kill(a->pid, SIGKILL);
+			    queued->method);
+		(void)kill(queued->pid, SIGKILL);
 	} else {
 		restart_hung_manager(m);
 	}
@@ -425,7 +429,7 @@ static void kill_unresponsive_process(struct queued_request *a, ha_time now)
 
 void manager_dispatch(struct manager *m, ha_time now)
 {
-	struct queued_request *a, *next;
+	struct queued_request *queued, *next;
 	struct stat st;
 
 	/*
@@ -438,10 +442,10 @@ void manager_dispatch(struct manager *m, ha_time now)
 		(void)snprintf(m->program, sizeof m->program, "/proc/%d/fd/%d", getpid(),
 			       m->program_fd);
 	supervise_start_if_due(&m->process, now);
-	for (a = TAILQ_FIRST(&m->requests); a; a = next) {
-		next = TAILQ_NEXT(a, link);
-		if (a->unchecked) {
-			resume_call_after_validation(a, NULL);
+	for (queued = TAILQ_FIRST(&m->requests); queued; queued = next) {
+		next = TAILQ_NEXT(queued, link);
+		if (queued->unchecked) {
+			resume_call_after_validation(queued, NULL);
 			/* schedule a loop iteration, so that the core processes the command */
 			m->retry_at = ha_time_add(now, SEND_RETRY_US);
 			continue;
@@ -450,13 +454,13 @@ void manager_dispatch(struct manager *m, ha_time now)
 		 * Read pending messages before declaring a timeout, because this daemon itself may
 		 * have been delayed.
 		 */
-		if (!ha_time_reached(a->due, now) || !read_process_messages(a) ||
-		    !ha_time_reached(a->due, now))
+		if (!ha_time_reached(queued->due, now) || !read_process_messages(queued) ||
+		    !ha_time_reached(queued->due, now))
 			continue;
-		if (a->overdue)
-			fail_request(a);
+		if (queued->overdue)
+			fail_request(queued);
 		else
-			kill_unresponsive_process(a, now);
+			kill_unresponsive_process(queued, now);
 	}
 	schedule_queued_requests(m);
 }
@@ -464,10 +468,10 @@ void manager_dispatch(struct manager *m, ha_time now)
 ha_time manager_deadline(const struct manager *m)
 {
 	ha_time at = ha_time_min(supervise_next_start_time(&m->process), m->retry_at);
-	const struct queued_request *a;
+	const struct queued_request *queued;
 
-	TAILQ_FOREACH (a, &m->requests, link)
-		at = ha_time_min(at, a->due);
+	TAILQ_FOREACH (queued, &m->requests, link)
+		at = ha_time_min(at, queued->due);
 	return at;
 }
 
@@ -475,30 +479,31 @@ ha_time manager_deadline(const struct manager *m)
 
 static unsigned int count_client_jobs(const struct manager *m)
 {
-	const struct queued_request *a;
+	const struct queued_request *queued;
 	unsigned int n = 0;
 
-	TAILQ_FOREACH (a, &m->requests, link)
-		n += a->is_job && !a->internal;
+	TAILQ_FOREACH (queued, &m->requests, link)
+		n += queued->is_job && !queued->internal;
 	return n;
 }
 
 bool manager_is_changing_config(const struct manager *m)
 {
-	const struct queued_request *a;
+	const struct queued_request *queued;
 
-	TAILQ_FOREACH (a, &m->requests, link)
-		if (a->queue == QUEUE_CONFIG_CHANGE || (a->internal && a->queue == QUEUE_JOB))
+	TAILQ_FOREACH (queued, &m->requests, link)
+		if (queued->queue == QUEUE_CONFIG_CHANGE ||
+		    (queued->internal && queued->queue == QUEUE_JOB))
 			return true;
 	return false;
 }
 
 bool manager_queue_is_busy(const struct manager *m, enum request_queue queue)
 {
-	const struct queued_request *a;
+	const struct queued_request *queued;
 
-	TAILQ_FOREACH (a, &m->requests, link)
-		if (a->queue == queue)
+	TAILQ_FOREACH (queued, &m->requests, link)
+		if (queued->queue == queue)
 			return true;
 	return false;
 }
@@ -534,9 +539,9 @@ void manager_validate_call(struct manager *m, struct varlink_call *call,
 	bool fits = text && strlen(text) <= VARLINK_MESSAGE_MAX;
 	bool has_space = fits && m->program[0] &&
 			 (!is_job || !call || count_client_jobs(m) < CLIENT_JOBS_MAX);
-	struct queued_request *a = has_space ? calloc(1, sizeof *a) : NULL;
+	struct queued_request *queued = has_space ? calloc(1, sizeof *queued) : NULL;
 
-	if (!a) {
+	if (!queued) {
 		if (on_checked && request->command.kind)
 			on_checked(m->api, call, parameters, NULL);
 		else if (call && request->command.kind)
@@ -551,19 +556,19 @@ void manager_validate_call(struct manager *m, struct varlink_call *call,
 					"later");
 		return;
 	}
-	*a = (struct queued_request){.parameters = TAKE_PTR(text),
-				     .manager = m,
-				     .call = call,
-				     .is_job = is_job,
-				     .queued = true,
-				     .first_queue = request->queue,
-				     .on_checked = on_checked,
-				     .control_fd = -1,
-				     .due = HA_TIME_NEVER};
-	*(struct manager_request *)a = *request;
-	a->config_number = m->api->shm->seqlock.config_number;
-	fill_requester_info(m->api->ctx, call, (struct manager_request *)a);
-	TAILQ_INSERT_TAIL(&m->requests, a, link);
+	*queued = (struct queued_request){.parameters = TAKE_PTR(text),
+					  .manager = m,
+					  .call = call,
+					  .is_job = is_job,
+					  .queued = true,
+					  .first_queue = request->queue,
+					  .on_checked = on_checked,
+					  .control_fd = -1,
+					  .due = HA_TIME_NEVER};
+	*(struct manager_request *)queued = *request;
+	queued->config_number = m->api->shm->seqlock.config_number;
+	fill_requester_info(m->api->ctx, call, (struct manager_request *)queued);
+	TAILQ_INSERT_TAIL(&m->requests, queued, link);
 	/*
 	 * Start the request now, unless the core is being updated. In that case, the request starts
 	 * at the end of the loop iteration.
@@ -618,7 +623,7 @@ static bool on_manager_message(void *userdata)
 static void on_manager_exited(void *userdata, uint64_t pause_us, const char *errmsg)
 {
 	struct manager *m = userdata;
-	struct queued_request *a, *next;
+	struct queued_request *queued, *next;
 	ha_time now = clock_boottime();
 
 	if (!m->exit_logged_at.us ||
@@ -628,10 +633,10 @@ static void on_manager_exited(void *userdata, uint64_t pause_us, const char *err
 				  m->hangs ? "it did not answer" : errmsg);
 	}
 	/* if the manager never became ready, count a failed attempt for each waiting request */
-	for (a = TAILQ_FIRST(&m->requests); a && !m->ready; a = next) {
-		next = TAILQ_NEXT(a, link);
-		if (a->control_fd < 0 && !a->unchecked)
-			retry_request(a);
+	for (queued = TAILQ_FIRST(&m->requests); queued && !m->ready; queued = next) {
+		next = TAILQ_NEXT(queued, link);
+		if (queued->control_fd < 0 && !queued->unchecked)
+			retry_request(queued);
 	}
 }
 
@@ -667,9 +672,10 @@ struct manager *manager_free(struct manager *m)
 {
 	if (!m)
 		return NULL;
-	for (struct queued_request *a = TAILQ_FIRST(&m->requests), *next; a; a = next) {
-		next = TAILQ_NEXT(a, link);
-		free_request(a);
+	for (struct queued_request *queued = TAILQ_FIRST(&m->requests), *next; queued;
+	     queued = next) {
+		next = TAILQ_NEXT(queued, link);
+		free_request(queued);
 	}
 	supervise_close_socket(&m->process);
 	cleanup_closep(&m->program_fd);

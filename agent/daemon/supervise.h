@@ -47,17 +47,17 @@ struct supervised_helper {
  * supervise_next_start_time() returns when the process is due to start, and
  * supervise_start_if_due() starts it then.
  */
-ha_time supervise_next_start_time(const struct supervised_helper *c);
-void supervise_start_if_due(struct supervised_helper *c, ha_time now);
+ha_time supervise_next_start_time(const struct supervised_helper *helper);
+void supervise_start_if_due(struct supervised_helper *helper, ha_time now);
 /*
  * Closes the daemon's end of the socket. The helper then exits, and is restarted unless the daemon
  * exits too.
  */
-void supervise_close_socket(struct supervised_helper *c);
+void supervise_close_socket(struct supervised_helper *helper);
 /*
  * Terminates the helper with a signal, so that even a hung helper exits. The helper is restarted
  * afterwards.
  */
-void supervise_terminate_helper(struct supervised_helper *c);
+void supervise_terminate_helper(struct supervised_helper *helper);
 
 #endif

@@ -202,21 +202,21 @@ int watchdog_start(struct daemon_watchdog *watchdog)
 
 static void log_watchdog_change(struct daemon_watchdog *watchdog, enum watchdog_change change)
 {
-	const struct watchdog_policy *g = watchdog->policy;
+	const struct watchdog_policy *policy = watchdog->policy;
 
 	if (change != WATCHDOG_UNCHANGED)
 		(void)snprintf(watchdog->error, sizeof watchdog->error, "%s",
-			       g->armed ? g->error : "");
+			       policy->armed ? policy->error : "");
 	switch (change) {
 	case WATCHDOG_EXPIRING:
 		context_log_event(watchdog->ctx, EVENT_WATCHDOG_EXPIRING,
-				  watchdog_policy_time_left_us(g, clock_boottime()), 0, "");
+				  watchdog_policy_time_left_us(policy, clock_boottime()), 0, "");
 		break;
 	case WATCHDOG_FED_AGAIN:
 		log_notice("all groups have stopped: the watchdog will not reset this node");
 		break;
 	case WATCHDOG_FAILING:
-		log_err("watchdog failure: %s", g->error);
+		log_err("watchdog failure: %s", policy->error);
 		break;
 	case WATCHDOG_RECOVERED:
 		log_notice("the watchdog has recovered");
@@ -253,20 +253,20 @@ ha_time watchdog_deadline(const struct daemon_watchdog *watchdog)
 void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now,
 			 struct watchdog_status *ret)
 {
-	const struct watchdog_policy *g = watchdog->policy;
+	const struct watchdog_policy *policy = watchdog->policy;
 
 	*ret = (struct watchdog_status){.device = watchdog->ctx->config->watchdog.device,
 					.identity = "",
 					.error = watchdog->error};
-	if (!g || !g->armed)
+	if (!policy || !policy->armed)
 		return;
-	ret->identity = g->device.identity;
-	ret->timeout_us = g->device.timeout_s * USEC_PER_SEC;
-	ret->fed_us = watchdog_policy_since_fed_us(g, now);
+	ret->identity = policy->device.identity;
+	ret->timeout_us = policy->device.timeout_s * USEC_PER_SEC;
+	ret->fed_us = watchdog_policy_since_fed_us(policy, now);
 	ret->armed = true;
-	ret->expiring = g->expiring || g->final;
-	ret->nowayout = g->device.nowayout || !g->device.has_magic_close;
-	ret->error = g->error;
+	ret->expiring = policy->expiring || policy->final;
+	ret->nowayout = policy->device.nowayout || !policy->device.has_magic_close;
+	ret->error = policy->error;
 }
 
 bool watchdog_trigger_reset(struct daemon_watchdog *watchdog)

@@ -20,15 +20,15 @@
  */
 #define LATE_READINGS_MAX 3
 
-static uint64_t device_timeout_us(const struct watchdog_policy *g)
+static uint64_t device_timeout_us(const struct watchdog_policy *policy)
 {
-	return g->device.timeout_s * USEC_PER_SEC;
+	return policy->device.timeout_s * USEC_PER_SEC;
 }
 
-static void record_feeding(struct watchdog_policy *g, ha_time now)
+static void record_feeding(struct watchdog_policy *policy, ha_time now)
 {
-	g->fed_at = now;
-	g->next_at = ha_time_add(now, device_timeout_us(g) / 4);
+	policy->fed_at = now;
+	policy->next_at = ha_time_add(now, device_timeout_us(policy) / 4);
 }
 
 void watchdog_policy_init(struct watchdog_policy *policy, const struct watchdog *device,
@@ -64,13 +64,13 @@ uint64_t watchdog_policy_time_left_us(const struct watchdog_policy *policy, ha_t
  * Setting the timeout also feeds the device, so it has to wait until feeding is allowed. Returns
  * -ERANGE if the resulting timeout is too long.
  */
-static int feed_device(struct watchdog_policy *g)
+static int feed_device(struct watchdog_policy *policy)
 {
-	int r = g->device.requested_s == g->timeout_s
-			? watchdog_feed(&g->device)
-			: watchdog_set_timeout(&g->device, g->timeout_s);
+	int r = policy->device.requested_s == policy->timeout_s
+			? watchdog_feed(&policy->device)
+			: watchdog_set_timeout(&policy->device, policy->timeout_s);
 
-	if (r >= 0 && g->max_s && g->device.timeout_s > g->max_s)
+	if (r >= 0 && policy->max_s && policy->device.timeout_s > policy->max_s)
 		return -ERANGE;
 	return r;
 }
@@ -79,16 +79,16 @@ static int feed_device(struct watchdog_policy *g)
  * Sets the shortest timeout between `min_s` and `max_s` that the device accepts. The reset is
  * currently due in `left_us`, and a timeout that would delay it is not set.
  */
-static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s,
+static void shorten_device_timeout(struct watchdog_policy *policy, unsigned int min_s,
 				   unsigned int max_s, uint64_t left_us)
 {
-	unsigned int before = g->device.timeout_s;
+	unsigned int before = policy->device.timeout_s;
 
 	for (unsigned int s = min_s; s <= max_s && s < before; s++) {
 		if (s > 1 && s * USEC_PER_SEC > left_us)
 			return;
-		if (watchdog_set_timeout(&g->device, s) >= 0) {
-			record_feeding(g, g->clock());
+		if (watchdog_set_timeout(&policy->device, s) >= 0) {
+			record_feeding(policy, policy->clock());
 			return;
 		}
 	}
@@ -99,15 +99,15 @@ static void shorten_device_timeout(struct watchdog_policy *g, unsigned int min_s
  * daemon was descheduled between reading the clock and feeding. Restores the previous remaining
  * time, `left_us`, as closely as the device allows.
  */
-static void undo_late_feeding(struct watchdog_policy *g, uint64_t left_us)
+static void undo_late_feeding(struct watchdog_policy *policy, uint64_t left_us)
 {
 	unsigned int left_s = (unsigned int)(left_us / USEC_PER_SEC);
 
 	if (left_s < 1)
 		left_s = 1;
-	record_feeding(g, g->clock());
-	if (left_s < g->device.timeout_s && watchdog_set_timeout(&g->device, left_s) >= 0)
-		record_feeding(g, g->clock());
+	record_feeding(policy, policy->clock());
+	if (left_s < policy->device.timeout_s && watchdog_set_timeout(&policy->device, left_s) >= 0)
+		record_feeding(policy, policy->clock());
 }
 
 /*
@@ -115,63 +115,63 @@ static void undo_late_feeding(struct watchdog_policy *g, uint64_t left_us)
  * each feeding (W6). A driver may accept a timeout that the hardware does not apply, or the timer
  * may not run.
  */
-static void check_device_countdown(struct watchdog_policy *g)
+static void check_device_countdown(struct watchdog_policy *policy)
 {
 	/*
 	 * Allow one unit of tolerance: the remaining time is rounded up, and some devices count a
 	 * long timeout in minutes.
 	 */
-	uint64_t unit_us = (g->device.timeout_s < 60 ? 1 : 60) * USEC_PER_SEC;
-	uint64_t max_us = watchdog_policy_time_left_us(g, g->clock()) + unit_us;
-	int left_s = watchdog_time_left(&g->device);
+	uint64_t unit_us = (policy->device.timeout_s < 60 ? 1 : 60) * USEC_PER_SEC;
+	uint64_t max_us = watchdog_policy_time_left_us(policy, policy->clock()) + unit_us;
+	int left_s = watchdog_time_left(&policy->device);
 
 	if (left_s < 0 || (unsigned int)left_s <= max_us / USEC_PER_SEC)
-		g->late_readings = 0;
-	else if (g->late_readings < LATE_READINGS_MAX)
-		g->late_readings++;
+		policy->late_readings = 0;
+	else if (policy->late_readings < LATE_READINGS_MAX)
+		policy->late_readings++;
 }
 
-static enum watchdog_change record_feed_failure(struct watchdog_policy *g, int r)
+static enum watchdog_change record_feed_failure(struct watchdog_policy *policy, int r)
 {
-	bool logged = g->failure < 0;
+	bool logged = policy->failure < 0;
 
-	g->failure = r;
-	(void)snprintf(g->error, sizeof g->error,
+	policy->failure = r;
+	(void)snprintf(policy->error, sizeof policy->error,
 		       r == -ERANGE  ? "the device's minimum timeout of %u s is too long"
 		       : r == -ETIME ? "the device's timer is not counting down (timeout %u s)"
 				     : "the device does not respond within %u s: %s",
-		       g->device.timeout_s, strerror(-r));
+		       policy->device.timeout_s, strerror(-r));
 	return logged ? WATCHDOG_UNCHANGED : WATCHDOG_FAILING;
 }
 
-static enum watchdog_change feed_and_recheck_lease(struct watchdog_policy *g,
+static enum watchdog_change feed_and_recheck_lease(struct watchdog_policy *policy,
 						   const struct watchdog_input *input)
 {
-	bool failed = g->failure < 0;
+	bool failed = policy->failure < 0;
 	uint64_t left_us;
 	ha_time after;
 	int r;
 
-	check_device_countdown(g);
-	r = feed_device(g);
-	after = g->clock();
-	left_us = watchdog_policy_time_left_us(g, after);
+	check_device_countdown(policy);
+	r = feed_device(policy);
+	after = policy->clock();
+	left_us = watchdog_policy_time_left_us(policy, after);
 	if (!input->all_offline && !ha_time_before(after, input->lease_until)) {
 		if (r >= 0)
-			undo_late_feeding(g, left_us);
-		g->expiring = true;
+			undo_late_feeding(policy, left_us);
+		policy->expiring = true;
 		return WATCHDOG_EXPIRING;
 	}
 	if (r >= 0 || r == -ERANGE)
-		record_feeding(g, after);
+		record_feeding(policy, after);
 	else
-		g->next_at = ha_time_add(after, device_timeout_us(g) / 8);
-	if (r >= 0 && g->late_readings == LATE_READINGS_MAX)
+		policy->next_at = ha_time_add(after, device_timeout_us(policy) / 8);
+	if (r >= 0 && policy->late_readings == LATE_READINGS_MAX)
 		r = -ETIME;
 	if (r < 0)
-		return record_feed_failure(g, r);
-	g->failure = 0;
-	g->error[0] = '\0';
+		return record_feed_failure(policy, r);
+	policy->failure = 0;
+	policy->error[0] = '\0';
 	return failed ? WATCHDOG_RECOVERED : WATCHDOG_UNCHANGED;
 }
 
@@ -227,11 +227,11 @@ void watchdog_policy_force_reset(struct watchdog_policy *policy)
 			       watchdog_policy_time_left_us(policy, policy->clock()));
 }
 
-static bool select_panic_governor(struct watchdog_policy *g)
+static bool select_panic_governor(struct watchdog_policy *policy)
 {
 	static const char governor[] = "panic";
 	_cleanup_close_ int fd =
-		g->device.io->attribute(g->device.fd, "pretimeout_governor", O_WRONLY);
+		policy->device.io->attribute(policy->device.fd, "pretimeout_governor", O_WRONLY);
 
 	return fd >= 0 && write(fd, governor, sizeof governor - 1) == sizeof governor - 1;
 }

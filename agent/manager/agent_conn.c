@@ -196,11 +196,11 @@ void agent_conn_report_progress(json_t *parameters)
 	conn.replied = true;
 }
 
-bool request_client_disconnected(const struct request_context *q)
+bool request_client_disconnected(const struct request_context *req)
 {
 	struct pollfd client = {.fd = conn.client};
 
-	return !q->internal && !q->oneway && (conn.client < 0 || poll(&client, 1, 0) > 0);
+	return !req->internal && !req->oneway && (conn.client < 0 || poll(&client, 1, 0) > 0);
 }
 
 /* ---- errors ---- */

@@ -101,7 +101,7 @@ static const struct {
 /*
  * Returns the node on which the newest command for the same object was issued, or NULL if unknown.
  */
-static const char *find_competing_command_node(const struct request_context *q,
+static const char *find_competing_command_node(const struct request_context *req,
 					       const struct command *c)
 {
 	struct core_cluster_info cluster = {0};
@@ -112,36 +112,36 @@ static const char *find_competing_command_node(const struct request_context *q,
 	struct request_id id = {0};
 
 	if (command_concerns_group(c)) {
-		core_get_group_info(q->core, c->group, q->now, &group);
+		core_get_group_info(req->core, c->group, req->now, &group);
 		id = group.desired.request;
 	} else if (command_object_type(c) == REQUEST_ON_MONITOR) {
-		core_get_monitor_info(q->core, c->object, &monitor);
+		core_get_monitor_info(req->core, c->object, &monitor);
 		id = monitor.desired.request;
 	} else if (command_object_type(c) == REQUEST_ON_VOLUME) {
-		core_get_volume_info(q->core, (uint8_t)c->object, &volume);
+		core_get_volume_info(req->core, (uint8_t)c->object, &volume);
 		id = volume.desired.request;
 	} else if (command_object_type(c) == REQUEST_ON_NODE) {
-		core_get_peer_info(q->core, c->target, q->now, &peer);
+		core_get_peer_info(req->core, c->target, req->now, &peer);
 		id = peer.last_request;
 	} else {
-		core_get_cluster_info(q->core, q->now, &cluster);
+		core_get_cluster_info(req->core, req->now, &cluster);
 		id = cluster.desired.request;
 	}
-	return id.number ? config_node_name(q->config, id.node) : NULL;
+	return id.number ? config_node_name(req->config, id.node) : NULL;
 }
 
 /*
  * Fails the request if the command needs the reboot lock and another node holds it. Only one node
  * at a time may hold the lock (O6).
  */
-static void fail_if_reboot_lock_held(const struct request_context *q, const struct command *c,
+static void fail_if_reboot_lock_held(const struct request_context *req, const struct command *c,
 				     const char *name)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	struct core_peer_info info;
 
 	for (uint8_t n = 0; c->value == VALUE_REBOOT_LOCK && n < config->n_nodes; n++) {
-		core_get_peer_info(q->core, n, q->now, &info);
+		core_get_peer_info(req->core, n, req->now, &info);
 		if (n != c->target && !config->nodes[n].removed && info.has_reboot_lock)
 			fail_exit(reply_code_to_string(REPLY_BUSY),
 				  "%s must not be rebooted yet: node %s holds the reboot lock and "
@@ -155,14 +155,14 @@ static void fail_if_reboot_lock_held(const struct request_context *q, const stru
  * Fails the request because it conflicts with a concurrent command for the same object. Only one of
  * two such commands is executed (N4).
  */
-static _Noreturn void fail_with_competing_command(const struct request_context *q,
+static _Noreturn void fail_with_competing_command(const struct request_context *req,
 						  const struct command *c, const char *name)
 {
 	/* If this command never reached the core, the competing command was issued on this node. */
-	const char *node = c->submitted ? find_competing_command_node(q, c)
-					: config_node_name(q->config, q->self);
+	const char *node = c->submitted ? find_competing_command_node(req, c)
+					: config_node_name(req->config, req->self);
 
-	fail_if_reboot_lock_held(q, c, name);
+	fail_if_reboot_lock_held(req, c, name);
 	fail_exit(reply_code_to_string(REPLY_BUSY),
 		  "%s: a conflicting command, issued %s%s%sat the same time, was accepted first. "
 		  "Repeat this command to override it",
@@ -187,16 +187,16 @@ static _Noreturn void fail_with_node_unreachable(const struct command *c, const 
  * Fails the request because the group runs on a node other than the target. Unless the command is a
  * stop, the message suggests moving the group.
  */
-static _Noreturn void fail_with_runs_elsewhere(const struct request_context *q,
+static _Noreturn void fail_with_runs_elsewhere(const struct request_context *req,
 					       const struct command *c, const char *name)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const char *group = config->groups[c->group].name, *current;
 	const char *target = config_node_name(config, c->target);
 	bool moves = c->kind != REQUEST_GROUP_STOP;
 	struct core_group_info info;
 
-	core_get_group_info(q->core, c->group, q->now, &info);
+	core_get_group_info(req->core, c->group, req->now, &info);
 	current = config_node_name(config, info.current == c->target ? NODE_NONE : info.current);
 	fail_exit(reply_code_to_string(REPLY_RUNS_ELSEWHERE),
 		  "%s%sgroup %s runs on %s%s, not on %s%s%s%s%s",
@@ -208,13 +208,13 @@ static _Noreturn void fail_with_runs_elsewhere(const struct request_context *q,
 }
 
 /* Fails a request to stop a node, because the other nodes would lose quorum without it (O5). */
-static _Noreturn void fail_with_quorum_needed(const struct request_context *q,
+static _Noreturn void fail_with_quorum_needed(const struct request_context *req,
 					      const struct command *c, const char *name)
 {
 	const char *verb = c->kind == REQUEST_NODE_STOP	      ? "stop"
 			   : c->kind == REQUEST_NODE_SHUTDOWN ? "shutdown"
 							      : "reboot";
-	const struct health_input *facts = q->health;
+	const struct health_input *facts = req->health;
 	char names[HEALTH_NAMES_SIZE];
 	node_mask away = 0;
 
@@ -233,13 +233,13 @@ static _Noreturn void fail_with_quorum_needed(const struct request_context *q,
  * Explains why the cluster cannot accept a new configuration now (docs/design/protocol.md, J3, J4
  * and J9).
  */
-static _Noreturn void fail_with_config_not_ready(const struct request_context *q)
+static _Noreturn void fail_with_config_not_ready(const struct request_context *req)
 {
 	const char *code = reply_code_to_string(REPLY_NOT_READY);
-	const struct health_node *node = q->health->nodes, *end = node + q->health->n_nodes;
+	const struct health_node *node = req->health->nodes, *end = node + req->health->n_nodes;
 	struct core_cluster_info info;
 
-	core_get_cluster_info(q->core, q->now, &info);
+	core_get_cluster_info(req->core, req->now, &info);
 	while (node < end && (node->removed || (node->member && !node->config_differs)))
 		node++;
 	if (node == end)
@@ -267,40 +267,42 @@ static _Noreturn void fail_with_config_not_ready(const struct request_context *q
  * Fails the request if the group's disk is in use outside Holdfast on some node, in which case the
  * group cannot start anywhere (G30).
  */
-static void fail_if_disk_in_use(const struct request_context *q, uint16_t group)
+static void fail_if_disk_in_use(const struct request_context *req, uint16_t group)
 {
-	for (uint8_t n = 0; n < q->config->n_nodes; n++)
-		if (q->health->groups[group].unmet_prereq[n] == PREREQ_DISK_IN_USE)
+	for (uint8_t n = 0; n < req->config->n_nodes; n++)
+		if (req->health->groups[group].unmet_prereq[n] == PREREQ_DISK_IN_USE)
 			fail_exit(reply_code_to_string(REPLY_UNMET_PREREQ),
 				  "group %s cannot start on another node: its disk is in use on %s "
 				  "outside Holdfast's control. To release it: %s",
-				  q->config->groups[group].name, q->config->nodes[n].name,
-				  health_input_prereq_message(q, group, n) ?: "umount");
+				  req->config->groups[group].name, req->config->nodes[n].name,
+				  health_input_prereq_message(req, group, n) ?: "umount");
 }
 
-static void fail_if_probe_has_failed(const struct request_context *q, uint16_t group)
+static void fail_if_probe_has_failed(const struct request_context *req, uint16_t group)
 {
-	const struct health_group *g = &q->health->groups[group];
+	const struct health_group *g = &req->health->groups[group];
 
 	if (g->unknown_on)
 		fail_exit(reply_code_to_string(REPLY_UNMET_PREREQ),
 			  "group %s cannot start on another node: it is unknown whether resource "
 			  "%s runs on %s. For the reason: holdfast events",
-			  g->name, g->unknown, q->config->nodes[__builtin_ctz(g->unknown_on)].name);
+			  g->name, g->unknown,
+			  req->config->nodes[__builtin_ctz(g->unknown_on)].name);
 }
 
 /*
  * Fails the request with a message that is specific to site commands. Returns normally if there is
  * no such message for the reply code.
  */
-static void explain_site_rejection(const struct request_context *q, const struct command *c)
+static void explain_site_rejection(const struct request_context *req, const struct command *c)
 {
 	const char *code_name = reply_code_to_string((enum reply_code)c->code);
 
 	if (c->code == REPLY_NOT_READY)
 		fail_exit(code_name,
 			  "cannot read the active site from etcd, so nothing was changed: %s",
-			  *q->shm->etcd.text ? q->shm->etcd.text : "etcd has not responded yet");
+			  *req->shm->etcd.text ? req->shm->etcd.text
+					       : "etcd has not responded yet");
 	if (c->code == REPLY_TARGET_UP)
 		fail_exit(code_name, "the other site is active and unreachable from this site. Run "
 				     "'holdfast site demote' at the other site. If that site has "
@@ -318,10 +320,10 @@ static void explain_site_rejection(const struct request_context *q, const struct
  * Fails the request with a message that is specific to volume commands. Returns normally if there
  * is no such message for the reply code.
  */
-static void explain_volume_rejection(const struct request_context *q, const struct command *c,
+static void explain_volume_rejection(const struct request_context *req, const struct command *c,
 				     const char *name)
 {
-	const struct health_volume *fact = &q->health->volumes[c->object];
+	const struct health_volume *fact = &req->health->volumes[c->object];
 	char since[DURATION_STRLEN];
 
 	if (c->code == REPLY_STALE_REPLICA && !c->submitted &&
@@ -329,12 +331,12 @@ static void explain_volume_rejection(const struct request_context *q, const stru
 		fail_exit("data-loss",
 			  "the replica of %s on %s was rolled back to a snapshot, so all later "
 			  "writes would be lost. To proceed anyway: --accept-data-loss",
-			  name, q->config->nodes[c->target].name);
+			  name, req->config->nodes[c->target].name);
 	if (c->code == REPLY_STALE_REPLICA && !c->submitted)
 		fail_exit("data-loss",
 			  "the replica of %s on %s %s%s%s: newer writes would be lost. To "
 			  "proceed anyway: --accept-data-loss",
-			  name, q->config->nodes[c->target].name,
+			  name, req->config->nodes[c->target].name,
 			  fact->maybe_stale ? "may be stale" : "is stale",
 			  fact->stale_us ? " for " : "",
 			  fact->stale_us ? format_time_span(since, fact->stale_us) : "");
@@ -367,15 +369,15 @@ static void explain_node_rejection(const struct command *c, const char *name)
  * group's replicas are not known to be in sync (G80). Fails the request and names that group;
  * returns if there is none.
  */
-static void explain_switchover_rejection(const struct request_context *q, const struct command *c,
+static void explain_switchover_rejection(const struct request_context *req, const struct command *c,
 					 const char *name)
 {
 	const char *code = reply_code_to_string(REPLY_STALE_REPLICA);
 	bool move = c->kind == REQUEST_GROUP_MOVE;
-	uint8_t node = move ? q->health->groups[c->group].current : c->target;
+	uint8_t node = move ? req->health->groups[c->group].current : c->target;
 
-	for (uint16_t g = 0; g < q->config->n_groups; g++) {
-		const struct health_group *group = &q->health->groups[g];
+	for (uint16_t g = 0; g < req->config->n_groups; g++) {
+		const struct health_group *group = &req->health->groups[g];
 		node_mask lacking = group->without_slots;
 
 		if (move && c->target != NODE_NONE)
@@ -386,12 +388,12 @@ static void explain_switchover_rejection(const struct request_context *q, const 
 				  "copy of a logical failover slot yet. PostgreSQL copies a slot "
 				  "only while its consumer is running. Check: holdfast status",
 				  name, group->name,
-				  q->health->nodes[node_mask_first(lacking)].name);
+				  req->health->nodes[node_mask_first(lacking)].name);
 	}
-	if (move && q->health->groups[c->group].switchover == SWITCHOVER_NOT_IN_SYNC)
+	if (move && req->health->groups[c->group].switchover == SWITCHOVER_NOT_IN_SYNC)
 		return;
-	for (uint16_t g = 0; g < q->config->n_groups; g++) {
-		const struct health_group *group = &q->health->groups[g];
+	for (uint16_t g = 0; g < req->config->n_groups; g++) {
+		const struct health_group *group = &req->health->groups[g];
 
 		if (c->kind >= REQUEST_NODE_STOP && c->kind <= REQUEST_NODE_REBOOT &&
 		    node_mask_has(group->needed_for_commits, node))
@@ -418,12 +420,12 @@ static void explain_switchover_rejection(const struct request_context *q, const 
 }
 
 /* Fails the request if standby or maintenance mode of a node or group explains the rejection. */
-static void explain_service_mode_rejection(const struct request_context *q, const struct command *c,
-					   const char *name)
+static void explain_service_mode_rejection(const struct request_context *req,
+					   const struct command *c, const char *name)
 {
 	const char *code = reply_code_to_string((enum reply_code)c->code);
 	const struct health_node *node =
-		c->target < q->health->n_nodes ? &q->health->nodes[c->target] : NULL;
+		c->target < req->health->n_nodes ? &req->health->nodes[c->target] : NULL;
 
 	if (c->code == REPLY_TARGET_DOWN && command_concerns_group(c) && node &&
 	    (node->standby || node->maintenance))
@@ -443,8 +445,9 @@ static void explain_service_mode_rejection(const struct request_context *q, cons
 			"accept the outage with --force",
 			name);
 	for (uint16_t g = 0;
-	     c->code == REPLY_SUSPENDED && !q->health->suspended && g < q->health->n_groups; g++) {
-		const struct health_group *group = &q->health->groups[g];
+	     c->code == REPLY_SUSPENDED && !req->health->suspended && g < req->health->n_groups;
+	     g++) {
+		const struct health_group *group = &req->health->groups[g];
 
 		if (group->in_maintenance &&
 		    (command_concerns_group(c) ? g == c->group : group->owner == c->target))
@@ -455,41 +458,42 @@ static void explain_service_mode_rejection(const struct request_context *q, cons
 	}
 }
 
-static _Noreturn void fail_with_rejection_reason(const struct request_context *q,
+static _Noreturn void fail_with_rejection_reason(const struct request_context *req,
 						 const struct command *c, const char *name)
 {
 	enum reply_code code = (enum reply_code)c->code;
 	const char *text = code < REPLY_CODE_COUNT_ ? rejection_texts[code].text : NULL;
 	const char *after_node = text ? rejection_texts[code].after_node : NULL;
-	const char *node = config_node_name(q->config, c->target) ?: "(none named)", *reason = NULL;
+	const char *node = config_node_name(req->config, c->target) ?: "(none named)",
+		   *reason = NULL;
 
-	explain_service_mode_rejection(q, c, name);
+	explain_service_mode_rejection(req, c, name);
 	if (command_object_type(c) == REQUEST_ON_SITE)
-		explain_site_rejection(q, c);
+		explain_site_rejection(req, c);
 	if (command_object_type(c) == REQUEST_ON_VOLUME)
-		explain_volume_rejection(q, c, name);
+		explain_volume_rejection(req, c, name);
 	if (command_object_type(c) == REQUEST_ON_NODE)
 		explain_node_rejection(c, name);
 	if (code == REPLY_STALE_REPLICA &&
 	    (c->kind == REQUEST_GROUP_MOVE || command_object_type(c) == REQUEST_ON_NODE))
-		explain_switchover_rejection(q, c, name);
+		explain_switchover_rejection(req, c, name);
 	if (code == REPLY_UNMET_PREREQ && command_concerns_group(c)) {
-		fail_if_disk_in_use(q, c->group);
-		fail_if_probe_has_failed(q, c->group);
-		reason = health_input_prereq_message(q, c->group, c->target);
-		if (c->target < q->health->n_nodes && q->health->nodes[c->target].lacks_lease)
+		fail_if_disk_in_use(req, c->group);
+		fail_if_probe_has_failed(req, c->group);
+		reason = health_input_prereq_message(req, c->group, c->target);
+		if (c->target < req->health->n_nodes && req->health->nodes[c->target].lacks_lease)
 			reason = "its heartbeat latency is too high to hold a lease";
 	}
 	if (code == REPLY_BUSY)
-		fail_with_competing_command(q, c, name);
+		fail_with_competing_command(req, c, name);
 	if (code == REPLY_NOT_READY)
-		fail_with_config_not_ready(q);
+		fail_with_config_not_ready(req);
 	if (code == REPLY_RUNS_ELSEWHERE)
-		fail_with_runs_elsewhere(q, c, name);
+		fail_with_runs_elsewhere(req, c, name);
 	if (code == REPLY_NEEDED_FOR_QUORUM)
-		fail_with_quorum_needed(q, c, name);
+		fail_with_quorum_needed(req, c, name);
 	/* this node has no quorum because an administrator has stopped it */
-	if (code == REPLY_NO_QUORUM && q->health->self_mode == NODE_MODE_STOPPED)
+	if (code == REPLY_NO_QUORUM && req->health->self_mode == NODE_MODE_STOPPED)
 		text = ": the cluster service is stopped. To start it: holdfast cluster start";
 	fail_exit(reply_code_to_string(code), "%s%s%s%s%s%s", name, text ?: ": command refused",
 		  after_node ? node : "", after_node ?: "", reason ? ": " : "", reason ?: "");
@@ -512,9 +516,9 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *q
 #define outcome_with_text(text, outcome, ...) \
 	((void)snprintf(text, COMMAND_TEXT_SIZE, __VA_ARGS__), (outcome))
 
-static const char *node_name(const struct request_context *q, uint8_t node)
+static const char *node_name(const struct request_context *req, uint8_t node)
 {
-	const char *name = config_node_name(q->config, node);
+	const char *name = config_node_name(req->config, node);
 
 	return name ? name : "no node";
 }
@@ -527,32 +531,32 @@ static bool is_command_superseded(const struct tracked_command *c, const struct 
 }
 
 /* Returns true once the condition `holds` has been true continuously for `us` microseconds. */
-static bool condition_held_for(const struct request_context *q, struct tracked_command *c,
+static bool condition_held_for(const struct request_context *req, struct tracked_command *c,
 			       bool holds, uint64_t us)
 {
 	if (!holds || c->stuck_since.us == 0)
-		c->stuck_since = holds ? q->now : HA_TIME_ZERO;
-	return holds && ha_time_since(q->now, c->stuck_since) >= us;
+		c->stuck_since = holds ? req->now : HA_TIME_ZERO;
+	return holds && ha_time_since(req->now, c->stuck_since) >= us;
 }
 
-static enum command_outcome report_replaced_command(const struct request_context *q,
+static enum command_outcome report_replaced_command(const struct request_context *req,
 						    const struct request_id *by, char *text)
 {
 	return outcome_with_text(text, OUTCOME_REPLACED,
 				 "superseded by a later command issued on node %s",
-				 node_name(q, by->node));
+				 node_name(req, by->node));
 }
 
 /* ---- 2. progress: groups ---- */
 
-static bool was_resource_stopped_by_admin(const struct request_context *q,
+static bool was_resource_stopped_by_admin(const struct request_context *req,
 					  const struct tracked_command *c)
 {
-	return is_resource_stopped_by_admin(q->config, q->core, c->object, q->now);
+	return is_resource_stopped_by_admin(req->config, req->core, c->object, req->now);
 }
 
 /* Returns true if a later command has set a desired state that contradicts this one. */
-static bool is_overruled_by_later_command(const struct request_context *q,
+static bool is_overruled_by_later_command(const struct request_context *req,
 					  const struct tracked_command *c,
 					  const struct group_desired *desired)
 {
@@ -564,8 +568,8 @@ static bool is_overruled_by_later_command(const struct request_context *q,
 	if (c->kind == REQUEST_GROUP_STOP)
 		return up;
 	if (c->kind == REQUEST_RESOURCE_STOP)
-		return up && !was_resource_stopped_by_admin(q, c);
-	if (!up || (c->kind == REQUEST_RESOURCE_START && was_resource_stopped_by_admin(q, c)))
+		return up && !was_resource_stopped_by_admin(req, c);
+	if (!up || (c->kind == REQUEST_RESOURCE_START && was_resource_stopped_by_admin(req, c)))
 		return true;
 	if (c->target == NODE_NONE)
 		return c->kind == REQUEST_GROUP_MOVE && to != NODE_NONE && to == c->from;
@@ -582,35 +586,36 @@ static bool is_resource_state_pending(enum resource_state state)
  * Returns the name of a resource of the group that failed to start on `node`. Returns NULL if there
  * is no such resource, or if another resource is still starting or stopping there.
  */
-static const char *find_failed_start(const struct request_context *q, uint16_t group, uint8_t node)
+static const char *find_failed_start(const struct request_context *req, uint16_t group,
+				     uint8_t node)
 {
 	const char *failed = NULL;
 
-	for (uint16_t i = 0; i < q->config->n_resources && node != NODE_NONE; i++) {
+	for (uint16_t i = 0; i < req->config->n_resources && node != NODE_NONE; i++) {
 		enum resource_state state;
 
-		if (q->config->resources[i].group != group)
+		if (req->config->resources[i].group != group)
 			continue;
-		state = core_get_resource_state(q->core, i, node);
+		state = core_get_resource_state(req->core, i, node);
 		if (is_resource_state_pending(state))
 			return NULL;
 		if (state == RESOURCE_START_FAILED && !failed)
-			failed = q->config->resources[i].name;
+			failed = req->config->resources[i].name;
 	}
 	return failed;
 }
 
-static void describe_group_state(const struct request_context *q, const struct tracked_command *c,
+static void describe_group_state(const struct request_context *req, const struct tracked_command *c,
 				 const struct core_group_info *info, char *text)
 {
-	const char *other = info->waits_for < q->config->n_groups
-				    ? q->config->groups[info->waits_for].name
+	const char *other = info->waits_for < req->config->n_groups
+				    ? req->config->groups[info->waits_for].name
 				    : NULL;
 	bool placed = info->current != NODE_NONE;
 	int n = snprintf(text, COMMAND_TEXT_SIZE, "group %s is %s%s%s",
-			 q->config->groups[c->group].name,
+			 req->config->groups[c->group].name,
 			 group_state_to_string((enum group_state)info->state), placed ? " on " : "",
-			 placed ? node_name(q, info->current) : "");
+			 placed ? node_name(req, info->current) : "");
 	char reason[HEALTH_TEXT_SIZE];
 
 	if (info->blocked != GROUP_BLOCK_NONE)
@@ -657,38 +662,38 @@ static uint64_t clone_start_grace_us(const struct config *config, uint16_t group
  * Returns true if the group makes no progress: a start failed with no retry or failover left, or it
  * is blocked.
  */
-static bool is_group_start_stuck(const struct request_context *q, struct tracked_command *c,
+static bool is_group_start_stuck(const struct request_context *req, struct tracked_command *c,
 				 const struct core_group_info *info, char *text)
 {
-	const char *resource = find_failed_start(q, c->group, info->current);
+	const char *resource = find_failed_start(req, c->group, info->current);
 
 	if (group_block_needs_start((enum group_block)info->blocked)) {
-		describe_group_state(q, c, info, text);
+		describe_group_state(req, c, info, text);
 		return true;
 	}
-	if (!condition_held_for(q, c, resource || is_block_permanent(info->blocked),
+	if (!condition_held_for(req, c, resource || is_block_permanent(info->blocked),
 				STUCK_US +
-					clone_start_grace_us(q->config, c->group, info->blocked)))
+					clone_start_grace_us(req->config, c->group, info->blocked)))
 		return false;
 	if (resource)
 		(void)snprintf(text, COMMAND_TEXT_SIZE, "resource %s did not start on %s", resource,
-			       node_name(q, info->current));
+			       node_name(req, info->current));
 	else
-		describe_group_state(q, c, info, text);
+		describe_group_state(req, c, info, text);
 	return true;
 }
 
-static enum command_outcome evaluate_online_group(const struct request_context *q,
+static enum command_outcome evaluate_online_group(const struct request_context *req,
 						  const struct tracked_command *c,
 						  const struct core_group_info *info, char *text)
 {
-	const char *group = q->config->groups[c->group].name;
+	const char *group = req->config->groups[c->group].name;
 
 	if (c->target != NODE_NONE && info->current != c->target &&
 	    node_mask_has(info->failed_on, c->target))
 		return outcome_with_text(text, OUTCOME_FAILED,
 					 "group %s failed on %s and is online on %s", group,
-					 node_name(q, c->target), node_name(q, info->current));
+					 node_name(req, c->target), node_name(req, info->current));
 	/*
 	 * The group runs on another node and is no longer moving to the requested node. The group
 	 * may have started on the requested node and moved away again between two polls (G21).
@@ -697,12 +702,12 @@ static enum command_outcome evaluate_online_group(const struct request_context *
 	    info->desired.target != c->target)
 		return outcome_with_text(text, OUTCOME_FAILED,
 					 "group %s is online on %s, not on %s", group,
-					 node_name(q, info->current), node_name(q, c->target));
+					 node_name(req, info->current), node_name(req, c->target));
 	if ((c->target == NODE_NONE || info->current == c->target) &&
 	    (c->kind != REQUEST_GROUP_MOVE || info->current != c->from ||
 	     c->code == REPLY_NOTHING_TO_DO))
 		return outcome_with_text(text, OUTCOME_DONE, "group %s is online on %s", group,
-					 node_name(q, info->current));
+					 node_name(req, info->current));
 	/*
 	 * The move has ended but the group is still on its original node, perhaps because the
 	 * target node was lost.
@@ -712,76 +717,76 @@ static enum command_outcome evaluate_online_group(const struct request_context *
 		return outcome_with_text(
 			text, OUTCOME_FAILED,
 			"group %s did not start on another node and is online on %s again", group,
-			node_name(q, info->current));
-	describe_group_state(q, c, info, text);
+			node_name(req, info->current));
+	describe_group_state(req, c, info, text);
 	return OUTCOME_RUNNING;
 }
 
-static enum command_outcome evaluate_group_start(const struct request_context *q,
+static enum command_outcome evaluate_group_start(const struct request_context *req,
 						 struct tracked_command *c,
 						 const struct core_group_info *info, char *text)
 {
-	const char *group = q->config->groups[c->group].name;
+	const char *group = req->config->groups[c->group].name;
 
 	if (info->state == GROUP_ONLINE && info->desired.target_state == TARGET_ONLINE &&
 	    info->current == info->desired.owner)
-		return evaluate_online_group(q, c, info, text);
+		return evaluate_online_group(req, c, info, text);
 	if (info->failed)
 		return outcome_with_text(text, OUTCOME_FAILED,
 					 "group %s failed on every available node", group);
 	if (info->state == GROUP_STOP_FAILED)
 		return outcome_with_text(text, OUTCOME_FAILED, "group %s did not stop on %s", group,
-					 node_name(q, info->current));
-	if (is_group_start_stuck(q, c, info, text))
+					 node_name(req, info->current));
+	if (is_group_start_stuck(req, c, info, text))
 		return OUTCOME_FAILED;
-	describe_group_state(q, c, info, text);
+	describe_group_state(req, c, info, text);
 	return OUTCOME_RUNNING;
 }
 
 /* Returns true if a clone instance of the group still has to stop on a member (G40). */
-static bool has_standby_instances(const struct request_context *q, uint16_t group)
+static bool has_standby_instances(const struct request_context *req, uint16_t group)
 {
 	struct core_self_info self;
 	unsigned int n;
 
-	core_get_self_info(q->core, q->now, &self);
+	core_get_self_info(req->core, req->now, &self);
 	node_mask_for_each (n, self.view.members) {
-		for (uint16_t i = 0; i < q->config->n_resources; i++)
-			if (q->config->resources[i].group == group &&
-			    core_get_resource_state(q->core, i, (uint8_t)n) == RESOURCE_STANDBY)
+		for (uint16_t i = 0; i < req->config->n_resources; i++)
+			if (req->config->resources[i].group == group &&
+			    core_get_resource_state(req->core, i, (uint8_t)n) == RESOURCE_STANDBY)
 				return true;
 	}
 	return false;
 }
 
-static enum command_outcome evaluate_group_stop(const struct request_context *q,
+static enum command_outcome evaluate_group_stop(const struct request_context *req,
 						const struct tracked_command *c,
 						const struct core_group_info *info, char *text)
 {
-	describe_group_state(q, c, info, text);
+	describe_group_state(req, c, info, text);
 	if (info->state == GROUP_OFFLINE)
-		return has_standby_instances(q, c->group) ? OUTCOME_RUNNING : OUTCOME_DONE;
+		return has_standby_instances(req, c->group) ? OUTCOME_RUNNING : OUTCOME_DONE;
 	return info->state == GROUP_STOP_FAILED ? OUTCOME_FAILED : OUTCOME_RUNNING;
 }
 
 /* ---- 2. progress: resources ---- */
 
-static enum command_outcome evaluate_resource_start(const struct request_context *q,
+static enum command_outcome evaluate_resource_start(const struct request_context *req,
 						    struct tracked_command *c,
 						    const struct core_group_info *info, char *text)
 {
-	const char *name = q->config->resources[c->object].name;
+	const char *name = req->config->resources[c->object].name;
 	uint8_t at = info->current;
 	enum resource_state state = at == NODE_NONE
 					    ? RESOURCE_OFFLINE
-					    : core_get_resource_state(q->core, c->object, at);
+					    : core_get_resource_state(req->core, c->object, at);
 	enum command_outcome outcome = OUTCOME_RUNNING;
 
 	if (info->failed) {
-		describe_group_state(q, c, info, text);
+		describe_group_state(req, c, info, text);
 		return OUTCOME_FAILED;
 	}
-	if (is_group_start_stuck(q, c, info, text))
+	if (is_group_start_stuck(req, c, info, text))
 		return OUTCOME_FAILED;
 	if (state == RESOURCE_ONLINE && (c->target == NODE_NONE || at == c->target))
 		outcome = OUTCOME_DONE;
@@ -789,26 +794,26 @@ static enum command_outcome evaluate_resource_start(const struct request_context
 		outcome = OUTCOME_FAILED; /* the group is no longer moving to the target */
 	(void)snprintf(text, COMMAND_TEXT_SIZE, "resource %s is %s%s%s", name,
 		       resource_state_to_string(state), at == NODE_NONE ? "" : " on ",
-		       at == NODE_NONE ? "" : node_name(q, at));
+		       at == NODE_NONE ? "" : node_name(req, at));
 	return outcome;
 }
 
-static enum command_outcome evaluate_resource_stop(const struct request_context *q,
+static enum command_outcome evaluate_resource_stop(const struct request_context *req,
 						   const struct tracked_command *c, char *text)
 {
-	const struct group_config *group = &q->config->groups[c->group];
-	const char *name = q->config->resources[c->object].name;
+	const struct group_config *group = &req->config->groups[c->group];
+	const char *name = req->config->resources[c->object].name;
 	struct core_self_info self;
 
-	core_get_self_info(q->core, q->now, &self);
+	core_get_self_info(req->core, req->now, &self);
 	for (uint8_t i = 0; i < group->n_nodes; i++) {
 		uint8_t node = group->nodes[i];
-		enum resource_state state = core_get_resource_state(q->core, c->object, node);
+		enum resource_state state = core_get_resource_state(req->core, c->object, node);
 
 		if (!node_mask_has(self.view.members, node) || state == RESOURCE_OFFLINE)
 			continue;
 		(void)snprintf(text, COMMAND_TEXT_SIZE, "resource %s is %s on %s", name,
-			       resource_state_to_string(state), node_name(q, node));
+			       resource_state_to_string(state), node_name(req, node));
 		return state == RESOURCE_STOP_FAILED ? OUTCOME_FAILED : OUTCOME_RUNNING;
 	}
 	return outcome_with_text(text, OUTCOME_DONE, "resource %s is offline", name);
@@ -819,54 +824,55 @@ static enum command_outcome evaluate_resource_stop(const struct request_context 
  * certain that the previous node no longer runs the group, because the client may then access the
  * group's data.
  */
-static enum command_outcome evaluate_stop_command(const struct request_context *q,
+static enum command_outcome evaluate_stop_command(const struct request_context *req,
 						  struct tracked_command *c,
 						  const struct core_group_info *info, char *text)
 {
 	enum command_outcome outcome = c->kind == REQUEST_GROUP_STOP
-					       ? evaluate_group_stop(q, c, info, text)
-					       : evaluate_resource_stop(q, c, text);
+					       ? evaluate_group_stop(req, c, info, text)
+					       : evaluate_resource_stop(req, c, text);
 
 	if (outcome != OUTCOME_DONE || c->from == NODE_NONE ||
-	    !node_is_unconfirmed_down(q->core, c->from, q->now))
+	    !node_is_unconfirmed_down(req->core, c->from, req->now))
 		return outcome;
 	return outcome_with_text(
 		text,
-		condition_held_for(q, c, true, DISCONNECTED_US) ? OUTCOME_FAILED : OUTCOME_RUNNING,
+		condition_held_for(req, c, true, DISCONNECTED_US) ? OUTCOME_FAILED
+								  : OUTCOME_RUNNING,
 		"group %s may still run on %s, which is unreachable and not confirmed off",
-		q->config->groups[c->group].name, node_name(q, c->from));
+		req->config->groups[c->group].name, node_name(req, c->from));
 }
 
 /* Evaluates a group command or a resource command. Both change the desired state of a group. */
-static enum command_outcome evaluate_group_command(const struct request_context *q,
+static enum command_outcome evaluate_group_command(const struct request_context *req,
 						   struct tracked_command *c, char *text)
 {
 	struct core_self_info self;
 	struct core_group_info info;
 
-	core_get_self_info(q->core, q->now, &self);
+	core_get_self_info(req->core, req->now, &self);
 	if (!self.quorate) {
 		bool disconnected = self.mode == NODE_MODE_STOPPED ||
-				    condition_held_for(q, c, true, DISCONNECTED_US);
+				    condition_held_for(req, c, true, DISCONNECTED_US);
 
 		return outcome_with_text(
 			text, disconnected ? OUTCOME_FAILED : OUTCOME_RUNNING,
 			disconnected ? "%s has left the cluster and cannot report the result of "
 				       "this command"
 				     : "waiting: node %s has no quorum",
-			node_name(q, q->self));
+			node_name(req, req->self));
 	}
-	core_get_group_info(q->core, c->group, q->now, &info);
-	if (is_overruled_by_later_command(q, c, &info.desired))
-		return report_replaced_command(q, &info.desired.request, text);
+	core_get_group_info(req->core, c->group, req->now, &info);
+	if (is_overruled_by_later_command(req, c, &info.desired))
+		return report_replaced_command(req, &info.desired.request, text);
 	switch (c->kind) {
 	case REQUEST_GROUP_STOP:
 	case REQUEST_RESOURCE_STOP:
-		return evaluate_stop_command(q, c, &info, text);
+		return evaluate_stop_command(req, c, &info, text);
 	case REQUEST_RESOURCE_START:
-		return evaluate_resource_start(q, c, &info, text);
+		return evaluate_resource_start(req, c, &info, text);
 	default:
-		return evaluate_group_start(q, c, &info, text);
+		return evaluate_group_start(req, c, &info, text);
 	}
 }
 
@@ -882,11 +888,11 @@ static bool node_has_left(const struct core_peer_info *info)
  * NULL. The resource states are checked, because group states are not available on a node that has
  * left the view.
  */
-static const char *find_group_failed_to_stop(const struct request_context *q, uint8_t node)
+static const char *find_group_failed_to_stop(const struct request_context *req, uint8_t node)
 {
-	for (uint16_t i = 0; i < q->config->n_resources; i++)
-		if (core_get_resource_state(q->core, i, node) == RESOURCE_STOP_FAILED)
-			return q->config->groups[q->config->resources[i].group].name;
+	for (uint16_t i = 0; i < req->config->n_resources; i++)
+		if (core_get_resource_state(req->core, i, node) == RESOURCE_STOP_FAILED)
+			return req->config->groups[req->config->resources[i].group].name;
 	return NULL;
 }
 
@@ -896,18 +902,18 @@ static bool is_start_command(const struct tracked_command *c)
 }
 
 /* Evaluates a node that has not reached the requested state yet. */
-static enum command_outcome evaluate_node_transition(const struct request_context *q,
+static enum command_outcome evaluate_node_transition(const struct request_context *req,
 						     struct tracked_command *c, uint8_t node,
 						     char *text)
 {
-	const char *name = node_name(q, node), *group = NULL;
+	const char *name = node_name(req, node), *group = NULL;
 	struct core_peer_info info;
 	bool leaves;
 
-	core_get_peer_info(q->core, node, q->now, &info);
+	core_get_peer_info(req->core, node, req->now, &info);
 	leaves = info.phase == NODE_MODE_STOPPING || info.phase == NODE_MODE_STOPPED;
 	if (is_command_superseded(c, &info.last_request) && leaves == is_start_command(c))
-		return report_replaced_command(q, &info.last_request, text);
+		return report_replaced_command(req, &info.last_request, text);
 	if (is_start_command(c) && info.state == PEER_MISMATCH)
 		return outcome_with_text(
 			text, OUTCOME_FAILED,
@@ -915,12 +921,12 @@ static enum command_outcome evaluate_node_transition(const struct request_contex
 			"config diff %s",
 			name, name);
 	if (!is_start_command(c))
-		group = find_group_failed_to_stop(q, node);
+		group = find_group_failed_to_stop(req, node);
 	/*
 	 * the node is no longer leaving, because its daemon restarted before the stop was complete
 	 * (O4)
 	 */
-	if (condition_held_for(q, c, !is_start_command(c) && !leaves, STUCK_US))
+	if (condition_held_for(req, c, !is_start_command(c) && !leaves, STUCK_US))
 		return outcome_with_text(text, OUTCOME_FAILED,
 					 "holdfastd on %s restarted before the stop was complete",
 					 name);
@@ -929,13 +935,13 @@ static enum command_outcome evaluate_node_transition(const struct request_contex
 	return outcome_with_text(text, OUTCOME_FAILED, "group %s did not stop on %s", group, name);
 }
 
-static enum command_outcome evaluate_node_command(const struct request_context *q,
+static enum command_outcome evaluate_node_command(const struct request_context *req,
 						  struct tracked_command *c, char *text)
 {
 	struct core_peer_info info;
 
-	core_get_peer_info(q->core, c->target, q->now, &info);
-	(void)snprintf(text, COMMAND_TEXT_SIZE, "node %s is %s%s", node_name(q, c->target),
+	core_get_peer_info(req->core, c->target, req->now, &info);
+	(void)snprintf(text, COMMAND_TEXT_SIZE, "node %s is %s%s", node_name(req, c->target),
 		       node_mode_to_string((enum node_mode)info.mode),
 		       info.state == PEER_UNREACHABLE || info.state == PEER_UNKNOWN
 			       ? ", unreachable"
@@ -949,8 +955,8 @@ static enum command_outcome evaluate_node_command(const struct request_context *
 	if (info.state == PEER_UNREACHABLE)
 		return outcome_with_text(
 			text, OUTCOME_FAILED, "node %s became unreachable before it had %s",
-			node_name(q, c->target), is_start_command(c) ? "joined" : "stopped");
-	return evaluate_node_transition(q, c, c->target, text);
+			node_name(req, c->target), is_start_command(c) ? "joined" : "stopped");
+	return evaluate_node_transition(req, c, c->target, text);
 }
 
 /* ---- 2. progress: standby and maintenance mode of a node or group ---- */
@@ -960,14 +966,14 @@ static enum command_outcome evaluate_node_command(const struct request_context *
  * were moved are online again. With --force, the command does not wait for a group that has no
  * other eligible node.
  */
-static enum command_outcome evaluate_standby(const struct request_context *q,
+static enum command_outcome evaluate_standby(const struct request_context *req,
 					     struct tracked_command *c, char *text)
 {
-	for (uint16_t g = 0; g < q->config->n_groups; g++) {
+	for (uint16_t g = 0; g < req->config->n_groups; g++) {
 		struct core_group_info info;
 		bool here, stuck;
 
-		core_get_group_info(q->core, g, q->now, &info);
+		core_get_group_info(req->core, g, req->now, &info);
 		here = info.current == c->target || info.desired.owner == c->target;
 		stuck = info.failed || is_block_permanent(info.blocked) ||
 			group_block_needs_start((enum group_block)info.blocked);
@@ -980,19 +986,19 @@ static enum command_outcome evaluate_standby(const struct request_context *q,
 			continue;
 		c->group = g;
 		if (!here)
-			return evaluate_group_start(q, c, &info, text);
-		describe_group_state(q, c, &info, text);
+			return evaluate_group_start(req, c, &info, text);
+		describe_group_state(req, c, &info, text);
 		return info.state == GROUP_STOP_FAILED ? OUTCOME_FAILED : OUTCOME_RUNNING;
 	}
-	if (node_is_unconfirmed_down(q->core, c->target, q->now))
+	if (node_is_unconfirmed_down(req->core, c->target, req->now))
 		return outcome_with_text(
 			text,
-			condition_held_for(q, c, true, DISCONNECTED_US) ? OUTCOME_FAILED
-									: OUTCOME_RUNNING,
+			condition_held_for(req, c, true, DISCONNECTED_US) ? OUTCOME_FAILED
+									  : OUTCOME_RUNNING,
 			"node %s is in standby, but is unreachable and may still run groups",
-			node_name(q, c->target));
+			node_name(req, c->target));
 	return outcome_with_text(text, OUTCOME_DONE, "node %s is in standby and runs no groups",
-				 node_name(q, c->target));
+				 node_name(req, c->target));
 }
 
 /*
@@ -1000,23 +1006,23 @@ static enum command_outcome evaluate_standby(const struct request_context *q,
  * in maintenance because of another maintenance setting, the message names that setting, so that
  * the administrator does not assume that the group can fail over again.
  */
-static enum command_outcome report_maintenance_ended(const struct request_context *q, char *text)
+static enum command_outcome report_maintenance_ended(const struct request_context *req, char *text)
 {
-	for (uint16_t g = 0; g < q->config->n_groups; g++) {
+	for (uint16_t g = 0; g < req->config->n_groups; g++) {
 		struct core_group_info info;
 
-		core_get_group_info(q->core, g, q->now, &info);
+		core_get_group_info(req->core, g, req->now, &info);
 		if (info.in_maintenance)
 			return outcome_with_text(
 				text, OUTCOME_DONE,
 				"maintenance mode is off, but group %s remains in maintenance mode "
 				"because of a cluster, node or group setting",
-				q->config->groups[g].name);
+				req->config->groups[g].name);
 	}
 	return outcome_with_text(text, OUTCOME_DONE, "maintenance mode is off");
 }
 
-static enum command_outcome evaluate_service_mode_command(const struct request_context *q,
+static enum command_outcome evaluate_service_mode_command(const struct request_context *req,
 							  struct tracked_command *c, char *text)
 {
 	struct core_peer_info info;
@@ -1026,29 +1032,29 @@ static enum command_outcome evaluate_service_mode_command(const struct request_c
 	if (c->kind == REQUEST_NODE_SUSPEND || c->kind == REQUEST_GROUP_SUSPEND)
 		return outcome_with_text(text, OUTCOME_DONE, "maintenance mode is on");
 	if (c->kind != REQUEST_NODE_STANDBY)
-		return report_maintenance_ended(q, text);
-	core_get_peer_info(q->core, c->target, q->now, &info);
+		return report_maintenance_ended(req, text);
+	core_get_peer_info(req->core, c->target, req->now, &info);
 	if (!info.standby)
 		return outcome_with_text(text, OUTCOME_REPLACED,
 					 "a later command has taken the node out of standby");
-	return evaluate_standby(q, c, text);
+	return evaluate_standby(req, c, text);
 }
 
 /* ---- 2. progress: the cluster ---- */
 
-static void append_node_name(const struct request_context *q, uint8_t node, char *text)
+static void append_node_name(const struct request_context *req, uint8_t node, char *text)
 {
 	size_t n = strlen(text);
 
 	(void)snprintf(text + n, COMMAND_TEXT_SIZE - n, "%s%s", text[n - 1] == ' ' ? "" : ", ",
-		       node_name(q, node));
+		       node_name(req, node));
 }
 
 /*
  * Evaluates a command that starts or stops the cluster. It is complete when all reachable nodes
  * have joined or left, respectively.
  */
-static enum command_outcome evaluate_cluster_start_stop(const struct request_context *q,
+static enum command_outcome evaluate_cluster_start_stop(const struct request_context *req,
 							struct tracked_command *c, char *text)
 {
 	bool start = c->kind == REQUEST_CLUSTER_START;
@@ -1057,21 +1063,21 @@ static enum command_outcome evaluate_cluster_start_stop(const struct request_con
 	char reason[COMMAND_TEXT_SIZE];
 
 	(void)snprintf(text, COMMAND_TEXT_SIZE, "waiting for ");
-	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
+	for (uint8_t n = 0; n < req->config->n_nodes; n++) {
 		bool reachable, done;
 
-		core_get_peer_info(q->core, n, q->now, &info);
+		core_get_peer_info(req->core, n, req->now, &info);
 		reachable = info.state != PEER_UNKNOWN && info.state != PEER_UNREACHABLE;
 		done = start ? info.state == PEER_MEMBER && info.mode == NODE_MODE_ONLINE
 			     : node_has_left(&info);
-		if (done || (!reachable && n != q->self))
+		if (done || (!reachable && n != req->self))
 			continue;
-		outcome = evaluate_node_transition(q, c, n, reason);
+		outcome = evaluate_node_transition(req, c, n, reason);
 		if (outcome != OUTCOME_RUNNING) {
 			memcpy(text, reason, sizeof reason);
 			return outcome;
 		}
-		append_node_name(q, n, text);
+		append_node_name(req, n, text);
 	}
 	if (outcome == OUTCOME_DONE)
 		(void)snprintf(text, COMMAND_TEXT_SIZE,
@@ -1080,7 +1086,7 @@ static enum command_outcome evaluate_cluster_start_stop(const struct request_con
 	return outcome;
 }
 
-static enum command_outcome evaluate_maintenance_command(const struct request_context *q,
+static enum command_outcome evaluate_maintenance_command(const struct request_context *req,
 							 const struct tracked_command *c,
 							 const struct core_cluster_info *info,
 							 char *text)
@@ -1089,7 +1095,7 @@ static enum command_outcome evaluate_maintenance_command(const struct request_co
 	bool suspended = info->desired.mode == CLUSTER_SUSPENDED;
 
 	if (!wanted && !suspended)
-		return report_maintenance_ended(q, text);
+		return report_maintenance_ended(req, text);
 	(void)snprintf(text, COMMAND_TEXT_SIZE, "maintenance mode is %s", suspended ? "on" : "off");
 	return suspended == wanted ? OUTCOME_DONE : OUTCOME_RUNNING;
 }
@@ -1110,22 +1116,22 @@ static enum command_outcome evaluate_ratio_command(const struct tracked_command 
 	return ratio == wanted ? OUTCOME_DONE : OUTCOME_RUNNING;
 }
 
-static enum command_outcome evaluate_cluster_command(const struct request_context *q,
+static enum command_outcome evaluate_cluster_command(const struct request_context *req,
 						     struct tracked_command *c, char *text)
 {
 	struct core_cluster_info info;
 	enum command_outcome outcome;
 
-	core_get_cluster_info(q->core, q->now, &info);
+	core_get_cluster_info(req->core, req->now, &info);
 	if (request_kind_object_type(c->kind) == REQUEST_ON_RATIO)
 		outcome = evaluate_ratio_command(c, &info, text);
 	else if (request_kind_object_type(c->kind) == REQUEST_ON_MODE)
-		outcome = evaluate_maintenance_command(q, c, &info, text);
+		outcome = evaluate_maintenance_command(req, c, &info, text);
 	else
-		return evaluate_cluster_start_stop(q, c, text);
+		return evaluate_cluster_start_stop(req, c, text);
 	if (outcome != OUTCOME_RUNNING || !is_command_superseded(c, &info.desired.request))
 		return outcome;
-	return report_replaced_command(q, &info.desired.request, text);
+	return report_replaced_command(req, &info.desired.request, text);
 }
 
 /* ---- 2. progress: monitors ---- */
@@ -1150,48 +1156,48 @@ static node_mask monitor_pending_nodes(const struct tracked_command *c,
 	return left;
 }
 
-static enum command_outcome evaluate_monitor_command(const struct request_context *q,
+static enum command_outcome evaluate_monitor_command(const struct request_context *req,
 						     const struct tracked_command *c, char *text)
 {
-	const struct monitor_config *config = &q->config->monitors[c->object];
+	const struct monitor_config *config = &req->config->monitors[c->object];
 	node_mask nodes = c->target == NODE_NONE ? config->nodes : node_bit(c->target);
 	struct core_monitor_info info;
 	node_mask pending;
 	unsigned int n;
 
-	core_get_monitor_info(q->core, c->object, &info);
+	core_get_monitor_info(req->core, c->object, &info);
 	pending = monitor_pending_nodes(c, &info, nodes);
 	if (!pending)
 		return outcome_with_text(text, OUTCOME_DONE, "done on %s",
 					 c->target == NODE_NONE ? "every node"
-								: node_name(q, c->target));
+								: node_name(req, c->target));
 	if (is_command_superseded(c, &info.desired.request))
-		return report_replaced_command(q, &info.desired.request, text);
+		return report_replaced_command(req, &info.desired.request, text);
 	(void)snprintf(text, COMMAND_TEXT_SIZE, "waiting for ");
 	node_mask_for_each (n, pending)
-		append_node_name(q, (uint8_t)n, text);
+		append_node_name(req, (uint8_t)n, text);
 	return OUTCOME_RUNNING;
 }
 
 /* ---- 2. progress: volumes ---- */
 
-static enum command_outcome evaluate_volume_command(const struct request_context *q,
+static enum command_outcome evaluate_volume_command(const struct request_context *req,
 						    struct tracked_command *c, char *text)
 {
 	struct core_group_info group = {.current = NODE_NONE};
 	struct core_volume_info info;
 
-	core_get_volume_info(q->core, (uint8_t)c->object, &info);
+	core_get_volume_info(req->core, (uint8_t)c->object, &info);
 	if (is_command_superseded(c, &info.desired.request))
-		return report_replaced_command(q, &info.desired.request, text);
+		return report_replaced_command(req, &info.desired.request, text);
 	if (c->group != UINT16_MAX)
-		core_get_group_info(q->core, c->group, q->now, &group);
+		core_get_group_info(req->core, c->group, req->now, &group);
 	if (c->group == UINT16_MAX || group.desired.target_state != TARGET_ONLINE ||
 	    group.state == GROUP_ONLINE)
 		return outcome_with_text(text, OUTCOME_DONE, "the replica on %s is now in use",
-					 node_name(q, c->target));
-	describe_group_state(q, c, &group, text);
-	return is_group_start_stuck(q, c, &group, text) ? OUTCOME_FAILED : OUTCOME_RUNNING;
+					 node_name(req, c->target));
+	describe_group_state(req, c, &group, text);
+	return is_group_start_stuck(req, c, &group, text) ? OUTCOME_FAILED : OUTCOME_RUNNING;
 }
 
 /* ---- 2. progress: sites ---- */
@@ -1200,16 +1206,16 @@ static enum command_outcome evaluate_volume_command(const struct request_context
  * Returns the number of groups that run only at the active site and should be online. Stores in
  * *ret_online how many of them are online.
  */
-static unsigned int count_site_groups(const struct request_context *q, unsigned int *ret_online)
+static unsigned int count_site_groups(const struct request_context *req, unsigned int *ret_online)
 {
 	unsigned int n = 0;
 
 	*ret_online = 0;
-	for (uint16_t g = 0; g < q->config->n_groups; g++) {
+	for (uint16_t g = 0; g < req->config->n_groups; g++) {
 		struct core_group_info info;
 
-		core_get_group_info(q->core, g, q->now, &info);
-		if (!q->config->groups[g].site || info.desired.target_state != TARGET_ONLINE)
+		core_get_group_info(req->core, g, req->now, &info);
+		if (!req->config->groups[g].site || info.desired.target_state != TARGET_ONLINE)
 			continue;
 		n++;
 		*ret_online += info.state == GROUP_ONLINE;
@@ -1217,14 +1223,14 @@ static unsigned int count_site_groups(const struct request_context *q, unsigned 
 	return n;
 }
 
-static enum command_outcome evaluate_site_command(const struct request_context *q,
+static enum command_outcome evaluate_site_command(const struct request_context *req,
 						  struct tracked_command *c, char *text)
 {
 	bool promote = c->kind == REQUEST_SITE_PROMOTE, undone;
-	unsigned int online, n = count_site_groups(q, &online);
+	unsigned int online, n = count_site_groups(req, &online);
 	struct core_site_info info;
 
-	core_get_site_info(q->core, q->now, &info);
+	core_get_site_info(req->core, req->now, &info);
 	(void)snprintf(text, COMMAND_TEXT_SIZE,
 		       "this site is %s, the other site is %s; %u of %u groups online",
 		       site_role_to_string((enum site_role)info.role),
@@ -1234,7 +1240,7 @@ static enum command_outcome evaluate_site_command(const struct request_context *
 		return OUTCOME_DONE;
 	undone = promote ? info.role == SITE_PASSIVE && info.peer_report.role == SITE_ACTIVE
 			 : info.role == SITE_ACTIVE;
-	if (condition_held_for(q, c, undone, DISCONNECTED_US))
+	if (condition_held_for(req, c, undone, DISCONNECTED_US))
 		return outcome_with_text(
 			text, OUTCOME_FAILED,
 			"the switchover was rolled back. For the reason, run at the previously "
@@ -1242,24 +1248,24 @@ static enum command_outcome evaluate_site_command(const struct request_context *
 	return OUTCOME_RUNNING;
 }
 
-enum command_outcome command_evaluate_progress(const struct request_context *q,
+enum command_outcome command_evaluate_progress(const struct request_context *req,
 					       struct tracked_command *c,
 					       char text[COMMAND_TEXT_SIZE])
 {
 	enum request_object_type type = request_kind_object_type(c->kind);
 
 	if (request_kind_sets_service_mode(c->kind))
-		return evaluate_service_mode_command(q, c, text);
+		return evaluate_service_mode_command(req, c, text);
 	if (type == REQUEST_ON_GROUP || type == REQUEST_ON_RESOURCE)
-		return evaluate_group_command(q, c, text);
+		return evaluate_group_command(req, c, text);
 	if (type == REQUEST_ON_MONITOR)
-		return evaluate_monitor_command(q, c, text);
+		return evaluate_monitor_command(req, c, text);
 	if (type == REQUEST_ON_VOLUME)
-		return evaluate_volume_command(q, c, text);
+		return evaluate_volume_command(req, c, text);
 	if (type == REQUEST_ON_SITE)
-		return evaluate_site_command(q, c, text);
-	return type == REQUEST_ON_NODE ? evaluate_node_command(q, c, text)
-				       : evaluate_cluster_command(q, c, text);
+		return evaluate_site_command(req, c, text);
+	return type == REQUEST_ON_NODE ? evaluate_node_command(req, c, text)
+				       : evaluate_cluster_command(req, c, text);
 }
 
 /* ---- the reply ---- */
@@ -1267,17 +1273,18 @@ enum command_outcome command_evaluate_progress(const struct request_context *q,
 #define CONFIG_CHANGED_TEXT "the configuration has changed in the meantime. Check: holdfast status"
 
 /* Returns true if the configuration has changed since the command's indexes were resolved. */
-static bool has_stale_indexes(const struct request_context *q)
+static bool has_stale_indexes(const struct request_context *req)
 {
-	return command_has_config_index(&q->command) && q->shm->config_number != q->config_number;
+	return command_has_config_index(&req->command) &&
+	       req->shm->config_number != req->config_number;
 }
 
 /* Returns true if the accepted start or move cannot begin yet. */
-static bool is_start_blocked(const struct request_context *q, const struct command *c)
+static bool is_start_blocked(const struct request_context *req, const struct command *c)
 {
 	return (c->kind == REQUEST_GROUP_START || c->kind == REQUEST_GROUP_MOVE ||
 		c->kind == REQUEST_RESOURCE_START) &&
-	       q->health->groups[c->group].blocked != GROUP_BLOCK_NONE;
+	       req->health->groups[c->group].blocked != GROUP_BLOCK_NONE;
 }
 
 /*
@@ -1285,21 +1292,21 @@ static bool is_start_blocked(const struct request_context *q, const struct comma
  * simultaneous command has replaced the client's command (N4). It includes the current state if
  * there is nothing to do or the command is blocked.
  */
-static json_t *build_immediate_reply(struct request_context *q, struct tracked_command *c)
+static json_t *build_immediate_reply(struct request_context *req, struct tracked_command *c)
 {
 	const char *code_name = reply_code_to_string((enum reply_code)c->code);
 	char text[COMMAND_TEXT_SIZE] = "";
 
 	if (c->code == REPLY_ACCEPTED) {
 		(void)usleep(CONFLICT_WINDOW_US);
-		state_copy_refresh(q);
+		state_copy_refresh(req);
 	}
-	if (has_stale_indexes(q))
+	if (has_stale_indexes(req))
 		return json_pack("{s:s}", "outcome", code_name);
-	if (command_evaluate_progress(q, c, text) == OUTCOME_REPLACED)
+	if (command_evaluate_progress(req, c, text) == OUTCOME_REPLACED)
 		fail_exit(reply_code_to_string(REPLY_BUSY), "%s: %s",
-			  command_object_name(q->config, &q->command), text);
-	if (c->code == REPLY_ACCEPTED && !is_start_blocked(q, &q->command))
+			  command_object_name(req->config, &req->command), text);
+	if (c->code == REPLY_ACCEPTED && !is_start_blocked(req, &req->command))
 		text[0] = '\0';
 	return json_pack("{s:s, s:o*}", "outcome", code_name, "progress",
 			 *text ? status_string_to_json(text) : NULL);
@@ -1318,56 +1325,56 @@ static json_t *progress_to_json(const struct command *c, enum command_outcome ou
  * Polls the command's progress until the command has ended, and returns the final reply. If the
  * client accepts multiple replies, it also gets a reply whenever the progress message changes.
  */
-static json_t *follow_until_complete(struct request_context *q, struct tracked_command *c)
+static json_t *follow_until_complete(struct request_context *req, struct tracked_command *c)
 {
 	char text[COMMAND_TEXT_SIZE] = "", last_sent[COMMAND_TEXT_SIZE] = "";
 
-	for (; !has_stale_indexes(q); state_copy_sleep_and_refresh(q)) {
-		enum command_outcome outcome = command_evaluate_progress(q, c, text);
+	for (; !has_stale_indexes(req); state_copy_sleep_and_refresh(req)) {
+		enum command_outcome outcome = command_evaluate_progress(req, c, text);
 
 		if (outcome != OUTCOME_RUNNING)
-			return progress_to_json(&q->command, outcome, text);
+			return progress_to_json(&req->command, outcome, text);
 		agent_conn_enter_queue(QUEUE_WAITING);
-		if (q->more && strcmp(text, last_sent) != 0)
-			agent_conn_reply_partial(progress_to_json(&q->command, outcome, text));
+		if (req->more && strcmp(text, last_sent) != 0)
+			agent_conn_reply_partial(progress_to_json(&req->command, outcome, text));
 		memcpy(last_sent, text, sizeof last_sent);
 	}
-	return progress_to_json(&q->command, OUTCOME_FAILED, CONFIG_CHANGED_TEXT);
+	return progress_to_json(&req->command, OUTCOME_FAILED, CONFIG_CHANGED_TEXT);
 }
 
-json_t *handle_command_result(struct request_context *q)
+json_t *handle_command_result(struct request_context *req)
 {
-	const struct command *command = &q->command;
+	const struct command *command = &req->command;
 	struct tracked_command tracked = {0};
 
 	*(struct command *)&tracked = *command;
 	if (command->code == REPLY_ACCEPTED || command->code == REPLY_NOTHING_TO_DO)
-		return command->wait ? follow_until_complete(q, &tracked)
-				     : build_immediate_reply(q, &tracked);
-	if (has_stale_indexes(q))
+		return command->wait ? follow_until_complete(req, &tracked)
+				     : build_immediate_reply(req, &tracked);
+	if (has_stale_indexes(req))
 		fail_exit(reply_code_to_string((enum reply_code)command->code),
 			  "command not confirmed, and " CONFIG_CHANGED_TEXT);
-	fail_with_rejection_reason(q, command, command_object_name(q->config, command));
+	fail_with_rejection_reason(req, command, command_object_name(req->config, command));
 }
 
 /* ---- the `idle` flag: reject a command while another operation is in progress ---- */
 
-json_t *handle_idle_check(struct request_context *q)
+json_t *handle_idle_check(struct request_context *req)
 {
-	const struct command *c = &q->command;
+	const struct command *c = &req->command;
 	struct manager_msg msg = {0};
 
-	if (has_stale_indexes(q))
+	if (has_stale_indexes(req))
 		fail_exit(reply_code_to_string(REPLY_BUSY),
 			  "the configuration has just changed. Try again");
-	if (command_is_in_progress(q->config, q->core, c, q->now))
+	if (command_is_in_progress(req->config, req->core, c, req->now))
 		fail_exit(reply_code_to_string(REPLY_BUSY), "%s: another operation is in progress",
-			  command_object_name(q->config, c));
+			  command_object_name(req->config, c));
 	/*
 	 * Return the revision of the object's last command, so that the core can detect a command
 	 * that arrives after this check. A stopped cluster has no such revision.
 	 */
 	if (c->kind != REQUEST_CLUSTER_START)
-		msg.number = core_get_request_revision(q->core, (const struct request *)c);
+		msg.number = core_get_request_revision(req->core, (const struct request *)c);
 	agent_conn_return_validated(msg);
 }

@@ -19,8 +19,8 @@ enum command_outcome {
 	OUTCOME_FAILED,
 	OUTCOME_REPLACED /* superseded by a later command; counts as failed */
 };
-/* Returns the command's progress at q->now, and describes it in `text`. */
-enum command_outcome command_evaluate_progress(const struct request_context *q,
+/* Returns the command's progress at req->now, and describes it in `text`. */
+enum command_outcome command_evaluate_progress(const struct request_context *req,
 					       struct tracked_command *c,
 					       char text[COMMAND_TEXT_SIZE]);
 

@@ -112,11 +112,11 @@ static char *build_edited_section(struct config_job *job, config_edit_fn *edit)
  * the result differs from the active configuration. If the new configuration is invalid, fails the
  * request with the first error.
  */
-static bool validate_and_detect_change(const struct request_context *q, const char *managed)
+static bool validate_and_detect_change(const struct request_context *req, const char *managed)
 {
 	_cleanup_free_ struct config_report *report = exit_if_null(calloc(1, sizeof *report));
 	_cleanup_free_ char *text =
-		exit_if_null(config_replace_managed_part(q->config_text, managed));
+		exit_if_null(config_replace_managed_part(req->config_text, managed));
 	struct config *config = NULL;
 	size_t i = 0;
 	bool same;
@@ -126,7 +126,7 @@ static bool validate_and_detect_change(const struct request_context *q, const ch
 			i++;
 		fail_exit("bad-value", "%s", report->problem[i].text);
 	}
-	same = config->hash == q->config->hash;
+	same = config->hash == req->config->hash;
 	(void)config_free(config);
 	return !same;
 }
@@ -136,21 +136,21 @@ static bool validate_and_detect_change(const struct request_context *q, const ch
  * unreachable or busy, so that the change should be retried. Fails the request if a node rejected
  * the change, or if `late` says that there is no time for a retry.
  */
-static bool commit_to_cluster(struct request_context *q, const char *managed, bool late)
+static bool commit_to_cluster(struct request_context *req, const char *managed, bool late)
 {
 	char base[17], errmsg[CONFIG_TXN_ERRMSG_SIZE];
 	json_t *status = json_pack(
 		"{s:o, s:o}", "nodes",
-		status_list_to_json(q, config_count_nodes(q->config), status_node_to_json),
-		"groups", status_list_to_json(q, q->config->n_groups, status_group_to_json));
-	struct transaction t = {.socket = q->config->socket_path,
+		status_list_to_json(req, config_count_nodes(req->config), status_node_to_json),
+		"groups", status_list_to_json(req, req->config->n_groups, status_group_to_json));
+	struct transaction t = {.socket = req->config->socket_path,
 				.status = exit_if_null(status),
 				.text = managed,
 				.base = base};
 	bool refused;
 	int r;
 
-	(void)snprintf(base, sizeof base, "%016" PRIx64, q->config->hash);
+	(void)snprintf(base, sizeof base, "%016" PRIx64, req->config->hash);
 	r = config_txn_prepare(&t);
 	if (r >= 0 && !config_txn_is_noop(&t)) {
 		r = config_txn_check_restart(&t);
@@ -164,33 +164,33 @@ static bool commit_to_cluster(struct request_context *q, const char *managed, bo
 	return r >= 0;
 }
 
-void config_job_apply(struct request_context *q, struct config_job *job, config_edit_fn *edit)
+void config_job_apply(struct request_context *req, struct config_job *job, config_edit_fn *edit)
 {
 	ha_time until;
 
-	if (!q->internal && !q->health->quorate)
+	if (!req->internal && !req->health->quorate)
 		fail_exit(reply_code_to_string(REPLY_NO_QUORUM),
 			  "command refused, this node has no quorum");
 	agent_conn_enter_queue(QUEUE_CONFIG_CHANGE);
 	until = ha_time_add(clock_boottime(), RETRY_TIMEOUT_US);
-	job->q = q;
+	job->q = req;
 	job->wall_s = clock_wall_us() / USEC_PER_SEC;
-	for (state_copy_refresh(q);; state_copy_refresh(q)) {
+	for (state_copy_refresh(req);; state_copy_refresh(req)) {
 		_cleanup_free_ char *managed = build_edited_section(job, edit);
 
-		if (!validate_and_detect_change(q, managed) ||
-		    commit_to_cluster(q, managed, ha_time_reached(until, clock_boottime())))
+		if (!validate_and_detect_change(req, managed) ||
+		    commit_to_cluster(req, managed, ha_time_reached(until, clock_boottime())))
 			return;
 		(void)usleep(RETRY_INTERVAL_US);
 	}
 }
 
-json_t *config_job_apply_and_track(struct request_context *q, struct config_job job,
+json_t *config_job_apply_and_track(struct request_context *req, struct config_job job,
 				   config_edit_fn *edit, uint8_t kind)
 {
 	json_t *reply;
 
-	config_job_apply(q, &job, edit);
+	config_job_apply(req, &job, edit);
 	reply = json_pack("{s:I}", "job",
 			  (json_int_t)agent_conn_begin_job(kind, job.object, job.id, job.value));
 	if (kind == JOB_VOLUME_CREATE || kind == JOB_SITE_COMPLETE) /* return the new object's ID */
@@ -198,9 +198,9 @@ json_t *config_job_apply_and_track(struct request_context *q, struct config_job 
 	return reply;
 }
 
-void config_job_apply_internal(struct request_context *q, config_edit_fn *edit)
+void config_job_apply_internal(struct request_context *req, config_edit_fn *edit)
 {
-	config_job_apply(q, &(struct config_job){.id = q->id}, edit);
+	config_job_apply(req, &(struct config_job){.id = req->id}, edit);
 }
 
 /* ---- job progress ---- */

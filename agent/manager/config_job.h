@@ -34,17 +34,17 @@ typedef void config_edit_fn(struct config_job *order, struct config *config);
 
 /*
  * Applies `edit`, and returns when all nodes have the change. It calls state_copy_refresh(), which
- * invalidates pointers into `q`.
+ * invalidates pointers into `req`.
  */
-void config_job_apply(struct request_context *q, struct config_job *job, config_edit_fn *edit);
+void config_job_apply(struct request_context *req, struct config_job *job, config_edit_fn *edit);
 /*
  * Like config_job_apply(), and starts a job of `kind` (enum job_kind). Returns the reply with the
  * job's number.
  */
-json_t *config_job_apply_and_track(struct request_context *q, struct config_job job,
+json_t *config_job_apply_and_track(struct request_context *req, struct config_job job,
 				   config_edit_fn *edit, uint8_t kind);
-/* Like config_job_apply(), for an internal request about q->id. It starts no tracked job. */
-void config_job_apply_internal(struct request_context *q, config_edit_fn *edit);
+/* Like config_job_apply(), for an internal request about req->id. It starts no tracked job. */
+void config_job_apply_internal(struct request_context *req, config_edit_fn *edit);
 
 struct config_job config_job_for_volume(const struct volume_config *volume);
 /*
@@ -81,7 +81,8 @@ struct job_progress {
 	char errmsg[EVENT_TEXT_SIZE]; /* why the job has failed */
 	config_edit_fn *undo;	      /* reverts the failed job's change; NULL: none */
 };
-typedef struct job_progress job_progress_fn(const struct request_context *q, const struct job *job);
+typedef struct job_progress job_progress_fn(const struct request_context *req,
+					    const struct job *job);
 struct job_progress job_progress_failed(const char *format, ...)
 	__attribute__((format(printf, 1, 2)));
 /* Returns JOB_SUCCEEDED if `done`, otherwise JOB_RUNNING. */
@@ -99,8 +100,8 @@ job_progress_fn volume_job_progress, volume_move_job_progress;
  * A volume is deleted or moved in several configuration edits. These functions return the next edit
  * that this node should apply automatically, or NULL if none is due.
  */
-config_edit_fn *volume_deleted_next_edit(const struct request_context *q, uint8_t i);
-config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t index);
+config_edit_fn *volume_deleted_next_edit(const struct request_context *req, uint8_t i);
+config_edit_fn *volume_move_next_edit(const struct request_context *req, uint8_t index);
 
 /* ---- agent/manager/volume_steps.c: volume operations that involve several nodes ---- */
 
@@ -112,7 +113,7 @@ struct volume_steps {
 	 * Called when the job leaves the queue. Fails the request if its preconditions no longer
 	 * hold. May be NULL.
 	 */
-	void (*check)(const struct request_context *q, uint32_t id);
+	void (*check)(const struct request_context *req, uint32_t id);
 	size_t n;
 	struct volume_step {
 		char node[NAME_SIZE], name[NAME_SIZE];
@@ -126,14 +127,14 @@ struct volume_step *volume_steps_add(struct volume_steps *steps, const char *nod
  * Starts a job, sends the job number to the client, and then executes the steps. Returns the job
  * number. If a step fails, the job fails and this process exits.
  */
-uint64_t volume_steps_run_job(struct request_context *q, const struct volume_steps *steps,
+uint64_t volume_steps_run_job(struct request_context *req, const struct volume_steps *steps,
 			      uint8_t kind, struct config_job change);
 
 manager_handler_fn handle_volume_snapshot, handle_snapshot_received_data, handle_volume_heal;
 /* Fails the request unless a snapshot of the volume can be restored now. */
-void snapshot_check_can_restore(const struct request_context *q, uint32_t id);
+void snapshot_check_can_restore(const struct request_context *req, uint32_t id);
 /* Returns the steps that prepare the restore of snapshot `name`. */
-struct volume_steps snapshot_build_restore_steps(const struct request_context *q, uint8_t volume,
+struct volume_steps snapshot_build_restore_steps(const struct request_context *req, uint8_t volume,
 						 const char *name);
 
 /* ---- agent/manager/site_jobs.c, agent/manager/site_pairs.c, agent/manager/volume_accounts.c
@@ -154,18 +155,18 @@ job_progress_fn pair_job_progress;
  * Returns the JSON member "pair" of a volume's status, which describes its site replication.
  * Returns JSON null if the volume is not replicated to another site.
  */
-json_t *pair_status_json_for_volume(const struct request_context *q, uint8_t volume);
+json_t *pair_status_json_for_volume(const struct request_context *req, uint8_t volume);
 /* Fails the request if the replica at the other site is smaller than `bytes`. */
-void pair_check_remote_size(const struct request_context *q, const struct volume_config *volume,
+void pair_check_remote_size(const struct request_context *req, const struct volume_config *volume,
 			    uint64_t bytes);
 /* Resolves a split brain by keeping the data of this site (`ours`) or of the other one. */
-json_t *pair_resolve_split_brain(struct request_context *q, const struct volume_config *volume,
+json_t *pair_resolve_split_brain(struct request_context *req, const struct volume_config *volume,
 				 bool ours);
 /*
  * For a site replication in the mode SnapshotsOnly, sends the volume's current data to the other
  * site, which keeps it as snapshot `name`.
  */
-void pair_replicate_snapshot(struct request_context *q, uint32_t id, const char *name);
+void pair_replicate_snapshot(struct request_context *req, uint32_t id, const char *name);
 
 manager_handler_fn handle_account_add, handle_account_remove, handle_account_list;
 

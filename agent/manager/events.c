@@ -94,17 +94,17 @@ static _Noreturn void stream_new_events(const struct event_ring *ring, uint64_t 
  * Handles GetEvents. With the parameter `since`, returns the oldest events after that event number;
  * otherwise returns the newest events.
  */
-json_t *handle_get_events(struct request_context *q)
+json_t *handle_get_events(struct request_context *req)
 {
-	const struct event_ring *ring = q->events;
-	uint64_t limit = param_optional_number(q, "limit", LIMIT_DEFAULT);
-	uint64_t since = param_optional_number(q, "since", UINT64_MAX);
-	uint64_t before = param_optional_number(q, "before", UINT64_MAX);
+	const struct event_ring *ring = req->events;
+	uint64_t limit = param_optional_number(req, "limit", LIMIT_DEFAULT);
+	uint64_t since = param_optional_number(req, "since", UINT64_MAX);
+	uint64_t before = param_optional_number(req, "before", UINT64_MAX);
 	uint64_t first = event_ring_first_position(ring), at = first, end = first;
-	bool follows = param_optional_flag(q, "follow"), left_out;
+	bool follows = param_optional_flag(req, "follow"), left_out;
 
-	if (follows && (before != UINT64_MAX || !q->more))
-		fail_exit_invalid_param(q->more ? "before" : "follow");
+	if (follows && (before != UINT64_MAX || !req->more))
+		fail_exit_invalid_param(req->more ? "before" : "follow");
 	if (limit > LIMIT_MAX)
 		limit = LIMIT_MAX;
 	if (before > 0)

@@ -144,17 +144,17 @@ static void append_fencing_waits(const struct event_history *events, const char 
 	}
 }
 
-static json_t *current_waits_to_json(const struct request_context *q,
+static json_t *current_waits_to_json(const struct request_context *req,
 				     const struct event_history *events)
 {
 	json_t *waits = json_array();
 	struct health_report verdict;
 
-	health_evaluate_blockers(q->health, &verdict);
+	health_evaluate_blockers(req->health, &verdict);
 	for (size_t i = 0; i < verdict.n_reasons; i++)
 		(void)json_array_append_new(waits, status_string_to_json(verdict.reasons[i]));
-	for (uint8_t n = 0; n < q->health->n_nodes; n++) {
-		const struct health_node *node = &q->health->nodes[n];
+	for (uint8_t n = 0; n < req->health->n_nodes; n++) {
+		const struct health_node *node = &req->health->nodes[n];
 
 		if (node->fence_state != FENCE_IDLE && node->fence_state != FENCE_CONFIRMED)
 			append_fencing_waits(events, node->name, waits);
@@ -213,14 +213,14 @@ static json_t *timeline_to_json(const struct event_history *events, const struct
  * Builds the timeline query from the request's parameters. Without the parameter "group", the query
  * covers all groups.
  */
-static struct timeline_query build_explain_query(const struct request_context *q,
+static struct timeline_query build_explain_query(const struct request_context *req,
 						 const struct event_history *events)
 {
 	const struct name_list groups = {(char(*)[NAME_SIZE])(uintptr_t)events->numbering.group,
 					 GROUPS_MAX};
-	const char *name = param_optional_string(q, "group");
+	const char *name = param_optional_string(req, "group");
 	struct timeline_query query = {.group = UINT16_MAX,
-				       .number = param_optional_number(q, "number", 0)};
+				       .number = param_optional_number(req, "number", 0)};
 
 	if (name) /* a group that no event mentions has no timeline */
 		query.group = *name ? find_name_in_list(&groups, name) : GROUPS_MAX;
@@ -229,10 +229,10 @@ static struct timeline_query build_explain_query(const struct request_context *q
 	return query;
 }
 
-json_t *handle_explain(struct request_context *q)
+json_t *handle_explain(struct request_context *req)
 {
-	const struct event_history *events = load_event_history(q->events);
-	const struct timeline_query query = build_explain_query(q, events);
+	const struct event_history *events = load_event_history(req->events);
+	const struct timeline_query query = build_explain_query(req, events);
 	struct timeline *timeline = exit_if_null(calloc(1, sizeof *timeline));
 	int r = timeline_build(&events->source, &query, timeline);
 
@@ -245,14 +245,14 @@ json_t *handle_explain(struct request_context *q)
 	 * Report an unknown group only if no timeline was found, because a group that has been
 	 * removed may still have one.
 	 */
-	if (r < 0 && param_get(q, "group"))
-		(void)param_required_object(q, "group", "group");
+	if (r < 0 && param_get(req, "group"))
+		(void)param_required_object(req, "group", "group");
 	if (r < 0) { /* send an empty timeline, so that the client still sees current delays */
 		memset(timeline, 0, sizeof *timeline);
 		(void)snprintf(timeline->title, sizeof timeline->title,
 			       "no failover has been recorded");
 	}
-	return timeline_to_json(events, timeline, current_waits_to_json(q, events));
+	return timeline_to_json(events, timeline, current_waits_to_json(req, events));
 }
 
 /* ---- GetFailovers ---- */
@@ -262,11 +262,11 @@ static json_t *duration_or_null_json(int64_t us)
 	return us < 0 ? json_null() : json_integer(us);
 }
 
-json_t *handle_get_failovers(struct request_context *q)
+json_t *handle_get_failovers(struct request_context *req)
 {
 	struct timeline_summary *entries =
 		exit_if_null(calloc(TIMELINE_SUMMARIES_MAX, sizeof *entries));
-	size_t n = timeline_list_recent(&load_event_history(q->events)->source, entries);
+	size_t n = timeline_list_recent(&load_event_history(req->events)->source, entries);
 	json_t *failovers = json_array();
 
 	for (const struct timeline_summary *entry = entries; entry < entries + n; entry++)

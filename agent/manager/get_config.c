@@ -11,27 +11,27 @@
 #include <string.h>
 
 /* Prints one object, or the whole configuration if `object` is NULL. */
-static json_t *config_text_to_json(const struct request_context *q, const struct object_type *kind,
-				   const char *object)
+static json_t *config_text_to_json(const struct request_context *req,
+				   const struct object_type *kind, const char *object)
 {
-	struct config_printer printer = {.config = q->config, .hide_secrets = !q->admin};
+	struct config_printer printer = {.config = req->config, .hide_secrets = !req->admin};
 	_cleanup_free_ char *text =
 		object ? config_print_with_options(&printer, kind->section, object)
-		       : config_print_with_options(&printer, CONFIG_FILE, q->config);
+		       : config_print_with_options(&printer, CONFIG_FILE, req->config);
 
 	return text ? status_string_to_json(text) : NULL;
 }
 
-json_t *handle_get_config(struct request_context *q)
+json_t *handle_get_config(struct request_context *req)
 {
-	return json_pack("{s:b, s:o}", "hidden", !q->admin, "text",
-			 config_text_to_json(q, NULL, NULL));
+	return json_pack("{s:b, s:o}", "hidden", !req->admin, "text",
+			 config_text_to_json(req, NULL, NULL));
 }
 
-json_t *handle_get_settings(struct request_context *q)
+json_t *handle_get_settings(struct request_context *req)
 {
-	const char *name = param_optional_string(q, "name"), *object;
-	const struct object_type *kind = object_type_find(param_required_string(q, "kind"));
+	const char *name = param_optional_string(req, "name"), *object;
+	const struct object_type *kind = object_type_find(param_required_string(req, "kind"));
 	json_t *objects = json_array();
 
 	if (!kind)
@@ -40,7 +40,7 @@ json_t *handle_get_settings(struct request_context *q)
 	 * Singleton sections, recognized by having no "not found" error, are not looked up by name.
 	 */
 	name = kind->error ? name : NULL;
-	for (size_t i = 0; (object = config_get_object(q->config, kind->section, i)); i++)
+	for (size_t i = 0; (object = config_get_object(req->config, kind->section, i)); i++)
 		/*
 		 * `object` can be used as a string, because each object's struct begins with its
 		 * name
@@ -48,7 +48,7 @@ json_t *handle_get_settings(struct request_context *q)
 		if (!name || strcmp(object, name) == 0)
 			(void)json_array_append_new(
 				objects, json_pack("{s:s, s:o}", "name", object, "text",
-						   config_text_to_json(q, kind, object)));
+						   config_text_to_json(req, kind, object)));
 	if (name && json_array_size(objects) == 0)
 		fail_exit_no_such_object(kind->name, name);
 	return json_pack("{s:o}", "objects", objects);

@@ -17,12 +17,12 @@
  * Returns the links that are configured on both nodes and that fail to carry heartbeats in at least
  * one direction.
  */
-static uint8_t links_down_between(const struct request_context *q, uint8_t a, uint8_t b)
+static uint8_t links_down_between(const struct request_context *req, uint8_t a, uint8_t b)
 {
-	uint8_t working = core_get_working_links(q->core, a, b) &
-			  core_get_working_links(q->core, b, a),
+	uint8_t working = core_get_working_links(req->core, a, b) &
+			  core_get_working_links(req->core, b, a),
 		down = 0;
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 
 	for (uint8_t k = 0; k < config->n_links; k++) {
 		bool used = config->nodes[a].link[k].ss_family != AF_UNSPEC &&
@@ -38,14 +38,14 @@ static uint8_t links_down_between(const struct request_context *q, uint8_t a, ui
  * Records which links are down between node `a` and each node with a lower index. Only members
  * whose daemons respond are considered, because other nodes do not report their links.
  */
-static void collect_down_links(const struct request_context *q, uint8_t a)
+static void collect_down_links(const struct request_context *req, uint8_t a)
 {
-	struct health_node *nodes = q->health->nodes;
+	struct health_node *nodes = req->health->nodes;
 
 	for (uint8_t b = 0; b < a; b++) {
 		bool both_report = nodes[a].member && nodes[b].member &&
 				   !nodes[a].unresponsive_us && !nodes[b].unresponsive_us;
-		uint8_t down = both_report ? links_down_between(q, a, b) : 0;
+		uint8_t down = both_report ? links_down_between(req, a, b) : 0;
 
 		nodes[a].links_down[b] = nodes[b].links_down[a] = down;
 	}
@@ -71,34 +71,34 @@ static bool is_link_problem_current(const struct hb_link_stats *s, ha_time at, h
  * Collects hints on why node `n` is unreachable, from the packets and errors that arrive from its
  * addresses on any link. The hints are used only in messages.
  */
-static void collect_unreachable_hints(const struct request_context *q, uint8_t n)
+static void collect_unreachable_hints(const struct request_context *req, uint8_t n)
 {
-	struct health_node *fact = &q->health->nodes[n];
+	struct health_node *fact = &req->health->nodes[n];
 
-	for (uint8_t k = 0; k < q->config->n_links && !fact->reachable; k++) {
-		const struct hb_link_stats s = q->shm->nodes[n].links[k];
+	for (uint8_t k = 0; k < req->config->n_links && !fact->reachable; k++) {
+		const struct hb_link_stats s = req->shm->nodes[n].links[k];
 
-		fact->one_way |= is_link_problem_current(&s, s.no_echo_at, q->now);
-		if (is_link_problem_current(&s, s.dropped_at, q->now)) {
+		fact->one_way |= is_link_problem_current(&s, s.no_echo_at, req->now);
+		if (is_link_problem_current(&s, s.dropped_at, req->now)) {
 			fact->refused = (uint8_t)s.drop_reason;
 			(void)config_format_link(&s.unexpected_address, fact->unexpected_address);
 		}
-		if (is_link_problem_current(&s, s.closed_at, q->now)) {
+		if (is_link_problem_current(&s, s.closed_at, req->now)) {
 			fact->closed = true;
 			fact->firewall = s.firewall;
 		}
 	}
 }
 
-static void collect_node_health(const struct request_context *q, uint8_t n,
+static void collect_node_health(const struct request_context *req, uint8_t n,
 				const struct core_self_info *self)
 {
-	const struct node_config *config = &q->config->nodes[n];
-	struct health_node *fact = &q->health->nodes[n];
-	const char *no_commands = q->shm->nodes[n].command_error;
+	const struct node_config *config = &req->config->nodes[n];
+	struct health_node *fact = &req->health->nodes[n];
+	const char *no_commands = req->shm->nodes[n].command_error;
 	struct core_peer_info info;
 
-	core_get_peer_info(q->core, n, q->now, &info);
+	core_get_peer_info(req->core, n, req->now, &info);
 	*fact = (struct health_node){
 		.votes = config->votes,
 		.hosts = !config->witness,
@@ -109,7 +109,7 @@ static void collect_node_health(const struct request_context *q, uint8_t n,
 		.command_error = *no_commands ? no_commands : NULL,
 		.changing = node_is_starting_or_stopping(&info),
 		.leaving = info.mode == NODE_MODE_STOPPING || info.mode == NODE_MODE_STOPPED,
-		.reachable = n == q->self || info.paths,
+		.reachable = n == req->self || info.paths,
 		.agent_gone = info.daemon_gone,
 		.keeps_us_out = info.quarantines_us,
 		.receives_from = info.reachable_peers,
@@ -127,57 +127,57 @@ static void collect_node_health(const struct request_context *q, uint8_t n,
 	 * Report lost probes only for a peer that has the BPF responder, because other peers never
 	 * answer probes.
 	 */
-	for (uint8_t k = 0; info.kernel_known && k < q->config->n_links; k++)
-		fact->links_lossy |= (uint8_t)(q->shm->nodes[n].links[k].lossy << k);
+	for (uint8_t k = 0; info.kernel_known && k < req->config->n_links; k++)
+		fact->links_lossy |= (uint8_t)(req->shm->nodes[n].links[k].lossy << k);
 	for (unsigned int kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++) {
-		const char *text = q->shm->nodes[n].network.text[kind];
+		const char *text = req->shm->nodes[n].network.text[kind];
 
 		fact->network[kind] = *text ? text : NULL;
 	}
-	fact->disks = q->shm->nodes[n].storage.disks;
+	fact->disks = req->shm->nodes[n].storage.disks;
 	fact->n_disks = NODE_DISKS_MAX;
-	fact->storage_problem = q->shm->nodes[n].storage.problem;
-	fact->restart_problem = q->shm->nodes[n].restart_problem;
+	fact->storage_problem = req->shm->nodes[n].storage.problem;
+	fact->restart_problem = req->shm->nodes[n].restart_problem;
 	fact->store_failed = info.store_failed;
-	collect_down_links(q, n);
-	collect_unreachable_hints(q, n);
+	collect_down_links(req, n);
+	collect_unreachable_hints(req, n);
 }
 
 /*
  * If this node has no quorum, records the members of the newest view that a reachable peer reports,
  * which shows where the cluster is still running.
  */
-static void collect_remote_view(const struct request_context *q)
+static void collect_remote_view(const struct request_context *req)
 {
-	struct health_input *facts = q->health;
+	struct health_input *facts = req->health;
 	struct core_peer_info info;
 	uint64_t newest = 0;
 
 	facts->elsewhere = 0;
 	for (uint8_t n = 0; n < facts->n_nodes && !facts->quorate; n++) {
-		core_get_peer_info(q->core, n, q->now, &info);
+		core_get_peer_info(req->core, n, req->now, &info);
 		if (!info.paths || info.installed.epoch <= newest)
 			continue;
 		newest = info.installed.epoch;
 		facts->elsewhere = info.installed.members;
 	}
-	if (node_mask_has(facts->elsewhere, q->self))
+	if (node_mask_has(facts->elsewhere, req->self))
 		/*
 		 * The peer's view includes this node, so this node is joining rather than excluded.
 		 */
 		facts->elsewhere = 0;
 }
 
-static void collect_fencing_health(const struct request_context *q, uint8_t n)
+static void collect_fencing_health(const struct request_context *req, uint8_t n)
 {
-	struct health_node *fact = &q->health->nodes[n];
-	const struct fence_summary *summary = &q->shm->nodes[n].fence;
+	struct health_node *fact = &req->health->nodes[n];
+	const struct fence_summary *summary = &req->shm->nodes[n].fence;
 	struct core_fence_info info;
 
-	fence_get_effective_info(q, n, &info);
-	fact->fence_check = (uint8_t)fence_combined_check(q, n, &info);
-	fact->fence_pending = fence_check_is_pending(q, n, &info);
-	fact->fence_survived = fence_is_recorded_off(q, n, &info);
+	fence_get_effective_info(req, n, &info);
+	fact->fence_check = (uint8_t)fence_combined_check(req, n, &info);
+	fact->fence_pending = fence_check_is_pending(req, n, &info);
+	fact->fence_survived = fence_is_recorded_off(req, n, &info);
 	fact->fence_fault = *summary->fault ? summary->fault : NULL;
 	fact->fence_on_failure = *summary->on_failure ? summary->on_failure : NULL;
 	fact->fence_race = *summary->race ? summary->race : NULL;
@@ -186,11 +186,11 @@ static void collect_fencing_health(const struct request_context *q, uint8_t n)
 	fact->shared_view = info.was_synced_member;
 }
 
-const char *health_input_prereq_message(const struct request_context *q, uint16_t group,
+const char *health_input_prereq_message(const struct request_context *req, uint16_t group,
 					uint8_t node)
 {
 	for (size_t i = 0; i < PREREQ_MESSAGES_MAX; i++) {
-		const struct prereq_message *message = &q->shm->prereq_messages[i];
+		const struct prereq_message *message = &req->shm->prereq_messages[i];
 
 		if (message->text[0] && message->group == group && message->node == node)
 			return message->text;
@@ -199,34 +199,34 @@ const char *health_input_prereq_message(const struct request_context *q, uint16_
 }
 
 /* Returns whether the last failure in the resource's group was a failure of this resource. */
-static bool is_last_failed_resource(const struct request_context *q, uint16_t resource)
+static bool is_last_failed_resource(const struct request_context *req, uint16_t resource)
 {
 	for (size_t i = 0; i < PREREQ_MESSAGES_MAX; i++) {
-		const struct prereq_message *m = &q->shm->prereq_messages[i];
+		const struct prereq_message *m = &req->shm->prereq_messages[i];
 
 		if (m->text[0] && m->node == NODE_NONE && m->resource == resource)
-			return m->group == q->config->resources[resource].group;
+			return m->group == req->config->resources[resource].group;
 	}
 	return false;
 }
 
-static void collect_group_health(const struct request_context *q, uint16_t g)
+static void collect_group_health(const struct request_context *req, uint16_t g)
 {
-	const struct group_config *config = &q->config->groups[g];
-	struct health_group *fact = &q->health->groups[g];
+	const struct group_config *config = &req->config->groups[g];
+	struct health_group *fact = &req->health->groups[g];
 
 	*fact = (struct health_group){.failover_manual = config->failover_manual,
 				      .failover = {.node = NODE_NONE, .waits_for = UINT16_MAX}};
-	core_get_group_info(q->core, g, q->now, (struct core_group_info *)fact);
+	core_get_group_info(req->core, g, req->now, (struct core_group_info *)fact);
 	fact->wanted = fact->desired.target_state == TARGET_ONLINE;
 	fact->owner = fact->desired.owner;
 	fact->failed_on |= fact->banned_on;
 	(void)snprintf(fact->name, sizeof fact->name, "%s", config->name);
-	for (uint8_t n = 0; n < q->config->n_nodes; n++)
+	for (uint8_t n = 0; n < req->config->n_nodes; n++)
 		if (fact->unmet_prereq[n] != PREREQ_OK)
-			fact->prereq_text[n] = health_input_prereq_message(q, g, n);
+			fact->prereq_text[n] = health_input_prereq_message(req, g, n);
 	if (fact->failed || fact->state == GROUP_STOP_FAILED)
-		fact->failure = health_input_prereq_message(q, g, NODE_NONE);
+		fact->failure = health_input_prereq_message(req, g, NODE_NONE);
 	for (uint8_t i = 0; i < config->n_nodes; i++)
 		fact->allowed |= node_bit(config->nodes[i]);
 	fact->stopped_by_command = config->autostart && !fact->wanted &&
@@ -239,21 +239,21 @@ static void collect_group_health(const struct request_context *q, uint16_t g)
  * reservation (E16). The reservation may belong to the resource itself, or to a fence device that
  * has cut the node off from its storage (X13).
  */
-static node_mask find_possible_disk_writers(const struct request_context *q, uint16_t disk)
+static node_mask find_possible_disk_writers(const struct request_context *req, uint16_t disk)
 {
-	const struct resource_config *r = &q->config->resources[disk];
+	const struct resource_config *r = &req->config->resources[disk];
 	struct shared_disk shared;
 	node_mask found = 0;
 
 	if (!r->type || !r->type->shared_disk || !r->type->shared_disk(r, &shared))
 		return 0;
-	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
-		enum resource_state state = core_get_resource_state(q->core, disk, n);
+	for (uint8_t n = 0; n < req->config->n_nodes; n++) {
+		enum resource_state state = core_get_resource_state(req->core, disk, n);
 		struct core_peer_info peer;
 
 		if (state == RESOURCE_OFFLINE)
 			continue;
-		core_get_peer_info(q->core, n, q->now, &peer);
+		core_get_peer_info(req->core, n, req->now, &peer);
 		if (!shared.reservation && peer.down_confirmation != DOWN_STORAGE_FENCED)
 			continue;
 		/*
@@ -264,7 +264,7 @@ static node_mask find_possible_disk_writers(const struct request_context *q, uin
 			found |= state == RESOURCE_STOP_FAILED ? node_bit(n) : 0;
 		else if ((!down_implies_stopped(peer.down_confirmation) ||
 			  peer.down_confirmation == DOWN_STORAGE_FENCED) &&
-			 !config_watchdog_enforces(q->config))
+			 !config_watchdog_enforces(req->config))
 			found |= node_bit(n);
 	}
 	return found;
@@ -275,66 +275,67 @@ static node_mask find_possible_disk_writers(const struct request_context *q, uin
  * administrator has stopped individually (G12). Only one stopped resource is named per group, and a
  * resource that failed to stop takes precedence.
  */
-static void collect_resource_health(const struct request_context *q)
+static void collect_resource_health(const struct request_context *req)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	unsigned int bit = 0; /* index within the group; resources are sorted by group */
 
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
-		struct health_group *group = &q->health->groups[resource->group];
+		struct health_group *group = &req->health->groups[resource->group];
 		bool runs;
 
 		bit = i > 0 && resource[-1].group == resource->group ? bit + 1 : 0;
 		group->n_resources++;
-		group->late_writers |= find_possible_disk_writers(q, i);
+		group->late_writers |= find_possible_disk_writers(req, i);
 		for (uint8_t n = 0; n < config->n_nodes; n++)
-			if (node_mask_has(q->health->view.members, n) &&
-			    core_get_resource_state(q->core, i, n) == RESOURCE_STOP_FAILED)
+			if (node_mask_has(req->health->view.members, n) &&
+			    core_get_resource_state(req->core, i, n) == RESOURCE_STOP_FAILED)
 				group->stop_failed_on |= node_bit(n);
 		if (!group->unknown_on) {
-			group->unknown_on = core_get_failed_probes(q->core, i);
+			group->unknown_on = core_get_failed_probes(req->core, i);
 			group->unknown = group->unknown_on ? resource->name : NULL;
 		}
 		if (group->current < config->n_nodes &&
-		    core_get_resource_state(q->core, i, group->current) == RESOURCE_STOPPING)
+		    core_get_resource_state(req->core, i, group->current) == RESOURCE_STOPPING)
 			group->stopping = resource->name;
 		if (group->current < config->n_nodes && group->in_maintenance &&
-		    core_get_resource_state(q->core, i, group->current) == RESOURCE_START_FAILED)
+		    core_get_resource_state(req->core, i, group->current) == RESOURCE_START_FAILED)
 			group->left_failed = resource->name;
-		if (group->failure && is_last_failed_resource(q, i)) {
+		if (group->failure && is_last_failed_resource(req, i)) {
 			group->failed_resource = resource->name;
 			if (resource->type && resource->type->describe)
 				resource->type->describe(config, resource, group->failed_service);
 		}
-		if (q->shm->blind_monitors[i])
+		if (req->shm->blind_monitors[i])
 			group->blind_monitor = resource->name;
 		if (!(group->desired.stopped[bit / 8] & 1U << bit % 8))
 			continue;
 		runs = group->current < config->n_nodes &&
-		       core_get_resource_state(q->core, i, group->current) == RESOURCE_STOP_FAILED;
+		       core_get_resource_state(req->core, i, group->current) ==
+			       RESOURCE_STOP_FAILED;
 		if (group->n_stopped++ == 0 || (runs && !group->still_runs))
 			(void)snprintf(group->stopped, NAME_SIZE, "%s", resource->name);
 		group->still_runs |= runs;
 	}
 }
 
-static void collect_monitor_health(const struct request_context *q, uint16_t m)
+static void collect_monitor_health(const struct request_context *req, uint16_t m)
 {
-	const struct monitor_config *config = &q->config->monitors[m];
-	struct health_monitor *fact = &q->health->monitors[m];
+	const struct monitor_config *config = &req->config->monitors[m];
+	struct health_monitor *fact = &req->health->monitors[m];
 	struct core_monitor_info info;
 
-	core_get_monitor_info(q->core, m, &info);
+	core_get_monitor_info(req->core, m, &info);
 	*fact = (struct health_monitor){
 		.critical = config->critical,
 		.gate = config->gate,
-		.group = config_get_monitor_group(q->config, config),
+		.group = config_get_monitor_group(req->config, config),
 		.suspended = info.desired.suspended & config->nodes,
 		.failing = info.desired.failing & config->nodes,
 	};
 	(void)snprintf(fact->name, sizeof fact->name, "%s", config->name);
-	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
+	for (uint8_t n = 0; n < req->config->n_nodes; n++) {
 		if (info.on[n].status == MONITOR_CAUTION)
 			fact->in_caution |= node_bit(n);
 		if (info.on[n].status == MONITOR_ERROR)
@@ -346,24 +347,24 @@ static void collect_monitor_health(const struct request_context *q, uint16_t m)
  * Collects the replica states of a volume or database. `i` is its index in the core, which numbers
  * both together.
  */
-static void collect_replica_health(const struct request_context *q, uint8_t i, uint32_t id,
+static void collect_replica_health(const struct request_context *req, uint8_t i, uint32_t id,
 				   const uint8_t *nodes, uint8_t n_nodes)
 {
-	struct health_volume *fact = &q->health->volumes[i];
+	struct health_volume *fact = &req->health->volumes[i];
 	uint64_t now_s = clock_wall_us() / USEC_PER_SEC;
 
-	core_get_volume_info(q->core, i, (struct core_volume_info *)fact);
+	core_get_volume_info(req->core, i, (struct core_volume_info *)fact);
 	if (fact->desired.lost_s && fact->desired.lost_s < now_s)
 		fact->stale_us = (now_s - fact->desired.lost_s) * USEC_PER_SEC;
 	for (uint8_t k = 0; k < n_nodes; k++)
 		fact->replicas |= node_bit(nodes[k]);
 	for (size_t k = 0; k < REPLICA_PROBLEMS_MAX; k++)
-		if (q->shm->replica_problems[k].id == id)
-			fact->problem[q->shm->replica_problems[k].node] =
-				q->shm->replica_problems[k].text;
+		if (req->shm->replica_problems[k].id == id)
+			fact->problem[req->shm->replica_problems[k].node] =
+				req->shm->replica_problems[k].text;
 	for (size_t k = 0; k < DATABASE_WARNINGS_MAX && fact->n_warnings < HEALTH_WARNINGS_MAX;
 	     k++) {
-		const struct database_warning *warning = &q->shm->database_warnings[k];
+		const struct database_warning *warning = &req->shm->database_warnings[k];
 
 		if (warning->id != id || !node_mask_has(fact->replicas, warning->node))
 			continue;
@@ -371,15 +372,15 @@ static void collect_replica_health(const struct request_context *q, uint8_t i, u
 		fact->warnings[fact->n_warnings++] = warning->text;
 	}
 	if (fact->group != UINT16_MAX)
-		q->health->groups[fact->group].allowed &= fact->replicas;
+		req->health->groups[fact->group].allowed &= fact->replicas;
 }
 
-static void collect_pair_health(const struct request_context *q, uint8_t i)
+static void collect_pair_health(const struct request_context *req, uint8_t i)
 {
 	const struct pair_config *pair =
-		pair_find_by_volume_id(q->config, q->config->volumes[i].id);
-	const struct shm_pair *status = &q->shm->volumes[i].pair;
-	struct health_volume *fact = &q->health->volumes[i];
+		pair_find_by_volume_id(req->config, req->config->volumes[i].id);
+	const struct shm_pair *status = &req->shm->volumes[i].pair;
+	struct health_volume *fact = &req->health->volumes[i];
 	uint64_t now = clock_wall_us();
 
 	if (!pair || !pair->site[0])
@@ -390,12 +391,12 @@ static void collect_pair_health(const struct request_context *q, uint8_t i)
 		fact->pair_old_us = now - status->complete_us;
 }
 
-static void collect_volume_health(const struct request_context *q, uint8_t i)
+static void collect_volume_health(const struct request_context *req, uint8_t i)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct volume_config *volume = &config->volumes[i];
-	const struct volume_report *report = &q->shm->volumes[i].report;
-	struct health_volume *fact = &q->health->volumes[i];
+	const struct volume_report *report = &req->shm->volumes[i].report;
+	struct health_volume *fact = &req->health->volumes[i];
 
 	*fact = (struct health_volume){
 		.group = volume_owning_group(config, i),
@@ -406,31 +407,31 @@ static void collect_volume_health(const struct request_context *q, uint8_t i)
 		.left_us = report->percent < 100 ? report->left_us : 0,
 	};
 	(void)snprintf(fact->name, sizeof fact->name, "%s", volume->name);
-	collect_replica_health(q, i, volume->id, volume->nodes, VOLUME_REPLICAS);
-	collect_pair_health(q, i);
+	collect_replica_health(req, i, volume->id, volume->nodes, VOLUME_REPLICAS);
+	collect_pair_health(req, i);
 }
 
-static void collect_database_health(const struct request_context *q,
+static void collect_database_health(const struct request_context *req,
 				    const struct database_config *database)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct resource_config *r = &config->resources[database->resource];
 	uint8_t i = config_database_volume_index(config, database);
 
-	q->health->volumes[i] = (struct health_volume){.group = r->group, .database = true};
-	memcpy(q->health->volumes[i].name, r->name, NAME_SIZE);
-	collect_replica_health(q, i, database->id, config->groups[r->group].nodes,
+	req->health->volumes[i] = (struct health_volume){.group = r->group, .database = true};
+	memcpy(req->health->volumes[i].name, r->name, NAME_SIZE);
+	collect_replica_health(req, i, database->id, config->groups[r->group].nodes,
 			       config->groups[r->group].n_nodes);
 }
 
 /* Returns how full the thin pool is, in percent. All thin volumes share one pool. */
-static uint8_t thin_pool_used_percent(const struct request_context *q)
+static uint8_t thin_pool_used_percent(const struct request_context *req)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	uint64_t used = 0;
 
 	for (uint8_t i = 0; i < config->n_volumes; i++) {
-		const struct volume_report *r = &q->shm->volumes[i].report;
+		const struct volume_report *r = &req->shm->volumes[i].report;
 
 		if (config->volumes[i].thin && r->pool_bytes > r->pool_free)
 			used = 100 - r->pool_free * 100 / r->pool_bytes;
@@ -451,20 +452,20 @@ static void collect_arbiter_reply_rate(struct health_input *facts, const struct 
 		       info->percent < ECHO_GOOD_PERCENT ? info->address : "");
 }
 
-static void collect_arbiter_health(const struct request_context *q)
+static void collect_arbiter_health(const struct request_context *req)
 {
-	struct health_input *facts = q->health;
+	struct health_input *facts = req->health;
 
-	facts->arbiter = config_has_arbiter(q->config);
+	facts->arbiter = config_has_arbiter(req->config);
 	facts->arbiter_answers = facts->arbiter_is_local = false;
 	facts->arbiter_silent[0] = facts->arbiter_partly[0] = '\0';
 	facts->arbiter_percent = 0;
 	facts->awaited = NULL;
-	for (uint8_t n = 0; facts->awaits_peer && n < q->config->n_nodes; n++)
-		if (n != facts->self && q->config->nodes[n].votes)
-			facts->awaited = q->config->nodes[n].name;
-	for (size_t i = 0; i < q->shm->n_arbiters; i++) {
-		const struct arbiter_info info = q->shm->arbiters[i];
+	for (uint8_t n = 0; facts->awaits_peer && n < req->config->n_nodes; n++)
+		if (n != facts->self && req->config->nodes[n].votes)
+			facts->awaited = req->config->nodes[n].name;
+	for (size_t i = 0; i < req->shm->n_arbiters; i++) {
+		const struct arbiter_info info = req->shm->arbiters[i];
 
 		collect_arbiter_reply_rate(facts, &info);
 		facts->arbiter_answers |= info.state != ARBITER_UNREACHABLE;
@@ -476,15 +477,15 @@ static void collect_arbiter_health(const struct request_context *q)
 	}
 }
 
-static void collect_qdisk_health(const struct request_context *q)
+static void collect_qdisk_health(const struct request_context *req)
 {
-	struct health_input *facts = q->health;
+	struct health_input *facts = req->health;
 	struct core_disk_info info;
 
-	core_get_disk_info(q->core, q->now, &info);
+	core_get_disk_info(req->core, req->now, &info);
 	facts->disk.state = info.state;
 	facts->disk.holders = info.holders;
-	facts->disk.problem = q->shm->disk_problem;
+	facts->disk.problem = req->shm->disk_problem;
 	/*
 	 * The quorum disk works but cannot be used: this node lost its state directory, and joined
 	 * a view before it could read what its earlier incarnation had written to the disk (B9).
@@ -497,83 +498,85 @@ static void collect_qdisk_health(const struct request_context *q)
 	for (uint8_t n = 0; n < NODES_MAX && n < facts->n_nodes; n++) {
 		facts->nodes[n].on_disk = node_mask_has(info.writers, n);
 		facts->nodes[n].cut_off = node_mask_has(info.cut_off, n);
-		facts->nodes[n].off_disk = q->shm->nodes[n].off_disk;
+		facts->nodes[n].off_disk = req->shm->nodes[n].off_disk;
 	}
 }
 
 /* Returns the message if etcd responds but has a problem, otherwise NULL. */
-static const char *get_etcd_warning(const struct request_context *q)
+static const char *get_etcd_warning(const struct request_context *req)
 {
-	const struct etcd_reply *etcd = &q->shm->etcd;
+	const struct etcd_reply *etcd = &req->shm->etcd;
 
-	return q->config->site.etcd && etcd->result >= 0 && *etcd->text ? etcd->text : NULL;
+	return req->config->site.etcd && etcd->result >= 0 && *etcd->text ? etcd->text : NULL;
 }
 
-static void collect_cluster_health(const struct request_context *q)
+static void collect_cluster_health(const struct request_context *req)
 {
 	struct core_cluster_info info;
 	struct core_site_info site;
 
-	core_get_cluster_info(q->core, q->now, &info);
-	q->health->suspended = info.desired.mode == CLUSTER_SUSPENDED;
-	q->health->ratio = info.desired.ratio;
-	core_get_site_info(q->core, q->now, &site);
-	q->health->passive = site.known && !site.serves && site.term;
-	q->health->etcd_warning = get_etcd_warning(q);
-	q->health->by_peer_lease = site.by_peer_lease;
-	q->health->unconfirmed = site.role == SITE_ACTIVE && !site.serves && site.term &&
-				 q->config->site.etcd && site.read_us >= q->config->site.lease_us;
-	q->health->ratio_left_us = info.ratio_left_us;
+	core_get_cluster_info(req->core, req->now, &info);
+	req->health->suspended = info.desired.mode == CLUSTER_SUSPENDED;
+	req->health->ratio = info.desired.ratio;
+	core_get_site_info(req->core, req->now, &site);
+	req->health->passive = site.known && !site.serves && site.term;
+	req->health->etcd_warning = get_etcd_warning(req);
+	req->health->by_peer_lease = site.by_peer_lease;
+	req->health->unconfirmed = site.role == SITE_ACTIVE && !site.serves && site.term &&
+				   req->config->site.etcd &&
+				   site.read_us >= req->config->site.lease_us;
+	req->health->ratio_left_us = info.ratio_left_us;
 }
 
-void health_input_collect(const struct request_context *q)
+void health_input_collect(const struct request_context *req)
 {
-	struct health_input *facts = q->health;
+	struct health_input *facts = req->health;
 	struct core_self_info *self = (struct core_self_info *)facts;
 
-	core_get_self_info(q->core, q->now, self);
+	core_get_self_info(req->core, req->now, self);
 	facts->starting = !self->startup_done;
 	facts->store_ok = !self->store_failed;
-	facts->pool_used = thin_pool_used_percent(q);
+	facts->pool_used = thin_pool_used_percent(req);
 	facts->self_mode = self->mode;
-	facts->self = q->self;
-	facts->port = q->config->port;
-	facts->channel_port = q->config->channel_port;
-	facts->key_file = q->config->key_file;
-	facts->n_nodes = q->config->n_nodes;
-	facts->n_groups = q->config->n_groups;
-	facts->n_monitors = q->config->n_monitors;
-	facts->n_volumes = (uint8_t)(q->config->n_volumes + q->config->n_databases);
-	collect_cluster_health(q);
-	collect_remote_view(q);
-	collect_arbiter_health(q);
-	facts->takeover_fence = q->config->takeover == TAKEOVER_FENCE;
-	facts->fence_tie = config_fencing_breaks_tie(q->config);
+	facts->self = req->self;
+	facts->port = req->config->port;
+	facts->channel_port = req->config->channel_port;
+	facts->key_file = req->config->key_file;
+	facts->n_nodes = req->config->n_nodes;
+	facts->n_groups = req->config->n_groups;
+	facts->n_monitors = req->config->n_monitors;
+	facts->n_volumes = (uint8_t)(req->config->n_volumes + req->config->n_databases);
+	collect_cluster_health(req);
+	collect_remote_view(req);
+	collect_arbiter_health(req);
+	facts->takeover_fence = req->config->takeover == TAKEOVER_FENCE;
+	facts->fence_tie = config_fencing_breaks_tie(req->config);
 	for (uint8_t n = 0; n < facts->n_nodes; n++) {
-		collect_node_health(q, n, self);
+		collect_node_health(req, n, self);
 		facts->nodes[n].lost_state = node_mask_has(self->lost_state, n);
-		collect_fencing_health(q, n);
+		collect_fencing_health(req, n);
 	}
-	collect_qdisk_health(q); /* must come after the loop above, whose node entries it updates */
+	collect_qdisk_health(
+		req); /* must come after the loop above, whose node entries it updates */
 	for (uint16_t g = 0; g < facts->n_groups; g++)
-		collect_group_health(q, g);
-	collect_resource_health(q);
+		collect_group_health(req, g);
+	collect_resource_health(req);
 	for (uint16_t m = 0; m < facts->n_monitors; m++)
-		collect_monitor_health(q, m);
-	for (uint8_t i = 0; i < q->config->n_volumes; i++)
-		collect_volume_health(q, i);
-	for (uint8_t i = 0; i < q->config->n_databases; i++)
-		collect_database_health(q, &q->config->databases[i]);
+		collect_monitor_health(req, m);
+	for (uint8_t i = 0; i < req->config->n_volumes; i++)
+		collect_volume_health(req, i);
+	for (uint8_t i = 0; i < req->config->n_databases; i++)
+		collect_database_health(req, &req->config->databases[i]);
 }
 
-void health_input_predict_failovers(const struct request_context *q)
+void health_input_predict_failovers(const struct request_context *req)
 {
 	_cleanup_free_ void *scratch = malloc(core_forecast_size());
 	struct core_failover failovers[GROUPS_MAX];
 
 	if (!scratch)
 		fail_exit("failed", "out of memory");
-	core_predict_failovers(q->core, scratch, failovers);
-	for (uint16_t g = 0; g < q->health->n_groups; g++)
-		q->health->groups[g].failover = failovers[g];
+	core_predict_failovers(req->core, scratch, failovers);
+	for (uint16_t g = 0; g < req->health->n_groups; g++)
+		req->health->groups[g].failover = failovers[g];
 }

@@ -63,17 +63,18 @@ static const struct {
  * Returns whether this node must report the end of `job`. The node that started the job is
  * responsible for that. If that node is not a member, the coordinator takes its place.
  */
-static bool is_responsible_for_job(const struct request_context *q, const struct job *job)
+static bool is_responsible_for_job(const struct request_context *req, const struct job *job)
 {
-	const struct view *view = &q->health->view;
+	const struct view *view = &req->health->view;
 	uint8_t origin = (uint8_t)(job->number % NODES_MAX);
 
-	return q->health->quorate && (origin == q->self || (view->coordinator == q->self &&
-							    !node_mask_has(view->members, origin)));
+	return req->health->quorate &&
+	       (origin == req->self ||
+		(view->coordinator == req->self && !node_mask_has(view->members, origin)));
 }
 
 /* Ends the job if it has succeeded or failed. */
-static void end_job_if_finished(struct request_context *q, const struct job *job)
+static void end_job_if_finished(struct request_context *req, const struct job *job)
 {
 	struct config_job change = {.id = job->id};
 	struct job_progress progress;
@@ -84,10 +85,10 @@ static void end_job_if_finished(struct request_context *q, const struct job *job
 	 * Evaluate the job even if another node is responsible for it, because the evaluation logs
 	 * an event when a local volume has grown.
 	 */
-	progress = job_kinds[job->kind].evaluate(q, job);
-	if (progress.state == JOB_RUNNING || !is_responsible_for_job(q, job))
+	progress = job_kinds[job->kind].evaluate(req, job);
+	if (progress.state == JOB_RUNNING || !is_responsible_for_job(req, job))
 		return;
-	if (progress.undo && !q->internal)
+	if (progress.undo && !req->internal)
 		/*
 		 * Undoing the failed job is left to the periodic cycle, because a query must not
 		 * change the configuration.
@@ -95,16 +96,16 @@ static void end_job_if_finished(struct request_context *q, const struct job *job
 		return;
 	agent_conn_end_job(job->number, progress.errmsg);
 	if (progress.undo)
-		config_job_apply(q, &change, progress.undo);
+		config_job_apply(req, &change, progress.undo);
 }
 
 /* ---- the methods ---- */
 
-static json_t *job_to_json(const struct request_context *q, const struct job *job)
+static json_t *job_to_json(const struct request_context *req, const struct job *job)
 {
 	static const char *const names[JOB_STATE_COUNT_] = {"running", "succeeded", "failed"};
 	unsigned int percent =
-		job->state == JOB_RUNNING ? job_kinds[job->kind].evaluate(q, job).percent : 0;
+		job->state == JOB_RUNNING ? job_kinds[job->kind].evaluate(req, job).percent : 0;
 	char user[NAME_SIZE + 24];
 
 	(void)snprintf(user, sizeof user, "%" PRIu64 "%s%s", job->uid, *job->from ? "@" : "",
@@ -119,51 +120,51 @@ static json_t *job_to_json(const struct request_context *q, const struct job *jo
 			   .message = *job->message ? job->message : NULL);
 }
 
-static const struct job *find_job_or_fail(const struct request_context *q, uint64_t number)
+static const struct job *find_job_or_fail(const struct request_context *req, uint64_t number)
 {
-	for (size_t i = 0; i < q->shm->n_jobs; i++)
-		if (q->shm->jobs[i].number == number)
-			return &q->shm->jobs[i];
+	for (size_t i = 0; i < req->shm->n_jobs; i++)
+		if (req->shm->jobs[i].number == number)
+			return &req->shm->jobs[i];
 	fail_exit_with_error("NoSuchJob", json_pack("{s:I}", "job", (json_int_t)number));
 }
 
-json_t *handle_job_get(struct request_context *q)
+json_t *handle_job_get(struct request_context *req)
 {
-	uint64_t number = param_optional_number(q, "job", 0),
-		 wait_us = param_optional_number(q, "wait_us", 0);
+	uint64_t number = param_optional_number(req, "job", 0),
+		 wait_us = param_optional_number(req, "wait_us", 0);
 	ha_time until =
 		ha_time_add(clock_boottime(), wait_us < WAIT_MAX_US ? wait_us : WAIT_MAX_US);
 
-	if (!param_get(q, "job"))
+	if (!param_get(req, "job"))
 		fail_exit_invalid_param("job");
-	while (find_job_or_fail(q, number)->state == JOB_RUNNING &&
+	while (find_job_or_fail(req, number)->state == JOB_RUNNING &&
 	       ha_time_before(clock_boottime(), until)) {
 		agent_conn_enter_queue(QUEUE_WAITING);
-		end_job_if_finished(q, find_job_or_fail(q, number));
-		state_copy_sleep_and_refresh(q);
+		end_job_if_finished(req, find_job_or_fail(req, number));
+		state_copy_sleep_and_refresh(req);
 	}
-	return json_pack("{s:o}", "job", job_to_json(q, find_job_or_fail(q, number)));
+	return json_pack("{s:o}", "job", job_to_json(req, find_job_or_fail(req, number)));
 }
 
-json_t *handle_job_list(struct request_context *q)
+json_t *handle_job_list(struct request_context *req)
 {
-	uint64_t limit = param_optional_number(q, "limit", LIST_DEFAULT);
+	uint64_t limit = param_optional_number(req, "limit", LIST_DEFAULT);
 	json_t *list = json_array();
 
-	for (size_t i = 0; i < q->shm->n_jobs && i < limit; i++)
-		(void)json_array_append_new(list, job_to_json(q, &q->shm->jobs[i]));
+	for (size_t i = 0; i < req->shm->n_jobs && i < limit; i++)
+		(void)json_array_append_new(list, job_to_json(req, &req->shm->jobs[i]));
 	return json_pack("{s:o}", "jobs", list);
 }
 
 /* ---- the periodic cycle ---- */
 
-static void send_health_to_daemon(const struct request_context *q)
+static void send_health_to_daemon(const struct request_context *req)
 {
 	struct manager_msg msg = {.kind = MANAGER_MSG_HEALTH};
 	struct health_report verdict;
 
-	health_input_predict_failovers(q);
-	health_evaluate(q->health, &verdict);
+	health_input_predict_failovers(req);
+	health_evaluate(req->health, &verdict);
 	msg.number = verdict.config_limited ? HEALTH_HEALTHY : verdict.level;
 	memcpy(msg.text, verdict.text, sizeof msg.text);
 	(void)agent_conn_send(msg);
@@ -173,17 +174,17 @@ static void send_health_to_daemon(const struct request_context *q)
  * Applies the next automatic configuration change for a volume that is being moved or deleted. It
  * makes at most one change, so that the next cycle sees the result.
  */
-static void run_next_volume_maintenance(struct request_context *q)
+static void run_next_volume_maintenance(struct request_context *req)
 {
-	for (uint8_t i = 0; i < q->config->n_volumes; i++) {
+	for (uint8_t i = 0; i < req->config->n_volumes; i++) {
 		config_edit_fn *edit =
-			volume_move_next_edit(q, i) ?: volume_deleted_next_edit(q, i);
-		struct config_job change = config_job_for_volume(&q->config->volumes[i]);
+			volume_move_next_edit(req, i) ?: volume_deleted_next_edit(req, i);
+		struct config_job change = config_job_for_volume(&req->config->volumes[i]);
 
 		if (!edit)
 			continue;
-		change.value = q->config->volumes[i].moved_s;
-		config_job_apply(q, &change, edit);
+		change.value = req->config->volumes[i].moved_s;
+		config_job_apply(req, &change, edit);
 		return;
 	}
 }
@@ -192,12 +193,12 @@ static void run_next_volume_maintenance(struct request_context *q)
  * Runs one cycle of low-priority background work. holdfastd starts a cycle when there may be work
  * (agent/api/methods.c). A cycle can safely be interrupted at any point.
  */
-json_t *handle_periodic_cycle(struct request_context *q)
+json_t *handle_periodic_cycle(struct request_context *req)
 {
-	send_health_to_daemon(q);
-	for (size_t i = 0; i < q->shm->n_jobs; i++)
-		end_job_if_finished(q, &q->shm->jobs[i]);
-	if (q->health->quorate && !q->shm->changing)
-		run_next_volume_maintenance(q);
+	send_health_to_daemon(req);
+	for (size_t i = 0; i < req->shm->n_jobs; i++)
+		end_job_if_finished(req, &req->shm->jobs[i]);
+	if (req->health->quorate && !req->shm->changing)
+		run_next_volume_maintenance(req);
 	return NULL;
 }

@@ -99,22 +99,22 @@ static const struct {
  * Runs the handler for the request and exits. `client` is the client's socket, or -1 if no client
  * waits for a reply.
  */
-static _Noreturn void run_request_and_exit(struct request_context *q, int control_fd, int client)
+static _Noreturn void run_request_and_exit(struct request_context *req, int control_fd, int client)
 {
 	size_t i = 0, n = sizeof handlers / sizeof *handlers;
 
 	agent_conn_init(control_fd, client);
-	if (q->queue == QUEUE_LONG)
+	if (req->queue == QUEUE_LONG)
 		(void)setpriority(PRIO_PROCESS, 0, NICE);
-	while (i < n && strcmp(handlers[i].method, q->method) != 0)
+	while (i < n && strcmp(handlers[i].method, req->method) != 0)
 		i++;
-	if (i == n || !q->parameters)
-		fail_exit("failed", MANAGER_PROGRAM " cannot answer %s", q->method);
-	state_copy_refresh(q);
+	if (i == n || !req->parameters)
+		fail_exit("failed", MANAGER_PROGRAM " cannot answer %s", req->method);
+	state_copy_refresh(req);
 	if (handlers[i].edit)
-		config_job_apply_internal(q, handlers[i].edit);
+		config_job_apply_internal(req, handlers[i].edit);
 	else
-		agent_conn_reply_to_client(handlers[i].handle(q));
+		agent_conn_reply_to_client(handlers[i].handle(req));
 	_exit(EXIT_SUCCESS);
 }
 
@@ -138,10 +138,10 @@ static int drop_privileges(void)
  * Forks the process that handles one request. If fork() fails, the control socket closes without a
  * message, and holdfastd retries the request.
  */
-static void fork_request_process(struct request_context *q, const char *message, size_t n,
+static void fork_request_process(struct request_context *req, const char *message, size_t n,
 				 struct passed_fds fds)
 {
-	state_copy_preload_config(q);
+	state_copy_preload_config(req);
 	if (n < sizeof(struct manager_request) || fds.n == 0 || fork() != 0)
 		return;
 	(void)setsid(); /* let the request survive the termination of the main process */
@@ -149,10 +149,10 @@ static void fork_request_process(struct request_context *q, const char *message,
 	status_socket_close_in_child();
 	/* close the socket to holdfastd, which only the main process may use */
 	(void)dup2(STDERR_FILENO, STDIN_FILENO);
-	memcpy(q, message, sizeof(struct manager_request));
-	q->parameters = json_loadb(message + sizeof(struct manager_request),
-				   n - sizeof(struct manager_request), 0, NULL);
-	run_request_and_exit(q, fds.fd[0], fds.n > 1 ? fds.fd[1] : -1);
+	memcpy(req, message, sizeof(struct manager_request));
+	req->parameters = json_loadb(message + sizeof(struct manager_request),
+				     n - sizeof(struct manager_request), 0, NULL);
+	run_request_and_exit(req, fds.fd[0], fds.n > 1 ? fds.fd[1] : -1);
 }
 
 static int serve_requests(void)

@@ -17,9 +17,9 @@ static void send_item(json_t *item, void *)
 	(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_REFRESH});
 }
 
-static void require_streaming(const struct request_context *q)
+static void require_streaming(const struct request_context *req)
 {
-	if (!q->more)
+	if (!req->more)
 		fail_exit_invalid_param("more");
 }
 
@@ -69,20 +69,20 @@ static void send_events(const struct collector *c, const struct event_ring *ring
 	collect_text(c, "events.txt", exit_if_null(fclose(out) == 0 ? text : NULL));
 }
 
-json_t *handle_get_report(struct request_context *q)
+json_t *handle_get_report(struct request_context *req)
 {
-	bool services = field_get_bool(q->parameters, "service_logs");
+	bool services = field_get_bool(req->parameters, "service_logs");
 	struct collector c = {.emit = send_item};
 
-	if (services && !q->admin)
+	if (services && !req->admin)
 		fail_exit_with_error("PermissionDenied", json_pack("{s:s}", "needs", "admin"));
-	require_streaming(q);
-	c.redactor = collect_load_secrets(q->config);
-	collect_public_config(&c, q->config);
-	send_json_file(&c, "status.json", handle_get_status(q));
-	send_json_file(&c, "fencing.json", handle_fence_status(q));
-	send_events(&c, q->events);
-	collect_diagnostics(&c, DIAGNOSTICS_BASIC | (q->admin ? DIAGNOSTICS_KERNEL : 0) |
+	require_streaming(req);
+	c.redactor = collect_load_secrets(req->config);
+	collect_public_config(&c, req->config);
+	send_json_file(&c, "status.json", handle_get_status(req));
+	send_json_file(&c, "fencing.json", handle_fence_status(req));
+	send_events(&c, req->events);
+	collect_diagnostics(&c, DIAGNOSTICS_BASIC | (req->admin ? DIAGNOSTICS_KERNEL : 0) |
 					(services ? DIAGNOSTICS_SERVICES : 0));
 	redactor_freep(&c.redactor);
 	return json_object();
@@ -112,12 +112,12 @@ static void refuse_pending_overwrites(const struct config *config)
  * Returns the configuration text to store in the backup. Volume deletions that can still be undone
  * are cancelled in this text, because the restored cluster would otherwise purge the data (BK4).
  */
-static const char *get_config_for_restore(const struct request_context *q)
+static const char *get_config_for_restore(const struct request_context *req)
 {
 	_cleanup_free_ struct config *copy = exit_if_null(malloc(sizeof *copy));
 	bool changed = false;
 
-	*copy = *q->config;
+	*copy = *req->config;
 	for (struct volume_config *v = copy->volumes; v < copy->volumes + copy->n_volumes; v++) {
 		if (!v->deleted_s || v->purged_s)
 			continue;
@@ -125,8 +125,8 @@ static const char *get_config_for_restore(const struct request_context *q)
 		changed = true;
 	}
 	if (!changed)
-		return q->config_text;
-	return exit_if_null(config_replace_managed_part(q->config_text,
+		return req->config_text;
+	return exit_if_null(config_replace_managed_part(req->config_text,
 							exit_if_null(config_print_managed(copy))));
 }
 
@@ -146,23 +146,23 @@ static uint64_t find_highest_epoch(const struct event_ring *ring, const json_t *
 	return epoch;
 }
 
-json_t *handle_get_backup(struct request_context *q)
+json_t *handle_get_backup(struct request_context *req)
 {
-	const json_t *status = field_get_object(exit_if_null(handle_get_status(q)), "status"),
+	const json_t *status = field_get_object(exit_if_null(handle_get_status(req)), "status"),
 		     *node;
-	const char *text = get_config_for_restore(q);
+	const char *text = get_config_for_restore(req);
 	json_int_t incarnation = 0;
 	char hash[24];
 
-	require_streaming(q);
-	refuse_pending_overwrites(q->config);
+	require_streaming(req);
+	refuse_pending_overwrites(req->config);
 	field_each (node, status, "nodes")
 		if (field_get_int(node, "incarnation") > incarnation)
 			incarnation = field_get_int(node, "incarnation");
-	(void)snprintf(hash, sizeof hash, "%016" PRIx64, q->config->hash);
-	collect_backup_files(&(struct collector){.emit = send_item}, q->config);
+	(void)snprintf(hash, sizeof hash, "%016" PRIx64, req->config->hash);
+	collect_backup_files(&(struct collector){.emit = send_item}, req->config);
 	return json_pack(
 		"{s:o, s:s, s:s, s:I, s:I}", "data", collect_encode_bytes(text, strlen(text)),
-		"hash", hash, "key_file", q->config->key_file, "epoch",
-		(json_int_t)find_highest_epoch(q->events, status), "incarnation", incarnation);
+		"hash", hash, "key_file", req->config->key_file, "epoch",
+		(json_int_t)find_highest_epoch(req->events, status), "incarnation", incarnation);
 }

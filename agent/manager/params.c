@@ -4,60 +4,61 @@
 
 #include "agent/report/object_types.h"
 
-const json_t *param_get(const struct request_context *q, const char *name)
+const json_t *param_get(const struct request_context *req, const char *name)
 {
-	const json_t *value = json_object_get(q->parameters, name);
+	const json_t *value = json_object_get(req->parameters, name);
 
 	return json_is_null(value) ? NULL : value;
 }
 
-const char *param_optional_string(const struct request_context *q, const char *name)
+const char *param_optional_string(const struct request_context *req, const char *name)
 {
-	return param_get(q, name) ? param_required_string(q, name) : NULL;
+	return param_get(req, name) ? param_required_string(req, name) : NULL;
 }
 
-const char *param_required_string(const struct request_context *q, const char *name)
+const char *param_required_string(const struct request_context *req, const char *name)
 {
-	const char *text = json_string_value(param_get(q, name));
+	const char *text = json_string_value(param_get(req, name));
 
 	if (!text)
 		fail_exit_invalid_param(name);
 	return text;
 }
 
-uint64_t param_optional_number(const struct request_context *q, const char *name,
+uint64_t param_optional_number(const struct request_context *req, const char *name,
 			       uint64_t default_value)
 {
-	const json_t *value = param_get(q, name);
+	const json_t *value = param_get(req, name);
 
 	if (value && (!json_is_integer(value) || json_integer_value(value) < 0))
 		fail_exit_invalid_param(name);
 	return value ? (uint64_t)json_integer_value(value) : default_value;
 }
 
-bool param_optional_flag(const struct request_context *q, const char *name)
+bool param_optional_flag(const struct request_context *req, const char *name)
 {
-	const json_t *value = param_get(q, name);
+	const json_t *value = param_get(req, name);
 
 	if (value && !json_is_boolean(value))
 		fail_exit_invalid_param(name);
 	return json_is_true(value);
 }
 
-uint16_t param_required_object(const struct request_context *q, const char *name, const char *kind)
+uint16_t param_required_object(const struct request_context *req, const char *name,
+			       const char *kind)
 {
 	enum config_section section = object_type_find(kind)->section;
-	const char *text = param_required_string(q, name);
+	const char *text = param_required_string(req, name);
 	/* a volume can be specified by name or by ID */
-	int i = section == CONFIG_VOLUME ? config_find_volume(q->config, text)
-					 : config_find_object(q->config, section, text);
+	int i = section == CONFIG_VOLUME ? config_find_volume(req->config, text)
+					 : config_find_object(req->config, section, text);
 
 	if (i < 0)
 		fail_exit_no_such_object(kind, text);
 	return (uint16_t)i;
 }
 
-const struct volume_config *param_required_volume(const struct request_context *q)
+const struct volume_config *param_required_volume(const struct request_context *req)
 {
-	return &q->config->volumes[param_required_object(q, "volume", "volume")];
+	return &req->config->volumes[param_required_object(req, "volume", "volume")];
 }

@@ -29,36 +29,36 @@ static bool probe_proxy_connection(const struct config *config, struct manager_m
 }
 
 /* Returns the incarnation of a member whose heartbeats arrive, and 0 for any other node. */
-static uint64_t get_member_incarnation(const struct request_context *q, uint8_t node)
+static uint64_t get_member_incarnation(const struct request_context *req, uint8_t node)
 {
 	struct core_peer_info info;
 
-	core_get_peer_info(q->core, node, q->now, &info);
+	core_get_peer_info(req->core, node, req->now, &info);
 	return info.state == PEER_MEMBER ? info.incarnation : 0;
 }
 
 /* A failed connection to a node that was down or restarting says nothing about the network. */
-static void check_and_report_peer(struct request_context *q, uint8_t node)
+static void check_and_report_peer(struct request_context *req, uint8_t node)
 {
 	struct manager_msg msg = {.kind = MANAGER_MSG_PEER_CHECK, .id = node};
-	uint64_t incarnation = get_member_incarnation(q, node);
-	bool known = !incarnation || probe_proxy_connection(q->config, &msg);
+	uint64_t incarnation = get_member_incarnation(req, node);
+	bool known = !incarnation || probe_proxy_connection(req->config, &msg);
 
-	if (known && *msg.text && !*q->shm->nodes[node].command_error) {
+	if (known && *msg.text && !*req->shm->nodes[node].command_error) {
 		(void)sleep(RETRY_DELAY_S); /* a single failure may be transient */
-		known = probe_proxy_connection(q->config, &msg);
-		state_copy_refresh(q);
-		if (get_member_incarnation(q, node) != incarnation)
+		known = probe_proxy_connection(req->config, &msg);
+		state_copy_refresh(req);
+		if (get_member_incarnation(req, node) != incarnation)
 			*msg.text = '\0';
 	}
 	if (known)
 		(void)agent_conn_send(msg);
 }
 
-json_t *handle_peer_check(struct request_context *q)
+json_t *handle_peer_check(struct request_context *req)
 {
-	for (uint8_t n = 0; n < q->config->n_nodes; n++)
-		if (n != q->self && !q->config->nodes[n].removed)
-			check_and_report_peer(q, n);
+	for (uint8_t n = 0; n < req->config->n_nodes; n++)
+		if (n != req->self && !req->config->nodes[n].removed)
+			check_and_report_peer(req, n);
 	return NULL;
 }

@@ -39,7 +39,7 @@ struct request_context {
  * Handles a request and returns the parameters of the reply. Returns NULL if out of memory, or if
  * no client waits for a reply.
  */
-typedef json_t *manager_handler_fn(struct request_context *q);
+typedef json_t *manager_handler_fn(struct request_context *req);
 
 /* ---- agent/manager/state_copy.c, agent/manager/health_input.c ---- */
 
@@ -47,32 +47,32 @@ typedef json_t *manager_handler_fn(struct request_context *q);
  * Maps the shared memory of holdfastd. Returns 0, -EBADMSG if holdfastd is of another build than
  * the manager, or another -errno.
  */
-_must_check_ int state_copy_open(struct request_context *q,
+_must_check_ int state_copy_open(struct request_context *req,
 				 const int fds[static MANAGER_SHM_COUNT]);
 /*
  * Reloads the configuration in the main process if it has changed, so that the forked children
  * inherit it already parsed.
  */
-void state_copy_preload_config(struct request_context *q);
-void state_copy_refresh(struct request_context *q);
+void state_copy_preload_config(struct request_context *req);
+void state_copy_refresh(struct request_context *req);
 /*
  * Like state_copy_refresh(), for a process that has no control socket. If the snapshot is stale or
  * the event loop of holdfastd is overdue, requests a new snapshot through the manager's `socket`
  * and waits for the update.
  */
-void state_copy_refresh_fast_path(struct request_context *q, int socket);
+void state_copy_refresh_fast_path(struct request_context *req, int socket);
 /* Returns the user groups for each access level, as resolved by holdfastd. */
 const struct varlink_groups *state_copy_access_groups(void);
 /* Sleeps briefly and calls state_copy_refresh(). */
-void state_copy_sleep_and_refresh(struct request_context *q);
-void health_input_collect(const struct request_context *q);
+void state_copy_sleep_and_refresh(struct request_context *req);
+void health_input_collect(const struct request_context *req);
 /* Adds what health_evaluate() and health_get_failover_node() need, until the next refresh. */
-void health_input_predict_failovers(const struct request_context *q);
+void health_input_predict_failovers(const struct request_context *req);
 /*
  * Returns the message in which `node` explains its unmet prerequisite for `group`. If `node` is
  * NODE_NONE, returns why the group last failed instead. Returns NULL if there is no message.
  */
-const char *health_input_prereq_message(const struct request_context *q, uint16_t group,
+const char *health_input_prereq_message(const struct request_context *req, uint16_t group,
 					uint8_t node);
 
 /*
@@ -80,15 +80,16 @@ const char *health_input_prereq_message(const struct request_context *q, uint16_
  * fails the request, and JSON null counts as absent.
  */
 
-const json_t *param_get(const struct request_context *q, const char *name);
-const char *param_optional_string(const struct request_context *q, const char *name);
-const char *param_required_string(const struct request_context *q, const char *name);
-uint64_t param_optional_number(const struct request_context *q, const char *name,
+const json_t *param_get(const struct request_context *req, const char *name);
+const char *param_optional_string(const struct request_context *req, const char *name);
+const char *param_required_string(const struct request_context *req, const char *name);
+uint64_t param_optional_number(const struct request_context *req, const char *name,
 			       uint64_t default_value);
-bool param_optional_flag(const struct request_context *q, const char *name);
+bool param_optional_flag(const struct request_context *req, const char *name);
 /* Returns the index of the "group", "node" or "volume" that the parameter `name` refers to. */
-uint16_t param_required_object(const struct request_context *q, const char *name, const char *kind);
-const struct volume_config *param_required_volume(const struct request_context *q);
+uint16_t param_required_object(const struct request_context *req, const char *name,
+			       const char *kind);
+const struct volume_config *param_required_volume(const struct request_context *req);
 
 /* ---- agent/manager/status_socket.c: the status fast path ---- */
 
@@ -98,9 +99,9 @@ const struct volume_config *param_required_volume(const struct request_context *
  */
 void close_client_with_timeout(int client);
 /* Starts listening once the configuration is known. A failure is logged and not retried. */
-void status_socket_open(const struct request_context *q);
+void status_socket_open(const struct request_context *req);
 /* Serves clients until holdfastd sends a message or exits. */
-void status_socket_serve(struct request_context *q);
+void status_socket_serve(struct request_context *req);
 void status_socket_close(void);
 /*
  * Closes the inherited listening socket in a child process, so that the socket does not outlive the
@@ -147,7 +148,7 @@ void agent_conn_reply_partial(json_t *parameters);
 void agent_conn_report_progress(json_t *parameters);
 
 /* Returns true if the client has closed the connection on which it waited for the reply. */
-bool request_client_disconnected(const struct request_context *q);
+bool request_client_disconnected(const struct request_context *req);
 
 /*
  * Replies with the error Refused and exits. `answer` is a stable keyword; the formatted message is
@@ -171,35 +172,35 @@ void *exit_if_null(void *memory);
 manager_handler_fn handle_get_status, handle_ratio_get;
 
 /* agent/manager/status_objects.c: each returns one entry of a list in the status. */
-typedef json_t *status_entry_fn(const struct request_context *q, size_t index);
+typedef json_t *status_entry_fn(const struct request_context *req, size_t index);
 status_entry_fn status_node_to_json, status_group_to_json, status_resource_to_json,
 	status_monitor_to_json, status_exclusion_to_json;
-json_t *status_list_to_json(const struct request_context *q, size_t n, status_entry_fn *to_json);
+json_t *status_list_to_json(const struct request_context *req, size_t n, status_entry_fn *to_json);
 
 /* agent/manager/status_fence.c */
 manager_handler_fn handle_fence_status;
-json_t *status_fencing_to_json(const struct request_context *q);
+json_t *status_fencing_to_json(const struct request_context *req);
 /*
  * Like core_get_fence_info(), but hides a fence operation that is obsolete. The core remembers a
  * failed operation for a while after its target has returned or was confirmed off.
  */
-void fence_get_effective_info(const struct request_context *q, uint8_t target,
+void fence_get_effective_info(const struct request_context *req, uint8_t target,
 			      struct core_fence_info *ret);
 /*
  * Combines the results of all members' checks of the fence devices of `target`. Returns
  * FENCE_CHECK_ERROR if no member would be able to fence the target, and FENCE_CHECK_UNKNOWN if the
  * target has devices that no member checks.
  */
-enum fence_check fence_combined_check(const struct request_context *q, uint8_t target,
+enum fence_check fence_combined_check(const struct request_context *req, uint8_t target,
 				      const struct core_fence_info *info);
 /* Returns true if the newest known incarnation of the node has been confirmed off. */
-bool fence_is_recorded_off(const struct request_context *q, uint8_t n,
+bool fence_is_recorded_off(const struct request_context *req, uint8_t n,
 			   const struct core_fence_info *info);
 /*
  * Returns true if at least one member is responsible for checking the fence devices of `target`,
  * but no member has reported a result yet.
  */
-bool fence_check_is_pending(const struct request_context *q, uint8_t target,
+bool fence_check_is_pending(const struct request_context *req, uint8_t target,
 			    const struct core_fence_info *info);
 
 /* agent/manager/status_volumes.c, agent/manager/volume_snapshots.c */

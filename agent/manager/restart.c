@@ -35,10 +35,10 @@ struct step_result {
 	struct request_id request;
 };
 
-static const json_t *read_status(struct request_context *q)
+static const json_t *read_status(struct request_context *req)
 {
-	state_copy_refresh(q);
-	return field_get_object(exit_if_null(handle_get_status(q)), "status");
+	state_copy_refresh(req);
+	return field_get_object(exit_if_null(handle_get_status(req)), "status");
 }
 
 /* Refreshes the state. Returns zeroes if a new configuration has removed the group. */
@@ -204,9 +204,9 @@ static bool depends_on_any(const struct config *config, const char *name, const 
 	return false;
 }
 
-static bool is_stopped(const struct request_context *q, int resource)
+static bool is_stopped(const struct request_context *req, int resource)
 {
-	return is_resource_stopped_by_admin(q->config, q->core, (uint16_t)resource, q->now);
+	return is_resource_stopped_by_admin(req->config, req->core, (uint16_t)resource, req->now);
 }
 
 /* Whether an administrator's stop has replaced the mark that the restart gave the resource. */
@@ -220,12 +220,12 @@ static bool has_lost_restart_mark(const struct restart *r, int resource)
 	return bit < 64 && !(read_group(r).desired.restarting & 1ULL << bit);
 }
 
-static bool has_stopped_dependency(const struct request_context *q, int resource)
+static bool has_stopped_dependency(const struct request_context *req, int resource)
 {
-	const struct resource_config *config = &q->config->resources[resource];
+	const struct resource_config *config = &req->config->resources[resource];
 
 	for (uint8_t k = 0; k < config->n_deps; k++)
-		if (is_stopped(q, config->deps[k]))
+		if (is_stopped(req, config->deps[k]))
 			return true;
 	return false;
 }
@@ -331,14 +331,15 @@ static void refuse_failed_probe(const struct restart *r, const char *resource)
 
 /* ---- the methods ---- */
 
-static json_t *restart_object(struct request_context *q, const char *kind)
+static json_t *restart_object(struct request_context *req, const char *kind)
 {
-	struct restart r = {.q = q,
+	struct restart r = {.q = req,
 			    .kind = kind,
-			    .name = param_required_string(q, kind),
-			    .timeout_us = param_optional_number(q, "timeout_us", STEP_TIMEOUT_US)};
+			    .name = param_required_string(req, kind),
+			    .timeout_us =
+				    param_optional_number(req, "timeout_us", STEP_TIMEOUT_US)};
 	bool whole = strcmp(kind, "group") == 0;
-	const json_t *before = read_status(q);
+	const json_t *before = read_status(req);
 	const json_t *resource = whole ? NULL : field_find_by_name(before, "resources", r.name);
 	const json_t *group = field_find_by_name(
 		before, "groups", whole ? r.name : field_get_string(resource, "group"));
@@ -378,12 +379,12 @@ static json_t *restart_object(struct request_context *q, const char *kind)
 			 !result.done);
 }
 
-json_t *handle_group_restart(struct request_context *q)
+json_t *handle_group_restart(struct request_context *req)
 {
-	return restart_object(q, "group");
+	return restart_object(req, "group");
 }
 
-json_t *handle_resource_restart(struct request_context *q)
+json_t *handle_resource_restart(struct request_context *req)
 {
-	return restart_object(q, "resource");
+	return restart_object(req, "resource");
 }

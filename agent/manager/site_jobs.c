@@ -140,9 +140,9 @@ void site_edit_replace_secret(struct config_job *job, struct config *config)
  * Fails the request unless the client may pair sites. This is restricted because a paired site can
  * write to volumes that are used here, and can thereby gain root access.
  */
-static void check_pairing_permission(const struct request_context *q)
+static void check_pairing_permission(const struct request_context *req)
 {
-	if (!q->admin && !q->config->site.operators_pair)
+	if (!req->admin && !req->config->site.operators_pair)
 		fail_exit(
 			"not-ready",
 			"only an administrator may pair sites, because a paired site can gain root "
@@ -191,15 +191,15 @@ static void edit_offer_site(struct config_job *job, struct config *config)
 	(void)json_object_set_new(job->q->parameters, "key", json_string(site_key_format(&key)));
 }
 
-json_t *handle_site_offer(struct request_context *q)
+json_t *handle_site_offer(struct request_context *req)
 {
 	struct config_job job = {0};
 
-	check_pairing_permission(q);
-	check_can_add_site(q->config);
-	(void)json_object_set_new(q->parameters, "uuid", json_string(config_job_new_uuid()));
-	config_job_apply(q, &job, edit_offer_site);
-	return json_pack("{s:O, s:I}", "key", param_get(q, "key"), "id", (json_int_t)job.id);
+	check_pairing_permission(req);
+	check_can_add_site(req->config);
+	(void)json_object_set_new(req->parameters, "uuid", json_string(config_job_new_uuid()));
+	config_job_apply(req, &job, edit_offer_site);
+	return json_pack("{s:O, s:I}", "key", param_get(req, "key"), "id", (json_int_t)job.id);
 }
 
 static _Noreturn void fail_key_rejected(const char *reason)
@@ -211,14 +211,14 @@ static _Noreturn void fail_key_rejected(const char *reason)
  * Validates a site pairing key as far as that is possible locally. holdfastd then presents the key
  * to the other site.
  */
-json_t *handle_site_check_key(struct request_context *q)
+json_t *handle_site_check_key(struct request_context *req)
 {
-	const struct config *config = q->config;
-	const char *text = param_required_string(q, "key");
+	const struct config *config = req->config;
+	const char *text = param_required_string(req, "key");
 	struct manager_msg msg = {0};
 	int r;
 
-	check_pairing_permission(q);
+	check_pairing_permission(req);
 	r = site_key_parse(text, &msg.key);
 	if (r < 0)
 		fail_key_rejected(r == -EBADMSG ? "other" : "damaged");
@@ -236,9 +236,9 @@ json_t *handle_site_check_key(struct request_context *q)
 }
 
 /* Reports to the client why the other site has not accepted the pairing key. */
-json_t *handle_site_pairing_failed(struct request_context *q)
+json_t *handle_site_pairing_failed(struct request_context *req)
 {
-	const json_t *talk = param_get(q, "talk");
+	const json_t *talk = param_get(req, "talk");
 	const json_t *answer = field_get_object(field_get_object(talk, "reply"), "parameters");
 	const char *error = field_get_string(talk, "error");
 
@@ -247,7 +247,7 @@ json_t *handle_site_pairing_failed(struct request_context *q)
 	if (*field_get_string(answer, "reason"))
 		fail_key_rejected(field_get_string(answer, "reason"));
 	fail_exit("target-down", "cannot reach the other site at %s: %s",
-		  param_required_string(q, "address"), *error ? error : "request refused");
+		  param_required_string(req, "address"), *error ? error : "request refused");
 }
 
 /*
@@ -266,9 +266,9 @@ static void edit_complete_pairing(struct config_job *job, struct config *config)
 	memcpy(job->object, site->name, NAME_SIZE);
 }
 
-json_t *handle_site_complete(struct request_context *q)
+json_t *handle_site_complete(struct request_context *req)
 {
-	return config_job_apply_and_track(q, (struct config_job){0}, edit_complete_pairing,
+	return config_job_apply_and_track(req, (struct config_job){0}, edit_complete_pairing,
 					  JOB_SITE_COMPLETE);
 }
 
@@ -288,17 +288,17 @@ static void edit_remove_site(struct config_job *job, struct config *config)
 }
 
 /* Handles SiteRemove. The client specifies the site by name or by ID. */
-json_t *handle_site_remove(struct request_context *q)
+json_t *handle_site_remove(struct request_context *req)
 {
-	const char *name = param_required_string(q, "site");
+	const char *name = param_required_string(req, "site");
 	uint64_t id;
 	int i = parse_u64(name, 1, UINT32_MAX, &id) < 0
-			? config_find_object(q->config, CONFIG_SITE, name)
-			: site_find_by_id(q->config, (uint32_t)id);
+			? config_find_object(req->config, CONFIG_SITE, name)
+			: site_find_by_id(req->config, (uint32_t)id);
 
 	if (i < 0)
 		fail_exit_with_error("NoSuchSite", json_pack("{s:s}", "site", name));
-	return config_job_apply_and_track(q, (struct config_job){.id = q->config->sites[i].id},
+	return config_job_apply_and_track(req, (struct config_job){.id = req->config->sites[i].id},
 					  edit_remove_site, JOB_SITE_REMOVE);
 }
 
@@ -335,31 +335,31 @@ static const char *describe_site_state(const struct site_config *site,
 	return remote->unknown ? "misconfigured" : "disconnected";
 }
 
-static json_t *site_to_json(const struct request_context *q, const struct site_config *site)
+static json_t *site_to_json(const struct request_context *req, const struct site_config *site)
 {
-	const struct remote_site_state *remote = &q->shm->sites[site - q->config->sites];
+	const struct remote_site_state *remote = &req->shm->sites[site - req->config->sites];
 	char message[320], address[SITE_ENDPOINT_SIZE] = "";
-	const char *state = describe_site_state(site, remote, q->now, message);
-	bool connected = site_is_connected(remote, q->now);
+	const char *state = describe_site_state(site, remote, req->now, message);
+	bool connected = site_is_connected(remote, req->now);
 
 	if (site->addresses && site->addresses[0])
 		site_format_endpoint(site->addresses[0], site->port, address);
 	return status_json(
 		site, .name = site->name, .id = site->id, .state = state, .address = address,
 		.latency_us = connected ? remote->latency_us : STATUS_NONE,
-		.volumes = count_pairs_with_site(q->config, site), .version = remote->version,
+		.volumes = count_pairs_with_site(req->config, site), .version = remote->version,
 		.uuid = site->uuid, .cluster_uuid = site->cluster_uuid ? site->cluster_uuid : "",
 		.message = *message ? message : NULL, .notes = site->notes ? site->notes : "");
 }
 
-json_t *handle_site_list(struct request_context *q)
+json_t *handle_site_list(struct request_context *req)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	char address[SITE_ENDPOINT_SIZE] = "";
 	json_t *list = json_array();
 
 	for (uint8_t i = 0; i < config->n_sites; i++)
-		(void)json_array_append_new(list, site_to_json(q, &config->sites[i]));
+		(void)json_array_append_new(list, site_to_json(req, &config->sites[i]));
 	if (config->site.address)
 		site_format_endpoint(config->site.address, config->site.port, address);
 	return json_pack("{s:s, s:s, s:o}", "cluster_uuid",

@@ -24,43 +24,43 @@
 
 /* ---- lookups ---- */
 
-static const struct shm_pair *get_pair_status(const struct request_context *q, uint32_t id)
+static const struct shm_pair *get_pair_status(const struct request_context *req, uint32_t id)
 {
-	return &q->shm->volumes[config_find_volume_by_id(q->config, id)].pair;
+	return &req->shm->volumes[config_find_volume_by_id(req->config, id)].pair;
 }
 
 /*
  * Returns the last known state of the other site of `pair`, or NULL if no site has used the pairing
  * key yet.
  */
-static const struct remote_site_state *get_remote_site_state(const struct request_context *q,
+static const struct remote_site_state *get_remote_site_state(const struct request_context *req,
 							     const struct pair_config *pair)
 {
-	int site = config_find_object(q->config, CONFIG_SITE, pair->site);
+	int site = config_find_object(req->config, CONFIG_SITE, pair->site);
 
-	return site < 0 ? NULL : &q->shm->sites[site];
+	return site < 0 ? NULL : &req->shm->sites[site];
 }
 
 /* Returns what the other site has reported about the pair, or NULL. */
-static const struct pair_report *get_remote_pair_info(const struct request_context *q,
+static const struct pair_report *get_remote_pair_info(const struct request_context *req,
 						      const struct pair_config *pair)
 {
-	return site_find_pair_report(get_remote_site_state(q, pair), pair->uuid);
+	return site_find_pair_report(get_remote_site_state(req, pair), pair->uuid);
 }
 
-static bool is_remote_site_connected(const struct request_context *q,
+static bool is_remote_site_connected(const struct request_context *req,
 				     const struct pair_config *pair)
 {
-	return get_remote_site_state(q, pair) &&
-	       site_is_connected(get_remote_site_state(q, pair), q->now);
+	return get_remote_site_state(req, pair) &&
+	       site_is_connected(get_remote_site_state(req, pair), req->now);
 }
 
-void pair_check_remote_size(const struct request_context *q, const struct volume_config *volume,
+void pair_check_remote_size(const struct request_context *req, const struct volume_config *volume,
 			    uint64_t bytes)
 {
-	const struct pair_config *pair = pair_find_by_volume_id(q->config, volume->id);
+	const struct pair_config *pair = pair_find_by_volume_id(req->config, volume->id);
 	const struct pair_report *remote =
-		pair && pair->source ? get_remote_pair_info(q, pair) : NULL;
+		pair && pair->source ? get_remote_pair_info(req, pair) : NULL;
 	char size[SIZE_STRLEN];
 
 	if (remote && remote->bytes < bytes)
@@ -72,12 +72,12 @@ void pair_check_remote_size(const struct request_context *q, const struct volume
 
 /* ---- parameters ---- */
 
-static const struct volume_config *get_volume_param(const struct request_context *q)
+static const struct volume_config *get_volume_param(const struct request_context *req)
 {
-	const struct volume_config *volume = param_required_volume(q);
+	const struct volume_config *volume = param_required_volume(req);
 
 	if (volume->deleted_s)
-		fail_exit_no_such_object("volume", param_required_string(q, "volume"));
+		fail_exit_no_such_object("volume", param_required_string(req, "volume"));
 	return volume;
 }
 
@@ -85,10 +85,10 @@ static const struct volume_config *get_volume_param(const struct request_context
  * Returns the site replication of `volume`. Fails the request if there is none, or if no other site
  * has used its pairing key yet.
  */
-static const struct pair_config *get_bound_pair_or_fail(const struct request_context *q,
+static const struct pair_config *get_bound_pair_or_fail(const struct request_context *req,
 							const struct volume_config *volume)
 {
-	const struct pair_config *pair = pair_find_by_volume_id(q->config, volume->id);
+	const struct pair_config *pair = pair_find_by_volume_id(req->config, volume->id);
 
 	if (!pair)
 		fail_exit("not-paired", "volume %s has no replica at another site", volume->name);
@@ -99,9 +99,9 @@ static const struct pair_config *get_bound_pair_or_fail(const struct request_con
 	return pair;
 }
 
-static uint8_t get_mode_param(const struct request_context *q, uint8_t default_mode)
+static uint8_t get_mode_param(const struct request_context *req, uint8_t default_mode)
 {
-	const char *text = param_optional_string(q, "mode");
+	const char *text = param_optional_string(req, "mode");
 
 	for (uint8_t i = 0; text && i <= PAIR_SNAPSHOTS_ONLY; i++)
 		if (strcasecmp(pair_mode_name(i), text) == 0)
@@ -171,14 +171,14 @@ static void edit_offer_pair(struct config_job *change, struct config *config)
 	config_job_set_notes(change, &pair->notes);
 }
 
-json_t *handle_pair_start(struct request_context *q)
+json_t *handle_pair_start(struct request_context *req)
 {
-	const struct config *config = q->config;
-	const struct volume_config *volume = get_volume_param(q);
+	const struct config *config = req->config;
+	const struct volume_config *volume = get_volume_param(req);
 	const struct pair_config *pair = pair_find_by_volume_id(config, volume->id);
 	struct config_job change = config_job_for_volume(volume);
 
-	(void)get_mode_param(q, PAIR_ASYNC);
+	(void)get_mode_param(req, PAIR_ASYNC);
 	if (pair && pair->site[0])
 		fail_already_paired(volume);
 	if (volume->target)
@@ -191,9 +191,9 @@ json_t *handle_pair_start(struct request_context *q)
 			  "volume %s cannot be paired yet: this cluster is not paired with another "
 			  "one. To pair the clusters: holdfast site pair",
 			  volume->name);
-	(void)json_object_set_new(q->parameters, "uuid", json_string(config_job_new_uuid()));
-	config_job_apply(q, &change, edit_offer_pair);
-	return json_pack("{s:O}", "key", param_get(q, "key"));
+	(void)json_object_set_new(req->parameters, "uuid", json_string(config_job_new_uuid()));
+	config_job_apply(req, &change, edit_offer_pair);
+	return json_pack("{s:O}", "key", param_get(req, "key"));
 }
 
 /* ---- PairComplete ---- */
@@ -222,23 +222,23 @@ static void edit_join_pair(struct config_job *change, struct config *config)
  * Returns the name of the running group that uses the volume, or NULL. The volume's data must not
  * be overwritten while a service uses it.
  */
-static const char *find_group_using_volume(const struct request_context *q,
+static const char *find_group_using_volume(const struct request_context *req,
 					   const struct volume_config *volume)
 {
-	uint16_t g = volume_owning_group(q->config, (uint8_t)(volume - q->config->volumes));
+	uint16_t g = volume_owning_group(req->config, (uint8_t)(volume - req->config->volumes));
 
-	if (g == UINT16_MAX || config_group_is_implicit(&q->config->groups[g]) || volume->target)
+	if (g == UINT16_MAX || config_group_is_implicit(&req->config->groups[g]) || volume->target)
 		return NULL;
-	return q->health->groups[g].current == NODE_NONE ? NULL : q->config->groups[g].name;
+	return req->health->groups[g].current == NODE_NONE ? NULL : req->config->groups[g].name;
 }
 
-static void check_volume_can_join_pair(const struct request_context *q,
+static void check_volume_can_join_pair(const struct request_context *req,
 				       const struct volume_config *volume,
 				       const struct pair_report *remote)
 {
-	const char *user = find_group_using_volume(q, volume);
+	const char *user = find_group_using_volume(req, volume);
 	char size[SIZE_STRLEN];
-	bool overwrite = param_optional_flag(q, "overwrite");
+	bool overwrite = param_optional_flag(req, "overwrite");
 
 	if (!remote->waiting)
 		fail_key_rejected("used");
@@ -259,10 +259,10 @@ static void check_volume_can_join_pair(const struct request_context *q,
 }
 
 /* Fails the request because no site has announced the pairing key in time. */
-static _Noreturn void fail_key_not_announced(const struct request_context *q,
+static _Noreturn void fail_key_not_announced(const struct request_context *req,
 					     const struct pair_key *key)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	char address[SITE_ENDPOINT_SIZE];
 
 	for (uint8_t i = 0; i < config->n_sites; i++) {
@@ -272,7 +272,7 @@ static _Noreturn void fail_key_not_announced(const struct request_context *q,
 			continue;
 		site_format_endpoint(site->addresses[0], site->port, address);
 		if (strcmp(address, key->address) == 0 &&
-		    !site_is_connected(&q->shm->sites[i], q->now))
+		    !site_is_connected(&req->shm->sites[i], req->now))
 			fail_exit("target-down", "site %s cannot be reached", site->name);
 	}
 	fail_key_rejected("used");
@@ -282,15 +282,15 @@ static _Noreturn void fail_key_not_announced(const struct request_context *q,
  * Returns the parsed parameter "key". Fails the request if the key is malformed or is already in
  * use in this cluster.
  */
-static struct pair_key get_pairing_key_param(const struct request_context *q)
+static struct pair_key get_pairing_key_param(const struct request_context *req)
 {
-	const struct pair_config *pairs = q->config->pairs;
+	const struct pair_config *pairs = req->config->pairs;
 	struct pair_key key;
-	int r = pair_key_parse(param_required_string(q, "key"), &key);
+	int r = pair_key_parse(param_required_string(req, "key"), &key);
 
 	if (r < 0)
 		fail_key_rejected(r == -EBADMSG ? "other" : "damaged");
-	for (uint8_t i = 0; i < q->config->n_pairs; i++)
+	for (uint8_t i = 0; i < req->config->n_pairs; i++)
 		if (strcmp(pairs[i].uuid, key.uuid) == 0)
 			fail_key_rejected(pairs[i].source && !pairs[i].site[0] ? "local" : "used");
 	return key;
@@ -300,15 +300,15 @@ static struct pair_key get_pairing_key_param(const struct request_context *q)
  * Waits until a site announces the pairing key, and returns that site's index. Each site announces
  * its unused keys every few seconds. Fails the request after OFFER_TIMEOUT_US.
  */
-static uint8_t wait_for_key_announcement(struct request_context *q, const struct pair_key *key)
+static uint8_t wait_for_key_announcement(struct request_context *req, const struct pair_key *key)
 {
 	ha_time until = ha_time_add(clock_boottime(), OFFER_TIMEOUT_US);
 
-	for (; ha_time_before(clock_boottime(), until); state_copy_sleep_and_refresh(q))
-		for (uint8_t i = 0; i < q->config->n_sites; i++)
-			if (site_find_pair_report(&q->shm->sites[i], key->uuid))
+	for (; ha_time_before(clock_boottime(), until); state_copy_sleep_and_refresh(req))
+		for (uint8_t i = 0; i < req->config->n_sites; i++)
+			if (site_find_pair_report(&req->shm->sites[i], key->uuid))
 				return i;
-	fail_key_not_announced(q, key);
+	fail_key_not_announced(req, key);
 }
 
 /*
@@ -316,31 +316,31 @@ static uint8_t wait_for_key_announcement(struct request_context *q, const struct
  * names. The key is checked first, so that a wrong key is reported even if the volume is unsuitable
  * too.
  */
-json_t *handle_pair_complete(struct request_context *q)
+json_t *handle_pair_complete(struct request_context *req)
 {
-	const struct pair_key key = get_pairing_key_param(q);
+	const struct pair_key key = get_pairing_key_param(req);
 	const struct pair_report *remote;
 	struct config_job change;
 	uint8_t site;
 
-	if (pair_find_by_volume_id(q->config, get_volume_param(q)->id))
-		fail_already_paired(get_volume_param(q));
-	site = wait_for_key_announcement(q, &key);
+	if (pair_find_by_volume_id(req->config, get_volume_param(req)->id))
+		fail_already_paired(get_volume_param(req));
+	site = wait_for_key_announcement(req, &key);
 	/*
 	 * The wait above can take seconds, in which the user may have pressed Ctrl-C after noticing
 	 * a wrong volume name. Do not overwrite the volume in that case.
 	 */
-	if (request_client_disconnected(q))
+	if (request_client_disconnected(req))
 		fail_exit("failed", "the command was interrupted");
-	remote = site_find_pair_report(&q->shm->sites[site], key.uuid);
-	check_volume_can_join_pair(q, get_volume_param(q), remote);
-	change = config_job_for_volume(get_volume_param(q));
+	remote = site_find_pair_report(&req->shm->sites[site], key.uuid);
+	check_volume_can_join_pair(req, get_volume_param(req), remote);
+	change = config_job_for_volume(get_volume_param(req));
 	change.value = remote->mode;
-	(void)json_object_update_new(q->parameters,
+	(void)json_object_update_new(req->parameters,
 				     json_pack("{s:s, s:s, s:s, s:I}", "uuid", key.uuid, "site",
-					       q->config->sites[site].name, "name", remote->name,
+					       req->config->sites[site].name, "name", remote->name,
 					       "id", (json_int_t)remote->id));
-	return config_job_apply_and_track(q, change, edit_join_pair, JOB_PAIR_COMPLETE);
+	return config_job_apply_and_track(req, change, edit_join_pair, JOB_PAIR_COMPLETE);
 }
 
 /* ---- PairModify, PairRemove ---- */
@@ -366,12 +366,12 @@ static void edit_modify_pair(struct config_job *change, struct config *config)
 		pair->paused = json_is_true(paused);
 }
 
-json_t *handle_pair_modify(struct request_context *q)
+json_t *handle_pair_modify(struct request_context *req)
 {
-	const struct volume_config *volume = get_volume_param(q);
-	const struct pair_config *pair = get_bound_pair_or_fail(q, volume);
-	const struct shm_pair *status = get_pair_status(q, volume->id);
-	const json_t *paused = param_get(q, "paused");
+	const struct volume_config *volume = get_volume_param(req);
+	const struct pair_config *pair = get_bound_pair_or_fail(req, volume);
+	const struct shm_pair *status = get_pair_status(req, volume->id);
+	const json_t *paused = param_get(req, "paused");
 
 	if (json_is_false(paused) && !pair->paused && status->paused_remotely)
 		fail_exit("wrong-node",
@@ -385,7 +385,7 @@ json_t *handle_pair_modify(struct request_context *q)
 	if (json_is_true(paused) && status->state == PAIR_STATE_SWITCHING)
 		fail_exit("busy", "volume %s is being switched over to the other site",
 			  volume->name);
-	return config_job_apply_and_track(q, config_job_for_volume(volume), edit_modify_pair,
+	return config_job_apply_and_track(req, config_job_for_volume(volume), edit_modify_pair,
 					  JOB_PAIR_MODIFY);
 }
 
@@ -410,13 +410,13 @@ static void edit_remove_pair(struct config_job *change, struct config *config)
 	CONFIG_LIST_REMOVE(config->pairs, config->n_pairs, pair);
 }
 
-json_t *handle_pair_remove(struct request_context *q)
+json_t *handle_pair_remove(struct request_context *req)
 {
-	const struct volume_config *volume = get_volume_param(q);
+	const struct volume_config *volume = get_volume_param(req);
 
-	if (!volume->target && !pair_find_by_volume_id(q->config, volume->id))
+	if (!volume->target && !pair_find_by_volume_id(req->config, volume->id))
 		fail_exit("not-paired", "volume %s has no replica at another site", volume->name);
-	return config_job_apply_and_track(q, config_job_for_volume(volume), edit_remove_pair,
+	return config_job_apply_and_track(req, config_job_for_volume(volume), edit_remove_pair,
 					  JOB_PAIR_REMOVE);
 }
 
@@ -481,23 +481,23 @@ static void edit_become_source(struct config_job *change, struct config *config)
 	pair->taken = !over;
 }
 
-static struct config_job make_volume_job(const struct request_context *q, uint32_t id,
+static struct config_job make_volume_job(const struct request_context *req, uint32_t id,
 					 uint64_t value)
 {
-	int i = config_find_volume_by_id(q->config, id);
+	int i = config_find_volume_by_id(req->config, id);
 	struct config_job change = {.id = id};
 
 	if (i >= 0)
-		change = config_job_for_volume(&q->config->volumes[i]);
+		change = config_job_for_volume(&req->config->volumes[i]);
 	change.value = value;
 	return change;
 }
 
-static json_t *start_become_source_job(struct request_context *q, uint32_t id, bool over)
+static json_t *start_become_source_job(struct request_context *req, uint32_t id, bool over)
 {
-	(void)json_object_set_new(q->parameters, "term",
-				  json_integer((json_int_t)get_pair_status(q, id)->newest_term));
-	return config_job_apply_and_track(q, make_volume_job(q, id, over ? PAIR_VALUE_HEAL : 1),
+	(void)json_object_set_new(req->parameters, "term",
+				  json_integer((json_int_t)get_pair_status(req, id)->newest_term));
+	return config_job_apply_and_track(req, make_volume_job(req, id, over ? PAIR_VALUE_HEAL : 1),
 					  edit_become_source,
 					  over ? JOB_PAIR_MODIFY : JOB_PAIR_SWITCH);
 }
@@ -523,15 +523,15 @@ static _Noreturn void fail_with_data_loss_warning(const struct pair_config *pair
 		  pair->site);
 }
 
-static json_t *check_and_force_takeover(struct request_context *q,
+static json_t *check_and_force_takeover(struct request_context *req,
 					const struct volume_config *volume,
 					const struct pair_config *pair)
 {
-	const struct shm_pair *status = get_pair_status(q, volume->id);
-	const struct pair_report *remote = get_remote_pair_info(q, pair);
+	const struct shm_pair *status = get_pair_status(req, volume->id);
+	const struct pair_report *remote = get_remote_pair_info(req, pair);
 
 	/* a reachable site that still uses the volume must release it first */
-	if (remote && remote->serves && is_remote_site_connected(q, pair))
+	if (remote && remote->serves && is_remote_site_connected(req, pair))
 		fail_exit("in-use",
 			  "volume %s is in use at site %s, and the local replica is not in sync "
 			  "yet. Wait for the resync ('holdfast volume list'), or stop the volume's "
@@ -541,20 +541,20 @@ static json_t *check_and_force_takeover(struct request_context *q,
 		fail_exit("data-loss",
 			  "the local replica of volume %s is inconsistent and cannot be used",
 			  volume->name);
-	if (!param_optional_flag(q, "accept_data_loss"))
+	if (!param_optional_flag(req, "accept_data_loss"))
 		fail_with_data_loss_warning(pair, status->complete_us);
-	return start_become_source_job(q, volume->id, false);
+	return start_become_source_job(req, volume->id, false);
 }
 
-json_t *handle_pair_switch(struct request_context *q)
+json_t *handle_pair_switch(struct request_context *req)
 {
-	const struct volume_config *volume = get_volume_param(q);
-	const struct pair_config *pair = get_bound_pair_or_fail(q, volume);
-	enum pair_state state = get_pair_status(q, volume->id)->state;
-	bool accept = param_optional_flag(q, "accept_data_loss");
+	const struct volume_config *volume = get_volume_param(req);
+	const struct pair_config *pair = get_bound_pair_or_fail(req, volume);
+	enum pair_state state = get_pair_status(req, volume->id)->state;
+	bool accept = param_optional_flag(req, "accept_data_loss");
 
 	if (state == PAIR_STATE_ACTIVE && !pair->source && !accept &&
-	    !is_remote_site_connected(q, pair))
+	    !is_remote_site_connected(req, pair))
 		/*
 		 * Replication still looks active, but the source site is unreachable, so only a
 		 * forced takeover is possible. With accept_data_loss, the graceful switchover below
@@ -562,7 +562,8 @@ json_t *handle_pair_switch(struct request_context *q)
 		 */
 		state = PAIR_STATE_CUT;
 	if (state == PAIR_STATE_ACTIVE || (state == PAIR_STATE_SWITCHING && !accept))
-		return config_job_apply_and_track(q, make_volume_job(q, volume->id, !pair->source),
+		return config_job_apply_and_track(req,
+						  make_volume_job(req, volume->id, !pair->source),
 						  edit_begin_switch, JOB_PAIR_SWITCH);
 	if (state == PAIR_STATE_SPLIT)
 		fail_exit("busy",
@@ -578,7 +579,7 @@ json_t *handle_pair_switch(struct request_context *q)
 		fail_exit("target-down",
 			  "site %s has no in-sync replica of volume %s. See 'holdfast volume list'",
 			  pair->site, volume->name);
-	return check_and_force_takeover(q, volume, pair);
+	return check_and_force_takeover(req, volume, pair);
 }
 
 /*
@@ -602,17 +603,17 @@ static void edit_automatic_takeover(struct config_job *change, struct config *co
 }
 
 /* The next two handlers run a switchover and a takeover as internal jobs of holdfastd. */
-json_t *handle_pair_auto_switch(struct request_context *q)
+json_t *handle_pair_auto_switch(struct request_context *req)
 {
-	return config_job_apply_and_track(q,
-					  make_volume_job(q, q->id, param_optional_flag(q, "here")),
-					  edit_begin_switch, JOB_PAIR_SWITCH);
+	return config_job_apply_and_track(
+		req, make_volume_job(req, req->id, param_optional_flag(req, "here")),
+		edit_begin_switch, JOB_PAIR_SWITCH);
 }
 
-json_t *handle_pair_auto_takeover(struct request_context *q)
+json_t *handle_pair_auto_takeover(struct request_context *req)
 {
-	return config_job_apply_and_track(q, make_volume_job(q, q->id, 1), edit_automatic_takeover,
-					  JOB_PAIR_SWITCH);
+	return config_job_apply_and_track(req, make_volume_job(req, req->id, 1),
+					  edit_automatic_takeover, JOB_PAIR_SWITCH);
 }
 
 /* ---- after a split brain ---- */
@@ -629,20 +630,20 @@ static void edit_discard_local_data(struct config_job *change, struct config *co
 		pair->resigns = true;
 }
 
-json_t *pair_resolve_split_brain(struct request_context *q, const struct volume_config *volume,
+json_t *pair_resolve_split_brain(struct request_context *req, const struct volume_config *volume,
 				 bool ours)
 {
-	if (get_pair_status(q, volume->id)->state != PAIR_STATE_SPLIT)
+	if (get_pair_status(req, volume->id)->state != PAIR_STATE_SPLIT)
 		fail_exit("nothing-to-do", "volume %s has no split brain between sites",
 			  volume->name);
 	if (ours)
-		return start_become_source_job(q, volume->id, true);
-	if (!volume->thin && !param_optional_flag(q, "accept_data_loss"))
+		return start_become_source_job(req, volume->id, true);
+	if (!volume->thin && !param_optional_flag(req, "accept_data_loss"))
 		fail_exit("data-loss",
 			  "volume %s is not thin-provisioned, so the overwritten data cannot be "
 			  "saved in a snapshot. To proceed anyway: --accept-data-loss",
 			  volume->name);
-	return config_job_apply_and_track(q, make_volume_job(q, volume->id, PAIR_VALUE_HEAL),
+	return config_job_apply_and_track(req, make_volume_job(req, volume->id, PAIR_VALUE_HEAL),
 					  edit_discard_local_data, JOB_PAIR_MODIFY);
 }
 
@@ -656,14 +657,14 @@ static void edit_request_snapshot_sync(struct config_job *change, struct config 
 		pair->refresh = config_job_string_param(change, "name");
 }
 
-void pair_replicate_snapshot(struct request_context *q, uint32_t id, const char *name)
+void pair_replicate_snapshot(struct request_context *req, uint32_t id, const char *name)
 {
-	const struct pair_config *pair = pair_find_by_volume_id(q->config, id);
+	const struct pair_config *pair = pair_find_by_volume_id(req->config, id);
 
 	if (!pair || !pair->source || pair->mode != PAIR_SNAPSHOTS_ONLY)
 		return;
-	q->parameters = json_pack("{s:s}", "name", name);
-	config_job_apply(q, &(struct config_job){.id = id}, edit_request_snapshot_sync);
+	req->parameters = json_pack("{s:s}", "name", name);
+	config_job_apply(req, &(struct config_job){.id = id}, edit_request_snapshot_sync);
 }
 
 /*
@@ -812,12 +813,12 @@ static void describe_pair_state(const struct pair_config *pair, enum pair_state 
 		(void)snprintf(text, 320, "%s", report->problem);
 }
 
-json_t *pair_status_json_for_volume(const struct request_context *q, uint8_t volume)
+json_t *pair_status_json_for_volume(const struct request_context *req, uint8_t volume)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	uint32_t id = config->volumes[volume].id;
 	const struct pair_config *pair = pair_find_by_volume_id(config, id);
-	const struct shm_pair *status = get_pair_status(q, id);
+	const struct shm_pair *status = get_pair_status(req, id);
 	const struct volume_pair_report *report = status->report.up ? &status->report : NULL;
 	int site = pair ? config_find_object(config, CONFIG_SITE, pair->site) : -1;
 	enum pair_state state = status->state;
@@ -827,7 +828,7 @@ json_t *pair_status_json_for_volume(const struct request_context *q, uint8_t vol
 
 	if (!pair)
 		return json_null();
-	describe_pair_state(pair, state, get_remote_pair_info(q, pair), report, message);
+	describe_pair_state(pair, state, get_remote_pair_info(req, pair), report, message);
 	return status_json(
 		pair, .uuid = pair->uuid, .site = pair->site,
 		.site_id = site < 0 ? 0 : config->sites[site].id, .remote_id = pair->remote_id,
@@ -851,10 +852,10 @@ json_t *pair_status_json_for_volume(const struct request_context *q, uint8_t vol
  * Returns the progress of a job that concerns a site replication. For PairSwitch, job->value is
  * nonzero if this site should become the source.
  */
-struct job_progress pair_job_progress(const struct request_context *q, const struct job *job)
+struct job_progress pair_job_progress(const struct request_context *req, const struct job *job)
 {
-	const struct pair_config *pair = pair_find_by_volume_id(q->config, job->id);
-	const struct pair_report *remote = pair ? get_remote_pair_info(q, pair) : NULL;
+	const struct pair_config *pair = pair_find_by_volume_id(req->config, job->id);
+	const struct pair_report *remote = pair ? get_remote_pair_info(req, pair) : NULL;
 
 	if (!pair)
 		return job_progress_failed("the volume was unpaired in the meantime");
@@ -865,7 +866,7 @@ struct job_progress pair_job_progress(const struct request_context *q, const str
 					 0);
 	if (job->kind == JOB_PAIR_MODIFY)
 		return job_progress_make(job->value != PAIR_VALUE_HEAL ||
-						 get_pair_status(q, job->id)->state !=
+						 get_pair_status(req, job->id)->state !=
 							 PAIR_STATE_SPLIT,
 					 0);
 	if (pair->source == (job->value != 0))

@@ -37,7 +37,7 @@ static struct {
 	uint64_t config_number;
 } local;
 
-int state_copy_open(struct request_context *q, const int fds[static MANAGER_SHM_COUNT])
+int state_copy_open(struct request_context *req, const int fds[static MANAGER_SHM_COUNT])
 {
 	struct stat st;
 
@@ -52,7 +52,7 @@ int state_copy_open(struct request_context *q, const int fds[static MANAGER_SHM_
 		return -errno;
 	if (shared.shm->core_size != core_state_size())
 		return -EBADMSG;
-	return event_ring_open(fds[MANAGER_SHM_EVENTS], &q->events);
+	return event_ring_open(fds[MANAGER_SHM_EVENTS], &req->events);
 }
 
 /* ---- seqlock readers (struct shm_seqlock) ---- */
@@ -83,7 +83,7 @@ static uint64_t seqlock_read_begin(const uint64_t *count)
  * Parses the configuration text in the snapshot if it has changed. Returns 0, -EAGAIN if the
  * snapshot was written during the copy, or another -errno.
  */
-static int load_config_if_changed(struct request_context *q)
+static int load_config_if_changed(struct request_context *req)
 {
 	const struct status_shm *b = shared.shm;
 	uint64_t seq = load_acquire(&b->seqlock.status_seq), number = b->config_number;
@@ -103,15 +103,15 @@ static int load_config_if_changed(struct request_context *q)
 		return r;
 	(void)config_free(local.config);
 	free(local.text);
-	q->config = local.config = config;
-	q->config_text = local.text = TAKE_PTR(text);
+	req->config = local.config = config;
+	req->config_text = local.text = TAKE_PTR(text);
 	local.config_number = number;
 	return 0;
 }
 
-void state_copy_preload_config(struct request_context *q)
+void state_copy_preload_config(struct request_context *req)
 {
-	(void)load_config_if_changed(q);
+	(void)load_config_if_changed(req);
 }
 
 /* ---- the snapshot and the core ---- */
@@ -166,38 +166,38 @@ static struct shm_seqlock copy_core_state(void)
 	return ret;
 }
 
-static void allocate_state_copy(struct request_context *q)
+static void allocate_state_copy(struct request_context *req)
 {
 	void *core = mmap(NULL, core_state_size(), PROT_READ | PROT_WRITE,
 			  MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
 
-	q->core = local.core = exit_if_null(core == MAP_FAILED ? NULL : core);
-	q->shm = local.shm = exit_if_null(calloc(1, sizeof *local.shm));
-	q->health = exit_if_null(calloc(1, sizeof *q->health));
+	req->core = local.core = exit_if_null(core == MAP_FAILED ? NULL : core);
+	req->shm = local.shm = exit_if_null(calloc(1, sizeof *local.shm));
+	req->health = exit_if_null(calloc(1, sizeof *req->health));
 }
 
 /*
  * Copies the configuration, the snapshot and the core. Returns false if the three copies do not
  * belong to the same configuration. Sets *ret_old if the snapshot is outdated.
  */
-static bool copy_consistent_state(struct request_context *q, bool *ret_old)
+static bool copy_consistent_state(struct request_context *req, bool *ret_old)
 {
 	struct shm_seqlock seqlock;
-	int r = load_config_if_changed(q);
+	int r = load_config_if_changed(req);
 
-	if (r == -EAGAIN || (r >= 0 && !q->config))
+	if (r == -EAGAIN || (r >= 0 && !req->config))
 		return false;
 	if (r < 0)
 		fail_exit("failed", "cannot read the configuration of holdfastd: %s", strerror(-r));
-	copy_status_snapshot(q->config);
+	copy_status_snapshot(req->config);
 	seqlock = copy_core_state();
-	q->self = q->shm->self;
-	q->now = ha_time_max(seqlock.iteration_at, q->shm->at);
-	*ret_old = seqlock.event_count != q->shm->event_count ||
+	req->self = req->shm->self;
+	req->now = ha_time_max(seqlock.iteration_at, req->shm->at);
+	*ret_old = seqlock.event_count != req->shm->event_count ||
 		   (shared.socket < 0 &&
-		    ha_time_since(clock_boottime(), q->shm->at) > SNAPSHOT_MAX_AGE_US);
+		    ha_time_since(clock_boottime(), req->shm->at) > SNAPSHOT_MAX_AGE_US);
 	return seqlock.config_number == local.config_number &&
-	       q->shm->config_number == local.config_number;
+	       req->shm->config_number == local.config_number;
 }
 
 /* Asks holdfastd to update the snapshot, and waits until it has done so. */
@@ -216,19 +216,20 @@ static void request_snapshot_refresh(void)
 		(void)usleep(SPIN_SLEEP_US);
 }
 
-void state_copy_refresh(struct request_context *q)
+void state_copy_refresh(struct request_context *req)
 {
 	bool old = false;
 
-	if (!q->core)
-		allocate_state_copy(q);
-	for (unsigned int i = 0; !copy_consistent_state(q, &old) || (old && i < REFRESHES_MAX); i++)
+	if (!req->core)
+		allocate_state_copy(req);
+	for (unsigned int i = 0; !copy_consistent_state(req, &old) || (old && i < REFRESHES_MAX);
+	     i++)
 		request_snapshot_refresh();
-	q->known = status_reporting_nodes(q->config, q->core, q->self, q->now);
-	health_input_collect(q);
+	req->known = status_reporting_nodes(req->config, req->core, req->self, req->now);
+	health_input_collect(req);
 }
 
-void state_copy_refresh_fast_path(struct request_context *q, int socket)
+void state_copy_refresh_fast_path(struct request_context *req, int socket)
 {
 	const struct shm_seqlock *seqlock = &shared.shm->seqlock;
 	ha_time valid_until = {load_acquire(&seqlock->valid_until.us)};
@@ -239,7 +240,7 @@ void state_copy_refresh_fast_path(struct request_context *q, int socket)
 	if (ha_time_reached(valid_until, now) ||
 	    ha_time_since(now, next_iteration_at) > DAEMON_LATE_US)
 		request_snapshot_refresh();
-	state_copy_refresh(q);
+	state_copy_refresh(req);
 }
 
 const struct varlink_groups *state_copy_access_groups(void)
@@ -247,8 +248,8 @@ const struct varlink_groups *state_copy_access_groups(void)
 	return &shared.shm->groups;
 }
 
-void state_copy_sleep_and_refresh(struct request_context *q)
+void state_copy_sleep_and_refresh(struct request_context *req)
 {
 	(void)poll(NULL, 0, POLL_INTERVAL_MS);
-	state_copy_refresh(q);
+	state_copy_refresh(req);
 }

@@ -124,15 +124,15 @@ static json_t *view_to_json(const struct config *config, const struct view *view
 			   .members = status_node_names_json(config, view->members));
 }
 
-static json_t *arbiters_to_json(const struct request_context *q)
+static json_t *arbiters_to_json(const struct request_context *req)
 {
 	static const char *const state_names[] = {[ARBITER_UNKNOWN] = "Unknown",
 						  [ARBITER_REACHABLE] = "Normal",
 						  [ARBITER_UNREACHABLE] = "Error"};
 	json_t *arbiters = json_array();
-	const struct arbiter_info *all = q->shm->arbiters;
+	const struct arbiter_info *all = req->shm->arbiters;
 
-	for (const struct arbiter_info *a = all; a < all + q->shm->n_arbiters; a++)
+	for (const struct arbiter_info *a = all; a < all + req->shm->n_arbiters; a++)
 		(void)json_array_append_new(
 			arbiters,
 			status_json(arbiter, .address = a->address, .status = state_names[a->state],
@@ -143,70 +143,70 @@ static json_t *arbiters_to_json(const struct request_context *q)
 }
 
 /* Returns the status of the quorum disk, or JSON null if there is none. */
-static json_t *qdisk_to_json(const struct request_context *q)
+static json_t *qdisk_to_json(const struct request_context *req)
 {
 	static const char *const state_names[QDISK_STATE_COUNT_] = {
 		[QDISK_STATE_STARTING] = "Unknown",
 		[QDISK_STATE_OK] = "Normal",
 		[QDISK_STATE_LOST] = "Error",
 		[QDISK_STATE_SLOT_CONFLICT] = "Error"};
-	const struct quorum_disk_config *disk = &q->config->quorum_disk;
+	const struct quorum_disk_config *disk = &req->config->quorum_disk;
 	struct core_disk_info info;
 	node_mask voted_for;
 
-	core_get_disk_info(q->core, q->now, &info);
+	core_get_disk_info(req->core, req->now, &info);
 	if (info.state == QDISK_STATE_NONE)
 		return json_null();
-	voted_for = info.holders | (info.locked ? node_bit(q->self) : 0);
+	voted_for = info.holders | (info.locked ? node_bit(req->self) : 0);
 	return status_json(
 		quorum_disk, .device = disk->device, .id = disk->id,
-		.status = state_names[q->health->disk.state],
-		.problem = health_qdisk_problem(q->health),
-		.voted_for = status_node_names_json(q->config, voted_for), .vote = info.locked,
+		.status = state_names[req->health->disk.state],
+		.problem = health_qdisk_problem(req->health),
+		.voted_for = status_node_names_json(req->config, voted_for), .vote = info.locked,
 		.vote_left_us = info.locked ? info.lock_left_us : 0, .timeout_us = disk->timeout_us,
 		.response_age_us =
 			info.since_success_us == UINT64_MAX ? STATUS_NONE : info.since_success_us,
 		.round_us = info.round_us ? info.round_us : STATUS_NONE);
 }
 
-static uint64_t lease_left_us(const struct core_self_info *self, const struct request_context *q)
+static uint64_t lease_left_us(const struct core_self_info *self, const struct request_context *req)
 {
 	/*
 	 * This node has quorum by itself, so its lease never expires. Report the full lease time.
 	 */
 	if (self->lease_until.us == UINT64_MAX)
-		return q->config->timing.lease_us;
-	return self->lease_valid ? ha_time_since(self->lease_until, q->now) : 0;
+		return req->config->timing.lease_us;
+	return self->lease_valid ? ha_time_since(self->lease_until, req->now) : 0;
 }
 
 /* Builds the status without the lists of objects. */
-static json_t *cluster_summary_to_json(const struct request_context *q)
+static json_t *cluster_summary_to_json(const struct request_context *req)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct timing_config *timing = &config->timing;
-	const struct status_shm *shm = q->shm;
+	const struct status_shm *shm = req->shm;
 	char hash[17], pending[17] = "";
 	struct core_self_info self;
 	struct core_cluster_info cluster;
 	struct health_report verdict;
 
-	core_get_self_info(q->core, q->now, &self);
-	core_get_cluster_info(q->core, q->now, &cluster);
-	health_input_predict_failovers(q);
-	health_evaluate(q->health, &verdict);
+	core_get_self_info(req->core, req->now, &self);
+	core_get_cluster_info(req->core, req->now, &cluster);
+	health_input_predict_failovers(req);
+	health_evaluate(req->health, &verdict);
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, config->hash);
 	if (shm->pending_hash)
 		(void)snprintf(pending, sizeof pending, "%016" PRIx64, shm->pending_hash);
 	return status_json(
-		cluster, .cluster = config->cluster_name, .self = config->nodes[q->self].name,
-		.version = HOLDFAST_VERSION, .now_wall_us = q->shm->wall_us,
-		.status = cluster_status_name(&verdict, q->health),
+		cluster, .cluster = config->cluster_name, .self = config->nodes[req->self].name,
+		.version = HOLDFAST_VERSION, .now_wall_us = req->shm->wall_us,
+		.status = cluster_status_name(&verdict, req->health),
 		.mode = cluster.desired.mode == CLUSTER_SUSPENDED ? "maintenance" : "running",
-		.verdict = health_to_json(&verdict), .warnings = warnings_to_json(shm, q->health),
+		.verdict = health_to_json(&verdict), .warnings = warnings_to_json(shm, req->health),
 		.view = view_to_json(config, &self.view), .quorate = self.quorate,
 		.votes_total = self.votes_total, .votes_view = self.votes_view,
 		.even_split = self.even_split, .lease_by_even_split = self.lease_by_even_split,
-		.lease_valid = self.lease_valid, .lease_left_us = lease_left_us(&self, q),
+		.lease_valid = self.lease_valid, .lease_left_us = lease_left_us(&self, req),
 		.startup_done = self.startup_done, .interval_us = timing->interval_us,
 		.timeout_us = timing->timeout_us, .lease_us = timing->lease_us,
 		.stall_timeout_us = timing->stall_timeout_us,
@@ -218,10 +218,10 @@ static json_t *cluster_summary_to_json(const struct request_context *q)
 		.config_pending = null_if_empty(pending),
 		.config_problem = null_if_empty(shm->config_problem),
 		.store_ok = !self.store_failed, .realtime = shm->realtime,
-		.arbiters = arbiters_to_json(q), .quorum_disk = qdisk_to_json(q),
+		.arbiters = arbiters_to_json(req), .quorum_disk = qdisk_to_json(req),
 		.arbiter_quorum = self.arbiter_quorum, .memory_locked = shm->memory_locked,
-		.fencing = status_fencing_to_json(q), .watchdog = watchdog_to_json(&shm->watchdog),
-		.ebpf = bpf_status_to_json(&shm->bpf),
+		.fencing = status_fencing_to_json(req),
+		.watchdog = watchdog_to_json(&shm->watchdog), .ebpf = bpf_status_to_json(&shm->bpf),
 		.counters = status_json(counters, .refused = counters_to_json(&shm->dropped),
 					.events_lost = shm->events_lost,
 					.loop_late_us_max = shm->late_us_max));
@@ -229,10 +229,10 @@ static json_t *cluster_summary_to_json(const struct request_context *q)
 
 /* ---- the methods ---- */
 
-json_t *handle_get_status(struct request_context *q)
+json_t *handle_get_status(struct request_context *req)
 {
-	const json_t *only = param_get(q, "lists");
-	const struct config *config = q->config;
+	const json_t *only = param_get(req, "lists");
+	const struct config *config = req->config;
 	const struct {
 		const char *name;
 		size_t n;
@@ -246,7 +246,7 @@ json_t *handle_get_status(struct request_context *q)
 		{"volumes", config->n_volumes, status_volume_to_json},
 		{"databases", config->n_databases, status_database_to_json},
 	};
-	json_t *status = exit_if_null(cluster_summary_to_json(q));
+	json_t *status = exit_if_null(cluster_summary_to_json(req));
 
 	if (only && !json_is_array(only))
 		fail_exit_invalid_param("lists");
@@ -254,15 +254,15 @@ json_t *handle_get_status(struct request_context *q)
 		if (!only || string_array_contains(only, lists[i].name))
 			(void)json_object_set_new(
 				status, lists[i].name,
-				status_list_to_json(q, lists[i].n, lists[i].to_json));
+				status_list_to_json(req, lists[i].n, lists[i].to_json));
 	return json_pack("{s:o}", "status", status);
 }
 
-json_t *handle_ratio_get(struct request_context *q)
+json_t *handle_ratio_get(struct request_context *req)
 {
 	struct core_cluster_info info;
 
-	core_get_cluster_info(q->core, q->now, &info);
+	core_get_cluster_info(req->core, req->now, &info);
 	return json_pack("{s:i, s:I, s:I, s:I}", "ratio",
 			 info.desired.ratio > 1 ? (int)info.desired.ratio : 1, "left_us",
 			 (json_int_t)info.ratio_left_us, "timeout_us", (json_int_t)info.timeout_us,

@@ -42,27 +42,27 @@ static enum fence_check combine_member_checks(const struct core_fence_info *info
 								       : FENCE_CHECK_NORMAL;
 }
 
-bool fence_is_recorded_off(const struct request_context *q, uint8_t n,
+bool fence_is_recorded_off(const struct request_context *req, uint8_t n,
 			   const struct core_fence_info *info)
 {
 	struct core_peer_info peer;
 
-	core_get_peer_info(q->core, n, q->now, &peer);
+	core_get_peer_info(req->core, n, req->now, &peer);
 	return info->off_incarnation != 0 && info->off_incarnation >= peer.incarnation;
 }
 
-void fence_get_effective_info(const struct request_context *q, uint8_t target,
+void fence_get_effective_info(const struct request_context *req, uint8_t target,
 			      struct core_fence_info *ret)
 {
 	struct core_peer_info peer;
 	bool reachable;
 
-	core_get_fence_info(q->core, target, q->now, ret);
-	core_get_peer_info(q->core, target, q->now, &peer);
+	core_get_fence_info(req->core, target, req->now, ret);
+	core_get_peer_info(req->core, target, req->now, &peer);
 	reachable = peer.state != PEER_UNKNOWN && peer.state != PEER_UNREACHABLE &&
 		    peer.state != PEER_LEFT;
 	if ((ret->state != FENCE_FAILED && ret->state != FENCE_DELAYED) ||
-	    (!reachable && !fence_is_recorded_off(q, target, ret)))
+	    (!reachable && !fence_is_recorded_off(req, target, ret)))
 		return;
 	ret->state = FENCE_IDLE;
 	ret->executor = NODE_NONE;
@@ -70,33 +70,33 @@ void fence_get_effective_info(const struct request_context *q, uint8_t target,
 }
 
 /* Returns the nodes whose device checks count: the members, and always this node. */
-static node_mask checking_nodes(const struct request_context *q)
+static node_mask checking_nodes(const struct request_context *req)
 {
 	struct core_self_info self;
 
-	core_get_self_info(q->core, q->now, &self);
-	return self.view.members | node_bit(q->self);
+	core_get_self_info(req->core, req->now, &self);
+	return self.view.members | node_bit(req->self);
 }
 
-enum fence_check fence_combined_check(const struct request_context *q, uint8_t target,
+enum fence_check fence_combined_check(const struct request_context *req, uint8_t target,
 				      const struct core_fence_info *info)
 {
-	enum fence_check check = combine_member_checks(info, target, checking_nodes(q));
+	enum fence_check check = combine_member_checks(info, target, checking_nodes(req));
 
-	return check == FENCE_CHECK_NONE && q->config->nodes[target].n_fence_levels > 0
+	return check == FENCE_CHECK_NONE && req->config->nodes[target].n_fence_levels > 0
 		       ? FENCE_CHECK_UNKNOWN
 		       : check;
 }
 
-bool fence_check_is_pending(const struct request_context *q, uint8_t target,
+bool fence_check_is_pending(const struct request_context *req, uint8_t target,
 			    const struct core_fence_info *info)
 {
-	return combine_member_checks(info, target, checking_nodes(q)) == FENCE_CHECK_UNKNOWN;
+	return combine_member_checks(info, target, checking_nodes(req)) == FENCE_CHECK_UNKNOWN;
 }
 
-static const char *verification_name(const struct request_context *q, uint8_t target)
+static const char *verification_name(const struct request_context *req, uint8_t target)
 {
-	return fence_verification_to_string(q->shm->nodes[target].fence.verification);
+	return fence_verification_to_string(req->shm->nodes[target].fence.verification);
 }
 
 static const char *null_if_empty(const char *text)
@@ -113,10 +113,10 @@ static char *format_device_name(const char *device, const char *plug, char name[
 
 /* ---- GetStatus ---- */
 
-static bool has_fencing_status(const struct request_context *q, uint8_t n,
+static bool has_fencing_status(const struct request_context *req, uint8_t n,
 			       const struct core_fence_info *info)
 {
-	return q->config->nodes[n].n_fence_levels > 0 || info->executor != NODE_NONE ||
+	return req->config->nodes[n].n_fence_levels > 0 || info->executor != NODE_NONE ||
 	       info->state != FENCE_IDLE || info->confirmed_by_admin || info->votes_discounted;
 }
 
@@ -125,16 +125,16 @@ static bool has_fencing_status(const struct request_context *q, uint8_t n,
  * verification fault, or else a device that failed this node's check. Returns NULL if there is no
  * problem.
  */
-static const char *describe_first_device_error(const struct request_context *q, uint8_t target,
+static const char *describe_first_device_error(const struct request_context *req, uint8_t target,
 					       char text[PROBLEM_SIZE])
 {
 	char name[2 * NAME_SIZE + 1];
-	const struct fence_device *all = q->shm->devices;
+	const struct fence_device *all = req->shm->devices;
 
-	if (q->shm->nodes[target].fence.fault[0])
-		return q->shm->nodes[target].fence.fault;
-	for (const struct fence_device *d = all; d < all + q->shm->n_devices; d++) {
-		if (d->target != target || target == q->self || d->state != FENCE_DEVICE_ERROR)
+	if (req->shm->nodes[target].fence.fault[0])
+		return req->shm->nodes[target].fence.fault;
+	for (const struct fence_device *d = all; d < all + req->shm->n_devices; d++) {
+		if (d->target != target || target == req->self || d->state != FENCE_DEVICE_ERROR)
 			continue;
 		(void)snprintf(text, PROBLEM_SIZE, "%s: %s",
 			       format_device_name(d->device, d->plug, name), d->text);
@@ -143,26 +143,26 @@ static const char *describe_first_device_error(const struct request_context *q, 
 	return NULL;
 }
 
-json_t *status_fencing_to_json(const struct request_context *q)
+json_t *status_fencing_to_json(const struct request_context *req)
 {
 	char text[PROBLEM_SIZE];
 	json_t *entries = json_array();
 	struct core_fence_info info;
 
-	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
-		fence_get_effective_info(q, n, &info);
-		if (!has_fencing_status(q, n, &info))
+	for (uint8_t n = 0; n < req->config->n_nodes; n++) {
+		fence_get_effective_info(req, n, &info);
+		if (!has_fencing_status(req, n, &info))
 			continue;
 		(void)json_array_append_new(
 			entries,
-			status_json(fencing, .node = q->config->nodes[n].name,
-				    .check = fence_check_name(fence_combined_check(q, n, &info)),
-				    .check_text = describe_first_device_error(q, n, text),
-				    .verification = verification_name(q, n),
+			status_json(fencing, .node = req->config->nodes[n].name,
+				    .check = fence_check_name(fence_combined_check(req, n, &info)),
+				    .check_text = describe_first_device_error(req, n, text),
+				    .verification = verification_name(req, n),
 				    .state = fence_state_to_string((enum fence_state)info.state),
-				    .executor = config_node_name(q->config, info.executor),
+				    .executor = config_node_name(req->config, info.executor),
 				    .wait_us = info.wait_us, .rounds = info.rounds,
-				    .off = fence_is_recorded_off(q, n, &info),
+				    .off = fence_is_recorded_off(req, n, &info),
 				    .confirmed_by_admin = info.confirmed_by_admin,
 				    .votes_discounted = info.votes_discounted));
 	}
@@ -175,9 +175,10 @@ json_t *status_fencing_to_json(const struct request_context *q)
  * Returns the display status of a fence device. The devices that fence this node are checked only
  * by other nodes, so they are shown as "Unused" here.
  */
-static const char *device_status_name(const struct request_context *q, const struct fence_device *d)
+static const char *device_status_name(const struct request_context *req,
+				      const struct fence_device *d)
 {
-	if (d->target == q->self)
+	if (d->target == req->self)
 		return "Unused";
 	return d->state == FENCE_DEVICE_NORMAL	? "Normal"
 	       : d->state == FENCE_DEVICE_ERROR ? "Error"
@@ -188,18 +189,18 @@ static const char *device_status_name(const struct request_context *q, const str
  * Returns the status of one fencing level of node `n`. Its devices are listed in configuration
  * order.
  */
-static json_t *fence_level_to_json(const struct request_context *q, uint8_t n, uint8_t level)
+static json_t *fence_level_to_json(const struct request_context *req, uint8_t n, uint8_t level)
 {
 	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
-	uint8_t n_outlets =
-		config_list_fence_outlets(q->config, &q->config->nodes[n].fence[level], outlets);
+	uint8_t n_outlets = config_list_fence_outlets(req->config,
+						      &req->config->nodes[n].fence[level], outlets);
 	char name[2 * NAME_SIZE + 1];
 	json_t *devices = json_array();
-	const struct fence_device *all = q->shm->devices;
+	const struct fence_device *all = req->shm->devices;
 	uint64_t timeout_us = 0;
 	size_t n_used = 0;
 
-	for (const struct fence_device *d = all; d < all + q->shm->n_devices; d++) {
+	for (const struct fence_device *d = all; d < all + req->shm->n_devices; d++) {
 		const struct fence_device_config *device;
 
 		if (d->target != n || d->level != level || n_used == n_outlets)
@@ -211,8 +212,9 @@ static json_t *fence_level_to_json(const struct request_context *q, uint8_t n, u
 			devices,
 			json_pack("{s:s, s:s, s:s, s:s, s:o, s:I, s:o, s:I}", "name",
 				  format_device_name(d->device, d->plug, name), "agent",
-				  device->agent, "status", device_status_name(q, d), "verification",
-				  fence_verification_to_string(d->verification), "checked_wall_us",
+				  device->agent, "status", device_status_name(req, d),
+				  "verification", fence_verification_to_string(d->verification),
+				  "checked_wall_us",
 				  d->checked_wall_us ? json_integer((json_int_t)d->checked_wall_us)
 						     : json_null(),
 				  "took_us", (json_int_t)d->took_us, "text",
@@ -222,78 +224,79 @@ static json_t *fence_level_to_json(const struct request_context *q, uint8_t n, u
 	return json_pack("{s:o, s:I}", "devices", devices, "timeout_us", (json_int_t)timeout_us);
 }
 
-static json_t *fence_levels_to_json(const struct request_context *q, uint8_t n)
+static json_t *fence_levels_to_json(const struct request_context *req, uint8_t n)
 {
 	json_t *levels = json_array();
 
-	for (uint8_t l = 0; l < q->config->nodes[n].n_fence_levels; l++)
-		(void)json_array_append_new(levels, fence_level_to_json(q, n, l));
+	for (uint8_t l = 0; l < req->config->nodes[n].n_fence_levels; l++)
+		(void)json_array_append_new(levels, fence_level_to_json(req, n, l));
 	return levels;
 }
 
-static json_t *member_checks_to_json(const struct request_context *q, uint8_t n,
+static json_t *member_checks_to_json(const struct request_context *req, uint8_t n,
 				     const struct core_fence_info *info, node_mask members)
 {
 	json_t *entries = json_array();
 	unsigned int by;
 
 	node_mask_for_each (by, members & ~node_bit(n)) {
-		if (by < q->config->n_nodes && info->check_by[by] != FENCE_CHECK_NONE)
+		if (by < req->config->n_nodes && info->check_by[by] != FENCE_CHECK_NONE)
 			(void)json_array_append_new(
 				entries,
-				json_pack("{s:s, s:s}", "node", q->config->nodes[by].name, "status",
+				json_pack("{s:s, s:s}", "node", req->config->nodes[by].name,
+					  "status",
 					  fence_check_name((enum fence_check)info->check_by[by])));
 	}
 	return entries;
 }
 
-static json_t *fence_target_to_json(const struct request_context *q, uint8_t n)
+static json_t *fence_target_to_json(const struct request_context *req, uint8_t n)
 {
-	const struct shm_node *node = &q->shm->nodes[n];
+	const struct shm_node *node = &req->shm->nodes[n];
 	bool failed = node->fence_failed_wall_us != 0;
 	struct core_fence_info info;
 	struct core_peer_info peer;
 	bool here;
 
-	fence_get_effective_info(q, n, &info);
-	core_get_peer_info(q->core, n, q->now, &peer);
-	here = info.state == FENCE_RUNNING && info.executor == q->self;
+	fence_get_effective_info(req, n, &info);
+	core_get_peer_info(req->core, n, req->now, &peer);
+	here = info.state == FENCE_RUNNING && info.executor == req->self;
 	return json_pack(
 		"{s:s, s:o, s:s, s:o, s:I, s:I, s:b, s:b, s:b, s:b, s:b, s:b, s:s, s:o, s:o, s:o, "
 		"s:I, s:I, s:o, s:o, s:s, s:o, s:o}",
-		"name", q->config->nodes[n].name, "levels", fence_levels_to_json(q, n), "check",
-		fence_check_name(fence_combined_check(q, n, &info)), "checks",
-		member_checks_to_json(q, n, &info, checking_nodes(q)), "off",
+		"name", req->config->nodes[n].name, "levels", fence_levels_to_json(req, n), "check",
+		fence_check_name(fence_combined_check(req, n, &info)), "checks",
+		member_checks_to_json(req, n, &info, checking_nodes(req)), "off",
 		(json_int_t)info.off_incarnation, "incarnation", (json_int_t)peer.incarnation,
 		"confirmed_by_admin", info.confirmed_by_admin, "votes_discounted",
 		info.votes_discounted, "was_member", info.was_synced_member, "member",
-		peer.state == PEER_MEMBER || peer.state == PEER_UNRESPONSIVE, "self", n == q->self,
-		"alive", health_node_has_power(&q->health->nodes[n]), "state",
+		peer.state == PEER_MEMBER || peer.state == PEER_UNRESPONSIVE, "self",
+		n == req->self, "alive", health_node_has_power(&req->health->nodes[n]), "state",
 		fence_state_to_string((enum fence_state)info.state), "executor",
-		status_string_to_json(config_node_name(q->config, info.executor)), "level",
+		status_string_to_json(config_node_name(req->config, info.executor)), "level",
 		here ? json_integer(info.level + 1) : json_null(), "attempt",
 		here ? json_integer(info.try_number + 1) : json_null(), "rounds",
 		(json_int_t)info.rounds, "wait_us", (json_int_t)info.wait_us, "failure_wall_us",
 		failed ? json_integer((json_int_t)node->fence_failed_wall_us) : json_null(),
 		"failure_text", status_string_to_json(failed ? node->fence_failure : NULL),
-		"verification", verification_name(q, n), "fault",
+		"verification", verification_name(req, n), "fault",
 		status_string_to_json(null_if_empty(node->fence.fault)), "on_failure",
 		status_string_to_json(null_if_empty(node->fence.on_failure)));
 }
 
-json_t *handle_fence_status(struct request_context *q)
+json_t *handle_fence_status(struct request_context *req)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	json_t *servers = json_array();
 	struct core_self_info self;
 
-	core_get_self_info(q->core, q->now, &self);
+	core_get_self_info(req->core, req->now, &self);
 	for (uint8_t n = 0; n < config->n_nodes; n++)
 		if (!config->nodes[n].removed)
-			(void)json_array_append_new(servers, fence_target_to_json(q, n));
+			(void)json_array_append_new(servers, fence_target_to_json(req, n));
 	return json_pack("{s:I, s:s, s:s, s:s, s:b, s:s, s:b, s:b, s:o}", "now_wall_us",
 			 (json_int_t)clock_wall_us(), "cluster", config->cluster_name, "self",
-			 config->nodes[q->self].name, "takeover",
+			 config->nodes[req->self].name, "takeover",
 			 config->takeover == TAKEOVER_FENCE ? "fence" : "lease", "tie_breaking",
 			 config_fencing_breaks_tie(config), "action",
 			 config->fencing.off ? "off" : "reboot", "even_split", self.even_split,

@@ -11,12 +11,12 @@
 
 #include <string.h>
 
-json_t *status_list_to_json(const struct request_context *q, size_t n, status_entry_fn *to_json)
+json_t *status_list_to_json(const struct request_context *req, size_t n, status_entry_fn *to_json)
 {
 	json_t *list = exit_if_null(json_array());
 
 	for (size_t i = 0; i < n; i++)
-		(void)json_array_append_new(list, exit_if_null(to_json(q, i)));
+		(void)json_array_append_new(list, exit_if_null(to_json(req, i)));
 	return list;
 }
 
@@ -27,22 +27,22 @@ static const char *link_status_name(bool used, bool up)
 	return !used ? "Unused" : up ? "Normal" : "Error";
 }
 
-static json_t *link_to_json(const struct request_context *q, uint8_t peer, uint8_t link,
+static json_t *link_to_json(const struct request_context *req, uint8_t peer, uint8_t link,
 			    const struct core_peer_info *info)
 {
-	const struct config *config = q->config;
-	const struct sockaddr_storage *ours = &config->nodes[q->self].link[link];
+	const struct config *config = req->config;
+	const struct sockaddr_storage *ours = &config->nodes[req->self].link[link];
 	const struct sockaddr_storage *theirs = &config->nodes[peer].link[link];
 	bool used = ours->ss_family != AF_UNSPEC && theirs->ss_family != AF_UNSPEC;
 	uint8_t bit = (uint8_t)(1U << link);
 	char own_text[INET6_ADDRSTRLEN], peer_text[INET6_ADDRSTRLEN];
-	const struct hb_link_stats s = q->shm->nodes[peer].links[link];
+	const struct hb_link_stats s = req->shm->nodes[peer].links[link];
 	uint64_t silent_ms = STATUS_NONE, heard_us = 0;
 
 	if (s.last_received.us)
-		silent_ms = ha_time_since(q->shm->links_at, s.last_received) / USEC_PER_MSEC;
+		silent_ms = ha_time_since(req->shm->links_at, s.last_received) / USEC_PER_MSEC;
 	if (s.reachable_since.us)
-		heard_us = ha_time_since(q->shm->links_at, s.reachable_since);
+		heard_us = ha_time_since(req->shm->links_at, s.reachable_since);
 	return status_json(link, .link = link, .address = config_format_link(ours, own_text),
 			   .peer_address = config_format_link(theirs, peer_text), .open = s.open,
 			   .status = link_status_name(used, (info->paths & bit) != 0),
@@ -56,15 +56,15 @@ static json_t *link_to_json(const struct request_context *q, uint8_t peer, uint8
 			   .responder_probes = s.probes, .responder_replies = s.probe_replies);
 }
 
-static json_t *node_links_to_json(const struct request_context *q, uint8_t node,
+static json_t *node_links_to_json(const struct request_context *req, uint8_t node,
 				  const struct core_peer_info *info)
 {
 	json_t *links = json_array();
 
-	if (node == q->self)
+	if (node == req->self)
 		return links;
-	for (uint8_t k = 0; k < q->config->n_links; k++)
-		(void)json_array_append_new(links, link_to_json(q, node, k, info));
+	for (uint8_t k = 0; k < req->config->n_links; k++)
+		(void)json_array_append_new(links, link_to_json(req, node, k, info));
 	return links;
 }
 
@@ -72,21 +72,21 @@ static json_t *node_links_to_json(const struct request_context *q, uint8_t node,
  * Lists the peers that `node` receives heartbeats from, and on which links, according to its last
  * heartbeat.
  */
-static json_t *heartbeat_paths_to_json(const struct request_context *q, uint8_t node)
+static json_t *heartbeat_paths_to_json(const struct request_context *req, uint8_t node)
 {
 	json_t *paths = json_object();
 
-	for (uint8_t to = 0; to < q->config->n_nodes; to++) {
-		uint8_t mask = core_get_working_links(q->core, node, to);
+	for (uint8_t to = 0; to < req->config->n_nodes; to++) {
+		uint8_t mask = core_get_working_links(req->core, node, to);
 		json_t *links = json_array();
 
-		for (uint8_t k = 0; k < q->config->n_links; k++)
+		for (uint8_t k = 0; k < req->config->n_links; k++)
 			if (mask & 1U << k)
 				(void)json_array_append_new(links, json_integer(k));
 		if (to == node || !mask)
 			json_decref(links);
 		else
-			(void)json_object_set_new(paths, q->config->nodes[to].name, links);
+			(void)json_object_set_new(paths, req->config->nodes[to].name, links);
 	}
 	return paths;
 }
@@ -133,16 +133,16 @@ static const char *node_status_name(const struct core_peer_info *info, bool link
  * Lists the monitors that report an error on `node`. If `keep_away` is set, lists only the monitors
  * that ban groups from the node.
  */
-static json_t *failed_monitors_to_json(const struct request_context *q, uint8_t node,
+static json_t *failed_monitors_to_json(const struct request_context *req, uint8_t node,
 				       bool keep_away)
 {
 	json_t *names = json_array();
 
-	for (uint16_t m = 0; m < q->health->n_monitors; m++) {
-		const struct health_monitor *monitor = &q->health->monitors[m];
+	for (uint16_t m = 0; m < req->health->n_monitors; m++) {
+		const struct health_monitor *monitor = &req->health->monitors[m];
 
 		if (node_mask_has(monitor->in_error, node) &&
-		    (!keep_away || monitor_error_bans_groups(&q->config->monitors[m])))
+		    (!keep_away || monitor_error_bans_groups(&req->config->monitors[m])))
 			(void)json_array_append_new(names, json_string(monitor->name));
 	}
 	return names;
@@ -159,9 +159,9 @@ static bool are_all_links_up(const struct health_input *facts, uint8_t node)
  * For this node, it says whether the disk is usable. For another node, it says whether that node
  * writes to the disk.
  */
-static const char *qdisk_status_name(const struct request_context *q, uint8_t node)
+static const char *qdisk_status_name(const struct request_context *req, uint8_t node)
 {
-	const struct health_input *facts = q->health;
+	const struct health_input *facts = req->health;
 	bool works = facts->disk.state == QDISK_STATE_OK;
 
 	if (facts->disk.state == QDISK_STATE_NONE)
@@ -196,28 +196,28 @@ static json_t *node_addresses_to_json(const struct config *config, const struct 
 	return addresses;
 }
 
-json_t *status_node_to_json(const struct request_context *q, size_t index)
+json_t *status_node_to_json(const struct request_context *req, size_t index)
 {
-	const struct node_config *config = config_get_present_node(q->config, index);
-	uint8_t n = (uint8_t)(config - q->config->nodes);
+	const struct node_config *config = config_get_present_node(req->config, index);
+	uint8_t n = (uint8_t)(config - req->config->nodes);
 	struct core_peer_info info;
 	/*
 	 * A node that writes to the quorum disk but is unreachable over the network is shown as
 	 * "Caution", because it is still running.
 	 */
-	bool cut_off = q->health->nodes[n].cut_off;
+	bool cut_off = req->health->nodes[n].cut_off;
 	bool seen, stalled, starved;
 
-	core_get_peer_info(q->core, n, q->now, &info);
-	seen = n != q->self && info.state != PEER_UNKNOWN;
+	core_get_peer_info(req->core, n, req->now, &info);
+	seen = n != req->self && info.state != PEER_UNKNOWN;
 	stalled = info.state == PEER_UNRESPONSIVE && info.unresponsive_us;
-	starved = q->health->nodes[n].reachable && info.connectivity.starved;
+	starved = req->health->nodes[n].reachable && info.connectivity.starved;
 	return status_json(
-		node, .name = config->name, .id = n, .self = n == q->self, .votes = config->votes,
+		node, .name = config->name, .id = n, .self = n == req->self, .votes = config->votes,
 		.can_host = !config->witness,
-		.addresses = node_addresses_to_json(q->config, config),
+		.addresses = node_addresses_to_json(req->config, config),
 		.status = cut_off ? "Caution"
-				  : node_status_name(&info, are_all_links_up(q->health, n)),
+				  : node_status_name(&info, are_all_links_up(req->health, n)),
 		.state = cut_off ? "cut-off" : peer_state_to_string((enum peer_state)info.state),
 		.mode = node_mode_to_string((enum node_mode)info.phase),
 		.incarnation = info.incarnation,
@@ -226,21 +226,21 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
 		.responder_rtt_us =
 			info.kernel_known && info.kernel_rtt_us ? info.kernel_rtt_us : STATUS_NONE,
 		.quarantine_us = info.quarantine_us, .config_differs = info.config_differs,
-		.disk_status = qdisk_status_name(q, n), .grants_lease = info.grants_us,
+		.disk_status = qdisk_status_name(req, n), .grants_lease = info.grants_us,
 		.reboot_lock = info.has_reboot_lock, .standby = info.standby,
 		.maintenance = info.maintenance,
-		.disk_slow = q->health->nodes[n].reachable && info.connectivity.slow_disk,
-		.fenceable = health_is_fenceable(&q->health->nodes[n]),
+		.disk_slow = req->health->nodes[n].reachable && info.connectivity.slow_disk,
+		.fenceable = health_is_fenceable(&req->health->nodes[n]),
 		.down_confirmation =
 			down_confirmation_to_string((enum down_confirmation)info.down_confirmation),
-		.arbiter = arbiter_reachability_name(&q->health->nodes[n]),
+		.arbiter = arbiter_reachability_name(&req->health->nodes[n]),
 		.lease_delay_us =
 			starved ? info.connectivity.delay_ms * USEC_PER_MSEC : STATUS_NONE,
-		.reachable_nodes = status_node_names_json(q->config, info.reachable_peers),
-		.paths = heartbeat_paths_to_json(q, n),
-		.monitors_in_error = failed_monitors_to_json(q, n, false),
-		.critical_in_error = failed_monitors_to_json(q, n, true),
-		.links = node_links_to_json(q, n, &info));
+		.reachable_nodes = status_node_names_json(req->config, info.reachable_peers),
+		.paths = heartbeat_paths_to_json(req, n),
+		.monitors_in_error = failed_monitors_to_json(req, n, false),
+		.critical_in_error = failed_monitors_to_json(req, n, true),
+		.links = node_links_to_json(req, n, &info));
 }
 
 /* ---- groups ---- */
@@ -249,25 +249,25 @@ json_t *status_node_to_json(const struct request_context *q, size_t index)
  * Returns whether `node` is known to be stopped. A node that has left the cluster counts as stopped
  * only while it is reachable, because an unreachable node may have restarted unnoticed.
  */
-static bool is_node_known_stopped(const struct request_context *q, uint8_t node)
+static bool is_node_known_stopped(const struct request_context *req, uint8_t node)
 {
-	return q->health->nodes[node].state == PEER_LEFT &&
-	       (node == q->self || core_get_working_links(q->core, q->self, node));
+	return req->health->nodes[node].state == PEER_LEFT &&
+	       (node == req->self || core_get_working_links(req->core, req->self, node));
 }
 
 /*
  * Returns whether this node knows where groups run in the whole cluster. This is the case if it has
  * quorum, or if all nodes are known to be stopped, so that no group runs anywhere.
  */
-static bool is_cluster_state_known(const struct request_context *q)
+static bool is_cluster_state_known(const struct request_context *req)
 {
-	for (uint8_t n = 0; n < q->config->n_nodes && !q->health->quorate; n++)
-		if (!q->config->nodes[n].removed && !is_node_known_stopped(q, n))
+	for (uint8_t n = 0; n < req->config->n_nodes && !req->health->quorate; n++)
+		if (!req->config->nodes[n].removed && !is_node_known_stopped(req, n))
 			return false;
 	return true;
 }
 
-static const char *group_status_name(const struct request_context *q,
+static const char *group_status_name(const struct request_context *req,
 				     const struct core_group_info *info)
 {
 	static const char *const state_names[GROUP_STATE_COUNT_] = {
@@ -278,40 +278,41 @@ static const char *group_status_name(const struct request_context *q,
 
 	if (group_has_failed_for_good(info))
 		return "Error";
-	if (info->current != NODE_NONE && !node_mask_has(q->known, info->current))
+	if (info->current != NODE_NONE && !node_mask_has(req->known, info->current))
 		return "Unknown";
-	if (info->state == GROUP_OFFLINE && !is_cluster_state_known(q))
+	if (info->state == GROUP_OFFLINE && !is_cluster_state_known(req))
 		return "Unknown";
 	return info->state < GROUP_STATE_COUNT_ ? state_names[info->state] : "Unknown";
 }
 
-static json_t *resource_names_to_json(const struct request_context *q, uint16_t group)
+static json_t *resource_names_to_json(const struct request_context *req, uint16_t group)
 {
 	json_t *names = json_array();
 
-	for (uint16_t i = 0; i < q->config->n_resources; i++)
-		if (q->config->resources[i].group == group)
+	for (uint16_t i = 0; i < req->config->n_resources; i++)
+		if (req->config->resources[i].group == group)
 			(void)json_array_append_new(names,
-						    json_string(q->config->resources[i].name));
+						    json_string(req->config->resources[i].name));
 	return names;
 }
 
-static json_t *group_names_to_json(const struct request_context *q, const uint16_t *groups,
+static json_t *group_names_to_json(const struct request_context *req, const uint16_t *groups,
 				   uint8_t n)
 {
 	json_t *names = json_array();
 
 	for (uint8_t i = 0; i < n; i++)
-		(void)json_array_append_new(names, json_string(q->config->groups[groups[i]].name));
+		(void)json_array_append_new(names,
+					    json_string(req->config->groups[groups[i]].name));
 	return names;
 }
 
-static json_t *exclusion_names_to_json(const struct request_context *q, uint16_t group)
+static json_t *exclusion_names_to_json(const struct request_context *req, uint16_t group)
 {
 	json_t *names = json_array();
 
-	for (uint8_t i = 0; i < q->config->n_exclusions; i++) {
-		const struct exclusion_config *rule = &q->config->exclusions[i];
+	for (uint8_t i = 0; i < req->config->n_exclusions; i++) {
+		const struct exclusion_config *rule = &req->config->exclusions[i];
 
 		if (rule->groups[group / 8] & 1U << group % 8)
 			(void)json_array_append_new(names, json_string(rule->name));
@@ -319,19 +320,19 @@ static json_t *exclusion_names_to_json(const struct request_context *q, uint16_t
 	return names;
 }
 
-static const char *awaited_group_name(const struct request_context *q,
+static const char *awaited_group_name(const struct request_context *req,
 				      const struct core_group_info *info)
 {
-	return info->waits_for < q->config->n_groups ? q->config->groups[info->waits_for].name
-						     : NULL;
+	return info->waits_for < req->config->n_groups ? req->config->groups[info->waits_for].name
+						       : NULL;
 }
 
-static json_t *group_block_to_json(const struct request_context *q,
+static json_t *group_block_to_json(const struct request_context *req,
 				   const struct core_group_info *info)
 {
 	enum group_block block = (enum group_block)info->blocked;
 	const char *other = block == GROUP_BLOCK_ADDRESS_IN_USE ? info->address_holder
-								: awaited_group_name(q, info);
+								: awaited_group_name(req, info);
 	char text[HEALTH_TEXT_SIZE];
 
 	if (block == GROUP_BLOCK_NONE)
@@ -344,52 +345,54 @@ static json_t *group_block_to_json(const struct request_context *q,
  * Returns the component that stops the group on this node when the lease expires, or NULL if its
  * failover does not depend on a lease.
  */
-static const char *lease_enforcement_name(const struct request_context *q, uint16_t g)
+static const char *lease_enforcement_name(const struct request_context *req, uint16_t g)
 {
-	if (config_is_group_unenforced(q->config, g))
+	if (config_is_group_unenforced(req->config, g))
 		return "agent";
-	if (!config_group_needs_bpf(q->config, g))
+	if (!config_group_needs_bpf(req->config, g))
 		return NULL;
-	return q->shm->bpf.enforces[g] ? "kernel" : "agent";
+	return req->shm->bpf.enforces[g] ? "kernel" : "agent";
 }
 
-json_t *status_group_to_json(const struct request_context *q, size_t index)
+json_t *status_group_to_json(const struct request_context *req, size_t index)
 {
 	uint16_t g = (uint16_t)index;
-	const struct group_config *config = &q->config->groups[g];
-	enum group_service service = health_classify_group(q->health, &q->health->groups[g]);
+	const struct group_config *config = &req->config->groups[g];
+	enum group_service service = health_classify_group(req->health, &req->health->groups[g]);
 	struct core_group_info info;
 
-	core_get_group_info(q->core, g, q->now, &info);
+	core_get_group_info(req->core, g, req->now, &info);
 	return status_json(
-		group, .name = config->name, .status = group_status_name(q, &info),
+		group, .name = config->name, .status = group_status_name(req, &info),
 		.service = health_service_name(service), .served = health_is_serving(service),
 		.target_state = info.desired.target_state == TARGET_ONLINE ? "online" : "offline",
-		.current = config_node_name(q->config, info.current),
-		.owner = config_node_name(q->config, info.desired.owner),
+		.current = config_node_name(req->config, info.current),
+		.owner = config_node_name(req->config, info.desired.owner),
 		.comment = config->comment, .start = config->autostart ? "auto" : "manual",
 		.failover = config->failover_manual ? "manual" : "auto",
 		.failback = config->failback ? "auto" : "manual",
-		.nodes = status_group_nodes_json(q->config, g),
-		.resources = resource_names_to_json(q, g),
-		.start_after = group_names_to_json(q, config->start_after, config->n_start_after),
-		.stop_after = group_names_to_json(q, config->stop_after, config->n_stop_after),
-		.exclusions = exclusion_names_to_json(q, g),
-		.enforcement = lease_enforcement_name(q, g), .uptime_us = info.online_us,
+		.nodes = status_group_nodes_json(req->config, g),
+		.resources = resource_names_to_json(req, g),
+		.start_after = group_names_to_json(req, config->start_after, config->n_start_after),
+		.stop_after = group_names_to_json(req, config->stop_after, config->n_stop_after),
+		.exclusions = exclusion_names_to_json(req, g),
+		.enforcement = lease_enforcement_name(req, g), .uptime_us = info.online_us,
 		.maintenance = info.desired.maintenance, .managed = !info.in_maintenance,
-		.failovers = info.desired.failovers, .failovers_total = q->shm->failovers[g],
-		.failover_limit = config->failover_limit, .blocked = group_block_to_json(q, &info),
-		.waits_for = awaited_group_name(q, &info),
-		.failed_on = status_node_names_json(q->config, info.failed_on),
+		.failovers = info.desired.failovers, .failovers_total = req->shm->failovers[g],
+		.failover_limit = config->failover_limit,
+		.blocked = group_block_to_json(req, &info),
+		.waits_for = awaited_group_name(req, &info),
+		.failed_on = status_node_names_json(req->config, info.failed_on),
 		.switchover = switchover_state_to_string((enum switchover_state)info.switchover),
-		.needed_for_commits = status_node_names_json(q->config, info.needed_for_commits),
-		.stale_on = status_node_names_json(q->config, info.stale_on),
+		.needed_for_commits = status_node_names_json(req->config, info.needed_for_commits),
+		.stale_on = status_node_names_json(req->config, info.stale_on),
 		.failover_node = config_node_name(
-			q->config, health_get_failover_node(q->health, &q->health->groups[g])),
-		.standbys_in_sync = status_node_names_json(q->config, info.standbys_in_sync),
-		.may_run_on = config_node_name(q->config, info.may_run_on),
+			req->config,
+			health_get_failover_node(req->health, &req->health->groups[g])),
+		.standbys_in_sync = status_node_names_json(req->config, info.standbys_in_sync),
+		.may_run_on = config_node_name(req->config, info.may_run_on),
 		.cause = placement_cause_to_string((enum placement_cause)info.desired.cause),
-		.unmet_prerequisites = status_unmet_prereqs_json(q->config, g, &info));
+		.unmet_prerequisites = status_unmet_prereqs_json(req->config, g, &info));
 }
 
 /* ---- resources ---- */
@@ -398,56 +401,57 @@ json_t *status_group_to_json(const struct request_context *q, size_t index)
  * Returns the time since the built-in health check last found the resource running on this node, or
  * STATUS_NONE.
  */
-static uint64_t time_since_check_passed_us(const struct request_context *q, uint16_t resource)
+static uint64_t time_since_check_passed_us(const struct request_context *req, uint16_t resource)
 {
-	ha_time at = q->shm->check_passed_at[resource];
+	ha_time at = req->shm->check_passed_at[resource];
 
-	if (!at.us || core_get_resource_state(q->core, resource, q->self) != RESOURCE_ONLINE)
+	if (!at.us || core_get_resource_state(req->core, resource, req->self) != RESOURCE_ONLINE)
 		return STATUS_NONE;
-	return ha_time_since(q->now, at);
+	return ha_time_since(req->now, at);
 }
 
-json_t *status_resource_to_json(const struct request_context *q, size_t index)
+json_t *status_resource_to_json(const struct request_context *req, size_t index)
 {
 	uint16_t i = (uint16_t)index;
-	const struct resource_config *config = &q->config->resources[i];
-	const struct group_config *group = &q->config->groups[config->group];
-	struct resource_summary all = status_summarize_resource(q->config, q->core, i, q->known);
+	const struct resource_config *config = &req->config->resources[i];
+	const struct group_config *group = &req->config->groups[config->group];
+	struct resource_summary all =
+		status_summarize_resource(req->config, req->core, i, req->known);
 	json_t *servers = json_array();
-	bool unknown = !is_cluster_state_known(q);
+	bool unknown = !is_cluster_state_known(req);
 	char provides[RESOURCE_DESCRIPTION_SIZE] = "", mac[MAC_TEXT_SIZE] = "";
 
 	if (config->fip && config->fip->has_virtual_mac)
 		mac_format(mac, config->fip->virtual_mac);
 	if (config->type->describe)
-		config->type->describe(q->config, config, provides);
+		config->type->describe(req->config, config, provides);
 	for (uint8_t k = 0; k < group->n_nodes; k++) {
 		uint8_t node = group->nodes[k];
-		enum resource_state state = core_get_resource_state(q->core, i, node);
-		bool known = node_mask_has(q->known, node);
+		enum resource_state state = core_get_resource_state(req->core, i, node);
+		bool known = node_mask_has(req->known, node);
 
-		unknown |= q->health->nodes[node].member && !known;
+		unknown |= req->health->nodes[node].member && !known;
 		/*
 		 * Most resources are offline on most nodes. Listing the offline states would make
 		 * the status megabytes long.
 		 */
 		if (known && state != RESOURCE_OFFLINE && state != RESOURCE_STANDBY)
-			(void)json_array_append_new(servers,
-						    json_pack("{s:s, s:s}", "node",
-							      q->config->nodes[node].name, "status",
-							      resource_state_display_name(state)));
+			(void)json_array_append_new(
+				servers,
+				json_pack("{s:s, s:s}", "node", req->config->nodes[node].name,
+					  "status", resource_state_display_name(state)));
 	}
 	return status_json(
 		resource, .name = config->name,
 		.status = all.current == NODE_NONE && unknown
 				  ? "Unknown"
 				  : resource_state_display_name(all.state),
-		.current = config_node_name(q->config, all.current), .type = config->type->name,
+		.current = config_node_name(req->config, all.current), .type = config->type->name,
 		.provides = provides, .comment = config->comment, .group = group->name,
 		.virtual_mac = mac[0] ? mac : NULL,
-		.check_age_us = time_since_check_passed_us(q, i),
-		.stopped = is_resource_stopped_by_admin(q->config, q->core, i, q->now),
-		.nodes = servers, .standby = status_node_names_json(q->config, all.standby));
+		.check_age_us = time_since_check_passed_us(req, i),
+		.stopped = is_resource_stopped_by_admin(req->config, req->core, i, req->now),
+		.nodes = servers, .standby = status_node_names_json(req->config, all.standby));
 }
 
 /* ---- monitors ---- */
@@ -483,11 +487,11 @@ static bool monitor_has_no_details(const struct core_monitor_info *info, unsigne
 	       !node_mask_has(info->desired.failing | info->desired.suspended, node);
 }
 
-static json_t *monitor_on_node_to_json(const struct request_context *q,
+static json_t *monitor_on_node_to_json(const struct request_context *req,
 				       const struct core_monitor_info *info, unsigned int node)
 {
 	const struct monitor_observed *on = &info->on[node];
-	json_t *json = json_pack("{s:s, s:s}", "node", q->config->nodes[node].name, "status",
+	json_t *json = json_pack("{s:s, s:s}", "node", req->config->nodes[node].name, "status",
 				 monitor_status_name_on_node(info, node));
 
 	if (json && on->restarts)
@@ -519,7 +523,7 @@ static const char *most_common_monitor_status(const struct core_monitor_info *in
 	return best == MONITOR_UNUSED ? "Unknown" : monitor_status_name((uint8_t)best);
 }
 
-static json_t *monitor_exceptions_to_json(const struct request_context *q,
+static json_t *monitor_exceptions_to_json(const struct request_context *req,
 					  const struct core_monitor_info *info, node_mask nodes,
 					  const char *elsewhere)
 {
@@ -529,7 +533,7 @@ static json_t *monitor_exceptions_to_json(const struct request_context *q,
 	node_mask_for_each (n, nodes)
 		if (!monitor_has_no_details(info, n) ||
 		    strcmp(monitor_status_name_on_node(info, n), elsewhere) != 0)
-			(void)json_array_append_new(servers, monitor_on_node_to_json(q, info, n));
+			(void)json_array_append_new(servers, monitor_on_node_to_json(req, info, n));
 	return servers;
 }
 
@@ -547,12 +551,12 @@ static json_t *monitor_nodes_to_json(const struct config *config, node_mask node
 	return nodes == hosting ? json_null() : status_node_names_json(config, nodes);
 }
 
-static json_t *monitor_statistics_to_json(const struct request_context *q, uint16_t m)
+static json_t *monitor_statistics_to_json(const struct request_context *req, uint16_t m)
 {
-	const struct shm_monitor *last = &q->shm->monitors[m];
+	const struct shm_monitor *last = &req->shm->monitors[m];
 	const struct monitor_stats s = last->stats;
 
-	if (!node_mask_has(q->config->monitors[m].nodes, q->self))
+	if (!node_mask_has(req->config->monitors[m].nodes, req->self))
 		return json_null();
 	if (s.checks == 0 && last->wall_us == 0)
 		return json_null();
@@ -582,41 +586,43 @@ static const char *recovery_target_name(const struct config *config,
  * Shows the monitor as offline on each node that has left gracefully, because such a node runs no
  * monitors.
  */
-static void mark_departed_nodes_offline(const struct request_context *q, node_mask nodes,
+static void mark_departed_nodes_offline(const struct request_context *req, node_mask nodes,
 					struct core_monitor_info *info)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, nodes)
-		if (info->on[n].status == MONITOR_UNUSED && q->health->nodes[n].state == PEER_LEFT)
+		if (info->on[n].status == MONITOR_UNUSED &&
+		    req->health->nodes[n].state == PEER_LEFT)
 			info->on[n].status = MONITOR_OFFLINE;
 }
 
-json_t *status_monitor_to_json(const struct request_context *q, size_t index)
+json_t *status_monitor_to_json(const struct request_context *req, size_t index)
 {
 	uint16_t m = (uint16_t)index;
-	const struct monitor_config *config = &q->config->monitors[m];
+	const struct monitor_config *config = &req->config->monitors[m];
 	struct core_monitor_info info;
 	const char *elsewhere;
 
-	core_get_monitor_info(q->core, m, &info);
-	mark_departed_nodes_offline(q, config->nodes, &info);
+	core_get_monitor_info(req->core, m, &info);
+	mark_departed_nodes_offline(req, config->nodes, &info);
 	elsewhere = most_common_monitor_status(&info, config->nodes);
 	return status_json(
 		monitor, .name = config->name, .type = config_monitor_type_to_string(config->type),
 		.comment = config->comment,
-		.status = is_cluster_state_known(q) ? monitor_status_name(info.status) : "Unknown",
-		.critical = config->critical, .recovery = recovery_target_name(q->config, config),
-		.configured_nodes = monitor_nodes_to_json(q->config, config->nodes),
-		.nodes = monitor_exceptions_to_json(q, &info, config->nodes, elsewhere),
-		.default_status = elsewhere, .statistics = monitor_statistics_to_json(q, m));
+		.status =
+			is_cluster_state_known(req) ? monitor_status_name(info.status) : "Unknown",
+		.critical = config->critical, .recovery = recovery_target_name(req->config, config),
+		.configured_nodes = monitor_nodes_to_json(req->config, config->nodes),
+		.nodes = monitor_exceptions_to_json(req, &info, config->nodes, elsewhere),
+		.default_status = elsewhere, .statistics = monitor_statistics_to_json(req, m));
 }
 
 /* ---- exclusion rules ---- */
 
-json_t *status_exclusion_to_json(const struct request_context *q, size_t index)
+json_t *status_exclusion_to_json(const struct request_context *req, size_t index)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct exclusion_config *rule = &config->exclusions[index];
 	json_t *groups = json_array();
 

@@ -32,15 +32,15 @@ void close_client_with_timeout(int client)
 	(void)close(client);
 }
 
-void status_socket_open(const struct request_context *q)
+void status_socket_open(const struct request_context *req)
 {
 	struct sockaddr_un address;
 	int r;
 
-	if (listen_attempted || !q->config)
+	if (listen_attempted || !req->config)
 		return;
 	listen_attempted = true;
-	r = varlink_status_address(q->config->socket_path, &address);
+	r = varlink_status_address(req->config->socket_path, &address);
 	if (r >= 0) {
 		/* a previous manager that is frozen may still be bound to this path */
 		(void)unlink(address.sun_path);
@@ -49,7 +49,7 @@ void status_socket_open(const struct request_context *q)
 	if (r < 0)
 		log_notice("cannot listen on %s" VARLINK_STATUS_SUFFIX ": %s. holdfast status "
 			   "still works, but puts more load on holdfastd",
-			   q->config->socket_path, strerror(-r));
+			   req->config->socket_path, strerror(-r));
 }
 
 void status_socket_close(void)
@@ -64,19 +64,19 @@ void status_socket_close_in_child(void)
 		(void)close(processes[--n_processes].fd);
 }
 
-static _Noreturn void send_status_and_exit(struct request_context *q, int client)
+static _Noreturn void send_status_and_exit(struct request_context *req, int client)
 {
 	status_socket_close_in_child();
 	(void)alarm(PROCESS_TIMEOUT_S);
-	q->parameters = exit_if_null(json_object());
+	req->parameters = exit_if_null(json_object());
 	agent_conn_init_client_only(client);
-	state_copy_refresh_fast_path(q, STDIN_FILENO);
+	state_copy_refresh_fast_path(req, STDIN_FILENO);
 	(void)close(STDIN_FILENO);
-	agent_conn_reply_to_client(handle_get_status(q));
+	agent_conn_reply_to_client(handle_get_status(req));
 	_exit(EXIT_SUCCESS);
 }
 
-static void accept_status_client(struct request_context *q)
+static void accept_status_client(struct request_context *req)
 {
 	int client = accept4(listener.fd, NULL, NULL, SOCK_NONBLOCK);
 	struct varlink_peer peer;
@@ -94,16 +94,16 @@ static void accept_status_client(struct request_context *q)
 		return;
 	if (varlink_read_peer_creds(client, state_copy_access_groups(), &peer) >= 0 &&
 	    peer.access >= VARLINK_ACCESS_VIEW && pipe(exit_pipe) == 0) {
-		state_copy_preload_config(q);
+		state_copy_preload_config(req);
 		processes[n_processes++] = (struct pollfd){.fd = exit_pipe[0]};
 		if (fork() == 0)
-			send_status_and_exit(q, client);
+			send_status_and_exit(req, client);
 		(void)close(exit_pipe[1]);
 	}
 	close_client_with_timeout(client);
 }
 
-void status_socket_serve(struct request_context *q)
+void status_socket_serve(struct request_context *req)
 {
 	for (;;) {
 		struct pollfd fds[2 + PROCESSES_MAX] = {
@@ -119,6 +119,6 @@ void status_socket_serve(struct request_context *q)
 				processes[i] = processes[--n_processes];
 			}
 		if (fds[1].revents)
-			accept_status_client(q);
+			accept_status_client(req);
 	}
 }

@@ -8,14 +8,14 @@
 #include <string.h>
 
 /* Lists the replicas of a volume or database, in the order of its nodes. */
-static json_t *replicas_to_json(const struct request_context *q, const uint8_t *nodes,
+static json_t *replicas_to_json(const struct request_context *req, const uint8_t *nodes,
 				const struct health_volume *fact)
 {
 	json_t *replicas = json_array();
 
 	for (unsigned int i = 0; i < node_mask_count(fact->replicas); i++) {
 		uint8_t node = nodes[i];
-		const char *state = health_replica_state_name(q->health, fact, node);
+		const char *state = health_replica_state_name(req->health, fact, node);
 		bool syncing = strcmp(state, "syncing") == 0;
 		bool stale = syncing || strcmp(state, "stale") == 0;
 		uint64_t lost_s = fact->desired.lost_s;
@@ -23,7 +23,7 @@ static json_t *replicas_to_json(const struct request_context *q, const uint8_t *
 
 		(void)json_array_append_new(
 			replicas,
-			status_json(replica, .node = q->config->nodes[node].name, .state = state,
+			status_json(replica, .node = req->config->nodes[node].name, .state = state,
 				    .percent = syncing ? fact->on[node].percent : STATUS_NONE,
 				    .left_us =
 					    syncing && fact->left_us ? fact->left_us : STATUS_NONE,
@@ -82,16 +82,16 @@ static void describe_pending_move(const struct config *config, const struct volu
 }
 
 /* Returns the volume's state as named in holdfast(8). `message` says why it is not Normal. */
-static const char *evaluate_volume_status(const struct request_context *q,
+static const char *evaluate_volume_status(const struct request_context *req,
 					  const struct health_volume *fact,
 					  char message[HEALTH_TEXT_SIZE])
 {
-	const struct health_input *facts = q->health;
+	const struct health_input *facts = req->health;
 	struct health_report verdict = {.level = HEALTH_HEALTHY};
 	int troubled = find_node_with_problem(fact);
 
 	message[0] = '\0';
-	if (q->config->volumes[fact - facts->volumes].purged_s) {
+	if (req->config->volumes[fact - facts->volumes].purged_s) {
 		(void)snprintf(message, HEALTH_TEXT_SIZE,
 			       "the volume's data is being removed from all replicas");
 		return "Suspend";
@@ -111,7 +111,7 @@ static const char *evaluate_volume_status(const struct request_context *q,
 	else if (troubled >= 0)
 		(void)snprintf(message, HEALTH_TEXT_SIZE, "the replica on %s: %s",
 			       facts->nodes[troubled].name, fact->problem[troubled]);
-	else if (q->config->volumes[fact - facts->volumes].target && !fact->pair)
+	else if (req->config->volumes[fact - facts->volumes].target && !fact->pair)
 		(void)snprintf(message, HEALTH_TEXT_SIZE,
 			       "the volume is a replication target that the other site no longer "
 			       "updates. To use it at this site: holdfast volume unpair %s",
@@ -122,7 +122,7 @@ static const char *evaluate_volume_status(const struct request_context *q,
 			       "starts. To start the group: holdfast group start %s",
 			       fact->restore_snapshot, facts->groups[fact->group].name);
 	if (!*message)
-		describe_pending_move(q->config, &q->config->volumes[fact - facts->volumes],
+		describe_pending_move(req->config, &req->config->volumes[fact - facts->volumes],
 				      message);
 	if (verdict.level == HEALTH_DOWN)
 		return "Error";
@@ -139,15 +139,15 @@ static uint64_t seconds_to_status_time(uint64_t seconds)
 	return seconds ? seconds * USEC_PER_SEC : STATUS_NONE;
 }
 
-json_t *status_volume_to_json(const struct request_context *q, size_t index)
+json_t *status_volume_to_json(const struct request_context *req, size_t index)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct volume_config *volume = &config->volumes[index];
-	const struct health_volume *fact = &q->health->volumes[index];
+	const struct health_volume *fact = &req->health->volumes[index];
 	const struct health_group *group =
-		fact->group < config->n_groups ? &q->health->groups[fact->group] : NULL;
+		fact->group < config->n_groups ? &req->health->groups[fact->group] : NULL;
 	char message[HEALTH_TEXT_SIZE], device[sizeof VOLUME_DEVICES + NAME_SIZE];
-	const char *status = evaluate_volume_status(q, fact, message);
+	const char *status = evaluate_volume_status(req, fact, message);
 
 	(void)snprintf(device, sizeof device, VOLUME_DEVICES "%s", volume->name);
 	return status_json(
@@ -155,12 +155,12 @@ json_t *status_volume_to_json(const struct request_context *q, size_t index)
 		.message = *message ? message : NULL, .bytes = volume->bytes, .device = device,
 		.current = group ? config_node_name(config, group->current) : NULL,
 		.group = group ? group->name : "",
-		.replicas = replicas_to_json(q, volume->nodes, fact), .thin = volume->thin,
-		.snapshots = snapshots_to_json(&q->shm->volumes[index]),
+		.replicas = replicas_to_json(req, volume->nodes, fact), .thin = volume->thin,
+		.snapshots = snapshots_to_json(&req->shm->volumes[index]),
 		.created_wall_us = seconds_to_status_time(volume->created_s),
 		.deleted_wall_us = seconds_to_status_time(volume->deleted_s),
 		.purged_wall_us = seconds_to_status_time(volume->purged_s),
-		.target = volume->target, .pair = pair_status_json_for_volume(q, (uint8_t)index),
+		.target = volume->target, .pair = pair_status_json_for_volume(req, (uint8_t)index),
 		.notes = volume->notes ? volume->notes : "");
 }
 
@@ -168,19 +168,19 @@ json_t *status_volume_to_json(const struct request_context *q, size_t index)
  * Returns the status of a database. Database replicas are evaluated like volume replicas
  * (docs/design/postgres.md).
  */
-json_t *status_database_to_json(const struct request_context *q, size_t index)
+json_t *status_database_to_json(const struct request_context *req, size_t index)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct database_config *database = &config->databases[index];
 	const struct health_volume *fact =
-		&q->health->volumes[config_database_volume_index(config, database)];
-	const struct health_group *group = &q->health->groups[fact->group];
-	int64_t behind = q->shm->database_behind[index];
+		&req->health->volumes[config_database_volume_index(config, database)];
+	const struct health_group *group = &req->health->groups[fact->group];
+	int64_t behind = req->shm->database_behind[index];
 	const char *status = "Normal";
 	struct health_report verdict = {.level = HEALTH_HEALTHY};
 
-	health_check_volume(q->health, fact, &verdict);
-	if (!q->health->quorate)
+	health_check_volume(req->health, fact, &verdict);
+	if (!req->health->quorate)
 		status = "Unknown";
 	else if (!group->wanted)
 		status = "Offline";
@@ -192,33 +192,34 @@ json_t *status_database_to_json(const struct request_context *q, size_t index)
 	else if (verdict.level != HEALTH_HEALTHY ||
 		 (fact->up_to_date | health_get_uncounted_replicas(fact)) != fact->replicas)
 		status = "Caution";
-	return status_json(database, .name = fact->name, .status = status,
-			   .message = verdict.n_reasons ? verdict.reasons[0] : NULL,
-			   .current = config_node_name(config, group->current),
-			   .group = group->name,
-			   .replicas = replicas_to_json(q, config->groups[fact->group].nodes, fact),
-			   .lag_bytes = behind >= 0 ? (uint64_t)behind : STATUS_NONE,
-			   .created = !health_is_new_database(fact));
+	return status_json(
+		database, .name = fact->name, .status = status,
+		.message = verdict.n_reasons ? verdict.reasons[0] : NULL,
+		.current = config_node_name(config, group->current), .group = group->name,
+		.replicas = replicas_to_json(req, config->groups[fact->group].nodes, fact),
+		.lag_bytes = behind >= 0 ? (uint64_t)behind : STATUS_NONE,
+		.created = !health_is_new_database(fact));
 }
 
 /*
  * Handles VolumeList. The reply includes the size and free space of this node's storage pool, as
  * reported by the local replicas.
  */
-json_t *handle_volume_list(struct request_context *q)
+json_t *handle_volume_list(struct request_context *req)
 {
-	const struct volume_config *only = param_get(q, "volume") ? param_required_volume(q) : NULL;
+	const struct volume_config *only =
+		param_get(req, "volume") ? param_required_volume(req) : NULL;
 	const struct volume_report *report = NULL;
 	json_t *volumes = json_array();
 
-	for (uint8_t i = 0; i < q->config->n_volumes; i++) {
-		if (!only || only == &q->config->volumes[i])
-			(void)json_array_append_new(volumes, status_volume_to_json(q, i));
-		if (!report && q->shm->volumes[i].report.pool_bytes)
-			report = &q->shm->volumes[i].report;
+	for (uint8_t i = 0; i < req->config->n_volumes; i++) {
+		if (!only || only == &req->config->volumes[i])
+			(void)json_array_append_new(volumes, status_volume_to_json(req, i));
+		if (!report && req->shm->volumes[i].report.pool_bytes)
+			report = &req->shm->volumes[i].report;
 	}
 	return json_pack("{s:o, s:I, s:o*, s:o*}", "volumes", volumes, "next_id",
-			 (json_int_t)config_job_peek_next_id(q->config, 0), "pool_bytes",
+			 (json_int_t)config_job_peek_next_id(req->config, 0), "pool_bytes",
 			 report ? json_integer((json_int_t)report->pool_bytes) : NULL,
 			 "pool_free_bytes",
 			 report ? json_integer((json_int_t)report->pool_free) : NULL);

@@ -51,27 +51,27 @@ static void edit_remove_account(struct config_job *job, struct config *config)
 		fail_exit("bad-target", "there is no such account");
 }
 
-static json_t *run_account_job(struct request_context *q, config_edit_fn *edit)
+static json_t *run_account_job(struct request_context *req, config_edit_fn *edit)
 {
 	struct config_job job = {0};
 
-	config_job_apply(q, &job, edit);
+	config_job_apply(req, &job, edit);
 	return json_pack("{s:I}", "id", (json_int_t)job.id);
 }
 
-json_t *handle_account_add(struct request_context *q)
+json_t *handle_account_add(struct request_context *req)
 {
-	return run_account_job(q, edit_add_account);
+	return run_account_job(req, edit_add_account);
 }
 
-json_t *handle_account_remove(struct request_context *q)
+json_t *handle_account_remove(struct request_context *req)
 {
-	return run_account_job(q, edit_remove_account);
+	return run_account_job(req, edit_remove_account);
 }
 
-json_t *handle_account_list(struct request_context *q)
+json_t *handle_account_list(struct request_context *req)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	json_t *accounts = json_array();
 
 	for (uint8_t i = 0; i < config->n_accounts; i++)

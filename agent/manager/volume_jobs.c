@@ -30,11 +30,11 @@ static uint64_t wall_clock_seconds(void)
  * Returns the parameter `bytes`, rounded up to a multiple of VOLUME_BYTES_UNIT, or 0 if it is
  * absent.
  */
-static uint64_t get_size_param(const struct request_context *q)
+static uint64_t get_size_param(const struct request_context *req)
 {
-	json_int_t bytes = json_integer_value(param_get(q, "bytes"));
+	json_int_t bytes = json_integer_value(param_get(req, "bytes"));
 
-	if (param_get(q, "bytes") && (bytes <= 0 || bytes > (json_int_t)VOLUME_BYTES_MAX))
+	if (param_get(req, "bytes") && (bytes <= 0 || bytes > (json_int_t)VOLUME_BYTES_MAX))
 		fail_exit("bad-value", "the volume size must be between 4 MiB and 1024 TiB");
 	return ((uint64_t)bytes + VOLUME_BYTES_UNIT - 1) / VOLUME_BYTES_UNIT * VOLUME_BYTES_UNIT;
 }
@@ -175,9 +175,9 @@ static void edit_create_volume(struct config_job *change, struct config *config)
 	config->n_volumes++;
 }
 
-json_t *handle_volume_create(struct request_context *q)
+json_t *handle_volume_create(struct request_context *req)
 {
-	return config_job_apply_and_track(q, (struct config_job){0}, edit_create_volume,
+	return config_job_apply_and_track(req, (struct config_job){0}, edit_create_volume,
 					  JOB_VOLUME_CREATE);
 }
 
@@ -221,23 +221,24 @@ static void edit_modify_volume(struct config_job *change, struct config *config)
  * Handles VolumeModify. Before a volume grows, all its nodes are asked whether they have enough
  * space.
  */
-json_t *handle_volume_modify(struct request_context *q)
+json_t *handle_volume_modify(struct request_context *req)
 {
-	const struct volume_config *volume = param_required_volume(q);
+	const struct volume_config *volume = param_required_volume(req);
 	struct config_job change = config_job_for_volume(volume);
 	struct volume_steps steps = {.id = volume->id};
 	char bytes[24];
 
-	change.value = get_size_param(q);
-	pair_check_remote_size(q, volume, param_optional_number(q, "bytes", 0));
+	change.value = get_size_param(req);
+	pair_check_remote_size(req, volume, param_optional_number(req, "bytes", 0));
 	if (volume->deleted_s || change.value <= volume->bytes)
-		return config_job_apply_and_track(q, change, edit_modify_volume, JOB_VOLUME_MODIFY);
+		return config_job_apply_and_track(req, change, edit_modify_volume,
+						  JOB_VOLUME_MODIFY);
 	(void)snprintf(bytes, sizeof bytes, "%" PRIu64, change.value);
 	for (uint8_t i = 0; i < volume->n_nodes; i++)
-		(void)volume_steps_add(&steps, q->config->nodes[volume->nodes[i]].name,
+		(void)volume_steps_add(&steps, req->config->nodes[volume->nodes[i]].name,
 				       VOLUME_CHECK_SPACE, bytes);
-	(void)volume_steps_run_job(q, &steps, JOB_VOLUME_MODIFY, change);
-	config_job_apply(q, &change, edit_modify_volume);
+	(void)volume_steps_run_job(req, &steps, JOB_VOLUME_MODIFY, change);
+	config_job_apply(req, &change, edit_modify_volume);
 	return NULL;
 }
 
@@ -285,13 +286,13 @@ static void edit_remove_purged_volume(struct config_job *change, struct config *
  * Returns true if no member has a replica of the volume any more. If `all` is true, every node of
  * the volume must also be a member, so that its state is known.
  */
-static bool are_replicas_removed(const struct request_context *q, uint8_t volume, bool all)
+static bool are_replicas_removed(const struct request_context *req, uint8_t volume, bool all)
 {
-	const struct health_volume *fact = &q->health->volumes[volume];
+	const struct health_volume *fact = &req->health->volumes[volume];
 	unsigned int n;
 
 	node_mask_for_each (n, fact->replicas)
-		if (q->health->nodes[n].member ? fact->on[n].replica_state != REPLICA_NONE : all)
+		if (req->health->nodes[n].member ? fact->on[n].replica_state != REPLICA_NONE : all)
 			return false;
 	return true;
 }
@@ -302,20 +303,20 @@ static bool are_replicas_removed(const struct request_context *q, uint8_t volume
  * from the cluster. Members must have removed their replicas first, because the replicas of a
  * dropped volume are never cleaned up.
  */
-json_t *handle_volume_delete(struct request_context *q)
+json_t *handle_volume_delete(struct request_context *req)
 {
-	const struct volume_config *volume = param_required_volume(q);
-	int from = volume->from ? config_find_node(q->config, volume->from) : -1;
-	bool forgets = json_is_true(param_get(q, "forget"));
+	const struct volume_config *volume = param_required_volume(req);
+	int from = volume->from ? config_find_node(req->config, volume->from) : -1;
+	bool forgets = json_is_true(param_get(req, "forget"));
 
 	if (forgets && volume->purged_s &&
-	    (!are_replicas_removed(q, (uint8_t)(volume - q->config->volumes), false) ||
-	     (from >= 0 && q->health->nodes[from].member)))
+	    (!are_replicas_removed(req, (uint8_t)(volume - req->config->volumes), false) ||
+	     (from >= 0 && req->health->nodes[from].member)))
 		fail_exit("busy",
 			  "the data of volume %s is still being removed. Repeat this command "
 			  "later. Details: holdfast volume list",
 			  volume->name);
-	return config_job_apply_and_track(q, config_job_for_volume(volume),
+	return config_job_apply_and_track(req, config_job_for_volume(volume),
 					  forgets ? edit_remove_purged_volume : edit_delete_volume,
 					  JOB_VOLUME_DELETE);
 }
@@ -340,16 +341,16 @@ static void edit_purge_expired_volume(struct config_job *change, struct config *
  * observed the deleted volume for the whole retention period, so that a wrong wall clock cannot
  * cause data to be removed too early.
  */
-config_edit_fn *volume_deleted_next_edit(const struct request_context *q, uint8_t i)
+config_edit_fn *volume_deleted_next_edit(const struct request_context *req, uint8_t i)
 {
-	const struct volume_config *volume = &q->config->volumes[i];
+	const struct volume_config *volume = &req->config->volumes[i];
 
-	if (q->health->view.coordinator != q->self)
+	if (req->health->view.coordinator != req->self)
 		return NULL;
-	if (volume->purged_s && !volume->from && are_replicas_removed(q, i, true))
+	if (volume->purged_s && !volume->from && are_replicas_removed(req, i, true))
 		return edit_remove_purged_volume;
 	return is_retention_expired(volume) &&
-			       q->shm->volumes[i].deleted_us >= RETENTION_S * USEC_PER_SEC
+			       req->shm->volumes[i].deleted_us >= RETENTION_S * USEC_PER_SEC
 		       ? edit_purge_expired_volume
 		       : NULL;
 }
@@ -396,22 +397,23 @@ static uint64_t restore_job_value(const char *snapshot)
 	return 1 + (uint64_t)crc32c(0, snapshot, strlen(snapshot));
 }
 
-json_t *handle_volume_restore(struct request_context *q)
+json_t *handle_volume_restore(struct request_context *req)
 {
-	const struct volume_config *volume = param_required_volume(q);
-	const char *snapshot = param_optional_string(q, "snapshot");
+	const struct volume_config *volume = param_required_volume(req);
+	const char *snapshot = param_optional_string(req, "snapshot");
 	struct config_job change = config_job_for_volume(volume);
 	struct volume_steps steps;
 
 	if (!snapshot)
-		return config_job_apply_and_track(q, change, edit_undelete_volume,
+		return config_job_apply_and_track(req, change, edit_undelete_volume,
 						  JOB_VOLUME_RESTORE);
 	if (parse_object_name(snapshot) < 0)
 		fail_exit_invalid_param("snapshot");
-	steps = snapshot_build_restore_steps(q, (uint8_t)(volume - q->config->volumes), snapshot);
+	steps = snapshot_build_restore_steps(req, (uint8_t)(volume - req->config->volumes),
+					     snapshot);
 	change.value = restore_job_value(snapshot);
-	(void)volume_steps_run_job(q, &steps, JOB_VOLUME_RESTORE, change);
-	config_job_apply(q, &change, edit_request_snapshot_restore);
+	(void)volume_steps_run_job(req, &steps, JOB_VOLUME_RESTORE, change);
+	config_job_apply(req, &change, edit_request_snapshot_restore);
 	return NULL;
 }
 
@@ -444,13 +446,13 @@ static void edit_undo_create(struct config_job *change, struct config *config)
  * again (H2), but only if it was never used, and only by the daemon incarnation that started the
  * job.
  */
-static struct job_progress evaluate_create_job(const struct request_context *q,
+static struct job_progress evaluate_create_job(const struct request_context *req,
 					       const struct job *job, uint8_t i)
 {
-	const struct health_input *facts = q->health;
+	const struct health_input *facts = req->health;
 	const struct health_volume *fact = &facts->volumes[i];
 	bool started_here =
-		job->number % NODES_MAX == q->self && job->incarnation == facts->incarnation;
+		job->number % NODES_MAX == req->self && job->incarnation == facts->incarnation;
 	const char *problem = find_creation_problem(fact);
 	unsigned int n, complete = 0;
 	bool online;
@@ -488,25 +490,25 @@ static bool is_restore_scheduled(const struct volume_config *volume, const struc
 	       restore_job_value(volume->back) == job->value;
 }
 
-struct job_progress volume_job_progress(const struct request_context *q, const struct job *job)
+struct job_progress volume_job_progress(const struct request_context *req, const struct job *job)
 {
-	int i = config_find_volume_by_id(q->config, job->id);
+	int i = config_find_volume_by_id(req->config, job->id);
 
 	if (i < 0)
 		return job->kind == JOB_VOLUME_DELETE
 			       ? job_progress_make(true, 0)
 			       : job_progress_failed("the volume was deleted in the meantime");
 	if (job->kind == JOB_VOLUME_CREATE)
-		return evaluate_create_job(q, job, (uint8_t)i);
+		return evaluate_create_job(req, job, (uint8_t)i);
 	if (job->kind == JOB_VOLUME_DELETE)
-		return job_progress_make(!job->value || are_replicas_removed(q, (uint8_t)i, true),
+		return job_progress_make(!job->value || are_replicas_removed(req, (uint8_t)i, true),
 					 0);
-	if (!job->value || job->reached || is_restore_scheduled(&q->config->volumes[i], job))
+	if (!job->value || job->reached || is_restore_scheduled(&req->config->volumes[i], job))
 		return job_progress_make(true, 0);
-	if ((job->kind == JOB_VOLUME_RESTORE || q->config->volumes[i].bytes < job->value) &&
+	if ((job->kind == JOB_VOLUME_RESTORE || req->config->volumes[i].bytes < job->value) &&
 	    clock_wall_us() > job->began_wall_us + RESIZE_TIMEOUT_US)
 		return job_progress_failed("the nodes rejected the configuration change");
-	if (job->kind == JOB_VOLUME_MODIFY && q->internal)
-		report_volume_grown(job, &q->shm->volumes[i].report);
+	if (job->kind == JOB_VOLUME_MODIFY && req->internal)
+		report_volume_grown(job, &req->shm->volumes[i].report);
 	return job_progress_make(false, 0);
 }

@@ -135,14 +135,14 @@ static void edit_finish_move(struct config_job *change, struct config *config)
  * Returns whether the replica on `node` is in sync and the volume's group is online there. Only
  * then may the volume's other replica be removed.
  */
-static bool is_replica_active_and_in_sync(const struct request_context *q, uint8_t index,
+static bool is_replica_active_and_in_sync(const struct request_context *req, uint8_t index,
 					  uint8_t node)
 {
-	const struct health_volume *fact = &q->health->volumes[index];
+	const struct health_volume *fact = &req->health->volumes[index];
 
-	return node_mask_has(fact->up_to_date, node) && fact->group < q->health->n_groups &&
-	       q->health->groups[fact->group].current == node &&
-	       q->health->groups[fact->group].state == GROUP_ONLINE;
+	return node_mask_has(fact->up_to_date, node) && fact->group < req->health->n_groups &&
+	       req->health->groups[fact->group].current == node &&
+	       req->health->groups[fact->group].state == GROUP_ONLINE;
 }
 
 static uint8_t remaining_replica_node(const struct config *config,
@@ -157,39 +157,39 @@ static bool is_node_removed(const struct config *config, const char *node)
 }
 
 /* Returns true if the new replica exists and can be synchronized from the remaining one. */
-static bool is_new_replica_ready(const struct request_context *q, uint8_t index,
+static bool is_new_replica_ready(const struct request_context *req, uint8_t index,
 				 const struct volume_report *report)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct volume_config *volume = &config->volumes[index];
 
 	return report->replica_state == REPLICA_PARTIAL && report->bytes >= volume->bytes &&
-	       is_replica_active_and_in_sync(q, index,
+	       is_replica_active_and_in_sync(req, index,
 					     remaining_replica_node(config, volume, volume->from));
 }
 
-static config_edit_fn *next_edit_on_target_node(const struct request_context *q, uint8_t index)
+static config_edit_fn *next_edit_on_target_node(const struct request_context *req, uint8_t index)
 {
-	const struct volume_config *volume = &q->config->volumes[index];
-	const struct health_volume *fact = &q->health->volumes[index];
-	const struct volume_report *report = &q->shm->volumes[index].report;
+	const struct volume_config *volume = &req->config->volumes[index];
+	const struct health_volume *fact = &req->health->volumes[index];
+	const struct volume_report *report = &req->shm->volumes[index].report;
 
-	if (config_get_move_phase(q->config, volume) == CONFIG_MOVE_SYNCING)
+	if (config_get_move_phase(req->config, volume) == CONFIG_MOVE_SYNCING)
 		return fact->up_to_date == fact->replicas ? edit_begin_removal : NULL;
-	if (is_new_replica_ready(q, index, report))
+	if (is_new_replica_ready(req, index, report))
 		return edit_begin_sync;
-	return q->shm->volumes[index].create_failed_us >= CREATE_TIMEOUT_US ? edit_abort_move
-									    : NULL;
+	return req->shm->volumes[index].create_failed_us >= CREATE_TIMEOUT_US ? edit_abort_move
+									      : NULL;
 }
 
-config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t index)
+config_edit_fn *volume_move_next_edit(const struct request_context *req, uint8_t index)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct volume_config *volume = &config->volumes[index];
-	const struct volume_report *report = &q->shm->volumes[index].report;
-	const char *self = config->nodes[q->self].name;
+	const struct volume_report *report = &req->shm->volumes[index].report;
+	const char *self = config->nodes[req->self].name;
 	enum config_move_phase move = config_get_move_phase(config, volume);
-	bool coordinates = q->health->view.coordinator == q->self;
+	bool coordinates = req->health->view.coordinator == req->self;
 
 	if (!volume->from)
 		return NULL;
@@ -197,7 +197,7 @@ config_edit_fn *volume_move_next_edit(const struct request_context *q, uint8_t i
 	    (volume->deleted_s || is_node_removed(config, volume->to)))
 		return edit_abort_move;
 	if (volume->to && strcmp(volume->to, self) == 0 && !volume->deleted_s)
-		return next_edit_on_target_node(q, index);
+		return next_edit_on_target_node(req, index);
 	if (move != CONFIG_MOVE_REMOVING && !volume->purged_s)
 		return NULL;
 	return (strcmp(volume->from, self) == 0 && report->replica_state == REPLICA_NONE) ||
@@ -219,16 +219,16 @@ static bool group_can_run_on(const struct config *config, uint16_t group, uint8_
 	return !g || config_group_is_implicit(g) || memchr(g->nodes, node, g->n_nodes);
 }
 
-static void check_move_can_be_reversed(const struct request_context *q, uint8_t i, uint8_t from)
+static void check_move_can_be_reversed(const struct request_context *req, uint8_t i, uint8_t from)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct volume_config *volume = &config->volumes[i];
 	const char *name = config->nodes[from].name;
 	uint8_t stays = remaining_replica_node(config, volume, name);
 
 	if (config_get_move_phase(config, volume) != CONFIG_MOVE_SYNCING ||
-	    !node_mask_has(q->health->volumes[i].up_to_date, from) ||
-	    is_replica_active_and_in_sync(q, i, stays))
+	    !node_mask_has(req->health->volumes[i].up_to_date, from) ||
+	    is_replica_active_and_in_sync(req, i, stays))
 		return;
 	fail_exit("data-loss",
 		  "the replica of volume %s on %s is in sync, and must be kept until the group "
@@ -236,19 +236,19 @@ static void check_move_can_be_reversed(const struct request_context *q, uint8_t 
 		  volume->name, name, config->nodes[stays].name);
 }
 
-static void check_move_target(const struct request_context *q, uint8_t i, uint8_t to)
+static void check_move_target(const struct request_context *req, uint8_t i, uint8_t to)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct volume_config *volume = &config->volumes[i];
 	const char *name = config->nodes[to].name;
-	uint16_t group = q->health->volumes[i].group;
+	uint16_t group = req->health->volumes[i].group;
 
 	if (config->nodes[to].witness)
 		fail_exit("bad-target", "node %s is a witness and cannot store volumes", name);
 	if (memchr(volume->nodes, to, volume->n_nodes))
 		fail_exit("bad-target", "node %s already has a replica of volume %s", name,
 			  volume->name);
-	if (!q->health->nodes[to].member)
+	if (!req->health->nodes[to].member)
 		fail_exit("target-down", "node %s is not in the cluster", name);
 	if (!group_can_run_on(config, group, to))
 		fail_exit("bad-target",
@@ -257,11 +257,11 @@ static void check_move_target(const struct request_context *q, uint8_t i, uint8_
 			  config->groups[group].name, volume->name, name, name);
 }
 
-static void check_move_source(const struct request_context *q, uint8_t i, uint8_t from)
+static void check_move_source(const struct request_context *req, uint8_t i, uint8_t from)
 {
-	const struct config *config = q->config;
+	const struct config *config = req->config;
 	const struct volume_config *volume = &config->volumes[i];
-	const struct health_volume *fact = &q->health->volumes[i];
+	const struct health_volume *fact = &req->health->volumes[i];
 	const char *name = config->nodes[from].name, *stays, *group;
 	int previous = volume->from ? config_find_node(config, volume->from) : -1;
 
@@ -269,9 +269,9 @@ static void check_move_source(const struct request_context *q, uint8_t i, uint8_
 		fail_exit("nothing-to-do", "node %s has no replica of volume %s", name,
 			  volume->name);
 	stays = config->nodes[remaining_replica_node(config, volume, name)].name;
-	group = fact->group < q->health->n_groups ? q->health->groups[fact->group].name : "";
-	if (is_replica_active_and_in_sync(q, i, remaining_replica_node(config, volume, name))) {
-		if (previous < 0 || !q->health->nodes[previous].member)
+	group = fact->group < req->health->n_groups ? req->health->groups[fact->group].name : "";
+	if (is_replica_active_and_in_sync(req, i, remaining_replica_node(config, volume, name))) {
+		if (previous < 0 || !req->health->nodes[previous].member)
 			return;
 		fail_exit("busy",
 			  "a replica of volume %s is already being moved. Check: holdfast "
@@ -286,53 +286,54 @@ static void check_move_source(const struct request_context *q, uint8_t i, uint8_
 		fail_exit("in-use",
 			  "the new replica is synchronised from %s, so group %s must run there "
 			  "during the move: holdfast group %s %s %s",
-			  stays, group, q->health->groups[fact->group].wanted ? "move" : "start",
+			  stays, group, req->health->groups[fact->group].wanted ? "move" : "start",
 			  group, stays);
 	}
 }
 
-json_t *handle_volume_move(struct request_context *q)
+json_t *handle_volume_move(struct request_context *req)
 {
-	uint8_t i = (uint8_t)param_required_object(q, "volume", "volume");
-	uint8_t from = (uint8_t)param_required_object(q, "from", "node");
-	uint8_t to = (uint8_t)param_required_object(q, "to", "node");
-	const struct config *config = q->config;
+	uint8_t i = (uint8_t)param_required_object(req, "volume", "volume");
+	uint8_t from = (uint8_t)param_required_object(req, "from", "node");
+	uint8_t to = (uint8_t)param_required_object(req, "to", "node");
+	const struct config *config = req->config;
 
 	if (reverses_current_move(&config->volumes[i], config->nodes[from].name,
 				  config->nodes[to].name)) {
-		check_move_can_be_reversed(q, i, from);
+		check_move_can_be_reversed(req, i, from);
 	} else {
-		check_move_source(q, i, from);
-		check_move_target(q, i, to);
+		check_move_source(req, i, from);
+		check_move_target(req, i, to);
 	}
-	return config_job_apply_and_track(q, config_job_for_volume(&config->volumes[i]),
+	return config_job_apply_and_track(req, config_job_for_volume(&config->volumes[i]),
 					  edit_start_move, JOB_VOLUME_MOVE);
 }
 
 /* ---- progress ---- */
 
-struct job_progress volume_move_job_progress(const struct request_context *q, const struct job *job)
+struct job_progress volume_move_job_progress(const struct request_context *req,
+					     const struct job *job)
 {
-	int i = config_find_volume_by_id(q->config, job->id), node;
-	const struct volume_config *volume = &q->config->volumes[i < 0 ? 0 : i];
-	const struct health_volume *fact = &q->health->volumes[i < 0 ? 0 : i];
+	int i = config_find_volume_by_id(req->config, job->id), node;
+	const struct volume_config *volume = &req->config->volumes[i < 0 ? 0 : i];
+	const struct health_volume *fact = &req->health->volumes[i < 0 ? 0 : i];
 	enum config_move_phase phase;
 
 	if (i < 0 || volume->deleted_s)
 		return job_progress_failed("the volume was deleted in the meantime");
 	if (volume->moved_s != job->value)
 		return job_progress_failed("the move was cancelled");
-	phase = config_get_move_phase(q->config, volume);
+	phase = config_get_move_phase(req->config, volume);
 	if (phase == CONFIG_MOVE_NONE)
 		return job_progress_make(true, 0);
-	node = config_find_node(q->config,
+	node = config_find_node(req->config,
 				phase == CONFIG_MOVE_REMOVING ? volume->from : volume->to);
 	/*
 	 * Wait for the removal of the old replica only if its node is a member. An absent node
 	 * removes it later.
 	 */
 	if (phase == CONFIG_MOVE_REMOVING)
-		return job_progress_make(node < 0 || !q->health->nodes[node].member, 99);
+		return job_progress_make(node < 0 || !req->health->nodes[node].member, 99);
 	if (node < 0)
 		return job_progress_make(false, 0);
 	if (phase == CONFIG_MOVE_CREATING && fact->problem[node] &&

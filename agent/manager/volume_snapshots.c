@@ -45,13 +45,13 @@ static void merge_snapshot(json_t *found, json_t *snapshot)
 		(void)json_object_set(found, key, snapshot);
 }
 
-static json_t *list_local_snapshots(const struct request_context *q)
+static json_t *list_local_snapshots(const struct request_context *req)
 {
 	json_t *list = json_array();
 
-	for (uint8_t i = 0; i < q->config->n_volumes; i++) {
-		const struct volume_config *volume = &q->config->volumes[i];
-		const struct shm_volume *here = &q->shm->volumes[i];
+	for (uint8_t i = 0; i < req->config->n_volumes; i++) {
+		const struct volume_config *volume = &req->config->volumes[i];
+		const struct shm_volume *here = &req->shm->volumes[i];
 
 		for (size_t k = 0; volume->thin && !volume->purged_s && k < here->n_snapshots;
 		     k++) {
@@ -63,24 +63,24 @@ static json_t *list_local_snapshots(const struct request_context *q)
 					  volume->name, "id", (json_int_t)s->id, "name", s->name,
 					  "created_wall_us", (json_int_t)s->created_wall_us,
 					  "bytes", (json_int_t)s->bytes, "nodes",
-					  q->config->nodes[q->self].name));
+					  req->config->nodes[req->self].name));
 		}
 	}
 	return json_pack("{s:o, s:[]}", "snapshots", list, "missing");
 }
 
 /* Returns the list of snapshots on `node`, or NULL if the node does not reply. */
-static json_t *fetch_node_snapshots(const struct request_context *q, uint8_t node)
+static json_t *fetch_node_snapshots(const struct request_context *req, uint8_t node)
 {
 	char error[VARLINK_HOST_ERROR_SIZE];
 	struct varlink_client *client = NULL;
 	json_t *reply = NULL;
 
-	if (node == q->self)
-		return list_local_snapshots(q);
-	if (!q->health->nodes[node].member ||
-	    varlink_client_connect_host(q->config->socket_path, q->config->nodes[node].name, error,
-					&client) < 0 ||
+	if (node == req->self)
+		return list_local_snapshots(req);
+	if (!req->health->nodes[node].member ||
+	    varlink_client_connect_host(req->config->socket_path, req->config->nodes[node].name,
+					error, &client) < 0 ||
 	    varlink_client_call(client, "VolumeSnapshots", json_pack("{s:b}", "local", 1),
 				QUERY_TIMEOUT_US, &reply) < 0)
 		reply = NULL;
@@ -133,24 +133,24 @@ static void fail_if_no_replica_replied(const struct snapshot_listing *l,
 		  volume->name);
 }
 
-json_t *handle_volume_snapshots(struct request_context *q)
+json_t *handle_volume_snapshots(struct request_context *req)
 {
-	struct snapshot_listing l = {.config = q->config, .found = json_object()};
+	struct snapshot_listing l = {.config = req->config, .found = json_object()};
 	json_t *list = json_array(), *snapshot;
 	const char *key;
 	unsigned int n;
 
-	if (param_optional_flag(q, "local"))
-		return list_local_snapshots(q);
-	if (param_get(q, "volume"))
-		l.volume = param_required_volume(q)->name;
+	if (param_optional_flag(req, "local"))
+		return list_local_snapshots(req);
+	if (param_get(req, "volume"))
+		l.volume = param_required_volume(req)->name;
 	node_mask_for_each (n, nodes_with_requested_volumes(&l))
-		merge_node_reply(&l, (uint8_t)n, fetch_node_snapshots(q, (uint8_t)n));
-	for (uint8_t i = 0; i < q->config->n_volumes; i++)
-		if (is_volume_requested(&l, &q->config->volumes[i]))
-			fail_if_no_replica_replied(&l, &q->config->volumes[i]);
+		merge_node_reply(&l, (uint8_t)n, fetch_node_snapshots(req, (uint8_t)n));
+	for (uint8_t i = 0; i < req->config->n_volumes; i++)
+		if (is_volume_requested(&l, &req->config->volumes[i]))
+			fail_if_no_replica_replied(&l, &req->config->volumes[i]);
 	json_object_foreach (l.found, key, snapshot)
 		(void)json_array_append(list, snapshot);
 	return json_pack("{s:o, s:o}", "snapshots", list, "missing",
-			 status_node_names_json(q->config, l.missing));
+			 status_node_names_json(req->config, l.missing));
 }

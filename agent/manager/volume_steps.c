@@ -157,7 +157,7 @@ static void execute_steps(struct step_run *run, const struct volume_steps *steps
 	}
 }
 
-uint64_t volume_steps_run_job(struct request_context *q, const struct volume_steps *steps,
+uint64_t volume_steps_run_job(struct request_context *req, const struct volume_steps *steps,
 			      uint8_t kind, struct config_job change)
 {
 	struct step_run run = {.id = steps->id};
@@ -166,10 +166,10 @@ uint64_t volume_steps_run_job(struct request_context *q, const struct volume_ste
 	agent_conn_reply_to_client(json_pack("{s:I}", "job", (json_int_t)job));
 	agent_conn_enter_queue(QUEUE_VOLUME_STEPS);
 	if (steps->check) {
-		state_copy_refresh(q);
-		steps->check(q, steps->id);
+		state_copy_refresh(req);
+		steps->check(req, steps->id);
 	}
-	run.socket = q->config->socket_path;
+	run.socket = req->config->socket_path;
 	execute_steps(&run, steps);
 	if (*run.errmsg)
 		fail_exit("failed", "%s", run.errmsg);
@@ -210,59 +210,60 @@ static void check_volume_is_thin(const struct volume_config *volume)
  * Adds a step for each reachable in-sync replica, or for each reachable replica if the step removes
  * a snapshot.
  */
-static void add_step_for_replicas(const struct request_context *q, struct volume_steps *steps,
+static void add_step_for_replicas(const struct request_context *req, struct volume_steps *steps,
 				  enum volume_command_type kind, const char *name)
 {
 	const struct health_volume *fact =
-		&q->health->volumes[config_find_volume_by_id(q->config, steps->id)];
+		&req->health->volumes[config_find_volume_by_id(req->config, steps->id)];
 	unsigned int n;
 
 	node_mask_for_each (n, fact->replicas)
-		if (q->health->nodes[n].member &&
+		if (req->health->nodes[n].member &&
 		    (kind == VOLUME_SNAPSHOT_REMOVE ||
-		     strcmp(health_replica_state_name(q->health, fact, (uint8_t)n), "in-sync") ==
+		     strcmp(health_replica_state_name(req->health, fact, (uint8_t)n), "in-sync") ==
 			     0))
-			(void)volume_steps_add(steps, q->health->nodes[n].name, kind, name);
+			(void)volume_steps_add(steps, req->health->nodes[n].name, kind, name);
 }
 
 /* Takes a snapshot of all in-sync replicas while writes are suspended. Returns the job's number. */
-static uint64_t snapshot_all_replicas(struct request_context *q, uint8_t i, const char *name)
+static uint64_t snapshot_all_replicas(struct request_context *req, uint8_t i, const char *name)
 {
-	const struct volume_config *volume = &q->config->volumes[i];
-	uint16_t group = q->health->volumes[i].group;
+	const struct volume_config *volume = &req->config->volumes[i];
+	uint16_t group = req->health->volumes[i].group;
 	/*
 	 * An automatic snapshot is not retried, so keep it even if it succeeds on only some
 	 * replicas.
 	 */
-	struct volume_steps steps = {.id = volume->id, .allow_partial = q->internal};
+	struct volume_steps steps = {.id = volume->id, .allow_partial = req->internal};
 	const char *writer = NULL;
 
-	if (group < q->health->n_groups && !volume->target)
-		writer = config_node_name(q->config, q->health->groups[group].current);
+	if (group < req->health->n_groups && !volume->target)
+		writer = config_node_name(req->config, req->health->groups[group].current);
 	if (writer)
 		(void)volume_steps_add(&steps, writer, VOLUME_SUSPEND_IO, "");
-	add_step_for_replicas(q, &steps, VOLUME_SNAPSHOT, name);
+	add_step_for_replicas(req, &steps, VOLUME_SNAPSHOT, name);
 	if (writer)
 		(void)volume_steps_add(&steps, writer, VOLUME_RESUME_IO, "");
-	return volume_steps_run_job(q, &steps, JOB_VOLUME_SNAPSHOT, config_job_for_volume(volume));
+	return volume_steps_run_job(req, &steps, JOB_VOLUME_SNAPSHOT,
+				    config_job_for_volume(volume));
 }
 
 /*
  * Takes a snapshot of the data that the other site has sent. Runs at the receiving site of a site
  * replication in the mode SnapshotsOnly, once all data has arrived.
  */
-json_t *handle_snapshot_received_data(struct request_context *q)
+json_t *handle_snapshot_received_data(struct request_context *req)
 {
-	const char *name = param_required_string(q, "name");
-	int i = config_find_volume_by_id(q->config, q->id);
+	const char *name = param_required_string(req, "name");
+	int i = config_find_volume_by_id(req->config, req->id);
 
-	if (i >= 0 && q->config->volumes[i].thin && !has_snapshot(&q->shm->volumes[i], name) &&
-	    q->shm->volumes[i].n_snapshots < VOLUME_SNAPSHOTS_MAX)
-		agent_conn_end_job(snapshot_all_replicas(q, (uint8_t)i, name), "");
+	if (i >= 0 && req->config->volumes[i].thin && !has_snapshot(&req->shm->volumes[i], name) &&
+	    req->shm->volumes[i].n_snapshots < VOLUME_SNAPSHOTS_MAX)
+		agent_conn_end_job(snapshot_all_replicas(req, (uint8_t)i, name), "");
 	return NULL;
 }
 
-static json_t *remove_snapshot(struct request_context *q, const struct volume_config *volume,
+static json_t *remove_snapshot(struct request_context *req, const struct volume_config *volume,
 			       const char *name)
 {
 	struct volume_steps steps = {.id = volume->id};
@@ -271,19 +272,19 @@ static json_t *remove_snapshot(struct request_context *q, const struct volume_co
 		fail_exit("in-use",
 			  "volume %s will be rolled back to snapshot %s when its group starts",
 			  volume->name, name);
-	add_step_for_replicas(q, &steps, VOLUME_SNAPSHOT_REMOVE, name);
-	agent_conn_end_job(
-		volume_steps_run_job(q, &steps, JOB_VOLUME_SNAPSHOT, config_job_for_volume(volume)),
-		"");
+	add_step_for_replicas(req, &steps, VOLUME_SNAPSHOT_REMOVE, name);
+	agent_conn_end_job(volume_steps_run_job(req, &steps, JOB_VOLUME_SNAPSHOT,
+						config_job_for_volume(volume)),
+			   "");
 	return NULL;
 }
 
-json_t *handle_volume_snapshot(struct request_context *q)
+json_t *handle_volume_snapshot(struct request_context *req)
 {
-	uint8_t i = (uint8_t)param_required_object(q, "volume", "volume");
-	const struct volume_config *volume = &q->config->volumes[i];
-	const char *name = param_optional_string(q, "name");
-	bool remove = param_optional_flag(q, "delete");
+	uint8_t i = (uint8_t)param_required_object(req, "volume", "volume");
+	const struct volume_config *volume = &req->config->volumes[i];
+	const char *name = param_optional_string(req, "name");
+	bool remove = param_optional_flag(req, "delete");
 	uint32_t id = volume->id;
 	char by_time[NAME_SIZE];
 
@@ -291,39 +292,39 @@ json_t *handle_volume_snapshot(struct request_context *q)
 		fail_exit_invalid_param("name");
 	check_volume_is_thin(volume);
 	if (remove)
-		return remove_snapshot(q, volume, name);
-	if (name && has_snapshot(&q->shm->volumes[i], name))
+		return remove_snapshot(req, volume, name);
+	if (name && has_snapshot(&req->shm->volumes[i], name))
 		fail_exit("exists", "volume %s already has a snapshot %s", volume->name, name);
-	if (q->shm->volumes[i].n_snapshots == VOLUME_SNAPSHOTS_MAX)
+	if (req->shm->volumes[i].n_snapshots == VOLUME_SNAPSHOTS_MAX)
 		fail_exit("too-long", "volume %s already has %d snapshots. Delete one first",
 			  volume->name, VOLUME_SNAPSHOTS_MAX);
 	make_timestamp_name("", by_time);
-	agent_conn_end_job(snapshot_all_replicas(q, i, name ?: by_time), "");
-	pair_replicate_snapshot(q, id, name ?: by_time);
+	agent_conn_end_job(snapshot_all_replicas(req, i, name ?: by_time), "");
+	pair_replicate_snapshot(req, id, name ?: by_time);
 	return NULL;
 }
 
-static uint8_t volume_index_or_fail(const struct request_context *q, uint32_t id)
+static uint8_t volume_index_or_fail(const struct request_context *req, uint32_t id)
 {
-	int i = config_find_volume_by_id(q->config, id);
+	int i = config_find_volume_by_id(req->config, id);
 
 	if (i < 0)
 		fail_exit("in-use", "the volume no longer exists");
 	return (uint8_t)i;
 }
 
-void snapshot_check_can_restore(const struct request_context *q, uint32_t id)
+void snapshot_check_can_restore(const struct request_context *req, uint32_t id)
 {
-	uint8_t index = volume_index_or_fail(q, id);
-	const struct volume_config *volume = &q->config->volumes[index];
-	const struct health_volume *fact = &q->health->volumes[index];
+	uint8_t index = volume_index_or_fail(req, id);
+	const struct volume_config *volume = &req->config->volumes[index];
+	const struct health_volume *fact = &req->health->volumes[index];
 	const struct health_group *group =
-		fact->group < q->health->n_groups ? &q->health->groups[fact->group] : NULL;
+		fact->group < req->health->n_groups ? &req->health->groups[fact->group] : NULL;
 
 	if (volume->deleted_s)
 		fail_exit("offline", "volume %s is deleted. First run: holdfast volume restore %s",
 			  volume->name, volume->name);
-	if (config_find_object(q->config, CONFIG_PAIR, volume->name) >= 0 || volume->target)
+	if (config_find_object(req->config, CONFIG_PAIR, volume->name) >= 0 || volume->target)
 		fail_exit("paired",
 			  "volume %s is paired with a volume at another site. First run: holdfast "
 			  "volume unpair %s",
@@ -342,17 +343,17 @@ void snapshot_check_can_restore(const struct request_context *q, uint32_t id)
  * The steps check that the snapshot exists on each replica, and save the volume's current data as
  * another snapshot.
  */
-struct volume_steps snapshot_build_restore_steps(const struct request_context *q, uint8_t volume,
+struct volume_steps snapshot_build_restore_steps(const struct request_context *req, uint8_t volume,
 						 const char *name)
 {
-	struct volume_steps steps = {.id = q->config->volumes[volume].id,
+	struct volume_steps steps = {.id = req->config->volumes[volume].id,
 				     .check = snapshot_check_can_restore};
 	char lost[NAME_SIZE];
 
-	snapshot_check_can_restore(q, steps.id);
+	snapshot_check_can_restore(req, steps.id);
 	make_timestamp_name("lost-", lost);
-	add_step_for_replicas(q, &steps, VOLUME_CHECK_SNAPSHOT, name);
-	add_step_for_replicas(q, &steps, VOLUME_SNAPSHOT, lost);
+	add_step_for_replicas(req, &steps, VOLUME_CHECK_SNAPSHOT, name);
+	add_step_for_replicas(req, &steps, VOLUME_SNAPSHOT, lost);
 	return steps;
 }
 
@@ -362,26 +363,26 @@ struct volume_steps snapshot_build_restore_steps(const struct request_context *q
  * Returns a node that has a replica but is not a member, or NODE_NONE. The replica of such a node
  * stays disconnected (U4).
  */
-static uint8_t find_non_member_replica(const struct request_context *q,
+static uint8_t find_non_member_replica(const struct request_context *req,
 				       const struct health_volume *fact)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, fact->replicas) {
-		if (!q->health->nodes[n].member)
+		if (!req->health->nodes[n].member)
 			return (uint8_t)n;
 	}
 	return NODE_NONE;
 }
 
-static void check_split_can_be_healed(const struct request_context *q, uint32_t id)
+static void check_split_can_be_healed(const struct request_context *req, uint32_t id)
 {
-	uint8_t index = volume_index_or_fail(q, id),
-		keep = (uint8_t)param_required_object(q, "keep", "node");
-	const struct volume_config *volume = &q->config->volumes[index];
-	const struct health_volume *fact = &q->health->volumes[index];
-	const char *name = q->config->nodes[keep].name;
-	uint8_t out = find_non_member_replica(q, fact);
+	uint8_t index = volume_index_or_fail(req, id),
+		keep = (uint8_t)param_required_object(req, "keep", "node");
+	const struct volume_config *volume = &req->config->volumes[index];
+	const struct health_volume *fact = &req->health->volumes[index];
+	const char *name = req->config->nodes[keep].name;
+	uint8_t out = find_non_member_replica(req, fact);
 	bool split = false;
 	unsigned int n;
 
@@ -396,7 +397,7 @@ static void check_split_can_be_healed(const struct request_context *q, uint32_t 
 		fail_exit("target-down",
 			  "node %s has a replica of volume %s but is not in the cluster. Retry "
 			  "when it has rejoined",
-			  q->config->nodes[out].name, volume->name);
+			  req->config->nodes[out].name, volume->name);
 	if (fact->on[keep].replica_state == REPLICA_ROLLED_BACK)
 		fail_exit("data-loss",
 			  "the replica of volume %s on %s is marked as rolled back to an earlier "
@@ -409,10 +410,11 @@ static void check_split_can_be_healed(const struct request_context *q, uint32_t 
 			  "%s instead, run 'holdfast group stop %s' and 'holdfast volume promote "
 			  "%s %s --accept-data-loss', then repeat this command",
 			  volume->name, name,
-			  fact->group < q->health->n_groups ? q->health->groups[fact->group].name
-							    : volume->name,
+			  fact->group < req->health->n_groups
+				  ? req->health->groups[fact->group].name
+				  : volume->name,
 			  volume->name, name);
-	if (!volume->thin && !param_optional_flag(q, "accept_data_loss"))
+	if (!volume->thin && !param_optional_flag(req, "accept_data_loss"))
 		fail_exit("data-loss",
 			  "volume %s is not thin-provisioned, so the overwritten data cannot be "
 			  "saved in a snapshot. To proceed anyway: --accept-data-loss",
@@ -423,30 +425,30 @@ static void check_split_can_be_healed(const struct request_context *q, uint32_t 
  * Handles VolumeHeal, which resolves a split brain. The parameter `keep` names the node or the site
  * whose data is kept.
  */
-json_t *handle_volume_heal(struct request_context *q)
+json_t *handle_volume_heal(struct request_context *req)
 {
-	const struct volume_config *volume = param_required_volume(q);
-	const char *keep = param_required_string(q, "keep");
-	bool force = param_optional_flag(q, "accept_data_loss");
-	bool theirs = config_find_object(q->config, CONFIG_SITE, keep) >= 0;
+	const struct volume_config *volume = param_required_volume(req);
+	const char *keep = param_required_string(req, "keep");
+	bool force = param_optional_flag(req, "accept_data_loss");
+	bool theirs = config_find_object(req->config, CONFIG_SITE, keep) >= 0;
 	struct volume_steps steps = {.id = volume->id, .check = check_split_can_be_healed};
 	char lost[NAME_SIZE];
 	uint8_t node;
 
-	if (config_find_node(q->config, keep) < 0 &&
-	    (theirs || strcmp(keep, q->config->cluster_name) == 0))
-		return pair_resolve_split_brain(q, volume, !theirs);
-	node = (uint8_t)param_required_object(q, "keep", "node");
-	check_split_can_be_healed(q, volume->id);
+	if (config_find_node(req->config, keep) < 0 &&
+	    (theirs || strcmp(keep, req->config->cluster_name) == 0))
+		return pair_resolve_split_brain(req, volume, !theirs);
+	node = (uint8_t)param_required_object(req, "keep", "node");
+	check_split_can_be_healed(req, volume->id);
 	make_timestamp_name("lost-", lost);
 	for (uint8_t k = 0; k < volume->n_nodes; k++)
 		if (volume->nodes[k] != node)
-			volume_steps_add(&steps, q->config->nodes[volume->nodes[k]].name,
+			volume_steps_add(&steps, req->config->nodes[volume->nodes[k]].name,
 					 VOLUME_DISCARD, lost)
 				->force = force;
 	(void)volume_steps_add(&steps, keep, VOLUME_KEEP, "");
 	agent_conn_end_job(
-		volume_steps_run_job(q, &steps, JOB_VOLUME_HEAL, config_job_for_volume(volume)),
+		volume_steps_run_job(req, &steps, JOB_VOLUME_HEAL, config_job_for_volume(volume)),
 		"");
 	return NULL;
 }

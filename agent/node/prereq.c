@@ -61,15 +61,15 @@ static void record_finding(struct finding *finding, enum unmet_prereq obstacle, 
  * Returns true if the floating IP's interface, or one of its configured uplinks, has a carrier, or
  * if link monitoring is off.
  */
-static bool fip_has_link(const struct prereqs *o, const struct net_fip_config *fip,
+static bool fip_has_link(const struct prereqs *prereqs, const struct net_fip_config *fip,
 			 const struct net_fip_location *place)
 {
 	if (!fip->link_timeout_us)
 		return true;
 	for (size_t i = 0; fip->uplinks && fip->uplinks[i]; i++)
-		if (net_interface_has_carrier(o->net, fip->uplinks[i]))
+		if (net_interface_has_carrier(prereqs->net, fip->uplinks[i]))
 			return true;
-	return !fip->uplinks && net_interface_has_carrier(o->net, place->interface);
+	return !fip->uplinks && net_interface_has_carrier(prereqs->net, place->interface);
 }
 
 static void describe_link_loss(const struct fip_reachability *reach,
@@ -109,15 +109,16 @@ static uint64_t link_loss_grace_us(const struct net_fip_config *fip)
  * runs here. To keep a flapping link from moving the group, a link loss on the group's node counts
  * only after a grace period. A recovery on a standby node counts only after `hold_us`.
  */
-static bool is_fip_unreachable(struct prereqs *o, uint16_t i, bool here, ha_time now)
+static bool is_fip_unreachable(struct prereqs *prereqs, uint16_t i, bool here, ha_time now)
 {
-	const struct fip_reachability *reach = &o->reach[i];
-	uint64_t us = here ? link_loss_grace_us(o->ctx->config->resources[i].fip) : reach->hold_us;
+	const struct fip_reachability *reach = &prereqs->reach[i];
+	uint64_t us =
+		here ? link_loss_grace_us(prereqs->ctx->config->resources[i].fip) : reach->hold_us;
 	ha_time at = ha_time_add(reach->since, us);
 	bool waits = here == reach->lost && !ha_time_reached(at, now);
 
 	if (waits)
-		o->check_at = ha_time_min(o->check_at, at);
+		prereqs->check_at = ha_time_min(prereqs->check_at, at);
 	return here ? reach->lost && !waits : reach->lost || waits;
 }
 
@@ -176,11 +177,11 @@ static void record_outage_duration(struct fip_reachability *reach, bool here, ha
  * The reason of a routed address changes, for example while its routing daemon starts, and each new
  * reason is reported.
  */
-static void record_unreachable(const struct prereqs *o, uint16_t i, const char *text,
+static void record_unreachable(const struct prereqs *prereqs, uint16_t i, const char *text,
 			       struct finding *finding)
 {
-	const struct resource_config *r = &o->ctx->config->resources[i];
-	const bool lost = o->reach[i].lost;
+	const struct resource_config *r = &prereqs->ctx->config->resources[i];
+	const bool lost = prereqs->reach[i].lost;
 
 	if (lost && finding->recovering && finding->obstacle == PREREQ_NO_LINK)
 		finding->obstacle = PREREQ_OK;
@@ -190,7 +191,7 @@ static void record_unreachable(const struct prereqs *o, uint16_t i, const char *
 	finding->recovering = !lost;
 	if (r->fip->routed)
 		finding->wait_checksum =
-			lost ? crc32c(0, text, strlen(text)) : o->wait_checksum[r->group];
+			lost ? crc32c(0, text, strlen(text)) : prereqs->wait_checksum[r->group];
 }
 
 /*
@@ -208,11 +209,12 @@ static bool group_relies_on_lease_filter(const struct config *config, uint16_t g
  * The switch sends frames for the virtual MAC address to the owner. If an interface has that
  * address as its own, a standby loses its traffic and the replies to its probes (A25).
  */
-static bool is_virtual_mac_of_interface(const struct prereqs *o, const struct net_fip_config *fip)
+static bool is_virtual_mac_of_interface(const struct prereqs *prereqs,
+					const struct net_fip_config *fip)
 {
 	struct mac_list own = {0};
 
-	return fip->has_virtual_mac && net_fip_collect_mac(o->net, fip, &own) &&
+	return fip->has_virtual_mac && net_fip_collect_mac(prereqs->net, fip, &own) &&
 	       mac_list_has(&own, fip->virtual_mac);
 }
 
@@ -220,14 +222,14 @@ static bool is_virtual_mac_of_interface(const struct prereqs *o, const struct ne
  * Checks the prerequisites of floating IP `i` and adds the result to `finding`. `here` is true if
  * the resource's group runs on this node, or is about to.
  */
-static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time now,
+static void check_fip_prereqs(struct prereqs *prereqs, uint16_t i, bool here, ha_time now,
 			      struct finding *finding)
 {
-	const struct daemon_context *ctx = o->ctx;
+	const struct daemon_context *ctx = prereqs->ctx;
 	const struct resource_config *r = &ctx->config->resources[i];
 	char text[EVENT_TEXT_SIZE], errmsg[HB_PROBLEM_SIZE];
 	struct net_fip_location place;
-	int error = net_fip_locate(o->net, r->fip, &place), fault = error;
+	int error = net_fip_locate(prereqs->net, r->fip, &place), fault = error;
 
 	/*
 	 * Do not report a missing interface yet, because one of the floating IP's dependencies may
@@ -239,17 +241,18 @@ static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time 
 	if (error < 0 && !here)
 		record_finding(finding, PREREQ_MISSING, place.text);
 	if (error >= 0 && r->fip->routed)
-		fault = bgp_client_check_address(o->bgp, r, here, place.text);
-	if (r->fip->routed && bgp_client_has_stale_route(o->bgp, r->fip, text))
+		fault = bgp_client_check_address(prereqs->bgp, r, here, place.text);
+	if (r->fip->routed && bgp_client_has_stale_route(prereqs->bgp, r->fip, text))
 		record_finding(finding, PREREQ_ADDRESS_CONFLICT, text);
-	if (r->fip->routed && bgp_client_get_failure(o->bgp))
-		record_finding(finding, PREREQ_LEASE_UNENFORCED, bgp_client_get_failure(o->bgp));
+	if (r->fip->routed && bgp_client_get_failure(prereqs->bgp))
+		record_finding(finding, PREREQ_LEASE_UNENFORCED,
+			       bgp_client_get_failure(prereqs->bgp));
 	/*
 	 * Without the programs, frames for a virtual MAC address are not received. A hot restart
 	 * attaches them before the first check, so it does not count as a loss.
 	 */
 	if (error >= 0 && r->fip->has_virtual_mac &&
-	    !datapath_enforces_interface(o->bpf, place.link, errmsg)) {
+	    !datapath_enforces_interface(prereqs->bpf, place.link, errmsg)) {
 		(void)snprintf(place.text, sizeof place.text,
 			       "virtual_mac needs the eBPF lease filter");
 		if (here)
@@ -257,26 +260,26 @@ static void check_fip_prereqs(struct prereqs *o, uint16_t i, bool here, ha_time 
 		else
 			record_finding(finding, PREREQ_MISSING, place.text);
 	}
-	if (error >= 0 && is_virtual_mac_of_interface(o, r->fip)) {
+	if (error >= 0 && is_virtual_mac_of_interface(prereqs, r->fip)) {
 		(void)snprintf(text, sizeof text,
 			       "virtual_mac is the MAC address of %.15s; choose an unused address",
 			       place.interface);
 		record_finding(finding, here ? PREREQ_WARNING : PREREQ_MISSING, text);
 	}
-	update_fip_reachability(&o->reach[i], r->fip, fault >= 0 && fip_has_link(o, r->fip, &place),
-				fault, now);
-	record_outage_duration(&o->reach[i], here, now, finding);
-	if (is_fip_unreachable(o, i, here, now)) {
-		describe_link_loss(&o->reach[i], r, &place, text);
-		record_unreachable(o, i, text, finding);
+	update_fip_reachability(&prereqs->reach[i], r->fip,
+				fault >= 0 && fip_has_link(prereqs, r->fip, &place), fault, now);
+	record_outage_duration(&prereqs->reach[i], here, now, finding);
+	if (is_fip_unreachable(prereqs, i, here, now)) {
+		describe_link_loss(&prereqs->reach[i], r, &place, text);
+		record_unreachable(prereqs, i, text, finding);
 	}
-	if (here && net_fip_get_missing_route(o->net, i)) {
+	if (here && net_fip_get_missing_route(prereqs->net, i)) {
 		(void)snprintf(text, sizeof text, "missing %s",
-			       net_fip_get_missing_route(o->net, i));
+			       net_fip_get_missing_route(prereqs->net, i));
 		record_finding(finding, PREREQ_WARNING, text);
 	}
 	if (error >= 0 && group_relies_on_lease_filter(ctx->config, r->group) &&
-	    !datapath_enforces_interface(o->bpf, place.link, errmsg))
+	    !datapath_enforces_interface(prereqs->bpf, place.link, errmsg))
 		record_finding(finding, PREREQ_LEASE_UNENFORCED, errmsg);
 }
 
@@ -289,33 +292,35 @@ static bool may_run_here(const struct daemon_context *ctx, const struct group_co
 }
 
 /* Records an unmet prerequisite: the local instance of clone `i` is not running (G44). */
-static void record_instance_not_running(const struct prereqs *o, uint16_t i,
+static void record_instance_not_running(const struct prereqs *prereqs, uint16_t i,
 					struct finding *finding)
 {
 	char text[EVENT_TEXT_SIZE];
 
 	(void)snprintf(text, sizeof text, "resource %s is not running: %s",
-		       o->ctx->config->resources[i].name,
-		       resources_clone_failure_reason(o->conflicts.resources, i));
+		       prereqs->ctx->config->resources[i].name,
+		       resources_clone_failure_reason(prereqs->conflicts.resources, i));
 	record_finding(finding, PREREQ_MISSING, text);
 }
 
 /* Records an unmet prerequisite: the local instance of clone `i` must not be promoted yet (G48). */
-static void record_instance_waiting(const struct prereqs *o, uint16_t i, struct finding *finding)
+static void record_instance_waiting(const struct prereqs *prereqs, uint16_t i,
+				    struct finding *finding)
 {
 	char text[2 * EVENT_TEXT_SIZE];
 
-	(void)snprintf(text, sizeof text, "resource %s: %s", o->ctx->config->resources[i].name,
-		       resources_clone_wait_reason(o->conflicts.resources, i));
+	(void)snprintf(text, sizeof text, "resource %s: %s",
+		       prereqs->ctx->config->resources[i].name,
+		       resources_clone_wait_reason(prereqs->conflicts.resources, i));
 	record_finding(finding, PREREQ_MISSING, text);
 }
 
 /* Records the warning of the built-in check of resource `i`, so that every node shows it. */
-static void record_check_warning(const struct prereqs *o, uint16_t i, struct finding *finding)
+static void record_check_warning(const struct prereqs *prereqs, uint16_t i, struct finding *finding)
 {
-	const struct config *config = o->ctx->config;
+	const struct config *config = prereqs->ctx->config;
 	const char *warning =
-		monitor_get_warning(o->monitors, monitor_index_of_resource(config, i));
+		monitor_get_warning(prereqs->monitors, monitor_index_of_resource(config, i));
 	char text[2 * EVENT_TEXT_SIZE];
 
 	if (!warning)
@@ -329,15 +334,15 @@ static void record_check_warning(const struct prereqs *o, uint16_t i, struct fin
  * the group here would be unsafe, because the other nodes take over on the assumption that the
  * watchdog has reset this node (W6). A group that runs `here` continues until it can move.
  */
-static void check_watchdog_prereq(const struct prereqs *o, uint16_t g, bool here,
+static void check_watchdog_prereq(const struct prereqs *prereqs, uint16_t g, bool here,
 				  struct finding *finding)
 {
 	char text[2 * EVENT_TEXT_SIZE];
 
-	if (!o->watchdog_error || !*o->watchdog_error ||
-	    !config_group_needs_watchdog(o->ctx->config, g))
+	if (!prereqs->watchdog_error || !*prereqs->watchdog_error ||
+	    !config_group_needs_watchdog(prereqs->ctx->config, g))
 		return;
-	(void)snprintf(text, sizeof text, "its watchdog has failed: %s", o->watchdog_error);
+	(void)snprintf(text, sizeof text, "its watchdog has failed: %s", prereqs->watchdog_error);
 	record_finding(finding, here ? PREREQ_LEASE_UNENFORCED : PREREQ_MISSING, text);
 }
 
@@ -345,154 +350,155 @@ static void check_watchdog_prereq(const struct prereqs *o, uint16_t g, bool here
  * Records an unmet prerequisite if this node could not undo its storage fencing (X14). It is
  * unknown which groups use that storage, so only groups of floating IPs are exempt.
  */
-static void check_storage_access(const struct prereqs *o, bool here, struct finding *finding)
+static void check_storage_access(const struct prereqs *prereqs, bool here, struct finding *finding)
 {
-	if (o->storage_cut_off)
+	if (prereqs->storage_cut_off)
 		record_finding(finding, here ? PREREQ_WARNING : PREREQ_MISSING,
 			       "the node cannot restore its storage access after fencing");
 }
 
 /* Records an unmet prerequisite if the start of an isolated resource would fail here (K18). */
-static void check_isolation_prereq(const struct prereqs *o, const struct resource_config *r,
+static void check_isolation_prereq(const struct prereqs *prereqs, const struct resource_config *r,
 				   struct finding *finding)
 {
 	char path[PATH_MAX], errmsg[HB_ERROR_SIZE] = "", text[2 * EVENT_TEXT_SIZE];
 
-	if (!r->isolated || datapath_pin_unit_filter(o->bpf, path, errmsg) >= 0)
+	if (!r->isolated || datapath_pin_unit_filter(prereqs->bpf, path, errmsg) >= 0)
 		return;
 	(void)snprintf(text, sizeof text, "resource %s cannot be isolated: %.100s", r->name,
 		       errmsg);
 	record_finding(finding, PREREQ_MISSING, text);
 }
 
-static void record_scan_result(const struct prereqs *o, uint16_t i, bool here,
+static void record_scan_result(const struct prereqs *prereqs, uint16_t i, bool here,
 			       struct finding *finding)
 {
-	const char *text = prereq_scan_get_message(&o->scan, i, here);
+	const char *text = prereq_scan_get_message(&prereqs->scan, i, here);
 
-	if (text && o->scan.is_warning[i])
+	if (text && prereqs->scan.is_warning[i])
 		record_finding(finding, PREREQ_WARNING, text);
 	else if (text)
 		record_finding(finding, here ? PREREQ_DISK_FULL : PREREQ_MISSING, text);
 }
 
-static void check_group_prereqs(struct prereqs *o, uint16_t g, ha_time now)
+static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now)
 {
-	bool listed = may_run_here(o->ctx, &o->ctx->config->groups[g]);
+	bool listed = may_run_here(prereqs->ctx, &prereqs->ctx->config->groups[g]);
 	struct finding finding = {.obstacle = PREREQ_OK};
 	char text[EVENT_TEXT_SIZE];
 	struct core_group_info info;
 
-	core_get_group_info(o->ctx->core, g, now, &info);
-	conflicts_probe_failed_group(&o->conflicts, g,
+	core_get_group_info(prereqs->ctx->core, g, now, &info);
+	conflicts_probe_failed_group(&prereqs->conflicts, g,
 				     info.desired.target_state == TARGET_ONLINE &&
 					     info.state != GROUP_ONLINE &&
-					     (node_mask_has(info.failed_on, o->ctx->self) ||
-					      info.current == o->ctx->self));
-	for (uint16_t i = 0; i < o->ctx->config->n_resources; i++) {
-		const struct resource_config *r = &o->ctx->config->resources[i];
+					     (node_mask_has(info.failed_on, prereqs->ctx->self) ||
+					      info.current == prereqs->ctx->self));
+	for (uint16_t i = 0; i < prereqs->ctx->config->n_resources; i++) {
+		const struct resource_config *r = &prereqs->ctx->config->resources[i];
 
-		bool here = info.current == o->ctx->self;
+		bool here = info.current == prereqs->ctx->self;
 
 		if (r->group != g)
 			continue;
-		if (r->fip && conflicts_has_duplicate(&o->conflicts, i,
+		if (r->fip && conflicts_has_duplicate(&prereqs->conflicts, i,
 						      info.desired.target_state == TARGET_OFFLINE))
 			record_finding(&finding, PREREQ_ADDRESS_CONFLICT, "");
 		if (!listed)
 			continue;
 		if (r->fip)
-			check_fip_prereqs(o, i, here, now, &finding);
-		else if (path_monitor_resource_blocker(&o->storage, i, here))
+			check_fip_prereqs(prereqs, i, here, now, &finding);
+		else if (path_monitor_resource_blocker(&prereqs->storage, i, here))
 			record_finding(&finding, PREREQ_MISSING,
-				       path_monitor_resource_blocker(&o->storage, i, here));
-		else if (!here && resources_clone_failure_reason(o->conflicts.resources, i))
-			record_instance_not_running(o, i, &finding);
-		record_scan_result(o, i, here, &finding);
+				       path_monitor_resource_blocker(&prereqs->storage, i, here));
+		else if (!here && resources_clone_failure_reason(prereqs->conflicts.resources, i))
+			record_instance_not_running(prereqs, i, &finding);
+		record_scan_result(prereqs, i, here, &finding);
 		if (!r->fip)
-			check_storage_access(o, here, &finding);
+			check_storage_access(prereqs, here, &finding);
 		if (!here)
-			check_isolation_prereq(o, r, &finding);
-		record_check_warning(o, i, &finding);
-		if (resources_clone_storage_warning(o->conflicts.resources, i))
-			record_finding(&finding, PREREQ_DISK_FULL,
-				       resources_clone_storage_warning(o->conflicts.resources, i));
-		if ((!here || resources_clone_is_silent(o->conflicts.resources, i)) &&
-		    resources_clone_wait_reason(o->conflicts.resources, i)) {
-			record_instance_waiting(o, i, &finding);
+			check_isolation_prereq(prereqs, r, &finding);
+		record_check_warning(prereqs, i, &finding);
+		if (resources_clone_storage_warning(prereqs->conflicts.resources, i))
+			record_finding(
+				&finding, PREREQ_DISK_FULL,
+				resources_clone_storage_warning(prereqs->conflicts.resources, i));
+		if ((!here || resources_clone_is_silent(prereqs->conflicts.resources, i)) &&
+		    resources_clone_wait_reason(prereqs->conflicts.resources, i)) {
+			record_instance_waiting(prereqs, i, &finding);
 			finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
 		}
 	}
 	if (listed)
-		check_watchdog_prereq(o, g, info.current == o->ctx->self, &finding);
-	if (listed && failed_start_describe(&o->failed_starts, g, text))
+		check_watchdog_prereq(prereqs, g, info.current == prereqs->ctx->self, &finding);
+	if (listed && failed_start_describe(&prereqs->failed_starts, g, text))
 		record_finding(&finding, PREREQ_WARNING, text);
 	if (finding.obstacle == PREREQ_WARNING)
 		finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
 	bool outage_ended = finding.obstacle == PREREQ_OK && !finding.lost_us && finding.outage_us;
 	if (finding.obstacle == info.local_unmet_prereq && !outage_ended &&
-	    finding.wait_checksum == o->wait_checksum[g] &&
-	    (o->reported || finding.obstacle == PREREQ_OK))
+	    finding.wait_checksum == prereqs->wait_checksum[g] &&
+	    (prereqs->reported || finding.obstacle == PREREQ_OK))
 		return;
-	if (info.unmet_prereq[o->ctx->self] == PREREQ_DISK_IN_USE)
+	if (info.unmet_prereq[prereqs->ctx->self] == PREREQ_DISK_IN_USE)
 		/* do not overwrite the more important report that the disk is in use (G30) */
 		return;
-	o->wait_checksum[g] = finding.wait_checksum;
+	prereqs->wait_checksum[g] = finding.wait_checksum;
 	uint64_t unreached_us = outage_ended ? finding.outage_us : 0;
 	if (finding.obstacle == PREREQ_NO_LINK)
 		unreached_us = finding.lost_us;
 	if (finding.obstacle == PREREQ_ADDRESS_CONFLICT && !finding.text[0])
-		conflicts_describe_group(&o->conflicts, g, finding.text);
-	o->ctx->post_event(o->ctx,
-			   &(struct core_event){.type = CORE_EVENT_PREREQ,
-						.prereq = {.group = g,
-							   .prereq = (uint8_t)finding.obstacle,
-							   .unreachable_us = unreached_us,
-							   .text = finding.text}});
+		conflicts_describe_group(&prereqs->conflicts, g, finding.text);
+	prereqs->ctx->post_event(
+		prereqs->ctx, &(struct core_event){.type = CORE_EVENT_PREREQ,
+						   .prereq = {.group = g,
+							      .prereq = (uint8_t)finding.obstacle,
+							      .unreachable_us = unreached_us,
+							      .text = finding.text}});
 }
 
-void prereq_check_all(struct prereqs *o)
+void prereq_check_all(struct prereqs *prereqs)
 {
 	ha_time now = clock_boottime();
 
-	o->check_at = HA_TIME_NEVER;
-	prereq_scan_start_if_due(&o->scan, now);
-	restart_check_start_if_due(&o->restart, now);
-	path_monitor_update(&o->storage, now);
-	conflicts_scan_local(&o->conflicts);
-	for (uint16_t g = 0; g < o->ctx->config->n_groups; g++)
-		check_group_prereqs(o, g, now);
-	o->reported = true;
+	prereqs->check_at = HA_TIME_NEVER;
+	prereq_scan_start_if_due(&prereqs->scan, now);
+	restart_check_start_if_due(&prereqs->restart, now);
+	path_monitor_update(&prereqs->storage, now);
+	conflicts_scan_local(&prereqs->conflicts);
+	for (uint16_t g = 0; g < prereqs->ctx->config->n_groups; g++)
+		check_group_prereqs(prereqs, g, now);
+	prereqs->reported = true;
 }
 
-void prereq_schedule_check(struct prereqs *o, ha_time now)
+void prereq_schedule_check(struct prereqs *prereqs, ha_time now)
 {
-	o->check_at = ha_time_min(o->check_at, ha_time_add(now, SETTLE_US));
+	prereqs->check_at = ha_time_min(prereqs->check_at, ha_time_add(now, SETTLE_US));
 }
 
-void prereq_replay_events(struct prereqs *o, struct store *store)
+void prereq_replay_events(struct prereqs *prereqs, struct store *store)
 {
 	const struct event_record *record = store_event_after(store, 0);
 
 	for (; record; record = store_event_after(store, record->number)) {
-		struct event event = event_names_map_to_config(record, o->ctx->config);
+		struct event event = event_names_map_to_config(record, prereqs->ctx->config);
 
-		prereq_apply_event(o, &event);
-		failed_start_apply_event(&o->failed_starts, o->ctx, &event);
-		restart_check_apply_event(&o->restart, &event);
-		path_monitor_apply_event(&o->storage, &event);
+		prereq_apply_event(prereqs, &event);
+		failed_start_apply_event(&prereqs->failed_starts, prereqs->ctx, &event);
+		restart_check_apply_event(&prereqs->restart, &event);
+		path_monitor_apply_event(&prereqs->storage, &event);
 	}
 }
 
-void prereq_reset_for_reload(struct prereqs *o)
+void prereq_reset_for_reload(struct prereqs *prereqs)
 {
-	memset(o->messages, 0, sizeof o->messages);
-	memset(o->reach, 0, sizeof o->reach);
-	memset(o->wait_checksum, 0, sizeof o->wait_checksum);
-	o->reported = false;
-	failed_start_reload(&o->failed_starts, o->ctx->config);
-	conflicts_reload(&o->conflicts);
-	path_monitor_reload(&o->storage);
-	memset(o->scan.text, 0, sizeof o->scan.text);
-	o->scan.scan_at = HA_TIME_ZERO;
+	memset(prereqs->messages, 0, sizeof prereqs->messages);
+	memset(prereqs->reach, 0, sizeof prereqs->reach);
+	memset(prereqs->wait_checksum, 0, sizeof prereqs->wait_checksum);
+	prereqs->reported = false;
+	failed_start_reload(&prereqs->failed_starts, prereqs->ctx->config);
+	conflicts_reload(&prereqs->conflicts);
+	path_monitor_reload(&prereqs->storage);
+	memset(prereqs->scan.text, 0, sizeof prereqs->scan.text);
+	prereqs->scan.scan_at = HA_TIME_ZERO;
 }

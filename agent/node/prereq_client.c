@@ -108,53 +108,55 @@ static void print_monitor_needs(const struct daemon_context *ctx, uint16_t last,
 	}
 }
 
-static void print_resource_lines(struct prereq_scan *m, uint16_t i, FILE *out)
+static void print_resource_lines(struct prereq_scan *scan, uint16_t i, FILE *out)
 {
-	const struct config *config = m->ctx->config;
+	const struct config *config = scan->ctx->config;
 	const struct resource_config *r = &config->resources[i];
 	const struct group_config *group = &config->groups[r->group];
 	const char *mounted = config_get_mount_point(r);
 
-	if (!memchr(group->nodes, m->ctx->self, group->n_nodes))
+	if (!memchr(group->nodes, scan->ctx->self, group->n_nodes))
 		return;
-	m->space_checked[i] = mounted && core_get_resource_state(m->ctx->core, i, m->ctx->self) ==
-						 RESOURCE_ONLINE;
-	if (m->space_checked[i]) {
+	scan->space_checked[i] =
+		mounted &&
+		core_get_resource_state(scan->ctx->core, i, scan->ctx->self) == RESOURCE_ONLINE;
+	if (scan->space_checked[i]) {
 		(void)fprintf(out, "%u %c room %s\n", i, NEED_REQUIRED, mounted);
 		return;
 	}
-	print_resource_needs(m->ctx, i, out);
+	print_resource_needs(scan->ctx, i, out);
 	if (r->isolated)
 		(void)fprintf(out, "%u %c isolation %s\n", i, NEED_REQUIRED,
 			      r->type->get_unit ? r->type->get_unit(r) : "");
 	if (i + 1 == config->n_resources || r[1].group != r->group)
-		print_monitor_needs(m->ctx, i, out);
+		print_monitor_needs(scan->ctx, i, out);
 }
 
 /* Returns whether the peer has served floating IP `i` since the scan began, with working links. */
-static bool is_served_by_peer(const struct prereq_scan *m, uint16_t i)
+static bool is_served_by_peer(const struct prereq_scan *scan, uint16_t i)
 {
-	const struct daemon_context *ctx = m->ctx;
+	const struct daemon_context *ctx = scan->ctx;
 	ha_time now = clock_boottime();
 	struct core_group_info info;
 
 	core_get_group_info(ctx->core, ctx->config->resources[i].group, now, &info);
 	return info.state == GROUP_ONLINE && info.current != ctx->self &&
-	       info.current != NODE_NONE && info.online_us >= ha_time_since(now, m->started_at) &&
+	       info.current != NODE_NONE &&
+	       info.online_us >= ha_time_since(now, scan->started_at) &&
 	       info.unmet_prereq[info.current] < PREREQ_NO_LINK &&
 	       info.unmet_prereq[ctx->self] < PREREQ_NO_LINK &&
 	       core_get_resource_state(ctx->core, i, info.current) == RESOURCE_ONLINE;
 }
 
 /* Probes one of the peer's floating IPs for each interface and address family (A26). */
-static void print_owner_probes(struct prereq_scan *m, FILE *out)
+static void print_owner_probes(struct prereq_scan *scan, FILE *out)
 {
-	const struct config *config = m->ctx->config;
+	const struct config *config = scan->ctx->config;
 	char address[INET6_ADDRSTRLEN], interface[IF_NAMESIZE];
 	int links[OWNER_PROBES_MAX], families[OWNER_PROBES_MAX];
 	size_t n = 0;
 
-	memset(m->probed, 0, sizeof m->probed);
+	memset(scan->probed, 0, sizeof scan->probed);
 	if (!config_has_arbiter(config))
 		return;
 	for (uint16_t i = 0; i < config->n_resources && n < OWNER_PROBES_MAX; i++) {
@@ -163,9 +165,9 @@ static void print_owner_probes(struct prereq_scan *m, FILE *out)
 		struct net_fip_location place;
 		size_t k = 0;
 
-		if (!fip || !memchr(group->nodes, m->ctx->self, group->n_nodes) ||
-		    !is_served_by_peer(m, i) || !net_fip_can_probe(m->net, fip) ||
-		    net_fip_locate(m->net, fip, &place) < 0)
+		if (!fip || !memchr(group->nodes, scan->ctx->self, group->n_nodes) ||
+		    !is_served_by_peer(scan, i) || !net_fip_can_probe(scan->net, fip) ||
+		    net_fip_locate(scan->net, fip, &place) < 0)
 			continue;
 		while (k < n && (links[k] != place.link || families[k] != fip->family))
 			k++;
@@ -174,15 +176,15 @@ static void print_owner_probes(struct prereq_scan *m, FILE *out)
 			continue;
 		links[n] = place.link;
 		families[n++] = fip->family;
-		m->probed[i] = true;
+		scan->probed[i] = true;
 		(void)fprintf(out, "%u %c owner %s %s\n", i, NEED_OPTIONAL, address, interface);
 	}
 }
 
 /* Builds the request text for the scan; the caller frees it. */
-static char *build_scan_request(struct prereq_scan *m)
+static char *build_scan_request(struct prereq_scan *scan)
 {
-	const struct config *config = m->ctx->config;
+	const struct config *config = scan->ctx->config;
 	_cleanup_(config_free_mounts) struct config_mounts *mounts = config_collect_mounts(config);
 	char *text = NULL;
 	size_t size;
@@ -194,98 +196,98 @@ static char *build_scan_request(struct prereq_scan *m)
 		if (mounts->path[i])
 			(void)fprintf(out, "%u %c mount %s\n", i, NEED_OPTIONAL, mounts->path[i]);
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		print_resource_lines(m, i, out);
-	print_owner_probes(m, out);
+		print_resource_lines(scan, i, out);
+	print_owner_probes(scan, out);
 	if (fclose(out) == 0)
 		return text;
 	free(text);
 	return NULL;
 }
 
-static void parse_scan_reply_line(struct prereq_scan *m, char *line)
+static void parse_scan_reply_line(struct prereq_scan *scan, char *line)
 {
 	char *rest = line;
 	const char *number = strsep(&rest, " "), *need = strsep(&rest, " ");
 	uint64_t i;
 
-	if (!rest || parse_u64(number, 0, m->ctx->config->n_resources - 1U, &i) < 0)
+	if (!rest || parse_u64(number, 0, scan->ctx->config->n_resources - 1U, &i) < 0)
 		return;
-	if (m->probed[i] && !is_served_by_peer(m, (uint16_t)i))
+	if (scan->probed[i] && !is_served_by_peer(scan, (uint16_t)i))
 		return;
-	if (m->text[i][0] && (!m->is_warning[i] || *need != NEED_REQUIRED))
+	if (scan->text[i][0] && (!scan->is_warning[i] || *need != NEED_REQUIRED))
 		return;
-	m->is_warning[i] = *need != NEED_REQUIRED;
-	(void)snprintf(m->text[i], EVENT_TEXT_SIZE, "%s", rest);
+	scan->is_warning[i] = *need != NEED_REQUIRED;
+	(void)snprintf(scan->text[i], EVENT_TEXT_SIZE, "%s", rest);
 }
 
 /* Old results must not keep a group away for ever, and an unchecked standby is not healthy. */
-static void record_scan_failure(struct prereq_scan *m, const char *reason)
+static void record_scan_failure(struct prereq_scan *scan, const char *reason)
 {
 	log_debug("cannot check the programs that groups require: %s", reason);
-	if (++m->failures < FAILURES_TO_WARN)
+	if (++scan->failures < FAILURES_TO_WARN)
 		return;
-	for (uint16_t i = 0; i < m->ctx->config->n_resources; i++) {
-		if (m->space_checked[i])
+	for (uint16_t i = 0; i < scan->ctx->config->n_resources; i++) {
+		if (scan->space_checked[i])
 			continue;
-		m->is_warning[i] = true;
-		(void)snprintf(m->text[i], EVENT_TEXT_SIZE, "cannot check its prerequisites: %s",
+		scan->is_warning[i] = true;
+		(void)snprintf(scan->text[i], EVENT_TEXT_SIZE, "cannot check its prerequisites: %s",
 			       reason);
 	}
 }
 
 static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 {
-	struct prereq_scan *m = userdata;
+	struct prereq_scan *scan = userdata;
 	_cleanup_free_ char *text = ok ? strndup(reply, n) : NULL;
 	char *rest = text, *line;
 
-	m->in_progress = false;
-	if (m->hash != m->ctx->config->hash)
+	scan->in_progress = false;
+	if (scan->hash != scan->ctx->config->hash)
 		/* discard the reply, because the configuration has changed since the scan began */
 		return;
 	if (!text) {
-		record_scan_failure(m, reply);
+		record_scan_failure(scan, reply);
 		return;
 	}
-	m->failures = 0;
-	memset(m->text, 0, sizeof m->text);
+	scan->failures = 0;
+	memset(scan->text, 0, sizeof scan->text);
 	if (*text)
-		m->scan_at = ha_time_add(clock_boottime(), RESCAN_INTERVAL_US);
+		scan->scan_at = ha_time_add(clock_boottime(), RESCAN_INTERVAL_US);
 	while ((line = strsep(&rest, "\n")))
-		parse_scan_reply_line(m, line);
+		parse_scan_reply_line(scan, line);
 }
 
-void prereq_scan_start_if_due(struct prereq_scan *m, ha_time now)
+void prereq_scan_start_if_due(struct prereq_scan *scan, ha_time now)
 {
 	struct worker_job job = {.queue = WORKER_QUEUE_CHECK,
 				 .limit_us = SCAN_TIMEOUT_US,
 				 .args = {"missing"},
 				 .done = on_scan_reply,
-				 .userdata = m};
+				 .userdata = scan};
 	_cleanup_free_ char *request = NULL;
 	int r;
 
-	if (m->in_progress || !ha_time_reached(m->scan_at, now))
+	if (scan->in_progress || !ha_time_reached(scan->scan_at, now))
 		return;
-	m->scan_at = ha_time_add(now, SCAN_INTERVAL_US);
-	m->started_at = now;
-	request = build_scan_request(m);
+	scan->scan_at = ha_time_add(now, SCAN_INTERVAL_US);
+	scan->started_at = now;
+	request = build_scan_request(scan);
 	if (request && !*request)
-		memset(m->text, 0, sizeof m->text);
+		memset(scan->text, 0, sizeof scan->text);
 	if (!request || !*request)
 		return;
 	job.text = request;
 	job.n = strlen(request);
-	m->hash = m->ctx->config->hash;
-	r = worker_submit_job(m->files, &job);
-	m->in_progress = r >= 0;
+	scan->hash = scan->ctx->config->hash;
+	r = worker_submit_job(scan->files, &job);
+	scan->in_progress = r >= 0;
 	if (r < 0)
-		record_scan_failure(m, strerror(-r));
+		record_scan_failure(scan, strerror(-r));
 }
 
-const char *prereq_scan_get_message(const struct prereq_scan *m, uint16_t resource, bool runs)
+const char *prereq_scan_get_message(const struct prereq_scan *scan, uint16_t resource, bool runs)
 {
-	const char *text = m->text[resource];
+	const char *text = scan->text[resource];
 
-	return *text && m->space_checked[resource] == runs ? text : NULL;
+	return *text && scan->space_checked[resource] == runs ? text : NULL;
 }

@@ -11,27 +11,27 @@
  * Returns the index of the message about `group` on `node`, or PREREQ_MESSAGES_MAX if there is
  * none.
  */
-static size_t find_prereq_message(const struct prereqs *o, uint16_t group, uint8_t node)
+static size_t find_prereq_message(const struct prereqs *prereqs, uint16_t group, uint8_t node)
 {
 	size_t i = 0;
 
 	while (i < PREREQ_MESSAGES_MAX &&
-	       !(o->messages[i].text[0] && o->messages[i].group == group &&
-		 o->messages[i].node == node))
+	       !(prereqs->messages[i].text[0] && prereqs->messages[i].group == group &&
+		 prereqs->messages[i].node == node))
 		i++;
 	return i;
 }
 
-static size_t find_free_message_slot(const struct prereqs *o)
+static size_t find_free_message_slot(const struct prereqs *prereqs)
 {
 	size_t i = 0;
 
-	while (i < PREREQ_MESSAGES_MAX && o->messages[i].text[0])
+	while (i < PREREQ_MESSAGES_MAX && prereqs->messages[i].text[0])
 		i++;
 	return i;
 }
 
-void prereq_apply_event(struct prereqs *o, const struct event *event)
+void prereq_apply_event(struct prereqs *prereqs, const struct event *event)
 {
 	bool failure =
 		event->id == EVENT_RESOURCE_START_FAILED || event->id == EVENT_RESOURCE_STOP_FAILED;
@@ -45,12 +45,12 @@ void prereq_apply_event(struct prereqs *o, const struct event *event)
 	if (!begins && event->id != EVENT_PREREQUISITE_MET && event->id != EVENT_DISK_FREE &&
 	    event->id != EVENT_GROUP_ONLINE)
 		return;
-	i = find_prereq_message(o, event->group, node);
+	i = find_prereq_message(prereqs, event->group, node);
 	if (i == PREREQ_MESSAGES_MAX && begins)
-		i = find_free_message_slot(o);
+		i = find_free_message_slot(prereqs);
 	if (i == PREREQ_MESSAGES_MAX)
 		return;
-	message = &o->messages[i];
+	message = &prereqs->messages[i];
 	*message = (struct prereq_message){
 		.group = event->group, .resource = event->resource, .node = node};
 	if (begins)

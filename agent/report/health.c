@@ -71,16 +71,18 @@ bool health_is_serving(enum group_service service)
  * membership yet. Removing it takes a quorum of the other nodes (V2, X9). Until then, it is unknown
  * whether the node still serves the floating IPs.
  */
-static bool is_group_node_unreachable(const struct health_input *f, const struct health_group *g)
+static bool is_group_node_unreachable(const struct health_input *input,
+				      const struct health_group *g)
 {
-	return g->current < f->n_nodes && g->current != f->self && f->nodes[g->current].member &&
-	       f->nodes[g->current].state == PEER_UNREACHABLE;
+	return g->current < input->n_nodes && g->current != input->self &&
+	       input->nodes[g->current].member &&
+	       input->nodes[g->current].state == PEER_UNREACHABLE;
 }
 
-static enum group_service classify_running_group(const struct health_input *f,
+static enum group_service classify_running_group(const struct health_input *input,
 						 const struct health_group *g)
 {
-	uint8_t obstacle = g->current < f->n_nodes ? g->unmet_prereq[g->current] : PREREQ_OK;
+	uint8_t obstacle = g->current < input->n_nodes ? g->unmet_prereq[g->current] : PREREQ_OK;
 
 	if (obstacle == PREREQ_NO_LINK) /* Clients have no link to the node (G16). */
 		return SERVICE_UNREACHED;
@@ -93,17 +95,18 @@ static enum group_service classify_running_group(const struct health_input *f,
 	return g->n_stopped ? SERVICE_PARTLY : SERVICE_ONLINE;
 }
 
-enum group_service health_classify_group(const struct health_input *f, const struct health_group *g)
+enum group_service health_classify_group(const struct health_input *input,
+					 const struct health_group *g)
 {
 	if (!g->wanted)
 		return g->stopped_by_command ? SERVICE_STOPPED : SERVICE_OFF;
-	if (f->passive && g->blocked == GROUP_BLOCK_SITE)
+	if (input->passive && g->blocked == GROUP_BLOCK_SITE)
 		return SERVICE_ELSEWHERE;
-	if (is_group_node_unreachable(f, g))
+	if (is_group_node_unreachable(input, g))
 		return SERVICE_UNKNOWN;
 	if (g->state == GROUP_ONLINE && !g->failed)
-		return classify_running_group(f, g);
-	if (!f->quorate && !health_all_nodes_stopped(f))
+		return classify_running_group(input, g);
+	if (!input->quorate && !health_all_nodes_stopped(input))
 		/* The group may be running on a node that is unreachable from here. */
 		return SERVICE_UNKNOWN;
 	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE)
@@ -113,8 +116,8 @@ enum group_service health_classify_group(const struct health_input *f, const str
 	/* The group is in the stop phase of a restart, or its restart has not begun. */
 	if (g->state == GROUP_STARTING && (g->stopping || g->left_failed))
 		return SERVICE_DOWN;
-	return g->state == GROUP_STARTING || health_group_awaits_volume(f, g) ? SERVICE_STARTING
-									      : SERVICE_DOWN;
+	return g->state == GROUP_STARTING || health_group_awaits_volume(input, g) ? SERVICE_STARTING
+										  : SERVICE_DOWN;
 }
 
 /*
@@ -122,14 +125,15 @@ enum group_service health_classify_group(const struct health_input *f, const str
  * Returns the number of distinct states in the text. If all groups that should run are online,
  * returns 0 and an empty text.
  */
-static unsigned int format_service_counts(const struct health_input *f, char text[HEALTH_TEXT_SIZE])
+static unsigned int format_service_counts(const struct health_input *input,
+					  char text[HEALTH_TEXT_SIZE])
 {
 	unsigned int n[SERVICE_COUNT_] = {0}, all = 0, kinds = 0;
 	size_t at = 0;
 
 	text[0] = '\0';
-	for (uint16_t g = 0; g < f->n_groups; g++)
-		n[health_classify_group(f, &f->groups[g])]++;
+	for (uint16_t g = 0; g < input->n_groups; g++)
+		n[health_classify_group(input, &input->groups[g])]++;
 	for (unsigned int s = SERVICE_ONLINE; s < SERVICE_COUNT_; s++)
 		all += n[s];
 	for (unsigned int s = SERVICE_COUNT_; s-- > SERVICE_ONLINE + 1;) {
@@ -151,89 +155,89 @@ static unsigned int format_service_counts(const struct health_input *f, char tex
 
 #define CONSEQUENCE_SIZE (HEALTH_TEXT_SIZE / 2)
 
-static void check_cluster_mode(const struct health_input *f, struct health_report *v)
+static void check_cluster_mode(const struct health_input *input, struct health_report *report)
 {
 	char time[DURATION_STRLEN];
 
-	if (f->suspended)
+	if (input->suspended)
 		health_add_problem(
-			v, HEALTH_MAINTENANCE,
+			report, HEALTH_MAINTENANCE,
 			"the cluster is in maintenance mode: no automatic start, stop or failover. "
 			"To end it: holdfast maintenance off");
-	for (const struct health_group *g = f->groups; g < f->groups + f->n_groups; g++)
+	for (const struct health_group *g = input->groups; g < input->groups + input->n_groups; g++)
 		if (g->desired.maintenance)
 			health_add_problem(
-				v, HEALTH_MAINTENANCE,
+				report, HEALTH_MAINTENANCE,
 				"group %s is in maintenance mode: no automatic start, stop or "
 				"failover. To end it: holdfast maintenance off --group %s",
 				g->name, g->name);
-	if (f->ratio > 1)
-		health_add_reason(v,
+	if (input->ratio > 1)
+		health_add_reason(report,
 				  "timeouts are multiplied by %u for another %s, which delays a "
 				  "failover. To end this: holdfast timeouts reset",
-				  f->ratio, format_time_span(time, f->ratio_left_us));
+				  input->ratio, format_time_span(time, input->ratio_left_us));
 }
 
 /*
  * Describes the effect of a failing monitor that is only a preferred location constraint. Such a
  * monitor never keeps the group from running somewhere (M9).
  */
-static const char *describe_preferred_gate(const struct health_input *f,
+static const char *describe_preferred_gate(const struct health_input *input,
 					   const struct health_monitor *m,
 					   char text[CONSEQUENCE_SIZE])
 {
-	const struct health_group *g = m->group < f->n_groups ? &f->groups[m->group] : NULL;
+	const struct health_group *g = m->group < input->n_groups ? &input->groups[m->group] : NULL;
 
 	if (!g)
 		return ": other nodes are preferred for all groups";
 	if (g->state == GROUP_ONLINE && node_mask_has(m->in_error, g->current))
 		(void)snprintf(text, CONSEQUENCE_SIZE, ": group %s keeps running on %s", g->name,
-			       f->nodes[g->current].name);
+			       input->nodes[g->current].name);
 	else
 		(void)snprintf(text, CONSEQUENCE_SIZE, ": other nodes are preferred for group %s",
 			       g->name);
 	return text;
 }
 
-static const char *describe_monitor_effect(const struct health_input *f,
+static const char *describe_monitor_effect(const struct health_input *input,
 					   const struct health_monitor *m,
 					   char text[CONSEQUENCE_SIZE])
 {
 	if (m->gate == LOCATION_NONE)
 		return m->critical ? ": no group starts there" : "";
 	if (m->gate == LOCATION_PREFERRED)
-		return describe_preferred_gate(f, m, text);
-	if (m->group >= f->n_groups)
+		return describe_preferred_gate(input, m, text);
+	if (m->group >= input->n_groups)
 		return ": no group runs there";
 	(void)snprintf(text, CONSEQUENCE_SIZE, ": group %s cannot run there",
-		       f->groups[m->group].name);
+		       input->groups[m->group].name);
 	return text;
 }
 
-static void check_monitor(const struct health_input *f, const struct health_monitor *m,
-			  struct health_report *v)
+static void check_monitor(const struct health_input *input, const struct health_monitor *m,
+			  struct health_report *report)
 {
 	char nodes[HEALTH_NAMES_SIZE], text[CONSEQUENCE_SIZE];
 
 	if (m->in_error) {
-		health_raise_level(v, HEALTH_DEGRADED);
-		health_add_reason(v, "%smonitor %s reports an error on %s%s",
+		health_raise_level(report, HEALTH_DEGRADED);
+		health_add_reason(report, "%smonitor %s reports an error on %s%s",
 				  m->critical ? "critical " : "", m->name,
-				  health_format_node_names(f, m->in_error, nodes),
-				  describe_monitor_effect(f, m, text));
+				  health_format_node_names(input, m->in_error, nodes),
+				  describe_monitor_effect(input, m, text));
 	}
 	/* A warning triggers no recovery, but the last check has not passed. */
 	if (m->in_caution)
-		health_add_problem(v, HEALTH_DEGRADED,
+		health_add_problem(report, HEALTH_DEGRADED,
 				   "monitor %s reports a warning on %s. For the reason: holdfast "
 				   "events",
-				   m->name, health_format_node_names(f, m->in_caution, nodes));
+				   m->name, health_format_node_names(input, m->in_caution, nodes));
 	if (m->failing)
-		health_add_reason(v, "monitor %s has an injected failure on %s", m->name,
-				  health_format_node_names(f, m->failing, nodes));
+		health_add_reason(report, "monitor %s has an injected failure on %s", m->name,
+				  health_format_node_names(input, m->failing, nodes));
 	if (m->suspended)
-		health_add_reason(v, "monitor %s is paused on %s", m->name,
-				  health_format_node_names(f, m->suspended, nodes));
+		health_add_reason(report, "monitor %s is paused on %s", m->name,
+				  health_format_node_names(input, m->suspended, nodes));
 }
 
 static void check_all_monitors(const struct health_input *input, struct health_report *report)
@@ -263,19 +267,20 @@ char *health_format_block_reason(enum group_block block, const char *other,
 	return text;
 }
 
-static void report_blocked_group(const struct health_input *f, const struct health_group *g,
-				 struct health_report *v)
+static void report_blocked_group(const struct health_input *input, const struct health_group *g,
+				 struct health_report *report)
 {
-	const char *other = g->waits_for < f->n_groups ? f->groups[g->waits_for].name : NULL;
+	const char *other =
+		g->waits_for < input->n_groups ? input->groups[g->waits_for].name : NULL;
 	bool command = group_block_needs_start((enum group_block)g->blocked);
 	char reason[HEALTH_TEXT_SIZE];
 
-	if (f->unconfirmed && g->blocked == GROUP_BLOCK_SITE)
+	if (input->unconfirmed && g->blocked == GROUP_BLOCK_SITE)
 		return; /* check_site_role() reports this case. */
-	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE && g->waits_node < f->n_nodes) {
-		other = f->nodes[g->waits_node].name;
+	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE && g->waits_node < input->n_nodes) {
+		other = input->nodes[g->waits_node].name;
 		health_add_reason(
-			v,
+			report,
 			"group %s is not started: its floating IP is in use by node %s (MAC "
 			"%.17s). If that node is powered off, run: holdfast fence confirm %s",
 			g->name, other, g->address_holder, other);
@@ -283,7 +288,7 @@ static void report_blocked_group(const struct health_input *f, const struct heal
 	}
 	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE)
 		other = g->address_holder;
-	health_add_reason(v, "group %s is not started: %.120s%s%s", g->name,
+	health_add_reason(report, "group %s is not started: %.120s%s%s", g->name,
 			  health_format_block_reason((enum group_block)g->blocked, other, reason),
 			  command ? ". To start it: holdfast group start " : "",
 			  command ? g->name : "");
@@ -293,118 +298,118 @@ static void report_blocked_group(const struct health_input *f, const struct heal
  * Reports when a failed group will be tried again. Only the coordinator knows that time, so other
  * nodes report nothing.
  */
-static void report_pending_retry(const struct health_group *g, struct health_report *v)
+static void report_pending_retry(const struct health_group *g, struct health_report *report)
 {
 	char when[DURATION_STRLEN];
 
 	if (g->retry_us)
-		health_add_reason(v, "the next attempt to start group %s is in %s", g->name,
+		health_add_reason(report, "the next attempt to start group %s is in %s", g->name,
 				  format_time_span(when, g->retry_us));
 }
 
-static void report_failed_resource(const struct health_group *g, struct health_report *v)
+static void report_failed_resource(const struct health_group *g, struct health_report *report)
 {
 	if (!g->failed || !g->failed_resource)
 		return;
-	health_add_reason(v, "group %s: resource %s%s%.70s%s failed: %s", g->name,
+	health_add_reason(report, "group %s: resource %s%s%.70s%s failed: %s", g->name,
 			  g->failed_resource, *g->failed_service ? " (" : "", g->failed_service,
 			  *g->failed_service ? ")" : "", g->failure);
 	/* The failure has at most one line of the program's output. The journal has the rest. */
 	if (strstr(g->failure, "exit status") || strstr(g->failure, "killed by signal"))
-		health_add_reason(v,
+		health_add_reason(report,
 				  "group %s: to see the program's output, run this command on the "
 				  "node where it failed: journalctl -t holdfast-%s",
 				  g->name, g->failed_resource);
 }
 
-static bool runs_at_other_site(const struct health_input *f, const struct health_group *g)
+static bool runs_at_other_site(const struct health_input *input, const struct health_group *g)
 {
-	return health_classify_group(f, g) == SERVICE_ELSEWHERE;
+	return health_classify_group(input, g) == SERVICE_ELSEWHERE;
 }
 
 /*
  * Returns whether the group counts as online, even if some or all of its resources were stopped by
  * command. The details are reported by check_stopped_resources() and check_unmet_prerequisites().
  */
-static bool is_group_online(const struct health_input *f, const struct health_group *g)
+static bool is_group_online(const struct health_input *input, const struct health_group *g)
 {
-	return health_is_serving(health_classify_group(f, g)) ||
-	       (health_classify_group(f, g) == SERVICE_STOPPED && g->state == GROUP_ONLINE);
+	return health_is_serving(health_classify_group(input, g)) ||
+	       (health_classify_group(input, g) == SERVICE_STOPPED && g->state == GROUP_ONLINE);
 }
 
 /* Reports a group that should be stopped but may still be running. */
-static void check_incomplete_stop(const struct health_input *f, const struct health_group *g,
-				  struct health_report *v)
+static void check_incomplete_stop(const struct health_input *input, const struct health_group *g,
+				  struct health_report *report)
 {
-	if (!g->wanted && g->state == GROUP_STOPPING && g->stopping && g->current < f->n_nodes)
-		health_add_reason(v, "group %s is waiting for resource %s to stop on %s", g->name,
-				  g->stopping, f->nodes[g->current].name);
-	for (uint8_t n = 0; n < f->n_nodes; n++)
+	if (!g->wanted && g->state == GROUP_STOPPING && g->stopping && g->current < input->n_nodes)
+		health_add_reason(report, "group %s is waiting for resource %s to stop on %s",
+				  g->name, g->stopping, input->nodes[g->current].name);
+	for (uint8_t n = 0; n < input->n_nodes; n++)
 		if (n != g->current && node_mask_has(g->stop_failed_on, n))
-			health_add_problem(v, HEALTH_AT_RISK,
+			health_add_problem(report, HEALTH_AT_RISK,
 					   "a resource of group %s could not be stopped on %s and "
 					   "may be active on two nodes. For the reason: holdfast "
 					   "events",
-					   g->name, f->nodes[n].name);
-	if (g->wanted || g->state != GROUP_STOP_FAILED || g->current >= f->n_nodes)
+					   g->name, input->nodes[n].name);
+	if (g->wanted || g->state != GROUP_STOP_FAILED || g->current >= input->n_nodes)
 		return;
-	health_add_problem(v, HEALTH_DEGRADED,
+	health_add_problem(report, HEALTH_DEGRADED,
 			   "group %s could not be stopped on %s%s%s%s and may still run there",
-			   g->name, f->nodes[g->current].name, g->failure ? " (" : "",
+			   g->name, input->nodes[g->current].name, g->failure ? " (" : "",
 			   g->failure ?: "", g->failure ? ")" : "");
 }
 
 /* Reports nodes that may still have writes queued for a reserved disk (E16). */
-static void check_queued_disk_writes(const struct health_input *f, const struct health_group *g,
-				     struct health_report *v)
+static void check_queued_disk_writes(const struct health_input *input, const struct health_group *g,
+				     struct health_report *report)
 {
-	for (uint8_t n = 0; n < f->n_nodes; n++)
+	for (uint8_t n = 0; n < input->n_nodes; n++)
 		if (node_mask_has(g->late_writers, n))
 			health_add_problem(
-				v, HEALTH_AT_RISK,
+				report, HEALTH_AT_RISK,
 				"node %s has not released a disk of group %s and may still "
 				"have writes queued for it. Do not clear the reservation or "
 				"restart the storage before %s is rebooted or off",
-				f->nodes[n].name, g->name, f->nodes[n].name);
+				input->nodes[n].name, g->name, input->nodes[n].name);
 }
 
 /*
  * Reports that groups have not started yet because the cluster waits for all nodes after a cold
  * start (S2).
  */
-static void check_startup_wait(const struct health_input *f, struct health_report *v)
+static void check_startup_wait(const struct health_input *input, struct health_report *report)
 {
 	char time[DURATION_STRLEN];
 
-	if (f->quorate && f->starting && f->startup_left_us)
+	if (input->quorate && input->starting && input->startup_left_us)
 		health_add_reason(
-			v,
+			report,
 			"groups will start when all nodes have joined, or in %s at the latest "
 			"(startup_wait)",
-			format_time_span(time, f->startup_left_us));
+			format_time_span(time, input->startup_left_us));
 }
 
-static void check_site_role(const struct health_input *f, struct health_report *v)
+static void check_site_role(const struct health_input *input, struct health_report *report)
 {
 	unsigned int n = 0;
 
-	if (f->etcd_warning)
-		health_add_problem(v, HEALTH_DEGRADED, "etcd: %s", f->etcd_warning);
-	if (f->by_peer_lease)
+	if (input->etcd_warning)
+		health_add_problem(report, HEALTH_DEGRADED, "etcd: %s", input->etcd_warning);
+	if (input->by_peer_lease)
 		health_add_problem(
-			v, HEALTH_AT_RISK,
+			report, HEALTH_AT_RISK,
 			"etcd is not responding. This site stays active because the other site has "
 			"confirmed that it stays passive. If the link between the sites fails too, "
 			"the groups will stop");
-	if (f->unconfirmed)
+	if (input->unconfirmed)
 		health_add_reason(
-			v,
+			report,
 			"this site cannot confirm that it is still the active site: neither etcd "
 			"nor the other site answers. For the next steps: holdfast site status");
-	for (uint16_t g = 0; g < f->n_groups; g++)
-		n += f->groups[g].wanted && runs_at_other_site(f, &f->groups[g]);
+	for (uint16_t g = 0; g < input->n_groups; g++)
+		n += input->groups[g].wanted && runs_at_other_site(input, &input->groups[g]);
 	if (n)
-		health_add_reason(v, "this site is passive: %u %s only at the active site", n,
+		health_add_reason(report, "this site is passive: %u %s only at the active site", n,
 				  n == 1 ? "group runs" : "groups run");
 }
 
@@ -412,18 +417,18 @@ static void check_site_role(const struct health_input *f, struct health_report *
  * Reports a disk of the group that is in use outside Holdfast on some node. No other node can run
  * the group meanwhile (G30).
  */
-static void check_disk_in_foreign_use(const struct health_input *f, const struct health_group *g,
-				      struct health_report *v)
+static void check_disk_in_foreign_use(const struct health_input *input,
+				      const struct health_group *g, struct health_report *report)
 {
-	for (uint8_t n = 0; g->wanted && n < f->n_nodes; n++) {
+	for (uint8_t n = 0; g->wanted && n < input->n_nodes; n++) {
 		if (g->unmet_prereq[n] != PREREQ_DISK_IN_USE)
 			continue;
 		health_add_problem(
-			v, HEALTH_AT_RISK,
+			report, HEALTH_AT_RISK,
 			"a disk of group %s is in use on %s, but not by Holdfast%s. To release it "
 			"on that node: %s",
-			g->name, f->nodes[n].name,
-			is_group_online(f, g) ? "; writes from two nodes would corrupt it" : "",
+			g->name, input->nodes[n].name,
+			is_group_online(input, g) ? "; writes from two nodes would corrupt it" : "",
 			g->prereq_text[n] ?: "umount");
 	}
 }
@@ -432,23 +437,23 @@ static void check_disk_in_foreign_use(const struct health_input *f, const struct
  * Reports a group whose node is unreachable but still a member. In an even split, the unreachable
  * half is being fenced. In any other split, the cluster can only wait for that node.
  */
-static void report_group_on_lost_node(const struct health_input *f, const struct health_group *g,
-				      struct health_report *v)
+static void report_group_on_lost_node(const struct health_input *input,
+				      const struct health_group *g, struct health_report *report)
 {
-	const char *node = f->nodes[g->current].name;
+	const char *node = input->nodes[g->current].name;
 
-	if (f->even_split)
-		health_report_may_still_run(f, g->name, g->current, v);
+	if (input->even_split)
+		health_report_may_still_run(input, g->name, g->current, report);
 	else
 		health_add_reason(
-			v,
+			report,
 			"the state of group %s is unknown: it was running on node %s, which is "
 			"unreachable",
 			g->name, node);
 }
 
 /* Returns a member that could start the group, if all such members are in standby; else NULL. */
-static const struct health_node *find_blocking_standby(const struct health_input *f,
+static const struct health_node *find_blocking_standby(const struct health_input *input,
 						       const struct health_group *g)
 {
 	const struct health_node *found = NULL;
@@ -456,137 +461,141 @@ static const struct health_node *find_blocking_standby(const struct health_input
 	if (g->state != GROUP_OFFLINE || g->failed ||
 	    (g->blocked != GROUP_BLOCK_NONE && g->blocked != GROUP_BLOCK_STANDBY))
 		return NULL;
-	for (uint8_t n = 0; n < f->n_nodes; n++) {
-		if (!f->nodes[n].member || !node_mask_has(g->allowed, n))
+	for (uint8_t n = 0; n < input->n_nodes; n++) {
+		if (!input->nodes[n].member || !node_mask_has(g->allowed, n))
 			continue;
-		if (!f->nodes[n].standby)
+		if (!input->nodes[n].standby)
 			return NULL;
-		found = found ?: &f->nodes[n];
+		found = found ?: &input->nodes[n];
 	}
 	return found;
 }
 
-static void check_group_running(const struct health_input *f, const struct health_group *g,
-				struct health_report *v)
+static void check_group_running(const struct health_input *input, const struct health_group *g,
+				struct health_report *report)
 {
-	const struct health_node *standby = find_blocking_standby(f, g);
+	const struct health_node *standby = find_blocking_standby(input, g);
 
-	check_incomplete_stop(f, g, v);
-	check_queued_disk_writes(f, g, v);
-	if (health_classify_group(f, g) == SERVICE_STOPPED && !g->wanted)
+	check_incomplete_stop(input, g, report);
+	check_queued_disk_writes(input, g, report);
+	if (health_classify_group(input, g) == SERVICE_STOPPED && !g->wanted)
 		health_add_problem(
-			v, HEALTH_MAINTENANCE,
+			report, HEALTH_MAINTENANCE,
 			"group %s is stopped by command. To start it: holdfast group start %s",
 			g->name, g->name);
-	if (!g->wanted || is_group_online(f, g) || runs_at_other_site(f, g) ||
-	    health_group_awaits_volume(f, g))
+	if (!g->wanted || is_group_online(input, g) || runs_at_other_site(input, g) ||
+	    health_group_awaits_volume(input, g))
 		return;
-	if (health_all_nodes_stopped(f))
-		health_raise_level(v, HEALTH_DOWN);
-	if (!f->quorate && g->current >= f->n_nodes)
+	if (health_all_nodes_stopped(input))
+		health_raise_level(report, HEALTH_DOWN);
+	if (!input->quorate && g->current >= input->n_nodes)
 		return; /* The group may run on another node. */
 	/*
 	 * If another machine answers for the floating IP, that machine is probably still serving
 	 * the clients, so the group is reported as at risk rather than down.
 	 */
-	if (f->quorate)
-		health_raise_level(v, g->blocked == GROUP_BLOCK_ADDRESS_IN_USE ? HEALTH_AT_RISK
-									       : HEALTH_DOWN);
-	if (is_group_node_unreachable(f, g))
-		report_group_on_lost_node(f, g, v);
+	if (input->quorate)
+		health_raise_level(report, g->blocked == GROUP_BLOCK_ADDRESS_IN_USE ? HEALTH_AT_RISK
+										    : HEALTH_DOWN);
+	if (is_group_node_unreachable(input, g))
+		report_group_on_lost_node(input, g, report);
 	else if (standby)
-		health_add_reason(v,
+		health_add_reason(report,
 				  "group %s is not started: all available nodes are in standby. "
 				  "To start it: holdfast node unstandby %s",
 				  g->name, standby->name);
 	else if (g->blocked != GROUP_BLOCK_NONE)
-		report_blocked_group(f, g, v);
+		report_blocked_group(input, g, report);
 	else if (g->failed)
 		health_add_reason(
-			v,
+			report,
 			"group %s is down: it failed on every available node%s%s%s. Fix the cause, "
 			"then: holdfast group start %s",
 			g->name, g->failure ? " (" : "", g->failure ?: "", g->failure ? ")" : "",
 			g->name);
 	else if ((g->state == GROUP_ONLINE || g->state == GROUP_STARTING) &&
-		 g->current < f->n_nodes && g->unmet_prereq[g->current] == PREREQ_MISSING)
-		health_add_reason(v, "group %s waits on %s: %s", g->name, f->nodes[g->current].name,
+		 g->current < input->n_nodes && g->unmet_prereq[g->current] == PREREQ_MISSING)
+		health_add_reason(report, "group %s waits on %s: %s", g->name,
+				  input->nodes[g->current].name,
 				  g->prereq_text[g->current] ?: "a disk has no working path");
-	else if (g->state == GROUP_ONLINE && g->current < f->n_nodes)
-		health_add_reason(v, "clients cannot reach group %s on %s%s%s", g->name,
-				  f->nodes[g->current].name, g->prereq_text[g->current] ? ": " : "",
+	else if (g->state == GROUP_ONLINE && g->current < input->n_nodes)
+		health_add_reason(report, "clients cannot reach group %s on %s%s%s", g->name,
+				  input->nodes[g->current].name,
+				  g->prereq_text[g->current] ? ": " : "",
 				  g->prereq_text[g->current] ?: "");
-	else if (g->state == GROUP_STARTING && g->stopping && g->current < f->n_nodes)
+	else if (g->state == GROUP_STARTING && g->stopping && g->current < input->n_nodes)
 		health_add_reason(
-			v, "group %s is waiting for resource %s to stop on %s before restarting it",
-			g->name, g->stopping, f->nodes[g->current].name);
+			report,
+			"group %s is waiting for resource %s to stop on %s before restarting it",
+			g->name, g->stopping, input->nodes[g->current].name);
 	else if (g->state == GROUP_STARTING && g->left_failed)
-		health_add_reason(v,
+		health_add_reason(report,
 				  "resource %s of group %s has failed, and is not restarted until "
 				  "maintenance mode ends",
 				  g->left_failed, g->name);
-	else if (g->state == GROUP_STARTING && g->current < f->n_nodes)
-		health_add_reason(v, "group %s is starting on %s", g->name,
-				  f->nodes[g->current].name);
+	else if (g->state == GROUP_STARTING && g->current < input->n_nodes)
+		health_add_reason(report, "group %s is starting on %s", g->name,
+				  input->nodes[g->current].name);
 	else if (g->state == GROUP_STOPPING)
-		health_add_reason(v, "group %s is stopping and will start again", g->name);
+		health_add_reason(report, "group %s is stopping and will start again", g->name);
 	else if (g->state == GROUP_STOP_FAILED)
 		health_add_reason(
-			v,
+			report,
 			"group %s did not stop%s%s%s%s%s and cannot start on another node until it "
 			"has stopped",
-			g->name, g->current < f->n_nodes ? " on " : "",
-			g->current < f->n_nodes ? f->nodes[g->current].name : "",
+			g->name, g->current < input->n_nodes ? " on " : "",
+			g->current < input->n_nodes ? input->nodes[g->current].name : "",
 			g->failure ? " (" : "", g->failure ?: "", g->failure ? ")" : "");
-	else if (g->may_run_on < f->n_nodes)
-		health_report_may_still_run(f, g->name, g->may_run_on, v);
-	else if (g->state == GROUP_UNKNOWN && g->current < f->n_nodes)
+	else if (g->may_run_on < input->n_nodes)
+		health_report_may_still_run(input, g->name, g->may_run_on, report);
+	else if (g->state == GROUP_UNKNOWN && g->current < input->n_nodes)
 		health_add_reason(
-			v,
+			report,
 			"group %s may still run on %s, which is still checking the state of its "
 			"resources",
-			g->name, f->nodes[g->current].name);
-	else if (!f->starting || !f->startup_left_us)
-		health_add_reason(v, "group %s is not online", g->name);
-	report_failed_resource(g, v);
-	report_pending_retry(g, v);
+			g->name, input->nodes[g->current].name);
+	else if (!input->starting || !input->startup_left_us)
+		health_add_reason(report, "group %s is not online", g->name);
+	report_failed_resource(g, report);
+	report_pending_retry(g, report);
 }
 
 /*
  * Returns whether exactly half of the votes can be a quorum. That is so if fencing or a quorum disk
  * is the tie-breaker.
  */
-static bool survives_even_split(const struct health_input *f)
+static bool survives_even_split(const struct health_input *input)
 {
-	return f->fence_tie || f->disk.state != QDISK_STATE_NONE;
+	return input->fence_tie || input->disk.state != QDISK_STATE_NONE;
 }
 
 /*
  * Returns true if the current members would lose quorum if `node` failed. is_node_always_required()
  * asks the same for a cluster in which all nodes are up.
  */
-static bool quorum_depends_on_node(const struct health_input *f, unsigned int node)
+static bool quorum_depends_on_node(const struct health_input *input, unsigned int node)
 {
-	uint32_t left = 2 * (f->votes_view - f->nodes[node].votes);
+	uint32_t left = 2 * (input->votes_view - input->nodes[node].votes);
 
-	return f->nodes[node].member &&
-	       (survives_even_split(f) ? left < f->votes_total : left <= f->votes_total);
+	return input->nodes[node].member &&
+	       (survives_even_split(input) ? left < input->votes_total
+					   : left <= input->votes_total);
 }
 
-static bool is_node_always_required(const struct health_input *f, unsigned int node)
+static bool is_node_always_required(const struct health_input *input, unsigned int node)
 {
-	uint32_t left = 2 * (f->votes_total - f->nodes[node].votes);
+	uint32_t left = 2 * (input->votes_total - input->nodes[node].votes);
 
-	return survives_even_split(f) ? left < f->votes_total : left <= f->votes_total;
+	return survives_even_split(input) ? left < input->votes_total : left <= input->votes_total;
 }
 
-static void check_shared_mac(const struct health_input *f, struct health_report *v)
+static void check_shared_mac(const struct health_input *input, struct health_report *report)
 {
-	const uint8_t *mac = f->shared_mac;
+	const uint8_t *mac = input->shared_mac;
 
-	if (f->has_shared_mac)
+	if (input->has_shared_mac)
 		health_add_problem(
-			v, HEALTH_AT_RISK,
+			report, HEALTH_AT_RISK,
 			"both nodes use the MAC address %02x:%02x:%02x:%02x:%02x:%02x, so no group "
 			"fails over automatically. Change it on one node, or, if the other node is "
 			"powered off: holdfast fence confirm NODE",
@@ -597,32 +606,32 @@ static void check_shared_mac(const struct health_input *f, struct health_report 
  * Reports arbiters that do not reply reliably. In a two-node cluster, a node can continue alone
  * only if an arbiter replies to it.
  */
-static void check_arbiter_replies(const struct health_input *f, struct health_report *v)
+static void check_arbiter_replies(const struct health_input *input, struct health_report *report)
 {
-	const char *unreachable = f->arbiter_silent;
+	const char *unreachable = input->arbiter_silent;
 
-	if (f->arbiter_answers && *f->arbiter_partly)
+	if (input->arbiter_answers && *input->arbiter_partly)
 		health_add_problem(
-			v, HEALTH_DEGRADED,
+			report, HEALTH_DEGRADED,
 			"arbiter %s answers only %u %% of pings. If this gets worse and a node "
 			"fails, the groups will stop. Add a second arbiter address, such as a "
 			"switch or a name server",
-			f->arbiter_partly, f->arbiter_percent);
+			input->arbiter_partly, input->arbiter_percent);
 	if (!*unreachable)
 		return;
-	health_raise_level(v, f->arbiter_answers ? HEALTH_DEGRADED : HEALTH_AT_RISK);
-	if (f->arbiter_is_local)
+	health_raise_level(report, input->arbiter_answers ? HEALTH_DEGRADED : HEALTH_AT_RISK);
+	if (input->arbiter_is_local)
 		health_add_reason(
-			v,
+			report,
 			"arbiter %s is an address of this node, so it cannot act as a tie-breaker. "
 			"Set arbiter to an address outside both nodes",
 			unreachable);
-	else if (f->arbiter_answers)
-		health_add_reason(v, "arbiter %s is not responding. Test it: ping %s", unreachable,
-				  unreachable);
+	else if (input->arbiter_answers)
+		health_add_reason(report, "arbiter %s is not responding. Test it: ping %s",
+				  unreachable, unreachable);
 	else
 		health_add_reason(
-			v,
+			report,
 			"arbiter %s is not responding: if a node fails now, all groups stop. Test "
 			"it: ping %s",
 			unreachable, unreachable);
@@ -633,74 +642,77 @@ static void check_arbiter_replies(const struct health_input *f, struct health_re
  * view. Returns true if there are such nodes. In that state, the BPF responders keep renewing the
  * leases, but the cluster cannot make decisions.
  */
-static bool check_unreachable_members(const struct health_input *f, struct health_report *v)
+static bool check_unreachable_members(const struct health_input *input,
+				      struct health_report *report)
 {
-	uint32_t present = f->votes_view;
+	uint32_t present = input->votes_view;
 	char names[HEALTH_NAMES_SIZE];
 	node_mask unreachable = 0;
 
-	for (uint8_t n = 0; n < f->n_nodes; n++)
-		if (f->nodes[n].member && f->nodes[n].state == PEER_UNREACHABLE) {
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		if (input->nodes[n].member && input->nodes[n].state == PEER_UNREACHABLE) {
 			unreachable |= node_bit(n);
-			present -= f->nodes[n].votes;
+			present -= input->nodes[n].votes;
 		}
-	if (!unreachable || f->even_split || 2 * present > f->votes_total)
+	if (!unreachable || input->even_split || 2 * present > input->votes_total)
 		return false;
 	health_add_problem(
-		v, HEALTH_AT_RISK,
+		report, HEALTH_AT_RISK,
 		"no failover or command is possible: holdfastd is not responding on %s (%u of %u "
 		"votes present). Check the network, and whether holdfastd is running there",
-		health_format_node_names(f, unreachable, names), present, f->votes_total);
+		health_format_node_names(input, unreachable, names), present, input->votes_total);
 	return true;
 }
 
-static bool are_all_absences_planned(const struct health_input *f)
+static bool are_all_absences_planned(const struct health_input *input)
 {
-	for (const struct health_node *n = f->nodes; n < f->nodes + f->n_nodes; n++)
+	for (const struct health_node *n = input->nodes; n < input->nodes + input->n_nodes; n++)
 		if (!n->member && !n->removed && !health_is_planned_absence(n))
 			return false;
 	return true;
 }
 
-static unsigned int count_configured_nodes(const struct health_input *f)
+static unsigned int count_configured_nodes(const struct health_input *input)
 {
 	unsigned int count = 0;
 
-	for (uint8_t n = 0; n < f->n_nodes; n++)
-		count += !f->nodes[n].removed;
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		count += !input->nodes[n].removed;
 	return count;
 }
 
-static void check_quorum_redundancy(const struct health_input *f, struct health_report *v)
+static void check_quorum_redundancy(const struct health_input *input, struct health_report *report)
 {
-	if (count_configured_nodes(f) == 1) {
-		health_add_reason(v, "the cluster has only one node: if it fails, all groups stop. "
-				     "To add a node: holdfast node add");
+	if (count_configured_nodes(input) == 1) {
+		health_add_reason(report,
+				  "the cluster has only one node: if it fails, all groups stop. "
+				  "To add a node: holdfast node add");
 		return;
 	}
-	if (f->arbiter) {
-		check_shared_mac(f, v);
-		check_arbiter_replies(f, v);
+	if (input->arbiter) {
+		check_shared_mac(input, report);
+		check_arbiter_replies(input, report);
 		return;
 	}
-	if (check_unreachable_members(f, v) || health_check_qdisk(f, v))
+	if (check_unreachable_members(input, report) || health_check_qdisk(input, report))
 		return;
-	for (uint8_t n = 0; n < f->n_nodes; n++) {
-		if (!quorum_depends_on_node(f, n))
+	for (uint8_t n = 0; n < input->n_nodes; n++) {
+		if (!quorum_depends_on_node(input, n))
 			continue;
-		if (is_node_always_required(f, n)) {
+		if (is_node_always_required(input, n)) {
 			health_add_reason(
-				v,
+				report,
 				"if node %s fails, all groups stop: the other nodes cannot form a "
 				"majority",
-				f->nodes[n].name);
+				input->nodes[n].name);
 			continue;
 		}
 		health_add_problem(
-			v, are_all_absences_planned(f) ? HEALTH_MAINTENANCE : HEALTH_AT_RISK,
+			report,
+			are_all_absences_planned(input) ? HEALTH_MAINTENANCE : HEALTH_AT_RISK,
 			"if node %s fails too, the cluster loses quorum and all groups stop "
 			"(%u of %u votes present)",
-			f->nodes[n].name, f->votes_view, f->votes_total);
+			input->nodes[n].name, input->votes_view, input->votes_total);
 		return;
 	}
 }
@@ -711,156 +723,158 @@ static void check_quorum_redundancy(const struct health_input *f, struct health_
  * Returns whether `heir` would get a lease and could confirm that `lost` is down. The checks of the
  * quorum, the tie-breaker and the fence devices report why it could not.
  */
-static bool could_take_over(const struct health_input *f, uint8_t lost, uint8_t heir)
+static bool could_take_over(const struct health_input *input, uint8_t lost, uint8_t heir)
 {
-	bool half = 2 * (f->votes_view - f->nodes[lost].votes) == f->votes_total;
+	bool half = 2 * (input->votes_view - input->nodes[lost].votes) == input->votes_total;
 
-	if (f->takeover_fence && !health_is_fenceable(&f->nodes[lost]))
+	if (input->takeover_fence && !health_is_fenceable(&input->nodes[lost]))
 		return false;
-	if (f->arbiter)
-		return !f->has_shared_mac && (heir != f->self || f->arbiter_answers) &&
-		       f->nodes[heir].connectivity.arbiter != ARBITER_REACH_LOST;
-	return !quorum_depends_on_node(f, lost) &&
-	       !(half && !f->fence_tie && health_lacks_qdisk(f, heir));
+	if (input->arbiter)
+		return !input->has_shared_mac && (heir != input->self || input->arbiter_answers) &&
+		       input->nodes[heir].connectivity.arbiter != ARBITER_REACH_LOST;
+	return !quorum_depends_on_node(input, lost) &&
+	       !(half && !input->fence_tie && health_lacks_qdisk(input, heir));
 }
 
 /* A group that is being moved has no prediction until it runs on its new owner. */
-static bool runs_on_owner(const struct health_input *f, const struct health_group *g)
+static bool runs_on_owner(const struct health_input *input, const struct health_group *g)
 {
-	return g->wanted && g->state == GROUP_ONLINE && g->current < f->n_nodes &&
+	return g->wanted && g->state == GROUP_ONLINE && g->current < input->n_nodes &&
 	       g->current == g->owner;
 }
 
-uint8_t health_get_failover_node(const struct health_input *f, const struct health_group *g)
+uint8_t health_get_failover_node(const struct health_input *input, const struct health_group *g)
 {
 	uint8_t heir = g->failover.node;
 
-	if (!f->quorate || !runs_on_owner(f, g) || heir >= f->n_nodes ||
-	    !could_take_over(f, g->current, heir) || g->unmet_prereq[heir] == PREREQ_NO_LINK)
+	if (!input->quorate || !runs_on_owner(input, g) || heir >= input->n_nodes ||
+	    !could_take_over(input, g->current, heir) || g->unmet_prereq[heir] == PREREQ_NO_LINK)
 		return NODE_NONE;
 	return heir;
 }
 
 /* Returns true if the settings of the group, or of one that it needs, rule out a failover. */
-static bool lacks_automatic_failover(const struct health_input *f, const struct health_group *g)
+static bool lacks_automatic_failover(const struct health_input *input, const struct health_group *g)
 {
-	for (uint16_t depth = 0; depth < f->n_groups; depth++) {
+	for (uint16_t depth = 0; depth < input->n_groups; depth++) {
 		if (g->failover_manual || node_mask_count(g->allowed) < 2)
 			return true;
-		if (g->failover.waits_for >= f->n_groups)
+		if (g->failover.waits_for >= input->n_groups)
 			break;
-		g = &f->groups[g->failover.waits_for];
-		if (!runs_on_owner(f, g) || g->failover.node != NODE_NONE)
+		g = &input->groups[g->failover.waits_for];
+		if (!runs_on_owner(input, g) || g->failover.node != NODE_NONE)
 			break;
 	}
 	return false;
 }
 
 /* Whether an administrator has put a node or a group that a failover needs out of service. */
-static bool is_failover_suspended(const struct health_input *f, const struct health_group *g)
+static bool is_failover_suspended(const struct health_input *input, const struct health_group *g)
 {
-	if (g->failover.waits_for < f->n_groups) {
-		const struct health_group *needed = &f->groups[g->failover.waits_for];
+	if (g->failover.waits_for < input->n_groups) {
+		const struct health_group *needed = &input->groups[g->failover.waits_for];
 
 		if (needed->stopped_by_command || needed->in_maintenance)
 			return true;
 	}
-	for (uint8_t n = 0; n < f->n_nodes; n++)
+	for (uint8_t n = 0; n < input->n_nodes; n++)
 		if (n != g->current && node_mask_has(g->allowed & ~g->failed_on, n) &&
-		    health_is_planned_absence(&f->nodes[n]))
+		    health_is_planned_absence(&input->nodes[n]))
 			return true;
 	return false;
 }
 
-static void report_missing_failover(const struct health_input *f, const struct health_group *g,
-				    struct health_report *v)
+static void report_missing_failover(const struct health_input *input, const struct health_group *g,
+				    struct health_report *report)
 {
 	const struct core_failover *next = &g->failover;
-	const char *node = f->nodes[g->current].name;
+	const char *node = input->nodes[g->current].name;
 
 	if (node_mask_count(g->allowed) < 2)
-		health_add_reason(v,
+		health_add_reason(report,
 				  "if node %s fails, group %s stops: it can run on that node only",
 				  node, g->name);
 	else if (g->failover_manual)
-		health_add_reason(v,
+		health_add_reason(report,
 				  "if node %s fails, group %s stays down until you start it: its "
 				  "failover is manual",
 				  node, g->name);
-	else if (next->waits_for < f->n_groups)
-		health_add_reason(v, "if node %s fails, group %s stops: it would wait for group %s",
-				  node, g->name, f->groups[next->waits_for].name);
+	else if (next->waits_for < input->n_groups)
+		health_add_reason(report,
+				  "if node %s fails, group %s stops: it would wait for group %s",
+				  node, g->name, input->groups[next->waits_for].name);
 	/* Every other cause has a reason of its own in the report. */
 	else if (next->blocked == GROUP_BLOCK_EXCLUDED || next->blocked == GROUP_BLOCK_UNCHECKED)
-		health_add_reason(v, "if node %s fails, group %s stops: %s", node, g->name,
+		health_add_reason(report, "if node %s fails, group %s stops: %s", node, g->name,
 				  group_block_description((enum group_block)next->blocked));
 	else
-		health_add_reason(v, "if node %s fails, group %s stops: no other node can run it",
+		health_add_reason(report,
+				  "if node %s fails, group %s stops: no other node can run it",
 				  node, g->name);
 }
 
-static void check_failover(const struct health_input *f, const struct health_group *g,
-			   struct health_report *v)
+static void check_failover(const struct health_input *input, const struct health_group *g,
+			   struct health_report *report)
 {
 	uint8_t heir = g->failover.node;
 	char names[HEALTH_NAMES_SIZE];
 
-	if (!runs_on_owner(f, g) || count_configured_nodes(f) == 1)
+	if (!runs_on_owner(input, g) || count_configured_nodes(input) == 1)
 		return;
 	if (g->switchover == SWITCHOVER_UNVERIFIED)
-		health_add_problem(v, HEALTH_DEGRADED,
+		health_add_problem(report, HEALTH_DEGRADED,
 				   "group %s: replication is not verified, so a failover may lose "
 				   "data. Set replication_check for its promotable clone",
 				   g->name);
 	if (g->needed_for_commits)
 		health_add_reason(
-			v,
+			report,
 			"if one of %s fails, commits in group %s block: synchronous_strict "
 			"needs two replicas in sync",
-			health_format_node_names(f, g->needed_for_commits, names), g->name);
-	if (heir < f->n_nodes && g->unmet_prereq[heir] != PREREQ_NO_LINK)
+			health_format_node_names(input, g->needed_for_commits, names), g->name);
+	if (heir < input->n_nodes && g->unmet_prereq[heir] != PREREQ_NO_LINK)
 		return;
 	/* Settings raise the level later, in raise_level_for_missing_failover(). */
-	if (!lacks_automatic_failover(f, g)) {
+	if (!lacks_automatic_failover(input, g)) {
 		if (g->failover.blocked == GROUP_BLOCK_SUSPENDED)
 			return; /* check_cluster_mode() reports this. */
-		health_raise_level(v, is_failover_suspended(f, g) ? HEALTH_MAINTENANCE
-								  : HEALTH_AT_RISK);
+		health_raise_level(report, is_failover_suspended(input, g) ? HEALTH_MAINTENANCE
+									   : HEALTH_AT_RISK);
 	}
-	report_missing_failover(f, g, v);
+	report_missing_failover(input, g, report);
 }
 
 /* Reports a resource that may be running on a node, which keeps its group from starting (G22b). */
-static void check_failed_probes(const struct health_input *f, const struct health_group *g,
-				struct health_report *v)
+static void check_failed_probes(const struct health_input *input, const struct health_group *g,
+				struct health_report *report)
 {
-	for (uint8_t n = 0; n < f->n_nodes; n++)
+	for (uint8_t n = 0; n < input->n_nodes; n++)
 		if (node_mask_has(g->unknown_on, n))
 			health_add_problem(
-				v, HEALTH_AT_RISK,
+				report, HEALTH_AT_RISK,
 				"it is unknown whether resource %s runs on %s, so no "
 				"node can start group %s. For the reason: holdfast events",
-				g->unknown, f->nodes[n].name, g->name);
+				g->unknown, input->nodes[n].name, g->name);
 }
 
 /* Reports resources that were stopped by command while their group still counts as online. */
-static void check_stopped_resources(const struct health_input *f, const struct health_group *g,
-				    struct health_report *v)
+static void check_stopped_resources(const struct health_input *input, const struct health_group *g,
+				    struct health_report *report)
 {
 	char more[32] = "";
 
-	if (!f->quorate || !g->wanted || g->state != GROUP_ONLINE || g->n_stopped == 0)
+	if (!input->quorate || !g->wanted || g->state != GROUP_ONLINE || g->n_stopped == 0)
 		return;
 	if (g->still_runs) {
 		health_add_problem(
-			v, HEALTH_DEGRADED,
+			report, HEALTH_DEGRADED,
 			"resource %s of group %s was asked to stop but may still be running on %s",
-			g->stopped, g->name, f->nodes[g->current].name);
+			g->stopped, g->name, input->nodes[g->current].name);
 		return;
 	}
 	if (g->n_stopped > 1)
 		(void)snprintf(more, sizeof more, " (and %u more)", g->n_stopped - 1U);
-	health_add_problem(v, HEALTH_MAINTENANCE,
+	health_add_problem(report, HEALTH_MAINTENANCE,
 			   "resource %s%s of group %s is stopped by command. To start it: holdfast "
 			   "resource start %s",
 			   g->stopped, more, g->name, g->stopped);
@@ -870,10 +884,10 @@ static void check_stopped_resources(const struct health_input *f, const struct h
  * Reports a resource agent whose monitor still returns "running" after a stop. Only a node that has
  * stopped the resource can detect this (G22a).
  */
-static void check_always_running_agent(const struct health_group *g, struct health_report *v)
+static void check_always_running_agent(const struct health_group *g, struct health_report *report)
 {
 	if (g->blind_monitor)
-		health_add_problem(v, HEALTH_DEGRADED,
+		health_add_problem(report, HEALTH_DEGRADED,
 				   "the resource agent reports %s as running even after it was "
 				   "stopped, so a crash may go unnoticed. Correct the agent or its "
 				   "parameters, then restart the local holdfastd",
@@ -881,12 +895,12 @@ static void check_always_running_agent(const struct health_group *g, struct heal
 }
 
 /* Reports the unmet prerequisites of the group on each member (G16). */
-static void check_unmet_prerequisites(const struct health_input *f, const struct health_group *g,
-				      struct health_report *v)
+static void check_unmet_prerequisites(const struct health_input *input,
+				      const struct health_group *g, struct health_report *report)
 {
-	for (uint8_t n = 0; g->wanted && n < f->n_nodes; n++) {
+	for (uint8_t n = 0; g->wanted && n < input->n_nodes; n++) {
 		/* A disk that is in use is reported by check_disk_in_foreign_use(). */
-		if (!f->nodes[n].member || g->unmet_prereq[n] == PREREQ_OK ||
+		if (!input->nodes[n].member || g->unmet_prereq[n] == PREREQ_OK ||
 		    g->unmet_prereq[n] == PREREQ_DISK_IN_USE ||
 		    /*
 		     * A lost disk or link on the group's current node is reported by
@@ -896,9 +910,9 @@ static void check_unmet_prerequisites(const struct health_input *f, const struct
 		     g->unmet_prereq[n] == PREREQ_MISSING) ||
 		    (n == g->current && g->unmet_prereq[n] == PREREQ_NO_LINK))
 			continue;
-		health_add_problem(v, HEALTH_DEGRADED, "group %s %s on %s%s%s", g->name,
+		health_add_problem(report, HEALTH_DEGRADED, "group %s %s on %s%s%s", g->name,
 				   unmet_prereq_description((enum unmet_prereq)g->unmet_prereq[n]),
-				   f->nodes[n].name, g->prereq_text[n] ? ": " : "",
+				   input->nodes[n].name, g->prereq_text[n] ? ": " : "",
 				   g->prereq_text[n] ? g->prereq_text[n] : "");
 	}
 }
@@ -921,68 +935,69 @@ static const char *get_all_online_text(enum health_level level)
  * Formats the first line of the status for a node without quorum or lease. It says nothing about
  * the groups, which may run on other nodes.
  */
-static void format_non_member_headline(const struct health_input *f, struct health_report *v)
+static void format_non_member_headline(const struct health_input *input,
+				       struct health_report *report)
 {
 	unsigned int reached = 0;
 	int n;
 
-	for (uint8_t i = 0; i < f->n_nodes; i++)
-		reached += f->nodes[i].reachable && i != f->self;
-	n = snprintf(v->text, sizeof v->text, "%s",
-		     f->self_mode == NODE_MODE_STOPPED
+	for (uint8_t i = 0; i < input->n_nodes; i++)
+		reached += input->nodes[i].reachable && i != input->self;
+	n = snprintf(report->text, sizeof report->text, "%s",
+		     input->self_mode == NODE_MODE_STOPPED
 			     ? "the cluster service on this node is stopped"
 			     : "this node has no quorum and runs no groups");
-	if (f->self_mode != NODE_MODE_STOPPED)
-		(void)snprintf(v->text + n, sizeof v->text - (size_t)n,
+	if (input->self_mode != NODE_MODE_STOPPED)
+		(void)snprintf(report->text + n, sizeof report->text - (size_t)n,
 			       " (%u of %u other nodes reachable)", reached,
-			       count_configured_nodes(f) - 1);
+			       count_configured_nodes(input) - 1);
 }
 
-static void format_headline(const struct health_input *f, struct health_report *v)
+static void format_headline(const struct health_input *input, struct health_report *report)
 {
 	unsigned int online = 0, members = 0, kinds;
 	char sum[HEALTH_TEXT_SIZE];
 
-	if ((!f->quorate || !f->lease_valid) && v->level != HEALTH_DOWN) {
-		format_non_member_headline(f, v);
+	if ((!input->quorate || !input->lease_valid) && report->level != HEALTH_DOWN) {
+		format_non_member_headline(input, report);
 		return;
 	}
-	kinds = format_service_counts(f, sum);
-	for (uint16_t g = 0; g < f->n_groups; g++)
-		online += health_classify_group(f, &f->groups[g]) == SERVICE_ONLINE;
-	for (uint8_t n = 0; n < f->n_nodes; n++)
-		members += f->nodes[n].member && f->nodes[n].state != PEER_UNREACHABLE;
+	kinds = format_service_counts(input, sum);
+	for (uint16_t g = 0; g < input->n_groups; g++)
+		online += health_classify_group(input, &input->groups[g]) == SERVICE_ONLINE;
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		members += input->nodes[n].member && input->nodes[n].state != PEER_UNREACHABLE;
 	if (kinds)
-		(void)snprintf(v->text, sizeof v->text, "%.125s%s%s (nodes %u of %u)", sum,
-			       f->unconfirmed ? ", since neither etcd nor the other site answers"
-					      : "",
-			       v->level == HEALTH_AT_RISK
-				       ? ", and the cluster may not survive another failure"
-				       : "",
-			       members, count_configured_nodes(f));
+		(void)snprintf(
+			report->text, sizeof report->text, "%.125s%s%s (nodes %u of %u)", sum,
+			input->unconfirmed ? ", since neither etcd nor the other site answers" : "",
+			report->level == HEALTH_AT_RISK
+				? ", and the cluster may not survive another failure"
+				: "",
+			members, count_configured_nodes(input));
 	else
 		(void)snprintf(
-			v->text, sizeof v->text, "%s (groups %u of %u, nodes %u of %u)",
-			f->by_peer_lease && v->level == HEALTH_AT_RISK
+			report->text, sizeof report->text, "%s (groups %u of %u, nodes %u of %u)",
+			input->by_peer_lease && report->level == HEALTH_AT_RISK
 				? "all groups are online, but etcd is unavailable, so they will "
 				  "stop if the link between the sites fails"
-			: v->config_limited
+			: report->config_limited
 				? "all groups are online, but a single failure can cause an outage"
-				: get_all_online_text(v->level),
-			online, online, members, count_configured_nodes(f));
+				: get_all_online_text(report->level),
+			online, online, members, count_configured_nodes(input));
 }
 
 /*
  * If there are too many reasons to list, replaces the last entry with a count of the omitted
  * reasons.
  */
-static void summarize_excess_reasons(struct health_report *v)
+static void summarize_excess_reasons(struct health_report *report)
 {
-	if (v->n_reasons <= HEALTH_REASONS_MAX)
+	if (report->n_reasons <= HEALTH_REASONS_MAX)
 		return;
-	(void)snprintf(v->reasons[HEALTH_REASONS_MAX - 1], HEALTH_TEXT_SIZE, "and %zu more reasons",
-		       v->n_reasons - HEALTH_REASONS_MAX + 1);
-	v->n_reasons = HEALTH_REASONS_MAX;
+	(void)snprintf(report->reasons[HEALTH_REASONS_MAX - 1], HEALTH_TEXT_SIZE,
+		       "and %zu more reasons", report->n_reasons - HEALTH_REASONS_MAX + 1);
+	report->n_reasons = HEALTH_REASONS_MAX;
 }
 
 /*
@@ -990,18 +1005,18 @@ static void summarize_excess_reasons(struct health_report *v)
  * or a node without whose votes there can be no quorum. The other checks have already added the
  * reasons to the report.
  */
-static void raise_level_for_settings(const struct health_input *f, struct health_report *v)
+static void raise_level_for_settings(const struct health_input *input, struct health_report *report)
 {
-	if (f->ratio > 1)
-		health_raise_level(v, HEALTH_MAINTENANCE);
-	for (uint16_t m = 0; m < f->n_monitors; m++)
-		if (f->monitors[m].suspended)
-			health_raise_level(v, HEALTH_MAINTENANCE);
-	if (!f->quorate || f->arbiter || count_configured_nodes(f) < 2)
+	if (input->ratio > 1)
+		health_raise_level(report, HEALTH_MAINTENANCE);
+	for (uint16_t m = 0; m < input->n_monitors; m++)
+		if (input->monitors[m].suspended)
+			health_raise_level(report, HEALTH_MAINTENANCE);
+	if (!input->quorate || input->arbiter || count_configured_nodes(input) < 2)
 		return;
-	for (uint8_t n = 0; n < f->n_nodes; n++)
-		if (is_node_always_required(f, n))
-			health_raise_level(v, HEALTH_AT_RISK);
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		if (is_node_always_required(input, n))
+			health_raise_level(report, HEALTH_AT_RISK);
 }
 
 /*
@@ -1009,17 +1024,18 @@ static void raise_level_for_settings(const struct health_input *f, struct health
  * without automatic failover cannot do. Because nothing has failed, any other level takes
  * precedence. The other checks have already added the reasons to the report.
  */
-static void raise_level_for_missing_failover(const struct health_input *f, struct health_report *v)
+static void raise_level_for_missing_failover(const struct health_input *input,
+					     struct health_report *report)
 {
-	if (v->level != HEALTH_HEALTHY)
+	if (report->level != HEALTH_HEALTHY)
 		return;
-	v->config_limited = count_configured_nodes(f) == 1;
-	for (const struct health_group *g = f->groups; g < f->groups + f->n_groups; g++)
-		v->config_limited |=
-			runs_on_owner(f, g) &&
-			(health_get_failover_node(f, g) == NODE_NONE || g->needed_for_commits);
-	if (v->config_limited)
-		health_raise_level(v, HEALTH_DEGRADED);
+	report->config_limited = count_configured_nodes(input) == 1;
+	for (const struct health_group *g = input->groups; g < input->groups + input->n_groups; g++)
+		report->config_limited |=
+			runs_on_owner(input, g) &&
+			(health_get_failover_node(input, g) == NODE_NONE || g->needed_for_commits);
+	if (report->config_limited)
+		health_raise_level(report, HEALTH_DEGRADED);
 }
 
 void health_evaluate(const struct health_input *input, struct health_report *ret)

@@ -10,67 +10,69 @@
  * Returns the reachable nodes that can host groups. Only their connectivity reports are current and
  * matter for placement.
  */
-static node_mask get_reporting_hosts(const struct health_input *f)
+static node_mask get_reporting_hosts(const struct health_input *input)
 {
 	node_mask nodes = 0;
 
-	for (uint8_t n = 0; n < f->n_nodes; n++)
-		if (f->nodes[n].reachable && f->nodes[n].hosts && !f->nodes[n].removed)
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		if (input->nodes[n].reachable && input->nodes[n].hosts && !input->nodes[n].removed)
 			nodes |= node_bit(n);
 	return nodes;
 }
 
-static node_mask nodes_with_arbiter_reach(const struct health_input *f, enum arbiter_reach reach)
+static node_mask nodes_with_arbiter_reach(const struct health_input *input,
+					  enum arbiter_reach reach)
 {
 	node_mask nodes = 0;
 	unsigned int n;
 
-	node_mask_for_each (n, get_reporting_hosts(f))
-		nodes |= f->nodes[n].connectivity.arbiter == reach ? node_bit(n) : 0;
+	node_mask_for_each (n, get_reporting_hosts(input))
+		nodes |= input->nodes[n].connectivity.arbiter == reach ? node_bit(n) : 0;
 	return nodes;
 }
 
-static void check_arbiter_lost(const struct health_input *f, struct health_report *v)
+static void check_arbiter_lost(const struct health_input *input, struct health_report *report)
 {
-	node_mask answered = nodes_with_arbiter_reach(f, ARBITER_REACH_GOOD) |
-			     nodes_with_arbiter_reach(f, ARBITER_REACH_UNSTABLE);
-	node_mask lost = nodes_with_arbiter_reach(f, ARBITER_REACH_LOST);
+	node_mask answered = nodes_with_arbiter_reach(input, ARBITER_REACH_GOOD) |
+			     nodes_with_arbiter_reach(input, ARBITER_REACH_UNSTABLE);
+	node_mask lost = nodes_with_arbiter_reach(input, ARBITER_REACH_LOST);
 	char names[HEALTH_NAMES_SIZE], others[HEALTH_NAMES_SIZE];
 
 	if (!lost)
 		return;
-	health_raise_level(v, f->arbiter ? HEALTH_AT_RISK : HEALTH_DEGRADED);
+	health_raise_level(report, input->arbiter ? HEALTH_AT_RISK : HEALTH_DEGRADED);
 	if (answered)
-		health_add_reason(v,
+		health_add_reason(report,
 				  "the arbiter is reachable from %.32s but not from %.32s, so "
 				  "clients probably cannot reach %.32s either. Check its cable, "
 				  "switch port and firewall",
-				  health_format_node_names(f, answered, others),
-				  health_format_node_names(f, lost, names), names);
+				  health_format_node_names(input, answered, others),
+				  health_format_node_names(input, lost, names), names);
 	/* Avoid a duplicate message if the arbiter has already been reported as unreachable. */
-	else if (!f->arbiter || f->arbiter_answers)
+	else if (!input->arbiter || input->arbiter_answers)
 		health_add_reason(
-			v, "the arbiter is unreachable from %s. Check the connection with ping",
-			health_format_node_names(f, lost, names));
+			report,
+			"the arbiter is unreachable from %s. Check the connection with ping",
+			health_format_node_names(input, lost, names));
 }
 
-static void report_unstable_arbiter(const struct health_input *f, uint8_t node,
-				    struct health_report *v)
+static void report_unstable_arbiter(const struct health_input *input, uint8_t node,
+				    struct health_report *report)
 {
-	const struct health_node *n = &f->nodes[node];
+	const struct health_node *n = &input->nodes[node];
 
-	if (node == f->self && f->arbiter && *f->arbiter_partly)
+	if (node == input->self && input->arbiter && *input->arbiter_partly)
 		return; /* check_arbiter_replies() reports this, with the arbiter's address */
 	if (n->connectivity.loss_percent >= NOTABLE_LOSS_PERCENT)
 		health_add_problem(
-			v, HEALTH_DEGRADED,
+			report, HEALTH_DEGRADED,
 			"node %s is losing %u %% of its pings to the arbiter%s. Check its network, "
 			"and the ICMP rate limit of the arbiter",
 			n->name, n->connectivity.loss_percent,
-			f->arbiter ? ", and may lose quorum if the other node fails" : "");
+			input->arbiter ? ", and may lose quorum if the other node fails" : "");
 	else
 		health_add_problem(
-			v, HEALTH_DEGRADED,
+			report, HEALTH_DEGRADED,
 			"node %s recently lost contact with the arbiter; the connection is not "
 			"stable yet",
 			n->name);
@@ -81,51 +83,52 @@ static void report_unstable_arbiter(const struct health_input *f, uint8_t node,
  * whose heartbeats are too slow for a lease is not counted, because the grants that it sends arrive
  * too late as well.
  */
-static bool survives_node_failure(const struct health_input *f)
+static bool survives_node_failure(const struct health_input *input)
 {
 	uint32_t votes = 0, most = 0;
 
-	for (const struct health_node *n = f->nodes; n < f->nodes + f->n_nodes; n++) {
+	for (const struct health_node *n = input->nodes; n < input->nodes + input->n_nodes; n++) {
 		if (!n->member || n->lacks_lease)
 			continue;
 		votes += n->votes;
 		most = n->votes > most ? n->votes : most;
 	}
-	return 2 * (votes - most) > f->votes_total;
+	return 2 * (votes - most) > input->votes_total;
 }
 
-static void check_heartbeat_delay(const struct health_input *f, const struct health_node *n,
-				  struct health_report *v)
+static void check_heartbeat_delay(const struct health_input *input, const struct health_node *n,
+				  struct health_report *report)
 {
 	char delay[DURATION_STRLEN];
 
-	if (n->lacks_lease && !survives_node_failure(f))
-		health_raise_level(v, HEALTH_AT_RISK);
+	if (n->lacks_lease && !survives_node_failure(input))
+		health_raise_level(report, HEALTH_AT_RISK);
 	if (n->connectivity.starved)
 		health_add_problem(
-			v, HEALTH_DEGRADED,
+			report, HEALTH_DEGRADED,
 			"node %s %s: its heartbeats take %s for a round trip. Check whether "
 			"its network link is saturated",
 			n->name,
 			n->lacks_lease ? "cannot get a lease, so it cannot run groups"
 				       : "lost its lease recently",
 			format_time_span(delay, n->connectivity.delay_ms * USEC_PER_MSEC));
-	else if (n->delay_us && !f->nodes[f->self].connectivity.starved)
+	else if (n->delay_us && !input->nodes[input->self].connectivity.starved)
 		health_add_problem(
-			v, HEALTH_DEGRADED,
+			report, HEALTH_DEGRADED,
 			"heartbeats between %s and %s take %s for a round trip, too long to "
 			"renew a lease reliably. Check the network, or raise detection_time",
-			f->nodes[f->self].name, n->name, format_time_span(delay, n->delay_us));
+			input->nodes[input->self].name, n->name,
+			format_time_span(delay, n->delay_us));
 }
 
-void health_check_connectivity(const struct health_input *f, struct health_report *v)
+void health_check_connectivity(const struct health_input *input, struct health_report *report)
 {
 	unsigned int n;
 
-	check_arbiter_lost(f, v);
-	node_mask_for_each (n, nodes_with_arbiter_reach(f, ARBITER_REACH_UNSTABLE))
-		report_unstable_arbiter(f, (uint8_t)n, v);
-	for (n = 0; n < f->n_nodes; n++)
-		if (f->nodes[n].reachable && !f->nodes[n].removed)
-			check_heartbeat_delay(f, &f->nodes[n], v);
+	check_arbiter_lost(input, report);
+	node_mask_for_each (n, nodes_with_arbiter_reach(input, ARBITER_REACH_UNSTABLE))
+		report_unstable_arbiter(input, (uint8_t)n, report);
+	for (n = 0; n < input->n_nodes; n++)
+		if (input->nodes[n].reachable && !input->nodes[n].removed)
+			check_heartbeat_delay(input, &input->nodes[n], report);
 }

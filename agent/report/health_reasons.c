@@ -9,25 +9,25 @@
  * Appends a reason to the report. Callers must add the most important reasons first, because
  * reasons beyond HEALTH_REASONS_MAX are only counted.
  */
-void health_add_reason(struct health_report *v, const char *format, ...)
+void health_add_reason(struct health_report *report, const char *format, ...)
 {
-	size_t at = v->n_reasons++;
+	size_t at = report->n_reasons++;
 	va_list ap;
 
 	if (at >= HEALTH_REASONS_MAX)
 		return;
 	va_start(ap, format);
-	(void)vsnprintf(v->reasons[at], HEALTH_TEXT_SIZE, format, ap);
+	(void)vsnprintf(report->reasons[at], HEALTH_TEXT_SIZE, format, ap);
 	va_end(ap);
 }
 
-void health_raise_level(struct health_report *v, enum health_level level)
+void health_raise_level(struct health_report *report, enum health_level level)
 {
-	if (level > v->level)
-		v->level = level;
+	if (level > report->level)
+		report->level = level;
 }
 
-char *health_format_node_names(const struct health_input *f, node_mask nodes,
+char *health_format_node_names(const struct health_input *input, node_mask nodes,
 			       char text[HEALTH_NAMES_SIZE])
 {
 	size_t at = 0;
@@ -35,12 +35,12 @@ char *health_format_node_names(const struct health_input *f, node_mask nodes,
 
 	text[0] = '\0';
 	node_mask_for_each (n, nodes) {
-		if (n >= f->n_nodes || at + NAME_SIZE + 6 > HEALTH_NAMES_SIZE) {
+		if (n >= input->n_nodes || at + NAME_SIZE + 6 > HEALTH_NAMES_SIZE) {
 			(void)snprintf(text + at, HEALTH_NAMES_SIZE - at, ", ...");
 			break;
 		}
 		at += (size_t)snprintf(text + at, HEALTH_NAMES_SIZE - at, "%s%s", at ? ", " : "",
-				       f->nodes[n].name);
+				       input->nodes[n].name);
 	}
 	return text;
 }

@@ -8,9 +8,9 @@
  * Returns whether the storage report of `node` is current. The report of an absent node may be out
  * of date.
  */
-static bool is_report_current(const struct health_input *f, uint8_t node)
+static bool is_report_current(const struct health_input *input, uint8_t node)
 {
-	return f->nodes[node].member || node == f->self;
+	return input->nodes[node].member || node == input->self;
 }
 
 /*
@@ -18,12 +18,13 @@ static bool is_report_current(const struct health_input *f, uint8_t node)
  * down at boot, does not appear in a node's multipath map at all. Such a missing path can be
  * detected only by comparison with another node.
  */
-static const struct health_node *find_node_with_multipath(const struct health_input *f, uint32_t id)
+static const struct health_node *find_node_with_multipath(const struct health_input *input,
+							  uint32_t id)
 {
-	for (uint8_t n = 0; n < f->n_nodes; n++)
-		for (uint8_t i = 0; is_report_current(f, n) && i < f->nodes[n].n_disks; i++)
-			if (f->nodes[n].disks[i].id == id && f->nodes[n].disks[i].total > 1)
-				return &f->nodes[n];
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		for (uint8_t i = 0; is_report_current(input, n) && i < input->nodes[n].n_disks; i++)
+			if (input->nodes[n].disks[i].id == id && input->nodes[n].disks[i].total > 1)
+				return &input->nodes[n];
 	return NULL;
 }
 
@@ -31,8 +32,8 @@ static const struct health_node *find_node_with_multipath(const struct health_in
  * Reports failed or missing disk paths of a node. One failed cable affects many disks, so only the
  * worst-affected disk of each node is reported.
  */
-static void check_disk_paths(const struct health_input *f, const struct health_node *n,
-			     struct health_report *v)
+static void check_disk_paths(const struct health_input *input, const struct health_node *n,
+			     struct health_report *report)
 {
 	const struct disk_paths *worst = NULL;
 	unsigned int count = 0;
@@ -40,7 +41,7 @@ static void check_disk_paths(const struct health_input *f, const struct health_n
 
 	for (const struct disk_paths *d = n->disks; d && d < n->disks + n->n_disks; d++) {
 		if (d->working >= d->total &&
-		    !(d->total == 1 && find_node_with_multipath(f, d->id)))
+		    !(d->total == 1 && find_node_with_multipath(input, d->id)))
 			continue;
 		count++;
 		if (!worst || d->working < worst->working)
@@ -53,27 +54,28 @@ static void check_disk_paths(const struct health_input *f, const struct health_n
 			       count - 1, count == 2 ? "disk" : "disks");
 	if (worst->working < worst->total)
 		health_add_problem(
-			v, HEALTH_DEGRADED,
+			report, HEALTH_DEGRADED,
 			"node %s has %u of %u paths to disk %s%s. On that node, run: multipath -ll",
 			n->name, worst->working, worst->total, worst->name, more);
 	else
 		health_add_problem(
-			v, HEALTH_DEGRADED,
+			report, HEALTH_DEGRADED,
 			"node %s has only one path to disk %s, while %s has several%s. Check "
 			"the paths with multipath -ll",
-			n->name, worst->name, find_node_with_multipath(f, worst->id)->name, more);
+			n->name, worst->name, find_node_with_multipath(input, worst->id)->name,
+			more);
 }
 
-void health_check_storage(const struct health_input *f, struct health_report *v)
+void health_check_storage(const struct health_input *input, struct health_report *report)
 {
-	for (uint8_t i = 0; i < f->n_nodes; i++) {
-		const struct health_node *n = &f->nodes[i];
+	for (uint8_t i = 0; i < input->n_nodes; i++) {
+		const struct health_node *n = &input->nodes[i];
 
-		if (!is_report_current(f, i))
+		if (!is_report_current(input, i))
 			continue;
-		check_disk_paths(f, n, v);
+		check_disk_paths(input, n, report);
 		if (n->storage_problem && *n->storage_problem)
-			health_add_problem(v, HEALTH_DEGRADED, "node %s: %s", n->name,
+			health_add_problem(report, HEALTH_DEGRADED, "node %s: %s", n->name,
 					   n->storage_problem);
 	}
 }

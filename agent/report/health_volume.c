@@ -26,7 +26,7 @@ static const char *get_cli_command_name(const struct health_volume *volume)
 
 /* ---- State of a replica ---- */
 
-const char *health_replica_state_name(const struct health_input *f,
+const char *health_replica_state_name(const struct health_input *input,
 				      const struct health_volume *volume, uint8_t node)
 {
 	const struct volume_observed *on = &volume->on[node];
@@ -39,7 +39,7 @@ const char *health_replica_state_name(const struct health_input *f,
 	if (on->database.position.timeline && !volume->maybe_stale)
 		current &= node_mask_has(volume->up_to_date, node);
 
-	if (!f->nodes[node].member || f->nodes[node].state == PEER_UNREACHABLE)
+	if (!input->nodes[node].member || input->nodes[node].state == PEER_UNREACHABLE)
 		return current || volume->never_used ? "unknown" : "stale";
 	switch ((enum replica_state)on->replica_state) {
 	case REPLICA_CONSISTENT:
@@ -78,9 +78,9 @@ const char *health_format_wal_position(struct log_position position,
 
 /* ---- Problems ---- */
 
-static bool can_node_host_groups(const struct health_input *f, uint8_t node)
+static bool can_node_host_groups(const struct health_input *input, uint8_t node)
 {
-	return f->nodes[node].usable && f->nodes[node].hosts;
+	return input->nodes[node].usable && input->nodes[node].hosts;
 }
 
 static node_mask get_replicas_in_state(const struct health_volume *volume, enum replica_state state)
@@ -110,13 +110,15 @@ static void format_resync_progress(const struct health_volume *volume, uint8_t n
 }
 
 /* Reports the replica on `node` if it is not fit to take over. */
-static void check_replica_in_sync(const struct health_input *f, const struct health_volume *volume,
-				  uint8_t node, struct health_report *v)
+static void check_replica_in_sync(const struct health_input *input,
+				  const struct health_volume *volume, uint8_t node,
+				  struct health_report *report)
 {
-	const char *name = f->nodes[node].name, *state = health_replica_state_name(f, volume, node);
+	const char *name = input->nodes[node].name,
+		   *state = health_replica_state_name(input, volume, node);
 	char how[HEALTH_NAMES_SIZE];
 
-	if (!f->nodes[node].member)
+	if (!input->nodes[node].member)
 		return; /* An absent node is reported elsewhere. */
 	if (strcmp(state, "in-sync") == 0) {
 		/*
@@ -124,14 +126,16 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
 		 * sync.
 		 */
 		if (volume->database && volume->problem[node])
-			health_add_problem(v, HEALTH_AT_RISK, "database %s has a problem on %s: %s",
-					   volume->name, name, volume->problem[node]);
+			health_add_problem(report, HEALTH_AT_RISK,
+					   "database %s has a problem on %s: %s", volume->name,
+					   name, volume->problem[node]);
 		return;
 	}
 	if (node_mask_has(health_get_uncounted_replicas(volume), node) && !volume->problem[node])
 		return;
 	format_resync_progress(volume, node, state, how);
-	health_add_problem(v, HEALTH_AT_RISK, "%s %s %s: the replica on %s cannot be used (%s)%s%s",
+	health_add_problem(report, HEALTH_AT_RISK,
+			   "%s %s %s: the replica on %s cannot be used (%s)%s%s",
 			   health_volume_type_name(volume), volume->name,
 			   node_mask_count(volume->up_to_date) > 1 ? "lacks a standby"
 								   : "has only one replica in sync",
@@ -143,29 +147,30 @@ static void check_replica_in_sync(const struct health_input *f, const struct hea
  * Reports that the replica which has, or may have, the newest data is unusable, although its node
  * is available.
  */
-static void report_unusable_newest_data(const struct health_input *f,
+static void report_unusable_newest_data(const struct health_input *input,
 					const struct health_volume *volume, uint8_t node,
-					uint8_t other, struct health_report *v)
+					uint8_t other, struct health_report *report)
 {
 	const char *problem = volume->problem[node];
 	char remedy[2 * NAME_SIZE + 96] = "";
 
 	if (volume->database && volume->on[node].replica_state == REPLICA_OUTDATED) {
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"database %s: the data on %s was replaced, for example by a restore. To "
 			"use that data, run: holdfast postgres promote %s %s --accept-data-loss",
-			volume->name, f->nodes[node].name, volume->name, f->nodes[node].name);
+			volume->name, input->nodes[node].name, volume->name,
+			input->nodes[node].name);
 		return;
 	}
 	if (other != NODE_NONE)
 		(void)snprintf(
 			remedy, sizeof remedy,
 			". If it is permanently lost: holdfast %s promote %s %s --accept-data-loss",
-			get_cli_command_name(volume), volume->name, f->nodes[other].name);
-	health_add_problem(v, HEALTH_DOWN,
+			get_cli_command_name(volume), volume->name, input->nodes[other].name);
+	health_add_problem(report, HEALTH_DOWN,
 			   "%s %s: the newest data is on %s and cannot be used%s%s%s",
-			   health_volume_type_name(volume), volume->name, f->nodes[node].name,
+			   health_volume_type_name(volume), volume->name, input->nodes[node].name,
 			   problem ? ": " : "", problem ? problem : "", remedy);
 }
 
@@ -173,33 +178,34 @@ static void report_unusable_newest_data(const struct health_input *f,
  * Reports that the only available replica is stale, so that an administrator may have to decide
  * whether to use it (U5).
  */
-static void report_stale_replica(const struct health_input *f, const struct health_volume *volume,
-				 node_mask newest, uint8_t node, struct health_report *v)
+static void report_stale_replica(const struct health_input *input,
+				 const struct health_volume *volume, node_mask newest, uint8_t node,
+				 struct health_report *report)
 {
 	bool half = volume->on[node].replica_state == REPLICA_PARTIAL;
 	char names[HEALTH_NAMES_SIZE], since[DURATION_STRLEN];
 
-	(void)health_format_node_names(f, newest, names);
+	(void)health_format_node_names(input, newest, names);
 	if (half && volume->database) { /* PostgreSQL cannot start on a partial replica. */
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"database %s: the replica on %s is incomplete. Start %s, or, if it is "
 			"permanently lost, restore a backup: man holdfast-postgres",
-			volume->name, f->nodes[node].name, names);
+			volume->name, input->nodes[node].name, names);
 		return;
 	}
 	health_add_problem(
-		v, HEALTH_DOWN,
+		report, HEALTH_DOWN,
 		"%s %s: the replica on %s %s%s%s, %s %s newer data. Start %s, or, if it is "
 		"permanently lost: holdfast %s promote %s %s --accept-data-loss",
-		health_volume_type_name(volume), volume->name, f->nodes[node].name,
+		health_volume_type_name(volume), volume->name, input->nodes[node].name,
 		half		      ? "is incomplete"
 		: volume->maybe_stale ? "may be stale"
 				      : "is stale",
 		volume->stale_us ? " for " : "",
 		volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
 		volume->maybe_stale ? "may have" : "has", names, get_cli_command_name(volume),
-		volume->name, f->nodes[node].name);
+		volume->name, input->nodes[node].name);
 }
 
 /*
@@ -228,9 +234,9 @@ static node_mask find_final_positions(const struct health_volume *volume, unsign
  * Helps to choose a replica if the cluster has lost its record of a database. Returns false, and
  * reports nothing, until a replica has reported its position.
  */
-static bool report_positions_to_choose_from(const struct health_input *f,
+static bool report_positions_to_choose_from(const struct health_input *input,
 					    const struct health_volume *volume,
-					    struct health_report *v)
+					    struct health_report *report)
 {
 	char position[HEALTH_POSITION_SIZE], names[HEALTH_NAMES_SIZE];
 	unsigned int best;
@@ -241,20 +247,20 @@ static bool report_positions_to_choose_from(const struct health_input *f,
 	(void)health_format_wal_position(volume->on[best].database.position, position);
 	if (known == volume->replicas)
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"database %s: it is unknown which replica has all commits. For their WAL "
 			"positions: holdfast postgres list. To use the most advanced one: holdfast "
 			"postgres promote %s %s --accept-data-loss",
-			volume->name, volume->name, f->nodes[best].name);
+			volume->name, volume->name, input->nodes[best].name);
 	else
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"database %s: it is unknown which replica has all commits. The WAL of %s "
 			"ends at %s. Wait for the position of %s, or accept a possible loss: "
 			"holdfast postgres promote %s %s --accept-data-loss",
-			volume->name, f->nodes[best].name, position,
-			health_format_node_names(f, volume->replicas & ~known, names), volume->name,
-			f->nodes[best].name);
+			volume->name, input->nodes[best].name, position,
+			health_format_node_names(input, volume->replicas & ~known, names),
+			volume->name, input->nodes[best].name);
 	return true;
 }
 
@@ -263,8 +269,9 @@ static bool report_positions_to_choose_from(const struct health_input *f,
  * advanced replica. Returns false, and reports nothing, if the list of up-to-date replicas may
  * itself be stale, or if none of them has reported a WAL position.
  */
-static bool report_refused_promotion(const struct health_input *f,
-				     const struct health_volume *volume, struct health_report *v)
+static bool report_refused_promotion(const struct health_input *input,
+				     const struct health_volume *volume,
+				     struct health_report *report)
 {
 	unsigned int node;
 	node_mask missing = volume->desired.up_to_date & volume->replicas &
@@ -276,34 +283,35 @@ static bool report_refused_promotion(const struct health_input *f,
 	if (volume->maybe_stale || missing == (volume->desired.up_to_date & volume->replicas))
 		return false;
 	if (missing)
-		(void)health_format_node_names(f, missing, names);
-	health_add_problem(v, HEALTH_DOWN,
+		(void)health_format_node_names(input, missing, names);
+	health_add_problem(report, HEALTH_DOWN,
 			   "database %s is not promoted: its most advanced replica, on %s, %s "
 			   "acknowledged commits. %s%s, or accept the loss: "
 			   "holdfast postgres promote %s %s --accept-data-loss",
-			   volume->name, f->nodes[node].name,
+			   volume->name, input->nodes[node].name,
 			   log_position_before(best, needed) ? "lacks" : "may lack",
 			   missing ? "Start or repair " : "Restore the missing WAL", names,
-			   volume->name, f->nodes[node].name);
+			   volume->name, input->nodes[node].name);
 	return true;
 }
 
-static void report_no_usable_replica(const struct health_input *f,
-				     const struct health_volume *volume, struct health_report *v)
+static void report_no_usable_replica(const struct health_input *input,
+				     const struct health_volume *volume,
+				     struct health_report *report)
 {
 	node_mask newest = volume->desired.up_to_date & volume->replicas, available = 0;
 	unsigned int n, broken, other;
 
 	node_mask_for_each (n, volume->replicas)
-		if (can_node_host_groups(f, (uint8_t)n))
+		if (can_node_host_groups(input, (uint8_t)n))
 			available |= node_bit(n);
 	if (!newest || volume->maybe_stale)
 		newest = volume->replicas & ~available;
 	if (!newest && volume->maybe_stale) {
-		if (report_positions_to_choose_from(f, volume, v))
+		if (report_positions_to_choose_from(input, volume, report))
 			return;
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"%s %s: it is unknown which replica is the newest. The group will start "
 			"once the replicas %s. To choose a replica now: holdfast %s promote %s "
 			"NODE --accept-data-loss",
@@ -316,19 +324,20 @@ static void report_no_usable_replica(const struct health_input *f,
 	broken = node_mask_first(newest & available);
 	other = node_mask_first(available & ~newest);
 	if (newest & available)
-		report_unusable_newest_data(f, volume, (uint8_t)broken,
-					    available & ~newest ? (uint8_t)other : NODE_NONE, v);
+		report_unusable_newest_data(input, volume, (uint8_t)broken,
+					    available & ~newest ? (uint8_t)other : NODE_NONE,
+					    report);
 	else if (newest && available)
-		report_stale_replica(f, volume, newest, (uint8_t)other, v);
+		report_stale_replica(input, volume, newest, (uint8_t)other, report);
 }
 
 /*
  * Reports the replicas whose stamps are behind, and the way to continue (U18). Returns false if
  * there are none.
  */
-static bool report_rolled_back_replicas(const struct health_input *f,
+static bool report_rolled_back_replicas(const struct health_input *input,
 					const struct health_volume *volume,
-					const struct health_group *g, struct health_report *v)
+					const struct health_group *g, struct health_report *report)
 {
 	node_mask behind = get_replicas_in_state(volume, REPLICA_ROLLED_BACK),
 		  others = volume->replicas & ~behind;
@@ -338,44 +347,45 @@ static bool report_rolled_back_replicas(const struct health_input *f,
 
 	if (!behind)
 		return false;
-	(void)health_format_node_names(f, behind, names);
-	(void)health_format_node_names(f, others, other);
+	(void)health_format_node_names(input, behind, names);
+	(void)health_format_node_names(input, others, other);
 	problem = volume->problem[node_mask_first(behind)];
 	if (problem)
-		health_add_problem(v, HEALTH_AT_RISK,
+		health_add_problem(report, HEALTH_AT_RISK,
 				   "volume %s: cannot check or repair the replica on %s: %s",
-				   volume->name, f->nodes[node_mask_first(behind)].name, problem);
+				   volume->name, input->nodes[node_mask_first(behind)].name,
+				   problem);
 	if (in_use)
 		health_add_problem(
-			v, HEALTH_AT_RISK,
+			report, HEALTH_AT_RISK,
 			"volume %s is in use on %s, whose disk was rolled back and may lack "
 			"acknowledged writes. Stop group %s, then choose a replica: "
 			"holdfast volume heal %s --keep NODE",
-			volume->name, f->nodes[g->current].name, g->name, volume->name);
+			volume->name, input->nodes[g->current].name, g->name, volume->name);
 	else if ((volume->up_to_date & others) && volume->desired.request.number)
 		health_add_problem(
-			v, HEALTH_AT_RISK,
+			report, HEALTH_AT_RISK,
 			"volume %s: the replica on %s differs from the replica that an "
 			"administrator chose after a disk rollback. To overwrite it: holdfast "
 			"volume heal %s --keep %s",
 			volume->name, names, volume->name, other);
 	else if (volume->up_to_date & others)
 		health_add_problem(
-			v, HEALTH_AT_RISK,
+			report, HEALTH_AT_RISK,
 			"volume %s has only one replica in sync: the disk of %s was rolled "
 			"back. A full resync follows, unless that disk has writes that %s "
 			"lacks. In that case, run: holdfast volume heal %s --keep NODE",
 			volume->name, names, other, volume->name);
-	else if ((others & volume->desired.up_to_date) && !(f->quorate && volume->maybe_stale))
+	else if ((others & volume->desired.up_to_date) && !(input->quorate && volume->maybe_stale))
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"volume %s: the disk of %s was rolled back and may lack acknowledged "
 			"writes. Start %s, or, if it is permanently lost: "
 			"holdfast volume promote %s %s --accept-data-loss",
 			volume->name, names, other, volume->name, names);
 	else
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"volume %s: the disk of %s was rolled back, and no replica is known to "
 			"have all acknowledged writes. Choose a replica: holdfast volume "
 			"promote %s NODE --accept-data-loss",
@@ -383,7 +393,7 @@ static bool report_rolled_back_replicas(const struct health_input *f,
 	return true;
 }
 
-static void check_site_replication(const struct health_volume *volume, struct health_report *v)
+static void check_site_replication(const struct health_volume *volume, struct health_report *report)
 {
 	static const char *const reasons[PAIR_STATE_COUNT_] = {
 		[PAIR_STATE_PAUSED] = "replication is paused. To continue: holdfast volume resume ",
@@ -397,7 +407,7 @@ static void check_site_replication(const struct health_volume *volume, struct he
 
 	if (volume->pair == PAIR_STATE_SPLIT)
 		health_add_problem(
-			v, HEALTH_AT_RISK,
+			report, HEALTH_AT_RISK,
 			"volume %s has different data at this site and at site %s: both were "
 			"written independently (split brain). Decide which site has the right "
 			"data, and replace the other replica: holdfast volume heal %s --keep "
@@ -405,7 +415,7 @@ static void check_site_replication(const struct health_volume *volume, struct he
 			volume->name, volume->site, volume->name);
 	else if (reasons[volume->pair])
 		health_add_problem(
-			v, HEALTH_AT_RISK,
+			report, HEALTH_AT_RISK,
 			"volume %s and its replica at another site (%s) are out of sync%s%s: %s%s",
 			volume->name, volume->site, volume->pair_old_us ? " for " : "",
 			volume->pair_old_us ? format_time_span(old, volume->pair_old_us) : "",
@@ -417,7 +427,7 @@ static void check_site_replication(const struct health_volume *volume, struct he
  * Returns whether the group is blocked because a replica cannot be inspected, so that it is unknown
  * which replica has the newest data.
  */
-static bool is_replica_check_failing(const struct health_input *f,
+static bool is_replica_check_failing(const struct health_input *input,
 				     const struct health_volume *volume, uint8_t blocked)
 {
 	unsigned int n;
@@ -425,7 +435,7 @@ static bool is_replica_check_failing(const struct health_input *f,
 	if (blocked != GROUP_BLOCK_UNCHECKED)
 		return false;
 	node_mask_for_each (n, volume->replicas)
-		if (can_node_host_groups(f, (uint8_t)n) && volume->problem[n])
+		if (can_node_host_groups(input, (uint8_t)n) && volume->problem[n])
 			return true;
 	return false;
 }
@@ -452,25 +462,26 @@ bool health_is_new_database(const struct health_volume *volume)
 	       !volume->desired.report_seq && !volume->desired.request.number;
 }
 
-bool health_group_awaits_volume(const struct health_input *f, const struct health_group *g)
+bool health_group_awaits_volume(const struct health_input *input, const struct health_group *g)
 {
-	for (uint8_t i = 0; g->blocked == GROUP_BLOCK_UNCHECKED && i < f->n_volumes; i++)
-		if (f->volumes[i].group == g - f->groups && is_being_created(&f->volumes[i]))
+	for (uint8_t i = 0; g->blocked == GROUP_BLOCK_UNCHECKED && i < input->n_volumes; i++)
+		if (input->volumes[i].group == g - input->groups &&
+		    is_being_created(&input->volumes[i]))
 			return true;
 	return false;
 }
 
-static void report_volume_creation(const struct health_input *f, const struct health_volume *volume,
-				   struct health_report *v)
+static void report_volume_creation(const struct health_input *input,
+				   const struct health_volume *volume, struct health_report *report)
 {
 	char names[HEALTH_NAMES_SIZE];
 	node_mask away = 0;
 
-	for (uint8_t n = 0; n < f->n_nodes; n++)
-		away |= f->nodes[n].member ? 0 : volume->replicas & node_bit(n);
-	health_add_problem(v, HEALTH_DEGRADED, "volume %s is being created%s%s", volume->name,
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		away |= input->nodes[n].member ? 0 : volume->replicas & node_bit(n);
+	health_add_problem(report, HEALTH_DEGRADED, "volume %s is being created%s%s", volume->name,
 			   away ? ", which waits for node " : "",
-			   away ? health_format_node_names(f, away, names) : "");
+			   away ? health_format_node_names(input, away, names) : "");
 }
 
 /*
@@ -478,14 +489,14 @@ static void report_volume_creation(const struct health_input *f, const struct he
  * database has no data, or if its group is stopped, since stopped database servers report no state.
  */
 static bool check_database_initialized(const struct health_volume *volume,
-				       const struct health_group *g, struct health_report *v)
+				       const struct health_group *g, struct health_report *report)
 {
 	if (!g || !g->wanted)
 		return false;
 	if (!health_is_new_database(volume))
 		return true;
 	health_add_problem(
-		v, HEALTH_DOWN,
+		report, HEALTH_DOWN,
 		"database %s has no data yet. Run on the node that has the initial data: holdfast "
 		"postgres create %s",
 		volume->name, volume->name);
@@ -493,8 +504,9 @@ static bool check_database_initialized(const struct health_volume *volume,
 }
 
 /* Explains what an administrator must do if a database could have a primary, but has none. */
-static bool report_missing_primary(const struct health_input *f, const struct health_volume *volume,
-				   const struct health_group *g, struct health_report *v)
+static bool report_missing_primary(const struct health_input *input,
+				   const struct health_volume *volume, const struct health_group *g,
+				   struct health_report *report)
 {
 	unsigned int n;
 
@@ -503,7 +515,7 @@ static bool report_missing_primary(const struct health_input *f, const struct he
 			return false;
 	if (g->in_maintenance) {
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"database %s has no primary, and none is promoted in maintenance mode. A "
 			"server that is started by hand is read-only. To get a primary, end "
 			"maintenance mode",
@@ -513,20 +525,20 @@ static bool report_missing_primary(const struct health_input *f, const struct he
 	if (!g->blocked || !volume->up_to_date || (volume->up_to_date & ~volume->out_of_service))
 		return false;
 	n = node_mask_first(volume->up_to_date);
-	health_add_problem(v, HEALTH_DOWN,
+	health_add_problem(report, HEALTH_DOWN,
 			   "database %s has no primary: only a node that is out of service has all "
 			   "commits. To use it: holdfast %s %s",
 			   volume->name,
-			   f->nodes[n].standby ? "node unstandby" : "maintenance off --node",
-			   f->nodes[n].name);
+			   input->nodes[n].standby ? "node unstandby" : "maintenance off --node",
+			   input->nodes[n].name);
 	return true;
 }
 
-void health_check_volume(const struct health_input *f, const struct health_volume *volume,
-			 struct health_report *v)
+void health_check_volume(const struct health_input *input, const struct health_volume *volume,
+			 struct health_report *report)
 {
 	const struct health_group *g =
-		volume->group < f->n_groups ? &f->groups[volume->group] : NULL;
+		volume->group < input->n_groups ? &input->groups[volume->group] : NULL;
 	node_mask split = get_replicas_in_state(volume, REPLICA_SPLIT_BRAIN);
 	char names[HEALTH_NAMES_SIZE];
 	unsigned int n;
@@ -534,81 +546,83 @@ void health_check_volume(const struct health_input *f, const struct health_volum
 	if (volume->deleted)
 		return;
 	/* A node without quorum fences no peer for a rolled-back replica (U5), and must say why. */
-	if (!f->quorate) {
-		(void)report_rolled_back_replicas(f, volume, g, v);
+	if (!input->quorate) {
+		(void)report_rolled_back_replicas(input, volume, g, report);
 		return;
 	}
-	check_site_replication(volume, v);
+	check_site_replication(volume, report);
 	if (volume->restore_snapshot && g && g->wanted)
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"volume %s is being rolled back to snapshot %s. Its group starts "
 			"afterwards",
 			volume->name, volume->restore_snapshot);
 	if (volume->lacks_standby)
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"commits in database %s are blocked until a standby is available, "
 			"because synchronous_strict is set. Start a standby, or turn that "
 			"setting off",
 			volume->name);
 	else if (volume->frozen)
 		health_add_problem(
-			v, HEALTH_DOWN,
+			report, HEALTH_DOWN,
 			"writes to %s %s are blocked: a replica has just been lost, and the "
 			"cluster has not yet agreed to continue without it",
 			health_volume_type_name(volume), volume->name);
 	if (split) {
 		health_add_problem(
-			v, HEALTH_AT_RISK,
+			report, HEALTH_AT_RISK,
 			"the replicas of volume %s differ, according to %s: each was written "
 			"independently (split brain). Decide which node has the right data, and "
 			"replace the other replica: holdfast volume heal %s --keep NODE",
-			volume->name, health_format_node_names(f, split, names), volume->name);
+			volume->name, health_format_node_names(input, split, names), volume->name);
 		return;
 	}
-	if (report_rolled_back_replicas(f, volume, g, v))
+	if (report_rolled_back_replicas(input, volume, g, report))
 		return;
-	if (volume->database &&
-	    (!check_database_initialized(volume, g, v) || report_missing_primary(f, volume, g, v)))
+	if (volume->database && (!check_database_initialized(volume, g, report) ||
+				 report_missing_primary(input, volume, g, report)))
 		return;
-	if (g && health_group_awaits_volume(f, g)) {
-		report_volume_creation(f, volume, v);
+	if (g && health_group_awaits_volume(input, g)) {
+		report_volume_creation(input, volume, report);
 		return;
 	}
 	if (g && !volume->up_to_date &&
-	    (g->blocked == GROUP_BLOCK_DATA || is_replica_check_failing(f, volume, g->blocked))) {
-		if (!report_refused_promotion(f, volume, v))
-			report_no_usable_replica(f, volume, v);
+	    (g->blocked == GROUP_BLOCK_DATA ||
+	     is_replica_check_failing(input, volume, g->blocked))) {
+		if (!report_refused_promotion(input, volume, report))
+			report_no_usable_replica(input, volume, report);
 		return;
 	}
 	node_mask_for_each (n, volume->replicas)
-		check_replica_in_sync(f, volume, (uint8_t)n, v);
+		check_replica_in_sync(input, volume, (uint8_t)n, report);
 }
 
-static void report_database_warnings(const struct health_input *f,
-				     const struct health_volume *volume, struct health_report *v)
+static void report_database_warnings(const struct health_input *input,
+				     const struct health_volume *volume,
+				     struct health_report *report)
 {
 	for (uint8_t i = 0; i < volume->n_warnings; i++) {
-		const struct health_node *node = &f->nodes[volume->warning_nodes[i]];
+		const struct health_node *node = &input->nodes[volume->warning_nodes[i]];
 
 		if (node->member)
-			health_add_problem(v, HEALTH_DEGRADED, "database %s on %s: %s",
+			health_add_problem(report, HEALTH_DEGRADED, "database %s on %s: %s",
 					   volume->name, node->name, volume->warnings[i]);
 	}
 }
 
-void health_check_all_volumes(const struct health_input *f, struct health_report *v)
+void health_check_all_volumes(const struct health_input *input, struct health_report *report)
 {
-	if (f->pool_used >= FULL_PERCENT)
+	if (input->pool_used >= FULL_PERCENT)
 		health_add_problem(
-			v, HEALTH_AT_RISK,
+			report, HEALTH_AT_RISK,
 			"the LVM thin pool for volumes on this node is %u %% full. If it fills "
 			"up, the local replicas will fail. Enlarge it with lvextend, or remove "
 			"snapshots: holdfast volume snapshot NAME SNAPSHOT --delete",
-			f->pool_used);
-	for (uint8_t i = 0; i < f->n_volumes; i++)
-		health_check_volume(f, &f->volumes[i], v);
-	for (uint8_t i = 0; i < f->n_volumes; i++)
-		report_database_warnings(f, &f->volumes[i], v);
+			input->pool_used);
+	for (uint8_t i = 0; i < input->n_volumes; i++)
+		health_check_volume(input, &input->volumes[i], report);
+	for (uint8_t i = 0; i < input->n_volumes; i++)
+		report_database_warnings(input, &input->volumes[i], report);
 }

@@ -21,9 +21,9 @@
  * Returns the index of the monitor that caused the event, or UINT16_MAX. The event must concern the
  * timeline's group, or all groups on that group's previous owner.
  */
-static uint64_t get_causing_monitor(const struct timeline_context *s, const struct event *e)
+static uint64_t get_causing_monitor(const struct timeline_context *ctx, const struct event *e)
 {
-	if (e->group != s->group && (e->group != UINT16_MAX || e->origin != s->lost))
+	if (e->group != ctx->group && (e->group != UINT16_MAX || e->origin != ctx->lost))
 		return UINT16_MAX;
 	switch (e->id) { /* Only these actions are caused by a monitor. */
 	case EVENT_MONITOR_RESTART:
@@ -64,18 +64,18 @@ static const struct event_record *find_next_monitor_action(const struct timeline
 	return record;
 }
 
-static void find_involved_monitors(struct timeline_context *s)
+static void find_involved_monitors(struct timeline_context *ctx)
 {
-	int64_t anchor = (int64_t)s->anchor->event.at.us, at;
+	int64_t anchor = (int64_t)ctx->anchor->event.at.us, at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
-		uint64_t m = get_causing_monitor(s, &r->event);
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
+		uint64_t m = get_causing_monitor(ctx, &r->event);
 
-		if (m >= MONITORS_MAX || !timeline_clock_convert(&s->clock, r, &at) ||
+		if (m >= MONITORS_MAX || !timeline_clock_convert(&ctx->clock, r, &at) ||
 		    at < anchor - LOOK_BACK_US || at > anchor + LOOK_AHEAD_US)
 			continue;
-		s->monitors[m / 8] |= (uint8_t)(1U << m % 8);
+		ctx->monitors[m / 8] |= (uint8_t)(1U << m % 8);
 	}
 }
 
@@ -83,13 +83,13 @@ static void find_involved_monitors(struct timeline_context *s)
  * Returns true if `e` is an event of a monitor that was involved in the recovery, on the previous
  * or the new owner.
  */
-static bool is_involved_monitor_event(const struct timeline_context *s, const struct event *e)
+static bool is_involved_monitor_event(const struct timeline_context *ctx, const struct event *e)
 {
 	uint64_t m = e->arg[0];
 
 	return e->id >= EVENT_MONITOR_NORMAL && e->id <= EVENT_FAIL_COUNT_EXPIRED &&
-	       m < MONITORS_MAX && (e->origin == s->lost || e->origin == s->owner) &&
-	       (s->monitors[m / 8] & 1U << m % 8) != 0;
+	       m < MONITORS_MAX && (e->origin == ctx->lost || e->origin == ctx->owner) &&
+	       (ctx->monitors[m / 8] & 1U << m % 8) != 0;
 }
 
 static bool is_monitor_problem(const struct event *e)
@@ -113,67 +113,68 @@ static const struct event_record *find_next_monitor_pass(const struct timeline_s
 	return NULL;
 }
 
-static bool was_resolved_before(const struct timeline_context *s,
+static bool was_resolved_before(const struct timeline_context *ctx,
 				const struct event_record *problem, int64_t before_us)
 {
-	const struct event_record *pass = find_next_monitor_pass(s->source, problem);
+	const struct event_record *pass = find_next_monitor_pass(ctx->source, problem);
 	int64_t at;
 
-	return pass && timeline_clock_convert(&s->clock, pass, &at) && at < before_us;
+	return pass && timeline_clock_convert(&ctx->clock, pass, &at) && at < before_us;
 }
 
 /* Returns true for a monitor error on the previous owner that can have caused the recovery. */
-static bool is_suspect_check(const struct timeline_context *s, const struct event_record *r)
+static bool is_suspect_check(const struct timeline_context *ctx, const struct event_record *r)
 {
-	const struct event *anchor = &s->anchor->event;
+	const struct event *anchor = &ctx->anchor->event;
 	int64_t at;
 
-	if (r->event.id != EVENT_MONITOR_ERROR || r->event.origin != s->lost ||
-	    !timeline_clock_convert(&s->clock, r, &at) || at < s->previous_us ||
+	if (r->event.id != EVENT_MONITOR_ERROR || r->event.origin != ctx->lost ||
+	    !timeline_clock_convert(&ctx->clock, r, &at) || at < ctx->previous_us ||
 	    at > (int64_t)anchor->at.us + SLACK_US)
 		return false;
 	if (timeline_is_restart_event(anchor))
 		return r->event.arg[0] == anchor->arg[0];
 	if (anchor->id != EVENT_GROUP_PLACED ||
-	    was_resolved_before(s, r, (s->ended ? s->ended_us : (int64_t)anchor->at.us) - SLACK_US))
+	    was_resolved_before(ctx, r,
+				(ctx->ended ? ctx->ended_us : (int64_t)anchor->at.us) - SLACK_US))
 		return false;
 	/* No event links a placement monitor to the groups that it bans. */
 	return anchor->arg[0] == CAUSE_GATE ||
-	       (anchor->arg[0] == CAUSE_MONITOR && is_involved_monitor_event(s, &r->event));
+	       (anchor->arg[0] == CAUSE_MONITOR && is_involved_monitor_event(ctx, &r->event));
 }
 
 /*
  * Returns the time of the first check failure that led to the group's recovery, or `to_us` if there
  * is none between `from_us` and `to_us`. A failure that cleared before the outage does not count.
  */
-static int64_t find_first_monitor_problem(const struct timeline_context *s, int64_t from_us,
+static int64_t find_first_monitor_problem(const struct timeline_context *ctx, int64_t from_us,
 					  int64_t to_us)
 {
 	int64_t first = to_us, at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (is_monitor_problem(&r->event) && r->event.origin == s->lost &&
-		    (is_involved_monitor_event(s, &r->event) || is_suspect_check(s, r)) &&
-		    timeline_clock_convert(&s->clock, r, &at) && at >= from_us && at < first &&
-		    !was_resolved_before(s, r, s->ended ? s->ended_us : to_us))
+		if (is_monitor_problem(&r->event) && r->event.origin == ctx->lost &&
+		    (is_involved_monitor_event(ctx, &r->event) || is_suspect_check(ctx, r)) &&
+		    timeline_clock_convert(&ctx->clock, r, &at) && at >= from_us && at < first &&
+		    !was_resolved_before(ctx, r, ctx->ended ? ctx->ended_us : to_us))
 			first = at;
 	}
 	return first;
 }
 
-static const struct event_record *find_failed_check(const struct timeline_context *s)
+static const struct event_record *find_failed_check(const struct timeline_context *ctx)
 {
-	bool gate = timeline_is_placement(s->anchor) && s->anchor->event.arg[0] == CAUSE_GATE;
+	bool gate = timeline_is_placement(ctx->anchor) && ctx->anchor->event.arg[0] == CAUSE_GATE;
 	const struct event_record *found = NULL;
 
-	if (gate && timeline_find_since_placement(s, EVENT_WATCHDOG_UNAVAILABLE, s->lost))
+	if (gate && timeline_find_since_placement(ctx, EVENT_WATCHDOG_UNAVAILABLE, ctx->lost))
 		return NULL;
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (!is_suspect_check(s, r))
+		if (!is_suspect_check(ctx, r))
 			continue;
 		if (gate && found && found->event.arg[0] != r->event.arg[0])
 			return NULL;
@@ -407,19 +408,20 @@ static bool is_same_incarnation(const struct event_record *a, const struct event
 }
 
 /* Finds the last time that the group went online before the end of the timeline. */
-static void find_last_group_online(struct timeline_context *s)
+static void find_last_group_online(struct timeline_context *ctx)
 {
-	int64_t end = s->end ? s->end_us : (int64_t)s->anchor->event.at.us, best = INT64_MIN, at;
+	int64_t end = ctx->end ? ctx->end_us : (int64_t)ctx->anchor->event.at.us, best = INT64_MIN,
+		at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (r->event.id != EVENT_GROUP_ONLINE || r->event.group != s->group ||
-		    r == s->end || !timeline_clock_convert(&s->clock, r, &at) || at >= end ||
+		if (r->event.id != EVENT_GROUP_ONLINE || r->event.group != ctx->group ||
+		    r == ctx->end || !timeline_clock_convert(&ctx->clock, r, &at) || at >= end ||
 		    at < best)
 			continue;
-		s->served = r;
-		s->served_us = best = at;
+		ctx->served = r;
+		ctx->served_us = best = at;
 	}
 }
 
@@ -428,62 +430,65 @@ static void find_last_group_online(struct timeline_context *s)
  * NULL. Clients are served while that kernel still replies, so this event, rather than the last
  * heartbeat, marks the start of the outage (Q6).
  */
-static const struct event_record *find_fips_blocked_event(const struct timeline_context *s)
+static const struct event_record *find_fips_blocked_event(const struct timeline_context *ctx)
 {
 	int64_t at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
 		if (r->event.id == EVENT_TAKEOVER_SAFE && r->event.arg[0] == DOWN_FIPS_BLOCKED &&
-		    r->event.node == s->served->event.origin &&
-		    timeline_clock_convert(&s->clock, r, &at) && at > s->served_us &&
-		    at <= (int64_t)s->anchor->event.at.us)
+		    r->event.node == ctx->served->event.origin &&
+		    timeline_clock_convert(&ctx->clock, r, &at) && at > ctx->served_us &&
+		    at <= (int64_t)ctx->anchor->event.at.us)
 			return r;
 	}
 	return NULL;
 }
 
-/* Returns true if the previous owner logged `r` after s->served and before `end_us`. */
-static bool was_logged_while_serving(const struct timeline_context *s, const struct event_record *r,
-				     int64_t end_us, int64_t *at_us)
+/* Returns true if the previous owner logged `r` after ctx->served and before `end_us`. */
+static bool was_logged_while_serving(const struct timeline_context *ctx,
+				     const struct event_record *r, int64_t end_us, int64_t *at_us)
 {
-	return is_same_incarnation(r, s->served) && timeline_clock_convert(&s->clock, r, at_us) &&
-	       *at_us > s->served_us && *at_us < end_us;
+	return is_same_incarnation(r, ctx->served) &&
+	       timeline_clock_convert(&ctx->clock, r, at_us) && *at_us > ctx->served_us &&
+	       *at_us < end_us;
 }
 
-static bool is_service_stop(const struct timeline_context *s, const struct event *e)
+static bool is_service_stop(const struct timeline_context *ctx, const struct event *e)
 {
 	return e->id == EVENT_LEASE_EXPIRED || e->id == EVENT_LEASE_REFUSED ||
-	       (e->group == s->group &&
+	       (e->group == ctx->group &&
 		(e->id == EVENT_GROUP_STOPPING || e->id == EVENT_GROUP_OFFLINE ||
 		 e->id == EVENT_GROUP_FAILED));
 }
 
 /* Returns true for a fault from which the group can recover without a stop. */
-static bool is_service_fault(const struct timeline_context *s, const struct event_record *r)
+static bool is_service_fault(const struct timeline_context *ctx, const struct event_record *r)
 {
 	if (r->event.id == EVENT_MONITOR_ERROR)
-		return is_involved_monitor_event(s, &r->event);
-	return r->event.group == s->group && (r->event.id == EVENT_RESOURCE_LOST ||
-					      is_client_link_event(r, EVENT_PREREQUISITE_UNMET));
+		return is_involved_monitor_event(ctx, &r->event);
+	return r->event.group == ctx->group && (r->event.id == EVENT_RESOURCE_LOST ||
+						is_client_link_event(r, EVENT_PREREQUISITE_UNMET));
 }
 
 /* A monitor error that has caused a failover counts even if the monitor passes before the stop. */
-static bool was_fault_cleared(const struct timeline_context *s, const struct event_record *fault,
+static bool was_fault_cleared(const struct timeline_context *ctx, const struct event_record *fault,
 			      int64_t before_us)
 {
 	bool link = fault->event.id == EVENT_PREREQUISITE_UNMET;
 	bool monitor = fault->event.id == EVENT_MONITOR_ERROR;
 	int64_t at;
 
-	for (const struct event_record *r = fault + 1; r < s->source->records + s->source->n; r++) {
+	for (const struct event_record *r = fault + 1; r < ctx->source->records + ctx->source->n;
+	     r++) {
 		const struct event *e = &r->event;
 
-		if (!was_logged_while_serving(s, r, before_us, &at))
+		if (!was_logged_while_serving(ctx, r, before_us, &at))
 			continue;
-		if (e->group == s->group && (link ? is_client_link_event(r, EVENT_PREREQUISITE_MET)
-						  : e->id == EVENT_RESOURCE_ONLINE))
+		if (e->group == ctx->group &&
+		    (link ? is_client_link_event(r, EVENT_PREREQUISITE_MET)
+			  : e->id == EVENT_RESOURCE_ONLINE))
 			return true;
 		if (monitor && e->arg[0] == fault->event.arg[0] &&
 		    (e->id == EVENT_MONITOR_NORMAL || e->id == EVENT_MONITOR_FAILOVER))
@@ -493,90 +498,91 @@ static bool was_fault_cleared(const struct timeline_context *s, const struct eve
 }
 
 /* Makes `r` the start of the outage, unless an earlier start is known. */
-static void propose_outage_start(struct timeline_context *s, const struct event_record *r,
+static void propose_outage_start(struct timeline_context *ctx, const struct event_record *r,
 				 int64_t at_us)
 {
-	if (s->ended && (at_us > s->ended_us || (at_us == s->ended_us && r > s->ended)))
+	if (ctx->ended && (at_us > ctx->ended_us || (at_us == ctx->ended_us && r > ctx->ended)))
 		return;
-	s->ended = r;
-	s->ended_us = at_us > s->served_us ? at_us : s->served_us;
+	ctx->ended = r;
+	ctx->ended_us = at_us > ctx->served_us ? at_us : ctx->served_us;
 }
 
 /* Finds the first event after which the previous owner no longer ran the group. */
-static void find_service_stop(struct timeline_context *s, int64_t end_us)
+static void find_service_stop(struct timeline_context *ctx, int64_t end_us)
 {
-	const struct event_record *blocked = find_fips_blocked_event(s), *lost = s->unreachable;
+	const struct event_record *blocked = find_fips_blocked_event(ctx), *lost = ctx->unreachable;
 	int64_t at;
 
-	if (blocked && timeline_clock_convert(&s->clock, blocked, &at))
-		propose_outage_start(s, blocked, at);
-	else if (lost && lost->event.node == s->served->event.origin)
-		propose_outage_start(s, lost,
+	if (blocked && timeline_clock_convert(&ctx->clock, blocked, &at))
+		propose_outage_start(ctx, blocked, at);
+	else if (lost && lost->event.node == ctx->served->event.origin)
+		propose_outage_start(ctx, lost,
 				     timeline_last_heartbeat_us(&lost->event) +
 					     (int64_t)timeline_failure_offset_us(&lost->event));
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (is_service_stop(s, &r->event) && was_logged_while_serving(s, r, end_us, &at))
-			propose_outage_start(s, r, at);
+		if (is_service_stop(ctx, &r->event) &&
+		    was_logged_while_serving(ctx, r, end_us, &at))
+			propose_outage_start(ctx, r, at);
 	}
 }
 
 /* The outage starts with the earliest fault that lasted until the stop, or else with the stop. */
-static void find_outage_start(struct timeline_context *s)
+static void find_outage_start(struct timeline_context *ctx)
 {
-	int64_t end_us = s->end ? s->end_us : INT64_MAX, stop_us, at;
+	int64_t end_us = ctx->end ? ctx->end_us : INT64_MAX, stop_us, at;
 
-	if (!s->served)
+	if (!ctx->served)
 		return;
-	find_service_stop(s, end_us);
-	stop_us = s->ended ? s->ended_us : end_us;
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	find_service_stop(ctx, end_us);
+	stop_us = ctx->ended ? ctx->ended_us : end_us;
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (!is_service_fault(s, r) || !was_logged_while_serving(s, r, end_us, &at) ||
-		    was_fault_cleared(s, r, stop_us))
+		if (!is_service_fault(ctx, r) || !was_logged_while_serving(ctx, r, end_us, &at) ||
+		    was_fault_cleared(ctx, r, stop_us))
 			continue;
 		if (r->event.id == EVENT_PREREQUISITE_UNMET)
 			at -= (int64_t)r->event.arg[1]; /* how long the link had been down */
-		propose_outage_start(s, r, at);
+		propose_outage_start(ctx, r, at);
 	}
 }
 
-/* Returns whether event `r` shows that s->ended_us is not the start of this outage. */
-static bool refutes_outage_start(const struct timeline_context *s, const struct event_record *r)
+/* Returns whether event `r` shows that ctx->ended_us is not the start of this outage. */
+static bool refutes_outage_start(const struct timeline_context *ctx, const struct event_record *r)
 {
 	const struct event *e = &r->event;
 	int64_t at;
 
 	switch (e->id) {
 	case EVENT_AGENT_STARTED: /* The owner had already failed once, unobserved. */
-		return e->origin == s->served->event.origin &&
-		       timeline_clock_convert(&s->clock, r, &at) && at > s->served_us &&
-		       at < s->ended_us;
+		return e->origin == ctx->served->event.origin &&
+		       timeline_clock_convert(&ctx->clock, r, &at) && at > ctx->served_us &&
+		       at < ctx->ended_us;
 	case EVENT_GROUP_ONLINE: /* The group ran later, but a wrong clock hides that. */
-		return e->group == s->group && e->epoch > s->served->event.epoch &&
-		       e->epoch < s->anchor->event.epoch;
+		return e->group == ctx->group && e->epoch > ctx->served->event.epoch &&
+		       e->epoch < ctx->anchor->event.epoch;
 	case EVENT_CLOCK_SET: /* A step after the anchor may correct a wrong time of the boot. */
-		return r > s->ended && r->local_incarnation <= s->anchor->local_incarnation &&
-		       !timeline_clock_is_measured(&s->clock, s->ended);
+		return r > ctx->ended && r->local_incarnation <= ctx->anchor->local_incarnation &&
+		       !timeline_clock_is_measured(&ctx->clock, ctx->ended);
 	default:
 		return false;
 	}
 }
 
 /* A node that loses power logs nothing, so the time is known only if a peer has survived it. */
-static bool is_outage_start_unknown(const struct timeline_context *s)
+static bool is_outage_start_unknown(const struct timeline_context *ctx)
 {
-	if (!timeline_is_placement(s->anchor))
+	if (!timeline_is_placement(ctx->anchor))
 		return false;
-	for (size_t i = 0; s->ended && i < s->source->n; i++)
-		if (refutes_outage_start(s, &s->source->records[i]))
+	for (size_t i = 0; ctx->ended && i < ctx->source->n; i++)
+		if (refutes_outage_start(ctx, &ctx->source->records[i]))
 			return true;
-	if (s->ended || (s->unreachable && !s->served))
+	if (ctx->ended || (ctx->unreachable && !ctx->served))
 		return false;
-	return s->anchor->event.arg[0] == CAUSE_FAILOVER ||
-	       timeline_downtime_cause(s->source, s->anchor) != DOWNTIME_NONE;
+	return ctx->anchor->event.arg[0] == CAUSE_FAILOVER ||
+	       timeline_downtime_cause(ctx->source, ctx->anchor) != DOWNTIME_NONE;
 }
 
 /* ---- Causes of downtime that involve the whole cluster ---- */
@@ -622,18 +628,18 @@ enum downtime_cause timeline_downtime_cause(const struct timeline_source *source
 /* ---- Ordering the steps ---- */
 
 /* Appends a step to the timeline. If the timeline is full, a step in the middle is dropped. */
-static void append_step(struct timeline *x, const struct event_record *record, int64_t at_us,
+static void append_step(struct timeline *timeline, const struct event_record *record, int64_t at_us,
 			const char *label)
 {
 	const size_t middle = TIMELINE_STEPS_MAX / 2;
 	struct timeline_step *step;
 
-	if (x->n_steps == TIMELINE_STEPS_MAX) {
-		memmove(&x->steps[middle], &x->steps[middle + 1],
-			(TIMELINE_STEPS_MAX - middle - 1) * sizeof *x->steps);
-		x->n_steps--;
+	if (timeline->n_steps == TIMELINE_STEPS_MAX) {
+		memmove(&timeline->steps[middle], &timeline->steps[middle + 1],
+			(TIMELINE_STEPS_MAX - middle - 1) * sizeof *timeline->steps);
+		timeline->n_steps--;
 	}
-	step = &x->steps[x->n_steps++];
+	step = &timeline->steps[timeline->n_steps++];
 	*step = (struct timeline_step){.record = record, .at_us = at_us};
 	(void)snprintf(step->label, sizeof step->label, "%s", label);
 }
@@ -666,13 +672,13 @@ static bool is_caused_by(const struct event *later, const struct event *earlier)
  * Moves step `i` to a later time if inaccurate clock offsets have placed it before the step that
  * caused it. Returns true if the step was moved.
  */
-static bool enforce_causal_order(struct timeline *x, size_t i)
+static bool enforce_causal_order(struct timeline *timeline, size_t i)
 {
-	struct timeline_step *step = &x->steps[i];
+	struct timeline_step *step = &timeline->steps[i];
 	int64_t at = step->at_us;
 
-	for (size_t k = 0; k < x->n_steps; k++) {
-		const struct timeline_step *other = &x->steps[k];
+	for (size_t k = 0; k < timeline->n_steps; k++) {
+		const struct timeline_step *other = &timeline->steps[k];
 		bool same_node = k < i && other->record->event.origin == step->record->event.origin;
 
 		if (same_node && other->at_us > at)
@@ -692,7 +698,7 @@ static bool enforce_causal_order(struct timeline *x, size_t i)
  * time of that step. The steps must have been added in journal order, which preserves each node's
  * own order.
  */
-static int64_t sort_steps_by_time(struct timeline *x)
+static int64_t sort_steps_by_time(struct timeline *timeline)
 {
 	const int rounds = 8; /* More passes than the longest chain of dependent events needs. */
 	bool changed = true;
@@ -700,21 +706,21 @@ static int64_t sort_steps_by_time(struct timeline *x)
 
 	for (int round = 0; round < rounds && changed; round++) {
 		changed = false;
-		for (size_t i = 0; i < x->n_steps; i++)
-			changed |= enforce_causal_order(x, i);
+		for (size_t i = 0; i < timeline->n_steps; i++)
+			changed |= enforce_causal_order(timeline, i);
 	}
 	/* An insertion sort keeps steps with equal times in order. */
-	for (size_t i = 1; i < x->n_steps; i++) {
-		struct timeline_step step = x->steps[i];
+	for (size_t i = 1; i < timeline->n_steps; i++) {
+		struct timeline_step step = timeline->steps[i];
 		size_t k = i;
 
-		for (; k > 0 && x->steps[k - 1].at_us > step.at_us; k--)
-			x->steps[k] = x->steps[k - 1];
-		x->steps[k] = step;
+		for (; k > 0 && timeline->steps[k - 1].at_us > step.at_us; k--)
+			timeline->steps[k] = timeline->steps[k - 1];
+		timeline->steps[k] = step;
 	}
-	first = x->n_steps ? x->steps[0].at_us : 0;
-	for (size_t i = 0; i < x->n_steps; i++)
-		x->steps[i].at_us -= first;
+	first = timeline->n_steps ? timeline->steps[0].at_us : 0;
+	for (size_t i = 0; i < timeline->n_steps; i++)
+		timeline->steps[i].at_us -= first;
 	return first;
 }
 
@@ -745,38 +751,38 @@ static size_t find_record_index(const struct timeline_source *source, uint64_t n
  * match.
  */
 static const struct event_record *find_match_before_anchor(
-	const struct timeline_context *s,
+	const struct timeline_context *ctx,
 	bool (*match)(const struct timeline_context *, const struct event_record *))
 {
 	const struct event_record *best = NULL;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (is_same_incarnation(r, s->anchor) &&
-		    r->origin_number <= s->anchor->origin_number && match(s, r))
+		if (is_same_incarnation(r, ctx->anchor) &&
+		    r->origin_number <= ctx->anchor->origin_number && match(ctx, r))
 			best = r;
 	}
 	return best;
 }
 
 /* Like find_match_before_anchor(), but ignores a record that is too old to be related. */
-static const struct event_record *find_recent_match(const struct timeline_context *s,
+static const struct event_record *find_recent_match(const struct timeline_context *ctx,
 						    bool (*match)(const struct timeline_context *,
 								  const struct event_record *))
 {
-	const struct event_record *r = find_match_before_anchor(s, match);
+	const struct event_record *r = find_match_before_anchor(ctx, match);
 
-	return r && ha_time_since(s->anchor->event.at, r->event.at) <= (uint64_t)LOOK_BACK_US
+	return r && ha_time_since(ctx->anchor->event.at, r->event.at) <= (uint64_t)LOOK_BACK_US
 		       ? r
 		       : NULL;
 }
 
 /* Matches events in which the previous owner became unreachable or reachable. */
-static bool is_reachability_event(const struct timeline_context *s, const struct event_record *r)
+static bool is_reachability_event(const struct timeline_context *ctx, const struct event_record *r)
 {
 	return (r->event.id == EVENT_NODE_UNREACHABLE || r->event.id == EVENT_NODE_REACHABLE) &&
-	       (s->lost == NODE_NONE || r->event.node == s->lost);
+	       (ctx->lost == NODE_NONE || r->event.node == ctx->lost);
 }
 
 /*
@@ -784,22 +790,23 @@ static bool is_reachability_event(const struct timeline_context *s, const struct
  * reachable again since. The search has no time limit, because the node may have been unreachable
  * for hours before its groups could be taken over.
  */
-static const struct event_record *find_unreachable_event(const struct timeline_context *s)
+static const struct event_record *find_unreachable_event(const struct timeline_context *ctx)
 {
-	const struct event_record *r = find_match_before_anchor(s, is_reachability_event);
+	const struct event_record *r = find_match_before_anchor(ctx, is_reachability_event);
 
 	return r && r->event.id == EVENT_NODE_UNREACHABLE ? r : NULL;
 }
 
-static bool is_old_owner_leaving(const struct timeline_context *s, const struct event_record *r)
+static bool is_old_owner_leaving(const struct timeline_context *ctx, const struct event_record *r)
 {
-	return r->event.id == EVENT_NODE_LEAVING && r->event.node == s->lost &&
-	       s->lost != NODE_NONE;
+	return r->event.id == EVENT_NODE_LEAVING && r->event.node == ctx->lost &&
+	       ctx->lost != NODE_NONE;
 }
 
-static bool is_other_placement(const struct timeline_context *s, const struct event_record *r)
+static bool is_other_placement(const struct timeline_context *ctx, const struct event_record *r)
 {
-	return r->event.group == s->group && r->event.id == EVENT_GROUP_PLACED && r != s->anchor;
+	return r->event.group == ctx->group && r->event.id == EVENT_GROUP_PLACED &&
+	       r != ctx->anchor;
 }
 
 /*
@@ -807,17 +814,17 @@ static bool is_other_placement(const struct timeline_context *s, const struct ev
  * Another node's event counts only if it is more than SLACK_US earlier, because clock offsets are
  * inexact and the event may really have come later.
  */
-static int64_t find_previous_activity_us(const struct timeline_context *s, int64_t anchor)
+static int64_t find_previous_activity_us(const struct timeline_context *ctx, int64_t anchor)
 {
 	int64_t previous = anchor - LOOK_BACK_US, at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
-		int64_t slack = is_same_incarnation(r, s->anchor) ? 0 : SLACK_US;
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
+		int64_t slack = is_same_incarnation(r, ctx->anchor) ? 0 : SLACK_US;
 
-		if (r->event.group == s->group && r != s->anchor &&
+		if (r->event.group == ctx->group && r != ctx->anchor &&
 		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_GROUP_PLACED) &&
-		    timeline_clock_convert(&s->clock, r, &at) && at < anchor - slack &&
+		    timeline_clock_convert(&ctx->clock, r, &at) && at < anchor - slack &&
 		    at > previous)
 			previous = at;
 	}
@@ -836,27 +843,27 @@ static bool is_routine_event(uint16_t id)
 }
 
 /* Returns the time of the group's first significant event after `previous`. */
-static int64_t find_first_change_us(const struct timeline_context *s, int64_t previous,
+static int64_t find_first_change_us(const struct timeline_context *ctx, int64_t previous,
 				    int64_t anchor)
 {
 	int64_t first = anchor, at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event *e = &s->source->records[i].event;
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event *e = &ctx->source->records[i].event;
 
-		if (e->group == s->group && !is_routine_event(e->id) &&
-		    timeline_clock_convert(&s->clock, &s->source->records[i], &at) &&
+		if (e->group == ctx->group && !is_routine_event(e->id) &&
+		    timeline_clock_convert(&ctx->clock, &ctx->source->records[i], &at) &&
 		    at > previous && at < first)
 			first = at;
 	}
 	return first;
 }
 
-bool timeline_command_was_rejected(const struct timeline_context *s,
+bool timeline_command_was_rejected(const struct timeline_context *ctx,
 				   const struct event_record *command)
 {
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
 		if (r->event.id == EVENT_REQUEST_ANSWERED && is_same_incarnation(r, command) &&
 		    r->event.arg[1] == command->event.arg[1])
@@ -866,23 +873,24 @@ bool timeline_command_was_rejected(const struct timeline_context *s,
 }
 
 /* Returns true if `e` is a command for the group, or puts the group's previous owner in standby. */
-static bool is_command_for_group(const struct timeline_context *s, const struct event *e)
+static bool is_command_for_group(const struct timeline_context *ctx, const struct event *e)
 {
 	return e->id == EVENT_REQUEST_RECEIVED &&
-	       (e->group == s->group || (e->arg[0] == REQUEST_NODE_STANDBY && e->node == s->lost));
+	       (e->group == ctx->group ||
+		(e->arg[0] == REQUEST_NODE_STANDBY && e->node == ctx->lost));
 }
 
 /* Returns the time of the command that caused the placement, or `anchor` if it is unknown. */
-static int64_t find_command_time_us(const struct timeline_context *s, int64_t anchor)
+static int64_t find_command_time_us(const struct timeline_context *ctx, int64_t anchor)
 {
 	int64_t newest = INT64_MIN, at;
 
-	for (size_t i = s->source->n; i-- > 0;) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = ctx->source->n; i-- > 0;) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (is_command_for_group(s, &r->event) &&
-		    timeline_clock_convert(&s->clock, r, &at) && at <= anchor + SLACK_US &&
-		    at > newest && at > s->previous_us && !timeline_command_was_rejected(s, r))
+		if (is_command_for_group(ctx, &r->event) &&
+		    timeline_clock_convert(&ctx->clock, r, &at) && at <= anchor + SLACK_US &&
+		    at > newest && at > ctx->previous_us && !timeline_command_was_rejected(ctx, r))
 			newest = at;
 	}
 	return newest > INT64_MIN && newest < anchor ? newest : anchor;
@@ -892,54 +900,54 @@ static int64_t find_command_time_us(const struct timeline_context *s, int64_t an
  * Returns the time of the group's next placement, which starts a new timeline, or INT64_MAX if
  * there is none.
  */
-static int64_t find_next_placement_us(const struct timeline_context *s)
+static int64_t find_next_placement_us(const struct timeline_context *ctx)
 {
 	int64_t next = INT64_MAX, at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (r->event.group == s->group && r->event.id == EVENT_GROUP_PLACED &&
-		    timeline_record_is_newer(r, s->anchor) &&
-		    timeline_clock_convert(&s->clock, r, &at) &&
-		    at > (int64_t)s->anchor->event.at.us && at < next)
+		if (r->event.group == ctx->group && r->event.id == EVENT_GROUP_PLACED &&
+		    timeline_record_is_newer(r, ctx->anchor) &&
+		    timeline_clock_convert(&ctx->clock, r, &at) &&
+		    at > (int64_t)ctx->anchor->event.at.us && at < next)
 			next = at;
 	}
 	return next;
 }
 
-static int64_t find_previous_placement_us(const struct timeline_context *s)
+static int64_t find_previous_placement_us(const struct timeline_context *ctx)
 {
 	int64_t previous = INT64_MIN, at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (is_other_placement(s, r) && timeline_is_placement(r) &&
-		    timeline_clock_convert(&s->clock, r, &at) &&
-		    at < (int64_t)s->anchor->event.at.us && at > previous)
+		if (is_other_placement(ctx, r) && timeline_is_placement(r) &&
+		    timeline_clock_convert(&ctx->clock, r, &at) &&
+		    at < (int64_t)ctx->anchor->event.at.us && at > previous)
 			previous = at;
 	}
 	return previous;
 }
 
-static void find_end_event(struct timeline_context *s)
+static void find_end_event(struct timeline_context *ctx)
 {
-	int64_t placed = (int64_t)s->anchor->event.at.us, at;
+	int64_t placed = (int64_t)ctx->anchor->event.at.us, at;
 
-	s->end_us = s->next_us;
+	ctx->end_us = ctx->next_us;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (r->event.group != s->group || r->event.origin != s->owner ||
+		if (r->event.group != ctx->group || r->event.origin != ctx->owner ||
 		    (r->event.id != EVENT_GROUP_ONLINE && r->event.id != EVENT_GROUP_FAILED))
 			continue;
-		if (!timeline_clock_convert(&s->clock, r, &at) || at < placed - SLACK_US ||
-		    at >= s->end_us)
+		if (!timeline_clock_convert(&ctx->clock, r, &at) || at < placed - SLACK_US ||
+		    at >= ctx->end_us)
 			continue;
-		s->end = r;
-		s->end_us = at;
+		ctx->end = r;
+		ctx->end_us = at;
 	}
 }
 
@@ -947,19 +955,19 @@ static void find_end_event(struct timeline_context *s)
  * Returns whether the node that the event `unreachable` refers to became reachable again before the
  * outage began. If so, that event is unrelated to the outage.
  */
-static bool became_reachable_again(const struct timeline_context *s,
+static bool became_reachable_again(const struct timeline_context *ctx,
 				   const struct event_record *unreachable)
 {
 	int64_t at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
 		if (r->event.id == EVENT_NODE_REACHABLE &&
 		    r->event.node == unreachable->event.node &&
 		    is_same_incarnation(r, unreachable) &&
 		    r->origin_number > unreachable->origin_number &&
-		    timeline_clock_convert(&s->clock, r, &at) && at <= s->ended_us)
+		    timeline_clock_convert(&ctx->clock, r, &at) && at <= ctx->ended_us)
 			return true;
 	}
 	return false;
@@ -970,18 +978,18 @@ static bool became_reachable_again(const struct timeline_context *s,
  * is unknown, returns the start of the outage. The search goes backwards through the peer losses as
  * long as they overlap in time; an earlier loss is a separate incident.
  */
-static int64_t find_isolation_start_us(const struct timeline_context *s)
+static int64_t find_isolation_start_us(const struct timeline_context *ctx)
 {
-	int64_t first = s->ended_us, at;
+	int64_t first = ctx->ended_us, at;
 
-	for (size_t i = s->source->n; i-- > 0;) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = ctx->source->n; i-- > 0;) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (r->event.id != EVENT_NODE_UNREACHABLE || !is_same_incarnation(r, s->served) ||
-		    !timeline_clock_convert(&s->clock, r, &at) || at > s->ended_us + SLACK_US ||
-		    at < s->ended_us - ISOLATION_US || became_reachable_again(s, r))
+		if (r->event.id != EVENT_NODE_UNREACHABLE || !is_same_incarnation(r, ctx->served) ||
+		    !timeline_clock_convert(&ctx->clock, r, &at) || at > ctx->ended_us + SLACK_US ||
+		    at < ctx->ended_us - ISOLATION_US || became_reachable_again(ctx, r))
 			continue;
-		if (first < s->ended_us && at < first)
+		if (first < ctx->ended_us && at < first)
 			break;
 		at -= (int64_t)r->event.arg[0];
 		first = at < first ? at : first;
@@ -993,61 +1001,61 @@ static int64_t find_isolation_start_us(const struct timeline_context *s)
  * Returns the latest event which reports that clients could not reach the group on its previous
  * owner, or that the previous owner lost its disk. Returns NULL if there is none.
  */
-static const struct event_record *find_link_or_disk_loss(const struct timeline_context *s)
+static const struct event_record *find_link_or_disk_loss(const struct timeline_context *ctx)
 {
 	const struct event_record *cut = NULL;
-	int64_t anchor = (int64_t)s->anchor->event.at.us, at;
+	int64_t anchor = (int64_t)ctx->anchor->event.at.us, at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
 		if ((is_client_link_event(r, EVENT_PREREQUISITE_UNMET) ||
 		     r->event.id == EVENT_STORAGE_HANDOVER) &&
-		    r->event.group == s->group && r->event.origin == s->lost &&
-		    timeline_clock_convert(&s->clock, r, &at) && at <= anchor + SLACK_US &&
+		    r->event.group == ctx->group && r->event.origin == ctx->lost &&
+		    timeline_clock_convert(&ctx->clock, r, &at) && at <= anchor + SLACK_US &&
 		    at > anchor - LOOK_BACK_US)
 			cut = r;
 	}
 	return cut;
 }
 
-static int64_t get_loss_start_us(const struct timeline_context *s, const struct event_record *cut)
+static int64_t get_loss_start_us(const struct timeline_context *ctx, const struct event_record *cut)
 {
 	int64_t at = 0;
 
-	(void)timeline_clock_convert(&s->clock, cut, &at);
+	(void)timeline_clock_convert(&ctx->clock, cut, &at);
 	return at - (int64_t)cut->event.arg[1];
 }
 
 /* Returns the start time of a timeline that does not begin with a node becoming unreachable. */
-static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t anchor)
+static int64_t find_timeline_start_us(const struct timeline_context *ctx, int64_t anchor)
 {
-	const struct event *e = &s->anchor->event;
+	const struct event *e = &ctx->anchor->event;
 	uint64_t cause = e->id == EVENT_GROUP_PLACED ? e->arg[0] : (uint64_t)CAUSE_NONE;
 	const struct event_record *leaving;
-	int64_t previous = find_previous_activity_us(s, anchor);
+	int64_t previous = find_previous_activity_us(ctx, anchor);
 	int64_t low =
-		s->previous_us > anchor - LOOK_BACK_US ? s->previous_us : anchor - LOOK_BACK_US;
+		ctx->previous_us > anchor - LOOK_BACK_US ? ctx->previous_us : anchor - LOOK_BACK_US;
 	/*
 	 * If a monitor caused the recovery, start at its first unresolved failure. The timeline
 	 * then includes the local restarts that preceded the failover.
 	 */
-	int64_t trouble = find_first_monitor_problem(s, low, anchor);
+	int64_t trouble = find_first_monitor_problem(ctx, low, anchor);
 
 	if (trouble < anchor)
 		return trouble;
-	leaving = find_recent_match(s, is_old_owner_leaving);
+	leaving = find_recent_match(ctx, is_old_owner_leaving);
 	if (cause == CAUSE_LEAVE && leaving)
 		return (int64_t)leaving->event.at.us;
 	if (cause == CAUSE_ADMIN)
-		return find_command_time_us(s, anchor);
-	if (s->cut)
-		return get_loss_start_us(s, s->cut);
-	if (s->ended && (cause == CAUSE_START || cause == CAUSE_FAILOVER))
-		return find_isolation_start_us(s);
+		return find_command_time_us(ctx, anchor);
+	if (ctx->cut)
+		return get_loss_start_us(ctx, ctx->cut);
+	if (ctx->ended && (cause == CAUSE_START || cause == CAUSE_FAILOVER))
+		return find_isolation_start_us(ctx);
 	/* A problem that the group survived, well before this outage, is a separate incident. */
-	if (s->ended && previous < s->ended_us - AROUND_US)
-		previous = s->ended_us - AROUND_US;
+	if (ctx->ended && previous < ctx->ended_us - AROUND_US)
+		previous = ctx->ended_us - AROUND_US;
 	/*
 	 * Start a failover's timeline right after the group last came online or was assigned,
 	 * because its cause may be in events about nodes. Other timelines start at the group's
@@ -1055,177 +1063,178 @@ static int64_t find_timeline_start_us(const struct timeline_context *s, int64_t 
 	 */
 	return cause == CAUSE_NONE || cause == CAUSE_FAILOVER
 		       ? previous + 1
-		       : find_first_change_us(s, previous, anchor);
+		       : find_first_change_us(ctx, previous, anchor);
 }
 
 /* Returns where to begin if the start of the outage is unknown: at the last start of a daemon. */
-static int64_t find_recovery_start_us(const struct timeline_context *s, int64_t anchor)
+static int64_t find_recovery_start_us(const struct timeline_context *ctx, int64_t anchor)
 {
-	int64_t previous = find_previous_activity_us(s, anchor), start = previous, at;
+	int64_t previous = find_previous_activity_us(ctx, anchor), start = previous, at;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
 		if (r->event.id == EVENT_AGENT_STARTED &&
-		    timeline_clock_is_measured(&s->clock, r) &&
-		    timeline_clock_convert(&s->clock, r, &at) && at > start && at < anchor)
+		    timeline_clock_is_measured(&ctx->clock, r) &&
+		    timeline_clock_convert(&ctx->clock, r, &at) && at > start && at < anchor)
 			start = at;
 	}
 	return start == previous && start < anchor - AROUND_US ? anchor - AROUND_US : start + 1;
 }
 
-static void compute_time_window(struct timeline_context *s)
+static void compute_time_window(struct timeline_context *ctx)
 {
-	int64_t anchor = (int64_t)s->anchor->event.at.us;
+	int64_t anchor = (int64_t)ctx->anchor->event.at.us;
 
-	s->from_us = anchor - AROUND_US;
-	s->to_us = anchor + AROUND_US;
-	if (s->group == UINT16_MAX)
+	ctx->from_us = anchor - AROUND_US;
+	ctx->to_us = anchor + AROUND_US;
+	if (ctx->group == UINT16_MAX)
 		return;
-	s->from_us = s->unreachable	? timeline_last_heartbeat_us(&s->unreachable->event)
-		     : s->start_unknown ? find_recovery_start_us(s, anchor)
-					: find_timeline_start_us(s, anchor);
-	if (s->ended && s->ended_us < s->from_us)
-		s->from_us = s->ended_us;
-	s->to_us = s->end ? s->end_us + ANNOUNCE_US : anchor + LOOK_AHEAD_US;
-	if (s->to_us >= s->next_us)
-		s->to_us = s->next_us - 1;
+	ctx->from_us = ctx->unreachable	    ? timeline_last_heartbeat_us(&ctx->unreachable->event)
+		       : ctx->start_unknown ? find_recovery_start_us(ctx, anchor)
+					    : find_timeline_start_us(ctx, anchor);
+	if (ctx->ended && ctx->ended_us < ctx->from_us)
+		ctx->from_us = ctx->ended_us;
+	ctx->to_us = ctx->end ? ctx->end_us + ANNOUNCE_US : anchor + LOOK_AHEAD_US;
+	if (ctx->to_us >= ctx->next_us)
+		ctx->to_us = ctx->next_us - 1;
 }
 
 /*
  * Finds the node that stopped the group just before its placement elsewhere, as in a move by
  * command.
  */
-static uint8_t find_previous_owner(const struct timeline_context *s)
+static uint8_t find_previous_owner(const struct timeline_context *ctx)
 {
-	int64_t placed = (int64_t)s->anchor->event.at.us, at;
+	int64_t placed = (int64_t)ctx->anchor->event.at.us, at;
 
-	for (size_t i = s->source->n; i-- > 0;) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = ctx->source->n; i-- > 0;) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (r->event.id == EVENT_GROUP_OFFLINE && r->event.group == s->group &&
-		    r->event.origin != s->owner && timeline_clock_convert(&s->clock, r, &at) &&
+		if (r->event.id == EVENT_GROUP_OFFLINE && r->event.group == ctx->group &&
+		    r->event.origin != ctx->owner && timeline_clock_convert(&ctx->clock, r, &at) &&
 		    at <= placed + SLACK_US && at > placed - HANDOVER_US)
 			return r->event.origin;
 	}
 	return NODE_NONE;
 }
 
-static void analyze_placement(struct timeline_context *s)
+static void analyze_placement(struct timeline_context *ctx)
 {
-	const struct event *e = &s->anchor->event;
+	const struct event *e = &ctx->anchor->event;
 
-	s->owner = e->node;
-	s->lost = e->arg[1] < NODES_MAX ? (uint8_t)e->arg[1] : NODE_NONE;
-	if (s->lost == NODE_NONE)
-		s->lost = find_previous_owner(s);
+	ctx->owner = e->node;
+	ctx->lost = e->arg[1] < NODES_MAX ? (uint8_t)e->arg[1] : NODE_NONE;
+	if (ctx->lost == NODE_NONE)
+		ctx->lost = find_previous_owner(ctx);
 	/* A new coordinator does not know the previous owner. */
-	if (s->lost == NODE_NONE && e->arg[0] == CAUSE_MONITOR) {
-		find_last_group_online(s);
-		s->lost = s->served ? s->served->event.origin : (uint8_t)NODE_NONE;
+	if (ctx->lost == NODE_NONE && e->arg[0] == CAUSE_MONITOR) {
+		find_last_group_online(ctx);
+		ctx->lost = ctx->served ? ctx->served->event.origin : (uint8_t)NODE_NONE;
 	}
 	if (e->arg[0] == CAUSE_FAILOVER)
-		s->unreachable = find_unreachable_event(s);
-	if (s->unreachable)
-		s->lost = s->unreachable->event.node;
+		ctx->unreachable = find_unreachable_event(ctx);
+	if (ctx->unreachable)
+		ctx->lost = ctx->unreachable->event.node;
 	if (e->arg[0] == CAUSE_LINK)
-		s->cut = find_link_or_disk_loss(s);
-	find_end_event(s);
+		ctx->cut = find_link_or_disk_loss(ctx);
+	find_end_event(ctx);
 }
 
 /* Fills in the context for a restart, in which the group stays on the same node. */
-static void analyze_restart(struct timeline_context *s)
+static void analyze_restart(struct timeline_context *ctx)
 {
-	s->owner = s->lost = s->anchor->event.origin;
-	find_end_event(s);
+	ctx->owner = ctx->lost = ctx->anchor->event.origin;
+	find_end_event(ctx);
 }
 
 /*
  * Fills in the context for a link outage, in which the group stayed on its node until clients could
  * reach it again.
  */
-static void analyze_link_outage(struct timeline_context *s)
+static void analyze_link_outage(struct timeline_context *ctx)
 {
-	s->owner = s->lost = s->anchor->event.origin;
-	s->cut = s->end = s->ended = s->anchor;
-	s->end_us = (int64_t)s->anchor->event.at.us;
-	s->ended_us = get_loss_start_us(s, s->cut);
+	ctx->owner = ctx->lost = ctx->anchor->event.origin;
+	ctx->cut = ctx->end = ctx->ended = ctx->anchor;
+	ctx->end_us = (int64_t)ctx->anchor->event.at.us;
+	ctx->ended_us = get_loss_start_us(ctx, ctx->cut);
 }
 
 /*
  * Fills in the context for a blocked group, which was unassigned or never assigned. The previous
  * placement identifies its last owner.
  */
-static void analyze_blocked_group(struct timeline_context *s)
+static void analyze_blocked_group(struct timeline_context *ctx)
 {
-	const struct event_record *placed = find_recent_match(s, is_other_placement);
+	const struct event_record *placed = find_recent_match(ctx, is_other_placement);
 
 	if (placed && placed->event.node != NODE_NONE)
-		s->lost = placed->event.node;
+		ctx->lost = placed->event.node;
 	else if (placed && placed->event.arg[1] < NODES_MAX)
-		s->lost = (uint8_t)placed->event.arg[1];
-	if (s->lost != NODE_NONE)
-		s->unreachable = find_unreachable_event(s);
-	s->end = s->anchor;
-	s->end_us = (int64_t)s->anchor->event.at.us;
+		ctx->lost = (uint8_t)placed->event.arg[1];
+	if (ctx->lost != NODE_NONE)
+		ctx->unreachable = find_unreachable_event(ctx);
+	ctx->end = ctx->anchor;
+	ctx->end_us = (int64_t)ctx->anchor->event.at.us;
 }
 
 /*
- * Sets s->gateway if the new owner's gateway was unreachable when the floating IPs were announced,
+ * Sets ctx->gateway if the new owner's gateway was unreachable when the floating IPs were announced,
  * and replied only after the timeline's end event.
  */
-static void find_gateway_recovery(struct timeline_context *s)
+static void find_gateway_recovery(struct timeline_context *ctx)
 {
 	int64_t at;
 
-	if (!s->end || s->owner == NODE_NONE || s->end->event.id == EVENT_GROUP_FAILED)
+	if (!ctx->end || ctx->owner == NODE_NONE || ctx->end->event.id == EVENT_GROUP_FAILED)
 		return;
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (r->event.id == EVENT_GATEWAY_RECOVERED && r->event.origin == s->owner &&
-		    timeline_clock_convert(&s->clock, r, &at) && at > s->end_us &&
-		    at < s->next_us && at - (int64_t)r->event.arg[0] <= s->end_us + ANNOUNCE_US) {
-			s->gateway = r;
-			s->gateway_us = at;
+		if (r->event.id == EVENT_GATEWAY_RECOVERED && r->event.origin == ctx->owner &&
+		    timeline_clock_convert(&ctx->clock, r, &at) && at > ctx->end_us &&
+		    at < ctx->next_us &&
+		    at - (int64_t)r->event.arg[0] <= ctx->end_us + ANNOUNCE_US) {
+			ctx->gateway = r;
+			ctx->gateway_us = at;
 			return;
 		}
 	}
 }
 
-static void analyze_anchor(struct timeline_context *s)
+static void analyze_anchor(struct timeline_context *ctx)
 {
-	const struct event *e = &s->anchor->event;
+	const struct event *e = &ctx->anchor->event;
 
-	s->group = UINT16_MAX;
-	s->lost = s->owner = NODE_NONE;
-	timeline_clock_init(s->source, s->anchor, &s->clock);
-	bool link = timeline_find_link_recovery(s->source, s->anchor) == s->anchor;
+	ctx->group = UINT16_MAX;
+	ctx->lost = ctx->owner = NODE_NONE;
+	timeline_clock_init(ctx->source, ctx->anchor, &ctx->clock);
+	bool link = timeline_find_link_recovery(ctx->source, ctx->anchor) == ctx->anchor;
 	if (e->id == EVENT_GROUP_PLACED || timeline_is_restart_event(e) || link ||
-	    is_group_still_blocked(s->source, s->anchor)) {
-		s->group = e->group;
-		s->next_us = find_next_placement_us(s);
-		s->previous_us = find_previous_placement_us(s);
+	    is_group_still_blocked(ctx->source, ctx->anchor)) {
+		ctx->group = e->group;
+		ctx->next_us = find_next_placement_us(ctx);
+		ctx->previous_us = find_previous_placement_us(ctx);
 		if (e->id == EVENT_GROUP_PLACED)
-			analyze_placement(s);
+			analyze_placement(ctx);
 		else if (timeline_is_restart_event(e))
-			analyze_restart(s);
+			analyze_restart(ctx);
 		else if (link)
-			analyze_link_outage(s);
+			analyze_link_outage(ctx);
 		else
-			analyze_blocked_group(s);
+			analyze_blocked_group(ctx);
 		if (!link) {
-			find_involved_monitors(s);
-			find_last_group_online(s);
-			find_outage_start(s);
-			s->failed_check = find_failed_check(s);
+			find_involved_monitors(ctx);
+			find_last_group_online(ctx);
+			find_outage_start(ctx);
+			ctx->failed_check = find_failed_check(ctx);
 		}
-		s->start_unknown = is_outage_start_unknown(s);
-		if (s->start_unknown)
-			s->ended = s->unreachable = NULL;
-		find_gateway_recovery(s);
+		ctx->start_unknown = is_outage_start_unknown(ctx);
+		if (ctx->start_unknown)
+			ctx->ended = ctx->unreachable = NULL;
+		find_gateway_recovery(ctx);
 	}
-	compute_time_window(s);
+	compute_time_window(ctx);
 }
 
 /* ---- Collecting the steps ---- */
@@ -1233,128 +1242,132 @@ static void analyze_anchor(struct timeline_context *s)
 /*
  * Returns whether the event belongs in the timeline. Events of unrelated groups and nodes do not.
  */
-static bool belongs_to_timeline(const struct timeline_context *s, const struct event *e)
+static bool belongs_to_timeline(const struct timeline_context *ctx, const struct event *e)
 {
-	bool seen = e->origin == s->anchor->event.origin;
+	bool seen = e->origin == ctx->anchor->event.origin;
 
-	if (s->group == UINT16_MAX)
+	if (ctx->group == UINT16_MAX)
 		return seen;
-	if (e->group == s->group &&
+	if (e->group == ctx->group &&
 	    (e->id == EVENT_PREREQUISITE_UNMET || e->id == EVENT_PREREQUISITE_MET))
-		return e->node == s->lost || s->anchor->event.id == EVENT_GROUP_BLOCKED;
+		return e->node == ctx->lost || ctx->anchor->event.id == EVENT_GROUP_BLOCKED;
 	if (e->group != UINT16_MAX)
-		return e->group == s->group;
+		return e->group == ctx->group;
 	switch (timeline_lookup_event(e->id)->scope) {
 	case SCOPE_ANCHOR:
 		return seen;
 	case SCOPE_ANCHOR_ABOUT_LOST:
-		return seen && e->node == s->lost;
+		return seen && e->node == ctx->lost;
 	case SCOPE_ABOUT_LOST:
-		return e->node == s->lost && s->lost != NODE_NONE;
+		return e->node == ctx->lost && ctx->lost != NODE_NONE;
 	case SCOPE_NEW_OWNER:
-		return seen || e->origin == s->owner;
+		return seen || e->origin == ctx->owner;
 	case SCOPE_BOTH_OWNERS:
-		return seen || e->origin == s->owner || e->origin == s->lost;
+		return seen || e->origin == ctx->owner || e->origin == ctx->lost;
 	case SCOPE_ALWAYS:
 		return true;
 	case SCOPE_GROUP:
 	case SCOPE_MONITOR:
 	default:
-		return is_involved_monitor_event(s, e);
+		return is_involved_monitor_event(ctx, e);
 	}
 }
 
-static void collect_timeline_steps(const struct timeline_context *s, struct timeline *x)
+static void collect_timeline_steps(const struct timeline_context *ctx, struct timeline *timeline)
 {
 	char label[TIMELINE_TEXT_SIZE / 2];
 	int64_t at;
 
-	if (s->unreachable || s->cut) {
-		const char *name = event_resolve_object_name(s->source->names, NAMED_NODE, s->lost);
+	if (ctx->unreachable || ctx->cut) {
+		const char *name =
+			event_resolve_object_name(ctx->source->names, NAMED_NODE, ctx->lost);
 
 		(void)snprintf(label, sizeof label, "last %s %s",
-			       s->unreachable				    ? "heartbeat from"
-			       : s->cut->event.id == EVENT_STORAGE_HANDOVER ? "disk response on"
-									    : "client link on",
+			       ctx->unreachable				      ? "heartbeat from"
+			       : ctx->cut->event.id == EVENT_STORAGE_HANDOVER ? "disk response on"
+									      : "client link on",
 			       name ? name : "?");
-		append_step(x, s->unreachable ? s->unreachable : s->cut,
-			    s->unreachable ? timeline_last_heartbeat_us(&s->unreachable->event)
-					   : get_loss_start_us(s, s->cut),
+		append_step(timeline, ctx->unreachable ? ctx->unreachable : ctx->cut,
+			    ctx->unreachable ? timeline_last_heartbeat_us(&ctx->unreachable->event)
+					     : get_loss_start_us(ctx, ctx->cut),
 			    label);
 	}
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (!(belongs_to_timeline(s, &r->event) || is_suspect_check(s, r)) ||
-		    !timeline_clock_convert(&s->clock, r, &at))
+		if (!(belongs_to_timeline(ctx, &r->event) || is_suspect_check(ctx, r)) ||
+		    !timeline_clock_convert(&ctx->clock, r, &at))
 			continue;
-		if (at < s->from_us || at > s->to_us)
+		if (at < ctx->from_us || at > ctx->to_us)
 			continue;
 		/* After the end, only address announcements are included. */
-		if (s->end && at > s->end_us && r != s->end && r->event.id != EVENT_FIP_ANNOUNCED)
+		if (ctx->end && at > ctx->end_us && r != ctx->end &&
+		    r->event.id != EVENT_FIP_ANNOUNCED)
 			continue;
-		timeline_format_step_label(s, &r->event, label);
-		append_step(x, r, at, label);
+		timeline_format_step_label(ctx, &r->event, label);
+		append_step(timeline, r, at, label);
 	}
-	if (s->gateway) {
-		timeline_format_step_label(s, &s->gateway->event, label);
-		append_step(x, s->gateway, s->gateway_us, label);
+	if (ctx->gateway) {
+		timeline_format_step_label(ctx, &ctx->gateway->event, label);
+		append_step(timeline, ctx->gateway, ctx->gateway_us, label);
 	}
 }
 
 /* Returns true for events that show that the group no longer serves clients. */
-static bool is_service_loss_event(const struct timeline_context *s, const struct event *e)
+static bool is_service_loss_event(const struct timeline_context *ctx, const struct event *e)
 {
 	if (e->id == EVENT_MONITOR_ERROR)
-		return is_involved_monitor_event(s, e);
-	return e->group == s->group &&
+		return is_involved_monitor_event(ctx, e);
+	return e->group == ctx->group &&
 	       (e->id == EVENT_GROUP_STOPPING || e->id == EVENT_GROUP_OFFLINE ||
 		e->id == EVENT_GROUP_FAILED || e->id == EVENT_RESOURCE_LOST);
 }
 
-static void compute_outage_bounds(const struct timeline_context *s, int64_t first,
-				  struct timeline *x)
+static void compute_outage_bounds(const struct timeline_context *ctx, int64_t first,
+				  struct timeline *timeline)
 {
-	x->down_us =
-		s->unreachable ? (int64_t)timeline_failure_offset_us(&s->unreachable->event) : -1;
-	if (s->ended)
-		x->down_us = s->ended_us > first ? s->ended_us - first : 0;
-	x->up_us = -1;
-	for (size_t i = 0; i < x->n_steps; i++) {
-		const struct event_record *r = x->steps[i].record;
+	timeline->down_us = ctx->unreachable
+				    ? (int64_t)timeline_failure_offset_us(&ctx->unreachable->event)
+				    : -1;
+	if (ctx->ended)
+		timeline->down_us = ctx->ended_us > first ? ctx->ended_us - first : 0;
+	timeline->up_us = -1;
+	for (size_t i = 0; i < timeline->n_steps; i++) {
+		const struct event_record *r = timeline->steps[i].record;
 
-		if (x->down_us < 0 && is_service_loss_event(s, &r->event))
-			x->down_us = x->steps[i].at_us;
-		if (s->end && r == s->end &&
+		if (timeline->down_us < 0 && is_service_loss_event(ctx, &r->event))
+			timeline->down_us = timeline->steps[i].at_us;
+		if (ctx->end && r == ctx->end &&
 		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_PREREQUISITE_MET))
-			x->up_us = x->steps[i].at_us;
-		if (r == s->gateway)
-			x->up_us = x->steps[i].at_us;
+			timeline->up_us = timeline->steps[i].at_us;
+		if (r == ctx->gateway)
+			timeline->up_us = timeline->steps[i].at_us;
 	}
-	if (s->start_unknown || (x->up_us < x->down_us && s->group == UINT16_MAX))
-		x->down_us = -1;
+	if (ctx->start_unknown || (timeline->up_us < timeline->down_us && ctx->group == UINT16_MAX))
+		timeline->down_us = -1;
 	/* The services of a hung daemon outlive its last heartbeat by an unknown time. */
-	for (size_t i = 0; s->unreachable && s->ended == s->unreachable && i < x->n_steps; i++)
-		if (x->steps[i].record->event.id == EVENT_NODE_STALL_EXPIRED)
-			x->down_us = -1;
-	x->start_unknown = s->start_unknown;
+	for (size_t i = 0;
+	     ctx->unreachable && ctx->ended == ctx->unreachable && i < timeline->n_steps; i++)
+		if (timeline->steps[i].record->event.id == EVENT_NODE_STALL_EXPIRED)
+			timeline->down_us = -1;
+	timeline->start_unknown = ctx->start_unknown;
 }
 
 /* Returns true if the interruption was intended, as with a command or a node that stops. */
-static bool is_planned_interruption(const struct timeline_context *s)
+static bool is_planned_interruption(const struct timeline_context *ctx)
 {
-	enum downtime_cause downtime = timeline_downtime_cause(s->source, s->anchor);
-	uint64_t cause = s->anchor->event.arg[0];
+	enum downtime_cause downtime = timeline_downtime_cause(ctx->source, ctx->anchor);
+	uint64_t cause = ctx->anchor->event.arg[0];
 
-	if (!timeline_is_placement(s->anchor))
+	if (!timeline_is_placement(ctx->anchor))
 		return false;
 	if (downtime == DOWNTIME_STOPPED || cause == CAUSE_LEAVE)
-		return !timeline_final_action_stopped_node(s);
+		return !timeline_final_action_stopped_node(ctx);
 	if (cause == CAUSE_SITE)
-		return !timeline_find_since_placement(s, EVENT_SITE_LEASE_LOST, NODE_NONE) &&
-		       !timeline_find_since_placement(s, EVENT_SITE_TAKEOVER, NODE_NONE);
+		return !timeline_find_since_placement(ctx, EVENT_SITE_LEASE_LOST, NODE_NONE) &&
+		       !timeline_find_since_placement(ctx, EVENT_SITE_TAKEOVER, NODE_NONE);
 	if (cause == CAUSE_START) /* Only the first start of a group has the lowest rank. */
-		return rank_anchor_candidate(s->source, s->anchor) == 1;
+		return rank_anchor_candidate(ctx->source, ctx->anchor) == 1;
 	return cause == CAUSE_ADMIN || cause == CAUSE_FAILBACK || cause == CAUSE_COLOCATION ||
 	       cause == CAUSE_CONFIG_CHANGE;
 }
@@ -1400,16 +1413,17 @@ int timeline_build(const struct timeline_source *source, const struct timeline_q
 
 /* ---- The list of timelines ---- */
 
-static uint64_t get_start_wall_us(const struct timeline *x, const struct event_record *anchor)
+static uint64_t get_start_wall_us(const struct timeline *timeline,
+				  const struct event_record *anchor)
 {
 	/*
 	 * Find the step of the anchor event, and subtract its offset. The search goes backwards,
 	 * because a synthetic first step ("last client link") may point to the same record.
 	 */
-	for (size_t i = x->n_steps; i-- > 0;)
-		if (x->steps[i].record == anchor &&
-		    (uint64_t)x->steps[i].at_us < anchor->local_wall_us)
-			return anchor->local_wall_us - (uint64_t)x->steps[i].at_us;
+	for (size_t i = timeline->n_steps; i-- > 0;)
+		if (timeline->steps[i].record == anchor &&
+		    (uint64_t)timeline->steps[i].at_us < anchor->local_wall_us)
+			return anchor->local_wall_us - (uint64_t)timeline->steps[i].at_us;
 	return anchor->local_wall_us;
 }
 
@@ -1422,37 +1436,38 @@ static void copy_object_name(const struct timeline_source *source, enum event_na
 }
 
 static void fill_timeline_summary(const struct timeline_source *source,
-				  const struct event_record *anchor, const struct timeline *x,
-				  struct timeline_summary *row)
+				  const struct event_record *anchor,
+				  const struct timeline *timeline, struct timeline_summary *row)
 {
-	bool known = x->down_us >= 0 && x->up_us >= x->down_us;
+	bool known = timeline->down_us >= 0 && timeline->up_us >= timeline->down_us;
 
 	*row = (struct timeline_summary){.number = anchor->number,
 					 .wall_us = anchor->wall_us,
-					 .began_wall_us = get_start_wall_us(x, anchor),
-					 .took_us = x->start_unknown ? -1 : x->up_us,
-					 .start_unknown = x->start_unknown,
-					 .outage_us = known ? x->up_us - x->down_us : -1,
-					 .planned = x->planned};
+					 .began_wall_us = get_start_wall_us(timeline, anchor),
+					 .took_us = timeline->start_unknown ? -1 : timeline->up_us,
+					 .start_unknown = timeline->start_unknown,
+					 .outage_us =
+						 known ? timeline->up_us - timeline->down_us : -1,
+					 .planned = timeline->planned};
 	copy_object_name(source, NAMED_NODE, anchor->event.origin, row->origin);
 	copy_object_name(source, NAMED_GROUP, anchor->event.group, row->group);
-	(void)snprintf(row->title, sizeof row->title, "%s", x->title);
+	(void)snprintf(row->title, sizeof row->title, "%s", timeline->title);
 }
 
 size_t timeline_list_recent(const struct timeline_source *source,
 			    struct timeline_summary rows[TIMELINE_SUMMARIES_MAX])
 {
-	struct timeline *x = malloc(sizeof *x);
+	struct timeline *timeline = malloc(sizeof *timeline);
 	size_t n = 0;
 
-	for (size_t i = source->n; x && i-- > 0 && n < TIMELINE_SUMMARIES_MAX;) {
+	for (size_t i = source->n; timeline && i-- > 0 && n < TIMELINE_SUMMARIES_MAX;) {
 		const struct event_record *anchor = &source->records[i];
 
 		if (rank_anchor_candidate(source, anchor) < 2)
 			continue;
-		build_timeline_for_anchor(source, anchor, x);
-		fill_timeline_summary(source, anchor, x, &rows[n++]);
+		build_timeline_for_anchor(source, anchor, timeline);
+		fill_timeline_summary(source, anchor, timeline, &rows[n++]);
 	}
-	free(x);
+	free(timeline);
 	return n;
 }

@@ -115,10 +115,10 @@ bool timeline_clock_is_measured(const struct timeline_clock *clock, const struct
  * Returns the first event `id` between the group's previous placement and the anchor, or NULL. An
  * `origin` of NODE_NONE matches any node.
  */
-const struct event_record *timeline_find_since_placement(const struct timeline_context *s,
+const struct event_record *timeline_find_since_placement(const struct timeline_context *ctx,
 							 uint16_t id, uint8_t origin);
 /* Returns whether a final action has stopped or reset the previous owner in that time. */
-bool timeline_final_action_stopped_node(const struct timeline_context *s);
+bool timeline_final_action_stopped_node(const struct timeline_context *ctx);
 
 /* ---- timeline.c ---- */
 
@@ -202,7 +202,7 @@ const struct timeline_event_info *timeline_lookup_event(uint16_t id);
 /* Formats a short label for the timeline step that shows `event`. */
 void timeline_format_step_label(const struct timeline_context *ctx, const struct event *event,
 				char label[TIMELINE_TEXT_SIZE / 2]);
-void timeline_build_summary(const struct timeline_context *story, struct timeline *x);
-void timeline_format_title(const struct timeline_context *story, struct timeline *x);
+void timeline_build_summary(const struct timeline_context *story, struct timeline *timeline);
+void timeline_format_title(const struct timeline_context *story, struct timeline *timeline);
 
 #endif

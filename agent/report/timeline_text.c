@@ -155,13 +155,13 @@ void timeline_format_step_label(const struct timeline_context *ctx, const struct
 
 /* ---- The summary ---- */
 
-static bool is_summary_event(const struct timeline_context *s, const struct event_record *r)
+static bool is_summary_event(const struct timeline_context *ctx, const struct event_record *r)
 {
 	const struct event *e = &r->event;
 
 	return timeline_lookup_event(e->id)->evidence &&
 	       (e->id != EVENT_GROUP_PLACED || e->node != NODE_NONE) &&
-	       (e->id != EVENT_REQUEST_RECEIVED || !timeline_command_was_rejected(s, r));
+	       (e->id != EVENT_REQUEST_RECEIVED || !timeline_command_was_rejected(ctx, r));
 }
 
 /*
@@ -193,10 +193,10 @@ static size_t shorten_summary(const struct timeline_step *lines[TIMELINE_STEPS_M
 
 #define MESSAGE_SIZE (TIMELINE_TEXT_SIZE - DURATION_STRLEN - 8)
 
-static char *format_record_message(const struct timeline_context *s,
+static char *format_record_message(const struct timeline_context *ctx,
 				   const struct event_record *record, char message[MESSAGE_SIZE])
 {
-	const struct event_record *original = timeline_original_record(s->source, record);
+	const struct event_record *original = timeline_original_record(ctx->source, record);
 	const struct event_names names = event_names_from_record(original);
 
 	return event_format_message(&original->event, &names, message, MESSAGE_SIZE);
@@ -206,55 +206,55 @@ static char *format_record_message(const struct timeline_context *s,
  * Returns whether the summary already has the same message from another node, so that it is shown
  * only once.
  */
-static bool is_duplicate_message(const struct timeline_context *s,
+static bool is_duplicate_message(const struct timeline_context *ctx,
 				 const struct timeline_step *const *lines, size_t n,
 				 const struct event_record *record)
 {
 	char message[MESSAGE_SIZE], other[MESSAGE_SIZE];
 
-	(void)format_record_message(s, record, message);
+	(void)format_record_message(ctx, record, message);
 	for (size_t i = 0; i < n; i++)
 		if (lines[i]->record->event.id == record->event.id &&
 		    lines[i]->record->event.origin != record->event.origin &&
-		    strcmp(format_record_message(s, lines[i]->record, other), message) == 0)
+		    strcmp(format_record_message(ctx, lines[i]->record, other), message) == 0)
 			return true;
 	return false;
 }
 
-static void add_summary_line(const struct timeline_context *s, const struct event_record *record,
-			     int64_t at_us, struct timeline *x)
+static void add_summary_line(const struct timeline_context *ctx, const struct event_record *record,
+			     int64_t at_us, struct timeline *timeline)
 {
 	char message[MESSAGE_SIZE], time[DURATION_STRLEN];
 
-	(void)format_record_message(s, record, message);
-	(void)snprintf(x->evidence[x->n_evidence++], TIMELINE_TEXT_SIZE, "after %s, %s",
-		       format_time_span(time, (uint64_t)at_us), message);
+	(void)format_record_message(ctx, record, message);
+	(void)snprintf(timeline->evidence[timeline->n_evidence++], TIMELINE_TEXT_SIZE,
+		       "after %s, %s", format_time_span(time, (uint64_t)at_us), message);
 }
 
 /*
  * Adds a summary line for the group's latest placement after this timeline, because the group may
  * have moved back since.
  */
-static void add_later_placement(const struct timeline_context *s, struct timeline *x)
+static void add_later_placement(const struct timeline_context *ctx, struct timeline *timeline)
 {
-	const struct event_record *later = s->anchor;
+	const struct event_record *later = ctx->anchor;
 	int64_t at, first = 0;
 
-	for (size_t i = 0; i < s->source->n; i++) {
-		const struct event_record *r = &s->source->records[i];
+	for (size_t i = 0; i < ctx->source->n; i++) {
+		const struct event_record *r = &ctx->source->records[i];
 
-		if (r->event.group == s->group && timeline_is_placement(r) &&
+		if (r->event.group == ctx->group && timeline_is_placement(r) &&
 		    timeline_record_is_newer(r, later))
 			later = r;
 	}
-	for (size_t i = 0; i < x->n_steps; i++)
-		if (x->steps[i].record == s->anchor)
-			first = (int64_t)s->anchor->event.at.us - x->steps[i].at_us;
-	if (later != s->anchor && timeline_clock_convert(&s->clock, later, &at) && at > first)
-		add_summary_line(s, later, at - first, x);
+	for (size_t i = 0; i < timeline->n_steps; i++)
+		if (timeline->steps[i].record == ctx->anchor)
+			first = (int64_t)ctx->anchor->event.at.us - timeline->steps[i].at_us;
+	if (later != ctx->anchor && timeline_clock_convert(&ctx->clock, later, &at) && at > first)
+		add_summary_line(ctx, later, at - first, timeline);
 }
 
-void timeline_build_summary(const struct timeline_context *s, struct timeline *x)
+void timeline_build_summary(const struct timeline_context *ctx, struct timeline *timeline)
 {
 	const struct timeline_step *lines[TIMELINE_STEPS_MAX] = {NULL};
 	size_t n = 0;
@@ -263,15 +263,15 @@ void timeline_build_summary(const struct timeline_context *s, struct timeline *x
 	 * Skip the synthetic first step, such as "last heartbeat", because it refers to the same
 	 * event as the step that reports the loss.
 	 */
-	for (size_t i = s->unreachable || s->cut ? 1 : 0; i < x->n_steps; i++)
-		if (is_summary_event(s, x->steps[i].record) &&
-		    !is_duplicate_message(s, lines, n, x->steps[i].record))
-			lines[n++] = &x->steps[i];
+	for (size_t i = ctx->unreachable || ctx->cut ? 1 : 0; i < timeline->n_steps; i++)
+		if (is_summary_event(ctx, timeline->steps[i].record) &&
+		    !is_duplicate_message(ctx, lines, n, timeline->steps[i].record))
+			lines[n++] = &timeline->steps[i];
 	n = shorten_summary(lines, n);
 	for (size_t i = 0; i < n && lines[i]; i++)
-		add_summary_line(s, lines[i]->record, lines[i]->at_us, x);
-	if (s->group != UINT16_MAX)
-		add_later_placement(s, x);
+		add_summary_line(ctx, lines[i]->record, lines[i]->at_us, timeline);
+	if (ctx->group != UINT16_MAX)
+		add_later_placement(ctx, timeline);
 }
 
 /* ---- The title ---- */
@@ -317,53 +317,53 @@ static void describe_placement_cause(const struct event *e, const char *from, co
 /*
  * Formats the time from the first step to the end, such as " in 380 ms", or "" if there is no end.
  */
-static const char *format_failover_duration(const struct timeline_context *s,
-					    const struct timeline *x, char took[TOOK_SIZE])
+static const char *format_failover_duration(const struct timeline_context *ctx,
+					    const struct timeline *timeline, char took[TOOK_SIZE])
 {
-	bool online = s->end && s->end->event.id == EVENT_GROUP_ONLINE;
+	bool online = ctx->end && ctx->end->event.id == EVENT_GROUP_ONLINE;
 	char time[DURATION_STRLEN];
 	int64_t end = 0;
 
 	took[0] = '\0';
-	for (size_t i = 0; i < x->n_steps; i++)
-		if (x->steps[i].record == s->end)
-			end = x->steps[i].at_us;
-	if (s->start_unknown)
+	for (size_t i = 0; i < timeline->n_steps; i++)
+		if (timeline->steps[i].record == ctx->end)
+			end = timeline->steps[i].at_us;
+	if (ctx->start_unknown)
 		(void)snprintf(took, TOOK_SIZE, " after an outage of unknown length%s",
-			       s->end && !online ? ", and failed there" : "");
-	else if (s->end)
+			       ctx->end && !online ? ", and failed there" : "");
+	else if (ctx->end)
 		(void)snprintf(took, TOOK_SIZE, "%s%s",
 			       online ? " in " : ", where it failed after ",
 			       format_time_span(time, (uint64_t)end));
 	return took;
 }
 
-static void describe_failed_check(const struct timeline_context *s, uint64_t monitor,
+static void describe_failed_check(const struct timeline_context *ctx, uint64_t monitor,
 				  char reason[REASON_SIZE])
 {
-	const char *name = event_resolve_object_name(s->source->names, NAMED_MONITOR, monitor);
-	const char *output = s->failed_check ? s->failed_check->event.text : "";
+	const char *name = event_resolve_object_name(ctx->source->names, NAMED_MONITOR, monitor);
+	const char *output = ctx->failed_check ? ctx->failed_check->event.text : "";
 
 	(void)snprintf(reason, REASON_SIZE, ": monitor %s reported an error%s%s", name ? name : "?",
 		       *output ? ": " : "", output);
 }
 
-static void format_restart_title(const struct timeline_context *s, const char *group,
-				 const char *took, struct timeline *x)
+static void format_restart_title(const struct timeline_context *ctx, const char *group,
+				 const char *took, struct timeline *timeline)
 {
-	const char *node = event_resolve_object_name(s->source->names, NAMED_NODE, s->owner);
+	const char *node = event_resolve_object_name(ctx->source->names, NAMED_NODE, ctx->owner);
 	char reason[REASON_SIZE];
 
-	describe_failed_check(s, s->anchor->event.arg[0], reason);
-	(void)snprintf(x->title, sizeof x->title, "group %s was restarted on %s%s%s", group,
-		       node ? node : "?", took, reason);
+	describe_failed_check(ctx, ctx->anchor->event.arg[0], reason);
+	(void)snprintf(timeline->title, sizeof timeline->title, "group %s was restarted on %s%s%s",
+		       group, node ? node : "?", took, reason);
 }
 
 /*
  * Formats the title for a group that was down on all nodes for a while and was then started again.
  */
 static void format_downtime_title(enum downtime_cause reason, const char *group, const char *node,
-				  struct timeline *x)
+				  struct timeline *timeline)
 {
 	static const char *const texts[] = {
 		[DOWNTIME_NONE] = "",
@@ -371,14 +371,15 @@ static void format_downtime_title(enum downtime_cause reason, const char *group,
 		[DOWNTIME_STOPPED] = "the cluster service was stopped",
 		[DOWNTIME_UNRECORDED] = "no node recorded the cause, as after a crash or power cut",
 	};
-	bool known = x->down_us >= 0 && x->up_us >= x->down_us;
+	bool known = timeline->down_us >= 0 && timeline->up_us >= timeline->down_us;
 	char time[DURATION_STRLEN];
 
-	(void)snprintf(x->title, sizeof x->title,
-		       "group %s was down for %s: %s. It was then assigned to %s", group,
-		       known ? format_time_span(time, (uint64_t)(x->up_us - x->down_us))
-			     : "an unknown time",
-		       texts[reason], node ? node : "?");
+	(void)snprintf(
+		timeline->title, sizeof timeline->title,
+		"group %s was down for %s: %s. It was then assigned to %s", group,
+		known ? format_time_span(time, (uint64_t)(timeline->up_us - timeline->down_us))
+		      : "an unknown time",
+		texts[reason], node ? node : "?");
 }
 
 /*
@@ -386,46 +387,47 @@ static void format_downtime_title(enum downtime_cause reason, const char *group,
  * duration is only an estimate: the node knows when the carrier and the gateway returned, but a
  * network switch may start forwarding much later.
  */
-static void format_link_outage_title(const struct timeline_context *s, const char *group,
-				     const char *node, struct timeline *x)
+static void format_link_outage_title(const struct timeline_context *ctx, const char *group,
+				     const char *node, struct timeline *timeline)
 {
-	uint64_t us = s->anchor->event.arg[1];
+	uint64_t us = ctx->anchor->event.arg[1];
 	char time[DURATION_STRLEN];
 
-	if (s->gateway)
-		us += (uint64_t)(s->gateway_us - s->end_us);
-	(void)snprintf(x->title, sizeof x->title,
+	if (ctx->gateway)
+		us += (uint64_t)(ctx->gateway_us - ctx->end_us);
+	(void)snprintf(timeline->title, sizeof timeline->title,
 		       "clients could not reach group %s on %s for %s %s", group, node ? node : "?",
-		       s->gateway ? "about" : "at least", format_time_span(time, us));
+		       ctx->gateway ? "about" : "at least", format_time_span(time, us));
 }
 
 /* If the gateway answered only after the group was online, appends that delay to the title. */
-static void add_gateway_to_title(const struct timeline_context *s, struct timeline *x)
+static void add_gateway_to_title(const struct timeline_context *ctx, struct timeline *timeline)
 {
-	size_t n = strlen(x->title);
+	size_t n = strlen(timeline->title);
 	char time[DURATION_STRLEN];
 
-	if (s->gateway)
-		(void)snprintf(x->title + n, sizeof x->title - n, "; the gateway answered %s later",
-			       format_time_span(time, (uint64_t)(s->gateway_us - s->end_us)));
+	if (ctx->gateway)
+		(void)snprintf(timeline->title + n, sizeof timeline->title - n,
+			       "; the gateway answered %s later",
+			       format_time_span(time, (uint64_t)(ctx->gateway_us - ctx->end_us)));
 }
 
 /*
  * Formats the title for a timeline that ends with a failed start, after which the group did not
  * fail over again. Returns false for any other timeline.
  */
-static bool format_failed_start_title(const struct timeline_context *s, const char *group,
-				      const char *node, struct timeline *x)
+static bool format_failed_start_title(const struct timeline_context *ctx, const char *group,
+				      const char *node, struct timeline *timeline)
 {
-	for (size_t i = x->n_steps; !s->end && node && i-- > 0;) {
-		const struct event *e = &x->steps[i].record->event;
+	for (size_t i = timeline->n_steps; !ctx->end && node && i-- > 0;) {
+		const struct event *e = &timeline->steps[i].record->event;
 
-		if (e->id != EVENT_RESOURCE_START_FAILED || e->origin != s->owner)
+		if (e->id != EVENT_RESOURCE_START_FAILED || e->origin != ctx->owner)
 			continue;
 		(void)snprintf(
-			x->title, sizeof x->title,
+			timeline->title, sizeof timeline->title,
 			"group %s failed to start on %s: resource %s%s%s", group, node,
-			event_resolve_object_name(s->source->names, NAMED_RESOURCE, e->resource)
+			event_resolve_object_name(ctx->source->names, NAMED_RESOURCE, e->resource)
 				?: "?",
 			*e->text ? ": " : "", e->text);
 		return true;
@@ -433,59 +435,61 @@ static bool format_failed_start_title(const struct timeline_context *s, const ch
 	return false;
 }
 
-void timeline_format_title(const struct timeline_context *s, struct timeline *x)
+void timeline_format_title(const struct timeline_context *ctx, struct timeline *timeline)
 {
-	const struct event_names *names = s->source->names;
-	const struct event *e = &s->anchor->event;
+	const struct event_names *names = ctx->source->names;
+	const struct event *e = &ctx->anchor->event;
 	const char *group, *from, *to, *verb;
 	char took[TOOK_SIZE], reason[REASON_SIZE];
 
-	if (s->group == UINT16_MAX) {
-		(void)snprintf(x->title, sizeof x->title, "around event %llu (%s)",
-			       (unsigned long long)s->anchor->number, get_event_label(e));
+	if (ctx->group == UINT16_MAX) {
+		(void)snprintf(timeline->title, sizeof timeline->title, "around event %llu (%s)",
+			       (unsigned long long)ctx->anchor->number, get_event_label(e));
 		return;
 	}
-	group = event_resolve_object_name(names, NAMED_GROUP, s->group);
+	group = event_resolve_object_name(names, NAMED_GROUP, ctx->group);
 	group = group ? group : "?";
-	from = event_resolve_object_name(names, NAMED_NODE, s->lost);
-	to = event_resolve_object_name(names, NAMED_NODE, s->owner);
-	(void)format_failover_duration(s, x, took);
-	if (format_failed_start_title(s, group, to, x))
+	from = event_resolve_object_name(names, NAMED_NODE, ctx->lost);
+	to = event_resolve_object_name(names, NAMED_NODE, ctx->owner);
+	(void)format_failover_duration(ctx, timeline, took);
+	if (format_failed_start_title(ctx, group, to, timeline))
 		return;
 	if (timeline_is_restart_event(e)) {
-		format_restart_title(s, group, took, x);
+		format_restart_title(ctx, group, took, timeline);
 		return;
 	}
-	if (timeline_find_link_recovery(s->source, s->anchor) == s->anchor) {
-		format_link_outage_title(s, group, to, x);
+	if (timeline_find_link_recovery(ctx->source, ctx->anchor) == ctx->anchor) {
+		format_link_outage_title(ctx, group, to, timeline);
 		return;
 	}
-	if (timeline_downtime_cause(s->source, s->anchor) != DOWNTIME_NONE) {
-		format_downtime_title(timeline_downtime_cause(s->source, s->anchor), group, to, x);
+	if (timeline_downtime_cause(ctx->source, ctx->anchor) != DOWNTIME_NONE) {
+		format_downtime_title(timeline_downtime_cause(ctx->source, ctx->anchor), group, to,
+				      timeline);
 		return;
 	}
 	if (e->id == EVENT_GROUP_BLOCKED) {
-		(void)snprintf(x->title, sizeof x->title, "group %s is not started: %s%s%s", group,
+		(void)snprintf(timeline->title, sizeof timeline->title,
+			       "group %s is not started: %s%s%s", group,
 			       group_block_description((enum group_block)e->arg[0]),
 			       from ? ". It last ran on " : "", from ? from : "");
 		return;
 	}
 	describe_placement_cause(e, from, &verb, reason);
-	for (size_t i = 0; i < x->n_steps && from; i++)
-		if (x->steps[i].record->event.id == EVENT_NODE_STALL_EXPIRED)
+	for (size_t i = 0; i < timeline->n_steps && from; i++)
+		if (timeline->steps[i].record->event.id == EVENT_NODE_STALL_EXPIRED)
 			(void)snprintf(reason, sizeof reason, ": holdfastd on %s did not respond",
 				       from);
-	if (s->failed_check)
-		describe_failed_check(s, s->failed_check->event.arg[0], reason);
-	if (s->cut && s->cut->event.id == EVENT_STORAGE_HANDOVER)
+	if (ctx->failed_check)
+		describe_failed_check(ctx, ctx->failed_check->event.arg[0], reason);
+	if (ctx->cut && ctx->cut->event.id == EVENT_STORAGE_HANDOVER)
 		(void)snprintf(reason, sizeof reason, ": the node had lost all paths to the disk");
 	/* The group returned to its previous node, because no other node could run it meanwhile. */
-	if (from && s->lost == s->owner) {
+	if (from && ctx->lost == ctx->owner) {
 		verb = "started again";
 		from = NULL;
 	}
-	(void)snprintf(x->title, sizeof x->title, "group %s %s%s%s %s %s%s%s", group, verb,
-		       from ? " from " : "", from ? from : "", from ? "to" : "on",
+	(void)snprintf(timeline->title, sizeof timeline->title, "group %s %s%s%s %s %s%s%s", group,
+		       verb, from ? " from " : "", from ? from : "", from ? "to" : "on",
 		       to ? to : "no node", took, reason);
-	add_gateway_to_title(s, x);
+	add_gateway_to_title(ctx, timeline);
 }

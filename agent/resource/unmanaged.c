@@ -48,76 +48,76 @@ uint8_t unmanaged_probe_result(const struct resource_type *type, const struct pr
 									      : result;
 }
 
-static uint16_t count_resources(const struct unmanaged_scan *o)
+static uint16_t count_resources(const struct unmanaged_scan *scan)
 {
-	return resources_get_context(o->resources)->config->n_resources;
+	return resources_get_context(scan->resources)->config->n_resources;
 }
 
-static const struct resource_config *get_resource_config(const struct unmanaged_scan *o,
+static const struct resource_config *get_resource_config(const struct unmanaged_scan *scan,
 							 uint16_t index)
 {
-	return &resources_get_context(o->resources)->config->resources[index];
+	return &resources_get_context(scan->resources)->config->resources[index];
 }
 
-static bool may_run_on_local_node(const struct unmanaged_scan *o, uint16_t index)
+static bool may_run_on_local_node(const struct unmanaged_scan *scan, uint16_t index)
 {
-	const struct resource_context *ctx = resources_get_context(o->resources);
+	const struct resource_context *ctx = resources_get_context(scan->resources);
 	struct exec_context context = {0};
 
 	ctx->describe(index, &context, ctx->userdata);
 	return context.priority > 0;
 }
 
-static bool probe_if_meaningful_on_this_node(struct unmanaged_scan *o, uint16_t index)
+static bool probe_if_meaningful_on_this_node(struct unmanaged_scan *scan, uint16_t index)
 {
-	const struct resource_config *r = get_resource_config(o, index);
+	const struct resource_config *r = get_resource_config(scan, index);
 
-	if (!may_run_on_local_node(o, index) &&
+	if (!may_run_on_local_node(scan, index) &&
 	    !(r->type->can_probe_anywhere && r->type->can_probe_anywhere(r)))
 		return false;
-	resources_probe_in_background(o->resources, index);
+	resources_probe_in_background(scan->resources, index);
 	return true;
 }
 
 /* ---- when mounts change ---- */
 
-static void start_mount_watcher(struct unmanaged_scan *o);
+static void start_mount_watcher(struct unmanaged_scan *scan);
 
 static int on_mounts_settled(sd_event_source *, uint64_t, void *userdata)
 {
-	struct unmanaged_scan *o = userdata;
+	struct unmanaged_scan *scan = userdata;
 
-	for (uint16_t i = 0; i < count_resources(o); i++)
-		if (get_resource_config(o, i)->type->probe_on_mount_change)
-			(void)probe_if_meaningful_on_this_node(o, i);
-	start_mount_watcher(o);
+	for (uint16_t i = 0; i < count_resources(scan); i++)
+		if (get_resource_config(scan, i)->type->probe_on_mount_change)
+			(void)probe_if_meaningful_on_this_node(scan, i);
+	start_mount_watcher(scan);
 	return 0;
 }
 
 /* Schedules a probe of all disks after a short delay, because mounts change in bursts. */
-static void schedule_disk_probes(struct unmanaged_scan *o)
+static void schedule_disk_probes(struct unmanaged_scan *scan)
 {
-	if (!o->mount_timer)
+	if (!scan->mount_timer)
 		return;
-	(void)sd_event_source_set_time_relative(o->mount_timer, SETTLE_US);
-	(void)sd_event_source_set_enabled(o->mount_timer, SD_EVENT_ONESHOT);
+	(void)sd_event_source_set_time_relative(scan->mount_timer, SETTLE_US);
+	(void)sd_event_source_set_enabled(scan->mount_timer, SD_EVENT_ONESHOT);
 }
 
 static void on_mounts_changed(uint32_t, const struct proc_result *end, void *userdata)
 {
-	struct unmanaged_scan *o = userdata;
+	struct unmanaged_scan *scan = userdata;
 
-	o->watching_mounts = false;
+	scan->watching_mounts = false;
 	if (!proc_succeeded(end))
 		return; /* the next poll cycle restarts the watcher */
-	(void)snprintf(o->mounted, sizeof o->mounted, "%s", end->text);
-	schedule_disk_probes(o);
+	(void)snprintf(scan->mounted, sizeof scan->mounted, "%s", end->text);
+	schedule_disk_probes(scan);
 }
 
-static bool has_mount_resources(const struct unmanaged_scan *o)
+static bool has_mount_resources(const struct unmanaged_scan *scan)
 {
-	for (uint16_t i = 0; i < count_resources(o); i++)
-		if (get_resource_config(o, i)->type->probe_on_mount_change)
+	for (uint16_t i = 0; i < count_resources(scan); i++)
+		if (get_resource_config(scan, i)->type->probe_on_mount_change)
 			return true;
 	return false;
 }
@@ -127,21 +127,21 @@ static bool has_mount_resources(const struct unmanaged_scan *o)
  * changes in its event loop. The kernel reports a change to only one poll call, so polling the
  * epoll descriptor would consume the notification before sd-event sees it.
  */
-static void start_mount_watcher(struct unmanaged_scan *o)
+static void start_mount_watcher(struct unmanaged_scan *scan)
 {
-	const struct resource_context *ctx = resources_get_context(o->resources);
+	const struct resource_context *ctx = resources_get_context(scan->resources);
 	char path[PATH_MAX];
-	char *const argv[] = {path, (char[]){"changes"}, o->mounted, NULL};
+	char *const argv[] = {path, (char[]){"changes"}, scan->mounted, NULL};
 	const struct proc_program program = {.name = "mounts",
 					     .argv = argv,
 					     .reason_prefix = DISK_REASON,
 					     .reason_on_success = true,
 					     .dies_with_parent = true};
 
-	if (o->watching_mounts || !has_mount_resources(o) ||
+	if (scan->watching_mounts || !has_mount_resources(scan) ||
 	    program_find_executable(DISK_PROGRAM, path) < 0)
 		return;
-	o->watching_mounts = proc_job_start(ctx->jobs, &program, on_mounts_changed, o) >= 0;
+	scan->watching_mounts = proc_job_start(ctx->jobs, &program, on_mounts_changed, scan) >= 0;
 }
 
 /* ---- periodic polling ---- */
@@ -151,29 +151,30 @@ static void start_mount_watcher(struct unmanaged_scan *o)
  * time the resource is found running, because an agent that reports "running" on every node would
  * otherwise cause a stop in every cycle.
  */
-static bool is_probe_due(const struct unmanaged_scan *o, uint16_t index)
+static bool is_probe_due(const struct unmanaged_scan *scan, uint16_t index)
 {
-	const struct resource_config *r = get_resource_config(o, index);
+	const struct resource_config *r = get_resource_config(scan, index);
 
 	return r->type->needs_polling && r->type->needs_polling(r) &&
-	       o->cycles % (1U << o->found_running[index]) == 0;
+	       scan->cycles % (1U << scan->found_running[index]) == 0;
 }
 
 /* Probes one resource at a time, to keep the load low. */
 static int on_poll_timer(sd_event_source *source, uint64_t, void *userdata)
 {
-	struct unmanaged_scan *o = userdata;
-	uint16_t n = count_resources(o);
+	struct unmanaged_scan *scan = userdata;
+	uint16_t n = count_resources(scan);
 	bool probed = false;
 
-	while (!probed && o->next < n) {
-		probed = is_probe_due(o, o->next) && probe_if_meaningful_on_this_node(o, o->next);
-		o->next++;
+	while (!probed && scan->next < n) {
+		probed = is_probe_due(scan, scan->next) &&
+			 probe_if_meaningful_on_this_node(scan, scan->next);
+		scan->next++;
 	}
-	if (o->next >= n) {
-		o->next = 0;
-		o->cycles++;
-		start_mount_watcher(o);
+	if (scan->next >= n) {
+		scan->next = 0;
+		scan->cycles++;
+		start_mount_watcher(scan);
 	}
 	(void)sd_event_source_set_time_relative(source, n && POLL_CYCLE_US / n > MIN_POLL_GAP_US
 								? POLL_CYCLE_US / n
@@ -182,71 +183,71 @@ static int on_poll_timer(sd_event_source *source, uint64_t, void *userdata)
 	return 0;
 }
 
-bool unmanaged_record_probe(struct unmanaged_scan *o, uint16_t index, uint8_t result)
+bool unmanaged_record_probe(struct unmanaged_scan *scan, uint16_t index, uint8_t result)
 {
 	if (result == RESOURCE_RESULT_OK &&
-	    !get_resource_config(o, index)->type->probe_on_mount_change &&
-	    o->found_running[index] < DOUBLINGS)
-		o->found_running[index]++;
+	    !get_resource_config(scan, index)->type->probe_on_mount_change &&
+	    scan->found_running[index] < DOUBLINGS)
+		scan->found_running[index]++;
 	return result != RESOURCE_RESULT_UNCONFIRMED && result != UNMANAGED_NO_PROBE;
 }
 
 /* ---- life cycle ---- */
 
-void unmanaged_reload(struct unmanaged_scan *o)
+void unmanaged_reload(struct unmanaged_scan *scan)
 {
-	memset(o->found_running, 0, sizeof o->found_running);
-	o->next = 0;
-	schedule_disk_probes(o);
+	memset(scan->found_running, 0, sizeof scan->found_running);
+	scan->next = 0;
+	schedule_disk_probes(scan);
 }
 
-static bool has_polled_type(const struct unmanaged_scan *o)
+static bool has_polled_type(const struct unmanaged_scan *scan)
 {
-	const struct resource_type *const *type = resources_get_context(o->resources)->types;
+	const struct resource_type *const *type = resources_get_context(scan->resources)->types;
 
 	while (*type && !(*type)->needs_polling)
 		type++;
 	return *type;
 }
 
-static int create_timers(struct unmanaged_scan *o)
+static int create_timers(struct unmanaged_scan *scan)
 {
-	const struct resource_context *ctx = resources_get_context(o->resources);
-	int r = sd_event_add_time_relative(ctx->event, &o->mount_timer, CLOCK_BOOTTIME, SETTLE_US,
-					   0, on_mounts_settled, o);
+	const struct resource_context *ctx = resources_get_context(scan->resources);
+	int r = sd_event_add_time_relative(ctx->event, &scan->mount_timer, CLOCK_BOOTTIME,
+					   SETTLE_US, 0, on_mounts_settled, scan);
 
 	if (r >= 0)
-		r = sd_event_add_time_relative(ctx->event, &o->poll_timer, CLOCK_BOOTTIME,
-					       POLL_CYCLE_US, ACCURACY_US, on_poll_timer, o);
+		r = sd_event_add_time_relative(ctx->event, &scan->poll_timer, CLOCK_BOOTTIME,
+					       POLL_CYCLE_US, ACCURACY_US, on_poll_timer, scan);
 	if (r >= 0)
-		r = sd_event_source_set_priority(o->mount_timer, ctx->priority);
-	return r >= 0 ? sd_event_source_set_priority(o->poll_timer, ctx->priority) : r;
+		r = sd_event_source_set_priority(scan->mount_timer, ctx->priority);
+	return r >= 0 ? sd_event_source_set_priority(scan->poll_timer, ctx->priority) : r;
 }
 
 int unmanaged_scan_new(struct resources *resources, struct unmanaged_scan **ret)
 {
-	struct unmanaged_scan *o = calloc(1, sizeof *o);
+	struct unmanaged_scan *scan = calloc(1, sizeof *scan);
 	int r;
 
-	if (!o)
+	if (!scan)
 		return -ENOMEM;
-	o->resources = resources;
-	(void)snprintf(o->mounted, sizeof o->mounted, "unknown");
-	r = has_polled_type(o) ? create_timers(o) : 0;
+	scan->resources = resources;
+	(void)snprintf(scan->mounted, sizeof scan->mounted, "unknown");
+	r = has_polled_type(scan) ? create_timers(scan) : 0;
 	if (r < 0) {
-		(void)unmanaged_scan_free(o);
+		(void)unmanaged_scan_free(scan);
 		return r;
 	}
-	*ret = o;
+	*ret = scan;
 	return 0;
 }
 
-struct unmanaged_scan *unmanaged_scan_free(struct unmanaged_scan *o)
+struct unmanaged_scan *unmanaged_scan_free(struct unmanaged_scan *scan)
 {
-	if (!o)
+	if (!scan)
 		return NULL;
-	(void)sd_event_source_disable_unref(o->mount_timer);
-	(void)sd_event_source_disable_unref(o->poll_timer);
-	free(o);
+	(void)sd_event_source_disable_unref(scan->mount_timer);
+	(void)sd_event_source_disable_unref(scan->poll_timer);
+	free(scan);
 	return NULL;
 }

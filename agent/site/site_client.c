@@ -38,31 +38,33 @@ struct site_client {
 
 /* ---- secrets ---- */
 
-int site_client_encrypt_secret(const struct site_client *p, const uint8_t secret[SITE_SECRET_BYTES],
+int site_client_encrypt_secret(const struct site_client *client,
+			       const uint8_t secret[SITE_SECRET_BYTES],
 			       char ret[SITE_ENCRYPTED_SIZE])
 {
 	uint8_t random[16];
 
 	if (getrandom(random, sizeof random, 0) != sizeof random)
 		return -EIO;
-	site_encrypt_secret(&p->keys, random, secret, ret);
+	site_encrypt_secret(&client->keys, random, secret, ret);
 	return 0;
 }
 
-int site_client_decrypt_secret(const struct site_client *p, const char *encrypted,
+int site_client_decrypt_secret(const struct site_client *client, const char *encrypted,
 			       uint8_t ret[SITE_SECRET_BYTES])
 {
-	return encrypted ? site_decrypt_secret(&p->keys, encrypted, ret) : -EINVAL;
+	return encrypted ? site_decrypt_secret(&client->keys, encrypted, ret) : -EINVAL;
 }
 
-void site_client_derive_drbd_secret(const struct site_client *p, const struct site_config *site,
-				    const char *uuid, char ret[SITE_VOLUME_SECRET])
+void site_client_derive_drbd_secret(const struct site_client *client,
+				    const struct site_config *site, const char *uuid,
+				    char ret[SITE_VOLUME_SECRET])
 {
 	const char *const labels[] = {"volume", uuid, NULL};
 	uint8_t secret[SITE_SECRET_BYTES], derived[SITE_SECRET_BYTES];
 
 	*ret = '\0';
-	if (site_client_decrypt_secret(p, site->secret, secret) < 0)
+	if (site_client_decrypt_secret(client, site->secret, secret) < 0)
 		return;
 	digest_derive_key(secret, labels, derived);
 	hex_encode(derived, SITE_VOLUME_SECRET / 2, ret);
@@ -70,14 +72,14 @@ void site_client_derive_drbd_secret(const struct site_client *p, const struct si
 	explicit_bzero(derived, sizeof derived);
 }
 
-void site_client_derive_etcd_secret(const struct site_client *p, const struct site_config *site,
-				    uint8_t ret[SITE_SECRET_BYTES])
+void site_client_derive_etcd_secret(const struct site_client *client,
+				    const struct site_config *site, uint8_t ret[SITE_SECRET_BYTES])
 {
 	static const char *const labels[] = {"record", NULL};
 	uint8_t secret[SITE_SECRET_BYTES];
 
 	memset(ret, 0, SITE_SECRET_BYTES);
-	if (site_client_decrypt_secret(p, site->secret, secret) >= 0)
+	if (site_client_decrypt_secret(client, site->secret, secret) >= 0)
 		digest_derive_key(secret, labels, ret);
 	explicit_bzero(secret, sizeof secret);
 }
@@ -100,17 +102,17 @@ static void fill_site_addresses(const struct site_config *site, struct site_link
 	}
 }
 
-static bool fill_site_settings(const struct site_client *p, const struct site_config *site,
+static bool fill_site_settings(const struct site_client *client, const struct site_config *site,
 			       struct site_link *link)
 {
-	const struct config *config = p->ctx->config;
+	const struct config *config = client->ctx->config;
 	struct site_key key;
 
 	*link = (struct site_link){.id = site->id,
 				   .state = site->cluster_uuid ? SITE_PAIRED : SITE_OFFERED,
 				   .made_here = site->key_here};
 	(void)snprintf(link->uuid, sizeof link->uuid, "%s", site->uuid);
-	if (site_client_decrypt_secret(p, site->secret, link->secret) < 0) {
+	if (site_client_decrypt_secret(client, site->secret, link->secret) < 0) {
 		log_warning("the secret of site %s cannot be decrypted with the current cluster "
 			    "key. Remove the site at both clusters, and pair them again",
 			    site->name);
@@ -169,9 +171,9 @@ static struct sockaddr_storage listen_address(const struct config *config)
 	return ret;
 }
 
-static int send_proxy_settings(const struct site_client *p)
+static int send_proxy_settings(const struct site_client *client)
 {
-	const struct config *config = p->ctx->config;
+	const struct config *config = client->ctx->config;
 	struct site_settings s = {.size = sizeof s,
 				  .buffer_mib = config->site.buffer_mib,
 				  .address = listen_address(config)};
@@ -180,12 +182,12 @@ static int send_proxy_settings(const struct site_client *p)
 	(void)snprintf(s.cluster, sizeof s.cluster, "%s", config->cluster_name);
 	(void)snprintf(s.agent_socket, sizeof s.agent_socket, "%s", config->socket_path);
 	for (uint8_t i = 0; i < config->n_sites; i++)
-		s.n = (uint8_t)(s.n + fill_site_settings(p, &config->sites[i], &s.site[s.n]));
-	if (p->pairing_key.uuid[0])
-		fill_pairing_settings(&p->pairing_key, &s.site[s.n++]);
+		s.n = (uint8_t)(s.n + fill_site_settings(client, &config->sites[i], &s.site[s.n]));
+	if (client->pairing_key.uuid[0])
+		fill_pairing_settings(&client->pairing_key, &s.site[s.n++]);
 	for (size_t i = 0; i < SITE_VOLUMES_MAX; i++)
-		fill_volume_settings(config, p->volumes[i], &s, &s.volume[i]);
-	n = send(p->process.fd, &s, sizeof s, MSG_DONTWAIT | MSG_NOSIGNAL);
+		fill_volume_settings(config, client->volumes[i], &s, &s.volume[i]);
+	n = send(client->process.fd, &s, sizeof s, MSG_DONTWAIT | MSG_NOSIGNAL);
 	explicit_bzero(&s, sizeof s);
 	return n < 0 ? -errno : 0;
 }
@@ -197,22 +199,22 @@ static int on_proxy_starting(void *userdata)
 
 static void on_proxy_exited(void *userdata, uint64_t pause_us, const char *errmsg)
 {
-	const struct site_client *p = userdata;
+	const struct site_client *client = userdata;
 
-	context_log_event(p->ctx, EVENT_SITE_PROXY_EXITED, pause_us, 0, errmsg);
+	context_log_event(client->ctx, EVENT_SITE_PROXY_EXITED, pause_us, 0, errmsg);
 }
 
 static bool on_proxy_report(void *userdata)
 {
-	struct site_client *p = userdata;
+	struct site_client *client = userdata;
 	struct site_transfer_stats carried;
-	ssize_t n = recv(p->process.fd, &carried, sizeof carried, MSG_DONTWAIT);
+	ssize_t n = recv(client->process.fd, &carried, sizeof carried, MSG_DONTWAIT);
 
 	if (n <= 0)
 		return n < 0 && (errno == EAGAIN || errno == EINTR);
 	for (size_t i = 0; n == sizeof carried && i < SITE_VOLUMES_MAX; i++)
-		if (carried.id && p->volumes[i] == carried.id)
-			p->reports[i] = carried;
+		if (carried.id && client->volumes[i] == carried.id)
+			client->reports[i] = carried;
 	return true;
 }
 
@@ -221,37 +223,37 @@ static bool on_proxy_report(void *userdata)
 int site_client_new(struct daemon_context *ctx, const struct hb_keys *keys,
 		    struct site_client **ret)
 {
-	struct site_client *p = calloc(1, sizeof *p);
+	struct site_client *client = calloc(1, sizeof *client);
 
-	if (!p)
+	if (!client)
 		return -ENOMEM;
-	p->ctx = ctx;
-	p->keys = *keys;
-	p->argv[0] = p->program;
-	p->process = (struct supervised_helper){.ctx = ctx,
-						.name = "site",
-						.argv = p->argv,
-						.pause_first_us = PAUSE_FIRST_US,
-						.pause_max_us = PAUSE_MAX_US,
-						.userdata = p,
-						.on_starting = on_proxy_starting,
-						.on_message = on_proxy_report,
-						.on_exited = on_proxy_exited,
-						.fd = -1};
-	*ret = p;
-	if (program_find_executable(SITE_PROGRAM, p->program) < 0 && ctx->config->site.address)
+	client->ctx = ctx;
+	client->keys = *keys;
+	client->argv[0] = client->program;
+	client->process = (struct supervised_helper){.ctx = ctx,
+						     .name = "site",
+						     .argv = client->argv,
+						     .pause_first_us = PAUSE_FIRST_US,
+						     .pause_max_us = PAUSE_MAX_US,
+						     .userdata = client,
+						     .on_starting = on_proxy_starting,
+						     .on_message = on_proxy_report,
+						     .on_exited = on_proxy_exited,
+						     .fd = -1};
+	*ret = client;
+	if (program_find_executable(SITE_PROGRAM, client->program) < 0 && ctx->config->site.address)
 		ctx->warn(ctx, SITE_PROGRAM
 			  " is not installed, so this node cannot connect to other sites");
 	return 0;
 }
 
-struct site_client *site_client_free(struct site_client *p)
+struct site_client *site_client_free(struct site_client *client)
 {
-	if (!p)
+	if (!client)
 		return NULL;
-	supervise_close_socket(&p->process); /* closing the socket makes the proxy exit */
-	explicit_bzero(p, sizeof *p);
-	free(p);
+	supervise_close_socket(&client->process); /* closing the socket makes the proxy exit */
+	explicit_bzero(client, sizeof *client);
+	free(client);
 	return NULL;
 }
 
@@ -259,29 +261,30 @@ struct site_client *site_client_free(struct site_client *p)
  * Sends the current settings to a running proxy. If the proxy has stopped reading or is no longer
  * needed, closes the socket instead, which makes the proxy exit.
  */
-static void resend_proxy_settings(struct site_client *p)
+static void resend_proxy_settings(struct site_client *client)
 {
-	if (p->process.fd >= 0 && (!p->ctx->config->site.address || send_proxy_settings(p) < 0))
-		supervise_close_socket(&p->process);
+	if (client->process.fd >= 0 &&
+	    (!client->ctx->config->site.address || send_proxy_settings(client) < 0))
+		supervise_close_socket(&client->process);
 }
 
-void site_client_set_keys(struct site_client *p, const struct hb_keys *keys)
+void site_client_set_keys(struct site_client *client, const struct hb_keys *keys)
 {
-	p->keys = *keys;
-	resend_proxy_settings(p);
+	client->keys = *keys;
+	resend_proxy_settings(client);
 }
 
-void site_client_reload(struct site_client *p)
+void site_client_reload(struct site_client *client)
 {
-	resend_proxy_settings(p);
+	resend_proxy_settings(client);
 }
 
-void site_client_set_pairing_key(struct site_client *p, const struct site_key *key)
+void site_client_set_pairing_key(struct site_client *client, const struct site_key *key)
 {
-	explicit_bzero(&p->pairing_key, sizeof p->pairing_key);
+	explicit_bzero(&client->pairing_key, sizeof client->pairing_key);
 	if (key)
-		p->pairing_key = *key;
-	resend_proxy_settings(p);
+		client->pairing_key = *key;
+	resend_proxy_settings(client);
 }
 
 /* ---- volumes ---- */
@@ -294,47 +297,47 @@ static bool id_list_contains(const uint32_t *ids, size_t n, uint32_t id)
 	return false;
 }
 
-void site_client_set_volumes(struct site_client *p, const uint32_t *ids, size_t n)
+void site_client_set_volumes(struct site_client *client, const uint32_t *ids, size_t n)
 {
 	bool changed = false;
 
 	for (size_t i = 0; i < SITE_VOLUMES_MAX; i++)
-		if (p->volumes[i] && !id_list_contains(ids, n, p->volumes[i])) {
-			p->volumes[i] = 0;
+		if (client->volumes[i] && !id_list_contains(ids, n, client->volumes[i])) {
+			client->volumes[i] = 0;
 			changed = true;
 		}
 	for (size_t k = 0, i = 0; k < n; k++) {
-		if (id_list_contains(p->volumes, SITE_VOLUMES_MAX, ids[k]))
+		if (id_list_contains(client->volumes, SITE_VOLUMES_MAX, ids[k]))
 			continue;
-		while (i < SITE_VOLUMES_MAX && p->volumes[i])
+		while (i < SITE_VOLUMES_MAX && client->volumes[i])
 			i++;
 		if (i == SITE_VOLUMES_MAX)
 			break;
-		p->volumes[i] = ids[k];
-		p->reports[i] = (struct site_transfer_stats){0};
+		client->volumes[i] = ids[k];
+		client->reports[i] = (struct site_transfer_stats){0};
 		changed = true;
 	}
 	if (changed)
-		resend_proxy_settings(p);
+		resend_proxy_settings(client);
 }
 
-const struct site_transfer_stats *site_client_get_volume_report(const struct site_client *p,
+const struct site_transfer_stats *site_client_get_volume_report(const struct site_client *client,
 								uint32_t id)
 {
 	for (size_t i = 0; i < SITE_VOLUMES_MAX; i++)
-		if (id && p->reports[i].id == id && p->volumes[i] == id)
-			return &p->reports[i];
+		if (id && client->reports[i].id == id && client->volumes[i] == id)
+			return &client->reports[i];
 	return NULL;
 }
 
-ha_time site_client_deadline(const struct site_client *p)
+ha_time site_client_deadline(const struct site_client *client)
 {
-	return p->ctx->config->site.address ? supervise_next_start_time(&p->process)
-					    : HA_TIME_NEVER;
+	return client->ctx->config->site.address ? supervise_next_start_time(&client->process)
+						 : HA_TIME_NEVER;
 }
 
-void site_client_start_if_due(struct site_client *p, ha_time now)
+void site_client_start_if_due(struct site_client *client, ha_time now)
 {
-	if (p->ctx->config->site.address)
-		supervise_start_if_due(&p->process, now);
+	if (client->ctx->config->site.address)
+		supervise_start_if_due(&client->process, now);
 }

@@ -25,17 +25,17 @@ static int on_helper_starting(void *userdata)
 static bool on_path_report(void *userdata)
 {
 	static char text[DISK_PATHS_REPORT_SIZE + 1];
-	struct path_monitor *s = userdata;
-	ssize_t n = recv(s->process.fd, text, sizeof text - 1, MSG_DONTWAIT);
+	struct path_monitor *monitor = userdata;
+	ssize_t n = recv(monitor->process.fd, text, sizeof text - 1, MSG_DONTWAIT);
 
 	if (n <= 0)
 		return n < 0 && (errno == EAGAIN || errno == EINTR);
-	if (!s->configured) /* ignore the report, because resource indexes have changed */
+	if (!monitor->configured) /* ignore the report, because resource indexes have changed */
 		return true;
 	text[n] = '\0';
-	path_report_parse(text, &s->report);
-	s->current = true;
-	s->report_at = *s->check_at = clock_boottime();
+	path_report_parse(text, &monitor->report);
+	monitor->current = true;
+	monitor->report_at = *monitor->check_at = clock_boottime();
 	return true;
 }
 
@@ -46,31 +46,31 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 	log_debug("the path monitor for shared disks exited: %s", errmsg);
 }
 
-void path_monitor_init(struct path_monitor *s, struct daemon_context *ctx, ha_time *check_at)
+void path_monitor_init(struct path_monitor *monitor, struct daemon_context *ctx, ha_time *check_at)
 {
-	s->ctx = ctx;
-	s->check_at = check_at;
-	s->process = (struct supervised_helper){.ctx = ctx,
-						.name = "paths",
-						.pause_first_us = 100 * USEC_PER_MSEC,
-						.pause_max_us = 5 * USEC_PER_SEC,
-						.userdata = s,
-						.on_starting = on_helper_starting,
-						.on_message = on_path_report,
-						.on_exited = on_helper_exited,
-						.fd = -1};
+	monitor->ctx = ctx;
+	monitor->check_at = check_at;
+	monitor->process = (struct supervised_helper){.ctx = ctx,
+						      .name = "paths",
+						      .pause_first_us = 100 * USEC_PER_MSEC,
+						      .pause_max_us = 5 * USEC_PER_SEC,
+						      .userdata = monitor,
+						      .on_starting = on_helper_starting,
+						      .on_message = on_path_report,
+						      .on_exited = on_helper_exited,
+						      .fd = -1};
 }
 
-void path_monitor_destroy(struct path_monitor *s)
+void path_monitor_destroy(struct path_monitor *monitor)
 {
-	if (s->ctx)
-		supervise_close_socket(&s->process);
-	s->argv = exec_env_free(s->argv);
+	if (monitor->ctx)
+		supervise_close_socket(&monitor->process);
+	monitor->argv = exec_env_free(monitor->argv);
 }
 
-void path_monitor_reload(struct path_monitor *s)
+void path_monitor_reload(struct path_monitor *monitor)
 {
-	s->configured = false;
+	monitor->configured = false;
 }
 
 static bool append_disk_argument(char **argv, size_t *n, unsigned int number, const char *flags,
@@ -125,50 +125,51 @@ static bool argv_equal(char *const *a, char *const *b)
 	return a && b ? *a == *b : a == b;
 }
 
-static void reconfigure_helper(struct path_monitor *s, ha_time now)
+static void reconfigure_helper(struct path_monitor *monitor, ha_time now)
 {
 	char **argv;
 
-	if (build_helper_argv(s->ctx, &argv) < 0)
+	if (build_helper_argv(monitor->ctx, &argv) < 0)
 		return;
-	s->configured = true;
-	if (argv_equal(argv, s->argv)) {
+	monitor->configured = true;
+	if (argv_equal(argv, monitor->argv)) {
 		(void)exec_env_free(argv);
 		return;
 	}
-	path_monitor_destroy(s);
-	s->process.argv = s->argv = argv;
-	memset(&s->report, 0, sizeof s->report);
-	memset(s->used_since, 0, sizeof s->used_since);
-	s->current = false;
-	s->report_at = now;
+	path_monitor_destroy(monitor);
+	monitor->process.argv = monitor->argv = argv;
+	memset(&monitor->report, 0, sizeof monitor->report);
+	memset(monitor->used_since, 0, sizeof monitor->used_since);
+	monitor->current = false;
+	monitor->report_at = now;
 }
 
 /*
  * Starts the helper when its start is due, and terminates it if it has stopped reporting. Returns
  * true if there has been no report for too long, so that the state of the paths is unknown.
  */
-static bool supervise_helper(struct path_monitor *s, ha_time now)
+static bool supervise_helper(struct path_monitor *monitor, ha_time now)
 {
-	bool stale = ha_time_since(now, s->report_at) >= STALE_US;
+	bool stale = ha_time_since(now, monitor->report_at) >= STALE_US;
 
-	if (!s->argv)
+	if (!monitor->argv)
 		return false;
-	supervise_start_if_due(&s->process, now);
-	if (stale && ha_time_since(now, s->ended_at) >= STALE_US) {
-		s->ended_at = now;
-		s->current = false;
-		memset(&s->report, 0, sizeof s->report);
-		supervise_terminate_helper(&s->process);
+	supervise_start_if_due(&monitor->process, now);
+	if (stale && ha_time_since(now, monitor->ended_at) >= STALE_US) {
+		monitor->ended_at = now;
+		monitor->current = false;
+		memset(&monitor->report, 0, sizeof monitor->report);
+		supervise_terminate_helper(&monitor->process);
 	}
 	return stale;
 }
 
 /* ---- groups ---- */
 
-static bool is_resource_active_here(const struct path_monitor *s, uint16_t resource)
+static bool is_resource_active_here(const struct path_monitor *monitor, uint16_t resource)
 {
-	return core_get_resource_state(s->ctx->core, resource, s->ctx->self) != RESOURCE_OFFLINE;
+	return core_get_resource_state(monitor->ctx->core, resource, monitor->ctx->self) !=
+	       RESOURCE_OFFLINE;
 }
 
 /*
@@ -176,22 +177,23 @@ static bool is_resource_active_here(const struct path_monitor *s, uint16_t resou
  * provide the disk, for example by an iSCSI login. The disk of a resource with dependencies is
  * expected only while the resource is active.
  */
-static bool is_disk_expected(const struct path_monitor *s, uint16_t resource)
+static bool is_disk_expected(const struct path_monitor *monitor, uint16_t resource)
 {
-	return s->ctx->config->resources[resource].n_deps == 0 ||
-	       is_resource_active_here(s, resource);
+	return monitor->ctx->config->resources[resource].n_deps == 0 ||
+	       is_resource_active_here(monitor, resource);
 }
 
-const char *path_monitor_resource_blocker(const struct path_monitor *s, uint16_t resource,
+const char *path_monitor_resource_blocker(const struct path_monitor *monitor, uint16_t resource,
 					  bool here)
 {
-	const struct storage_target *target = &s->report.targets[resource];
+	const struct storage_target *target = &monitor->report.targets[resource];
 
-	if (!s->configured || !is_disk_expected(s, resource))
+	if (!monitor->configured || !is_disk_expected(monitor, resource))
 		return NULL;
 	if (here)
-		return target->access && is_resource_active_here(s, resource) ? target->no_path
-									      : NULL;
+		return target->access && is_resource_active_here(monitor, resource)
+			       ? target->no_path
+			       : NULL;
 	if (*target->no_path)
 		return target->no_path;
 	return target->blocked ? target->problem : NULL;
@@ -201,34 +203,35 @@ const char *path_monitor_resource_blocker(const struct path_monitor *s, uint16_t
  * Tells the core when a group loses or regains access to its disks, and pauses the group's health
  * checks while access is lost (E21).
  */
-static void report_group_storage_access(struct path_monitor *s, uint16_t group, ha_time now)
+static void report_group_storage_access(struct path_monitor *monitor, uint16_t group, ha_time now)
 {
 	struct core_event event = {.type = CORE_EVENT_STORAGE, .storage = {.group = group}};
-	const struct config *config = s->ctx->config;
+	const struct config *config = monitor->ctx->config;
 	struct core_group_info info;
 
-	core_get_group_info(s->ctx->core, group, now, &info);
+	core_get_group_info(monitor->ctx->core, group, now, &info);
 	for (uint16_t i = 0; i < config->n_resources; i++) {
-		const struct storage_target *target = &s->report.targets[i];
+		const struct storage_target *target = &monitor->report.targets[i];
 		uint64_t used_us;
 
 		if (config->resources[i].group != group)
 			continue;
-		if (!is_resource_active_here(s, i))
-			s->used_since[i] = HA_TIME_ZERO;
-		else if (!s->used_since[i].us)
-			s->used_since[i] = now;
-		if (!target->access || !is_resource_active_here(s, i) ||
+		if (!is_resource_active_here(monitor, i))
+			monitor->used_since[i] = HA_TIME_ZERO;
+		else if (!monitor->used_since[i].us)
+			monitor->used_since[i] = now;
+		if (!target->access || !is_resource_active_here(monitor, i) ||
 		    event.storage.access == STORAGE_LOST)
 			continue;
-		used_us = ha_time_since(now, s->used_since[i]);
+		used_us = ha_time_since(now, monitor->used_since[i]);
 		event.storage.access = target->access;
 		event.storage.silent_us = target->silent_us < used_us ? target->silent_us : used_us;
 	}
 	if (event.storage.access != info.storage_access)
-		s->ctx->post_event(s->ctx, &event);
-	s->pause_changed |= s->paused[group] != (event.storage.access != STORAGE_AVAILABLE);
-	s->paused[group] = event.storage.access != STORAGE_AVAILABLE;
+		monitor->ctx->post_event(monitor->ctx, &event);
+	monitor->pause_changed |=
+		monitor->paused[group] != (event.storage.access != STORAGE_AVAILABLE);
+	monitor->paused[group] = event.storage.access != STORAGE_AVAILABLE;
 }
 
 /* ---- events of this node ---- */
@@ -241,82 +244,86 @@ static struct disk_paths *find_disk(struct disk_paths *disks, size_t n, uint32_t
 	return NULL;
 }
 
-static void log_disk_paths(struct path_monitor *s, const struct disk_paths *disk)
+static void log_disk_paths(struct path_monitor *monitor, const struct disk_paths *disk)
 {
-	struct event event = context_make_event(
-		s->ctx, disk->working < disk->total ? EVENT_DISK_PATHS_FAILED : EVENT_DISK_PATHS);
+	struct event event = context_make_event(monitor->ctx, disk->working < disk->total
+								      ? EVENT_DISK_PATHS_FAILED
+								      : EVENT_DISK_PATHS);
 
 	event.arg[0] = disk->working;
 	event.arg[1] = disk->total;
 	event.arg[2] = disk->id;
 	(void)snprintf(event.text, sizeof event.text, "%s", disk->name);
-	s->ctx->log_event(s->ctx, &event);
+	monitor->ctx->log_event(monitor->ctx, &event);
 }
 
-static void log_changed_disk_paths(struct path_monitor *s)
+static void log_changed_disk_paths(struct path_monitor *monitor)
 {
-	struct disk_paths *now = s->report.disks;
+	struct disk_paths *now = monitor->report.disks;
 
-	for (size_t i = 0; i < DISK_PATHS_DISKS_MAX && s->announced[i].total; i++) {
-		struct disk_paths gone = s->announced[i];
+	for (size_t i = 0; i < DISK_PATHS_DISKS_MAX && monitor->announced[i].total; i++) {
+		struct disk_paths gone = monitor->announced[i];
 
 		gone.working = gone.total = 0;
 		if (!find_disk(now, DISK_PATHS_DISKS_MAX, gone.id))
-			log_disk_paths(s, &gone);
+			log_disk_paths(monitor, &gone);
 	}
 	for (size_t i = 0; i < DISK_PATHS_DISKS_MAX && now[i].total; i++) {
 		const struct disk_paths *was =
-			find_disk(s->announced, DISK_PATHS_DISKS_MAX, now[i].id);
+			find_disk(monitor->announced, DISK_PATHS_DISKS_MAX, now[i].id);
 
 		if (!was || was->working != now[i].working || was->total != now[i].total)
-			log_disk_paths(s, &now[i]);
+			log_disk_paths(monitor, &now[i]);
 	}
-	memcpy(s->announced, now, sizeof s->announced);
+	memcpy(monitor->announced, now, sizeof monitor->announced);
 }
 
 /* Returns the first problem that is not already shown as an unmet prerequisite of a group. */
-static const char *find_unreported_problem(const struct path_monitor *s)
+static const char *find_unreported_problem(const struct path_monitor *monitor)
 {
-	for (uint16_t i = 0; i < s->ctx->config->n_resources; i++) {
-		const struct storage_target *target = &s->report.targets[i];
-		bool online =
-			core_get_resource_state(s->ctx->core, i, s->ctx->self) == RESOURCE_ONLINE;
+	for (uint16_t i = 0; i < monitor->ctx->config->n_resources; i++) {
+		const struct storage_target *target = &monitor->report.targets[i];
+		bool online = core_get_resource_state(monitor->ctx->core, i, monitor->ctx->self) ==
+			      RESOURCE_ONLINE;
 
-		if (*target->problem && (online || s->ctx->config->resources[i].n_deps == 0) &&
-		    (!target->blocked || is_resource_active_here(s, i)))
+		if (*target->problem &&
+		    (online || monitor->ctx->config->resources[i].n_deps == 0) &&
+		    (!target->blocked || is_resource_active_here(monitor, i)))
 			return target->problem;
 	}
-	return s->report.targets[STORAGE_QUORUM_TARGET].problem;
+	return monitor->report.targets[STORAGE_QUORUM_TARGET].problem;
 }
 
-static void log_storage_problem_change(struct path_monitor *s, const char *problem)
+static void log_storage_problem_change(struct path_monitor *monitor, const char *problem)
 {
-	if (strcmp(problem, s->announced_problem) == 0)
+	if (strcmp(problem, monitor->announced_problem) == 0)
 		return;
-	context_log_event(s->ctx, *problem ? EVENT_STORAGE_PROBLEM : EVENT_STORAGE_RESTORED, 0, 0,
-			  *problem ? problem : s->announced_problem);
-	(void)snprintf(s->announced_problem, sizeof s->announced_problem, "%s", problem);
+	context_log_event(monitor->ctx, *problem ? EVENT_STORAGE_PROBLEM : EVENT_STORAGE_RESTORED,
+			  0, 0, *problem ? problem : monitor->announced_problem);
+	(void)snprintf(monitor->announced_problem, sizeof monitor->announced_problem, "%s",
+		       problem);
 }
 
-void path_monitor_update(struct path_monitor *s, ha_time now)
+void path_monitor_update(struct path_monitor *monitor, ha_time now)
 {
 	bool stale;
 
-	if (!s->configured)
-		reconfigure_helper(s, now);
-	if (!s->configured)
+	if (!monitor->configured)
+		reconfigure_helper(monitor, now);
+	if (!monitor->configured)
 		return;
-	stale = supervise_helper(s, now);
+	stale = supervise_helper(monitor, now);
 	/* keep the last known state until the first report arrives */
-	if (s->argv && !s->current && !stale)
+	if (monitor->argv && !monitor->current && !stale)
 		return;
 	if (!stale)
-		log_changed_disk_paths(s);
-	log_storage_problem_change(s, stale ? "the paths to its disks are unknown: " DISK_PROGRAM
-					      " is not responding"
-					    : find_unreported_problem(s));
-	for (uint16_t g = 0; g < s->ctx->config->n_groups; g++)
-		report_group_storage_access(s, g, now);
+		log_changed_disk_paths(monitor);
+	log_storage_problem_change(monitor,
+				   stale ? "the paths to its disks are unknown: " DISK_PROGRAM
+					   " is not responding"
+					 : find_unreported_problem(monitor));
+	for (uint16_t g = 0; g < monitor->ctx->config->n_groups; g++)
+		report_group_storage_access(monitor, g, now);
 }
 
 /*
@@ -328,12 +335,12 @@ static bool event_resets_paths(const struct event *event)
 	return event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED;
 }
 
-void path_monitor_on_local_event(struct path_monitor *s, const struct event *event)
+void path_monitor_on_local_event(struct path_monitor *monitor, const struct event *event)
 {
 	if (!event_resets_paths(event))
 		return;
-	memset(s->announced, 0, sizeof s->announced);
-	s->announced_problem[0] = '\0';
+	memset(monitor->announced, 0, sizeof monitor->announced);
+	monitor->announced_problem[0] = '\0';
 }
 
 /* ---- events of all nodes ---- */
@@ -370,13 +377,13 @@ static void apply_disk_paths_event(struct node_storage *node, const struct event
 		       event->text);
 }
 
-void path_monitor_apply_event(struct path_monitor *s, const struct event *event)
+void path_monitor_apply_event(struct path_monitor *monitor, const struct event *event)
 {
 	struct node_storage *node;
 
 	if (event->origin >= NODES_MAX)
 		return;
-	node = &s->nodes[event->origin];
+	node = &monitor->nodes[event->origin];
 	if (event_resets_paths(event))
 		memset(node, 0, sizeof *node);
 	else if (event->id == EVENT_DISK_PATHS || event->id == EVENT_DISK_PATHS_FAILED)

@@ -46,39 +46,39 @@ struct qdisk_client {
 
 /* ---- replies ---- */
 
-static void set_last_error(struct qdisk_client *l, const char *errmsg)
+static void set_last_error(struct qdisk_client *client, const char *errmsg)
 {
-	if (errmsg != l->problem)
-		(void)snprintf(l->problem, sizeof l->problem, "%s", errmsg);
+	if (errmsg != client->problem)
+		(void)snprintf(client->problem, sizeof client->problem, "%s", errmsg);
 }
 
-static void fail_io_cycle(struct qdisk_client *l, int result, const char *errmsg)
+static void fail_io_cycle(struct qdisk_client *client, int result, const char *errmsg)
 {
 	const struct core_event event = {
 		.type = CORE_EVENT_DISK,
-		.disk = {.round = l->cycle, .result = result, .text = l->problem}};
+		.disk = {.round = client->cycle, .result = result, .text = client->problem}};
 
-	set_last_error(l, errmsg);
-	l->cycle = 0;
-	l->ctx->post_event(l->ctx, &event);
+	set_last_error(client, errmsg);
+	client->cycle = 0;
+	client->ctx->post_event(client->ctx, &event);
 }
 
-static void complete_io_cycle(struct qdisk_client *l)
+static void complete_io_cycle(struct qdisk_client *client)
 {
-	const struct qdisk_reply *reply = &l->message.reply;
+	const struct qdisk_reply *reply = &client->message.reply;
 	const struct core_event event = {.type = CORE_EVENT_DISK,
-					 .disk = {.round = l->cycle,
+					 .disk = {.round = client->cycle,
 						  .slots = reply->heartbeats,
 						  .poison_pill = reply->pill}};
 
 	if (reply->result < 0) {
-		fail_io_cycle(l, reply->result,
+		fail_io_cycle(client, reply->result,
 			      reply->text[0] ? reply->text : strerror(-reply->result));
 		return;
 	}
-	l->problem[0] = '\0';
-	l->cycle = 0;
-	l->ctx->post_event(l->ctx, &event);
+	client->problem[0] = '\0';
+	client->cycle = 0;
+	client->ctx->post_event(client->ctx, &event);
 }
 
 /*
@@ -86,20 +86,20 @@ static void complete_io_cycle(struct qdisk_client *l)
  * decoded, the I/O cycle fails, because this node must not continue without knowing the other
  * node's decisions (B12).
  */
-static void post_peer_state(struct qdisk_client *l)
+static void post_peer_state(struct qdisk_client *client)
 {
 	const struct core_event event = {.type = CORE_EVENT_DISK_RECORDS,
-					 .disk_records = {.state = &l->peer_state}};
-	const char *name = config_node_name(l->ctx->config, l->message.reply.node);
+					 .disk_records = {.state = &client->peer_state}};
+	const char *name = config_node_name(client->ctx->config, client->message.reply.node);
 	char errmsg[QDISK_TEXT_SIZE];
 
-	if (state_decode_slot(l->message.state, &l->peer_state) >= 0) {
-		l->ctx->post_event(l->ctx, &event);
+	if (state_decode_slot(client->message.state, &client->peer_state) >= 0) {
+		client->ctx->post_event(client->ctx, &event);
 		return;
 	}
 	(void)snprintf(errmsg, sizeof errmsg, "the heartbeat slot of node %s is unreadable",
 		       name ? name : "?");
-	fail_io_cycle(l, -EBADMSG, errmsg);
+	fail_io_cycle(client, -EBADMSG, errmsg);
 }
 
 /*
@@ -108,27 +108,28 @@ static void post_peer_state(struct qdisk_client *l)
  */
 static bool on_helper_message(void *userdata)
 {
-	struct qdisk_client *l = userdata;
-	struct qdisk_reply *reply = &l->message.reply;
-	ssize_t n = recv(l->process.fd, &l->message, sizeof l->message, MSG_DONTWAIT);
+	struct qdisk_client *client = userdata;
+	struct qdisk_reply *reply = &client->message.reply;
+	ssize_t n =
+		recv(client->process.fd, &client->message, sizeof client->message, MSG_DONTWAIT);
 
 	if (n <= 0)
 		return n < 0 && (errno == EAGAIN || errno == EINTR);
 	reply->text[sizeof reply->text - 1] = '\0';
-	if (n < (ssize_t)sizeof *reply || !l->cycle || reply->cycle != l->cycle)
+	if (n < (ssize_t)sizeof *reply || !client->cycle || reply->cycle != client->cycle)
 		return true; /* ignore a reply for an I/O cycle that has already failed */
-	if (reply->kind == QDISK_REPLY_RECORDS && n == sizeof l->message)
-		post_peer_state(l);
+	if (reply->kind == QDISK_REPLY_RECORDS && n == sizeof client->message)
+		post_peer_state(client);
 	else if (reply->kind == QDISK_REPLY_DONE)
-		complete_io_cycle(l);
-	l->ctx->run_iteration(l->ctx);
+		complete_io_cycle(client);
+	client->ctx->run_iteration(client->ctx);
 	return true;
 }
 
 /* ---- I/O cycles ---- */
 
-/* Builds the helper's request for one I/O cycle in l->task, and returns its length in bytes. */
-static size_t build_io_task(struct qdisk_client *l, const struct core_action *a)
+/* Builds the helper's request for one I/O cycle in client->task, and returns its length in bytes. */
+static size_t build_io_task(struct qdisk_client *client, const struct core_action *a)
 {
 	const struct qdisk_task task = {
 		.cycle = a->disk.round,
@@ -141,35 +142,36 @@ static size_t build_io_task(struct qdisk_client *l, const struct core_action *a)
 		.timeout_us = a->disk.timeout_us,
 	};
 
-	memcpy(l->task, &task, sizeof task);
+	memcpy(client->task, &task, sizeof task);
 	if (!task.state)
 		return sizeof task;
-	state_encode_slot(&l->persisted, 0, l->task + sizeof task);
-	return sizeof l->task;
+	state_encode_slot(&client->persisted, 0, client->task + sizeof task);
+	return sizeof client->task;
 }
 
-void qdisk_client_start_cycle(struct qdisk_client *l, const struct core_action *action)
+void qdisk_client_start_cycle(struct qdisk_client *client, const struct core_action *action)
 {
 	size_t n;
 
-	if (!l)
+	if (!client)
 		return;
-	qdisk_client_start_if_due(l, clock_boottime());
-	l->cycle = action->disk.round;
-	if (l->process.fd < 0) {
-		fail_io_cycle(l, -ENOTCONN,
-			      l->problem[0] ? l->problem : "its helper process is not running");
+	qdisk_client_start_if_due(client, clock_boottime());
+	client->cycle = action->disk.round;
+	if (client->process.fd < 0) {
+		fail_io_cycle(client, -ENOTCONN,
+			      client->problem[0] ? client->problem
+						 : "its helper process is not running");
 		return;
 	}
-	n = build_io_task(l, action);
-	if (send(l->process.fd, l->task, n, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
-		fail_io_cycle(l, -errno, strerror(errno));
+	n = build_io_task(client, action);
+	if (send(client->process.fd, client->task, n, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+		fail_io_cycle(client, -errno, strerror(errno));
 }
 
-void qdisk_client_set_local_state(struct qdisk_client *l, const struct durable_state *state)
+void qdisk_client_set_local_state(struct qdisk_client *client, const struct durable_state *state)
 {
-	if (l)
-		l->persisted = *state;
+	if (client)
+		client->persisted = *state;
 }
 
 /* ---- the process ---- */
@@ -181,7 +183,7 @@ static int on_helper_starting(void *)
 
 static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errmsg)
 {
-	struct qdisk_client *l = userdata;
+	struct qdisk_client *client = userdata;
 	char text[QDISK_TEXT_SIZE];
 
 	/*
@@ -191,26 +193,26 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *errm
 	if (pause_us < PAUSE_MAX_US)
 		log_warning("the quorum disk helper exited (%s). Restarting it", errmsg);
 	(void)snprintf(text, sizeof text, "its helper exited: %s", errmsg);
-	if (l->cycle)
-		fail_io_cycle(l, -EPIPE, text);
+	if (client->cycle)
+		fail_io_cycle(client, -EPIPE, text);
 	else
-		set_last_error(l, text);
+		set_last_error(client, text);
 }
 
-ha_time qdisk_client_deadline(const struct qdisk_client *l)
+ha_time qdisk_client_deadline(const struct qdisk_client *client)
 {
-	return l ? supervise_next_start_time(&l->process) : HA_TIME_NEVER;
+	return client ? supervise_next_start_time(&client->process) : HA_TIME_NEVER;
 }
 
-void qdisk_client_start_if_due(struct qdisk_client *l, ha_time now)
+void qdisk_client_start_if_due(struct qdisk_client *client, ha_time now)
 {
-	if (l)
-		supervise_start_if_due(&l->process, now);
+	if (client)
+		supervise_start_if_due(&client->process, now);
 }
 
-const char *qdisk_client_last_error(const struct qdisk_client *l)
+const char *qdisk_client_last_error(const struct qdisk_client *client)
 {
-	return l ? l->problem : "";
+	return client ? client->problem : "";
 }
 
 /* ---- life cycle ---- */
@@ -227,62 +229,63 @@ static char *format_key_value(const char *name, const char *value)
  * Builds the helper's command line. This is done only once, because none of the arguments changes
  * while the daemon runs.
  */
-static int build_helper_argv(struct qdisk_client *l)
+static int build_helper_argv(struct qdisk_client *client)
 {
-	const struct config *config = l->ctx->config;
+	const struct config *config = client->ctx->config;
 	char lock[PATH_MAX], node[8], nodes[8];
 
-	(void)snprintf(node, sizeof node, "%u", l->ctx->self);
+	(void)snprintf(node, sizeof node, "%u", client->ctx->self);
 	(void)snprintf(nodes, sizeof nodes, "%u", config->n_nodes);
 	(void)snprintf(lock, sizeof lock, "%s/quorum-disk.lock", config->run_directory);
-	l->arguments[0] = l->program;
-	l->arguments[1] = strdup("quorum");
-	l->arguments[2] = format_key_value("device", config->quorum_disk.device);
-	l->arguments[3] = format_key_value("id", config->quorum_disk.id);
-	l->arguments[4] = format_key_value("cluster", config->cluster_name);
-	l->arguments[5] = format_key_value("node", node);
-	l->arguments[6] = format_key_value("nodes", nodes);
-	l->arguments[7] = format_key_value("lock", lock);
-	l->arguments[8] = format_key_value("name", config->nodes[l->ctx->self].name);
+	client->arguments[0] = client->program;
+	client->arguments[1] = strdup("quorum");
+	client->arguments[2] = format_key_value("device", config->quorum_disk.device);
+	client->arguments[3] = format_key_value("id", config->quorum_disk.id);
+	client->arguments[4] = format_key_value("cluster", config->cluster_name);
+	client->arguments[5] = format_key_value("node", node);
+	client->arguments[6] = format_key_value("nodes", nodes);
+	client->arguments[7] = format_key_value("lock", lock);
+	client->arguments[8] = format_key_value("name", config->nodes[client->ctx->self].name);
 	for (size_t i = 1; i < N_ARGUMENTS; i++)
-		if (!l->arguments[i])
+		if (!client->arguments[i])
 			return -ENOMEM;
 	return 0;
 }
 
 int qdisk_client_new(struct daemon_context *ctx, struct qdisk_client **ret)
 {
-	struct qdisk_client *l;
+	struct qdisk_client *client;
 
 	if (!config_has_quorum_disk(ctx->config))
 		return 0;
-	l = calloc(1, sizeof *l);
-	if (!l)
+	client = calloc(1, sizeof *client);
+	if (!client)
 		return -ENOMEM;
-	l->ctx = ctx;
-	l->process = (struct supervised_helper){.ctx = ctx,
-						.name = "disk",
-						.argv = l->arguments,
-						.pause_first_us = PAUSE_FIRST_US,
-						.pause_max_us = PAUSE_MAX_US,
-						.userdata = l,
-						.on_starting = on_helper_starting,
-						.on_message = on_helper_message,
-						.on_exited = on_helper_exited,
-						.fd = -1};
-	*ret = l;
-	if (program_find_executable(DISK_PROGRAM, l->program) < 0)
-		(void)snprintf(l->problem, sizeof l->problem, DISK_PROGRAM " is not installed");
-	return build_helper_argv(l);
+	client->ctx = ctx;
+	client->process = (struct supervised_helper){.ctx = ctx,
+						     .name = "disk",
+						     .argv = client->arguments,
+						     .pause_first_us = PAUSE_FIRST_US,
+						     .pause_max_us = PAUSE_MAX_US,
+						     .userdata = client,
+						     .on_starting = on_helper_starting,
+						     .on_message = on_helper_message,
+						     .on_exited = on_helper_exited,
+						     .fd = -1};
+	*ret = client;
+	if (program_find_executable(DISK_PROGRAM, client->program) < 0)
+		(void)snprintf(client->problem, sizeof client->problem,
+			       DISK_PROGRAM " is not installed");
+	return build_helper_argv(client);
 }
 
-struct qdisk_client *qdisk_client_free(struct qdisk_client *l)
+struct qdisk_client *qdisk_client_free(struct qdisk_client *client)
 {
-	if (!l)
+	if (!client)
 		return NULL;
-	supervise_close_socket(&l->process);
+	supervise_close_socket(&client->process);
 	for (size_t i = 1; i < N_ARGUMENTS; i++)
-		free(l->arguments[i]);
-	free(l);
+		free(client->arguments[i]);
+	free(client);
 	return NULL;
 }

@@ -75,21 +75,21 @@ struct simulator {
 	} disk;
 };
 
-static struct scheduled_event *schedule_event(struct simulator *w, uint8_t node,
+static struct scheduled_event *schedule_event(struct simulator *sim, uint8_t node,
 					      const struct core_event *event, uint64_t delay_us)
 {
 	struct scheduled_event *e = check_alloc(calloc(1, sizeof *e)),
-			       *before = TAILQ_LAST(&w->entries, entries);
+			       *before = TAILQ_LAST(&sim->entries, entries);
 
 	e->node = node;
 	e->event = *event;
-	e->at = w->now.us + delay_us;
+	e->at = sim->now.us + delay_us;
 	while (before && before->at > e->at)
 		before = TAILQ_PREV(before, entries, link);
 	if (before)
-		TAILQ_INSERT_AFTER(&w->entries, before, e, link);
+		TAILQ_INSERT_AFTER(&sim->entries, before, e, link);
 	else
-		TAILQ_INSERT_HEAD(&w->entries, e, link);
+		TAILQ_INSERT_HEAD(&sim->entries, e, link);
 	return e;
 }
 
@@ -106,11 +106,12 @@ static const void *copy_heartbeat_records(void *to, const void *rows, size_t byt
 	return bytes ? memcpy(to, rows, bytes) : to;
 }
 
-static void send_heartbeat(struct simulator *w, uint8_t from)
+static void send_heartbeat(struct simulator *sim, uint8_t from)
 {
 	static const struct core_event event = {.type = CORE_EVENT_HEARTBEAT};
-	const struct heartbeat *v = core_build_heartbeat(w->nodes[from].core, w->now);
-	struct scheduled_event *e = schedule_event(w, from, &event, w->scenario->times.network_us);
+	const struct heartbeat *v = core_build_heartbeat(sim->nodes[from].core, sim->now);
+	struct scheduled_event *e =
+		schedule_event(sim, from, &event, sim->scenario->times.network_us);
 
 	e->vector = *v;
 	e->rows = check_alloc(malloc(sizeof *e->rows));
@@ -126,10 +127,10 @@ static void send_heartbeat(struct simulator *w, uint8_t from)
 #undef COPY
 }
 
-static bool can_receive_from(const struct simulator *w, uint8_t node, uint8_t from)
+static bool can_receive_from(const struct simulator *sim, uint8_t node, uint8_t from)
 {
-	return w->nodes[node].core && node != from &&
-	       !(w->faults_active && node_mask_has(w->scenario->cut[node], from));
+	return sim->nodes[node].core && node != from &&
+	       !(sim->faults_active && node_mask_has(sim->scenario->cut[node], from));
 }
 
 /* ---- Simulated drivers ---- */
@@ -138,24 +139,24 @@ static bool can_receive_from(const struct simulator *w, uint8_t node, uint8_t fr
  * Schedules the arbiter's reply to a ping. The arbiter replies to the nodes that can reach it in
  * the real cluster, unless the scenario isolates them.
  */
-static void simulate_arbiter_ping(struct simulator *w, uint8_t node, uint32_t operation)
+static void simulate_arbiter_ping(struct simulator *sim, uint8_t node, uint32_t operation)
 {
 	const struct core_event event = {.type = CORE_EVENT_ARBITER,
-					 .arbiter = {.asked = w->now, .operation = operation}};
+					 .arbiter = {.asked = sim->now, .operation = operation}};
 
-	if (config_pings_arbiter(w->config) && ha_time_reached(w->connected_at, w->now) &&
-	    !node_mask_has(w->arbiter_lost, node) &&
-	    !(w->faults_active && node_mask_has(w->scenario->cut_off, node)))
-		(void)schedule_event(w, node, &event, w->scenario->times.network_us);
+	if (config_pings_arbiter(sim->config) && ha_time_reached(sim->connected_at, sim->now) &&
+	    !node_mask_has(sim->arbiter_lost, node) &&
+	    !(sim->faults_active && node_mask_has(sim->scenario->cut_off, node)))
+		(void)schedule_event(sim, node, &event, sim->scenario->times.network_us);
 }
 
-static bool is_group_running_on(const struct simulator *w, uint8_t node, uint16_t group)
+static bool is_group_running_on(const struct simulator *sim, uint8_t node, uint16_t group)
 {
 	struct core_group_info info;
 
-	if (!w->nodes[node].core)
+	if (!sim->nodes[node].core)
 		return false;
-	core_get_group_info(w->nodes[node].core, group, w->now, &info);
+	core_get_group_info(sim->nodes[node].core, group, sim->now, &info);
 	return info.state == GROUP_ONLINE && info.current == node;
 }
 
@@ -163,47 +164,48 @@ static bool is_group_running_on(const struct simulator *w, uint8_t node, uint16_
  * Schedules the result of a probe for a group's floating IPs. The probe is answered if another node
  * runs the group and neither node is isolated.
  */
-static void simulate_address_probe(struct simulator *w, uint8_t node, const struct core_action *a)
+static void simulate_address_probe(struct simulator *sim, uint8_t node, const struct core_action *a)
 {
 	struct core_event event = {
 		.type = CORE_EVENT_ADDRESS_PROBED,
 		.asked = {a->address_probe.operation, ADDRESS_PROBE_NO_REPLY, NULL}};
-	node_mask isolated = w->faults_active ? w->scenario->cut_off : 0;
+	node_mask isolated = sim->faults_active ? sim->scenario->cut_off : 0;
 
-	for (uint8_t n = 0; !a->address_probe.listen && n < w->config->n_nodes; n++)
+	for (uint8_t n = 0; !a->address_probe.listen && n < sim->config->n_nodes; n++)
 		if (n != node && !node_mask_has(isolated, n) && !node_mask_has(isolated, node) &&
-		    is_group_running_on(w, n, a->address_probe.group))
+		    is_group_running_on(sim, n, a->address_probe.group))
 			event.asked.result = ADDRESS_PROBE_REPLIED;
-	(void)schedule_event(w, node, &event, a->address_probe.wait_us);
+	(void)schedule_event(sim, node, &event, a->address_probe.wait_us);
 }
 
-static void simulate_qdisk_write(struct simulator *w, uint8_t node, const struct core_action *a)
+static void simulate_qdisk_write(struct simulator *sim, uint8_t node, const struct core_action *a)
 {
 	const struct core_event done = {.type = CORE_EVENT_DISK,
-					.disk = {.round = a->disk.round, .slots = w->disk.beats}};
-	struct durable_state **state = &w->disk.states[node];
+					.disk = {.round = a->disk.round, .slots = sim->disk.beats}};
+	struct durable_state **state = &sim->disk.states[node];
 
-	if (node_mask_has(w->seed->disk_lost, node))
+	if (node_mask_has(sim->seed->disk_lost, node))
 		return;
 	if (a->disk.state) {
 		*state = *state ? *state : check_alloc(malloc(sizeof **state));
-		core_get_durable_state(w->nodes[node].core, *state);
+		core_get_durable_state(sim->nodes[node].core, *state);
 	}
 	if (a->disk.command_to < NODES_MAX)
-		w->disk.orders[a->disk.command_to] = a->disk.command;
+		sim->disk.orders[a->disk.command_to] = a->disk.command;
 	if (a->disk.write)
-		w->disk.beats[node] = a->disk.beat;
-	schedule_event(w, node, &done, w->scenario->times.disk_us)->states = a->disk.read_records;
+		sim->disk.beats[node] = a->disk.beat;
+	schedule_event(sim, node, &done, sim->scenario->times.disk_us)->states =
+		a->disk.read_records;
 }
 
-static bool is_monitor_failing(const struct simulator *w, uint8_t node, uint16_t monitor)
+static bool is_monitor_failing(const struct simulator *sim, uint8_t node, uint16_t monitor)
 {
-	const struct simulate_scenario *q = w->scenario;
+	const struct simulate_scenario *q = sim->scenario;
 
 	/* A present error persists, because it is unknown whether a recovery would repair it. */
-	if (w->seed->observed_monitors[node][monitor].status == MONITOR_ERROR)
+	if (sim->seed->observed_monitors[node][monitor].status == MONITOR_ERROR)
 		return true;
-	for (uint8_t i = 0; w->faults_active && i < q->n_fails; i++)
+	for (uint8_t i = 0; sim->faults_active && i < q->n_fails; i++)
 		if (q->fail[i].monitor == monitor && q->fail[i].node == node)
 			return true;
 	return false;
@@ -213,93 +215,94 @@ static bool is_monitor_failing(const struct simulator *w, uint8_t node, uint16_t
  * Schedules the first result of a monitor that has just started. A failing monitor reports after
  * its initial wait and all retries, as the real one would.
  */
-static void schedule_monitor_result(struct simulator *w, uint8_t node, uint16_t monitor)
+static void schedule_monitor_result(struct simulator *sim, uint8_t node, uint16_t monitor)
 {
-	const struct monitor_config *m = &w->config->monitors[monitor];
+	const struct monitor_config *m = &sim->config->monitors[monitor];
 	const struct core_event event = {.type = CORE_EVENT_MONITOR, .monitor.monitor = monitor};
 	uint64_t failing = m->first_wait_us + m->retries * m->interval_us;
 
-	if (!is_monitor_failing(w, node, monitor))
+	if (!is_monitor_failing(sim, node, monitor))
 		failing = 0;
-	else if (!w->faults_active) /* The next recovery step belongs in the result. */
-		failing += ha_time_since(w->zero, w->now) + 1;
-	schedule_event(w, node, &event, failing)->round = w->nodes[node].round[monitor];
+	else if (!sim->faults_active) /* The next recovery step belongs in the result. */
+		failing += ha_time_since(sim->zero, sim->now) + 1;
+	schedule_event(sim, node, &event, failing)->round = sim->nodes[node].round[monitor];
 }
 
-static uint64_t get_resource_op_time_us(const struct simulator *w, uint16_t resource)
+static uint64_t get_resource_op_time_us(const struct simulator *sim, uint16_t resource)
 {
-	return w->config->resources[resource].fip ? w->scenario->times.address_us
-						  : w->scenario->times.program_us;
+	return sim->config->resources[resource].fip ? sim->scenario->times.address_us
+						    : sim->scenario->times.program_us;
 }
 
-static void add_event_to_result(struct simulator *w, const struct event *event)
+static void add_event_to_result(struct simulator *sim, const struct event *event)
 {
-	struct simulate_result *a = w->result;
+	struct simulate_result *a = sim->result;
 
-	w->last_event_us = w->now.us;
-	if (!w->faults_active)
+	sim->last_event_us = sim->now.us;
+	if (!sim->faults_active)
 		return;
-	if (a->n == w->lines_capacity) {
-		w->lines_capacity = w->lines_capacity ? 2 * w->lines_capacity : 128;
-		a->lines = check_alloc(reallocarray(a->lines, w->lines_capacity, sizeof *a->lines));
+	if (a->n == sim->lines_capacity) {
+		sim->lines_capacity = sim->lines_capacity ? 2 * sim->lines_capacity : 128;
+		a->lines =
+			check_alloc(reallocarray(a->lines, sim->lines_capacity, sizeof *a->lines));
 	}
-	a->lines[a->n++] = (struct simulate_line){ha_time_since(w->now, w->zero), *event};
+	a->lines[a->n++] = (struct simulate_line){ha_time_since(sim->now, sim->zero), *event};
 }
 
-static void power_off_node(struct simulator *w, uint8_t node)
+static void power_off_node(struct simulator *sim, uint8_t node)
 {
-	w->nodes[node].core = core_free(w->nodes[node].core);
+	sim->nodes[node].core = core_free(sim->nodes[node].core);
 }
 
-static void simulate_state_write(struct simulator *w, uint8_t node)
+static void simulate_state_write(struct simulator *sim, uint8_t node)
 {
 	struct core_event done = {.type = CORE_EVENT_PERSISTED};
 
-	core_get_durable_state(w->nodes[node].core, w->durable);
-	done.persisted.generation = w->durable->generation;
-	(void)schedule_event(w, node, &done, w->scenario->times.disk_us);
+	core_get_durable_state(sim->nodes[node].core, sim->durable);
+	done.persisted.generation = sim->durable->generation;
+	(void)schedule_event(sim, node, &done, sim->scenario->times.disk_us);
 }
 
 /*
  * Simulates one action requested by a node's state machine. Returns false if the action takes the
  * node down; the caller then drops its remaining actions.
  */
-static bool execute_core_action(struct simulator *w, uint8_t node, const struct core_action *a)
+static bool execute_core_action(struct simulator *sim, uint8_t node, const struct core_action *a)
 {
-	const struct simulate_times *times = &w->scenario->times;
+	const struct simulate_times *times = &sim->scenario->times;
 	struct core_event done;
 
 	switch (a->type) {
 	case CORE_ACTION_SEND:
-		send_heartbeat(w, node);
-		simulate_arbiter_ping(w, node, 0);
+		send_heartbeat(sim, node);
+		simulate_arbiter_ping(sim, node, 0);
 		break;
 	case CORE_ACTION_PING:
-		simulate_arbiter_ping(w, node, a->ping.operation);
+		simulate_arbiter_ping(sim, node, a->ping.operation);
 		break;
 	case CORE_ACTION_PERSIST:
-		simulate_state_write(w, node);
+		simulate_state_write(sim, node);
 		break;
 	case CORE_ACTION_RESOURCE_START:
 	case CORE_ACTION_RESOURCE_STOP:
 		done = (struct core_event){
 			.type = CORE_EVENT_RESOURCE_DONE,
 			.resource_done = {a->resource.operation, RESOURCE_RESULT_OK, NULL}};
-		(void)schedule_event(w, node, &done,
-				     get_resource_op_time_us(w, a->resource.resource));
+		(void)schedule_event(sim, node, &done,
+				     get_resource_op_time_us(sim, a->resource.resource));
 		break;
 	case CORE_ACTION_EVENT:
-		add_event_to_result(w, &a->event);
+		add_event_to_result(sim, &a->event);
 		break;
 	case CORE_ACTION_SCRIPT:
 		done = (struct core_event){.type = CORE_EVENT_SCRIPT_DONE,
 					   .script_done = {a->script.operation, true, NULL}};
-		(void)schedule_event(w, node, &done, times->program_us);
+		(void)schedule_event(sim, node, &done, times->program_us);
 		break;
 	case CORE_ACTION_MONITOR:
-		w->nodes[node].round[a->monitor.monitor]++;
+		sim->nodes[node].round[a->monitor.monitor]++;
 		if (a->monitor.run)
-			schedule_monitor_result(w, node, a->monitor.monitor);
+			schedule_monitor_result(sim, node, a->monitor.monitor);
 		break;
 	case CORE_ACTION_POWER:
 		if (a->power.action == FINAL_SHUTDOWN || a->power.action == FINAL_REBOOT ||
@@ -316,15 +319,15 @@ static bool execute_core_action(struct simulator *w, uint8_t node, const struct 
 		done = (struct core_event){
 			.type = CORE_EVENT_FENCE_DONE,
 			.fence_done = {a->fence.operation, RESOURCE_RESULT_OK, NULL}};
-		schedule_event(w, node, &done, times->fence_us)->target =
+		schedule_event(sim, node, &done, times->fence_us)->target =
 			a->fence.command == FENCE_COMMAND_OFF ? a->fence.target
 							      : (uint8_t)NODE_NONE;
 		break;
 	case CORE_ACTION_PROBE_ADDRESS:
-		simulate_address_probe(w, node, a);
+		simulate_address_probe(sim, node, a);
 		break;
 	case CORE_ACTION_DISK:
-		simulate_qdisk_write(w, node, a);
+		simulate_qdisk_write(sim, node, a);
 		break;
 	case CORE_ACTION_RESOURCE_KILL: /* operations never hang here, so ignore it */
 	case CORE_ACTION_FENCE_CANCEL:
@@ -344,90 +347,90 @@ static bool execute_core_action(struct simulator *w, uint8_t node, const struct 
 	return true;
 }
 
-static void feed_event_to_core(struct simulator *w, uint8_t node, const struct core_event *event)
+static void feed_event_to_core(struct simulator *sim, uint8_t node, const struct core_event *event)
 {
-	if (!w->nodes[node].core)
+	if (!sim->nodes[node].core)
 		return;
-	core_step(w->nodes[node].core, event, w->now, w->actions);
-	for (size_t i = 0; i < w->actions->n; i++) {
-		if (execute_core_action(w, node, &w->actions->action[i]))
+	core_step(sim->nodes[node].core, event, sim->now, sim->actions);
+	for (size_t i = 0; i < sim->actions->n; i++) {
+		if (execute_core_action(sim, node, &sim->actions->action[i]))
 			continue;
-		power_off_node(w, node);
+		power_off_node(sim, node);
 		return;
 	}
 }
 
-static void deliver_monitor_result(struct simulator *w, struct scheduled_event *e)
+static void deliver_monitor_result(struct simulator *sim, struct scheduled_event *e)
 {
 	uint16_t monitor = e->event.monitor.monitor;
-	const struct monitor_config *m = &w->config->monitors[monitor];
-	const uint64_t *round = &w->nodes[e->node].round[monitor];
-	bool bad = is_monitor_failing(w, e->node, monitor);
+	const struct monitor_config *m = &sim->config->monitors[monitor];
+	const uint64_t *round = &sim->nodes[e->node].round[monitor];
+	bool bad = is_monitor_failing(sim, e->node, monitor);
 
 	if (e->round != *round)
 		return;
 	e->event.monitor.status = bad ? MONITOR_ERROR : MONITOR_NORMAL;
 	e->event.monitor.text = bad ? "simulated failure" : NULL;
-	feed_event_to_core(w, e->node, &e->event);
-	if (bad && w->nodes[e->node].core && e->round == *round) /* The monitor keeps failing. */
-		schedule_event(w, e->node, &e->event, (m->retries + 1) * m->interval_us)->round =
+	feed_event_to_core(sim, e->node, &e->event);
+	if (bad && sim->nodes[e->node].core && e->round == *round) /* The monitor keeps failing. */
+		schedule_event(sim, e->node, &e->event, (m->retries + 1) * m->interval_us)->round =
 			*round;
 }
 
-static void deliver_heartbeat(struct simulator *w, struct scheduled_event *e)
+static void deliver_heartbeat(struct simulator *sim, struct scheduled_event *e)
 {
 	e->event.heartbeat.heartbeat = &e->vector;
-	for (uint8_t n = 0; n < w->config->n_nodes; n++)
-		for (uint8_t k = 0; k < w->config->n_links && can_receive_from(w, n, e->node);
+	for (uint8_t n = 0; n < sim->config->n_nodes; n++)
+		for (uint8_t k = 0; k < sim->config->n_links && can_receive_from(sim, n, e->node);
 		     k++) {
 			e->event.heartbeat.link = k;
-			feed_event_to_core(w, n, &e->event);
+			feed_event_to_core(sim, n, &e->event);
 		}
 }
 
-static void deliver_qdisk_read(struct simulator *w, struct scheduled_event *e)
+static void deliver_qdisk_read(struct simulator *sim, struct scheduled_event *e)
 {
 	struct core_event rows = {.type = CORE_EVENT_DISK_RECORDS};
 
-	for (uint8_t n = 0; n < w->config->n_nodes && e->states; n++) {
-		rows.disk_records.state = w->disk.states[n];
-		if (n != e->node && w->disk.states[n])
-			feed_event_to_core(w, e->node, &rows);
+	for (uint8_t n = 0; n < sim->config->n_nodes && e->states; n++) {
+		rows.disk_records.state = sim->disk.states[n];
+		if (n != e->node && sim->disk.states[n])
+			feed_event_to_core(sim, e->node, &rows);
 	}
-	e->event.disk.poison_pill = w->disk.orders[e->node];
-	feed_event_to_core(w, e->node, &e->event);
+	e->event.disk.poison_pill = sim->disk.orders[e->node];
+	feed_event_to_core(sim, e->node, &e->event);
 }
 
-static void dispatch_scheduled_event(struct simulator *w, struct scheduled_event *e)
+static void dispatch_scheduled_event(struct simulator *sim, struct scheduled_event *e)
 {
 	if (e->event.type == CORE_EVENT_HEARTBEAT) {
-		deliver_heartbeat(w, e);
+		deliver_heartbeat(sim, e);
 	} else if (e->event.type == CORE_EVENT_MONITOR) {
-		deliver_monitor_result(w, e);
+		deliver_monitor_result(sim, e);
 	} else if (e->event.type == CORE_EVENT_DISK) {
-		deliver_qdisk_read(w, e);
+		deliver_qdisk_read(sim, e);
 	} else {
 		/* The target is powered off only if the node that fences it is still running. */
-		if (e->event.type == CORE_EVENT_FENCE_DONE && w->nodes[e->node].core &&
+		if (e->event.type == CORE_EVENT_FENCE_DONE && sim->nodes[e->node].core &&
 		    e->target != NODE_NONE)
-			power_off_node(w, e->target);
-		feed_event_to_core(w, e->node, &e->event);
+			power_off_node(sim, e->target);
+		feed_event_to_core(sim, e->node, &e->event);
 	}
 }
 
 /* ---- Advancing the virtual clock ---- */
 
-static uint8_t find_next_core_deadline(const struct simulator *w, ha_time *ret_at)
+static uint8_t find_next_core_deadline(const struct simulator *sim, ha_time *ret_at)
 {
 	uint8_t best = NODE_NONE;
 
 	*ret_at = HA_TIME_NEVER;
-	for (uint8_t n = 0; n < w->config->n_nodes; n++) {
+	for (uint8_t n = 0; n < sim->config->n_nodes; n++) {
 		ha_time at;
 
-		if (!w->nodes[n].core)
+		if (!sim->nodes[n].core)
 			continue;
-		at = core_next_deadline(w->nodes[n].core);
+		at = core_next_deadline(sim->nodes[n].core);
 		if (best == NODE_NONE || at.us < ret_at->us) {
 			best = n;
 			*ret_at = at;
@@ -437,58 +440,58 @@ static uint8_t find_next_core_deadline(const struct simulator *w, ha_time *ret_a
 }
 
 /* Processes one event or timer that is due by `until`. Returns false if there is none. */
-static bool process_next_event(struct simulator *w, ha_time until)
+static bool process_next_event(struct simulator *sim, ha_time until)
 {
 	static const struct core_event tick = {.type = CORE_EVENT_TICK};
 	ha_time at;
-	uint8_t node = find_next_core_deadline(w, &at);
-	struct scheduled_event *e = TAILQ_FIRST(&w->entries);
+	uint8_t node = find_next_core_deadline(sim, &at);
+	struct scheduled_event *e = TAILQ_FIRST(&sim->entries);
 
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): TAILQ_REMOVE() updates the head */
 	if (e && e->at <= at.us) {
 		if (e->at > until.us)
 			return false;
-		TAILQ_REMOVE(&w->entries, e, link);
-		w->now = ha_time_max(w->now, (ha_time){e->at});
-		dispatch_scheduled_event(w, e);
+		TAILQ_REMOVE(&sim->entries, e, link);
+		sim->now = ha_time_max(sim->now, (ha_time){e->at});
+		dispatch_scheduled_event(sim, e);
 		free_scheduled_event(e);
 		return true;
 	}
 	if (node == NODE_NONE || at.us > until.us)
 		return false;
-	w->now = ha_time_max(w->now, at);
-	feed_event_to_core(w, node, &tick);
+	sim->now = ha_time_max(sim->now, at);
+	feed_event_to_core(sim, node, &tick);
 	return true;
 }
 
-static void advance_clock_until(struct simulator *w, ha_time until)
+static void advance_clock_until(struct simulator *sim, ha_time until)
 {
-	while (process_next_event(w, until))
+	while (process_next_event(sim, until))
 		;
-	w->now = ha_time_max(w->now, until);
+	sim->now = ha_time_max(sim->now, until);
 }
 
 /*
  * Returns the node on which the group is online, according to that node's own state, or NODE_NONE.
  */
-static uint8_t find_node_where_group_is_online(const struct simulator *w, uint16_t group)
+static uint8_t find_node_where_group_is_online(const struct simulator *sim, uint16_t group)
 {
-	for (uint8_t n = 0; n < w->config->n_nodes; n++)
-		if (is_group_running_on(w, n, group))
+	for (uint8_t n = 0; n < sim->config->n_nodes; n++)
+		if (is_group_running_on(sim, n, group))
 			return n;
 	return NODE_NONE;
 }
 
-static void update_group_outages(struct simulator *w)
+static void update_group_outages(struct simulator *sim)
 {
-	struct simulate_result *a = w->result;
+	struct simulate_result *a = sim->result;
 
-	for (uint16_t g = 0; g < w->config->n_groups; g++) {
-		a->after[g] = find_node_where_group_is_online(w, g);
+	for (uint16_t g = 0; g < sim->config->n_groups; g++) {
+		a->after[g] = find_node_where_group_is_online(sim, g);
 		if (a->after[g] == NODE_NONE)
 			a->outage_us[g] = UINT64_MAX;
 		else if (a->outage_us[g] == UINT64_MAX)
-			a->outage_us[g] = ha_time_since(w->now, w->zero);
+			a->outage_us[g] = ha_time_since(sim->now, sim->zero);
 	}
 }
 
@@ -496,15 +499,15 @@ static void update_group_outages(struct simulator *w)
  * Marks the groups that have ended up on a node that clients cannot reach, which can happen if no
  * other node is eligible (G16, A24).
  */
-static void mark_unreachable_groups(struct simulator *w)
+static void mark_unreachable_groups(struct simulator *sim)
 {
-	struct simulate_result *a = w->result;
+	struct simulate_result *a = sim->result;
 	struct core_group_info info;
 
-	for (uint16_t g = 0; g < w->config->n_groups; g++) {
-		if (a->after[g] == NODE_NONE || !w->nodes[a->after[g]].core)
+	for (uint16_t g = 0; g < sim->config->n_groups; g++) {
+		if (a->after[g] == NODE_NONE || !sim->nodes[a->after[g]].core)
 			continue;
-		core_get_group_info(w->nodes[a->after[g]].core, g, w->now, &info);
+		core_get_group_info(sim->nodes[a->after[g]].core, g, sim->now, &info);
 		a->unreachable[g] = info.unmet_prereq[a->after[g]] == PREREQ_NO_LINK;
 		if (a->unreachable[g])
 			a->outage_us[g] = UINT64_MAX;
@@ -515,96 +518,96 @@ static void mark_unreachable_groups(struct simulator *w)
  * Submits the scenario's group commands to the first running node. Any node will do, because
  * commands are forwarded to the coordinator.
  */
-static void submit_group_commands(struct simulator *w)
+static void submit_group_commands(struct simulator *sim)
 {
-	const struct simulate_scenario *q = w->scenario;
+	const struct simulate_scenario *q = sim->scenario;
 	uint8_t node = 0;
 
-	while (node < w->config->n_nodes && !w->nodes[node].core)
+	while (node < sim->config->n_nodes && !sim->nodes[node].core)
 		node++;
-	for (uint8_t i = 0; i < q->n_commands && node < w->config->n_nodes; i++) {
+	for (uint8_t i = 0; i < q->n_commands && node < sim->config->n_nodes; i++) {
 		const struct core_event request = {.type = CORE_EVENT_REQUEST,
 						   .request = {.kind = q->command[i].kind,
 							       .target = q->command[i].node,
 							       .group = q->command[i].group}};
 
-		feed_event_to_core(w, node, &request);
+		feed_event_to_core(sim, node, &request);
 	}
 }
 
-static void inject_scenario_faults(struct simulator *w)
+static void inject_scenario_faults(struct simulator *sim)
 {
 	static const struct core_event leave = {.type = CORE_EVENT_LEAVE};
-	const struct simulate_scenario *q = w->scenario;
+	const struct simulate_scenario *q = sim->scenario;
 	unsigned int n;
 
-	for (uint16_t g = 0; g < w->config->n_groups; g++)
-		w->result->before[g] = find_node_where_group_is_online(w, g);
-	w->faults_active = true;
-	w->last_event_us = w->now.us;
+	for (uint16_t g = 0; g < sim->config->n_groups; g++)
+		sim->result->before[g] = find_node_where_group_is_online(sim, g);
+	sim->faults_active = true;
+	sim->last_event_us = sim->now.us;
 	node_mask_for_each (n, q->down)
-		power_off_node(w, (uint8_t)n);
+		power_off_node(sim, (uint8_t)n);
 	node_mask_for_each (n, q->leave)
-		feed_event_to_core(w, (uint8_t)n, &leave);
+		feed_event_to_core(sim, (uint8_t)n, &leave);
 	for (uint8_t i = 0; i < q->n_fails; i++)
 		if (q->fail[i].node < NODES_MAX)
-			schedule_monitor_result(w, q->fail[i].node, q->fail[i].monitor);
-	submit_group_commands(w);
-	update_group_outages(w);
+			schedule_monitor_result(sim, q->fail[i].node, q->fail[i].monitor);
+	submit_group_commands(sim);
+	update_group_outages(sim);
 }
 
 /* Returns whether the monitor has already had all its effects on the node before time 0. */
-static bool is_recovery_over(const struct simulator *w, uint8_t node, uint16_t monitor)
+static bool is_recovery_over(const struct simulator *sim, uint8_t node, uint16_t monitor)
 {
-	const struct monitor_observed *observed = &w->seed->observed_monitors[node][monitor];
+	const struct monitor_observed *observed = &sim->seed->observed_monitors[node][monitor];
 
 	return observed->status == MONITOR_ERROR &&
-	       (observed->final || w->config->monitors[monitor].gate);
+	       (observed->final || sim->config->monitors[monitor].gate);
 }
 
-static uint64_t get_required_quiet_time_us(const struct simulator *w)
+static uint64_t get_required_quiet_time_us(const struct simulator *sim)
 {
-	uint64_t us = QUIET_ROUNDS * w->config->timing.timeout_us;
+	uint64_t us = QUIET_ROUNDS * sim->config->timing.timeout_us;
 
-	for (uint16_t m = 0; m < w->config->n_monitors; m++) {
-		const struct monitor_config *c = &w->config->monitors[m];
+	for (uint16_t m = 0; m < sim->config->n_monitors; m++) {
+		const struct monitor_config *c = &sim->config->monitors[m];
 		uint64_t round = c->first_wait_us + (c->retries + 1U) * c->interval_us;
 
-		for (uint8_t n = 0; n < w->config->n_nodes; n++)
-			if (is_monitor_failing(w, n, m) && !is_recovery_over(w, n, m) &&
+		for (uint8_t n = 0; n < sim->config->n_nodes; n++)
+			if (is_monitor_failing(sim, n, m) && !is_recovery_over(sim, n, m) &&
 			    us < 2 * round)
 				us = 2 * round;
 	}
 	return us;
 }
 
-static void run_until_stable(struct simulator *w)
+static void run_until_stable(struct simulator *sim)
 {
-	ha_time end = ha_time_add(w->zero, w->scenario->horizon_us);
-	uint64_t quiet = get_required_quiet_time_us(w);
+	ha_time end = ha_time_add(sim->zero, sim->scenario->horizon_us);
+	uint64_t quiet = get_required_quiet_time_us(sim);
 
 	for (;;) {
-		ha_time until = ha_time_add((ha_time){w->last_event_us}, quiet);
+		ha_time until = ha_time_add((ha_time){sim->last_event_us}, quiet);
 
-		w->result->settled = until.us <= end.us;
-		if (!process_next_event(w, ha_time_min(until, end)))
+		sim->result->settled = until.us <= end.us;
+		if (!process_next_event(sim, ha_time_min(until, end)))
 			break;
-		update_group_outages(w);
+		update_group_outages(sim);
 	}
-	w->result->end_us = ha_time_since(w->now, w->zero);
+	sim->result->end_us = ha_time_since(sim->now, sim->zero);
 }
 
 /* ---- Creating and freeing the simulator ---- */
 
-static int create_node_cores(struct simulator *w, const struct core_sim_state *seed)
+static int create_node_cores(struct simulator *sim, const struct core_sim_state *seed)
 {
 	struct core_config *core = check_alloc(calloc(1, sizeof *core));
 	int r = 0;
 
-	for (uint8_t n = 0; r >= 0 && n < w->config->n_nodes; n++) {
+	for (uint8_t n = 0; r >= 0 && n < sim->config->n_nodes; n++) {
 		if (!node_mask_has(seed->up, n))
 			continue;
-		config_to_core(w->config, n, core);
+		config_to_core(sim->config, n, core);
 		core->offload_interval_us = 0;
 		for (uint8_t k = 0; k < core->n_nodes; k++)
 			core->nodes[k].unverified_levels =
@@ -613,59 +616,59 @@ static int create_node_cores(struct simulator *w, const struct core_sim_state *s
 					: 0;
 		/* Replication is not simulated. A stale replica is a missing prerequisite. */
 		core->n_volumes = 0;
-		r = core_new_from_sim_state(core, seed, w->now, &w->nodes[n].core);
+		r = core_new_from_sim_state(core, seed, sim->now, &sim->nodes[n].core);
 	}
 	free(core);
 	return r;
 }
 
-static void simulator_free(struct simulator *w)
+static void simulator_free(struct simulator *sim)
 {
 	struct scheduled_event *e;
 
-	while ((e = TAILQ_FIRST(&w->entries))) {
-		TAILQ_REMOVE(&w->entries, e, link);
+	while ((e = TAILQ_FIRST(&sim->entries))) {
+		TAILQ_REMOVE(&sim->entries, e, link);
 		free_scheduled_event(e);
 	}
 	for (uint8_t n = 0; n < NODES_MAX; n++) {
-		w->nodes[n].core = core_free(w->nodes[n].core);
-		free(w->disk.states[n]);
+		sim->nodes[n].core = core_free(sim->nodes[n].core);
+		free(sim->disk.states[n]);
 	}
-	free(w->actions);
-	free(w->durable);
-	free(w);
+	free(sim->actions);
+	free(sim->durable);
+	free(sim);
 }
 
 int simulate_run_scenario(const struct config *config, const struct core_sim_state *seed,
 			  const struct simulate_scenario *scenario, struct simulate_result *ret)
 {
-	struct simulator *w = check_alloc(calloc(1, sizeof *w));
+	struct simulator *sim = check_alloc(calloc(1, sizeof *sim));
 	int r;
 
-	*w = (struct simulator){.config = config,
-				.seed = seed,
-				.scenario = scenario,
-				.result = ret,
-				.arbiter_lost = seed->arbiter_lost,
-				.now = {USEC_PER_SEC * 3600},
-				.actions = check_alloc(calloc(1, sizeof *w->actions)),
-				.durable = check_alloc(calloc(1, sizeof *w->durable))};
-	w->connected_at = w->now;
+	*sim = (struct simulator){.config = config,
+				  .seed = seed,
+				  .scenario = scenario,
+				  .result = ret,
+				  .arbiter_lost = seed->arbiter_lost,
+				  .now = {USEC_PER_SEC * 3600},
+				  .actions = check_alloc(calloc(1, sizeof *sim->actions)),
+				  .durable = check_alloc(calloc(1, sizeof *sim->durable))};
+	sim->connected_at = sim->now;
 	if (node_mask_count(seed->up) > 1)
-		w->connected_at =
-			ha_time_add(w->now, CONNECT_HEARTBEATS * config->timing.interval_us);
-	TAILQ_INIT(&w->entries);
+		sim->connected_at =
+			ha_time_add(sim->now, CONNECT_HEARTBEATS * config->timing.interval_us);
+	TAILQ_INIT(&sim->entries);
 	*ret = (struct simulate_result){0};
-	r = create_node_cores(w, seed);
+	r = create_node_cores(sim, seed);
 	if (r >= 0) {
-		w->zero = ha_time_add(w->now, WARMUP_HEARTBEATS * config->timing.interval_us);
-		advance_clock_until(w, w->zero);
-		inject_scenario_faults(w);
-		run_until_stable(w);
-		mark_unreachable_groups(w);
+		sim->zero = ha_time_add(sim->now, WARMUP_HEARTBEATS * config->timing.interval_us);
+		advance_clock_until(sim, sim->zero);
+		inject_scenario_faults(sim);
+		run_until_stable(sim);
+		mark_unreachable_groups(sim);
 		for (uint8_t n = 0; n < config->n_nodes; n++)
-			ret->up |= w->nodes[n].core ? node_bit(n) : 0;
+			ret->up |= sim->nodes[n].core ? node_bit(n) : 0;
 	}
-	simulator_free(w);
+	simulator_free(sim);
 	return r;
 }

@@ -247,14 +247,14 @@ struct mount_op {
 	char *errmsg;
 };
 
-#define set_errmsg(w, ...) ((void)snprintf((w)->errmsg, MOUNT_ERRMSG_SIZE, __VA_ARGS__))
+#define set_errmsg(op, ...) ((void)snprintf((op)->errmsg, MOUNT_ERRMSG_SIZE, __VA_ARGS__))
 
-static void mount_op_free(struct mount_op *w)
+static void mount_op_free(struct mount_op *op)
 {
-	mnt_unref_table(w->mounts);
-	mnt_unref_cache(w->cache);
-	mount_record_free(&w->record);
-	free(w->device);
+	mnt_unref_table(op->mounts);
+	mnt_unref_cache(op->cache);
+	mount_record_free(&op->record);
+	free(op->device);
 }
 
 /* A user's mount must not pass for a mount of our device. */
@@ -272,25 +272,25 @@ static bool replace_sources_of_user_mounts(struct libmnt_table *mounts)
 	return ok;
 }
 
-static bool reload_mount_table(struct mount_op *w)
+static bool reload_mount_table(struct mount_op *op)
 {
-	mnt_unref_table(w->mounts);
-	w->mounts = mnt_new_table();
-	return w->mounts && mnt_table_set_cache(w->mounts, w->cache) == 0 &&
-	       mnt_table_parse_file(w->mounts, MOUNTINFO_SELF) == 0 &&
-	       replace_sources_of_user_mounts(w->mounts);
+	mnt_unref_table(op->mounts);
+	op->mounts = mnt_new_table();
+	return op->mounts && mnt_table_set_cache(op->mounts, op->cache) == 0 &&
+	       mnt_table_parse_file(op->mounts, MOUNTINFO_SELF) == 0 &&
+	       replace_sources_of_user_mounts(op->mounts);
 }
 
 /*
  * Records the device in the run directory. This is done before mounting, so that a later stop
  * always knows about the mount.
  */
-static bool save_mount_record(struct mount_op *w)
+static bool save_mount_record(struct mount_op *op)
 {
-	int r = mount_record_write(w->spec->record_path, w->device, &w->spec->node);
+	int r = mount_record_write(op->spec->record_path, op->device, &op->spec->node);
 
 	if (r < 0)
-		set_errmsg(w, "cannot write %.40s: %.32s", w->spec->record_path, strerror(-r));
+		set_errmsg(op, "cannot write %.40s: %.32s", op->spec->record_path, strerror(-r));
 	return r >= 0;
 }
 
@@ -299,54 +299,55 @@ static bool save_mount_record(struct mount_op *w)
  * takes precedence over the configured link or tag. The link or tag may now resolve to another
  * device or to none, because udev removes links when a path fails.
  */
-static bool is_recorded_device_in_use(const struct mount_op *w)
+static bool is_recorded_device_in_use(const struct mount_op *op)
 {
-	const char *device = w->record.device;
+	const char *device = op->record.device;
 
-	return device && (mnt_table_find_source(w->mounts, device, MNT_ITER_BACKWARD) ||
+	return device && (mnt_table_find_source(op->mounts, device, MNT_ITER_BACKWARD) ||
 			  try_exclusive_open_and_flush(device) == -EBUSY);
 }
 
-static bool load_mounts_and_device(struct mount_op *w)
+static bool load_mounts_and_device(struct mount_op *op)
 {
 	const char *found;
 
-	w->cache = mnt_new_cache();
-	if (!w->cache || !reload_mount_table(w)) {
-		set_errmsg(w, "cannot read the list of mounts");
+	op->cache = mnt_new_cache();
+	if (!op->cache || !reload_mount_table(op)) {
+		set_errmsg(op, "cannot read the list of mounts");
 		return false;
 	}
-	mount_record_free(&w->record);
-	mount_record_read(w->spec->record_path, &w->record);
-	w->mounted_by_us = is_recorded_device_in_use(w);
-	found = w->mounted_by_us ? w->record.device : mnt_resolve_spec(w->spec->device, w->cache);
-	w->device = found ? strdup(found) : NULL;
-	return !found || w->device;
+	mount_record_free(&op->record);
+	mount_record_read(op->spec->record_path, &op->record);
+	op->mounted_by_us = is_recorded_device_in_use(op);
+	found = op->mounted_by_us ? op->record.device
+				  : mnt_resolve_spec(op->spec->device, op->cache);
+	op->device = found ? strdup(found) : NULL;
+	return !found || op->device;
 }
 
-static bool is_mount_of_our_device(const struct mount_op *w, struct libmnt_fs *fs)
+static bool is_mount_of_our_device(const struct mount_op *op, struct libmnt_fs *fs)
 {
-	return fs && w->device && mnt_fs_match_source(fs, w->device, w->cache);
+	return fs && op->device && mnt_fs_match_source(fs, op->device, op->cache);
 }
 
 /* Returns the newest mount of our device at any mount point, or NULL. */
-static struct libmnt_fs *find_mount_of_our_device(const struct mount_op *w)
+static struct libmnt_fs *find_mount_of_our_device(const struct mount_op *op)
 {
-	return w->device ? mnt_table_find_source(w->mounts, w->device, MNT_ITER_BACKWARD) : NULL;
+	return op->device ? mnt_table_find_source(op->mounts, op->device, MNT_ITER_BACKWARD) : NULL;
 }
 
-static struct libmnt_fs *find_mount_at_target(const struct mount_op *w)
+static struct libmnt_fs *find_mount_at_target(const struct mount_op *op)
 {
-	return mnt_table_find_target(w->mounts, w->spec->mount_point, MNT_ITER_BACKWARD);
+	return mnt_table_find_target(op->mounts, op->spec->mount_point, MNT_ITER_BACKWARD);
 }
 
 /* Returns whether another file system covers our mount point. */
-static bool is_our_mount_hidden(const struct mount_op *w)
+static bool is_our_mount_hidden(const struct mount_op *op)
 {
-	struct libmnt_fs *existing = find_mount_at_target(w);
+	struct libmnt_fs *existing = find_mount_at_target(op);
 
-	return is_mount_of_our_device(w, existing) &&
-	       is_mount_point_hidden(w->spec->mount_point, mnt_fs_get_id(existing));
+	return is_mount_of_our_device(op, existing) &&
+	       is_mount_point_hidden(op->spec->mount_point, mnt_fs_get_id(existing));
 }
 
 static bool has_mount_option(const char *options, const char *name)
@@ -363,34 +364,34 @@ static bool has_mount_option(const char *options, const char *name)
  * Finds the disks below the device. With `lvm`, finds the disks of the whole volume group instead.
  * The volume group need not be active.
  */
-static bool find_backing_disks(struct mount_op *w)
+static bool find_backing_disks(struct mount_op *op)
 {
-	const char *device = w->spec->device;
+	const char *device = op->spec->device;
 
-	w->disks.n = 0;
-	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): mount_op_free() frees w->device */
-	return (w->spec->lvm ? disk_list_add_volume_group(&w->disks, device, w->errmsg)
-			     : disk_list_add_backing(&w->disks, w->device, w->errmsg)) >= 0;
+	op->disks.n = 0;
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): mount_op_free() frees op->device */
+	return (op->spec->lvm ? disk_list_add_volume_group(&op->disks, device, op->errmsg)
+			      : disk_list_add_backing(&op->disks, op->device, op->errmsg)) >= 0;
 }
 
 /*
  * Returns whether one of the file system's disks also holds the quorum disk. That is an error,
  * because such a disk must not be reserved for one node (rule E10).
  */
-static bool shares_quorum_disk(struct mount_op *w)
+static bool shares_quorum_disk(struct mount_op *op)
 {
 	struct disk_list quorum = {0};
 	char errmsg[MOUNT_ERRMSG_SIZE];
 	const char *same;
 
-	if (!*w->spec->quorum || disk_list_add_backing(&quorum, w->spec->quorum, errmsg) < 0)
+	if (!*op->spec->quorum || disk_list_add_backing(&quorum, op->spec->quorum, errmsg) < 0)
 		/*
 		 * The quorum disk is not attached to this node, so it cannot be one of these disks.
 		 */
 		return false;
-	same = disk_list_find_common(&w->disks, &quorum);
+	same = disk_list_find_common(&op->disks, &quorum);
 	if (same)
-		set_errmsg(w, "cannot reserve %s, because it also holds the quorum disk", same);
+		set_errmsg(op, "cannot reserve %s, because it also holds the quorum disk", same);
 	return same;
 }
 
@@ -398,33 +399,33 @@ static bool shares_quorum_disk(struct mount_op *w)
  * Takes the SCSI reservation of the disks for this node, if the resource is configured to use one
  * (rule E3).
  */
-static bool reserve_backing_disks(struct mount_op *w)
+static bool reserve_backing_disks(struct mount_op *op)
 {
-	if (!*w->spec->node.cluster)
+	if (!*op->spec->node.cluster)
 		return true;
 	/*
 	 * Flush the cache before reserving. Stale writes, which the disk still rejects now, would
 	 * succeed once this node holds the reservation.
 	 */
-	if (w->device)
-		(void)try_exclusive_open_and_flush(w->device);
-	if (w->device && btrfs_is_multi_device(w->device)) {
-		set_errmsg(w, "SCSI reservations are not supported for multi-device btrfs. Use "
-			      "LVM instead");
+	if (op->device)
+		(void)try_exclusive_open_and_flush(op->device);
+	if (op->device && btrfs_is_multi_device(op->device)) {
+		set_errmsg(op, "SCSI reservations are not supported for multi-device btrfs. Use "
+			       "LVM instead");
 		return false;
 	}
-	return (w->spec->lvm ? lv_find_disks(w->spec->device, &w->disks, w->errmsg) >= 0
-			     : find_backing_disks(w)) &&
-	       !shares_quorum_disk(w) &&
-	       scsi_pr_acquire(&w->disks, &w->spec->node, w->errmsg) == SCSI_PR_OK;
+	return (op->spec->lvm ? lv_find_disks(op->spec->device, &op->disks, op->errmsg) >= 0
+			      : find_backing_disks(op)) &&
+	       !shares_quorum_disk(op) &&
+	       scsi_pr_acquire(&op->disks, &op->spec->node, op->errmsg) == SCSI_PR_OK;
 }
 
-static struct reserved_set make_reserved_set(const struct mount_op *w,
+static struct reserved_set make_reserved_set(const struct mount_op *op,
 					     const struct scsi_pr_node *node)
 {
-	return (struct reserved_set){.record_path = w->spec->record_path,
-				     .device = w->device,
-				     .volume = w->spec->lvm ? w->spec->device : NULL,
+	return (struct reserved_set){.record_path = op->spec->record_path,
+				     .device = op->device,
+				     .volume = op->spec->lvm ? op->spec->device : NULL,
 				     .node = node};
 }
 
@@ -432,40 +433,40 @@ static struct reserved_set make_reserved_set(const struct mount_op *w,
  * Checks that the disks of the mount are still reserved for this node (E6). If `update` is set, the
  * reservations are also adjusted to disks that have joined or left the LVM volume group (E34).
  */
-static enum scsi_pr_result check_reservations(struct mount_op *w, bool update)
+static enum scsi_pr_result check_reservations(struct mount_op *op, bool update)
 {
-	const struct reserved_set set = make_reserved_set(w, &w->record.node);
+	const struct reserved_set set = make_reserved_set(op, &op->record.node);
 
-	if (!w->record.node.cluster || !*w->record.node.cluster)
+	if (!op->record.node.cluster || !*op->record.node.cluster)
 		return SCSI_PR_OK;
-	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): mount_op_free() frees w->device */
-	return reserved_set_check(&set, update, w->errmsg);
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): mount_op_free() frees op->device */
+	return reserved_set_check(&set, update, op->errmsg);
 }
 
-static enum scsi_pr_result check_reservations_readonly(struct mount_op *w)
+static enum scsi_pr_result check_reservations_readonly(struct mount_op *op)
 {
-	return check_reservations(w, false);
+	return check_reservations(op, false);
 }
 
 /*
  * Releases the SCSI reservations of the disks. The release is skipped while a previous owner may
  * still have queued writes, because unreserved disks would accept those writes (E8).
  */
-static void release_backing_disks(struct mount_op *w)
+static void release_backing_disks(struct mount_op *op)
 {
-	const char *unconfirmed = w->spec->unconfirmed;
+	const char *unconfirmed = op->spec->unconfirmed;
 
-	if (!*w->spec->node.cluster || (!w->spec->lvm && !w->device))
+	if (!*op->spec->node.cluster || (!op->spec->lvm && !op->device))
 		return;
 	if (unconfirmed && *unconfirmed)
-		set_errmsg(w, "the disk stays reserved, because %.32s may still write to it",
+		set_errmsg(op, "the disk stays reserved, because %.32s may still write to it",
 			   unconfirmed);
-	else if (w->no_path)
-		set_errmsg(w,
+	else if (op->no_path)
+		set_errmsg(op,
 			   "the disk reservation was not released, because a multipath map has no "
 			   "working path");
-	else if (find_backing_disks(w))
-		(void)scsi_pr_release(&w->disks, &w->spec->node, w->errmsg);
+	else if (find_backing_disks(op))
+		(void)scsi_pr_release(&op->disks, &op->spec->node, op->errmsg);
 }
 
 /* ---- start ---- */
@@ -487,16 +488,17 @@ static bool is_device_replicated(const char *device)
 	return sysfs_kernel_name(device, name) && is_backed_by_drbd(name);
 }
 
-static bool resolve_device_again(struct mount_op *w)
+static bool resolve_device_again(struct mount_op *op)
 {
-	free(w->device);
-	w->device = NULL;
-	mnt_unref_cache(w->cache); /* drop libmount's cache, which holds the old targets of links */
-	if (!load_mounts_and_device(w))
+	free(op->device);
+	op->device = NULL;
+	mnt_unref_cache(
+		op->cache); /* drop libmount's cache, which holds the old targets of links */
+	if (!load_mounts_and_device(op))
 		return false;
-	if (w->device && access(w->device, F_OK) == 0)
+	if (op->device && access(op->device, F_OK) == 0)
 		return true;
-	set_errmsg(w, "there is no device %.64s", w->spec->device);
+	set_errmsg(op, "there is no device %.64s", op->spec->device);
 	return false;
 }
 
@@ -506,21 +508,21 @@ static bool resolve_device_again(struct mount_op *w)
  * removed. The activation comes after the reservation, because activation may also write to the
  * disks (E31).
  */
-static bool prepare_logical_volume(struct mount_op *w)
+static bool prepare_logical_volume(struct mount_op *op)
 {
-	const char *volume = w->spec->device;
-	int dropped = lv_remove_mappings(volume, w->errmsg);
+	const char *volume = op->spec->device;
+	int dropped = lv_remove_mappings(volume, op->errmsg);
 
 	/* The thin pool cannot be looked up while this node lacks a disk of the group. */
-	if (dropped == -EIO && lv_find_disks(volume, &w->disks, w->errmsg) >= 0)
-		dropped = lv_remove_mappings(volume, w->errmsg);
-	w->disks.n = 0;
+	if (dropped == -EIO && lv_find_disks(volume, &op->disks, op->errmsg) >= 0)
+		dropped = lv_remove_mappings(volume, op->errmsg);
+	op->disks.n = 0;
 	if (dropped > 0)
 		(void)fprintf(stderr, DISK_REASON "the logical volume was already active and has "
 						  "been reloaded; turn off autoactivation\n");
-	return dropped >= 0 && reserve_backing_disks(w) &&
-	       refresh_sizes_and_partitions(&w->disks, w->errmsg) >= 0 &&
-	       lv_activate(volume, w->errmsg) >= 0 && resolve_device_again(w);
+	return dropped >= 0 && reserve_backing_disks(op) &&
+	       refresh_sizes_and_partitions(&op->disks, op->errmsg) >= 0 &&
+	       lv_activate(volume, op->errmsg) >= 0 && resolve_device_again(op);
 }
 
 /*
@@ -529,63 +531,64 @@ static bool prepare_logical_volume(struct mount_op *w)
  * The second follows the reservation, because the previous owner can change the volume until the
  * disks are reserved (E31).
  */
-static bool prepare_device(struct mount_op *w)
+static bool prepare_device(struct mount_op *op)
 {
 	int volumes;
 
-	if (!resolve_device_again(w))
+	if (!resolve_device_again(op))
 		return false;
-	volumes = find_mount_of_our_device(w) ? 0 : lv_reload_backing_volumes(w->device, w->errmsg);
-	if (volumes < 0 || (volumes > 0 && !resolve_device_again(w)) || !reserve_backing_disks(w))
+	volumes = find_mount_of_our_device(op) ? 0
+					       : lv_reload_backing_volumes(op->device, op->errmsg);
+	if (volumes < 0 || (volumes > 0 && !resolve_device_again(op)) || !reserve_backing_disks(op))
 		return false;
-	return volumes == 0 || w->disks.n == 0 ||
-	       (lv_reload_backing_volumes(w->device, w->errmsg) >= 0 && resolve_device_again(w));
+	return volumes == 0 || op->disks.n == 0 ||
+	       (lv_reload_backing_volumes(op->device, op->errmsg) >= 0 && resolve_device_again(op));
 }
 
 /*
  * Refreshes the kernel's view of the disks that the file system will really use, and checks that
  * they accept writes (E30, E33).
  */
-static bool verify_backing_disks(struct mount_op *w)
+static bool verify_backing_disks(struct mount_op *op)
 {
-	const struct reserved_set set = make_reserved_set(w, &w->spec->node);
-	const bool reserved = w->disks.n > 0, refreshed = reserved && w->spec->lvm;
+	const struct reserved_set set = make_reserved_set(op, &op->spec->node);
+	const bool reserved = op->disks.n > 0, refreshed = reserved && op->spec->lvm;
 	char ignored[MOUNT_ERRMSG_SIZE] = "", label[SYSFS_TEXT_SIZE];
 	struct disk_list below = {0};
 
-	if (disk_list_add_backing(&below, w->device, reserved ? w->errmsg : ignored) < 0)
+	if (disk_list_add_backing(&below, op->device, reserved ? op->errmsg : ignored) < 0)
 		return !reserved;
 	for (size_t i = 0; reserved && i < below.n; i++)
-		if (!disk_list_contains(&w->disks, below.name[i])) {
-			set_errmsg(w,
+		if (!disk_list_contains(&op->disks, below.name[i])) {
+			set_errmsg(op,
 				   "the volume was moved to disk %.32s while starting; try again",
 				   sysfs_display_name(below.name[i], label));
 			return false;
 		}
 	/* The list is saved without a reservation too, for mount_fail_queued_io(). */
-	if (reserved_set_save(&set, reserved ? &w->disks : &below, w->errmsg) < 0)
+	if (reserved_set_save(&set, reserved ? &op->disks : &below, op->errmsg) < 0)
 		return false;
-	if (is_device_replicated(w->device))
+	if (is_device_replicated(op->device))
 		return true; /* the disks below a DRBD device are not shared */
-	if (!refreshed && refresh_sizes_and_partitions(&below, w->errmsg) < 0)
+	if (!refreshed && refresh_sizes_and_partitions(&below, op->errmsg) < 0)
 		return false;
-	for (size_t i = 0; i < below.n && !has_mount_option(w->spec->options, "ro"); i++)
-		if (scsi_check_writable(below.name[i], w->errmsg) < 0)
+	for (size_t i = 0; i < below.n && !has_mount_option(op->spec->options, "ro"); i++)
+		if (scsi_check_writable(below.name[i], op->errmsg) < 0)
 			return false;
 	return true;
 }
 
-static bool detect_filesystem_type(struct mount_op *w, char **ret)
+static bool detect_filesystem_type(struct mount_op *op, char **ret)
 {
 	int ambiguous = 0;
 
-	if (*w->spec->filesystem) {
-		*ret = strdup(w->spec->filesystem);
+	if (*op->spec->filesystem) {
+		*ret = strdup(op->spec->filesystem);
 		return *ret != NULL;
 	}
-	*ret = mnt_get_fstype(w->device, &ambiguous, NULL);
+	*ret = mnt_get_fstype(op->device, &ambiguous, NULL);
 	if (!*ret)
-		set_errmsg(w, "%.48s has %s file system", w->device,
+		set_errmsg(op, "%.48s has %s file system", op->device,
 			   ambiguous ? "more than one" : "no");
 	return *ret != NULL;
 }
@@ -594,30 +597,31 @@ static bool detect_filesystem_type(struct mount_op *w, char **ret)
  * Runs fsck if it is enabled and needed, and returns whether the file system may be mounted. The
  * exit codes 1 (errors repaired) and 2 (which concerns only the root file system) count as success.
  */
-static bool run_fsck_if_needed(struct mount_op *w, const char *filesystem)
+static bool run_fsck_if_needed(struct mount_op *op, const char *filesystem)
 {
 	char program[32];
-	char *argv[] = {program, (char[]){"-a"}, w->device, NULL};
+	char *argv[] = {program, (char[]){"-a"}, op->device, NULL};
 	int code;
 
-	if (!w->spec->check || !ext_needs_fsck(w->device))
+	if (!op->spec->check || !ext_needs_fsck(op->device))
 		return true;
 	(void)snprintf(program, sizeof program, "fsck.%.24s", filesystem);
 	code = run_system_program(argv);
 	if (code == -ENOENT || (code >= 0 && (code & ~3) == 0))
 		return true;
-	set_errmsg(w, "%.32s needs a manual check: %.24s exited with %d", w->device, program, code);
+	set_errmsg(op, "%.32s needs a manual check: %.24s exited with %d", op->device, program,
+		   code);
 	return false;
 }
 
-static enum mount_result mount_filesystem(struct mount_op *w, const char *filesystem)
+static enum mount_result mount_filesystem(struct mount_op *op, const char *filesystem)
 {
-	const struct mount_spec *v = w->spec;
+	const struct mount_spec *v = op->spec;
 	struct libmnt_context *context = mnt_new_context();
 	char text[MOUNT_ERRMSG_SIZE] = "";
 	int r = -ENOMEM;
 
-	if (context && mnt_context_set_source(context, w->device) == 0 &&
+	if (context && mnt_context_set_source(context, op->device) == 0 &&
 	    mnt_context_set_target(context, v->mount_point) == 0 &&
 	    mnt_context_set_fstype(context, filesystem) == 0 &&
 	    mnt_context_set_options(context, *v->options ? v->options : NULL) == 0 &&
@@ -631,7 +635,7 @@ static enum mount_result mount_filesystem(struct mount_op *w, const char *filesy
 	}
 	mnt_free_context(context);
 	if (r != 0)
-		set_errmsg(w, "cannot mount it: %.70s", *text ? text : strerror(ENOMEM));
+		set_errmsg(op, "cannot mount it: %.70s", *text ? text : strerror(ENOMEM));
 	return r == 0 ? MOUNT_DONE : MOUNT_FAILED;
 }
 
@@ -639,52 +643,52 @@ static enum mount_result mount_filesystem(struct mount_op *w, const char *filesy
  * Updates the mount record if the mount table names a different device from the one that was
  * mounted. The kernel may list a btrfs with several devices under any one of them.
  */
-static bool record_device_from_mount_table(struct mount_op *w)
+static bool record_device_from_mount_table(struct mount_op *op)
 {
-	struct libmnt_fs *existing = reload_mount_table(w) ? find_mount_at_target(w) : NULL;
+	struct libmnt_fs *existing = reload_mount_table(op) ? find_mount_at_target(op) : NULL;
 	const char *source = existing ? mnt_fs_get_source(existing) : NULL;
 
-	if (!source || is_mount_of_our_device(w, existing))
+	if (!source || is_mount_of_our_device(op, existing))
 		return true;
-	free(w->device);
-	w->device = strdup(source);
-	return w->device && save_mount_record(w);
+	free(op->device);
+	op->device = strdup(source);
+	return op->device && save_mount_record(op);
 }
 
-static enum mount_result fsck_and_mount(struct mount_op *w)
+static enum mount_result fsck_and_mount(struct mount_op *op)
 {
 	_cleanup_free_ char *filesystem = NULL;
-	int r = wait_until_device_free(w->device);
+	int r = wait_until_device_free(op->device);
 
 	if (r < 0) {
-		set_errmsg(w,
+		set_errmsg(op,
 			   r == -EBUSY ? "%.40s is in use by another program or container"
 				       : "%.40s cannot be opened",
-			   w->device);
+			   op->device);
 		return MOUNT_FAILED;
 	}
-	if (!detect_filesystem_type(w, &filesystem))
+	if (!detect_filesystem_type(op, &filesystem))
 		return MOUNT_FAILED;
 	if (strcmp(filesystem, "ext4") == 0 &&
-	    ext_clear_mmp_if_safe(w->device, w->disks.n ? NULL : w->spec->node.fenced) < 0)
+	    ext_clear_mmp_if_safe(op->device, op->disks.n ? NULL : op->spec->node.fenced) < 0)
 		(void)fprintf(stderr,
 			      "%s may be mounted on another node; checking this can take up to a "
 			      "minute\n",
-			      w->device);
-	if (!run_fsck_if_needed(w, filesystem) || !save_mount_record(w) ||
-	    mount_filesystem(w, filesystem) != MOUNT_DONE)
+			      op->device);
+	if (!run_fsck_if_needed(op, filesystem) || !save_mount_record(op) ||
+	    mount_filesystem(op, filesystem) != MOUNT_DONE)
 		return MOUNT_FAILED;
-	return record_device_from_mount_table(w) ? MOUNT_DONE : MOUNT_FAILED;
+	return record_device_from_mount_table(op) ? MOUNT_DONE : MOUNT_FAILED;
 }
 
-static enum mount_result prepare_storage_and_mount(struct mount_op *w)
+static enum mount_result prepare_storage_and_mount(struct mount_op *op)
 {
-	const struct mount_spec *v = w->spec;
+	const struct mount_spec *v = op->spec;
 	_cleanup_close_ int lock = v->lvm ? lv_lock_volume_group(v->device, v->record_path) : -1;
 	struct libmnt_fs *existing;
 	int r;
 
-	if (!(v->lvm ? prepare_logical_volume(w) : prepare_device(w)))
+	if (!(v->lvm ? prepare_logical_volume(op) : prepare_device(op)))
 		return MOUNT_FAILED;
 	if (lock >= 0 && !lv_group_has_thin_pool_or_pvmove(v->device))
 		(void)flock(lock, LOCK_UN); /* unlock early, because fsck may take a long time */
@@ -692,28 +696,28 @@ static enum mount_result prepare_storage_and_mount(struct mount_op *w)
 	 * Resolve the device again, because a partition that was updated may have a new device
 	 * number.
 	 */
-	if (!verify_backing_disks(w) || !resolve_device_again(w))
+	if (!verify_backing_disks(op) || !resolve_device_again(op))
 		return MOUNT_FAILED;
-	existing = find_mount_at_target(w);
-	if (is_mount_of_our_device(w, existing))
-		return save_mount_record(w) ? MOUNT_DONE : MOUNT_FAILED;
+	existing = find_mount_at_target(op);
+	if (is_mount_of_our_device(op, existing))
+		return save_mount_record(op) ? MOUNT_DONE : MOUNT_FAILED;
 	if (existing) {
-		set_errmsg(w, "%.32s is already mounted on the mount point",
+		set_errmsg(op, "%.32s is already mounted on the mount point",
 			   mnt_fs_get_source(existing));
 		return MOUNT_FAILED;
 	}
-	existing = find_mount_of_our_device(w);
+	existing = find_mount_of_our_device(op);
 	if (existing) {
-		set_errmsg(w, "the device is already mounted on %.60s",
+		set_errmsg(op, "the device is already mounted on %.60s",
 			   mnt_fs_get_target(existing));
 		return MOUNT_FAILED;
 	}
-	r = create_mount_point(w->spec->mount_point);
+	r = create_mount_point(op->spec->mount_point);
 	if (r < 0) {
-		set_errmsg(w, "cannot create the mount point: %.48s", strerror(-r));
+		set_errmsg(op, "cannot create the mount point: %.48s", strerror(-r));
 		return MOUNT_FAILED;
 	}
-	return fsck_and_mount(w);
+	return fsck_and_mount(op);
 }
 
 static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *fs);
@@ -725,11 +729,11 @@ static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *
 static bool has_mount_failed_with_io_errors(const struct mount_spec *spec)
 {
 	char ignored[MOUNT_ERRMSG_SIZE];
-	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = ignored};
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = ignored};
 
-	return load_mounts_and_device(&w) && w.mounted_by_us &&
-	       is_mount_of_our_device(&w, find_mount_at_target(&w)) &&
-	       (has_gone_read_only(spec, find_mount_at_target(&w)) ||
+	return load_mounts_and_device(&op) && op.mounted_by_us &&
+	       is_mount_of_our_device(&op, find_mount_at_target(&op)) &&
+	       (has_gone_read_only(spec, find_mount_at_target(&op)) ||
 		is_filesystem_shut_down(spec->mount_point));
 }
 
@@ -740,17 +744,17 @@ static bool has_mount_failed_with_io_errors(const struct mount_spec *spec)
  */
 static bool is_stale_mount(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
 
 	return has_mount_failed_with_io_errors(spec) ||
-	       (load_mounts_and_device(&w) &&
-		((w.mounted_by_us && check_reservations_readonly(&w) == SCSI_PR_TAKEN) ||
-		 is_our_mount_hidden(&w)));
+	       (load_mounts_and_device(&op) &&
+		((op.mounted_by_us && check_reservations_readonly(&op) == SCSI_PR_TAKEN) ||
+		 is_our_mount_hidden(&op)));
 }
 
 enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
 	enum mount_result result;
 
 	if (is_stale_mount(spec, errmsg) && mount_stop(spec, errmsg) != MOUNT_DONE &&
@@ -764,23 +768,23 @@ enum mount_result mount_start(const struct mount_spec *spec, char errmsg[static 
 	 * to write that record is reported.
 	 */
 	(void)!queueing_create_journal(spec->record_path);
-	result = prepare_storage_and_mount(&w);
+	result = prepare_storage_and_mount(&op);
 	/*
 	 * Check the reservation again, because a start or stop of another resource on the same disk
 	 * may have run concurrently.
 	 */
-	if (result == MOUNT_DONE && w.disks.n &&
-	    scsi_pr_check_held(&w.disks, &spec->node, errmsg) != SCSI_PR_OK)
+	if (result == MOUNT_DONE && op.disks.n &&
+	    scsi_pr_check_held(&op.disks, &spec->node, errmsg) != SCSI_PR_OK)
 		return MOUNT_FAILED;
 	return result;
 }
 
 /* ---- stop ---- */
 
-static void report_killed_users(struct mount_op *w, const struct proc_users *users)
+static void report_killed_users(struct mount_op *op, const struct proc_users *users)
 {
 	if (users->names[0])
-		set_errmsg(w, "killed %.56s%s to allow the unmount", users->names,
+		set_errmsg(op, "killed %.56s%s to allow the unmount", users->names,
 			   users->n > 2 ? " and others" : "");
 }
 
@@ -789,20 +793,20 @@ static void report_killed_users(struct mount_op *w, const struct proc_users *use
  * chroot, or a directory from another disk. Processes that use such a file system are not users of
  * the resource's disk.
  */
-static bool is_foreign_bind_mount(const struct mount_op *w, struct libmnt_fs *fs)
+static bool is_foreign_bind_mount(const struct mount_op *op, struct libmnt_fs *fs)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
 	struct libmnt_fs *other;
 	bool found = false;
 
-	while (i && !found && mnt_table_next_fs(w->mounts, i, &other) == 0)
+	while (i && !found && mnt_table_next_fs(op->mounts, i, &other) == 0)
 		found = other != fs && mnt_fs_get_devno(other) == mnt_fs_get_devno(fs);
 	mnt_free_iter(i);
-	return found && !is_mount_of_our_device(w, fs);
+	return found && !is_mount_of_our_device(op, fs);
 }
 
 /* Returns a path to this mount, even if another mount hides it (G31). */
-static const char *find_path_to_mount(const struct mount_op *w, struct libmnt_fs *fs,
+static const char *find_path_to_mount(const struct mount_op *op, struct libmnt_fs *fs,
 				      char buf[static PATH_MAX], int *ret_fd)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
@@ -810,7 +814,7 @@ static const char *find_path_to_mount(const struct mount_op *w, struct libmnt_fs
 	struct libmnt_fs *around;
 
 	while (i && is_mount_point_hidden(target, mnt_fs_get_id(fs)) && *ret_fd < 0 &&
-	       mnt_table_next_fs(w->mounts, i, &around) == 0)
+	       mnt_table_next_fs(op->mounts, i, &around) == 0)
 		if (mnt_fs_get_id(around) == mnt_fs_get_parent_id(fs))
 			*ret_fd = open_hidden_mount_point(mnt_fs_get_target(around), target, buf);
 	mnt_free_iter(i);
@@ -821,13 +825,13 @@ static const char *find_path_to_mount(const struct mount_op *w, struct libmnt_fs
  * Unmounts `fs`, and terminates the processes that use it. Losing those processes does less harm
  * than exceeding the stop timeout. Returns true once the file system is unmounted.
  */
-static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
+static bool unmount_killing_users(struct mount_op *op, struct libmnt_fs *fs)
 {
 	char path[PATH_MAX];
 	_cleanup_close_ int fd = -1;
-	const char *target = find_path_to_mount(w, fs, path, &fd);
-	const int how = UMOUNT_NOFOLLOW | (is_foreign_bind_mount(w, fs) ? MNT_DETACH : 0);
-	struct proc_users users = {.urgent = w->urgent};
+	const char *target = find_path_to_mount(op, fs, path, &fd);
+	const int how = UMOUNT_NOFOLLOW | (is_foreign_bind_mount(op, fs) ? MNT_DETACH : 0);
+	struct proc_users users = {.urgent = op->urgent};
 	struct statx st;
 
 	while (umount2(target, how) < 0) {
@@ -842,23 +846,23 @@ static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
 			if (st.stx_attributes_mask & ~st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
 				break;
 			users.device = makedev(st.stx_dev_major, st.stx_dev_minor);
-		} else if (errno == EIO && is_mount_of_our_device(w, fs)) {
+		} else if (errno == EIO && is_mount_of_our_device(op, fs)) {
 			/*
 			 * The file system has shut down, so statx() fails; see
 			 * is_filesystem_shut_down().
 			 */
 			users.device = mnt_fs_get_devno(fs);
 		} else {
-			set_errmsg(w, "cannot unmount %.40s: %.32s", target, strerror(errno));
+			set_errmsg(op, "cannot unmount %.40s: %.32s", target, strerror(errno));
 			return false;
 		}
 		if (!proc_evict_device_users(&users)) {
-			set_errmsg(w, "%.40s is used by the kernel (NFS, a loop device, swap)",
+			set_errmsg(op, "%.40s is used by the kernel (NFS, a loop device, swap)",
 				   target);
 			return false;
 		}
 	}
-	report_killed_users(w, &users);
+	report_killed_users(op, &users);
 	return true;
 }
 
@@ -867,27 +871,27 @@ static bool unmount_killing_users(struct mount_op *w, struct libmnt_fs *fs)
  * mounted in their own namespaces, and processes with open files after a lazy unmount. This is done
  * only if Holdfast has mounted the device. Returns false if the device stays busy.
  */
-static bool kill_remaining_device_users(struct mount_op *w)
+static bool kill_remaining_device_users(struct mount_op *op)
 {
-	struct proc_users users = {.urgent = w->urgent, .kind = PROC_USERS_OF_MOUNTS};
-	struct proc_users lazy = {.urgent = w->urgent, .kind = PROC_USERS_OF_FILES};
-	bool has_mounts = w->mounted_by_us, has_files = has_mounts;
+	struct proc_users users = {.urgent = op->urgent, .kind = PROC_USERS_OF_MOUNTS};
+	struct proc_users lazy = {.urgent = op->urgent, .kind = PROC_USERS_OF_FILES};
+	bool has_mounts = op->mounted_by_us, has_files = has_mounts;
 	struct stat st;
 
-	if (!w->device || stat(w->device, &st) < 0)
+	if (!op->device || stat(op->device, &st) < 0)
 		return true;
 	users.device = lazy.device = st.st_rdev;
-	while (try_exclusive_open_and_flush(w->device) == -EBUSY) {
+	while (try_exclusive_open_and_flush(op->device) == -EBUSY) {
 		has_mounts = has_mounts && proc_evict_device_users(&users);
 		has_files = has_files && proc_evict_device_users(&lazy);
 		if (!has_mounts && !has_files) {
-			set_errmsg(w, "%.40s is still in use by %s", w->device,
-				   w->mounted_by_us ? "the kernel" : "others");
+			set_errmsg(op, "%.40s is still in use by %s", op->device,
+				   op->mounted_by_us ? "the kernel" : "others");
 			return false;
 		}
 	}
-	report_killed_users(w, &lazy);
-	report_killed_users(w, &users);
+	report_killed_users(op, &lazy);
+	report_killed_users(op, &users);
 	return true;
 }
 
@@ -895,13 +899,13 @@ static bool kill_remaining_device_users(struct mount_op *w)
  * Returns the mount to remove next in order to unmount `top`. Mounts within or on top of `top` come
  * first.
  */
-static struct libmnt_fs *find_next_mount_to_remove(const struct mount_op *w, struct libmnt_fs *top)
+static struct libmnt_fs *find_next_mount_to_remove(const struct mount_op *op, struct libmnt_fs *top)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_BACKWARD);
 	struct libmnt_fs *fs, *found = top;
 	size_t n = strlen(mnt_fs_get_target(top));
 
-	while (i && mnt_table_next_fs(w->mounts, i, &fs) == 0) {
+	while (i && mnt_table_next_fs(op->mounts, i, &fs) == 0) {
 		const char *target = mnt_fs_get_target(fs);
 
 		if (strncmp(target, mnt_fs_get_target(top), n) == 0 &&
@@ -919,29 +923,29 @@ static struct libmnt_fs *find_next_mount_to_remove(const struct mount_op *w, str
  * outside Holdfast on another mount point is left alone: with a wrong device name, it could be this
  * node's root file system. The stop then fails, because the device is not free.
  */
-static bool unmount_all_of_device(struct mount_op *w)
+static bool unmount_all_of_device(struct mount_op *op)
 {
 	struct libmnt_fs *top, *fs;
 	int last = -1;
 
-	while ((top = find_mount_of_our_device(w))) {
-		if (!w->mounted_by_us &&
-		    !mnt_fs_match_target(top, w->spec->mount_point, w->cache)) {
-			set_errmsg(w, "the device is mounted on %.40s, but not by Holdfast",
+	while ((top = find_mount_of_our_device(op))) {
+		if (!op->mounted_by_us &&
+		    !mnt_fs_match_target(top, op->spec->mount_point, op->cache)) {
+			set_errmsg(op, "the device is mounted on %.40s, but not by Holdfast",
 				   mnt_fs_get_target(top));
 			return false;
 		}
-		fs = find_next_mount_to_remove(w, top);
+		fs = find_next_mount_to_remove(op, top);
 		/*
 		 * If the same mount is still listed after the unmount, its path must have resolved
 		 * to a different mount.
 		 */
 		if (mnt_fs_get_id(fs) == last) {
-			set_errmsg(w, "another mount hides %.64s", mnt_fs_get_target(fs));
+			set_errmsg(op, "another mount hides %.64s", mnt_fs_get_target(fs));
 			return false;
 		}
 		last = mnt_fs_get_id(fs);
-		if (!unmount_killing_users(w, fs) || !reload_mount_table(w))
+		if (!unmount_killing_users(op, fs) || !reload_mount_table(op))
 			return false;
 	}
 	return true;
@@ -951,15 +955,15 @@ static bool unmount_all_of_device(struct mount_op *w)
  * Removes the mappings of a thin pool or a pvmove that lvchange has left active, because both write
  * to the disks on their own (rule E31).
  */
-static bool remove_thin_pools_and_pvmoves(struct mount_op *w)
+static bool remove_thin_pools_and_pvmoves(struct mount_op *op)
 {
 	_cleanup_close_ int lock = -1;
 
-	if (!lv_group_has_thin_pool_or_pvmove(w->spec->device))
+	if (!lv_group_has_thin_pool_or_pvmove(op->spec->device))
 		return true;
-	lock = lv_lock_volume_group(w->spec->device, w->spec->record_path);
-	return (w->no_path ? lv_remove_thin_pools_and_pvmoves : lv_remove_mappings)(w->spec->device,
-										    w->errmsg) >= 0;
+	lock = lv_lock_volume_group(op->spec->device, op->spec->record_path);
+	return (op->no_path ? lv_remove_thin_pools_and_pvmoves
+			    : lv_remove_mappings)(op->spec->device, op->errmsg) >= 0;
 }
 
 /*
@@ -967,14 +971,14 @@ static bool remove_thin_pools_and_pvmoves(struct mount_op *w)
  * disk, the mapping is removed directly through the device mapper, because other nodes are waiting
  * for the stop.
  */
-static bool deactivate_logical_volume(struct mount_op *w)
+static bool deactivate_logical_volume(struct mount_op *op)
 {
-	if (!w->spec->lvm)
+	if (!op->spec->lvm)
 		return true;
-	if ((!w->no_path && lv_run_lvchange(w->spec->device, "-an")) || !w->device ||
-	    dm_volume_remove(w->device) >= 0)
-		return remove_thin_pools_and_pvmoves(w);
-	set_errmsg(w, "cannot deactivate the logical volume");
+	if ((!op->no_path && lv_run_lvchange(op->spec->device, "-an")) || !op->device ||
+	    dm_volume_remove(op->device) >= 0)
+		return remove_thin_pools_and_pvmoves(op);
+	set_errmsg(op, "cannot deactivate the logical volume");
 	return false;
 }
 
@@ -983,21 +987,21 @@ static bool deactivate_logical_volume(struct mount_op *w)
  * reserved volume group, because an LVM command writes to every disk of the group, not only to the
  * disks below the file system.
  */
-static struct disk_list list_disks_with_possible_io(const struct mount_op *w)
+static struct disk_list list_disks_with_possible_io(const struct mount_op *op)
 {
 	struct disk_list disks = {0};
 	char ignored[MOUNT_ERRMSG_SIZE];
 
-	if (w->device && disk_list_add_backing(&disks, w->device, ignored) < 0)
+	if (op->device && disk_list_add_backing(&disks, op->device, ignored) < 0)
 		disks.n = 0;
-	if (w->record.node.cluster && *w->record.node.cluster)
-		reserved_set_list_saved_disks(w->spec->record_path, &disks);
+	if (op->record.node.cluster && *op->record.node.cluster)
+		reserved_set_list_saved_disks(op->spec->record_path, &disks);
 	return disks;
 }
 
-static bool is_blocked_by_pathless_map(const struct mount_op *w)
+static bool is_blocked_by_pathless_map(const struct mount_op *op)
 {
-	const struct disk_list disks = list_disks_with_possible_io(w);
+	const struct disk_list disks = list_disks_with_possible_io(op);
 
 	return queueing_would_block_lvm(&disks);
 }
@@ -1007,14 +1011,14 @@ static bool is_blocked_by_pathless_map(const struct mount_op *w)
  * after the unmount, because an unmount does not wait for the writes of an LVM command or of a thin
  * pool.
  */
-static bool fail_queued_io(struct mount_op *w)
+static bool fail_queued_io(struct mount_op *op)
 {
-	const struct disk_list disks = list_disks_with_possible_io(w);
+	const struct disk_list disks = list_disks_with_possible_io(op);
 	char errmsg[MOUNT_ERRMSG_SIZE];
 
-	if (queueing_disable(w->spec->record_path, &disks, errmsg) >= 0)
+	if (queueing_disable(op->spec->record_path, &disks, errmsg) >= 0)
 		return true;
-	set_errmsg(w, "%s", errmsg);
+	set_errmsg(op, "%s", errmsg);
 	return false;
 }
 
@@ -1023,24 +1027,24 @@ static bool fail_queued_io(struct mount_op *w)
  * write to the disks in any cache or queue (rule E13). This guarantee holds because the kernel
  * releases the device only when all I/O of the file system has completed or failed.
  */
-static enum mount_result unmount_and_release(struct mount_op *w)
+static enum mount_result unmount_and_release(struct mount_op *op)
 {
-	if (!load_mounts_and_device(w))
+	if (!load_mounts_and_device(op))
 		return MOUNT_FAILED;
 	/*
 	 * If another node has taken the disk's reservation, immediately kill the processes that use
 	 * the file system. These processes would read stale data from the cache, and their writes
 	 * would be lost.
 	 */
-	w->urgent = w->spec->urgent || (w->mounted_by_us && !is_blocked_by_pathless_map(w) &&
-					check_reservations_readonly(w) == SCSI_PR_TAKEN);
-	if (!unmount_all_of_device(w) || !kill_remaining_device_users(w))
+	op->urgent = op->spec->urgent || (op->mounted_by_us && !is_blocked_by_pathless_map(op) &&
+					  check_reservations_readonly(op) == SCSI_PR_TAKEN);
+	if (!unmount_all_of_device(op) || !kill_remaining_device_users(op))
 		return MOUNT_FAILED;
-	w->no_path = is_blocked_by_pathless_map(w);
-	if ((w->no_path && !fail_queued_io(w)) || !deactivate_logical_volume(w))
+	op->no_path = is_blocked_by_pathless_map(op);
+	if ((op->no_path && !fail_queued_io(op)) || !deactivate_logical_volume(op))
 		return MOUNT_FAILED;
-	(void)unlink(w->spec->record_path); /* fails with ENOENT if the device was not mounted */
-	release_backing_disks(w);
+	(void)unlink(op->spec->record_path); /* fails with ENOENT if the device was not mounted */
+	release_backing_disks(op);
 	/* Queueing stays off until the daemon has stopped the rest of the group (E15). */
 	return MOUNT_DONE;
 }
@@ -1048,7 +1052,7 @@ static enum mount_result unmount_and_release(struct mount_op *w)
 enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 				       char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
 	struct disk_list below;
 
 	errmsg[0] = '\0';
@@ -1056,8 +1060,8 @@ enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 	 * Read only the mount record. load_mounts_and_device() would open and flush the device,
 	 * which could block.
 	 */
-	mount_record_read(spec->record_path, &w.record);
-	if (w.record.device)
+	mount_record_read(spec->record_path, &op.record);
+	if (op.record.device)
 		/*
 		 * Create the file that records changes to multipath queueing. The file may be
 		 * missing if an older version of Holdfast mounted the device.
@@ -1068,45 +1072,46 @@ enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 		 * After the unmount, the device may be gone while a layer below it, such as a LUKS
 		 * mapping, has yet to be closed (E15).
 		 */
-		reserved_set_list_saved_disks(spec->record_path, &w.disks);
-	w.device = w.record.device ? strdup(w.record.device) : mnt_resolve_spec(spec->device, NULL);
-	below = list_disks_with_possible_io(&w);
+		reserved_set_list_saved_disks(spec->record_path, &op.disks);
+	op.device =
+		op.record.device ? strdup(op.record.device) : mnt_resolve_spec(spec->device, NULL);
+	below = list_disks_with_possible_io(&op);
 	for (size_t i = 0; i < below.n; i++)
-		(void)disk_list_add(&w.disks, below.name[i]);
-	return queueing_disable(spec->record_path, &w.disks, errmsg) < 0 ? MOUNT_FAILED
-									 : MOUNT_DONE;
+		(void)disk_list_add(&op.disks, below.name[i]);
+	return queueing_disable(spec->record_path, &op.disks, errmsg) < 0 ? MOUNT_FAILED
+									  : MOUNT_DONE;
 }
 
 enum mount_result mount_stop(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
 
 	errmsg[0] = '\0';
-	return unmount_and_release(&w);
+	return unmount_and_release(&op);
 }
 
 /* ---- probes and health checks ---- */
 
 enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
 	struct libmnt_fs *fs;
 
 	errmsg[0] = '\0';
-	if (!load_mounts_and_device(&w))
+	if (!load_mounts_and_device(&op))
 		return MOUNT_FAILED;
-	fs = find_mount_of_our_device(&w);
+	fs = find_mount_of_our_device(&op);
 	/* After `umount -l`, no mount table has the file system, but the kernel still writes. */
-	if (!fs && spec->was_in_use && w.device && wait_until_device_free(w.device) == -EBUSY) {
-		set_errmsg(&w, "end the processes that keep the detached file system open");
+	if (!fs && spec->was_in_use && op.device && wait_until_device_free(op.device) == -EBUSY) {
+		set_errmsg(&op, "end the processes that keep the detached file system open");
 		return MOUNT_IN_USE;
 	}
 	if (!fs)
 		return MOUNT_GONE;
 	if (!spec->non_hosting &&
-	    (w.mounted_by_us || is_mount_of_our_device(&w, find_mount_at_target(&w))))
+	    (op.mounted_by_us || is_mount_of_our_device(&op, find_mount_at_target(&op))))
 		return MOUNT_DONE;
-	set_errmsg(&w, "umount %.80s", mnt_fs_get_target(fs));
+	set_errmsg(&op, "umount %.80s", mnt_fs_get_target(fs));
 	return MOUNT_IN_USE;
 }
 
@@ -1123,67 +1128,69 @@ static bool has_gone_read_only(const struct mount_spec *spec, struct libmnt_fs *
 }
 
 /* Checks that a block can be read from the device itself, bypassing the page cache. */
-static bool check_device_readable(struct mount_op *w)
+static bool check_device_readable(struct mount_op *op)
 {
-	int r = read_first_block(w->device);
+	int r = read_first_block(op->device);
 
 	if (r < 0)
-		set_errmsg(w, "%.40s cannot be read: %.32s", w->device, strerror(-r));
+		set_errmsg(op, "%.40s cannot be read: %.32s", op->device, strerror(-r));
 	return r >= 0;
 }
 
 enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
 				     char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
 	enum scsi_pr_result ours;
 	struct libmnt_fs *fs;
 
 	errmsg[0] = '\0';
-	if (!load_mounts_and_device(&w))
+	if (!load_mounts_and_device(&op))
 		return MOUNT_FAILED;
-	fs = find_mount_at_target(&w);
+	fs = find_mount_at_target(&op);
 	/*
 	 * The file system is mounted but its device path is missing. Perhaps udev has only removed
 	 * the link.
 	 */
-	if (fs && (!w.device || access(w.device, F_OK) < 0)) {
-		free(w.device);
-		w.device = strdup(mnt_fs_get_source(fs));
+	if (fs && (!op.device || access(op.device, F_OK) < 0)) {
+		free(op.device);
+		op.device = strdup(mnt_fs_get_source(fs));
 	}
-	if (!fs || !is_mount_of_our_device(&w, fs)) {
-		set_errmsg(&w, "it is not mounted");
+	if (!fs || !is_mount_of_our_device(&op, fs)) {
+		set_errmsg(&op, "it is not mounted");
 		return MOUNT_GONE;
 	}
-	if (is_our_mount_hidden(&w)) {
-		set_errmsg(&w, "another mount hides it");
+	if (is_our_mount_hidden(&op)) {
+		set_errmsg(&op, "another mount hides it");
 		return MOUNT_GONE;
 	}
-	ours = check_reservations(&w, true);
+	ours = check_reservations(&op, true);
 	if (ours != SCSI_PR_OK)
 		return ours == SCSI_PR_TAKEN ? MOUNT_GONE : MOUNT_FAILED;
 	if (has_gone_read_only(spec, fs)) {
-		set_errmsg(&w, "the file system has become read-only, possibly after a disk error");
+		set_errmsg(&op,
+			   "the file system has become read-only, possibly after a disk error");
 		return MOUNT_GONE;
 	}
 	if (is_filesystem_shut_down(spec->mount_point)) {
-		set_errmsg(&w, "the file system has shut down, possibly after a disk error");
+		set_errmsg(&op, "the file system has shut down, possibly after a disk error");
 		return MOUNT_GONE;
 	}
-	return read && !check_device_readable(&w) ? MOUNT_GONE : MOUNT_DONE;
+	return read && !check_device_readable(&op) ? MOUNT_GONE : MOUNT_DONE;
 }
 
 enum mount_result mount_test_reservation(const struct mount_spec *spec,
 					 char errmsg[static MOUNT_ERRMSG_SIZE])
 {
-	_cleanup_(mount_op_free) struct mount_op w = {.spec = spec, .errmsg = errmsg};
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
 
 	errmsg[0] = '\0';
-	if (!load_mounts_and_device(&w) || (!spec->lvm && !w.device) || !find_backing_disks(&w)) {
+	if (!load_mounts_and_device(&op) || (!spec->lvm && !op.device) ||
+	    !find_backing_disks(&op)) {
 		errmsg[0] = '\0';
 		return MOUNT_GONE;
 	}
-	return scsi_pr_test_support(&w.disks, errmsg) == SCSI_PR_OK ? MOUNT_DONE : MOUNT_FAILED;
+	return scsi_pr_test_support(&op.disks, errmsg) == SCSI_PR_OK ? MOUNT_DONE : MOUNT_FAILED;
 }
 
 /* ---- waiting for a change of mounts ---- */

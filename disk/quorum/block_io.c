@@ -35,9 +35,10 @@ static const char *describe_io_error(int r)
 	}
 }
 
-static int fail_io(struct qdisk_device *m, const char *action, int r)
+static int fail_io(struct qdisk_device *disk, const char *action, int r)
 {
-	return qdisk_fail(m, r, "cannot %s %.48s: %s", action, m->device, describe_io_error(r));
+	return qdisk_fail(disk, r, "cannot %s %.48s: %s", action, disk->device,
+			  describe_io_error(r));
 }
 
 int qdisk_open(struct qdisk_device *disk, int flags)
@@ -103,31 +104,31 @@ int qdisk_read_label(struct qdisk_device *disk)
  * Returns where read_bank_pairs() has put the `i`-th bank in the buffer `m->data`. A bank is one of
  * the two on-disk copies of a record.
  */
-static uint8_t *get_bank_address_in_buffer(struct qdisk_device *m, enum qdisk_record_kind kind,
+static uint8_t *get_bank_address_in_buffer(struct qdisk_device *disk, enum qdisk_record_kind kind,
 					   unsigned int i)
 {
-	return m->data + (qdisk_bank_offset(kind, 0, i) - qdisk_bank_offset(kind, 0, 0));
+	return disk->data + (qdisk_bank_offset(kind, 0, i) - qdisk_bank_offset(kind, 0, 0));
 }
 
 /*
  * Reads both copies (banks) of the records of `n` nodes, starting at `node`. A bank with an
  * unreadable sector is treated as damaged.
  */
-static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, unsigned int node,
-			   unsigned int n)
+static int read_bank_pairs(struct qdisk_device *disk, enum qdisk_record_kind kind,
+			   unsigned int node, unsigned int n)
 {
 	size_t one = qdisk_bank_size(kind);
 	uint64_t at = qdisk_bank_offset(kind, node, 0);
 	uint64_t end = qdisk_bank_offset(kind, node, 2 * n - 1) + one;
-	int r = qdisk_read(m, at, m->data, end - at);
+	int r = qdisk_read(disk, at, disk->data, end - at);
 
 	if (r != -ENODATA)
 		return r;
 	for (unsigned int i = 0; i < 2 * n; i++) {
-		r = qdisk_read(m, qdisk_bank_offset(kind, node, i),
-			       get_bank_address_in_buffer(m, kind, i), one);
+		r = qdisk_read(disk, qdisk_bank_offset(kind, node, i),
+			       get_bank_address_in_buffer(disk, kind, i), one);
 		if (r == -ENODATA)
-			memset(get_bank_address_in_buffer(m, kind, i), 0xff, QDISK_BLOCK);
+			memset(get_bank_address_in_buffer(disk, kind, i), 0xff, QDISK_BLOCK);
 		else if (r < 0)
 			return r;
 	}
@@ -139,17 +140,17 @@ static int read_bank_pairs(struct qdisk_device *m, enum qdisk_record_kind kind, 
  * number of damaged banks. If there are any, the caller must read again, because a write in
  * progress can look like damage (B2a).
  */
-static unsigned int select_newest_bank(struct qdisk_device *m, enum qdisk_record_kind kind,
+static unsigned int select_newest_bank(struct qdisk_device *disk, enum qdisk_record_kind kind,
 				       unsigned int pair, struct qdisk_newest *ret)
 {
 	unsigned int damaged = 0;
 
 	*ret = (struct qdisk_newest){.status = QDISK_RECORD_EMPTY};
 	for (unsigned int i = 0; i < 2; i++) {
-		const uint8_t *bytes = get_bank_address_in_buffer(m, kind, 2 * pair + i);
+		const uint8_t *bytes = get_bank_address_in_buffer(disk, kind, 2 * pair + i);
 		struct qdisk_record record;
 		enum qdisk_record_status found =
-			qdisk_decode_record(m->label.id, kind, bytes, &record);
+			qdisk_decode_record(disk->label.id, kind, bytes, &record);
 
 		damaged += found == QDISK_RECORD_DAMAGED;
 		if (found == QDISK_RECORD_VALID && record.serial > ret->record.serial)

@@ -55,7 +55,7 @@ static bool find_holder_device(dev_t device, char ret[static NAME_MAX + 1])
 	return holders && entry;
 }
 
-static int report_device_user(struct qdisk_device *m, dev_t device)
+static int report_device_user(struct qdisk_device *disk, dev_t device)
 {
 	struct libmnt_table *mounts = mnt_new_table_from_file("/proc/self/mountinfo");
 	struct libmnt_fs *fs =
@@ -64,32 +64,34 @@ static int report_device_user(struct qdisk_device *m, dev_t device)
 	struct stack stack = {0};
 
 	if (fs)
-		(void)qdisk_fail(m, 0, "%s is mounted on %s", m->device, mnt_fs_get_target(fs));
-	else if (stack_add_device(&stack, m->device) >= 0 && *stack.lun[0].claimed_by)
-		(void)qdisk_fail(m, 0, "%s is only one path of a multipath map. Use /dev/mapper/%s",
-				 m->device, stack.lun[0].claimed_by);
+		(void)qdisk_fail(disk, 0, "%s is mounted on %s", disk->device,
+				 mnt_fs_get_target(fs));
+	else if (stack_add_device(&stack, disk->device) >= 0 && *stack.lun[0].claimed_by)
+		(void)qdisk_fail(disk, 0,
+				 "%s is only one path of a multipath map. Use /dev/mapper/%s",
+				 disk->device, stack.lun[0].claimed_by);
 	else if (find_holder_device(device, holder))
-		(void)qdisk_fail(m, 0, "%s is part of /dev/%s", m->device, holder);
+		(void)qdisk_fail(disk, 0, "%s is part of /dev/%s", disk->device, holder);
 	else
-		(void)qdisk_fail(m, 0,
+		(void)qdisk_fail(disk, 0,
 				 "%s or one of its partitions is in use by another program, such "
 				 "as holdfastd",
-				 m->device);
+				 disk->device);
 	mnt_unref_table(mounts);
 	return -EBUSY;
 }
 
-static int open_device_exclusively(struct qdisk_device *m, struct stat *ret)
+static int open_device_exclusively(struct qdisk_device *disk, struct stat *ret)
 {
 	int r;
 
-	m->fd = -1;
-	if (stat(m->device, ret) < 0)
-		return qdisk_fail(m, -errno, "%s: %s", m->device, strerror(errno));
+	disk->fd = -1;
+	if (stat(disk->device, ret) < 0)
+		return qdisk_fail(disk, -errno, "%s: %s", disk->device, strerror(errno));
 	if (!S_ISBLK(ret->st_mode))
-		return qdisk_fail(m, -ENOTBLK, "%s is not a disk or partition", m->device);
-	r = qdisk_open(m, O_RDWR | O_EXCL);
-	return r == -EBUSY ? report_device_user(m, ret->st_rdev) : r;
+		return qdisk_fail(disk, -ENOTBLK, "%s is not a disk or partition", disk->device);
+	r = qdisk_open(disk, O_RDWR | O_EXCL);
+	return r == -EBUSY ? report_device_user(disk, ret->st_rdev) : r;
 }
 
 /*
@@ -112,11 +114,11 @@ static uint64_t writer_watch_time_us(const struct qdisk_newest slots[NODES_MAX])
 	return longest / 2 > WATCH_US ? longest / 2 : WATCH_US;
 }
 
-static int reject_if_a_node_is_writing(struct qdisk_device *m)
+static int reject_if_a_node_is_writing(struct qdisk_device *disk)
 {
 	const struct timespec pause = {.tv_nsec = POLL_NS};
 	struct qdisk_newest before[NODES_MAX], now[NODES_MAX];
-	int r = qdisk_read_slots(m, NODES_MAX, before);
+	int r = qdisk_read_slots(disk, NODES_MAX, before);
 	uint64_t us;
 	ha_time until;
 
@@ -125,20 +127,20 @@ static int reject_if_a_node_is_writing(struct qdisk_device *m)
 	us = writer_watch_time_us(before);
 	if (us > ANNOUNCE_WAIT_S * USEC_PER_SEC)
 		(void)fprintf(stderr, "Waiting %u s to see whether a node writes to %s\n",
-			      (unsigned int)(us / USEC_PER_SEC), m->device);
+			      (unsigned int)(us / USEC_PER_SEC), disk->device);
 	until = ha_time_add(clock_boottime(), us);
 	while (!ha_time_reached(until, clock_boottime())) {
 		(void)nanosleep(&pause, NULL);
-		r = qdisk_read_slots(m, NODES_MAX, now);
+		r = qdisk_read_slots(disk, NODES_MAX, now);
 		if (r < 0)
 			return r;
 		for (unsigned int node = 0; node < NODES_MAX; node++)
 			if (now[node].record.serial != before[node].record.serial)
 				return qdisk_fail(
-					m, -EBUSY,
+					disk, -EBUSY,
 					"node %s is still writing to %s. Stop the cluster on that "
 					"node, or remove quorum_disk from its configuration",
-					now[node].record.writer, m->device);
+					now[node].record.writer, disk->device);
 	}
 	return 0;
 }
@@ -156,7 +158,7 @@ static const char *get_blkid_value(blkid_probe probe, const char *name)
  * Checks a file system or partition signature that libblkid has found. Returns an error if a device
  * with this signature must not be formatted.
  */
-static int reject_found_signature(struct qdisk_device *m, blkid_probe probe, bool force)
+static int reject_found_signature(struct qdisk_device *disk, blkid_probe probe, bool force)
 {
 	const char *table = get_blkid_value(probe, "PTTYPE"),
 		   *type = get_blkid_value(probe, "TYPE");
@@ -164,27 +166,27 @@ static int reject_found_signature(struct qdisk_device *m, blkid_probe probe, boo
 		   *label = get_blkid_value(probe, "LABEL");
 
 	if (table)
-		return qdisk_fail(m, -EEXIST,
+		return qdisk_fail(disk, -EEXIST,
 				  "%s has a partition table (%s). Use a partition of it, or remove "
 				  "the table: wipefs -a %s",
-				  m->device, table, m->device);
+				  disk->device, table, disk->device);
 	if (!force)
-		return qdisk_fail(m, -EEXIST,
+		return qdisk_fail(disk, -EEXIST,
 				  "%s contains data: %s%s%s. To overwrite it, use --force",
-				  m->device, type ? type : "unnamed signature", label ? " " : "",
+				  disk->device, type ? type : "unnamed signature", label ? " " : "",
 				  label ? label : "");
 	if (at && strtoull(at, NULL, 10) >= QDISK_BYTES)
 		return qdisk_fail(
-			m, -EEXIST,
+			disk, -EEXIST,
 			"%s contains data (%s) beyond the area that would be overwritten. To "
 			"remove it: wipefs -a %s",
-			m->device, type ? type : "unnamed signature", m->device);
+			disk->device, type ? type : "unnamed signature", disk->device);
 	return 0;
 }
 
-static int reject_known_signatures(struct qdisk_device *m, bool force)
+static int reject_known_signatures(struct qdisk_device *disk, bool force)
 {
-	blkid_probe probe = blkid_new_probe_from_filename(m->device);
+	blkid_probe probe = blkid_new_probe_from_filename(disk->device);
 	int more = -1, r = 0;
 
 	if (probe && blkid_probe_enable_superblocks(probe, 1) == 0 &&
@@ -192,59 +194,59 @@ static int reject_known_signatures(struct qdisk_device *m, bool force)
 							     BLKID_SUBLKS_MAGIC) == 0 &&
 	    blkid_probe_enable_partitions(probe, 1) == 0)
 		while (r >= 0 && (more = blkid_do_probe(probe)) == 0)
-			r = reject_found_signature(m, probe, force);
+			r = reject_found_signature(disk, probe, force);
 	blkid_free_probe(probe);
-	return r >= 0 && more < 0
-		       ? qdisk_fail(m, -EIO, "cannot check whether %s contains data", m->device)
-		       : r;
+	return r >= 0 && more < 0 ? qdisk_fail(disk, -EIO, "cannot check whether %s contains data",
+					       disk->device)
+				  : r;
 }
 
 /*
  * Returns an error if the area to be overwritten contains anything but zeros and records of an
  * earlier quorum disk. This protects raw database volumes and other data without a signature.
  */
-static int reject_unknown_data(struct qdisk_device *m)
+static int reject_unknown_data(struct qdisk_device *disk)
 {
 	static const uint8_t zeros[SECTOR];
 
 	for (uint64_t at = 0; at < QDISK_BYTES; at += CHUNK) {
-		int r = qdisk_read(m, at, chunk, CHUNK);
+		int r = qdisk_read(disk, at, chunk, CHUNK);
 
 		if (r < 0)
 			return r;
 		for (size_t i = 0; i < CHUNK; i += SECTOR)
 			if (memcmp(chunk + i, "HF", 2) != 0 &&
 			    memcmp(chunk + i, zeros, SECTOR) != 0)
-				return qdisk_fail(m, -EEXIST,
+				return qdisk_fail(disk, -EEXIST,
 						  "%s is not empty. To overwrite it, use --force",
-						  m->device);
+						  disk->device);
 	}
 	return 0;
 }
 
-static int reject_if_not_empty(struct qdisk_device *m, bool force)
+static int reject_if_not_empty(struct qdisk_device *disk, bool force)
 {
-	int r = qdisk_read_label(m);
+	int r = qdisk_read_label(disk);
 
 	if (r >= 0 && !force)
 		return qdisk_fail(
-			m, -EEXIST,
+			disk, -EEXIST,
 			"%s is already a quorum disk: %s of cluster %s. To reinitialize it, use "
 			"--force",
-			m->device, m->label.name, m->label.cluster);
+			disk->device, disk->label.name, disk->label.cluster);
 	if (r == -EBADMSG && !force)
 		return qdisk_fail(
-			m, -EEXIST,
+			disk, -EEXIST,
 			"%s has a damaged or incompatible quorum disk label. To reinitialize it, "
 			"use --force",
-			m->device);
+			disk->device);
 	if (r >= 0)
-		r = reject_if_a_node_is_writing(m);
+		r = reject_if_a_node_is_writing(disk);
 	else if (r == -ENOENT || r == -EBADMSG)
 		r = 0;
 	if (r >= 0)
-		r = reject_known_signatures(m, force);
-	return r < 0 || force ? r : reject_unknown_data(m);
+		r = reject_known_signatures(disk, force);
+	return r < 0 || force ? r : reject_unknown_data(disk);
 }
 
 /* ---- formatting and wiping ---- */
@@ -253,21 +255,21 @@ static int reject_if_not_empty(struct qdisk_device *m, bool force)
  * Zeroes the area of the quorum disk and writes its label. The label comes last, so that no node
  * uses a partly initialized disk.
  */
-static int zero_area_and_write_label(struct qdisk_device *m, struct qdisk_label *label)
+static int zero_area_and_write_label(struct qdisk_device *disk, struct qdisk_label *label)
 {
 	int r = 0;
 
 	memset(chunk, 0, sizeof chunk);
 	for (uint64_t at = 0; r >= 0 && at < QDISK_BYTES; at += CHUNK)
-		r = qdisk_write(m, at, chunk, CHUNK);
+		r = qdisk_write(disk, at, chunk, CHUNK);
 	label->bytes = QDISK_BYTES;
 	if (r >= 0 && getrandom(&label->id, sizeof label->id, 0) != sizeof label->id)
-		r = qdisk_fail(m, -errno, "cannot generate random numbers: %s", strerror(errno));
+		r = qdisk_fail(disk, -errno, "cannot generate random numbers: %s", strerror(errno));
 	if (r < 0)
 		return r;
 	qdisk_encode_label(label, chunk);
-	r = qdisk_write(m, 0, chunk, QDISK_BLOCK);
-	return r < 0 ? r : qdisk_read_label(m);
+	r = qdisk_write(disk, 0, chunk, QDISK_BLOCK);
+	return r < 0 ? r : qdisk_read_label(disk);
 }
 
 int qdisk_format(struct qdisk_device *disk, struct qdisk_label *label, bool force)

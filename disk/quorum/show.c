@@ -96,16 +96,16 @@ static json_t *record_to_json(enum qdisk_record_kind kind, const struct qdisk_re
 /* ---- all records ---- */
 
 /* Reads one bank and converts it to JSON. Returns NULL if the bank was never written. */
-static json_t *bank_to_json(struct qdisk_device *m, enum qdisk_record_kind kind, uint64_t at,
+static json_t *bank_to_json(struct qdisk_device *disk, enum qdisk_record_kind kind, uint64_t at,
 			    const struct names *names)
 {
 	struct qdisk_record record;
 
-	if (qdisk_read(m, at, m->data, qdisk_bank_size(kind)) < 0)
-		return json_pack("{s:s, s:s}", "condition", "unreadable", "problem", m->errmsg);
-	switch (qdisk_decode_record(m->label.id, kind, m->data, &record)) {
+	if (qdisk_read(disk, at, disk->data, qdisk_bank_size(kind)) < 0)
+		return json_pack("{s:s, s:s}", "condition", "unreadable", "problem", disk->errmsg);
+	switch (qdisk_decode_record(disk->label.id, kind, disk->data, &record)) {
 	case QDISK_RECORD_VALID:
-		return record_to_json(kind, &record, m->data, names);
+		return record_to_json(kind, &record, disk->data, names);
 	case QDISK_RECORD_DAMAGED:
 		return json_pack("{s:s}", "condition", "damaged");
 	case QDISK_RECORD_EMPTY:
@@ -114,7 +114,7 @@ static json_t *bank_to_json(struct qdisk_device *m, enum qdisk_record_kind kind,
 	}
 }
 
-static json_t *all_banks_to_json(struct qdisk_device *m, const struct names *names)
+static json_t *all_banks_to_json(struct qdisk_device *disk, const struct names *names)
 {
 	static const char *const what[] = {[QDISK_KIND_SLOT] = "slot",
 					   [QDISK_KIND_PILL] = "poison-pill",
@@ -124,7 +124,7 @@ static json_t *all_banks_to_json(struct qdisk_device *m, const struct names *nam
 	for (unsigned int i = 0; i < NODES_MAX * QDISK_KIND_COUNT_ * 2; i++) {
 		enum qdisk_record_kind kind = i / 2 % QDISK_KIND_COUNT_;
 		unsigned int node = i / 2 / QDISK_KIND_COUNT_;
-		json_t *o = bank_to_json(m, kind, qdisk_bank_offset(kind, node, i % 2), names);
+		json_t *o = bank_to_json(disk, kind, qdisk_bank_offset(kind, node, i % 2), names);
 
 		if (!o)
 			continue;
@@ -162,27 +162,27 @@ static json_t *node_slots_to_json(const struct qdisk_newest slots[NODES_MAX],
 	return nodes;
 }
 
-static int read_disk_as_json(struct qdisk_device *m, bool all, json_t **ret)
+static int read_disk_as_json(struct qdisk_device *disk, bool all, json_t **ret)
 {
 	static struct qdisk_newest slots[NODES_MAX];
-	int result[NODES_MAX], r = qdisk_open(m, O_RDONLY);
+	int result[NODES_MAX], r = qdisk_open(disk, O_RDONLY);
 	char id[QDISK_ID_SIZE];
 	struct names names;
 
 	if (r >= 0)
-		r = qdisk_read_label(m);
+		r = qdisk_read_label(disk);
 	if (r < 0)
 		return r;
 	for (unsigned int node = 0; node < NODES_MAX; node++) {
 		memset(&slots[node], 0, sizeof slots[node]);
-		result[node] = qdisk_read_newest_record(m, QDISK_KIND_SLOT, node, &slots[node]);
+		result[node] = qdisk_read_newest_record(disk, QDISK_KIND_SLOT, node, &slots[node]);
 	}
 	collect_node_names(&names, slots);
-	*ret = json_pack("{s:s, s:s, s:s, s:I, s:I, s:o}", "name", m->label.name, "cluster",
-			 m->label.cluster, "id", qdisk_format_id(id, m->label.id), "bytes",
-			 (json_int_t)m->label.bytes, "now_wall_us", (json_int_t)clock_wall_us(),
+	*ret = json_pack("{s:s, s:s, s:s, s:I, s:I, s:o}", "name", disk->label.name, "cluster",
+			 disk->label.cluster, "id", qdisk_format_id(id, disk->label.id), "bytes",
+			 (json_int_t)disk->label.bytes, "now_wall_us", (json_int_t)clock_wall_us(),
 			 all ? "records" : "nodes",
-			 all ? all_banks_to_json(m, &names)
+			 all ? all_banks_to_json(disk, &names)
 			     : node_slots_to_json(slots, result, &names));
 	return *ret ? 0 : -ENOMEM;
 }

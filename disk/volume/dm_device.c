@@ -62,12 +62,12 @@ bool dm_device_is_published(const struct volume *v)
 	return lstat(link, &st) == 0;
 }
 
-static bool create_public_link(struct volume_op *w)
+static bool create_public_link(struct volume_op *op)
 {
 	char link[LINK_SIZE], path[DM_PATH_SIZE];
 
-	dm_device_path(w->v, path);
-	format_public_link_path(w->v, link);
+	dm_device_path(op->v, path);
+	format_public_link_path(op->v, link);
 	for (char *slash = strchr(link + strlen("/dev/"), '/'); slash;
 	     slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
@@ -80,7 +80,7 @@ static bool create_public_link(struct volume_op *w)
 	}
 	(void)unlink(link);
 	return symlink(path, link) == 0 ||
-	       volume_op_fail(w, "cannot create %.48s: %.32s", link, strerror(errno));
+	       volume_op_fail(op, "cannot create %.48s: %.32s", link, strerror(errno));
 }
 
 static void remove_public_link(const struct volume *v)
@@ -109,24 +109,24 @@ static void format_linear_table(const struct volume *v, uint64_t capacity_kib, c
  * Returns whether the volume's device-mapper device maps to this DRBD device. Its table has the
  * form "0 SECTORS linear 147:7207 0".
  */
-static bool maps_to_this_drbd_device(struct volume_op *w)
+static bool maps_to_this_drbd_device(struct volume_op *op)
 {
 	char device[16];
 
-	(void)snprintf(device, sizeof device, ":%s ", w->v->minor);
-	return volume_op_run_tool(w, TOOL_TIMEOUT_US, ARGV("dmsetup", "table", w->v->dm_name)) ==
+	(void)snprintf(device, sizeof device, ":%s ", op->v->minor);
+	return volume_op_run_tool(op, TOOL_TIMEOUT_US, ARGV("dmsetup", "table", op->v->dm_name)) ==
 		       0 &&
-	       strstr(w->output, device);
+	       strstr(op->output, device);
 }
 
 /*
  * Replaces the table of the volume's device-mapper device. Processes that use the device only
  * notice a short pause of their writes.
  */
-static bool reload_dm_table(struct volume_op *w, const char *error_prefix, const char *table)
+static bool reload_dm_table(struct volume_op *op, const char *error_prefix, const char *table)
 {
-	return RUN_TOOL(w, error_prefix, "dmsetup", "load", w->v->dm_name, "--table", table) &&
-	       RUN_TOOL(w, error_prefix, "dmsetup", "resume", "--noudevsync", w->v->dm_name);
+	return RUN_TOOL(op, error_prefix, "dmsetup", "load", op->v->dm_name, "--table", table) &&
+	       RUN_TOOL(op, error_prefix, "dmsetup", "resume", "--noudevsync", op->v->dm_name);
 }
 
 /* Returns whether a sysfs file such as "/sys/class/block/dm-3/dm/name" contains `name`. */
@@ -145,17 +145,17 @@ static bool sysfs_name_matches(const char *file, const char *name)
  * Creates the device's link in /dev/mapper without waiting for udev, which would first probe both
  * this device and the DRBD device.
  */
-static bool create_mapper_link(struct volume_op *w)
+static bool create_mapper_link(struct volume_op *op)
 {
 	char path[DM_PATH_SIZE], node[80] = "";
 	glob_t found;
 
-	dm_device_path(w->v, path);
-	if (dm_device_exists(w->v))
+	dm_device_path(op->v, path);
+	if (dm_device_exists(op->v))
 		return true;
 	if (glob(SYS_BLOCK "dm-*/dm/name", 0, NULL, &found) == 0)
 		for (size_t i = 0; i < found.gl_pathc && !*node; i++)
-			if (sysfs_name_matches(found.gl_pathv[i], w->v->dm_name)) {
+			if (sysfs_name_matches(found.gl_pathv[i], op->v->dm_name)) {
 				const char *name = found.gl_pathv[i] + strlen(SYS_BLOCK);
 
 				(void)snprintf(node, sizeof node, "../%.*s",
@@ -164,36 +164,36 @@ static bool create_mapper_link(struct volume_op *w)
 	globfree(&found);
 	/* udev may have created the link first */
 	if (*node && symlink(node, path) < 0 && errno != EEXIST)
-		return volume_op_fail(w, "cannot create %.48s: %.32s", path, strerror(errno));
-	return dm_device_exists(w->v) ||
-	       volume_op_fail(w, "the device file of the volume is missing");
+		return volume_op_fail(op, "cannot create %.48s: %.32s", path, strerror(errno));
+	return dm_device_exists(op->v) ||
+	       volume_op_fail(op, "the device file of the volume is missing");
 }
 
 /*
  * Creates the volume's device-mapper device. It does not wait for udev, which can take seconds on a
  * busy machine.
  */
-static bool create_dm_device(struct volume_op *w, const char *error_prefix, const char *table)
+static bool create_dm_device(struct volume_op *op, const char *error_prefix, const char *table)
 {
-	return RUN_TOOL(w, error_prefix, "dmsetup", "create", w->v->dm_name, "--noudevsync",
+	return RUN_TOOL(op, error_prefix, "dmsetup", "create", op->v->dm_name, "--noudevsync",
 			"--table", table) &&
-	       create_mapper_link(w);
+	       create_mapper_link(op);
 }
 
-bool dm_device_map(struct volume_op *w, uint64_t capacity_kib)
+bool dm_device_map(struct volume_op *op, uint64_t capacity_kib)
 {
 	static const char error_prefix[] = "cannot create its device";
 	char table[80];
 
-	format_linear_table(w->v, capacity_kib, table);
-	return dm_device_exists(w->v)
-		       ? maps_to_this_drbd_device(w) || reload_dm_table(w, error_prefix, table)
-		       : create_dm_device(w, error_prefix, table);
+	format_linear_table(op->v, capacity_kib, table);
+	return dm_device_exists(op->v)
+		       ? maps_to_this_drbd_device(op) || reload_dm_table(op, error_prefix, table)
+		       : create_dm_device(op, error_prefix, table);
 }
 
-bool dm_device_map_and_publish(struct volume_op *w, uint64_t capacity_kib)
+bool dm_device_map_and_publish(struct volume_op *op, uint64_t capacity_kib)
 {
-	return dm_device_map(w, capacity_kib) && create_public_link(w);
+	return dm_device_map(op, capacity_kib) && create_public_link(op);
 }
 
 static bool has_full_size(const struct volume *v)
@@ -207,13 +207,13 @@ static bool has_full_size(const struct volume *v)
 	return fd >= 0 && ioctl(fd, BLKGETSIZE64, &bytes) == 0 && bytes >= v->size;
 }
 
-bool dm_device_grow(struct volume_op *w)
+bool dm_device_grow(struct volume_op *op)
 {
 	char table[80];
 
-	format_linear_table(w->v, 0, table);
-	return !dm_device_exists(w->v) || has_full_size(w->v) ||
-	       reload_dm_table(w, "cannot enlarge its device", table);
+	format_linear_table(op->v, 0, table);
+	return !dm_device_exists(op->v) || has_full_size(op->v) ||
+	       reload_dm_table(op, "cannot enlarge its device", table);
 }
 
 /*
@@ -232,13 +232,13 @@ static int lock_suspend_marker(const struct volume *v, int flags, char ret_path[
 	return fd;
 }
 
-void dm_device_resume_if_left_suspended(struct volume_op *w)
+void dm_device_resume_if_left_suspended(struct volume_op *op)
 {
 	char path[PATH_MAX];
-	_cleanup_close_ int fd = lock_suspend_marker(w->v, 0, path);
+	_cleanup_close_ int fd = lock_suspend_marker(op->v, 0, path);
 
-	if (fd >= 0 && (!dm_device_exists(w->v) ||
-			RUN_TOOL(w, "writes remain suspended", "dmsetup", "resume", w->v->dm_name)))
+	if (fd >= 0 && (!dm_device_exists(op->v) || RUN_TOOL(op, "writes remain suspended",
+							     "dmsetup", "resume", op->v->dm_name)))
 		(void)unlink(path);
 }
 
@@ -246,29 +246,29 @@ void dm_device_resume_if_left_suspended(struct volume_op *w)
  * Suspends writes to the volume while snapshots are taken. Prints "held" once writes are suspended.
  * Writes resume when the parent process closes standard input, or after SUSPEND_MAX_MS.
  */
-int dm_device_suspend_for_snapshot(struct volume_op *w)
+int dm_device_suspend_for_snapshot(struct volume_op *op)
 {
 	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
 	char path[PATH_MAX];
-	_cleanup_close_ int fd = lock_suspend_marker(w->v, O_CREAT, path);
+	_cleanup_close_ int fd = lock_suspend_marker(op->v, O_CREAT, path);
 	bool suspended =
 		     fd >= 0 &&
-		     RUN_TOOL(w, "cannot suspend writes", "dmsetup", "suspend", w->v->dm_name) &&
-		     site_flush_writes(w),
+		     RUN_TOOL(op, "cannot suspend writes", "dmsetup", "suspend", op->v->dm_name) &&
+		     site_flush_writes(op),
 	     released = false;
 
 	if (suspended && printf("held\n") > 0 && fflush(stdout) == 0)
 		released = poll(&input, 1, SUSPEND_MAX_MS) > 0;
-	if (fd >= 0 && !dm_device_exists(w->v)) {
+	if (fd >= 0 && !dm_device_exists(op->v)) {
 		(void)unlink(path);
-		(void)volume_op_fail(w, "the volume was stopped or moved during the operation");
+		(void)volume_op_fail(op, "the volume was stopped or moved during the operation");
 		return DISK_FAILED;
 	}
-	if (fd < 0 || !RUN_TOOL(w, "writes remain suspended", "dmsetup", "resume", w->v->dm_name))
+	if (fd < 0 || !RUN_TOOL(op, "writes remain suspended", "dmsetup", "resume", op->v->dm_name))
 		return DISK_FAILED;
 	(void)unlink(path);
 	if (suspended && !released)
-		(void)volume_op_fail(w, "writes were suspended for too long");
+		(void)volume_op_fail(op, "writes were suspended for too long");
 	return released ? 0 : DISK_FAILED;
 }
 
@@ -277,25 +277,25 @@ int dm_device_suspend_for_snapshot(struct volume_op *w)
  * that still have it open get I/O errors from now on, and can never write to the volume after a
  * later start.
  */
-static bool make_busy_device_fail_all_io(struct volume_op *w)
+static bool make_busy_device_fail_all_io(struct volume_op *op)
 {
 	static const char error_prefix[] = "cannot remove the busy volume device";
 	char name[80];
 
-	(void)snprintf(name, sizeof name, "%s-lost-%d", w->v->dm_name, (int)getpid());
-	return RUN_TOOL(w, error_prefix, "dmsetup", "wipe_table", "--noflush", "--nolockfs",
-			w->v->dm_name) &&
-	       RUN_TOOL(w, error_prefix, "dmsetup", "rename", w->v->dm_name, name);
+	(void)snprintf(name, sizeof name, "%s-lost-%d", op->v->dm_name, (int)getpid());
+	return RUN_TOOL(op, error_prefix, "dmsetup", "wipe_table", "--noflush", "--nolockfs",
+			op->v->dm_name) &&
+	       RUN_TOOL(op, error_prefix, "dmsetup", "rename", op->v->dm_name, name);
 }
 
-bool dm_device_retry_killing_users(struct volume_op *w, const char *path, bool urgent,
-				   bool (*act)(struct volume_op *w))
+bool dm_device_retry_killing_users(struct volume_op *op, const char *path, bool urgent,
+				   bool (*act)(struct volume_op *op))
 {
 	const struct timespec pause = {.tv_nsec = BUSY_PAUSE_NS};
 	struct proc_users users = {.kind = PROC_USERS_OF_DEVICE, .urgent = urgent};
 	struct stat st;
 
-	for (int tries = 0; !act(w); tries++) {
+	for (int tries = 0; !act(op); tries++) {
 		if (stat(path, &st) < 0)
 			return false;
 		users.device = st.st_rdev;
@@ -305,28 +305,28 @@ bool dm_device_retry_killing_users(struct volume_op *w, const char *path, bool u
 			return false;
 	}
 	if (users.names[0])
-		(void)snprintf(w->killed_text, sizeof w->killed_text,
+		(void)snprintf(op->killed_text, sizeof op->killed_text,
 			       "killed %s%s to free the volume", users.names,
 			       users.n > 2 ? " and others" : "");
 	return true;
 }
 
-static bool remove_dm_device(struct volume_op *w)
+static bool remove_dm_device(struct volume_op *op)
 {
-	return !dm_device_exists(w->v) ||
-	       RUN_TOOL(w, "cannot remove its device", "dmsetup", "remove", w->v->dm_name);
+	return !dm_device_exists(op->v) ||
+	       RUN_TOOL(op, "cannot remove its device", "dmsetup", "remove", op->v->dm_name);
 }
 
-bool dm_device_remove(struct volume_op *w, bool urgent)
+bool dm_device_remove(struct volume_op *op, bool urgent)
 {
 	char path[DM_PATH_SIZE];
 
-	dm_device_path(w->v, path);
-	remove_public_link(w->v);
+	dm_device_path(op->v, path);
+	remove_public_link(op->v);
 	/*
 	 * Check for the device again after a failure, because a `dmsetup remove` that timed out may
 	 * still have completed.
 	 */
-	return dm_device_retry_killing_users(w, path, urgent, remove_dm_device) ||
-	       !dm_device_exists(w->v) || make_busy_device_fail_all_io(w);
+	return dm_device_retry_killing_users(op, path, urgent, remove_dm_device) ||
+	       !dm_device_exists(op->v) || make_busy_device_fail_all_io(op);
 }

@@ -95,9 +95,9 @@ static bool has_tag(const char *tags, const char *begin, const char *end)
 	return false;
 }
 
-static bool is_output_empty(const struct volume_op *w)
+static bool is_output_empty(const struct volume_op *op)
 {
-	return w->output[strspn(w->output, " \n")] == '\0';
+	return op->output[strspn(op->output, " \n")] == '\0';
 }
 
 /*
@@ -105,43 +105,43 @@ static bool is_output_empty(const struct volume_op *w)
  * uses `lvs --select`, which distinguishes a missing volume from an unreadable volume group. Given
  * a volume name, lvs would fail in the same way for both.
  */
-static bool query_logical_volume(struct volume_op *w, const char *name, struct lv_info *ret)
+static bool query_logical_volume(struct volume_op *op, const char *name, struct lv_info *ret)
 {
 	char select[96], tags[2048] = "";
 	int r;
 
 	*ret = (struct lv_info){0};
-	(void)snprintf(select, sizeof select, "lv_name=\"%s%s%s\"", w->v->resource,
+	(void)snprintf(select, sizeof select, "lv_name=\"%s%s%s\"", op->v->resource,
 		       get_name_separator(name), name);
-	r = volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
+	r = volume_op_run_tool(op, TOOL_LONG_TIMEOUT_US,
 			       ARGV("lvs", "--noheadings", "--nosuffix", "--units", "b",
 				    "--separator", " ", "--options", "lv_size,lv_tags", "--select",
-				    select, w->v->group));
-	if (r == 0 && is_output_empty(w))
+				    select, op->v->group));
+	if (r == 0 && is_output_empty(op))
 		return true;
 	/* NOLINTNEXTLINE(cert-err34-c) */
-	if (r != 0 || sscanf(w->output, " %" SCNu64 " %2047s", &ret->bytes, tags) < 1)
+	if (r != 0 || sscanf(op->output, " %" SCNu64 " %2047s", &ret->bytes, tags) < 1)
 		return volume_op_fail(
-			w, r < 0 ? "lvs does not answer" : "cannot inspect the volume group %.40s",
-			w->v->group);
+			op, r < 0 ? "lvs does not answer" : "cannot inspect the volume group %.40s",
+			op->v->group);
 	ret->exists = true;
 	ret->unfinished = strstr(tags, TAG_UNFINISHED) != NULL;
 	ret->predates_move =
-		strcmp(w->v->moved, "0") != 0 && !has_tag(tags, TAG_MOVED, w->v->moved);
+		strcmp(op->v->moved, "0") != 0 && !has_tag(tags, TAG_MOVED, op->v->moved);
 	parse_size_tags(tags, ret);
 	return true;
 }
 
-static bool query_replica_lv(struct volume_op *w, struct lv_info *ret)
+static bool query_replica_lv(struct volume_op *op, struct lv_info *ret)
 {
-	return query_logical_volume(w, "", ret);
+	return query_logical_volume(op, "", ret);
 }
 
-bool lvm_get_size_history(struct volume_op *w, uint64_t ret[static LVM_SIZES], size_t *ret_n)
+bool lvm_get_size_history(struct volume_op *op, uint64_t ret[static LVM_SIZES], size_t *ret_n)
 {
 	struct lv_info lv;
 
-	if (!query_replica_lv(w, &lv))
+	if (!query_replica_lv(op, &lv))
 		return false;
 	memcpy(ret, lv.sizes, sizeof lv.sizes);
 	*ret_n = lv.n_sizes;
@@ -158,16 +158,16 @@ static bool has_size_tag(const struct lv_info *lv, uint64_t size)
 
 /* ---- the replica ---- */
 
-static bool create_lv(struct volume_op *w, const char *name, const char *size)
+static bool create_lv(struct volume_op *op, const char *name, const char *size)
 {
 	static const char error_prefix[] = "cannot create the replica";
-	const struct volume *v = w->v;
+	const struct volume *v = op->v;
 
 	if (*v->pool)
-		return RUN_TOOL(w, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y",
+		return RUN_TOOL(op, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y",
 				"--addtag", TAG_UNFINISHED, "--virtualsize", size, "--thinpool",
 				v->pool, "--name", name, v->group);
-	return RUN_TOOL(w, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y", "--addtag",
+	return RUN_TOOL(op, error_prefix, "lvcreate", "--yes", "--wipesignatures", "y", "--addtag",
 			TAG_UNFINISHED, "--size", size, "--name", name, v->group);
 }
 
@@ -175,39 +175,39 @@ static bool create_lv(struct volume_op *w, const char *name, const char *size)
  * Activates the logical volume of the replica's stamp, or creates it (U18). A new one may get the
  * extent of a removed stamp, of which lvcreate zeroes at most the first slot.
  */
-static bool ensure_stamp_lv(struct volume_op *w)
+static bool ensure_stamp_lv(struct volume_op *op)
 {
 	char path[192], size[16];
 	struct lv_info lv;
 
-	format_lv_path(w->v, STAMP_SUFFIX, path);
+	format_lv_path(op->v, STAMP_SUFFIX, path);
 	(void)snprintf(size, sizeof size, "%db", STAMP_BYTES);
-	if (!query_logical_volume(w, STAMP_SUFFIX, &lv))
+	if (!query_logical_volume(op, STAMP_SUFFIX, &lv))
 		return false;
-	if (!lv.exists && !create_lv(w, strchr(path, '/') + 1, size))
+	if (!lv.exists && !create_lv(op, strchr(path, '/') + 1, size))
 		return false;
 	if (lv.exists &&
-	    !RUN_TOOL(w, "cannot activate the replica", "lvchange", "--activate", "y", path))
+	    !RUN_TOOL(op, "cannot activate the replica", "lvchange", "--activate", "y", path))
 		return false;
 	if (lv.exists && !lv.unfinished)
 		return true;
-	return stamp_erase(w) && RUN_TOOL(w, "cannot create the replica", "lvchange", "--deltag",
-					  TAG_UNFINISHED, "--addtag", TAG_STAMP, path);
+	return stamp_erase(op) && RUN_TOOL(op, "cannot create the replica", "lvchange", "--deltag",
+					   TAG_UNFINISHED, "--addtag", TAG_STAMP, path);
 }
 
-static bool may_have_unfinished_stamp(struct volume_op *w)
+static bool may_have_unfinished_stamp(struct volume_op *op)
 {
 	struct lv_info lv;
 
-	return !query_logical_volume(w, STAMP_SUFFIX, &lv) || lv.unfinished;
+	return !query_logical_volume(op, STAMP_SUFFIX, &lv) || lv.unfinished;
 }
 
-bool lvm_mark_replica_unfinished(struct volume_op *w)
+bool lvm_mark_replica_unfinished(struct volume_op *op)
 {
 	char path[192];
 
-	format_lv_path(w->v, "", path);
-	return RUN_TOOL(w, "cannot prepare the replica", "lvchange", "--addtag", TAG_UNFINISHED,
+	format_lv_path(op->v, "", path);
+	return RUN_TOOL(op, "cannot prepare the replica", "lvchange", "--addtag", TAG_UNFINISHED,
 			path);
 }
 
@@ -217,113 +217,113 @@ bool lvm_mark_replica_unfinished(struct volume_op *w)
  * primary's bitmap has since been tracking a different replica (U17). *ret is set if the logical
  * volume needs new metadata.
  */
-bool lvm_invalidate_old_replica(struct volume_op *w, bool *ret)
+bool lvm_invalidate_old_replica(struct volume_op *op, bool *ret)
 {
 	struct lv_info lv;
 
-	if (!query_replica_lv(w, &lv))
+	if (!query_replica_lv(op, &lv))
 		return false;
 	*ret = lv.exists && (lv.predates_move || lv.unfinished);
-	return !*ret || lv.unfinished || lvm_mark_replica_unfinished(w);
+	return !*ret || lv.unfinished || lvm_mark_replica_unfinished(op);
 }
 
 /*
  * Removes the "unfinished" tag from a new replica. Also tags it with its first size, and with the
  * number of the replica move that created it, if any.
  */
-static bool tag_replica_finished(struct volume_op *w, const char *path, const char *size)
+static bool tag_replica_finished(struct volume_op *op, const char *path, const char *size)
 {
 	static const char error_prefix[] = "cannot create the replica";
 	char moved[64];
 
-	(void)snprintf(moved, sizeof moved, TAG_MOVED "%s", w->v->moved);
-	if (strcmp(w->v->moved, "0") == 0)
-		return RUN_TOOL(w, error_prefix, "lvchange", "--deltag", TAG_UNFINISHED, "--addtag",
-				size, path);
-	return RUN_TOOL(w, error_prefix, "lvchange", "--deltag", TAG_UNFINISHED, "--addtag", size,
+	(void)snprintf(moved, sizeof moved, TAG_MOVED "%s", op->v->moved);
+	if (strcmp(op->v->moved, "0") == 0)
+		return RUN_TOOL(op, error_prefix, "lvchange", "--deltag", TAG_UNFINISHED,
+				"--addtag", size, path);
+	return RUN_TOOL(op, error_prefix, "lvchange", "--deltag", TAG_UNFINISHED, "--addtag", size,
 			"--addtag", moved, path);
 }
 
-bool lvm_ensure_replica(struct volume_op *w)
+bool lvm_ensure_replica(struct volume_op *op)
 {
 	static const char error_prefix[] = "cannot create the replica";
 	/* Leave room for the metadata of two DRBD layers: within the cluster, and between sites. */
-	uint64_t bytes = volume_size_with_metadata(volume_size_with_metadata(w->v->size));
+	uint64_t bytes = volume_size_with_metadata(volume_size_with_metadata(op->v->size));
 	char size[32], path[192], tag[48];
 	struct lv_info lv;
 
 	(void)snprintf(size, sizeof size, "%" PRIu64 "b", bytes);
-	format_lv_path(w->v, "", path);
-	if (!query_replica_lv(w, &lv) || (!lv.exists && !create_lv(w, w->v->resource, size)))
+	format_lv_path(op->v, "", path);
+	if (!query_replica_lv(op, &lv) || (!lv.exists && !create_lv(op, op->v->resource, size)))
 		return false;
 	/*
 	 * A replica from before the stamps were introduced stays usable if there is no space for
 	 * one. The watcher reports that it cannot open the stamp. An unfinished stamp is never
 	 * tolerated, because the watcher would read whatever its extent held before.
 	 */
-	if (!ensure_stamp_lv(w) && (!lv.exists || lv.unfinished || may_have_unfinished_stamp(w)))
+	if (!ensure_stamp_lv(op) && (!lv.exists || lv.unfinished || may_have_unfinished_stamp(op)))
 		return false;
-	w->errmsg[0] = '\0';
+	op->errmsg[0] = '\0';
 	if (lv.exists &&
-	    !RUN_TOOL(w, "cannot activate the replica", "lvchange", "--activate", "y", path))
+	    !RUN_TOOL(op, "cannot activate the replica", "lvchange", "--activate", "y", path))
 		return false;
-	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, w->v->size);
+	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, op->v->size);
 	if ((!lv.exists || lv.unfinished) &&
-	    (!drbd_create_metadata(w) || !tag_replica_finished(w, path, tag)))
+	    (!drbd_create_metadata(op) || !tag_replica_finished(op, path, tag)))
 		return false;
-	if (lv.exists && !has_size_tag(&lv, w->v->size) &&
-	    !RUN_TOOL(w, error_prefix, "lvchange", "--addtag", tag, path))
+	if (lv.exists && !has_size_tag(&lv, op->v->size) &&
+	    !RUN_TOOL(op, error_prefix, "lvchange", "--addtag", tag, path))
 		return false;
 	return !lv.exists || lv.bytes >= bytes ||
-	       RUN_TOOL(w, "cannot enlarge the replica", "lvextend", "--size", size, path);
+	       RUN_TOOL(op, "cannot enlarge the replica", "lvextend", "--size", size, path);
 }
 
 /* ---- snapshots ---- */
 
-bool lvm_create_snapshot(struct volume_op *w, const char *name)
+bool lvm_create_snapshot(struct volume_op *op, const char *name)
 {
 	char path[192], snapshot[NAME_SIZE + 20], tag[48];
 
-	if (!*w->v->pool)
-		return volume_op_fail(w, "snapshots require a thin volume");
-	format_lv_path(w->v, "", path);
-	(void)snprintf(snapshot, sizeof snapshot, "%s.%s", w->v->resource, name);
-	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, w->v->size);
-	return RUN_TOOL(w, "cannot create the snapshot", "lvcreate", "--yes", "--snapshot",
+	if (!*op->v->pool)
+		return volume_op_fail(op, "snapshots require a thin volume");
+	format_lv_path(op->v, "", path);
+	(void)snprintf(snapshot, sizeof snapshot, "%s.%s", op->v->resource, name);
+	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, op->v->size);
+	return RUN_TOOL(op, "cannot create the snapshot", "lvcreate", "--yes", "--snapshot",
 			"--addtag", tag, "--name", snapshot, path);
 }
 
-bool lvm_get_snapshot_size(struct volume_op *w, const char *name, uint64_t *ret)
+bool lvm_get_snapshot_size(struct volume_op *op, const char *name, uint64_t *ret)
 {
 	struct lv_info lv;
 
-	if (!query_logical_volume(w, name, &lv))
+	if (!query_logical_volume(op, name, &lv))
 		return false;
 	*ret = lv.n_sizes ? lv.sizes[0] : 0;
-	return lv.exists || volume_op_fail(w, "snapshot %s is not on this node", name);
+	return lv.exists || volume_op_fail(op, "snapshot %s is not on this node", name);
 }
 
-bool lvm_activate_snapshot(struct volume_op *w, const char *name, char ret[static LVM_PATH])
+bool lvm_activate_snapshot(struct volume_op *op, const char *name, char ret[static LVM_PATH])
 {
 	char path[192];
 
-	format_lv_path(w->v, name, path);
+	format_lv_path(op->v, name, path);
 	(void)snprintf(ret, LVM_PATH, "/dev/%s", path);
-	return RUN_TOOL(w, "cannot read the snapshot", "lvchange", "--activate", "y",
+	return RUN_TOOL(op, "cannot read the snapshot", "lvchange", "--activate", "y",
 			"--ignoreactivationskip", path);
 }
 
 /*
  * Returns whether LVM works but does not know the volume group, so that no replica can exist in it.
  */
-static bool is_volume_group_missing(struct volume_op *w)
+static bool is_volume_group_missing(struct volume_op *op)
 {
 	char select[VOLUME_LVM_SIZE + 16];
 
-	(void)snprintf(select, sizeof select, "vg_name=\"%s\"", w->v->group);
-	return volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
+	(void)snprintf(select, sizeof select, "vg_name=\"%s\"", op->v->group);
+	return volume_op_run_tool(op, TOOL_LONG_TIMEOUT_US,
 				  ARGV("vgs", "--noheadings", "--select", select)) == 0 &&
-	       is_output_empty(w);
+	       is_output_empty(op);
 }
 
 /*
@@ -331,19 +331,19 @@ static bool is_volume_group_missing(struct volume_op *w)
  * missing counts as removed. Detecting this case needs a second query, because lvremove exits with
  * the same status whether the volume is missing or in use.
  */
-bool lvm_remove_snapshot(struct volume_op *w, const char *name)
+bool lvm_remove_snapshot(struct volume_op *op, const char *name)
 {
 	char path[192];
 	struct lv_info left;
 	int r;
 
-	format_lv_path(w->v, name, path);
-	r = volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US, ARGV("lvremove", "--yes", path));
+	format_lv_path(op->v, name, path);
+	r = volume_op_run_tool(op, TOOL_LONG_TIMEOUT_US, ARGV("lvremove", "--yes", path));
 	if (r == 0 ||
 	    (r == LVM_EXIT_FAILED &&
-	     (query_logical_volume(w, name, &left) ? !left.exists : is_volume_group_missing(w))))
+	     (query_logical_volume(op, name, &left) ? !left.exists : is_volume_group_missing(op))))
 		return true;
-	return volume_op_fail(w, "cannot remove %.56s: it may still be in use", path);
+	return volume_op_fail(op, "cannot remove %.56s: it may still be in use", path);
 }
 
 struct snapshot {
@@ -352,17 +352,17 @@ struct snapshot {
 };
 
 /* Calls `act` for each snapshot, and stops at the first failure. */
-static bool for_each_snapshot(struct volume_op *w,
-			      bool (*act)(struct volume_op *w, const struct snapshot *s))
+static bool for_each_snapshot(struct volume_op *op,
+			      bool (*act)(struct volume_op *op, const struct snapshot *s))
 {
-	char select[64], listing[sizeof w->output], *rest = listing, *line;
-	size_t skip = strlen(w->v->resource) + 1;
+	char select[64], listing[sizeof op->output], *rest = listing, *line;
+	size_t skip = strlen(op->v->resource) + 1;
 
-	(void)snprintf(select, sizeof select, "origin=%s", w->v->resource);
-	if (!RUN_TOOL(w, "cannot list snapshots", "lvs", "--noheadings", "--separator", " ",
-		      "--options", "lv_name,lv_time,lv_tags", "--select", select, w->v->group))
+	(void)snprintf(select, sizeof select, "origin=%s", op->v->resource);
+	if (!RUN_TOOL(op, "cannot list snapshots", "lvs", "--noheadings", "--separator", " ",
+		      "--options", "lv_name,lv_time,lv_tags", "--select", select, op->v->group))
 		return false;
-	memcpy(listing, w->output, sizeof listing);
+	memcpy(listing, op->output, sizeof listing);
 	while ((line = strsep(&rest, "\n"))) {
 		struct snapshot s = {.tags = ""};
 
@@ -371,7 +371,7 @@ static bool for_each_snapshot(struct volume_op *w,
 		    strlen(s.name) <= skip)
 			continue;
 		memmove(s.name, s.name + skip, strlen(s.name + skip) + 1);
-		if (!act(w, &s))
+		if (!act(op, &s))
 			return false;
 	}
 	return true;
@@ -387,42 +387,42 @@ static bool print_snapshot_line(struct volume_op *, const struct snapshot *s)
 	return printf("snapshot %s %" PRIu64 " %" PRIu64 "\n", s->name, s->time_s, lv.sizes[0]) > 0;
 }
 
-bool lvm_print_snapshots(struct volume_op *w)
+bool lvm_print_snapshots(struct volume_op *op)
 {
-	return !*w->v->pool || for_each_snapshot(w, print_snapshot_line);
+	return !*op->v->pool || for_each_snapshot(op, print_snapshot_line);
 }
 
-static bool remove_listed_snapshot(struct volume_op *w, const struct snapshot *s)
+static bool remove_listed_snapshot(struct volume_op *op, const struct snapshot *s)
 {
-	return lvm_remove_snapshot(w, s->name);
+	return lvm_remove_snapshot(op, s->name);
 }
 
-bool lvm_remove_replica(struct volume_op *w)
+bool lvm_remove_replica(struct volume_op *op)
 {
-	return (!*w->v->pool || for_each_snapshot(w, remove_listed_snapshot)) &&
-	       lvm_remove_snapshot(w, "") && lvm_remove_snapshot(w, STAMP_SUFFIX);
+	return (!*op->v->pool || for_each_snapshot(op, remove_listed_snapshot)) &&
+	       lvm_remove_snapshot(op, "") && lvm_remove_snapshot(op, STAMP_SUFFIX);
 }
 
-bool lvm_get_free_space(struct volume_op *w, uint64_t *ret_bytes, uint64_t *ret_free)
+bool lvm_get_free_space(struct volume_op *op, uint64_t *ret_bytes, uint64_t *ret_free)
 {
-	const struct volume *v = w->v;
+	const struct volume *v = op->v;
 	double percent = 0;
 	char path[160];
 
 	(void)snprintf(path, sizeof path, "%s/%s", v->group, v->pool);
 	if (!*v->pool)
-		return volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
+		return volume_op_run_tool(op, TOOL_LONG_TIMEOUT_US,
 					  ARGV("vgs", "--noheadings", "--nosuffix", "--units", "b",
 					       "--separator", " ", "--options", "vg_size,vg_free",
 					       v->group)) == 0 &&
 		       /* NOLINTNEXTLINE(cert-err34-c) */
-		       sscanf(w->output, " %" SCNu64 " %" SCNu64, ret_bytes, ret_free) == 2;
-	if (volume_op_run_tool(w, TOOL_LONG_TIMEOUT_US,
+		       sscanf(op->output, " %" SCNu64 " %" SCNu64, ret_bytes, ret_free) == 2;
+	if (volume_op_run_tool(op, TOOL_LONG_TIMEOUT_US,
 			       ARGV("lvs", "--noheadings", "--nosuffix", "--units", "b",
 				    "--separator", " ", "--options", "lv_size,data_percent",
 				    path)) != 0 ||
 	    /* NOLINTNEXTLINE(cert-err34-c) */
-	    sscanf(w->output, " %" SCNu64 " %lf", ret_bytes, &percent) != 2)
+	    sscanf(op->output, " %" SCNu64 " %lf", ret_bytes, &percent) != 2)
 		return false;
 	*ret_free = (uint64_t)((double)*ret_bytes * (100 - percent) / 100);
 	return true;
@@ -432,22 +432,22 @@ bool lvm_get_free_space(struct volume_op *w, uint64_t *ret_bytes, uint64_t *ret_
  * Returns whether there is space to enlarge the volume to `bytes`. A thin volume always fits,
  * because it allocates space only when it is written.
  */
-bool lvm_has_space_to_grow(struct volume_op *w, uint64_t bytes)
+bool lvm_has_space_to_grow(struct volume_op *op, uint64_t bytes)
 {
 	uint64_t needed = volume_size_with_metadata(volume_size_with_metadata(bytes)), all, left;
 	char more[SIZE_STRLEN], rest[SIZE_STRLEN];
 	struct lv_info lv;
 
-	if (!query_replica_lv(w, &lv))
+	if (!query_replica_lv(op, &lv))
 		return false;
 	if (!lv.exists)
-		return volume_op_fail(w, "the local replica does not exist");
-	if (*w->v->pool || lv.bytes >= needed)
+		return volume_op_fail(op, "the local replica does not exist");
+	if (*op->v->pool || lv.bytes >= needed)
 		return true;
-	if (!lvm_get_free_space(w, &all, &left))
-		return volume_op_fail(w, "cannot inspect the volume group %.40s", w->v->group);
+	if (!lvm_get_free_space(op, &all, &left))
+		return volume_op_fail(op, "cannot inspect the volume group %.40s", op->v->group);
 	return needed - lv.bytes <= left ||
-	       volume_op_fail(w, "volume group %.40s has only %s free, but %s is needed",
-			      w->v->group, format_size(rest, left),
+	       volume_op_fail(op, "volume group %.40s has only %s free, but %s is needed",
+			      op->v->group, format_size(rest, left),
 			      format_size(more, needed - lv.bytes));
 }

@@ -48,86 +48,86 @@ static const char usage[] =
 
 /* ---- steps in the life cycle of a replica ---- */
 
-static bool print_replication_state(struct volume_op *w)
+static bool print_replication_state(struct volume_op *op)
 {
 	struct drbd_state d, site;
 	bool ahead, site_ahead;
 
-	dm_device_resume_if_left_suspended(w);
-	return drbd_query_state(w, &d) && drbd_was_written_without_peer(w, &d, &ahead) &&
+	dm_device_resume_if_left_suspended(op);
+	return drbd_query_state(op, &d) && drbd_was_written_without_peer(op, &d, &ahead) &&
 	       printf("state %d %" PRIu64 "\n", ahead, d.behind_kib) > 0 &&
-	       site_query_drbd(w, &site, &site_ahead) &&
+	       site_query_drbd(op, &site, &site_ahead) &&
 	       printf("site %d %" PRIu64 "\n", site_ahead, site.behind_kib) > 0;
 }
 
-static bool print_space_and_snapshots(struct volume_op *w)
+static bool print_space_and_snapshots(struct volume_op *op)
 {
 	uint64_t bytes, left;
 
-	if (lvm_get_free_space(w, &bytes, &left))
+	if (lvm_get_free_space(op, &bytes, &left))
 		(void)printf("room %" PRIu64 " %" PRIu64 "\n", bytes, left);
-	else if (w->timed_out)
-		return volume_op_fail(w, "LVM does not answer");
-	return lvm_print_snapshots(w);
+	else if (op->timed_out)
+		return volume_op_fail(op, "LVM does not answer");
+	return lvm_print_snapshots(op);
 }
 
 /*
  * When a replica is moved to this node, an obsolete replica of the same volume may still be here.
  * Takes its DRBD resource down, because the metadata cannot be recreated while the resource is up.
  */
-static bool release_obsolete_replica(struct volume_op *w)
+static bool release_obsolete_replica(struct volume_op *op)
 {
 	struct drbd_state d;
 	bool recreate;
 
-	if (strcmp(w->v->moved, "0") == 0)
+	if (strcmp(op->v->moved, "0") == 0)
 		return true;
-	if (!lvm_invalidate_old_replica(w, &recreate) || !drbd_query_state(w, &d))
+	if (!lvm_invalidate_old_replica(op, &recreate) || !drbd_query_state(op, &d))
 		return false;
 	if (recreate && d.promoted)
 		return volume_op_fail(
-			w, "the previous replica of the volume is still in use on this node");
-	return !recreate || !d.up || drbd_take_down(w);
+			op, "the previous replica of the volume is still in use on this node");
+	return !recreate || !d.up || drbd_take_down(op);
 }
 
-static bool create_and_attach_replica(struct volume_op *w)
+static bool create_and_attach_replica(struct volume_op *op)
 {
-	return release_obsolete_replica(w) && lvm_ensure_replica(w) && drbd_bring_up(w);
+	return release_obsolete_replica(op) && lvm_ensure_replica(op) && drbd_bring_up(op);
 }
 
 /*
  * Gives a rolled-back replica new metadata, so that DRBD copies all data to it (U18c). The stamp is
  * raised only afterwards: after an interruption, the replica must still count as rolled back.
  */
-static bool reinitialize_replica(struct volume_op *w)
+static bool reinitialize_replica(struct volume_op *op)
 {
-	const struct stamp_request raise = {.minimum = w->required_stamp + STAMP_MARGIN};
+	const struct stamp_request raise = {.minimum = op->required_stamp + STAMP_MARGIN};
 	struct drbd_state d;
 	uint64_t stamp;
 
-	if (!stamp_update(w, (struct stamp_request){0}, &stamp) || !drbd_query_state(w, &d))
+	if (!stamp_update(op, (struct stamp_request){0}, &stamp) || !drbd_query_state(op, &d))
 		return false;
-	if (stamp >= w->required_stamp)
+	if (stamp >= op->required_stamp)
 		return true;
 	if (d.promoted)
-		return volume_op_fail(w, "the volume is in use on this node");
-	return (!d.up || drbd_take_down(w)) && lvm_mark_replica_unfinished(w) &&
-	       lvm_ensure_replica(w) && stamp_update(w, raise, &stamp) && drbd_bring_up(w);
+		return volume_op_fail(op, "the volume is in use on this node");
+	return (!d.up || drbd_take_down(op)) && lvm_mark_replica_unfinished(op) &&
+	       lvm_ensure_replica(op) && stamp_update(op, raise, &stamp) && drbd_bring_up(op);
 }
 
-static bool connect_to_peer(struct volume_op *w)
+static bool connect_to_peer(struct volume_op *op)
 {
-	return drbd_connect(w, false);
+	return drbd_connect(op, false);
 }
 
-static bool force_disconnect(struct volume_op *w)
+static bool force_disconnect(struct volume_op *op)
 {
-	return drbd_disconnect(w, true);
+	return drbd_disconnect(op, true);
 }
 
-static bool disconnect_gracefully(struct volume_op *w)
+static bool disconnect_gracefully(struct volume_op *op)
 {
-	return drbd_disconnect(w, false);
+	return drbd_disconnect(op, false);
 }
 
 /*
@@ -146,110 +146,110 @@ static bool has_unreplicated_writes(const struct drbd_state *d)
  * DRBD copies the out-of-sync blocks at the next connection. DRBD's state is queried afresh,
  * because its events report the local and the remote disk at different times.
  */
-static bool resync_writes_that_drbd_missed(struct volume_op *w)
+static bool resync_writes_that_drbd_missed(struct volume_op *op)
 {
 	struct drbd_state d;
 	bool ahead;
 
 	if (!drbd_is_version_84())
 		return true;
-	if (!drbd_query_state(w, &d))
+	if (!drbd_query_state(op, &d))
 		return false;
 	if (!plan_is_resync_stuck(&d) && !has_unreplicated_writes(&d))
 		return true;
 	if (d.link == DRBD_CONNECTED && d.resync != RESYNC_OFF)
-		return d.resync != RESYNC_ESTABLISHED || drbd_invalidate_peer(w);
-	return drbd_was_written_without_peer(w, &d, &ahead) &&
-	       (ahead || (drbd_disconnect(w, true) && drbd_new_current_uuid(w)));
+		return d.resync != RESYNC_ESTABLISHED || drbd_invalidate_peer(op);
+	return drbd_was_written_without_peer(op, &d, &ahead) &&
+	       (ahead || (drbd_disconnect(op, true) && drbd_new_current_uuid(op)));
 }
 
-static bool enlarge_all_layers(struct volume_op *w)
+static bool enlarge_all_layers(struct volume_op *op)
 {
-	uint64_t needed = volume_size_with_metadata(w->v->size);
+	uint64_t needed = volume_size_with_metadata(op->v->size);
 	struct drbd_state d;
 
-	if (!lvm_ensure_replica(w) || !drbd_query_state(w, &d))
+	if (!lvm_ensure_replica(op) || !drbd_query_state(op, &d))
 		return false;
 	if (!d.promoted)
 		/* only the node where the volume is promoted resizes the DRBD device */
 		return true;
 	if (d.size_kib * 1024 < needed && d.link != DRBD_CONNECTED)
 		return volume_op_fail(
-			w, "the volume will be resized when the peer replica is connected");
-	if (d.size_kib * 1024 < needed && (!drbd_resize(w) || !drbd_query_state(w, &d)))
+			op, "the volume will be resized when the peer replica is connected");
+	if (d.size_kib * 1024 < needed && (!drbd_resize(op) || !drbd_query_state(op, &d)))
 		return false;
 	return d.size_kib * 1024 >= needed
-		       ? site_grow_resource(w)
-		       : volume_op_fail(w, "the peer replica has not been resized yet");
+		       ? site_grow_resource(op)
+		       : volume_op_fail(op, "the peer replica has not been resized yet");
 }
 
 /*
  * Enlarges the volume and prints the new sizes for the watcher, because DRBD 8.4 sends no event
  * when a size changes.
  */
-static bool enlarge_and_print_sizes(struct volume_op *w)
+static bool enlarge_and_print_sizes(struct volume_op *op)
 {
 	struct drbd_state d, site;
 	bool ahead;
 
-	return enlarge_all_layers(w) && drbd_query_state(w, &d) &&
-	       site_query_drbd(w, &site, &ahead) &&
+	return enlarge_all_layers(op) && drbd_query_state(op, &d) &&
+	       site_query_drbd(op, &site, &ahead) &&
 	       printf("sizes %" PRIu64 " %" PRIu64 "\n", d.size_kib, site.size_kib) > 0;
 }
 
-static bool purge_replica(struct volume_op *w)
+static bool purge_replica(struct volume_op *op)
 {
-	if (!lvm_remove_replica(w))
+	if (!lvm_remove_replica(op))
 		return false;
-	volume_remove_run_files(w->v);
+	volume_remove_run_files(op->v);
 	return true;
 }
 
 /* ---- steps for site replication ---- */
 
-static bool configure_site_if_promoted(struct volume_op *w)
+static bool configure_site_if_promoted(struct volume_op *op)
 {
 	struct drbd_state d;
 
-	return drbd_query_state(w, &d) && (!d.promoted || site_apply_replication_settings(w, &d));
+	return drbd_query_state(op, &d) && (!d.promoted || site_apply_replication_settings(op, &d));
 }
 
-static bool remove_site_snapshot(struct volume_op *w)
+static bool remove_site_snapshot(struct volume_op *op)
 {
-	return lvm_remove_snapshot(w, SITE_SNAPSHOT);
+	return lvm_remove_snapshot(op, SITE_SNAPSHOT);
 }
 
 /* ---- steps requested by commands ---- */
 
-static bool check_space_for_size(struct volume_op *w, const char *name)
+static bool check_space_for_size(struct volume_op *op, const char *name)
 {
 	uint64_t bytes;
 
-	return parse_u64(name, 1, UINT64_MAX / 2, &bytes) < 0 ? volume_op_fail(w, "invalid size")
-							      : lvm_has_space_to_grow(w, bytes);
+	return parse_u64(name, 1, UINT64_MAX / 2, &bytes) < 0 ? volume_op_fail(op, "invalid size")
+							      : lvm_has_space_to_grow(op, bytes);
 }
 
-static bool check_snapshot_usable(struct volume_op *w, const char *name)
+static bool check_snapshot_usable(struct volume_op *op, const char *name)
 {
 	uint64_t bytes;
 
-	return lvm_get_snapshot_size(w, name, &bytes) &&
+	return lvm_get_snapshot_size(op, name, &bytes) &&
 	       (bytes ||
-		volume_op_fail(w, "cannot determine the size of the volume in snapshot %s", name));
+		volume_op_fail(op, "cannot determine the size of the volume in snapshot %s", name));
 }
 
 /* Lets the peer overwrite the local replica, after saving the local data as the snapshot `name`. */
-static bool discard_local_data(struct volume_op *w, const char *name)
+static bool discard_local_data(struct volume_op *op, const char *name)
 {
 	struct drbd_state d;
 
-	if ((!lvm_create_snapshot(w, name) && !w->force) || !drbd_query_state(w, &d))
+	if ((!lvm_create_snapshot(op, name) && !op->force) || !drbd_query_state(op, &d))
 		return false;
 	if (d.promoted)
-		return volume_op_fail(w, "the volume is in use on this node");
-	if (w->required_stamp)
-		return reinitialize_replica(w);
-	return (d.link == DRBD_STANDALONE || drbd_disconnect(w, true)) && drbd_connect(w, true);
+		return volume_op_fail(op, "the volume is in use on this node");
+	if (op->required_stamp)
+		return reinitialize_replica(op);
+	return (d.link == DRBD_STANDALONE || drbd_disconnect(op, true)) && drbd_connect(op, true);
 }
 
 /* ---- all steps ---- */
@@ -263,9 +263,9 @@ enum locks {
 };
 
 static const struct {
-	bool (*run)(struct volume_op *w);
+	bool (*run)(struct volume_op *op);
 	/* Used instead of `run` by steps that take an argument, usually the name of a snapshot. */
-	bool (*run_named)(struct volume_op *w, const char *name);
+	bool (*run_named)(struct volume_op *op, const char *name);
 	enum locks locks;
 } steps[STEP_COUNT_] = {
 	[STEP_QUERY] = {.run = print_replication_state},
@@ -298,13 +298,13 @@ static const struct {
 	[STEP_CHECK_SNAPSHOT] = {.run_named = check_snapshot_usable, .locks = LOCKS_NONE},
 };
 
-static bool run_step_with_locks(struct volume_op *w, enum replica_step step, const char *name)
+static bool run_step_with_locks(struct volume_op *op, enum replica_step step, const char *name)
 {
-	w->unfreezes = steps[step].locks == LOCKS_UNFREEZE;
-	w->unfreezes_site = steps[step].locks == LOCKS_UNFREEZE_SITE;
-	if (steps[step].locks != LOCKS_NONE && !volume_op_lock(w, TOOL_LONG_TIMEOUT_US))
+	op->unfreezes = steps[step].locks == LOCKS_UNFREEZE;
+	op->unfreezes_site = steps[step].locks == LOCKS_UNFREEZE_SITE;
+	if (steps[step].locks != LOCKS_NONE && !volume_op_lock(op, TOOL_LONG_TIMEOUT_US))
 		return false;
-	return steps[step].run ? steps[step].run(w) : steps[step].run_named(w, name);
+	return steps[step].run ? steps[step].run(op) : steps[step].run_named(op, name);
 }
 
 /* ---- the command line ---- */
@@ -351,38 +351,38 @@ static bool parse_argument(const char *arg, struct arguments *a)
  * Runs the action given on the command line. Returns the exit status, or -1 for an unknown action.
  * Some actions deliberately run without a lock, because they must not wait for another process.
  */
-static int dispatch_action(struct volume_op *w, const char *action, const struct arguments *a)
+static int dispatch_action(struct volume_op *op, const char *action, const struct arguments *a)
 {
 	if (strcmp(action, "start") == 0)
-		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US)
-			       ? volume_start_resource(w, &a->options)
+		return volume_op_lock(op, TOOL_LONG_TIMEOUT_US)
+			       ? volume_start_resource(op, &a->options)
 			       : DISK_FAILED;
 	if (strcmp(action, "stop") == 0) {
-		volume_unblock_before_stop(w);
-		return volume_op_lock(w, TOOL_LONG_TIMEOUT_US)
-			       ? volume_stop_resource(w, &a->options)
+		volume_unblock_before_stop(op);
+		return volume_op_lock(op, TOOL_LONG_TIMEOUT_US)
+			       ? volume_stop_resource(op, &a->options)
 			       : DISK_FAILED;
 	}
 	if (strcmp(action, "find") == 0)
-		return volume_probe_in_use(w);
+		return volume_probe_in_use(op);
 	if (strcmp(action, "look") == 0)
-		return volume_check_health(w);
+		return volume_check_health(op);
 	if (strcmp(action, "hold") == 0)
-		return dm_device_suspend_for_snapshot(w);
+		return dm_device_suspend_for_snapshot(op);
 	if (strcmp(action, "stamp") == 0)
-		return stamp_serve_requests(w);
+		return stamp_serve_requests(op);
 	/*
 	 * If the snapshot already exists, creating it fails and the existing snapshot is kept. That
 	 * is intended: an interrupted resync may have overwritten part of the replica since that
 	 * snapshot was taken.
 	 */
 	if (strcmp(action, "keep") == 0)
-		return lvm_create_snapshot(w, CONSISTENT_SNAPSHOT) ? 0 : DISK_FAILED;
+		return lvm_create_snapshot(op, CONSISTENT_SNAPSHOT) ? 0 : DISK_FAILED;
 	if (strcmp(action, "keep-site") == 0)
-		return site_snapshot_before_resync(w) ? 0 : DISK_FAILED;
+		return site_snapshot_before_resync(op) ? 0 : DISK_FAILED;
 	for (enum replica_step step = STEP_QUERY; step < STEP_COUNT_; step++)
 		if (strcmp(action, replica_step_to_string(step)) == 0)
-			return run_step_with_locks(w, step, a->snapshot) ? 0 : DISK_FAILED;
+			return run_step_with_locks(op, step, a->snapshot) ? 0 : DISK_FAILED;
 	return -1;
 }
 
@@ -418,14 +418,14 @@ static void add_drbd_dir_to_path(void)
 static int run_volume_action(const char *action, const struct arguments *a)
 {
 	struct volume volume;
-	struct volume_op w = {.v = &volume,
-			      .lock = -1,
-			      .io_lock = -1,
-			      .force = a->options.force,
-			      .path = a->path};
+	struct volume_op op = {.v = &volume,
+			       .lock = -1,
+			       .io_lock = -1,
+			       .force = a->options.force,
+			       .path = a->path};
 	int r = load_volume_settings(action, a, &volume);
 
-	if (parse_u64(a->stamp, 0, UINT64_MAX, &w.required_stamp) < 0)
+	if (parse_u64(a->stamp, 0, UINT64_MAX, &op.required_stamp) < 0)
 		return -1;
 	add_drbd_dir_to_path();
 	if (r < 0 && r != -ENOENT) {
@@ -433,10 +433,10 @@ static int run_volume_action(const char *action, const struct arguments *a)
 			      strerror(-r));
 		return DISK_FAILED;
 	}
-	r = dispatch_action(&w, action, a);
-	if (r == 0 ? *w.killed_text : *w.errmsg)
-		(void)fprintf(stderr, DISK_REASON "%s\n", r == 0 ? w.killed_text : w.errmsg);
-	volume_op_unlock(&w);
+	r = dispatch_action(&op, action, a);
+	if (r == 0 ? *op.killed_text : *op.errmsg)
+		(void)fprintf(stderr, DISK_REASON "%s\n", r == 0 ? op.killed_text : op.errmsg);
+	volume_op_unlock(&op);
 	return r;
 }
 

@@ -47,18 +47,18 @@ static bool is_xfs(const char *device)
 	       memcmp(magic, "XFSB", sizeof magic) == 0;
 }
 
-bool snapshot_mount_readonly(struct volume_op *w, const char *name)
+bool snapshot_mount_readonly(struct volume_op *op, const char *name)
 {
 	char device[LVM_PATH];
 	uint64_t bytes;
 
-	if (!w->path || w->path[0] != '/' || !is_empty_directory(w->path))
-		return volume_op_fail(w, "%.80s is not an empty directory on this node",
-				      w->path ?: "?");
-	return lvm_get_snapshot_size(w, name, &bytes) && lvm_activate_snapshot(w, name, device) &&
-	       RUN_TOOL(w, "cannot mount the snapshot", "mount", "-o",
+	if (!op->path || op->path[0] != '/' || !is_empty_directory(op->path))
+		return volume_op_fail(op, "%.80s is not an empty directory on this node",
+				      op->path ?: "?");
+	return lvm_get_snapshot_size(op, name, &bytes) && lvm_activate_snapshot(op, name, device) &&
+	       RUN_TOOL(op, "cannot mount the snapshot", "mount", "-o",
 			is_xfs(device) ? "ro,nosuid,nodev,nouuid" : "ro,nosuid,nodev", device,
-			w->path);
+			op->path);
 }
 
 /* ---- rolling back ---- */
@@ -112,17 +112,17 @@ static int copy_changed_blocks(int from, int to, uint64_t bytes)
 }
 
 /* O_DIRECT keeps the copy from evicting the service's data from the page cache. */
-static bool write_snapshot_to_volume(struct volume_op *w, const char *from, uint64_t bytes)
+static bool write_snapshot_to_volume(struct volume_op *op, const char *from, uint64_t bytes)
 {
 	_cleanup_close_ int in = volume_open_direct(from, O_RDONLY), out = -1;
 	char to[DM_PATH_SIZE];
 	int r;
 
-	dm_device_path(w->v, to);
+	dm_device_path(op->v, to);
 	out = volume_open_direct(to, O_RDWR);
 	r = in < 0 || out < 0 ? -errno : copy_changed_blocks(in, out, bytes);
 	return r >= 0 ||
-	       volume_op_fail(w, "cannot write the data of the snapshot: %s", strerror(-r));
+	       volume_op_fail(op, "cannot write the data of the snapshot: %s", strerror(-r));
 }
 
 /*
@@ -131,23 +131,24 @@ static bool write_snapshot_to_volume(struct volume_op *w, const char *from, uint
  * already written. At the end, this function creates the link to the volume's device, because the
  * cluster starts the services as soon as the configuration shows the rollback as done.
  */
-bool snapshot_roll_back_volume(struct volume_op *w, const char *name)
+bool snapshot_roll_back_volume(struct volume_op *op, const char *name)
 {
-	_cleanup_close_ int lock = site_lock_for_restore(w);
+	_cleanup_close_ int lock = site_lock_for_restore(op);
 	char from[LVM_PATH];
 	uint64_t bytes;
 	struct drbd_state d;
 
-	if (lock < 0 || !drbd_query_state_fast(w, &d))
+	if (lock < 0 || !drbd_query_state_fast(op, &d))
 		return false;
 	if (d.promoted && strcmp(name, VOLUME_ROLLBACK_NONE) == 0)
-		return dm_device_map_and_publish(w, d.size_kib);
-	if (!lvm_get_snapshot_size(w, name, &bytes))
+		return dm_device_map_and_publish(op, d.size_kib);
+	if (!lvm_get_snapshot_size(op, name, &bytes))
 		return false;
-	if (!d.promoted || !bytes || bytes > w->v->size)
+	if (!d.promoted || !bytes || bytes > op->v->size)
 		return volume_op_fail(
-			w, d.promoted ? "cannot determine the size of the volume in the snapshot"
-				      : "the volume is not in use on this node");
-	return lvm_activate_snapshot(w, name, from) && dm_device_map(w, d.size_kib) &&
-	       write_snapshot_to_volume(w, from, bytes) && dm_device_map_and_publish(w, d.size_kib);
+			op, d.promoted ? "cannot determine the size of the volume in the snapshot"
+				       : "the volume is not in use on this node");
+	return lvm_activate_snapshot(op, name, from) && dm_device_map(op, d.size_kib) &&
+	       write_snapshot_to_volume(op, from, bytes) &&
+	       dm_device_map_and_publish(op, d.size_kib);
 }

@@ -37,26 +37,26 @@ static uint64_t decode_slot(const struct volume *v, const struct stamp_slot *slo
 	return le64toh(slot->checksum) == compute_checksum(v, stamp) ? stamp : 0;
 }
 
-static bool fail_with_errno(struct volume_op *w, const char *verb)
+static bool fail_with_errno(struct volume_op *op, const char *verb)
 {
-	return volume_op_fail(w, "cannot %s %.40s/%s" STAMP_SUFFIX ": %.32s", verb, w->v->group,
-			      w->v->resource, strerror(errno));
+	return volume_op_fail(op, "cannot %s %.40s/%s" STAMP_SUFFIX ": %.32s", verb, op->v->group,
+			      op->v->resource, strerror(errno));
 }
 
-static int open_stamp_device(struct volume_op *w)
+static int open_stamp_device(struct volume_op *op)
 {
-	char path[sizeof w->v->backing + sizeof STAMP_SUFFIX];
+	char path[sizeof op->v->backing + sizeof STAMP_SUFFIX];
 	int fd;
 
-	(void)snprintf(path, sizeof path, "%s" STAMP_SUFFIX, w->v->backing);
+	(void)snprintf(path, sizeof path, "%s" STAMP_SUFFIX, op->v->backing);
 	fd = volume_open_direct(path, O_RDWR | O_DSYNC);
 	if (fd < 0)
-		(void)fail_with_errno(w, "open");
+		(void)fail_with_errno(op, "open");
 	return fd;
 }
 
 /* The stamp is read each time, which also reveals a disk that is rolled back while it is in use. */
-static bool read_and_advance(struct volume_op *w, int fd, struct stamp_request request,
+static bool read_and_advance(struct volume_op *op, int fd, struct stamp_request request,
 			     uint64_t *ret)
 {
 	_Alignas(SLOT_SIZE) struct stamp_slot slots[2];
@@ -65,15 +65,15 @@ static bool read_and_advance(struct volume_op *w, int fd, struct stamp_request r
 
 	errno = EIO; /* for a short read or write */
 	if (pread(fd, slots, sizeof slots, 0) != sizeof slots)
-		return fail_with_errno(w, "read");
-	older = decode_slot(w->v, &slots[1]) < decode_slot(w->v, &slots[0]);
-	stored = decode_slot(w->v, &slots[!older]);
+		return fail_with_errno(op, "read");
+	older = decode_slot(op->v, &slots[1]) < decode_slot(op->v, &slots[0]);
+	stored = decode_slot(op->v, &slots[!older]);
 	next = stored + request.step < request.minimum ? request.minimum : stored + request.step;
 	slots[older] = (struct stamp_slot){.stamp = htole64(next),
-					   .checksum = htole64(compute_checksum(w->v, next))};
+					   .checksum = htole64(compute_checksum(op->v, next))};
 	if (next != stored &&
 	    pwrite(fd, &slots[older], SLOT_SIZE, (off_t)(older * SLOT_SIZE)) != SLOT_SIZE)
-		return fail_with_errno(w, "write");
+		return fail_with_errno(op, "write");
 	*ret = next;
 	return true;
 }
@@ -82,34 +82,34 @@ static bool read_and_advance(struct volume_op *w, int fd, struct stamp_request r
  * The lock keeps a delayed write of a killed process from overwriting a newer stamp, which would
  * look like a rollback.
  */
-static bool execute_request(struct volume_op *w, int fd, struct stamp_request request,
+static bool execute_request(struct volume_op *op, int fd, struct stamp_request request,
 			    uint64_t *ret)
 {
 	bool ok;
 
 	if (flock(fd, LOCK_EX) < 0)
-		return fail_with_errno(w, "lock");
-	ok = read_and_advance(w, fd, request, ret);
+		return fail_with_errno(op, "lock");
+	ok = read_and_advance(op, fd, request, ret);
 	(void)flock(fd, LOCK_UN);
 	return ok;
 }
 
-bool stamp_update(struct volume_op *w, struct stamp_request request, uint64_t *ret)
+bool stamp_update(struct volume_op *op, struct stamp_request request, uint64_t *ret)
 {
-	_cleanup_close_ int fd = open_stamp_device(w);
+	_cleanup_close_ int fd = open_stamp_device(op);
 
-	return fd >= 0 && execute_request(w, fd, request, ret);
+	return fd >= 0 && execute_request(op, fd, request, ret);
 }
 
-bool stamp_erase(struct volume_op *w)
+bool stamp_erase(struct volume_op *op)
 {
 	_Alignas(SLOT_SIZE) const struct stamp_slot slots[2] = {0};
-	_cleanup_close_ int fd = open_stamp_device(w);
+	_cleanup_close_ int fd = open_stamp_device(op);
 
 	if (fd < 0)
 		return false;
 	errno = EIO; /* for a short write */
-	return pwrite(fd, slots, sizeof slots, 0) == sizeof slots || fail_with_errno(w, "write");
+	return pwrite(fd, slots, sizeof slots, 0) == sizeof slots || fail_with_errno(op, "write");
 }
 
 /* Returns the number of sectors written to or discarded from the replica, or 0 if it is unknown. */
@@ -133,10 +133,10 @@ static uint64_t count_written_sectors(const struct volume *v)
 	return written + discarded;
 }
 
-int stamp_serve_requests(struct volume_op *w)
+int stamp_serve_requests(struct volume_op *op)
 {
 	/* The device stays open, because udev examines it after each close that follows a write. */
-	_cleanup_close_ int fd = open_stamp_device(w);
+	_cleanup_close_ int fd = open_stamp_device(op);
 	struct stamp_request request;
 	uint64_t stamp, stamped_sectors = 0;
 	unsigned int idle = 0;
@@ -144,7 +144,7 @@ int stamp_serve_requests(struct volume_op *w)
 	if (fd < 0)
 		return DISK_FAILED;
 	while (recv(STDIN_FILENO, &request, sizeof request, 0) == sizeof request) {
-		uint64_t sectors = count_written_sectors(w->v);
+		uint64_t sectors = count_written_sectors(op->v);
 
 		/* An idle volume must not make all nodes write their state files every second. */
 		if (sectors && sectors == stamped_sectors && ++idle < IDLE_REQUESTS_MAX)
@@ -153,7 +153,7 @@ int stamp_serve_requests(struct volume_op *w)
 			stamped_sectors = sectors;
 			idle = 0;
 		}
-		if (!execute_request(w, fd, request, &stamp))
+		if (!execute_request(op, fd, request, &stamp))
 			return DISK_FAILED;
 		/* After an error, the next recv() fails too. */
 		(void)send(STDIN_FILENO, &stamp, sizeof stamp, MSG_NOSIGNAL);

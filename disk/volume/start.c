@@ -12,22 +12,22 @@
  * Checks that the replica can still be promoted safely. DRBD's state may have changed since the
  * cluster decided on the promotion.
  */
-static bool check_promotion_preconditions(struct volume_op *w, const struct drbd_state *d,
+static bool check_promotion_preconditions(struct volume_op *op, const struct drbd_state *d,
 					  const struct start_stop_options *options)
 {
 	if (!d->up)
-		return volume_op_fail(w, "the local replica is not ready");
+		return volume_op_fail(op, "the local replica is not ready");
 	if (options->standalone)
 		return d->link == DRBD_STANDALONE ||
 		       volume_op_fail(
-			       w,
+			       op,
 			       "cannot start the volume in standalone mode: the peer replica may "
 			       "still be connected");
 	if (d->link != DRBD_CONNECTED || d->resync == RESYNC_OFF || d->disk != DRBD_UP_TO_DATE)
 		return volume_op_fail(
-			w, "the peer replica disconnected, or the local replica is not in sync");
+			op, "the peer replica disconnected, or the local replica is not in sync");
 	return !d->peer_promoted ||
-	       volume_op_fail(w, "the volume is still in use on the other node");
+	       volume_op_fail(op, "the volume is still in use on the other node");
 }
 
 /*
@@ -35,34 +35,34 @@ static bool check_promotion_preconditions(struct volume_op *w, const struct drbd
  * resync. Without the resync, DRBD would not replicate new writes, although the peer considers
  * itself up to date (U11c).
  */
-static bool restart_stuck_resync(struct volume_op *w, const struct drbd_state *d)
+static bool restart_stuck_resync(struct volume_op *op, const struct drbd_state *d)
 {
-	return !plan_is_resync_stuck(d) || !drbd_is_version_84() || drbd_invalidate_peer(w);
+	return !plan_is_resync_stuck(d) || !drbd_is_version_84() || drbd_invalidate_peer(op);
 }
 
-static bool promote_replica(struct volume_op *w, const struct start_stop_options *options)
+static bool promote_replica(struct volume_op *op, const struct start_stop_options *options)
 {
 	_cleanup_close_ int standalone_lock =
-		options->standalone ? drbd_helper_lock_standalone(w->v->directory, w->v->id) : -1;
+		options->standalone ? drbd_helper_lock_standalone(op->v->directory, op->v->id) : -1;
 
 	if (options->standalone && standalone_lock < 0)
-		return volume_op_fail(w, "cannot pass the peer replica's state to DRBD: %.32s",
+		return volume_op_fail(op, "cannot pass the peer replica's state to DRBD: %.32s",
 				      strerror(-standalone_lock));
-	return drbd_promote(w, options->force);
+	return drbd_promote(op, options->force);
 }
 
-int volume_start_resource(struct volume_op *w, const struct start_stop_options *options)
+int volume_start_resource(struct volume_op *op, const struct start_stop_options *options)
 {
 	struct drbd_state d;
 
-	volume_set_stop_marker(w->v, false);
-	if (*w->v->told != '1')
-		(void)volume_op_fail(w,
+	volume_set_stop_marker(op->v, false);
+	if (*op->v->told != '1')
+		(void)volume_op_fail(op,
 				     "cannot determine whether another site is using the volume");
-	if (*w->v->told != '1' || !drbd_query_state_fast(w, &d))
+	if (*op->v->told != '1' || !drbd_query_state_fast(op, &d))
 		return DISK_FAILED;
-	if (!d.promoted && (!check_promotion_preconditions(w, &d, options) ||
-			    !restart_stuck_resync(w, &d) || !promote_replica(w, options)))
+	if (!d.promoted && (!check_promotion_preconditions(op, &d, options) ||
+			    !restart_stuck_resync(op, &d) || !promote_replica(op, options)))
 		return DISK_FAILED;
 	/*
 	 * If the volume's device cannot be created, the whole start fails, and the volume is
@@ -70,7 +70,8 @@ int volume_start_resource(struct volume_op *w, const struct start_stop_options *
 	 * because a resync from another site is incomplete. Its device is created once the data are
 	 * consistent.
 	 */
-	return site_apply_replication_settings(w, &d) || site_is_inconsistent(w) ? 0 : DISK_FAILED;
+	return site_apply_replication_settings(op, &d) || site_is_inconsistent(op) ? 0
+										   : DISK_FAILED;
 }
 
 /* ---- stop ---- */
@@ -80,78 +81,78 @@ int volume_start_resource(struct volume_op *w, const struct start_stop_options *
  * successful although they are lost, so nothing may see that result: the writing processes are
  * killed first, and the other site must be disconnected (U7, Y3c).
  */
-bool volume_abort_blocked_writes(struct volume_op *w)
+bool volume_abort_blocked_writes(struct volume_op *op)
 {
 	struct drbd_state d;
 
-	return drbd_query_state(w, &d) &&
-	       (!d.frozen || (volume_kill_users(w) && site_wait_disconnected(w) &&
-			      drbd_detach_and_resume_io(w)));
+	return drbd_query_state(op, &d) &&
+	       (!d.frozen || (volume_kill_users(op) && site_wait_disconnected(op) &&
+			      drbd_detach_and_resume_io(op)));
 }
 
-void volume_unblock_before_stop(struct volume_op *w)
+void volume_unblock_before_stop(struct volume_op *op)
 {
 	struct drbd_state d;
 
-	w->unfreezes_site = true;
+	op->unfreezes_site = true;
 	/*
 	 * Abort only the writes that wait for the other site. Writes that wait for the peer within
 	 * the cluster are ended first, by VOLUME_ABORT_IO. Errors are ignored, because they recur
 	 * in the stop itself.
 	 */
-	if (volume_op_lock(w, TOOL_LONG_TIMEOUT_US) && w->io_lock < 0 && drbd_query_state(w, &d) &&
-	    !d.frozen)
-		(void)site_abort_blocked_writes(w);
-	volume_op_unlock(w);
-	w->unfreezes_site = false;
-	w->errmsg[0] = '\0';
+	if (volume_op_lock(op, TOOL_LONG_TIMEOUT_US) && op->io_lock < 0 &&
+	    drbd_query_state(op, &d) && !d.frozen)
+		(void)site_abort_blocked_writes(op);
+	volume_op_unlock(op);
+	op->unfreezes_site = false;
+	op->errmsg[0] = '\0';
 }
 
-static int remove_devices_and_demote(struct volume_op *w, const struct start_stop_options *options)
+static int remove_devices_and_demote(struct volume_op *op, const struct start_stop_options *options)
 {
 	bool urgent = options->urgent;
 	struct drbd_state d;
 
-	if (!drbd_query_state(w, &d))
+	if (!drbd_query_state(op, &d))
 		return DISK_FAILED;
 	urgent |= d.frozen;
-	if ((d.frozen && !volume_abort_blocked_writes(w)) || !site_abort_blocked_writes(w) ||
-	    !dm_device_remove(w, urgent) || !site_remove_resource(w, urgent) ||
-	    (d.promoted && !dm_device_retry_killing_users(w, w->v->device, urgent, drbd_demote)))
+	if ((d.frozen && !volume_abort_blocked_writes(op)) || !site_abort_blocked_writes(op) ||
+	    !dm_device_remove(op, urgent) || !site_remove_resource(op, urgent) ||
+	    (d.promoted && !dm_device_retry_killing_users(op, op->v->device, urgent, drbd_demote)))
 		return DISK_FAILED;
-	if (!drbd_query_state(w, &d))
+	if (!drbd_query_state(op, &d))
 		return DISK_FAILED;
-	if (d.promoted || dm_device_exists(w->v))
-		(void)volume_op_fail(w, "the volume is still in use");
-	return d.promoted || dm_device_exists(w->v) ? DISK_FAILED : 0;
+	if (d.promoted || dm_device_exists(op->v))
+		(void)volume_op_fail(op, "the volume is still in use");
+	return d.promoted || dm_device_exists(op->v) ? DISK_FAILED : 0;
 }
 
-int volume_stop_resource(struct volume_op *w, const struct start_stop_options *options)
+int volume_stop_resource(struct volume_op *op, const struct start_stop_options *options)
 {
 	int r;
 
-	volume_set_stop_marker(w->v, true);
-	r = remove_devices_and_demote(w, options);
+	volume_set_stop_marker(op->v, true);
+	r = remove_devices_and_demote(op, options);
 	if (r == 0)
-		volume_set_stop_marker(w->v, false);
+		volume_set_stop_marker(op->v, false);
 	return r;
 }
 
-bool volume_finish_abandoned_stop(struct volume_op *w)
+bool volume_finish_abandoned_stop(struct volume_op *op)
 {
-	return !volume_has_stop_marker(w->v) ||
-	       volume_stop_resource(w, &(struct start_stop_options){.urgent = true}) == 0;
+	return !volume_has_stop_marker(op->v) ||
+	       volume_stop_resource(op, &(struct start_stop_options){.urgent = true}) == 0;
 }
 
 /* ---- probe and health check ---- */
 
-int volume_probe_in_use(struct volume_op *w)
+int volume_probe_in_use(struct volume_op *op)
 {
 	struct drbd_state d;
 
-	if (!drbd_query_state(w, &d))
+	if (!drbd_query_state(op, &d))
 		return DISK_FAILED;
-	return d.promoted || dm_device_exists(w->v) ? 0 : DISK_GONE;
+	return d.promoted || dm_device_exists(op->v) ? 0 : DISK_GONE;
 }
 
 /*
@@ -165,21 +166,21 @@ static bool is_public_device_missing(const struct volume *v)
 	return !dm_device_exists(v) && (!passive || dm_device_is_published(v));
 }
 
-int volume_check_health(struct volume_op *w)
+int volume_check_health(struct volume_op *op)
 {
 	struct drbd_state d;
 
-	dm_device_resume_if_left_suspended(w);
-	if (!drbd_query_state_fast(w, &d))
+	dm_device_resume_if_left_suspended(op);
+	if (!drbd_query_state_fast(op, &d))
 		return DISK_FAILED;
 	if (!d.promoted)
-		(void)volume_op_fail(w, "the volume was demoted outside Holdfast");
-	else if (is_public_device_missing(w->v))
-		(void)volume_op_fail(w, "the volume's device was removed outside Holdfast");
+		(void)volume_op_fail(op, "the volume was demoted outside Holdfast");
+	else if (is_public_device_missing(op->v))
+		(void)volume_op_fail(op, "the volume's device was removed outside Holdfast");
 	else if (d.disk < DRBD_CONSISTENT &&
 		 (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE))
-		(void)volume_op_fail(w, "the local replica is inconsistent, and the peer is not "
-					"connected");
+		(void)volume_op_fail(op, "the local replica is inconsistent, and the peer is not "
+					 "connected");
 	else
 		return 0;
 	return DISK_GONE;

@@ -91,21 +91,21 @@ static bool has_nfs_exported_mount(dev_t device)
 	return false;
 }
 
-bool volume_kill_users(struct volume_op *w)
+bool volume_kill_users(struct volume_op *op)
 {
 	struct proc_users users[] = {{.kind = PROC_USERS_OF_DEVICE, .urgent = true},
 				     {.kind = PROC_USERS_OF_FILES, .urgent = true}};
 	char path[DM_PATH_SIZE];
 	struct stat st;
 
-	dm_device_path(w->v, path);
+	dm_device_path(op->v, path);
 	if (stat(path, &st) < 0)
 		return true;
 	if (has_stacked_devices(st.st_rdev) || is_exported_as_scsi_target(st.st_rdev) ||
 	    has_nfs_exported_mount(st.st_rdev))
 		return volume_op_fail(
-			w, "writes are blocked, and NFS, iSCSI or LVM is holding the volume open. "
-			   "Reboot this node");
+			op, "writes are blocked, and NFS, iSCSI or LVM is holding the volume open. "
+			    "Reboot this node");
 	users[0].device = users[1].device = st.st_rdev;
 	for (size_t i = 0; i < sizeof users / sizeof *users; i++)
 		for (int k = 0; k < KILL_ROUNDS && proc_evict_device_users(&users[i]); k++)

@@ -211,7 +211,7 @@ bool drbd_connect(struct volume_op *work, bool discard);
  */
 bool drbd_disconnect(struct volume_op *work, bool force);
 /* Disconnects if the connection uses addresses other than the configured ones. */
-bool drbd_disconnect_if_readdressed(struct volume_op *w);
+bool drbd_disconnect_if_readdressed(struct volume_op *op);
 bool drbd_promote(struct volume_op *work, bool force);
 bool drbd_demote(struct volume_op *work);
 /*
@@ -282,7 +282,7 @@ bool lvm_mark_replica_unfinished(struct volume_op *work);
  */
 bool lvm_invalidate_old_replica(struct volume_op *work, bool *ret);
 /* Returns whether the volume group has enough space to enlarge the volume to `bytes`. */
-bool lvm_has_space_to_grow(struct volume_op *w, uint64_t bytes);
+bool lvm_has_space_to_grow(struct volume_op *op, uint64_t bytes);
 #define LVM_PATH 200
 /* Removes the replica with its stamp and all its snapshots. */
 bool lvm_remove_replica(struct volume_op *work);

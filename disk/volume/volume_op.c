@@ -254,13 +254,13 @@ bool volume_has_stop_marker(const struct volume *v)
 bool volume_is_stop_abandoned(const char *directory, uint32_t id)
 {
 	struct volume v = {0};
-	struct volume_op w = {.v = &v, .lock = -1, .io_lock = -1};
+	struct volume_op op = {.v = &v, .lock = -1, .io_lock = -1};
 	bool left;
 
 	(void)snprintf(v.id, sizeof v.id, "%" PRIu32, id);
 	(void)snprintf(v.directory, sizeof v.directory, "%s", directory);
-	left = volume_has_stop_marker(&v) && volume_op_lock(&w, 0);
-	volume_op_unlock(&w);
+	left = volume_has_stop_marker(&v) && volume_op_lock(&op, 0);
+	volume_op_unlock(&op);
 	return left;
 }
 
@@ -278,29 +278,29 @@ void volume_remove_run_files(const struct volume *v)
 
 /* ---- failures and locks ---- */
 
-bool volume_op_fail(struct volume_op *w, const char *format, ...)
+bool volume_op_fail(struct volume_op *op, const char *format, ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	(void)vsnprintf(w->errmsg, sizeof w->errmsg, format, args);
+	(void)vsnprintf(op->errmsg, sizeof op->errmsg, format, args);
 	va_end(args);
 	return false;
 }
 
-static bool acquire_lock_file(struct volume_op *w, const char *kind, ha_time until, int *ret)
+static bool acquire_lock_file(struct volume_op *op, const char *kind, ha_time until, int *ret)
 {
 	const struct timespec pause = {.tv_nsec = TRY_NS};
 	_cleanup_close_ int fd = -1;
 	char path[PATH_MAX];
 
-	(void)snprintf(path, sizeof path, "%s/%s.%s", w->v->directory, w->v->id, kind);
+	(void)snprintf(path, sizeof path, "%s/%s.%s", op->v->directory, op->v->id, kind);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
-		return volume_op_fail(w, "cannot open %.48s: %.32s", path, strerror(errno));
+		return volume_op_fail(op, "cannot open %.48s: %.32s", path, strerror(errno));
 	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
 		if (ha_time_reached(until, clock_boottime()))
-			return volume_op_fail(w, "an earlier command is hung in the kernel");
+			return volume_op_fail(op, "an earlier command is hung in the kernel");
 		(void)nanosleep(&pause, NULL);
 	}
 	*ret = TAKE_FD(fd);
@@ -311,28 +311,28 @@ static bool acquire_lock_file(struct volume_op *w, const char *kind, ha_time unt
  * Takes both locks of the volume. `io_lock` is taken first to avoid a deadlock: its holder may be
  * blocked on suspended writes, and resuming those writes requires `lock`.
  */
-bool volume_op_lock(struct volume_op *w, uint64_t limit_us)
+bool volume_op_lock(struct volume_op *op, uint64_t limit_us)
 {
 	ha_time until = ha_time_add(clock_boottime(), limit_us);
 
-	if ((!w->unfreezes && !w->unfreezes_site &&
-	     !acquire_lock_file(w, "io-lock", until, &w->io_lock)) ||
-	    !acquire_lock_file(w, "lock", until, &w->lock)) {
-		volume_op_unlock(w);
+	if ((!op->unfreezes && !op->unfreezes_site &&
+	     !acquire_lock_file(op, "io-lock", until, &op->io_lock)) ||
+	    !acquire_lock_file(op, "lock", until, &op->lock)) {
+		volume_op_unlock(op);
 		return false;
 	}
-	if (w->unfreezes_site && !acquire_lock_file(w, "io-lock", HA_TIME_ZERO, &w->io_lock))
-		w->errmsg[0] = '\0';
+	if (op->unfreezes_site && !acquire_lock_file(op, "io-lock", HA_TIME_ZERO, &op->io_lock))
+		op->errmsg[0] = '\0';
 	return true;
 }
 
-void volume_op_unlock(struct volume_op *w)
+void volume_op_unlock(struct volume_op *op)
 {
-	if (w->lock >= 0)
-		(void)close(w->lock);
-	if (w->io_lock >= 0)
-		(void)close(w->io_lock);
-	w->lock = w->io_lock = -1;
+	if (op->lock >= 0)
+		(void)close(op->lock);
+	if (op->io_lock >= 0)
+		(void)close(op->io_lock);
+	op->lock = op->io_lock = -1;
 }
 
 int volume_open_direct(const char *path, int flags)
@@ -372,16 +372,16 @@ static bool is_read_only_tool(const char *program)
  * Returns the lock descriptor that a tool inherits as its standard input, or 0 for none. The tool
  * thus holds the lock for as long as it hangs in the kernel (U9c).
  */
-static int select_lock_for_tool(const struct volume_op *w, const char *program)
+static int select_lock_for_tool(const struct volume_op *op, const char *program)
 {
-	bool on_top = w->v->is_site_resource || strcmp(program, "dd") == 0 ||
+	bool on_top = op->v->is_site_resource || strcmp(program, "dd") == 0 ||
 		      strcmp(program, "dmsetup") == 0;
 
-	if (is_read_only_tool(program) || w->lock < 0)
+	if (is_read_only_tool(program) || op->lock < 0)
 		return 0;
-	if (!on_top || w->unfreezes)
-		return w->lock;
-	return w->io_lock < 0 ? 0 : w->io_lock;
+	if (!on_top || op->unfreezes)
+		return op->lock;
+	return op->io_lock < 0 ? 0 : op->io_lock;
 }
 
 /*
@@ -408,7 +408,7 @@ static bool has_secret_argument(const char *const argv[])
 	return argv[i];
 }
 
-int volume_op_run_tool(struct volume_op *w, uint64_t limit_us, const char *const argv[])
+int volume_op_run_tool(struct volume_op *op, uint64_t limit_us, const char *const argv[])
 {
 	const char *args[ARGUMENTS + 3] = {resolve_tool_name(argv[0])};
 	size_t n = 1;
@@ -420,15 +420,15 @@ int volume_op_run_tool(struct volume_op *w, uint64_t limit_us, const char *const
 					     .entry = has_secret_argument(argv) ? drbd_netlink_main
 										: NULL,
 					     .name = "drbd",
-					     .input = select_lock_for_tool(w, argv[0]),
+					     .input = select_lock_for_tool(op, argv[0]),
 					     .timeout_us = limit_us};
 	/*
 	 * Discard the standard error of LVM queries. It carries warnings that must not be parsed as
 	 * results, such as the one about using a filter together with a devices file.
 	 */
 	struct proc_output output = {.discard_stderr = is_read_only_tool(argv[0]),
-				     .data = w->output,
-				     .size = sizeof w->output - 1};
+				     .data = op->output,
+				     .size = sizeof op->output - 1};
 	int r;
 
 	for (; n < ARGUMENTS && argv[n]; n++)
@@ -439,8 +439,8 @@ int volume_op_run_tool(struct volume_op *w, uint64_t limit_us, const char *const
 	}
 	args[n] = NULL;
 	r = proc_run_command(&program, &output);
-	w->output[output.n] = '\0';
-	w->timed_out = r == -ETIME;
+	op->output[output.n] = '\0';
+	op->timed_out = r == -ETIME;
 	return r;
 }
 
@@ -466,18 +466,18 @@ static bool is_slow_tool(const char *program)
 	return is_lvm_tool(program) || strcmp(program, "drbdmeta") == 0;
 }
 
-bool volume_op_run_checked(struct volume_op *w, const char *error_prefix, const char *const argv[])
+bool volume_op_run_checked(struct volume_op *op, const char *error_prefix, const char *const argv[])
 {
 	int r = volume_op_run_tool(
-		w, is_slow_tool(argv[0]) ? TOOL_LONG_TIMEOUT_US : TOOL_TIMEOUT_US, argv);
+		op, is_slow_tool(argv[0]) ? TOOL_LONG_TIMEOUT_US : TOOL_TIMEOUT_US, argv);
 
 	if (r == 0)
 		return true;
 	if (r == -ENOENT)
-		return volume_op_fail(w, "%s is not installed", argv[0]);
+		return volume_op_fail(op, "%s is not installed", argv[0]);
 	if (r == -ETIME)
-		return volume_op_fail(w, "%s: %s hangs", error_prefix, argv[0]);
+		return volume_op_fail(op, "%s: %s hangs", error_prefix, argv[0]);
 	if (is_read_only_tool(argv[0]))
-		return volume_op_fail(w, "%s: %s failed", error_prefix, argv[0]);
-	return volume_op_fail(w, "%s: %.60s", error_prefix, extract_tool_error(w->output));
+		return volume_op_fail(op, "%s: %s failed", error_prefix, argv[0]);
+	return volume_op_fail(op, "%s: %.60s", error_prefix, extract_tool_error(op->output));
 }

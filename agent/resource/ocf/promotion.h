@@ -21,24 +21,24 @@ struct ocf_context {
 };
 
 /* Returns the epoch of the view, or 0 without a view or a lease. */
-json_int_t ocf_view_epoch(const struct ocf_context *s);
-bool ocf_is_member(const struct ocf_context *s, const char *node);
+json_int_t ocf_view_epoch(const struct ocf_context *ctx);
+bool ocf_is_member(const struct ocf_context *ctx, const char *node);
 /* Returns the name of the node on which the resource is fully promoted, or "" if there is none. */
-const char *ocf_promoted_node(const struct ocf_context *s);
-bool ocf_is_demoting(const struct ocf_context *s, const char *node);
+const char *ocf_promoted_node(const struct ocf_context *ctx);
+bool ocf_is_demoting(const struct ocf_context *ctx, const char *node);
 /* Returns the name of the node on which a promotion is in progress, or "". */
-const char *ocf_promoting_node(const struct ocf_context *s);
+const char *ocf_promoting_node(const struct ocf_context *ctx);
 /* Returns whether the node runs an instance of the clone, in any role. */
-bool ocf_is_instance_active(const struct ocf_context *s, const char *node);
+bool ocf_is_instance_active(const struct ocf_context *ctx, const char *node);
 
 /* Returns the core's record of the clone, or NULL if there is none. */
-const json_t *ocf_core_record(const struct ocf_context *s);
+const json_t *ocf_core_record(const struct ocf_context *ctx);
 /* Whether the core has removed the node from the in-sync set (G75). False if that is unknown. */
-bool ocf_is_behind(const struct ocf_context *s, const char *node);
+bool ocf_is_behind(const struct ocf_context *ctx, const char *node);
 /* Whether the clone was last assigned to the node. */
-bool ocf_is_last_owner(const struct ocf_context *s, const char *node);
+bool ocf_is_last_owner(const struct ocf_context *ctx, const char *node);
 /* Whether the attributes have everything that the core knows to have been published (G72). */
-bool ocf_attrs_reach_record(const struct ocf_context *s);
+bool ocf_attrs_reach_record(const struct ocf_context *ctx);
 
 /*
  * A recent replication position of the last primary. Every later primary must have all writes up to
@@ -54,7 +54,7 @@ struct position_record {
  * Reads the position record, or returns false if there is none. A malformed record yields a
  * position that no node can have reached.
  */
-bool ocf_get_position_record(const struct ocf_context *s, struct position_record *ret);
+bool ocf_get_position_record(const struct ocf_context *ctx, struct position_record *ret);
 /* Advances the sequence number if the record changes. */
 void ocf_set_position_record(json_t *values, const char *node, bool final, const char *position,
 			     json_int_t epoch);
@@ -71,11 +71,11 @@ enum data_evidence {
 	DATA_VERIFIED,	 /* The node has reached the recorded position. */
 	DATA_COMPLETE	 /* The node has reached the last primary's final position. */
 };
-enum data_evidence ocf_get_data_evidence(const struct ocf_context *s, const char *node);
+enum data_evidence ocf_get_data_evidence(const struct ocf_context *ctx, const char *node);
 /* Returns a member that may have the newest data but has not published its position, or NULL. */
-const char *ocf_find_unreported_node(const struct ocf_context *s);
+const char *ocf_find_unreported_node(const struct ocf_context *ctx);
 /* Returns a candidate whose data are newer or better verified than the data on `node`, or NULL. */
-const char *ocf_find_newer_candidate(const struct ocf_context *s, const char *node);
+const char *ocf_find_newer_candidate(const struct ocf_context *ctx, const char *node);
 
 enum promotability {
 	PROMOTABLE,
@@ -89,14 +89,14 @@ enum promotability {
 	UNPROMOTABLE_LOW_SCORE
 };
 /* Returns PROMOTABLE if the node may be promoted, and otherwise the reason why not (G76). */
-enum promotability ocf_check_promotability(const struct ocf_context *s, const char *node);
-bool ocf_has_admin_override(const struct ocf_context *s, const char *node);
+enum promotability ocf_check_promotability(const struct ocf_context *ctx, const char *node);
+bool ocf_has_admin_override(const struct ocf_context *ctx, const char *node);
 /*
  * Returns a node that should be promoted instead of `node`, or NULL (G77). `failed` means that
  * `node` was promoted and has failed. If `include_blocked` is set, nodes with an unmet prerequisite
  * count too, because the prerequisite may be met soon.
  */
-const char *ocf_find_better_candidate(const struct ocf_context *s, const char *node, bool failed,
+const char *ocf_find_better_candidate(const struct ocf_context *ctx, const char *node, bool failed,
 				      bool include_blocked);
 
 /*
@@ -104,6 +104,6 @@ const char *ocf_find_better_candidate(const struct ocf_context *s, const char *n
  * replica that is in sync and could take over. For a replica, it is the primary, if that answers.
  * Only the status is used.
  */
-const char *ocf_find_intact_instance(const struct ocf_context *s, const char *node);
+const char *ocf_find_intact_instance(const struct ocf_context *ctx, const char *node);
 
 #endif
