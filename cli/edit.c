@@ -18,7 +18,7 @@
 #define DRAFT_NAME "/holdfast.conf"
 
 /*
- * Writes the configuration, which may contain secrets, to a temporary file. The file is in a private
+ * Writes the configuration, which may contain secrets, to a temporary file. It is in a private
  * directory, because editors create backups and replace files with their own permissions.
  */
 static void write_draft(struct cli *cli, const char *text, char ret[static PATH_MAX])

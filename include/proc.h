@@ -48,7 +48,7 @@ struct proc_program {
 	char *const *secrets;
 	/* The prefix of the variables that hold an agent's parameters, or NULL. */
 	const char *parameter_prefix;
-	/* Jobs and health checks: the reason is another party's text, and may have secrets (BK10). */
+	/* Jobs and health checks: the reason is another party's text, to be filtered (BK10). */
 	bool redact_reason;
 	/*
 	 * Watched programs only: if set, receives the possible secrets among the program's

@@ -288,7 +288,7 @@ static void handle_process_message(struct queued_request *queued, const struct m
 }
 
 /*
- * Handles all received messages. Returns false if the process has ended; `queued` may then have been
+ * Handles all messages. Returns false if the process has ended; `queued` may then have been
  * freed.
  */
 static bool read_process_messages(struct queued_request *queued)

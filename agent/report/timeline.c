@@ -1179,7 +1179,7 @@ static void analyze_blocked_group(struct timeline_context *ctx)
 }
 
 /*
- * Sets ctx->gateway if the new owner's gateway was unreachable when the floating IPs were announced,
+ * Sets ctx->gateway if the new owner's gateway was unreachable when floating IPs were announced,
  * and replied only after the timeline's end event.
  */
 static void find_gateway_recovery(struct timeline_context *ctx)

@@ -128,7 +128,7 @@ static bool on_helper_message(void *userdata)
 
 /* ---- I/O cycles ---- */
 
-/* Builds the helper's request for one I/O cycle in client->task, and returns its length in bytes. */
+/* Builds the helper's request for one I/O cycle in client->task. Returns its length in bytes. */
 static size_t build_io_task(struct qdisk_client *client, const struct core_action *a)
 {
 	const struct qdisk_task task = {

@@ -38,7 +38,7 @@ struct mountinfo {
 	size_t size;
 };
 
-/* `dir` and `path` are as for openat(). A table that cannot be opened is empty, with `error` set. */
+/* `dir` and `path` as for openat(). A table that cannot be opened is empty, with an `error`. */
 struct mountinfo mountinfo_open(int dir, const char *path);
 /* Returns the next mount, which is valid until the next call, or NULL. */
 const struct mountinfo_entry *mountinfo_next(struct mountinfo *table);

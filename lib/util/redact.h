@@ -41,7 +41,7 @@ void redactor_add_parameter(struct redactor *redactor, const char *parameter);
 void redactor_add_arguments(struct redactor *redactor, char *const *arguments);
 
 /*
- * Returns a copy of `text` in which REDACTED replaces the redactor's secrets and all text that looks
+ * Returns a copy of `text` in which REDACTED replaces the redactor's secrets and text that looks
  * like a secret. The caller frees it. Returns NULL if memory runs out.
  */
 char *redactor_filter_text(const struct redactor *redactor, const char *text);

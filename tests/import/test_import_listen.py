@@ -29,7 +29,8 @@ class FakeNetwork:
 
     def __init__(self, address):
         self.questions = 0
-        self.ear = object.__new__(address_watch.NdpProber if ':' in address else address_watch.ArpProber)
+        prober = address_watch.NdpProber if ':' in address else address_watch.ArpProber
+        self.ear = object.__new__(prober)
         self.ear.sock, self.other = socket.socketpair(
             socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK
         )

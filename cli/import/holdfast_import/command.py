@@ -5,7 +5,17 @@ import os
 import re
 import sys
 
-from . import clptree, clusterpro, corosync, keepalived, keepalivedconf, local_machine, pacemaker, vrrpscripts, xmltree
+from . import (
+    clptree,
+    clusterpro,
+    corosync,
+    keepalived,
+    keepalivedconf,
+    local_machine,
+    pacemaker,
+    vrrpscripts,
+    xmltree,
+)
 from .repair import disable_group_autostart, validate_and_repair
 from .target import UNTIL_CUTOVER, ImportReport, ImportRejected, mask_control_chars
 
@@ -107,7 +117,7 @@ def make_pacemaker_converter(files, kinds, notes, own, tool):
         except ImportRejected as error:
             raise Failed(EXIT_ERRORS, corosync_files[0][0], error.text, error.line) from None
     return pacemaker.Pacemaker(
-        path, xmltree.parse_xml(data), notes, blocks, here if own else None, tool=tool
+        path, xmltree.parse_xml(data), notes, blocks, local_machine if own else None, tool=tool
     )
 
 
@@ -123,7 +133,8 @@ def select_converter(files, notes, own, tool=None):
         return make_pacemaker_converter(files, kinds, notes, own, tool or find_tool())
     if set(kinds) == {'keepalived'}:
         read = keepalivedconf.parse_keepalived_files(files)
-        return keepalived.Keepalived(read, notes, here if own and len(read) == 1 else None)
+        local = local_machine if own and len(read) == 1 else None
+        return keepalived.Keepalived(read, notes, local)
     path, data = files[0]
     if kinds[0] == 'clusterpro' and len(files) == 1:
         return clusterpro.Clusterpro(path, clptree.parse_clp_conf(data), notes)

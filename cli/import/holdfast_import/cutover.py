@@ -313,7 +313,8 @@ class Cutover:
         meter = OutageMeter(self.addresses)
         meter.start()
         try:
-            hosts = list(filter(None, [*self.holdfast.node_addresses(), local_machine.default_gateway()]))
+            gateway = local_machine.default_gateway()
+            hosts = list(filter(None, [*self.holdfast.node_addresses(), gateway]))
             expected = find_answering(self.addresses, hosts, ANSWER_S)
 
             def require_answers(seconds):

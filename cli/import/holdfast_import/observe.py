@@ -271,8 +271,8 @@ class Observer:
         if not self.in_json:
             duration = f' for {format_duration(seconds)}' if seconds else ''
             print(
-                f'observing {self.kind} on {local_machine.local_host_name()}{duration}. Press Ctrl-C to '
-                'stop',
+                f'observing {self.kind} on {local_machine.local_host_name()}{duration}. '
+                'Press Ctrl-C to stop',
                 flush=True,
             )
             for address in self.listener.unseen:

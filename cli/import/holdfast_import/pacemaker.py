@@ -10,7 +10,12 @@ from .cib import Cib
 from .cibattributes import report_unhandled_attributes
 from .comparison import Coordinator, find_placement_differences
 from .tiebreakers import PlaceholderAddresses, has_movable_services, add_split_brain_protection
-from .placement import form_groups_from_units, resolve_group_ordering, total_node_score, total_stickiness
+from .placement import (
+    form_groups_from_units,
+    resolve_group_ordering,
+    total_node_score,
+    total_stickiness,
+)
 from .repair import list_fence_agents
 from .rules import INFINITY, compile_name_pattern
 from .scheduler import TooComplex
@@ -85,7 +90,7 @@ class Pacemaker:
         self.tool = tool  # the path of holdfast-tool
         self.cib = Cib(file, root, notes, now)
         self.corosync_file, self.corosync = beside or (None, corosync.Block('', 0))
-        # Local information (local_machine.py) if this machine is a node of the cluster, otherwise None.
+        # The module local_machine if this machine is a node of the cluster, otherwise None.
         self.here = here
         self.names = NameMapper()
         self.monitors, self.monitor_names = [], NameMapper()
