@@ -34,7 +34,7 @@ void postgres_add_problem(struct postgres_command *command, const char *format, 
 	(void)vsnprintf(text, sizeof text, format, args);
 	va_end(args);
 	if (json_array_append_new(command->problems, status_string_to_json(text)) < 0)
-		cli_fail_exit(command->cli, CLI_FAILED, "NoMemory", "out of memory");
+		cli_fail_exit(command->cli, CLI_FAILED, "OutOfMemory", "out of memory");
 }
 
 json_t *postgres_run_step(struct postgres_command *command, size_t node, const char *step,

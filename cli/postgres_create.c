@@ -155,7 +155,7 @@ static void build_new_config(struct creation *c)
 	if (out)
 		print_groups(c, id, out);
 	if (!out || fclose(out) != 0)
-		cli_fail_exit(c->command.cli, CLI_FAILED, "NoMemory", "out of memory");
+		cli_fail_exit(c->command.cli, CLI_FAILED, "OutOfMemory", "out of memory");
 	trying.json = false;
 	c->old_config = config_fetch_text(c->command.cli, NULL);
 	c->new_config =

@@ -85,7 +85,7 @@ static char *format_tool_option(struct cli *cli, const char *name, const char *v
 	char *option;
 
 	if (asprintf(&option, "%s=%s", name, value) < 0)
-		cli_fail_exit(cli, CLI_FAILED, "NoMemory", "out of memory");
+		cli_fail_exit(cli, CLI_FAILED, "OutOfMemory", "out of memory");
 	return option;
 }
 
@@ -130,7 +130,7 @@ json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *valu
 
 	(void)snprintf(option, sizeof option, "%s=%s", fault, value);
 	if (!state && !cli->failure)
-		(void)cli_report_error(cli, CLI_FAILED, "NoMemory", "out of memory");
+		(void)cli_report_error(cli, CLI_FAILED, "OutOfMemory", "out of memory");
 	return state ? tool_run_and_parse_json(cli, argv, state) : NULL;
 }
 
@@ -186,7 +186,7 @@ enum cli_exit cli_simulate(struct cli *cli, const struct cli_args *args)
 	json_t *state = from ? load_simulation_input(cli, from) : fetch_simulation_input(cli);
 
 	if (!state)
-		cli_fail_exit(cli, CLI_FAILED, "NoMemory", "out of memory");
+		cli_fail_exit(cli, CLI_FAILED, "OutOfMemory", "out of memory");
 	if (cli_has_option(args, "save"))
 		return save_simulation_input(cli, cli_option_value(args, "save"), state);
 	exec_simulator(cli, args, state);

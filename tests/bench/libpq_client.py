@@ -16,8 +16,8 @@ TCP_CONNECT_SECONDS = 0.02  # The kernel would repeat a lost SYN only after a se
 
 
 class Session:
-    def __init__(self, address, patience):
-        self.patience = patience
+    def __init__(self, address, timeout):
+        self.timeout = timeout
         conninfo = f'hostaddr={address} user=postgres sslmode=disable gssencmode=disable'
         self.conn = ctypes.c_void_p(PQ.PQconnectStart(conninfo.encode()))
         PQ.PQsetNoticeProcessor(self.conn, IGNORE_NOTICE, None)
@@ -26,7 +26,7 @@ class Session:
             while (state := PQ.PQconnectPoll(self.conn)) != POLLING_OK:
                 if state == POLLING_FAILED:
                     raise ConnectionError
-                self.wait(select.POLLIN if state == POLLING_READING else select.POLLOUT, patience)
+                self.wait(select.POLLIN if state == POLLING_READING else select.POLLOUT, timeout)
         except OSError:
             self.close()
             raise
@@ -43,7 +43,7 @@ class Session:
         rows, ok = [], PQ.PQsendQuery(self.conn, text.encode())
         while ok:
             while PQ.PQisBusy(self.conn):
-                self.wait(select.POLLIN, self.patience)
+                self.wait(select.POLLIN, self.timeout)
                 if not PQ.PQconsumeInput(self.conn):
                     raise ConnectionError
             result = ctypes.c_void_p(PQ.PQgetResult(self.conn))

@@ -31,12 +31,12 @@ class Session:
     Unlike libpq, it guarantees that no wait exceeds its timeout.
     """
 
-    def __init__(self, address, patience, port=5432):
+    def __init__(self, address, timeout, port=5432):
         self.sock = socket.create_connection(
-            (address, port), min(patience, 0.05) if patience < 1 else patience
+            (address, port), min(timeout, 0.05) if timeout < 1 else timeout
         )
         try:
-            self.sock.settimeout(patience)
+            self.sock.settimeout(timeout)
             self.stream = self.sock.makefile('rb')
             body = struct.pack('!I', 3 << 16) + b'user\0postgres\0database\0postgres\0\0'
             self.sock.sendall(struct.pack('!I', len(body) + 4) + body)
@@ -71,14 +71,14 @@ class Session:
         self.sock.close()
 
 
-def run_query(namespace, address, text, patience=60):
+def run_query(namespace, address, text, timeout=60):
     """Runs a query from the given namespace and returns the first column of the result."""
     result = []
 
     def work():
         try:
             enter_netns(namespace)
-            with contextlib.closing(Session(address, patience)) as session:
+            with contextlib.closing(Session(address, timeout)) as session:
                 result.append(session.ask(text))
         except OSError as error:
             result.append(error)
@@ -101,23 +101,23 @@ class Ledger:
         self.ended = threading.Event()
         self.threads = []
 
-    def add_writer(self, name, namespace, address, patience=0.2, pause=0.01):
-        """Starts a writer thread. If an insert gets no reply for `patience` seconds, the writer
+    def add_writer(self, name, namespace, address, timeout=0.2, pause=0.01):
+        """Starts a writer thread. If an insert gets no reply for `timeout` seconds, the writer
         reconnects and does not retry that row. The row may or may not have been committed.
         """
         self.threads.append(
             threading.Thread(
-                target=self.write, args=(name, namespace, address, patience, pause), daemon=True
+                target=self.write, args=(name, namespace, address, timeout, pause), daemon=True
             )
         )
         self.threads[-1].start()
 
-    def write(self, name, namespace, address, patience, pause):
+    def write(self, name, namespace, address, timeout, pause):
         while not self.ended.wait(pause):
             with contextlib.suppress(OSError):
                 # Enter the namespace on every attempt, because a rebooted node has a new one.
                 enter_netns(namespace)
-                with contextlib.closing(self.session(address, patience)) as session:
+                with contextlib.closing(self.session(address, timeout)) as session:
                     while not self.ended.wait(pause):
                         n = next(self.numbers)
                         server = session.ask(

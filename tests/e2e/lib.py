@@ -697,7 +697,7 @@ groups = {self.groups or self.default_groups()};
         for k in range(self.links) if link is None else [link]:
             self.port(node, k, False)
 
-    def mend(self, node, link=None):
+    def reconnect(self, node, link=None):
         for k in range(self.links) if link is None else [link]:
             self.port(node, k, True)
 

@@ -156,7 +156,7 @@ class Databases(Cluster):
         which would detect a second primary."""
         self.ledger.add_writer('client', self.ns('c'), VIP)
         for node in self.PAIR:
-            self.ledger.add_writer(node, self.ns(node), '127.0.0.1', patience=2, pause=0.1)
+            self.ledger.add_writer(node, self.ns(node), '127.0.0.1', timeout=2, pause=0.1)
         self.wait_written()
 
     def change(self, old, new, *more):
@@ -174,7 +174,7 @@ class Databases(Cluster):
             try:
                 return [
                     ledger.run_query(
-                        self.ns(node or 'c'), '127.0.0.1' if node else VIP, text, patience=5
+                        self.ns(node or 'c'), '127.0.0.1' if node else VIP, text, timeout=5
                     )
                 ]
             except OSError as error:

@@ -70,7 +70,7 @@ def test_the_remaining_link_must_work(use_cluster):
     c.cut('n2', 1)
     c.wait('the link to fail', lambda: second_link() != 'Normal')
     check_refused(c, text, 'Repair')
-    c.mend('n2', 1)
+    c.reconnect('n2', 1)
     c.wait('health', lambda: not any(c.cli(n, 'status', check=False).returncode for n in c.names))
     check_applied(c, text)
 

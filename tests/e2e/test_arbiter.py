@@ -125,7 +125,7 @@ type filter hook forward priority 0
         )
         return where if agreed and len(where) == len(VIPS) else None
 
-    def watch_anew(self):
+    def watch_again(self):
         """Starts a new client with an empty log, and waits until it receives replies."""
         w = self.start_watch()
         self.wait('the client to be answered', lambda: w.outage_ms(w.now() - 100000, w.now()) < 50)
@@ -149,7 +149,7 @@ BOTH = 'both'  # split brain: each group runs on both nodes, which no rule can p
 Fault = collections.namedtuple('Fault', 'begin end wanted limit')
 
 FAULTS = {
-    'cut': Fault(Pair.cut, Pair.mend, PEER, 'takeover'),
+    'cut': Fault(Pair.cut, Pair.reconnect, PEER, 'takeover'),
     'blocked': Fault(Pair.block, lambda c, n: c.block(n, False), PEER, 'takeover'),
     'power': Fault(Pair.power_off, Pair.boot, PEER, 'takeover'),
     'killed': Fault(Pair.kill_agent, Pair.start, PEER, 'stalled'),
@@ -166,16 +166,16 @@ FAULTS = {
         STAY,
         None,
     ),
-    'gateway': Fault(lambda c, _: c.cut('g'), lambda c, _: c.mend('g'), STAY, None),
+    'gateway': Fault(lambda c, _: c.cut('g'), lambda c, _: c.reconnect('g'), STAY, None),
     'gateway-and-heartbeats': Fault(
         lambda c, _: (c.cut('g'), c.filter_between_nodes(HEARTBEATS)),
-        lambda c, _: (c.mend('g'), c.filter_between_nodes()),
+        lambda c, _: (c.reconnect('g'), c.filter_between_nodes()),
         NOWHERE,
         None,
     ),
     'gateway-and-power': Fault(
         lambda c, n: (c.cut('g'), c.power_off(n)),
-        lambda c, n: (c.mend('g'), c.boot(n)),
+        lambda c, n: (c.reconnect('g'), c.boot(n)),
         NOWHERE,
         None,
     ),
@@ -184,7 +184,7 @@ FAULTS = {
     ),
     'stopped-without-gateway': Fault(
         lambda c, n: (c.cut('g'), c.leave(n)),
-        lambda c, n: (c.cli(c.peer(n), 'node', 'start', n, '--wait'), c.mend('g')),
+        lambda c, n: (c.cli(c.peer(n), 'node', 'start', n, '--wait'), c.reconnect('g')),
         PEER,
         'left',
     ),
@@ -243,7 +243,7 @@ def run_fault_case(c, name):
     kind, victim = name.split(':')
     fault, allowed = FAULTS[kind], outage_limits(c)
     before = c.wait('all to be well', c.whole)
-    w = c.watch_anew()
+    w = c.watch_again()
     since = w.now()
     fault.begin(c, victim)
     if fault.limit == 'alone':
@@ -381,7 +381,7 @@ def test_pair_reports_unreachable_arbiter(use_cluster):
         'n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf'
     ).stderr
     check(f'arbiter = "{GATEWAY}" does not answer pings' in checked, checked)
-    c.mend('g')
+    c.reconnect('g')
     c.wait(
         'the end of it',
         lambda: c.events('n1', 'arbiter-reachable')
@@ -437,7 +437,7 @@ def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
         'the status to tell it',
         lambda: f'arbiter {GATEWAY} answers only' in c.cli('n2', 'status', check=False).stdout,
     )
-    w = c.watch_anew()
+    w = c.watch_again()
     c.power_off('n1')
     c.wait(
         'the other node to serve', lambda: w.answering_nodes(w.now() - 100000, w.now()) == ['n2']
@@ -544,7 +544,7 @@ def test_pair_setup_from_manual(use_cluster):
     outage = time.monotonic() - cut
     result = c.on(new_owner, os.path.join(BIN, 'holdfast'), 'explain', 'web').stdout
     check('failed over' in result or new_owner in result, result)
-    c.mend(owner)
+    c.reconnect(owner)
     c.wait('all to be well', lambda: all(healthy(n) for n in c.names))
     check(c.has(new_owner) and not c.has(owner), 'it must stay where it is')
     report(
@@ -634,7 +634,7 @@ def deliver_delayed_heartbeat(c):
         'udp dport 7410 drop; }; }',
     )
     c.wait_owner([new_owner])
-    c.mend(owner)
+    c.reconnect(owner)
     c.wait('the queue to be sent', lambda: not is_resolving())
     time.sleep(SETTLE_TIME)
     check(

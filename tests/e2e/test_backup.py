@@ -333,7 +333,7 @@ def test_restore_does_not_serve_empty_volume(use_cluster):
     lose_all_nodes(c)
     for node in c.drbd.nodes.values():
         node.volumes.clear()
-        for device in Path(node.folder, 'vg0').iterdir():
+        for device in Path(node.directory, 'vg0').iterdir():
             device.unlink()
     rebuild(c)
     for action in (c.power_off, c.boot):

@@ -515,7 +515,7 @@ def test_node_without_bpf_permission(use_cluster):
     _, heir, outage, _ = trigger_failover(c, c.cut)
     check_single_owner(w, since, w.now())
     c.wait('the loser to let go', lambda: c.address_owners() == [heir])
-    c.mend('n1')
+    c.reconnect('n1')
     c.wait_stable()
     before = view_epochs(c)
     # n1 learns from the third node's heartbeats and from its own probes that the stopped node is

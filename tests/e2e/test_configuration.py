@@ -857,7 +857,7 @@ def test_commands_are_forwarded_between_nodes(use_cluster):
     c.cli('n3', 'group', 'move', 'web', '-H', 'n1', '--wait')
     c.cut('n2', 0)
     check(c.cli('n1', '-H', 'n2', 'group', 'list').returncode == 0, 'by the other link')
-    c.mend('n2', 0)
+    c.reconnect('n2', 0)
     parents = {
         int(p.split()[0]): int(p.split()[1])
         for p in sh('ps', '-eo', 'pid,ppid,args').stdout.splitlines()[1:]

@@ -229,7 +229,7 @@ def test_connections_survive_failover(use_cluster):
             f'{standby} does not say how many it knows',
         )
         if fault == c.cut:
-            c.mend(owner)
+            c.reconnect(owner)
         elif fault:
             c.boot(owner)
         c.wait_stable()

@@ -1038,7 +1038,7 @@ def test_timeout_ratio_survives_restart(use_cluster):
     before = c.status(rest[0])['view']['epoch']
     c.cut(at)
     time.sleep(2)  # more than six times the normal detection time
-    c.mend(at)
+    c.reconnect(at)
     c.wait('the link', lambda: all(len(c.status(n)['view']['members']) == 3 for n in rest))
     check(c.status(rest[0])['view']['epoch'] == before, 'a view changed in spite of the ratio')
     check(c.running('sapp') == [at], 'nothing moved')

@@ -279,11 +279,11 @@ def test_second_link_and_network_changes(pair):
         guide.through('Add the link')
         pair.cut('n1', 1)
     assert starts(pair, 'n1') == before
-    pair.mend('n1', 1)
+    pair.reconnect('n1', 1)
     pair.wait_healthy()
     pair.cut('n1', 0)
     pair.wait_group('n1', 'web', current=['n2'])
-    pair.mend('n1', 0)
+    pair.reconnect('n1', 0)
     pair.ip('c', 'addr add 10.0.0.253/24 dev eth0')
     with Guide(pair, 'network-changes.md') as guide:
         rules = FIREWALL.format(guide.custom())

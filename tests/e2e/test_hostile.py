@@ -498,8 +498,8 @@ held = [socket.socket(socket.AF_INET, kind) for kind in (socket.SOCK_DGRAM, sock
 for s, port in zip(held, (7410, 7411)):
     s.bind(('0.0.0.0', port))
 held[1].listen()
-folder = os.open(sys.argv[1], os.O_RDONLY)
-fcntl.flock(folder, fcntl.LOCK_EX)
+directory = os.open(sys.argv[1], os.O_RDONLY)
+fcntl.flock(directory, fcntl.LOCK_EX)
 print('held', flush=True)
 time.sleep(1000)
 """
@@ -875,19 +875,19 @@ def write_file(path, data):
         f.write(data)
 
 
-def damage_file(c, folder, name, data):
+def damage_file(c, directory, name, data):
     if data is None:
-        os.truncate(f'{folder}/{name}', 1 << 40)
+        os.truncate(f'{directory}/{name}', 1 << 40)
     else:
-        write_file(f'{folder}/{name}', data)
+        write_file(f'{directory}/{name}', data)
 
 
-def check_damage_detected(c, folder, name, what):
+def check_damage_detected(c, directory, name, what):
     def look():
         out = {}
         for f in ('state', 'events'):
-            with contextlib.suppress(FileNotFoundError), open(f'{folder}/{f}', 'rb') as file:
-                out[f] = os.path.getsize(f'{folder}/{f}'), file.read(8 << 20)
+            with contextlib.suppress(FileNotFoundError), open(f'{directory}/{f}', 'rb') as file:
+                out[f] = os.path.getsize(f'{directory}/{f}'), file.read(8 << 20)
         return out
 
     before = look()

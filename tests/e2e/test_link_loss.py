@@ -14,14 +14,14 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 GAP_MS = 60  # The longest permitted outage when the address does not have to move.
 
 
-def make_link_cluster(nodes='[ "n1", "n2", "n3" ]', patience='300ms'):
+def make_link_cluster(nodes='[ "n1", "n2", "n3" ]', timeout='300ms'):
     c = Cluster(links=2)
     c.heartbeat = [1]
     c.groups = f'''( {{ name = "web"; nodes = {nodes};
   resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; \
-link_timeout = "{patience}"; }},
+link_timeout = "{timeout}"; }},
     {{ type = "fip"; name = "fip2"; address = "{VIP6}/64"; check = "100ms"; \
-link_timeout = "{patience}"; }} ); }} )'''
+link_timeout = "{timeout}"; }} ); }} )'''
     return c
 
 
@@ -125,7 +125,7 @@ def test_interface_recreated(use_cluster):
     """The interface is deleted and recreated on the owner, and then deleted on all nodes and
     recreated on one.
     """
-    c = use_cluster(make_link_cluster(patience='3s').up())
+    c = use_cluster(make_link_cluster(timeout='3s').up())
     owner, w = wait_served(c)
     since = w.now()
 
@@ -241,7 +241,7 @@ def test_address_briefly_rejected(use_cluster):
     """IPv6 is briefly disabled on the owner, as in a network restart. The node stays eligible to
     run the group.
     """
-    c = use_cluster(make_link_cluster(nodes='[ "n1", "n2" ]', patience='5s').up())
+    c = use_cluster(make_link_cluster(nodes='[ "n1", "n2" ]', timeout='5s').up())
     owner, w = wait_served(c)
     other = next(n for n in ('n1', 'n2') if n != owner)
     since = w.now()
@@ -265,7 +265,7 @@ def test_address_briefly_rejected(use_cluster):
 @pytest.mark.serial
 def test_zero_link_timeout_ignores_link_state(use_cluster):
     """With link_timeout = 0, an interface that is briefly down does not move the group."""
-    c = use_cluster(make_link_cluster(patience='0').up())
+    c = use_cluster(make_link_cluster(timeout='0').up())
     owner, w = wait_served(c)
     since = w.now()
     run_realtime_shell(

@@ -33,8 +33,8 @@ print(json.dumps([ask(*call) for call in json.load(sys.stdin)]))
 """
 FIND_ACCESSIBLE_SCRIPT = """import contextlib, json, os, stat, sys
 found = {'read': [], 'write': []}
-for folder, _, files in os.walk(sys.argv[1]):
-    for path in [folder, *(os.path.join(folder, f) for f in files)]:
+for directory, _, files in os.walk(sys.argv[1]):
+    for path in [directory, *(os.path.join(directory, f) for f in files)]:
         with contextlib.suppress(FileNotFoundError):  # others make and remove files meanwhile
             kind = os.lstat(path).st_mode
             if not stat.S_ISLNK(kind) and not stat.S_ISSOCK(kind):

@@ -423,7 +423,7 @@ def test_networkd(shared):
     def flap():
         c.cut('n1', 0)
         c.wait('the link to be away', lambda: OWN_ADDRESSES[0] not in c.addresses())
-        c.mend('n1', 0)
+        c.reconnect('n1', 0)
 
     c.begin(begin)
     c.step('reload', lambda: (configure(unit + 'LLDP=no\n'), c.tell('networkctl', 'reload')))

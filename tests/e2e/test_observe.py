@@ -110,7 +110,7 @@ def test_observe_keepalived(use_cluster):
     )
     real = longest_outage(client, since)
     reported = [reported_outage(third.text())]
-    c.mend('n1', 0)
+    c.reconnect('n1', 0)
     c.wait(
         'its return',
         lambda: third.text().count('moved from') == 2 and KEEPALIVED_VIP not in c.addresses('n2'),

@@ -63,7 +63,7 @@ def test_offload(use_cluster):
     c.cut(owner)
     wait_new_owner_answers(c, w, owner)
     c.wait('the standby to miss the owner', lambda: c.events(standby, 'node-unreachable'))
-    c.mend(owner)
+    c.reconnect(owner)
     wait_asleep(c, other_node(c, c.wait_stable()))
     check_single_owner(w, since, w.now())
     report(f'outage {w.outage_ms(since, w.now()):.0f} ms')

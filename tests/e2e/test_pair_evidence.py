@@ -228,7 +228,7 @@ def test_replies_are_distinguished_by_mac(use_cluster, address):
         if ':' in address
         else f'addr add {address}/24 dev eth0',
     )
-    c.mend('s')
+    c.reconnect('s')
     c.power_off('n1')
     c.wait(
         'the status to name the dead node',
@@ -245,7 +245,7 @@ def test_replies_are_distinguished_by_mac(use_cluster, address):
     c.wait_serves('n1')
     c.power_off('n1')
     c.wait_serves('n2')
-    c.mend('s')
+    c.reconnect('s')
     c.wait(
         'n2 to notice the third machine',
         lambda: any(

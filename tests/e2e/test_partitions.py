@@ -144,7 +144,7 @@ type filter hook {hook} priority 0
         ).stdout
         return json.loads(result)['budget']['takeover']['worst_us'] / 1000
 
-    def watch_anew(self):
+    def watch_again(self):
         """Starts a new client, and waits until it is served."""
         w = self.start_watch()
         self.wait('the client to be answered', lambda: w.outage_ms(w.now() - 100000, w.now()) < 50)
@@ -286,7 +286,7 @@ class Case:
         self.limit_ms = c.budget_ms() + SLACK_MS
         if well:
             place_group(c, owner)
-        self.watch = c.watch_anew()
+        self.watch = c.watch_again()
         self.begin = self.watch.now()
         self.figures = f'{self.cut()}; {self.heal()}'
         both = self.watch.overlap_ms(self.begin, self.watch.now())
@@ -474,7 +474,7 @@ def test_quarantined_node_is_admitted_when_needed(mode):
     """
     with make_cluster(mode, quarantine=True).up() as c:
         place_group(c, 'n1')
-        w, off = c.watch_anew(), c.address_removals()
+        w, off = c.watch_again(), c.address_removals()
         since = w.now()
         flap_until_quarantined(c, 'n2', 'n1')
         check(
@@ -498,7 +498,7 @@ def test_random_partitions_keep_single_owner(mode, seconds=10):
     rng = random.Random(seed)
     with make_cluster(mode, quarantine=True).up() as c:
         place_group(c, 'n1')
-        w = c.watch_anew()
+        w = c.watch_again()
         since, end = w.now(), time.monotonic() + seconds - QUIET_S
         while time.monotonic() < end:
             c.cut_links(rng.choice([frozenset(), *all_cut_sets()]))

@@ -144,7 +144,7 @@ def test_postgres_stale_replica_waits(use_cluster):
     )
     # This row is written but never acknowledged, so pg_rewind must discard it.
     with contextlib.suppress(TimeoutError):
-        ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', patience=0.3)
+        ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', timeout=0.3)
     c.power_off('n1')
     c.wait_written(['n2'])
     c.check_rows('the primary has lost its power')

@@ -276,7 +276,7 @@ def test_strict_mode(use_cluster):
     c.power_off('n2')
     c.wait_status_reason('n1', 'standby is available, because synchronous_strict')
     with pytest.raises(TimeoutError):
-        ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', patience=1)
+        ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', timeout=1)
     c.power_off('n1')
     sh('rm', '-r', c.data('n1'))
     for node in c.PAIR:
@@ -305,7 +305,7 @@ def replicas(count):
 def wait_reader(c, nodes):
     def answered():
         with contextlib.suppress(OSError):
-            node = ledger.run_query(c.ns('c'), READ_ADDRESS, 'SHOW ledger.node', patience=0.9)[0]
+            node = ledger.run_query(c.ns('c'), READ_ADDRESS, 'SHOW ledger.node', timeout=0.9)[0]
             return node in nodes
         return False
 

@@ -148,7 +148,7 @@ def fault_full_disk(c, node):
                 c.ns('c'),
                 VIP,
                 "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 3000000))",
-                patience=1,
+                timeout=1,
             )
         receiver_failed = re.search('FATAL: .*xlogtemp.*No space', c.log(node)[log_offset:])
         return receiver_failed or pid not in c.find_processes(node, 'postgres')

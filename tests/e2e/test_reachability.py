@@ -88,7 +88,7 @@ def spread_groups(c):
 def test_pair_port_forwards_nothing(use_cluster):
     c = use_cluster(with_heartbeat_network(Pair('240ms')).up())
     stops = spread_groups(c)
-    watch = c.watch_anew()
+    watch = c.watch_again()
     since = watch.now()
 
     set_client_forwarding(c, 'n2', False)

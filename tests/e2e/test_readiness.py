@@ -188,7 +188,7 @@ def test_bridge_with_a_guest_loses_its_uplink(use_cluster):
     c.wait_group('n3', 'g', current=['n1'])
     c.cut('n1', 0)
     c.wait_group('n3', 'g', current=['n2'])
-    c.mend('n1', 0)
+    c.reconnect('n1', 0)
     wait_healthy(c)
 
 

@@ -30,7 +30,7 @@ pytestmark = pytest.mark.netns
 def test_cut(cluster):
     c = cluster
     owner, new_owner, outage, since = trigger_failover(c, c.cut)
-    c.mend(owner)
+    c.reconnect(owner)
     c.wait_stable()
     check(c.address_owners() == [new_owner], 'the group must stay where it is')
     check_single_owner(c.watch, since, c.watch.now())
@@ -236,7 +236,7 @@ def test_one_of_two_links(use_cluster):
     time.sleep(SETTLE_TIME)
     check(c.status(owner)['view']['epoch'] == epoch, 'the view changed')
     check(c.address_owners() == [owner], 'the group moved')
-    c.mend(owner, 1)
+    c.reconnect(owner, 1)
     c.wait(
         'the link to be shown up',
         lambda: all(

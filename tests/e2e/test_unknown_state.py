@@ -102,7 +102,7 @@ def test_service_started_by_hand_after_a_lost_lease(c, scope):
     c.cut('n2')
     c.wait('the stop', lambda: not c.copies(7001))
     c.wait_members('n1', ['n1', 'n3'])
-    c.mend('n2')
+    c.reconnect('n2')
     c.wait_members('n1', c.names)
     c.run('n2', '/opt/svc start')
     c.wait('the copy that was started by hand', lambda: c.nodes_with(7001) == ['n2'])

@@ -49,7 +49,7 @@ class VolumeCluster(Cluster):
             with open(f'{tools}/{name}', 'w', encoding='ascii') as f:
                 f.write(
                     f'#!/bin/sh\nexport STANDIN={self.drbd.path} STANDIN_NODE={node}\n'
-                    f'exec {self.drbd.folder}/bin/{name} "$@"\n'
+                    f'exec {self.drbd.directory}/bin/{name} "$@"\n'
                 )
             os.chmod(f'{tools}/{name}', 0o755)
         return (
@@ -80,7 +80,7 @@ class VolumeCluster(Cluster):
     def boot(self, node):
         for other in self.drbd.nodes:
             if other != node and node in self.drbd.nodes:
-                self.drbd.mend(node, other)
+                self.drbd.reconnect(node, other)
         super().boot(node)
 
     def volume(self, node, name):
@@ -175,8 +175,8 @@ def test_volume_owner_isolated(use_cluster):
     check(c.read(peer, 'db') == b'one', 'data are lost')
     c.write(peer, 'db', b'two')
     c.wait('the old owner to give it up', lambda: not c.drbd.nodes[owner].tops)
-    c.mend(owner)
-    c.drbd.mend('n1', 'n2')
+    c.reconnect(owner)
+    c.drbd.reconnect('n1', 'n2')
     c.wait_replicas('n3', 'db', n1='in-sync', n2='in-sync')
     check(c.read(peer, 'db') == b'two', 'the wrong copy was kept')
     report(f'taken over from {owner}, whose copy was brought up to date')
@@ -552,7 +552,8 @@ def test_volume_restore(use_cluster):
     # The other nodes may still show the state from before the kill, so the new daemon is asked.
     c.wait_members(owner, c.names)
     owner = c.wait_group(owner, 'db')['current']
-    c.wait('the volume', lambda: os.path.islink(f'{c.drbd.nodes[owner].folder}/holdfast/volume/db'))
+    link = f'{c.drbd.nodes[owner].directory}/holdfast/volume/db'
+    c.wait('the volume', lambda: os.path.islink(link))
     check(
         c.within(owner, f'mount {device} {directory}; cat {directory}/word; umount {directory}')
         == b'old\n',

@@ -119,8 +119,8 @@ def seeds():
         )
     ]
     return found + [
-        sorted(glob.glob(f'{folder}/*'))
-        for folder in sorted(glob.glob(f'{TOP}/tests/golden/import/*/'))
+        sorted(glob.glob(f'{directory}/*'))
+        for directory in sorted(glob.glob(f'{TOP}/tests/golden/import/*/'))
     ]
 
 

@@ -19,9 +19,9 @@ GOLDEN_DIR = f'{TOP}/tests/golden/import'
 PROGRAM = f'{BIN}/holdfast-import'
 
 
-def golden_text(folder, files):
+def golden_text(directory, files):
     done = subprocess.run(
-        [PROGRAM, '--', *files], cwd=folder, capture_output=True, text=True, check=False, timeout=60
+        [PROGRAM, '--', *files], cwd=directory, capture_output=True, text=True, timeout=60
     )
     return f'---- result\n{done.stdout}---- list\n{done.stderr}---- exit status {done.returncode}\n'
 

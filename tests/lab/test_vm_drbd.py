@@ -136,7 +136,7 @@ def set_up():
 @pytest.fixture(autouse=True)
 def new_replicas():
     """Creates two new replicas that are connected and in sync."""
-    lab.mend(1, 0)
+    lab.reconnect(1, 0)
     on_both(
         TOOLS
         + (
@@ -158,7 +158,7 @@ def test_primary_suspends_io_without_peer():
     cut_replication_link()
     before = on(1, 'written')
     assert_equal('written while it was frozen', before, on(1, 'sleep 1; written'))
-    lab.mend(1, 0)
+    lab.reconnect(1, 0)
     on(1, 'more; ! state suspended:fencing')
     assert_replicas_identical()
 
@@ -174,7 +174,7 @@ def test_suspended_primary_resumes_standalone():
         'drbd disconnect --force db; state suspended:fencing && drbd resume-io db && more && drbd '
         'connect db',
     )
-    lab.mend(1, 0)
+    lab.reconnect(1, 0)
     assert_replicas_identical()
 
 
@@ -186,7 +186,7 @@ def test_reconnect_acknowledges_pending_writes():
     cut_replication_link()
     before = on(1, 'written')
     on(2, 'drbd disconnect --force db; drbd down db; attach db; state disk:Consistent')
-    lab.mend(1, 0)
+    lab.reconnect(1, 0)
     on(
         2,
         '''(drbdsetup events2 db | while read -r line; do case $line in *connection:BrokenPipe* | \
@@ -217,7 +217,7 @@ mount /dev/mapper/top /srv && echo mine >/srv/new && sync &&
         drbd connect db''',
     )
     stop_suspended_volume('umount /srv && dmsetup remove top')
-    lab.mend(1, 0)
+    lab.reconnect(1, 0)
     on(1, 'drbd connect db; await state replication:Established')
     assert_equal('the new file', 'mine', on(2, 'await state peer-disk:UpToDate; cat /srv/new'))
     assert_replicas_identical()
@@ -252,7 +252,7 @@ truncate -s 4M /srv/disk && losetup -f /srv/disk
 dmsetup reload gone --table "0 {SECTORS} error" &&
         dmsetup suspend --noflush --nolockfs gone && dmsetup resume gone'''
     )
-    lab.mend(1, 0)
+    lab.reconnect(1, 0)
     on(2, 'await state connection:Connecting; echo 1 >/run/answer.before-resync-target')
     on(1, 'drbd connect db')
     # DRBD marked the replica Outdated before it called the handler

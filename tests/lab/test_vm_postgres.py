@@ -57,7 +57,7 @@ systemctl enable holdfast postgresql && systemctl restart postgresql"""
 def run_query(text):
     def answered():
         with contextlib.suppress(OSError):
-            return [ledger.run_query(lab.NS, ADDRESS, text, patience=20)]
+            return [ledger.run_query(lab.NS, ADDRESS, text, timeout=20)]
         return None
 
     return wait(f'an answer to {text}', answered)[0]
@@ -84,7 +84,7 @@ def wait_for_primary():
 
     if not rows.threads:
         run_query(ledger.Ledger.TABLE.replace('TABLE', 'TABLE IF NOT EXISTS') + '; TRUNCATE ledger')
-        rows.add_writer('client', lab.NS, ADDRESS, patience=3, pause=0.1)
+        rows.add_writer('client', lab.NS, ADDRESS, timeout=3, pause=0.1)
     wait_for_write()
     return int(wait('a primary with its standby', whole)[2:])
 

@@ -168,7 +168,7 @@ def lose_tokyo(mode, more=0):
     ), f'osaka has {len(found)} numbers, and not from the first to the last'
     acknowledged = last()
     os.unlink(last_path)
-    lab.mend(owner, 0)
+    lab.reconnect(owner, 0)
     for i in SITES['tokyo']:
         lab.power(i, 'on')
     return len(found), acknowledged

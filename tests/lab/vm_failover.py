@@ -166,7 +166,7 @@ def cut(i, links, how):
 
 def restore_links(i):
     for k in range(lab.LINKS):
-        lab.mend(i, k)
+        lab.reconnect(i, k)
 
 
 def reboot(i):
@@ -219,7 +219,7 @@ def lose_paths(i):
     """
     cut(i, (1,), 'drop')
     wait_paths(i, 1)
-    lab.mend(i, 1)
+    lab.reconnect(i, 1)
     wait_paths(i, 2)
     cut(i, (2,), 'drop')
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Rejects deprecated terms in comments, identifiers, messages and Markdown. See docs/glossary.md.
 
-A message is a string literal with a space in the product's C code. Other literals are not checked.
-Neither are quotations, code spans, options and file names in a comment or document, because they
+String literals, which include messages and JSON keys, are checked only in the product's C code.
+Exempt are quotations, code spans, options and file names in a comment or document, because they
 may cite an interface that still uses a retired word.
 """
 import re
@@ -11,44 +11,55 @@ from lint_cache import snapshot
 
 # The pattern of each retired word, and its replacement.
 RETIRED = {
+    'anew': 'again',
     'astray': 'misplaced',
     'by chance': 'random',
+    'clearances?': 'directive',
     'companions?': 'helper',
     'dampers?': 'flap damping',
     'deciders?': 'tie-breaker',
     'doors?': 'listener, or attack surface',
     'errands?': 'RPC',
+    'folders?': 'directory',
     'foretold|foresee[ns]?': 'predict, or simulate',
     'forgetful': 'state loss',
     'givers?': 'requester',
     'he|him|his|somebody|whoever': 'the name of the subject',
     'in good order': 'gracefully',
+    'keepers?': 'supervisor',
+    'kernel path': 'BPF datapath',
     'lobby': 'accept loop',
+    'lulls?': 'heartbeat offload',
+    '(?<!lab )mend(s|ed|ing)?': 'repair',  # `lab mend` is a command
     'pacers?': 'prober',
     'parcels?': 'descriptors',
+    'patience': 'timeout, or grace period',
+    'pledge[ds]?': 'peer-site lease',
     'power strips?': 'PDU',
     'reaffirm(s|ed)?': 'recommit',
+    'regroup(s|ed|ing)?': 'membership change',
     'restless': 'not converged',
     'rous(e[ds]?|ing)': 'power on',
+    'sleepers?': 'idle node',
     'stirred': 'changed',
     'strangers?': 'unknown peer',
     'worn out': 'failover limit reached',
 }
-# These words are rejected only in prose, because test helpers and some interfaces still use them as
-# names.
-RETIRED_IN_PROSE = {
-    'anew': 'again',
-    'clearances?': 'directive',
-    'folders?': 'directory',
-    'keepers?': 'supervisor',
-    'kernel path': 'BPF datapath',
-    'lulls?': 'heartbeat offload',
-    '(?<!lab )mend(s|ed|ing)?': 'repair',  # `lab mend` is a command
-    'patience': 'timeout, or grace period',
-    'pledge[ds]?': 'peer-site lease',
-    'regroup(s|ed|ing)?': 'membership change',
-    'sleepers?': 'idle node',
+# These words are also rejected in the names that scripts use: JSON keys, metrics, events, methods
+# and commands.
+RETIRED_IN_INTERFACES = {
+    'beside': 'observe',
+    'changeover': 'cutover',
+    '(cluster|group) (suspend(ed)?|resumed?)|node (suspend|resume)': 'maintenance',
+    'everywhere': 'clone',
+    'servers': 'nodes',
 }
+# The files that define or record those names. The REST paths keep the names of CLUSTERPRO, and the
+# configuration accepts the former names of keys.
+INTERFACES = (
+    r'.*\.varlink|include/status_fields\.h|'
+    r'tests/golden/compat/(command-output|commands|events|metrics)\.txt'
+)
 # These words are rejected only in messages.
 RETIRED_IN_MESSAGES = {
     'again and again': 'repeatedly',
@@ -78,6 +89,10 @@ def strip_citations(text):
     return CITATION.sub(erase, text.replace('"""', ''))
 
 
+def split_names(text):
+    return re.sub('([a-z])([A-Z])', r'\1 \2', text).replace('_', ' ')
+
+
 def split_source(token, text):
     """Returns the comments and the code of a source file, both with the file's line numbers."""
     comments, end = '', 0
@@ -87,7 +102,7 @@ def split_source(token, text):
                 ' ' + '\n' * text.count('\n', end, match.start()) + strip_citations(match[0])
             )
             end = match.end()
-    return comments, re.sub('([a-z])([A-Z])', r'\1 \2', token.sub(erase, text)).replace('_', ' ')
+    return comments, split_names(token.sub(erase, text))
 
 
 def prose_and_code(path):
@@ -99,16 +114,17 @@ def prose_and_code(path):
     if path.endswith('.py') or re.match('#!.*python', text):
         return split_source(PYTHON_TOKEN, text)
     comments = (' '.join(HASH_COMMENT.findall(line)) for line in text.split('\n'))
-    return '\n'.join(map(strip_citations, comments)), ''
+    titles = re.sub(r'(?m)^(?!story ).*', '', text)  # They become the names of tests.
+    return '\n'.join(map(strip_citations, comments)), titles
 
 
 def extract_messages(text):
     """Returns the messages of a C file, each on its original line."""
     messages, end = '', 0
     for match in C_TOKEN.finditer(text):
-        if match[0][0] == '"' and ' ' in match[0] and match[0] not in FROZEN_LITERALS:
+        if match[0][0] == '"' and match[0] not in FROZEN_LITERALS:
             words = re.sub(r'\\.|\w+=|--[\w-]+', ' ', match[0])
-            messages += '\n' * text.count('\n', end, match.start()) + words
+            messages += '\n' * text.count('\n', end, match.start()) + split_names(words)
             end = match.start()
     return messages
 
@@ -124,8 +140,11 @@ def find_words(path, text, words):
 def retired_words(paths):
     for path in paths:
         prose, code = prose_and_code(path)
-        yield from find_words(path, prose, {**RETIRED, **RETIRED_IN_PROSE})
+        yield from find_words(path, prose, RETIRED)
         yield from find_words(path, code, RETIRED)
         if path.endswith(('.c', '.h')) and not path.startswith('tests/'):
-            words = {**RETIRED, **RETIRED_IN_PROSE, **RETIRED_IN_MESSAGES}
+            words = {**RETIRED, **RETIRED_IN_MESSAGES}
             yield from find_words(path, extract_messages(snapshot(path).text), words)
+        if re.fullmatch(INTERFACES, path):
+            names = split_names(re.sub('#.*', '', snapshot(path).text)).replace('-', ' ')
+            yield from find_words(path, names, {**RETIRED, **RETIRED_IN_INTERFACES})

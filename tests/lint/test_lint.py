@@ -295,8 +295,13 @@ def test_claim_is_too_strong(repository, name, text, finding):
         ('new/a.py', '"""A lull."""\nx = \'errand # lull\'\nclass RunErrand: pass\n', '1 3'),
         ('new/a.sh', 'echo errand\ntrue # somebody\n', '2'),
         ('docs/a.md', 'Use `--lull` and lull.story.\n```\nerrand\n```\nA folder.\n', '5'),
+        ('new/a.c', 'char *key = "lull_us";\n', '1'),
+        ('new/a.varlink', '# all servers\nmethod NodeSuspend()\ntype A (servers: int)\n', '2 3'),
+        ('tests/golden/compat/metrics.txt', 'holdfast_everywhere: gauge\n', '1'),
+        ('tests/a.story', 'story a lull ends\n', '1'),
+        ('tests/test_a.py', 'def test_patience(): pass\n', '1'),
     ],
-    ids=['c', 'c-citation', 'python', 'shell', 'markdown'],
+    ids='c c-citation python shell markdown key varlink metric story test'.split(),
 )
 def test_retired_word(repository, name, text, lines):
     repository.write(name, text)

@@ -321,7 +321,7 @@ def test_rejected_operations(r):
     check(json.loads(line.stdout)['result'].get('reason') == 'no-quorum', f'alone: {line.stdout}')
     r.wait_members('server1', ['server1', 'server2'])
     no('needed', 'servers/server2/stop')
-    r.mend('server3')
+    r.reconnect('server3')
 
 
 @pytest.mark.slow

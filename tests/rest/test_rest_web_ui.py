@@ -336,7 +336,7 @@ def check_node_loss(r, b):
     b.do('await page.click("summary")')
     b.check_accessibility('a timeline')
     b.screenshot('page-timeline')
-    r.mend('server1')
+    r.reconnect('server1')
     r.wait('server1 to be back', lambda: r.status('server2')['verdict']['level'] == 'healthy')
 
 
@@ -415,7 +415,7 @@ def check_no_quorum(r, b):
     b.see('pre', 'name = "failover2"')
     assert 'server2/status.json' in b.download_report()
     for node in lost:
-        r.mend(node)
+        r.reconnect(node)
     b.see('.verdict', 'healthy')
 
 

@@ -102,7 +102,7 @@ static void apply_delegation(struct world *w, struct node *n)
 	struct core_event event;
 
 	if (!n->bpf.enabled) {
-		world_report_violation(w, "K8", "n%u delegates without a kernel path", n->id);
+		world_report_violation(w, "K8", "n%u delegates without a BPF datapath", n->id);
 		return;
 	}
 	sim_bpf_update_delegations(w, n, &event);

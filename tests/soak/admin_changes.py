@@ -11,7 +11,7 @@ import threading
 from admin_keys import KEYS, add_spares, set_key
 from admin_oracles import Violation
 from admin_rigs import HOSTS
-from admin_steps import FENCE_PATIENCE, HOST, WAIT, action, any_node
+from admin_steps import FENCE_TIMEOUT, HOST, WAIT, action, any_node
 from machines import CONFIG
 
 DELAYS = (0.05, 0.1, 0.2, 0.4, 0.8, 1.5)
@@ -38,7 +38,7 @@ def failing(s, node, fault):
             s.rig.send_signal(s.rig.find_daemon(node), signal.SIGKILL)
             return
         s.rig.die(node)
-        if not ended.wait(FENCE_PATIENCE):  # The command may be waiting for the node.
+        if not ended.wait(FENCE_TIMEOUT):  # The command may be waiting for the node.
             s.rig.power_on(node)
 
     thread = threading.Thread(target=inject if delay else None)
@@ -52,7 +52,7 @@ def failing(s, node, fault):
     finally:
         ended.set()
         thread.join()
-    s.power_on(node, FENCE_PATIENCE * s.rig.has_fencing)
+    s.power_on(node, FENCE_TIMEOUT * s.rig.has_fencing)
 
 
 def find_disagreement(s, nodes):

@@ -19,7 +19,7 @@ KEY = '/etc/holdfast/key'
 HANG_STOP = '/run/hang-stop'  # see tests/e2e/writer.c
 # Holdfast switches a fenced node on again. A power button that is pressed before that makes the
 # fence device look faulty.
-FENCE_PATIENCE = 5
+FENCE_TIMEOUT = 5
 
 # The commands of cli/commands.c that no action uses, by reason. A first word stands for all its
 # commands. test_soak_admin.py checks that this table is complete.
@@ -460,7 +460,7 @@ def run_until_rebooted(s, nodes, command, is_power_off=False):
 
     def have_booted():
         for node in nodes:
-            s.rig.power_on(node, 0 if is_power_off else FENCE_PATIENCE)
+            s.rig.power_on(node, 0 if is_power_off else FENCE_TIMEOUT)
         return all(s.rig.boots[node] > boots[node] for node in nodes)
 
     def is_going_down():
@@ -604,7 +604,7 @@ def pull_cables(s, p, links, is_symmetric):
             s.rig.ip(p.node, 'neigh flush all')
         s.rig.set_cables(p.node, links, True)
         for node in s.rig.names:  # A node that has lost a fence race may have stayed off.
-            s.power_on(node, FENCE_PATIENCE)
+            s.power_on(node, FENCE_TIMEOUT)
 
     s.rig.set_cables(p.node, links, False)
     s.begin_outage(p.node, plug, lambda: True, is_symmetric)
@@ -626,7 +626,7 @@ def hang(s, p, resume):
 
     def end():
         resume()
-        s.power_on(p.node, FENCE_PATIENCE)
+        s.power_on(p.node, FENCE_TIMEOUT)
 
     s.begin_outage(p.node, end, lambda: s.rig.boots[p.node] == boots)
     repair_if_brief(s, p)

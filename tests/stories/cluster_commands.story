@@ -80,7 +80,7 @@ define suspended: started; n1 requests CLUSTER_SUSPEND
 story each node logs a suspend or resume, and the node that requested it
 	started; n2 requests CLUSTER_RESUME -> NOTHING_TO_DO
 	n2 requests CLUSTER_SUSPEND -> ACCEPTED; event MAINTENANCE_STARTED 3 times
-	last CLUSTER_SUSPENDED has node n2; last CLUSTER_SUSPENDED has arg[0] n2
+	last MAINTENANCE_STARTED has node n2; last MAINTENANCE_STARTED has arg[0] n2
 	for n in all: $n.cluster.desired.mode = CLUSTER_SUSPENDED
 	n0 requests CLUSTER_SUSPEND -> NOTHING_TO_DO
 	n1 requests CLUSTER_RESUME -> ACCEPTED

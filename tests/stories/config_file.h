@@ -85,9 +85,10 @@ static inline const char *told(char *text)
 	free(last);
 	return last = swap(text, '"', '\'');
 }
-#define differences(to)		  told(config_format_differences(RUNNING, to))
-#define restart_for(to, regroups) told(config_list_restart_reasons(RUNNING, to, regroups))
-#define fate(to, resource)	  config_classify_change(RUNNING, to, resource)
+#define differences(to) told(config_format_differences(RUNNING, to))
+#define restart_for(to, changes_members) \
+	told(config_list_restart_reasons(RUNNING, to, changes_members))
+#define fate(to, resource) config_classify_change(RUNNING, to, resource)
 
 #define print_it(config) draft_is(told(config_print(config)), "", "")
 

@@ -30,9 +30,9 @@ static inline int as_next(const struct world *w)
 
 	return verdict_of(r, made);
 }
-#define paths(w, from, to) core_get_working_links((w)->core[0], from, to)
-#define is_calm(w)	   core_is_quiescent((w)->core[0], (w)->now, &(ha_time){0})
-#define write_state(w)	   core_get_durable_state((w)->core[0], &(w)->next[0])
-#define regroups(w)	   core_check_member_change((w)->core[0], &(w)->config)
+#define paths(w, from, to)     core_get_working_links((w)->core[0], from, to)
+#define is_calm(w)	       core_is_quiescent((w)->core[0], (w)->now, &(ha_time){0})
+#define write_state(w)	       core_get_durable_state((w)->core[0], &(w)->next[0])
+#define check_member_change(w) core_check_member_change((w)->core[0], &(w)->config)
 
 #endif

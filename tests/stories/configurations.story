@@ -68,7 +68,7 @@ define the votes are $votes...
 		configure nodes[config.n_nodes].votes=$v nodes[config.n_nodes].hosts=yes
 		configure n_nodes=(config.n_nodes + 1)
 define of $count nodes votes $now... before $next... give $result
-	cluster of $count; the votes are $now; started; the votes are $next; regroups() = $result
+	cluster of $count; the votes are $now; started; the votes are $next; check_member_change() = $result
 
 story allowed vote changes while groups run (J1, J2)
 	of 3 nodes votes 1 1 1 before 1 1 1 give 0
@@ -89,22 +89,22 @@ story allowed vote changes while groups run (J1, J2)
 # Only the daemon, not the core, knows the identity of the disk.
 story a membership change must keep the quorum disk (J4)
 	cluster of 2; configure disk_timeout_us=100ms stall_timeout_us=100ms; started
-	configure takeover=TAKEOVER_FENCE; regroups() = 1
-	configure takeover=TAKEOVER_LEASE; the votes are 1 1 1; regroups() = 1
-	configure disk_timeout_us=0; regroups() = -EINVAL
+	configure takeover=TAKEOVER_FENCE; check_member_change() = 1
+	configure takeover=TAKEOVER_LEASE; the votes are 1 1 1; check_member_change() = 1
+	configure disk_timeout_us=0; check_member_change() = -EINVAL
 
 story only a node known to run nothing is removed, and two nodes must remain (J8)
 	three nodes run; configure config_hash=0x200 n2.removed=yes
 	no core starts with it # a removed node must not have a vote
-	configure n2.votes=0; regroups() = -EADDRINUSE
-	power off n2; wait 5s; regroups() = 1
-	give n1 removed=yes votes=0; regroups() = -EINVAL
+	configure n2.votes=0; check_member_change() = -EADDRINUSE
+	power off n2; wait 5s; check_member_change() = 1
+	give n1 removed=yes votes=0; check_member_change() = -EINVAL
 	configure self=n1; no core starts with it # a removed node cannot run the configuration
 
 story a node gets a new name only while it is known to be off (J10)
 	three nodes run; power off n2; wait 5s; configure self=n0 config_hash=0x200 n2.name="new"
-	regroups() = -EINVAL # an expired lease is not enough
+	check_member_change() = -EINVAL # an expired lease is not enough
 	three nodes run; n2 leaves; wait 2s; power off n2; wait 2s
-	configure self=n0 config_hash=0x200 n2.name="new"; regroups() = 1
-	configure n2.votes=0; regroups() = -EINVAL
-	configure n2.votes=1 n1.name="other"; regroups() = -EINVAL
+	configure self=n0 config_hash=0x200 n2.name="new"; check_member_change() = 1
+	configure n2.votes=0; check_member_change() = -EINVAL
+	configure n2.votes=1 n1.name="other"; check_member_change() = -EINVAL

@@ -28,8 +28,8 @@ static struct {
 
 static inline bool drbd_is_connected(const struct world *w)
 {
-	return !DRBD.cut && !w->dead[0] && !w->dead[1] && w->clearance[0].may_connect &&
-	       w->clearance[1].may_connect && (DRBD.whole[0] || DRBD.whole[1]);
+	return !DRBD.cut && !w->dead[0] && !w->dead[1] && w->directive[0].may_connect &&
+	       w->directive[1].may_connect && (DRBD.whole[0] || DRBD.whole[1]);
 }
 
 static inline struct replica_report drbd_report(const struct world *w, uint8_t i)
@@ -46,7 +46,7 @@ static inline struct replica_report drbd_report(const struct world *w, uint8_t i
 		.site_may_use = DRBD.serves,
 		.frozen = promoted && !link && !DRBD.alone[i],
 		.seq = DRBD.said[i].seq,
-		.applied_directive = w->clearance[i].number,
+		.applied_directive = w->directive[i].number,
 		.connected = link ? other : 0,
 		.in_sync = link ? other : 0,
 		.promoted = (promoted ? node_bit(i) : 0) |
@@ -71,7 +71,7 @@ static inline void drbd_work(struct world *w, uint8_t i)
 
 	if (w->dead[i]) {
 		DRBD.alone[i] = false;
-		memset(&w->clearance[i], 0, sizeof w->clearance[i]);
+		memset(&w->directive[i], 0, sizeof w->directive[i]);
 		memset(&DRBD.said[i], 0, sizeof DRBD.said[i]);
 		return;
 	}
@@ -79,7 +79,7 @@ static inline void drbd_work(struct world *w, uint8_t i)
 		DRBD.whole[0] = DRBD.whole[1] = true;
 		DRBD.alone[0] = DRBD.alone[1] = DRBD.ahead[0] = DRBD.ahead[1] = false;
 	} else if (w->running[i][0] &&
-		   ((w->clearance[i].resume_io && w->clearance[i].report_seq == DRBD.said[i].seq) ||
+		   ((w->directive[i].resume_io && w->directive[i].report_seq == DRBD.said[i].seq) ||
 		    (w->alone[i] && !DRBD.said[i].promoted))) {
 		DRBD.alone[i] = DRBD.ahead[i] = true;
 	}
@@ -91,7 +91,7 @@ static inline void drbd_work(struct world *w, uint8_t i)
 	now.applied_directive = DRBD.said[i].applied_directive;
 	now.seq += !now.seq ||
 		   memcmp(&now, &DRBD.said[i], offsetof(struct replica_report, wall_s)) != 0;
-	now.applied_directive = w->clearance[i].number;
+	now.applied_directive = w->directive[i].number;
 	DRBD.said[i] = now;
 	if (!w->frozen[i])
 		drbd_tell(w, i);

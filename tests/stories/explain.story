@@ -214,7 +214,7 @@ story a move begins with its own command, not with earlier requests
 	number_of(n1,EVENT_GROUP_ONLINE) = 120; number_of(n0,EVENT_GROUP_OFFLINE) = 90
 
 story the timeline of a new group begins with its first start
-	at 1s n1 logs CLUSTER_SUSPENDED; at 2s n1 logs MAINTENANCE_ENDED
+	at 1s n1 logs MAINTENANCE_STARTED; at 2s n1 logs MAINTENANCE_ENDED
 	at 90s n1 assigns g0 to n0 for START
 	at 90001ms n0 has web GROUP_STARTING; at 90080ms n0 has web GROUP_ONLINE
 	explain g0; title = "group web started on n0 in 80 ms"

@@ -5,7 +5,7 @@
 /* Counters for the scenarios about heartbeat offload. */
 #include "tests/unit/core_fixture.h"
 
-static inline node_mask sleepers(const struct world *w)
+static inline node_mask idle_nodes(const struct world *w)
 {
 	node_mask mask = 0;
 

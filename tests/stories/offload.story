@@ -10,16 +10,16 @@ define $count nodes that are idle [with an offload interval of $time=250ms]
 
 story an idle cluster sends few heartbeats, and all nodes keep their leases
 	3 nodes that are idle; during 2s n0 holds the group
-	sleepers() = {n1,n2}; n1 is leased; n2 is leased; events() = 0
+	idle_nodes() = {n1,n2}; n1 is leased; n2 is leased; events() = 0
 	for n in all: sent[$n] between 7 8
 
 story all nodes except the probers sleep, but none does in a large cluster
 	for count,asleep in 2,{n1} 3,{n1,n2} 4,{n2,n3} 5,{n2,n3,n4} 9,{}
-		$count nodes that are idle; sleepers() = $asleep
+		$count nodes that are idle; idle_nodes() = $asleep
 
 story the group's owner is the prober
 	3 nodes that are idle; n2 submits GROUP_MOVE of g0 to n1; within 10ms g0 on n1
-	wait 1s; sleepers() = {n0,n2}
+	wait 1s; idle_nodes() = {n0,n2}
 
 define add the time of a failover to $sum
 	isolate n0; let since = now.us; within 1s g0 on n1
@@ -55,7 +55,7 @@ story no node is declared unreachable when all nodes pause until their leases ex
 story a lost idle node is detected in time, and no node sleeps while it is missing
 	3 nodes that are idle; isolate n2
 	during 45ms n0 holds the group; n0.view.members = {n0,n1}
-	during 1s n0 holds the group; sleepers() = {}
+	during 1s n0 holds the group; idle_nodes() = {}
 
 story an idle node that stalls gets the full stall timeout
 	3 nodes that are idle; wait 200ms; freeze n2
@@ -68,5 +68,5 @@ story a cut link between idle nodes is detected
 
 story no node sleeps if one kernel lacks BPF timers
 	3 nodes that are idle; set kernels().no_timers[n2]=yes; wait 100ms
-	during 1s n0 holds the group and sleepers() = {}
+	during 1s n0 holds the group and idle_nodes() = {}
 	events() = 0

@@ -264,7 +264,7 @@ static void enter(struct sites *s, int site, enum request_kind kind, bool force)
 }
 
 /* Delivers a site lease from the passive site B to the first node of site A. */
-static void pledge(struct sites *s, uint64_t us, uint64_t asked_us)
+static void grant_site_lease(struct sites *s, uint64_t us, uint64_t asked_us)
 {
 	struct core_event e = {.type = CORE_EVENT_SITE_REPORT};
 

@@ -184,8 +184,8 @@ condition the site lease of A lasts 100 to 150 ms
 
 story a peer-site lease counts from the request, minus the time that groups outlive a daemon
 	A is active; set silent=yes down=yes; wait 100ms; let asked = cluster(A).now.us; wait 50ms
-	call pledge 10s asked; the site lease of A lasts 100 to 150 ms
-	call pledge 200ms cluster(A).now.us; the site lease of A lasts 100 to 150 ms
+	call grant_site_lease 10s asked; the site lease of A lasts 100 to 150 ms
+	call grant_site_lease 200ms cluster(A).now.us; the site lease of A lasts 100 to 150 ms
 	nobody serves within 200ms
 
 # ---- without etcd ----

@@ -2,7 +2,7 @@
 # Daemons that stall while their kernel still answers (docs/design/kernel.md, rule K11).
 use bpf_cluster
 
-story a kernel path that appears or disappears is logged once, and changes nothing else
+story a BPF datapath that appears or disappears is logged once, and changes nothing else
 	cluster of 3; boot with kernels and a stall timeout of 5s
 	the kernel of n2 answers nothing; wait 3s
 	# The heartbeat responders of n0 and n1 are each detected by two peers, which gives four

@@ -82,7 +82,7 @@ story a later timeline counts only if it descends from the acknowledged position
 		DRBD of n0 reports database.primary=yes acknowledged.timeline=2 acknowledged.lsn=500
 		wait 100ms without DRBD; DRBD of n0 reports database.primary=no
 		wait 100ms without DRBD
-		DRBD of n1 reports applied_directive=clearance[n1].number database.position.timeline=3 \
+		DRBD of n1 reports applied_directive=directive[n1].number database.position.timeline=3 \
 			database.position.lsn=900 history.ends[0].timeline=$parent history.ends[0].lsn=$end
 		wait 100ms without DRBD; n2.v0.on[n1].database.position.timeline = $timeline
 		n2.v0.on[n1].database.position.lsn = $offset

@@ -8,7 +8,7 @@
 #include <errno.h>
 
 /* Returns the result of core_check_member_change() on node `i` for the current configuration. */
-static inline int regroups(struct world *w, uint8_t i)
+static inline int check_member_change(struct world *w, uint8_t i)
 {
 	w->config.self = i;
 	return core_check_member_change(w->core[i], &w->config);

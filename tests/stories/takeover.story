@@ -70,10 +70,10 @@ story the new configuration waits until the other half is confirmed down (J3)
 	n0 gets FENCED node=n1 incarnation=life; wait 100ms
 	applied[n0] = 1; apply_hash[n0] = 0x200
 
-condition it is refused: regroups(n0) = -EINVAL
+condition it is refused: check_member_change(n0) = -EINVAL
 
 story some takeover changes are rejected while groups run
-	two nodes that use fencing; the next configuration uses arbiter; regroups(n0) = 1
+	two nodes that use fencing; the next configuration uses arbiter; check_member_change(n0) = 1
 	give n1 n_fence_levels=0; it is refused # takeover by fencing requires a device for each node
 	give n1 n_fence_levels=2 votes=0; configure arbiter=no; it is refused
 	give n1 votes=1; configure disk_timeout_us=config.timeout_us; it is refused

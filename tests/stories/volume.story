@@ -69,10 +69,10 @@ story writes also resume in maintenance mode
 	the replicas disconnect; wait 100ms; n0 writes standalone
 
 story a restarted volume helper receives the current directive again
-	started; clearance[n0].may_connect = {n1}
-	clear clearance[n0]
+	started; directive[n0].may_connect = {n1}
+	clear directive[n0]
 	DRBD of n0 reports applied_directive=0 # the kernel's connection outlives the helper
-	clearance[n0].may_connect = {n1}
+	directive[n0].may_connect = {n1}
 
 # ---- takeover by the other replica ----
 
@@ -101,7 +101,7 @@ story a briefly promoted replica counts as written even if DRBD never reported i
 story a daemon restarts after its replica was recorded as current but before promotion (U6)
 	started; set slow_start[n1]={r0}
 	power off n0; wait 500ms; n1 was directed to promote standalone; the record lists {n1}
-	set slow_start[n1]={} broken[n1]={r0}; clear DRBD.said[n1] clearance[n1]; boot n1; wait 3s
+	set slow_start[n1]={} broken[n1]={r0}; clear DRBD.said[n1] directive[n1]; boot n1; wait 3s
 	boot n0; wait 3s; g0 is online on n0
 
 story the next owner waits for the end of a stop that succeeds, but not for one that fails (U10)
@@ -135,35 +135,35 @@ story no planned action relies on a replica that was rolled back (U18b, G80)
 story a rolled-back replica is not eligible, although the record lists it (U18b)
 	started; both replicas have the stamp 100
 	request GROUP_STOP of g0 -> ACCEPTED; wait 100ms; set DRBD.stamp[n1]=99; wait 100ms
-	the record lists {n0,n1}; n2.v0.up_to_date = {n0}; clearance[n1].may_connect = {}
+	the record lists {n0,n1}; n2.v0.up_to_date = {n0}; directive[n1].may_connect = {}
 	request GROUP_START of g0 on n1 -> STALE_REPLICA
 
 story a rolled-back replica is overwritten only from an intact one (U18c)
 	started; both replicas have the stamp 100; power off all; wait 100ms
 	set DRBD.stamp[n0]=99 DRBD.stamp[n1]=99; boot all; wait 3s; g0 lacks its data
-	for n in n0 n1: clearance[$n].stamp_action = STAMP_HOLD
+	for n in n0 n1: directive[$n].stamp_action = STAMP_HOLD
 	power off n0; wait 100ms; set DRBD.stamp[n0]=100; boot n0; wait 3s; g0 is online on n0
-	clearance[n1].stamp_action = STAMP_REINITIALIZE; clearance[n1].required_stamp = 100
+	directive[n1].stamp_action = STAMP_REINITIALIZE; directive[n1].required_stamp = 100
 
 story a stale replica does not overwrite a rolled-back one (U18c)
 	n0 has continued standalone; both replicas have the stamp 100; power off n0; wait 100ms
 	set DRBD.stamp[n0]=99; the replicas can connect; boot n0; wait 3s; g0 lacks its data
-	clearance[n0].stamp_action = STAMP_HOLD; clearance[n0].may_connect = {}
-	promote n1 -> ACCEPTED; wait 1s; g0 is online on n1; clearance[n0].stamp_action = STAMP_HOLD
+	directive[n0].stamp_action = STAMP_HOLD; directive[n0].may_connect = {}
+	promote n1 -> ACCEPTED; wait 1s; g0 is online on n1; directive[n0].stamp_action = STAMP_HOLD
 
 story a rolled-back replica with writes that its peer lacks is not overwritten (U18c)
 	started; both replicas have the stamp 100; power off n1; wait 3s
 	set DRBD.stamp[n1]=99 DRBD.ahead[n1]=yes; boot n1; wait 3s; g0 is online on n0
-	n1 is rolled back; clearance[n1].stamp_action = STAMP_HOLD; clearance[n1].may_connect = {}
-	request GROUP_STOP of g0 -> ACCEPTED; wait 1s; clearance[n1].stamp_action = STAMP_HOLD
-	promote n1 -> ACCEPTED; clearance[n1].stamp_action = STAMP_ACCEPT
+	n1 is rolled back; directive[n1].stamp_action = STAMP_HOLD; directive[n1].may_connect = {}
+	request GROUP_STOP of g0 -> ACCEPTED; wait 1s; directive[n1].stamp_action = STAMP_HOLD
+	promote n1 -> ACCEPTED; directive[n1].stamp_action = STAMP_ACCEPT
 
 story an administrator accepts a rolled-back replica (U18d)
 	started; both replicas have the stamp 100; power off all; wait 100ms
 	set DRBD.stamp[n1]=99; boot n1 n2; wait 3s; g0 lacks its data
-	promote n1 -> ACCEPTED; clearance[n1].stamp_action = STAMP_ACCEPT
+	promote n1 -> ACCEPTED; directive[n1].stamp_action = STAMP_ACCEPT
 	set DRBD.stamp[n1]=101; wait 1s; g0 is online on n1
-	boot n0; wait 3s; n0 is rolled back; clearance[n0].stamp_action = STAMP_HOLD
+	boot n0; wait 3s; n0 is rolled back; directive[n0].stamp_action = STAMP_HOLD
 
 # ---- stale data ----
 
@@ -283,11 +283,11 @@ story a volume is not reassigned while the owner runs the resource's old definit
 	r0 gets the volume; during 1s n0.v0.desired.last_owner = n1
 
 define the new replica reports $fields...
-	n2 gets VOLUME applied_directive=clearance[n2].number site_may_use=yes $fields
+	n2 gets VOLUME applied_directive=directive[n2].number site_may_use=yes $fields
 define n2 gets a replica instead of n1
 	started; set DRBD.serves=yes; give v0 replica_nodes={n0,n2}; all are reconfigured
 	the replicas disconnect; wait 1s # reported by the node that uses it
-	the record lists {n0}; n0 runs r0; n0 writes standalone; clearance[n0].may_connect = {n2}
+	the record lists {n0}; n0 runs r0; n0 writes standalone; directive[n0].may_connect = {n2}
 	the new replica reports seq=1000 state=REPLICA_PARTIAL; wait 1s; n0.v0.up_to_date = {n0}
 
 story a moved replica becomes current once it is in sync (U17)

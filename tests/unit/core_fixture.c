@@ -467,7 +467,7 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 		begin_qdisk_cycle(w, i, a);
 		break;
 	case CORE_ACTION_VOLUME:
-		w->clearance[i] = a->volume;
+		w->directive[i] = a->volume;
 		break;
 	case CORE_ACTION_MONITOR: /* Already executed in step(). */
 		break;

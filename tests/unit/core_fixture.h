@@ -98,7 +98,7 @@ struct world {
 	uint8_t last_answer;
 	unsigned int answered[REPLY_CODE_COUNT_]; /* Number of replies with each code. */
 	unsigned int starts, seen[1000], sent[N_MAX];
-	struct replica_directive clearance[N_MAX]; /* Replica directive of the only volume. */
+	struct replica_directive directive[N_MAX]; /* Replica directive of the only volume. */
 	/* The latest etcd request; its cycle number is 0 once it is answered. */
 	struct core_action site[N_MAX];
 	bool alone[N_MAX], by_force[N_MAX]; /* Flags of the latest promotion of the volume. */

@@ -104,9 +104,9 @@ static inline void check_deadline(ha_time end, const char *condition, const char
 }
 
 /* Repeats the following statement until `condition` holds. Fails the test after WAIT_LIMIT_MS. */
-#define UNTIL(condition)                                            \
-	for (ha_time patience = in_ms(WAIT_LIMIT_MS); !(condition); \
-	     check_deadline(patience, #condition, __FILE__, __LINE__))
+#define UNTIL(condition)                                                 \
+	for (ha_time wait_deadline = in_ms(WAIT_LIMIT_MS); !(condition); \
+	     check_deadline(wait_deadline, #condition, __FILE__, __LINE__))
 
 /* Polls until another process has made `condition` true. */
 #define WAIT_FOR(condition) \

@@ -62,7 +62,7 @@ static void start_agent(struct world *w, uint8_t i)
 	w->config = creation.after;
 	if (i < 2) {
 		creation.helper_started_at[i] = w->now;
-		memset(&w->clearance[i], 0, sizeof w->clearance[i]);
+		memset(&w->directive[i], 0, sizeof w->directive[i]);
 		memset(&creation.reports[i], 0, sizeof creation.reports[i]);
 	}
 }
@@ -79,7 +79,7 @@ static void detect_reboots(struct world *w)
 
 static bool may_connect(const struct world *w, uint8_t i)
 {
-	return is_node_alive(w, i) && creation.up[i] && w->clearance[i].may_connect;
+	return is_node_alive(w, i) && creation.up[i] && w->directive[i].may_connect;
 }
 
 static bool is_connected(const struct world *w)
@@ -97,7 +97,7 @@ static void simulate_drbd_connection(struct world *w)
 		creation.connect_at = ha_time_add(w->now, creation.delays->connect_us);
 	if (!is_connected(w))
 		return;
-	if (!creation.consistent[0] && !creation.consistent[1] && w->clearance[0].never_used &&
+	if (!creation.consistent[0] && !creation.consistent[1] && w->directive[0].never_used &&
 	    !w->frozen[0])
 		/*
 		 * Both replicas are empty, so the initial sync is skipped (STEP_SKIP_INITIAL_SYNC).
@@ -118,7 +118,7 @@ static void simulate_volume_helper(struct world *w, uint8_t i)
 	if (!is_node_alive(w, i)) {
 		creation.up[i] = creation.up[i] && creation.killed[i];
 		memset(last_report, 0, sizeof *last_report);
-		memset(&w->clearance[i], 0, sizeof w->clearance[i]);
+		memset(&w->directive[i], 0, sizeof w->directive[i]);
 		return;
 	}
 	if (!creation.applied[i] || w->frozen[i] || ago < creation.delays->first_report_us)
@@ -132,15 +132,15 @@ static void simulate_volume_helper(struct world *w, uint8_t i)
 	now.in_sync = now.connected && creation.consistent[0] ? other : 0;
 	now.promoted = w->running[i][0] ? node_bit(i) : 0;
 	now.promoted |= now.connected && w->running[1 - i][0] ? other : 0;
-	now.frozen = now.promoted & node_bit(i) && !now.connected && !w->clearance[i].resume_io &&
+	now.frozen = now.promoted & node_bit(i) && !now.connected && !w->directive[i].resume_io &&
 		     !w->alone[i];
 	now.seq = last_report->seq;
 	now.applied_directive = last_report->applied_directive;
 	if (!now.seq || memcmp(&now, last_report, sizeof now) != 0)
 		now.seq++;
-	else if (last_report->applied_directive == w->clearance[i].number)
+	else if (last_report->applied_directive == w->directive[i].number)
 		return;
-	now.applied_directive = w->clearance[i].number;
+	now.applied_directive = w->directive[i].number;
 	*last_report = now;
 	step(w, i, &(struct core_event){.type = CORE_EVENT_VOLUME, .volume = now});
 }
@@ -369,7 +369,7 @@ TEST(two_empty_replicas_are_not_new)
 	for (uint8_t i = 0; i < 2; i++)
 		start_agent(w, i);
 	run_simulation(w, 5 * SECOND);
-	assert_false(w->clearance[0].never_used || creation.consistent[0]);
+	assert_false(w->directive[0].never_used || creation.consistent[0]);
 	assert_int_equal(owner(w), -1);
 	world_free(w);
 }

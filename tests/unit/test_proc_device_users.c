@@ -24,7 +24,7 @@ static bool reuse_pid; /* whether that process exits right after it has been fou
 static pid_t bystander;
 
 /* Forks an idle process with the given PID, or with any PID if `pid` is 0. */
-static pid_t spawn_sleeper(pid_t pid)
+static pid_t spawn_idler(pid_t pid)
 {
 	struct clone_args args = {
 		.exit_signal = SIGCHLD, .set_tid = (uintptr_t)&pid, .set_tid_size = 1};
@@ -62,7 +62,7 @@ int statx(int, const char *path, int, unsigned int, struct statx *ret)
 	*ret = (struct statx){.stx_dev_major = MAJOR};
 	if (reuse_pid) {
 		(void)terminate_and_get_signal(user);
-		bystander = spawn_sleeper(user);
+		bystander = spawn_idler(user);
 		user = 0;
 	}
 	return 0;
@@ -73,7 +73,7 @@ static void kill_users(void)
 	struct proc_users users = {
 		.device = makedev(MAJOR, 0), .kind = PROC_USERS_OF_FILES, .urgent = true};
 
-	user = spawn_sleeper(0);
+	user = spawn_idler(0);
 	assert_true(user > 0);
 	assert_true(proc_evict_device_users(&users));
 	assert_int_equal(users.n, 1);

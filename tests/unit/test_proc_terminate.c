@@ -2,7 +2,7 @@
 /* Tests how programs are terminated, and which processes exit with them. */
 #include "tests/unit/proc_fixture.h"
 
-#define SLEEPER "echo $$ >$D/p; mv $D/p $D/pid; exec sleep 1000"
+#define IDLER "echo $$ >$D/p; mv $D/p $D/pid; exec sleep 1000"
 
 static void wait_dead(pid_t pid)
 {
@@ -131,7 +131,7 @@ TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 	struct fixture *f = *state;
 	pid_t helper = wait_for_exec_helper(), program;
 
-	assert_true(run_script(f, SLEEPER) > 0);
+	assert_true(run_script(f, IDLER) > 0);
 	/* This program exits by itself, because the test cannot kill it. */
 	assert_true(run_script(f, "exec sleep 5") > 0);
 	wait_for_file(f, "pid");
@@ -183,7 +183,7 @@ TEST(programs_exit_with_agent, proc_fixture_setup, proc_fixture_teardown)
 	struct fixture *f = *state;
 	pid_t helper = wait_for_exec_helper(), program;
 
-	assert_true(run_script(f, SLEEPER) > 0);
+	assert_true(run_script(f, IDLER) > 0);
 	wait_for_file(f, "pid");
 	program = atoi(read_first_line(f, "pid"));
 	f->jobs = proc_jobs_free(f->jobs);
@@ -197,7 +197,7 @@ TEST(program_can_outlive_agent, proc_fixture_setup, proc_fixture_teardown)
 	struct fixture *f = *state;
 	pid_t helper = wait_for_exec_helper(), program;
 
-	assert_true(run_script_with(f, SLEEPER, (struct proc_program){.survives_shutdown = true}) >
+	assert_true(run_script_with(f, IDLER, (struct proc_program){.survives_shutdown = true}) >
 		    0);
 	wait_for_file(f, "pid");
 	program = atoi(read_first_line(f, "pid"));

@@ -36,7 +36,7 @@ int program_find_executable(const char *name, char ret[PATH_MAX])
 static union {
 	uint8_t kind;
 	struct volume_settings settings;
-	struct volume_directive clearance;
+	struct volume_directive directive;
 	struct volume_command order;
 	struct volume_pair pair;
 } received;

@@ -89,7 +89,7 @@ class Node:
     def __init__(self, kernel, name, netns=None):
         self.kernel, self.name, self.netns = kernel, name, netns
         self.ports = None  # local and remote port, to reach another site without `holdfast-site`
-        self.folder = f'{kernel.folder}/{name}'
+        self.directory = f'{kernel.directory}/{name}'
         self.volumes, self.resources, self.tops, self.listeners = {}, {}, {}, []
         self.pools, self.pool_percent = {'pool'}, 12.5  # thin pools, and their usage in percent
         self.free = 512 << 20  # free bytes in the volume group
@@ -104,18 +104,18 @@ class Node:
         self.opened = set()  # logical volumes that are in use
         self.freed = {}  # the first bytes of each removed logical volume, by its name
         self.log = []
-        os.makedirs(f'{self.folder}/mapper')
-        os.makedirs(f'{self.folder}/holdfast')
-        os.makedirs(f'{self.folder}/vg0')
-        os.makedirs(f'{self.folder}/module/drbd/parameters')
-        with open(f'{self.folder}/module/drbd/version', 'w', encoding='ascii') as f:
+        os.makedirs(f'{self.directory}/mapper')
+        os.makedirs(f'{self.directory}/holdfast')
+        os.makedirs(f'{self.directory}/vg0')
+        os.makedirs(f'{self.directory}/module/drbd/parameters')
+        with open(f'{self.directory}/module/drbd/version', 'w', encoding='ascii') as f:
             f.write(f'{kernel.version}\n')
         with open(
-            f'{self.folder}/module/drbd/parameters/usermode_helper', 'w', encoding='ascii'
+            f'{self.directory}/module/drbd/parameters/usermode_helper', 'w', encoding='ascii'
         ) as f:
             f.write('/sbin/drbdadm\n')
         self.netlink = netlink.serve(
-            f'{self.folder}/module/drbd/netlink',
+            f'{self.directory}/module/drbd/netlink',
             lambda argv: kernel.run(self, 'netlink', argv),
             kernel.nine,
         )
@@ -123,12 +123,12 @@ class Node:
     def mounts(self):
         """Returns shell commands that give a process this node's devices and the fake programs."""
         return (
-            f'mkdir -p /dev/mapper /dev/holdfast /dev/vg0; mount --bind {self.folder}/mapper '
-            f'/dev/mapper; mount --bind {self.folder}/vg0 /dev/vg0; '
-            f'mount --bind {self.folder}/holdfast /dev/holdfast; mount --bind '
-            f'{self.folder}/module /sys/module; '
+            f'mkdir -p /dev/mapper /dev/holdfast /dev/vg0; mount --bind {self.directory}/mapper '
+            f'/dev/mapper; mount --bind {self.directory}/vg0 /dev/vg0; '
+            f'mount --bind {self.directory}/holdfast /dev/holdfast; mount --bind '
+            f'{self.directory}/module /sys/module; '
             f'mount --bind {self.kernel.program} {self.kernel.build}/bin/holdfast-volume; '
-            f'export PATH={self.kernel.folder}/bin:$PATH STANDIN={self.kernel.path} '
+            f'export PATH={self.kernel.directory}/bin:$PATH STANDIN={self.kernel.path} '
             f'STANDIN_NODE={self.name}; '
         )
 
@@ -144,10 +144,11 @@ class Node:
         """Runs DRBD's usermode helper as the kernel would. Returns its exit status, or 0 if the
         program is missing.
         """
-        with open(f'{self.folder}/module/drbd/parameters/usermode_helper', encoding='ascii') as f:
+        path = f'{self.directory}/module/drbd/parameters/usermode_helper'
+        with open(path, encoding='ascii') as f:
             program = f.read().strip()
         env = {
-            'PATH': f'{self.kernel.folder}/bin:/usr/sbin:/usr/bin',
+            'PATH': f'{self.kernel.directory}/bin:/usr/sbin:/usr/bin',
             'STANDIN': self.kernel.path,
             'STANDIN_NODE': self.name,
         }
@@ -200,7 +201,7 @@ class Node:
     def remove_top(self, name):
         loop = self.tops.pop(name)['loop']
         with contextlib.suppress(OSError):
-            os.unlink(f'{self.folder}/mapper/{name}')
+            os.unlink(f'{self.directory}/mapper/{name}')
         if loop:
             subprocess.run(['losetup', '-d', loop], check=False)
 
@@ -213,21 +214,21 @@ def send_output(connection, where, text):
 class FakeStorage:
     """All fake nodes and the links between them."""
 
-    def __init__(self, folder, names, version='8.4.11', build='build', loops=True, netns=None):
+    def __init__(self, directory, names, version='8.4.11', build='build', loops=True, netns=None):
         """`netns` maps each node to its network namespace, for connections to another site."""
-        self.folder, self.version, self.nine, self.loops = (
-            folder,
+        self.directory, self.version, self.nine, self.loops = (
+            directory,
             version,
             version.startswith('9'),
             loops,
         )
-        self.path = f'{folder}/standin'
+        self.path = f'{directory}/standin'
         self.lock = threading.RLock()
         self.closed = threading.Event()
         self.cuts = set()
         self.resync_s = 0.05
         self.stale_state = False
-        os.makedirs(f'{folder}/bin')
+        os.makedirs(f'{directory}/bin')
         self.build = os.path.abspath(build)
         tool = self.make('volume_tool', f'{HERE}/tool.c')
         self.program = self.make(
@@ -238,7 +239,7 @@ class FakeStorage:
             '-lnl-3',
         )
         for name in TOOLS:
-            shutil.copy(tool, f'{folder}/bin/{name}')
+            shutil.copy(tool, f'{directory}/bin/{name}')
         self.nodes = {name: Node(self, name, (netns or {}).get(name)) for name in names}
         self.server = socket.socket(socket.AF_UNIX)
         self.server.bind(self.path)
@@ -308,7 +309,7 @@ class FakeStorage:
                     r.lose()
                     other.lose()
 
-    def mend(self, a, b, network=''):
+    def reconnect(self, a, b, network=''):
         with self.lock:
             self.cuts.discard((frozenset((a, b)), network))
             for r in list(self.nodes[a].resources.values()):
@@ -700,7 +701,7 @@ class FakeStorage:
             )
         if words[0].partition('/')[0] != 'vg0':
             raise CommandFailed(5, f'  Volume group "{words[0]}" not found')
-        made = node.volumes[path] = Volume(f'{node.folder}/{path}', size, tags, of)
+        made = node.volumes[path] = Volume(f'{node.directory}/{path}', size, tags, of)
         if of:
             for r in node.resources.values():
                 if r.disk is origin and r.other and r.resync == 'Established':
@@ -762,7 +763,7 @@ class FakeStorage:
         elif what == 'wipe_table':
             self.close_lower(top)
         elif what == 'rename':
-            os.rename(f'{node.folder}/mapper/{words[0]}', f'{node.folder}/mapper/{words[1]}')
+            os.rename(f'{node.directory}/mapper/{words[0]}', f'{node.directory}/mapper/{words[1]}')
             node.tops[words[1]] = node.tops.pop(words[0])
         elif what == 'table':
             return top['table'].replace('/dev/drbd', '147:')
@@ -794,7 +795,7 @@ class FakeStorage:
         # none.
         if self.loops and lower.disk and '+' not in name:
             loop = loop_device.attach(lower.disk.path, '--sizelimit', str(size))
-        os.symlink(loop or lower.disk.path, f'{node.folder}/mapper/{name}')
+        os.symlink(loop or lower.disk.path, f'{node.directory}/mapper/{name}')
         lower.opened += 1
         node.tops[name] = {
             'loop': loop,

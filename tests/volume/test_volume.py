@@ -144,7 +144,7 @@ def test_link_loss(lab):
     a.allow(link=1, go_on=1)
     a.wait(frozen=0, promoted=1)
     lab.write(a, b'newest')
-    lab.standin.mend('n1', 'n2')
+    lab.standin.reconnect('n1', 'n2')
     b.allow(link=1)
     a.allow(link=1)
     a.wait(in_sync=1)
@@ -328,7 +328,7 @@ def test_address_change(lab):
         and b.is_(copy=CONSISTENT, in_sync=1)
         and all(x.resource().here == f'ipv4:10.1.0.{x.name[1:]}:7507' for x in (a, b)),
     )
-    with open(f'{a.folder}/7.volume', encoding='ascii') as note:
+    with open(f'{a.directory}/7.volume', encoding='ascii') as note:
         assert '\nlink=2\n' in note.read(), 'the next agent will not know the link'
     lab.write(a, b'written')
     a.end()
@@ -364,7 +364,7 @@ def test_outdated_directive_is_ignored(lab):
     a.wait(frozen=1)
     a.socket.send(bytes(Directive(kind=DIRECTIVE, id=7, number=99, change=old, go_on=1, link=1)))
     time.sleep(0.3)
-    assert a.resource().frozen, 'an old clearance let writes go on'
+    assert a.resource().frozen, 'an old directive let writes go on'
 
 
 def test_lvm_skips_frozen_volume(lab):
@@ -485,7 +485,7 @@ def test_unkillable_command(lab):
     a.end()
     a.node.log.clear()
     a.node.hangs = 'dmsetup'
-    with subprocess.Popen(a.command('stop', 'id=7', 'name=db', f'directory={a.folder}')) as stop:
+    with subprocess.Popen(a.command('stop', 'id=7', 'name=db', f'directory={a.directory}')) as stop:
         wait('dmsetup', lambda: any(words[0] == 'dmsetup' for words in a.node.log))
         with open(f'/proc/{stop.pid}/task/{stop.pid}/children', encoding='ascii') as children:
             program = os.pidfd_open(int(children.read().split()[0]))
@@ -561,7 +561,7 @@ def test_stale_peer_state_loses_no_write(lab, resync, then):
     a, b = lab.up()
     a.start()
     a.wait(promoted=1)
-    with open(f'{a.folder}/7.lock', 'w', encoding='ascii') as lock:
+    with open(f'{a.directory}/7.lock', 'w', encoding='ascii') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # simulates a long-running step of holdfast-volume
         # In the state StartingSyncS, a start has requested the resync, which has not begun yet.
         a.resource().resync = resync
@@ -572,7 +572,7 @@ def test_stale_peer_state_loses_no_write(lab, resync, then):
         lab.standin.cut('n1', 'n2')
         a.wait(connected=0)
         if then == 'back':
-            lab.standin.mend('n1', 'n2')
+            lab.standin.reconnect('n1', 'n2')
             a.wait(connected=1)
             assert not a.report.in_sync, 'a copy that lacks a write is told as complete'
     if then != 'back':
@@ -584,7 +584,7 @@ def test_stale_peer_state_loses_no_write(lab, resync, then):
         else:
             a.wait(ahead=1)
         a.end(kill=True)  # from now on only DRBD's metadata records the write
-        lab.standin.mend('n1', 'n2')
+        lab.standin.reconnect('n1', 'n2')
         a.watch()
     a.wait(in_sync=1)
     b.wait(copy=CONSISTENT, in_sync=1)
@@ -679,14 +679,14 @@ def test_isolated_owner_releases_its_device(lab):
     a.wait(frozen=1)
     b.cut_off()
     b.start('standalone=true')
-    with open(f'{a.node.folder}/mapper/holdfast-db', 'rb') as f:
+    with open(f'{a.node.directory}/mapper/holdfast-db', 'rb') as f:
         user = subprocess.Popen(['sleep', '1000'], stdin=f)
     a.allow(link=0)
     a.stop()
     assert user.wait() != 0, 'who used it lives on'
     b.wait(promoted=1)
     b.allow(link=1)
-    lab.standin.mend('n1', 'n2')
+    lab.standin.reconnect('n1', 'n2')
     a.wait(copy=CONSISTENT)
     a.allow(link=1)
     a.wait(copy=CONSISTENT, in_sync=1)
@@ -758,7 +758,7 @@ def test_snapshots(lab):
     wait('the end of the hold', lambda: not a.node.tops['holdfast-db']['suspended'])
     assert not a.order(RESUME_WRITES)[0], 'the hold was over, and nobody says so'
     assert a.order(HOLD)[0], 'writes are not held again'
-    os.rename(f'{a.node.folder}/mapper/holdfast-db', f'{a.node.folder}/moved')
+    os.rename(f'{a.node.directory}/mapper/holdfast-db', f'{a.node.directory}/moved')
     assert 'moved during the operation' in a.order(RESUME_WRITES)[1], (
         'it is not said that it was stopped'
     )
@@ -768,10 +768,10 @@ def test_snapshots(lab):
     assert 'moved during the operation' in message, (
         f'it is not said why writes cannot be held: {message}'
     )
-    os.rename(f'{a.node.folder}/moved', f'{a.node.folder}/mapper/holdfast-db')
+    os.rename(f'{a.node.directory}/moved', f'{a.node.directory}/mapper/holdfast-db')
     a.node.tops['holdfast-db']['suspended'] = True
     # Simulate the death of the process that suspended the writes.
-    with open(f'{a.folder}/7.hold', 'w', encoding='ascii'):
+    with open(f'{a.directory}/7.hold', 'w', encoding='ascii'):
         assert (
             a.run('look')[0] == 0 and not a.node.tops['holdfast-db']['suspended']
         ), 'writes wait for ever'
@@ -840,7 +840,7 @@ def test_split_brain(lab):
     lab.write(a, b'mine')
     lab.write(b, b'lost')
     b.stop()
-    lab.standin.mend('n1', 'n2')
+    lab.standin.reconnect('n1', 'n2')
     for agent in (a, b):
         agent.allow(link=1)
     for agent in (a, b):
@@ -881,7 +881,7 @@ def test_site_switch(sites):
     c.start()
     a.lab.write(a, b'one')
     c.lab.write(c, b'else')
-    with open(f'{a.node.folder}/mapper/holdfast-db', 'rb'):  # keeps the volume in use
+    with open(f'{a.node.directory}/mapper/holdfast-db', 'rb'):  # keeps the volume in use
         for agent in (a, b):
             agent.pair(uuid=UUID, link=1)
         for agent in (c, d):
@@ -925,7 +925,7 @@ def test_new_pairing_replaces_previous_one(sites):
     a.start()
     c.start()
     a.lab.write(a, b'one')
-    with open(f'{a.node.folder}/mapper/holdfast-db', 'rb'):
+    with open(f'{a.node.directory}/mapper/holdfast-db', 'rb'):
         for uuid in (UUID, UUID[::-1]):
             for agent in (a, b, c, d):
                 agent.hear()
@@ -961,7 +961,7 @@ def test_new_owner_takes_over_site_replication(sites):
     b.wait_pair(serves=1, in_sync=1)
     c.wait_pair(in_sync=1, split=0)
     b.allow(link=1)
-    a.lab.standin.mend('n1', 'n2')
+    a.lab.standin.reconnect('n1', 'n2')
     a.wait(copy=CONSISTENT)
     a.allow(link=1)
     a.wait(copy=CONSISTENT, in_sync=1)
@@ -1056,12 +1056,13 @@ def test_command_hangs_on_other_site(sites, how):
     # Wait until holdfast-volume is idle. The next test covers the case in which it still has steps
     # pending.
     wait('the pending steps', lambda: a.hear() and a.is_idle())
-    with open(f'{a.folder}/7.io-lock', 'w', encoding='ascii') as lock:
+    with open(f'{a.directory}/7.io-lock', 'w', encoding='ascii') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # like dd, which holds the lock until its write completes
         if how == 'pause':
             a.pair(link=0, wait=0)
         else:
-            stop = subprocess.Popen(a.command('stop', 'id=7', 'name=db', f'directory={a.folder}'))
+            command = a.command('stop', 'id=7', 'name=db', f'directory={a.directory}')
+            stop = subprocess.Popen(command)
         wait(f'the {how} to end the wait', lambda between=between: a.hear() and not between.frozen)
         assert a.is_device_available(), 'a stop beside a program that still works'
     if how == 'pause':
@@ -1083,7 +1084,7 @@ def test_pause_after_command_hung_before_site_loss(sites):
     a.start()
     a.wait_pair(serves=1, in_sync=1, frozen=0)
     between = a.node.resources['hf-7-site']
-    with open(f'{a.folder}/7.io-lock', 'w', encoding='ascii') as lock:
+    with open(f'{a.directory}/7.io-lock', 'w', encoding='ascii') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         c.end(kill=True)
         c.node.power_off()

@@ -76,7 +76,7 @@ Settings = struct(
     'link:b',
 )
 Directive = struct(
-    'Clearance',
+    'Directive',
     'kind:b',
     'id:i',
     'number:i',
@@ -94,7 +94,7 @@ Report = struct(
     'copy:b',
     'id:i',
     'change:i',
-    'clearance:i',
+    'directive:i',
     'promoted:b',
     'there:b',
     'frozen:b',
@@ -186,13 +186,13 @@ class Agent:
     """
 
     def __init__(self, lab, name):
-        self.lab, self.name, self.folder = lab, name, f'{lab.folder}/{name}/run/volumes'
+        self.lab, self.name, self.directory = lab, name, f'{lab.directory}/{name}/run/volumes'
         self.node = lab.standin.nodes[name]
-        os.makedirs(os.path.dirname(self.folder))
+        os.makedirs(os.path.dirname(self.directory))
         self.process = self.socket = self.report = self.paired = None
         self.wanted = {'serves': 1}  # desired state of the site replication
         self.secret = b'fedcba9876543210'  # shared secret of the two sites
-        self.clearances = self.orders = 0
+        self.directives = self.orders = 0
         self.allowed, self.done, self.snapshots, self.reports = {}, {}, [], []
 
     def command(self, *args):
@@ -211,7 +211,7 @@ class Agent:
         """Returns the exit status and the output. The status is None if the program was killed
         after `limit` seconds.
         """
-        args = self.command(action, 'id=7', 'name=db', f'directory={self.folder}', *words)
+        args = self.command(action, 'id=7', 'name=db', f'directory={self.directory}', *words)
         with subprocess.Popen(
             args,
             stdout=subprocess.PIPE,
@@ -229,7 +229,7 @@ class Agent:
     def run_until_hung(self, action, *words):
         """Like run(), but kills the program as soon as one of its commands hangs."""
         args, hung = (
-            self.command(action, 'id=7', 'name=db', f'directory={self.folder}', *words),
+            self.command(action, 'id=7', 'name=db', f'directory={self.directory}', *words),
             self.node.hung,
         )
         with subprocess.Popen(
@@ -282,15 +282,15 @@ class Agent:
             r
             and r.role == 'Primary'
             and 'holdfast-db' in self.node.tops
-            and os.path.islink(f'{self.node.folder}/holdfast/volume/db')
+            and os.path.islink(f'{self.node.directory}/holdfast/volume/db')
         )
 
     # ---- the watch process ----
     def watch(self, **settings):
         self.socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-        with open(f'{self.lab.folder}/{self.name}.log', 'ab') as log:
+        with open(f'{self.lab.directory}/{self.name}.log', 'ab') as log:
             self.process = subprocess.Popen(
-                self.command('watch', f'directory={self.folder}'),
+                self.command('watch', f'directory={self.directory}'),
                 stdin=theirs,
                 stdout=log,
                 stderr=log,
@@ -424,21 +424,21 @@ class Agent:
     def cut_off(self):
         """Tells the replica to disconnect from its peer, and waits until it is disconnected."""
         self.allow(link=0)
-        number = self.clearances
+        number = self.directives
         wait(
             f'{self.name} to be cut off',
-            lambda: self.hear().clearance >= number and not self.report.connected,
+            lambda: self.hear().directive >= number and not self.report.connected,
         )
 
     def answer(self):
         if self.allowed and self.report:
-            self.clearances += 1
+            self.directives += 1
             self.socket.send(
                 bytes(
                     Directive(
                         kind=DIRECTIVE,
                         id=7,
-                        number=self.clearances,
+                        number=self.directives,
                         change=self.report.change,
                         **self.allowed,
                     )
@@ -482,8 +482,8 @@ class Agent:
 
 class Lab:
     def __init__(self, version):
-        self.folder = tempfile.mkdtemp(prefix='hf-volume-', dir='/tmp')
-        self.standin = FakeStorage(self.folder, ['n1', 'n2'], version, BUILD)
+        self.directory = tempfile.mkdtemp(prefix='hf-volume-', dir='/tmp')
+        self.standin = FakeStorage(self.directory, ['n1', 'n2'], version, BUILD)
         self.agents = {}
         for name in ('n1', 'n2'):
             self.agents[name] = Agent(self, name)
@@ -500,7 +500,7 @@ class Lab:
         for agent in self.agents.values():
             agent.end()
         self.standin.close()
-        shutil.rmtree(self.folder, ignore_errors=True)
+        shutil.rmtree(self.directory, ignore_errors=True)
 
     def up(self, **settings):
         """Starts both watch processes and waits until the replicas are in sync."""
@@ -512,11 +512,11 @@ class Lab:
         return self.agents.values()
 
     def write(self, agent, data):
-        with open(f'{agent.node.folder}/mapper/holdfast-db', 'r+b') as f:
+        with open(f'{agent.node.directory}/mapper/holdfast-db', 'r+b') as f:
             f.write(data)
             f.flush()
             os.fsync(f.fileno())
 
     def read(self, agent, n):
-        with open(f'{agent.node.folder}/mapper/holdfast-db', 'rb') as f:
+        with open(f'{agent.node.directory}/mapper/holdfast-db', 'rb') as f:
             return f.read(n)

@@ -230,7 +230,7 @@ class Clusterpro:
         elif stop:  # no action is configured, so write CLUSTERPRO's default explicitly
             out[key] = Commented('shutdown', 'CLUSTERPRO\'s default; Holdfast\'s is "none"')
 
-    def convert_command(self, out, key, node, path, folder, subfolder, fallback, said=False):
+    def convert_command(self, out, key, node, path, directory, subfolder, fallback, said=False):
         """Converts a script setting. An absolute path is kept with its arguments. A bare name
         refers to a script stored with clp.conf, and becomes a path below SCRIPT_DIR."""
         found, text = node.find(path), node.get(path)
@@ -247,7 +247,7 @@ class Clusterpro:
                     'characters',
                 )
             return
-        parts = [folder, subfolder, text or fallback]
+        parts = [directory, subfolder, text or fallback]
         kinds = ('group', 'resource') if node.group else (None, 'monitor')
         ours = '/'.join(
             [

@@ -73,8 +73,8 @@ def find_differences(candidates, failback):
             clamped |= any(r.score(of_b) != r.priority(of_b) for r in b.routers)
             cause = 'clamping' if clamped else 'sync'
         if moves != vrrp_moves:
-            mover, keeper = ('Holdfast', 'keepalived') if moves else ('keepalived', 'Holdfast')
-            text = f'{mover} moves the addresses from %s to %s, but {keeper} does not'
+            mover, stayer = ('Holdfast', 'keepalived') if moves else ('keepalived', 'Holdfast')
+            text = f'{mover} moves the addresses from %s to %s, but {stayer} does not'
             found.setdefault(cause, text % states)
         elif cause != 'preemption' and len(candidates) > 2:
             found.setdefault(

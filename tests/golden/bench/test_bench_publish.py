@@ -107,18 +107,19 @@ RESULTS = {
 }
 
 
-def publish(folder, path=''):
+def publish(directory, path=''):
     """Runs the script and returns the page. With the default empty PATH, neither git nor a
     competitor is found.
     """
-    env = dict(os.environ, BUILD=folder, PAGE=f'{folder}/benchmarks.md', PUBLISH='1', PATH=path)
+    page = f'{directory}/benchmarks.md'
+    env = dict(os.environ, BUILD=directory, PAGE=page, PUBLISH='1', PATH=path)
     subprocess.run(
         [sys.executable, f'{TOP}/tests/bench/publish'],
         env=env,
         check=True,
         stdout=subprocess.DEVNULL,
     )
-    with open(f'{folder}/benchmarks.md', encoding='utf-8') as f:
+    with open(f'{directory}/benchmarks.md', encoding='utf-8') as f:
         return f.read()
 
 
