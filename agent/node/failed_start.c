@@ -18,6 +18,15 @@ static bool is_checked_continuously(const struct resource_config *r, const struc
 	return refused || r->fip;
 }
 
+/* An OCF instance is often restarted after a failed promotion, which proves nothing. */
+static bool shows_repair(const struct failed_start *entry, const struct resource_config *r,
+			 const struct event *event)
+{
+	if (event->id == EVENT_INSTANCE_STARTED)
+		return entry->instance_failed || r->replication == REPLICATION_NONE;
+	return event->id == EVENT_RESOURCE_ONLINE;
+}
+
 static void apply_resource_event(struct failed_starts *all, const struct config *config,
 				 const struct event *event)
 {
@@ -28,8 +37,9 @@ static void apply_resource_event(struct failed_starts *all, const struct config 
 	    !is_checked_continuously(r, event)) {
 		memcpy(entry->resource, r->name, sizeof entry->resource);
 		memcpy(entry->reason, event->text, sizeof entry->reason);
-	} else if ((event->id == EVENT_RESOURCE_ONLINE || event->id == EVENT_INSTANCE_STARTED) &&
-		   strcmp(entry->resource, r->name) == 0) {
+	} else if (event->id == EVENT_INSTANCE_FAILED && !entry->resource[0]) {
+		entry->instance_failed = true;
+	} else if (shows_repair(entry, r, event) && strcmp(entry->resource, r->name) == 0) {
 		*entry = (struct failed_start){0};
 	}
 }

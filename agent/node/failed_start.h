@@ -9,7 +9,8 @@
 struct failed_start {
 	char resource[NAME_SIZE]; /* "": there is no failure */
 	char reason[EVENT_TEXT_SIZE];
-	bool gave_up; /* The group failed, so the start was not just aborted or retried. */
+	bool instance_failed; /* A clone instance had failed, and not only its promotion. */
+	bool gave_up;	      /* The group failed, so the start was not just aborted or retried. */
 };
 
 struct failed_starts {
