@@ -35,3 +35,22 @@ def test_failed_start_shows_last_output(use_cluster):
     # A silent program must not be given the output of an earlier run.
     c.write('n1', '/etc/start', 'exit 4\n')
     assert 'exit status 4: port' not in start_until('status', 'exit status 4')
+
+
+def test_secrets_stay_out_of_events_and_reports(use_cluster):
+    """The part of test_rest_secrets.py that needs a journal (BK9 to BK11)."""
+    c = use_cluster(Machines(nodes=1)).up()
+    config = CONFIG.replace('"/etc/start"', '"/etc/start", "CANARY:a@b"')
+    c.write('n1', '/etc/start', 'echo "rejected $1"; sleep 0.2; exit 3\n')
+    c.run('n1', 'chmod 644 /etc/start; holdfast keygen /etc/holdfast/key')
+    c.write('n1', '/etc/holdfast/holdfast.conf', config.replace('start = [', 'start ['))
+    c.run('n1', 'systemctl start --no-block holdfast')
+    c.wait_for('n1', 'journalctl -u holdfast | grep "holdfast.conf:5"')
+    c.write('n1', '/etc/holdfast/holdfast.conf', config)
+    c.run('n1', 'systemctl reset-failed; systemctl restart holdfast')
+    c.wait_for('n1', 'holdfast group start web --wait || true; holdfast events | grep rejected')
+    report = 'holdfast report --force /root/report %s; tar -xzOf /root/report'
+    assert 'CANARY' not in c.run('n1', report % '')
+    assert 'CANARY' in c.run('n1', report % '--service-logs')
+    c.write('n1', '/root/editor', 'stat -c "mode %a" "$(dirname "$1")"\n')
+    assert 'mode 700' in c.run('n1', 'EDITOR="sh /root/editor" holdfast config edit')
