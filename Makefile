@@ -60,7 +60,7 @@ ALL_CPPFLAGS = -I. -D_GNU_SOURCE -DHOLDFAST_VERSION='"$(VERSION)"' $(PKG_CFLAGS)
 WARN     := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wconversion \
             -Wswitch-enum -Wvla -Wformat=2 -Wundef $(if $(findstring clang,$(CC)),-Wno-c2x-extensions -Wno-microsoft-anon-tag) \
             -Werror=implicit-function-declaration -Werror=missing-prototypes $(if $(WERROR),-Werror)
-OPT      := -O2 -g
+OPT      := $(if $(SAN),-O1 -g1,-O2 -g)
 # A second definition of _FORTIFY_SOURCE would cause a warning, and so would its use with -O0.
 FORTIFY  := $(if $(SAN)$(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS))$(filter -O0,$(OPT) $(CFLAGS)),,-D_FORTIFY_SOURCE=2)
 HARDEN   := $(FORTIFY) -fstack-protector-strong -fPIE

@@ -312,6 +312,14 @@ check-all: ##! all tests that need no virtual machine, in about 45 minutes on tw
 check-slow: ## the tests that check-all adds to check; run it after check
 	$(needs) lint || [ $$? = 77 ]
 	$(call check_suite,not slow)
+check-sanitizers: ## make check with ASan and UBSan; a report from any process fails the run
+	+$(Q)tests/sanitizers/run $(MAKE) --no-print-directory SAN=address,undefined JOBS=$$((2 + 2 * $$(nproc))) check
+.PHONY: check-sanitizers
+ifneq ($(SAN),)
+$(PROGRAMS): $(B)/obj/tests/sanitizers/options.o
+# gcc's shared libubsan ignores log_path if libasan is loaded too.
+ALL_LDFLAGS += $(if $(findstring clang,$(CC)),,-static-libasan -static-libubsan)
+endif
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim $(B)/test/ocf-sim
 build-tests: $(COMPAT_TESTS)
 

@@ -106,7 +106,7 @@ def test_nightly_continues_and_lists_all_failures(tmp_path):
         (tmp_path / name).chmod(0o755)
     path = f'{tmp_path}/bin:{os.environ["PATH"]}'
     result = run(tmp_path, '.ci/nightly', PATH=path)
-    summary = result.stdout.partition('2 of 4 stages passed')[2]
+    summary = result.stdout.partition('2 of 5 stages passed')[2]
     assert result.returncode == 1 and (tmp_path / 'lint').exists()
     assert 'FAILED test of check-all' in summary and 'FAILED test of check-vm' in summary
     assert run(tmp_path, '.ci/nightly', 'fuzz', 'lint', PATH=path).returncode == 0
