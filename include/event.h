@@ -25,12 +25,13 @@ enum event_id {
 	EVENT_MONITORS_DIED = 109, /* The monitor process has ended and is restarted. */
 	/* The proxy for connections between nodes has ended and is restarted. */
 	EVENT_PROXY_EXITED = 110,
-	EVENT_BPF_ATTACHED = 111,      /* The BPF datapath is attached. */
-	EVENT_BPF_UNAVAILABLE = 112,   /* The BPF datapath could not be set up. */
-	EVENT_BPF_ATTACH_FAILED = 113, /* The lease filter could not be attached to an interface. */
-	EVENT_BPF_REATTACHED = 114,
+	EVENT_EBPF_ATTACHED = 111,    /* The BPF datapath is attached. */
+	EVENT_EBPF_UNAVAILABLE = 112, /* The BPF datapath could not be set up. */
+	/* The lease filter could not be attached to an interface. */
+	EVENT_EBPF_ATTACH_FAILED = 113,
+	EVENT_EBPF_REATTACHED = 114,
 	/* Holdfast's BPF filter was moved ahead of other programs' filters again. */
-	EVENT_BPF_ORDER_RESTORED = 115,
+	EVENT_EBPF_ORDER_RESTORED = 115,
 	EVENT_AGENT_RESUMED = 116,     /* A hot restart has succeeded. */
 	EVENT_AGENT_NOT_RESUMED = 117, /* A hot restart was not possible. */
 	/*

@@ -138,14 +138,14 @@ int datapath_resume_lease(struct bpf_datapath *datapath, uint64_t incarnation, h
 void datapath_log_start_result(struct bpf_datapath *datapath)
 {
 	if (datapath->programs)
-		context_log_event(datapath->ctx, EVENT_BPF_ATTACHED,
+		context_log_event(datapath->ctx, EVENT_EBPF_ATTACHED,
 				  attacher_interface_count(datapath->attacher), 0, "");
 	if (!datapath->load_error)
 		return;
 	log_warning("cannot load the eBPF programs: %s. If holdfastd hangs, floating IPs are not "
 		    "protected",
 		    datapath->problem);
-	context_log_event(datapath->ctx, EVENT_BPF_UNAVAILABLE, (uint64_t)-datapath->load_error, 0,
+	context_log_event(datapath->ctx, EVENT_EBPF_UNAVAILABLE, (uint64_t)-datapath->load_error, 0,
 			  datapath->problem);
 }
 

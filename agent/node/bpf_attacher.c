@@ -178,12 +178,12 @@ static int append_attach_problem(struct problems *list, const struct hb_bpf_prob
 static void log_attachment_change(struct daemon_context *ctx, const struct hb_bpf_problem *change)
 {
 	if (change->moved_first)
-		context_log_event(ctx, EVENT_BPF_ORDER_RESTORED, 0, 0, change->interface);
+		context_log_event(ctx, EVENT_EBPF_ORDER_RESTORED, 0, 0, change->interface);
 	else if (change->error < 0)
-		context_log_event(ctx, EVENT_BPF_ATTACH_FAILED, (uint64_t)-change->error, 0,
+		context_log_event(ctx, EVENT_EBPF_ATTACH_FAILED, (uint64_t)-change->error, 0,
 				  change->text);
 	else
-		context_log_event(ctx, EVENT_BPF_REATTACHED, 0, 0, change->interface);
+		context_log_event(ctx, EVENT_EBPF_REATTACHED, 0, 0, change->interface);
 }
 
 static void apply_child_report(struct attacher *a, const struct summary *summary)
@@ -191,7 +191,7 @@ static void apply_child_report(struct attacher *a, const struct summary *summary
 	const struct problems previous = a->problems;
 
 	if (summary->attached || summary->interfaces != a->summary.interfaces)
-		context_log_event(a->ctx, EVENT_BPF_ATTACHED, summary->interfaces, 0, "");
+		context_log_event(a->ctx, EVENT_EBPF_ATTACHED, summary->interfaces, 0, "");
 	a->summary = *summary;
 	a->problems = a->arriving;
 	a->arriving = (struct problems){.at = previous.at};

@@ -40,20 +40,20 @@ static const struct event_info catalogue[] = {
 	{EVENT_PROXY_EXITED, EVENT_WARNING, "proxy-exited", {"restart delay"},
 	 "{origin} cannot exchange commands with other nodes{text}. Retrying in {0time}. "
 	 "Services and failovers are not affected"},
-	{EVENT_BPF_ATTACHED, EVENT_NOTICE, "ebpf-attached", {"number of interfaces"},
+	{EVENT_EBPF_ATTACHED, EVENT_NOTICE, "ebpf-attached", {"number of interfaces"},
 	 "the eBPF heartbeat responder and lease filter are active on {0} network "
 	 "{0?interfaces|interface|interfaces} of {origin}{text}"},
-	{EVENT_BPF_UNAVAILABLE, EVENT_WARNING, "ebpf-unavailable", {"errno"},
+	{EVENT_EBPF_UNAVAILABLE, EVENT_WARNING, "ebpf-unavailable", {"errno"},
 	 "{origin} cannot load the eBPF heartbeat responder and lease filter{text}. Services "
 	 "keep running, but if holdfastd hangs, a floating IP could be active on two nodes at "
 	 "once"},
-	{EVENT_BPF_ATTACH_FAILED, EVENT_WARNING, "ebpf-attach-failed", {"errno"},
+	{EVENT_EBPF_ATTACH_FAILED, EVENT_WARNING, "ebpf-attach-failed", {"errno"},
 	 "{origin} cannot attach the eBPF lease filter to a network interface{text}. If "
 	 "holdfastd hangs, the floating IPs on that interface could be active on two nodes at "
 	 "once"},
-	{EVENT_BPF_REATTACHED, EVENT_NOTICE, "ebpf-reattached", {NULL},
+	{EVENT_EBPF_REATTACHED, EVENT_NOTICE, "ebpf-reattached", {NULL},
 	 "the eBPF lease filter is attached to interface{named} of {origin} again"},
-	{EVENT_BPF_ORDER_RESTORED, EVENT_WARNING, "ebpf-order-restored", {NULL},
+	{EVENT_EBPF_ORDER_RESTORED, EVENT_WARNING, "ebpf-order-restored", {NULL},
 	 "another program inserted a packet filter ahead of the eBPF lease filter on "
 	 "interface{named} of {origin}. holdfastd restored the order; services are not affected"},
 	{EVENT_AGENT_RESUMED, EVENT_NOTICE, "agent-resumed", {"incarnation", "pid"},

@@ -209,12 +209,13 @@ def test_config_edit(c):
     result = edit('sed -i s/first/second/')
     assert result.returncode == 0, result
     assert c.object('n3', 'groups', 'web')['comment'] == 'second'
-    assert not glob.glob(f'{c.dir}/holdfast-*.conf')
+    assert not glob.glob(f'{c.dir}/holdfast-*/holdfast.conf')
 
     result = edit('sed -i s/comment/coment/')
-    (draft,) = glob.glob(f'{c.dir}/holdfast-*.conf')
+    (draft,) = glob.glob(f'{c.dir}/holdfast-*/holdfast.conf')
     assert result.returncode == 1 and f'Your version is in {draft}' in result.stderr
     assert os.stat(draft).st_mode & 0o777 == 0o600
+    assert os.stat(os.path.dirname(draft)).st_mode & 0o777 == 0o700
 
     other = f'VISUAL="sed -i s/second/theirs/" {BIN}/holdfast --socket {c.socket("n1")}'
     result = edit(f'{other} config edit --yes; sed -i s/second/mine/')

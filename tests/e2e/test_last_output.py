@@ -52,5 +52,3 @@ def test_secrets_stay_out_of_events_and_reports(use_cluster):
     report = 'holdfast report --force /root/report %s; tar -xzOf /root/report'
     assert 'CANARY' not in c.run('n1', report % '')
     assert 'CANARY' in c.run('n1', report % '--service-logs')
-    c.write('n1', '/root/editor', 'stat -c "mode %a" "$(dirname "$1")"\n')
-    assert 'mode 700' in c.run('n1', 'EDITOR="sh /root/editor" holdfast config edit')

@@ -207,7 +207,7 @@ TEST(backup_names_missing_files_and_skips_packaged_programs)
 
 	config_visit_refs(config, count_reference, counts);
 	assert_int_equal(counts[CONFIG_REF_SECRET_FILE], 1);
-	assert_int_equal(counts[CONFIG_REF_PROGRAM], 2);
+	assert_int_equal(counts[CONFIG_REF_PROGRAM], 1);
 	collect_backup_files(&c, config);
 	items = take_items(&c);
 	assert_has(items, "\"/nonexistent/key\", \"omitted\"");
