@@ -472,6 +472,28 @@ static bool is_service_fault(const struct timeline_context *ctx, const struct ev
 						is_client_link_event(r, EVENT_PREREQUISITE_UNMET));
 }
 
+/*
+ * Returns whether `end` is the end of maintenance mode, and the probes that followed found the
+ * group running. No event records that an administrator has started a resource by hand.
+ */
+static bool ends_maintenance_without_fault(const struct timeline_context *ctx,
+					   const struct event_record *end, int64_t end_us)
+{
+	const int64_t probe_us = 20 * USEC_PER_SEC;
+	const struct event *e = &end->event;
+	int64_t at;
+
+	if (e->id != EVENT_MAINTENANCE_ENDED &&
+	    !(e->id == EVENT_GROUP_MAINTENANCE && e->group == ctx->group && !e->arg[0]))
+		return false;
+	for (const struct event_record *r = end + 1; r < ctx->source->records + ctx->source->n; r++)
+		if ((r->event.id == EVENT_RESOURCE_LOST || r->event.id == EVENT_GROUP_FAILED) &&
+		    r->event.group == ctx->group &&
+		    was_logged_while_serving(ctx, r, end_us + probe_us, &at))
+			return false;
+	return true;
+}
+
 /* A monitor error that has caused a failover counts even if the monitor passes before the stop. */
 static bool was_fault_cleared(const struct timeline_context *ctx, const struct event_record *fault,
 			      int64_t before_us)
@@ -489,6 +511,9 @@ static bool was_fault_cleared(const struct timeline_context *ctx, const struct e
 		if (e->group == ctx->group &&
 		    (link ? is_client_link_event(r, EVENT_PREREQUISITE_MET)
 			  : e->id == EVENT_RESOURCE_ONLINE))
+			return true;
+		if (fault->event.id == EVENT_RESOURCE_LOST &&
+		    ends_maintenance_without_fault(ctx, r, at))
 			return true;
 		if (monitor && e->arg[0] == fault->event.arg[0] &&
 		    (e->id == EVENT_MONITOR_NORMAL || e->id == EVENT_MONITOR_FAILOVER))

@@ -430,3 +430,15 @@ story a group that was removed and added again has not been down
 	at 90s n0 assigns g0 to n0 for START; at 91s n0 has web GROUP_ONLINE
 	list() = 1; not rows[0].planned
 	set records[5].event.id=EVENT_CONFIG_APPLIED; list() = 0
+
+story a service that was restarted by hand in maintenance mode does not date a later outage
+	at 1s n0 has web GROUP_ONLINE; at 10s n0 has web RESOURCE_LOST
+	at 20s n0 logs MAINTENANCE_ENDED
+	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for ADMIN
+	at 62100ms n2 has web GROUP_ONLINE; explain g0; the outage took 100ms
+
+story a service that stays stopped after maintenance mode has been down since its stop
+	at 1s n0 has web GROUP_ONLINE; at 10s n0 has web RESOURCE_LOST
+	at 20s n0 has web GROUP_MAINTENANCE; at 21s n0 has web RESOURCE_LOST
+	at 21001ms n0 has web GROUP_STOPPING; at 21010ms n0 assigns g0 to n2 from n0 for FAILURE
+	at 22s n2 has web GROUP_ONLINE; explain g0; the outage took 12s
