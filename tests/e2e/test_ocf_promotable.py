@@ -492,6 +492,7 @@ class Mariadb(DatabaseMixin, Cluster):
             '--auth-root-authentication-method=normal',
             '--skip-name-resolve',
             '--skip-test-db',
+            f'--tmpdir={self.home(hosts[0])}',  # A starting server deletes temporary tables.
             '--innodb-log-file-size=4M',
             '--innodb-use-native-aio=0',
         )
