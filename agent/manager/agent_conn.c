@@ -143,15 +143,18 @@ static bool write_to_client(const char *text, size_t n)
 static bool send_json_to_client(json_t *message)
 {
 	_cleanup_free_ char *text = message ? json_dumps(message, JSON_COMPACT) : NULL;
+	bool sent;
 
-	json_decref(message);
 	if (!text)
 		/* out of memory; holdfastd retries the request or sends the client an error */
 		_exit(EXIT_FAILURE);
 	if (!conn.replying)
 		(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_REPLY_BEGINS});
 	conn.replying = true;
-	return conn.client < 0 || write_to_client(text, strlen(text) + 1);
+	sent = conn.client < 0 || write_to_client(text, strlen(text) + 1);
+	/* Freeing a large status takes milliseconds, for which the client need not wait. */
+	json_decref(message);
+	return sent;
 }
 
 /*

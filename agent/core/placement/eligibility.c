@@ -135,8 +135,8 @@ node_mask placement_disk_in_use_nodes(const struct core *c, uint16_t group)
 	unsigned int n;
 
 	node_mask_for_each (n, votes_all_nodes(c)) {
-		if ((is_self(c, n) || c->peers[n].reachable) &&
-		    is_disk_used_externally(c, group, n))
+		if (is_disk_used_externally(c, group, n) &&
+		    (is_self(c, n) || c->peers[n].reachable))
 			mask |= node_bit(n);
 	}
 	return mask;
