@@ -83,6 +83,7 @@ static void begin_ping_check(struct monitor *m)
 	if (!last_request.cookie &&
 	    getrandom(&last_request, sizeof last_request, GRND_NONBLOCK) < 0)
 		last_request.cookie = (uint64_t)getpid() << 32;
+	last_request.confirm = false;
 	last_request.sequence++;
 	last_request.cookie = ((last_request.cookie >> 16) + 1) << 16 | m->index;
 	*(uint64_t *)m->priv = last_request.cookie;
