@@ -64,7 +64,11 @@ OPT      := $(if $(SAN),-O1 -g1,-O2 -g)
 # A second definition of _FORTIFY_SOURCE would cause a warning, and so would its use with -O0.
 FORTIFY  := $(if $(SAN)$(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS))$(filter -O0,$(OPT) $(CFLAGS)),,-D_FORTIFY_SOURCE=2)
 HARDEN   := $(FORTIFY) -fstack-protector-strong -fPIE
-ALL_CFLAGS = -std=gnu17 -fms-extensions $(OPT) $(WARN) $(HARDEN) $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer) \
+# The pattern turns an uninitialized pointer or flag into an invalid one. The instrumented code
+# causes false conversion warnings.
+SAN_CFLAGS = -fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer -ftrivial-auto-var-init=pattern \
+            -Wno-conversion -Wno-sign-conversion
+ALL_CFLAGS = -std=gnu17 -fms-extensions $(OPT) $(WARN) $(HARDEN) $(if $(SAN),$(SAN_CFLAGS)) \
             $(if $(COV),--coverage -DHF_COVERAGE) $(CFLAGS)
 # Test code compiles up to four times faster without optimization. _FORTIFY_SOURCE requires
 # optimization, so it is turned off as well.

@@ -40,8 +40,9 @@ static inline bool cluster_needs_site_format(const struct cluster_desired *recor
 /* Encodes or decodes the cluster record. `sites` selects the format that has the site fields. */
 static inline void codec_cluster_record(struct codec *c, struct cluster_desired *record, bool sites)
 {
-	uint8_t modes = (uint8_t)(record->site << 4 | record->changes_members << 3 |
-				  record->changes_takeover << 2 | record->mode);
+	uint8_t modes = c->is_reader ? 0
+				     : (uint8_t)(record->site << 4 | record->changes_members << 3 |
+						 record->changes_takeover << 2 | record->mode);
 
 	codec_record_version(c, &record->version);
 	codec_request_id(c, &record->request);
@@ -122,9 +123,11 @@ static inline void codec_restart_marks(struct codec *c, struct group_desired *re
 static inline unsigned int codec_group_record(struct codec *c, struct group_desired *record)
 {
 	bool restarting = !c->is_reader && record->restarting && has_room_for_restart_marks(record);
-	uint8_t target_state = (uint8_t)(record->target_state | record->paused << 1 |
-					 (record->maintenance ? RECORD_MAINTENANCE : 0) |
-					 (restarting ? RECORD_RESTARTING : 0));
+	uint8_t target_state = c->is_reader
+				       ? 0
+				       : (uint8_t)(record->target_state | record->paused << 1 |
+						   (record->maintenance ? RECORD_MAINTENANCE : 0) |
+						   (restarting ? RECORD_RESTARTING : 0));
 	unsigned int resources;
 
 	codec_record_version(c, &record->version);
@@ -151,8 +154,10 @@ static inline unsigned int codec_group_record(struct codec *c, struct group_desi
 
 static inline void codec_node_record(struct codec *c, struct node_desired *record)
 {
-	uint8_t state = (uint8_t)(record->target_state | (record->standby ? RECORD_STANDBY : 0) |
-				  (record->maintenance ? RECORD_MAINTENANCE : 0));
+	uint8_t state = c->is_reader ? 0
+				     : (uint8_t)(record->target_state |
+						 (record->standby ? RECORD_STANDBY : 0) |
+						 (record->maintenance ? RECORD_MAINTENANCE : 0));
 
 	codec_record_version(c, &record->version);
 	codec_request_id(c, &record->request);

@@ -15,6 +15,7 @@
 #include <scsi/sg_cmds_extra.h>
 #include <scsi/sg_lib.h>
 #include <scsi/sg_pt.h>
+#define HAVE_BYTESWAP_H /* The generic code in this header overflows an int. */
 #include <scsi/sg_unaligned.h>
 #include <stdio.h>
 #include <sys/ioctl.h>

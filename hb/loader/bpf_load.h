@@ -113,7 +113,7 @@ struct hb_bpf {
 	int touched[KERNEL_TOUCHED_MAX];
 	unsigned int n_touched;
 	bool touched_more;
-	char notify_buffer[8192];
+	_Alignas(uint32_t) char notify_buffer[8192];
 	struct hb_bpf_deferral deferral;
 	/* The memory-mapped state map, which is shared with the BPF programs. */
 	struct kernel_state *state;

@@ -126,7 +126,8 @@ def seeds():
 
 def main():
     rounds, first = int(sys.argv[1]), int((sys.argv + ['1'])[2])
-    resource.setrlimit(resource.RLIMIT_AS, (2 << 30, 2 << 30))
+    if 'address' not in os.environ.get('BUILD', ''):  # ASan reserves terabytes.
+        resource.setrlimit(resource.RLIMIT_AS, (2 << 30, 2 << 30))
 
     def late(*_):
         raise TimeoutError(f'longer than {LIMIT_S} s')

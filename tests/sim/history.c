@@ -441,10 +441,11 @@ static bool is_command_superseded(struct world *w, const struct durable_state *r
 static void check_precondition_unique(struct world *w, const struct node *n,
 				      const struct sim_command *cmd)
 {
-	uint64_t *last = &w->inv.last_precondition[cmd->group];
+	uint64_t *last;
 
 	if (cmd->kind > REQUEST_GROUP_MOVE || !cmd->precondition)
 		return;
+	last = &w->inv.last_precondition[cmd->group];
 	if (cmd->precondition == *last)
 		world_report_violation(w, "N4",
 				       "n%u: a second command after order %llu of group %u", n->id,

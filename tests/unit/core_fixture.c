@@ -368,7 +368,7 @@ static void complete_qdisk_cycle(struct world *w, uint8_t i)
 
 static void record_event(struct world *w, uint8_t i, const struct event *event)
 {
-	assert_in_range(event->id, 0, sizeof w->seen / sizeof *w->seen - 1);
+	assert_in_range(event->id, 0, EVENT_IDS - 1);
 	w->seen[event->id]++;
 	w->last[event->id] = *event;
 	if (getenv("TRACE"))

@@ -17,9 +17,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define N_MAX	 9
-#define DELAY_US 100
-#define QUEUE	 4096
+#define N_MAX	  9
+#define EVENT_IDS 1000
+#define DELAY_US  100
+#define QUEUE	  4096
 
 struct datagram {
 	ha_time at;
@@ -87,17 +88,17 @@ struct world {
 	 * simulates a failure.
 	 */
 	bool checks[N_MAX][MONITORS_MAX], failing[N_MAX][MONITORS_MAX];
-	unsigned int begun[N_MAX]; /* Number of monitor starts, including restarts. */
-	uint32_t script[N_MAX];	   /* Operation number of the latest pre-recovery hook. */
-	uint8_t stage[N_MAX];	   /* enum recovery_step of the latest pre-recovery hook */
-	struct event last[800];	   /* The latest event with each ID. */
+	unsigned int begun[N_MAX];    /* Number of monitor starts, including restarts. */
+	uint32_t script[N_MAX];	      /* Operation number of the latest pre-recovery hook. */
+	uint8_t stage[N_MAX];	      /* enum recovery_step of the latest pre-recovery hook */
+	struct event last[EVENT_IDS]; /* The latest event with each ID. */
 	ha_time lease[N_MAX];
 	uint16_t stopped[64]; /* Resources, in the order in which they were stopped. */
 	unsigned int n_stopped;
 	bool force; /* Whether requests to stop nodes are forced (O5). */
 	uint8_t last_answer;
 	unsigned int answered[REPLY_CODE_COUNT_]; /* Number of replies with each code. */
-	unsigned int starts, seen[1000], sent[N_MAX];
+	unsigned int starts, seen[EVENT_IDS], sent[N_MAX];
 	struct replica_directive directive[N_MAX]; /* Replica directive of the only volume. */
 	/* The latest etcd request; its cycle number is 0 once it is answered. */
 	struct core_action site[N_MAX];

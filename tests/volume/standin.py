@@ -231,12 +231,14 @@ class FakeStorage:
         os.makedirs(f'{directory}/bin')
         self.build = os.path.abspath(build)
         tool = self.make('volume_tool', f'{HERE}/tool.c')
+        sanitizers = ['-fsanitize=address,undefined', f'{build}/obj/tests/sanitizers/options.o']
         self.program = self.make(
             'volume_program',
             f'{HERE}/kernel.c',
             f'{build}/obj/disk/volume/main.o',
             *(f'{build}/lib/lib{x}.a' for x in ('disk-volume', 'proc', 'util')),
             '-lnl-3',
+            *(sanitizers if 'address' in build else []),
         )
         for name in TOOLS:
             shutil.copy(tool, f'{directory}/bin/{name}')
