@@ -79,7 +79,7 @@ struct volume_config *config_job_get_volume(struct config_job *job, struct confi
 
 char *config_job_string_param(const struct config_job *job, const char *name)
 {
-	return (char *)(uintptr_t)json_string_value(param_get(job->q, name));
+	return (char *)(uintptr_t)json_string_value(param_get(job->req, name));
 }
 
 void config_job_set_notes(const struct config_job *job, char **notes)
@@ -100,7 +100,7 @@ static char *build_edited_section(struct config_job *job, config_edit_fn *edit)
 	_cleanup_free_ struct config *copy = exit_if_null(malloc(sizeof *copy));
 
 	/* shallow copy: strings and lists belong to the original */
-	memcpy(copy, job->q->config, sizeof *copy);
+	memcpy(copy, job->req->config, sizeof *copy);
 	if (!copy->managed.uuid)
 		copy->managed.uuid = config_job_new_uuid();
 	edit(job, copy);
@@ -173,7 +173,7 @@ void config_job_apply(struct request_context *req, struct config_job *job, confi
 			  "command refused, this node has no quorum");
 	agent_conn_enter_queue(QUEUE_CONFIG_CHANGE);
 	until = ha_time_add(clock_boottime(), RETRY_TIMEOUT_US);
-	job->q = req;
+	job->req = req;
 	job->wall_s = clock_wall_us() / USEC_PER_SEC;
 	for (state_copy_refresh(req);; state_copy_refresh(req)) {
 		_cleanup_free_ char *managed = build_edited_section(job, edit);

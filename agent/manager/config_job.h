@@ -21,7 +21,7 @@ struct config_job {
 	uint32_t id;
 	uint64_t value; /* the value that the job must reach, such as a volume's new size */
 	/* The following fields are set by config_job_apply(). */
-	const struct request_context *q;
+	const struct request_context *req;
 	uint64_t wall_s;
 };
 

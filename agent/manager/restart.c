@@ -19,7 +19,7 @@
 #define REQUESTER_TIMEOUT_US (10 * USEC_PER_SEC)
 
 struct restart {
-	struct request_context *q;
+	struct request_context *req;
 	const char *kind; /* "group" or "resource" */
 	const char *name;
 	const char *group;   /* the group itself, or the group of the resource */
@@ -47,10 +47,10 @@ static struct core_group_info read_group(const struct restart *r)
 	struct core_group_info info = {0};
 	int group;
 
-	state_copy_refresh(r->q);
-	group = config_find_group(r->q->config, r->group);
+	state_copy_refresh(r->req);
+	group = config_find_group(r->req->config, r->group);
 	if (group >= 0)
-		core_get_group_info(r->q->core, (uint16_t)group, r->q->now, &info);
+		core_get_group_info(r->req->core, (uint16_t)group, r->req->now, &info);
 	return info;
 }
 
@@ -61,7 +61,7 @@ static bool is_superseded(const struct restart *r, const struct step_result *ste
 	const struct request_id *newest = &group->desired.request;
 
 	return step->request.number && newest->number &&
-	       (newest->node != r->q->self || newest->number != step->request.number ||
+	       (newest->node != r->req->self || newest->number != step->request.number ||
 		newest->incarnation != step->request.incarnation);
 }
 
@@ -82,11 +82,11 @@ static struct step_result describe_superseded(const struct restart *r)
 static int connect_for_requester(const struct restart *r, struct varlink_client **ret)
 {
 	json_t *reply = NULL;
-	int error = varlink_client_connect(r->q->config->socket_path, ret);
+	int error = varlink_client_connect(r->req->config->socket_path, ret);
 
 	return error < 0 ? error
 			 : varlink_client_call(*ret, "SetRequester",
-					       json_pack("{s:s}", "user", r->q->requester),
+					       json_pack("{s:s}", "user", r->req->requester),
 					       REQUESTER_TIMEOUT_US, &reply);
 }
 
@@ -135,7 +135,7 @@ static struct step_result run_step(const struct restart *r, const char *method, 
 		(void)snprintf(result.text, sizeof result.text, "%s",
 			       field_get_string(reply, "progress"));
 		result.done = field_get_bool(reply, "done");
-		if (r->q->more && *result.text && !field_get_bool(reply, "failed"))
+		if (r->req->more && *result.text && !field_get_bool(reply, "failed"))
 			agent_conn_report_progress(json_pack("{s:s, s:o}", "outcome", "accepted",
 							     "progress",
 							     status_string_to_json(result.text)));
@@ -212,7 +212,7 @@ static bool is_stopped(const struct request_context *req, int resource)
 /* Whether an administrator's stop has replaced the mark that the restart gave the resource. */
 static bool has_lost_restart_mark(const struct restart *r, int resource)
 {
-	const struct resource_config *resources = r->q->config->resources;
+	const struct resource_config *resources = r->req->config->resources;
 	int bit = 0;
 
 	while (bit < resource && resources[resource - bit - 1].group == resources[resource].group)
@@ -253,17 +253,17 @@ static struct step_result start_resources_again(const struct restart *r, const j
 		int i;
 
 		if (field_get_bool(resource, "stopped") ||
-		    (strcmp(name, r->name) != 0 && !depends_on_any(r->q->config, name, affected)))
+		    (strcmp(name, r->name) != 0 && !depends_on_any(r->req->config, name, affected)))
 			continue;
 		(void)json_object_set_new(affected, name, json_true());
 		offline = read_group(r).desired.target_state == TARGET_OFFLINE;
-		i = config_find_resource(r->q->config, name);
+		i = config_find_resource(r->req->config, name);
 		if (i < 0)
 			continue;
-		if (offline || has_stopped_dependency(r->q, i) ||
-		    (check_marks && is_stopped(r->q, i) && has_lost_restart_mark(r, i)))
+		if (offline || has_stopped_dependency(r->req, i) ||
+		    (check_marks && is_stopped(r->req, i) && has_lost_restart_mark(r, i)))
 			start = describe_superseded(r);
-		else if (is_stopped(r->q, i))
+		else if (is_stopped(r->req, i))
 			start = run_step(r, "ResourceStart", name, NULL);
 		if (result.done)
 			result = start;
@@ -318,22 +318,22 @@ static void refuse_clone_in_maintenance(const struct restart *r, const json_t *s
 /* Refuses the restart while a probe fails, because the start would have to wait for it (G22b). */
 static void refuse_failed_probe(const struct restart *r, const char *resource)
 {
-	int i = config_find_resource(r->q->config, resource);
-	node_mask nodes = i < 0 ? 0 : core_get_failed_probes(r->q->core, (uint16_t)i);
+	int i = config_find_resource(r->req->config, resource);
+	node_mask nodes = i < 0 ? 0 : core_get_failed_probes(r->req->core, (uint16_t)i);
 
 	if (nodes)
 		fail_exit(reply_code_to_string(REPLY_UNMET_PREREQ),
 			  "%s %s was not stopped: it is unknown whether resource %s runs on %s. "
 			  "For the reason: holdfast events",
 			  r->kind, r->name, resource,
-			  config_node_name(r->q->config, (uint8_t)__builtin_ctz(nodes)));
+			  config_node_name(r->req->config, (uint8_t)__builtin_ctz(nodes)));
 }
 
 /* ---- the methods ---- */
 
 static json_t *restart_object(struct request_context *req, const char *kind)
 {
-	struct restart r = {.q = req,
+	struct restart r = {.req = req,
 			    .kind = kind,
 			    .name = param_required_string(req, kind),
 			    .timeout_us =

@@ -90,7 +90,7 @@ static bool parse_site_addresses(const json_t *msg, struct site_config *site)
 static void parse_site_identity(struct config_job *job, const struct config *config,
 				struct site_config *site)
 {
-	const json_t *msg = job->q->parameters;
+	const json_t *msg = job->req->parameters;
 	const char *name = field_get_string(msg, "name"), *uuid = field_get_string(msg, "uuid");
 	int same;
 
@@ -121,7 +121,7 @@ void site_edit_update_identity(struct config_job *job, struct config *config)
 		site->secret = encrypted;
 		site->key_until_s = 0;
 		parse_site_identity(job, config, site);
-	} else if (!parse_site_addresses(job->q->parameters, site)) {
+	} else if (!parse_site_addresses(job->req->parameters, site)) {
 		fail_exit("bad-value", "the new address of site %s is invalid", site->name);
 	}
 }
@@ -130,7 +130,7 @@ void site_edit_replace_secret(struct config_job *job, struct config *config)
 {
 	struct site_config *site = find_job_site(job, config);
 
-	if (site && site->secret && field_equals(job->q->parameters, "former", site->secret))
+	if (site && site->secret && field_equals(job->req->parameters, "former", site->secret))
 		site->secret = config_job_string_param(job, "secret");
 }
 
@@ -185,10 +185,10 @@ static void edit_offer_site(struct config_job *job, struct config *config)
 	site->key_until_s = job->wall_s + SITE_KEY_VALID_S;
 	(void)snprintf(site->name, sizeof site->name, "waiting-%" PRIu32, site->id);
 	config_job_set_notes(job, &site->notes);
-	if (hex_decode(param_required_string(job->q, "seed"), SITE_SECRET_BYTES, seed) < 0)
+	if (hex_decode(param_required_string(job->req, "seed"), SITE_SECRET_BYTES, seed) < 0)
 		fail_exit_invalid_param("seed");
 	site_build_pairing_key(config, site, seed, &key);
-	(void)json_object_set_new(job->q->parameters, "key", json_string(site_key_format(&key)));
+	(void)json_object_set_new(job->req->parameters, "key", json_string(site_key_format(&key)));
 }
 
 json_t *handle_site_offer(struct request_context *req)

@@ -162,12 +162,13 @@ static void edit_offer_pair(struct config_job *change, struct config *config)
 	if (!pair)
 		pair = add_pair_to_config(change, config, &config->volumes[volume]);
 	pair->uuid = config_job_string_param(change, "uuid");
-	pair->mode = get_mode_param(change->q, PAIR_ASYNC);
+	pair->mode = get_mode_param(change->req, PAIR_ASYNC);
 	pair->source = true;
 	site_format_endpoint(config->site.address, config->site.port, key.address);
 	memcpy(key.name, change->object, NAME_SIZE);
 	(void)snprintf(key.uuid, sizeof key.uuid, "%s", pair->uuid);
-	(void)json_object_set_new(change->q->parameters, "key", json_string(pair_key_format(&key)));
+	(void)json_object_set_new(change->req->parameters, "key",
+				  json_string(pair_key_format(&key)));
 	config_job_set_notes(change, &pair->notes);
 }
 
@@ -202,7 +203,7 @@ static void edit_join_pair(struct config_job *change, struct config *config)
 {
 	int volume = config_find_volume_by_id(config, change->id);
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
-	const json_t *p = change->q->parameters;
+	const json_t *p = change->req->parameters;
 
 	if (pair && field_equals(p, "uuid", pair->uuid))
 		return; /* the first attempt of this job has already added the pair */
@@ -348,10 +349,10 @@ json_t *handle_pair_complete(struct request_context *req)
 static void edit_modify_pair(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = find_pair_or_fail(change, config);
-	const json_t *paused = param_get(change->q, "paused");
+	const json_t *paused = param_get(change->req, "paused");
 	const char *cut = config_job_string_param(change, "on_disconnect");
 	bool wait = cut && strcmp(cut, "wait") == 0;
-	uint8_t mode = get_mode_param(change->q, pair->mode);
+	uint8_t mode = get_mode_param(change->req, pair->mode);
 
 	if (cut && !wait && strcmp(cut, "continue") != 0)
 		fail_exit("bad-value", "on_disconnect must be 'wait' or 'continue'");
@@ -458,7 +459,7 @@ static void edit_begin_switch(struct config_job *change, struct config *config)
 	if (pair->source == (change->value != 0))
 		return;
 	pair->until_s = change->wall_s + PAIR_SWITCH_S;
-	pair->accept_loss = param_optional_flag(change->q, "accept_data_loss");
+	pair->accept_loss = param_optional_flag(change->req, "accept_data_loss");
 }
 
 /*
@@ -470,7 +471,7 @@ static void edit_become_source(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = find_pair_or_fail(change, config);
 	const struct pair_remote_state theirs = {
-		.term = {.number = param_optional_number(change->q, "term", 0)}};
+		.term = {.number = param_optional_number(change->req, "term", 0)}};
 	struct pair_local_state local = pair_state_from_config(pair);
 	bool over = change->value == PAIR_VALUE_HEAL;
 
@@ -589,14 +590,14 @@ json_t *handle_pair_switch(struct request_context *req)
 static void edit_automatic_takeover(struct config_job *change, struct config *config)
 {
 	const struct pair_config *pair = find_pair_or_fail(change, config);
-	const struct shm_pair *status = get_pair_status(change->q, change->id);
+	const struct shm_pair *status = get_pair_status(change->req, change->id);
 
 	if (!pair->source && !status->consistent)
 		fail_exit("data-loss",
 			  "volume %s was not promoted: the local replica is inconsistent",
 			  change->object);
 	if (!pair->source &&
-	    (pair_state_has_link(status->state) || is_remote_site_connected(change->q, pair)))
+	    (pair_state_has_link(status->state) || is_remote_site_connected(change->req, pair)))
 		fail_exit("in-use", "volume %s was not promoted: site %s is reachable again",
 			  change->object, pair->site);
 	edit_become_source(change, config);
@@ -687,7 +688,7 @@ void pair_edit_snapshot_synced(struct config_job *change, struct config *config)
 void pair_edit_bind_to_site(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
-	const json_t *p = change->q->parameters;
+	const json_t *p = change->req->parameters;
 
 	if (!pair || pair->site[0] || !field_equals(p, "uuid", pair->uuid))
 		return;
@@ -704,7 +705,7 @@ void pair_edit_drop_ended(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
 
-	if (!pair || !field_equals(change->q->parameters, "uuid", pair->uuid))
+	if (!pair || !field_equals(change->req->parameters, "uuid", pair->uuid))
 		return;
 	CONFIG_LIST_REMOVE(config->pairs, config->n_pairs, pair);
 }
@@ -714,7 +715,7 @@ void pair_edit_abort_switch(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
 
-	if (pair && field_get_int(change->q->parameters, "term") == (json_int_t)pair->term) {
+	if (pair && field_get_int(change->req->parameters, "term") == (json_int_t)pair->term) {
 		pair->until_s = 0;
 		pair->accept_loss = false;
 	}
@@ -723,7 +724,7 @@ void pair_edit_abort_switch(struct config_job *change, struct config *config)
 void pair_edit_advance_switch(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
-	const json_t *p = change->q->parameters;
+	const json_t *p = change->req->parameters;
 	struct pair_remote_state theirs = {.term = {.number = (uint64_t)field_get_int(p, "term"),
 						    .source = field_get_bool(p, "source"),
 						    .overrides = field_get_bool(p, "overwrite")}};
@@ -746,14 +747,14 @@ void pair_edit_clear_recovery_flags(struct config_job *change, struct config *co
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
 
-	if (pair && pair->term == param_optional_number(change->q, "term", 0))
+	if (pair && pair->term == param_optional_number(change->req, "term", 0))
 		pair->taken = pair->over = pair->resigns = false;
 }
 
 void pair_edit_adopt_remote_mode(struct config_job *change, struct config *config)
 {
 	struct pair_config *pair = pair_find_by_volume_id(config, change->id);
-	const json_t *p = change->q->parameters;
+	const json_t *p = change->req->parameters;
 
 	if (!pair)
 		return;

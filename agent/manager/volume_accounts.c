@@ -40,7 +40,7 @@ static void edit_add_account(struct config_job *job, struct config *config)
 static void edit_remove_account(struct config_job *job, struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_accounts; i++) {
-		if (config->accounts[i].id != field_get_int(job->q->parameters, "id"))
+		if (config->accounts[i].id != field_get_int(job->req->parameters, "id"))
 			continue;
 		job->id = config->accounts[i].id;
 		CONFIG_LIST_REMOVE(config->accounts, config->n_accounts, &config->accounts[i]);

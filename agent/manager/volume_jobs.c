@@ -72,7 +72,7 @@ static void check_new_volume_name(const struct config *config, const char *name)
 static void choose_replica_nodes(struct config_job *change, const struct config *config,
 				 struct volume_config *volume)
 {
-	const json_t *names = param_get(change->q, "nodes");
+	const json_t *names = param_get(change->req, "nodes");
 	const char *name;
 
 	for (uint8_t n = 0; !names && n < config->n_nodes && volume->n_nodes < VOLUME_REPLICAS; n++)
@@ -108,10 +108,10 @@ static bool is_already_created(const struct config_job *change, const struct con
 static void assign_volume_id(struct config_job *change, struct config *config,
 			     struct volume_config *volume)
 {
-	json_int_t wanted = json_integer_value(param_get(change->q, "id"));
+	json_int_t wanted = json_integer_value(param_get(change->req, "id"));
 	uint32_t next = config_job_peek_next_id(config, 0);
 
-	if (!param_get(change->q, "id")) {
+	if (!param_get(change->req, "id")) {
 		volume->id = config_job_allocate_id(config);
 		return;
 	}
@@ -140,7 +140,7 @@ static void rename_purged_volume(struct config *config, const char *name)
 
 static void edit_create_volume(struct config_job *change, struct config *config)
 {
-	const char *name = field_get_string(change->q->parameters, "name");
+	const char *name = field_get_string(change->req->parameters, "name");
 	struct volume_config *volume = &config->volumes[config->n_volumes];
 
 	if (is_already_created(change, config))
@@ -160,10 +160,10 @@ static void edit_create_volume(struct config_job *change, struct config *config)
 	if (config->n_volumes == VOLUMES_MAX)
 		fail_exit("too-long", "a cluster can have at most %d volumes", VOLUMES_MAX);
 	*volume = (struct volume_config){.line = 1,
-					 .thin = json_is_true(param_get(change->q, "thin")),
+					 .thin = json_is_true(param_get(change->req, "thin")),
 					 .created_s = change->wall_s};
 	(void)snprintf(volume->name, sizeof volume->name, "%s", name);
-	change->value = volume->bytes = get_size_param(change->q);
+	change->value = volume->bytes = get_size_param(change->req);
 	if (!volume->bytes)
 		fail_exit("bad-value", "the size is missing");
 	choose_replica_nodes(change, config, volume);
@@ -197,7 +197,7 @@ static void fail_if_volume_paired(const struct config *config, const struct volu
 
 static void edit_modify_volume(struct config_job *change, struct config *config)
 {
-	const json_t *target = param_get(change->q, "target");
+	const json_t *target = param_get(change->req, "target");
 	struct volume_config *volume = config_job_get_volume(change, config);
 	char now[SIZE_STRLEN];
 
@@ -266,7 +266,7 @@ static void edit_delete_volume(struct config_job *change, struct config *config)
 
 	check_volume_unused(config, volume);
 	fail_if_volume_paired(config, volume, "First run: holdfast volume unpair");
-	change->value = json_is_true(param_get(change->q, "purge"));
+	change->value = json_is_true(param_get(change->req, "purge"));
 	if (!volume->deleted_s)
 		volume->deleted_s = wall_clock_seconds();
 	if (change->value && !volume->purged_s)
@@ -375,8 +375,8 @@ static void edit_request_snapshot_restore(struct config_job *change, struct conf
 {
 	struct volume_config *volume = config_job_get_volume(change, config);
 
-	if (!volume->back || !field_equals(change->q->parameters, "snapshot", volume->back))
-		snapshot_check_can_restore(change->q, change->id);
+	if (!volume->back || !field_equals(change->req->parameters, "snapshot", volume->back))
+		snapshot_check_can_restore(change->req, change->id);
 	volume->back = config_job_string_param(change, "snapshot");
 }
 
@@ -384,7 +384,7 @@ void volume_edit_snapshot_restored(struct config_job *change, struct config *con
 {
 	struct volume_config *volume = config_job_get_volume(change, config);
 
-	if (volume->back && field_equals(change->q->parameters, "snapshot", volume->back))
+	if (volume->back && field_equals(change->req->parameters, "snapshot", volume->back))
 		volume->back = NULL;
 }
 

@@ -288,21 +288,21 @@ char *health_format_block_reason(enum group_block block, const char *other,
 				 char text[HEALTH_TEXT_SIZE]);
 
 /* Returns true and formats a message if the node has a network problem that is only a warning. */
-bool health_format_network_warning(const struct health_input *facts, uint8_t node,
+bool health_format_network_warning(const struct health_input *input, uint8_t node,
 				   enum network_problem kind, char ret[HEALTH_TEXT_SIZE]);
 
 /*
  * Returns why this node cannot use the quorum disk. Returns NULL if the disk is usable or no quorum
  * disk is configured.
  */
-const char *health_qdisk_problem(const struct health_input *facts);
+const char *health_qdisk_problem(const struct health_input *input);
 
 /* Returns "volume" or "database". */
 const char *health_volume_type_name(const struct health_volume *volume);
 /* Returns true if no node has been chosen yet to provide the database's data. */
 bool health_is_new_database(const struct health_volume *volume);
 /* Returns the state of one replica: "in-sync", "syncing", "stale", and so on. */
-const char *health_replica_state_name(const struct health_input *facts,
+const char *health_replica_state_name(const struct health_input *input,
 				      const struct health_volume *volume, uint8_t node);
 /* Returns the working standbys that need not be in sync, as they are out of service (U38). */
 node_mask health_get_uncounted_replicas(const struct health_volume *volume);
@@ -311,21 +311,21 @@ node_mask health_get_uncounted_replicas(const struct health_volume *volume);
 const char *health_format_wal_position(struct log_position position,
 				       char ret[static HEALTH_POSITION_SIZE]);
 /* Reports the problems of a single volume. */
-void health_check_volume(const struct health_input *facts, const struct health_volume *volume,
-			 struct health_report *verdict);
+void health_check_volume(const struct health_input *input, const struct health_volume *volume,
+			 struct health_report *report);
 
 /*
  * Returns the node that would serve a running group if the group's node failed, or NODE_NONE. The
  * result combines the scheduler's choice with the quorum and the fencing that a takeover needs.
  */
-uint8_t health_get_failover_node(const struct health_input *facts,
+uint8_t health_get_failover_node(const struct health_input *input,
 				 const struct health_group *group);
 /* Returns false if the node has no fence device, or none that is verified and responds. */
 bool health_is_fenceable(const struct health_node *node);
 /* Returns true if the node has lost the quorum disk, or if the disk is too slow for it. */
-bool health_lacks_qdisk(const struct health_input *facts, uint8_t node);
+bool health_lacks_qdisk(const struct health_input *input, uint8_t node);
 
-enum group_service health_classify_group(const struct health_input *facts,
+enum group_service health_classify_group(const struct health_input *input,
 					 const struct health_group *group);
 const char *health_service_name(enum group_service service);
 /* Returns true if clients get at least partial service. */
@@ -333,30 +333,30 @@ bool health_is_serving(enum group_service service);
 
 /* ---- Shared by the files of the health check ---- */
 
-void health_add_reason(struct health_report *verdict, const char *format, ...)
+void health_add_reason(struct health_report *report, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 /* Raises the report's health level to `level` if that is more severe than the current one. */
-void health_raise_level(struct health_report *verdict, enum health_level level);
+void health_raise_level(struct health_report *report, enum health_level level);
 /* Raises the report's health level to `level` and adds a formatted reason. */
-#define health_add_problem(verdict, level, ...) \
-	(health_raise_level(verdict, level), health_add_reason(verdict, __VA_ARGS__))
+#define health_add_problem(report, level, ...) \
+	(health_raise_level(report, level), health_add_reason(report, __VA_ARGS__))
 /*
  * health_format_node_names() formats node names as "n1, n2", ending with "..." if they do not fit.
  */
 #define HEALTH_NAMES_SIZE (HEALTH_TEXT_SIZE / 2)
-char *health_format_node_names(const struct health_input *facts, node_mask nodes,
+char *health_format_node_names(const struct health_input *input, node_mask nodes,
 			       char text[HEALTH_NAMES_SIZE]);
 /* Adds a problem and its cause to the report if this node may not run groups. */
-void health_check_quorum(const struct health_input *facts, struct health_report *verdict);
+void health_check_quorum(const struct health_input *input, struct health_report *report);
 /* Reports nodes that are not members. */
-void health_check_absent_nodes(const struct health_input *facts, struct health_report *verdict);
+void health_check_absent_nodes(const struct health_input *input, struct health_report *report);
 /* Reports nodes that are leaving or out of service, or have link problems. */
-void health_check_nodes(const struct health_input *facts, struct health_report *verdict);
+void health_check_nodes(const struct health_input *input, struct health_report *report);
 /* Reports nodes that do not reach the arbiter, or whose heartbeats are too slow for a lease. */
-void health_check_connectivity(const struct health_input *facts, struct health_report *verdict);
+void health_check_connectivity(const struct health_input *input, struct health_report *report);
 /* Reports failed or missing paths to shared disks, and other storage problems. */
-void health_check_storage(const struct health_input *facts, struct health_report *verdict);
-void health_check_unresponsive(const struct health_node *node, struct health_report *verdict);
+void health_check_storage(const struct health_input *input, struct health_report *report);
+void health_check_unresponsive(const struct health_node *node, struct health_report *report);
 /* Returns true if there is any sign that the node is powered on, even if it is unreachable. */
 bool health_node_has_power(const struct health_node *node);
 /*
@@ -365,26 +365,26 @@ bool health_node_has_power(const struct health_node *node);
  */
 bool health_is_planned_absence(const struct health_node *node);
 /* Returns true if every node reports that its cluster service is stopped. */
-bool health_all_nodes_stopped(const struct health_input *facts);
-void health_check_all_volumes(const struct health_input *facts, struct health_report *verdict);
+bool health_all_nodes_stopped(const struct health_input *input);
+void health_check_all_volumes(const struct health_input *input, struct health_report *report);
 /* Returns true if a volume of the group is being created. */
-bool health_group_awaits_volume(const struct health_input *facts, const struct health_group *group);
-void health_check_fencing(const struct health_input *facts, struct health_report *verdict);
+bool health_group_awaits_volume(const struct health_input *input, const struct health_group *group);
+void health_check_fencing(const struct health_input *input, struct health_report *report);
 /* Reports a fence operation that targets the node. */
-void health_check_fence_operation(const struct health_input *facts, const struct health_node *node,
-				  struct health_report *verdict);
+void health_check_fence_operation(const struct health_input *input, const struct health_node *node,
+				  struct health_report *report);
 /*
  * Reports problems with the quorum disk. Returns true if this node cannot use it and would lose
  * quorum if another node failed.
  */
-bool health_check_qdisk(const struct health_input *facts, struct health_report *verdict);
+bool health_check_qdisk(const struct health_input *input, struct health_report *report);
 /*
  * Reports a cluster that is split into equal halves, or that is waiting for a node that it has
  * never seen.
  */
-void health_check_even_split(const struct health_input *facts, struct health_report *verdict);
+void health_check_even_split(const struct health_input *input, struct health_report *report);
 /* Reports a group that cannot start because `node` may still run it. */
-void health_report_may_still_run(const struct health_input *facts, const char *group, uint8_t node,
-				 struct health_report *verdict);
+void health_report_may_still_run(const struct health_input *input, const char *group, uint8_t node,
+				 struct health_report *report);
 
 #endif

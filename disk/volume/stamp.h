@@ -23,11 +23,11 @@ struct stamp_request {
 };
 
 /* Executes one request, as if the replica had been written, and stores the stamp in *ret. */
-bool stamp_update(struct volume_op *work, struct stamp_request request, uint64_t *ret);
+bool stamp_update(struct volume_op *op, struct stamp_request request, uint64_t *ret);
 /* Zeroes both slots durably, so that the stamp reads as 0. Only for a new logical volume. */
-bool stamp_erase(struct volume_op *work);
+bool stamp_erase(struct volume_op *op);
 /* Answers requests until standard input is closed or the disk fails. Returns an exit status. */
-int stamp_serve_requests(struct volume_op *work);
+int stamp_serve_requests(struct volume_op *op);
 
 /* ---- stamp_watch.c ---- */
 

@@ -133,8 +133,8 @@ struct volume_op {
 };
 
 /* Takes the locks of the volume, waiting for at most `limit_us`. */
-bool volume_op_lock(struct volume_op *work, uint64_t limit_us);
-void volume_op_unlock(struct volume_op *work);
+bool volume_op_lock(struct volume_op *op, uint64_t limit_us);
+void volume_op_unlock(struct volume_op *op);
 
 /* timeout of one tool; TOOL_LONG_TIMEOUT_US is for slow tools */
 #define TOOL_TIMEOUT_US	     (10 * USEC_PER_SEC)
@@ -146,17 +146,17 @@ void volume_op_unlock(struct volume_op *work);
  */
 #define DRBD_SECRET "--shared-secret="
 /* Runs a tool. Returns its exit status or -errno, like proc_run_command(). */
-int volume_op_run_tool(struct volume_op *work, uint64_t limit_us, const char *const argv[]);
+int volume_op_run_tool(struct volume_op *op, uint64_t limit_us, const char *const argv[]);
 /*
  * Runs a tool, and returns true if it exits with 0. Otherwise sets `errmsg` to `error_prefix`
  * followed by the tool's error message.
  */
-bool volume_op_run_checked(struct volume_op *work, const char *error_prefix,
+bool volume_op_run_checked(struct volume_op *op, const char *error_prefix,
 			   const char *const argv[]);
-#define ARGV(...)		  ((const char *const[]){__VA_ARGS__, NULL})
-#define RUN_TOOL(work, what, ...) volume_op_run_checked(work, what, ARGV(__VA_ARGS__))
+#define ARGV(...)		((const char *const[]){__VA_ARGS__, NULL})
+#define RUN_TOOL(op, what, ...) volume_op_run_checked(op, what, ARGV(__VA_ARGS__))
 /* Formats `errmsg`, and returns false. */
-bool volume_op_fail(struct volume_op *work, const char *format, ...)
+bool volume_op_fail(struct volume_op *op, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
 /*
@@ -177,88 +177,87 @@ int drbd_netlink_main(int argc, char **argv);
 
 bool drbd_is_version_84(void);
 /* Queries the full state of the resource. */
-bool drbd_query_state(struct volume_op *work, struct drbd_state *ret);
+bool drbd_query_state(struct volume_op *op, struct drbd_state *ret);
 /*
  * Like drbd_query_state(), but faster. It does not fill in `split`, `idle` and `behind_kib`, and
  * sets `frozen` also if an administrator has suspended I/O.
  */
-bool drbd_query_state_fast(struct volume_op *work, struct drbd_state *ret);
+bool drbd_query_state_fast(struct volume_op *op, struct drbd_state *ret);
 /*
  * Sets *ret to whether the replica was written without its peer, which DRBD shows by a bitmap UUID
  * (U8).
  */
-bool drbd_was_written_without_peer(struct volume_op *work, const struct drbd_state *state,
-				   bool *ret);
+bool drbd_was_written_without_peer(struct volume_op *op, const struct drbd_state *state, bool *ret);
 /* Writes new DRBD metadata. Use this only for a replica that holds no data yet. */
-bool drbd_create_metadata(struct volume_op *work);
+bool drbd_create_metadata(struct volume_op *op);
 /*
  * Checks whether the metadata of the inter-site resource belong to the configured site replication.
  * Returns 1 for a match, 0 for a mismatch (which requires a full resync), or -1 on error.
  */
-int drbd_check_site_metadata_uuid(struct volume_op *work);
-bool drbd_write_site_metadata_uuid(struct volume_op *work);
+int drbd_check_site_metadata_uuid(struct volume_op *op);
+bool drbd_write_site_metadata_uuid(struct volume_op *op);
 /* Brings the resource up with its disk, but does not connect it. */
-bool drbd_bring_up(struct volume_op *work);
-bool drbd_take_down(struct volume_op *work);
+bool drbd_bring_up(struct volume_op *op);
+bool drbd_take_down(struct volume_op *op);
 /*
  * Connects to the peer. If `discard` is set, the peer overwrites this replica regardless of its
  * contents.
  */
-bool drbd_connect(struct volume_op *work, bool discard);
+bool drbd_connect(struct volume_op *op, bool discard);
 /*
  * Disconnects from the peer. If `force` is set, the peer is not informed. Without `force`, the peer
  * may continue standalone, and this replica becomes outdated.
  */
-bool drbd_disconnect(struct volume_op *work, bool force);
+bool drbd_disconnect(struct volume_op *op, bool force);
 /* Disconnects if the connection uses addresses other than the configured ones. */
 bool drbd_disconnect_if_readdressed(struct volume_op *op);
-bool drbd_promote(struct volume_op *work, bool force);
-bool drbd_demote(struct volume_op *work);
+bool drbd_promote(struct volume_op *op, bool force);
+bool drbd_demote(struct volume_op *op);
 /*
  * Returns whether the metadata were just created, and the replica has never been connected to a
  * peer.
  */
-bool drbd_has_fresh_metadata(struct volume_op *work);
+bool drbd_has_fresh_metadata(struct volume_op *op);
 /*
  * Sets the DRBD protocol towards the other site. The protocol is synchronous if the configuration
  * requests synchronous site replication or if `force_sync` is set. In all other cases it is
  * asynchronous.
  */
-bool drbd_set_protocol(struct volume_op *work, bool force_sync);
+bool drbd_set_protocol(struct volume_op *op, bool force_sync);
 /* Sets whether writes block while the other site is disconnected (Y9). */
-bool drbd_set_fencing_policy(struct volume_op *work);
+bool drbd_set_fencing_policy(struct volume_op *op);
 /* Waits a few seconds for DRBD to connect to the other site. */
-bool drbd_wait_connected(struct volume_op *work);
+bool drbd_wait_connected(struct volume_op *op);
 /*
  * Ensures that the other site has all writes on its disk. The volume must have no active writers.
  */
-bool drbd_flush_to_remote_site(struct volume_op *work);
+bool drbd_flush_to_remote_site(struct volume_op *op);
 /*
  * Waits until another process has closed the connection to the other site. The calling process does
  * not disconnect by itself, because that could hang (Y3c).
  */
-bool drbd_wait_disconnected(struct volume_op *work);
+bool drbd_wait_disconnected(struct volume_op *op);
 /* Resumes I/O, so that the writes that DRBD has suspended complete. */
-bool drbd_resume_io(struct volume_op *work);
+bool drbd_resume_io(struct volume_op *op);
 /*
  * Like drbd_resume_io(), but detaches the disk first, so that the suspended writes do not persist
  * (U7).
  */
-bool drbd_detach_and_resume_io(struct volume_op *work);
+bool drbd_detach_and_resume_io(struct volume_op *op);
 /* Declares two empty, connected replicas consistent. */
-bool drbd_skip_initial_sync(struct volume_op *work);
+bool drbd_skip_initial_sync(struct volume_op *op);
 /* Begins a full resync to the peer. For DRBD 8.4 only. */
-bool drbd_invalidate_peer(struct volume_op *work);
+bool drbd_invalidate_peer(struct volume_op *op);
 /*
  * Starts a new data generation, so that DRBD's UUIDs show that the replica was written without its
  * peer. For DRBD 8.4 only, while disconnected.
  */
-bool drbd_new_current_uuid(struct volume_op *work);
+bool drbd_new_current_uuid(struct volume_op *op);
 /*
  * Enlarges the DRBD device as far as both replicas allow. Call this on the node where the volume is
  * promoted.
  */
-bool drbd_resize(struct volume_op *work);
+bool drbd_resize(struct volume_op *op);
 
 /* ---- LVM ---- */
 
@@ -266,42 +265,42 @@ bool drbd_resize(struct volume_op *work);
 uint64_t volume_size_with_metadata(uint64_t bytes);
 #define LVM_SIZES 32
 /* Stores in `ret` the sizes in bytes that the volume has had, and their number in *ret_n. */
-bool lvm_get_size_history(struct volume_op *work, uint64_t ret[static LVM_SIZES], size_t *ret_n);
+bool lvm_get_size_history(struct volume_op *op, uint64_t ret[static LVM_SIZES], size_t *ret_n);
 
 /* The logical volume with a replica's stamp has the replica's name plus this suffix (U18). */
 #define STAMP_SUFFIX "-stamp"
 #define STAMP_BYTES  8192
 
 /* Creates the replica and its stamp's volume, completes an interrupted creation, or enlarges it. */
-bool lvm_ensure_replica(struct volume_op *work);
+bool lvm_ensure_replica(struct volume_op *op);
 /* Makes the next lvm_ensure_replica() write new DRBD metadata. DRBD must be down by then. */
-bool lvm_mark_replica_unfinished(struct volume_op *work);
+bool lvm_mark_replica_unfinished(struct volume_op *op);
 /*
  * Marks a logical volume that is left from an earlier replica for reinitialization. Sets *ret if
  * lvm_ensure_replica() will write new metadata over it.
  */
-bool lvm_invalidate_old_replica(struct volume_op *work, bool *ret);
+bool lvm_invalidate_old_replica(struct volume_op *op, bool *ret);
 /* Returns whether the volume group has enough space to enlarge the volume to `bytes`. */
 bool lvm_has_space_to_grow(struct volume_op *op, uint64_t bytes);
 #define LVM_PATH 200
 /* Removes the replica with its stamp and all its snapshots. */
-bool lvm_remove_replica(struct volume_op *work);
-bool lvm_create_snapshot(struct volume_op *work, const char *name);
-bool lvm_remove_snapshot(struct volume_op *work, const char *name);
+bool lvm_remove_replica(struct volume_op *op);
+bool lvm_create_snapshot(struct volume_op *op, const char *name);
+bool lvm_remove_snapshot(struct volume_op *op, const char *name);
 /*
  * Stores in *ret the size that the volume had when the snapshot was made, or 0 if that is not
  * recorded.
  */
-bool lvm_get_snapshot_size(struct volume_op *work, const char *name, uint64_t *ret);
+bool lvm_get_snapshot_size(struct volume_op *op, const char *name, uint64_t *ret);
 /* Activates a snapshot, and returns its device in `ret`. */
-bool lvm_activate_snapshot(struct volume_op *work, const char *name, char ret[static LVM_PATH]);
+bool lvm_activate_snapshot(struct volume_op *op, const char *name, char ret[static LVM_PATH]);
 /* Prints lines "snapshot NAME SECONDS BYTES" to standard output. */
-bool lvm_print_snapshots(struct volume_op *work);
+bool lvm_print_snapshots(struct volume_op *op);
 /*
  * Gets the size and the free space, in bytes, of the volume group or thin pool. Returns false if
  * they are unknown.
  */
-bool lvm_get_free_space(struct volume_op *work, uint64_t *ret_bytes, uint64_t *ret_free);
+bool lvm_get_free_space(struct volume_op *op, uint64_t *ret_bytes, uint64_t *ret_free);
 
 /* ---- The public device, which is the device that services use (U1) ---- */
 
@@ -313,25 +312,25 @@ bool dm_device_is_published(const struct volume *volume);
  * VOLUME_DEVICES. The mapping can be changed while the public device is in use. `capacity_kib` is
  * the size of the DRBD device, or 0 if unknown.
  */
-bool dm_device_map_and_publish(struct volume_op *work, uint64_t capacity_kib);
+bool dm_device_map_and_publish(struct volume_op *op, uint64_t capacity_kib);
 /* Like dm_device_map_and_publish(), but does not create the link. */
-bool dm_device_map(struct volume_op *work, uint64_t capacity_kib);
+bool dm_device_map(struct volume_op *op, uint64_t capacity_kib);
 /*
  * Removes the device that services use, and terminates the processes that have it open. If `urgent`
  * is set, they are killed at once.
  */
-bool dm_device_remove(struct volume_op *work, bool urgent);
-bool dm_device_grow(struct volume_op *work);
+bool dm_device_remove(struct volume_op *op, bool urgent);
+bool dm_device_grow(struct volume_op *op);
 /*
  * Calls `act` until it succeeds, terminating the processes that have the device `path` open if
  * necessary. Fails if the kernel itself uses the device, or if the device does not exist.
  */
-bool dm_device_retry_killing_users(struct volume_op *work, const char *path, bool urgent,
-				   bool (*act)(struct volume_op *work));
+bool dm_device_retry_killing_users(struct volume_op *op, const char *path, bool urgent,
+				   bool (*act)(struct volume_op *op));
 /* Resumes writes that a killed dm_device_suspend_for_snapshot() has left suspended. */
-void dm_device_resume_if_left_suspended(struct volume_op *work);
+void dm_device_resume_if_left_suspended(struct volume_op *op);
 /* Suspends writes until standard input is closed, for at most 2 s (U14). Returns an exit status. */
-int dm_device_suspend_for_snapshot(struct volume_op *work);
+int dm_device_suspend_for_snapshot(struct volume_op *op);
 #define DM_PATH_SIZE 80
 void dm_device_path(const struct volume *volume, char ret[static DM_PATH_SIZE]);
 
@@ -342,7 +341,7 @@ void dm_device_path(const struct volume *volume, char ret[static DM_PATH_SIZE]);
  * creates or removes the device that services use accordingly. `lower` is the DRBD state of the
  * local replica.
  */
-bool site_apply_replication_settings(struct volume_op *work, const struct drbd_state *lower);
+bool site_apply_replication_settings(struct volume_op *op, const struct drbd_state *lower);
 /*
  * Returns whether site_apply_replication_settings() can be skipped, because the volume is not
  * replicated to another site and the device that services use already exists.
@@ -352,48 +351,48 @@ bool site_needs_no_setup(const struct volume *volume);
  * Takes the inter-site DRBD resource down. The device on top of it must already have been removed
  * or remapped.
  */
-bool site_remove_resource(struct volume_op *work, bool urgent);
+bool site_remove_resource(struct volume_op *op, bool urgent);
 /* Queries the state of the inter-site resource, if it exists. */
-bool site_query_drbd(struct volume_op *work, struct drbd_state *ret, bool *ret_ahead);
-bool site_connect_resource(struct volume_op *work);
-bool site_disconnect_resource(struct volume_op *work);
+bool site_query_drbd(struct volume_op *op, struct drbd_state *ret, bool *ret_ahead);
+bool site_connect_resource(struct volume_op *op);
+bool site_disconnect_resource(struct volume_op *op);
 /*
  * Like drbd_flush_to_remote_site() and drbd_wait_disconnected(), if the inter-site resource exists.
  */
-bool site_flush_writes(struct volume_op *work);
-bool site_wait_disconnected(struct volume_op *work);
+bool site_flush_writes(struct volume_op *op);
+bool site_wait_disconnected(struct volume_op *op);
 /* Kills the processes whose writes wait for the other site, and then releases those writes. */
-bool site_abort_blocked_writes(struct volume_op *work);
+bool site_abort_blocked_writes(struct volume_op *op);
 /*
  * Saves the local data as a snapshot, if they are consistent, before a resync from the other site
  * overwrites them.
  */
-bool site_snapshot_before_resync(struct volume_op *work);
+bool site_snapshot_before_resync(struct volume_op *op);
 /*
  * Returns whether the local data are inconsistent because a resync from the other site is
  * incomplete.
  */
-bool site_is_inconsistent(struct volume_op *work);
+bool site_is_inconsistent(struct volume_op *op);
 /*
  * Replaces inconsistent data with the snapshot that was taken before the resync (Y7). This may take
  * hours, and does not block other operations on the volume.
  */
-bool site_restore_snapshot(struct volume_op *work);
+bool site_restore_snapshot(struct volume_op *op);
 /*
  * Takes the lock for restoring a snapshot. While it is held, no other restore can run and the
  * inter-site resource cannot be started. Returns a lock descriptor, or -1 if another process holds
  * the lock.
  */
-int site_lock_for_restore(struct volume_op *work);
+int site_lock_for_restore(struct volume_op *op);
 /* Enlarges all devices that are stacked on the replica to the volume's configured size. */
-bool site_grow_resource(struct volume_op *work);
+bool site_grow_resource(struct volume_op *op);
 
 /* ---- Using snapshots (U14a) ---- */
 
-/* Mounts the snapshot `name` read-only on work->path. */
-bool snapshot_mount_readonly(struct volume_op *work, const char *name);
+/* Mounts the snapshot `name` read-only on op->path. */
+bool snapshot_mount_readonly(struct volume_op *op, const char *name);
 /* Writes the snapshot's data into the volume, which must be promoted here and unused. */
-bool snapshot_roll_back_volume(struct volume_op *work, const char *name);
+bool snapshot_roll_back_volume(struct volume_op *op, const char *name);
 
 /* ---- Processes that use the volume ---- */
 
@@ -402,7 +401,7 @@ bool snapshot_roll_back_volume(struct volume_op *work, const char *name);
  * write. Fails if the kernel itself may be using the volume, as for NFS or iSCSI, because the
  * kernel would acknowledge the aborted writes to its clients.
  */
-bool volume_kill_users(struct volume_op *work);
+bool volume_kill_users(struct volume_op *op);
 
 /* ---- Operations of a resource of type volume. An int result is an exit status. ---- */
 
@@ -412,26 +411,26 @@ struct start_stop_options {
 	bool force;  /* start although the replica is not consistent (U12) */
 	bool urgent; /* for a stop: kill the processes that use the volume at once */
 };
-int volume_start_resource(struct volume_op *work, const struct start_stop_options *options);
-int volume_stop_resource(struct volume_op *work, const struct start_stop_options *options);
+int volume_start_resource(struct volume_op *op, const struct start_stop_options *options);
+int volume_stop_resource(struct volume_op *op, const struct start_stop_options *options);
 /*
  * Kills the processes whose writes wait for the other site, and releases those writes. A stop calls
  * this before it waits for the volume's locks, because a tool that hangs in such a write holds
  * io_lock (U9c).
  */
-void volume_unblock_before_stop(struct volume_op *work);
+void volume_unblock_before_stop(struct volume_op *op);
 /*
  * Completes a stop of the volume that failed or was killed, unless the volume has been started
  * since.
  */
-bool volume_finish_abandoned_stop(struct volume_op *work);
-int volume_probe_in_use(struct volume_op *work);
-int volume_check_health(struct volume_op *work);
+bool volume_finish_abandoned_stop(struct volume_op *op);
+int volume_probe_in_use(struct volume_op *op);
+int volume_check_health(struct volume_op *op);
 /*
  * Kills the processes whose writes DRBD has suspended, and ends those writes. This is used when
  * holdfastd does not allow the writes to complete without the peer (U7).
  */
-bool volume_abort_blocked_writes(struct volume_op *work);
+bool volume_abort_blocked_writes(struct volume_op *op);
 
 /* ---- `holdfast-volume watch` ---- */
 

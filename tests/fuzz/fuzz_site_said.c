@@ -37,7 +37,7 @@ static void check_site_update(json_t *report)
 		return;
 	if (setjmp(rejected))
 		return;
-	site_edit_update_identity(&(struct config_job){.id = 7, .q = &q}, &config);
+	site_edit_update_identity(&(struct config_job){.id = 7, .req = &q}, &config);
 	assert(parse_object_name(site->name) >= 0 && site_is_valid_uuid(site->cluster_uuid));
 	assert(site->port > 0 && site->addresses[0]);
 	for (size_t i = 0; site->addresses[i]; i++)
