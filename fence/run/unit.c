@@ -49,7 +49,7 @@ bool fence_unit_supports_inband(const struct fence_unit *unit)
 int fence_unit_find_agent(const char *agent, char ret_path[PATH_MAX], char *errmsg, size_t size)
 {
 	static const char *const directories[] = {"/usr/libexec/holdfast", "/usr/sbin"};
-	char path[PATH_MAX], text[SECRET_ERRMSG_SIZE];
+	char path[PATH_MAX], text[SECRET_ERRMSG_SIZE] = "";
 	int r = -ENOENT;
 
 	if (agent[0] == '/') {
