@@ -300,7 +300,8 @@ static void report_no_usable_replica(const struct health_input *input,
 				     struct health_report *report)
 {
 	node_mask newest = volume->desired.up_to_date & volume->replicas, available = 0;
-	unsigned int n, broken, other;
+	unsigned int n;
+	uint8_t other;
 
 	node_mask_for_each (n, volume->replicas)
 		if (can_node_host_groups(input, (uint8_t)n))
@@ -321,14 +322,12 @@ static void report_no_usable_replica(const struct health_input *input,
 			get_cli_command_name(volume), volume->name);
 		return;
 	}
-	broken = node_mask_first(newest & available);
-	other = node_mask_first(available & ~newest);
+	other = available & ~newest ? (uint8_t)node_mask_first(available & ~newest) : NODE_NONE;
 	if (newest & available)
-		report_unusable_newest_data(input, volume, (uint8_t)broken,
-					    available & ~newest ? (uint8_t)other : NODE_NONE,
-					    report);
+		report_unusable_newest_data(
+			input, volume, (uint8_t)node_mask_first(newest & available), other, report);
 	else if (newest && available)
-		report_stale_replica(input, volume, newest, (uint8_t)other, report);
+		report_stale_replica(input, volume, newest, other, report);
 }
 
 /*
