@@ -39,9 +39,11 @@ static int install_one_file(const char *name, const char *text, char errmsg[SETU
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				  "the other machine sent an invalid file");
 	(void)snprintf(path, sizeof path, SETUP_DIRECTORY "/%s", name);
-	r = file_replace_with_backup(path, text, strlen(text));
-	if (r >= 0 && chmod(path, 0600) < 0)
+	/* The new file gets the mode of the old one, or 0600 if there is none. */
+	if (chmod(path, 0600) < 0 && errno != ENOENT)
 		r = -errno;
+	else
+		r = file_replace_with_backup(path, text, strlen(text));
 	return r < 0 ? set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot write %s: %s", path,
 				  strerror(-r))
 		     : 0;

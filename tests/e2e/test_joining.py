@@ -395,12 +395,15 @@ def test_node_is_added_removed_and_added_again(use_cluster):
     )
     del c.agents['n3']
     os.unlink(f'{c.dir}/n3.starts')
+    config = f'{c.dir}/n3.root/etc/holdfast/holdfast.conf'
+    os.chmod(config, 0o644)
     add = c.begin('n1', 'node', 'add')
     joined = c.begin_join('n3', *c.command(of='node'))
     check(
         c.ended(add, 'node add') == 0 and c.ended(joined, 'join') == 0,
         c.said('n1', 'node') + c.said('n3', 'join'),
     )
+    assert {os.stat(config + suffix).st_mode & 0o777 for suffix in ('', '.previous')} == {0o600}
     c.on('n1', f'{BIN}/holdfast', 'group', 'move', 'main', 'n3', '--wait')
     create = c.begin('n1', *volume)
     check(c.ended(create, 'volume create') == 0, c.said('n1', 'volume'))
