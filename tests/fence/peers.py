@@ -4,6 +4,7 @@
 The devices are: OpenIPMI's ipmi_sim; a UDP proxy that corrupts the replies of ipmi_sim; a socket
 that never replies; a Modbus server (fence_pdu); and a pair of pseudo-terminals.
 """
+import contextlib
 import os
 import random
 import select
@@ -41,10 +42,17 @@ mc_enable 0x20
 '''
 
 
-def free_port(kind=socket.SOCK_DGRAM, family=socket.AF_INET):
-    with socket.socket(family, kind) as s:
-        s.bind(('::1' if family == socket.AF_INET6 else '127.0.0.1', 0))
-        return s.getsockname()[1]
+def reserve_port():
+    """Returns a UDP port, and a socket that reserves it among the tests until it is closed.
+
+    The port is below the ephemeral range, so no client gets it before the server binds it.
+    """
+    lock = socket.socket(socket.AF_UNIX)
+    for port in random.sample(range(20000, 30000), 100):
+        with contextlib.suppress(OSError):
+            lock.bind(f'\0holdfast-test-port-{port}')
+            return port, lock
+    raise RuntimeError('there is no free port')
 
 
 def write(path, text):
@@ -66,8 +74,8 @@ class Bmc:
 
     def __init__(self, address='127.0.0.1', more='', guid=GUID):
         self.dir = tempfile.mkdtemp(prefix='holdfast-bmc-')
-        family = socket.AF_INET6 if ':' in address else socket.AF_INET
-        self.address, self.port = address, free_port(family=family)
+        self.address = address
+        self.port, self.reservation = reserve_port()
         write(
             self.dir + '/lan.conf',
             LAN.format(
@@ -135,6 +143,7 @@ class Bmc:
             return
         os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
+        self.reservation.close()
         self.log.close()
         shutil.rmtree(self.dir)
 
