@@ -6,7 +6,8 @@ include tests/stories/hot_restart.h
 # Kills the daemon, so that the remaining actions of its current step are never executed. The
 # machine and the resources keep running.
 define kill -9 $n
-	kill $n; the kernel of $n finds no daemon; set n_rest[$n]=0 budget[$n]=-1 frozen[$n]=no
+	kill $n; the kernel of $n finds no daemon; call drop_deferred_work $n
+	set budget[$n]=-1 frozen[$n]=no
 define resume $n: resume($n) = 0
 
 story a daemon can be absent for two seconds on any node without any effect

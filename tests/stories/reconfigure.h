@@ -3,6 +3,7 @@
 #ifndef HF_TEST_STORY_RECONFIGURE_H
 #define HF_TEST_STORY_RECONFIGURE_H
 
+#include "agent/core/calls.h"
 #include "tests/unit/core_fixture.h"
 
 #include <errno.h>
@@ -29,6 +30,12 @@ static inline int try_config(struct world *w, uint8_t node)
 	memset(w->failing[node], 0, sizeof w->failing[node]);
 	core_assert_invariants(c);
 	return 0;
+}
+
+/* Returns the incarnation of `target` for which `node` would record a fencing. */
+static inline uint64_t newest_incarnation(const struct world *w, uint8_t node, uint8_t target)
+{
+	return node_newest_known_incarnation(w->core[node], target);
 }
 
 #endif

@@ -109,6 +109,13 @@ story the other nodes wait a limited time for the first daemon's hot restart (J7
 	# The wait for n0 has timed out, so the next node applies the configuration.
 	wait (2 * config.request_timeout_us); applied[n1] = 1; applied[n2] = 0
 
+story heartbeats from before a node was added say nothing about that node (J1)
+	started; all have HASH_NEW ready with changes_members=yes; wait 100ms
+	n0 submits CONFIG with value=HASH_NEW; wait 100ms; applied[n0] = 1
+	configure n_nodes=4 config_hash=HASH_NEW safety_hash=HASH_NEW
+	give n3 name="n3" votes=1; n0 takes it
+	newest_incarnation(n0, n3) = 0; n0.n1.reachable_peers = {n0,n2}
+
 # ---- state that is carried over ----
 
 story a configuration that would lose track of a running resource is refused

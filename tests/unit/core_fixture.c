@@ -54,6 +54,10 @@ static void send_heartbeat(struct world *w, uint8_t from)
 		d->from = from;
 		d->to = to;
 		d->vector = *v;
+		/* The decoder leaves arbitrary values in the entries that were not sent. */
+		for (unsigned int n = v->header.n_peers; n < NODES_MAX; n++)
+			d->vector.header.peer[n] =
+				(struct peer_entry){.incarnation = 1ULL << 40, .reachable = true};
 		if (w->no_answers[from])
 			d->vector.header.n_replies = 0;
 		memcpy(d->rows.desired_groups, v->desired_groups,
@@ -501,6 +505,12 @@ static void assert_single_owner(const struct world *w)
 	}
 }
 
+void drop_deferred_work(struct world *w, uint8_t i)
+{
+	while (w->n_rest[i])
+		free(w->rest[i][--w->n_rest[i]].actions);
+}
+
 static void execute_actions_from(struct world *w, uint8_t i, struct core_actions *list, size_t at)
 {
 	for (size_t k = at; k < list->n; k++) {
@@ -696,7 +706,7 @@ void boot(struct world *w, uint8_t i)
 				  w->now, &w->core[i]),
 			 0);
 	w->budget[i] = -1;
-	w->n_rest[i] = 0;
+	drop_deferred_work(w, i);
 	if (w->kernels)
 		kernel_set_incarnation(w, i);
 }
@@ -756,8 +766,7 @@ void world_free(struct world *w)
 	while (w->n_queue)
 		free(w->queue[--w->n_queue]);
 	for (uint8_t i = 0; i < w->n; i++)
-		for (unsigned int k = 0; k < w->n_rest[i]; k++)
-			free(w->rest[i][k].actions);
+		drop_deferred_work(w, i);
 	free(w->kernels);
 	free(w);
 }

@@ -181,6 +181,8 @@ void step(struct world *w, uint8_t i, const struct core_event *event);
  * though they are out of date.
  */
 void thaw(struct world *w, uint8_t i);
+/* Discards the work that a frozen daemon would have done after thaw(). */
+void drop_deferred_work(struct world *w, uint8_t i);
 
 /* Advances the clock by `us`. Stops early and returns true as soon as `done` returns true. */
 bool run_until(struct world *w, uint64_t us, bool (*done)(const struct world *));

@@ -273,6 +273,10 @@ static void apply_peer_header(struct core *c, uint8_t node, const struct heartbe
 		core_set_pending(c, TODO_PLACE);
 	}
 	p->header = *h;
+	/* The other entries are undefined, but are read as soon as a node is added (J1). */
+	for (unsigned int n = h->n_peers; n < NODES_MAX; n++)
+		p->header.peer[n] =
+			(struct peer_entry){.age_us = UINT32_MAX, .grant_expiry_us = UINT32_MAX};
 	view_update_reachability(c, node, restarted);
 	connectivity_measure_round_trip(c, node);
 	p->header_received = c->now;
