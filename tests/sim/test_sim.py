@@ -125,7 +125,9 @@ def test_campaign(options, seed, runs):
     assert f'sim: {runs} schedules,' in output
 
 
-def test_memory_is_constant_while_membership_flaps():
+def test_memory_is_constant_while_membership_flaps(monkeypatch):
+    # ASan's quarantine of freed memory would look like a leak.
+    monkeypatch.setenv('ASAN_OPTIONS', 'quarantine_size_mb=0:thread_local_quarantine_size_kb=0')
     run(SIMULATOR, '--flaps', str(setting('FLAPS', 10000)))
 
 

@@ -57,6 +57,12 @@ static inline int open_node_socket(unsigned int node, unsigned int link)
 
 static inline int try_load_datapath(struct bpf_net_fixture *k)
 {
+	/* A replaced daemon keeps running, which LeakSanitizer must not report. */
+	static struct hb_bpf *replaced[256] __attribute__((used));
+	static unsigned int n_replaced;
+
+	if (k->kernel)
+		replaced[n_replaced++ % 256] = k->kernel;
 	return hb_bpf_new(&k->config, &k->kernel, k->error);
 }
 
@@ -68,12 +74,6 @@ static inline int try_attach_datapath(struct bpf_net_fixture *k)
 /* Loads, attaches and activates the datapath, as a starting daemon does. */
 static inline void start_datapath(struct bpf_net_fixture *k, uint64_t incarnation)
 {
-	/* A replaced daemon keeps running, which LeakSanitizer must not report. */
-	static struct hb_bpf *replaced[16] __attribute__((used));
-	static unsigned int n_replaced;
-
-	if (k->kernel)
-		replaced[n_replaced++ % 16] = k->kernel;
 	if (try_load_datapath(k) < 0 || try_attach_datapath(k) < 0)
 		fail_msg("%s", k->error);
 	hb_bpf_set_incarnation(k->kernel, incarnation);
