@@ -138,9 +138,7 @@ PACKET_INLINE int filter_drops_arp(const struct kernel_state *s, enum filter_dir
 	const struct packet_arp *arp = packet_header_at(p, 0, PACKET_ARP_BYTES);
 	__u32 address, sender;
 
-	if (!arp || arp->protocol != PACKET_BE16(PACKET_IPV4) ||
-	    arp->link_bytes != sizeof(arp->sender_mac) ||
-	    arp->protocol_bytes != sizeof(arp->sender))
+	if (!arp || !packet_arp_is_for_ipv4(arp))
 		return 0;
 	__builtin_memcpy(&sender, arp->sender, sizeof(sender));
 	__builtin_memcpy(&address, direction == FILTER_IN ? arp->target : arp->sender,

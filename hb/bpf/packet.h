@@ -89,6 +89,13 @@ struct packet_arp {
 	__u8 target[4];
 };
 
+PACKET_INLINE int packet_arp_is_for_ipv4(const struct packet_arp *arp)
+{
+	return arp->protocol == PACKET_BE16(PACKET_IPV4) &&
+	       arp->link_bytes == sizeof(arp->sender_mac) &&
+	       arp->protocol_bytes == sizeof(arp->sender);
+}
+
 /*
  * A packet under inspection. For devices without a link-layer header, `headers` is a zero-padded
  * copy that starts at the network header. If `headers` is NULL, the headers are read from the

@@ -115,6 +115,18 @@ PACKET_INLINE void virtual_mac_send_ipv6(struct __sk_buff *skb)
 				      at + VIRTUAL_MAC_ND_SUM);
 }
 
+/* The lease filter passes a malformed packet without checking the lease. */
+PACKET_INLINE int virtual_mac_is_valid_ipv4_or_arp(struct __sk_buff *skb, __u32 type)
+{
+	struct packet_arp arp;
+
+	if (type == PACKET_IPV4)
+		return skb->len >= PACKET_ETHERNET_BYTES + PACKET_IPV4_BYTES;
+	return type == PACKET_ARP &&
+	       bpf_skb_load_bytes(skb, PACKET_ETHERNET_BYTES, &arp, sizeof arp) == 0 &&
+	       packet_arp_is_for_ipv4(&arp);
+}
+
 /*
  * Rewrites an outgoing frame of a floating IP. The frame must have passed the lease filter, and its
  * EtherType `type` must follow the addresses directly.
@@ -130,7 +142,7 @@ PACKET_GLOBAL int virtual_mac_send(struct __sk_buff *skb, __u32 type)
 
 	if (type == PACKET_IPV6)
 		virtual_mac_send_ipv6(skb);
-	if ((type != PACKET_IPV4 && type != PACKET_ARP) ||
+	if (!virtual_mac_is_valid_ipv4_or_arp(skb, type) ||
 	    bpf_skb_load_bytes(skb, at + source, &address[3], sizeof address[3]) < 0)
 		return 0;
 	mac = virtual_mac_find(skb, address);
