@@ -103,7 +103,8 @@ PACKET_INLINE void virtual_mac_send_ipv6(struct __sk_buff *skb)
 		(void)bpf_skb_load_bytes(skb, at + PACKET_IPV6_BYTES, &nd, sizeof nd);
 	if (nd.type == PACKET_ADVERTISE)
 		__builtin_memcpy(ip.source, nd.target, sizeof ip.source);
-	mac = virtual_mac_find(skb, ip.source);
+	/* A multicast address is no floating IP, but could equal a key of a MAC address. */
+	mac = *(const __u8 *)ip.source == 0xff ? NULL : virtual_mac_find(skb, ip.source);
 	if (!mac)
 		return;
 	if (nd.type != PACKET_SOLICIT && nd.type != PACKET_ADVERTISE)
