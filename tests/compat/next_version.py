@@ -14,8 +14,7 @@ from harness import BUILD, TOP
 VERSION = '99.0.0'
 KEY = 'next_version_key'  # a key of floating IPs
 MARKER = 'NEXTWIRE'  # the contents of the new heartbeat section
-SOURCES = 'Makefile agent cli hb include lib fence disk rest packaging/project.mk'.split()
-SOURCES += ['packaging/install.mk', 'packaging/install-deps', 'tests/tests.mk']
+SOURCES = 'Makefile agent cli hb include lib fence disk rest packaging tests/tests.mk'.split()
 PROGRAMS = ['holdfastd', 'holdfast', 'holdfast-manager', 'holdfast-channel', 'holdfast-tool']
 PROGRAMS += ['holdfast-tcp']
 
