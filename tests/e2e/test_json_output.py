@@ -74,7 +74,7 @@ def test_exit_codes_and_keys(use_cluster):
         if command in ('status', 'may reboot n3'):
             wait_status(0)
         record(command)
-    record('events --lines 1')
+    record('events --lines 100')  # Only some events have the key `minor`.
     c.kill_agent('n1')
     record('status', ' without a daemon')
     snapshot.compare('command-output', facts)

@@ -358,9 +358,9 @@ def test_site_switch(use_cluster):
     exactly one succeeds.
     """
     w = use_cluster(SitesWithEtcd())
-    check(
-        'no site is active yet' in w.here.cli('n1', 'site', 'status', check=False).stdout,
-        'somebody is active',
+    w.here.wait(  # Until etcd has started, the status reports that instead.
+        'n1 to report that no site is active',
+        lambda: 'no site is active yet' in w.here.cli('n1', 'site', 'status', check=False).stdout,
     )
     w.here.cli('n2', 'site', 'promote', '--wait')
     w.wait_active(w.here, 'first')
