@@ -113,12 +113,12 @@ struct config_txn_params {
  */
 _must_check_ int config_txn_new(const struct config_txn_params *config, char *text,
 				struct config_txn **ret);
-struct config_txn *config_txn_free(struct config_txn *apply);
+struct config_txn *config_txn_free(struct config_txn *txn);
 /*
  * Starts watching the configuration file, and reports to the core a configuration that the previous
  * daemon left pending. Call this after the core has been created.
  */
-void config_txn_start(struct config_txn *apply);
+void config_txn_start(struct config_txn *txn);
 
 /*
  * Makes `text` the pending configuration and starts saving it. The text must have passed the
@@ -128,34 +128,34 @@ void config_txn_start(struct config_txn *apply);
  * Returns 0 and calls `on_saved` later. Returns -EINVAL with the reasons in `report`, -EBUSY if
  * another configuration is being saved or has been agreed on, or another -errno.
  */
-_must_check_ int config_txn_set_pending(struct config_txn *apply, const char *text,
+_must_check_ int config_txn_set_pending(struct config_txn *txn, const char *text,
 					struct config_report *report, config_txn_done_fn on_saved,
 					void *userdata);
-void config_txn_discard(struct config_txn *apply);
+void config_txn_discard(struct config_txn *txn);
 
 /*
  * Handles CORE_ACTION_CONFIG, by which the core reports that the cluster has agreed on a
  * configuration.
  */
-void config_txn_on_agreed(struct config_txn *apply, const struct core_action *action);
+void config_txn_on_agreed(struct config_txn *txn, const struct core_action *action);
 /* Returns true if the agreed configuration should be activated now. */
-_must_check_ bool config_txn_is_due(const struct config_txn *apply, ha_time now);
+_must_check_ bool config_txn_is_due(const struct config_txn *txn, ha_time now);
 /*
  * Writes an agreed configuration that needs a hot restart to the configuration file. Returns true
  * once the file has been written and this process may exit.
  */
-_must_check_ bool config_txn_prepare_restart(struct config_txn *apply, ha_time now);
+_must_check_ bool config_txn_prepare_restart(struct config_txn *txn, ha_time now);
 /* Completes the change after the pending configuration has become ctx->config. */
-void config_txn_complete(struct config_txn *apply, ha_time now);
+void config_txn_complete(struct config_txn *txn, ha_time now);
 /* Records that the configuration could not be activated, and schedules a retry. */
-void config_txn_retry_later(struct config_txn *apply, ha_time now, const char *errmsg);
+void config_txn_retry_later(struct config_txn *txn, ha_time now, const char *errmsg);
 
-ha_time config_txn_deadline(const struct config_txn *apply);
+ha_time config_txn_deadline(const struct config_txn *txn);
 /*
  * Runs the timers that have expired. Returns true if the daemon must now restart with the newly
  * written configuration file.
  */
-_must_check_ bool config_txn_run_timers(struct config_txn *apply, ha_time now);
+_must_check_ bool config_txn_run_timers(struct config_txn *txn, ha_time now);
 
 /*
  * Returns true if `node` runs no resource that `config` changes or removes (C4). If the result is
@@ -170,10 +170,10 @@ _must_check_ bool config_txn_node_can_apply(const struct daemon_context *ctx,
  * Shows in the status why a configuration is not applied, and logs an event once per generation and
  * reason.
  */
-void config_txn_report_problem(struct config_txn *apply, uint64_t generation, uint64_t hash,
+void config_txn_report_problem(struct config_txn *txn, uint64_t generation, uint64_t hash,
 			       const char *errmsg);
 /* agent/api/config_fetch.c: fetches the agreed configuration if it is newer than the local one. */
 #define CONFIG_FETCH_POLL_US USEC_PER_SEC
-void config_fetch_if_outdated(struct config_txn *apply, ha_time now);
+void config_fetch_if_outdated(struct config_txn *txn, ha_time now);
 
 #endif

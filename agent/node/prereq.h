@@ -52,17 +52,17 @@ struct prereqs {
 };
 
 /* Checks every group that may run here, without I/O, and reports changes to the core. */
-void prereq_check_all(struct prereqs *obstacles);
+void prereq_check_all(struct prereqs *prereqs);
 /* Schedules a check, because interfaces or their links have changed. */
-void prereq_schedule_check(struct prereqs *obstacles, ha_time now);
+void prereq_schedule_check(struct prereqs *prereqs, ha_time now);
 
 /*
  * Stores the event's message if the event reports an unmet prerequisite on any node. At start-up,
  * prereq_replay_events() does the same for the stored events.
  */
-void prereq_apply_event(struct prereqs *obstacles, const struct event *event);
+void prereq_apply_event(struct prereqs *prereqs, const struct event *event);
 /* Resets the state for a configuration change, because group and resource indexes change. */
-void prereq_reset_for_reload(struct prereqs *obstacles);
-void prereq_replay_events(struct prereqs *obstacles, struct store *store);
+void prereq_reset_for_reload(struct prereqs *prereqs);
+void prereq_replay_events(struct prereqs *prereqs, struct store *store);
 
 #endif

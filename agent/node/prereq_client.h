@@ -47,13 +47,12 @@ struct prereq_scan {
 };
 
 /* Starts a scan if one is due. */
-void prereq_scan_start_if_due(struct prereq_scan *missing, ha_time now);
+void prereq_scan_start_if_due(struct prereq_scan *scan, ha_time now);
 /*
  * Returns a message that describes what the resource lacks: a prerequisite if the resource is
  * stopped, or free space if it is running. Returns NULL if no problem is known.
  */
-const char *prereq_scan_get_message(const struct prereq_scan *missing, uint16_t resource,
-				    bool runs);
+const char *prereq_scan_get_message(const struct prereq_scan *scan, uint16_t resource, bool runs);
 
 /*
  * Returns whether a resource that starts before `resource` may create anything that it needs, other

@@ -140,7 +140,7 @@ static inline uint64_t timeline_failure_offset_us(const struct event *unreachabl
 }
 
 /* Returns true if the command was not accepted and so changed nothing. */
-bool timeline_command_was_rejected(const struct timeline_context *story,
+bool timeline_command_was_rejected(const struct timeline_context *ctx,
 				   const struct event_record *command);
 
 /*
@@ -202,7 +202,7 @@ const struct timeline_event_info *timeline_lookup_event(uint16_t id);
 /* Formats a short label for the timeline step that shows `event`. */
 void timeline_format_step_label(const struct timeline_context *ctx, const struct event *event,
 				char label[TIMELINE_TEXT_SIZE / 2]);
-void timeline_build_summary(const struct timeline_context *story, struct timeline *timeline);
-void timeline_format_title(const struct timeline_context *story, struct timeline *timeline);
+void timeline_build_summary(const struct timeline_context *ctx, struct timeline *timeline);
+void timeline_format_title(const struct timeline_context *ctx, struct timeline *timeline);
 
 #endif

@@ -12,11 +12,11 @@
 
 struct unmanaged_scan;
 _must_check_ int unmanaged_scan_new(struct resources *resources, struct unmanaged_scan **ret);
-struct unmanaged_scan *unmanaged_scan_free(struct unmanaged_scan *others);
+struct unmanaged_scan *unmanaged_scan_free(struct unmanaged_scan *scan);
 /* Call this after a reload, which changes the resource indexes. */
-void unmanaged_reload(struct unmanaged_scan *others);
+void unmanaged_reload(struct unmanaged_scan *scan);
 /* Records the result of a background probe. Returns false if it is inconclusive. */
-bool unmanaged_record_probe(struct unmanaged_scan *others, uint16_t index, uint8_t result);
+bool unmanaged_record_probe(struct unmanaged_scan *scan, uint16_t index, uint8_t result);
 
 /*
  * unmanaged_probe_result() converts the exit of a probe program to an enum resource_result, or to

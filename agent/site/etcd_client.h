@@ -16,11 +16,11 @@ struct site_client;
 _must_check_ int etcd_client_process_new(struct daemon_context *ctx,
 					 const struct site_client *sites,
 					 struct etcd_client_process **ret);
-struct etcd_client_process *etcd_client_process_free(struct etcd_client_process *link);
+struct etcd_client_process *etcd_client_process_free(struct etcd_client_process *etcd);
 /* Call this after the configuration or the cluster key has changed. */
-void etcd_client_reload(struct etcd_client_process *link);
-ha_time etcd_client_deadline(const struct etcd_client_process *link);
-void etcd_client_run_timers(struct etcd_client_process *link, ha_time now);
+void etcd_client_reload(struct etcd_client_process *etcd);
+ha_time etcd_client_deadline(const struct etcd_client_process *etcd);
+void etcd_client_run_timers(struct etcd_client_process *etcd, ha_time now);
 
 /*
  * Returns whether etcd answers a read-only request, and otherwise sets `errmsg`. This function
@@ -39,10 +39,10 @@ _must_check_ int etcd_send_settings(int fd, const struct config *config,
  * Executes CORE_ACTION_SITE: asks the helper to read, and possibly write, the etcd record that says
  * which site is active.
  */
-void etcd_client_start_cycle(struct etcd_client_process *link, const struct core_action *action);
+void etcd_client_start_cycle(struct etcd_client_process *etcd, const struct core_action *action);
 
 /* Returns the helper's last reply. Its `text` describes a problem with etcd, or is "". */
-const struct etcd_reply *etcd_client_last_reply(const struct etcd_client_process *link);
+const struct etcd_reply *etcd_client_last_reply(const struct etcd_client_process *etcd);
 
 /*
  * etcd_client_set_failover_off() disables or enables automatic failover at both sites (Z8). It
@@ -50,7 +50,7 @@ const struct etcd_reply *etcd_client_last_reply(const struct etcd_client_process
  * progress, or -ENOTCONN if the process is not running.
  */
 typedef void etcd_client_done_fn(void *userdata, const char *problem);
-_must_check_ int etcd_client_set_failover_off(struct etcd_client_process *link, bool off,
+_must_check_ int etcd_client_set_failover_off(struct etcd_client_process *etcd, bool off,
 					      etcd_client_done_fn *done, void *userdata);
 
 #endif

@@ -37,29 +37,29 @@ struct path_monitor {
 };
 
 /*
- * Initializes `storage`, which must be zeroed. The structure keeps the pointers `ctx` and
+ * Initializes `monitor`, which must be zeroed. The structure keeps the pointers `ctx` and
  * `check_at`, but does not own them.
  */
-void path_monitor_init(struct path_monitor *storage, struct daemon_context *ctx, ha_time *check_at);
-void path_monitor_destroy(struct path_monitor *storage);
+void path_monitor_init(struct path_monitor *monitor, struct daemon_context *ctx, ha_time *check_at);
+void path_monitor_destroy(struct path_monitor *monitor);
 /* Call this before the configuration changes. */
-void path_monitor_reload(struct path_monitor *storage);
+void path_monitor_reload(struct path_monitor *monitor);
 /* Call this at least once per second. Supervises the process and reports changes. */
-void path_monitor_update(struct path_monitor *storage, ha_time now);
+void path_monitor_update(struct path_monitor *monitor, ha_time now);
 /*
  * Returns the storage problem that prevents the resource from starting on this node, or NULL if
  * there is none. If `here` is true, the group already runs on this node, and only a problem that
  * prevents it from continuing is returned. The text is valid until the next report.
  */
-const char *path_monitor_resource_blocker(const struct path_monitor *storage, uint16_t resource,
+const char *path_monitor_resource_blocker(const struct path_monitor *monitor, uint16_t resource,
 					  bool here);
 
 /* Call this with each event of this node, so that the paths are announced again after a restart. */
-void path_monitor_on_local_event(struct path_monitor *storage, const struct event *event);
+void path_monitor_on_local_event(struct path_monitor *monitor, const struct event *event);
 /*
  * Updates the known storage state of the event's origin node. Call this with the events of all
  * nodes, in order.
  */
-void path_monitor_apply_event(struct path_monitor *storage, const struct event *event);
+void path_monitor_apply_event(struct path_monitor *monitor, const struct event *event);
 
 #endif

@@ -332,7 +332,7 @@ static char *filter_beginning(const struct redactor *redactor, const char *text,
 	hide_in_words(&s);
 	hide_in_urls(&s);
 	hide_private_keys(&s);
-	for (size_t i = 0; text[i] && i < max; i++) {
+	for (size_t i = 0; i < max && text[i]; i++) {
 		if (!hidden[i])
 			(void)fputc(text[i], out);
 		else if (i == 0 || !hidden[i - 1])
