@@ -17,6 +17,9 @@ from soak_switch import Switch, port_set
 ADDRESS = '10.0.0.100'
 ADDED_ADDRESS = '10.0.0.101'  # for `service add`
 HOSTS = ('n1', 'n2')
+# Holdfast switches a fenced node on again. A power button that is pressed before that makes the
+# fence device look faulty.
+FENCE_TIMEOUT = 5
 LEDGER = '/var/soak/ledger'
 MONITOR = 'web-check'
 OCF_AGENT = '/usr/lib/ocf/resource.d/soak/service'

@@ -13,7 +13,7 @@ import pexpect
 import admin_oracles as oracles
 import lib
 from admin_oracles import CERTAIN, POSSIBLE, SECOND, Notes, Outage, Violation
-from admin_rigs import HOSTS
+from admin_rigs import FENCE_TIMEOUT, HOSTS
 from machines import CONFIG
 
 TICK = 0.05
@@ -66,8 +66,13 @@ class Session:
         self.begin_outage(node, lambda: self.power_on(node), lambda: not self.rig.has_power(node))
 
     def power_on(self, node, after=0):
+        """Starts a node that stays off for `after` seconds, and waits for its daemon. If its peer
+        powers it off again, the administrator lets that fencing finish.
+        """
+        self.rig.power_on(node, after)
+
         def is_up():
-            self.rig.power_on(node, after)
+            self.rig.power_on(node, max(after, FENCE_TIMEOUT * self.rig.has_fencing))
             return self.rig.status(node)
 
         self.wait(f'holdfastd on {node} to start', is_up)

@@ -11,15 +11,12 @@ import types
 import typing
 
 from admin_oracles import CERTAIN, POSSIBLE, Violation, check_healthy
-from admin_rigs import ADDED, ADDED_ADDRESS, HOSTS, MONITOR
+from admin_rigs import ADDED, ADDED_ADDRESS, FENCE_TIMEOUT, HOSTS, MONITOR
 from machines import CONFIG
 
 WAIT = '--wait --timeout 15s'
 KEY = '/etc/holdfast/key'
 HANG_STOP = '/run/hang-stop'  # see tests/e2e/writer.c
-# Holdfast switches a fenced node on again. A power button that is pressed before that makes the
-# fence device look faulty.
-FENCE_TIMEOUT = 5
 
 # The commands of cli/commands.c that no action uses, by reason. A first word stands for all its
 # commands. test_soak_admin.py checks that this table is complete.
