@@ -3,6 +3,7 @@
 searches everything that viewers and operators can obtain on every node (BK10, BK11).
 """
 import gzip
+import json
 import re
 from pathlib import Path
 
@@ -10,7 +11,10 @@ import pytest
 
 import rig
 from lib import TOP, Cluster, Varlink
+from postgres_cluster import Databases
 from test_backup import write_file
+from test_notify import NotifyingCluster
+from test_sites import Sites, wait_site_state
 
 pytestmark = pytest.mark.root
 
@@ -33,6 +37,11 @@ case $1 in start) touch $state ;; stop) rm -f $state ;; esac
 '''
 FENCE_AGENT = '''#!/bin/sh
 echo fence said $(sed -nE 's/^(pass|pwd|psk|auth|password)=//p')
+exit 1
+'''
+NOTIFY_PROGRAM = '''#!/bin/sh
+cat >>DIR/alerts
+echo "cannot reach https://hooks.example.org/CANARYwebhook" >&2
 exit 1
 '''
 # Each resource is named after the action of its agent that fails.
@@ -119,20 +128,9 @@ def query_api_server(server, user):
         yield path, str(gzip.decompress(body) if body.startswith(b'\x1f\x8b') else body)
 
 
-@pytest.mark.parametrize('invalid_file', [False, pytest.param(True, marks=pytest.mark.slow)])
-def test_no_secret_reaches_viewers_or_operators(use_cluster, invalid_file):
-    c = use_cluster(LeakyCluster()).up()
-    key = Path(c.dir, 'key').read_text().split()[-1]
-    c.wait_group('n3', 'g-ocf-stop')
-    c.wait_forwarding()
-    c.cli('n1', 'group', 'stop', 'g-ocf-stop', check=False)
-    for place in (*OCF_RESOURCES, 'script'):
-        c.wait(f'the failure of {place}', lambda: f'{place} said' in str(c.events('n3')))
-    if invalid_file:
-        c.write_config('n1', f'start [ "{marker("syntax")}" ];\n')
-        c.wait('the check of the file', lambda: c.events('n3', 'restart-blocked'))
+def collect_replies(c):
+    """Returns the text that each role obtains, by (node, role, query)."""
     c.enter()
-
     seen = {}
     for node in c.names:
         server = rig.ApiServer(c, node, rig.PORT).start()
@@ -140,10 +138,100 @@ def test_no_secret_reaches_viewers_or_operators(use_cluster, invalid_file):
             for what, text in (*query_socket(c, node, access), *query_api_server(server, user)):
                 seen[node, access, what] = text
         seen[node, 'admin', 'GetReport'] = call_socket(c, node, 'admin', 'GetReport')
-    found = {where: set(re.findall(rf'CANARY[\w-]*|{key}', text)) for where, text in seen.items()}
+    return seen
+
+
+def assert_no_secret(seen, *secrets):
+    pattern = '|'.join([r'(?i:CANARY)[\w-]*', *map(re.escape, secrets)])
+    found = {where: set(re.findall(pattern, text)) for where, text in seen.items()}
     assert not {where: markers for where, markers in found.items() if markers}
 
+
+@pytest.mark.parametrize('invalid_file', [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_no_secret_reaches_viewers_or_operators(use_cluster, invalid_file):
+    c = use_cluster(LeakyCluster()).up()
+    key = Path(c.dir, 'key').read_text().split()[-1]
+    c.wait_group('n3', 'g-ocf-stop')
+    c.wait_forwarding()
+    write_file(f'{c.dir}/program', NOTIFY_PROGRAM.replace('DIR', c.dir), 0o755)
+    for node in c.names:
+        NotifyingCluster.listen(c, node)
+    c.cli('n1', 'group', 'stop', 'g-ocf-stop', check=False)
+    for place in (*OCF_RESOURCES, 'script'):
+        c.wait(f'the failure of {place}', lambda: f'{place} said' in str(c.events('n3')))
+    if invalid_file:
+        c.write_config('n1', f'start [ "{marker("syntax")}" ];\n')
+        c.wait('the check of the file', lambda: c.events('n3', 'restart-blocked'))
+    alerts = Path(c.dir, 'alerts')
+    c.wait('an alert', lambda: alerts.exists() and 'g-ocf-start' in alerts.read_text())
+
+    seen = collect_replies(c)
+    assert_no_secret({**seen, 'alerts': alerts.read_text()}, key)
     assert 'fence said' in seen['n1', 'operate', 'FenceOn']
     assert 'ocf-start said' in seen['n3', 'operate', 'report']
     assert 'bmc.example.org' in seen['n3', 'view', 'config']
     assert marker('psk') in call_socket(c, 'n3', 'admin', 'GetConfig')
+
+
+class LeakyDatabases(rig.ApiServerMixin, Databases):
+    pass
+
+
+@pytest.mark.slow
+def test_no_secret_of_postgres_reaches_viewers_or_operators(use_cluster):
+    """Settings fail, differ between the servers, are refused, and have a syntax error."""
+    c = use_cluster(LeakyDatabases()).set_up()
+    c.create()
+    c.wait_pair()
+
+    def wait_warning(words):
+        c.wait(words, lambda: words in str(c.status('n3')['verdict']['reasons']))
+
+    def set_parameter(*settings):
+        return c.holdfast('n3', 'postgres', 'set', *settings, '--yes', check=False).returncode
+
+    archive = 'archive_command=echo CANARYoutput >&2; false CANARYarchive'
+    assert set_parameter('archive_mode=on', archive) == 0
+    assert set_parameter('primary_conninfo=password=CANARYmanaged') != 0
+    assert set_parameter('session_preload_libraries=CANARYreverted') != 0
+    c.ask("CREATE ROLE app PASSWORD 'CANARYrole'")
+    c.ask('SELECT pg_switch_wal()')
+    wait_warning('archiv')
+    c.add_line('n2', 'postgresql.conf', "archive_cleanup_command = 'true CANARYdifferent'")
+    c.add_line(
+        'n2',
+        'pg_hba.conf',
+        'host all app 192.0.2.0/24 ldap ldapserver=a ldapbasedn=b ldapbindpasswd=CANARYldap',
+    )
+    c.ask('SELECT pg_reload_conf()', 'n2')
+    wait_warning('archive_cleanup_command')
+    wait_warning('pg_hba.conf')
+    c.add_line('n2', 'postgresql.conf', "restore_command = 'a' CANARYsyntax")
+    c.on('n2', 'kill', '-QUIT', str(c.postmaster('n2')))
+    wait_warning('invalid configuration')
+
+    passfile = next(Path(c.dir, 'n1').glob('run/**/secret'))
+    assert_no_secret(collect_replies(c), passfile.read_text().strip().rpartition(':')[2])
+
+
+@pytest.mark.slow
+def test_no_secret_of_a_site_reaches_viewers_or_operators():
+    with Sites() as s:
+        key, unused = (s.here.cli(n, 'site', 'pair').stdout.strip() for n in ('n1', 'n2'))
+        for attempt in (key[:-2], key, key, unused):  # All but the second are refused.
+            s.there.cli('m1', 'site', 'pair', s.there.key(attempt), check=False)
+        wait_site_state(s.here, 'n3', 'connected')
+        s.cut()
+        wait_site_state(s.here, 'n3', 'disconnected')
+
+        secrets = [key[:-2], unused]
+        secrets += [json.loads(bytes.fromhex(k))['password'] for k in (key, unused)]
+        seen = {}
+        for c in s.here, s.there:
+            for node in c.names:
+                secrets += re.findall('secret = "(.+?)"', Path(c.dir, node, 'conf').read_text())
+                for access in 'view', 'operate':
+                    seen |= {(node, access, q): text for q, text in query_socket(c, node, access)}
+        assert len(set(secrets)) == 7  # two encrypted secrets here, and one there
+        assert_no_secret(seen, *secrets)
+        assert 'disconnected' in seen['n3', 'view', 'SiteList']
