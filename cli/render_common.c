@@ -20,6 +20,7 @@ static const struct status_style {
 	{"Error", TEXT_BAD},
 	{"Unused", TEXT_PLAIN},
 	{"Suspend", TEXT_WARNING},
+	{"Maintenance", TEXT_WARNING},
 	{"Online", TEXT_GOOD},
 	{"Offline", TEXT_BAD},
 	{"Online Pending", TEXT_WARNING},

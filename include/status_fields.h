@@ -30,7 +30,7 @@ FIELD(cluster, NUMBER, votes_total, .label = "Votes",
 FIELD(cluster, TEXT, config_hash, .label = "Configuration Hash")
 FIELD(cluster, TEXT, version, .label = "Agent Version")
 FIELD(cluster, STATE, status, .label = "Status", .detail = true,
-      .words = "Normal|Caution|Error|Suspend",
+      .words = "Normal|Caution|Error|Maintenance",
       METRIC("cluster_status", "State of the cluster, as this node sees it."))
 FIELD(cluster, TEXT, mode, .label = "Mode", .detail = true, .words = "maintenance",
       METRIC("maintenance",

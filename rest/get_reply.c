@@ -70,8 +70,11 @@ static const char *get_running_node_name_or_none(struct reply_builder *builder,
 
 static json_t *build_cluster_reply(struct reply_builder *builder, const json_t *status)
 {
+	const char *state = require_string(builder, status, "status");
+
+	/* This API uses CLUSTERPRO's word for maintenance mode. */
 	return json_pack("{s:s, s:s}", "name", require_string(builder, status, "cluster"), "status",
-			 require_string(builder, status, "status"));
+			 strcmp(state, "Maintenance") == 0 ? "Suspend" : state);
 }
 
 static json_t *build_timeout_ratio_reply(struct reply_builder *builder, const json_t *status)

@@ -88,8 +88,8 @@ static json_t *warnings_to_json(const struct status_shm *shm, const struct healt
 
 /*
  * Returns the cluster's overall status: "Normal" if it is healthy, "Caution" if it is degraded,
- * "Error" if a service is down, and "Suspend" in maintenance mode. In maintenance mode, a service
- * may be down without being recovered.
+ * "Error" if a service is down, and "Maintenance" in maintenance mode. In that mode, a service may
+ * be down without being recovered.
  */
 static const char *cluster_status_name(const struct health_report *verdict,
 				       const struct health_input *facts)
@@ -97,7 +97,7 @@ static const char *cluster_status_name(const struct health_report *verdict,
 	if (!facts->quorate || !facts->lease_valid)
 		return "Error";
 	if (facts->suspended)
-		return "Suspend";
+		return "Maintenance";
 	if (verdict->level == HEALTH_DOWN)
 		return "Error";
 	return verdict->all_working ? "Normal" : "Caution";

@@ -172,6 +172,8 @@ int compat_run_clpstat(struct compat *c)
 	/* A node outside the cluster queries a member, unless --local is given. */
 	status = call_get_display_status(
 		&c->cli, compat_has_option(c, 'l') ? NULL : cli_copy_quiet(&c->cli).err);
+	if (field_equals(status, "status", "Maintenance")) /* CLUSTERPRO calls it "Suspend" */
+		(void)json_object_set_new(status, "status", json_string("Suspend"));
 	if (view->parts & RENDER_RESOURCES)
 		add_floating_ip_addresses(c, status);
 	if (compat_has_option(c, 'l')) {

@@ -78,6 +78,7 @@ STATES = {
     'Error',
     'Unused',
     'Suspend',
+    'Maintenance',
     'Online',
     'Offline',
     'Online Pending',

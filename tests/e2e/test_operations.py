@@ -235,7 +235,7 @@ def test_maintenance_mode_prevents_failover(use_cluster):
     rest = [n for n in c.names if n != owner]
     for n in c.names:
         check(
-            c.status(n)['status'] == 'Suspend' and c.status(n)['mode'] == 'maintenance',
+            c.status(n)['status'] == 'Maintenance' and c.status(n)['mode'] == 'maintenance',
             f'{n} does not say so',
         )
     check(

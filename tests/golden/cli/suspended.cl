@@ -6,7 +6,7 @@
    Votes                                                  : 3
    Configuration Hash                                     : 5a0c33d1e7f20b98
    Agent Version                                          : 0.1.0
-   Status                                                 : Suspend
+   Status                                                 : Maintenance
    Mode                                                   : maintenance
    Timeout Ratio                                          : 1
    Heartbeat Timeout in Force (ms)                        : 1000
