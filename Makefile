@@ -83,8 +83,9 @@ CORE     := agent/core $(addprefix agent/core/,fence group membership placement 
 DAEMON   := $(addprefix agent/,admin api daemon fence node peer site storage trace worker)
 HB       := hb/loader hb/udp hb/wire
 DISK     := disk/fs disk/quorum disk/scsi
+CONFIG   := lib/config lib/config/resource
 TOOL     := cli/tool cli/simulate cli/archive
-MODULES  := $(addprefix lib/,collect config net proc store util varlink) $(CORE) $(DAEMON) $(HB) $(DISK) $(TOOL) \
+MODULES  := $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(CORE) $(DAEMON) $(HB) $(DISK) $(TOOL) \
             $(addprefix agent/,manager monitor proxy report resource resource/bgp resource/nfs resource/ocf resource/postgres resource/postgres/admin site/etcd site/proxy tcp) \
             disk/volume fence/agents fence/run cli cli/compat cli/setup rest
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(wildcard $(1)/*.c))
@@ -167,23 +168,23 @@ all: $(PROGRAMS) ##! build the programs (default), into build/bin
 
 link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(PKG_LIBS) $(1)
-$(B)/bin/holdfastd: $(B)/obj/agent/daemon/main.o $(call lib,$(DAEMON) agent/report lib/store lib/config lib/proc agent/resource agent/resource/postgres agent/monitor fence/run agent/site/proxy agent/proxy lib/varlink lib/net $(HB) $(CORE) lib/util) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
+$(B)/bin/holdfastd: $(B)/obj/agent/daemon/main.o $(call lib,$(DAEMON) agent/report lib/store $(CONFIG) lib/proc agent/resource agent/resource/postgres agent/monitor fence/run agent/site/proxy agent/proxy lib/varlink lib/net $(HB) $(CORE) lib/util) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
 	$(call link,$(EXPAT_LIBS))
-$(B)/bin/holdfast-once: $(B)/obj/agent/admin/main.o $(call lib,$(DAEMON) lib/store lib/config fence/run agent/resource lib/proc lib/varlink lib/net $(HB) $(CORE) lib/util)
+$(B)/bin/holdfast-once: $(B)/obj/agent/admin/main.o $(call lib,$(DAEMON) lib/store $(CONFIG) fence/run agent/resource lib/proc lib/varlink lib/net $(HB) $(CORE) lib/util)
 	$(call link,$(EXPAT_LIBS))
-$(B)/bin/holdfast-work: $(B)/obj/agent/worker/main.o $(call lib,$(DAEMON) agent/monitor lib/config agent/resource lib/proc lib/net lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-work: $(B)/obj/agent/worker/main.o $(call lib,$(DAEMON) agent/monitor $(CONFIG) agent/resource lib/proc lib/net lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
-$(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,agent/manager agent/report lib/collect lib/store lib/config agent/resource lib/proc lib/net agent/site/proxy agent/proxy lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,agent/manager agent/report lib/collect lib/store $(CONFIG) lib/proc lib/net agent/site/proxy agent/proxy lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_node crm_resource pacemakerd
 $(B)/bin/holdfast-ocf: $(B)/obj/agent/resource/ocf/main.o $(call lib,agent/resource/ocf lib/varlink lib/proc lib/util)
 	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
-$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/collect lib/store lib/config agent/resource fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/collect lib/store $(CONFIG) agent/resource fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS) $(ZLIB_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
-$(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup agent/proxy lib/varlink lib/config agent/resource fence/run lib/proc lib/net $(HB) $(CORE) lib/util)
+$(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup agent/proxy lib/varlink $(CONFIG) fence/run lib/proc lib/net $(HB) $(CORE) lib/util)
 	$(call own_link,$(PKG_LIBS) $(TLS_LIBS) $(EXPAT_LIBS))
 $(B)/bin/holdfast-channel: $(B)/obj/agent/proxy/main.o $(call lib,agent/proxy lib/varlink lib/util)
 	$(call link,$(TLS_LIBS))
@@ -221,7 +222,7 @@ $(B)/bin/holdfast-volume: $(B)/obj/disk/volume/main.o $(call lib,disk/volume lib
 	$(call own_link,$(call pkg,--libs libnl-3.0))
 $(B)/bin/holdfast-postgres: $(B)/obj/agent/resource/postgres/main.o $(call lib,agent/resource/postgres/admin agent/resource/postgres lib/varlink lib/proc lib/util)
 	$(call own_link,$(PQ_LIBS) $(call pkg,--libs jansson))
-$(B)/bin/holdfast-nfs: $(B)/obj/agent/resource/nfs/main.o $(B)/obj/agent/resource/nfs_export.o $(call lib,agent/resource/nfs lib/proc lib/util)
+$(B)/bin/holdfast-nfs: $(B)/obj/agent/resource/nfs/main.o $(B)/obj/lib/config/resource/nfs_export.o $(call lib,agent/resource/nfs lib/proc lib/util)
 	$(call own_link)
 $(B)/bin/holdfast-drbd: $(B)/obj/disk/volume/main_drbd.o $(call lib,disk/volume lib/proc lib/util)
 	$(call own_link)

@@ -18,7 +18,7 @@
 
 #define CONFIG_PATH "/etc/holdfast/holdfast.conf" /* The default path. */
 
-struct resource_type; /* defined in include/resource.h */
+struct resource_type; /* defined in include/resource_type.h */
 
 /* The sections of the file. */
 enum config_section {

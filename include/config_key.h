@@ -6,7 +6,7 @@
  * Table-driven description of configuration keys. One entry per key drives parsing, defaults,
  * detection of unknown keys, config_print() and comparisons; a test also checks it against the
  * manual page. Used by the configuration code and by resource types, which define their own keys
- * (include/resource.h).
+ * (include/resource_type.h).
  */
 
 #include "include/config.h"

@@ -6,21 +6,20 @@
  * The resource layer of this node: it executes the core's start and stop operations, keeps run
  * markers, and reports the results.
  *
- * Each resource type has a driver in its own file and an entry in agent/resource/types.c. Its
- * struct resource_type defines how it is configured, validated, started, stopped and probed; no
- * other code knows the type. Code that waits for programs is not part of holdfastd, and is kept in
+ * Each resource type (include/resource_type.h) has a driver in its own file and an entry in
+ * agent/resource/drivers.c. Its struct resource_driver defines how a resource is started, stopped
+ * and probed. Code that waits for programs is not part of holdfastd, and is kept in
  * agent/resource/inspect.c and agent/resource/health_checks.c.
  *
  * A resource has two identifiers. Its "index" is its position in the configuration, and may change
  * on a reload. Its "number" stays the same across reloads.
  */
 
-#include "include/config_key.h"
+#include "include/resource_type.h"
 #include "include/event.h"
-#include "include/clone.h"
 #include "include/proc.h"
 
-/* ---- Resource types ---- */
+/* ---- Resource drivers ---- */
 
 /* The circumstances of a start or stop. Programs receive them as environment variables. */
 struct exec_context {
@@ -89,7 +88,7 @@ struct env_builder;
 
 /* The arguments of a call to a driver. */
 struct resource_command {
-	/* handle that the driver passes to the functions in agent/resource/types.h */
+	/* handle that the driver passes to the functions in agent/resource/driver.h */
 	struct resources *resources;
 	const struct resource_config *config;
 	void *priv;	    /* the driver's part of the configuration */
@@ -117,85 +116,12 @@ struct resource_command {
 };
 
 /* Returned by a driver if the operation is complete and no result will be reported later. */
-#define RESOURCE_DONE	     1
-#define RESOURCE_PREREQ_SIZE 300
+#define RESOURCE_DONE 1
 
-struct shared_disk {
-	char device[RESOURCE_PREREQ_SIZE]; /* a path in /dev */
-	bool lvm, reservation;
-};
+/* The operations on the resources of one type. None of them may block. */
+struct resource_driver {
+	const struct resource_type *type;
 
-#define RESOURCE_DESCRIPTION_SIZE 160
-
-struct resource_type {
-	const char *name; /* as in the configuration file: type = "fip" */
-
-	/* ---- Configuration ---- */
-	/*
-	 * The type's configuration keys, in addition to the keys common to all resources
-	 * (lib/config/keys.c).
-	 */
-	const struct config_key *keys;
-	size_t priv_size;    /* size of the private struct that the keys fill */
-	bool is_address;     /* the private struct begins with a struct net_fip_config */
-	bool starts_quickly; /* a start takes only milliseconds, like that of a floating IP */
-	/*
-	 * Validates resource `index` as a whole, beyond its individual values. It must do no I/O.
-	 * May be NULL.
-	 */
-	void (*check)(const struct config *config, uint16_t index, struct config_report *report);
-	/*
-	 * Writes what the resource provides, such as its address, unit or mount point, for the
-	 * status. The text must contain no secret, and so no arguments of a command. May be NULL.
-	 */
-	void (*describe)(const struct config *config, const struct resource_config *resource,
-			 char ret[static RESOURCE_DESCRIPTION_SIZE]);
-	/*
-	 * Writes prerequisite `i` of the resource to `ret`: "program PATH", "device PATH" or "unit
-	 * NAME". Returns false if there are no more. The callback is NULL if the type has no
-	 * prerequisites or, as for floating IPs, other code checks them.
-	 */
-	bool (*get_prerequisite)(const struct resource_config *resource, unsigned int i,
-				 char ret[static RESOURCE_PREREQ_SIZE]);
-
-	/*
-	 * Fills `ret` with the shared disk whose paths are checked (docs/storage-paths.md), and
-	 * returns false if there is none. May be NULL.
-	 */
-	bool (*shared_disk)(const struct resource_config *resource, struct shared_disk *ret);
-
-	/*
-	 * Returns whether another node can safely take the resource over even if it is still
-	 * running on the old node (E5, U10). A NULL callback means false.
-	 */
-	bool (*is_self_fencing)(const struct resource_config *resource);
-	/*
-	 * Returns whether the resource is self-fencing only through a SCSI reservation. The storage
-	 * may lose a reservation, so a failed stop cannot be ignored and the node is reset (E13). A
-	 * NULL callback means false.
-	 */
-	bool (*uses_reservation)(const struct resource_config *resource);
-	/*
-	 * Returns the systemd unit whose cgroup has the resource's processes. NULL for types whose
-	 * programs run in a cgroup of holdfastd.
-	 */
-	const char *(*get_unit)(const struct resource_config *resource);
-
-	/*
-	 * Returns whether a clone is promotable (G42). Promotion and demotion call start_stop()
-	 * with `role_change` set. A NULL callback means false.
-	 */
-	bool (*is_promotable)(const struct resource_config *resource);
-	/* For a clone: how its replicas are verified (G80). NULL means REPLICATION_NONE. */
-	enum clone_replication (*get_replication)(const struct resource_config *resource);
-
-	/*
-	 * Returns the settings of a database resource, with all fields except `resource` filled in.
-	 * The callback is NULL for other resource types.
-	 */
-	struct database_config (*database)(const struct resource_config *resource);
-
-	/* ---- Operations; none of them may block ---- */
 	/*
 	 * For a clone: starts the program that checks and repairs the local instance. This is
 	 * called periodically, and `up` says whether the instance is running. The program exits
@@ -249,11 +175,6 @@ struct resource_type {
 	 */
 	enum resource_probe_result (*evaluate_probe)(const struct proc_result *end);
 	/*
-	 * The driver is not notified when the resource fails, so a monitor polls it. See
-	 * resource_get_monitor_ops().
-	 */
-	bool has_monitor;
-	/*
 	 * probe() runs a third-party program, which may wrongly report a stopped resource as
 	 * running (G22a).
 	 */
@@ -263,13 +184,6 @@ struct resource_type {
 	 * any, the resource counts as running until they exit. A NULL callback means false.
 	 */
 	bool (*watches_processes)(const struct resource_config *resource);
-	/*
-	 * Returns the account that runs the resource's programs, or NULL for root. If this callback
-	 * is set, the result of a failed start quotes the program's last line in the journal.
-	 */
-	const char *(*output_user)(const struct resource_config *resource);
-	/* Required with `output_user`: returns the command line of a start or a promotion. */
-	char *const *(*start_command)(const struct resource_config *resource, bool promote);
 	/*
 	 * Adds options (agent/resource/footprint.h) that describe how the running resource is
 	 * visible in the kernel, for example as a mount or a process. The options are used to
@@ -303,39 +217,6 @@ struct resource_type {
 };
 
 /*
- * Returns whether the resource is a clone without promotion. Its instances keep running unchanged
- * when the group moves between nodes.
- */
-static inline bool resource_is_plain_clone(const struct resource_config *resource)
-{
-	return resource->everywhere && resource->type &&
-	       !(resource->type->is_promotable && resource->type->is_promotable(resource));
-}
-
-static inline bool resource_is_self_fencing(const struct resource_config *resource)
-{
-	return resource_is_plain_clone(resource) ||
-	       (resource->type && resource->type->is_self_fencing &&
-		resource->type->is_self_fencing(resource));
-}
-
-static inline bool resource_uses_reservation(const struct resource_config *resource)
-{
-	return resource->type && resource->type->uses_reservation &&
-	       resource->type->uses_reservation(resource);
-}
-
-/*
- * Returns whether the resource starts within milliseconds because it runs no external program. The
- * type may be NULL, if the configuration file does not give one.
- */
-static inline bool resource_starts_quickly(const struct resource_config *resource)
-{
-	return resource->fip || resource_is_plain_clone(resource) ||
-	       (resource->type && resource->type->starts_quickly);
-}
-
-/*
  * How a running resource is monitored. These functions run in a process that may block
  * (agent/monitor/resource.c).
  */
@@ -355,9 +236,9 @@ struct resource_monitor_ops {
 /* Returns the monitor operations of a type with `has_monitor`, or NULL for any other type. */
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *type);
 
-/* All resource types, in a NULL-terminated array. */
-extern const struct resource_type *const resource_types[];
-#define RESOURCE_TYPES_MAX 16
+/* The driver of each resource type, in a NULL-terminated array. */
+extern const struct resource_driver *const resource_drivers[];
+#define RESOURCE_DRIVERS_MAX 16
 
 /*
  * For `config check`: runs the checks that depend on this machine. Runs programs and waits for
@@ -371,42 +252,11 @@ void resource_check_on_machine(const struct config *config, struct config_report
 void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 				struct config_report *report);
 
-/* Key table entries for start_timeout and stop_timeout. */
-#define RESOURCE_TIMEOUT_KEY(word, least, most, standard)                                  \
-	{                                                                                  \
-		KEY(#word "_timeout", duration), AT(resource_config, word##_timeout_us),   \
-			.live = true, .min = least, .max = most, .default_value = standard \
-	}
-#define RESOURCE_TIMEOUT_KEYS(least, most, standard)        \
-	RESOURCE_TIMEOUT_KEY(start, least, most, standard), \
-		RESOURCE_TIMEOUT_KEY(stop, least, most, standard)
-
-/* Key table entry for `clone`, for types that can run as clones (G40). */
-#define RESOURCE_CLONE_KEY                                                                  \
-	{                                                                                   \
-		KEY("clone", bool), .alias = "everywhere", AT(resource_config, everywhere), \
-				    .default_value = "false"                                \
-	}
-
-/* Key table entry for verify_stop, for types with a footprint() function. */
-#define RESOURCE_VERIFY_STOP                                                \
-	{                                                                   \
-		KEY("verify_stop", bool), AT(resource_config, verify_stop), \
-			.live = true, .default_value = "true"               \
-	}
-
-/* Key table entry for isolate_on_quorum_loss, for types that run processes (K18). */
-#define RESOURCE_ISOLATE                                                            \
-	{                                                                           \
-		KEY("isolate_on_quorum_loss", bool), AT(resource_config, isolated), \
-			.default_value = "false"                                    \
-	}
-
 /* ---- The resource layer ---- */
 
 /* The services that the daemon provides to the resource layer. */
 struct resource_context {
-	const struct resource_type *const *types; /* normally resource_types */
+	const struct resource_driver *const *drivers; /* normally resource_drivers */
 	const struct config *config;
 	sd_event *event;
 	int64_t priority; /* priority of the sd-event sources */

@@ -2,7 +2,7 @@
 # Test targets. `check` runs every kind of test, and each part can also be run alone.
 
 # The modules that the wire and disk formats need. They contain no eBPF program.
-FORMAT_LIBS := $(call lib,hb/wire disk/quorum lib/store lib/config agent/resource lib/proc lib/net lib/varlink $(CORE) lib/util)
+FORMAT_LIBS := $(call lib,hb/wire disk/quorum lib/store $(CONFIG) lib/proc lib/net lib/varlink $(CORE) lib/util)
 TEST_LIBS := $(LIBS) $(B)/lib/libtest.a
 $(B)/lib/libtest.a: $(B)/obj/tests/unit/core_fixture.o
 	$(call say,AR,$@)mkdir -p $(@D); rm -f $@; $(AR) rcs $@ $^

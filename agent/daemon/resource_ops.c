@@ -160,7 +160,7 @@ static void on_network_changed(bool addresses, void *userdata)
 int resource_ops_init(struct agent *agent)
 {
 	const struct resource_context callbacks = {
-		.types = resource_types,
+		.drivers = resource_drivers,
 		.config = agent->ctx.config,
 		.event = agent->ctx.event,
 		.priority = AGENT_PRIORITY_EXEC,
@@ -261,7 +261,7 @@ bool resource_defer_loss(struct agent *agent, const struct core_event *event)
 	char text[EVENT_TEXT_SIZE];
 
 	if (event->type != CORE_EVENT_RESOURCE_LOST || i >= config->n_resources ||
-	    config->resources[i].type->is_address || !config->resources[i].type->probe)
+	    config->resources[i].type->is_address || !config->resources[i].type->has_probe)
 		return false;
 	core_get_group_info(agent->ctx.core, config->resources[i].group, clock_boottime(), &info);
 	if (!info.in_maintenance)
@@ -294,7 +294,7 @@ void resource_probe_changed(struct agent *agent, const struct config *old)
 		bool probes = !r->type->is_address && can_host_group(agent, r->group);
 
 		/* A probe that has failed is not repeated for what the resource is now (G22b). */
-		if (!(probes && r->type->probe && !r->everywhere) &&
+		if (!(probes && r->type->has_probe && !r->everywhere) &&
 		    core_get_resource_state(agent->ctx.core, i, agent->ctx.self) ==
 			    RESOURCE_UNKNOWN)
 			agent->ctx.post_event(

@@ -6,7 +6,7 @@
 #include "agent/fence/internal.h"
 
 #include "agent/daemon/worker_client.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/hash.h"

@@ -9,7 +9,7 @@
  */
 #include "agent/manager/command_result.h"
 
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "agent/report/command.h"
 #include "lib/util/parse.h"
 
@@ -651,7 +651,7 @@ static uint64_t clone_start_grace_us(const struct config *config, uint16_t group
 	for (uint16_t i = 0; block == GROUP_BLOCK_MISSING && i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
 
-		if (r->group == group && r->everywhere && r->type->reconcile &&
+		if (r->group == group && r->everywhere && r->type->has_reconcile &&
 		    r->start_timeout_us > us)
 			us = r->start_timeout_us;
 	}

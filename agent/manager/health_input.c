@@ -5,7 +5,7 @@
  */
 #include "agent/manager/request.h"
 
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "agent/report/command.h"
 #include "lib/util/clock.h"
 #include "lib/util/echo.h"

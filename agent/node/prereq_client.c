@@ -7,7 +7,7 @@
 
 #include "agent/daemon/worker_client.h"
 #include "include/config_key.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "include/config_mounts.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"

@@ -3,23 +3,7 @@
 #define HF_AGENT_RESOURCE_DISK_H
 
 #include "include/resource.h"
-#include "include/ipc/volume.h"
-
-#include <string.h>
-
-struct disk_priv {
-	char *device, *mount_point, *filesystem, *options;
-	bool lvm, check, reservation;
-};
-
-/*
- * Returns whether the device is a replicated volume. Such a device exists only on the node that
- * uses it (docs/design/volumes.md).
- */
-static inline bool disk_is_on_volume(const struct disk_priv *priv)
-{
-	return strncmp(priv->device, VOLUME_DEVICES, strlen(VOLUME_DEVICES)) == 0;
-}
+#include "lib/config/resource/disk.h"
 
 /*
  * Builds the argument vector of holdfast-disk, to be freed with exec_env_free(). `cmd` is NULL

@@ -10,7 +10,7 @@
 #include "include/ipc/disk.h"
 #include "agent/resource/disk.h"
 #include "agent/resource/env.h"
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 #include "lib/util/clock.h"
 #include "lib/util/program.h"
 

@@ -6,9 +6,6 @@
 
 #include "include/resource.h"
 
-/* The type of the key `routed`. */
-extern const struct config_type fip_routed_type;
-
 /*
  * Returns the lifetime, in seconds, of a routed address that the lease filter protects. The kernel
  * then removes the address even if the daemon and the guard have both failed. Returns 0 for an

@@ -7,7 +7,7 @@
 #include "agent/resource/fip_routed.h"
 #include "agent/resource/nfs.h"
 #include "agent/resource/ocf.h"
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"
 

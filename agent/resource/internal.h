@@ -8,7 +8,7 @@
  */
 
 #include "include/clone.h"
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 
 /*
  * Flag bits in the ID of an operation that the core did not request; the core's own IDs never have
@@ -106,7 +106,7 @@ struct verification {
 struct resources {
 	struct resource_context ctx;
 	int marker_dir_fd;
-	void *states[RESOURCE_TYPES_MAX];
+	void *states[RESOURCE_DRIVERS_MAX];
 	struct driver_run runs[RESOURCES_MAX];
 	struct clone_state clones[RESOURCES_MAX]; /* by resource number */
 	/* The running verification job of each resource, by resource number; NULL: none. */
@@ -130,8 +130,8 @@ static inline const struct resource_config *resources_config_at(const struct res
 
 static inline void *find_driver_state(const struct resources *r, const struct resource_type *type)
 {
-	for (size_t i = 0; r->ctx.types[i]; i++)
-		if (r->ctx.types[i] == type)
+	for (size_t i = 0; r->ctx.drivers[i]; i++)
+		if (r->ctx.drivers[i]->type == type)
 			return r->states[i];
 	return NULL;
 }

@@ -1,122 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Resources of type ocf: programs that implement the OCF Resource Agent API 1.1. */
+/* Driver for programs that implement the OCF Resource Agent API 1.1. */
 #include "agent/resource/ocf.h"
 
 #include "agent/resource/env.h"
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 #include "lib/util/program.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* ---- configuration ---- */
-
-static bool is_valid_agent_name(const char *s, size_t n)
-{
-	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				      "0123456789_-.+";
-
-	return n > 0 && s[0] != '.' && strspn(s, allowed) >= n;
-}
-
-/* Splits "ocf:provider:name". */
-static int split_agent_name(const char *agent, const char **ret_provider, int *ret_n,
-			    const char **ret_name)
-{
-	const char *colon;
-
-	if (strncmp(agent, "ocf:", 4) == 0)
-		agent += 4;
-	colon = strchr(agent, ':');
-	if (!colon || !is_valid_agent_name(agent, (size_t)(colon - agent)) ||
-	    !is_valid_agent_name(colon + 1, strlen(colon + 1)))
-		return -EINVAL;
-	*ret_provider = agent;
-	*ret_n = (int)(colon - agent);
-	*ret_name = colon + 1;
-	return 0;
-}
-
-int ocf_agent_path(const char *agent, char ret[static OCF_PATH_SIZE])
-{
-	char path[OCF_PATH_SIZE];
-	const char *provider, *name;
-	int n, r = split_agent_name(agent, &provider, &n, &name);
-
-	if (r < 0)
-		return r;
-	if (snprintf(path, sizeof path, OCF_AGENT_DIR "/%.*s/%s", n, provider, name) >=
-	    (int)sizeof path)
-		return -EINVAL;
-	memcpy(ret, path, sizeof path);
-	return 0;
-}
-
-static int parse_agent_name(const struct config_slot *slot, const char *text,
-			    struct config_errmsg *err)
-{
-	char path[OCF_PATH_SIZE];
-
-	if (ocf_agent_path(text, path) < 0)
-		return config_set_errmsg(
-			err, "must be the provider and name of a resource agent, such as "
-			     "\"heartbeat:IPaddr2\" or \"ocf:heartbeat:Dummy\"");
-	return config_set_text(slot, strncmp(text, "ocf:", 4) == 0 ? text + 4 : text);
-}
-
-static void check_agent_installed(const struct config_slot *slot, struct config_report *report)
-{
-	const char *agent = *(char **)slot->field;
-	char path[OCF_PATH_SIZE];
-
-	if (ocf_agent_path(agent, path) >= 0 && access(path, X_OK) < 0)
-		config_warning(report, slot->section, slot->object,
-			       "agent \"%.100s\" needs %s, which cannot be executed on this "
-			       "machine: %s",
-			       agent, path, strerror(errno));
-}
-
-static const struct config_type agent_name = {.expect = "the name of a resource agent in quotes",
-					      .kinds = KIND_STRING,
-					      .parse = parse_agent_name,
-					      .check_local = check_agent_installed,
-					      .print = config_print_text,
-					      .free = config_free_text};
-
-/* clang-format off */
-static const struct config_key keys[] = {
-	{.name = "agent", .type = &agent_name, PRIV_AT(ocf_priv, agent), .required = true,
-	 .help = "provider and name of the resource agent, such as heartbeat:IPaddr2"},
-	{KEY("parameters", parameters), PRIV_AT(ocf_priv, parameters), .max = 64},
-	{KEY("secrets", secrets), PRIV_AT(ocf_priv, secrets), AUX_AT(ocf_priv, parameters),
-	 .max = 32},
-	RESOURCE_CLONE_KEY,
-	{KEY("promotable", bool), PRIV_AT(ocf_priv, promotable), .default_value = "true"},
-	{KEY("monitor_interval", duration), PRIV_AT(ocf_priv, monitor_interval_us), .live = true,
-	 .min = SECONDS(1), .max = HOURS(1), .default_value = "5s"},
-	{KEY("hang_timeout", duration), PRIV_AT(ocf_priv, hang_timeout_us), .live = true,
-	 .min = SECONDS(5), .max = HOURS(1), .default_value = "8s"},
-	{KEY("replication_check", command), PRIV_AT(ocf_priv, replication_check),
-	 .min = 1, .max = CONFIG_ARGV_MAX},
-	RESOURCE_ISOLATE,
-	RESOURCE_VERIFY_STOP,
-	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "1m"),
-	{.name = NULL},
-};
-/* clang-format on */
-
-static bool get_required_agent(const struct resource_config *r, unsigned int i,
-			       char ret[static RESOURCE_PREREQ_SIZE])
-{
-	char path[OCF_PATH_SIZE] = "";
-
-	if (i > 0 || ocf_agent_path(((const struct ocf_priv *)r->priv)->agent, path) < 0)
-		return false;
-	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "program %s", path);
-	return true;
-}
 
 /* ---- the environment of an action ---- */
 
@@ -129,7 +22,7 @@ char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
 	int n = 0;
 
 	/* Not expected: malformed names are rejected when the configuration is read. */
-	if (split_agent_name(priv->agent, &provider, &n, &name) < 0)
+	if (ocf_split_agent_name(priv->agent, &provider, &n, &name) < 0)
 		b.failed = true;
 	env_add(&b, "OCF_ROOT=%s", OCF_ROOT);
 	env_add(&b, "OCF_RA_VERSION_MAJOR=1");
@@ -197,27 +90,6 @@ static int run_agent_action(const struct resource_command *cmd, const char *acti
 
 /* ---- clones: holdfast-ocf runs the agent (docs/design/clones.md) ---- */
 
-static bool is_promotable(const struct resource_config *resource)
-{
-	return ((const struct ocf_priv *)resource->priv)->promotable;
-}
-
-/* The provider is ignored, because users keep modified copies of the standard agents. */
-static bool uses_agent(const struct ocf_priv *priv, const char *name)
-{
-	const char *colon = priv->agent ? strrchr(priv->agent, ':') : NULL;
-
-	return colon && strcmp(colon + 1, name) == 0;
-}
-
-/* Returns the name of the replication check that Holdfast ships for the agent, or NULL. */
-static const char *get_shipped_check(const struct ocf_priv *priv)
-{
-	if (uses_agent(priv, "redis"))
-		return "holdfast-replication-redis";
-	return uses_agent(priv, "mariadb") ? "holdfast-replication-mariadb" : NULL;
-}
-
 /*
  * A missing script is not an error here, because that would prevent a stop or a demotion. The
  * script fails later, when it is run.
@@ -229,16 +101,6 @@ static char *find_shipped_script(const char *name, char path[static PATH_MAX])
 	return path;
 }
 
-static enum clone_replication get_replication(const struct resource_config *resource)
-{
-	const struct ocf_priv *priv = resource->priv;
-
-	if (!priv->promotable)
-		return REPLICATION_NONE;
-	return priv->replication_check || get_shipped_check(priv) ? REPLICATION_CHECKED
-								  : REPLICATION_UNVERIFIED;
-}
-
 /*
  * Fills `argv` with the command line of the resource's replication check. `path` is a buffer for
  * the program's path, and `argv` may point into it.
@@ -246,25 +108,12 @@ static enum clone_replication get_replication(const struct resource_config *reso
 static void get_check_command(const struct ocf_priv *priv, char *argv[static CONFIG_ARGV_MAX],
 			      char path[static PATH_MAX])
 {
-	const char *shipped = get_shipped_check(priv);
+	const char *shipped = ocf_get_shipped_check(priv);
 
 	for (size_t i = 0; priv->replication_check && priv->replication_check[i]; i++)
 		argv[i] = priv->replication_check[i];
 	if (!priv->replication_check && shipped)
 		argv[0] = find_shipped_script(shipped, path);
-}
-
-static void check_ocf_config(const struct config *config, uint16_t index,
-			     struct config_report *report)
-{
-	const struct resource_config *r = &config->resources[index];
-	const struct ocf_priv *priv = r->priv;
-
-	if (priv->replication_check && !(r->everywhere && priv->promotable))
-		config_error(report, CONFIG_RESOURCE, r,
-			     "replication_check applies only to a promotable clone. Set clone "
-			     "and promotable to true, or remove replication_check");
-	ocf_check_faults(config, index, report);
 }
 
 static char **add_cluster_variables(const struct resource_command *cmd, char **base)
@@ -295,7 +144,7 @@ static char **add_cluster_variables(const struct resource_command *cmd, char **b
 		(unsigned long long)((cmd->config->start_timeout_us +
 				      cmd->config->stop_timeout_us) /
 				     USEC_PER_MSEC));
-	if (priv->promotable && uses_agent(priv, "mariadb"))
+	if (priv->promotable && ocf_uses_agent(priv, "mariadb"))
 		env_add(&b, OCF_ENV_HOOK "=%s", find_shipped_script("holdfast-hook-mariadb", path));
 	return env_builder_finish(&b);
 }
@@ -390,17 +239,6 @@ static enum resource_probe_result evaluate_monitor_exit(const struct proc_result
 		       : RESOURCE_PROBE_STOPPED;
 }
 
-const char *ocf_get_parameter(const struct resource_config *resource, const char *name)
-{
-	char *const *parameters = ((const struct ocf_priv *)resource->priv)->parameters;
-	size_t n = strlen(name);
-
-	for (size_t i = 0; parameters && parameters[i]; i++)
-		if (strncmp(parameters[i], name, n) == 0 && parameters[i][n] == '=')
-			return parameters[i] + n + 1;
-	return NULL;
-}
-
 /*
  * Declares the mount or address that the agent creates, so that its removal can be verified after a
  * stop (G33). The agent's provider is ignored, because users keep modified copies of the standard
@@ -431,36 +269,14 @@ static void add_footprint_options(const struct resource_config *resource, const 
 		env_add(options, "word=%s", priv->parameters[i]);
 }
 
-static void describe_resource(const struct config *, const struct resource_config *r,
-			      char ret[static RESOURCE_DESCRIPTION_SIZE])
-{
-	const struct ocf_priv *priv = r->priv;
-	const char *value = NULL;
-
-	/* The standard agents use these parameters for an address and for a mount point. */
-	for (char **p = priv->parameters; p && *p; p++)
-		if (strncmp(*p, "ip=", 3) == 0 || strncmp(*p, "directory=", 10) == 0)
-			value = strchr(*p, '=') + 1;
-	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "%s%s%s", priv->agent, value ? " " : "",
-		       value ?: "");
-}
-
-const struct resource_type resource_ocf = {
-	.name = "ocf",
-	.describe = describe_resource,
-	.keys = keys,
-	.priv_size = sizeof(struct ocf_priv),
-	.check = check_ocf_config,
-	.get_prerequisite = get_required_agent,
-	.is_promotable = is_promotable,
-	.get_replication = get_replication,
+const struct resource_driver ocf_driver = {
+	.type = &resource_ocf,
 	.reconcile = reconcile_clone,
 	.start_stop = start_stop_agent,
 	.error_prefix = {"cannot start a process", "cannot start a process"},
 	.kill = resources_kill_program,
 	.probe = probe_with_monitor_action,
 	.evaluate_probe = evaluate_monitor_exit,
-	.has_monitor = true,
 	.footprint = add_footprint_options,
 	.untrusted_probe = true,
 	.needs_polling = ocf_monitor_reads_local_state,

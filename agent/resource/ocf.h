@@ -8,13 +8,9 @@
  * its exit code. It is run like any other program (include/proc.h).
  */
 
-#include "include/config.h"
 #include "include/ipc/ocf.h"
 #include "include/resource.h"
-
-#define OCF_ROOT      "/usr/lib/ocf"
-#define OCF_AGENT_DIR OCF_ROOT "/resource.d"
-#define OCF_PATH_SIZE 256
+#include "lib/config/resource/ocf.h"
 
 enum ocf_exit {
 	OCF_SUCCESS = 0,
@@ -31,22 +27,6 @@ enum ocf_exit {
 };
 
 /*
- * Builds the path of the agent "provider:name", which may have the prefix "ocf:". Returns -EINVAL
- * if the name is malformed or too long.
- */
-_must_check_ int ocf_agent_path(const char *agent, char ret[static OCF_PATH_SIZE]);
-
-struct ocf_priv {
-	char *agent;	   /* the agent's name, such as "heartbeat:IPaddr2" */
-	char **parameters; /* the agent's parameters, each as "name=value" */
-	char **secrets;	   /* "name=file": the value is the first line of the file */
-	/* The remaining fields apply only to clones. */
-	bool promotable;
-	uint64_t monitor_interval_us, hang_timeout_us;
-	char **replication_check; /* program and arguments; NULL: the shipped check, if any */
-};
-
-/*
  * Builds the environment for one action by appending to `base`, of which it takes ownership.
  * `check` describes a recurring monitor. It is NULL for other actions and for a probe, which agents
  * treat differently. Returns a vector to be freed with exec_env_free(), or NULL if memory is short.
@@ -58,12 +38,6 @@ char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
  * Free the vector with exec_env_free().
  */
 char **ocf_secrets_new(const struct resource_config *resource);
-
-/*
- * Returns the value of an agent parameter, or NULL if it is not set. The string belongs to the
- * configuration.
- */
-const char *ocf_get_parameter(const struct resource_config *resource, const char *name);
 
 /* One action of an agent, ready to be run. */
 struct ocf_action {
@@ -84,28 +58,6 @@ const char *ocf_exit_to_string(int code);
 
 /* Describes the exit of an agent. The result may point into `buf` or `end`. */
 const char *ocf_describe_exit(const struct proc_result *end, char buf[static EVENT_TEXT_SIZE]);
-
-/* A known bug in one of the standard OCF agents (provider "heartbeat"). */
-struct ocf_fault {
-	const char *agent;
-	/* the versions of the package resource-agents in which the bug was seen */
-	const char *versions;
-	/*
-	 * Returns whether the bug affects this resource. NULL: it affects every resource with this
-	 * agent.
-	 */
-	bool (*applies)(const struct config *config, const struct resource_config *resource);
-	const char *effect, *advice;
-};
-/* The table of known agent bugs. It ends with an entry whose `agent` is NULL. */
-extern const struct ocf_fault ocf_faults[];
-/* Adds a warning to the report for each known agent bug that affects the resource. */
-void ocf_check_faults(const struct config *config, uint16_t index, struct config_report *report);
-/*
- * Whether the agent's monitor is known to look only at this node, so that a standby can run it
- * without mistaking the owner's service for its own (G30).
- */
-bool ocf_monitor_reads_local_state(const struct resource_config *resource);
 
 /*
  * Checks that the OCF agents on this machine accept their configuration. Called by

@@ -6,7 +6,7 @@
 #include "agent/resource/env.h"
 #include "agent/resource/ocf.h"
 #include "agent/resource/ocf_metadata.h"
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 #include "lib/util/distance.h"
 
 #include <stdio.h>

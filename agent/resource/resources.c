@@ -120,7 +120,7 @@ static bool update_monitor_trust(struct resources *r, uint16_t index, uint8_t re
 	if (result == RESOURCE_RESULT_FAILED)
 		*trust = MONITOR_TRUSTED;
 	else if (result == RESOURCE_RESULT_OK && *trust == MONITOR_TRUSTED &&
-		 config->type->untrusted_probe && !config->everywhere &&
+		 resource_get_driver(config)->untrusted_probe && !config->everywhere &&
 		 !run_marker_exists(r->marker_dir_fd, config->name))
 		*trust = MONITOR_SUSPECT;
 	return false;
@@ -365,7 +365,7 @@ static void fail_operation(struct resources *r, uint32_t operation, const char *
 
 static void call_driver_start_stop(struct resources *r, struct resource_command *cmd)
 {
-	const struct resource_type *type = cmd->config->type;
+	const struct resource_driver *driver = resource_get_driver(cmd->config);
 	char filter[PATH_MAX], errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
 	int k = cmd->config->isolated ? r->ctx.get_lease_filter(filter, errmsg, r->ctx.userdata)
 				      : 0;
@@ -376,10 +376,10 @@ static void call_driver_start_stop(struct resources *r, struct resource_command 
 		return;
 	}
 	cmd->lease_filter = cmd->config->isolated && k >= 0 ? filter : NULL;
-	k = type->start_stop(cmd);
+	k = driver->start_stop(cmd);
 	cmd->lease_filter = NULL;
 	if (k < 0)
-		fail_operation(r, cmd->operation, type->error_prefix[cmd->stop], k);
+		fail_operation(r, cmd->operation, driver->error_prefix[cmd->stop], k);
 	else if (k == RESOURCE_DONE)
 		handle_driver_result(r, cmd->operation, RESOURCE_RESULT_OK, NULL);
 }
@@ -470,10 +470,10 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 void resources_abort_operation(struct resources *r, uint16_t index, uint32_t operation)
 {
 	struct resource_command cmd = resources_make_command(r, index, operation);
-	const struct resource_type *type = cmd.config->type;
+	const struct resource_driver *driver = resource_get_driver(cmd.config);
 
-	if (!verify_abort_job(r, index, operation) && type->kill(&cmd) == RESOURCE_DONE)
-		handle_driver_result(r, operation, RESOURCE_RESULT_TIMEOUT, type->timeout_text);
+	if (!verify_abort_job(r, index, operation) && driver->kill(&cmd) == RESOURCE_DONE)
+		handle_driver_result(r, operation, RESOURCE_RESULT_TIMEOUT, driver->timeout_text);
 }
 
 void resources_execute_action(struct resources *r, const struct core_action *action)
@@ -488,9 +488,9 @@ void resources_execute_action(struct resources *r, const struct core_action *act
 	cmd.context.urgent = action->resource.urgent;
 	cmd.context.standalone = action->resource.standalone;
 	cmd.context.force = action->resource.force;
-	for (size_t i = 0; action->type != CORE_ACTION_RESOURCE_START && r->ctx.types[i]; i++)
-		if (r->ctx.types[i]->stop_begins)
-			r->ctx.types[i]->stop_begins(r->states[i]);
+	for (size_t i = 0; action->type != CORE_ACTION_RESOURCE_START && r->ctx.drivers[i]; i++)
+		if (r->ctx.drivers[i]->stop_begins)
+			r->ctx.drivers[i]->stop_begins(r->states[i]);
 	if (cmd.config->everywhere)
 		clones_execute_action(r, action);
 	else if (action->type != CORE_ACTION_RESOURCE_KILL)
@@ -513,7 +513,8 @@ void resources_stop_all_fips(struct resources *r)
 		struct resource_command cmd = resources_make_command(r, i, 0);
 
 		cmd.stop = true;
-		if (cmd.config->type->is_address && cmd.config->type->start_stop(&cmd) < 0)
+		if (cmd.config->type->is_address &&
+		    resource_get_driver(cmd.config)->start_stop(&cmd) < 0)
 			log_err("cannot remove the floating IP of %s", cmd.config->name);
 	}
 }
@@ -594,7 +595,8 @@ int resources_find_leftovers(const struct config *config, struct leftover_resour
 
 static bool watches_processes(const struct resource_config *config)
 {
-	return config->type->watches_processes && config->type->watches_processes(config);
+	return resource_get_driver(config)->watches_processes &&
+	       resource_get_driver(config)->watches_processes(config);
 }
 
 static void start_process_watch(struct resources *r, uint16_t index);
@@ -685,14 +687,14 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	background &= !repeated; /* the core is still waiting for an answer */
 	if (r->runs[index].operation ||
 	    (cmd.config->everywhere &&
-	     (cmd.config->type->reconcile || !r->clones[cmd.number].instance.up)))
+	     (resource_get_driver(cmd.config)->reconcile || !r->clones[cmd.number].instance.up)))
 		/*
 		 * No probe is needed for a stopped clone, or if a pending operation or the clone's
 		 * periodic check will report the state.
 		 */
 		return;
 	resources_resume_process_watch(r, index);
-	if (!cmd.config->type->probe)
+	if (!resource_get_driver(cmd.config)->probe)
 		return;
 	r->runs[index] = (struct driver_run){.operation = operation,
 					     .watch_job = r->runs[index].watch_job,
@@ -703,7 +705,7 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	r->ctx.describe(index, &cmd.context, r->ctx.userdata);
 	if (!background)
 		resources_post_found(r, index, UNMANAGED_PROBING, NULL);
-	k = cmd.config->type->probe(&cmd);
+	k = resource_get_driver(cmd.config)->probe(&cmd);
 	if (k == 0)
 		return;
 	if (!repeated)
@@ -767,7 +769,9 @@ static const char *describe_program_exit(const struct resources *r, uint16_t ind
 			       config->name);
 		return buf;
 	}
-	return config->type->describe_exit ? config->type->describe_exit(end, buf) : end->text;
+	return resource_get_driver(config)->describe_exit
+		       ? resource_get_driver(config)->describe_exit(end, buf)
+		       : end->text;
 }
 
 static void on_last_output(uint32_t job, const struct proc_result *end, void *userdata)
@@ -828,8 +832,8 @@ static bool leaves_state_unknown(const struct resources *r, uint16_t index,
 {
 	const struct resource_config *config = resources_config_at(r, index);
 
-	return config->type->untrusted_probe && !config->everywhere && !r->runs[index].background &&
-	       !run_marker_exists(r->marker_dir_fd, config->name) &&
+	return resource_get_driver(config)->untrusted_probe && !config->everywhere &&
+	       !r->runs[index].background && !run_marker_exists(r->marker_dir_fd, config->name) &&
 	       (end->aborted || end->outcome == PROC_SIGNALLED ||
 		(end->outcome == PROC_EXITED && is_failure_status(end->code)));
 }
@@ -839,7 +843,7 @@ static bool is_refused_promotion(const struct resources *r, uint16_t index,
 {
 	return r->runs[index].role_change && !r->runs[index].demote &&
 	       end->outcome == PROC_EXITED && end->code &&
-	       end->code == resources_config_at(r, index)->type->refusal_status;
+	       end->code == resource_get_driver(resources_config_at(r, index))->refusal_status;
 }
 
 /*
@@ -872,7 +876,8 @@ static void on_program_exit(uint32_t job, const struct proc_result *end, void *u
 			return;
 		}
 		if (is_probe)
-			result = unmanaged_probe_result(resources_config_at(r, i)->type, end);
+			result = unmanaged_probe_result(
+				resource_get_driver(resources_config_at(r, i)), end);
 		else if (is_refused_promotion(r, i, end))
 			result = RESOURCE_RESULT_REFUSED;
 		else if (look_up_last_output(r, i, end))
@@ -905,7 +910,8 @@ int resources_run_program(const struct resource_command *cmd, struct proc_progra
 	}
 	program->name = program->cgroup = cmd->config->name;
 	program->kill_remaining = cmd->stop;
-	program->tracked = cmd->config->type->footprint && !(cmd->operation & OPERATION_PROBE);
+	program->tracked =
+		resource_get_driver(cmd->config)->footprint && !(cmd->operation & OPERATION_PROBE);
 	program->dies_with_parent = true;
 	if (cmd->operation & OPERATION_PROBE) {
 		/*
@@ -940,9 +946,9 @@ int resources_kill_program(const struct resource_command *cmd)
 
 void resources_dispatch_events(struct resources *r)
 {
-	for (size_t i = 0; r->ctx.types[i]; i++)
-		if (r->ctx.types[i]->dispatch)
-			r->ctx.types[i]->dispatch(r);
+	for (size_t i = 0; r->ctx.drivers[i]; i++)
+		if (r->ctx.drivers[i]->dispatch)
+			r->ctx.drivers[i]->dispatch(r);
 }
 
 /* ---- reload: a resource keeps its state, possibly under another index ---- */
@@ -986,9 +992,9 @@ void resources_reload(struct resources *r, const struct config *config)
 	bool is_new[RESOURCES_MAX] = {false};
 	uint16_t next = 0;
 
-	for (size_t i = 0; r->ctx.types[i]; i++)
-		if (r->ctx.types[i]->before_reload)
-			r->ctx.types[i]->before_reload(r, config);
+	for (size_t i = 0; r->ctx.drivers[i]; i++)
+		if (r->ctx.drivers[i]->before_reload)
+			r->ctx.drivers[i]->before_reload(r, config);
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		uint16_t from = find_matching_resource(r->ctx.config, config, i);
 
@@ -1019,8 +1025,8 @@ void resources_reload(struct resources *r, const struct config *config)
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		struct resource_command cmd = resources_make_command(r, i, 0);
 
-		if (!is_new[i] && cmd.config->type->reload)
-			cmd.config->type->reload(&cmd);
+		if (!is_new[i] && resource_get_driver(cmd.config)->reload)
+			resource_get_driver(cmd.config)->reload(&cmd);
 	}
 }
 
@@ -1053,10 +1059,10 @@ int resources_new(const struct resource_context *ctx, const char *run_directory,
 	k = r->marker_dir_fd = run_marker_open_dir(run_directory);
 	if (k >= 0)
 		clones_restore_state(r);
-	for (size_t i = 0; k >= 0 && r->ctx.types[i]; i++) {
-		assert(i < RESOURCE_TYPES_MAX);
-		if (r->ctx.types[i]->init)
-			k = r->ctx.types[i]->init(r, &r->states[i]);
+	for (size_t i = 0; k >= 0 && r->ctx.drivers[i]; i++) {
+		assert(i < RESOURCE_DRIVERS_MAX);
+		if (r->ctx.drivers[i]->init)
+			k = r->ctx.drivers[i]->init(r, &r->states[i]);
 	}
 	if (k >= 0)
 		k = unmanaged_scan_new(r, &r->unmanaged);
@@ -1078,9 +1084,9 @@ struct resources *resources_free(struct resources *r)
 	(void)sd_event_source_disable_unref(r->recheck_timer);
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		free(r->verifications[i]);
-	for (size_t i = 0; r->ctx.types[i]; i++)
+	for (size_t i = 0; r->ctx.drivers[i]; i++)
 		if (r->states[i])
-			r->ctx.types[i]->destroy(r->states[i]);
+			r->ctx.drivers[i]->destroy(r->states[i]);
 	if (r->marker_dir_fd >= 0)
 		(void)close(r->marker_dir_fd);
 	free(r);

@@ -13,7 +13,7 @@
  */
 #include "agent/resource/systemd_internal.h"
 
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 #include "include/core.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"

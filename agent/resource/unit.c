@@ -2,85 +2,17 @@
 /* Driver for resources of type systemd. */
 #include "agent/resource/env.h"
 #include "agent/resource/isolation.h"
-#include "agent/resource/nfs.h"
 #include "agent/resource/systemd.h"
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <systemd/sd-daemon.h>
 
-struct unit_priv {
-	char *unit; /* the unit's name, such as "nginx.service" */
-};
-
-/* clang-format off */
-static const struct config_key keys[] = {
-	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
-	 .help = "name of the unit, such as nginx.service"},
-	RESOURCE_ISOLATE,
-	RESOURCE_CLONE_KEY,
-	RESOURCE_VERIFY_STOP,
-	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),
-	{.name = NULL},
-};
-/* clang-format on */
-
 static const char *get_unit(const struct resource_config *r)
 {
-	return ((const struct unit_priv *)r->priv)->unit;
-}
-
-static bool is_service_unit(const char *unit)
-{
-	const char *end = strrchr(unit, '.');
-
-	return !end || strcmp(end, ".service") == 0;
-}
-
-static void check_unit_config(const struct config *config, uint16_t index,
-			      struct config_report *report)
-{
-	const struct resource_config *r = &config->resources[index];
-	const char *unit = ((const struct unit_priv *)r->priv)->unit;
-
-	if (strcmp(unit, "holdfast.service") == 0)
-		config_error(
-			report, CONFIG_RESOURCE, r,
-			"unit \"holdfast.service\" is Holdfast itself, which systemd starts on "
-			"each node. Remove this resource");
-	if (strcmp(strrchr(unit, '.') ?: "", ".target") == 0 && !r->everywhere)
-		config_error(
-			report, CONFIG_RESOURCE, r,
-			"unit \"%.100s\" is a target, which shows neither whether its services "
-			"run nor whether they have stopped. Add each service as a resource",
-			unit);
-	nfs_check_unit_resource(config, r, unit, report);
-	if (r->isolated && !is_service_unit(unit))
-		config_error(
-			report, CONFIG_RESOURCE, r,
-			"isolate_on_quorum_loss applies only to service units: unit \"%.100s\" "
-			"has no processes of its own",
-			unit);
-	for (uint16_t k = 0; k < index; k++) {
-		const struct resource_config *other = &config->resources[k];
-
-		if (other->type == r->type &&
-		    strcmp(((const struct unit_priv *)other->priv)->unit, unit) == 0)
-			config_error(report, CONFIG_RESOURCE, r,
-				     "unit \"%.100s\" is already started and stopped by resource "
-				     "\"%s\"",
-				     unit, other->name);
-	}
-}
-
-static bool get_required_unit(const struct resource_config *r, unsigned int i,
-			      char ret[static RESOURCE_PREREQ_SIZE])
-{
-	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "unit %s",
-		       ((const struct unit_priv *)r->priv)->unit);
-	return i == 0;
+	return resource_systemd.get_unit(r);
 }
 
 static void on_operation_done(uint32_t operation, uint8_t result, const char *text, void *userdata)
@@ -156,13 +88,11 @@ static void destroy_systemd_driver(void *state)
 
 static void update_unit_watch(const struct resource_command *cmd)
 {
-	const struct unit_priv *priv = cmd->priv;
-
 	if (cmd->stop) {
 		systemd_unwatch_unit(cmd->state, cmd->number);
 		return;
 	}
-	systemd_watch_unit(cmd->state, cmd->number, priv->unit);
+	systemd_watch_unit(cmd->state, cmd->number, get_unit(cmd->config));
 }
 
 static int start_stop_unit(const struct resource_command *cmd)
@@ -182,15 +112,15 @@ static int probe_unit(const struct resource_command *cmd)
 {
 	const struct resource_context *ctx = resources_get_context(cmd->resources);
 	char program[PATH_MAX] = "", errmsg[EVENT_TEXT_SIZE] = "";
-	const struct unit_priv *priv = cmd->priv;
+	const char *unit = get_unit(cmd->config);
 	int r;
 
 	update_unit_watch(cmd);
 	/* Configure the lease filter in systemd now, so that this does not delay a later start. */
 	if (cmd->config->isolated && ctx->get_lease_filter(program, errmsg, ctx->userdata) >= 0)
-		r = systemd_probe_isolated_unit(cmd->state, cmd->operation, priv->unit, program);
+		r = systemd_probe_isolated_unit(cmd->state, cmd->operation, unit, program);
 	else
-		r = systemd_probe_unit(cmd->state, cmd->operation, priv->unit);
+		r = systemd_probe_unit(cmd->state, cmd->operation, unit);
 	if (r >= 0)
 		return r;
 	/* systemd runs units without the bus too. Only a machine without systemd runs none. */
@@ -236,22 +166,8 @@ static void add_footprint_options(const struct resource_config *, const void *st
 		env_add(options, "cgroup=%s", cgroup);
 }
 
-static void describe_resource(const struct config *, const struct resource_config *r,
-			      char ret[static RESOURCE_DESCRIPTION_SIZE])
-{
-	const struct unit_priv *priv = r->priv;
-
-	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "%s", priv->unit);
-}
-
-const struct resource_type resource_systemd = {
-	.name = "systemd",
-	.describe = describe_resource,
-	.keys = keys,
-	.priv_size = sizeof(struct unit_priv),
-	.check = check_unit_config,
-	.get_unit = get_unit,
-	.get_prerequisite = get_required_unit,
+const struct resource_driver systemd_driver = {
+	.type = &resource_systemd,
 	.init = init_systemd_driver,
 	.destroy = destroy_systemd_driver,
 	.start_stop = start_stop_unit,

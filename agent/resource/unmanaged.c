@@ -4,7 +4,7 @@
 
 #include "include/core.h"
 #include "include/ipc/disk.h"
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 #include "lib/util/program.h"
 
 #include <errno.h>
@@ -28,7 +28,7 @@ struct unmanaged_scan {
 	uint8_t found_running[RESOURCES_MAX]; /* how often each resource was found running */
 };
 
-uint8_t unmanaged_probe_result(const struct resource_type *type, const struct proc_result *end)
+uint8_t unmanaged_probe_result(const struct resource_driver *driver, const struct proc_result *end)
 {
 	static const uint8_t results[] = {[RESOURCE_PROBE_UNKNOWN] = RESOURCE_RESULT_UNCONFIRMED,
 					  [RESOURCE_PROBE_RUNNING] = RESOURCE_RESULT_OK,
@@ -41,11 +41,11 @@ uint8_t unmanaged_probe_result(const struct resource_type *type, const struct pr
 		return UNMANAGED_NO_PROBE;
 	if (end->outcome != PROC_EXITED || end->aborted)
 		return RESOURCE_RESULT_UNCONFIRMED;
-	result = type->evaluate_probe ? results[type->evaluate_probe(end)]
-				      : resource_result_from_exit(end);
+	result = driver->evaluate_probe ? results[driver->evaluate_probe(end)]
+					: resource_result_from_exit(end);
 	/* Such an agent answers "unknown" only if it does not implement the probe. */
-	return result == RESOURCE_RESULT_UNCONFIRMED && type->untrusted_probe ? UNMANAGED_NO_PROBE
-									      : result;
+	return result == RESOURCE_RESULT_UNCONFIRMED && driver->untrusted_probe ? UNMANAGED_NO_PROBE
+										: result;
 }
 
 static uint16_t count_resources(const struct unmanaged_scan *scan)
@@ -72,8 +72,8 @@ static bool probe_if_meaningful_on_this_node(struct unmanaged_scan *scan, uint16
 {
 	const struct resource_config *r = get_resource_config(scan, index);
 
-	if (!may_run_on_local_node(scan, index) &&
-	    !(r->type->can_probe_anywhere && r->type->can_probe_anywhere(r)))
+	if (!may_run_on_local_node(scan, index) && !(resource_get_driver(r)->can_probe_anywhere &&
+						     resource_get_driver(r)->can_probe_anywhere(r)))
 		return false;
 	resources_probe_in_background(scan->resources, index);
 	return true;
@@ -88,7 +88,7 @@ static int on_mounts_settled(sd_event_source *, uint64_t, void *userdata)
 	struct unmanaged_scan *scan = userdata;
 
 	for (uint16_t i = 0; i < count_resources(scan); i++)
-		if (get_resource_config(scan, i)->type->probe_on_mount_change)
+		if (resource_get_driver(get_resource_config(scan, i))->probe_on_mount_change)
 			(void)probe_if_meaningful_on_this_node(scan, i);
 	start_mount_watcher(scan);
 	return 0;
@@ -117,7 +117,7 @@ static void on_mounts_changed(uint32_t, const struct proc_result *end, void *use
 static bool has_mount_resources(const struct unmanaged_scan *scan)
 {
 	for (uint16_t i = 0; i < count_resources(scan); i++)
-		if (get_resource_config(scan, i)->type->probe_on_mount_change)
+		if (resource_get_driver(get_resource_config(scan, i))->probe_on_mount_change)
 			return true;
 	return false;
 }
@@ -155,7 +155,7 @@ static bool is_probe_due(const struct unmanaged_scan *scan, uint16_t index)
 {
 	const struct resource_config *r = get_resource_config(scan, index);
 
-	return r->type->needs_polling && r->type->needs_polling(r) &&
+	return resource_get_driver(r)->needs_polling && resource_get_driver(r)->needs_polling(r) &&
 	       scan->cycles % (1U << scan->found_running[index]) == 0;
 }
 
@@ -186,7 +186,7 @@ static int on_poll_timer(sd_event_source *source, uint64_t, void *userdata)
 bool unmanaged_record_probe(struct unmanaged_scan *scan, uint16_t index, uint8_t result)
 {
 	if (result == RESOURCE_RESULT_OK &&
-	    !get_resource_config(scan, index)->type->probe_on_mount_change &&
+	    !resource_get_driver(get_resource_config(scan, index))->probe_on_mount_change &&
 	    scan->found_running[index] < DOUBLINGS)
 		scan->found_running[index]++;
 	return result != RESOURCE_RESULT_UNCONFIRMED && result != UNMANAGED_NO_PROBE;
@@ -203,11 +203,12 @@ void unmanaged_reload(struct unmanaged_scan *scan)
 
 static bool has_polled_type(const struct unmanaged_scan *scan)
 {
-	const struct resource_type *const *type = resources_get_context(scan->resources)->types;
+	const struct resource_driver *const *driver =
+		resources_get_context(scan->resources)->drivers;
 
-	while (*type && !(*type)->needs_polling)
-		type++;
-	return *type;
+	while (*driver && !(*driver)->needs_polling)
+		driver++;
+	return *driver;
 }
 
 static int create_timers(struct unmanaged_scan *scan)

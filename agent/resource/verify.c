@@ -65,8 +65,8 @@ static void print_declared_items(const struct resource_config *config, FILE *out
 		(void)fprintf(out, "%s\n", point);
 	if (config->fip && inet_ntop(config->fip->family, &config->fip->address, text, sizeof text))
 		(void)fprintf(out, "%s\n", text);
-	if (config->type->footprint)
-		config->type->footprint(config, NULL, &b);
+	if (resource_get_driver(config)->footprint)
+		resource_get_driver(config)->footprint(config, NULL, &b);
 	options = env_builder_finish(&b);
 	for (char **at = options; at && *at; at++)
 		if (option_declares_footprint_item(*at))
@@ -132,7 +132,8 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 	 * remain.
 	 */
 	if (stage != STAGE_VERIFY || !r->runs[index].role_change)
-		resource->type->footprint(resource, find_driver_state(r, resource->type), &b);
+		resource_get_driver(resource)->footprint(resource,
+							 find_driver_state(r, resource->type), &b);
 	for (size_t i = first; !b.failed && i < b.n; i++)
 		*ret_declares |= option_declares_footprint_item(b.env[i]);
 	env_add(&b, "window=%" PRIu64,
@@ -285,7 +286,8 @@ static bool needs_footprint_record(const struct resources *r, uint16_t index)
 {
 	const struct resource_config *config = resources_config_at(r, index);
 
-	return config->type->footprint && (!config->everywhere || r->runs[index].role_change);
+	return resource_get_driver(config)->footprint &&
+	       (!config->everywhere || r->runs[index].role_change);
 }
 
 bool verify_before_start(struct resources *r, uint16_t index, const struct resource_command *cmd)
@@ -303,7 +305,7 @@ int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, co
 	struct verification v = {.result = result};
 	int k;
 
-	if (!config->type->footprint)
+	if (!resource_get_driver(config)->footprint)
 		return 0;
 	(void)snprintf(v.text, sizeof v.text, "%s", text ? text : "");
 	if (run->operation & OPERATION_PROBE) {

@@ -3,7 +3,7 @@
 #include "cli/tool/tools.h"
 #include "include/config.h"
 #include "include/net.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "include/status.h"
 #include "lib/util/confwrite.h"
 

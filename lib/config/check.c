@@ -7,7 +7,7 @@
 #include "lib/config/internal.h"
 #include "include/config_tiebreakers.h"
 
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "lib/util/address.h"
 #include "lib/util/conftext.h"
 #include "lib/util/parse.h"

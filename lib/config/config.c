@@ -2,7 +2,7 @@
 /* Builds a configuration from text, derives its default times, and frees it. */
 #include "lib/config/internal.h"
 #include "include/config_values.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 
 #include <errno.h>
 #include <string.h>

@@ -5,7 +5,7 @@
  */
 #include "lib/config/internal.h"
 #include "include/pair.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "lib/util/parse.h"
 
 #include <inttypes.h>

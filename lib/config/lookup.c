@@ -4,7 +4,7 @@
  * prints the `type` key of resources and monitors.
  */
 #include "lib/config/internal.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -5,7 +5,7 @@
  * keys, which may refer to other objects.
  */
 #include "lib/config/read.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "lib/util/parse.h"
 
 #include <assert.h>

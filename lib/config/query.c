@@ -4,7 +4,7 @@
  * how long that takes.
  */
 #include "lib/config/internal.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 
 /* ---- even splits ---- */
 

@@ -3,7 +3,7 @@
  * (docs/design/volumes.md). */
 #include "lib/config/internal.h"
 #include "include/config_replicas.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "include/ipc/volume.h"
 
 #include <string.h>

@@ -2,7 +2,7 @@
 /* Dependencies between objects: detects cycles, and sorts resources into start order. */
 #include "lib/config/internal.h"
 
-#include "include/resource.h"
+#include "include/resource_type.h"
 
 #include <stdio.h>
 #include <stdlib.h>

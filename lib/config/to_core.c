@@ -4,7 +4,7 @@
  * compare configurations.
  */
 #include "lib/config/internal.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "lib/util/hash.h"
 
 #include <errno.h>
@@ -154,7 +154,7 @@ static enum resource_recheck choose_recheck(const struct resource_config *resour
 	if (resource->fip || resource->everywhere || resource_is_self_fencing(resource) ||
 	    !resource->type)
 		return RECHECK_NONE;
-	return resource->type->probe ? RECHECK_PROBE : RECHECK_STOP;
+	return resource->type->has_probe ? RECHECK_PROBE : RECHECK_STOP;
 }
 
 /*

@@ -4,7 +4,7 @@
  * Nothing in this file reports an error.
  */
 #include "lib/config/internal.h"
-#include "include/resource.h"
+#include "include/resource_type.h"
 #include "lib/util/distance.h"
 #include "lib/util/parse.h"
 

@@ -36,7 +36,7 @@ CHANGES = [
     ),
     ('include/net.h', r'\tuint32_t refresh_s;', rf'\tuint32_t {KEY};\n\g<0>'),
     (
-        'agent/resource/fip.c',
+        'lib/config/resource/fip.c',
         r'\t\{KEY\("refresh",',
         rf'\t{{KEY("{KEY}", number32), PRIV_AT(net_fip_config, {KEY}), .live = true, .max = 9, '
         r'.default_value = "0"},\n\g<0>',

@@ -6,7 +6,7 @@
  */
 #include "agent/resource/nfs/rpc.h"
 #include "agent/resource/nfs/state.h"
-#include "agent/resource/nfs_export.h"
+#include "lib/config/resource/nfs_export.h"
 
 #include <assert.h>
 

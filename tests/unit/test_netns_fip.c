@@ -538,14 +538,14 @@ FIP_TEST(group_probe_takes_worst_result)
 	struct resources *resources = NULL;
 	struct mac_list macs = {0};
 	struct resource_context host = {
-		.types = (const struct resource_type *const[]){resource_types[0], NULL},
+		.drivers = (const struct resource_driver *const[]){resource_drivers[0], NULL},
 		.net = w->net,
 		.post = on_core_event,
 		.network_changed = on_network_changed};
 
 	run_for(w, 50);
 	assert_int_equal(config_load_text("test", text, &config, &report), 0);
-	assert_string_equal(resource_types[0]->name, "fip");
+	assert_string_equal(resource_drivers[0]->type->name, "fip");
 	host.config = config;
 	assert_int_equal(resources_new(&host, "/tmp", &resources), 0);
 	assert_int_equal(probe_group(w, resources, 7), ADDRESS_PROBE_NO_REPLY);

@@ -2,7 +2,7 @@
 /* Tests the exports, the recovery state and the RPC codec of the NFS server, without a server. */
 #include "agent/resource/nfs/rpc.h"
 #include "agent/resource/nfs/state.h"
-#include "agent/resource/nfs_export.h"
+#include "lib/config/resource/nfs_export.h"
 #include "lib/util/address.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/test.h"

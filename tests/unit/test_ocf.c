@@ -255,3 +255,19 @@ TEST(checked_types_have_health_check)
 		assert_int_equal(resource_get_monitor_ops(resource_types[i]) != NULL,
 				 resource_types[i]->has_monitor);
 }
+
+/* resource_get_driver() relies on this, and so does code that sees only the type. */
+TEST(every_type_has_a_matching_driver)
+{
+	size_t i = 0;
+
+	for (; resource_types[i]; i++) {
+		const struct resource_driver *driver = resource_drivers[i];
+
+		assert_non_null(driver);
+		assert_ptr_equal(driver->type, resource_types[i]);
+		assert_int_equal(driver->probe != NULL, resource_types[i]->has_probe);
+		assert_int_equal(driver->reconcile != NULL, resource_types[i]->has_reconcile);
+	}
+	assert_null(resource_drivers[i]);
+}

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the resource type interface. A type consists of one file and one table entry, so this test
- * defines a toy type in its own table. The generic code configures, validates, prints, compares,
- * starts, stops and probes a toy resource in the same way as a real one.
+ * Tests the interfaces of resource types and drivers. This test defines a toy type and its driver
+ * in its own tables. The generic code configures, validates, prints, compares, starts, stops and
+ * probes a toy resource in the same way as a real one.
  */
 #include "include/resource.h"
 #include "agent/resource/run_marker.h"
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>
@@ -158,12 +158,18 @@ static bool toy_may_abandon(const struct resource_config *resource)
 	return toy_state.may_abandon;
 }
 
-static struct resource_type toy = {
+static const struct resource_type toy = {
 	.name = "toy",
 	.keys = keys,
 	.priv_size = sizeof(struct toy_config),
 	.check = toy_check_config,
 	.get_prerequisite = toy_prerequisite,
+	.is_self_fencing = toy_may_abandon,
+	.has_probe = true,
+};
+
+static struct resource_driver toy_driver = {
+	.type = &toy,
 	.init = toy_init,
 	.destroy = toy_cleanup,
 	.start_stop = toy_run,
@@ -172,12 +178,16 @@ static struct resource_type toy = {
 	.timeout_text = "it plays indefinitely",
 	.probe = toy_probe,
 	.evaluate_probe = toy_evaluate_probe,
-	.is_self_fencing = toy_may_abandon,
 	.dispatch = toy_dispatch,
 };
 
-/* The linker prefers this definition to the one in agent/resource/types.c. */
+/* A promotable variant, which clone_reconcile_results() completes. */
+static struct resource_type promotable;
+static struct resource_driver promotable_driver = {.type = &promotable};
+
+/* The linker prefers these tables to those of the product. */
 const struct resource_type *const resource_types[] = {&toy, NULL};
+const struct resource_driver *const resource_drivers[] = {&toy_driver, &promotable_driver, NULL};
 
 /* ---- configuration ---- */
 
@@ -329,7 +339,7 @@ static void get_clone_input(uint16_t resource, struct clone_input *ret, void *us
 
 static void open_resources(struct fixture *f)
 {
-	const struct resource_context host = {.types = resource_types,
+	const struct resource_context host = {.drivers = resource_drivers,
 					      .config = f->config,
 					      .event = f->loop,
 					      .jobs = f->jobs,
@@ -348,7 +358,7 @@ static int setup(void **state)
 	struct fixture *f = calloc(1, sizeof *f);
 
 	memset(&toy_state, 0, sizeof toy_state);
-	toy.untrusted_probe = false;
+	toy_driver.untrusted_probe = false;
 	(void)snprintf(f->directory, sizeof f->directory, "/tmp/test_toy.XXXXXX");
 	assert_non_null(mkdtemp(f->directory));
 	f->config = load_config(HEAD "resources = ( " TOY("a", "colour = \"red\";") ", " TOY(
@@ -562,7 +572,7 @@ TEST(always_running_probe_is_detected, setup, teardown)
 	struct fixture *f = *state;
 	uint32_t operation;
 
-	toy.untrusted_probe = true;
+	toy_driver.untrusted_probe = true;
 	resources_report_result(f->resources, find_and_stop(f), RESOURCE_RESULT_FAILED, NULL);
 	assert_false(resources_monitor_always_running(f->resources, 1));
 
@@ -754,13 +764,14 @@ static void await_reconcile(struct fixture *f)
 /* The reconcile program decides when a clone instance may start and when it has failed (G48). */
 TEST(clone_reconcile_results, setup, teardown)
 {
-	static struct resource_type promotable;
 	struct fixture *f = *state;
 
 	promotable = toy;
-	promotable.reconcile = toy_reconcile;
+	promotable.has_reconcile = true;
 	promotable.is_promotable = toy_is_promotable;
-	promotable.kill = resources_kill_program;
+	promotable_driver.start_stop = toy_run;
+	promotable_driver.reconcile = toy_reconcile;
+	promotable_driver.kill = resources_kill_program;
 	f->config->resources[1].type = &promotable;
 	f->config->resources[1].everywhere = true;
 	f->clone_input =

@@ -5,7 +5,7 @@
  */
 #include "agent/resource/mounts.h"
 #include "agent/resource/systemd.h"
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 #include "include/core.h"
 #include "tests/unit/support.h"
 
@@ -578,14 +578,14 @@ static void describe_nothing(uint16_t, struct exec_context *, void *)
  */
 UNIT_TEST(reload_drops_watch_of_removed_unit)
 {
-	static const struct resource_type *const types[] = {&resource_systemd, &resource_exec,
-							    NULL};
+	static const struct resource_driver *const drivers[] = {&systemd_driver, &exec_driver,
+								NULL};
 	struct {
 		char *unit;
 	} priv = {(char[]){UNIT}};
 	static struct config before, after;
 	struct resources *resources = NULL;
-	const struct resource_context host = {.types = types,
+	const struct resource_context host = {.drivers = drivers,
 					      .config = &before,
 					      .event = w->event,
 					      .userdata = w,

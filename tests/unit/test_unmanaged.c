@@ -6,7 +6,7 @@
  */
 #include "agent/resource/run_marker.h"
 #include "agent/resource/unmanaged.h"
-#include "agent/resource/types.h"
+#include "agent/resource/driver.h"
 #include "tests/unit/test.h"
 
 #include <stdarg.h>
@@ -53,6 +53,11 @@ static const struct resource_type fake_type = {
 	.name = "thing",
 	.keys = keys,
 	.priv_size = sizeof(int),
+	.has_probe = true,
+};
+
+static const struct resource_driver fake_driver = {
+	.type = &fake_type,
 	.start_stop = fake_run,
 	.kill = fake_run,
 	.probe = fake_probe,
@@ -61,8 +66,9 @@ static const struct resource_type fake_type = {
 	.can_probe_anywhere = fake_is_cluster_wide,
 };
 
-/* The linker prefers this definition to the one in agent/resource/types.c. */
+/* The linker prefers these tables to those of the product. */
 const struct resource_type *const resource_types[] = {&fake_type, NULL};
+const struct resource_driver *const resource_drivers[] = {&fake_driver, NULL};
 
 static void on_core_event(const struct core_event *event, void *)
 {
@@ -116,7 +122,7 @@ static int teardown(void **)
 
 static void open_resources(void)
 {
-	const struct resource_context host = {.types = resource_types,
+	const struct resource_context host = {.drivers = resource_drivers,
 					      .config = f->config,
 					      .event = f->loop,
 					      .jobs = f->jobs,
@@ -183,8 +189,8 @@ TEST(lost_program_differs_from_missing_program)
 	const struct proc_result lost = {.outcome = PROC_NOT_RUN},
 				 missing = {.outcome = PROC_NOT_RUN, .code = 127};
 
-	assert_int_equal(unmanaged_probe_result(&fake_type, &lost), RESOURCE_RESULT_UNCONFIRMED);
-	assert_int_equal(unmanaged_probe_result(&fake_type, &missing), UNMANAGED_NO_PROBE);
+	assert_int_equal(unmanaged_probe_result(&fake_driver, &lost), RESOURCE_RESULT_UNCONFIRMED);
+	assert_int_equal(unmanaged_probe_result(&fake_driver, &missing), UNMANAGED_NO_PROBE);
 }
 
 TEST(running_resource_is_not_probed, setup, teardown)

@@ -9,7 +9,7 @@
 
 #include "include/ipc/disk.h"
 #include "include/ipc/nfs.h"
-#include "agent/resource/nfs_export.h"
+#include "lib/config/resource/nfs_export.h"
 
 #include <limits.h>
 #include <sys/socket.h>

@@ -7,10 +7,9 @@
  * The installed version is not consulted. The agents do not report it reliably, it may differ
  * between the nodes, and no version is known to be free of these faults.
  */
-#include "agent/resource/ocf.h"
+#include "lib/config/resource/ocf.h"
 
-#include "agent/resource/disk.h"
-#include "agent/resource/types.h"
+#include "lib/config/resource/disk.h"
 
 #include <string.h>
 

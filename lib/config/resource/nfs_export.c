@@ -3,7 +3,7 @@
  * Parses the exports of an nfs resource. exportfs(8) abandons the rest of a file at the first
  * error, so every mistake must be found here, before a failover depends on it.
  */
-#include "agent/resource/nfs_export.h"
+#include "lib/config/resource/nfs_export.h"
 
 #include "lib/util/errmsg.h"
 #include "lib/util/hash.h"

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The table of all resource types. */
-#include "agent/resource/types.h"
-
-#include "agent/resource/nfs.h"
+#include "include/resource_type.h"
 
 const struct resource_type *const resource_types[] = {
 	&resource_fip,	  &resource_exec,	 &resource_systemd,  &resource_ocf, &resource_disk,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Parses, prints and checks the key `virtual_mac` of a floating IP. */
-#include "agent/resource/fip_virtual_mac.h"
+#include "lib/config/resource/fip_virtual_mac.h"
 
-#include "agent/resource/types.h"
+#include "include/resource_type.h"
 #include "lib/util/mac.h"
 
 #include <ctype.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_AGENT_RESOURCE_FIP_VIRTUAL_MAC_H
-#define HF_AGENT_RESOURCE_FIP_VIRTUAL_MAC_H
+#ifndef HF_LIB_CONFIG_RESOURCE_FIP_VIRTUAL_MAC_H
+#define HF_LIB_CONFIG_RESOURCE_FIP_VIRTUAL_MAC_H
 
 #include "include/config_key.h"
 

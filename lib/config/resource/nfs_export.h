@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_AGENT_RESOURCE_NFS_EXPORT_H
-#define HF_AGENT_RESOURCE_NFS_EXPORT_H
+#ifndef HF_LIB_CONFIG_RESOURCE_NFS_EXPORT_H
+#define HF_LIB_CONFIG_RESOURCE_NFS_EXPORT_H
 
 /*
  * One element of the `exports` key of an nfs resource. The syntax is a subset of a line in

@@ -1,21 +1,31 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_AGENT_RESOURCE_TYPES_H
-#define HF_AGENT_RESOURCE_TYPES_H
+#ifndef HF_AGENT_RESOURCE_DRIVER_H
+#define HF_AGENT_RESOURCE_DRIVER_H
 
 /* The interface that the resource layer offers to drivers. */
 
 #include "include/resource.h"
 
-/* The drivers. agent/resource/types.c has the table of them. */
-extern const struct resource_type resource_fip, resource_exec, resource_systemd, resource_ocf,
-	resource_disk, resource_volume, resource_connections, resource_postgres;
+/* The drivers. agent/resource/drivers.c has the table of them. */
+extern const struct resource_driver fip_driver, exec_driver, systemd_driver, ocf_driver,
+	disk_driver, volume_driver, connections_driver, postgres_driver, nfs_driver;
+
+/* Returns the driver of the resource's type. Every type has one. */
+static inline const struct resource_driver *resource_get_driver(const struct resource_config *r)
+{
+	const struct resource_driver *const *driver = resource_drivers;
+
+	while ((*driver)->type != r->type)
+		driver++;
+	return *driver;
+}
 
 #define CONNECTIONS_PROGRAM "holdfast-connections"
 
 const struct resource_context *resources_get_context(const struct resources *resources);
 
 /*
- * resources_get_driver_state() returns the state that the type's `init` callback created.
+ * resources_get_driver_state() returns the state that the driver's `init` callback created.
  * resources_index_to_number() returns a resource's number, which unlike its index stays the same
  * across reloads.
  */
@@ -74,7 +84,7 @@ _must_check_ int resources_run_program(const struct resource_command *cmd,
 				       struct proc_program *program);
 int resources_kill_program(const struct resource_command *cmd);
 
-/* For resource_type.needs_polling. */
+/* For resource_driver.needs_polling. */
 static inline bool resource_always_polled(const struct resource_config *)
 {
 	return true;

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_LIB_CONFIG_RESOURCE_DISK_H
+#define HF_LIB_CONFIG_RESOURCE_DISK_H
+
+#include "include/resource_type.h"
+#include "include/ipc/volume.h"
+
+#include <string.h>
+
+struct disk_priv {
+	char *device, *mount_point, *filesystem, *options;
+	bool lvm, check, reservation;
+};
+
+/*
+ * Returns whether the device is a replicated volume. Such a device exists only on the node that
+ * uses it (docs/design/volumes.md).
+ */
+static inline bool disk_is_on_volume(const struct disk_priv *priv)
+{
+	return strncmp(priv->device, VOLUME_DEVICES, strlen(VOLUME_DEVICES)) == 0;
+}
+
+static inline const char *disk_get_mount_point(const struct resource_config *disk)
+{
+	return ((const struct disk_priv *)disk->priv)->mount_point;
+}
+
+#endif

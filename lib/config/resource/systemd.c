@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The resource type systemd: one unit. */
+#include "include/resource_type.h"
+#include "lib/config/resource/nfs.h"
+
+#include <string.h>
+
+struct unit_priv {
+	char *unit; /* the unit's name, such as "nginx.service" */
+};
+
+/* clang-format off */
+static const struct config_key keys[] = {
+	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
+	 .help = "name of the unit, such as nginx.service"},
+	RESOURCE_ISOLATE,
+	RESOURCE_CLONE_KEY,
+	RESOURCE_VERIFY_STOP,
+	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),
+	{.name = NULL},
+};
+/* clang-format on */
+
+static const char *get_unit(const struct resource_config *r)
+{
+	return ((const struct unit_priv *)r->priv)->unit;
+}
+
+static bool is_service_unit(const char *unit)
+{
+	const char *end = strrchr(unit, '.');
+
+	return !end || strcmp(end, ".service") == 0;
+}
+
+static void check_unit_config(const struct config *config, uint16_t index,
+			      struct config_report *report)
+{
+	const struct resource_config *r = &config->resources[index];
+	const char *unit = ((const struct unit_priv *)r->priv)->unit;
+
+	if (strcmp(unit, "holdfast.service") == 0)
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"unit \"holdfast.service\" is Holdfast itself, which systemd starts on "
+			"each node. Remove this resource");
+	if (strcmp(strrchr(unit, '.') ?: "", ".target") == 0 && !r->everywhere)
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"unit \"%.100s\" is a target, which shows neither whether its services "
+			"run nor whether they have stopped. Add each service as a resource",
+			unit);
+	nfs_check_unit_resource(config, r, unit, report);
+	if (r->isolated && !is_service_unit(unit))
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"isolate_on_quorum_loss applies only to service units: unit \"%.100s\" "
+			"has no processes of its own",
+			unit);
+	for (uint16_t k = 0; k < index; k++) {
+		const struct resource_config *other = &config->resources[k];
+
+		if (other->type == r->type &&
+		    strcmp(((const struct unit_priv *)other->priv)->unit, unit) == 0)
+			config_error(report, CONFIG_RESOURCE, r,
+				     "unit \"%.100s\" is already started and stopped by resource "
+				     "\"%s\"",
+				     unit, other->name);
+	}
+}
+
+static bool get_required_unit(const struct resource_config *r, unsigned int i,
+			      char ret[static RESOURCE_PREREQ_SIZE])
+{
+	(void)snprintf(ret, RESOURCE_PREREQ_SIZE, "unit %s",
+		       ((const struct unit_priv *)r->priv)->unit);
+	return i == 0;
+}
+
+static void describe_resource(const struct config *, const struct resource_config *r,
+			      char ret[static RESOURCE_DESCRIPTION_SIZE])
+{
+	const struct unit_priv *priv = r->priv;
+
+	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "%s", priv->unit);
+}
+
+const struct resource_type resource_systemd = {
+	.name = "systemd",
+	.describe = describe_resource,
+	.keys = keys,
+	.priv_size = sizeof(struct unit_priv),
+	.check = check_unit_config,
+	.get_unit = get_unit,
+	.get_prerequisite = get_required_unit,
+	.has_probe = true,
+};
