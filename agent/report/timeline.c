@@ -455,12 +455,16 @@ static bool was_logged_while_serving(const struct timeline_context *ctx,
 	       *at_us < end_us;
 }
 
+static bool is_lease_loss(const struct event *e)
+{
+	return e->id == EVENT_LEASE_EXPIRED || e->id == EVENT_LEASE_REFUSED;
+}
+
 static bool is_service_stop(const struct timeline_context *ctx, const struct event *e)
 {
-	return e->id == EVENT_LEASE_EXPIRED || e->id == EVENT_LEASE_REFUSED ||
-	       (e->group == ctx->group &&
-		(e->id == EVENT_GROUP_STOPPING || e->id == EVENT_GROUP_OFFLINE ||
-		 e->id == EVENT_GROUP_FAILED));
+	return is_lease_loss(e) || (e->group == ctx->group &&
+				    (e->id == EVENT_GROUP_STOPPING ||
+				     e->id == EVENT_GROUP_OFFLINE || e->id == EVENT_GROUP_FAILED));
 }
 
 /* Returns true for a fault from which the group can recover without a stop. */
@@ -585,6 +589,10 @@ static bool refutes_outage_start(const struct timeline_context *ctx, const struc
 		return e->origin == ctx->served->event.origin &&
 		       timeline_clock_convert(&ctx->clock, r, &at) && at > ctx->served_us &&
 		       at < ctx->ended_us;
+	case EVENT_AGENT_STALLED: /* The lease ended at some time during the pause. */
+		return is_lease_loss(&ctx->ended->event) && is_same_incarnation(r, ctx->ended) &&
+		       timeline_clock_convert(&ctx->clock, r, &at) &&
+		       at > ctx->ended_us - SLACK_US && at < ctx->ended_us + SLACK_US;
 	case EVENT_GROUP_ONLINE: /* The group ran later, but a wrong clock hides that. */
 		return e->group == ctx->group && e->epoch > ctx->served->event.epoch &&
 		       e->epoch < ctx->anchor->event.epoch;
@@ -639,7 +647,7 @@ enum downtime_cause timeline_downtime_cause(const struct timeline_source *source
 			return DOWNTIME_STOPPED;
 		if (!is_same_incarnation(r, served))
 			continue;
-		if (r->event.id == EVENT_LEASE_EXPIRED || r->event.id == EVENT_LEASE_REFUSED)
+		if (is_lease_loss(&r->event))
 			cause = DOWNTIME_QUORUM_LOST;
 		offline |=
 			r->event.id == EVENT_GROUP_OFFLINE && r->event.group == served->event.group;

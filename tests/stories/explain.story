@@ -442,3 +442,12 @@ story a service that stays stopped after maintenance mode has been down since it
 	at 20s n0 has web GROUP_MAINTENANCE; at 21s n0 has web RESOURCE_LOST
 	at 21001ms n0 has web GROUP_STOPPING; at 21010ms n0 assigns g0 to n2 from n0 for FAILURE
 	at 22s n2 has web GROUP_ONLINE; explain g0; the outage took 12s
+
+story a lease that ended while the owner was paused does not date the outage
+	web has run on n0 for a while; at 60300ms n1 misses n0; at 61s n1 logs NODE_REACHABLE of n0
+	at 61010ms n0 logs LEASE_EXPIRED; at 61010ms n0 logs AGENT_STALLED with arg[0]=1s
+	at 61010ms n0 has web GROUP_STOPPING; at 61070ms n1 assigns g0 to n2 from n0 for FAILOVER
+	at 61072ms n2 has web GROUP_ONLINE
+	for id in EXPIRED REFUSED: set records[5].event.id=EVENT_LEASE_$id; explain g0; start_unknown
+	# Without the pause, the node has logged the end of its lease in time.
+	set records[6].event.id=EVENT_NO_MEMLOCK; explain g0; not start_unknown; the outage took 62ms
