@@ -35,7 +35,8 @@ void timeline_get_fence_state(const struct timeline_source *source, uint8_t node
 				ret->since_wall_us = r->local_wall_us;
 			break;
 		case EVENT_FENCE_FAILED:
-			record_fence_failure(r, ret);
+			if (!r->event.arg[3]) /* A cancelled attempt ends after its request. */
+				record_fence_failure(r, ret);
 			break;
 		case EVENT_FENCE_CONFIRMED:
 		case EVENT_FENCE_CANCELLED:

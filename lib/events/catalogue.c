@@ -292,9 +292,9 @@ static const struct event_info catalogue[] = {
 	  "time since fencing was requested"},
 	 "node {node} was fenced successfully (level {0}, took {1time}){text}"},
 	{EVENT_FENCE_FAILED, EVENT_WARNING, "fence-failed",
-	 {"level, from 1", "attempt, from 1", "duration of the attempt"},
-	 "fencing of node {node} failed at level {0}, attempt {1}{text}. Its groups cannot fail "
-	 "over until fencing succeeds. Retrying"},
+	 {"level, from 1", "attempt, from 1", "duration of the attempt", "1 if it was cancelled"},
+	 "fencing of node {node} failed at level {0}, attempt {1}{text}. {3?Its groups cannot fail "
+	 "over until fencing succeeds. Retrying|The attempt had been cancelled}"},
 	{EVENT_FENCE_EXHAUSTED, EVENT_ERROR, "fence-exhausted",
 	 {"levels", "rounds through all levels", "time until the next fencing attempt"},
 	 "node {node} cannot be fenced: no device confirmed power off (attempts: {1}){text}. Its "

@@ -178,6 +178,9 @@ story the state of an unfinished fence request is derived from its events
 	fence.failed_wall_us = (CLOCKS[n0].wall_us + 6002ms)
 	call tell_fence n2; fence.since_wall_us = 0
 	at 7s n1 logs FENCE_MANUAL_CONFIRM of n0; call tell_fence n0; fence.failed = ""
+	# The end of a cancelled attempt is not a failure of the next request.
+	at 8s n1 logs FENCE_CANCELLED of n0; at 8010ms n1 logs FENCE_FAILED of n0 with arg[3]=1
+	at 9s n1 logs FENCE_REQUESTED of n0; call tell_fence n0; fence.failed = ""
 
 story the timeline of a blocked group ends with the reason, until it is placed again
 	at 1s n1 assigns g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE

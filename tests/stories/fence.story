@@ -154,6 +154,7 @@ story a node that is reachable again before the device acts stays on (X3)
 	3 nodes that fence; n0 is isolated and a slow device is busy
 	wait 100ms; reconnect n0; wait 5s; n0 is up; cancels[n1] = 1
 	event FENCE_CANCELLED once; last FENCE_CANCELLED has arg[0] 0; no event FENCE_CONFIRMED
+	last FENCE_FAILED has arg[3] 1 # the attempt was cancelled, and no retry follows
 	n1.fence[n0].state = FENCE_IDLE; n1.view.members = {n0,n1,n2}; g0 somewhere
 
 story a node that can only send reports its groups stopped and is not fenced (X3, Q5)

@@ -303,6 +303,9 @@ static const struct format_case text_cases[] = {
 	 "fencing of node n3 failed at level 1, attempt 2: still on. Its groups cannot fail over "
 	 "until fencing succeeds. Retrying",
 	 NULL},
+	{{.id = EVENT_FENCE_FAILED, .node = 2, .arg = {1, 2, 500, 1}},
+	 "fencing of node n3 failed at level 1, attempt 2. The attempt had been cancelled",
+	 NULL},
 	{{.id = EVENT_FENCE_EXHAUSTED, .node = 1, .arg = {2, 3, 40000000}},
 	 "node n2 cannot be fenced: no device confirmed power off (attempts: 3). Its groups "
 	 "cannot fail over. Next attempt in 40 s. If you have verified that the node is powered "

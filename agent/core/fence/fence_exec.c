@@ -189,7 +189,8 @@ static void on_fence_attempt_failed(struct core *c, uint8_t target, const char *
 
 	job->operation = 0;
 	core_set_event_text(core_log(c, EVENT_FENCE_FAILED, target, job->level + 1U,
-				     job->tries + 1U, ha_time_since(c->now, job->started)),
+				     job->tries + 1U, ha_time_since(c->now, job->started),
+				     job->cancelled),
 			    text);
 	if (!job->cancelled) {
 		schedule_next_attempt(c, target);
