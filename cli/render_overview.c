@@ -238,7 +238,23 @@ static void add_replica_rows(json_t *rows, const json_t *status, const char *lis
 	}
 }
 
-static void add_group_rows(json_t *rows, const json_t *status, const json_t *group)
+/* Returns a new object that maps the name of each group to the array of its resources. */
+static json_t *index_resources_by_group(const json_t *status)
+{
+	json_t *by_group = json_object(), *resource;
+
+	field_each (resource, status, "resources") {
+		const char *group = field_get_string(resource, "group");
+
+		if (!json_object_get(by_group, group))
+			(void)json_object_set_new(by_group, group, json_array());
+		(void)json_array_append(json_object_get(by_group, group), resource);
+	}
+	return by_group;
+}
+
+static void add_group_rows(json_t *rows, const json_t *status, const json_t *by_group,
+			   const json_t *group)
 {
 	const char *name = field_get_string(group, "name"),
 		   *node = field_get_string(group, "current");
@@ -249,9 +265,8 @@ static void add_group_rows(json_t *rows, const json_t *status, const json_t *gro
 						    *node ? node : "-"));
 	/* Floating IPs come first, so that they are on the same line as their node. */
 	for (int addresses = 1; addresses >= 0; addresses--)
-		field_each (resource, status, "resources")
-			if (field_equals(resource, "group", name) &&
-			    field_equals(resource, "type", "fip") == addresses)
+		field_each (resource, by_group, name)
+			if (field_equals(resource, "type", "fip") == addresses)
 				append_list_item(
 					rows,
 					field_get_string(resource,
@@ -287,6 +302,7 @@ void render_overview(const struct render *render, const json_t *status)
 							    {.name = NULL}};
 	json_t *selection = render_select_related(status, render->only);
 	json_t *nodes = json_array(), *groups = json_array();
+	json_t *by_group = index_resources_by_group(status);
 	struct render table = *render;
 	const json_t *object;
 
@@ -294,13 +310,14 @@ void render_overview(const struct render *render, const json_t *status)
 	field_each (object, selection, "nodes")
 		add_node_rows(nodes, status, object);
 	field_each (object, selection, "groups")
-		add_group_rows(groups, status, object);
+		add_group_rows(groups, status, by_group, object);
 	print_table(&table, node_columns, nodes);
 	print_table(&table, group_columns, groups);
 	if (render->only || render->detail) {
 		print_table(&table, fields_of_resource, field_get_array(selection, "resources"));
 		print_table(&table, fields_of_monitor, field_get_array(selection, "monitors"));
 	}
+	json_decref(by_group);
 	json_decref(groups);
 	json_decref(nodes);
 	json_decref(selection);
