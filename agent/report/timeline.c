@@ -185,12 +185,6 @@ static const struct event_record *find_failed_check(const struct timeline_contex
 
 /* ---- Choosing the central event (anchor) of a timeline ---- */
 
-bool timeline_record_is_newer(const struct event_record *a, const struct event_record *b)
-{
-	return a->event.epoch == b->event.epoch ? a->number > b->number
-						: a->event.epoch > b->event.epoch;
-}
-
 bool timeline_is_placement(const struct event_record *r)
 {
 	return r->event.id == EVENT_GROUP_PLACED && r->event.node != NODE_NONE;

@@ -106,3 +106,9 @@ bool timeline_clock_is_measured(const struct timeline_clock *clock, const struct
 			return true;
 	return false;
 }
+
+bool timeline_record_is_newer(const struct event_record *a, const struct event_record *b)
+{
+	return a->event.epoch == b->event.epoch ? a->number > b->number
+						: a->event.epoch > b->event.epoch;
+}

@@ -108,6 +108,11 @@ bool timeline_clock_convert(const struct timeline_clock *clock, const struct eve
 			    int64_t *ret_us);
 /* Returns whether the time of `r` relative to the anchor is independent of the wall clock. */
 bool timeline_clock_is_measured(const struct timeline_clock *clock, const struct event_record *r);
+/*
+ * Returns true if `a` happened after `b`. Placements are totally ordered, because every membership
+ * change raises the epoch, and only one node places groups within an epoch.
+ */
+bool timeline_record_is_newer(const struct event_record *a, const struct event_record *b);
 
 /* ---- timeline_cause.c ---- */
 
@@ -143,11 +148,6 @@ static inline uint64_t timeline_failure_offset_us(const struct event *unreachabl
 bool timeline_command_was_rejected(const struct timeline_context *ctx,
 				   const struct event_record *command);
 
-/*
- * Returns true if `a` happened after `b`. Placements are totally ordered, because every membership
- * change raises the epoch, and only one node places groups within an epoch.
- */
-bool timeline_record_is_newer(const struct event_record *a, const struct event_record *b);
 /*
  * If `record` marks the start or end of a link outage, returns the event that ends the outage.
  * Otherwise returns NULL. A link outage is a period in which a group stays on its node but clients
