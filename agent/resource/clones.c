@@ -142,15 +142,15 @@ static void start_reconcile_if_due(struct resources *r, uint16_t index,
 
 	if (!input->should_run && !i->up)
 		reset_reconcile_result(s);
-	if (!resource_get_driver(cmd.config)->reconcile || r->runs[index].operation || i->dirty ||
-	    !input->lease_valid || input->node_leaving || !(input->should_run || i->up) ||
-	    !ha_time_reached(s->reconcile_at, clock_boottime()))
+	if (!resource_get_driver(&r->ctx, cmd.config)->reconcile || r->runs[index].operation ||
+	    i->dirty || !input->lease_valid || input->node_leaving ||
+	    !(input->should_run || i->up) || !ha_time_reached(s->reconcile_at, clock_boottime()))
 		return;
 	s->reconcile_at = ha_time_add(clock_boottime(), RECONCILE_INTERVAL_US);
 	r->runs[index] = (struct driver_run){.operation = cmd.operation, .number = cmd.number};
 	cmd.wait_reason = s->wait_reason;
 	r->ctx.describe(index, &cmd.context, r->ctx.userdata);
-	if (resource_get_driver(cmd.config)->reconcile(&cmd, i->up) >= 0)
+	if (resource_get_driver(&r->ctx, cmd.config)->reconcile(&cmd, i->up) >= 0)
 		return;
 	r->runs[index].operation = 0;
 	s->ready = false;
@@ -177,7 +177,7 @@ static void run_next_instance_steps(struct resources *r, uint16_t index)
 	while (!(r->runs[index].operation & OPERATION_PROBE)) {
 		r->ctx.instance(index, &input, r->ctx.userdata);
 		input.dependency_down |=
-			resource_get_driver(resources_config_at(r, index))->reconcile &&
+			resource_get_driver(&r->ctx, resources_config_at(r, index))->reconcile &&
 			!s->may_start;
 		step = clone_next_step(&s->instance, &input, clock_boottime());
 		if (step == CLONE_SUCCEEDED || step == CLONE_FAILED)
@@ -355,7 +355,7 @@ const char *resources_clone_wait_reason(const struct resources *r, uint16_t inde
 	const struct resource_config *config = resources_config_at(r, index);
 	const struct clone_state *s = &r->clones[r->runs[index].number];
 
-	if (!config->everywhere || !resource_get_driver(config)->reconcile ||
+	if (!config->everywhere || !resource_get_driver(&r->ctx, config)->reconcile ||
 	    !is_promotable(config) || (s->ready && s->instance.up))
 		return NULL;
 	return s->wait_reason[0] ? s->wait_reason : "the instance has not started yet";

@@ -6,23 +6,26 @@
 
 #include "include/resource.h"
 
+#include <assert.h>
+
 /* The drivers. agent/resource/drivers.c has the table of them. */
 extern const struct resource_driver fip_driver, exec_driver, systemd_driver, ocf_driver,
 	disk_driver, volume_driver, connections_driver, postgres_driver, nfs_driver;
 
-/* Returns the driver of the resource's type. Every type has one. */
-static inline const struct resource_driver *resource_get_driver(const struct resource_config *r)
-{
-	const struct resource_driver *const *driver = resource_drivers;
-
-	while ((*driver)->type != r->type)
-		driver++;
-	return *driver;
-}
-
 #define CONNECTIONS_PROGRAM "holdfast-connections"
 
 const struct resource_context *resources_get_context(const struct resources *resources);
+
+/* Returns the driver of the resource's type. The context must have one for every type in use. */
+static inline const struct resource_driver *resource_get_driver(
+	const struct resource_context *ctx, const struct resource_config *resource)
+{
+	for (size_t i = 0;; i++) {
+		assert(ctx->drivers[i]);
+		if (ctx->drivers[i]->type == resource->type)
+			return ctx->drivers[i];
+	}
+}
 
 /*
  * resources_get_driver_state() returns the state that the driver's `init` callback created.

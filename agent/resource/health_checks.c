@@ -148,7 +148,7 @@ static enum resource_probe_result run_ocf_monitor(const struct resource_config *
 	runner->run(&action.program, OCF_REASON, &end, text, runner->userdata);
 	if (!text[0])
 		(void)snprintf(text, EVENT_TEXT_SIZE, "%s", ocf_describe_exit(&end, buf));
-	return resource_get_driver(r)->evaluate_probe(&end);
+	return ocf_driver.evaluate_probe(&end);
 }
 
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *type)

@@ -120,7 +120,7 @@ static bool update_monitor_trust(struct resources *r, uint16_t index, uint8_t re
 	if (result == RESOURCE_RESULT_FAILED)
 		*trust = MONITOR_TRUSTED;
 	else if (result == RESOURCE_RESULT_OK && *trust == MONITOR_TRUSTED &&
-		 resource_get_driver(config)->untrusted_probe && !config->everywhere &&
+		 resource_get_driver(&r->ctx, config)->untrusted_probe && !config->everywhere &&
 		 !run_marker_exists(r->marker_dir_fd, config->name))
 		*trust = MONITOR_SUSPECT;
 	return false;
@@ -365,7 +365,7 @@ static void fail_operation(struct resources *r, uint32_t operation, const char *
 
 static void call_driver_start_stop(struct resources *r, struct resource_command *cmd)
 {
-	const struct resource_driver *driver = resource_get_driver(cmd->config);
+	const struct resource_driver *driver = resource_get_driver(&r->ctx, cmd->config);
 	char filter[PATH_MAX], errmsg[EVENT_TEXT_SIZE] = "", text[EVENT_TEXT_SIZE];
 	int k = cmd->config->isolated ? r->ctx.get_lease_filter(filter, errmsg, r->ctx.userdata)
 				      : 0;
@@ -470,7 +470,7 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 void resources_abort_operation(struct resources *r, uint16_t index, uint32_t operation)
 {
 	struct resource_command cmd = resources_make_command(r, index, operation);
-	const struct resource_driver *driver = resource_get_driver(cmd.config);
+	const struct resource_driver *driver = resource_get_driver(&r->ctx, cmd.config);
 
 	if (!verify_abort_job(r, index, operation) && driver->kill(&cmd) == RESOURCE_DONE)
 		handle_driver_result(r, operation, RESOURCE_RESULT_TIMEOUT, driver->timeout_text);
@@ -514,7 +514,7 @@ void resources_stop_all_fips(struct resources *r)
 
 		cmd.stop = true;
 		if (cmd.config->type->is_address &&
-		    resource_get_driver(cmd.config)->start_stop(&cmd) < 0)
+		    resource_get_driver(&r->ctx, cmd.config)->start_stop(&cmd) < 0)
 			log_err("cannot remove the floating IP of %s", cmd.config->name);
 	}
 }
@@ -593,10 +593,11 @@ int resources_find_leftovers(const struct config *config, struct leftover_resour
 
 /* ---- watching processes ---- */
 
-static bool watches_processes(const struct resource_config *config)
+static bool watches_processes(const struct resources *r, const struct resource_config *config)
 {
-	return resource_get_driver(config)->watches_processes &&
-	       resource_get_driver(config)->watches_processes(config);
+	const struct resource_driver *driver = resource_get_driver(&r->ctx, config);
+
+	return driver->watches_processes && driver->watches_processes(config);
 }
 
 static void start_process_watch(struct resources *r, uint16_t index);
@@ -608,7 +609,7 @@ static void on_last_process_exit(uint32_t job, const struct proc_result *end, vo
 
 	while (i < r->ctx.config->n_resources && r->runs[i].watch_job != job)
 		i++;
-	if (i == r->ctx.config->n_resources || !watches_processes(resources_config_at(r, i)))
+	if (i == r->ctx.config->n_resources || !watches_processes(r, resources_config_at(r, i)))
 		return; /* the resource was stopped, or is no longer watched */
 	r->runs[i].watch_job = 0;
 	if (end->outcome != PROC_EXITED) { /* the watching job itself has died */
@@ -654,7 +655,7 @@ static const char *watch_started_processes(struct resources *r, uint16_t index,
 	const struct resource_config *config = resources_config_at(r, index);
 	int k;
 
-	if (!watches_processes(config) || proc_jobs_check_cgroups(r->ctx.jobs) < 0)
+	if (!watches_processes(r, config) || proc_jobs_check_cgroups(r->ctx.jobs) < 0)
 		return end->text;
 	if (!end->left_processes)
 		return "its processes are not monitored, because the start program left no "
@@ -686,15 +687,15 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 
 	background &= !repeated; /* the core is still waiting for an answer */
 	if (r->runs[index].operation ||
-	    (cmd.config->everywhere &&
-	     (resource_get_driver(cmd.config)->reconcile || !r->clones[cmd.number].instance.up)))
+	    (cmd.config->everywhere && (resource_get_driver(&r->ctx, cmd.config)->reconcile ||
+					!r->clones[cmd.number].instance.up)))
 		/*
 		 * No probe is needed for a stopped clone, or if a pending operation or the clone's
 		 * periodic check will report the state.
 		 */
 		return;
 	resources_resume_process_watch(r, index);
-	if (!resource_get_driver(cmd.config)->probe)
+	if (!resource_get_driver(&r->ctx, cmd.config)->probe)
 		return;
 	r->runs[index] = (struct driver_run){.operation = operation,
 					     .watch_job = r->runs[index].watch_job,
@@ -705,7 +706,7 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	r->ctx.describe(index, &cmd.context, r->ctx.userdata);
 	if (!background)
 		resources_post_found(r, index, UNMANAGED_PROBING, NULL);
-	k = resource_get_driver(cmd.config)->probe(&cmd);
+	k = resource_get_driver(&r->ctx, cmd.config)->probe(&cmd);
 	if (k == 0)
 		return;
 	if (!repeated)
@@ -769,8 +770,8 @@ static const char *describe_program_exit(const struct resources *r, uint16_t ind
 			       config->name);
 		return buf;
 	}
-	return resource_get_driver(config)->describe_exit
-		       ? resource_get_driver(config)->describe_exit(end, buf)
+	return resource_get_driver(&r->ctx, config)->describe_exit
+		       ? resource_get_driver(&r->ctx, config)->describe_exit(end, buf)
 		       : end->text;
 }
 
@@ -832,7 +833,7 @@ static bool leaves_state_unknown(const struct resources *r, uint16_t index,
 {
 	const struct resource_config *config = resources_config_at(r, index);
 
-	return resource_get_driver(config)->untrusted_probe && !config->everywhere &&
+	return resource_get_driver(&r->ctx, config)->untrusted_probe && !config->everywhere &&
 	       !r->runs[index].background && !run_marker_exists(r->marker_dir_fd, config->name) &&
 	       (end->aborted || end->outcome == PROC_SIGNALLED ||
 		(end->outcome == PROC_EXITED && is_failure_status(end->code)));
@@ -843,7 +844,8 @@ static bool is_refused_promotion(const struct resources *r, uint16_t index,
 {
 	return r->runs[index].role_change && !r->runs[index].demote &&
 	       end->outcome == PROC_EXITED && end->code &&
-	       end->code == resource_get_driver(resources_config_at(r, index))->refusal_status;
+	       end->code ==
+		       resource_get_driver(&r->ctx, resources_config_at(r, index))->refusal_status;
 }
 
 /*
@@ -877,7 +879,7 @@ static void on_program_exit(uint32_t job, const struct proc_result *end, void *u
 		}
 		if (is_probe)
 			result = unmanaged_probe_result(
-				resource_get_driver(resources_config_at(r, i)), end);
+				resource_get_driver(&r->ctx, resources_config_at(r, i)), end);
 		else if (is_refused_promotion(r, i, end))
 			result = RESOURCE_RESULT_REFUSED;
 		else if (look_up_last_output(r, i, end))
@@ -910,8 +912,8 @@ int resources_run_program(const struct resource_command *cmd, struct proc_progra
 	}
 	program->name = program->cgroup = cmd->config->name;
 	program->kill_remaining = cmd->stop;
-	program->tracked =
-		resource_get_driver(cmd->config)->footprint && !(cmd->operation & OPERATION_PROBE);
+	program->tracked = resource_get_driver(&r->ctx, cmd->config)->footprint &&
+			   !(cmd->operation & OPERATION_PROBE);
 	program->dies_with_parent = true;
 	if (cmd->operation & OPERATION_PROBE) {
 		/*
@@ -1025,8 +1027,8 @@ void resources_reload(struct resources *r, const struct config *config)
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		struct resource_command cmd = resources_make_command(r, i, 0);
 
-		if (!is_new[i] && resource_get_driver(cmd.config)->reload)
-			resource_get_driver(cmd.config)->reload(&cmd);
+		if (!is_new[i] && resource_get_driver(&r->ctx, cmd.config)->reload)
+			resource_get_driver(&r->ctx, cmd.config)->reload(&cmd);
 	}
 }
 

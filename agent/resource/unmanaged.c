@@ -59,6 +59,12 @@ static const struct resource_config *get_resource_config(const struct unmanaged_
 	return &resources_get_context(scan->resources)->config->resources[index];
 }
 
+static const struct resource_driver *get_driver(const struct unmanaged_scan *scan, uint16_t index)
+{
+	return resource_get_driver(resources_get_context(scan->resources),
+				   get_resource_config(scan, index));
+}
+
 static bool may_run_on_local_node(const struct unmanaged_scan *scan, uint16_t index)
 {
 	const struct resource_context *ctx = resources_get_context(scan->resources);
@@ -72,8 +78,9 @@ static bool probe_if_meaningful_on_this_node(struct unmanaged_scan *scan, uint16
 {
 	const struct resource_config *r = get_resource_config(scan, index);
 
-	if (!may_run_on_local_node(scan, index) && !(resource_get_driver(r)->can_probe_anywhere &&
-						     resource_get_driver(r)->can_probe_anywhere(r)))
+	if (!may_run_on_local_node(scan, index) &&
+	    !(get_driver(scan, index)->can_probe_anywhere &&
+	      get_driver(scan, index)->can_probe_anywhere(r)))
 		return false;
 	resources_probe_in_background(scan->resources, index);
 	return true;
@@ -88,7 +95,7 @@ static int on_mounts_settled(sd_event_source *, uint64_t, void *userdata)
 	struct unmanaged_scan *scan = userdata;
 
 	for (uint16_t i = 0; i < count_resources(scan); i++)
-		if (resource_get_driver(get_resource_config(scan, i))->probe_on_mount_change)
+		if (get_driver(scan, i)->probe_on_mount_change)
 			(void)probe_if_meaningful_on_this_node(scan, i);
 	start_mount_watcher(scan);
 	return 0;
@@ -117,7 +124,7 @@ static void on_mounts_changed(uint32_t, const struct proc_result *end, void *use
 static bool has_mount_resources(const struct unmanaged_scan *scan)
 {
 	for (uint16_t i = 0; i < count_resources(scan); i++)
-		if (resource_get_driver(get_resource_config(scan, i))->probe_on_mount_change)
+		if (get_driver(scan, i)->probe_on_mount_change)
 			return true;
 	return false;
 }
@@ -155,7 +162,8 @@ static bool is_probe_due(const struct unmanaged_scan *scan, uint16_t index)
 {
 	const struct resource_config *r = get_resource_config(scan, index);
 
-	return resource_get_driver(r)->needs_polling && resource_get_driver(r)->needs_polling(r) &&
+	return get_driver(scan, index)->needs_polling &&
+	       get_driver(scan, index)->needs_polling(r) &&
 	       scan->cycles % (1U << scan->found_running[index]) == 0;
 }
 
@@ -185,8 +193,7 @@ static int on_poll_timer(sd_event_source *source, uint64_t, void *userdata)
 
 bool unmanaged_record_probe(struct unmanaged_scan *scan, uint16_t index, uint8_t result)
 {
-	if (result == RESOURCE_RESULT_OK &&
-	    !resource_get_driver(get_resource_config(scan, index))->probe_on_mount_change &&
+	if (result == RESOURCE_RESULT_OK && !get_driver(scan, index)->probe_on_mount_change &&
 	    scan->found_running[index] < DOUBLINGS)
 		scan->found_running[index]++;
 	return result != RESOURCE_RESULT_UNCONFIRMED && result != UNMANAGED_NO_PROBE;

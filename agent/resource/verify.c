@@ -54,7 +54,8 @@ static bool option_declares_footprint_item(const char *option)
 }
 
 /* Prints the mount points and addresses that `config` declares, one per line. */
-static void print_declared_items(const struct resource_config *config, FILE *out)
+static void print_declared_items(const struct resources *r, const struct resource_config *config,
+				 FILE *out)
 {
 	const char *point = get_configured_mount_point(config);
 	struct env_builder b = env_builder_init(NULL);
@@ -65,8 +66,8 @@ static void print_declared_items(const struct resource_config *config, FILE *out
 		(void)fprintf(out, "%s\n", point);
 	if (config->fip && inet_ntop(config->fip->family, &config->fip->address, text, sizeof text))
 		(void)fprintf(out, "%s\n", text);
-	if (resource_get_driver(config)->footprint)
-		resource_get_driver(config)->footprint(config, NULL, &b);
+	if (resource_get_driver(&r->ctx, config)->footprint)
+		resource_get_driver(&r->ctx, config)->footprint(config, NULL, &b);
 	options = env_builder_finish(&b);
 	for (char **at = options; at && *at; at++)
 		if (option_declares_footprint_item(*at))
@@ -74,8 +75,8 @@ static void print_declared_items(const struct resource_config *config, FILE *out
 	(void)exec_env_free(options);
 }
 
-static void add_other_resources_option(const struct config *config, uint16_t index,
-				       struct env_builder *b)
+static void add_other_resources_option(const struct resources *r, const struct config *config,
+				       uint16_t index, struct env_builder *b)
 {
 	_cleanup_free_ char *text = NULL;
 	size_t size;
@@ -83,7 +84,7 @@ static void add_other_resources_option(const struct config *config, uint16_t ind
 
 	for (uint16_t i = 0; out && i < config->n_resources; i++)
 		if (i != index)
-			print_declared_items(&config->resources[i], out);
+			print_declared_items(r, &config->resources[i], out);
 	if (out && fclose(out) == 0)
 		env_add(b, "others=%s", text);
 	else
@@ -132,8 +133,8 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 	 * remain.
 	 */
 	if (stage != STAGE_VERIFY || !r->runs[index].role_change)
-		resource_get_driver(resource)->footprint(resource,
-							 find_driver_state(r, resource->type), &b);
+		resource_get_driver(&r->ctx, resource)
+			->footprint(resource, find_driver_state(r, resource->type), &b);
 	for (size_t i = first; !b.failed && i < b.n; i++)
 		*ret_declares |= option_declares_footprint_item(b.env[i]);
 	env_add(&b, "window=%" PRIu64,
@@ -141,7 +142,7 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 	if (r->runs[index].urgent)
 		env_add(&b, "urgent=true");
 	if (stage == STAGE_VERIFY || checks_isolation(resource, stage))
-		add_other_resources_option(config, index, &b);
+		add_other_resources_option(r, config, index, &b);
 	return env_builder_finish(&b);
 }
 
@@ -286,7 +287,7 @@ static bool needs_footprint_record(const struct resources *r, uint16_t index)
 {
 	const struct resource_config *config = resources_config_at(r, index);
 
-	return resource_get_driver(config)->footprint &&
+	return resource_get_driver(&r->ctx, config)->footprint &&
 	       (!config->everywhere || r->runs[index].role_change);
 }
 
@@ -305,7 +306,7 @@ int verify_driver_result(struct resources *r, uint16_t index, uint8_t result, co
 	struct verification v = {.result = result};
 	int k;
 
-	if (!resource_get_driver(config)->footprint)
+	if (!resource_get_driver(&r->ctx, config)->footprint)
 		return 0;
 	(void)snprintf(v.text, sizeof v.text, "%s", text ? text : "");
 	if (run->operation & OPERATION_PROBE) {
