@@ -895,6 +895,8 @@ struct core_node_state {
 	struct final_origin power_origin;
 	/* Recent input was lost in a hot restart (K16), or has not been read yet (K21). */
 	bool input_missed;
+	/* No step has run since a hot restart (K16). */
+	bool just_resumed;
 	/*
 	 * The end time and the duration of this daemon's latest stall. The duration excludes the
 	 * part that was counted towards the peers' heartbeat timeouts (D3).

@@ -18,6 +18,15 @@ story a daemon can be absent for two seconds on any node without any effect
 		$n.incarnation = life; $n.view.epoch = epoch; starts = 0; n_stopped = 0
 		no event NODE_UNREACHABLE VIEW_INSTALLED NODE_RESTARTED
 
+story the pause of a hot restart is not reported as an overload, but a later stall is
+	3 nodes that may stall for 5s; kill -9 n0; wait 2s
+	resume n0; wait 1s; event LEASE_KEPT; no event AGENT_STALLED
+	freeze n0; wait 2s; thaw n0; wait 100ms; event AGENT_STALLED
+
+story the pause of a hot restart is reported if the lease has ended meanwhile
+	3 nodes that may stall for 1s; kill -9 n0; within 2s g0 on n1
+	resume n0; wait 100ms; event AGENT_STALLED
+
 story a node whose daemon does not return fails exactly when the stall timeout expires
 	3 nodes that may stall for 1s; kill -9 n0
 	not within 900ms g0 on n1; no event NODE_UNREACHABLE

@@ -128,13 +128,15 @@ void detector_advance_time(struct core *c, uint64_t elapsed_us)
 	uint64_t add =
 		elapsed_us < max_silence_per_step_us(c) ? elapsed_us : max_silence_per_step_us(c);
 	bool late = elapsed_us > add || c->node.input_missed;
+	/* The pause of a hot restart deserves a warning only if it has cost the lease. */
+	bool expected = c->node.just_resumed && c->lease.valid;
 
-	c->node.input_missed = false;
+	c->node.input_missed = c->node.just_resumed = false;
 	if (elapsed_us > add) {
 		c->node.gap_end = c->now;
 		c->node.gap_us = elapsed_us - add;
 	}
-	if (elapsed_us > local_hb(c)->timeout_us && c->node.incarnation_stored)
+	if (elapsed_us > local_hb(c)->timeout_us && c->node.incarnation_stored && !expected)
 		core_log(c, EVENT_AGENT_STALLED, c->self, elapsed_us);
 	c->ratio.since_shrink_us += c->ratio.since_shrink_us < UINT64_MAX / 2 ? add : 0;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
