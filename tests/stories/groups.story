@@ -200,7 +200,7 @@ story in a cluster stop, idle nodes keep granting the lease to a node that is st
 	request CLUSTER_STOP -> ACCEPTED; wait 3s
 	n0 runs r0 r1; no event AGENT_STOPPED; n0 is leased
 	set slow[n0]={}; r3 succeeds on n0; wait 1s
-	n0 runs none of r0 r1 r2; event AGENT_STOPPED 3 times; no event LEASE_EXPIRED
+	n0 runs none of r0 r1 r2; event AGENT_STOPPED 3 times; no event LEASE_EXPIRED VIEW_LOST
 	event GROUP_PLACED 2 times # no group has moved
 
 story a node that stops waits for another one only if that needs its vote

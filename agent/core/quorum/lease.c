@@ -11,7 +11,8 @@
  */
 static void discard_view(struct core *c)
 {
-	if (local_hb(c)->installed.epoch)
+	/* A node that has stopped cleanly has not lost contact with anyone. */
+	if (local_hb(c)->installed.epoch && local_hb(c)->mode != NODE_MODE_STOPPED)
 		core_log(c, EVENT_VIEW_LOST, NODE_NONE, local_hb(c)->installed.members);
 	local_hb(c)->installed = (struct view){.coordinator = NODE_NONE};
 	local_hb(c)->accepted.members = 0;
