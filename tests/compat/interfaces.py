@@ -6,13 +6,13 @@ import re
 import subprocess
 from pathlib import Path
 
-from harness import BUILD, EMULATOR, TOP
+from harness import BUILD, TOP
 
 PLACEHOLDER = 'x'  # every string in the generated status
 
 
 def run(program, *arguments, text=None):
-    command = [*EMULATOR, f'{BUILD}/test/{program}', *arguments]
+    command = [f'{BUILD}/test/{program}', *arguments]
     done = subprocess.run(command, input=text, stdout=subprocess.PIPE, text=True, check=True)
     return done.stdout.splitlines()
 

@@ -5,8 +5,6 @@ import os
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.join(TOP, os.environ.get('BUILD', 'build'))
 BIN = os.path.join(BUILD, 'bin')
-# The command that runs the programs of a cross build (tests/portability).
-EMULATOR = os.environ.get('EMULATOR', '').split()
 SESSION_VARIABLE = 'HOLDFAST_TEST_SESSION'
 
 

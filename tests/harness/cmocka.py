@@ -17,7 +17,7 @@ import time
 
 import pytest
 
-from harness import BUILD, EMULATOR, TOP
+from harness import BUILD, TOP
 from harness.process import enter_idle_priority
 
 TIMEOUT = 300  # seconds for one program
@@ -58,7 +58,7 @@ def run_program(program, excluded, idle):
     # Output goes to a file, because a leftover child process would keep a pipe open.
     with tempfile.TemporaryFile('a+', errors='replace') as log:
         with subprocess.Popen(
-            [*EMULATOR, program],
+            [program],
             cwd=TOP,
             env=environment,
             stdin=subprocess.DEVNULL,
