@@ -171,7 +171,8 @@ int core_resume_after_restart(struct core *c, const struct core_config *config,
 	 * grants that it may give (K9).
 	 */
 	memset(&c->lease.reported, 0, sizeof c->lease.reported);
-	c->bpf.must_resend = c->node.input_missed = c->node.just_resumed = true;
+	c->bpf.must_resend = c->node.input_missed = true;
+	c->node.just_resumed = true;
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS);
 	core_set_pending(c, TODO_SEND);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
