@@ -3,10 +3,12 @@
 #include "tests/unit/test.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define TESTS_MAX 256
 
@@ -39,6 +41,14 @@ static bool is_excluded(const char *name)
 
 	(void)snprintf(line, sizeof line, "\n%s\n", name);
 	return list && strstr(list, line);
+}
+
+const char *tests_program_path(void)
+{
+	static char path[PATH_MAX];
+
+	assert_true(readlink("/proc/self/exe", path, sizeof path - 1) > 0);
+	return path;
 }
 
 int tests_run(CMFixtureFunction setup, CMFixtureFunction teardown)

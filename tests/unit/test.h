@@ -33,4 +33,10 @@ void tests_add(const struct CMUnitTest *test, unsigned int line);
  */
 int tests_run(CMFixtureFunction setup, CMFixtureFunction teardown);
 
+/*
+ * Returns the absolute path of this test program, in a static buffer. Under qemu-user, other
+ * processes would find the emulator in /proc/PID/exe.
+ */
+const char *tests_program_path(void);
+
 #endif

@@ -176,13 +176,13 @@ TEST(bash_completion)
 		FILE *f;
 
 		snprintf(command, sizeof(command),
-			 "PATH=$(dirname $(readlink /proc/%d/exe))/../bin:$PATH "
+			 "PATH=$(dirname '%s')/../bin:$PATH "
 			 "bash -c '. packaging/completions/holdfast.bash; line=\"%s\"; "
 			 "read -ra COMP_WORDS <<<\"$line\"; "
 			 "[[ $line != *\" \" ]] || COMP_WORDS+=(\"\"); "
 			 "COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _holdfast; "
 			 "echo \"${COMPREPLY[*]}\"'",
-			 getpid(), cases[i].words);
+			 tests_program_path(), cases[i].words);
 		f = popen(command, "r");
 		assert_non_null(f);
 		(void)!fgets(got, sizeof(got), f);

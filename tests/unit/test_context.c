@@ -7,6 +7,7 @@
 #include "tests/unit/test.h"
 #include "lib/util/clock.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,12 +41,12 @@ static int check_restart_after_unlink(const char *self)
 
 TEST(no_restart_while_an_upgrade_is_pending)
 {
-	char command[200];
+	char command[PATH_MAX + 100];
 
 	(void)snprintf(command, sizeof command,
-		       "copy=$(mktemp) && cp /proc/%d/exe $copy && chmod +x $copy && "
+		       "copy=$(mktemp) && cp '%s' $copy && chmod +x $copy && "
 		       "INVOCATION_ID=1 $copy --replaced",
-		       (int)getpid());
+		       tests_program_path());
 	assert_int_equal(system(command), 0);
 }
 

@@ -341,12 +341,12 @@ TEST(severities, setup, teardown)
 	if (!getenv("HF_AUDIT_COPY")) {
 		(void)snprintf(
 			command, sizeof command,
-			"cp /proc/%d/exe bin/copy\n"
+			"cp '%s' bin/copy\n"
 			"printf '#!/bin/sh\\nprintf \"%%%%s text\\\\n\" a \"?\" n m u' "
 			">bin/holdfast-disk\n"
 			"chmod +x bin/holdfast-disk\n"
 			"HF_AUDIT_COPY=1 bin/copy '*severities' >log 2>&1 || { cat log; false; }",
-			(int)getpid());
+			tests_program_path());
 		run_script(command);
 		return;
 	}

@@ -182,6 +182,7 @@ TEST(directory_that_others_can_write_is_refused, create_directory, remove_direct
 	assert_int_equal(prepare_below("a"), -EPERM);
 }
 
+/* pytest: root */
 TEST(parent_of_another_user_is_refused, create_directory, remove_directory)
 {
 	if (run_in_directory("mkdir -m 755 a && chown 4242 a 2>/dev/null") != 0)

@@ -154,6 +154,7 @@ TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 }
 
 /* A stop is not confirmed if the helper dies while processes of the resource remain. */
+/* pytest: root */
 TEST(helper_death_fails_unfinished_cleanup, proc_fixture_setup, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
