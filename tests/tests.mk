@@ -190,7 +190,7 @@ demo: ##! show a failover in a cluster on this machine; KEEP=1 leaves the cluste
 	$(Q)BUILD=$(B) KEEP=$(KEEP) tests/demo/demo
 $(B)/test/bench_probe $(B)/test/bench_beats: $(B)/test/bench_%: $(B)/obj/tests/bench/%.o
 	$(call own_link)
-bench: $(PROGRAMS) $(B)/test/bench_probe $(B)/test/bench_beats $(B)/test/bench_least ## compare Holdfast with keepalived and Node.js, 15 min; PUBLISH=1 also writes docs/benchmarks.md (root)
+bench: $(PROGRAMS) $(B)/test/bench_probe $(B)/test/bench_beats $(B)/test/bench_least ## compare Holdfast with keepalived and Node.js, 25 min; PUBLISH=1 also writes docs/benchmarks.md (root)
 	$(needs) check bench
 	$(Q)BUILD=$(B) tests/bench/run
 bench-outage: $(PROGRAMS) $(B)/test/bench_probe ## the shortest outage, compared with keepalived and bfdd: make bench-outage [REPS=200]
