@@ -683,9 +683,12 @@ STORE_TEST(store_process_restarts_are_limited)
 	write_state(f, generation);
 	for (int i = 0; i < 20 && r != -EAGAIN; i++) {
 		pid_t child = f->store->child;
+		siginfo_t ended;
 
+		assert_true(child > 0);
 		assert_int_equal(kill(child, SIGKILL), 0);
-		WAIT_FOR(has_exited(child));
+		/* Unlike has_exited(), this also waits for the threads of an emulator. */
+		assert_int_equal(waitid(P_PID, (id_t)child, &ended, WEXITED | WNOWAIT), 0);
 		r = submit_state(f, ++generation);
 		while (r == 0 && next_reply(f, &reply) != 1)
 			;
