@@ -75,6 +75,7 @@ def read_table():
 
 def test_table_covers_installed_agents():
     installed = {path.name for path in Path('/usr/sbin').glob('fence_*')}
+    installed.discard('fence_legacy')  # a part of Pacemaker, which `make bench` installs
     assert {name for name in installed - set(read_table()) if 'holdfast' not in name} == set()
 
 
