@@ -572,6 +572,9 @@ class FakeStorage:
                 f'{r.minor}: State change failed: (-15) Need a connection to start verify or '
                 'resync',
             )
+        # DRBD changes its state before the command returns, and runs the handlers afterwards.
+        r.resync = 'StartingSyncS'
+        r.tell()
         threading.Thread(target=r.resynchronize, args=(r, r.other), daemon=True).start()
 
     def resize(self, r, *_):
