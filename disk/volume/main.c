@@ -132,12 +132,14 @@ static bool disconnect_gracefully(struct volume_op *op)
 
 /*
  * Returns whether this replica has blocks that are marked out of sync, or is primary while the
- * peer's disk is inconsistent. In the second case DRBD 8.4 may not replicate new writes.
+ * peer's disk is inconsistent. In the second case DRBD 8.4 may not replicate new writes. The state
+ * of a standalone resource may lack both facts, so the watcher's knowledge counts instead.
  */
-static bool has_unreplicated_writes(const struct drbd_state *d)
+static bool has_unreplicated_writes(const struct volume_op *op, const struct drbd_state *d)
 {
 	return d->disk == DRBD_UP_TO_DATE && !d->peer_promoted &&
-	       (d->behind_kib || (d->promoted && d->peer_disk == DRBD_INCONSISTENT));
+	       (d->behind_kib || (d->promoted && d->peer_disk == DRBD_INCONSISTENT) ||
+		(d->link == DRBD_STANDALONE && op->needs_resync));
 }
 
 /*
@@ -152,15 +154,15 @@ static bool resync_writes_that_drbd_missed(struct volume_op *op)
 	bool ahead;
 
 	if (!drbd_is_version_84())
-		return true;
+		return printf(RESYNC_NOT_NEEDED) > 0;
 	if (!drbd_query_state(op, &d))
 		return false;
-	if (!plan_is_resync_stuck(&d) && !has_unreplicated_writes(&d))
-		return true;
+	if (!plan_is_resync_stuck(&d) && !has_unreplicated_writes(op, &d))
+		return printf(RESYNC_NOT_NEEDED) > 0;
 	if (d.link == DRBD_CONNECTED && d.resync != RESYNC_OFF)
 		return d.resync != RESYNC_ESTABLISHED || drbd_invalidate_peer(op);
-	return drbd_was_written_without_peer(op, &d, &ahead) &&
-	       (ahead || (drbd_disconnect(op, true) && drbd_new_current_uuid(op)));
+	return drbd_disconnect(op, true) && drbd_was_written_without_peer(op, &d, &ahead) &&
+	       (ahead || drbd_new_current_uuid(op)) && printf(RESYNC_RECORDED) > 0;
 }
 
 static bool enlarge_all_layers(struct volume_op *op)
@@ -312,6 +314,7 @@ static bool run_step_with_locks(struct volume_op *op, enum replica_step step, co
 struct arguments {
 	const char *id, *name, *directory, *snapshot, *path, *stamp;
 	struct start_stop_options options;
+	bool needs_resync;
 };
 
 static bool parse_argument(const char *arg, struct arguments *a)
@@ -330,6 +333,7 @@ static bool parse_argument(const char *arg, struct arguments *a)
 		{"standalone=", NULL, &a->options.standalone},
 		{"force=", NULL, &a->options.force},
 		{"urgent=", NULL, &a->options.urgent},
+		{"needs_resync=", NULL, &a->needs_resync},
 	};
 
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
@@ -422,6 +426,7 @@ static int run_volume_action(const char *action, const struct arguments *a)
 			       .lock = -1,
 			       .io_lock = -1,
 			       .force = a->options.force,
+			       .needs_resync = a->needs_resync,
 			       .path = a->path};
 	int r = load_volume_settings(action, a, &volume);
 

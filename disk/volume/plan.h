@@ -63,6 +63,13 @@ const char *replica_step_to_string(enum replica_step step);
 /* like CONSISTENT_SNAPSHOT, but for a resync from the other site */
 #define SITE_SNAPSHOT "+site"
 
+/*
+ * What STEP_RESYNC prints for the watcher (U11c). It prints neither line if it has requested a
+ * resync or has found one in progress.
+ */
+#define RESYNC_NOT_NEEDED "resync not needed\n" /* the peer lacks no write */
+#define RESYNC_RECORDED	  "resync recorded\n"	/* DRBD is standalone, and knows of the writes */
+
 /* The state of the replication to another site. */
 struct site_replication {
 	/* the settings from holdfastd; `kind` is 0 until they are received */

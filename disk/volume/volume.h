@@ -121,8 +121,9 @@ struct volume_op {
 	 * replication within the cluster.
 	 */
 	bool unfreezes_site;
-	bool timed_out; /* the last tool was killed by its timeout */
-	bool force;	/* proceed even if data are lost */
+	bool timed_out;	   /* the last tool was killed by its timeout */
+	bool force;	   /* proceed even if data are lost */
+	bool needs_resync; /* the watcher has seen DRBD withhold writes from the peer (U11c) */
 	/* the stamp that the cluster remembers, if the replica's is lower; otherwise 0 */
 	uint64_t required_stamp;
 	const char *path;	     /* where to mount a snapshot; may be NULL */

@@ -878,7 +878,7 @@ static void spawn_step_process(const struct volume_state *v, enum replica_step s
 	const struct volume_settings *s = &v->replica.settings;
 	char id[24], name[NAME_SIZE + 8], directory[PATH_MAX], snapshot[NAME_SIZE + 16];
 	char path[VOLUME_PATH_SIZE + 8], stamp[32];
-	char force[] = "force=true";
+	char force[] = "force=true", needs_resync[32];
 	char *argv[] = {(char[]){"/proc/self/exe"},
 			(char *)(uintptr_t)replica_step_to_string(step),
 			id,
@@ -887,6 +887,7 @@ static void spawn_step_process(const struct volume_state *v, enum replica_step s
 			snapshot,
 			path,
 			stamp,
+			needs_resync,
 			v->runs_command && v->command.force ? force : NULL,
 			NULL};
 	const struct proc_program program = {
@@ -903,6 +904,8 @@ static void spawn_step_process(const struct volume_state *v, enum replica_step s
 	(void)snprintf(snapshot, sizeof snapshot, "snapshot=%s", snapshot_name_for_step(v, step));
 	(void)snprintf(path, sizeof path, "path=%s", v->runs_command ? v->command.path : "");
 	(void)snprintf(stamp, sizeof stamp, "stamp=%" PRIu64, v->replica.directive.required_stamp);
+	(void)snprintf(needs_resync, sizeof needs_resync, "needs_resync=%s",
+		       v->replica.needs_resync ? "true" : "false");
 	proc_watch_start(child, &program, output);
 }
 
@@ -1139,6 +1142,21 @@ static void parse_list_output(struct volume_state *v)
 	v->listed_at = clock_boottime();
 }
 
+/*
+ * Returns whether `needs_resync` may be cleared after a successful STEP_RESYNC (U11c). DRBD's
+ * events can arrive after the step has ended, so the cached state may still show a peer that is in
+ * sync. If the step has requested a resync, only the event for its start clears the flag.
+ */
+static bool is_resync_settled(const struct volume_state *v)
+{
+	const struct drbd_state *d = &v->replica.drbd;
+
+	if (v->link_changed || is_withholding_writes(d))
+		return false;
+	return strstr(v->printed, RESYNC_NOT_NEEDED) ||
+	       (strstr(v->printed, RESYNC_RECORDED) && d->link == DRBD_STANDALONE);
+}
+
 static void apply_step_success(struct volume_state *v, enum replica_step step)
 {
 	struct replica *c = &v->replica;
@@ -1167,12 +1185,10 @@ static void apply_step_success(struct volume_state *v, enum replica_step step)
 	if (step == STEP_SITE_CONNECT && !v->site_link_changed && c->pair.drbd.up)
 		c->pair.drbd.link = DRBD_CONNECTING;
 	/*
-	 * The resync step has informed DRBD of the unreplicated writes. If the connection changed
-	 * during the step, or if writes still do not reach the peer, `needs_resync` stays set and
-	 * the step runs again. Clearing `queried` causes DRBD's new UUIDs to be read.
+	 * The resync step runs again while `needs_resync` is set. Clearing `queried` causes DRBD's
+	 * new UUIDs to be read.
 	 */
-	if (step == STEP_RESYNC && c->needs_resync && !v->link_changed &&
-	    !is_withholding_writes(&c->drbd))
+	if (step == STEP_RESYNC && c->needs_resync && is_resync_settled(v))
 		c->needs_resync = c->queried = false;
 	if (step == STEP_SITE_CONFIGURE)
 		c->pair.configured = !v->pair_changed;

@@ -104,6 +104,8 @@ class Node:
         self.opened = set()  # logical volumes that are in use
         self.freed = {}  # the first bytes of each removed logical volume, by its name
         self.log = []
+        self.queries = 0  # number of calls of `drbdsetup events2 --now`
+        self.delayed = None  # the events that delay_events() is holding back
         os.makedirs(f'{self.directory}/mapper')
         os.makedirs(f'{self.directory}/holdfast')
         os.makedirs(f'{self.directory}/vg0')
@@ -132,7 +134,22 @@ class Node:
             f'STANDIN_NODE={self.name}; '
         )
 
+    @contextlib.contextmanager
+    def delay_events(self):
+        """Holds DRBD's events back until the block ends. Queries still see the current state."""
+        self.delayed = []
+        try:
+            yield
+        finally:
+            with self.kernel.lock:
+                delayed, self.delayed = self.delayed, None
+                for name, line in delayed:
+                    self.event(name, line)
+
     def event(self, name, line):
+        if self.delayed is not None:
+            self.delayed.append((name, line))
+            return
         for wanted, connection in list(self.listeners):
             if wanted in (None, name):
                 try:
@@ -396,7 +413,9 @@ class FakeStorage:
                         f'exists {key} ' + ' '.join(f'{k}:{v}' for k, v in fields) + '\n',
                     )
             send_output(connection, 1, 'exists -\n')
-            if '--now' not in argv:
+            if '--now' in argv:
+                node.queries += 1
+            else:
                 node.listeners.append((name, connection))
                 return
         connection.sendall(bytes([0, 0]))

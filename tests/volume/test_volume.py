@@ -550,6 +550,7 @@ def test_stale_peer_is_resynced_before_promotion(lab):
     [
         ('Established', 'back'),
         ('Established', 'away'),
+        ('Established', 'standalone'),
         ('Established', 'stopped'),
         ('StartingSyncS', 'back'),
     ],
@@ -575,6 +576,8 @@ def test_stale_peer_state_loses_no_write(lab, resync, then):
             lab.standin.reconnect('n1', 'n2')
             a.wait(connected=1)
             assert not a.report.in_sync, 'a copy that lacks a write is told as complete'
+        if then == 'standalone':  # DRBD then reports no out-of-sync blocks
+            lab.standin.locked(lambda: a.resource().disconnect(force=True))()
     if then != 'back':
         a.allow(link=1, go_on=1)
         if then == 'stopped':
@@ -591,6 +594,49 @@ def test_stale_peer_state_loses_no_write(lab, resync, then):
     a.stop()
     b.start()
     assert lab.read(b, 5) == b'alone', f'{then}: an acknowledged write is lost'
+
+
+@drbd_8_only
+@pytest.mark.parametrize('link', ['up', 'down'])
+def test_late_events_do_not_hide_missing_writes(lab, link):
+    """DRBD's last event shows a connected, up-to-date peer, but the peer lacks a write. The peer is
+    not reported as in sync while the events about the repair are delayed (rule U11c).
+    """
+    a, b = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    lab.standin.resync_s = 1000
+    with contextlib.ExitStack() as delay:
+        with open(f'{a.directory}/7.lock', 'w', encoding='ascii') as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # simulates a long-running step of holdfast-volume
+            lab.standin.locked(a.resource().receive_late_peer_state)()
+            a.resource().marked = a.resource().left = 4
+            lab.write(a, b'alone')
+            a.wait(in_sync=0)
+            del a.reports[:]
+            lab.standin.cut('n1', 'n2')
+            a.wait(connected=0)
+            lab.standin.reconnect('n1', 'n2')
+            a.wait(connected=1)
+            delay.enter_context(a.node.delay_events())
+            if link == 'down':
+                lab.standin.cut('n1', 'n2')
+            queries = a.node.queries
+        # The first attempt never counts, because the connection has changed since it began.
+        wait('a third step', lambda: a.hear() and a.node.queries >= queries + 3)
+        a.hear()
+        assert not any(r.in_sync for r in a.reports), 'a replica that lacks a write is in sync'
+        lab.standin.resync_s = 0
+    if link == 'up':
+        lab.standin.cut('n1', 'n2')  # ends the slow resync
+    a.allow(link=1, go_on=1)
+    a.wait(connected=0)
+    lab.standin.reconnect('n1', 'n2')
+    a.wait(in_sync=1)
+    b.wait(copy=CONSISTENT, in_sync=1)
+    a.stop()
+    b.start()
+    assert lab.read(b, 5) == b'alone', 'an acknowledged write is lost'
 
 
 def test_takeover(lab):
