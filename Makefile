@@ -240,7 +240,7 @@ $(B)/bin/holdfast-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/*.c) age
 	$(call link)
 
 # ---- tests ----
-include tests/tests.mk
+include tests/tests.mk tests/long.mk
 
 # ---- style and tools ----
 SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*.[ch]) hb/bpf/*.[ch] tests/*/*.[ch])
@@ -265,7 +265,7 @@ include packaging/install.mk
 clean: ## remove build/
 	rm -rf build
 help: ## list the targets
-	@list() { grep -hE "^[a-z0-9%-]+:.*$$1 " Makefile tests/tests.mk packaging/install.mk | sed "s/:.*$$1 /\t/" | expand -t 20; }; \
+	@list() { grep -hE "^[a-z0-9%-]+:.*$$1 " Makefile tests/tests.mk tests/long.mk packaging/install.mk | sed "s/:.*$$1 /\t/" | expand -t 20; }; \
 	  list '##!'; printf '\nOther targets:\n'; list '##'
 
 .PHONY: all libraries docs lint rule-index format clean help

@@ -102,28 +102,11 @@ FENCE_TESTS := $(filter $(B)/bin/fence_%,$(PROGRAMS)) $(B)/test/fence_pdu $(B)/t
 check-fence: $(FENCE_TESTS) ## test the fence agents against device simulators and servers
 	$(needs) check
 	$(call pytest,-n 8 tests/fence)
-bench-fence: $(FENCE_TESTS) ## time to a confirmed power-off, compared with fence_ipmilan and ipmitool
-	$(needs) check
-	$(Q)BUILD=$(B) tests/bench/fence
-bench-redfish: $(B)/bin/fence_holdfast_redfish ## time to a confirmed power-off, compared with fence_redfish: make bench-redfish [REPS=5] [PUBLISH=1]
-	$(needs) check
-	$(Q)BUILD=$(B) tests/bench/redfish $(REPS)
-bench-fence-race: $(PROGRAMS) $(B)/test/fence_pdu ## fence race of two nodes whose interconnect is cut: make bench-fence-race [REPS=100]
-	$(needs) check
-	$(call pytest_with,REPS=$(or $(REPS),100),tests/e2e/test_fencing.py::test_fence_race)
 
 check-rest: $(PROGRAMS) ## the API server on three nodes: documented examples, invalid and hostile clients (root)
 	$(needs) check
 	$(needs) tools page || [ $$? = 75 ]
 	$(call pytest,-n $(JOBS) tests/rest)
-soak-rest: $(PROGRAMS) ## endurance test of the API server: make soak-rest [REQUESTS=100000]
-	$(needs) check
-	$(Q)BUILD=$(B) REQUESTS=$(REQUESTS) tests/rest/soak
-$(B)/test/bench_least: $(B)/obj/tests/bench/least.o
-	$(call own_link,$(TLS_LIBS))
-bench-rest: $(PROGRAMS) $(B)/test/bench_least ## the API server compared with Node.js, and heartbeat timing under a request flood
-	$(needs) check bench
-	$(Q)BUILD=$(B) tests/bench/rest
 
 check-volume: $(PROGRAMS) ## replicated volumes on two nodes, with fake DRBD and LVM (root)
 	$(needs) check
@@ -135,106 +118,11 @@ check-e2e: $(PROGRAMS) $(B)/test/fence_pdu ## end-to-end tests with real daemons
 check-guides: $(PROGRAMS) $(B)/test/fence_pdu ## run the commands of the manual on containers with systemd (root)
 	$(needs) check
 	$(call pytest,-n $(JOBS) tests/e2e/test_guides.py tests/manual)
-stress-manager: ## check-e2e while managers are killed, frozen and starved at random: make stress-manager [SEED=1]
-	$(Q)TROUBLE=$(or $(SEED),1) $(MAKE) --no-print-directory check-e2e
-stress-partitions: $(PROGRAMS) $(B)/test/fence_pdu ## every one-way partition of three nodes, 6 min: make stress-partitions [CASES="lease:n2:12"] [FIREWALL=1]
-	$(needs) check
-	$(call pytest,-n 3 -m stress tests/e2e/test_partitions.py)
-stress-two-node: $(PROGRAMS) ## random faults of two nodes with an arbiter, under load: make stress-two-node [RUNS=200] [CASES="frozen:n1 cut:n2"]
-	$(needs) check
-	$(call pytest,-n 3 -rP -m stress tests/e2e/test_arbiter.py)
-stress-cutover: $(PROGRAMS) ## kills the cutover from keepalived and from Pacemaker at each step (root)
-	$(needs) check
-	$(call pytest,-m root tests/e2e/test_cutover.py -k killed_at_each_step)
-.PHONY: stress-cutover
-stress-explain: $(PROGRAMS) ## compares explain with a client's measurement in random faults: make stress-explain [FAULTS=300] [SEED=1]
-	$(needs) check
-	$(call pytest_with,FAULTS=$(or $(FAULTS),300),tests/e2e/test_explain.py::test_timeline_matches_client)
-stress-simulate: $(PROGRAMS) ## compares simulate with the effect of random commands: make stress-simulate [ORDERS=300] [SEED=1]
-	$(needs) check
-	$(call pytest_with,ORDERS=$(or $(ORDERS),300),tests/e2e/test_simulate.py)
-soak-redis: ## planned switchovers of Redis amid faults: make soak-redis [ROUNDS=50] [SEED=1]
-soak-mariadb: ## the same with MariaDB
-soak-redis soak-mariadb: soak-%: $(PROGRAMS)
-	$(needs) check databases
-	$(call pytest_with,ROUNDS=$(or $(ROUNDS),50),tests/e2e/test_ocf_replication.py -k 'test_soak and $*')
-.PHONY: soak-redis soak-mariadb
-soak-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## PostgreSQL with one standby, with two, and in strict mode, in random faults and routine work: make soak-postgres [ROUNDS=300] [SEED=1]
-	$(needs) check databases
-	$(call pytest_with,ROUNDS=$(ROUNDS),-m stress tests/e2e/test_postgres_soak.py)
-bench-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair beside Patroni: a lost primary, a planned switch: make bench-postgres [REPS=5]
-	$(needs) check databases patroni tools
-	$(Q)BUILD=$(B) REPS=$(or $(REPS),5) tests/bench/postgres
-bench-replicas: $(PROGRAMS) $(B)/test/fence_pdu ## outages when a database server hangs or loses power: make bench-replicas [REPS=3] [OTHER=DIR]
-	$(needs) check databases
-	$(Q)BUILD=$(B) REPS=$(or $(REPS),3) tests/bench/replicas
-.PHONY: bench-replicas
-soak: $(PROGRAMS) ## endurance test with real daemons: make soak [MINUTES=10] [FLAPS=200]
-	$(needs) check
-	$(Q)BUILD=$(B) MINUTES=$(MINUTES) FLAPS=$(FLAPS) tests/e2e/soak
-soak-faults: $(PROGRAMS) $(B)/test/fence_pdu ## random faults, faulty fence devices and maintenance on two and three nodes (root): make soak-faults [ROUNDS=500] [SEED=0] [CLUSTERS=10] [REPLAY=SEED]
-	$(needs) check
-	$(Q)BUILD=$(B) tests/soak/run --rounds $(or $(ROUNDS),500) --seed $(or $(SEED),0) --jobs $(or $(CLUSTERS),10) $(if $(REPLAY),--replay $(REPLAY))
-soak-admin: $(PROGRAMS) $(B)/test/fence_pdu ## a random administrator on containers that boot systemd (root): make soak-admin [STEPS=1000] [SEED=0] [TREE=DIR] [COMMIT=ID]
-	$(needs) check
-	$(Q)BUILD=$(B) tests/soak/admin $(STEPS:%=--steps %) $(SEED:%=--seed %) $(TREE:%=--tree %) $(COMMIT:%=--commit %)
-soak-isolation: $(PROGRAMS) $(B)/test/fence_pdu ## faults against isolated services, watched by clients and a database (root): make soak-isolation [FAULTS=200] [SEED=0] [RIG=unprotected]
-	$(needs) check
-	$(Q)steps=$$(($(or $(FAULTS),200) + 1)); BUILD=$(B) tests/soak/admin --rig $(or $(RIG),isolated) --kinds=service,exec,ocf \
-		--only disrupt --steps $$steps --length $$steps --shorten 0 $(SEED:%=--seed %) --logs $(B)/soak-isolation
-.PHONY: soak-faults soak-admin soak-isolation
 DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel holdfast-tcp holdfast-tool $(if $(filter 1,$(KEEP)),holdfast-rest))
 demo: ##! show a failover in a cluster on this machine; KEEP=1 leaves the cluster running
 	$(needs) demo
 	+$(Q)tests/build $(DEMO)
 	$(Q)BUILD=$(B) KEEP=$(KEEP) tests/demo/demo
-$(B)/test/bench_probe $(B)/test/bench_beats: $(B)/test/bench_%: $(B)/obj/tests/bench/%.o
-	$(call own_link)
-bench: $(PROGRAMS) $(B)/test/bench_probe $(B)/test/bench_beats $(B)/test/bench_least ## compare Holdfast with keepalived and Node.js, 25 min; PUBLISH=1 also writes docs/benchmarks.md (root)
-	$(needs) check bench
-	$(Q)BUILD=$(B) tests/bench/run
-bench-outage: $(PROGRAMS) $(B)/test/bench_probe ## the shortest outage, compared with keepalived and bfdd: make bench-outage [REPS=200]
-	$(needs) check bench
-	$(Q)BUILD=$(B) tests/bench/cut
-# The parts run one after another even with `make -j`, because each needs an idle machine.
-CLIENT_PARTS := $(or $(PARTS),tcp cost bgp nfs)
-bench-clients: $(PROGRAMS) ## time until real TCP, BGP and NFS clients work again, compared with keepalived and Pacemaker (root): make bench-clients [PARTS="tcp cost bgp nfs"] [REPS=3] [ONLY=NAME]
-	$(needs) check $(if $(filter tcp,$(CLIENT_PARTS)),databases portblock) $(if $(filter nfs,$(CLIENT_PARTS)),lab)
-	$(Q)set -e; export BUILD=$(B); for part in $(CLIENT_PARTS); do case $$part in \
-	  nfs) tests/lab/bench-nfs;; bgp) tests/bench/bgp;; *) tests/bench/clients $$part;; esac; done
-.PHONY: bench-clients
-bench-service: $(PROGRAMS) $(B)/test/fence_pdu ## failover of nginx with isolation, with a watchdog and under Pacemaker with sbd (root): make bench-service [REPS=5] [ONLY=NAME] [PUBLISH=1]
-	$(needs) check bench-service
-	$(Q)BUILD=$(B) tests/bench/service
-	$(Q)BUILD=$(B) tests/bench/publish service
-.PHONY: bench-service
-bench-overload: $(PROGRAMS) ## behaviour under overload, with and without the BPF datapath: make bench-overload [REPS=1]
-	$(needs) check
-	$(Q)BUILD=$(B) REPS=$(or $(REPS),1) tests/bench/overload
-bench-false-failover: $(PROGRAMS) ## count false failovers during an hour of load and packet loss: make bench-false-failover [MINUTES=60] [PAIR=yes] [BURST=150] [LOOPS=64]
-	$(needs) check
-	$(Q)BUILD=$(B) tests/bench/needless $(MINUTES)
-
-$(B)/test/bench_%: $(B)/obj/tests/bench/%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
-	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS))
-bench-scale: $(PROGRAMS) ## start-up time, CPU, packets and config apply with 8, 16 and 32 nodes (root): make bench-scale [NODES=32]
-	$(needs) check
-	$(Q)BUILD=$(B) tests/bench/many $(NODES)
-bench-compare: $(PROGRAMS) ## compare two builds: outage, CPU, memory, status from 8 clients on 32 nodes (root): make bench-compare OTHER=../old/build/bin
-	$(needs) check
-	$(Q)BUILD=$(B) tests/bench/builds $(OTHER)
-bench-quorum: $(PROGRAMS) ## quorum disk: heartbeat timing while it hangs; I/O and CPU time with 2 and 32 nodes (root)
-	$(needs) check
-	$(Q)BUILD=$(B) unshare --mount tests/bench/quorum $(SECONDS)
-bench-filter: $(B)/test/bench_filter ## overhead of the BPF datapath for other traffic (root): make bench-filter [ROUNDS=30]
-	$(needs) check
-	$(Q)$(B)/test/bench_filter
-bench-churn: $(PROGRAMS) ## CPU cost of creating and deleting veth pairs, for the host and holdfastd (root): make bench-churn [PAIRS=20]
-	$(needs) check
-	$(Q)BUILD=$(B) tests/bench/churn $(PAIRS)
-bench-watch: $(B)/test/bench_watch ## cost of 5,000 resource checks a minute, compared with resource agents
-	$(needs) check
-	$(Q)$(B)/test/bench_watch
 
 quick: ##! build, lint and test the changed parts: make quick [BASE=main]
 	$(needs) check lint
@@ -269,23 +157,6 @@ check-setup: deb ## create a cluster on new virtual machines, then add, change a
 check-sites: deb ## DRBD replication between two sites of two virtual machines each, including the loss of a site (root, 8 min)
 	$(needs) check
 	$(call pytest_vm,sites)
-soak-volume: deb ## a database on a replicated volume, in virtual machines with random faults: make soak-volume [FAULTS=50]
-	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres MORE=postgresql-15 MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(or $(FAULTS),50)
-# $(call san_lab,PROGRAM): TREE=DIRECTORY tests the build in another source tree.
-san_lab = $(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-san REPS=$(REPS) tests/lab/$(1) $(TREE:%=--tree %)
-soak-san: build-shipped ## storage maintenance and faults on iSCSI with multipath and LVM, in virtual machines: make soak-san [ROUNDS=60] [SEED=N] [POLICY=queue] [ONLY=NAME] [TREE=DIR]
-	$(call san_lab,soak-san) $(ROUNDS:%=--rounds %) $(SEED:%=--seed %) $(POLICY:%=--policy %) $(ONLY)
-bench-san: build-shipped ## path failures and storage maintenance on a SAN, compared with Pacemaker and sbd, in virtual machines: make bench-san [REPS=3] [ONLY=PART] [TREE=DIR]
-	$(call san_lab,bench-san) $(ONLY)
-soak-commands: deb ## volume commands in a loop, on virtual machines with one processor: make soak-commands [MINUTES=60]
-	$(Q)BUILD=$(B) tests/lab/soak-commands $(MINUTES)
-bench-volume: deb ## failover of ext4 on a replicated volume, compared with Pacemaker and drbd-utils, in virtual machines: make bench-volume [REPS=3]
-	$(Q)BUILD=$(B) REPS=$(REPS) tests/lab/bench-volume
-bench-database: deb ## failover of PostgreSQL on a replicated volume after a power cut, with and without the watchdog wait, in virtual machines: make bench-database [REPS=3]
-	$(Q)LAB=$(or $(LAB),/tmp/lab)-postgres MORE=postgresql-15 tests/lab/lab build --if-needed
-	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres REPS=$(REPS) tests/lab/bench-database
-bench-disk: deb ## failover of a service on a shared disk, compared with Pacemaker and sbd, in virtual machines: make bench-disk [REPS=3]
-	$(Q)BUILD=$(B) REPS=$(REPS) tests/lab/bench-disk
 
 check-clean-install: ## make demo and make check on clean Debian 12 and 13, as root, as a user and in a container [RELEASES=13] (root)
 	$(Q)tests/clean-install $(RELEASES)
@@ -323,7 +194,7 @@ endif
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim $(B)/test/ocf-sim
 build-tests: $(COMPAT_TESTS)
 
-.PHONY: state-schema bench-churn soak-san bench-san
+.PHONY: state-schema
 .PHONY: check-nfs
-.PHONY: check-guides check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-redfish bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch
+.PHONY: check-guides check-ansible check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
 .SECONDARY:

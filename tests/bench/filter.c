@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Measures the overhead of the BPF datapath on unrelated traffic. Run `make bench-filter
+ * Measures the overhead of the BPF datapath on unrelated traffic. Run `make bench T=filter
  * [ROUNDS=30]` as root.
  *
  * The benchmark uses a veth pair between two private network namespaces, with the programs attached

@@ -14,7 +14,8 @@ from harness import BUILD, TOP
 VERSION = '99.0.0'
 KEY = 'next_version_key'  # a key of floating IPs
 MARKER = 'NEXTWIRE'  # the contents of the new heartbeat section
-SOURCES = 'Makefile agent cli hb include lib fence disk rest packaging tests/tests.mk'.split()
+SOURCES = 'Makefile agent cli hb include lib fence disk rest packaging'.split()
+SOURCES += ['tests/tests.mk', 'tests/long.mk']
 PROGRAMS = ['holdfastd', 'holdfast', 'holdfast-manager', 'holdfast-channel', 'holdfast-tool']
 PROGRAMS += ['holdfast-tcp']
 

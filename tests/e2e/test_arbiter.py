@@ -24,7 +24,7 @@ from test_configuration import kill_during_apply
 
 pytestmark = pytest.mark.netns
 
-STRESS_CLUSTERS = 3  # the number of clusters in `make stress-two-node`
+STRESS_CLUSTERS = 3  # the number of clusters in `make soak T=two-node`
 
 GATEWAY = '10.90.0.253'
 VIPS = {'web': VIP, 'db': '10.90.0.201'}

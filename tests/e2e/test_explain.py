@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Compares the cause and outage that `explain` and the failover list report with what a client saw.
 
-Random faults are injected into real daemons. `make stress-explain` runs many of them.
+Random faults are injected into real daemons. `make soak T=explain` runs many of them.
 """
 import collections
 import os

@@ -426,7 +426,7 @@ def test_group_stays_in_connected_majority():
 
 
 def test_partitions_with_leases():
-    """Runs one case of each kind. `make stress-partitions` runs all of them."""
+    """Runs one case of each kind. `make soak T=partitions` runs all of them."""
     report(
         run_cases(
             'lease',
@@ -547,12 +547,16 @@ def shared_clusters():
         c.close()
 
 
+def select_cases():
+    """Returns the names of all cases, or of a random sample of the size SAMPLE."""
+    cases = itertools.product(MODES, ('n1', 'n2', 'n3'), all_cut_sets())
+    names = [case_name(*case) for case in cases]
+    rng = random.Random(int(os.environ.get('SEED') or 1))
+    return sorted(rng.sample(names, int(os.environ.get('SAMPLE') or len(names))), key=names.index)
+
+
 @pytest.mark.stress
-@pytest.mark.parametrize(
-    'name',
-    os.environ.get('CASES', '').split()
-    or [case_name(*case) for case in itertools.product(MODES, ('n1', 'n2', 'n3'), all_cut_sets())],
-)
+@pytest.mark.parametrize('name', os.environ.get('CASES', '').split() or select_cases())
 def test_every_partition(shared_clusters, name):
     """Runs one partition case. The environment variable CASES selects other cases, such as
     fence:n1:21+31. With FIREWALL=1, the links are cut in the nodes' firewalls.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Mixes faults with routine work on real PostgreSQL servers (`make soak-postgres`).
+"""Mixes faults with routine work on real PostgreSQL servers (`make soak T=postgres`).
 
 No acknowledged row may be missing from the primary after any round. At the end, all rows must also
 be on each standby, and in a restore from the first base backup and the WAL archive.

@@ -2,7 +2,7 @@
 """Compares the prediction of `simulate` for a command with its real effect, in random cluster
 states.
 
-`make stress-simulate` runs many commands.
+`make soak T=simulate` runs many commands.
 """
 import json
 import os

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Randomly kills, stops and starves the manager processes of a cluster (docs/design/manager.md).
 
-`make stress-manager` enables this in every test.
+`make soak T=manager` enables this in every test.
 """
 import collections
 import contextlib

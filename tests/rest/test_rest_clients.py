@@ -323,5 +323,5 @@ def test_slow_clients_time_out(r):
 
 @pytest.mark.slow
 def test_short_soak(r):
-    """A short version of `make soak-rest`."""
+    """A short version of `make soak T=rest`."""
     report(load.soak(r, 4000))

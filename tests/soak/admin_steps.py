@@ -26,8 +26,8 @@ EXCLUDED_COMMANDS = {
         'fence status, fence history, timeouts show, config show, config check, config export, '
         'config diff, backup, report, simulate, import, observe, version, help, group is-active'
     ),
-    'needs DRBD, which containers lack; see make soak-volume and make soak-commands': 'volume',
-    'needs a database; see make soak-postgres': 'postgres',
+    'needs DRBD, which containers lack; see make soak T=volume and make soak T=commands': 'volume',
+    'needs a database; see make soak T=postgres': 'postgres',
     'needs a second cluster; see tests/e2e/test_site_failover.py': 'site',
     'needs a quorum disk, which no rig has; see tests/e2e/test_qdisk.py': 'disk',
     'needs another cluster manager; see tests/e2e/test_cutover.py': 'cutover',
