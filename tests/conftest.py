@@ -1,15 +1,17 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Hooks for all tests: collection, skips by privilege, scheduling and the summary of a run."""
 import collections
+import contextlib
 import os
 import shutil
 import signal
 import tempfile
 import threading
+import time
 
 import pytest
 
-from harness import SESSION_VARIABLE, cmocka, environment, scheduler
+from harness import BUILD, SESSION_VARIABLE, cmocka, environment, scheduler
 
 # Tests at idle priority get almost no CPU time while the other tests keep the machine busy.
 COMPUTE_TIMEOUT_S = 3600
@@ -19,6 +21,24 @@ os.umask(0o022)  # some tests run programs as other users, which must be able to
 
 def is_worker(config):
     return hasattr(config, 'workerinput')
+
+
+class FailureLog:
+    """Appends each failure to a file at once, so that neither a later run nor a lost terminal or a
+    killed pytest can lose a rare failure."""
+
+    def __init__(self, path):
+        self.path = path
+
+    def pytest_runtest_logreport(self, report):
+        if not report.failed:
+            return
+        with contextlib.suppress(OSError):  # the tree may belong to another user
+            self.path.parent.mkdir(exist_ok=True)
+            with open(self.path, 'a', encoding='utf-8', errors='replace') as log:
+                title = f'FAILED {report.nodeid} at {time.strftime("%F %T")} in {BUILD}'
+                texts = title, report.longreprtext, report.capstdout, report.capstderr
+                print(*texts, sep='\n', file=log)
 
 
 def pytest_addoption(parser):
@@ -38,6 +58,7 @@ def pytest_configure(config):
     if not is_worker(config):
         directory = os.environ[SESSION_VARIABLE] = tempfile.mkdtemp(prefix='holdfast-session-')
         config.add_cleanup(lambda: shutil.rmtree(directory))
+        config.pluginmanager.register(FailureLog(config.rootpath / 'build/failures.log'))
         # Detect the privileges once, so that the xdist workers inherit the result.
         environment.privilege_level()
 

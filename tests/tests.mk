@@ -85,7 +85,7 @@ $(B)/test/replay_%: $(B)/obj/tests/fuzz/fuzz_%.o $(B)/obj/tests/fuzz/replay.o $(
 check-fuzz: $(FUZZ_REPLAY) ## replay the fuzz corpora, and fuzz each target for a few seconds
 	$(needs) check
 	$(call pytest,-n auto tests/fuzz)
-fuzz: ## fuzz with libFuzzer: make fuzz [T=wire] [SECONDS=60]
+fuzz: ## fuzz with libFuzzer: make fuzz [T=wire] [SECONDS=60] [SEED=N]
 	$(needs) fuzz
 	$(Q)BUILD=$(B) tests/fuzz/libfuzzer "$(or $(T),$(FUZZ_TARGETS))" $(or $(SECONDS),60)
 

@@ -5,6 +5,7 @@ or descriptors.
 """
 import contextlib
 import itertools
+import os
 import random
 import subprocess
 import sys
@@ -84,7 +85,7 @@ def soak(r, requests):
     """Sends requests over HTTP and HTTPS, and checks that memory and descriptor usage do not grow
     after a warm-up.
     """
-    seeds = itertools.count(1)
+    seeds = itertools.count(int(os.environ.get('SEED') or 1))
 
     def batch(n):
         workers = [
