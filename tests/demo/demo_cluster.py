@@ -42,6 +42,10 @@ class DemoCluster(lib.Cluster):
         if os.geteuid() != 0:
             self.env['LD_PRELOAD'] = self.build_library('unprivileged')
 
+    def find_safety_violations(self):
+        """Reports nothing, because the user of the demo may crash or start anything."""
+        return []
+
     def build_library(self, name, *options):
         library = f'{self.dir}/{name}.so'
         lib.sh(

@@ -6,7 +6,6 @@ Every local user can read program arguments, so they must never contain a secret
 import contextlib
 import os
 import subprocess
-import tempfile
 import time
 
 secrets = {}  # secret -> description, for the current test
@@ -20,29 +19,13 @@ def record_path():
 
 
 @contextlib.contextmanager
-def record_execs(program, source):
-    """Logs all execs to record_path(). `program` is built from execs.c; `source` is execs.bpf.c."""
-    with open(record_path(), 'wb') as log, tempfile.NamedTemporaryFile(suffix='.o') as code:
-        subprocess.run(
-            [
-                'clang',
-                '-target',
-                'bpf',
-                '-mcpu=v3',
-                '-O2',
-                '-g',
-                f'-idirafter/usr/include/{os.uname().machine}-linux-gnu',
-                '-c',
-                '-o',
-                code.name,
-                source,
-            ],
-            check=True,
-        )
+def record_execs(program, code):
+    """Logs all execs to record_path(). The arguments are the compiled execs.c and execs.bpf.c."""
+    with open(record_path(), 'wb') as log:
         # Mount tracefs privately, in case systemd has not mounted it.
         traced = 'mount -t tracefs none /sys/kernel/tracing; exec "$@"'
         with subprocess.Popen(
-            ['unshare', '-m', 'sh', '-c', traced, 'sh', program, code.name],
+            ['unshare', '-m', 'sh', '-c', traced, 'sh', program, code],
             stdout=log,
             stderr=subprocess.DEVNULL,
         ) as recorder:

@@ -25,6 +25,7 @@ import tempfile
 import threading
 import time
 
+import crashes
 import execs
 import loop_device
 from trouble import ManagerFaultInjector
@@ -45,10 +46,12 @@ WAIT_TIMEOUT = 60  # seconds; the generous default timeout of wait()
 # The maximum random delay, in seconds, before each poll in wait(). Setting a delay exposes flaky
 # tests that rely on seeing a short-lived state.
 POLL_LAG = float(os.environ.get('E2E_LAG', '0'))
-CRASHES = (signal.SIGILL, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGSEGV)
 CRASH_MESSAGE = re.compile(
-    rf'by signal (?:{"|".join(str(int(s)) for s in CRASHES)})\b|Assertion .* failed|Sanitizer'
+    rf'by signal (?:{"|".join(str(int(s)) for s in crashes.SIGNALS)})\b'
+    r'|Assertion .* failed|Sanitizer'
 )
+# A program that is written in Python crashes without a signal.
+TRACEBACK = re.compile(r'File "[^"]*/(holdfast-[\w-]+)", line \d+, in <module>')
 
 
 SERVICE = """#!/bin/sh
@@ -62,6 +65,7 @@ for bad in DIR/$1.bad-$2 DIR/$1.bad-$2.$node; do [ -e $bad ] && exit 1; done
 case $2 in
 start)
 	for other in DIR/$1.on.*; do
+		[ -e DIR/closing ] && break
 		[ -e $other ] && [ $other != DIR/$1.on.$node ] && : > DIR/$1.double
 	done
 	: > DIR/$1.on.$node ;;
@@ -97,6 +101,10 @@ open_clusters = []
 
 class Failure(AssertionError):
     pass
+
+
+class SafetyViolation(Failure):
+    """A crash or a double start that the test has not declared."""
 
 
 class Skipped(Failure):
@@ -151,24 +159,34 @@ def report(figures):
 
 
 def build_helper(name, *libraries):
-    """Compiles tests/e2e/NAME.c if it has changed, and returns the path of the program."""
+    """Compiles tests/e2e/NAME.c if it has changed, and returns the path of the result."""
     program = os.path.join(BUILD, 'test', name)
     source = os.path.join(TOP, f'tests/e2e/{name}.c')
+    compiler = ['gcc', '-std=gnu17', '-D_GNU_SOURCE', '-I' + TOP]
+    if name.endswith('.bpf'):
+        headers = f'-idirafter/usr/include/{os.uname().machine}-linux-gnu'
+        compiler = ['clang', '-target', 'bpf', '-mcpu=v3', '-g', '-c', headers]
     if not os.path.exists(program) or os.path.getmtime(program) < os.path.getmtime(source):
         os.makedirs(os.path.dirname(program), exist_ok=True)
-        sh(
-            'gcc',
-            '-std=gnu17',
-            '-O2',
-            '-D_GNU_SOURCE',
-            '-I' + TOP,
-            '-o',
-            f'{program}.{os.getpid()}',
-            source,
-            *libraries,
-        )
+        sh(*compiler, '-O2', '-o', f'{program}.{os.getpid()}', source, *libraries)
         os.replace(f'{program}.{os.getpid()}', program)
     return program
+
+
+@functools.lru_cache(None)
+def crash_recorder():
+    """Starts to record crashes. Returns None without full root, or if the kernel cannot do it."""
+    with contextlib.suppress(OSError):
+        if os.geteuid() == 0:
+            return crashes.Recorder(build_helper('crashes.bpf'))
+    return None
+
+
+os.register_at_fork(after_in_child=crash_recorder.cache_clear)
+
+
+def take_crashes():
+    return crash_recorder().take() if crash_recorder() else []
 
 
 class Varlink:
@@ -366,13 +384,14 @@ class Cluster:
         self.programs = {}  # node -> program directory, for nodes that run another version
         self.responders = {}  # node -> Popen
         self.processes = []
-        self.frozen = False  # whether the test has ever sent SIGSTOP to a daemon
+        self.crashes, self.expected_crashes, self.expected_double_starts = [], set(), set()
         self.env = dict(os.environ)
         self.macs = {}
         self.client = self.watch = None  # the process of `probe watch`, and its log
         self.others = ['c', 'sw']  # namespaces other than those of the nodes
         self.heartbeat = list(range(links))  # the links that are configured for heartbeats
         self.probe = build_helper('probe')
+        crash_recorder()
         open_clusters.append(self)
 
     # ---- Setup ----
@@ -638,7 +657,6 @@ groups = {self.groups or self.default_groups()};
         return pid
 
     def signal(self, node, sig, tree=True):
-        self.frozen |= sig == signal.SIGSTOP
         for pid in self.tree(node) if tree else [self.agents[node].pid]:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, sig)
@@ -755,8 +773,10 @@ groups = {self.groups or self.default_groups()};
 
     def power_off(self, node):
         """Simulates a power failure by cutting the links and killing the processes of the node."""
+        self.end_fake_services(node)  # before another node can detect the failure
         self.cut(node)
         self.kill_agent(node)
+        self.end_fake_services(node)  # a start may have been in progress
         self.responders[node].kill()
         self.responders[node].wait()
 
@@ -803,6 +823,11 @@ groups = {self.groups or self.default_groups()};
     def running(self, name):
         """Returns the nodes on which the service runs."""
         return [n for n in self.names if os.path.exists(f'{self.dir}/{name}.on.{n}')]
+
+    def end_fake_services(self, node):
+        for marker in glob.glob(f'{self.dir}/*.on.{node}'):
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(marker)
 
     def told(self, name):
         """Returns the actions invoked on the service as (node, action), oldest first."""
@@ -1028,31 +1053,12 @@ groups = {self.groups or self.default_groups()};
                 with open(path, encoding='utf-8', errors='replace') as f:
                     lines = f.readlines()[-25:]
                 print(f'--- {n}.log\n' + ''.join(lines), file=sys.stderr)
-        print(
-            f'agents had no processor for {self.starvation_ms()} ms', file=sys.stderr
-        )  # harness/stalls.py parses this message
-
-    def starvation_ms(self):
-        """Returns the longest time, in ms, for which a daemon was not scheduled, or 0 if the test
-        has stopped a daemon with SIGSTOP.
-
-        This time can reach a second when the hypervisor reclaims memory. The stall detector of
-        harness/stalls.py misses such stalls, because the detector uses little memory and is not
-        paged out.
-        """
-        longest = 0
-        for n in [] if self.frozen else self.names:
-            with contextlib.suppress(FileNotFoundError), open(
-                f'{self.dir}/{n}.log', encoding='utf-8', errors='replace'
-            ) as f:
-                for time_, unit in re.findall(
-                    r'holdfastd got no CPU time for ([0-9.]+) (ms|s)\b', f.read()
-                ):
-                    longest = max(longest, int(float(time_) * (1000 if unit == 's' else 1)))
-        return longest
 
     def kill_all_processes(self):
         """Kills the daemons, their helpers and all other processes in the cluster's namespaces."""
+        # The fake service of a killed node leaves its marker, and another node may still take over.
+        with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/closing', 'wb'):
+            pass
         for n in list(self.agents):
             with contextlib.suppress(Exception):
                 self.thaw(n)
@@ -1086,30 +1092,62 @@ groups = {self.groups or self.default_groups()};
             if self.dir.encode() in cmdline
         ]
 
-    def find_safety_violations(self):
-        """Returns the signs of a double start or a crash. A test may have caused them itself."""
-        found = self.double_starts() if os.path.isdir(self.dir) else []
-        found += [f'process {p.pid} crashed' for p in self.processes if -(p.poll() or 0) in CRASHES]
+    def expect_crash(self, pid=None):
+        """Declares that the test is about to make this process crash. Without `pid`, it declares
+        only that the logs will mention the crash of a program that is not Holdfast's."""
+        self.expected_crashes.add(pid)
+        if pid and crash_recorder():
+            crash_recorder().watch_only_children(pid)
+
+    def expect_double_start(self, name):
+        """Declares that the test lets this service or unit run on two nodes."""
+        self.expected_double_starts.add(name)
+
+    def find_crashes(self):
+        """Returns the undeclared crashes so far. If a test has several clusters, the first cluster
+        that asks gets the kernel's reports."""
+        self.crashes += take_crashes()
+        found = self.crashes or [
+            f'process {p.pid} crashed: {p.args}'
+            for p in self.processes
+            if -(p.poll() or 0) in crashes.SIGNALS and p.pid not in self.expected_crashes
+        ]
+        needs_logs = not crash_recorder() and not self.expected_crashes
         for path in glob.glob(f'{self.dir}/*.log'):
             with contextlib.suppress(OSError), open(path, errors='replace') as f:
-                found += CRASH_MESSAGE.findall(f.read())
+                text = f.read()
+                found = found + [f'{name} raised an exception' for name in TRACEBACK.findall(text)]
+                if needs_logs:
+                    found += filter(CRASH_MESSAGE.search, text.splitlines())
         return found
 
+    def find_safety_violations(self):
+        """Returns the crashes and double starts that the test has not declared."""
+        markers = self.double_starts() if os.path.isdir(self.dir) else []
+        names = {marker.removesuffix('.double') for marker in markers} - self.expected_double_starts
+        return self.find_crashes() + [f'{name} was started on two nodes' for name in sorted(names)]
+
     def close(self):
+        """Removes the cluster. Raises SafetyViolation after an undeclared crash or double start."""
         if self not in open_clusters:
             return
         open_clusters.remove(self)
-        for sign in self.find_safety_violations():  # harness/safety.py parses this message
-            print(f'possible safety violation: {sign}', file=sys.stderr)
         if self.manager_killer:
             self.manager_killer.end()
-        self.kill_all_processes()
-        self.in_each_namespace('del')
-        if left := self.leftovers():
-            self.wait(f'nothing to be left: {left}', lambda: not self.leftovers())
+        try:
+            self.kill_all_processes()
+            self.in_each_namespace('del')
+            if left := self.leftovers():
+                self.wait(f'nothing to be left: {left}', lambda: not self.leftovers())
+        except Exception:
+            check_safety(self.find_safety_violations())
+            raise
+        if violations := self.find_safety_violations():
+            Cluster.tail(self)  # a subclass would ask the nodes, which no longer exist
         self.remove_cgroups()
         if os.environ.get('KEEP_LOGS') != '1':
             shutil.rmtree(self.dir, ignore_errors=True)
+        check_safety(violations)
 
     def __enter__(self):
         return self
@@ -1132,6 +1170,11 @@ def close_clusters():
 def check(condition, what):
     if not condition:
         raise Failure(what)
+
+
+def check_safety(violations):
+    if violations:
+        raise SafetyViolation('; '.join(violations))
 
 
 def check_single_owner(w, since, until):

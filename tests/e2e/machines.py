@@ -18,6 +18,7 @@ import pexpect
 import loop_device
 from lib import BUILD, TOP, WAIT_TIMEOUT, Failure, build_helper, check, report, sh
 from power import PoweredCluster
+from unit_watch import UnitWatch
 
 ENVIRONMENT = {
     'PATH': '/usr/sbin:/usr/bin',
@@ -115,6 +116,10 @@ class Machines(PoweredCluster):
         for node in self.names:
             self.wait_booted(node)
         return self
+
+    def make_net(self):
+        super().make_net()
+        UnitWatch(self).start()
 
     def make_host(self, name):
         super().make_host(name)

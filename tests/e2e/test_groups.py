@@ -92,9 +92,6 @@ class ServiceCluster(Cluster):
     def power_off(self, node):
         """Powers the node off. Its services end before any other node can detect the failure."""
         self.freeze(node)
-        for f in os.listdir(self.dir):
-            if f.endswith(f'.on.{node}'):
-                os.unlink(f'{self.dir}/{f}')
         super().power_off(node)
 
     def powered(self):

@@ -1041,6 +1041,7 @@ def test_misbehaving_programs(use_cluster):
         'hangs with grandchildren': 'sh -c "sleep 600 & sleep 600"',
         'kills itself': 'kill -SEGV $$',
     }
+    c.expect_crash()
     for what, start in bad.items():
         set_app_behaviour(c, f"START='{start}'")
         check(not restart_group(c), f'a program that {what} was taken for started')

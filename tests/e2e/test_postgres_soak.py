@@ -101,7 +101,6 @@ def fault_power_in_switch(c, node):
 
 
 def fault_freeze(c, node):
-    c.frozen = True
     c.block(node)
     c.send(node, '', signal.SIGSTOP)
     yield

@@ -149,6 +149,7 @@ def test_move_stops_the_work_behind_a_unit(c):
 def test_unit_started_on_the_standby_after_a_restart_of_dbus(c):
     c.create(unit('db.service'))
     c.run('n1', 'holdfast group move g n2 --wait')
+    c.expect_double_start('db.service')
     c.run('n1', 'systemctl restart dbus; systemctl start db')
     c.wait('the second copy to be stopped', lambda: c.nodes_with(7002) == ['n2'])
 

@@ -55,7 +55,9 @@ class ManagerFaultInjector(threading.Thread):
             manager = find_manager(self.random.choice(agents).pid) if agents else None
             what = self.random.choice(list(MANAGER_FAULTS))
             if manager:
-                with contextlib.suppress(ProcessLookupError):
+                with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+                    if what == 'starve':  # The kernel sends SIGSEGV if the stack cannot grow.
+                        self.cluster.expect_crash(manager)
                     MANAGER_FAULTS[what](manager)
                     fault_counts[what] += 1
 

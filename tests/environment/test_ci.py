@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests which failures the gate repeats, and that the nightly run continues after a failure."""
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -13,7 +14,11 @@ pytestmark = pytest.mark.compute
 
 # Each test fails in its first `runs` runs.
 SAMPLE = '''
-import os, pathlib, signal, subprocess, pytest, lib
+import os, pathlib, shutil, subprocess, time, pytest, harness, lib
+
+@pytest.fixture
+def shared_clusters():
+    pass
 
 @pytest.mark.parametrize('number', range({count}))
 def test_sample(number, request):
@@ -26,6 +31,14 @@ TIMEOUT = 'raise lib.Failure("waited 60 s for: a group")'
 CLUSTER = 'c = lib.Cluster(); request.addfinalizer(c.close); '
 CRASH = 'c.spawn_on_host(["sh", "-c", "ulimit -c 0; kill -ABRT $$"], "n1.log").wait(); '
 DOUBLE_START = 'pathlib.Path(c.dir, "app.double").touch(); '
+SHARED = 'request.getfixturevalue("shared_clusters"); c = lib.Cluster(); '
+LONE_CRASH = 'subprocess.run([shutil.copy("/bin/sh", "./holdfast-x"), "-c", "kill -SEGV $$"])'
+CLAIM = 'pathlib.Path(c.dir, "n1.log").write_text("holdfastd got no CPU time for 2 s"); '
+PAUSE = (
+    'time.sleep(0.2); '
+    'pathlib.Path(harness.session_path("stalls")).write_text(f"{lib.Watch.now()} !200000\\n"); '
+)
+MODULES = f'{TOP}/tests:{TOP}/tests/e2e'
 
 
 def run(directory, *command, **variables):
@@ -38,6 +51,39 @@ def run(directory, *command, **variables):
         text=True,
         check=False,
     )
+
+
+def run_sample(tmp_path, directory, failure, count=1, runs=1):
+    (tmp_path / 'tests' / directory).mkdir(parents=True)
+    sample = SAMPLE.format(failure=failure, count=count, runs=runs)
+    (tmp_path / 'tests' / directory / 'test_sample.py').write_text(sample)
+    shutil.copy(f'{TOP}/pytest.ini', tmp_path)
+    # The monitors are left out, because a real pause of the machine would cause another run.
+    with open(f'{TOP}/tests/conftest.py', encoding='utf-8') as conftest:
+        (tmp_path / 'tests/conftest.py').write_text(
+            conftest.read() + 'environment.has_namespaces = lambda: False\n'
+        )
+    return run(tmp_path, sys.executable, '-m', 'pytest', '--junitxml=report', PYTHONPATH=MODULES)
+
+
+@pytest.mark.parametrize(
+    'code',
+    [
+        pytest.param('c = lib.Cluster(); ' + CRASH + PAUSE, id='crash'),
+        pytest.param(SHARED + DOUBLE_START, id='double start in a shared cluster'),
+        pytest.param(LONE_CRASH, id='crash without a cluster', marks=pytest.mark.root),
+    ],
+)
+def test_violation_alone_fails_a_test(tmp_path, code):
+    assert run_sample(tmp_path, 'rest', code).returncode == 1
+    log = (tmp_path / 'build/failures.log').read_text()
+    assert log.startswith('FAILED tests/rest/test_sample.py') and 'SafetyViolation' in log
+
+
+@pytest.mark.parametrize('excuse, status', [(PAUSE, 0), (CLAIM, 1)], ids=['measured', 'logged'])
+def test_daemon_cannot_excuse_a_failure(tmp_path, excuse, status):
+    code = f'c = request.getfixturevalue("use_cluster")(lib.Cluster()); {excuse}{TIMEOUT}'
+    assert run_sample(tmp_path, 'e2e', code).returncode == status
 
 
 @pytest.mark.parametrize(
@@ -55,19 +101,9 @@ def run(directory, *command, **variables):
 def test_gate_repeats_only_harmless_failures(
     tmp_path, directory, failure, count, runs, repeated, accepted
 ):
-    (tmp_path / 'tests' / directory).mkdir(parents=True)
-    sample = SAMPLE.format(failure=failure, count=count, runs=runs)
-    (tmp_path / 'tests' / directory / 'test_sample.py').write_text(sample)
-    shutil.copy(f'{TOP}/pytest.ini', tmp_path)
-    # The monitors are left out, because a real pause of the machine would cause another run.
-    with open(f'{TOP}/tests/conftest.py', encoding='utf-8') as conftest:
-        (tmp_path / 'tests/conftest.py').write_text(
-            conftest.read() + 'environment.has_namespaces = lambda: False\n'
-        )
-    path = f'{TOP}/tests:{TOP}/tests/e2e'
-    first = run(tmp_path, sys.executable, '-m', 'pytest', '--junitxml=report', PYTHONPATH=path)
-    assert first.stdout.endswith(f'\n0 passed, {count} failed, 0 skipped\n'), first.stdout
-    second = run(tmp_path, f'{TOP}/tests/repeat-flaky', 'report', PYTHONPATH=path)
+    first = run_sample(tmp_path, directory, failure, count, runs)
+    assert first.stdout.count('\nFAILED ') == count, first.stdout
+    second = run(tmp_path, f'{TOP}/tests/repeat-flaky', 'report', PYTHONPATH=MODULES)
     assert (tmp_path / 'runs-0').read_text() == 'x' * (1 + repeated)
     assert second.returncode == (not accepted), second.stderr
     assert ('\nFLAKY tests/e2e/test_sample.py::test_sample[0]\n' in second.stdout) == accepted
@@ -94,19 +130,53 @@ def test_failures_are_classified(errors, violation, repeatable):
     assert safety.is_repeatable(failure, '') == repeatable
 
 
-def test_nightly_continues_and_lists_all_failures(tmp_path):
+FAKE_MAKE = '''case $* in
+"-s soak T=") printf 'new  a test\\nsan  in virtual machines\\n' ;;
+check-sim | check-vm) echo "FAILED test of $1"; exit 2 ;;
+*) echo "$*" >>calls; sleep ${HANG:-0} ;;
+esac'''
+
+
+@pytest.fixture
+def nightly(tmp_path):
     shutil.copytree(f'{TOP}/.ci', tmp_path / '.ci')
     for name, text in {
         'packaging/install-deps': '',
         'tests/run-in-clean-root': 'exec "$@"',
-        'bin/make': 'case $1 in check-*) echo "FAILED test of $1"; exit 2;; esac; touch $1',
+        'bin/make': FAKE_MAKE,
     }.items():
         (tmp_path / name).parent.mkdir()
         (tmp_path / name).write_text(f'#!/bin/sh\n{text}\n')
         (tmp_path / name).chmod(0o755)
     path = f'{tmp_path}/bin:{os.environ["PATH"]}'
-    result = run(tmp_path, '.ci/nightly', PATH=path)
-    summary = result.stdout.partition('2 of 5 stages passed')[2]
-    assert result.returncode == 1 and (tmp_path / 'lint').exists()
-    assert 'FAILED test of check-all' in summary and 'FAILED test of check-vm' in summary
-    assert run(tmp_path, '.ci/nightly', 'fuzz', 'lint', PATH=path).returncode == 0
+    return lambda *stages, **more: run(tmp_path, '.ci/nightly', *stages, PATH=path, SEED='', **more)
+
+
+def test_nightly_continues_and_lists_all_failures(tmp_path, nightly):
+    result = nightly()
+    summary = result.stdout.partition('stages passed')[2]
+    assert result.returncode == 1 and 'lint' in (tmp_path / 'calls').read_text()
+    assert re.findall('FAILED test of (.*)', summary) == ['check-sim', 'check-vm']
+    assert nightly('fuzz', 'lint').returncode == 0
+    assert len(list(tmp_path.glob('build/nightly/*/lint.log'))) == 2
+    assert nightly('fuzz', 'nothing').returncode == 64
+
+
+def test_nightly_finds_soak_tests_and_prints_new_seeds(tmp_path, nightly):
+    output = nightly('soak').stdout + nightly('soak-new').stdout
+    calls = set((tmp_path / 'calls').read_text().splitlines())
+    assert len(calls) == 2
+    assert all(call.startswith('soak T=new SHORT=1 SEED=') and call in output for call in calls)
+
+
+def test_nightly_ends_a_stage_at_its_limit(nightly):
+    result = nightly('lint', HANG='9999', STAGE_LIMIT='0.2s')
+    assert result.returncode == 1 and result.stdout.endswith('FAILED to finish within 0.2s\n')
+
+
+@pytest.mark.parametrize('kind', ['soak', 'bench'])
+def test_make_lists_every_long_test(kind):
+    with open(f'{TOP}/tests/long.mk', encoding='utf-8') as rules:
+        names = set(re.findall(rf'^{kind}/([\w-]+)', rules.read(), re.M))
+    result = run(TOP, 'make', '-s', kind, 'T=unknown', MAKEFLAGS='')
+    assert result.returncode and {line.split()[0] for line in result.stdout.splitlines()} == names

@@ -5,7 +5,6 @@ detector and the exec recorder, and repeats tests that failed because the machin
 import contextlib
 import os
 import subprocess
-import time
 
 import pytest
 from _pytest.runner import runtestprotocol
@@ -16,6 +15,8 @@ import loop_device
 from harness import environment, safety, session_path, stalls
 
 DIRECTORIES = ('tests/e2e/', 'tests/rest/')
+WATCHED_DIRECTORIES = (*DIRECTORIES, 'tests/demo/', 'tests/import/', 'tests/soak/', 'tests/volume/')
+FAILED_AT_US = pytest.StashKey[int]()
 FAILED = pytest.StashKey[bool]()
 monitors = contextlib.ExitStack()
 
@@ -38,7 +39,19 @@ def cluster(use_cluster):
 
 
 @pytest.fixture(autouse=True)
-def isolate_cluster_test(request):
+def detect_violations(request):
+    """Covers the clusters that outlive their test, and the programs that belong to no cluster."""
+    # An earlier crash counts only in a shared cluster, because unit tests cause crashes on purpose.
+    earlier, is_shared = lib.take_crashes(), bool(lib.open_clusters)
+    yield
+    if not request.node.nodeid.startswith(WATCHED_DIRECTORIES):
+        return
+    found = [text for c in lib.open_clusters for text in c.find_safety_violations()]
+    lib.check_safety(found + lib.take_crashes() + earlier * is_shared)
+
+
+@pytest.fixture(autouse=True)
+def isolate_cluster_test(request, detect_violations):
     """Resets the process state after a cluster test, and checks that no secret was exposed."""
     if not request.node.nodeid.startswith(DIRECTORIES):
         yield
@@ -69,9 +82,7 @@ def start_monitors(test_ids):
     monitors.callback(detector.terminate)
     if environment.has_full_root():
         monitors.enter_context(
-            execs.record_execs(
-                lib.build_helper('execs', '-lbpf'), f'{lib.TOP}/tests/e2e/execs.bpf.c'
-            )
+            execs.record_execs(lib.build_helper('execs', '-lbpf'), lib.build_helper('execs.bpf'))
         )
 
 
@@ -98,6 +109,8 @@ def pytest_runtest_makereport(item, call):
         report.outcome = 'skipped'
         report.longrepr = (str(item.path), item.location[1] + 1, f'Skipped: {call.excinfo.value}')
     item.stash[FAILED] = report.failed
+    if report.failed and not item.stash.get(FAILED_AT_US, 0):
+        item.stash[FAILED_AT_US] = lib.Watch.now()
 
 
 def pytest_runtest_protocol(item, nextitem):
@@ -106,14 +119,13 @@ def pytest_runtest_protocol(item, nextitem):
         return None
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     for tries_left in reversed(range(stalls.TRIES)):
-        # Discard the output of the previous attempt, so that its stall messages are not attributed
-        # to this attempt.
-        item._report_sections.clear()
-        since_us = time.monotonic_ns() // 1000
+        item._report_sections.clear()  # the output of the previous attempt
+        since_us, item.stash[FAILED_AT_US] = lib.Watch.now(), 0
         reports = runtestprotocol(item, log=False, nextitem=nextitem)
         failures = '\n'.join(report.longreprtext for report in reports if report.failed)
         output = f'{failures}\n{reports[-1].capstderr}'
-        pause = failures and stalls.explaining_pause_ms(output, since_us)
+        until_us = item.stash[FAILED_AT_US]
+        pause = failures and stalls.explaining_pause_ms(failures, since_us, until_us)
         if not pause or not tries_left or safety.shows_violation(failures, output):
             break
         error = next((line[1:].strip() for line in failures.splitlines() if line[:2] == 'E '), '')

@@ -10,8 +10,8 @@ SAFETY_CHECK = re.compile(
     r'check_single_owner|overlap|double_starts|two nodes answered|on two nodes|alone to hold'
     r'|check_rows|\.lost\(|rows are lost|CANARY|which every user can read'
 )
-# The first line is printed by Cluster.close(). A negative exit status is a signal.
-VIOLATION = re.compile(r'^possible safety violation: |: exit -(4|6|7|8|11): |Sanitizer', re.M)
+# A negative exit status is a signal.
+VIOLATION = re.compile(r'SafetyViolation: |: exit -(4|6|7|8|11): |Sanitizer')
 # Errors that say only that a step did not happen, and nothing about the correctness of a result.
 INCOMPLETE_STEP = re.compile(
     r'(lib\.)?Failure: waited \d+ s for: '

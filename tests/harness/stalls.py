@@ -14,17 +14,20 @@ MEASUREMENT_PAUSE_LIMIT_MS = 50
 WAIT_PAUSE_LIMIT_MS = 150  # roughly the time after which a node is considered unreachable
 
 
-def paused_ms(since_us):
-    """Returns the total length of the pauses that `probe still` has logged since `since_us`."""
+def paused_ms(since_us, until_us):
+    """Returns for how long at least one processor was paused, according to `probe still`."""
     with open(session_path('stalls'), encoding='ascii') as file:
         pauses = re.findall(r'^(\d+) !(\d+)\n', file.read(), re.M)
-    return sum(int(length) for end, length in pauses if int(end) > since_us) // 1000
+    total, counted_until = 0, since_us
+    for start, end in sorted((int(end) - int(length), int(end)) for end, length in pauses):
+        total += max(0, min(end, until_us) - max(start, counted_until))
+        counted_until = max(counted_until, end)
+    return total // 1000
 
 
-def explaining_pause_ms(output, since_us):
-    """Returns the length in ms of a machine pause that could have caused the test failure in
-    `output`, or 0 if there was no such pause."""
-    starved = re.findall(r'^agents had no processor for (\d+) ms$', output, re.M)
-    pause = paused_ms(since_us) + max(map(int, starved), default=0)
-    limit = WAIT_PAUSE_LIMIT_MS if 'Failure: waited' in output else MEASUREMENT_PAUSE_LIMIT_MS
+def explaining_pause_ms(failure, since_us, until_us):
+    """Returns the length in ms of a machine pause between the start of a test and its failure that
+    could have caused the failure, or 0 if there was no such pause."""
+    pause = paused_ms(since_us, until_us)
+    limit = WAIT_PAUSE_LIMIT_MS if 'Failure: waited' in failure else MEASUREMENT_PAUSE_LIMIT_MS
     return pause if pause >= limit else 0

@@ -217,7 +217,7 @@ def run_rounds(seeds, name, logs, keep_all=False):
     """Yields a Result for each seed. The rounds share a cluster until one has a violation."""
     rig, history = None, []
     try:
-        for seed in seeds:
+        for number, seed in enumerate(seeds, 1):
             plan, start = Plan(seed, RIGS[name]), time.monotonic()
             result = Result(
                 seed,
@@ -245,8 +245,11 @@ def run_rounds(seeds, name, logs, keep_all=False):
             history = history + [seed]
             # Discard the cluster, because its record of quarantined nodes would make the following
             # rounds less effective.
-            if result.violations or current.advice_taken:
-                lib.close_clusters()
+            if result.violations or current.advice_taken or number == len(seeds):
+                try:
+                    lib.close_clusters()
+                except lib.SafetyViolation as error:
+                    result.violations.setdefault('crash', str(error))
                 rig, history = None, []
             result.seconds = time.monotonic() - start
             yield result
