@@ -21,6 +21,8 @@ HOSTS = ('n1', 'n2')
 # fence device look faulty.
 FENCE_TIMEOUT = 5
 LEDGER = '/var/soak/ledger'
+# While FAILING-ACTION-SERVICE exists, that action fails and appends a byte to the file.
+FAILING = '/var/soak/failing'
 MONITOR = 'web-check'
 OCF_AGENT = '/usr/lib/ocf/resource.d/soak/service'
 # Their services write no ledger; see admin_keys.py.
@@ -32,6 +34,12 @@ CONTROL_SCRIPT = f'''#!/bin/sh
 name=${{2:-$OCF_RESKEY_name}}
 file=/run/$name.pid
 runs() {{ [ -s "$file" ] && ! flock -n -s "$file" true; }}
+flag={FAILING}-${{1#pre-}}-$name
+if [ -e "$flag" ]; then
+    truncate --no-create --size=+1 "$flag"
+    sleep "$(cat {FAILING}-delay)"
+    exit 1
+fi
 case $1 in
 meta-data)
     echo '<?xml version="1.0"?><resource-agent name="service"><version>1.0</version>
@@ -52,7 +60,7 @@ monitor)
     runs || exit 7
     read -r pid <"$file"
     ! grep -q '^State:.T' "/proc/$pid/status" ;;
-validate-all) ;;
+validate-all | pre-start) ;;
 *) exit 3 ;;
 esac
 '''
@@ -64,6 +72,7 @@ StartLimitIntervalSec=0
 {header}
 [Service]
 Type=exec
+ExecStartPre=/usr/bin/soak-control pre-start {name}
 ExecStart=/usr/bin/writer {LEDGER} {name} {seconds}
 '''
 
@@ -217,6 +226,8 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
             file.write_text(text, encoding='ascii')
         for agent in OCF_AGENT, *SPARE_AGENTS:
             os.chmod(f'{image}{agent}', 0o755)
+        # The units have their own copy, because some steps break the agent.
+        shutil.copy(f'{image}{OCF_AGENT}', image / 'usr/bin/soak-control')
         shutil.copy(build_helper('writer'), image / 'usr/bin')
         Path(self.ledger_path).touch()
         for node in self.names:
@@ -242,6 +253,10 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
                 output = self.run('n1', 'holdfast config check new.conf || true')
                 if re.search(r'error.*target', output):
                     self.resources[name] = resource._replace(kind='service', unit=f'{name}.service')
+
+    def double_starts(self):
+        """Leaves double starts to the ledger, which shows every write of every kind of service."""
+        return []
 
     def close(self):
         self.switch_rules.close()

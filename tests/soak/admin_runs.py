@@ -11,6 +11,7 @@ import traceback
 
 import admin_health  # noqa: F401 (registers its actions)
 import admin_changes  # noqa: F401 (registers its actions)
+import admin_failures  # noqa: F401 (registers its actions)
 import lib
 from admin_alerts import Alerts
 from admin_oracles import Ledger, Violation
@@ -85,9 +86,18 @@ def run_steps(rig, steps, logs=None, show=lambda text: None):
                     session.note(f'{node}: {(rig.status(node) or {}).get("verdict")}')
                 session.save_logs(logs)
         finally:
-            with contextlib.redirect_stdout(io.StringIO()):
-                rig.close()
+            result.violation = close_rig(rig) or result.violation
     return result
+
+
+def close_rig(rig):
+    """Returns the violation for a crash, which is the likely cause of any other violation."""
+    try:
+        with contextlib.redirect_stdout(io.StringIO()):
+            rig.close()
+    except lib.SafetyViolation as error:
+        return Violation('crash', error)
+    return None
 
 
 def shorten(steps, fails, has_time):

@@ -175,6 +175,8 @@ class Session:
         """Checks the safety properties, and returns what is running."""
         if self.rig.trouble:
             raise lib.Failure(self.rig.trouble[0])
+        if crashes := lib.take_crashes():
+            raise Violation('crash', '; '.join(crashes))
         if self.edit and self.rig.find_daemon(self.edit[0]) != self.edit[2]:
             self.notes.diverged = self.edit[0]
         since_checked, self.address_checked = self.address_checked, lib.Watch.now()
@@ -188,12 +190,12 @@ class Session:
             self.notes.owners[self.rig.resources[name].group] = node
         return seen
 
-    def wait(self, what, condition):
-        deadline = time.monotonic() + SETTLE_LIMIT
+    def wait(self, what, condition, limit=SETTLE_LIMIT, oracle='stuck'):
+        deadline = time.monotonic() + limit
         while not condition():
             self.observe()
             if time.monotonic() > deadline:
-                raise Violation('stuck', f'waited {SETTLE_LIMIT} s for {what}')
+                raise Violation(oracle, f'waited {limit} s for {what}')
             time.sleep(TICK)
 
     def pause(self, seconds, until=lambda: False):
@@ -264,9 +266,10 @@ class Session:
         oracles.check_undisturbed(before, self.ledger.running(end))
 
     def check_crashes(self):
+        """Reads the journals, which also show exceptions, and need no support by the kernel."""
         for node in self.rig.names:
             for line in self.rig.journal(node).splitlines():
-                if CRASH.search(line) or lib.CRASH_MESSAGE.search(line):
+                if any(sign.search(line) for sign in (CRASH, lib.CRASH_MESSAGE, lib.TRACEBACK)):
                     raise Violation('crash', line)
 
     def save_logs(self, directory):

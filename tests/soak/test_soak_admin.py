@@ -266,7 +266,7 @@ class DrySession(Session):
             has_power=lambda node: False,
         )
         writer = types.SimpleNamespace(is_by_hand=False, node='n1')
-        super().__init__(rig, mock.Mock(newest=dict.fromkeys(rig.resources, writer)))
+        super().__init__(rig, mock.MagicMock(newest=dict.fromkeys(rig.resources, writer)))
         self.scripts = []
 
     def shell(self, node, script, interrupt=None):
