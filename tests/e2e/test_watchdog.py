@@ -237,7 +237,6 @@ def test_watchdog_lost_lease(use_cluster):
     started = [x for x in c.told('svc') if x == ('n2', 'start')]
     check(len(started) == 1, f'n2 has started it before the reset: {c.told("svc")}')
     c.power_off('n1')
-    os.unlink(f'{c.dir}/svc.on.n1')  # the service ends with its node
     c.wait('the group on n2', lambda: c.running('svc') == ['n2'])
     check(not c.double_starts(), 'it ran twice')
     report(
