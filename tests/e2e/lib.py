@@ -1099,9 +1099,9 @@ groups = {self.groups or self.default_groups()};
         if pid and crash_recorder():
             crash_recorder().watch_only_children(pid)
 
-    def expect_double_start(self, name):
-        """Declares that the test lets this service or unit run on two nodes."""
-        self.expected_double_starts.add(name)
+    def expect_double_start(self, *names):
+        """Declares that the test lets these services or units run on two nodes."""
+        self.expected_double_starts.update(names)
 
     def find_crashes(self):
         """Returns the undeclared crashes so far. If a test has several clusters, the first cluster

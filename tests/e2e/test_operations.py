@@ -69,7 +69,8 @@ class FlagFileCluster(Cluster):
             'while [ -e "slow-$1-$2" ]; do sleep 0.05; done\n'
             '[ ! -e "fail-$1-$2" ] || { echo "told to fail" >&2; exit 1; }\n'
             'here=$(readlink /proc/self/ns/net)\n'
-            'if [ $1 = start ]; then : >"runs-$2-$here"; else rm -f "runs-$2-$here"; fi\n',
+            'if [ $1 = start ]; then : >"runs-$2-$here"; else rm -f "runs-$2-$here"; fi\n'
+            f'exec {self.make_service()} "$2" "$1"\n',  # It detects a double start.
         )
         for n in self.names:
             self.script(

@@ -173,6 +173,7 @@ def test_notify_program_sees_each_change(use_cluster):
     )
     texts = ' '.join(e['text'] for e in c.events('n1', 'notify-failed'))
     check('exit status 3' in texts and 'aborted after 5s' in texts, texts)
+    c.expect_double_start('sapp')  # accept_split_brain_risk
     c.block('n1')
     c.wait(
         'n1 to know that it cannot have it', lambda: told(c, 'n1')[-1][0].endswith('>unavailable')

@@ -18,6 +18,7 @@ import time
 import pytest
 
 from lib import BIN, Cluster, Failure, require_dependency, realtime_priority, report, sh
+from lib import check_safety
 
 pytestmark = pytest.mark.root
 
@@ -122,6 +123,7 @@ class SitesWithEtcd:
         shutil.rmtree(self.certificates)
         self.here.close()
         self.there.close()
+        check_safety(['both sites served at the same time'] if self.both else [])
 
     def ns(self, name):
         return f'{self.here.prefix}etcd-{name}'

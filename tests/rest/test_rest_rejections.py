@@ -307,6 +307,7 @@ def test_rejected_operations(r):
     no('maintenance', 'groups/failover1/move')
     expect(post('cluster/resume'), 200)
     no(None, 'scripts/run', script='no-such-script', target='server1')
+    r.expect_double_start('exec3')  # accept_split_brain_risk
     r.cut('server3')
     r.wait('server3 to be alone', lambda: not (r.status('server3') or {}).get('quorate', True))
     line = r.run_in(

@@ -386,6 +386,7 @@ def test_agent_lost(r):
     here, there = r.main['server3'], r.main['server1']
     r.tidy()
     r.wait('it to be healthy', lambda: here.get('/healthz').status == 200)
+    r.expect_double_start('exec1', 'exec3')  # accept_split_brain_risk
     r.kill_agent('server3')
     reply = r.wait(
         'it to be noticed', lambda: (lambda a: a if a.status != 200 else None)(here.get('cluster'))

@@ -320,6 +320,7 @@ def check_node_loss(r, b):
     )
     expect_group_on_node(b, 'failover1', 'server1')
     r.settle_group('failover1')
+    r.expect_double_start('exec1', 'exec2', 'exec3')  # accept_split_brain_risk
     r.cut('server1')
     b.see('.source', 'Live from server2, because server1 did not respond')
     b.do(
@@ -397,6 +398,7 @@ def check_no_quorum(r, b):
     b.do('await look()')
     b.log_in(r.main['server2'], 'user')
     b.see('.verdict', 'healthy')
+    r.expect_double_start('exec1', 'exec2', 'exec3')  # accept_split_brain_risk
     for node in lost:
         r.cut(node)
     b.see('.verdict.no-quorum', 'no quorum')
