@@ -528,6 +528,7 @@ struct local_replica {
 	/* when this node began to wait for the WAL positions of the other replicas */
 	ha_time comparing_since;
 	ha_time position_due; /* when a missing position counts as a failure; ZERO: never */
+	bool role_outdated; /* The resource has been stopped since the role was last asked for. */
 	bool behind_logged;
 	bool comparing;	  /* `comparing_since` is valid. */
 	bool position_ok; /* the last result of database_may_promote() */

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests PostgreSQL servers that run but do not work: suspended processes, full disks and WAL that
-cannot be replayed (docs/design/postgres.md, U37 and U45).
+cannot be replayed (docs/design/postgres.md, U37 and U45 to U45b).
 """
 import contextlib
+import ctypes
 import os
 import signal
 import time
@@ -11,7 +12,7 @@ import pytest
 
 import ledger
 from lib import VIP, report, sh
-from postgres_cluster import pair
+from postgres_cluster import Databases, pair
 from test_postgres_replication import checkpoint, damage_wal, write_rows
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
@@ -65,6 +66,78 @@ def test_suspended_primary_is_restarted(use_cluster):
     wait_killed(c, primary, suspend(c, primary, 'postmaster'))
     c.ask('SELECT 1')
     report(f'the only server answered after {time.monotonic() - since:.1f} s')
+    c.check_rows('in the end')
+
+
+def find_sender(c, primary, standby):
+    query = f"SELECT active_pid FROM pg_replication_slots WHERE slot_name = 'holdfast_{standby}'"
+    return int(c.wait('a WAL sender', lambda: c.ask(f'{query} AND active', primary))[0])
+
+
+def test_suspended_wal_sender_is_ended(use_cluster):
+    c = use_cluster(pair())
+    c.settle()
+    postmaster, sender = c.postmaster('n1'), find_sender(c, 'n1', 'n2')
+    # Like a CPU limiter, leave the sender suspended nearly all the time.
+    for _ in range(12):
+        os.kill(sender, signal.SIGSTOP)
+        time.sleep(0.4)
+        os.kill(sender, signal.SIGCONT)
+        time.sleep(0.002)
+    assert find_sender(c, 'n1', 'n2') == sender
+    since = time.monotonic()
+    os.kill(sender, signal.SIGSTOP)
+    wait_killed(c, 'n1', sender)
+    assert c.settle() == 'n1' and c.postmaster('n1') == postmaster
+    report(f'the standby was in sync again after {time.monotonic() - since:.1f} s')
+    wait_event(c, f'ended WAL sender {sender}')
+    c.power_off('n1')
+    c.wait_written(['n2'])
+    c.check_rows('after a failover')
+
+
+def test_status_names_a_wal_sender_that_cannot_be_ended(use_cluster):
+    c = use_cluster(pair())
+    c.settle()
+    postmaster, sender = c.postmaster('n1'), find_sender(c, 'n1', 'n2')
+    ptrace, seize, interrupt, detach = ctypes.CDLL(None).ptrace, 0x4206, 0x4207, 17
+    assert ptrace(seize, sender, None, None) == ptrace(interrupt, sender, None, None) == 0
+    try:
+        report(c.wait_status_reason('n3', f'WAL sender {sender} on n1'))
+        c.wait_written()
+    finally:
+        ptrace(detach, sender, None, None)
+    assert c.settle() == 'n1' and c.postmaster('n1') == postmaster
+    c.check_rows('in the end')
+
+
+def lose_standby_in_shutdown(c, primary, standby, *command):
+    """Runs the command, and cuts the standby's power during the primary's shutdown."""
+    offset = len(c.log(primary))
+    # This holds the shutdown until the power is off, and does not affect clients before it.
+    launcher = suspend(c, primary, 'autovacuum launcher')
+    c.cli(primary, *command, '--no-wait')
+    c.wait('the shutdown', lambda: 'received fast shutdown request' in c.log(primary)[offset:])
+    c.power_off(standby)
+    os.kill(launcher, signal.SIGCONT)
+
+
+@pytest.mark.parametrize('standbys, target', [('n2', 'n2'), ('n2,n3', 'n2'), ('n2,n3', 'n3')])
+def test_standby_loses_power_in_switchover(use_cluster, standbys, target):
+    c = use_cluster(Databases(witnesses=[] if 'n3' in standbys else ['n3']))
+    c.PAIR = ('n1', *standbys.split(','))
+    c.set_up().create('--standby', standbys)
+    c.write()
+    assert c.settle() == 'n1'
+    since = time.monotonic()
+    lose_standby_in_shutdown(c, 'n1', 'n2', 'group', 'move', 'db', target)
+    c.wait_written(['n1', 'n3'])
+    report(f'the client waited for {c.ledger.longest_wait_ms(since, "client"):.0f} ms')
+    assert 'received immediate shutdown request' not in c.log('n1')
+    assert 'refusing the promotion' not in c.log('n1')
+    c.check_rows('without the standby')
+    c.boot('n2')
+    c.wait_pair()
     c.check_rows('in the end')
 
 

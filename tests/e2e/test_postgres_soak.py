@@ -2,7 +2,8 @@
 """Mixes faults with routine work on real PostgreSQL servers (`make soak T=postgres`).
 
 No acknowledged row may be missing from the primary after any round. At the end, all rows must also
-be on each standby, and in a restore from the first base backup and the WAL archive.
+be on each standby, and in a restore from the first base backup and the WAL archive. The soak test
+also fails if the client waits too long (WAIT_LIMIT_MS) in a round that measures the wait.
 
 ROUNDS is the total number of random rounds, SEED repeats a run, and ONLY is a regular expression
 that selects steps by name.
@@ -10,6 +11,7 @@ that selects steps by name.
 import contextlib
 import glob
 import json
+import math
 import os
 import random
 import re
@@ -23,7 +25,7 @@ import pytest
 import data_disk
 import ledger
 from lib import BIN, VIP, Failure, check, report, sh
-from test_postgres_hangs import suspend, wait_killed
+from test_postgres_hangs import find_sender, lose_standby_in_shutdown, suspend, wait_killed
 from test_postgres_operations import (
     BlockDeviceDatabases,
     make_directory,
@@ -37,6 +39,10 @@ pytestmark = pytest.mark.root
 
 # The options of `holdfast postgres create` for each mode.
 MODES = {'pair': [], 'quorum': ['--standby', 'n2,n3'], 'strict': ['--strict']}
+
+WAIT_LIMIT_MS = 5000
+# The detection of a suspended server alone takes up to 5 s (U45), which is added to the limit.
+DETECTION_MS = {'fault_server_hangs': 5000, 'fault_process_hangs': 5000}
 
 # Like pgBackRest, this command accepts a duplicate only if its contents are identical.
 ARCHIVE_COMMAND = (
@@ -98,6 +104,14 @@ def fault_power_in_switch(c, node):
     c.cli('n3', 'group', 'move', 'db', c.other(c.database('n3')['current']), check=False)
     time.sleep(c.random.random() * 0.4)
     yield from fault_power(c, node)
+
+
+def fault_standby_power_in_shutdown(c, node):
+    primary = c.database(node)['current']
+    standby = c.other(primary)
+    lose_standby_in_shutdown(c, primary, standby, 'group', 'move', 'db', c.other(primary))
+    yield
+    c.boot(standby)
 
 
 def fault_freeze(c, node):
@@ -204,6 +218,14 @@ def fault_process_hangs(c, node):
     is_standby = c.ask('SELECT pg_is_in_recovery()', node) == ['t']
     processes = ['checkpointer', *(['startup', 'walreceiver'] if is_standby else [])]
     yield from hang_until_killed(c, node, c.random.choice(processes))
+
+
+def fault_sender_hangs(c, node):
+    primary = c.database(node)['current']
+    sender = find_sender(c, primary, c.other(primary))
+    os.kill(sender, signal.SIGSTOP)
+    wait_killed(c, primary, sender)
+    yield
 
 
 def hang_until_killed(c, node, process):
@@ -357,8 +379,8 @@ printf '%s\\n' port=5433 fsync=off max_connections=200 "restore_command='cp {c.a
     check(not missing, f'the restore lacks {len(missing)} rows: {sh("tail", f"{data}/log").stdout}')
 
 
-def soak(c, steps, early_repair_share):
-    waits = {}
+def soak(c, steps, early_repair_share, wait_limit_ms=math.inf):
+    waits, too_long = {}, []
     for number, step in enumerate(steps, 1):
         primary = c.settle()
         node = primary if c.random.random() < 0.7 else c.other(primary)
@@ -376,6 +398,8 @@ def soak(c, steps, early_repair_share):
             raise failure.with_traceback(error.__traceback__) from None
         if wait_ms:
             waits.setdefault(name, []).append(wait_ms)
+            if wait_ms >= wait_limit_ms + DETECTION_MS.get(step.__name__, 0):
+                too_long.append(f'{title}: {wait_ms:.0f} ms')
         print(time.strftime('%T'), title, f'{wait_ms:.0f} ms' if wait_ms else '', flush=True)
     for node in c.PAIR:
         c.wait(
@@ -391,6 +415,7 @@ def soak(c, steps, early_repair_share):
             for name, ms in sorted(waits.items())
         )
     )
+    check(not too_long, f'the client waited too long: {too_long}')
 
 
 @pytest.mark.slow
@@ -405,4 +430,4 @@ def test_postgres_faults(use_cluster):
 def test_postgres_soak(use_cluster, mode):
     c = use_cluster(SoakCluster(mode, os.environ.get('SEED') or random.randrange(1 << 30))).set_up()
     rounds = int(os.environ.get('ROUNDS') or 300) // len(MODES)
-    soak(c, c.random.choices(STEPS, k=rounds), early_repair_share=0.2)
+    soak(c, c.random.choices(STEPS, k=rounds), early_repair_share=0.2, wait_limit_ms=WAIT_LIMIT_MS)

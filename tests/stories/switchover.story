@@ -87,3 +87,19 @@ story a later timeline counts only if it descends from the acknowledged position
 		wait 100ms without DRBD; n2.v0.on[n1].database.position.timeline = $timeline
 		n2.v0.on[n1].database.position.lsn = $offset
 		if $timeline < 3: n2.v0.up_to_date != {n0,n1} and n2.v0.up_to_date != {n1}
+
+define a database whose demotion is not reported yet
+	a running volume; DRBD of n0 reports database.primary=yes in_sync={n0,n1}
+	give v0 database=yes; for n in all: $n is reconfigured
+	later; DRBD of n0 reports applied_directive=directive[n0].number
+	request GROUP_STOP of g0 -> ACCEPTED; later; request GROUP_START of g0 to n0 -> ACCEPTED; later
+
+story a report from before the stop does not replace the comparison of positions (U29)
+	a database whose demotion is not reported yet; not n0 runs r0
+	DRBD of n0 reports promoted={} database.primary=no applied_directive=directive[n0].number
+	later; not n0 runs r0
+
+story a database that is still the primary after a stop starts without a comparison (U29)
+	a database whose demotion is not reported yet
+	DRBD of n0 reports applied_directive=directive[n0].number
+	later; g0 is online on n0

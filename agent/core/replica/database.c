@@ -311,6 +311,8 @@ bool database_update_local(struct core *c, unsigned int v)
 		log_position_equal(observed->position, replica->report.database.position);
 	if (is_position_overdue(c, v))
 		c->peers[c->self].volumes[v].replica_state = REPLICA_FAILED;
+	if (c->groups.resources[c->cfg.volumes[v].resource].state == RESOURCE_STOPPING)
+		replica->role_outdated = true;
 	if (before.primary)
 		replica->primary_until = c->now;
 	if (owner && observed->primary &&

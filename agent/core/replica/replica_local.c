@@ -486,6 +486,25 @@ static node_mask get_synchronous_peers(const struct core *c, unsigned int v)
 	return report->connected & local_hb(c)->installed.members & ~report->promoted;
 }
 
+/*
+ * Returns whether the database is the primary already, and so needs no comparison. The result of a
+ * stop can overtake the report of the new role. After a stop, only the answer to a new directive
+ * therefore counts (U29).
+ */
+static bool confirm_still_primary(struct core *c, unsigned int v)
+{
+	struct local_replica *replica = &c->replicas.entries[v];
+
+	if (!is_promoted_locally(c, v))
+		return false;
+	if (replica->role_outdated) {
+		replica->role_outdated = replica->directive_sent = false;
+		core_set_pending(c, TODO_AGAIN);
+	}
+	return replica->directive_sent &&
+	       replica->report.applied_directive == replica->directive.number;
+}
+
 bool replica_prepare_promotion(struct core *c, uint16_t index)
 {
 	unsigned int v = find_volume_by_resource(c, index);
@@ -515,7 +534,7 @@ bool replica_prepare_promotion(struct core *c, uint16_t index)
 		 */
 		replica->position_ok =
 			(record->force || replica->position_ok) && database_may_promote(c, v);
-		return replica->position_ok || is_promoted_locally(c, v);
+		return replica->position_ok || confirm_still_primary(c, v);
 	}
 	if (replica->standalone == STANDALONE_NO) {
 		missing = get_volume_config(c, v)->replica_nodes & ~node_bit(c->self) &

@@ -354,6 +354,20 @@ static int prepare_repair(PGconn *conn, const struct replica_comparison *c)
 		     : EXIT_SUCCESS;
 }
 
+/* A WAL sender that outlives its termination keeps the slot, so no stream could begin (U45b). */
+static int reserve_slot(PGconn *conn)
+{
+	pid_t sender = pg_slots_find_sender(conn, task.instance->node);
+
+	task.result->has_slot = pg_slots_reserve(conn, task.instance->node);
+	if (sender && task.result->has_slot &&
+	    sender == pg_slots_find_sender(conn, task.instance->node))
+		return fail_job("",
+				"WAL sender %d on %s hangs. Resume it there, or restart the group",
+				(int)sender, task.directive->peer);
+	return EXIT_SUCCESS;
+}
+
 static int compare_over_connection(PGconn *conn)
 {
 	const struct pgdata *data = &task.instance->data;
@@ -396,7 +410,8 @@ static int compare_over_connection(PGconn *conn)
 				    "see \"Lost commits\" in postgresql.md");
 	if (task.result->action >= SYNC_REWIND && prepare_repair(conn, &c) != EXIT_SUCCESS)
 		return EXIT_FAILURE;
-	task.result->has_slot = pg_slots_reserve(conn, task.instance->node);
+	if (reserve_slot(conn) != EXIT_SUCCESS)
+		return EXIT_FAILURE;
 	return task.result->action == SYNC_STREAM ? skip_partial_wal_record(conn, &c)
 						  : EXIT_SUCCESS;
 }

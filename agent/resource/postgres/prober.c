@@ -37,7 +37,10 @@ static const char probe_query[] =
 	"WHERE usename = '" SERVER_ROLE "' AND state = 'streaming'), "
 	/* Until WAL arrives, the received position is the start of the requested segment. */
 	"(SELECT lsn FROM (SELECT pg_last_wal_receive_lsn() - '0/0' AS lsn) l "
-	"WHERE lsn % pg_size_bytes(current_setting('wal_segment_size')) <> 0) "
+	"WHERE lsn % pg_size_bytes(current_setting('wal_segment_size')) <> 0), "
+	"(SELECT string_agg(pid || ' ' || coalesce(array_position(string_to_array($1, ' '), "
+	"substr(application_name, length('holdfast-') + 1)), 0), ' ' ORDER BY backend_start) "
+	"FROM pg_stat_replication WHERE usename = '" SERVER_ROLE "') "
 	"FROM pg_is_in_recovery() r";
 enum {
 	AT_END,
@@ -51,6 +54,7 @@ enum {
 	PAUSED,
 	REPLAYED,
 	RECEIVED,
+	SENDERS,
 	COLUMNS
 };
 
@@ -201,6 +205,11 @@ static void read_standby_columns(const PGresult *result, struct pg_probe *probe)
 
 		if (lsn && (!probe->peer_lsn || lsn < probe->peer_lsn))
 			probe->peer_lsn = lsn;
+	}
+	at = PQgetvalue(result, 0, SENDERS);
+	for (size_t i = 0; *at && i < PROBE_SENDERS_MAX; i++) {
+		probe->senders[i].pid = (pid_t)strtol(at, &at, 10);
+		probe->senders[i].peer = (unsigned int)(strtol(at, &at, 10) - 1);
 	}
 }
 

@@ -9,6 +9,9 @@
 #include <libpq-fe.h>
 #include <poll.h>
 
+/* A standby has two WAL senders during a base backup, and may have left others behind. */
+#define PROBE_SENDERS_MAX (4 * POSTGRES_PEERS_MAX)
+
 /* The result of one probe. Positions are WAL offsets in bytes. */
 struct pg_probe {
 	/* when the last successful probe was sent; zero: none since the server started */
@@ -25,6 +28,11 @@ struct pg_probe {
 	uint64_t replayed_lsn; /* replayed by the slowest streaming standby; 0: unknown */
 	uint64_t standby_lsn[POSTGRES_PEERS_MAX]; /* flushed by each peer; 0: it is not streaming */
 	char standby_names[STANDBY_NAMES_SIZE];	  /* synchronous_standby_names */
+	/* The WAL senders that serve other replicas, oldest first. */
+	struct {
+		pid_t pid;	   /* 0: the end of the list */
+		unsigned int peer; /* index into postgres_directive.peers; UINT_MAX: unknown */
+	} senders[PROBE_SENDERS_MAX];
 };
 
 struct prober {

@@ -76,6 +76,18 @@ bool pg_slots_reserve(PGconn *primary, const char *node)
 	return pg_query_run(primary, sql, NULL);
 }
 
+pid_t pg_slots_find_sender(PGconn *primary, const char *node)
+{
+	char name[SLOT_NAME_SIZE], sql[128 + SLOT_NAME_SIZE];
+
+	/* A replication connection accepts no query parameters. */
+	pg_slots_format_name(node, name);
+	(void)snprintf(sql, sizeof sql,
+		       "SELECT active_pid FROM pg_get_replication_slots() WHERE slot_name = '%s'",
+		       name);
+	return (pid_t)pg_query_number(primary, sql, NULL);
+}
+
 /* Drops a slot. If `reason` is not NULL, logs the removal with that reason. */
 static void drop_slot(PGconn *conn, const char *name, const char *reason)
 {

@@ -18,6 +18,8 @@ void pg_slots_format_name(const char *node, char ret[static SLOT_NAME_SIZE]);
  * Returns false if that is impossible, for example because all slots are taken.
  */
 bool pg_slots_reserve(PGconn *primary, const char *node);
+/* Returns the PID of the primary's WAL sender that uses the slot of `node`, or 0. */
+pid_t pg_slots_find_sender(PGconn *primary, const char *node);
 /* Returns whether the data directory has a slot that could be a failover slot. */
 bool pg_slots_may_need_copies(const struct pgdata *data);
 void pg_slots_maintain_primary(const struct maintenance_pass *pass);

@@ -175,6 +175,8 @@ static void poll_server(struct supervisor *sup)
 
 	if (pg_server_poll_exit(&sup->server))
 		on_server_exit(sup);
+	if (pg_state_is_primary(sup->state) && is_server_running(sup))
+		pg_senders_check(&sup->senders, &sup->server, probe, &sup->directive);
 	if (get_process_state(sup) != PG_PROCESS_RUNNING)
 		return;
 	if (!probe->sent_at.us &&
@@ -322,8 +324,8 @@ static void check_wal_stream(struct supervisor *sup)
 	if (sup->job.starved)
 		count_failed_stream(sup);
 	retry_schedule(&sup->jobs,
-		       "the standby is not receiving WAL from the primary. See the standby's "
-		       "journal");
+		       "the standby is not receiving WAL from the primary. See the journals of "
+		       "both nodes");
 }
 
 static void compare_if_due(struct supervisor *sup)

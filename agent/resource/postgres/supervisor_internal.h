@@ -7,6 +7,7 @@
 #include "agent/resource/postgres/fsm.h"
 #include "agent/resource/postgres/jobs.h"
 #include "agent/resource/postgres/maintenance.h"
+#include "agent/resource/postgres/senders.h"
 #include "agent/resource/postgres/stall.h"
 
 #define CLIENTS_MAX  4
@@ -87,6 +88,7 @@ struct supervisor {
 	bool verified; /* `position` includes all WAL that this replica has ever confirmed */
 	/* Primary only. */
 	struct primary_state primary;
+	struct pg_senders senders;
 	uint32_t timeline;
 	bool has_role; /* The replication role exists, with the present secret. */
 	/* deadline for preparing a planned shutdown; zero: none is planned */
