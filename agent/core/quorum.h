@@ -210,19 +210,13 @@ bool lease_is_granted_to(const struct core *c, unsigned int node);
  * votes, and otherwise 0.
  */
 node_mask split_find_local_half(const struct core *c);
-/*
- * Whether one of `nodes` could run a group that should be online. Also true if no group should be
- * online.
- */
-bool split_half_can_serve(const struct core *c, node_mask nodes);
-/*
- * Whether a lost client link keeps `half` from serving a group that the other nodes could serve,
- * according to their last reports (X10).
- */
-bool split_half_has_lost_clients(const struct core *c, node_mask half);
-/* Like split_half_can_serve(), but counts only the nodes in `nodes` that write to the quorum
- * disk. */
-bool split_writers_can_serve(const struct core *c, node_mask nodes);
+enum half_rating {
+	HALF_UNFIT,	   /* It should continue only if the other half does not try to. */
+	HALF_LOST_CLIENTS, /* It can run groups, but only the other half has the clients of one. */
+	HALF_SERVES,
+};
+/* Rates how well `half` could serve. Every tie-breaker that chooses a half must use this (X10b). */
+enum half_rating split_rate_half(const struct core *c, node_mask half);
 /* Returns the node that proposes the view of `nodes` (V2). */
 uint8_t split_choose_proposer(const struct core *c, node_mask nodes);
 /*

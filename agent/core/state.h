@@ -528,7 +528,7 @@ struct local_replica {
 	/* when this node began to wait for the WAL positions of the other replicas */
 	ha_time comparing_since;
 	ha_time position_due; /* when a missing position counts as a failure; ZERO: never */
-	bool role_outdated; /* The resource has been stopped since the role was last asked for. */
+	bool role_outdated;   /* The resource has been stopped since the role was last asked for. */
 	bool behind_logged;
 	bool comparing;	  /* `comparing_since` is valid. */
 	bool position_ok; /* the last result of database_may_promote() */
@@ -705,8 +705,8 @@ struct quorum_disk {
 	 */
 	uint64_t inherited_number;
 	ha_time inherited_number_at; /* when `inherited_number` was first read */
-	/* This node's half of the split could run a group that should be online. */
-	bool can_serve;
+	/* The rating of this node's half: it is not HALF_UNFIT; it is HALF_LOST_CLIENTS. */
+	bool can_serve, lost_clients;
 	/* IDs of the I/O cycle in progress (0: none) and of the most recent cycle */
 	uint32_t round, last_round;
 	ha_time sent, next; /* start times of the most recent I/O cycle and of the next one */

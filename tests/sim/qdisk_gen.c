@@ -244,6 +244,31 @@ static void make_split_stress_schedule(struct schedule *s, struct rng *rng)
 	s->faults_end_us = at;
 }
 
+/* With --reach: one half is unplugged from the only network, and g1 has no address (X10b). */
+static void make_unplugged_schedule(struct schedule *s, struct rng *rng)
+{
+	struct core_config *c = &s->config;
+	struct fault f = {.type = FAULT_PARTITION};
+	unsigned int first;
+
+	c->n_nodes = rng_chance(rng, 600) ? TWO_NODES : SIM_QDISK_NODES;
+	c->n_groups = 2;
+	c->takeover = TAKEOVER_LEASE;
+	gen_qdisk_cluster(s, (unsigned int)rng_below(rng, c->n_nodes), rng);
+	c->resources[1].address = false;
+	s->client_links = true;
+	first = (unsigned int)rng_below(rng, c->n_nodes);
+	for (unsigned int i = 0; i < c->n_nodes / 2U; i++)
+		f.mask |= node_bit((first + i) % c->n_nodes);
+	f.at_us = c->startup_wait_us + phase_duration_us(s) + rng_below(rng, c->disk_timeout_us);
+	f.duration_us = 2 * phase_duration_us(s);
+	append_fault(s, f);
+	f.type = FAULT_CLIENT_LINK;
+	f.at_us += rng_below(rng, 2 * c->timeout_us);
+	append_fault(s, f);
+	s->faults_end_us = f.at_us + f.duration_us;
+}
+
 bool sim_qdisk_gen_schedule(const struct schedule_options *options, struct schedule *s)
 {
 	struct rng rng = rng_make(options->seed, 5200);
@@ -258,7 +283,9 @@ bool sim_qdisk_gen_schedule(const struct schedule_options *options, struct sched
 	s->config.takeover = (enumerated ? i / CUT_SETS / 2 % 2 : rng_below(&rng, 2))
 				     ? TAKEOVER_FENCE
 				     : TAKEOVER_LEASE;
-	if (enumerated)
+	if (options->client_links)
+		make_unplugged_schedule(s, &rng);
+	else if (enumerated)
 		make_enumerated_schedule(s, i, &rng);
 	else if (i % 4)
 		make_split_stress_schedule(s, &rng);

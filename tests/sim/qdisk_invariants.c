@@ -13,6 +13,7 @@
  *      that a majority is fully connected, or a half is and one of its nodes reaches the disk.
  * I3   A node that serves all groups continues without interruption if it has the same kind
  *      of quorum before and after the change: a majority, or a half plus the disk (B10a).
+ * X10b After the bound of I2, no address is on an unplugged half. This replaces I3 with --reach.
  */
 #include "tests/sim/world.h"
 
@@ -185,7 +186,7 @@ static bool must_owner_continue(const struct world *w)
 	const struct sim_qdisk_checker *k = &w->qdisk.checker;
 	unsigned int n = k->previously_serving ? node_mask_first(k->previously_serving) : 0;
 
-	return node_mask_count(k->previously_serving) == 1 &&
+	return !w->s->client_links && node_mask_count(k->previously_serving) == 1 &&
 	       (k->previous_kinds[n] & k->quorum_kinds[n]);
 }
 
@@ -231,6 +232,10 @@ void sim_qdisk_check_service(struct world *w)
 			world_report_violation(w, "I2",
 					       "g%u runs on %#x, %.6f s after the last change", g,
 					       on, (double)since / 1e6);
+		else if (w->s->config.resources[g].address &&
+			 w->node[node_mask_first(on)].client_link_faults)
+			world_report_violation(w, "X10b", "g%u runs on %#x, which has no clients",
+					       g, on);
 		else if (must_owner_continue(w) && on != k->previously_serving)
 			world_report_violation(w, "I3", "g%u has moved from %#x to %#x", g,
 					       k->previously_serving, on);

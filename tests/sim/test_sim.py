@@ -26,6 +26,7 @@ CAMPAIGNS = {
     'cuts': Campaign('--cuts', 'CUTS_RUNS', 1500, 100, 750),
     'two': Campaign('--two', 'TWO_RUNS', 4000, 448, 2000),
     'disk': Campaign('--disk', 'DISK_RUNS', 2000, 320, 1000),
+    'disk-reach': Campaign('--disk --reach', 'DISK_RUNS', 2000, 40, 1000),
     'volumes': Campaign('--volumes', 'VOLUME_RUNS', 3000, 100, 1000),
     'databases': Campaign('--databases', 'DATABASE_RUNS', 1000, 50, 500),
     'sites': Campaign('--sites', 'SITES_RUNS', 500, 20, 250),

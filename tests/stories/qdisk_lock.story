@@ -28,3 +28,31 @@ story a node that runs nothing is not forced to reboot (B13)
 	2 nodes with a disk; start all; cut n0 n1; wait 300ms; not n1.lease_valid
 	clear order[n1]; set order[n1].incarnation=n1.incarnation order[n1].by=n0
 	wait 300ms; no event POISON_PILL_RECEIVED; power[n1] = FINAL_NONE
+
+# ---- X10b: g0 has clients, and g1 has no address ----
+
+define two groups on n0 of $count
+	$count nodes with a disk; add group g1 like g0; configure r1=config.r0; give r1 group=g1
+	boot all; within 2s n0 runs r0 and n0 runs r1; wait 300ms
+define $n loses its clients: $n gets PREREQ prereq=PREREQ_NO_LINK
+
+story a group without an address does not let an unplugged owner keep the lock (X10b)
+	for delay in 0ms 15ms 500ms
+		two groups on n0 of 2; cut n0 n1; wait $delay; n0 loses its clients
+		within 1s n1 runs r0 and n1 runs r1; during 1s n1 has the disk lock
+
+story an unplugged half of two nodes gives up the lock (X10b)
+	two groups on n0 of 4; split {n0,n1}; n0 loses its clients; n1 loses its clients
+	within 1s n2 runs r0; during 1s n2 runs r0
+
+story a node with clients but without the disk does not let its half keep the lock (X10b)
+	two groups on n0 of 4; cut n1 from the disk; wait 300ms; split {n0,n1}; n0 loses its clients
+	within 1s n2 runs r0; during 1s n2 runs r0
+
+story a group without an address keeps running when the switch fails for both nodes (B10a)
+	two groups on n0 of 2; cut n0 n1; n0 loses its clients; n1 loses its clients
+	during 1s n0 runs r1 and n0 is leased
+
+story a group without an address keeps running when the node with the clients dies (B10a)
+	two groups on n0 of 2; n0 loses its clients; within 1s n1 runs r0; wait 300ms
+	power off n1; during 1s n0 runs r1 and n0 is leased

@@ -21,7 +21,7 @@ static uint64_t even_split_fence_delay_us(const struct core *c)
 {
 	uint64_t wait_us = c->cfg.fence_priority_us;
 	node_mask half = local_hb(c)->proposed;
-	bool serves = split_half_can_serve(c, half) && !split_half_has_lost_clients(c, half);
+	bool serves = split_rate_half(c, half) == HALF_SERVES;
 
 	return (split_half_has_priority(c, half) ? 0 : wait_us) + (serves ? 0 : 2 * wait_us);
 }

@@ -53,18 +53,22 @@ static node_mask get_rival_nodes(const struct core *c)
 }
 
 /*
- * Returns whether the other half of an even split writes to the quorum disk and could run a group,
- * while this half could not.
+ * Returns whether the other half of an even split writes to the quorum disk and could serve, while
+ * this half could not. A half that can still run groups yields only to a slot that was written
+ * after the split, because the other half may have died or lost its clients too (B10a).
  */
 static bool only_other_half_can_serve(const struct core *c)
 {
 	unsigned int n;
 
-	if (c->qdisk.can_serve)
+	if (c->qdisk.can_serve && !c->qdisk.lost_clients)
 		return false;
 	node_mask_for_each (n, get_rival_nodes(c) & c->qdisk.writers) {
 		const struct qdisk_heartbeat *b = &c->qdisk.seen[n].slot;
 
+		if (c->qdisk.can_serve && node_mask_has(b->reachable, c->self) &&
+		    !node_mask_has(c->qdisk.disk_only, n))
+			continue;
 		if (b->eligible && b->mode == NODE_MODE_ONLINE && c->cfg.nodes[n].hosts &&
 		    votes_is_decidable_half(c, (node_bit(n) | b->reachable) & get_rival_nodes(c)))
 			return true;
@@ -493,7 +497,7 @@ static void begin_disk_cycle(struct core *c)
 		b->reachable |= c->peers[n].reachable ? node_bit(n) : 0;
 	b->mode = local_hb(c)->mode;
 	b->empty = node_local_holds_nothing(c);
-	b->eligible = d->can_serve;
+	b->eligible = d->can_serve && !d->lost_clients;
 	a->disk.beat = *b;
 	a->disk.read_records = d->phase == DISK_CLAIMING;
 	a->disk.state = d->replaces = must_store_records(c) || must_replace_stored_records(c);
@@ -756,11 +760,14 @@ static bool uses_quorum_disk(const struct core *c)
 void qdisk_update_state(struct core *c)
 {
 	struct quorum_disk *d = &c->qdisk;
+	enum half_rating rating;
 
 	if (!uses_quorum_disk(c))
 		return;
 	set_local_half(c, split_find_local_half(c));
-	d->can_serve = split_writers_can_serve(c, d->half ? d->half : node_bit(c->self));
+	rating = split_rate_half(c, d->half ? d->half : node_bit(c->self));
+	d->can_serve = rating != HALF_UNFIT;
+	d->lost_clients = rating == HALF_LOST_CLIENTS;
 	/*
 	 * Bring the next cycle forward if the interval has shrunk, as it does when a timeout
 	 * multiplier ends.

@@ -27,7 +27,8 @@ static node_mask get_disk_writers(const struct core *c)
 	return c->qdisk.writers | (here ? node_bit(c->self) : 0);
 }
 
-bool split_half_can_serve(const struct core *c, node_mask nodes)
+/* Also true if no group should be online. */
+static bool could_run_any_group(const struct core *c, node_mask nodes)
 {
 	bool any = false;
 	unsigned int n;
@@ -44,38 +45,56 @@ bool split_half_can_serve(const struct core *c, node_mask nodes)
 	return !any;
 }
 
-bool split_half_has_lost_clients(const struct core *c, node_mask half)
+/*
+ * Returns whether a lost client link keeps the `usable` nodes from serving a group that a node
+ * outside `half` could serve, according to its last report.
+ */
+static bool has_lost_clients(const struct core *c, uint16_t g, node_mask half, node_mask usable)
 {
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		const struct core_group_config *group = &c->cfg.groups[g];
-		bool lost = false, here = false, there = false;
+	const struct core_group_config *group = &c->cfg.groups[g];
+	bool lost = false, here = false, there = false;
 
-		for (uint8_t i = 0; i < group->n_nodes; i++) {
-			uint8_t n = group->nodes[i];
+	for (uint8_t i = 0; i < group->n_nodes; i++) {
+		uint8_t n = group->nodes[i];
 
-			if (!node_mask_has(half, n)) {
-				there |= node_could_run_group(c, g, n);
-				continue;
-			}
-			here |= node_could_run_group(c, g, n);
-			lost |= c->peers[n].groups[g].unmet_prereq == PREREQ_NO_LINK;
+		if (!node_mask_has(half, n)) {
+			there |= node_could_run_group(c, g, n);
+			continue;
 		}
-		if (c->desired.groups[g].target_state == TARGET_ONLINE && lost && !here && there)
+		here |= node_mask_has(usable, n) && node_could_run_group(c, g, n);
+		lost |= c->peers[n].groups[g].unmet_prereq == PREREQ_NO_LINK;
+	}
+	return c->desired.groups[g].target_state == TARGET_ONLINE && lost && !here && there;
+}
+
+static bool is_group_replicated(const struct core *c, uint16_t group)
+{
+	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
+		uint16_t resource = c->cfg.volumes[v].resource;
+
+		if (resource != UINT16_MAX && c->cfg.resources[resource].group == group)
 			return true;
 	}
 	return false;
 }
 
-/*
- * Returns whether any node in `nodes` writes to the quorum disk and could run a group that should
- * be online. Nodes without access to the disk are ignored, because they cannot take the lock and so
- * get no lease (B10).
- */
-bool split_writers_can_serve(const struct core *c, node_mask nodes)
+enum half_rating split_rate_half(const struct core *c, node_mask half)
 {
-	node_mask writers = nodes & get_disk_writers(c);
+	/* A node without access to the quorum disk gets no lease (B10). */
+	node_mask usable = c->cfg.disk_timeout_us ? half & get_disk_writers(c) : half;
+	enum half_rating rating = HALF_SERVES;
 
-	return writers && split_half_can_serve(c, writers);
+	if (!usable || !could_run_any_group(c, usable))
+		return HALF_UNFIT;
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		if (!has_lost_clients(c, g, half, usable))
+			continue;
+		/* By continuing even briefly, this half would make the other replica stale. */
+		if (is_group_replicated(c, g))
+			return HALF_UNFIT;
+		rating = HALF_LOST_CLIENTS;
+	}
+	return rating;
 }
 
 uint8_t split_choose_proposer(const struct core *c, node_mask nodes)
@@ -158,10 +177,10 @@ static node_mask find_candidate_half(const struct core *c)
 	if (votes_is_decidable_half(c, half))
 		return half;
 	if (votes_is_decidable_half(c, first) && split_half_has_priority(c, first) &&
-	    split_writers_can_serve(c, first))
+	    split_rate_half(c, first) != HALF_UNFIT)
 		return first;
 	if (votes_is_decidable_half(c, second) && runs_groups_under_lease(c) &&
-	    split_writers_can_serve(c, second))
+	    split_rate_half(c, second) != HALF_UNFIT)
 		return second;
 	return 0;
 }
