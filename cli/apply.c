@@ -234,7 +234,7 @@ static json_t *diff_against_active_config(const struct cli *cli, const struct tr
 {
 	struct cli quiet = cli_copy_quiet(cli);
 	bool same = field_equals(t->status, "config_hash", t->hash);
-	json_t *lines = same ? NULL : config_diff_prepared_vs_active(&quiet, t->hash);
+	json_t *lines = same ? NULL : config_diff_new_vs_active(&quiet, t->text);
 
 	if (!same && !lines)
 		text_printf(cli->err, "cannot compare the file with the active configuration\n");
@@ -245,7 +245,7 @@ static enum cli_exit run_apply_transaction(struct cli *cli, struct transaction *
 					   const struct cli_args *args)
 {
 	_cleanup_json_ json_t *differences = NULL;
-	int r = config_txn_prepare(t);
+	int r = cli_has_option(args, "dry-run") ? config_txn_check(t) : config_txn_prepare(t);
 	enum cli_exit code;
 
 	print_validation_problems(cli, t, args->arg[0]);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Parses the command line and dispatches the command. */
 #include "cli/cli.h"
+#include "lib/util/dry_run.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -188,6 +189,9 @@ static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args
 		return CLI_USAGE;
 	}
 	apply_wait_default(cli, &args);
+	if (cli_find_option(args.options, "--dry-run") && cli_has_option(&args, "dry-run") &&
+	    !dry_run_enter())
+		cli_fail_exit(cli, CLI_FAILED, "OutOfMemory", "out of memory");
 	return command->run(cli, &args);
 }
 

@@ -78,7 +78,7 @@ static void show_detection_time_hint(const struct cli *cli)
 
 /* ---- check, import, show ---- */
 
-char *config_fetch_text(struct cli *cli, const char *hash)
+char *config_fetch_text(struct cli *cli)
 {
 	static const size_t capacity = CONFIG_TEXT_MAX + 1;
 	char *all = calloc(1, capacity);
@@ -88,8 +88,7 @@ char *config_fetch_text(struct cli *cli, const char *hash)
 		(void)cli_report_error(cli, CLI_FAILED, "Error", "%s", strerror(errno));
 	while (all && at < total) {
 		_cleanup_json_ json_t *reply =
-			call_agent(cli, "ConfigGet",
-				   json_pack("{s:s*, s:I}", "hash", hash, "offset", (json_int_t)at),
+			call_agent(cli, "ConfigGet", json_pack("{s:I}", "offset", (json_int_t)at),
 				   CALL_TIMEOUT_US);
 		const char *text = field_get_string(reply, "text");
 
@@ -113,7 +112,7 @@ char *config_fetch_text(struct cli *cli, const char *hash)
 static int open_active_config(const struct cli *cli)
 {
 	struct cli quiet = cli_copy_quiet(cli);
-	_cleanup_free_ char *text = config_fetch_text(&quiet, NULL);
+	_cleanup_free_ char *text = config_fetch_text(&quiet);
 	int fd = text ? file_create_memfd("present", text, strlen(text)) : -1;
 
 	return fd >= 0 && fcntl(fd, F_SETFD, 0) == 0 ? fd : -1;
@@ -208,7 +207,7 @@ json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const cha
 			      const char *value)
 {
 	char *argv[] = {(char *)TOOL, (char *)(uintptr_t)subcommand, NULL};
-	_cleanup_free_ char *text = config_fetch_text(cli, NULL);
+	_cleanup_free_ char *text = config_fetch_text(cli);
 
 	return tool_run_and_parse_json(cli, argv,
 				       json_pack("{s:s, s:s}", "text", text, key, value));
@@ -259,7 +258,7 @@ static int write_export_file(const char *path, bool replace, const char *text, s
 
 enum cli_exit cli_config_export(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_free_ char *text = config_fetch_text(cli, NULL);
+	_cleanup_free_ char *text = config_fetch_text(cli);
 	const char *path = args->arg[0];
 	size_t n = text ? strlen(text) : 0;
 	int r = write_export_file(path, cli_has_option(args, "yes"), text, n);
@@ -275,29 +274,31 @@ enum cli_exit cli_config_export(struct cli *cli, const struct cli_args *args)
 
 /* ---- diff ---- */
 
-static json_t *diff_config_texts(struct cli *cli, const char *from, const char *to)
+static json_t *diff_config_texts(struct cli *cli, const char *from, const char *to, bool as_applied)
 {
 	char *argv[] = {(char *)TOOL, (char *)"diff", NULL};
 
 	return json_object_get(
-		tool_run_and_parse_json(cli, argv, json_pack("{s:s, s:s}", "from", from, "to", to)),
+		tool_run_and_parse_json(cli, argv,
+					json_pack("{s:s, s:s, s:b}", "from", from, "to", to,
+						  "as_applied", as_applied)),
 		"differences");
 }
 
-json_t *config_diff_prepared_vs_active(struct cli *cli, const char *hash)
+json_t *config_diff_new_vs_active(struct cli *cli, const char *to)
 {
-	_cleanup_free_ char *to = config_fetch_text(cli, hash),
-			    *from = to ? config_fetch_text(cli, NULL) : NULL;
+	_cleanup_free_ char *from = config_fetch_text(cli);
 	const json_t *resolved;
 
-	if (!to || from)
-		return from ? diff_config_texts(cli, from, to) : NULL;
+	if (from)
+		return diff_config_texts(cli, from, to, true);
 	/*
 	 * Fetching the active configuration file failed, for example because it is not UTF-8. Fall
 	 * back to the normalized form that `config show` prints.
 	 */
 	resolved = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US);
-	return resolved ? diff_config_texts(cli, field_get_string(resolved, "text"), to) : NULL;
+	return resolved ? diff_config_texts(cli, field_get_string(resolved, "text"), to, true)
+			: NULL;
 }
 
 static enum cli_exit diff_against_node(const struct cli *cli, const char *name, const char *local,
@@ -308,7 +309,8 @@ static enum cli_exit diff_against_node(const struct cli *cli, const char *name, 
 
 	other.host = name;
 	remote = call_agent(&other, "GetConfig", NULL, CALL_TIMEOUT_US);
-	lines = remote ? diff_config_texts(&other, local, field_get_string(remote, "text")) : NULL;
+	lines = remote ? diff_config_texts(&other, local, field_get_string(remote, "text"), false)
+		       : NULL;
 	(void)json_object_set(result, name, lines);
 	for (size_t i = 0; !cli->json && i < json_array_size(lines); i++)
 		text_printf(cli->out, "%s: %s\n", name,

@@ -11,17 +11,10 @@
 
 #define CONFIG_TEXT_MAX (1024 * 1024)
 
-/*
- * Returns the text of the configuration with this hash, or of the active one if `hash` is NULL. The
- * caller frees the text. Errors are handled as in cli/call.h.
- */
-char *config_fetch_text(struct cli *cli, const char *hash);
-/*
- * Returns an array of sentences that describe how a new configuration differs from the node's
- * active one. `hash` identifies the new configuration, which `config apply` has already sent to the
- * node.
- */
-json_t *config_diff_prepared_vs_active(struct cli *cli, const char *hash);
+/* Returns the active configuration's text, which the caller frees. For errors, see cli/call.h. */
+char *config_fetch_text(struct cli *cli);
+/* Returns an array of sentences that describe what applying the text `to` changes on the node. */
+json_t *config_diff_new_vs_active(struct cli *cli, const char *to);
 /*
  * Returns an edited copy of the active configuration, without applying it. Runs `holdfast-tool
  * SUBCOMMAND` with the JSON input {"text": configuration, key: value}. The field "text" of the

@@ -86,7 +86,7 @@ static bool file_has_text(const char *path, const char *text)
 static void fail_if_config_changed(struct cli *cli, const char *original, const char *path)
 {
 	struct cli quiet = cli_copy_quiet(cli);
-	_cleanup_free_ char *active = config_fetch_text(&quiet, NULL);
+	_cleanup_free_ char *active = config_fetch_text(&quiet);
 
 	if (!active || strcmp(active, original) != 0)
 		cli_fail_exit(cli, CLI_FAILED, "Changed",
@@ -116,7 +116,7 @@ enum cli_exit cli_config_edit(struct cli *cli, const struct cli_args *args)
 	enum cli_exit code;
 
 	call_redirect_to_member(cli, cli->err);
-	original = config_fetch_text(cli, NULL);
+	original = config_fetch_text(cli);
 	write_draft(cli, original, path);
 	do {
 		if (!run_editor(path))

@@ -157,7 +157,7 @@ static void build_new_config(struct creation *c)
 	if (!out || fclose(out) != 0)
 		cli_fail_exit(c->command.cli, CLI_FAILED, "OutOfMemory", "out of memory");
 	trying.json = false;
-	c->old_config = config_fetch_text(c->command.cli, NULL);
+	c->old_config = config_fetch_text(c->command.cli);
 	c->new_config =
 		field_get_string(config_edit_with_tool(&trying, "group", "group", groups), "text");
 	if (!*c->new_config)
@@ -264,7 +264,7 @@ static enum cli_exit print_dry_run(const struct creation *c)
 
 static bool is_config_active(struct cli *cli, const char *expected)
 {
-	_cleanup_free_ char *text = config_fetch_text(cli, NULL);
+	_cleanup_free_ char *text = config_fetch_text(cli);
 
 	return text && expected && strcmp(text, expected) == 0;
 }
@@ -454,7 +454,7 @@ static void start_creation(struct creation *c)
 	if (code != CLI_OK)
 		cli_fail_exit(command->cli, code, "NotApplied",
 			      "the configuration was not applied. PostgreSQL was not changed");
-	c->new_config = config_fetch_text(command->cli, NULL);
+	c->new_config = config_fetch_text(command->cli);
 	postgres_print_progress(command, "starting the primary and waiting for the standbys\n");
 }
 

@@ -62,7 +62,7 @@ static void begin_command(struct service *s, const struct cli_args *args)
 	    snprintf(s->unit, sizeof s->unit, "%s%s", name, suffix) >= (int)sizeof s->unit)
 		cli_usage_error(s->cli, "'%s' is not the name of a systemd unit", name);
 	call_redirect_to_member(s->cli, s->cli->err);
-	s->old_text = config_fetch_text(s->cli, NULL);
+	s->old_text = config_fetch_text(s->cli);
 }
 
 static void make_plan(struct service *s, const char *subcommand, json_t *input)
@@ -124,7 +124,7 @@ static json_t *apply_text(struct cli *cli, const char *text, const char *option,
 
 static bool is_config_active(struct cli *cli, const char *expected)
 {
-	_cleanup_free_ char *text = config_fetch_text(cli, NULL);
+	_cleanup_free_ char *text = config_fetch_text(cli);
 
 	return strcmp(text, expected) == 0;
 }
@@ -456,7 +456,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 		confirm_unless_yes(cli, args, "Add %s", s.unit);
 	since = get_last_event_number(cli);
 	apply_plan(&s, false);
-	new_text = config_fetch_text(cli, NULL);
+	new_text = config_fetch_text(cli);
 	node = wait_for_start(&s, since, timeout_us, failure);
 	if (!node)
 		undo_addition(&s, new_text, failure);

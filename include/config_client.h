@@ -32,7 +32,7 @@ struct txn_participant {
 	bool reserved;
 	json_t *state;	  /* the node's reply to the ConfigState call */
 	bool applied;	  /* The node runs the new configuration. */
-	json_t *prepared; /* the node's reply to the ConfigPrepare call */
+	json_t *prepared; /* the node's reply to ConfigPrepare or ConfigCheck */
 	int result;	  /* Result of the call that failed. */
 	bool failed;	  /* A call to this node failed, so the transaction cannot continue. */
 	char error[VARLINK_HOST_ERROR_SIZE + 64];
@@ -91,6 +91,11 @@ struct transaction {
  * configuration changes until config_txn_cleanup().
  */
 _must_check_ int config_txn_prepare(struct transaction *t);
+/*
+ * The dry run of config_txn_prepare(), after which no commit is possible (C11). It ignores `base`
+ * and leaves `running` empty.
+ */
+_must_check_ int config_txn_check(struct transaction *t);
 /* Returns true if all nodes already use this configuration. */
 bool config_txn_is_noop(const struct transaction *t);
 /* Fails if the change requires a stopped cluster and the cluster is running. */

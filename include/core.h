@@ -960,6 +960,7 @@ size_t core_forecast_size(void);
 
 struct core_cluster_info {
 	struct cluster_desired desired;
+	bool config_replaced; /* The text that `desired` names must not be applied again (C6). */
 	uint64_t ratio_left_us;
 	uint64_t timeout_us, lease_us; /* the values in force on this node */
 };

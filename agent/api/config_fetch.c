@@ -56,13 +56,13 @@ static void on_config_fetched(void *userdata, bool ok, const char *reply, size_t
 	if (r == -EINVAL)
 		config_txn_report_problem(txn, txn->fetch_generation, txn->fetch_hash,
 					  config_report_first_error(report, errmsg));
-	else if (r >= 0 && txn->pending->hash != txn->fetch_hash)
+	else if (r >= 0 && txn->pending.config->hash != txn->fetch_hash)
 		config_txn_discard(txn); /* the peer has a different configuration by now */
-	else if (r >= 0 && txn->pending_restart)
+	else if (r >= 0 && txn->pending.restart)
 		config_txn_report_problem(txn, txn->fetch_generation, txn->fetch_hash,
 					  "the changed settings require a restart: run `holdfast "
 					  "config apply --offline`, then restart");
-	if (r < 0 || txn->state == CONFIG_TXN_NONE || txn->pending_restart)
+	if (r < 0 || txn->state == CONFIG_TXN_NONE || txn->pending.restart)
 		back_off_fetching(txn);
 }
 
@@ -138,7 +138,8 @@ void config_fetch_if_outdated(struct config_txn *txn, ha_time now)
 	 * There is nothing to fetch if the agreed configuration is already here. Any other pending
 	 * configuration is replaced, because the cluster has not agreed on it.
 	 */
-	if (txn->due || (txn->pending && txn->pending->hash == info.desired.config_hash))
+	if (txn->due ||
+	    (txn->pending.config && txn->pending.config->hash == info.desired.config_hash))
 		return;
 	txn->fetch_hash = info.desired.config_hash;
 	txn->fetch_generation = info.desired.config_generation;

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * This node's part in a configuration change (see the diagram in agent/api/config_txn.h). The file
- * has three parts.
+ * has two parts.
  *
- * The first decides whether a change requires a reload, a hot restart or a cluster stop (C4, J7 to
- * J9).
- *
- * The second follows a new configuration as it is validated, saved, agreed on by the cluster,
+ * The first follows a new configuration as it is validated, saved, agreed on by the cluster,
  * activated and written to the file. It also detects manual edits of that file.
  *
- * The third implements the API methods, from ConfigReserve to ConfigCommit. Start reading there.
+ * The second implements the API methods, from ConfigReserve to ConfigCommit. Start reading there.
  */
 #include "agent/api/internal.h"
 
@@ -17,10 +14,7 @@
 #include "agent/daemon/worker_client.h"
 #include "include/config_key.h"
 #include "include/config_values.h"
-#include "include/config_replicas.h"
 #include "include/config_tiebreakers.h"
-#include "include/disk_audit.h"
-#include "include/net.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 #include "lib/util/utf8.h"
@@ -34,48 +28,13 @@
 #include <sys/inotify.h>
 #include <sys/stat.h>
 
-#define MANAGED_BEGIN	  "managed = {" /* start of the daemon-maintained section */
 #define DISK_TIMEOUT_US	  (30 * USEC_PER_SEC)
 #define ACTIVATE_RETRY_US (USEC_PER_SEC)
 #define INSTALL_RETRY_US  (30 * USEC_PER_SEC)
 /* delay before rereading the file, because editors write it more than once */
 #define EDIT_DEBOUNCE_US (500 * USEC_PER_MSEC)
 #define REPLY_GRACE_US	 (500 * USEC_PER_MSEC)
-#define CHECK_TIMEOUT_US (30 * USEC_PER_SEC)
 #define GET_CHUNK_SIZE	 (32 * 1024)
-
-/* ---- reload, hot restart or cluster stop ---- */
-
-/*
- * Determines whether the pending configuration needs a hot restart or a cluster stop, and sets
- * pending_reasons.
- */
-static int classify_pending_change(struct config_txn *txn, const struct config *config)
-{
-	_cleanup_free_ char *all = config_list_restart_reasons(txn->ctx->config, config, false);
-	_cleanup_free_ char *hard = config_list_restart_reasons(txn->ctx->config, config, true);
-	const char *errmsg =
-		all && *all && hard && !*hard
-			? config_restart_find_blocker(txn->ctx, config, txn->survives_restart)
-			: "";
-
-	txn->pending_removes_us =
-		node_mask_has(config_restart_removed_nodes(txn->ctx, config), txn->ctx->self);
-	if (txn->pending_removes_us) { /* this node only writes the file and exits (J8) */
-		txn->pending_reasons = strdup("");
-		return txn->pending_reasons ? 0 : -ENOMEM;
-	}
-
-	if (!all || !hard)
-		return -ENOMEM;
-	txn->pending_hot_restart = *all && !errmsg;
-	txn->pending_restart = *all && errmsg;
-	if (!txn->pending_restart)
-		txn->pending_reasons = strdup("");
-	else if (asprintf(&txn->pending_reasons, "%s%s%s", all, errmsg, *errmsg ? "\n" : "") < 0)
-		txn->pending_reasons = NULL;
-	return txn->pending_reasons ? 0 : -ENOMEM;
-}
 
 /* ---- errors ---- */
 
@@ -104,11 +63,8 @@ static void clear_problem(struct config_txn *txn)
 
 static void free_pending_config(struct config_txn *txn)
 {
-	txn->pending = config_free(txn->pending);
-	free(TAKE_PTR(txn->pending_text));
-	free(TAKE_PTR(txn->pending_reasons));
-	txn->pending_hot_restart = txn->pending_removes_us = txn->installed_for_restart =
-		txn->abandoned = false;
+	config_proposal_free(&txn->pending);
+	txn->installed_for_restart = txn->abandoned = false;
 	txn->pending_until = HA_TIME_NEVER;
 	txn->state = CONFIG_TXN_NONE;
 	txn->on_saved = NULL;
@@ -123,15 +79,15 @@ static void post_no_config_ready(struct daemon_context *ctx)
 static void post_config_ready(struct config_txn *txn)
 {
 	struct core_event event = {.type = CORE_EVENT_CONFIG_READY};
-	int r = config_restart_check_members(txn->ctx, txn->pending);
+	int r = config_restart_check_members(txn->ctx, txn->pending.config);
 
-	if ((r < 0 && r != -EADDRINUSE) || txn->pending_removes_us)
+	if ((r < 0 && r != -EADDRINUSE) || txn->pending.removes_us)
 		/*
 		 * Do not report the configuration as ready while this node cannot apply its
 		 * membership change.
 		 */
 		return;
-	event.config_ready.hash = txn->pending->hash;
+	event.config_ready.hash = txn->pending.config->hash;
 	event.config_ready.abandoned = txn->abandoned;
 	/*
 	 * Treat a hot restart like a membership change: the core allows only one of the two
@@ -139,11 +95,12 @@ static void post_config_ready(struct config_txn *txn)
 	 * meanwhile (J10).
 	 */
 	event.config_ready.changes_members =
-		r || (txn->pending_hot_restart &&
-		      !config_restart_replaces_only_peer(txn->ctx, txn->pending));
-	event.config_ready.changes_takeover = txn->ctx->config->takeover != txn->pending->takeover;
-	event.config_ready.removes = config_restart_removed_nodes(txn->ctx, txn->pending) |
-				     config_restart_replaced_nodes(txn->ctx, txn->pending);
+		r || (txn->pending.hot_restart &&
+		      !config_restart_replaces_only_peer(txn->ctx, txn->pending.config));
+	event.config_ready.changes_takeover =
+		txn->ctx->config->takeover != txn->pending.config->takeover;
+	event.config_ready.removes = config_restart_removed_nodes(txn->ctx, txn->pending.config) |
+				     config_restart_replaced_nodes(txn->ctx, txn->pending.config);
 	txn->ctx->post_event(txn->ctx, &event);
 }
 
@@ -153,27 +110,20 @@ static void log_job_failure(void *, bool ok, const char *reply, size_t)
 		log_warning("%s", reply);
 }
 
-static bool is_config_agreed(const struct daemon_context *ctx, const struct config *config)
-{
-	struct core_cluster_info info;
-
-	core_get_cluster_info(ctx->core, clock_boottime(), &info);
-	return info.desired.config_hash == config->hash && config->hash != ctx->config->hash;
-}
-
 /*
  * Returns whether the cluster has agreed on the pending configuration, which can then no longer be
  * discarded.
  */
 static bool is_pending_config_agreed(const struct config_txn *txn)
 {
-	return txn->pending && txn->ctx->core && is_config_agreed(txn->ctx, txn->pending);
+	return txn->pending.config && txn->ctx->core &&
+	       config_proposal_is_agreed(txn->ctx, txn->pending.config);
 }
 
 static bool should_announce_pending(const struct config_txn *txn)
 {
-	return txn->state == CONFIG_TXN_READY && !txn->pending_restart &&
-	       txn->pending->hash != txn->ctx->config->hash;
+	return txn->state == CONFIG_TXN_READY && !txn->pending.restart &&
+	       txn->pending.config->hash != txn->ctx->config->hash;
 }
 
 static void remove_pending_file(struct config_txn *txn)
@@ -220,90 +170,6 @@ static void abandon_pending_config(struct config_txn *txn)
 
 /* ---- preparing a new configuration ---- */
 
-static void check_fip_interface_exists(const struct config_txn *txn, const struct config *config,
-				       uint16_t index, struct config_report *report)
-{
-	const struct resource_config *r = &config->resources[index];
-	const struct group_config *g = &config->groups[r->group];
-
-	for (uint8_t i = 0; i < g->n_nodes; i++)
-		if (g->nodes[i] == txn->ctx->self && r->fip && r->fip->interface[0] &&
-		    !net_has_interface(txn->net, r->fip->interface))
-			config_report_error(report, r->line,
-					    "resource \"%s\": there is no interface \"%s\" on "
-					    "this node",
-					    r->name, r->fip->interface);
-}
-
-/*
- * Adds an error to `report` for each requirement of the new configuration that this node does not
- * meet.
- */
-static void check_config_for_this_node(const struct config_txn *txn, const struct config *config,
-				       struct config_report *report)
-{
-	const struct daemon_context *ctx = txn->ctx;
-	const char *self = ctx->config->nodes[ctx->self].name;
-	int n = config_find_node(config, self);
-
-	if (n < 0 && config_find_node_slot(config, self) >= 0) {
-		if (!config_restart_is_node_stopped(ctx))
-			config_report_error(
-				report, 0,
-				"the new configuration removes node %s, which is running. Use: "
-				"holdfast node remove %s",
-				self, self);
-		return;
-	}
-	if (n < 0) {
-		config_report_error(report, 0,
-				    "nodes: \"%s\" is missing. To remove it: holdfast node remove "
-				    "%s. To rename a node, remove it and add it under its new name",
-				    self, self);
-		return;
-	}
-	config_check_local_watchdog(config, ctx->config, report);
-	/* The daemon that is restarted for this change would refuse to run (W1). */
-	if (txn->watchdog_error && *txn->watchdog_error && config_relies_on_watchdogs(config) &&
-	    !config_relies_on_watchdogs(ctx->config))
-		config_report_error(report, 0, "groups would need this node's watchdog, but %s",
-				    txn->watchdog_error);
-	config_check_storage_change(ctx->config, config, ctx->self, report);
-	/* A node that is starting or catching up cannot refuse the change any more. */
-	if (ctx->core && !is_config_agreed(ctx, config))
-		config_restart_check_endpoints(ctx, config, report);
-	/* A starting daemon knows no interfaces yet. Its predecessor has checked them (C5). */
-	for (uint16_t i = 0; txn->net && n == ctx->self && i < config->n_resources; i++)
-		check_fip_interface_exists(txn, config, i, report);
-}
-
-#define OWN_PATHS                                                                   \
-	"# Written by 'holdfast config apply': the paths and the watchdog of this " \
-	"node\n"                                                                    \
-	"# were kept, the rest is as in the file that was applied.\n"
-
-/*
- * Returns the configuration text that this node stores; the caller frees it. If the node's local
- * paths differ from the paths in the distributed `text`, a new text with the local paths is
- * generated.
- */
-static char *text_with_local_settings(struct config *config, const struct config *local,
-				      const char *text)
-{
-	_cleanup_free_ char *printed = NULL;
-	char *ret = NULL;
-	int changed = config_keep_local_settings(config, local);
-
-	if (changed < 0)
-		return NULL;
-	if (changed == 0)
-		return strdup(text);
-	printed = config_print_file(config);
-	if (!printed || asprintf(&ret, "%s%s", OWN_PATHS, printed) < 0)
-		return NULL;
-	return ret;
-}
-
 static void on_pending_saved(void *userdata, bool ok, const char *reply, size_t)
 {
 	struct config_txn *txn = userdata;
@@ -323,88 +189,29 @@ static void on_pending_saved(void *userdata, bool ok, const char *reply, size_t)
 	on_saved(txn->on_saved_userdata, ok, reply);
 }
 
-/*
- * Returns whether two configuration texts are equal outside the daemon-maintained section. Returns
- * false if out of memory.
- */
-static bool is_admin_section_unchanged(const char *a, const char *b)
-{
-	_cleanup_free_ char *one = config_replace_managed_part(a, MANAGED_BEGIN);
-	_cleanup_free_ char *other = config_replace_managed_part(b, MANAGED_BEGIN);
-
-	return one && other && strcmp(one, other) == 0;
-}
-
 static int start_saving_pending(struct config_txn *txn)
 {
-	const struct config *active = txn->ctx->config;
-	char disks[DISK_AUDIT_LIST_SIZE] = "", changes[12 + sizeof disks], generation[24];
-	struct worker_job job = {
-		.queue = WORKER_QUEUE_DISK,
-		.limit_us = DISK_TIMEOUT_US,
-		.args = {"keep", txn->ctx->config->state_directory, changes},
-		.text = txn->pending_text,
-		.n = strlen(txn->pending_text),
-		.done = on_pending_saved,
-		.userdata = txn,
-	};
-	_cleanup_free_ char *texts = NULL;
-	int r;
+	const struct worker_job job = {.args = {"keep", txn->ctx->config->state_directory},
+				       .done = on_pending_saved,
+				       .userdata = txn};
+	int r = config_proposal_submit(txn, &txn->pending, job);
 
-	/*
-	 * Skip the disk checks if the cluster has already agreed on the change. A node that is
-	 * catching up cannot reject the change, and must not wait for its storage.
-	 */
-	if (!is_pending_config_agreed(txn))
-		disk_audit_list_changes(active, txn->pending, active->nodes[txn->ctx->self].name,
-					disks);
-	(void)snprintf(changes, sizeof changes, "%u%s",
-		       config_changed_tiebreakers(active, txn->pending), disks);
-	/*
-	 * Also pass the active and the previous text, so that the worker can warn if the
-	 * administrator has edited an outdated copy of the file.
-	 */
-	if (txn->previous_text && !is_admin_section_unchanged(txn->text, txn->pending_text)) {
-		(void)snprintf(generation, sizeof generation, "%" PRIu64, txn->generation);
-		r = asprintf(&texts, "%s%c%s%c%s", txn->pending_text, '\0', txn->text, '\0',
-			     txn->previous_text);
-		if (r < 0)
-			return -ENOMEM;
-		job.args[3] = generation;
-		job.text = texts;
-		job.n = (size_t)r;
-	}
-	r = worker_submit_job(txn->files, &job);
 	if (r >= 0)
 		txn->n_saving++;
 	return r;
 }
 
-/*
- * Parses `text`, checks it against this node, and makes it the pending configuration. Returns
- * -EINVAL with the reasons in `report`.
- */
+/* Returns the result of config_proposal_load(). */
 static int load_text_as_pending(struct config_txn *txn, const char *text,
 				struct config_report *report)
 {
-	struct config *config = NULL;
-	int r = config_load_validated_text(text, &config, report);
+	struct config_proposal proposal;
+	int r = config_proposal_load(txn, text, report, &proposal);
 
 	if (r < 0)
 		return r;
-	check_config_for_this_node(txn, config, report);
-	config_report_sort(report);
-	if (report->errors) {
-		(void)config_free(config);
-		return -EINVAL;
-	}
 	free_pending_config(txn);
-	txn->pending = config;
-	txn->pending_text = text_with_local_settings(config, txn->ctx->config, text);
-	if (!txn->pending_text || classify_pending_change(txn, config) < 0) {
-		free_pending_config(txn);
-		return -ENOMEM;
-	}
+	txn->pending = proposal;
 	return 0;
 }
 
@@ -515,7 +322,7 @@ static int write_pending_config_file(struct config_txn *txn, uint64_t generation
 		return -EBUSY;
 	txn->install_wall_us = clock_wall_us();
 	txn->install_managed = false;
-	r = start_install_job(txn, txn->pending_text, generation, txn->pending->hash);
+	r = start_install_job(txn, txn->pending.text, generation, txn->pending.config->hash);
 	if (r < 0)
 		return r;
 	txn->installing = true;
@@ -528,7 +335,7 @@ static int write_pending_config_file(struct config_txn *txn, uint64_t generation
 
 void config_txn_on_agreed(struct config_txn *txn, const struct core_action *action)
 {
-	if (txn->state != CONFIG_TXN_READY || txn->pending->hash != action->config.hash) {
+	if (txn->state != CONFIG_TXN_READY || txn->pending.config->hash != action->config.hash) {
 		config_txn_report_problem(txn, action->config.generation, action->config.hash,
 					  "the new configuration is missing on this node");
 		return; /* the configuration will be fetched from a peer */
@@ -568,11 +375,11 @@ void config_txn_complete(struct config_txn *txn, ha_time now)
 {
 	uint64_t generation = txn->due_generation;
 
-	txn->install_managed = is_admin_section_unchanged(txn->text, txn->pending_text);
+	txn->install_managed = config_proposal_keeps_admin_part(txn->text, txn->pending.text);
 
 	free(txn->previous_text);
 	txn->previous_text = txn->text;
-	txn->ctx->config_text = txn->text = TAKE_PTR(txn->pending_text);
+	txn->ctx->config_text = txn->text = TAKE_PTR(txn->pending.text);
 	txn->generation = txn->generation_max = generation;
 	free_pending_config(txn);
 	clear_problem(txn);
@@ -608,13 +415,13 @@ static void finish_own_removal(struct config_txn *txn, ha_time now)
 {
 	struct core_cluster_info info;
 
-	if (!txn->pending_removes_us || txn->state != CONFIG_TXN_READY ||
+	if (!txn->pending.removes_us || txn->state != CONFIG_TXN_READY ||
 	    !is_pending_config_agreed(txn))
 		return;
 	core_get_cluster_info(txn->ctx->core, now, &info);
 	if (write_pending_config_file(txn, info.desired.config_generation,
 				      on_removal_config_written, txn) >= 0)
-		txn->pending_removes_us = false; /* prevents a second run of this function */
+		txn->pending.removes_us = false; /* prevents a second run of this function */
 }
 
 /* ---- detecting manual edits that have not been applied (C9) ---- */
@@ -742,7 +549,7 @@ static int load_saved_pending_config(struct config_txn *txn)
 		r = load_text_as_pending(txn, text, report);
 	if (r == -ENOMEM || r == -ENOEXEC)
 		return r;
-	if (r < 0 || txn->pending->hash == txn->ctx->config->hash || txn->pending_restart) {
+	if (r < 0 || txn->pending.config->hash == txn->ctx->config->hash || txn->pending.restart) {
 		free_pending_config(txn);
 		/*
 		 * The saved file is obsolete. A failure to remove it is harmless, because the next
@@ -929,7 +736,7 @@ void method_config_reserve(struct varlink_call *call, json_t *parameters, void *
 	}
 }
 
-static int append_upload_chunk(struct config_upload *upload, const char *text, size_t n)
+int config_upload_append(struct config_upload *upload, const char *text, size_t n)
 {
 	char *more;
 
@@ -971,7 +778,7 @@ void method_config_put(struct varlink_call *call, json_t *parameters, void *user
 		api_reject_call(call, "busy", "another configuration is being sent to this node");
 		return;
 	}
-	r = append_upload_chunk(upload, text, strlen(text));
+	r = config_upload_append(upload, text, strlen(text));
 	if (r == -EFBIG) {
 		free_upload(upload);
 		api_reject_call(call, "too-long", "the configuration must not exceed 1 MiB");
@@ -982,109 +789,14 @@ void method_config_put(struct varlink_call *call, json_t *parameters, void *user
 
 /* ---- ConfigPrepare ---- */
 
-/* Appends the problems in `report` to the JSON array `list`, and returns `list`. */
-static json_t *append_problems_json(json_t *list, const struct config_report *report)
-{
-	for (size_t i = 0; i < report->n; i++) {
-		const struct config_problem *p = &report->problem[i];
-
-		(void)json_array_append_new(list, json_pack("{s:I, s:b, s:s}", "line",
-							    (json_int_t)p->line, "warning",
-							    p->warning, "text", p->text));
-	}
-	return list;
-}
-
-static json_t *text_lines_to_json(const char *text)
-{
-	json_t *list = text ? json_array() : NULL;
-
-	while (list && *text) {
-		size_t n = strcspn(text, "\n");
-		char *line = strndup(text, n);
-
-		if (json_array_append_new(list, status_string_to_json(line)) < 0) {
-			json_decref(list);
-			list = NULL;
-		}
-		free(line);
-		text += n + (text[n] == '\n');
-	}
-	return list;
-}
-
-static json_t *affected_groups_to_json(const struct config *from, const struct config *to)
-{
-	uint8_t affected[GROUPS_MAX / 8];
-	json_t *list = json_array();
-
-	config_find_affected_groups(from, to, affected);
-	for (uint16_t g = 0; list && g < from->n_groups; g++)
-		if (affected[g / 8] & 1U << g % 8)
-			(void)json_array_append_new(list, json_string(from->groups[g].name));
-	return list;
-}
-
-/* Lists the floating IPs that must stop although their groups keep running. */
-static json_t *removed_fips_to_json(const struct config *from, const struct config *to)
-{
-	uint8_t affected[GROUPS_MAX / 8];
-	json_t *list = json_array();
-
-	config_find_affected_groups(from, to, affected);
-	for (uint16_t i = 0; list && i < from->n_resources; i++) {
-		uint16_t g = from->resources[i].group;
-
-		if (!(affected[g / 8] & 1U << g % 8) && config_removes_single_fip(from, to, i))
-			(void)json_array_append_new(list, json_string(from->resources[i].name));
-	}
-	return list;
-}
-
-static json_t *build_prepare_reply(const struct api *api, const struct config_report *report)
-{
-	const struct config *to = api->config_txn->pending;
-	char hash[24];
-
-	(void)snprintf(hash, sizeof hash, "%016" PRIx64, to->hash);
-	return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o, s:o, s:o*}", "hash", hash, "removed",
-			 api->config_txn->pending_removes_us, "generation",
-			 (json_int_t)api->config_txn->generation_max, "problems",
-			 append_problems_json(json_array(), report), "affected",
-			 affected_groups_to_json(api->ctx->config, to), "restart",
-			 text_lines_to_json(api->config_txn->pending_reasons), "removed_fips",
-			 removed_fips_to_json(api->ctx->config, to), "replaces",
-			 api->config_txn->pending_hot_restart &&
-					 config_restart_replaced_nodes(api->ctx, to)
-				 ? json_true()
-				 : NULL);
-}
-
-/*
- * Adds the problems that the worker reported in `found`, one per line, to the reply `prepared`.
- * Returns false if any of them is an error.
- */
-static bool add_node_check_problems(json_t *prepared, const char *found)
-{
-	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-
-	if (!report)
-		return false;
-	config_report_add_lines(report, found);
-	append_problems_json(json_object_get(prepared, "problems"), report);
-	return report->errors == 0;
-}
-
 static void send_prepare_reply(void *userdata, bool ok, const char *found)
 {
 	struct api *api = userdata;
 	struct varlink_call *call = TAKE_PTR(api->config_calls.preparing);
 	json_t *prepared = TAKE_PTR(api->config_calls.prepared);
 
-	if (ok && prepared && !add_node_check_problems(prepared, found)) {
-		(void)json_object_set_new(prepared, "hash", json_string(""));
+	if (ok && prepared && !config_proposal_add_problems(prepared, found))
 		config_txn_discard(api->config_txn);
-	}
 	if (!call) { /* the client has disconnected and will not commit */
 		json_decref(prepared);
 		config_txn_discard(api->config_txn);
@@ -1094,14 +806,6 @@ static void send_prepare_reply(void *userdata, bool ok, const char *found)
 		json_decref(prepared);
 		api_reject_call(call, "store-failed", "%s", found);
 	}
-}
-
-static void reply_with_config_errors(struct varlink_call *call, const struct config_report *report)
-{
-	api_reply_or_oom(call, json_pack("{s:s, s:b, s:i, s:o, s:[], s:[]}", "hash", "", "removed",
-					 0, "generation", 0, "problems",
-					 append_problems_json(json_array(), report), "affected",
-					 "restart"));
 }
 
 /*
@@ -1140,19 +844,6 @@ static void reject_prepare_call(struct varlink_call *call, int error)
 		api_reject_call(call, "failed", "%s", strerror(-error));
 }
 
-/*
- * Warns the administrator if the local file has manual edits that the pending configuration will
- * overwrite.
- */
-static void warn_about_manual_edits(const struct config_txn *txn, struct config_report *report)
-{
-	if (txn->edited && txn->file_hash != txn->pending->hash)
-		config_report_warning(report, 0,
-				      "%s has manual edits on this node that were never applied; "
-				      "they are being overwritten",
-				      txn->path);
-}
-
 static void on_upload_validated(void *userdata, bool ok, const char *problems, size_t)
 {
 	struct api *api = userdata;
@@ -1176,15 +867,17 @@ static void on_upload_validated(void *userdata, bool ok, const char *problems, s
 				   : config_txn_set_pending(api->config_txn, text, report,
 							    send_prepare_reply, api);
 	if (r == -EINVAL) {
-		reply_with_config_errors(call, report);
+		api_reply_or_oom(call, config_proposal_errors_to_json(report));
 	} else if (r < 0) {
 		reject_prepare_call(call, r);
 	} else {
 		if (c->from_admin)
-			warn_about_manual_edits(api->config_txn, report);
+			config_proposal_warn_of_edits(api->config_txn, &api->config_txn->pending,
+						      report);
 		c->preparing = call;
 		json_decref(c->prepared);
-		c->prepared = build_prepare_reply(api, report);
+		c->prepared =
+			config_proposal_to_json(api->config_txn, &api->config_txn->pending, report);
 	}
 }
 
@@ -1197,7 +890,7 @@ static int start_upload_validation(struct api *api, struct varlink_call *call, c
 	struct config_calls *c = &api->config_calls;
 	_cleanup_free_ char *text = merge_upload_with_active(api, base);
 	const struct worker_job job = {.queue = WORKER_QUEUE_DISK,
-				       .limit_us = CHECK_TIMEOUT_US,
+				       .limit_us = CONFIG_CHECK_TIMEOUT_US,
 				       .args = {"check"},
 				       .text = text,
 				       .n = text ? strlen(text) : 0,
@@ -1298,7 +991,7 @@ static bool all_members_can_apply(const struct api *api, struct varlink_call *ca
 
 	core_get_self_info(api->ctx->core, clock_boottime(), &self);
 	node_mask_for_each (n, self.view.members) {
-		if (config_txn_node_can_apply(api->ctx, api->config_txn->pending, (uint8_t)n,
+		if (config_txn_node_can_apply(api->ctx, api->config_txn->pending.config, (uint8_t)n,
 					      leave_running, errmsg))
 			continue;
 		api_reject_call(call, "group-running", "%s", errmsg);
@@ -1318,7 +1011,8 @@ static bool may_change_arbiter(const struct api *api, struct varlink_call *call)
 	struct core_peer_info info;
 
 	if (!config_has_arbiter(config) ||
-	    !(config_changed_tiebreakers(config, api->config_txn->pending) & TIEBREAKER_ARBITER))
+	    !(config_changed_tiebreakers(config, api->config_txn->pending.config) &
+	      TIEBREAKER_ARBITER))
 		return true;
 	for (uint8_t n = 0; n < config->n_nodes; n++) {
 		core_get_peer_info(api->ctx->core, n, clock_boottime(), &info);
@@ -1346,7 +1040,8 @@ void method_config_commit(struct varlink_call *call, json_t *parameters, void *u
 	    !api_get_flag_param(call, parameters, "leave_running", &leave_running) ||
 	    !api_get_flag_param(call, parameters, "wait", &wait))
 		return;
-	if (txn->state != CONFIG_TXN_READY || txn->pending->hash != hash || txn->pending_restart) {
+	if (txn->state != CONFIG_TXN_READY || txn->pending.config->hash != hash ||
+	    txn->pending.restart) {
 		api_reject_call(call, "not-ready",
 				"this node has not received and validated the new configuration");
 		return;
@@ -1415,7 +1110,7 @@ void method_config_install(struct varlink_call *call, json_t *parameters, void *
 				"holdfast cluster stop");
 		return;
 	}
-	if (txn->state != CONFIG_TXN_READY || txn->pending->hash != hash) {
+	if (txn->state != CONFIG_TXN_READY || txn->pending.config->hash != hash) {
 		api_reject_call(call, "not-ready",
 				"this node has not received and validated the new configuration");
 		return;
@@ -1445,8 +1140,8 @@ void method_config_get(struct varlink_call *call, json_t *parameters, void *user
 	    !api_get_number_param(call, parameters, "offset", 0, &at))
 		return;
 	if (hash != api->ctx->config->hash)
-		text = txn->state == CONFIG_TXN_READY && txn->pending->hash == hash
-			       ? txn->pending_text
+		text = txn->state == CONFIG_TXN_READY && txn->pending.config->hash == hash
+			       ? txn->pending.text
 			       : NULL;
 	if (!text) {
 		api_reject_call(call, "no-such-configuration",

@@ -15,6 +15,7 @@
  * an affected resource is still running.
  */
 
+#include "agent/api/config_proposal.h"
 #include "agent/daemon/context.h"
 
 #include <limits.h>
@@ -63,14 +64,9 @@ struct config_txn {
 
 	/* The pending configuration. */
 	enum config_txn_state state;
-	struct config *pending;
-	char *pending_text;
-	char *pending_reasons;	  /* why the change requires a cluster stop, one reason per line */
-	bool pending_restart;	  /* the change requires a cluster stop */
-	bool pending_hot_restart; /* the change requires a hot restart (J7) */
-	bool pending_removes_us;  /* the change removes this node (J8) */
-	unsigned int n_saving;	  /* save jobs in progress */
-	bool abandoned;		  /* the client has disconnected, so no new commit may begin */
+	struct config_proposal pending;
+	unsigned int n_saving; /* save jobs in progress */
+	bool abandoned;	       /* the client has disconnected, so no new commit may begin */
 	ha_time pending_until;
 	config_txn_done_fn on_saved;
 	void *on_saved_userdata;

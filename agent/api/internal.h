@@ -16,7 +16,7 @@
 varlink_handler method_core_command, method_ratio_set;
 varlink_handler method_fence_history, method_fence_action, method_ocf_get_context,
 	method_ocf_report, method_ocf_exchange;
-varlink_handler method_config_state;
+varlink_handler method_config_state, method_config_check;
 varlink_handler method_config_put, method_config_prepare, method_config_reserve,
 	method_config_forget;
 varlink_handler method_config_commit, method_config_install, method_config_get;
@@ -100,6 +100,11 @@ bool step_drop_call(struct api *api, const struct varlink_call *call);
 bool fence_methods_drop_call(struct api *api, const struct varlink_call *call);
 bool ocf_exchange_drop_call(struct api *api, const struct varlink_call *call);
 void ocf_exchange_free_all(struct api *api);
+bool config_check_drop_call(struct api *api, const struct varlink_call *call);
+void config_check_on_disconnect(struct api *api, const void *client);
+void config_check_free_all(struct api *api);
+/* Appends a string of `n` bytes. Returns 0, -EFBIG or -ENOMEM. */
+int config_upload_append(struct config_upload *upload, const char *text, size_t n);
 void config_calls_free(struct config_calls *config);
 bool config_txn_drop_call(struct api *api, const struct varlink_call *call);
 void config_txn_on_disconnect(struct api *api, const void *client);

@@ -189,6 +189,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("OcfReport"), VARLINK_ACCESS_ADMIN, method_ocf_report},
 	{METHOD("OcfExchange"), VARLINK_ACCESS_ADMIN, method_ocf_exchange},
 	{METHOD("ConfigState"), VARLINK_ACCESS_VIEW, method_config_state},
+	{METHOD("ConfigCheck"), VARLINK_ACCESS_ADMIN, method_config_check},
 	{METHOD("ConfigPut"), VARLINK_ACCESS_ADMIN, method_config_put},
 	{METHOD("ConfigPrepare"), VARLINK_ACCESS_ADMIN, method_config_prepare},
 	{METHOD("ConfigReserve"), VARLINK_ACCESS_ADMIN, method_config_reserve},
@@ -207,13 +208,15 @@ static void on_call_abandoned(struct varlink_call *call, void *userdata)
 	if (!manager_drop_call(api->manager, call) && !site_pairing_drop_call(api, call) &&
 	    !site_role_drop_call(api, call) && !script_drop_call(api, call) &&
 	    !config_txn_drop_call(api, call) && !fence_methods_drop_call(api, call) &&
-	    !ocf_exchange_drop_call(api, call) && !step_drop_call(api, call))
+	    !ocf_exchange_drop_call(api, call) && !step_drop_call(api, call) &&
+	    !config_check_drop_call(api, call))
 		command_drop_call(api, call);
 }
 
 static void on_client_disconnected(const void *client, void *userdata)
 {
 	fault_inject_on_disconnect(userdata, client);
+	config_check_on_disconnect(userdata, client);
 	config_txn_on_disconnect(userdata, client);
 }
 
@@ -359,6 +362,7 @@ void api_stop(struct api *api)
 	 */
 	api->ctl = varlink_server_free(api->ctl);
 	api->manager = manager_free(api->manager);
+	config_check_free_all(api);
 	config_calls_free(&api->config_calls);
 	ocf_exchange_free_all(api);
 	status_shm_close(api);

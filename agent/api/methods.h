@@ -73,6 +73,7 @@ struct api {
 	struct step steps[STEPS_MAX];
 	struct ocf_exchange *exchanges; /* pending OcfExchange calls */
 	struct config_calls config_calls;
+	struct config_check config_checks[CONFIG_CHECKS_MAX];
 	struct fence_client fence_clients[FENCE_CLIENTS_MAX];
 	struct site_pairing site_pairing;
 	struct remote_demotion remote_demotion;

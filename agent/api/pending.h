@@ -52,6 +52,18 @@ struct config_upload {
 };
 
 /* Configuration calls that wait for the disk or the worker. */
+#define CONFIG_CHECKS_MAX 4
+
+/* A dry run (agent/api/config_check.c). The slot is free without `client` and `working`. */
+struct config_check {
+	const struct config_txn *txn;
+	const void *client;
+	struct varlink_call *call; /* NULL: no call is waiting */
+	bool working;		   /* A job of the worker refers to this slot. */
+	struct config_upload upload;
+	json_t *reply;
+};
+
 struct config_calls {
 	struct config_upload upload;
 	struct varlink_call *checking, *preparing, *installing;

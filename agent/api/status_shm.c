@@ -264,8 +264,9 @@ static void write_config_status(const struct api *api, struct status_shm *b)
 		b->config_number = b->seqlock.config_number;
 	}
 	b->applied_wall_us = apply->wall_us;
-	b->pending_hash =
-		apply->state == CONFIG_TXN_READY && !apply->abandoned ? apply->pending->hash : 0;
+	b->pending_hash = apply->state == CONFIG_TXN_READY && !apply->abandoned
+				  ? apply->pending.config->hash
+				  : 0;
 	COPY_TEXT(b->config_problem, apply->problem);
 	for (b->n_warnings = 0; b->n_warnings < api->warnings->n; b->n_warnings++)
 		COPY_TEXT(b->warnings[b->n_warnings], api->warnings->text[b->n_warnings]);

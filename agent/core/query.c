@@ -63,6 +63,7 @@ void core_get_cluster_info(const struct core *c, ha_time now, struct core_cluste
 
 	*ret = (struct core_cluster_info){
 		.desired = c->desired.cluster,
+		.config_replaced = cluster_is_config_replaced(c),
 		.ratio_left_us = timeout_ratio_remaining_us(c, now),
 		.timeout_us = local_hb(c)->timeout_us,
 		.lease_us = local_hb(c)->lease_us,

@@ -169,7 +169,7 @@ uint8_t cluster_commit_config(struct core *c, const struct request *r)
 
 /*
  * A file that is installed in a stopped cluster or offline leaves the previous hash in the record.
- * A node would apply that text again as soon as a client prepares it, even in a dry run (C6).
+ * A node with version 0.9.0 would apply that text again as soon as a client prepares it (C6).
  */
 void cluster_forget_replaced_config(struct core *c)
 {
@@ -263,6 +263,18 @@ static void advertise_staged_config(struct core *c, uint64_t hash)
 	core_set_pending(c, TODO_SEND | TODO_PLACE);
 }
 
+/*
+ * Returns whether this node has applied the record's generation and no peer uses the record's text.
+ * That text was replaced without a record, and needs a new commit like any other (C6).
+ */
+bool cluster_is_config_replaced(const struct core *c)
+{
+	const struct cluster_desired *newest = member_change_newest_record(c);
+
+	return newest->config_generation <= c->cfg.config_generation && !newest->changes_members &&
+	       !peer_runs_config(c, newest->config_hash);
+}
+
 void cluster_apply_agreed_config(struct core *c)
 {
 	const struct cluster_desired *newest = member_change_newest_record(c);
@@ -271,6 +283,8 @@ void cluster_apply_agreed_config(struct core *c)
 		c->reconfig.durable_generation = c->desired.cluster.config_generation;
 	if (!newest->config_hash || newest->config_hash == c->cfg.config_hash ||
 	    newest->config_hash != c->reconfig.ready_hash)
+		return;
+	if (cluster_is_config_replaced(c))
 		return;
 	/*
 	 * Advertise the staged configuration in heartbeats, regardless of which client staged it.

@@ -99,8 +99,8 @@ static void switch_to_new_core(struct agent *agent, struct prepared_reload *prep
 		trace_record_reconfigure(agent->trace, clock_boottime(), prepared->core_config);
 	agent->ctx.core = hot_restart_store_core(agent->hot_restart, TAKE_PTR(prepared->core),
 						 prepared->core_config->config_hash);
-	hot_restart_record_config(agent->hot_restart, agent->config_txn->pending_text);
-	agent_save_active_config(agent->ctx.config->run_directory, agent->config_txn->pending_text);
+	hot_restart_record_config(agent->hot_restart, agent->config_txn->pending.text);
+	agent_save_active_config(agent->ctx.config->run_directory, agent->config_txn->pending.text);
 	event_queue_destroy(&agent->queue);
 	agent->queue = prepared->queue;
 	prepared->queue = (struct event_queue){0};
@@ -111,7 +111,7 @@ static int activate_pending_config(struct agent *agent, uint64_t generation,
 				   char errmsg[CONFIG_TXN_ERROR_SIZE])
 {
 	_cleanup_(free_prepared_reload) struct prepared_reload prepared = {0};
-	struct config *config = agent->config_txn->pending, *old = agent->ctx.config;
+	struct config *config = agent->config_txn->pending.config, *old = agent->ctx.config;
 	int r = check_changed_are_stopped(agent, config, errmsg);
 
 	if (r < 0)
@@ -127,13 +127,13 @@ static int activate_pending_config(struct agent *agent, uint64_t generation,
 	/* publish events while their indexes still match the configuration */
 	agent->ctx.publish_events(&agent->ctx);
 	agent->ctx.config = config;
-	r = monitor_reconfigure(agent->monitors, config, agent->config_txn->pending_text);
+	r = monitor_reconfigure(agent->monitors, config, agent->config_txn->pending.text);
 	if (r < 0) {
 		agent->ctx.config = old;
 		(void)snprintf(errmsg, CONFIG_TXN_ERROR_SIZE, "%s", strerror(-r));
 		return r;
 	}
-	agent->config_txn->pending = NULL;
+	agent->config_txn->pending.config = NULL;
 	agent->ctx.config = old;
 	api_on_config_change(&agent->api);
 	prereq_reset_for_reload(&agent->prereqs);
@@ -168,7 +168,7 @@ static void reload_by_hot_restart(struct agent *agent, ha_time now)
 	}
 	if (!config_txn_prepare_restart(apply, now))
 		return;
-	r = prepare_new_core(agent, apply->pending, apply->due_generation, &prepared);
+	r = prepare_new_core(agent, apply->pending.config, apply->due_generation, &prepared);
 	if (r < 0) {
 		config_txn_retry_later(apply, now,
 				       r == -EBUSY ? "a membership change is in progress"
@@ -224,7 +224,7 @@ bool reload_apply_if_due(struct agent *agent, ha_time now)
 
 	if (!config_txn_is_due(apply, now))
 		return false;
-	if (apply->pending_hot_restart) {
+	if (apply->pending.hot_restart) {
 		reload_by_hot_restart(agent, now);
 		return false;
 	}

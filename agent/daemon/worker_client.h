@@ -17,6 +17,8 @@
  *   keep DIRECTORY TIEBREAKERS GENERATION
  *       The same, and warns about an outdated copy (C9). The active and the previous
  *       text follow the new one, each after a NUL.
+ *   try TIEBREAKERS [GENERATION]
+ *       Like "keep", but saves nothing (C11).
  *   forget DIRECTORY
  *       Removes config.pending.
  *   install DIRECTORY FILE GENERATION HASH WALL

@@ -237,12 +237,12 @@ static char *check_config_on_this_node(const char *text, const char *changes,
 	return config_report_to_lines(report);
 }
 
-static int save_and_check_pending(char *const *args, const char *text,
-				  const struct config_history *history)
+/* `args` has the changes to test, and then a generation or NULL. */
+static int job_try_config(char *const *args, char *text)
 {
+	struct config_history history = {.generation = args[1]};
 	char errmsg[CONFIG_BRIEF_SIZE];
 	_cleanup_free_ char *found = NULL;
-	int r;
 
 	/*
 	 * Validate the text again, because this node's watchdog setting and paths were substituted
@@ -250,25 +250,25 @@ static int save_and_check_pending(char *const *args, const char *text,
 	 */
 	if (config_text_has_error(text, errmsg))
 		return reply_error("%s", errmsg);
-	r = write_file_in_dir(args[0], CONFIG_PENDING, text);
-	if (r < 0)
-		return reply_error("cannot write %s in %s: %s", CONFIG_PENDING, args[0],
-				   strerror(-r));
-	found = check_config_on_this_node(text, args[1], history);
+	if (history.generation) {
+		history.active = strchr(text, '\0') + 1;
+		history.previous = strchr(history.active, '\0') + 1;
+	}
+	found = check_config_on_this_node(text, args[0], history.generation ? &history : NULL);
 	return found && write_reply(found, strlen(found)) >= 0 ? 0 : reply_error("out of memory");
 }
 
 static int job_save_pending(char *const *args, char *text)
 {
-	return save_and_check_pending(args, text, NULL);
-}
+	int r = job_try_config(args + 1, text);
 
-static int job_save_pending_from_admin(char *const *args, char *text)
-{
-	const char *active = strchr(text, '\0') + 1;
-
-	return save_and_check_pending(
-		args, text, &(struct config_history){args[2], active, strchr(active, '\0') + 1});
+	if (r != 0)
+		return r;
+	r = write_file_in_dir(args[0], CONFIG_PENDING, text);
+	if (r < 0)
+		return reply_error("cannot write %s in %s: %s", CONFIG_PENDING, args[0],
+				   strerror(-r));
+	return 0;
 }
 
 static int job_discard_pending(char *const *args, char *)
@@ -527,7 +527,9 @@ int file_jobs_main(int argc, char **argv)
 		     {"restart", 2, job_check_restart},
 		     {"change", 5, job_install_managed_section},
 		     {"warnings", 2, job_list_config_warnings},
-		     {"keep", 3, job_save_pending_from_admin},
+		     {"keep", 3, job_save_pending},
+		     {"try", 1, job_try_config},
+		     {"try", 2, job_try_config},
 		     {"check", 0, job_check_config},
 		     {"fence", 1, job_save_fence_ledger}};
 	_cleanup_free_ char *text = NULL;

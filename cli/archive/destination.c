@@ -7,6 +7,7 @@
 
 #include "lib/util/file.h"
 #include "lib/util/secret.h"
+#include "lib/util/dry_run.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -97,6 +98,8 @@ void destination_create_directory(const char *path, mode_t mode)
 	_cleanup_free_ char *copy = check_alloc(strdup(path));
 	int r;
 
+	if (dry_run_is_active())
+		fail_on_path(path, EROFS);
 	if (exists(path)) {
 		destination_check_directory(path);
 		return;
@@ -112,6 +115,8 @@ const char *destination_move_aside(const char *path)
 	const char *aside = path;
 	int r;
 
+	if (dry_run_is_active())
+		fail_on_path(path, EROFS);
 	if (!exists(path))
 		return NULL;
 	for (unsigned int i = 1; exists(aside); i++)

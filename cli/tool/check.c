@@ -8,6 +8,8 @@
 #include "include/disk_audit.h"
 #include "include/fence.h"
 #include "include/resource.h"
+#include "include/status.h"
+#include "lib/util/dry_run.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
 
@@ -269,8 +271,12 @@ int config_install_main(int argc, char **argv)
 		log_err("holdfastd is running on this node: repeat the command without --offline");
 	else
 		merged = keep_daemon_managed_section(path, text);
-	if (merged)
+	if (merged && dry_run_is_active()) {
+		log_notice("the file is valid, and would replace %s. Nothing was changed", path);
+		code = EX_OK;
+	} else if (merged) {
 		code = replace_config_file(path, merged);
+	}
 	(void)config_free(config);
 	return code;
 }
@@ -312,6 +318,18 @@ static int print_differences(const struct config *from, const struct config *to)
 	return r < 0 || fflush(stdout) != 0 ? EX_IOERR : EX_OK;
 }
 
+/* Loads "to" as a node would apply it: with the managed section and local settings of "from". */
+static int load_as_applied(json_t *input, const struct config *from, struct config **ret)
+{
+	_cleanup_free_ char *text = config_replace_managed_part(field_get_string(input, "to"),
+								field_get_string(input, "from"));
+	int r = json_object_set_new(input, "to", json_string(text)) < 0
+			? -ENOMEM
+			: load_config_from_json_field(input, "to", ret);
+
+	return r < 0 ? r : config_keep_local_settings(*ret, from);
+}
+
 int config_diff_main(int argc, char **)
 {
 	struct config *from = NULL, *to = NULL;
@@ -321,7 +339,9 @@ int config_diff_main(int argc, char **)
 	if (!input)
 		return EX_USAGE;
 	if (load_config_from_json_field(input, "from", &from) >= 0 &&
-	    load_config_from_json_field(input, "to", &to) >= 0)
+	    (field_get_bool(input, "as_applied")
+		     ? load_as_applied(input, from, &to)
+		     : load_config_from_json_field(input, "to", &to)) >= 0)
 		code = print_differences(from, to);
 	(void)config_free(from);
 	(void)config_free(to);

@@ -40,7 +40,8 @@ int edit_parse_config(const char *text, struct config **ret, char errmsg[CONFIG_
 int config_check_main(int argc, char **argv);
 /*
  * The subcommand `diff` reads two configurations as {"from": TEXT, "to": TEXT} from standard input,
- * and prints {"differences": [LINE, ...]}.
+ * and prints {"differences": [LINE, ...]}. With "as_applied": true, it omits the settings that
+ * `config apply` leaves unchanged.
  */
 int config_diff_main(int argc, char **argv);
 /*

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Whole-file I/O, for processes that may block on a disk, and passing of file descriptors. */
 #include "lib/util/file.h"
+#include "lib/util/dry_run.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -169,6 +170,8 @@ int file_write_atomic(const char *path, const char *text, size_t n, const char *
 	struct stat st;
 	int r;
 
+	if (dry_run_is_active())
+		return -EROFS;
 	if (snprintf(temp_path, sizeof temp_path, "%s.new", path) >= (int)sizeof temp_path)
 		return -ENAMETOOLONG;
 	if (stat(path, &st) >= 0)

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The blocking client: one connection, one call at a time. */
 #include "lib/varlink/internal.h"
+#include "include/status.h"
 #include "lib/util/clock.h"
+#include "lib/util/dry_run.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -136,6 +138,31 @@ static int send_all(struct varlink_client *client, const char *data, size_t n)
 	return 0;
 }
 
+/* A call that is not listed here counts as a change, so a new method is safe by default (C11). */
+static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
+{
+	static const struct {
+		const char *method, *parameter, *value;
+	} queries[] = {
+		{.method = "GetStatus"},
+		{.method = "GetConfig"},
+		{.method = "ConfigGet"},
+		{.method = "ConfigState"},
+		{.method = "ConfigCheck"},
+		{"UnitStep", "step", "inspect"},
+		{"DatabaseStep", "step", "check-primary"},
+		{"DatabaseStep", "step", "check-standby"},
+		{"ScriptRun", "script", "keepalived-status"},
+	};
+
+	for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
+		if (strcmp(method, queries[i].method) == 0 &&
+		    (!queries[i].parameter ||
+		     field_equals(parameters, queries[i].parameter, queries[i].value)))
+			return true;
+	return false;
+}
+
 static int send_call(struct varlink_client *client, const char *method, json_t *parameters,
 		     bool more)
 {
@@ -154,6 +181,8 @@ static int send_call(struct varlink_client *client, const char *method, json_t *
 		return -EBUSY;
 	if (!message || (more && json_object_set_new(message, "more", json_true()) < 0))
 		return -ENOMEM;
+	if (dry_run_is_active() && !is_allowed_in_dry_run(method, parameters))
+		return -EROFS;
 	text = json_dumps(message, JSON_COMPACT);
 	if (!text)
 		return -ENOMEM;

@@ -311,6 +311,24 @@ static void prepare_node(const struct transaction *t, struct txn_participant *no
 					 PREPARE_TIMEOUT_US, &node->prepared);
 }
 
+static void check_on_node(const struct transaction *t, struct txn_participant *node)
+{
+	size_t at = 0, n = strlen(t->text);
+
+	do {
+		size_t part = config_txn_chunk_length(t->text + at, n - at);
+		_cleanup_json_ json_t *reply = NULL;
+
+		node->result = call_participant(node, "ConfigCheck",
+						json_pack("{s:s%, s:b}", "text", t->text + at, part,
+							  "partial", at + part < n),
+						PREPARE_TIMEOUT_US, &reply);
+		at += part;
+		if (at == n)
+			node->prepared = json_incref(json_object_get(reply, "result"));
+	} while (node->result >= 0 && at < n);
+}
+
 /* Merges the string array `from[name]` into the JSON array `into`, skipping duplicates. */
 static void merge_string_array(json_t *into, const json_t *from, const char *name)
 {
@@ -398,6 +416,22 @@ static void find_affected_running_groups(struct transaction *t)
 	}
 }
 
+static bool is_permission_denied(const struct txn_participant *node)
+{
+	return node->result == -EREMOTEIO && strcmp(varlink_client_error(node->client),
+						    VARLINK_INTERFACE "PermissionDenied") == 0;
+}
+
+/*
+ * Passes the connection to the caller, which reads the permission error from it. Trying other nodes
+ * is pointless, because permissions are the same on all nodes.
+ */
+static int report_permission_denied(struct transaction *t, struct txn_participant *node)
+{
+	t->client = TAKE_PTR(node->client);
+	return set_txn_error(t, -EREMOTEIO, NULL, "%s", node->error);
+}
+
 /*
  * Reserves the first reachable node for this transaction. That reservation acts as a cluster-wide
  * lock, because a transaction must obtain it before reserving any other node (rule C1).
@@ -412,17 +446,50 @@ static int reserve_first_node(struct transaction *t)
 	if (first->result >= 0)
 		return 0;
 	t->permanent_error = is_permanent_error(first->client, first->result);
-	if (first->result == -EREMOTEIO && strcmp(varlink_client_error(first->client),
-						  VARLINK_INTERFACE "PermissionDenied") == 0) {
-		/*
-		 * Pass this connection to the caller, which reads the permission error from it.
-		 * Trying other nodes is pointless, because permissions are the same on all nodes.
-		 */
-		t->client = TAKE_PTR(first->client);
-		return set_txn_error(t, -EREMOTEIO, NULL, "%s", first->error);
-	}
+	if (is_permission_denied(first))
+		return report_permission_denied(t, first);
 	first->failed = true;
 	return set_txn_error(t, -EBUSY, "NotPrepared", "%s: %s", first->name, first->error);
+}
+
+static void begin_transaction(struct transaction *t)
+{
+	t->problems = json_array();
+	t->affected = json_array();
+	t->running = json_array();
+	t->fips = json_array();
+	t->restart = json_array();
+	connect_all_nodes(t);
+}
+
+/* Version 0.9.0 can check a text only by staging it, which a dry run must not do (C11). */
+static bool lacks_check_method(const struct txn_participant *node)
+{
+	return node->result == -EREMOTEIO &&
+	       strstr(varlink_client_error(node->client), ".MethodNotFound");
+}
+
+int config_txn_check(struct transaction *t)
+{
+	bool ok = true;
+
+	begin_transaction(t);
+	for_each_node_parallel(t, check_on_node);
+	for (struct txn_participant *node = t->nodes; node < t->nodes + t->n; node++) {
+		if (is_permission_denied(node))
+			return report_permission_denied(t, node);
+		if (node->self || !lacks_check_method(node))
+			ok = collect_prepare_result(t, node) && ok;
+		else
+			(void)json_array_append_new(
+				t->problems,
+				json_pack("{s:s, s:i, s:b, s:s}", "node", node->name, "line", 0,
+					  "warning", true, "text",
+					  "this node has not checked the file, because its "
+					  "version of Holdfast has no safe dry run"));
+	}
+	t->error_id = "NotPrepared";
+	return ok ? 0 : -EINVAL;
 }
 
 int config_txn_prepare(struct transaction *t)
@@ -434,12 +501,7 @@ int config_txn_prepare(struct transaction *t)
 	if (getrandom(&random, sizeof random, 0) != sizeof random)
 		return set_txn_error(t, -EIO, "Error", "cannot generate random numbers");
 	(void)snprintf(t->id, sizeof t->id, "%016llx", random);
-	t->problems = json_array();
-	t->affected = json_array();
-	t->running = json_array();
-	t->fips = json_array();
-	t->restart = json_array();
-	connect_all_nodes(t);
+	begin_transaction(t);
 	r = reserve_first_node(t);
 	if (r < 0)
 		return r;
@@ -763,7 +825,7 @@ int config_txn_commit(struct transaction *t)
  */
 static void discard_prepared_config(const struct transaction *, struct txn_participant *node)
 {
-	if (node->prepared)
+	if (node->reserved && node->prepared)
 		(void)call_participant(node, "ConfigForget", NULL, CALL_TIMEOUT_US, NULL);
 }
 

@@ -740,6 +740,7 @@ def test_cutover_with_virtual_mac(use_cluster):
     # Exit status 0 means that the address had one owner, here on the local macvlan interface.
     assert c.begin('n1', 'observe', '--for', '2s').wait(60) == 0
     c.install_holdfast()
+    assert c.begin('n1', 'cutover', '--dry-run', '--yes').wait(60) == 0
     c.wait_served_by_n1()
     # The backup's own macvlan interface must not hide the master's reply from Holdfast.
     assert c.cli('n2', 'group', 'start', 'web', 'n2', '--wait', check=False).returncode

@@ -116,6 +116,16 @@ TEST(only_permanent_rejection_is_final)
 	}
 }
 
+TEST(dry_run_does_not_fall_back_to_staging_on_an_old_daemon)
+{
+	struct transaction t = START_TRANSACTION("ConfigState", OLD, "ConfigCheck",
+						 "{'error':'org.varlink.service.MethodNotFound'}");
+
+	assert_int_equal(config_txn_check(&t), -EINVAL);
+	assert_true(t.permanent_error);
+	finish_transaction(&t);
+}
+
 int main(void)
 {
 	return tests_run(scratch_new, scratch_remove);
