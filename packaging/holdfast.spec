@@ -109,6 +109,9 @@ systemd-sysusers holdfast-rest.conf || :
 %{libexec}/holdfast-connections
 %{libexec}/pacemaker
 %{libexec}/holdfast-[!c]*
+%dir %{_prefix}/share/holdfast
+%{_prefix}/share/holdfast/examples
+%{_prefix}/share/holdfast/holdfast.*
 %{_prefix}/share/holdfast/import
 %{libexec}/remove-node
 /usr/lib/NetworkManager/dispatcher.d/50-holdfast
@@ -134,6 +137,8 @@ systemd-sysusers holdfast-rest.conf || :
 %{_unitdir}/holdfast-rest.service
 /usr/sbin/holdfast-rest
 %{_prefix}/share/holdfast/clients
+%{_prefix}/share/holdfast/holdfast-rest.conf.example
+%{_prefix}/share/holdfast/prometheus
 %{libexec}/holdfast-clients
 /usr/lib/sysusers.d/holdfast-rest.conf
 /usr/share/bash-completion/completions/holdfast-rest

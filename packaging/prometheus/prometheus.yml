@@ -11,4 +11,4 @@ scrape_configs:
     static_configs:
       - targets: ["node1:29009", "node2:29009"]
 rule_files:
-  - /usr/share/doc/holdfast-rest/prometheus/holdfast.rules.yml
+  - /usr/share/holdfast/prometheus/holdfast.rules.yml

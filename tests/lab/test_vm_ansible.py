@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.ti
 
 ADDRESS = '10.77.0.100'
 WORKSTATION = lab.LAB + '-ansible/run/desk'  # files on the administrator's workstation
-EXAMPLES = WORKSTATION + '/usr/share/doc/holdfast'
+EXAMPLES = WORKSTATION + '/usr/share/holdfast/examples'
 MONITOR = 'holdfast_more=monitors=({type="ping";name="gateway";addresses="10.77.0.254";});'
 # A long detection time, because an emulated machine that is running Python may send its heartbeats
 # late.
@@ -217,7 +217,7 @@ def test_rolling_reboot():
     """The update playbook reboots the machines one at a time."""
     on_both('touch /run/reboot-required')
     with expect_rolling_reboot():
-        run_playbook('examples/reboot-ansible.yml')
+        run_playbook('reboot-ansible.yml')
 
 
 def test_simultaneous_kernel_update():
