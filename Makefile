@@ -159,7 +159,7 @@ $(B)/lib/libagent-daemon.a: $(B)/obj/agent/work_form.o
 
 # ---- programs ----
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
-              $(addprefix holdfast-,work https once manager ocf channel tcp site etcd tool import connections nfs postgres \
+              $(addprefix holdfast-,work https once manager ocf channel tcp site etcd tool import connections shutdown nfs postgres \
                 replication-redis replication-mariadb hook-mariadb \
                 bgp setup compat rest clients disk volume drbd) \
               $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(wildcard fence/agents/main_*.c)) \
@@ -213,6 +213,8 @@ $(B)/bin/holdfast-replication-%: agent/resource/ocf/holdfast-replication-%
 $(B)/bin/holdfast-hook-%: agent/resource/ocf/holdfast-hook-%
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-connections: agent/resource/holdfast-connections
+	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
+$(B)/bin/holdfast-shutdown: packaging/holdfast-shutdown
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-clients: rest/compat/holdfast-clients # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@

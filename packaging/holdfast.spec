@@ -71,7 +71,7 @@ systemd-sysusers holdfast.conf || :
 %preun
 if [ $1 -eq 0 ]; then
 	%{libexec}/remove-node || exit 1
-	[ ! -d /run/systemd/system ] || systemctl disable --now holdfast.service holdfast-nfs.service || :
+	[ ! -d /run/systemd/system ] || systemctl disable --now holdfast.service holdfast-nfs.service holdfast-shutdown.service || :
 	/usr/sbin/holdfastd --ebpf-detach || :
 fi
 
@@ -99,6 +99,8 @@ systemd-sysusers holdfast-rest.conf || :
 %{_unitdir}/holdfast-nfs.service
 %{_unitdir}/holdfast-notify.service
 %{_unitdir}/holdfast-reboot.*
+%{_unitdir}/holdfast-shutdown.service
+%{_unitdir}/*.d/holdfast-shutdown.conf
 %{_unitdir}/holdfast.service
 /usr/bin/holdfast
 /usr/sbin/holdfastd

@@ -3,7 +3,7 @@
  * Makes systemd leave the stop order of resources to Holdfast when the machine shuts down (G39).
  *
  * Each running unit gets a transient guard unit that is ordered after it, and is therefore stopped
- * before it. At shutdown, the guard's stop waits for holdfast.service to stop. Ordering the unit
+ * before it. At shutdown, the guard waits until Holdfast has stopped the unit. Ordering the unit
  * itself before holdfast.service would need a reload of systemd, would delay restarts of the
  * daemon, and would form a cycle with any unit that is ordered after multi-user.target.
  */
@@ -11,18 +11,14 @@
 
 #include "lib/util/hash.h"
 #include "lib/util/log.h"
+#include "lib/util/program.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-
-/*
- * The script must not contain a semicolon, which systemd 252 changes at its next reload
- * (findings/systemd-reload-changes-a-transient-command.sh).
- */
-#define WAIT_FOR_HOLDFAST                                     \
-	"systemctl is-system-running | grep -qx stopping && " \
-	"systemctl stop --job-mode=ignore-dependencies holdfast.service"
 
 static int on_guard_started(sd_bus_message *m, void *, sd_bus_error *)
 {
@@ -33,26 +29,79 @@ static int on_guard_started(sd_bus_message *m, void *, sd_bus_error *)
 	return 0;
 }
 
-void systemd_order_shutdown(struct systemd *systemd, const char *unit)
+static int append_guard_properties(sd_bus_message *call, const char *unit)
 {
-	char name[64], description[320];
+	char description[320], program[PATH_MAX];
+	int r = program_find_executable("holdfast-shutdown", program);
 
-	(void)snprintf(name, sizeof name, "holdfast-guard-%016" PRIx64 ".service",
-		       hash64(HASH64_INIT, unit, strlen(unit)));
+	if (r < 0)
+		return r;
 	(void)snprintf(description, sizeof description, "Holdfast shutdown order for %.255s", unit);
 	/* clang-format off */
-	if (sd_bus_call_method_async(
-		    systemd->bus, NULL, MANAGER_NAME, MANAGER_PATH, MANAGER_INTERFACE,
-		    "StartTransientUnit", on_guard_started, NULL, "ssa(sv)a(sa(sv))", name, "fail",
-		    7,
-		    "Description", "s", description,
-		    "After", "as", 1, unit,
-		    "Type", "s", "oneshot",
-		    "RemainAfterExit", "b", true,
-		    "IgnoreOnIsolate", "b", true,
-		    "TimeoutStopUSec", "t", UINT64_MAX,
-		    "ExecStop", "a(sasb)", 1, "/bin/sh", 3, "sh", "-c", WAIT_FOR_HOLDFAST, true,
-		    0) < 0)
-		log_warning("cannot order the shutdown of %s; continuing", unit);
+	return sd_bus_message_append(call, "(sv)(sv)(sv)(sv)(sv)(sv)(sv)(sv)",
+		"Description", "s", description,
+		"After", "as", 1, unit,
+		"Before", "as", 1, "holdfast-shutdown.service",
+		"Type", "s", "oneshot",
+		"RemainAfterExit", "b", true,
+		"IgnoreOnIsolate", "b", true,
+		"TimeoutStopUSec", "t", UINT64_MAX,
+		"ExecStop", "a(sasb)", 1, program, 2, program, unit, true);
 	/* clang-format on */
+}
+
+/*
+ * Starts the guard. It inherits the unit's After= list, because the daemon stops the unit with
+ * "ignore-dependencies", and those units then no longer wait for it
+ * (findings/systemd-ignore-dependencies-works-both-ways.sh).
+ */
+static int on_dependencies_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+	sd_bus *bus = sd_bus_message_get_bus(m);
+	const char *unit = userdata, *dependency;
+	char name[64];
+	int r;
+
+	/* Guards outlive an upgrade or downgrade, so the name differs from that of 0.9.0. */
+	(void)snprintf(name, sizeof name, "holdfast-guard-2-%016" PRIx64 ".service",
+		       hash64(HASH64_INIT, unit, strlen(unit)));
+	r = sd_bus_message_new_method_call(bus, &call, MANAGER_NAME, MANAGER_PATH,
+					   MANAGER_INTERFACE, "StartTransientUnit");
+	if (r >= 0)
+		r = sd_bus_message_append(call, "ss", name, "ignore-dependencies");
+	if (r >= 0)
+		r = sd_bus_message_open_container(call, 'a', "(sv)");
+	if (r >= 0)
+		r = append_guard_properties(call, unit);
+	if (sd_bus_message_enter_container(m, 'v', "as") > 0 &&
+	    sd_bus_message_enter_container(m, 'a', "s") > 0)
+		while (r >= 0 && sd_bus_message_read(m, "s", &dependency) > 0)
+			r = sd_bus_message_append(call, "(sv)", "After", "as", 1, dependency);
+	if (r >= 0)
+		r = sd_bus_message_close_container(call);
+	if (r >= 0)
+		r = sd_bus_message_append(call, "a(sa(sv))", 0);
+	if (r >= 0)
+		r = sd_bus_call_async(bus, NULL, call, on_guard_started, NULL, 0);
+	if (r < 0)
+		log_warning("cannot order the shutdown of %s: %s", unit, strerror(-r));
+	return 0;
+}
+
+void systemd_order_shutdown(struct systemd *systemd, const char *unit)
+{
+	_cleanup_(sd_bus_slot_unrefp) sd_bus_slot *slot = NULL;
+	const struct systemd_call call = {&slot, on_dependencies_reply, strdup(unit)};
+	int r = call.userdata ? systemd_get_property(systemd, unit, UNIT_INTERFACE, "After", &call)
+			      : -ENOMEM;
+
+	if (r < 0) {
+		free(call.userdata);
+		log_warning("cannot order the shutdown of %s: %s", unit, strerror(-r));
+		return;
+	}
+	/* The bus now owns the call and the name. These functions fail only for an invalid slot. */
+	(void)sd_bus_slot_set_destroy_callback(slot, free);
+	(void)sd_bus_slot_set_floating(slot, true);
 }
