@@ -115,9 +115,11 @@ check-volume: $(PROGRAMS) ## replicated volumes on two nodes, with fake DRBD and
 check-e2e: $(PROGRAMS) $(B)/test/fence_pdu ## end-to-end tests with real daemons in network namespaces (root)
 	$(needs) check
 	$(call pytest,-n $(JOBS) tests/e2e)
-check-guides: $(PROGRAMS) $(B)/test/fence_pdu ## run the commands of the manual on containers with systemd (root)
+check-guides: JOBS = $(shell echo $$((2 * $$(nproc))))
+check-guides: $(PROGRAMS) $(B)/test/fence_pdu ## the manual and the packages on containers with unmodified Debian: make check-guides [RELEASE=13] (root)
 	$(needs) check
-	$(call pytest,-n $(JOBS) tests/e2e/test_guides.py tests/manual)
+	$(Q)BUILD=$(B) /usr/bin/python3 tests/e2e/stock.py
+	$(call pytest,-n $(JOBS) -m stock tests/e2e)
 DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel holdfast-tcp holdfast-tool $(if $(filter 1,$(KEEP)),holdfast-rest))
 demo: ##! show a failover in a cluster on this machine; KEEP=1 leaves the cluster running
 	$(needs) demo
@@ -171,12 +173,12 @@ coverage: ## line coverage of the unit tests and a short simulation, by director
 define check_suite
 	$(needs) || [ $$? = 75 ] # tests that lack an optional part are reported as skipped
 	+$(Q)tests/build build-tests
-	$(call pytest,-n $(JOBS) --junitxml=$(B)/junit-$@.xml -m "not (vm or stress$(if $(1), or $(1)))")
+	$(call pytest,-n $(JOBS) --junitxml=$(B)/junit-$@.xml -m "not (vm or stock or stress$(if $(1), or $(1)))")
 endef
 check: ##! run every kind of test, in about 5 minutes; for one kind: make check-unit, ...
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite,slow)
-check-all: ##! all tests that need no virtual machine, in about 45 minutes on two cores
+check-all: ##! all tests that need no virtual or stock machine, in about 45 minutes on two cores
 	$(needs) lint || [ $$? = 77 ] # the tests of the lint tools are skipped without them
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite)

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Nodes that resemble freshly installed machines: each is a container that boots systemd, with
-Holdfast installed at its usual paths (see boot-node).
+Holdfast installed at its usual paths (see boot-node). Machines borrow this machine's programs, and
+are quick to create. StockMachines are unmodified Debian with Holdfast's packages.
 
 Node nN has 10.0.0.N on eth0, 10.1.0.N on eth1, and a BMC at 10.80.0.10N. The client, 10.0.0.254, is
 also the gateway.
 """
 import contextlib
 import os
+import re
 import shutil
 import signal
 import sys
@@ -16,6 +18,7 @@ from pathlib import Path
 import pexpect
 
 import loop_device
+import stock
 from lib import BUILD, TOP, WAIT_TIMEOUT, Failure, build_helper, check, report, sh
 from power import PoweredCluster
 from unit_watch import UnitWatch
@@ -32,6 +35,10 @@ ENVIRONMENT = {
 }
 CONFIRMATION = r'\[(y/N|Y/n)\]'
 PROMPTS_MAX = 30
+# These capabilities only act on the kernel that the nodes share with this machine.
+BOUNDING_SET = (
+    '-sys_time,-sys_module,-sys_rawio,-syslog,-audit_control,-mac_admin,-wake_alarm,-block_suspend'
+)
 CONFIG = '/etc/holdfast/holdfast.conf'
 WATCHDOG_LOG = '/var/log/watchdog'
 # The device has a slice of its own, which keeps running when the rest of the node hangs.
@@ -91,6 +98,7 @@ class Machines(PoweredCluster):
         super().__init__(nodes=nodes)
         self.disks = {node: {} for node in self.names}  # path on the node -> loop device
         self.cgroup = f'{self.cgroups()[0]}/{self.prefix}machines'
+        self.env['BOUNDING_SET'] = BOUNDING_SET
 
     def add_disk(self, *paths):
         """Gives all nodes an empty shared disk that appears under the given paths. Call this before
@@ -247,6 +255,49 @@ class Machines(PoweredCluster):
                 os.rmdir(directory)
         for device in {device for disks in self.disks.values() for device in disks.values()}:
             sh('losetup', '-d', device)
+
+
+class StockMachines(Machines):
+    """Unmodified Debian (see stock.py). `apt install NAME` works in every script, for any package
+    of the release. Holdfast's packages are in /root, and a new node installs those that match the
+    pattern `holdfast`."""
+
+    def __init__(self, nodes=2, holdfast='holdfast*.deb'):
+        stock.prepare_root()
+        self.packages = stock.build_packages()
+        super().__init__(nodes)
+        self.holdfast = holdfast
+        self.env.update(STOCK_ROOT=str(stock.ROOT), APT_REPOSITORY=str(stock.REPOSITORY))
+
+    def install(self, image):
+        (image / 'root').mkdir(0o700)
+        for package in self.packages:
+            shutil.copy(package, image / 'root')
+
+    def wait_booted(self, node):
+        super().wait_booted(node)
+        installed = Path(self.dir, node, 'installed')
+        if self.holdfast and not installed.exists():
+            self.apt_install(f'./{self.holdfast}', [node])
+            installed.touch()
+
+    def login_prefix(self, node):
+        return [*super().login_prefix(node), 'setpriv', f'--bounding-set={BOUNDING_SET}']
+
+    def terminal(self, host, script):
+        installations = re.findall(r'\bapt install ([^\n;&|#<>]*)', script)
+        for arguments in installations:
+            stock.download('install', *(w for w in arguments.split() if not w.endswith('.deb')))
+        terminal = super().terminal(host, script)
+        if installations:
+            terminal.child.timeout = 600
+        return terminal
+
+    def apt_install(self, arguments, nodes=None):
+        """Installs packages on all nodes or on `nodes`. Debian enables and starts the servers."""
+        script = f'apt install --yes {arguments} >/root/apt.log 2>&1 || ! cat /root/apt.log'
+        for terminal in [self.terminal(node, script) for node in nodes or self.names]:
+            assert terminal.finish() == 0, terminal.output
 
 
 class RebootingMachines(Machines):

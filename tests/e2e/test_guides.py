@@ -8,10 +8,9 @@ import time
 import pytest
 
 from guide import Guide, read_blocks
-from lib import require_dependency
-from machines import CONFIG, Machines
+from machines import CONFIG, StockMachines
 
-pytestmark = [pytest.mark.root, pytest.mark.slow]
+pytestmark = [pytest.mark.root, pytest.mark.stock]
 PAIR = next(read_blocks('configuration.md')).text
 TRIO = PAIR.replace(' arbiter = "10.0.0.254";', '').replace(
     '"10.0.0.2" ]; }', '"10.0.0.2" ]; },\n    { name = "n3"; links = [ "10.0.0.3" ]; }'
@@ -22,14 +21,9 @@ PING = 'ping -c 1 -W 1'
 
 
 @pytest.fixture
-def packages():
-    require_dependency('guides')
-
-
-@pytest.fixture
 def pair(use_cluster):
     """The example cluster of configuration.md, with its group on n1."""
-    c = use_cluster(Machines()).up().create_cluster(PAIR)
+    c = use_cluster(StockMachines()).up().create_cluster(PAIR)
     place(c, 'web', 'n1')
     return c
 
@@ -46,9 +40,13 @@ def starts(c, node):
     return count
 
 
-def join(c, invitation, node, command, options=''):
-    """Runs `invitation` on n1, and enters its join code into `command` on the new node."""
+def join(c, invitation, node, command, options='', answers=None):
+    """Runs `invitation` on n1, and enters its join code into `command` on the new node.
+    `answers` maps the questions of `invitation` to their answers."""
     inviter = c.terminal('n1', invitation)
+    for question, answer in (answers or {}).items():
+        inviter.expect(f'(?i){question}.*: ')
+        inviter.child.sendline(answer)
     code = inviter.expect(re.escape(command.strip()) + r'\s.*?code: (\S+)\s')[1]
     joiner = c.terminal(node, f'{command.strip()} {options}')
     joiner.expect('(?i)code.*: ')
@@ -58,7 +56,7 @@ def join(c, invitation, node, command, options=''):
 
 
 def test_quick_start(use_cluster):
-    c = use_cluster(Machines()).up()
+    c = use_cluster(StockMachines(holdfast=None)).up()
     with Guide(c, 'quick-start.md') as guide:
         join(c, guide.custom(), 'n2', guide.custom())
         place(c, 'main', 'n1')
@@ -112,7 +110,7 @@ def test_health_checks(pair):
     pair.wait_for('n2', 'journalctl -t web-changed | grep "web is now online on n2"')
 
 
-def test_load_balancer(packages, pair):
+def test_load_balancer(pair):
     pair.ip('c', 'addr add 10.0.0.21/24 dev eth0', 'addr add 10.0.0.22/24 dev eth0')
     backend = [sys.executable, '-m', 'http.server', '-d', f'{pair.dir}/image', '8080']
     pair.spawn('c', backend, 'backend.log')
@@ -131,8 +129,8 @@ def test_load_balancer(packages, pair):
 
 
 IMPORT_IMAGE = '''
-dpkg-deb -x /var/cache/holdfast-test/guides/busybox-static_*.deb package
-install -D "$(find package -path '*bin/busybox')" image/busybox
+apt install busybox-static
+install -D /bin/busybox image/busybox
 echo shop >image/index.html
 echo 'trap exit TERM; /busybox httpd -f -p 8080 & wait' >image/serve
 tar -C image -c . | podman import -c 'CMD ["/busybox","sh","/serve"]' - registry.example.com/shop:1
@@ -151,8 +149,9 @@ def enable_watchdogs(c, commands=None):
     c.wait_healthy()
 
 
-def test_service_and_container(packages, use_cluster):
-    c = use_cluster(Machines(3)).up().create_cluster(WITNESSED)
+def test_service_and_container(use_cluster):
+    c = use_cluster(StockMachines(3)).up().create_cluster(WITNESSED)
+    c.apt_install('resource-agents')
     with Guide(c, 'service.md') as guide:
         enable_watchdogs(c, guide.custom())
     request, identify = f'{CURL} http://10.0.0.101/', 'podman ps --quiet'
@@ -187,13 +186,9 @@ def test_service_and_container(packages, use_cluster):
     c.wait_for('n2', 'test -e /run/web-active; test -e /run/example.state')
 
 
-def test_promotable_clones(packages, use_cluster):
-    c = use_cluster(Machines(3)).up().create_cluster(WITNESSED)
+def test_promotable_clones(use_cluster):
+    c = use_cluster(StockMachines(3)).up().create_cluster(WITNESSED)
     enable_watchdogs(c)
-    # The node may inherit the redis-tools package from the host, but not the package's files in
-    # /var.
-    for node in 'n1', 'n2':
-        c.run(node, '! id redis || install -d -o redis -g redis /var/{lib,log}/redis')
     redis = 'timeout 5 redis-cli -h 10.0.0.101 -a CHANGE-ME'
     with Guide(c, 'promotable-clones.md') as guide:
         guide.through('Configuration')
@@ -203,7 +198,7 @@ def test_promotable_clones(packages, use_cluster):
 
 
 def test_shared_disk(use_cluster):
-    c = use_cluster(Machines())
+    c = use_cluster(StockMachines())
     c.add_disk('/dev/mapper/quorum', '/dev/holdfast/quorum')
     c.add_disk('/dev/mapper/data')
     c.up().create_cluster(PAIR)
@@ -221,12 +216,13 @@ def test_shared_disk(use_cluster):
 
 def test_firewall(use_cluster):
     """Follows the firewall guide. The third machine acts as a server on the external network."""
-    c = use_cluster(Machines(3)).up().create_cluster(PAIR, ['n1', 'n2'])
+    c = use_cluster(StockMachines(3)).up().create_cluster(PAIR, ['n1', 'n2'])
     c.ip('n3', 'addr add 192.0.2.1/24 dev eth1')
     c.ip('c', 'route add 192.0.2.0/24 via 10.0.0.100')
     c.spawn('n3', ['socat', 'TCP-LISTEN:7,fork', 'PIPE'], 'echo.log')
     with Guide(c, 'firewall.md') as guide:
         config = guide.custom()
+        c.apt_install('conntrackd', ['n1', 'n2'])
         swapped = re.sub(r'(?<=10\.0\.0\.)[12]', lambda m: str(3 - int(m[0])), config)
         for node, text in ('n1', config), ('n2', swapped):
             c.write(node, '/etc/conntrackd/conntrackd.conf', text)
@@ -314,7 +310,7 @@ def test_new_subnet(pair):
     pair.wait_for('client', f'{PING} 10.2.0.100')
 
 
-def test_ups(packages, pair):
+def test_ups(pair):
     # NUT shuts n2 down first. If the cluster were not stopped beforehand, the group would move to
     # n1.
     place(pair, 'web', 'n2')
@@ -362,7 +358,7 @@ def test_everyday_and_maintenance(pair):
 
 
 def test_nodes(use_cluster):
-    c = use_cluster(Machines(3)).up().create_cluster(PAIR, ['n1', 'n2'])
+    c = use_cluster(StockMachines(3)).up().create_cluster(PAIR, ['n1', 'n2'])
     before = starts(c, 'n1')
     with Guide(c, 'nodes.md') as guide:
         add, command = guide.custom(), guide.custom()
@@ -381,7 +377,7 @@ def test_nodes(use_cluster):
 def test_monitoring(pair):
     for node in pair.names:
         pair.write(node, '/usr/bin/mail', '#!/bin/sh\n{ echo "$@"; cat; } | logger -t mail\n')
-        pair.run(node, 'chmod 755 /usr/bin/mail; id nagios || useradd nagios')
+        pair.run(node, 'chmod 755 /usr/bin/mail; useradd nagios')
     with Guide(pair, 'monitoring.md'):
         pass
     pair.die('n2')
@@ -392,7 +388,7 @@ def test_access_upgrade_and_uninstall(pair):
     before, key = starts(pair, 'n1'), pair.path('n1', '/etc/holdfast/key')
     old_key = key.read_text().split()[-1]
     for node in pair.names:
-        pair.run(node, 'for user in alice bob; do id $user || useradd $user; done')
+        pair.run(node, 'for user in alice bob; do useradd $user; done')
     pair.run(
         'n1',
         'cd /etc/holdfast; openssl req -x509 -newkey ed25519 -nodes -subj /CN=n1 '
@@ -446,20 +442,12 @@ def test_backup_report_and_web_ui(pair):
     pair.wait_for('client', f'{PING} 10.0.0.100')
 
 
-def test_postgresql(packages, use_cluster):
-    require_dependency('databases')
+def test_postgresql(use_cluster):
     config = TRIO.partition('groups')[0].replace('"n3";', '"n3"; witness = true;')
-    c = use_cluster(Machines(3)).up().create_cluster(config)
+    c = use_cluster(StockMachines(3)).up().create_cluster(config)
     query = 'cd /; runuser -u postgres -- psql -At -c'
     with Guide(c, 'postgresql.md') as guide:
         guide.substitute('apt upgrade', 'apt upgrade --simulate')
-        # The node inherits the installed package from the host, so installing it does not create
-        # PostgreSQL's default cluster.
-        guide.substitute(
-            'apt install postgresql',
-            'install -d -o postgres -g postgres /{etc,var/lib,var/log}/postgresql\n'
-            'pg_createcluster --start "$(ls /usr/lib/postgresql | head -n 1)" main',
-        )
         guide.step()
         c.run('n1', f'{query} "CREATE TABLE answer AS SELECT 42"')
         while guide.blocks:

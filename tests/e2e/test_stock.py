@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests the packages on unmodified Debian, and the stock machines themselves."""
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+import stock
+from lib import TOP, sh
+from machines import StockMachines
+from test_guides import CURL, join
+from test_installed_paths import check_installed_paths
+
+pytestmark = [pytest.mark.root, pytest.mark.stock]
+EXCLUDE_DOCUMENTATION = 'echo "path-exclude=/usr/share/doc/*" >/etc/dpkg/dpkg.cfg.d/no-doc'
+
+
+def test_machine_is_unmodified_and_confined(use_cluster):
+    c = use_cluster(StockMachines(1)).up()
+    c.run('n1', f'. /etc/os-release; test $VERSION_ID = {stock.RELEASE}')
+    assert not c.run('n1', 'dpkg --verify')
+    c.run('n1', 'systemctl is-system-running --wait || ! systemctl --failed')
+    c.run('n1', 'echo "tmpfs /mnt tmpfs" >>/etc/fstab; systemctl daemon-reload')
+    c.run('n1', 'systemctl start mnt.mount; systemctl is-active cron')
+    # Opening a file changes nothing, in case the confinement is broken.
+    c.run('n1', 'mknod /dev/other c 1 3')
+    for prefix in '', 'systemd-run --wait --pipe':
+        for path in '/proc/sys/vm/swappiness', '/sys/class/mem/null/uevent', '/dev/other':
+            c.run('n1', f'test -e {path} || exit 0; {prefix} bash -c ": >>{path}"', status=1)
+        capabilities = c.run('n1', f'{prefix} setpriv --dump')
+        assert 'net_admin' in capabilities and not re.search('sys_(time|module)', capabilities)
+
+
+def readme_command(start):
+    text = Path(TOP, 'README.md').read_text(encoding='utf-8')
+    return re.search(rf'(?m)^    ({start}[^#\n]*)', text)[1].strip()
+
+
+def test_readme_protects_nginx(use_cluster):
+    c = use_cluster(StockMachines(3, holdfast=None)).up()
+    for node in c.names:
+        c.run(node, readme_command(r'apt install \./').replace('deb13', f'deb{stock.RELEASE}'))
+    answers = {'name': 'front', 'floating': '10.0.0.100/24', 'arbiter': ''}
+    join(c, readme_command('holdfast setup'), 'n2', readme_command('holdfast join'), '', answers)
+    c.wait_for('client', 'ping -c 1 -W 1 10.0.0.100')
+    command, _, option = readme_command('holdfast join.*--witness').rpartition(' ')
+    join(c, readme_command('holdfast node add'), 'n3', command, option)
+    c.wait_healthy()
+    for node in 'n1', 'n2':
+        c.run(node, readme_command('apt install nginx'))
+        c.run(node, 'hostname >/var/www/html/index.html')
+    c.run('n1', readme_command('holdfast service add'))
+    for _ in range(2):
+        owner = c.wait_for('client', f'{CURL} http://10.0.0.100/').strip()
+        (standby,) = {'n1', 'n2'} - {owner}
+        c.run(standby, 'systemctl is-active nginx', status=3)
+        c.die(owner)
+        c.wait_for('client', f'{CURL} http://10.0.0.100/ | grep {standby}')
+        c.boot(owner)
+        c.wait_healthy()
+
+
+def test_prometheus_loads_all_rules(use_cluster):
+    c = use_cluster(StockMachines(1, holdfast=None)).up()
+    c.run('n1', EXCLUDE_DOCUMENTATION)
+    c.apt_install('--no-install-recommends ./holdfast*.deb prometheus')
+    c.run('n1', 'systemctl start holdfast-rest')
+    c.wait_for('n1', 'install /var/lib/holdfast-rest/certificate.pem /etc/prometheus/holdfast.pem')
+    rules = Path(TOP, 'packaging/prometheus/holdfast.rules.yml').read_text(encoding='utf-8')
+
+    def check_rules():
+        c.run('n1', 'systemctl restart prometheus')
+        reply = json.loads(c.wait_for('n1', f'{CURL} http://127.0.0.1:9090/api/v1/rules'))
+        loaded = [rule['name'] for group in reply['data']['groups'] for rule in group['rules']]
+        assert loaded and sorted(loaded) == sorted(re.findall(r'- (?:alert|record): (\S+)', rules))
+
+    c.run('n1', 'cp /usr/share/holdfast/prometheus/prometheus.yml /etc/prometheus')
+    check_rules()
+
+    # A configuration that was copied from version 0.9.0 names the former path.
+    c.run('n1', 'rm /etc/dpkg/dpkg.cfg.d/no-doc; dpkg --install holdfast-rest_*.deb')
+    c.run('n1', 'sed -i s,share/holdfast,share/doc/holdfast-rest, /etc/prometheus/prometheus.yml')
+    check_rules()
+
+
+def test_packages_have_the_documented_paths(tmp_path):
+    stock.prepare_root()
+    for package in stock.build_packages():
+        sh('dpkg-deb', '--extract', str(package), str(tmp_path))
+    check_installed_paths(tmp_path)
