@@ -107,6 +107,9 @@ def fail_starts(s, p):
     s.wait_up_to(time.monotonic() - began, lambda: False)
     if s.notes.outage:
         repair(s, p)
+        s.settle()
+    # A standby warns of its failed start until an administrator clears the warning (G16a).
+    s.holdfast(f'group start {p.group} {WAIT}')
 
 
 @action(
