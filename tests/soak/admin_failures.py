@@ -108,7 +108,7 @@ def fail_starts(s, p):
     if s.notes.outage:
         repair(s, p)
         s.settle()
-    # A standby warns of its failed start until an administrator clears the warning (G16a).
+    # A standby warns of its failed start until an administrator clears the warning (G16b).
     s.holdfast(f'group start {p.group} {WAIT}')
 
 
