@@ -114,12 +114,13 @@ def test_status_names_a_wal_sender_that_cannot_be_ended(use_cluster):
 def lose_standby_in_shutdown(c, primary, standby, *command):
     """Runs the command, and cuts the standby's power during the primary's shutdown."""
     offset = len(c.log(primary))
-    # This holds the shutdown until the power is off, and does not affect clients before it.
+    # This holds the shutdown until the standby is gone, and does not affect clients before it.
     launcher = suspend(c, primary, 'autovacuum launcher')
     c.cli(primary, *command, '--no-wait')
     c.wait('the shutdown', lambda: 'received fast shutdown request' in c.log(primary)[offset:])
-    c.power_off(standby)
+    c.cut(standby)
     os.kill(launcher, signal.SIGCONT)
+    c.power_off(standby)
 
 
 @pytest.mark.parametrize('standbys, target', [('n2', 'n2'), ('n2,n3', 'n2'), ('n2,n3', 'n3')])

@@ -103,3 +103,9 @@ story a database that is still the primary after a stop starts without a compari
 	a database whose demotion is not reported yet
 	DRBD of n0 reports applied_directive=directive[n0].number
 	later; g0 is online on n0
+
+story an unplugged owner does not take the quorum disk and make the other replica stale (X10b)
+	a volume on 2 nodes; configure disk_timeout_us=1s interval_us=5ms; add group g1 like g0
+	boot all; wait 5s; g0 is online on n0; clear events
+	cut n0 n1; the replicas disconnect; n0 gets PREREQ group=g0 prereq=PREREQ_NO_LINK
+	during 3s not n0 writes standalone; g0 is online on n1
