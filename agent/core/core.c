@@ -352,6 +352,60 @@ static void dispatch_core_event(struct core *c, const struct core_event *event)
 	}
 }
 
+static void run_decisions(struct core *c)
+{
+	timeout_ratio_update(c);
+	detector_evaluate_peers(c);
+	node_mode_advance(c);
+	arbiter_update_quorum_state(c);
+	view_run_membership_protocol(c); /* also updates which absent voters count as off */
+	qdisk_update_state(c);
+	lease_acquire_or_extend(c);
+	connectivity_update_report(c);
+	down_update_released_nodes(c);
+	request_process_pending(c);
+	site_update_role(c);
+	scheduler_place_groups(c);
+	state_loss_update_recovery(c);
+	fence_plan_and_execute(c);
+	storage_loss_update_groups(c);
+	group_reconcile_all(c);
+	monitor_update_all(c);
+	persist_start_write_if_needed(c);
+	/*
+	 * This must follow the previous call, which updates which records count as being on
+	 * disk. Writes to a volume may resume only when its record is on disk.
+	 */
+	replica_update_all_local(c);
+	cluster_apply_agreed_config(c);
+}
+
+static bool has_logged_since(const struct core *c, size_t first_action)
+{
+	for (size_t i = first_action; i < c->actions->n; i++)
+		if (c->actions->action[i].type == CORE_ACTION_EVENT)
+			return true;
+	return false;
+}
+
+/*
+ * Runs all decisions once. Each of them may depend on the result of a later one, so a pass that has
+ * changed what this node reports, logged an event or left work pending requests another (T4).
+ */
+static void run_pass(struct core *c)
+{
+	size_t first_action = c->actions->n;
+	unsigned char header[sizeof *local_hb(c)];
+
+	memcpy(header, local_hb(c), sizeof header);
+	run_decisions(c);
+	if (memcmp(header, (const void *)local_hb(c), sizeof header) != 0 ||
+	    has_logged_since(c, first_action))
+		core_set_pending(c, TODO_PLACE);
+	if (core_is_pending(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS))
+		core_set_pending(c, TODO_AGAIN);
+}
+
 void core_step(struct core *c, const struct core_event *event, ha_time now,
 	       struct core_actions *actions)
 {
@@ -375,30 +429,7 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 	core_set_pending(c, TODO_AGAIN);
 	for (int pass = 0; core_is_pending(c, TODO_AGAIN) && pass < STEP_PASSES_MAX; pass++) {
 		core_clear_pending(c, TODO_AGAIN);
-		timeout_ratio_update(c);
-		detector_evaluate_peers(c);
-		node_mode_advance(c);
-		arbiter_update_quorum_state(c);
-		view_run_membership_protocol(c); /* also updates which absent voters count as off */
-		qdisk_update_state(c);
-		lease_acquire_or_extend(c);
-		connectivity_update_report(c);
-		down_update_released_nodes(c);
-		request_process_pending(c);
-		site_update_role(c);
-		scheduler_place_groups(c);
-		state_loss_update_recovery(c);
-		fence_plan_and_execute(c);
-		storage_loss_update_groups(c);
-		group_reconcile_all(c);
-		monitor_update_all(c);
-		persist_start_write_if_needed(c);
-		/*
-		 * This must follow the previous call, which updates which records count as being on
-		 * disk. Writes to a volume may resume only when its record is on disk.
-		 */
-		replica_update_all_local(c);
-		cluster_apply_agreed_config(c);
+		run_pass(c);
 		if (!core_is_pending(c, TODO_AGAIN))
 			invariants_enforce_ownership(c);
 	}

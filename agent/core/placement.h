@@ -124,6 +124,12 @@ bool ordering_colocation_violated(const struct core *c, uint16_t group);
  * ---- */
 /* Whether every member has staged the same configuration. */
 bool config_pause_may_begin(const struct core *c);
+/*
+ * Returns when the rollout of the agreed configuration ends or has ended. The rollout includes a
+ * short time after a member has applied the configuration, in which that member reports any
+ * unmanaged resources (G22).
+ */
+ha_time config_pause_rollout_end(const struct core *c);
 bool config_pause_is_active(const struct core *c, uint16_t group);
 /*
  * Starts a group or resources that were stopped for a restart, if no start has followed (G49).

@@ -88,6 +88,12 @@ struct peer_responder {
 struct peer {
 	struct heartbeat_header header; /* the newest verified header (D1, D2) */
 	ha_time header_received;
+	/*
+	 * The send time, on the peer's clock, and the arrival of the last heartbeat that caused a
+	 * placement pass. Timers count from them, so that later heartbeats do not move a timer (T4).
+	 * ZERO: no such heartbeat yet.
+	 */
+	ha_time news_stamp, news_received;
 	bool verified; /* `header` is valid. */
 	bool reachable;
 	/* The peer's daemon is silent, but its BPF responder still answers (K11). */

@@ -235,7 +235,7 @@ static bool is_harmless_fault_type(enum fault_type type)
 	       type == FAULT_DUPLICATE || type == FAULT_REPLAY || type == FAULT_MONITOR ||
 	       type == FAULT_CONFIG || type == FAULT_FENCE_DEVICE || type == FAULT_CONFIRM ||
 	       type == FAULT_CLIENT_LINK || type == FAULT_REPLICA_CUT ||
-	       type == FAULT_REPLICA_SLOW || is_qdisk_fault(type);
+	       type == FAULT_REPLICA_SLOW || type == FAULT_BROKEN || is_qdisk_fault(type);
 }
 
 /*
@@ -309,6 +309,7 @@ static bool is_disruptive_fault(const struct world *w, const struct fault *f)
 	case FAULT_START_FAIL:
 	case FAULT_STOP_FAIL:
 	case FAULT_HANG:
+	case FAULT_BROKEN:
 	case FAULT_RESOURCE_LOST:
 	case FAULT_REQUEST:
 	case FAULT_DUPLICATE:
@@ -396,6 +397,10 @@ static void apply_one_shot_effect(struct world *w, struct fault *f, struct rng *
 		break;
 	case FAULT_RESOURCE_LOST:
 		sim_resource_inject_crash(w, n, f->value);
+		break;
+	case FAULT_BROKEN:
+		node_mask_for_each (i, f->mask)
+			sim_resource_inject_crash(w, &w->node[i], f->value);
 		break;
 	case FAULT_LEAVE:
 		request_graceful_leave(w, n);

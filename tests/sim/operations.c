@@ -16,6 +16,7 @@
 #define PRIORITY_STREAM	     155
 #define STANDBY_STREAM	     53
 #define BY_HAND_STREAM	     67
+#define BROKEN_STREAM	     89
 #define CONFIG_HASH	     1000 /* hash of the first configuration; later ones add an offset */
 #define SCRIPT_HANG_PERMILLE 100
 
@@ -218,6 +219,30 @@ void schedule_add_work_by_hand(struct schedule *s)
 		insert_fault_sorted(s, &f);
 		f.kind = REQUEST_CLUSTER_SUSPEND;
 		f.at_us = rng_range(&rng, f.at_us / 2, f.at_us);
+		insert_fault_sorted(s, &f);
+	}
+}
+
+void schedule_add_broken_resources(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, BROKEN_STREAM);
+	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);
+	uint64_t timeout_us = s->config.timeout_us;
+
+	s->failing = true;
+	for (uint64_t n = rng_range(&rng, 1, 3); n > 0 && s->config.n_resources; n--) {
+		struct fault f = {.type = FAULT_BROKEN, .link = LINKS_MAX};
+
+		f.value = (uint32_t)rng_below(&rng, s->config.n_resources);
+		f.kind = rng_chance(&rng, 250);
+		f.mask = rng_chance(&rng, 600) ? all : (node_mask)rng_range(&rng, 1, all);
+		f.duration_us = rng_range_log(&rng, timeout_us, 50 * timeout_us);
+		f.at_us = rng_below(&rng, s->faults_end_us);
+		/* After the last fault, no unrelated event hides a lost wake-up. */
+		if (n == 1) {
+			f.at_us = s->faults_end_us + 10 * timeout_us;
+			s->faults_end_us = f.at_us + f.duration_us;
+		}
 		insert_fault_sorted(s, &f);
 	}
 }

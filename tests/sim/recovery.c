@@ -365,6 +365,8 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 	if (schedule_has_fault(s, FAULT_HANG) || schedule_has_fault(s, FAULT_START_SLOW) ||
 	    schedule_has_fault(s, FAULT_STOP_SLOW))
 		bound += c->resources[0].start_timeout_us + c->resources[0].stop_timeout_us;
+	if (s->failing) /* a failed stop is repeated every 30 s (G15) */
+		bound += 30 * USEC_PER_SEC;
 	if (fencing)
 		bound += sim_fence_recovery_bound(s);
 	if (c->disk_timeout_us)
@@ -547,7 +549,7 @@ static void repair_node(struct world *w, struct node *n)
 		return;
 	}
 	core_get_self_info(n->core, local_now(w, n), &self);
-	if (has_failed_stop(n)) {
+	if (has_failed_stop(n) && !w->s->failing) {
 		sim_trace(w, n->id, "reboot: a resource cannot be stopped");
 		invariant_on_departure(w, n);
 		node_crash(w, n, false);
@@ -560,6 +562,19 @@ static void repair_node(struct world *w, struct node *n)
 		command_issue(w, &start);
 		record_admin_action(w, n->id);
 	}
+}
+
+/* Whether G20 promises a new attempt. A start command would then hide a missing retry. */
+static bool is_retry_promised(const struct world *w, uint16_t group,
+			      const struct core_group_info *info)
+{
+	const struct core_config *c = &w->s->config;
+
+	for (unsigned int r = 0; r < c->n_resources; r++)
+		if (c->resources[r].group == group &&
+		    c->resources[r].start_final > FINAL_STOP_GROUP)
+			return false;
+	return info->blocked == GROUP_BLOCK_NONE || info->blocked == GROUP_BLOCK_LIMIT;
 }
 
 static void repair_group(struct world *w, uint16_t group)
@@ -578,7 +593,7 @@ static void repair_group(struct world *w, uint16_t group)
 	}
 	if (info.retry_us > w->retry_us) /* the group is retried automatically (G20) */
 		w->retry_us = info.retry_us;
-	if (needs_manual_start(&info) && !info.retry_us) {
+	if (needs_manual_start(&info) && !info.retry_us && !is_retry_promised(w, group, &info)) {
 		const struct sim_command start = {.node = id,
 						  .kind = REQUEST_GROUP_START,
 						  .target = NODE_NONE,

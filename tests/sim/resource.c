@@ -44,6 +44,19 @@ static uint64_t random_stop_duration(struct world *w, struct node *n,
 	return rng_below(&n->rng, max_us + 1);
 }
 
+static bool is_operation_broken(const struct world *w, const struct node *n, unsigned int resource,
+				bool start)
+{
+	for (size_t i = 0; i < w->s->n_faults; i++) {
+		const struct fault *f = &w->active[i].fault;
+
+		if (w->active[i].in_effect && f->type == FAULT_BROKEN && f->value == resource &&
+		    node_mask_has(f->mask, n->id) && start == !f->kind)
+			return true;
+	}
+	return false;
+}
+
 static uint8_t random_operation_result(struct node *n, bool start)
 {
 	if (!rng_chance(&n->rng, start && n->start_fail ? 700 : !start && n->stop_fail ? 700 : 0))
@@ -236,7 +249,8 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 	r->operation = action->resource.operation;
 	r->began_us = node_local_time(n, w->now);
 	r->hangs = n->hang && rng_chance(&n->rng, 700);
-	r->result = random_operation_result(n, start);
+	r->result = is_operation_broken(w, n, index, start) ? (uint8_t)RESOURCE_RESULT_FAILED
+							    : random_operation_result(n, start);
 	r->standalone = action->resource.standalone;
 	r->force = action->resource.force;
 	if (r->starting)

@@ -44,7 +44,7 @@ static const char *const fault_names[FAULT_TYPE_COUNT_] = {
 	"cut-probes", "cut-vectors", "device",	  "confirm",	 "replace",	"kill",
 	"frames",     "arbiter",     "reach",	  "quorum-hang", "quorum-slow", "quorum-fail",
 	"quorum-cut", "copy-cut",    "copy-slow", "lossy",	 "lag",		"queue",
-	"storm",
+	"storm",      "broken",
 };
 
 static const char *const theme_names[THEME_COUNT_] = {
@@ -457,6 +457,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	}
 	if (options->by_hand)
 		schedule_add_work_by_hand(ret);
+	if (options->failing)
+		schedule_add_broken_resources(ret);
 	if (options->member_changes)
 		schedule_add_member_changes(ret);
 	ret->config.stall_timeout_us = ret->config.timeout_us;
@@ -501,6 +503,7 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 void schedule_generate(const struct schedule_options *options, struct schedule *ret)
 {
 	gen_base_schedule(options, ret);
+	ret->every_step = options->every_step;
 	if (options->offload)
 		schedule_add_offload(ret);
 	for (uint16_t i = 0; ret->watchdog && i < ret->config.n_resources; i++)

@@ -81,6 +81,11 @@ enum fault_type {
 	FAULT_LAG,   /* delays each packet by between half and all of fault.value us */
 	FAULT_QUEUE, /* a queue of fault.object packets, each of which takes fault.value us */
 	FAULT_STORM, /* the network switch passes only fault.value broadcasts per second */
+	/*
+	 * The resource with index fault.value dies on the nodes in `mask`. All its starts then fail
+	 * there, or all its stops if fault.kind is set.
+	 */
+	FAULT_BROKEN,
 	FAULT_TYPE_COUNT_
 };
 
@@ -205,11 +210,13 @@ struct schedule {
 	/* The schedule has only the faults that tests/sim/qdisk_invariants.c can check. */
 	bool qdisk_checks;
 	bool started_at_boot; /* systemd starts the services at boot (G22) */
-	bool by_hand;  /* services are started and stopped by hand in maintenance mode (G37) */
-	bool isolated; /* the kernel isolates services when the lease ends (K18) */
-	bool clones;   /* services are promotable clones (G40) */
-	bool fencing;  /* nodes have fence devices */
-	bool miswired; /* some fence devices are miswired, and all start unverified */
+	bool by_hand;	 /* services are started and stopped by hand in maintenance mode (G37) */
+	bool failing;	 /* resources break for a while, and nobody reboots a node for that */
+	bool every_step; /* every step is checked for lost wake-ups (tests/sim/wakeup.c) */
+	bool isolated;	 /* the kernel isolates services when the lease ends (K18) */
+	bool clones;	 /* services are promotable clones (G40) */
+	bool fencing;	 /* nodes have fence devices */
+	bool miswired;	 /* some fence devices are miswired, and all start unverified */
 	bool storage_fencing; /* all fence devices cut off storage instead of power (X13) */
 	bool client_links;    /* client links fail (tests/sim/client_links.c) */
 	bool member_changes;  /* nodes and votes change (tests/sim/member_change.c) */
@@ -268,6 +275,8 @@ struct schedule_options {
 	bool disk;	      /* two or four nodes with a quorum disk: tests/sim/qdisk_gen.c */
 	bool enabled;	      /* systemd starts the services at boot */
 	bool by_hand;	      /* an administrator starts and stops services in maintenance mode */
+	bool failing;	      /* the starts or stops of resources fail for a while */
+	bool every_step;      /* check every step for lost wake-ups */
 	bool isolated;	      /* the kernel isolates services when the lease ends; no watchdog */
 	bool clones;	      /* services are promotable clones: tests/sim/clone.c */
 	bool client_links;    /* client links fail and recover: tests/sim/client_links.c */
@@ -299,6 +308,8 @@ void schedule_add_disk_replacements(struct schedule *s);
 void schedule_add_daemon_kills(struct schedule *s);
 /* Turns all fence devices into ones that cut off storage, and makes owners fail repeatedly. */
 void schedule_use_storage_fencing(struct schedule *s);
+/* Adds periods in which all starts or all stops of a resource fail. */
+void schedule_add_broken_resources(struct schedule *s);
 /* Adds periods of maintenance mode, in which services are started and stopped by hand. */
 void schedule_add_work_by_hand(struct schedule *s);
 /* If `enabled`, makes some fence devices miswired and all of them unverified. */

@@ -86,6 +86,7 @@ static void step_core_and_check(struct world *w, struct node *n, const struct co
 	w->decided = ret;
 	invariant_check_actions(w, n);
 	invariant_check_view_change(w, n);
+	wakeup_check(w, n);
 	if (w->s->fencing)
 		sim_fence_check_cancellation(w, n);
 	if (w->s->config.disk_timeout_us)

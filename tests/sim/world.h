@@ -398,6 +398,9 @@ void node_crash(struct world *w, struct node *n, bool daemon_only);
 void node_on_daemon_exit(struct world *w, struct node *n);
 void node_freeze(struct world *w, struct node *n, bool pause);
 void node_resume(struct world *w, struct node *n);
+/* ---- tests/sim/wakeup.c ---- */
+/* Reports a violation if the step that the node has just taken has left a decision open (T4). */
+void wakeup_check(struct world *w, const struct node *n);
 /* ---- tests/sim/step.c ---- */
 void node_tick(struct world *w, struct node *n);
 void node_set_timer(struct world *w, struct node *n);

@@ -1128,13 +1128,6 @@ static void publish_observed_state(struct core *c)
 	struct peer *local = &c->peers[c->self];
 
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
-		uint8_t unmanaged = unmanaged_group_state(c, i);
-
-		/* Placement depends on these two values, so re-evaluate placement if either value
-		 * changes. */
-		if (unmanaged != local->groups[i].unmanaged ||
-		    effective_unmet_prereq(c, i) != local->groups[i].unmet_prereq)
-			core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 		local->groups[i] = (struct group_observed){
 			.since = c->groups.entries[i].since,
 			.state = c->groups.entries[i].state,
@@ -1142,7 +1135,7 @@ static void publish_observed_state(struct core *c)
 			.by_monitor = c->groups.entries[i].failed_cause == CAUSE_MONITOR,
 			.halted = c->groups.entries[i].halted,
 			.unmet_prereq = effective_unmet_prereq(c, i),
-			.unmanaged = unmanaged,
+			.unmanaged = unmanaged_group_state(c, i),
 		};
 	}
 	c->groups.has_unmanaged = false;
@@ -1151,16 +1144,6 @@ static void publish_observed_state(struct core *c)
 					   c->groups.entries[i].awaits_recheck;
 	c->groups.deadline = HA_TIME_NEVER;
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
-		const struct group_desired *record = &c->desired.groups[c->cfg.resources[i].group];
-
-		/*
-		 * Re-evaluate placement when a replicating clone changes state, because a failback
-		 * may be waiting for it to be in sync (G80). A restart waits for its stops (G49).
-		 */
-		if ((c->cfg.resources[i].replication || record->restarting ||
-		     record_awaits_restart(record)) &&
-		    local->resources[i].state != core_get_resource_state(c, i, c->self))
-			core_set_pending(c, TODO_PLACE | TODO_AGAIN);
 		local->resources[i] = (struct resource_observed){
 			.state = (uint8_t)core_get_resource_state(c, i, c->self),
 			.failures = c->groups.resources[i].failures,

@@ -135,6 +135,8 @@ static void update_peer_echo(struct core *c, uint8_t node, const struct heartbea
 	if (h->incarnation < p->echo_incarnation ||
 	    (h->incarnation == p->echo_incarnation && h->sequence <= p->echo_sequence))
 		return;
+	if (h->incarnation != p->echo_incarnation)
+		core_set_pending(c, TODO_PLACE); /* A down confirmation may have ended (Q2, Q3). */
 	p->echo_incarnation = h->incarnation;
 	p->echo_sequence = h->sequence;
 	p->echo_stamp = h->stamp;
@@ -212,16 +214,24 @@ static void apply_peer_mode(struct core *c, uint8_t node, const struct heartbeat
 }
 
 /*
- * Returns whether the new header `a` contains a grant expiry time, for any node, that was still
- * unknown in the previous header `b` (L4, K9).
+ * Returns whether the new header `h` of peer `p` has news for the down confirmation of an absent
+ * node: another incarnation, or another expiry of the peer's grants to it (Q1 to Q3, K9).
  */
-static bool newly_reports_grant_expiry(const struct heartbeat_header *a,
-				       const struct heartbeat_header *b)
+static bool has_news_of_absent_node(const struct core *c, const struct peer *p,
+				    const struct heartbeat_header *h)
 {
-	for (uint8_t n = 0; n < a->n_peers; n++)
-		if (a->peer[n].grant_expiry_us != UINT32_MAX &&
-		    b->peer[n].grant_expiry_us == UINT32_MAX)
+	unsigned int a;
+
+	if (!is_coordinator(c) || !node_mask_has(local_hb(c)->installed.members, h->node))
+		return false;
+	node_mask_for_each (a, votes_all_nodes(c) & ~local_hb(c)->installed.members) {
+		const struct peer_entry *entry = &h->peer[a], *previous = &p->header.peer[a];
+
+		if (a >= h->n_peers || entry->incarnation != previous->incarnation ||
+		    entry->grant_expiry_us != previous->grant_expiry_us ||
+		    (entry->age_us == UINT32_MAX) != (previous->age_us == UINT32_MAX))
 			return true;
+	}
 	return false;
 }
 
@@ -237,7 +247,9 @@ static bool header_affects_placement(const struct heartbeat_header *a,
 	       !view_equal(&a->installed, &b->installed) ||
 	       a->desired_digest != b->desired_digest || a->observed_digest != b->observed_digest ||
 	       a->durable_digest != b->durable_digest || a->pending_hash != b->pending_hash ||
-	       a->config_hash != b->config_hash ||
+	       a->config_hash != b->config_hash || a->promised != b->promised ||
+	       a->released != b->released || a->lease_epoch != b->lease_epoch ||
+	       a->holds_nothing != b->holds_nothing ||
 	       connectivity_placement_bits(a, heartbeat_connectivity(a)) !=
 		       connectivity_placement_bits(b, heartbeat_connectivity(b));
 }
@@ -267,9 +279,10 @@ static void apply_peer_header(struct core *c, uint8_t node, const struct heartbe
 		reset_peer_for_incarnation(c, node, h->incarnation);
 	compare_config_hashes(c, node, h);
 	apply_peer_mode(c, node, h);
-	if (!p->verified || header_affects_placement(h, &p->header) ||
-	    newly_reports_grant_expiry(h, &p->header)) {
-		c->heartbeat.changed_at = c->now;
+	if (!p->verified || !p->news_received.us || header_affects_placement(h, &p->header) ||
+	    has_news_of_absent_node(c, p, h)) {
+		c->heartbeat.changed_at = p->news_received = c->now;
+		p->news_stamp = h->stamp;
 		core_set_pending(c, TODO_PLACE);
 	}
 	p->header = *h;

@@ -28,25 +28,27 @@ bool config_pause_may_begin(const struct core *c)
 	return hash;
 }
 
-/*
- * Returns whether an agreed configuration is still being rolled out to the members. The rollout
- * includes a short time after a member has applied the configuration, in which that member reports
- * any unmanaged resources (G22).
- */
-static bool is_config_being_applied(const struct core *c)
+ha_time config_pause_rollout_end(const struct core *c)
 {
 	uint64_t hash = member_change_newest_record(c)->config_hash;
+	ha_time end = HA_TIME_ZERO;
 	unsigned int n;
 
-	if (!hash || ha_time_reached(ha_time_add(c->reconfig.agreed_at, APPLY_LIMIT_US), c->now))
-		return false;
+	if (!hash)
+		return HA_TIME_ZERO;
 	node_mask_for_each (n, local_hb(c)->installed.members) {
-		if (c->peers[n].header.pending_hash == hash ||
-		    (!is_self(c, n) && ha_time_since(c->now, c->peers[n].config_since) <
-					       REPORT_HEARTBEATS * c->cfg.interval_us))
-			return true;
+		if (c->peers[n].header.pending_hash == hash)
+			end = HA_TIME_NEVER;
+		else if (!is_self(c, n))
+			end = ha_time_max(end, ha_time_add(c->peers[n].config_since,
+							   REPORT_HEARTBEATS * c->cfg.interval_us));
 	}
-	return false;
+	return ha_time_min(end, ha_time_add(c->reconfig.agreed_at, APPLY_LIMIT_US));
+}
+
+static bool is_config_being_applied(const struct core *c)
+{
+	return ha_time_before(c->now, config_pause_rollout_end(c));
 }
 
 /* Whether the daemon that received the request is still a member, in the same incarnation. */

@@ -33,11 +33,13 @@ static bool has_been_online_for(struct core *c, uint16_t group, node_mask active
 		return false;
 	/*
 	 * The owner reports on its own clock when the group came online. Compute the group's uptime
-	 * at the owner's last heartbeat, and from that the local time at which the uptime reaches
+	 * at one of its heartbeats, and from that the local time at which the uptime reaches
 	 * the limit.
 	 */
-	since = is_self(c, record->owner) ? c->now : c->peers[record->owner].header.stamp;
-	at = is_self(c, record->owner) ? c->now : c->peers[record->owner].header_received;
+	since = is_self(c, record->owner) ? c->now : c->peers[record->owner].news_stamp;
+	at = is_self(c, record->owner) ? c->now : c->peers[record->owner].news_received;
+	if (!at.us)
+		return false;
 	at = ha_time_add(at, limit_us);
 	at.us -= ha_time_since(since, a->since) < at.us ? ha_time_since(since, a->since) : at.us;
 	if (ha_time_reached(at, c->now))

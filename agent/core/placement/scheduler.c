@@ -561,9 +561,6 @@ static bool assign_group_to_best_node(struct core *c, uint16_t group, const stru
 		c->groups.entries[group].in_transit = false;
 	if (block == GROUP_BLOCK_WAIT)
 		ordering_track_start_wait(c, group, other);
-	if (block == GROUP_BLOCK_CONFIG_CHANGE)
-		c->placement.deadline =
-			ha_time_min(c->placement.deadline, ha_time_add(c->now, c->cfg.interval_us));
 	if (block != GROUP_BLOCK_NONE)
 		return false;
 	if (owner == NODE_NONE) {
@@ -778,6 +775,8 @@ void scheduler_place_groups(struct core *c)
 		clear_in_transit_flags(c);
 		return;
 	}
+	if (ha_time_before(c->now, config_pause_rollout_end(c)))
+		c->placement.deadline = config_pause_rollout_end(c);
 	bool in_sync = placement_members_in_sync(c);
 	if (!check_startup_wait_done(c))
 		return;

@@ -410,6 +410,15 @@ static void begin_probe_round(struct core *c, enum probe_set set, bool claim)
 	core_emit_action(c, CORE_ACTION_PING)->ping.operation = round->operation;
 }
 
+static bool awaits_probe_result(const struct core *c)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (c->groups.entries[g].address_probe.operation &&
+		    !c->groups.entries[g].address_probe.assigned)
+			return true;
+	return false;
+}
+
 static void schedule_probe_rounds(struct core *c)
 {
 	struct probing *p = &c->arbiter.probing;
@@ -430,7 +439,7 @@ static void schedule_probe_rounds(struct core *c)
 	/*
 	 * Once `round.ends` has passed, no timer is needed: the last probe result ends the round.
 	 */
-	else if (ha_time_before(c->now, p->round.ends))
+	else if (ha_time_before(c->now, p->round.ends) || !awaits_probe_result(c))
 		c->arbiter.probe_deadline = p->round.ends;
 }
 
@@ -689,12 +698,8 @@ void address_probe_finish_round(struct core *c)
 {
 	struct probe_round *round = &c->arbiter.probing.round;
 
-	if (!round->operation || !ha_time_reached(round->ends, c->now))
+	if (!round->operation || !ha_time_reached(round->ends, c->now) || awaits_probe_result(c))
 		return;
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups.entries[g].address_probe.operation &&
-		    !c->groups.entries[g].address_probe.assigned)
-			return;
 	round->operation = 0;
 	if (round->spoiled || !has_listened_since(c, round->sent))
 		return;

@@ -357,6 +357,10 @@ static void extend_lease(struct core *c)
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		until_by[n] = c->peers[n].lease_until;
 	until = majority_grants_until(c, until_by, &granting);
+	/* A majority has taken over from the quorum disk lock, which can now be released (B10b). */
+	if (c->cfg.disk_timeout_us && ha_time_before(c->lease.quorum_until, c->lease.until) &&
+	    ha_time_reached(c->lease.until, until))
+		core_set_pending(c, TODO_AGAIN);
 	c->lease.until = ha_time_max(c->lease.until, until);
 	c->lease.quorum_until = ha_time_max(c->lease.quorum_until, until);
 	if (needs_even_split_lease(c))

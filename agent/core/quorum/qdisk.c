@@ -765,9 +765,6 @@ void qdisk_update_state(struct core *c)
 	if (!uses_quorum_disk(c))
 		return;
 	set_local_half(c, split_find_local_half(c));
-	rating = split_rate_half(c, d->half ? d->half : node_bit(c->self));
-	d->can_serve = rating != HALF_UNFIT;
-	d->lost_clients = rating == HALF_LOST_CLIENTS;
 	/*
 	 * Bring the next cycle forward if the interval has shrunk, as it does when a timeout
 	 * multiplier ends.
@@ -780,6 +777,9 @@ void qdisk_update_state(struct core *c)
 	if (votes_is_majority(c, local_hb(c)->installed.members))
 		d->no_claim_until = c->now;
 	qdisk_evaluate_peer_slots(c);
+	rating = split_rate_half(c, d->half ? d->half : node_bit(c->self));
+	d->can_serve = rating != HALF_UNFIT;
+	d->lost_clients = rating == HALF_LOST_CLIENTS;
 	update_lock_state(c);
 	if (must_store_records(c) || must_reserve_epochs(c) || rival_is_releasing_lock(c))
 		expedite_next_cycle(c);

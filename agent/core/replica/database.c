@@ -318,9 +318,10 @@ bool database_update_local(struct core *c, unsigned int v)
 	if (owner && observed->primary &&
 	    database_raise_acknowledged(c, v, replica->report.acknowledged))
 		core_set_pending(c, TODO_SEND);
-	if (!replica->comparing)
+	bool comparing = owner && observed->position.timeline && local_hb(c)->installed.epoch;
+	if (comparing && !replica->comparing)
 		replica->comparing_since = c->now;
-	replica->comparing = owner && observed->position.timeline && local_hb(c)->installed.epoch;
+	replica->comparing = comparing;
 	ready = replica->comparing && database_may_promote(c, v);
 	if (ready && !replica->position_ok)
 		core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
