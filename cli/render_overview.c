@@ -173,6 +173,8 @@ static const char *describe_group_state(const json_t *group)
 					       {"off", "stopped"},
 					       {NULL, NULL}};
 
+	if (field_equals(group, "service", "partial") && !field_equals(group, "status", "Online"))
+		return "partly failed";
 	if (field_equals(group, "status", "Error"))
 		return "failed";
 	if (field_equals(group, "status", "Offline Pending"))

@@ -899,8 +899,11 @@ struct core_group_info {
 	node_mask without_slots; /* standbys that lack a logical failover slot (U43) */
 	/* an absent node on which the group may still be running, or NODE_NONE */
 	uint8_t may_run_on;
-	bool failed;	    /* The group should run, but has failed on every eligible node. */
-	uint16_t waits_for; /* another group that this group waits for (G13), or UINT16_MAX */
+	bool failed; /* The group should run, but has failed on every eligible node. */
+	/* A resource has failed on `current`, but another service of the group runs (G20a). */
+	bool partly_failed;
+	uint16_t failed_part; /* with `partly_failed`: the index of that resource */
+	uint16_t waits_for;   /* another group that this group waits for (G13), or UINT16_MAX */
 	/*
 	 * For GROUP_BLOCK_UNRESPONSIVE, the member that the group waits for. For
 	 * GROUP_BLOCK_ADDRESS_IN_USE, the node whose MAC address replied. NODE_NONE for all other

@@ -134,6 +134,13 @@ enum resource_recheck {
 	RECHECK_STOP,  /* There is no probe, so only a stop makes the state known. */
 };
 
+/* What a resource is for. A retry of a failed start spares the services that are sound (G20a). */
+enum resource_purpose {
+	PURPOSE_AUXILIARY, /* It is of no use to clients by itself, like an address. */
+	PURPOSE_STORAGE,   /* a disk or file system, or a layer below one */
+	PURPOSE_SERVICE,
+};
+
 struct core_resource_config {
 	char name[NAME_SIZE];
 	uint16_t group;
@@ -165,6 +172,7 @@ struct core_resource_config {
 	 */
 	bool reset_if_blocking;
 	uint8_t recheck; /* enum resource_recheck */
+	uint8_t purpose; /* enum resource_purpose */
 	uint8_t n_deps;
 	/* Indexes of the resources that this resource depends on. The dependencies precede this
 	 * resource in the same group. */

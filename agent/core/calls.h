@@ -39,7 +39,7 @@
  */
 void core_set_pending(struct core *c, unsigned int work);
 void core_clear_pending(struct core *c, unsigned int work);
-bool core_is_pending(const struct core *c, enum pending_work work);
+bool core_is_pending(const struct core *c, unsigned int work);
 /* Appends a zeroed action of this type to the current step's list, and returns it. */
 struct core_action *core_emit_action(struct core *c, enum core_action_type type);
 /*
@@ -101,6 +101,10 @@ node_mask node_set_where_group_failed(const struct core *c, uint16_t group);
  * node leaves the group's other resources as they are (G14).
  */
 bool node_gave_up_group_start(const struct core *c, uint16_t group, unsigned int node);
+/* Returns a resource of the group that has failed on `node` and is not back, or UINT16_MAX. */
+uint16_t node_find_failed_resource(const struct core *c, uint16_t group, unsigned int node);
+/* Whether a service and all floating IPs run on `node` beside a failed resource (G20a). */
+bool node_serves_group_partly(const struct core *c, uint16_t group, unsigned int node);
 /*
  * Whether `node` is leaving gracefully, according to its own report or its desired record (S3, O2).
  */

@@ -15,7 +15,7 @@ void core_clear_pending(struct core *c, unsigned int work)
 	c->todo &= ~work;
 }
 
-bool core_is_pending(const struct core *c, enum pending_work work)
+bool core_is_pending(const struct core *c, unsigned int work)
 {
 	return c->todo & work;
 }

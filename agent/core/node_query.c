@@ -70,6 +70,37 @@ bool node_gave_up_group_start(const struct core *c, uint16_t group, unsigned int
 	return false;
 }
 
+uint16_t node_find_failed_resource(const struct core *c, uint16_t group, unsigned int node)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->peers[node].resources[i].state != RESOURCE_ONLINE &&
+		    c->peers[node].resources[i].failures)
+			return i;
+	return UINT16_MAX;
+}
+
+bool node_serves_group_partly(const struct core *c, uint16_t group, unsigned int node)
+{
+	const struct group *g = &c->groups.entries[group];
+	bool works[RESOURCES_MAX] = {false}, serves = false;
+
+	if (c->peers[node].groups[group].state != GROUP_STARTING)
+		return false;
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		const struct core_resource_config *cfg = &c->cfg.resources[i];
+
+		works[i] = c->peers[node].resources[i].state == RESOURCE_ONLINE;
+		for (uint8_t d = 0; d < cfg->n_deps; d++)
+			works[i] &= works[cfg->deps[d]];
+		if (cfg->address && !works[i])
+			return false;
+		serves |= works[i] && cfg->purpose == PURPOSE_SERVICE;
+	}
+	return serves && node_find_failed_resource(c, group, node) != UINT16_MAX;
+}
+
 bool node_has_same_objects(const struct core *c, unsigned int node)
 {
 	return !c->peers[node].mismatch && !c->peers[node].objects_differ;

@@ -403,6 +403,9 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 		return;
 	const struct group_observed *a = &c->peers[holder].groups[group];
 	ret->state = a->state;
+	ret->partly_failed = node_serves_group_partly(c, group, holder);
+	if (ret->partly_failed)
+		ret->failed_part = node_find_failed_resource(c, group, holder);
 	if (node_gave_up_group_start(c, group, holder)) {
 		ret->failed = record->target_state == TARGET_ONLINE;
 		ret->failed_on |= node_bit(holder);

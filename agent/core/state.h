@@ -27,7 +27,9 @@
 #define SMALL_CLUSTER_MAX 8
 /* How many times all records are sent to a peer that may lack them, to allow for packet loss. */
 #define FULL_SYNC_REPEATS 3
-#define STOP_RETRY_US	  (30 * USEC_PER_SEC)
+/* The first wait before a group that has failed everywhere is tried again (G20). */
+#define START_RETRY_US (10 * USEC_PER_SEC)
+#define STOP_RETRY_US  (30 * USEC_PER_SEC)
 /* Value of group_desired.failovers: a final action has stopped the group permanently (G14). */
 #define FAILOVERS_HALTED UINT8_MAX
 /*
@@ -230,6 +232,8 @@ struct resource {
 	/* the group's start attempt in which the final action for a failed stop was taken */
 	uint8_t stop_final_attempt;
 	bool killed, standby;
+	/* An automatic attempt has repeated the failed start, without lasting success (G20a). */
+	bool retried;
 	/*
 	 * A final action has stopped the resource. It stays stopped until an administrator starts
 	 * it or the group starts again.

@@ -302,6 +302,8 @@ static void collect_resource_health(const struct request_context *req)
 		if (group->current < config->n_nodes && group->in_maintenance &&
 		    core_get_resource_state(req->core, i, group->current) == RESOURCE_START_FAILED)
 			group->left_failed = resource->name;
+		if (group->partly_failed && group->failed_part == i)
+			group->failed_part_name = resource->name;
 		if (group->failure && is_last_failed_resource(req, i)) {
 			group->failed_resource = resource->name;
 			if (resource->type && resource->type->describe)

@@ -43,6 +43,7 @@ static const struct {
 	[SERVICE_ONLINE] = {"online", "is online", "are online", true},
 	[SERVICE_PARTLY] = {"partial", "is partly stopped by command",
 			    "are partly stopped by command", true},
+	[SERVICE_PARTLY_FAILED] = {"partial", "has partly failed", "have partly failed", true},
 	[SERVICE_FULL] = {"full", "is affected by a full disk", "are affected by a full disk",
 			  true},
 	[SERVICE_STOPPED] = {"stopped", "is stopped by command", "are stopped by command", false},
@@ -90,6 +91,8 @@ static enum group_service classify_running_group(const struct health_input *inpu
 		return SERVICE_UNKNOWN;
 	if (g->n_stopped && g->n_stopped == g->n_resources)
 		return SERVICE_STOPPED;
+	if (g->partly_failed)
+		return SERVICE_PARTLY_FAILED;
 	if (obstacle == PREREQ_DISK_FULL)
 		return SERVICE_FULL;
 	return g->n_stopped ? SERVICE_PARTLY : SERVICE_ONLINE;
@@ -104,7 +107,7 @@ enum group_service health_classify_group(const struct health_input *input,
 		return SERVICE_ELSEWHERE;
 	if (is_group_node_unreachable(input, g))
 		return SERVICE_UNKNOWN;
-	if (g->state == GROUP_ONLINE && !g->failed)
+	if ((g->state == GROUP_ONLINE && !g->failed) || g->partly_failed)
 		return classify_running_group(input, g);
 	if (!input->quorate && !health_all_nodes_stopped(input))
 		/* The group may be running on a node that is unreachable from here. */
@@ -309,7 +312,7 @@ static void report_pending_retry(const struct health_group *g, struct health_rep
 
 static void report_failed_resource(const struct health_group *g, struct health_report *report)
 {
-	if (!g->failed || !g->failed_resource)
+	if (!(g->failed || g->partly_failed) || !g->failed_resource)
 		return;
 	health_add_reason(report, "group %s: resource %s%s%.70s%s failed: %s", g->name,
 			  g->failed_resource, *g->failed_service ? " (" : "", g->failed_service,
@@ -471,6 +474,19 @@ static const struct health_node *find_blocking_standby(const struct health_input
 	return found;
 }
 
+static void check_partial_failure(const struct health_input *input, const struct health_group *g,
+				  struct health_report *report)
+{
+	if (health_classify_group(input, g) != SERVICE_PARTLY_FAILED)
+		return;
+	health_add_problem(report, HEALTH_AT_RISK,
+			   "group %s runs on %s without its failed resource %s. To try another "
+			   "node: holdfast group move %s",
+			   g->name, input->nodes[g->current].name, g->failed_part_name, g->name);
+	report_failed_resource(g, report);
+	report_pending_retry(g, report);
+}
+
 static void check_group_running(const struct health_input *input, const struct health_group *g,
 				struct health_report *report)
 {
@@ -478,6 +494,7 @@ static void check_group_running(const struct health_input *input, const struct h
 
 	check_incomplete_stop(input, g, report);
 	check_queued_disk_writes(input, g, report);
+	check_partial_failure(input, g, report);
 	if (health_classify_group(input, g) == SERVICE_STOPPED && !g->wanted)
 		health_add_problem(
 			report, HEALTH_MAINTENANCE,

@@ -142,7 +142,8 @@ struct health_group {
 	const char *stopping; /* A resource that is being stopped on the group's node, or NULL. */
 	const char
 		*left_failed; /* A failed resource that maintenance mode leaves alone, or NULL. */
-	node_mask stop_failed_on; /* members on which a resource has failed to stop */
+	const char *failed_part_name; /* Set if `partly_failed` is. */
+	node_mask stop_failed_on;     /* members on which a resource has failed to stop */
 	/* A resource whose probe has failed on the members in `unknown_on` (G22b), or NULL. */
 	const char *unknown;
 	node_mask unknown_on;
@@ -155,6 +156,7 @@ enum group_service {
 	SERVICE_ELSEWHERE,
 	SERVICE_ONLINE,
 	SERVICE_PARTLY,
+	SERVICE_PARTLY_FAILED, /* A service runs beside a failed resource (G20a). */
 	SERVICE_FULL,
 	SERVICE_STOPPED,
 	SERVICE_ANSWERED,

@@ -256,4 +256,7 @@ struct config_unenforced config_find_unenforced(const struct config *config, uin
 /* Returns whether an interface of this machine has the address. The port is ignored. */
 bool config_is_local_address(const struct sockaddr_storage *to);
 
+/* Sets `purpose` in the resources of `core`, which must be otherwise complete (G20a). */
+void config_derive_purposes(const struct config *config, struct core_config *core);
+
 #endif

@@ -179,6 +179,7 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 			resource_uses_reservation(&config->resources[i]) &&
 			config->watchdog.device && config->resources[i].stop_final == FINAL_NONE;
 	}
+	config_derive_purposes(config, ret);
 	for (uint16_t i = 0; i < config->n_monitors; i++)
 		monitor_to_core(config, &config->monitors[i], &ret->monitors[i]);
 	for (uint8_t i = 0; i < config->n_exclusions; i++) {

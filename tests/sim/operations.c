@@ -230,6 +230,10 @@ void schedule_add_broken_resources(struct schedule *s)
 	uint64_t timeout_us = s->config.timeout_us;
 
 	s->failing = true;
+	for (unsigned int r = 0; r < s->config.n_resources; r++)
+		if (!s->config.resources[r].address)
+			s->config.resources[r].purpose =
+				(uint8_t)rng_below(&rng, PURPOSE_SERVICE + 1);
 	for (uint64_t n = rng_range(&rng, 1, 3); n > 0 && s->config.n_resources; n--) {
 		struct fault f = {.type = FAULT_BROKEN, .link = LINKS_MAX};
 

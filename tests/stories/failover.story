@@ -81,8 +81,9 @@ story a group that starts nowhere is retried with backoff until the cause is gon
 	clear broken; wait 3s; g0.state = GROUP_ONLINE; not g0.failed; g0.retry_us = 0
 
 # r0 opens a device, such as a LUKS mapping, that r1 needs to have opened again.
-story a new attempt restarts the whole group on the node where its start has failed
-	two groups on 3 nodes; give r1 failovers=0; set broken[n0]={r1}
+story a new attempt restarts the layers below a failed disk
+	two groups on 3 nodes; give r1 failovers=0 purpose=PURPOSE_STORAGE; set broken[n0]={r1}
+	give r0 address=no purpose=PURPOSE_STORAGE
 	start all; wait 1s; g0.failed; n0 runs r0; clear broken n_stopped
 	within 11s g0.state = GROUP_ONLINE
 	n_stopped = 2; stopped[0] = r1; stopped[1] = r0; n0 runs r0 r1 r2
@@ -111,6 +112,63 @@ story a group that fails shortly after each start is retried with backoff and no
 	wait 300s; g0.state = GROUP_ONLINE # recovered: the backoff is reset
 	for second in 1..10: if g0.retry_us = 0: a bad second passes
 	last GROUP_RETRY_WAIT has arg[0] 10s
+
+story a start that fails for a while is retried whichever node tries last
+	for first in n0 n1
+		cluster of 3 with 1 witness; start all; request GROUP_MOVE of g0 to $first
+		set broken[n0]={r1} broken[n1]={r1} slow_start[n0]={r1} slow_start[n1]={r1}
+		r1 ends on $first; wait 1s; r1 fails on $first; wait 1s; r1 fails on (1 - $first)
+		wait 2s; g0.failed; clear broken slow_start; within 10s g0.state = GROUP_ONLINE
+
+# ---- G20a ----
+
+# The service r1 depends on the address r0. The exporter r2 starts nowhere.
+define a broken exporter with $settings...
+	cluster of 3 with 1 witness; give r1 purpose=PURPOSE_SERVICE
+	add resource r2 like r1 with $settings; set broken[n0]={r2} broken[n1]={r2}
+
+story the retries of a broken resource neither stop nor move a sound service
+	for setting in n_deps=0 deps=[r0] deps=[r1]
+		a broken exporter with $setting; start all; clear events
+		during 35s n1 runs r0 r1 and g0.partly_failed
+		event RESOURCE_START_FAILED 2 times; event RESOURCE_STOPPING 2 times
+		event GROUP_RETRY_WAIT 2 times
+		clear broken; within 40s g0 is online on n1; event RESOURCE_STOPPING 3 times
+
+story a resource that dies after each retry does not move a sound service
+	a broken exporter with deps=[r1]; start all; clear broken seen
+	within 10s g0 is online on n1; r2 is lost on n1; wait 1s; no event GROUP_STOPPING
+	# After a lasting recovery, a failure is a new one.
+	within 20s g0 is online on n1; wait 11s; r2 is lost on n1; within 1s g0 is online on n0
+
+story a group counts as partly failed during a slow retry too
+	a broken exporter with deps=[r1]; start all; set slow_start[n1]={r2}
+	within 10s n1.r2 = RESOURCE_STARTING; during 100ms g0.partly_failed
+
+story a sound service is still recovered beside a broken resource
+	a broken exporter with n_deps=0
+	add monitor m0 with active_resource=r1 recovery=RECOVER_RESOURCE target=r1 restarts=1
+	start all; r1 ends on n1; within 100ms n1 runs r1
+	m0 reports ERROR on n1; wait 100ms; event MONITOR_RESTART once; n1 runs r1
+	wait 35s; power off n1; within 1s n0 runs r0 r1
+
+story a command moves a partly failed group to a node that was repaired
+	a broken exporter with deps=[r1]; start all; wait 11s; clear broken[n0]
+	request GROUP_MOVE of g0 -> ACCEPTED; g0 is online on n0
+
+story a group without a sound service tries the other nodes in each attempt
+	a broken exporter with n_deps=0 purpose=PURPOSE_AUXILIARY; set broken[n0]={r1} broken[n1]={r1}
+	start all; g0.failed; not g0.partly_failed; clear broken[n0]; within 11s g0 is online on n0
+
+story the failover limit does not stop a sound service
+	cluster of 3; give r1 purpose=PURPOSE_SERVICE; add resource r2 like r1
+	give g0 failover_limit=1; for n in all: set broken[$n]={r2}
+	start all; n1 runs r0 r1
+
+story the retry of a disk spares a layer that a sound service uses
+	a broken exporter with deps=[r0] purpose=PURPOSE_STORAGE
+	give r0 address=no purpose=PURPOSE_STORAGE; start all; clear events
+	wait 11s; event RESOURCE_STOPPING once
 
 # ---- G11 ----
 

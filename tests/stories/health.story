@@ -68,6 +68,10 @@ story a group that has given up starting is reported as failed, with its resourc
 	five nodes; give g0 state=GROUP_STARTING failed=yes failure="status 3" failed_resource="app"
 	it is DOWN with "resource app failed: status 3"; verdict().text contains "groups has failed"
 
+story a service that runs beside a failed resource is not reported as down
+	five nodes; give g0 state=GROUP_STARTING partly_failed=yes failed_part_name="x"
+	it is AT_RISK with "its failed resource x"; verdict().text contains "has partly failed"
+
 story a healthy cluster
 	five nodes; it is HEALTHY
 	the first line is "all groups are online (groups 2 of 2, nodes 5 of 5)"

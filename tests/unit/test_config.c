@@ -250,6 +250,46 @@ TEST(conversion_to_core_config)
 	config_free(config);
 }
 
+#define PURPOSE_IP "{ name = \"ip\"; type = \"fip\"; address = \"10.0.0.100/24\"; }, "
+#define PURPOSE_UNIT(name, suffix, deps) \
+	"{ name = \"" name "\"; type = \"systemd\"; unit = \"" name "." suffix "\"; " deps " }"
+#define PURPOSE_OCF(name) "{ name = \"" name "\"; type = \"ocf\"; agent = \"heartbeat:" name "\"; }"
+
+/* `expected` has a letter for each resource: a(uxiliary), d(isk) or s(ervice). */
+static void assert_purposes(const char *resources, const char *expected)
+{
+	static struct core_config core;
+	char text[2048], found[8] = "";
+
+	(void)snprintf(
+		text, sizeof text,
+		CLUSTER NODES
+		"groups = ( { name = \"g\"; accept_split_brain_risk = true; resources = ( %s ); } );",
+		resources);
+	struct config *config = load_valid_config(text);
+	config_to_core(config, 0, &core);
+	for (uint16_t i = 0; i < core.n_resources; i++)
+		found[i] = "ads"[core.resources[i].purpose];
+	config_free(config);
+	assert_string_equal(found, expected);
+}
+
+TEST(purposes_follow_from_types_and_dependencies)
+{
+	assert_purposes(
+		PURPOSE_IP PURPOSE_UNIT("x", "service", "") "," PURPOSE_UNIT("web", "service", ""),
+		"ass");
+	assert_purposes(PURPOSE_IP PURPOSE_UNIT("x", "service", "") "," PURPOSE_UNIT(
+				"web", "service", "depends = \"ip\";"),
+			"aas");
+	assert_purposes(PURPOSE_UNIT("luks", "service", "") "," PURPOSE_UNIT("srv", "mount",
+									     "depends = \"luks\";"),
+			"dd");
+	assert_purposes(
+		PURPOSE_OCF("IPaddr2") "," PURPOSE_OCF("LVM-activate") "," PURPOSE_OCF("nginx"),
+		"ads");
+}
+
 TEST(monitors_to_core)
 {
 	struct config *config = load_valid_config(CLUSTER NODES GROUPS MONITORS);

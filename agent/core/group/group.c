@@ -105,7 +105,7 @@ static void reset_resource_failures(struct resource *r)
 {
 	r->failures = r->losses = 0;
 	r->stop_tries = 0;
-	r->failure_ignored = r->halted = false;
+	r->failure_ignored = r->halted = r->retried = false;
 	r->start_final = FINAL_OPEN;
 }
 
@@ -167,6 +167,7 @@ static void set_group_goal(struct core *c, uint16_t group, bool run)
 		g->last_request = record->request;
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
 		c->groups.resources[i].restart = c->groups.resources[i].stop_overruled = false;
+		c->groups.resources[i].retried = false;
 		if (!run)
 			continue;
 		reset_resource_failures(&c->groups.resources[i]);
@@ -184,22 +185,78 @@ static bool is_out_of_start_retries(const struct core *c, uint16_t i)
 	       r->failures > c->cfg.resources[i].start_retries;
 }
 
+/* Sets `marked` for all direct and indirect dependencies of the group's marked resources. */
+static void mark_dependencies(const struct core *c, const struct group *g, bool *marked)
+{
+	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
+		for (uint8_t d = 0; marked[i] && d < c->cfg.resources[i].n_deps; d++)
+			marked[c->cfg.resources[i].deps[d]] = true;
+}
+
 /*
- * Reacts to a new start attempt in the group's record by retrying failed stops and starts
- * immediately. An automatic attempt restarts the whole group after a failed start, because the
- * cause may be in a resource that did start, such as a LUKS mapping of the wrong size (G20).
+ * Marks the services that have not failed and depend on nothing that has. Returns whether clients
+ * can use one of them, which they cannot if a failure affects a floating IP (G20a).
  */
+static bool find_sound_services(const struct core *c, const struct group *g,
+				bool sound[static RESOURCES_MAX])
+{
+	bool affected[RESOURCES_MAX] = {false}, found = false, reachable = true;
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		const struct core_resource_config *cfg = &c->cfg.resources[i];
+		const struct resource *r = &c->groups.resources[i];
+
+		affected[i] = is_out_of_start_retries(c, i) ||
+			      (r->retried && r->state != RESOURCE_ONLINE);
+		for (uint8_t d = 0; d < cfg->n_deps; d++)
+			affected[i] |= affected[cfg->deps[d]];
+		sound[i] = cfg->purpose == PURPOSE_SERVICE && !affected[i];
+		found |= sound[i];
+		reachable &= !(cfg->address && affected[i]);
+	}
+	return found && reachable;
+}
+
+/*
+ * Restarts the resources that have used up their start retries, with their dependents. The layers
+ * below a failed disk restart too, unless a sound service uses them, because the cause may be a
+ * LUKS mapping of the wrong size (G20).
+ */
+static void retry_failed_resources(struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+	bool failed[RESOURCES_MAX] = {false}, below_disk[RESOURCES_MAX] = {false},
+	     in_use[RESOURCES_MAX] = {false};
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		failed[i] = is_out_of_start_retries(c, i);
+		below_disk[i] = failed[i] && c->cfg.resources[i].purpose == PURPOSE_STORAGE;
+	}
+	mark_dependencies(c, g, below_disk);
+	if (find_sound_services(c, g, in_use))
+		mark_dependencies(c, g, in_use);
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (failed[i] ||
+		    (below_disk[i] && !in_use[i] && c->cfg.resources[i].purpose == PURPOSE_STORAGE))
+			group_restart_in_place(c, group, i);
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		c->groups.resources[i].retried |= failed[i];
+}
+
+/* Reacts to a new start attempt in the group's record by retrying failed stops and starts. */
 static void apply_new_attempt(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 	const struct group_desired *record = &c->desired.groups[group];
 	bool requested = !request_id_equal(&g->last_request, &record->request);
-	bool restart = false;
 
 	g->last_request = record->request;
 	if (g->tried_attempt == record->attempt)
 		return;
 	g->tried_attempt = record->attempt;
+	/* A restart would fail the I/O that is waiting for a storage path (E21). */
+	if (!requested && g->run && !g->storage.access && !group_in_maintenance_mode(c, group))
+		retry_failed_resources(c, group);
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
 		struct resource *r = &c->groups.resources[i];
 
@@ -208,7 +265,6 @@ static void apply_new_attempt(struct core *c, uint16_t group)
 			r->deadline = c->now;
 		}
 		if (!requested && r->state == RESOURCE_START_FAILED && !r->failure_ignored) {
-			restart |= is_out_of_start_retries(c, i);
 			/*
 			 * Reset the counters, since the cause of the failure may have gone away by
 			 * now (G20).
@@ -221,9 +277,6 @@ static void apply_new_attempt(struct core *c, uint16_t group)
 			reset_resource_failures(r);
 		overrule_pending_stop(c, group, i);
 	}
-	/* A restart would fail the I/O that is waiting for a storage path (E21). */
-	if (restart && g->run && !g->storage.access && !group_in_maintenance_mode(c, group))
-		group_restart_in_place(c, group, UINT16_MAX);
 }
 
 /*
@@ -361,7 +414,7 @@ void group_restart_in_place(struct core *c, uint16_t group, uint16_t resource)
 		const struct core_resource_config *cfg = &c->cfg.resources[i];
 		struct resource *r = &c->groups.resources[i];
 
-		r->restart = resource == UINT16_MAX || i == resource;
+		r->restart |= resource == UINT16_MAX || i == resource;
 		for (uint8_t d = 0; d < cfg->n_deps; d++)
 			r->restart |= c->groups.resources[cfg->deps[d]].restart;
 		if (r->restart && !r->stop)
@@ -685,6 +738,7 @@ void group_on_resource_lost(struct core *c, const struct core_event *event)
 	core_set_event_text(core_log_resource_event(c, EVENT_RESOURCE_LOST, i),
 			    event->resource_lost.text);
 	r->state = RESOURCE_START_FAILED;
+	r->retried &= ha_time_since(c->now, r->started) < START_RETRY_US;
 	if (may_restart_lost_resource(c, i))
 		r->losses++;
 	else if (c->cfg.resources[i].address && r->failures < UINT8_MAX)
@@ -865,6 +919,26 @@ static unsigned int count_resource_failovers(const struct core *c, uint16_t grou
 	return count;
 }
 
+/*
+ * Returns the nodes for which a failure of resource `i` justifies stopping the group here. A sound
+ * service is not stopped if the group could start nowhere, or after every retry for a node on which
+ * the resource has failed too (G20a).
+ */
+static node_mask find_failover_nodes(const struct core *c, uint16_t group, uint16_t i)
+{
+	node_mask nodes = ~node_bit(c->self);
+	bool sound[RESOURCES_MAX];
+
+	if (!find_sound_services(c, &c->groups.entries[group], sound))
+		return nodes;
+	if (placement_at_failover_limit(c, group))
+		return 0;
+	for (uint8_t n = 0; c->groups.resources[i].retried && n < c->cfg.n_nodes; n++)
+		if (c->peers[n].resources[i].failures > c->cfg.resources[i].start_retries)
+			nodes &= ~node_bit(n);
+	return nodes;
+}
+
 static bool may_fail_over(const struct core *c, uint16_t group, uint16_t i)
 {
 	unsigned int limit = c->cfg.resources[i].failovers;
@@ -872,7 +946,7 @@ static bool may_fail_over(const struct core *c, uint16_t group, uint16_t i)
 	if (limit == FAILOVERS_NODES)
 		limit = c->cfg.groups[group].n_nodes;
 	return count_resource_failovers(c, group, i) < limit &&
-	       placement_select_among(c, group, ~node_bit(c->self)) != NODE_NONE;
+	       placement_select_among(c, group, find_failover_nodes(c, group, i)) != NODE_NONE;
 }
 
 /*
@@ -923,7 +997,7 @@ static bool any_resource_failed(const struct core *c, const struct group *g)
 static bool handle_resource_failures(struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
-	bool proceed = true;
+	bool proceed = true, sound[RESOURCES_MAX];
 
 	if (group_in_maintenance_mode(c, group))
 		return !any_resource_failed(c, g);
@@ -934,7 +1008,8 @@ static bool handle_resource_failures(struct core *c, uint16_t group)
 			group_fail_locally(c, group, i, CAUSE_FAILURE);
 		} else if (is_out_of_start_retries(c, i)) {
 			escalate_start_failure(c, group, i);
-			proceed &= r->failure_ignored;
+			proceed &= r->failure_ignored || (r->start_final == FINAL_NOT_TAKEN &&
+							  find_sound_services(c, g, sound));
 		}
 	}
 	return g->run && proceed;
@@ -1031,7 +1106,7 @@ static void start_group_resources(struct core *c, uint16_t group)
 		if (r->state == RESOURCE_STOP_FAILED &&
 		    (r->restart || !are_dependencies_running(c, i)))
 			stop_resource_when_ready(c, g, i);
-		if (r->restart)
+		if (r->restart || is_out_of_start_retries(c, i))
 			continue;
 		if (r->state == RESOURCE_START_FAILED && !r->failure_ignored)
 			stop_with_dependents(c, g, i);
@@ -1123,6 +1198,14 @@ static ha_time resource_next_deadline(const struct core *c, const struct resourc
 		       : r->deadline;
 }
 
+/* A retry reports one failure, so that other nodes can tell it from a first start (G20a). */
+static uint8_t count_reported_failures(const struct resource *r)
+{
+	return r->failures
+		       ?: r->retried && r->state != RESOURCE_ONLINE &&
+				  r->state != RESOURCE_START_FAILED;
+}
+
 static void publish_observed_state(struct core *c)
 {
 	struct peer *local = &c->peers[c->self];
@@ -1146,7 +1229,7 @@ static void publish_observed_state(struct core *c)
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		local->resources[i] = (struct resource_observed){
 			.state = (uint8_t)core_get_resource_state(c, i, c->self),
-			.failures = c->groups.resources[i].failures,
+			.failures = count_reported_failures(&c->groups.resources[i]),
 		};
 		c->groups.deadline = ha_time_min(
 			c->groups.deadline, resource_next_deadline(c, &c->groups.resources[i]));

@@ -26,12 +26,16 @@ static uint16_t recovery_target_resource(const struct core_monitor_config *cfg)
 	return cfg->recovery == RECOVER_RESOURCE ? cfg->target : UINT16_MAX;
 }
 
-/* Whether the group is online here, and is not stopping, restarting or waiting for its disk. */
+/*
+ * Whether the group serves clients here, and is not stopping, restarting or waiting for its disk.
+ */
 static bool is_group_steadily_online(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 
-	return g->run && g->state == GROUP_ONLINE && !g->restarting && !g->storage.access;
+	return g->run &&
+	       (g->state == GROUP_ONLINE || node_serves_group_partly(c, group, c->self)) &&
+	       !g->restarting && !g->storage.access;
 }
 
 static bool any_group_steadily_online(const struct core *c)
@@ -49,7 +53,10 @@ static bool is_recovery_target_active(const struct core *c, const struct core_mo
 		return is_group_steadily_online(c, c->cfg.resources[cfg->target].group) &&
 		       c->groups.resources[cfg->target].state == RESOURCE_ONLINE;
 	case RECOVER_GROUP:
-		return is_group_steadily_online(c, cfg->target);
+		/* A check of the whole group may fail only because of the failed resource (G20a). */
+		return is_group_steadily_online(c, cfg->target) &&
+		       (c->groups.entries[cfg->target].state == GROUP_ONLINE ||
+			cfg->active_resource != UINT16_MAX);
 	case RECOVER_NODE:
 	case RECOVER_NOTHING:
 		break;

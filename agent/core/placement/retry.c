@@ -6,14 +6,13 @@
 #include "agent/core/state.h"
 #include "lib/util/backoff.h"
 
-#define RETRY_US	(10 * USEC_PER_SEC)
 #define RETRY_MAX_US	(300 * USEC_PER_SEC)
 #define RETRY_DOUBLINGS 5
 
 /* Returns the wait before the next attempt, after `retries` earlier ones. */
 static uint64_t retry_backoff_us(unsigned int retries)
 {
-	return backoff_delay_us(retries, RETRY_US, RETRY_MAX_US);
+	return backoff_delay_us(retries, START_RETRY_US, RETRY_MAX_US);
 }
 
 /*
@@ -135,6 +134,10 @@ static bool retry_group_when_due(struct core *c, uint16_t group)
 		return false;
 	}
 	if (!g->retry_at.us) {
+		/* An owner that has not seen the new attempt still reports the previous failure. */
+		if (record->owner != NODE_NONE &&
+		    c->peers[record->owner].header.desired_digest != local_hb(c)->desired_digest)
+			return false;
 		g->retry_at = ha_time_add(c->now, retry_backoff_us(g->retries));
 		core_log_group(c, EVENT_GROUP_RETRY_WAIT, group, record->owner,
 			       retry_backoff_us(g->retries), g->retries);

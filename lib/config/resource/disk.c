@@ -281,6 +281,7 @@ static void describe_resource(const struct config *, const struct resource_confi
 
 const struct resource_type resource_disk = {
 	.name = "disk",
+	.purpose = PURPOSE_STORAGE,
 	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct disk_priv),

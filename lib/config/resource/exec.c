@@ -80,6 +80,7 @@ static void describe_resource(const struct config *, const struct resource_confi
 
 const struct resource_type resource_exec = {
 	.name = "exec",
+	.purpose = PURPOSE_SERVICE,
 	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct exec_priv),

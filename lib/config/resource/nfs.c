@@ -318,6 +318,7 @@ static void describe_resource(const struct config *, const struct resource_confi
 
 const struct resource_type resource_nfs = {
 	.name = "nfs",
+	.purpose = PURPOSE_SERVICE,
 	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct nfs_priv),

@@ -3,6 +3,7 @@
 #include "lib/config/resource/ocf.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -177,8 +178,22 @@ static void describe_resource(const struct config *, const struct resource_confi
 		       value ?: "");
 }
 
+/* OCF metadata does not say what an agent is for, so the standard agents are known by name. */
+static enum resource_purpose get_purpose(const struct resource_config *r)
+{
+	static const char storage[] = "*:@(Filesystem*|LVM*|Raid1|mdraid|crypt|iscsi|ZFS|drbd)";
+	static const char auxiliary[] =
+		"*:@(IP*addr*|Route|SendArp|iface-*|portblock|MailTo|symlink)";
+	const char *agent = ((const struct ocf_priv *)r->priv)->agent;
+
+	if (fnmatch(storage, agent, FNM_EXTMATCH) == 0)
+		return PURPOSE_STORAGE;
+	return fnmatch(auxiliary, agent, FNM_EXTMATCH) == 0 ? PURPOSE_AUXILIARY : PURPOSE_SERVICE;
+}
+
 const struct resource_type resource_ocf = {
 	.name = "ocf",
+	.get_purpose = get_purpose,
 	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct ocf_priv),

@@ -104,6 +104,7 @@ static void describe_resource(const struct config *, const struct resource_confi
 
 const struct resource_type resource_postgres = {
 	.name = "postgres",
+	.purpose = PURPOSE_SERVICE,
 	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct postgres_priv),

@@ -85,8 +85,18 @@ static void describe_resource(const struct config *, const struct resource_confi
 	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "%s", priv->unit);
 }
 
+static enum resource_purpose get_purpose(const struct resource_config *r)
+{
+	const char *suffix = strrchr(get_unit(r), '.') ?: "";
+
+	if (strcmp(suffix, ".mount") == 0)
+		return PURPOSE_STORAGE;
+	return strcmp(suffix, ".service") == 0 ? PURPOSE_SERVICE : PURPOSE_AUXILIARY;
+}
+
 const struct resource_type resource_systemd = {
 	.name = "systemd",
+	.get_purpose = get_purpose,
 	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct unit_priv),

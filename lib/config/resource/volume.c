@@ -42,6 +42,7 @@ static void describe_resource(const struct config *config, const struct resource
 
 const struct resource_type resource_volume = {
 	.name = "volume",
+	.purpose = PURPOSE_STORAGE,
 	.describe = describe_resource,
 	.keys = keys,
 	.check = check_volume_config,
