@@ -1066,6 +1066,11 @@ enum resource_state core_get_resource_state(const struct core *core, uint16_t re
 /* Returns the members on which the resource is unknown because its probe has failed (G22b). */
 node_mask core_get_failed_probes(const struct core *core, uint16_t resource);
 /*
+ * Whether an administrator may have started the resource on this node during maintenance, and no
+ * probe or stop has settled that since (G37a).
+ */
+bool core_resource_is_in_doubt(const struct core *core, uint16_t resource);
+/*
  * Whether the resource is being stopped on this node, or waits for its dependents to stop. After
  * the resource has stopped, the result stays true until the resources on which it depends have
  * finished stopping, or all resources if the whole group stops (E15).

@@ -180,6 +180,11 @@ struct resource_driver {
 	 */
 	bool untrusted_probe;
 	/*
+	 * Returns whether the exit status of the probe program says only that it cannot work on this
+	 * node, and not whether the resource runs (G37a). A NULL callback means false.
+	 */
+	bool (*is_unusable_status)(int status);
+	/*
 	 * Returns whether to watch the processes that the start program leaves behind. If there are
 	 * any, the resource counts as running until they exit. A NULL callback means false.
 	 */
@@ -279,6 +284,8 @@ struct resource_context {
 	 * Fills in the fields of `context` that describe the state of the group and of this node.
 	 */
 	void (*describe)(uint16_t resource, struct exec_context *context, void *userdata);
+	/* Returns core_resource_is_in_doubt() (G37a). A NULL callback means false. */
+	bool (*is_in_doubt)(uint16_t resource, void *userdata);
 	/* Fills `ret` with the cluster state that concerns the local instance of a clone. */
 	void (*instance)(uint16_t resource, struct clone_input *ret, void *userdata);
 	/*

@@ -222,6 +222,11 @@ struct resource {
 	 */
 	bool unmanaged_at_start, adopting;
 	bool probe_failed; /* Still UNMANAGED_PROBING, because a probe gave no answer (G22b). */
+	/*
+	 * An administrator may have started the resource here during maintenance, so an agent or stop
+	 * command that cannot run does not show that the resource is stopped (G37a).
+	 */
+	bool in_doubt;
 	/* The resource was found running on the wrong node, and has not been stopped yet (G22). */
 	bool misplaced;
 	uint8_t failures;

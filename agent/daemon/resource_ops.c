@@ -93,6 +93,13 @@ static void get_clone_instance_input(uint16_t resource, struct clone_input *ret,
 	ret->lease_valid = ha_time_before(clock_boottime(), agent->bpf.lease_until);
 }
 
+static bool is_in_doubt(uint16_t resource, void *userdata)
+{
+	const struct agent *agent = userdata;
+
+	return core_resource_is_in_doubt(agent->ctx.core, resource);
+}
+
 static void protect_fips(struct net_guard_request *list, size_t n, void *userdata)
 {
 	struct agent *agent = userdata;
@@ -172,6 +179,7 @@ int resource_ops_init(struct agent *agent)
 		.readiness_changed = on_readiness_changed,
 		.log_event = log_resource_event,
 		.describe = fill_exec_context,
+		.is_in_doubt = is_in_doubt,
 		.instance = get_clone_instance_input,
 		.unprotect = unprotect_fip,
 		.get_lease_filter = offer_lease_filter,

@@ -53,6 +53,8 @@ void resources_on_external_change(struct resources *resources, uint16_t index);
  * result.
  */
 void resources_probe_in_background(struct resources *resources, uint16_t index);
+/* Whether the program of the resource's last probe could not be executed. */
+bool resources_probe_was_not_executed(const struct resources *resources, uint16_t index);
 void resources_log_event(struct resources *resources, uint16_t number, enum event_id id,
 			 const char *text);
 

@@ -38,6 +38,13 @@ struct driver_run {
 	int exit_status;   /* of the failed program whose last output `job` is looking up */
 };
 
+/* What the probe program of a resource has shown about itself since the daemon started (G37a). */
+struct probe_history {
+	bool has_answered; /* It has said whether the resource runs. */
+	bool was_unusable; /* It has said that it cannot work here, and was believed. */
+	bool not_executed; /* Its last run failed before the program began. */
+};
+
 /* The local state of a clone, a resource that runs on all nodes of its group. */
 struct clone_state {
 	struct clone_instance instance;
@@ -116,6 +123,7 @@ struct resources {
 	uint8_t monitor_trust[RESOURCES_MAX]; /* enum monitor_trust, by resource number */
 	/* By resource number: hash of the text of the probe that found it; 0: not found. */
 	uint64_t findings[RESOURCES_MAX];
+	struct probe_history probe_history[RESOURCES_MAX]; /* by resource number */
 	bool logged_no_cgroups;
 	struct unmanaged_scan *unmanaged;
 	sd_event_source *probe_timer;	/* NULL while no failed probe waits for its repetition */

@@ -239,6 +239,14 @@ static enum resource_probe_result evaluate_monitor_exit(const struct proc_result
 		       : RESOURCE_PROBE_STOPPED;
 }
 
+/* Any error counts, such as "not installed" or a shell's status for a missing command. */
+static bool is_unusable_status(int status)
+{
+	const struct proc_result end = {.outcome = PROC_EXITED, .code = status};
+
+	return status != OCF_NOT_RUNNING && evaluate_monitor_exit(&end) == RESOURCE_PROBE_STOPPED;
+}
+
 /*
  * Declares the mount or address that the agent creates, so that its removal can be verified after a
  * stop (G33). The agent's provider is ignored, because users keep modified copies of the standard
@@ -279,6 +287,7 @@ const struct resource_driver ocf_driver = {
 	.evaluate_probe = evaluate_monitor_exit,
 	.footprint = add_footprint_options,
 	.untrusted_probe = true,
+	.is_unusable_status = is_unusable_status,
 	.needs_polling = ocf_monitor_reads_local_state,
 	.describe_exit = ocf_describe_exit,
 	.refusal_status = OCF_PROMOTION_REFUSED,

@@ -678,6 +678,11 @@ void resources_resume_process_watch(struct resources *r, uint16_t index)
 
 /* ---- probes ---- */
 
+static bool is_in_doubt(const struct resources *r, uint16_t index)
+{
+	return r->ctx.is_in_doubt && r->ctx.is_in_doubt(index, r->ctx.userdata);
+}
+
 static void start_probe(struct resources *r, uint16_t index, bool background)
 {
 	uint32_t operation = OPERATION_PROBE | r->runs[index].number;
@@ -712,7 +717,8 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	if (!repeated)
 		log_warning("cannot probe %s: %s", cmd.config->name, strerror(-k));
 	r->runs[index].operation = 0;
-	if (!background && k == -ENOENT) /* what would run the resource is not installed */
+	/* ENOENT means that what would run the resource is not installed. */
+	if (!background && k == -ENOENT && !is_in_doubt(r, index))
 		resources_post_found(r, index, UNMANAGED_NONE, NULL);
 	else if (!background)
 		handle_probe_failure(r, index, strerror(-k));
@@ -839,6 +845,35 @@ static bool leaves_state_unknown(const struct resources *r, uint16_t index,
 		(end->outcome == PROC_EXITED && is_failure_status(end->code)));
 }
 
+/*
+ * Converts the exit of a probe program to a result. A program that cannot work here normally shows
+ * that the resource is stopped, but not if an administrator may have started the resource by other
+ * means. The exception is software that has never been installed on this node (G37a).
+ */
+static uint8_t evaluate_probe_exit(struct resources *r, uint16_t index,
+				   const struct proc_result *end)
+{
+	const struct resource_driver *driver =
+		resource_get_driver(&r->ctx, resources_config_at(r, index));
+	struct probe_history *history = &r->probe_history[r->runs[index].number];
+	bool exited = end->outcome == PROC_EXITED && !end->aborted;
+	bool unusable =
+		exited && driver->is_unusable_status && driver->is_unusable_status(end->code);
+	bool never_installed = history->was_unusable && !history->has_answered;
+
+	history->not_executed = end->outcome == PROC_NOT_RUN;
+	if (is_in_doubt(r, index) && (history->not_executed || (unusable && !never_installed)))
+		return RESOURCE_RESULT_UNCONFIRMED;
+	history->was_unusable |= unusable;
+	history->has_answered |= exited && !unusable;
+	return unmanaged_probe_result(driver, end);
+}
+
+bool resources_probe_was_not_executed(const struct resources *r, uint16_t index)
+{
+	return r->probe_history[r->runs[index].number].not_executed;
+}
+
 static bool is_refused_promotion(const struct resources *r, uint16_t index,
 				 const struct proc_result *end)
 {
@@ -878,8 +913,7 @@ static void on_program_exit(uint32_t job, const struct proc_result *end, void *u
 			return;
 		}
 		if (is_probe)
-			result = unmanaged_probe_result(
-				resource_get_driver(&r->ctx, resources_config_at(r, i)), end);
+			result = evaluate_probe_exit(r, i, end);
 		else if (is_refused_promotion(r, i, end))
 			result = RESOURCE_RESULT_REFUSED;
 		else if (look_up_last_output(r, i, end))
@@ -1016,6 +1050,7 @@ void resources_reload(struct resources *r, const struct config *config)
 		verify_cancel_job(r, next);
 		r->monitor_trust[next] = MONITOR_TRUSTED;
 		r->findings[next] = 0;
+		r->probe_history[next] = (struct probe_history){0};
 		runs[i].number = next++;
 	}
 	memcpy(r->runs, runs, sizeof r->runs);

@@ -162,6 +162,9 @@ static bool is_probe_due(const struct unmanaged_scan *scan, uint16_t index)
 {
 	const struct resource_config *r = get_resource_config(scan, index);
 
+	/* The resource was only assumed to be stopped, so ask when its agent is back (G22b). */
+	if (resources_probe_was_not_executed(scan->resources, index))
+		return true;
 	return get_driver(scan, index)->needs_polling &&
 	       get_driver(scan, index)->needs_polling(r) &&
 	       scan->cycles % (1U << scan->found_running[index]) == 0;

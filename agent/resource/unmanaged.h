@@ -23,7 +23,7 @@ bool unmanaged_record_probe(struct unmanaged_scan *scan, uint16_t index, uint8_t
  * one of these additional values. RESOURCE_RESULT_UNCONFIRMED means that the probe has failed.
  */
 #define UNMANAGED_IN_USE UINT8_MAX /* the disk is in use */
-/* The program is not installed or has no probe, so a repetition would not tell more. */
+/* The program is not installed or has no probe. */
 #define UNMANAGED_NO_PROBE (UINT8_MAX - 1)
 uint8_t unmanaged_probe_result(const struct resource_driver *driver, const struct proc_result *end);
 

@@ -33,6 +33,18 @@ esac
 """
 EXEC = '{ name = "svc"; type = "exec"; start = [ "/opt/svc", "start" ]; '
 EXEC += 'stop = [ "/opt/svc", "stop" ]; }'
+AGENT = """#!/bin/sh
+case $1 in
+meta-data) exec /usr/lib/ocf/resource.d/heartbeat/Dummy meta-data ;;
+monitor)
+    test ! -e /run/uninstalled || exit 5
+    pgrep -xf 'sleep 7001' >/dev/null || exit 7
+    test ! -e /run/sick ;;
+start | stop) exec /opt/svc $1 ;;
+esac
+"""
+AGENT_PATH = '/usr/lib/ocf/resource.d/local/svc'
+OCF = '{ name = "svc"; type = "ocf"; agent = "local:svc"; }'
 # The database notes whether its application was still running when it was told to stop.
 UNITS = {
     'db.service': '[Service]\nExecStart=/bin/sleep 7002\n'
@@ -68,6 +80,22 @@ class Services(Machines):
             self.run(node, 'systemctl enable --now holdfast')
         self.wait_online('n1')
         return self
+
+    def install_agent(self):
+        for node in self.names:
+            self.write(node, AGENT_PATH, AGENT)
+            self.run(node, f'chmod 755 {AGENT_PATH}')
+        return self
+
+    def move_by_hand(self):
+        self.run('n1', 'holdfast maintenance on; /opt/svc stop')
+        self.run('n2', 'systemd-run -p KillMode=process /opt/svc start')
+        self.wait('the copy on n2', lambda: self.nodes_with(7001) == ['n2'])
+
+    def wait_for_only_copy(self, node):
+        """Waits until the service runs on `node`, and checks that no other copy runs then."""
+        self.wait(f'the start on {node}', lambda: node in self.nodes_with(7001), 90)
+        assert self.nodes_with(7001) == [node]
 
     def make_key(self):
         self.run('n1', 'test -e /root/key || holdfast keygen /root/key')
@@ -154,14 +182,63 @@ def test_unit_started_on_the_standby_after_a_restart_of_dbus(c):
     c.wait('the second copy to be stopped', lambda: c.nodes_with(7002) == ['n2'])
 
 
-def test_service_is_moved_by_hand_in_maintenance_mode(c):
-    c.create(EXEC)
-    c.run('n1', 'holdfast maintenance on; /opt/svc stop')
-    c.run('n2', 'systemd-run -p KillMode=process /opt/svc start')
-    c.wait('the copy on n2', lambda: c.nodes_with(7001) == ['n2'])
+@pytest.mark.parametrize('resource', [EXEC, OCF], ids=['exec', 'ocf'])
+@pytest.mark.parametrize('own_maintenance', [False, True], ids=['in-service', 'own-maintenance'])
+def test_service_is_moved_by_hand_in_maintenance_mode(c, resource, own_maintenance):
+    c.install_agent().create(resource)
+    if own_maintenance:
+        c.run('n1', 'holdfast maintenance on --node n2')
+    c.move_by_hand()
     c.run('n1', 'holdfast maintenance off')
-    c.wait('the restart on n1', lambda: 'n1' in c.nodes_with(7001))
-    assert c.nodes_with(7001) == ['n1']
+    c.wait_for_only_copy('n1')
+
+
+OBSTACLES = {
+    'not-executable': (OCF, f'chmod -x {AGENT_PATH}', f'chmod +x {AGENT_PATH}'),
+    'removed': (OCF, f'mv {AGENT_PATH} /root/agent', f'mv /root/agent {AGENT_PATH}'),
+    'not-installed': (OCF, 'touch /run/uninstalled', 'rm /run/uninstalled'),
+    'no-stop-command': (EXEC, 'chmod -x /opt/svc', 'chmod +x /opt/svc'),
+}
+
+
+@pytest.mark.parametrize('obstacle', OBSTACLES)
+def test_service_is_moved_by_hand_to_a_node_that_cannot_check_it(c, obstacle):
+    resource, damage, repair = OBSTACLES[obstacle]
+
+    def is_unknown():
+        assert c.nodes_with(7001) == ['n2']
+        return 'unknown whether resource svc runs on n2' in str(c.status('n3')['verdict'])
+
+    c.install_agent().create(resource)
+    c.move_by_hand()
+    c.run('n2', damage)
+    if resource == EXEC:
+        c.wait('the missing program', lambda: c.events('n2', 'prerequisite-unmet'))
+    c.run('n1', 'holdfast maintenance off')
+    c.wait('the unknown state', is_unknown)
+    c.run('n2', 'systemctl kill --kill-who=main --signal=KILL holdfast')
+    c.wait_for('n2', 'test $(holdfast events --json -n 999 | grep -o resource-unknown | wc -l) = 2')
+    c.wait('the unknown state', is_unknown)
+    c.run('n2', repair)
+    c.wait_for_only_copy('n1')
+
+
+def test_software_that_was_never_installed_does_not_hold_its_group_back(c):
+    c.run('n2', 'touch /run/uninstalled')
+    c.install_agent().create(OCF)
+    c.run('n1', 'holdfast maintenance on; /opt/svc stop')
+    c.wait('the stop', lambda: not c.copies(7001))
+    c.run('n1', 'holdfast maintenance off')
+    c.wait_for_only_copy('n1')
+
+
+def test_probe_is_repeated_when_the_agent_can_be_executed(c):
+    c.install_agent().create(OCF)
+    c.run('n2', f'systemctl stop holdfast; chmod -x {AGENT_PATH}; systemctl start holdfast')
+    c.wait('the missing agent', lambda: c.events('n2', 'prerequisite-unmet'))
+    c.run('n2', f'/opt/svc start; chmod +x {AGENT_PATH}')
+    c.wait('the next poll', lambda: c.events('n2', 'resource-found'), 150)
+    c.wait('the second copy to be stopped', lambda: c.nodes_with(7001) == ['n1'])
 
 
 def test_unit_is_unknown_while_the_bus_is_down(c):
@@ -214,16 +291,7 @@ def test_disk_stays_in_use_on_the_standby(use_cluster):
 
 def test_ocf_service_that_runs_badly_on_the_standby(c):
     """Its monitor returns a generic error, which does not show that the service is stopped."""
-    agent = (
-        '#!/bin/sh\ncase $1 in\n'
-        'meta-data) exec /usr/lib/ocf/resource.d/heartbeat/Dummy meta-data ;;\n'
-        "monitor) pgrep -xf 'sleep 7001' >/dev/null || exit 7; test ! -e /run/sick ;;\n"
-        'start | stop) exec /opt/svc $1 ;;\nesac\n'
-    )
-    for node in c.names:
-        c.write(node, '/usr/lib/ocf/resource.d/local/svc', agent)
-        c.run(node, 'chmod 755 /usr/lib/ocf/resource.d/local/svc')
-    c.create('{ name = "svc"; type = "ocf"; agent = "local:svc"; }')
+    c.install_agent().create(OCF)
     c.run('n2', 'holdfast maintenance on; touch /run/sick; /opt/svc start')
     c.wait('the second copy', lambda: c.nodes_with(7001) == ['n1', 'n2'])
     c.run('n2', 'holdfast maintenance off')

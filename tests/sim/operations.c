@@ -200,10 +200,6 @@ void schedule_add_work_by_hand(struct schedule *s)
 	for (unsigned int r = 0; r < s->config.n_resources; r++)
 		if (!s->config.resources[r].address)
 			s->config.resources[r].recheck = RECHECK_PROBE;
-	/* A node in maintenance mode does not hold back the others (docs/maintenance.md). */
-	for (size_t i = 0; i < s->n_faults; i++)
-		if (s->faults[i].type == FAULT_REQUEST && s->faults[i].kind == REQUEST_NODE_SUSPEND)
-			s->faults[i].kind = REQUEST_GROUP_SUSPEND;
 	for (uint64_t n = rng_range(&rng, 1, 3); n > 0; n--) {
 		struct fault f;
 

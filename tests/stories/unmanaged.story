@@ -64,6 +64,29 @@ story the end of the owner's node maintenance makes the standbys probe (G37)
 	clear starts; n0 requests NODE_RESUME for n0 -> ACCEPTED; during 2s starts = 0
 	n1 does not find r1; n2 does not find r1; within 1s n0.r1 = RESOURCE_ONLINE
 
+story a standby in its own maintenance is checked when the owner acts again (G37)
+	for recheck in PROBE STOP
+		r1 was stopped by hand on n0 and needs $recheck; set slow[n1]={r1}
+		n0 requests NODE_SUSPEND for n1 -> ACCEPTED; n0 requests CLUSTER_RESUME -> ACCEPTED
+		n2 does not find r1; n1 finds r1 RUNNING; during 200ms starts = 0
+		r1 succeeds on n1; within 1s n0.r1 = RESOURCE_ONLINE
+
+story a stop command that cannot run after maintenance is run when it can (G37a)
+	r1 was stopped by hand on n0 and needs STOP; n1 gets PREREQ group=g0 prereq=PREREQ_MISSING
+	n0 requests CLUSTER_RESUME -> ACCEPTED; n1 does not find r1; during 2s starts = 0
+	event RESOURCE_UNKNOWN once; set slow[n1]={r1}; n1 gets PREREQ group=g0 prereq=PREREQ_OK
+	during 300ms starts = 0; r1 succeeds on n1; within 1s n0.r1 = RESOURCE_ONLINE
+
+story stopping the node releases a group whose stop command cannot run there (G37a)
+	r1 was stopped by hand on n0 and needs STOP; n1 gets PREREQ group=g0 prereq=PREREQ_MISSING
+	n0 requests CLUSTER_RESUME -> ACCEPTED; starts = 0
+	n0 requests NODE_STOP for n1 -> ACCEPTED; within 1s n0.r1 = RESOURCE_ONLINE
+
+story a missing program does not hold back a group that ran throughout maintenance (G37a)
+	cluster of 3; give r1 recheck=RECHECK_STOP; boot all; within 10s g0 on n0
+	n1 gets PREREQ group=g0 prereq=PREREQ_MISSING; n0 requests CLUSTER_SUSPEND -> ACCEPTED
+	n0 requests CLUSTER_RESUME -> ACCEPTED; power off n0; within 1s g0 on n2
+
 story a failed probe holds the group back until a probe succeeds (G22b)
 	cluster of 3; n2 probes r1; n2 finds r1 PROBE_FAILED; during 10s g0 nowhere
 	n2 probes r1; n2 finds r1 PROBE_FAILED; event RESOURCE_UNKNOWN once

@@ -503,7 +503,7 @@ static void begin_resource_operation(struct core *c, uint16_t index, uint8_t sta
 	r->adopting = state == RESOURCE_STARTING && r->unmanaged == UNMANAGED_RUNNING;
 	r->state = state;
 	r->unmanaged = UNMANAGED_NONE;
-	r->probe_failed = false;
+	r->probe_failed = r->in_doubt = false;
 	r->operation = core_next_operation_id(c);
 	r->killed = false;
 	r->started = c->now;

@@ -31,6 +31,21 @@ static void on_probe_failed(struct core *c, uint16_t index, const char *text)
 	core_set_pending(c, TODO_GROUPS);
 }
 
+/* Whether only a stop, which cannot run yet, will make the resource's state known (G37a). */
+static bool awaits_stop_command(const struct core *c, uint16_t index)
+{
+	const struct core_resource_config *cfg = &c->cfg.resources[index];
+	const struct resource *r = &c->groups.resources[index];
+
+	return r->in_doubt && r->state == RESOURCE_OFFLINE && cfg->recheck == RECHECK_STOP &&
+	       placement_group_lists_node(c, cfg->group, c->self);
+}
+
+bool core_resource_is_in_doubt(const struct core *c, uint16_t resource)
+{
+	return c->groups.resources[resource].in_doubt;
+}
+
 void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
 {
 	uint16_t i = event->unmanaged.resource;
@@ -45,6 +60,8 @@ void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
 		return;
 	}
 	r = &c->groups.resources[i];
+	if (awaits_stop_command(c, i))
+		return;
 	/* For a clone instance, the report only says whether it runs as a standby (G47). */
 	if (state == UNMANAGED_STANDBY || r->standby) {
 		r->standby = state == UNMANAGED_STANDBY;
@@ -64,7 +81,7 @@ void unmanaged_on_probe_result(struct core *c, const struct core_event *event)
 			? local_hb(c)->mode == NODE_MODE_STARTING
 			: r->unmanaged_at_start && r->unmanaged == UNMANAGED_PROBING;
 	r->unmanaged = state;
-	r->probe_failed = false;
+	r->probe_failed = r->in_doubt = false;
 	log_unmanaged_change(c, i, previous, event->unmanaged.text);
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 }
@@ -90,27 +107,48 @@ static bool is_lost_on_owner(const struct core *c, uint16_t group, uint16_t inde
 static void recheck_resources(struct core *c, uint16_t group, bool may_stop)
 {
 	const struct group *g = &c->groups.entries[group];
-	/* Where a program is not installed, its stop would fail and hold the group back. */
-	bool can_stop = !g->run && g->unmet_prereq != PREREQ_MISSING;
-	bool any = false;
+	bool on_storage[RESOURCES_MAX] = {false}, any = false;
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		const struct core_resource_config *cfg = &c->cfg.resources[i];
 		struct resource *r = &c->groups.resources[i];
-		uint8_t recheck = c->cfg.resources[i].recheck;
 
+		for (uint8_t d = 0; d < cfg->n_deps; d++)
+			on_storage[i] |= on_storage[cfg->deps[d]] ||
+					 c->cfg.resources[cfg->deps[d]].purpose == PURPOSE_STORAGE;
 		if (r->state != RESOURCE_OFFLINE || r->unmanaged == UNMANAGED_DISK_IN_USE)
 			continue;
-		if (recheck == RECHECK_PROBE)
-			r->unmanaged = UNMANAGED_PROBING;
-		else if (recheck == RECHECK_STOP && can_stop &&
+		/* An agent may need files on the group's disk, which has a check of its own. */
+		if (cfg->recheck == RECHECK_PROBE)
+			r->in_doubt = !on_storage[i] || cfg->purpose == PURPOSE_STORAGE;
+		else if (cfg->recheck == RECHECK_STOP && !g->run &&
 			 (may_stop || is_lost_on_owner(c, group, i)))
-			r->state = RESOURCE_UNKNOWN;
+			r->in_doubt = true;
 		else
 			continue;
+		r->unmanaged = UNMANAGED_PROBING;
 		any = true;
 	}
 	if (any)
 		core_log_group(c, EVENT_GROUP_RECHECK, group, c->self);
+}
+
+/*
+ * Has the resources without a probe stopped. The stop waits for a missing prerequisite, such as its
+ * program, because a failed stop can reset the node (G15).
+ */
+static void stop_resources_in_doubt(struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		if (!awaits_stop_command(c, i))
+			continue;
+		if (g->unmet_prereq == PREREQ_MISSING)
+			on_probe_failed(c, i, "its stop command waits for a missing prerequisite");
+		else
+			c->groups.resources[i].state = RESOURCE_UNKNOWN;
+	}
 }
 
 /* Whether all other members have seen the end of maintenance mode, and run nothing of the group. */
@@ -131,29 +169,30 @@ void unmanaged_track_maintenance(struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 	struct group *g = &c->groups.entries[group];
-	bool was_hands_off = g->hands_off;
 	bool on_owner = core_in_maintenance_mode(c) || group_has_maintenance_flag(c, group) ||
 			(record->owner != NODE_NONE && c->desired.nodes[record->owner].maintenance);
+	bool on_self = c->desired.nodes[c->self].maintenance;
+	/* The owner acts again even if this node stays in maintenance mode. */
+	bool ended = g->hands_off && !on_owner && (g->owner_hands_off || !on_self);
 
-	g->hands_off = on_owner || c->desired.nodes[c->self].maintenance;
-	if (g->hands_off) {
-		g->owner_hands_off = on_owner;
-		g->was_home |= record->owner == c->self || record->target == c->self;
-		return;
-	}
 	/*
 	 * A stop program may touch what the owner uses, so it is run only if the group has no
 	 * owner, or where the administrator had reason to start the service.
 	 */
-	if (was_hands_off && placement_group_lists_node(c, group, c->self))
+	if (ended && placement_group_lists_node(c, group, c->self))
 		recheck_resources(c, group,
 				  record->target_state == TARGET_ONLINE &&
 					  (record->owner == NODE_NONE || g->was_home));
-	g->was_home = false;
+	g->hands_off = on_owner || on_self;
+	g->owner_hands_off = on_owner;
+	g->was_home = g->hands_off && ((g->was_home && !ended) || record->owner == c->self ||
+				       record->target == c->self);
+	if (on_owner)
+		return;
+	stop_resources_in_doubt(c, group);
 	/* The coordinator waits for the members only before a new assignment. */
-	g->awaits_recheck =
-		record->owner != NODE_NONE && is_self(c, record->owner) &&
-		(was_hands_off || (g->awaits_recheck && !have_members_rechecked(c, group)));
+	g->awaits_recheck = record->owner != NODE_NONE && is_self(c, record->owner) &&
+			    (ended || g->awaits_recheck) && !have_members_rechecked(c, group);
 }
 
 uint8_t unmanaged_group_state(const struct core *c, uint16_t group)
