@@ -180,8 +180,8 @@ struct resource_driver {
 	 */
 	bool untrusted_probe;
 	/*
-	 * Returns whether the exit status of the probe program says only that it cannot work on this
-	 * node, and not whether the resource runs (G37a). A NULL callback means false.
+	 * Returns whether the exit status of the probe program says only that it cannot work on
+	 * this node, and not whether the resource runs (G37a). A NULL callback means false.
 	 */
 	bool (*is_unusable_status)(int status);
 	/*

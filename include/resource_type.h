@@ -31,7 +31,7 @@ struct resource_type {
 	size_t priv_size;    /* size of the private struct that the keys fill */
 	bool is_address;     /* the private struct begins with a struct net_fip_config */
 	bool starts_quickly; /* a start takes only milliseconds, like that of a floating IP */
-	/* What the resources are for (G20a). If the callback is set, it decides for each resource. */
+	/* What the resources are for (G20a). The callback, if set, takes precedence. */
 	enum resource_purpose purpose;
 	enum resource_purpose (*get_purpose)(const struct resource_config *resource);
 	/*

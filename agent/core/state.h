@@ -92,8 +92,8 @@ struct peer {
 	ha_time header_received;
 	/*
 	 * The send time, on the peer's clock, and the arrival of the last heartbeat that caused a
-	 * placement pass. Timers count from them, so that later heartbeats do not move a timer (T4).
-	 * ZERO: no such heartbeat yet.
+	 * placement pass. Timers count from them, so that later heartbeats do not move a timer
+	 * (T4). ZERO: no such heartbeat yet.
 	 */
 	ha_time news_stamp, news_received;
 	bool verified; /* `header` is valid. */
@@ -223,8 +223,8 @@ struct resource {
 	bool unmanaged_at_start, adopting;
 	bool probe_failed; /* Still UNMANAGED_PROBING, because a probe gave no answer (G22b). */
 	/*
-	 * An administrator may have started the resource here during maintenance, so an agent or stop
-	 * command that cannot run does not show that the resource is stopped (G37a).
+	 * An administrator may have started the resource here during maintenance, so an agent or
+	 * stop command that cannot run does not show that the resource is stopped (G37a).
 	 */
 	bool in_doubt;
 	/* The resource was found running on the wrong node, and has not been stopped yet (G22). */

@@ -870,7 +870,8 @@ static void check_failed_probes(const struct health_input *input, const struct h
 			health_add_problem(
 				report, HEALTH_AT_RISK,
 				"it is unknown whether resource %s runs on %s, so no "
-				"node can start group %s. For the reason: holdfast events. If it does not run: holdfast node stop %s",
+				"node can start group %s. For the reason: holdfast events. "
+				"If it does not run: holdfast node stop %s",
 				g->unknown, input->nodes[n].name, g->name, input->nodes[n].name);
 }
 

@@ -261,11 +261,10 @@ static void assert_purposes(const char *resources, const char *expected)
 	static struct core_config core;
 	char text[2048], found[8] = "";
 
-	(void)snprintf(
-		text, sizeof text,
-		CLUSTER NODES
-		"groups = ( { name = \"g\"; accept_split_brain_risk = true; resources = ( %s ); } );",
-		resources);
+	(void)snprintf(text, sizeof text,
+		       CLUSTER NODES "groups = ( { name = \"g\"; accept_split_brain_risk = true; "
+				     "resources = ( %s ); } );",
+		       resources);
 	struct config *config = load_valid_config(text);
 	config_to_core(config, 0, &core);
 	for (uint16_t i = 0; i < core.n_resources; i++)

@@ -53,7 +53,7 @@ static bool is_recovery_target_active(const struct core *c, const struct core_mo
 		return is_group_steadily_online(c, c->cfg.resources[cfg->target].group) &&
 		       c->groups.resources[cfg->target].state == RESOURCE_ONLINE;
 	case RECOVER_GROUP:
-		/* A check of the whole group may fail only because of the failed resource (G20a). */
+		/* A check of the whole group may fail because of the failed resource (G20a). */
 		return is_group_steadily_online(c, cfg->target) &&
 		       (c->groups.entries[cfg->target].state == GROUP_ONLINE ||
 			cfg->active_resource != UINT16_MAX);
