@@ -184,17 +184,22 @@ def test_manual_failover_is_not_healthy_but_allows_a_drill(c):
     c.cli('n1', 'drill', 'web', '--yes')
 
 
-def test_failed_start_names_program_and_its_log(c):
-    c.flag('fail-start-b')
+@pytest.mark.parametrize(
+    'name, headline, code',
+    [('a', 'down: 1 of 1 group has failed', 2), ('b', 'degraded: 1 of 1 group has partly', 1)],
+    ids=['whole', 'part'],
+)
+def test_failed_start_names_program_and_its_log(c, name, headline, code):
+    c.flag(f'fail-start-{name}')
     c.refused('n2', 'group', 'restart', 'web', says='failed')
     for n in c.names:
         wait_for_status(
-            c, n, r'^down: 1 of 1 group has failed.*resource b \(\S+/driver\).*-t holdfast-b', 2
+            c, n, rf'^{headline}.*resource {name} \(\S+/driver\).*-t holdfast-{name}', code
         )
     c.wait(
         'explain to report the failure',
         lambda: re.match(
-            r'.*web failed to start on n\d: resource b: .*exit status 1',
+            rf'.*web failed to start on n\d: resource {name}: .*exit status 1',
             c.cli('n1', 'explain').stdout,
         ),
     )
