@@ -582,7 +582,7 @@ bool site_ready_for_request(struct core *c)
 	    old_us < RECENT_READ_US ||
 	    (!etcd_answered_last_request(c) && old_us > c->cfg.site_lease_us / 2))
 		return true;
-	if (etcd_answered_last_request(c))
+	if (!s->round && etcd_answered_last_request(c))
 		s->next = c->now;
 	return false;
 }
