@@ -197,6 +197,7 @@ def test_filter_outlasts_the_address(use_cluster):
         return c.run_in('c', '/usr/bin/python3', '-IS', '-c', QUERY_SCRIPT).stdout.strip() == owner
 
     c.wait('the owner to answer', answers)
+    c.expect_double_start('app')  # the stop outlasts the lease, a risk that the group accepts
     c.order('app', 'slow-stop')
     c.deafen(owner)
     c.wait('the address to be removed', lambda: not c.has_address(owner))
