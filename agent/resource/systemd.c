@@ -411,19 +411,6 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	return 0;
 }
 
-int systemd_get_property(struct systemd *systemd, const char *unit, const char *interface,
-			 const char *property, const struct systemd_call *call)
-{
-	_cleanup_free_ char *path = NULL;
-	int r = sd_bus_path_encode(UNIT_PREFIX, unit, &path);
-
-	return r < 0 ? r
-		     : sd_bus_call_method_async(systemd->bus, call->slot, MANAGER_NAME, path,
-						"org.freedesktop.DBus.Properties", "Get",
-						call->on_reply, call->userdata, "ss", interface,
-						property);
-}
-
 /*
  * Queries the unit's ActiveState. That state decides the outcome of the operation; the result of
  * the systemd job does not.
