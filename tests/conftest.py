@@ -29,15 +29,21 @@ class FailureLog:
 
     def __init__(self, path):
         self.path = path
+        self.failed = set()
 
     def pytest_runtest_logreport(self, report):
-        if not report.failed:
-            return
+        if report.failed:
+            self.failed.add(report.nodeid)
+            title = f'FAILED {report.nodeid} at {time.strftime("%F %T")} in {BUILD}'
+            self.append(title, report.longreprtext, report.capstdout, report.capstderr)
+        elif report.nodeid in self.failed:  # A cluster prints its logs during the teardown.
+            texts = [text for name, text in report.sections if name.endswith('teardown')]
+            self.append(f'teardown of {report.nodeid}', *texts)
+
+    def append(self, *texts):
         with contextlib.suppress(OSError):  # the tree may belong to another user
             self.path.parent.mkdir(exist_ok=True)
             with open(self.path, 'a', encoding='utf-8', errors='replace') as log:
-                title = f'FAILED {report.nodeid} at {time.strftime("%F %T")} in {BUILD}'
-                texts = title, report.longreprtext, report.capstdout, report.capstderr
                 print(*texts, sep='\n', file=log)
 
 

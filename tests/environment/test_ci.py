@@ -80,6 +80,13 @@ def test_violation_alone_fails_a_test(tmp_path, code):
     assert log.startswith('FAILED tests/rest/test_sample.py') and 'SafetyViolation' in log
 
 
+def test_failure_log_has_the_logs_of_the_nodes(tmp_path):
+    code = f'c = request.getfixturevalue("use_cluster")(lib.Cluster()); {CLAIM}{TIMEOUT}'
+    run_sample(tmp_path, 'e2e', code)
+    _, _, teardown = (tmp_path / 'build/failures.log').read_text().partition('teardown of')
+    assert 'got no CPU time' in teardown
+
+
 @pytest.mark.parametrize('excuse, status', [(PAUSE, 0), (CLAIM, 1)], ids=['measured', 'logged'])
 def test_daemon_cannot_excuse_a_failure(tmp_path, excuse, status):
     code = f'c = request.getfixturevalue("use_cluster")(lib.Cluster()); {excuse}{TIMEOUT}'
