@@ -1094,7 +1094,7 @@ groups = {self.groups or self.default_groups()};
 
     def expect_crash(self, pid=None):
         """Declares that the test is about to make this process crash. Without `pid`, it declares
-        only that the logs will mention the crash of a program that is not Holdfast's."""
+        the crash of a program that is not Holdfast's, whose signal holdfast-reaper raises again."""
         self.expected_crashes.add(pid)
         if pid and crash_recorder():
             crash_recorder().watch_only_children(pid)
@@ -1106,7 +1106,8 @@ groups = {self.groups or self.default_groups()};
     def find_crashes(self):
         """Returns the undeclared crashes so far. If a test has several clusters, the first cluster
         that asks gets the kernel's reports."""
-        self.crashes += take_crashes()
+        relays = None in self.expected_crashes
+        self.crashes += [t for t in take_crashes() if not (relays and '"holdfast-reaper"' in t)]
         found = self.crashes or [
             f'process {p.pid} crashed: {p.args}'
             for p in self.processes
