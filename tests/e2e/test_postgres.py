@@ -258,7 +258,9 @@ def test_postgres_recovers_from_interference(use_cluster):
     c.start_unmanaged('n2')
     c.create()
     c.write()
-    # The standby returns while the checkpointer is busy (U22).
+    # The standby returns while the checkpointer is busy (U22). SIGSTOP imitates that, and with the
+    # default timeout the server would be killed (U45) before a slow standby has started.
+    c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1h";')
     c.cli('n3', 'node', 'stop', 'n2', '--wait', '--yes')
     c.wait_written()
     c.wait('it to go on alone', lambda: c.ask('SHOW synchronous_standby_names') == [''])
@@ -279,6 +281,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     check(c.database('n1')['status'] == 'Caution', c.database('n1'))
     os.kill(checkpointer, signal.SIGCONT)
     c.settle()
+    c.change(' standby_timeout = "1h";', '')
     # The standby is down for so long that the primary no longer has the WAL that it needs.
     c.ask("ALTER SYSTEM SET max_slot_wal_keep_size = '16MB'")
     c.ask('SELECT pg_reload_conf()')
