@@ -95,6 +95,8 @@ class Session:
             output = process.communicate(timeout=float(delay))[0]
         except subprocess.TimeoutExpired:
             self.note(f'    interrupted by {how}')
+            if how in ('power', 'daemon'):
+                self.step['crashed'] = node
             if how == 'power':
                 self.rig.die(node)
                 self.begin_power_outage(node)
@@ -238,6 +240,8 @@ class Session:
         """Waits until the resources run on the node, or nowhere if the node is None."""
 
         def check(seen, _):
+            if node and node == self.step.get('crashed'):
+                return  # The command finished just before its interruption caused a failover.
             for name in names:
                 if seen.nodes.get(name) != node:
                     raise Violation(
