@@ -166,6 +166,7 @@ class Old(NetworkManagerCluster):
     def own_mounts(self, node):
         return (
             f'mount -t overlay -o lowerdir={self.unit_directory(node)}/usr:/usr none /usr || exit;'
+            'mount -t tmpfs none /run || exit;'
         )
 
     def set_up(self):
@@ -729,6 +730,30 @@ def test_cutover_killed_at_each_step(use_cluster, settings):
             break
     assert kills == 11
     assert not watch.overlap_ms(0, watch.now())
+
+
+@pytest.mark.parametrize('options, running', [((), []), (('--back',), ['n1', 'n2'])])
+def test_cutover_waits_for_the_script_of_a_killed_one(use_cluster, options, running):
+    require_dependency('daemons')
+    c = use_cluster(Old())
+    c.set_up()
+    c.install_holdfast()
+    killed = c.run_until_checkpoint(1)  # n2 is about to stop keepalived
+    c.kill_cutover()
+    killed.wait()
+    again = c.begin('n1', 'cutover', '--yes', *options)
+
+    def waits_for_a_lock():
+        pids = sh('ip', 'netns', 'pids', c.ns('n2')).stdout.split()
+        return any(name == b'flock\n' and str(p) in pids for p, name in read_all_processes('comm'))
+
+    c.wait('it to wait or to end', lambda: waits_for_a_lock() or again.poll() is not None)
+    c.resume()
+    assert again.wait(180) == 0
+    log = Path(c.dir, 'n2.log')
+    c.wait('the old script', lambda: b'keepalived-stop on n2 finished' in log.read_bytes())
+    assert c.active() == c.enabled() == running
+    c.wait_served_by_n1()
 
 
 def test_cutover_with_virtual_mac(use_cluster):

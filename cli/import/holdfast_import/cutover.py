@@ -134,14 +134,17 @@ class HoldfastCli:
     def run_remote_script(self, node, name):
         """Runs a script on another node and returns its exit status."""
         result = self.run('--host', node, 'script', 'run', name, '--json')
-        try:
-            return json.loads(result.stdout)['exit_code']
-        except (ValueError, KeyError):
-            raise CutoverAborted(
-                f'cannot run script {name} on node {node}: {result.stderr.strip()}. Install it '
-                'on that node with: install -D -t /etc/holdfast/scripts '
-                '/usr/share/holdfast/import/scripts/*'
-            ) from None
+        message = f'cannot run script {name} on node {node}: {result.stderr.strip()}'
+        with contextlib.suppress(ValueError, KeyError):
+            reply = json.loads(result.stdout)
+            if 'exit_code' in reply:
+                return reply['exit_code']
+            if reply['error']['name'] == 'not-run':
+                message += (
+                    '. Install it on that node with: install -D -t /etc/holdfast/scripts '
+                    '/usr/share/holdfast/import/scripts/*'
+                )
+        raise CutoverAborted(message)
 
 
 class OutageMeter(threading.Thread):
