@@ -5,6 +5,7 @@ The client's replies show when the floating IP moved. All containers share the h
 """
 import json
 import os
+import re
 import runpy
 import time
 import typing
@@ -19,6 +20,8 @@ TOLERANCE_US = SECOND // 2
 # A node that loses only its heartbeat links serves until its lease expires, which its peers cannot
 # see. They date the outage from the last heartbeat.
 LEASE_US = SECOND
+# With these parameters, a fault step moves the floating IP by a command.
+PLANNED_MOVE = re.compile('fault=stopped-daemon|group=web .*during=move')
 SETUP = f"""
 printf '#!/bin/sh\\necho "$(cat)" >>{ALERTS}\\n' >/etc/holdfast/notify
 chmod 755 /etc/holdfast/notify
@@ -110,7 +113,9 @@ class Alerts:
 
     def is_fault_step(self, at):
         steps = [text for t, text in self.session.timeline if t <= at and '---- step' in text]
-        return bool(steps) and ACTIONS[steps[-1].split()[3]].kind == 'fault'
+        if not steps or PLANNED_MOVE.search(steps[-1]):
+            return False
+        return ACTIONS[steps[-1].split()[3]].kind == 'fault'
 
     def observed_moves(self):
         replies = [reply for reply in self.rig.watch.replies() if reply[1][0] != '=']
