@@ -24,6 +24,14 @@ story each member of a half needs the disk lock, or hands its groups to another 
 	split {n0,n1}; wait 1s; g0 on n1
 	restore all; wait 1s; g0 somewhere
 
+story a paused holder has lost the lock, even if its successor has released it again (B7)
+	2 nodes with a disk; start all; wait 300ms; power off n1; wait 300ms; n0 has the disk lock
+	# This is all that n0 sees of a pause in which n1 has booted, taken over and stopped.
+	set slot[n1].number=(slot[n1].number+1) slot[n1].renewal=(slot[n1].renewal+1)
+	set slot[n1].claim=(slot[n0].claim+1) slot[n1].epoch=(slot[n0].epoch+1)
+	no event DISK_LOCK_LOST; wait 50ms; event DISK_LOCK_LOST once
+	within 1s n0 has the disk lock
+
 story a node that runs nothing is not forced to reboot (B13)
 	2 nodes with a disk; start all; cut n0 n1; wait 300ms; not n1.lease_valid
 	clear order[n1]; set order[n1].incarnation=n1.incarnation order[n1].by=n0
