@@ -381,6 +381,21 @@ static void record_scan_result(const struct prereqs *prereqs, uint16_t i, bool h
 		record_finding(finding, here ? PREREQ_DISK_FULL : PREREQ_MISSING, text);
 }
 
+/*
+ * Returns true if a standby must keep its last report until the first scan after a restart or a
+ * configuration change has finished. The group is then checked at once, and reported again (G16a).
+ */
+static bool await_first_scan(struct prereqs *prereqs, uint16_t g,
+			     const struct core_group_info *info, const struct finding *finding)
+{
+	if (prereqs->scan.has_result || info->current == prereqs->ctx->self ||
+	    info->local_unmet_prereq != PREREQ_MISSING || finding->obstacle >= PREREQ_MISSING)
+		return false;
+	prereqs->scan.waiter = &prereqs->check_at;
+	prereqs->wait_checksum[g] = UINT32_MAX;
+	return true;
+}
+
 static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now)
 {
 	bool listed = may_run_here(prereqs->ctx, &prereqs->ctx->config->groups[g]);
@@ -435,6 +450,8 @@ static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now
 		record_finding(&finding, PREREQ_WARNING, text);
 	if (finding.obstacle == PREREQ_WARNING)
 		finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
+	if (await_first_scan(prereqs, g, &info, &finding))
+		return;
 	bool outage_ended = finding.obstacle == PREREQ_OK && !finding.lost_us && finding.outage_us;
 	if (finding.obstacle == info.local_unmet_prereq && !outage_ended &&
 	    finding.wait_checksum == prereqs->wait_checksum[g] &&
@@ -500,5 +517,6 @@ void prereq_reset_for_reload(struct prereqs *prereqs)
 	conflicts_reload(&prereqs->conflicts);
 	path_monitor_reload(&prereqs->storage);
 	memset(prereqs->scan.text, 0, sizeof prereqs->scan.text);
+	prereqs->scan.has_result = false;
 	prereqs->scan.scan_at = HA_TIME_ZERO;
 }

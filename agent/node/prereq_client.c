@@ -220,6 +220,14 @@ static void parse_scan_reply_line(struct prereq_scan *scan, char *line)
 	(void)snprintf(scan->text[i], EVENT_TEXT_SIZE, "%s", rest);
 }
 
+static void announce_result(struct prereq_scan *scan)
+{
+	scan->has_result = true;
+	if (scan->waiter)
+		*scan->waiter = clock_boottime();
+	scan->waiter = NULL;
+}
+
 /* Old results must not keep a group away for ever, and an unchecked standby is not healthy. */
 static void record_scan_failure(struct prereq_scan *scan, const char *reason)
 {
@@ -233,6 +241,7 @@ static void record_scan_failure(struct prereq_scan *scan, const char *reason)
 		(void)snprintf(scan->text[i], EVENT_TEXT_SIZE, "cannot check its prerequisites: %s",
 			       reason);
 	}
+	announce_result(scan);
 }
 
 static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
@@ -255,6 +264,7 @@ static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 		scan->scan_at = ha_time_add(clock_boottime(), RESCAN_INTERVAL_US);
 	while ((line = strsep(&rest, "\n")))
 		parse_scan_reply_line(scan, line);
+	announce_result(scan);
 }
 
 void prereq_scan_start_if_due(struct prereq_scan *scan, ha_time now)
@@ -272,8 +282,10 @@ void prereq_scan_start_if_due(struct prereq_scan *scan, ha_time now)
 	scan->scan_at = ha_time_add(now, SCAN_INTERVAL_US);
 	scan->started_at = now;
 	request = build_scan_request(scan);
-	if (request && !*request)
+	if (request && !*request) {
 		memset(scan->text, 0, sizeof scan->text);
+		announce_result(scan);
+	}
 	if (!request || !*request)
 		return;
 	job.text = request;

@@ -43,6 +43,8 @@ struct prereq_scan {
 	bool space_checked[RESOURCES_MAX];
 	uint64_t hash;	  /* hash of the configuration that the scan is for */
 	bool in_progress; /* a reply is outstanding */
+	bool has_result;  /* `text` is the result of a scan with the present configuration */
+	ha_time *waiter;  /* if not NULL, a deadline that expires with the next result */
 	ha_time scan_at;
 };
 

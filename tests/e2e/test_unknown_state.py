@@ -223,6 +223,25 @@ def test_service_is_moved_by_hand_to_a_node_that_cannot_check_it(c, obstacle):
     c.wait_for_only_copy('n1')
 
 
+ROUTINE_WORK = {
+    'restart': 'systemctl kill --kill-who=main --signal=KILL holdfast',
+    'apply': 'sed "s/accept_split_brain_risk/failover_limit = 7; &/" /etc/holdfast/holdfast.conf '
+    '>/root/new.conf; holdfast config apply /root/new.conf --yes',
+}
+
+
+@pytest.mark.parametrize('work', ROUTINE_WORK)
+def test_missing_program_is_not_forgotten_until_the_next_scan(c, work):
+    c.create(EXEC)
+    c.run('n2', 'chmod -x /opt/svc')
+    c.wait('the missing program', lambda: c.events('n2', 'prerequisite-unmet'))
+    c.run('n2', ROUTINE_WORK[work])
+    c.wait_for('n2', 'test $(holdfast events -n 999 | grep -c "cannot run on n2") -ge 2')
+    assert not c.events('n2', 'prerequisite-met')
+    c.run('n2', 'chmod +x /opt/svc')
+    c.wait('the repair', lambda: c.events('n2', 'prerequisite-met'))
+
+
 def test_software_that_was_never_installed_does_not_hold_its_group_back(c):
     c.run('n2', 'touch /run/uninstalled')
     c.install_agent().create(OCF)
