@@ -36,11 +36,11 @@ def test_unlogged_crash_of_a_helper_during_teardown_fails(cluster):
     cluster.signal('n1', signal.SIGSTOP, tree=False)
 
     def kill_all_processes():
-        os.kill(manager, signal.SIGSEGV)
+        os.kill(manager, signal.SIGSYS)  # ASan would report SIGSEGV as a memory error.
         Cluster.kill_all_processes(cluster)
 
     cluster.kill_all_processes = kill_all_processes
-    with pytest.raises(SafetyViolation, match='holdfast-manager .* SIGSEGV'):
+    with pytest.raises(SafetyViolation, match='holdfast-manager .* SIGSYS'):
         cluster.close()
 
 
