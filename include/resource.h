@@ -152,8 +152,8 @@ struct resource_driver {
 	const char *timeout_text;
 	/*
 	 * Checks whether the resource is running. The result is reported later, and is UNCONFIRMED
-	 * in case of doubt. Returns -errno if the probe cannot begin. NULL if the type cannot be
-	 * probed.
+	 * in case of doubt. Returns -errno if the probe cannot begin, or RESOURCE_PROBE_STOPPED if
+	 * nobody can have started the resource on this machine. NULL if the type cannot be probed.
 	 */
 	int (*probe)(const struct resource_command *order);
 	/*

@@ -714,13 +714,15 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	k = resource_get_driver(&r->ctx, cmd.config)->probe(&cmd);
 	if (k == 0)
 		return;
-	if (!repeated)
+	if (k < 0 && !repeated)
 		log_warning("cannot probe %s: %s", cmd.config->name, strerror(-k));
 	r->runs[index].operation = 0;
+	if (background)
+		return;
 	/* ENOENT means that what would run the resource is not installed. */
-	if (!background && k == -ENOENT && !is_in_doubt(r, index))
+	if (k == RESOURCE_PROBE_STOPPED || (k == -ENOENT && !is_in_doubt(r, index)))
 		resources_post_found(r, index, UNMANAGED_NONE, NULL);
-	else if (!background)
+	else
 		handle_probe_failure(r, index, strerror(-k));
 }
 

@@ -125,7 +125,7 @@ static int probe_unit(const struct resource_command *cmd)
 		return r;
 	/* systemd runs units without the bus too. Only a machine without systemd runs none. */
 	if (sd_booted() == 0)
-		return -ENOENT;
+		return RESOURCE_PROBE_STOPPED;
 	return r == -ENOENT ? -ENOTCONN : r;
 }
 

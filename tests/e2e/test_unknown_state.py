@@ -251,6 +251,18 @@ def test_software_that_was_never_installed_does_not_hold_its_group_back(c):
     c.wait_for_only_copy('n1')
 
 
+def test_node_without_systemd_does_not_hold_a_unit_back(c):
+    c.write(
+        'n2',
+        '/etc/systemd/system/holdfast.service.d/no-systemd.conf',
+        '[Service]\nTemporaryFileSystem=/run/systemd /run/dbus\nBindPaths=/run/systemd/notify\n',
+    )
+    c.create(unit('db.service'))
+    c.run('n1', 'holdfast maintenance on; systemctl stop db; holdfast maintenance off')
+    c.wait('the restart', lambda: c.nodes_with(7002) or c.events('n2', 'resource-unknown'))
+    assert c.nodes_with(7002) == ['n1']
+
+
 def test_probe_is_repeated_when_the_agent_can_be_executed(c):
     c.install_agent().create(OCF)
     c.run('n2', f'systemctl stop holdfast; chmod -x {AGENT_PATH}; systemctl start holdfast')
