@@ -165,7 +165,7 @@ static void send_health_to_daemon(const struct request_context *req)
 
 	health_input_predict_failovers(req);
 	health_evaluate(req->health, &verdict);
-	msg.number = verdict.config_limited ? HEALTH_HEALTHY : verdict.level;
+	msg.number = verdict.level > HEALTH_LIMITED;
 	memcpy(msg.text, verdict.text, sizeof msg.text);
 	(void)agent_conn_send(msg);
 }

@@ -111,8 +111,8 @@ static json_t *health_to_json(const struct health_report *verdict)
 		(void)json_array_append_new(reasons, status_string_to_json(verdict->reasons[i]));
 	return status_json(verdict, .level = health_level_to_string(verdict->level),
 			   .at_risk = verdict->level == HEALTH_AT_RISK,
-			   .config_limited = verdict->config_limited, .text = verdict->text,
-			   .reasons = reasons);
+			   .config_limited = verdict->level == HEALTH_LIMITED,
+			   .text = verdict->text, .reasons = reasons);
 }
 
 static json_t *view_to_json(const struct config *config, const struct view *view)

@@ -12,11 +12,9 @@
 const char *health_level_to_string(enum health_level level)
 {
 	static const char *const names[HEALTH_LEVEL_COUNT_] = {
-		[HEALTH_HEALTHY] = "healthy",
-		[HEALTH_DEGRADED] = "degraded",
-		[HEALTH_DOWN] = "down",
-		[HEALTH_AT_RISK] = "degraded",
-		[HEALTH_MAINTENANCE] = "maintenance",
+		[HEALTH_HEALTHY] = "healthy",	  [HEALTH_LIMITED] = "degraded",
+		[HEALTH_DEGRADED] = "degraded",	  [HEALTH_DOWN] = "down",
+		[HEALTH_AT_RISK] = "degraded",	  [HEALTH_MAINTENANCE] = "maintenance",
 		[HEALTH_NO_QUORUM] = "no quorum",
 	};
 
@@ -163,22 +161,20 @@ static void check_cluster_mode(const struct health_input *input, struct health_r
 	char time[DURATION_STRLEN];
 
 	if (input->suspended)
-		health_add_problem(
-			report, HEALTH_MAINTENANCE,
-			"the cluster is in maintenance mode: no automatic start, stop or failover. "
-			"To end it: holdfast maintenance off");
+		health_add(report, PROBLEM_CLUSTER_MAINTENANCE, "",
+			   "the cluster is in maintenance mode: no automatic start, stop or "
+			   "failover\nTo end it: holdfast maintenance off");
 	for (const struct health_group *g = input->groups; g < input->groups + input->n_groups; g++)
 		if (g->desired.maintenance)
-			health_add_problem(
-				report, HEALTH_MAINTENANCE,
-				"group %s is in maintenance mode: no automatic start, stop or "
-				"failover. To end it: holdfast maintenance off --group %s",
-				g->name, g->name);
+			health_add(report, PROBLEM_GROUP_MAINTENANCE, g->name,
+				   "group %s is in maintenance mode: no automatic start, stop or "
+				   "failover\nTo end it: holdfast maintenance off --group %s",
+				   g->name, g->name);
 	if (input->ratio > 1)
-		health_add_reason(report,
-				  "timeouts are multiplied by %u for another %s, which delays a "
-				  "failover. To end this: holdfast timeouts reset",
-				  input->ratio, format_time_span(time, input->ratio_left_us));
+		health_add(report, PROBLEM_TIMEOUTS_EXTENDED, "",
+			   "timeouts are multiplied by %u for another %s, which delays a "
+			   "failover\nTo end this: holdfast timeouts reset",
+			   input->ratio, format_time_span(time, input->ratio_left_us));
 }
 
 /*
@@ -222,25 +218,23 @@ static void check_monitor(const struct health_input *input, const struct health_
 {
 	char nodes[HEALTH_NAMES_SIZE], text[CONSEQUENCE_SIZE];
 
-	if (m->in_error) {
-		health_raise_level(report, HEALTH_DEGRADED);
-		health_add_reason(report, "%smonitor %s reports an error on %s%s",
-				  m->critical ? "critical " : "", m->name,
-				  health_format_node_names(input, m->in_error, nodes),
-				  describe_monitor_effect(input, m, text));
-	}
+	if (m->in_error)
+		health_add(report, PROBLEM_MONITOR_ERROR, m->name,
+			   "%smonitor %s reports an error on %s%s", m->critical ? "critical " : "",
+			   m->name, health_format_node_names(input, m->in_error, nodes),
+			   describe_monitor_effect(input, m, text));
 	/* A warning triggers no recovery, but the last check has not passed. */
 	if (m->in_caution)
-		health_add_problem(report, HEALTH_DEGRADED,
-				   "monitor %s reports a warning on %s. For the reason: holdfast "
-				   "events",
-				   m->name, health_format_node_names(input, m->in_caution, nodes));
+		health_add(report, PROBLEM_MONITOR_WARNING, m->name,
+			   "monitor %s reports a warning on %s\nFor the reason: holdfast events",
+			   m->name, health_format_node_names(input, m->in_caution, nodes));
 	if (m->failing)
-		health_add_reason(report, "monitor %s has an injected failure on %s", m->name,
-				  health_format_node_names(input, m->failing, nodes));
+		health_add(report, PROBLEM_MONITOR_INJECTED, m->name,
+			   "monitor %s has an injected failure on %s", m->name,
+			   health_format_node_names(input, m->failing, nodes));
 	if (m->suspended)
-		health_add_reason(report, "monitor %s is paused on %s", m->name,
-				  health_format_node_names(input, m->suspended, nodes));
+		health_add(report, PROBLEM_MONITOR_PAUSED, m->name, "monitor %s is paused on %s",
+			   m->name, health_format_node_names(input, m->suspended, nodes));
 }
 
 static void check_all_monitors(const struct health_input *input, struct health_report *report)
@@ -270,74 +264,45 @@ char *health_format_block_reason(enum group_block block, const char *other,
 	return text;
 }
 
-static void report_blocked_group(const struct health_input *input, const struct health_group *g,
-				 struct health_report *report)
+static void describe_blocked_group(const struct health_input *input, const struct health_group *g,
+				   char text[HEALTH_TEXT_SIZE])
 {
 	const char *other =
 		g->waits_for < input->n_groups ? input->groups[g->waits_for].name : NULL;
 	bool command = group_block_needs_start((enum group_block)g->blocked);
 	char reason[HEALTH_TEXT_SIZE];
 
-	if (input->unconfirmed && g->blocked == GROUP_BLOCK_SITE)
-		return; /* check_site_role() reports this case. */
 	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE && g->waits_node < input->n_nodes) {
 		other = input->nodes[g->waits_node].name;
-		health_add_reason(
-			report,
-			"group %s is not started: its floating IP is in use by node %s (MAC "
-			"%.17s). If that node is powered off, run: holdfast fence confirm %s",
-			g->name, other, g->address_holder, other);
+		health_format(text,
+			      "group %s is not started: its floating IP is in use by node %s "
+			      "(MAC %.17s)\n"
+			      "If that node is powered off, run: holdfast fence confirm %s",
+			      g->name, other, g->address_holder, other);
 		return;
 	}
 	if (g->blocked == GROUP_BLOCK_ADDRESS_IN_USE)
 		other = g->address_holder;
-	health_add_reason(report, "group %s is not started: %.120s%s%s", g->name,
-			  health_format_block_reason((enum group_block)g->blocked, other, reason),
-			  command ? ". To start it: holdfast group start " : "",
-			  command ? g->name : "");
-}
-
-/*
- * Reports when a failed group will be tried again. Only the coordinator knows that time, so other
- * nodes report nothing.
- */
-static void report_pending_retry(const struct health_group *g, struct health_report *report)
-{
-	char when[DURATION_STRLEN];
-
-	if (g->retry_us)
-		health_add_reason(report, "the next attempt to start group %s is in %s", g->name,
-				  format_time_span(when, g->retry_us));
+	health_format(text, "group %s is not started: %.120s%s%s", g->name,
+		      health_format_block_reason((enum group_block)g->blocked, other, reason),
+		      command ? "\nTo start it: holdfast group start " : "",
+		      command ? g->name : "");
 }
 
 static void report_failed_resource(const struct health_group *g, struct health_report *report)
 {
 	if (!(g->failed || g->partly_failed) || !g->failed_resource)
 		return;
-	health_add_reason(report, "group %s: resource %s%s%.70s%s failed: %s", g->name,
-			  g->failed_resource, *g->failed_service ? " (" : "", g->failed_service,
-			  *g->failed_service ? ")" : "", g->failure);
+	health_add(report, PROBLEM_RESOURCE_FAILED, g->name,
+		   "group %s: resource %s%s%.70s%s failed: %s", g->name, g->failed_resource,
+		   *g->failed_service ? " (" : "", g->failed_service, *g->failed_service ? ")" : "",
+		   g->failure);
 	/* The failure has at most one line of the program's output. The journal has the rest. */
 	if (strstr(g->failure, "exit status") || strstr(g->failure, "killed by signal"))
-		health_add_reason(report,
-				  "group %s: to see the program's output, run this command on the "
-				  "node where it failed: journalctl -t holdfast-%s",
-				  g->name, g->failed_resource);
-}
-
-static bool runs_at_other_site(const struct health_input *input, const struct health_group *g)
-{
-	return health_classify_group(input, g) == SERVICE_ELSEWHERE;
-}
-
-/*
- * Returns whether the group counts as online, even if some or all of its resources were stopped by
- * command. The details are reported by check_stopped_resources() and check_unmet_prerequisites().
- */
-static bool is_group_online(const struct health_input *input, const struct health_group *g)
-{
-	return health_is_serving(health_classify_group(input, g)) ||
-	       (health_classify_group(input, g) == SERVICE_STOPPED && g->state == GROUP_ONLINE);
+		health_add(report, PROBLEM_RESOURCE_FAILED, g->name,
+			   "group %s: to see the program's output, run this command on the node "
+			   "where it failed: journalctl -t holdfast-%s",
+			   g->name, g->failed_resource);
 }
 
 /* Reports a group that should be stopped but may still be running. */
@@ -345,21 +310,21 @@ static void check_incomplete_stop(const struct health_input *input, const struct
 				  struct health_report *report)
 {
 	if (!g->wanted && g->state == GROUP_STOPPING && g->stopping && g->current < input->n_nodes)
-		health_add_reason(report, "group %s is waiting for resource %s to stop on %s",
-				  g->name, g->stopping, input->nodes[g->current].name);
+		health_add(report, PROBLEM_GROUP_WAITING, g->name,
+			   "group %s is waiting for resource %s to stop on %s", g->name,
+			   g->stopping, input->nodes[g->current].name);
 	for (uint8_t n = 0; n < input->n_nodes; n++)
 		if (n != g->current && node_mask_has(g->stop_failed_on, n))
-			health_add_problem(report, HEALTH_AT_RISK,
-					   "a resource of group %s could not be stopped on %s and "
-					   "may be active on two nodes. For the reason: holdfast "
-					   "events",
-					   g->name, input->nodes[n].name);
+			health_add_as(report, HEALTH_AT_RISK, PROBLEM_STOP_FAILED, g->name,
+				      "a resource of group %s could not be stopped on %s and may "
+				      "be active on two nodes\nFor the reason: holdfast events",
+				      g->name, input->nodes[n].name);
 	if (g->wanted || g->state != GROUP_STOP_FAILED || g->current >= input->n_nodes)
 		return;
-	health_add_problem(report, HEALTH_DEGRADED,
-			   "group %s could not be stopped on %s%s%s%s and may still run there",
-			   g->name, input->nodes[g->current].name, g->failure ? " (" : "",
-			   g->failure ?: "", g->failure ? ")" : "");
+	health_add(report, PROBLEM_STOP_FAILED, g->name,
+		   "group %s could not be stopped on %s%s%s%s and may still run there", g->name,
+		   input->nodes[g->current].name, g->failure ? " (" : "", g->failure ?: "",
+		   g->failure ? ")" : "");
 }
 
 /* Reports nodes that may still have writes queued for a reserved disk (E16). */
@@ -368,12 +333,11 @@ static void check_queued_disk_writes(const struct health_input *input, const str
 {
 	for (uint8_t n = 0; n < input->n_nodes; n++)
 		if (node_mask_has(g->late_writers, n))
-			health_add_problem(
-				report, HEALTH_AT_RISK,
-				"node %s has not released a disk of group %s and may still "
-				"have writes queued for it. Do not clear the reservation or "
-				"restart the storage before %s is rebooted or off",
-				input->nodes[n].name, g->name, input->nodes[n].name);
+			health_add(report, PROBLEM_DISK_CONFLICT, g->name,
+				   "node %s has not released a disk of group %s and may still "
+				   "have writes queued for it\nDo not clear the reservation or "
+				   "restart the storage before %s is rebooted or off",
+				   input->nodes[n].name, g->name, input->nodes[n].name);
 }
 
 /*
@@ -385,11 +349,10 @@ static void check_startup_wait(const struct health_input *input, struct health_r
 	char time[DURATION_STRLEN];
 
 	if (input->quorate && input->starting && input->startup_left_us)
-		health_add_reason(
-			report,
-			"groups will start when all nodes have joined, or in %s at the latest "
-			"(startup_wait)",
-			format_time_span(time, input->startup_left_us));
+		health_add(report, PROBLEM_STARTUP_WAIT, "",
+			   "groups will start when all nodes have joined, or in %s at the latest "
+			   "(startup_wait)",
+			   format_time_span(time, input->startup_left_us));
 }
 
 static void check_site_role(const struct health_input *input, struct health_report *report)
@@ -397,23 +360,23 @@ static void check_site_role(const struct health_input *input, struct health_repo
 	unsigned int n = 0;
 
 	if (input->etcd_warning)
-		health_add_problem(report, HEALTH_DEGRADED, "etcd: %s", input->etcd_warning);
+		health_add(report, PROBLEM_ETCD_FAULT, "", "etcd: %s", input->etcd_warning);
 	if (input->by_peer_lease)
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"etcd is not responding. This site stays active because the other site has "
-			"confirmed that it stays passive. If the link between the sites fails too, "
-			"the groups will stop");
+		health_add_as(report, HEALTH_AT_RISK, PROBLEM_ETCD_FAULT, "",
+			      "etcd is not responding. This site stays active because the other "
+			      "site has confirmed that it stays passive. If the link between the "
+			      "sites fails too, the groups will stop");
 	if (input->unconfirmed)
-		health_add_reason(
-			report,
-			"this site cannot confirm that it is still the active site: neither etcd "
-			"nor the other site answers. For the next steps: holdfast site status");
+		health_add(report, PROBLEM_ETCD_FAULT, "",
+			   "this site cannot confirm that it is still the active site: neither "
+			   "etcd nor the other site answers\n"
+			   "For the next steps: holdfast site status");
 	for (uint16_t g = 0; g < input->n_groups; g++)
-		n += input->groups[g].wanted && runs_at_other_site(input, &input->groups[g]);
+		n += health_classify_group(input, &input->groups[g]) == SERVICE_ELSEWHERE;
 	if (n)
-		health_add_reason(report, "this site is passive: %u %s only at the active site", n,
-				  n == 1 ? "group runs" : "groups run");
+		health_add(report, PROBLEM_SITE_PASSIVE, "",
+			   "this site is passive: %u %s only at the active site", n,
+			   n == 1 ? "group runs" : "groups run");
 }
 
 /*
@@ -426,33 +389,15 @@ static void check_disk_in_foreign_use(const struct health_input *input,
 	for (uint8_t n = 0; g->wanted && n < input->n_nodes; n++) {
 		if (g->unmet_prereq[n] != PREREQ_DISK_IN_USE)
 			continue;
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"a disk of group %s is in use on %s, but not by Holdfast%s. To release it "
-			"on that node: %s",
-			g->name, input->nodes[n].name,
-			is_group_online(input, g) ? "; writes from two nodes would corrupt it" : "",
-			g->prereq_text[n] ?: "umount");
+		health_add(report, PROBLEM_DISK_CONFLICT, g->name,
+			   "a disk of group %s is in use on %s, but not by Holdfast%s\n"
+			   "To release it on that node: %s",
+			   g->name, input->nodes[n].name,
+			   health_is_serving(health_classify_group(input, g))
+				   ? "; writes from two nodes would corrupt it"
+				   : "",
+			   g->prereq_text[n] ?: "umount");
 	}
-}
-
-/*
- * Reports a group whose node is unreachable but still a member. In an even split, the unreachable
- * half is being fenced. In any other split, the cluster can only wait for that node.
- */
-static void report_group_on_lost_node(const struct health_input *input,
-				      const struct health_group *g, struct health_report *report)
-{
-	const char *node = input->nodes[g->current].name;
-
-	if (input->even_split)
-		health_report_may_still_run(input, g->name, g->current, report);
-	else
-		health_add_reason(
-			report,
-			"the state of group %s is unknown: it was running on node %s, which is "
-			"unreachable",
-			g->name, node);
 }
 
 /* Returns a member that could start the group, if all such members are in standby; else NULL. */
@@ -474,107 +419,107 @@ static const struct health_node *find_blocking_standby(const struct health_input
 	return found;
 }
 
-static void check_partial_failure(const struct health_input *input, const struct health_group *g,
-				  struct health_report *report)
+static void describe_down_group(const struct health_input *input, const struct health_group *g,
+				char text[HEALTH_TEXT_SIZE])
 {
-	if (health_classify_group(input, g) != SERVICE_PARTLY_FAILED)
-		return;
-	health_add_problem(report, HEALTH_AT_RISK,
-			   "group %s runs on %s without its failed resource %s. To try another "
-			   "node: holdfast group move %s",
-			   g->name, input->nodes[g->current].name, g->failed_part_name, g->name);
-	report_failed_resource(g, report);
-	report_pending_retry(g, report);
+	const struct health_node *standby = find_blocking_standby(input, g);
+	const char *node = g->current < input->n_nodes ? input->nodes[g->current].name : NULL;
+	const char *prereq = node ? g->prereq_text[g->current] : NULL;
+	bool starting = g->state == GROUP_STARTING, online = g->state == GROUP_ONLINE;
+	char failure[HEALTH_TEXT_SIZE] = "";
+
+	if (g->failure)
+		health_format(failure, " (%s)", g->failure);
+	/* In an even split, the unreachable half is being fenced. Otherwise the cluster waits. */
+	if (is_group_node_unreachable(input, g) && input->even_split)
+		health_describe_may_still_run(input, g->name, g->current, text);
+	else if (is_group_node_unreachable(input, g))
+		health_format(text,
+			      "the state of group %s is unknown: it was running on node %s, "
+			      "which is unreachable",
+			      g->name, node);
+	else if (standby)
+		health_format(text,
+			      "group %s is not started: all available nodes are in standby\n"
+			      "To start it: holdfast node unstandby %s",
+			      g->name, standby->name);
+	else if (g->blocked != GROUP_BLOCK_NONE)
+		describe_blocked_group(input, g, text);
+	else if (g->failed)
+		health_format(text,
+			      "group %s is down: it failed on every available node%s\n"
+			      "Fix the cause, then: holdfast group start %s",
+			      g->name, failure, g->name);
+	else if ((online || starting) && node && g->unmet_prereq[g->current] == PREREQ_MISSING)
+		health_format(text, "group %s waits on %s: %s", g->name, node,
+			      prereq ?: "a disk has no working path");
+	else if (online && node)
+		health_format(text, "clients cannot reach group %s on %s%s%s", g->name, node,
+			      prereq ? ": " : "", prereq ?: "");
+	else if (starting && g->stopping && node)
+		health_format(text,
+			      "group %s is waiting for resource %s to stop on %s before "
+			      "restarting it",
+			      g->name, g->stopping, node);
+	else if (starting && g->left_failed)
+		health_format(text,
+			      "resource %s of group %s has failed, and is not restarted until "
+			      "maintenance mode ends",
+			      g->left_failed, g->name);
+	else if (starting && node)
+		health_format(text, "group %s is starting on %s", g->name, node);
+	else if (g->state == GROUP_STOPPING)
+		health_format(text, "group %s is stopping and will start again", g->name);
+	else if (g->state == GROUP_STOP_FAILED)
+		health_format(text,
+			      "group %s did not stop%s%s%s and cannot start on another node "
+			      "until it has stopped",
+			      g->name, node ? " on " : "", node ?: "", failure);
+	else if (g->may_run_on < input->n_nodes)
+		health_describe_may_still_run(input, g->name, g->may_run_on, text);
+	else if (g->state == GROUP_UNKNOWN && node)
+		health_format(text,
+			      "group %s may still run on %s, which is still checking the state "
+			      "of its resources",
+			      g->name, node);
+	else
+		health_format(text, "group %s is not online", g->name);
 }
 
 static void check_group_running(const struct health_input *input, const struct health_group *g,
 				struct health_report *report)
 {
-	const struct health_node *standby = find_blocking_standby(input, g);
+	enum group_service service = health_classify_group(input, g);
+	/* A machine that answers for the floating IP is probably still serving the clients. */
+	enum health_level level =
+		g->blocked == GROUP_BLOCK_ADDRESS_IN_USE ? HEALTH_AT_RISK : HEALTH_DOWN;
+	char text[HEALTH_TEXT_SIZE];
 
 	check_incomplete_stop(input, g, report);
 	check_queued_disk_writes(input, g, report);
-	check_partial_failure(input, g, report);
-	if (health_classify_group(input, g) == SERVICE_STOPPED && !g->wanted)
-		health_add_problem(
-			report, HEALTH_MAINTENANCE,
-			"group %s is stopped by command. To start it: holdfast group start %s",
-			g->name, g->name);
-	if (!g->wanted || is_group_online(input, g) || runs_at_other_site(input, g) ||
-	    health_group_awaits_volume(input, g))
-		return;
-	if (health_all_nodes_stopped(input))
-		health_raise_level(report, HEALTH_DOWN);
-	if (!input->quorate && g->current >= input->n_nodes)
-		return; /* The group may run on another node. */
-	/*
-	 * If another machine answers for the floating IP, that machine is probably still serving
-	 * the clients, so the group is reported as at risk rather than down.
-	 */
-	if (input->quorate)
-		health_raise_level(report, g->blocked == GROUP_BLOCK_ADDRESS_IN_USE ? HEALTH_AT_RISK
-										    : HEALTH_DOWN);
-	if (is_group_node_unreachable(input, g))
-		report_group_on_lost_node(input, g, report);
-	else if (standby)
-		health_add_reason(report,
-				  "group %s is not started: all available nodes are in standby. "
-				  "To start it: holdfast node unstandby %s",
-				  g->name, standby->name);
-	else if (g->blocked != GROUP_BLOCK_NONE)
-		report_blocked_group(input, g, report);
-	else if (g->failed)
-		health_add_reason(
-			report,
-			"group %s is down: it failed on every available node%s%s%s. Fix the cause, "
-			"then: holdfast group start %s",
-			g->name, g->failure ? " (" : "", g->failure ?: "", g->failure ? ")" : "",
-			g->name);
-	else if ((g->state == GROUP_ONLINE || g->state == GROUP_STARTING) &&
-		 g->current < input->n_nodes && g->unmet_prereq[g->current] == PREREQ_MISSING)
-		health_add_reason(report, "group %s waits on %s: %s", g->name,
-				  input->nodes[g->current].name,
-				  g->prereq_text[g->current] ?: "a disk has no working path");
-	else if (g->state == GROUP_ONLINE && g->current < input->n_nodes)
-		health_add_reason(report, "clients cannot reach group %s on %s%s%s", g->name,
-				  input->nodes[g->current].name,
-				  g->prereq_text[g->current] ? ": " : "",
-				  g->prereq_text[g->current] ?: "");
-	else if (g->state == GROUP_STARTING && g->stopping && g->current < input->n_nodes)
-		health_add_reason(
-			report,
-			"group %s is waiting for resource %s to stop on %s before restarting it",
-			g->name, g->stopping, input->nodes[g->current].name);
-	else if (g->state == GROUP_STARTING && g->left_failed)
-		health_add_reason(report,
-				  "resource %s of group %s has failed, and is not restarted until "
-				  "maintenance mode ends",
-				  g->left_failed, g->name);
-	else if (g->state == GROUP_STARTING && g->current < input->n_nodes)
-		health_add_reason(report, "group %s is starting on %s", g->name,
-				  input->nodes[g->current].name);
-	else if (g->state == GROUP_STOPPING)
-		health_add_reason(report, "group %s is stopping and will start again", g->name);
-	else if (g->state == GROUP_STOP_FAILED)
-		health_add_reason(
-			report,
-			"group %s did not stop%s%s%s%s%s and cannot start on another node until it "
-			"has stopped",
-			g->name, g->current < input->n_nodes ? " on " : "",
-			g->current < input->n_nodes ? input->nodes[g->current].name : "",
-			g->failure ? " (" : "", g->failure ?: "", g->failure ? ")" : "");
-	else if (g->may_run_on < input->n_nodes)
-		health_report_may_still_run(input, g->name, g->may_run_on, report);
-	else if (g->state == GROUP_UNKNOWN && g->current < input->n_nodes)
-		health_add_reason(
-			report,
-			"group %s may still run on %s, which is still checking the state of its "
-			"resources",
-			g->name, input->nodes[g->current].name);
-	else if (!input->starting || !input->startup_left_us)
-		health_add_reason(report, "group %s is not online", g->name);
+	if (service == SERVICE_STOPPED && !g->wanted)
+		health_add(report, PROBLEM_GROUP_STOPPED, g->name,
+			   "group %s is stopped by command\nTo start it: holdfast group start %s",
+			   g->name, g->name);
+	if (service == SERVICE_PARTLY_FAILED) {
+		health_add_as(report, HEALTH_AT_RISK, PROBLEM_RESOURCE_FAILED, g->name,
+			      "group %s runs on %s without its failed resource %s\n"
+			      "To try another node: holdfast group move %s",
+			      g->name, input->nodes[g->current].name, g->failed_part_name, g->name);
+	} else {
+		/* A node without quorum does not know whether the group runs on another node. */
+		if (service <= SERVICE_STOPPED || health_group_awaits_volume(input, g) ||
+		    (!input->quorate && g->current >= input->n_nodes))
+			return;
+		describe_down_group(input, g, text);
+		health_add_as(report, input->quorate ? level : HEALTH_HEALTHY, PROBLEM_GROUP_DOWN,
+			      g->name, "%s", text);
+	}
 	report_failed_resource(g, report);
-	report_pending_retry(g, report);
+	if (g->retry_us) /* Only the coordinator knows this time. */
+		health_add(report, PROBLEM_GROUP_WAITING, g->name,
+			   "the next attempt to start group %s is in %s", g->name,
+			   format_time_span(text, g->retry_us));
 }
 
 /*
@@ -611,12 +556,11 @@ static void check_shared_mac(const struct health_input *input, struct health_rep
 	const uint8_t *mac = input->shared_mac;
 
 	if (input->has_shared_mac)
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"both nodes use the MAC address %02x:%02x:%02x:%02x:%02x:%02x, so no group "
-			"fails over automatically. Change it on one node, or, if the other node is "
-			"powered off: holdfast fence confirm NODE",
-			mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
+		health_add_as(report, HEALTH_AT_RISK, PROBLEM_ARBITER_FAULT, "",
+			      "both nodes use the MAC address %02x:%02x:%02x:%02x:%02x:%02x, so "
+			      "no group fails over automatically\nChange it on one node, or, if "
+			      "the other node is powered off: holdfast fence confirm NODE",
+			      mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
 }
 
 /*
@@ -626,32 +570,27 @@ static void check_shared_mac(const struct health_input *input, struct health_rep
 static void check_arbiter_replies(const struct health_input *input, struct health_report *report)
 {
 	const char *unreachable = input->arbiter_silent;
+	enum health_level level = input->arbiter_answers ? HEALTH_DEGRADED : HEALTH_AT_RISK;
 
 	if (input->arbiter_answers && *input->arbiter_partly)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"arbiter %s answers only %u %% of pings. If this gets worse and a node "
-			"fails, the groups will stop. Add a second arbiter address, such as a "
-			"switch or a name server",
-			input->arbiter_partly, input->arbiter_percent);
+		health_add(report, PROBLEM_ARBITER_FAULT, "",
+			   "arbiter %s answers only %u %% of pings. If this gets worse and a "
+			   "node fails, the groups will stop\n"
+			   "Add a second arbiter address, such as a switch or a name server",
+			   input->arbiter_partly, input->arbiter_percent);
 	if (!*unreachable)
 		return;
-	health_raise_level(report, input->arbiter_answers ? HEALTH_DEGRADED : HEALTH_AT_RISK);
 	if (input->arbiter_is_local)
-		health_add_reason(
-			report,
-			"arbiter %s is an address of this node, so it cannot act as a tie-breaker. "
-			"Set arbiter to an address outside both nodes",
-			unreachable);
-	else if (input->arbiter_answers)
-		health_add_reason(report, "arbiter %s is not responding. Test it: ping %s",
-				  unreachable, unreachable);
+		health_add_as(report, level, PROBLEM_ARBITER_FAULT, "",
+			      "arbiter %s is an address of this node, so it cannot act as a "
+			      "tie-breaker\nSet arbiter to an address outside both nodes",
+			      unreachable);
 	else
-		health_add_reason(
-			report,
-			"arbiter %s is not responding: if a node fails now, all groups stop. Test "
-			"it: ping %s",
-			unreachable, unreachable);
+		health_add_as(report, level, PROBLEM_ARBITER_FAULT, "",
+			      "arbiter %s is not responding%s\nTest it: ping %s", unreachable,
+			      input->arbiter_answers ? ""
+						     : ": if a node fails now, all groups stop",
+			      unreachable);
 }
 
 /*
@@ -673,11 +612,11 @@ static bool check_unreachable_members(const struct health_input *input,
 		}
 	if (!unreachable || input->even_split || 2 * present > input->votes_total)
 		return false;
-	health_add_problem(
-		report, HEALTH_AT_RISK,
-		"no failover or command is possible: holdfastd is not responding on %s (%u of %u "
-		"votes present). Check the network, and whether holdfastd is running there",
-		health_format_node_names(input, unreachable, names), present, input->votes_total);
+	health_add(report, PROBLEM_CLUSTER_BLOCKED, "",
+		   "no failover or command is possible: holdfastd is not responding on %s (%u of "
+		   "%u votes present)\nCheck the network, and whether holdfastd is running there",
+		   health_format_node_names(input, unreachable, names), present,
+		   input->votes_total);
 	return true;
 }
 
@@ -701,9 +640,9 @@ static unsigned int count_configured_nodes(const struct health_input *input)
 static void check_quorum_redundancy(const struct health_input *input, struct health_report *report)
 {
 	if (count_configured_nodes(input) == 1) {
-		health_add_reason(report,
-				  "the cluster has only one node: if it fails, all groups stop. "
-				  "To add a node: holdfast node add");
+		health_add(report, PROBLEM_SINGLE_NODE, "",
+			   "the cluster has only one node: if it fails, all groups stop\n"
+			   "To add a node: holdfast node add");
 		return;
 	}
 	if (input->arbiter) {
@@ -717,19 +656,18 @@ static void check_quorum_redundancy(const struct health_input *input, struct hea
 		if (!quorum_depends_on_node(input, n))
 			continue;
 		if (is_node_always_required(input, n)) {
-			health_add_reason(
-				report,
-				"if node %s fails, all groups stop: the other nodes cannot form a "
-				"majority",
-				input->nodes[n].name);
+			health_add(report, PROBLEM_QUORUM_NEEDS_NODE, input->nodes[n].name,
+				   "if node %s fails, all groups stop: the other nodes cannot "
+				   "form a majority",
+				   input->nodes[n].name);
 			continue;
 		}
-		health_add_problem(
-			report,
-			are_all_absences_planned(input) ? HEALTH_MAINTENANCE : HEALTH_AT_RISK,
-			"if node %s fails too, the cluster loses quorum and all groups stop "
-			"(%u of %u votes present)",
-			input->nodes[n].name, input->votes_view, input->votes_total);
+		health_add_as(report,
+			      are_all_absences_planned(input) ? HEALTH_MAINTENANCE : HEALTH_AT_RISK,
+			      PROBLEM_QUORUM_AT_RISK, input->nodes[n].name,
+			      "if node %s fails too, the cluster loses quorum and all groups "
+			      "stop (%u of %u votes present)",
+			      input->nodes[n].name, input->votes_view, input->votes_total);
 		return;
 	}
 }
@@ -802,32 +740,33 @@ static bool is_failover_suspended(const struct health_input *input, const struct
 }
 
 static void report_missing_failover(const struct health_input *input, const struct health_group *g,
-				    struct health_report *report)
+				    enum health_level level, struct health_report *report)
 {
 	const struct core_failover *next = &g->failover;
 	const char *node = input->nodes[g->current].name;
 
 	if (node_mask_count(g->allowed) < 2)
-		health_add_reason(report,
-				  "if node %s fails, group %s stops: it can run on that node only",
-				  node, g->name);
+		health_add_as(report, level, PROBLEM_NO_FAILOVER, g->name,
+			      "if node %s fails, group %s stops: it can run on that node only",
+			      node, g->name);
 	else if (g->failover_manual)
-		health_add_reason(report,
-				  "if node %s fails, group %s stays down until you start it: its "
-				  "failover is manual",
-				  node, g->name);
+		health_add_as(report, level, PROBLEM_NO_FAILOVER, g->name,
+			      "if node %s fails, group %s stays down until you start it: its "
+			      "failover is manual",
+			      node, g->name);
 	else if (next->waits_for < input->n_groups)
-		health_add_reason(report,
-				  "if node %s fails, group %s stops: it would wait for group %s",
-				  node, g->name, input->groups[next->waits_for].name);
+		health_add_as(report, level, PROBLEM_NO_FAILOVER, g->name,
+			      "if node %s fails, group %s stops: it would wait for group %s", node,
+			      g->name, input->groups[next->waits_for].name);
 	/* Every other cause has a reason of its own in the report. */
 	else if (next->blocked == GROUP_BLOCK_EXCLUDED || next->blocked == GROUP_BLOCK_UNCHECKED)
-		health_add_reason(report, "if node %s fails, group %s stops: %s", node, g->name,
-				  group_block_description((enum group_block)next->blocked));
+		health_add_as(report, level, PROBLEM_NO_FAILOVER, g->name,
+			      "if node %s fails, group %s stops: %s", node, g->name,
+			      group_block_description((enum group_block)next->blocked));
 	else
-		health_add_reason(report,
-				  "if node %s fails, group %s stops: no other node can run it",
-				  node, g->name);
+		health_add_as(report, level, PROBLEM_NO_FAILOVER, g->name,
+			      "if node %s fails, group %s stops: no other node can run it", node,
+			      g->name);
 }
 
 static void check_failover(const struct health_input *input, const struct health_group *g,
@@ -839,26 +778,24 @@ static void check_failover(const struct health_input *input, const struct health
 	if (!runs_on_owner(input, g) || count_configured_nodes(input) == 1)
 		return;
 	if (g->switchover == SWITCHOVER_UNVERIFIED)
-		health_add_problem(report, HEALTH_DEGRADED,
-				   "group %s: replication is not verified, so a failover may lose "
-				   "data. Set replication_check for its promotable clone",
-				   g->name);
+		health_add(report, PROBLEM_REPLICATION_UNVERIFIED, g->name,
+			   "group %s: replication is not verified, so a failover may lose data\n"
+			   "Set replication_check for its promotable clone",
+			   g->name);
 	if (g->needed_for_commits)
-		health_add_reason(
-			report,
-			"if one of %s fails, commits in group %s block: synchronous_strict "
-			"needs two replicas in sync",
-			health_format_node_names(input, g->needed_for_commits, names), g->name);
+		health_add(report, PROBLEM_COMMITS_NEED_NODE, g->name,
+			   "if one of %s fails, commits in group %s block: synchronous_strict "
+			   "needs two replicas in sync",
+			   health_format_node_names(input, g->needed_for_commits, names), g->name);
 	if (heir < input->n_nodes && g->unmet_prereq[heir] != PREREQ_NO_LINK)
 		return;
-	/* Settings raise the level later, in raise_level_for_missing_failover(). */
-	if (!lacks_automatic_failover(input, g)) {
-		if (g->failover.blocked == GROUP_BLOCK_SUSPENDED)
-			return; /* check_cluster_mode() reports this. */
-		health_raise_level(report, is_failover_suspended(input, g) ? HEALTH_MAINTENANCE
-									   : HEALTH_AT_RISK);
-	}
-	report_missing_failover(input, g, report);
+	if (lacks_automatic_failover(input, g))
+		report_missing_failover(input, g, HEALTH_LIMITED, report);
+	else if (g->failover.blocked != GROUP_BLOCK_SUSPENDED) /* see check_cluster_mode() */
+		report_missing_failover(input, g,
+					is_failover_suspended(input, g) ? HEALTH_MAINTENANCE
+									: HEALTH_AT_RISK,
+					report);
 }
 
 /* Reports a resource that may be running on a node, which keeps its group from starting (G22b). */
@@ -867,12 +804,11 @@ static void check_failed_probes(const struct health_input *input, const struct h
 {
 	for (uint8_t n = 0; n < input->n_nodes; n++)
 		if (node_mask_has(g->unknown_on, n))
-			health_add_problem(
-				report, HEALTH_AT_RISK,
-				"it is unknown whether resource %s runs on %s, so no "
-				"node can start group %s. For the reason: holdfast events. "
-				"If it does not run: holdfast node stop %s",
-				g->unknown, input->nodes[n].name, g->name, input->nodes[n].name);
+			health_add(report, PROBLEM_PROBE_FAILED, g->name,
+				   "it is unknown whether resource %s runs on %s, so no node can "
+				   "start group %s\nFor the reason: holdfast events. If it does "
+				   "not run: holdfast node stop %s",
+				   g->unknown, input->nodes[n].name, g->name, input->nodes[n].name);
 }
 
 /* Reports resources that were stopped by command while their group still counts as online. */
@@ -884,18 +820,18 @@ static void check_stopped_resources(const struct health_input *input, const stru
 	if (!input->quorate || !g->wanted || g->state != GROUP_ONLINE || g->n_stopped == 0)
 		return;
 	if (g->still_runs) {
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"resource %s of group %s was asked to stop but may still be running on %s",
-			g->stopped, g->name, input->nodes[g->current].name);
+		health_add(report, PROBLEM_STOP_FAILED, g->name,
+			   "resource %s of group %s was asked to stop but may still be running "
+			   "on %s",
+			   g->stopped, g->name, input->nodes[g->current].name);
 		return;
 	}
 	if (g->n_stopped > 1)
 		(void)snprintf(more, sizeof more, " (and %u more)", g->n_stopped - 1U);
-	health_add_problem(report, HEALTH_MAINTENANCE,
-			   "resource %s%s of group %s is stopped by command. To start it: holdfast "
-			   "resource start %s",
-			   g->stopped, more, g->name, g->stopped);
+	health_add(report, PROBLEM_GROUP_STOPPED, g->name,
+		   "resource %s%s of group %s is stopped by command\n"
+		   "To start it: holdfast resource start %s",
+		   g->stopped, more, g->name, g->stopped);
 }
 
 /*
@@ -905,11 +841,11 @@ static void check_stopped_resources(const struct health_input *input, const stru
 static void check_always_running_agent(const struct health_group *g, struct health_report *report)
 {
 	if (g->blind_monitor)
-		health_add_problem(report, HEALTH_DEGRADED,
-				   "the resource agent reports %s as running even after it was "
-				   "stopped, so a crash may go unnoticed. Correct the agent or its "
-				   "parameters, then restart the local holdfastd",
-				   g->blind_monitor);
+		health_add_as(report, HEALTH_DEGRADED, PROBLEM_PROBE_FAILED, g->name,
+			      "the resource agent reports %s as running even after it was "
+			      "stopped, so a crash may go unnoticed\nCorrect the agent or its "
+			      "parameters, then restart the local holdfastd",
+			      g->blind_monitor);
 }
 
 /* Reports the unmet prerequisites of the group on each member (G16). */
@@ -928,137 +864,59 @@ static void check_unmet_prerequisites(const struct health_input *input,
 		     g->unmet_prereq[n] == PREREQ_MISSING) ||
 		    (n == g->current && g->unmet_prereq[n] == PREREQ_NO_LINK))
 			continue;
-		health_add_problem(report, HEALTH_DEGRADED, "group %s %s on %s%s%s", g->name,
-				   unmet_prereq_description((enum unmet_prereq)g->unmet_prereq[n]),
-				   input->nodes[n].name, g->prereq_text[n] ? ": " : "",
-				   g->prereq_text[n] ? g->prereq_text[n] : "");
+		health_add(report, PROBLEM_PREREQUISITE_UNMET, g->name, "group %s %s on %s%s%s",
+			   g->name, unmet_prereq_description((enum unmet_prereq)g->unmet_prereq[n]),
+			   input->nodes[n].name, g->prereq_text[n] ? ": " : "",
+			   g->prereq_text[n] ? g->prereq_text[n] : "");
 	}
-}
-
-static const char *get_all_online_text(enum health_level level)
-{
-	static const char *const texts[HEALTH_LEVEL_COUNT_] = {
-		[HEALTH_HEALTHY] = "all groups are online",
-		[HEALTH_MAINTENANCE] = "all groups are online",
-		[HEALTH_NO_QUORUM] = "all groups are online",
-		[HEALTH_DEGRADED] = "all groups are online, but there are warnings",
-		[HEALTH_DOWN] = "all groups are online, but some are not working",
-		[HEALTH_AT_RISK] = "all groups are online, but one more failure can stop them",
-	};
-
-	return level < HEALTH_LEVEL_COUNT_ ? texts[level] : "unknown";
-}
-
-/*
- * Formats the first line of the status for a node without quorum or lease. It says nothing about
- * the groups, which may run on other nodes.
- */
-static void format_non_member_headline(const struct health_input *input,
-				       struct health_report *report)
-{
-	unsigned int reached = 0;
-	int n;
-
-	for (uint8_t i = 0; i < input->n_nodes; i++)
-		reached += input->nodes[i].reachable && i != input->self;
-	n = snprintf(report->text, sizeof report->text, "%s",
-		     input->self_mode == NODE_MODE_STOPPED
-			     ? "the cluster service on this node is stopped"
-			     : "this node has no quorum and runs no groups");
-	if (input->self_mode != NODE_MODE_STOPPED)
-		(void)snprintf(report->text + n, sizeof report->text - (size_t)n,
-			       " (%u of %u other nodes reachable)", reached,
-			       count_configured_nodes(input) - 1);
 }
 
 static void format_headline(const struct health_input *input, struct health_report *report)
 {
-	unsigned int online = 0, members = 0, kinds;
+	static const char *const caveats[HEALTH_LEVEL_COUNT_] = {
+		[HEALTH_LIMITED] = ", but a single failure can cause an outage",
+		[HEALTH_DEGRADED] = ", but there are warnings",
+		[HEALTH_AT_RISK] = ", but one more failure can stop them",
+		[HEALTH_DOWN] = ", but some are not working",
+	};
+	unsigned int online = 0, members = 0, reached = 0, nodes = count_configured_nodes(input);
+	/* A node without a lease says nothing about the groups, which may run on other nodes. */
+	bool outside = (!input->quorate || !input->lease_valid) && report->level != HEALTH_DOWN;
+	bool at_risk = report->level == HEALTH_AT_RISK;
+	const char *caveat = caveats[report->level] ?: "";
 	char sum[HEALTH_TEXT_SIZE];
 
-	if ((!input->quorate || !input->lease_valid) && report->level != HEALTH_DOWN) {
-		format_non_member_headline(input, report);
-		return;
-	}
-	kinds = format_service_counts(input, sum);
 	for (uint16_t g = 0; g < input->n_groups; g++)
 		online += health_classify_group(input, &input->groups[g]) == SERVICE_ONLINE;
-	for (uint8_t n = 0; n < input->n_nodes; n++)
+	for (uint8_t n = 0; n < input->n_nodes; n++) {
 		members += input->nodes[n].member && input->nodes[n].state != PEER_UNREACHABLE;
-	if (kinds)
-		(void)snprintf(
-			report->text, sizeof report->text, "%.125s%s%s (nodes %u of %u)", sum,
-			input->unconfirmed ? ", since neither etcd nor the other site answers" : "",
-			report->level == HEALTH_AT_RISK
-				? ", and the cluster may not survive another failure"
-				: "",
-			members, count_configured_nodes(input));
+		reached += input->nodes[n].reachable && n != input->self;
+	}
+	if (at_risk && input->by_peer_lease)
+		caveat = ", but etcd is unavailable, so they will stop if the link between "
+			 "the sites fails";
+	if (outside && input->self_mode == NODE_MODE_STOPPED)
+		health_format(report->text, "the cluster service on this node is stopped");
+	else if (outside)
+		health_format(report->text,
+			      "this node has no quorum and runs no groups (%u of %u other nodes "
+			      "reachable)",
+			      reached, nodes - 1);
+	else if (format_service_counts(input, sum))
+		health_format(report->text, "%.125s%s%s (nodes %u of %u)", sum,
+			      input->unconfirmed ? ", since neither etcd nor the other site answers"
+						 : "",
+			      at_risk ? ", and the cluster may not survive another failure" : "",
+			      members, nodes);
 	else
-		(void)snprintf(
-			report->text, sizeof report->text, "%s (groups %u of %u, nodes %u of %u)",
-			input->by_peer_lease && report->level == HEALTH_AT_RISK
-				? "all groups are online, but etcd is unavailable, so they will "
-				  "stop if the link between the sites fails"
-			: report->config_limited
-				? "all groups are online, but a single failure can cause an outage"
-				: get_all_online_text(report->level),
-			online, online, members, count_configured_nodes(input));
-}
-
-/*
- * If there are too many reasons to list, replaces the last entry with a count of the omitted
- * reasons.
- */
-static void summarize_excess_reasons(struct health_report *report)
-{
-	if (report->n_reasons <= HEALTH_REASONS_MAX)
-		return;
-	(void)snprintf(report->reasons[HEALTH_REASONS_MAX - 1], HEALTH_TEXT_SIZE,
-		       "and %zu more reasons", report->n_reasons - HEALTH_REASONS_MAX + 1);
-	report->n_reasons = HEALTH_REASONS_MAX;
-}
-
-/*
- * Raises the severity level for settings rather than failures: extended timeouts, a paused monitor,
- * or a node without whose votes there can be no quorum. The other checks have already added the
- * reasons to the report.
- */
-static void raise_level_for_settings(const struct health_input *input, struct health_report *report)
-{
-	if (input->ratio > 1)
-		health_raise_level(report, HEALTH_MAINTENANCE);
-	for (uint16_t m = 0; m < input->n_monitors; m++)
-		if (input->monitors[m].suspended)
-			health_raise_level(report, HEALTH_MAINTENANCE);
-	if (!input->quorate || input->arbiter || count_configured_nodes(input) < 2)
-		return;
-	for (uint8_t n = 0; n < input->n_nodes; n++)
-		if (is_node_always_required(input, n))
-			health_raise_level(report, HEALTH_AT_RISK);
-}
-
-/*
- * "Healthy" promises that any single failure would be survived, which a single node or a group
- * without automatic failover cannot do. Because nothing has failed, any other level takes
- * precedence. The other checks have already added the reasons to the report.
- */
-static void raise_level_for_missing_failover(const struct health_input *input,
-					     struct health_report *report)
-{
-	if (report->level != HEALTH_HEALTHY)
-		return;
-	report->config_limited = count_configured_nodes(input) == 1;
-	for (const struct health_group *g = input->groups; g < input->groups + input->n_groups; g++)
-		report->config_limited |=
-			runs_on_owner(input, g) &&
-			(health_get_failover_node(input, g) == NODE_NONE || g->needed_for_commits);
-	if (report->config_limited)
-		health_raise_level(report, HEALTH_DEGRADED);
+		health_format(report->text,
+			      "all groups are online%s (groups %u of %u, nodes %u of %u)", caveat,
+			      online, online, members, nodes);
 }
 
 void health_evaluate(const struct health_input *input, struct health_report *ret)
 {
-	*ret = (struct health_report){.level = HEALTH_HEALTHY};
+	*ret = (struct health_report){.all_working = true, .problems = input->problem_buffer};
 	health_check_quorum(input, ret);
 	/* An absent node comes first, because it is the usual cause of the groups' problems. */
 	health_check_absent_nodes(input, ret);
@@ -1066,10 +924,10 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 	check_startup_wait(input, ret);
 	check_site_role(input, ret);
 	if (input->invariant_violated)
-		health_add_problem(ret, HEALTH_DEGRADED,
-				   "holdfastd on %s has found an internal inconsistency (event "
-				   "invariant-violated). Restart holdfast.service there",
-				   input->nodes[input->self].name);
+		health_add(ret, PROBLEM_INTERNAL_ERROR, input->nodes[input->self].name,
+			   "holdfastd on %s has found an internal inconsistency (event "
+			   "invariant-violated)\nRestart holdfast.service there",
+			   input->nodes[input->self].name);
 	for (uint16_t g = 0; g < input->n_groups; g++) {
 		check_disk_in_foreign_use(input, &input->groups[g], ret);
 		check_group_running(input, &input->groups[g], ret);
@@ -1083,10 +941,6 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 		for (uint16_t g = 0; g < input->n_groups; g++)
 			check_failover(input, &input->groups[g], ret);
 	}
-	if (!input->store_ok)
-		health_add_problem(
-			ret, HEALTH_DEGRADED,
-			"this node cannot write its state directory. For details: holdfast events");
 	health_check_nodes(input, ret);
 	for (uint16_t g = 0; g < input->n_groups; g++) {
 		check_failed_probes(input, &input->groups[g], ret);
@@ -1097,11 +951,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 	health_check_storage(input, ret);
 	health_check_fencing(input, ret);
 	check_all_monitors(input, ret);
-	ret->all_working = ret->level == HEALTH_HEALTHY;
-	raise_level_for_settings(input, ret);
-	raise_level_for_missing_failover(input, ret);
 	format_headline(input, ret);
-	summarize_excess_reasons(ret);
 }
 
 void health_evaluate_blockers(const struct health_input *input, struct health_report *ret)
@@ -1116,5 +966,4 @@ void health_evaluate_blockers(const struct health_input *input, struct health_re
 	check_startup_wait(input, ret);
 	for (uint16_t g = 0; g < input->n_groups; g++)
 		check_group_running(input, &input->groups[g], ret);
-	summarize_excess_reasons(ret);
 }

@@ -19,6 +19,8 @@
 /* The levels in order of severity. health_level_to_string() returns the verdict that users see. */
 enum health_level {
 	HEALTH_HEALTHY,
+	/* Shown as "degraded": nothing has failed, but the configuration rules out a failover. */
+	HEALTH_LIMITED,
 	/* Nothing has failed, but an administrator has taken something out of service. */
 	HEALTH_MAINTENANCE,
 	/* Something has failed, but the services are up. */
@@ -29,6 +31,40 @@ enum health_level {
 	HEALTH_DOWN,	  /* A group that should run is known not to be running. */
 	HEALTH_LEVEL_COUNT_
 };
+
+enum problem_code {
+#define PROBLEM(id, ...) PROBLEM_##id,
+#include "agent/report/health_codes.h"
+#undef PROBLEM
+	PROBLEM_COUNT_
+};
+
+enum problem_object {
+	ABOUT_CLUSTER,
+	ABOUT_NODE,
+	ABOUT_LINK,
+	ABOUT_GROUP,
+	ABOUT_MONITOR,
+	ABOUT_VOLUME
+};
+
+extern const struct problem_type {
+	const char *code;
+	enum problem_object object;
+	enum health_level severity;
+	bool local;   /* Other nodes cannot observe the problem. */
+	bool setting; /* The problem does not affect `all_working`. */
+} health_problem_types[PROBLEM_COUNT_];
+
+/* The record of one code and one object (docs/design/problems.md). */
+struct health_problem {
+	enum problem_code code;
+	enum health_level severity;
+	char object[NAME_SIZE]; /* "" for the cluster */
+	char message[HEALTH_TEXT_SIZE], remedy[HEALTH_TEXT_SIZE];
+};
+/* No type has more objects than the monitors. */
+#define HEALTH_PROBLEMS_MAX ((size_t)PROBLEM_COUNT_ * MONITORS_MAX)
 
 struct health_node {
 	char name[NAME_SIZE];
@@ -200,6 +236,8 @@ struct health_volume {
 
 struct health_input {
 	struct core_self_info;
+	/* Space for HEALTH_PROBLEMS_MAX records of health_evaluate(), or NULL to get none. */
+	struct health_problem *problem_buffer;
 	uint8_t self;
 	bool starting; /* The cluster is still waiting for nodes after a cold start. */
 	/*
@@ -258,19 +296,11 @@ struct health_input {
 #define HEALTH_REASONS_MAX 16
 
 struct health_report {
-	enum health_level level;
-	/*
-	 * All objects are online and working. `level` may still be worse than healthy because of a
-	 * risky setting.
-	 */
-	bool all_working;
-	/*
-	 * `level` is HEALTH_DEGRADED only because the cluster has a single node, or a group is
-	 * configured without automatic failover.
-	 */
-	bool config_limited;
+	enum health_level level; /* the highest severity */
+	bool all_working;	 /* All problems, if any, are due to settings. */
 	char text[HEALTH_TEXT_SIZE];
-	size_t n_reasons;
+	struct health_problem *problems;
+	size_t n_problems, n_reasons, n_omitted;
 	char reasons[HEALTH_REASONS_MAX][HEALTH_TEXT_SIZE];
 };
 
@@ -280,6 +310,8 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
  * command.
  */
 void health_evaluate_blockers(const struct health_input *input, struct health_report *ret);
+/* Returns whether planned work explains the problem. The caller applies the grace period. */
+bool health_is_planned(const struct health_input *input, const struct health_problem *problem);
 const char *health_level_to_string(enum health_level level);
 /*
  * Formats the reason why a group is not started, phrased as the end of a sentence. Returns "" if
@@ -335,13 +367,19 @@ bool health_is_serving(enum group_service service);
 
 /* ---- Shared by the files of the health check ---- */
 
-void health_add_reason(struct health_report *report, const char *format, ...)
+/*
+ * Reports a problem of the named object. A newline separates the message from the remedy. Important
+ * problems must come first, because the list of reasons is cut off.
+ */
+void health_add_as(struct health_report *report, enum health_level severity, enum problem_code code,
+		   const char *object, const char *format, ...)
+	__attribute__((format(printf, 5, 6)));
+/* Reports a problem with the usual severity of its code. */
+#define health_add(report, code, ...) \
+	health_add_as(report, health_problem_types[code].severity, code, __VA_ARGS__)
+void health_format(char text[HEALTH_TEXT_SIZE], const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
-/* Raises the report's health level to `level` if that is more severe than the current one. */
-void health_raise_level(struct health_report *report, enum health_level level);
-/* Raises the report's health level to `level` and adds a formatted reason. */
-#define health_add_problem(report, level, ...) \
-	(health_raise_level(report, level), health_add_reason(report, __VA_ARGS__))
+bool health_is_report_current(const struct health_input *input, uint8_t node);
 /*
  * health_format_node_names() formats node names as "n1, n2", ending with "..." if they do not fit.
  */
@@ -385,8 +423,8 @@ bool health_check_qdisk(const struct health_input *input, struct health_report *
  * never seen.
  */
 void health_check_even_split(const struct health_input *input, struct health_report *report);
-/* Reports a group that cannot start because `node` may still run it. */
-void health_report_may_still_run(const struct health_input *input, const char *group, uint8_t node,
-				 struct health_report *report);
+/* Describes a group that cannot start because `node` may still run it. */
+void health_describe_may_still_run(const struct health_input *input, const char *group,
+				   uint8_t node, char text[HEALTH_TEXT_SIZE]);
 
 #endif

@@ -36,24 +36,23 @@ static void check_arbiter_lost(const struct health_input *input, struct health_r
 	node_mask answered = nodes_with_arbiter_reach(input, ARBITER_REACH_GOOD) |
 			     nodes_with_arbiter_reach(input, ARBITER_REACH_UNSTABLE);
 	node_mask lost = nodes_with_arbiter_reach(input, ARBITER_REACH_LOST);
+	enum health_level level = input->arbiter ? HEALTH_AT_RISK : HEALTH_DEGRADED;
 	char names[HEALTH_NAMES_SIZE], others[HEALTH_NAMES_SIZE];
 
 	if (!lost)
 		return;
-	health_raise_level(report, input->arbiter ? HEALTH_AT_RISK : HEALTH_DEGRADED);
 	if (answered)
-		health_add_reason(report,
-				  "the arbiter is reachable from %.32s but not from %.32s, so "
-				  "clients probably cannot reach %.32s either. Check its cable, "
-				  "switch port and firewall",
-				  health_format_node_names(input, answered, others),
-				  health_format_node_names(input, lost, names), names);
+		health_add_as(report, level, PROBLEM_ARBITER_FAULT, "",
+			      "the arbiter is reachable from %.32s but not from %.32s, so "
+			      "clients probably cannot reach %.32s either\n"
+			      "Check its cable, switch port and firewall",
+			      health_format_node_names(input, answered, others),
+			      health_format_node_names(input, lost, names), names);
 	/* Avoid a duplicate message if the arbiter has already been reported as unreachable. */
 	else if (!input->arbiter || input->arbiter_answers)
-		health_add_reason(
-			report,
-			"the arbiter is unreachable from %s. Check the connection with ping",
-			health_format_node_names(input, lost, names));
+		health_add_as(report, level, PROBLEM_ARBITER_FAULT, "",
+			      "the arbiter is unreachable from %s\nCheck the connection with ping",
+			      health_format_node_names(input, lost, names));
 }
 
 static void report_unstable_arbiter(const struct health_input *input, uint8_t node,
@@ -64,18 +63,16 @@ static void report_unstable_arbiter(const struct health_input *input, uint8_t no
 	if (node == input->self && input->arbiter && *input->arbiter_partly)
 		return; /* check_arbiter_replies() reports this, with the arbiter's address */
 	if (n->connectivity.loss_percent >= NOTABLE_LOSS_PERCENT)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"node %s is losing %u %% of its pings to the arbiter%s. Check its network, "
-			"and the ICMP rate limit of the arbiter",
-			n->name, n->connectivity.loss_percent,
-			input->arbiter ? ", and may lose quorum if the other node fails" : "");
+		health_add(report, PROBLEM_ARBITER_FAULT, "",
+			   "node %s is losing %u %% of its pings to the arbiter%s\n"
+			   "Check its network, and the ICMP rate limit of the arbiter",
+			   n->name, n->connectivity.loss_percent,
+			   input->arbiter ? ", and may lose quorum if the other node fails" : "");
 	else
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"node %s recently lost contact with the arbiter; the connection is not "
-			"stable yet",
-			n->name);
+		health_add(report, PROBLEM_ARBITER_FAULT, "",
+			   "node %s recently lost contact with the arbiter; the connection is "
+			   "not stable yet",
+			   n->name);
 }
 
 /*
@@ -99,26 +96,24 @@ static bool survives_node_failure(const struct health_input *input)
 static void check_heartbeat_delay(const struct health_input *input, const struct health_node *n,
 				  struct health_report *report)
 {
+	bool at_risk = n->lacks_lease && !survives_node_failure(input);
 	char delay[DURATION_STRLEN];
 
-	if (n->lacks_lease && !survives_node_failure(input))
-		health_raise_level(report, HEALTH_AT_RISK);
-	if (n->connectivity.starved)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"node %s %s: its heartbeats take %s for a round trip. Check whether "
-			"its network link is saturated",
-			n->name,
-			n->lacks_lease ? "cannot get a lease, so it cannot run groups"
-				       : "lost its lease recently",
-			format_time_span(delay, n->connectivity.delay_ms * USEC_PER_MSEC));
+	if (n->connectivity.starved || n->lacks_lease)
+		health_add_as(report, at_risk ? HEALTH_AT_RISK : HEALTH_DEGRADED,
+			      PROBLEM_NETWORK_FAULT, n->name,
+			      "node %s %s: its heartbeats take %s for a round trip\n"
+			      "Check whether its network link is saturated",
+			      n->name,
+			      n->lacks_lease ? "cannot get a lease, so it cannot run groups"
+					     : "lost its lease recently",
+			      format_time_span(delay, n->connectivity.delay_ms * USEC_PER_MSEC));
 	else if (n->delay_us && !input->nodes[input->self].connectivity.starved)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"heartbeats between %s and %s take %s for a round trip, too long to "
-			"renew a lease reliably. Check the network, or raise detection_time",
-			input->nodes[input->self].name, n->name,
-			format_time_span(delay, n->delay_us));
+		health_add(report, PROBLEM_NETWORK_FAULT, n->name,
+			   "heartbeats between %s and %s take %s for a round trip, too long to "
+			   "renew a lease reliably\nCheck the network, or raise detection_time",
+			   input->nodes[input->self].name, n->name,
+			   format_time_span(delay, n->delay_us));
 }
 
 void health_check_connectivity(const struct health_input *input, struct health_report *report)

@@ -4,8 +4,6 @@
 
 #include "lib/util/parse.h"
 
-#include <stdio.h>
-
 /* ---- the quorum disk ---- */
 
 static bool is_qdisk_unusable(const struct health_input *input)
@@ -62,11 +60,12 @@ static void check_qdisk_latency(const struct health_input *input, struct health_
 		needed |= would_need_qdisk_vote(input, n);
 	}
 	if (slow)
-		health_add_problem(report, needed ? HEALTH_AT_RISK : HEALTH_DEGRADED,
-				   "the quorum disk responds too slowly on %s: its vote requires "
-				   "I/O within half of quorum_disk.timeout. Check the storage, or "
-				   "raise that timeout",
-				   health_format_node_names(input, slow, names));
+		health_add_as(report, needed ? HEALTH_AT_RISK : HEALTH_DEGRADED,
+			      PROBLEM_QUORUM_DISK_SLOW, "",
+			      "the quorum disk responds too slowly on %s: its vote requires I/O "
+			      "within half of quorum_disk.timeout\n"
+			      "Check the storage, or raise that timeout",
+			      health_format_node_names(input, slow, names));
 }
 
 static void check_peer_qdisk_writes(const struct health_input *input, struct health_report *report)
@@ -75,13 +74,15 @@ static void check_peer_qdisk_writes(const struct health_input *input, struct hea
 		const char *name = input->nodes[n].name;
 
 		if (input->nodes[n].off_disk)
-			health_add_problem(
-				report,
-				would_need_qdisk_vote(input, n) ? HEALTH_AT_RISK : HEALTH_DEGRADED,
-				"node %s is not writing to the quorum disk: it has lost access or "
-				"is using a copy of the disk. The node cannot take over if half of "
-				"the nodes fail. Run on %s: holdfast status",
-				name, name);
+			health_add_as(report,
+				      would_need_qdisk_vote(input, n) ? HEALTH_AT_RISK
+								      : HEALTH_DEGRADED,
+				      PROBLEM_QUORUM_DISK_FAULT, name,
+				      "node %s is not writing to the quorum disk: it has lost "
+				      "access or is using a copy of the disk. The node cannot "
+				      "take over if half of the nodes fail\n"
+				      "Run on %s: holdfast status",
+				      name, name);
 	}
 }
 
@@ -100,9 +101,10 @@ bool health_check_qdisk(const struct health_input *input, struct health_report *
 	} else if (needed) {
 		then = ". Groups keep running, but will stop if another node fails";
 	}
-	health_add_problem(report, needed ? HEALTH_AT_RISK : HEALTH_DEGRADED,
-			   "this node cannot use the quorum disk (%.95s)%s",
-			   health_qdisk_problem(input), then);
+	health_add_as(report, needed ? HEALTH_AT_RISK : HEALTH_DEGRADED, PROBLEM_QUORUM_DISK_FAULT,
+		      input->nodes[input->self].name,
+		      "this node cannot use the quorum disk (%.95s)%s", health_qdisk_problem(input),
+		      then);
 	return needed;
 }
 
@@ -110,8 +112,8 @@ bool health_check_qdisk(const struct health_input *input, struct health_report *
  * Explains why this node, which has no quorum, lacks the disk's vote. Returns false if the reason
  * is unknown.
  */
-static bool report_missing_qdisk_vote(const struct health_input *input,
-				      struct health_report *report)
+static bool describe_missing_qdisk_vote(const struct health_input *input,
+					char text[HEALTH_TEXT_SIZE])
 {
 	char names[HEALTH_NAMES_SIZE];
 	node_mask writing = 0;
@@ -119,27 +121,26 @@ static bool report_missing_qdisk_vote(const struct health_input *input,
 	for (uint8_t n = 0; n < input->n_nodes; n++)
 		writing |= input->nodes[n].on_disk ? node_bit(n) : 0;
 	if (is_qdisk_unusable(input))
-		health_add_reason(report,
-				  "no quorum: this node can reach neither a majority of the "
-				  "cluster nor the quorum disk (%.95s)",
-				  health_qdisk_problem(input));
+		health_format(text,
+			      "no quorum: this node can reach neither a majority of the cluster "
+			      "nor the quorum disk (%.95s)",
+			      health_qdisk_problem(input));
 	else if (input->disk.holders & writing)
-		health_add_reason(
-			report,
+		health_format(
+			text,
 			"no quorum: %s has the vote of the quorum disk and is in another "
-			"partition. Check the network between the nodes",
+			"partition\nCheck the network between the nodes",
 			health_format_node_names(input, input->disk.holders & writing, names));
 	else if (input->disk.holders)
-		health_add_reason(
-			report,
-			"no quorum yet: %s had the vote of the quorum disk and may still run "
-			"groups. This node waits until the vote has expired",
-			health_format_node_names(input, input->disk.holders, names));
+		health_format(text,
+			      "no quorum yet: %s had the vote of the quorum disk and may still "
+			      "run groups. This node waits until the vote has expired",
+			      health_format_node_names(input, input->disk.holders, names));
 	else if (input->nodes[input->self].connectivity.slow_disk)
-		health_add_reason(report,
-				  "no quorum: this node cannot reach a majority of the cluster, "
-				  "and the quorum disk responds too slowly to give its vote. "
-				  "Check the storage");
+		health_format(text,
+			      "no quorum: this node cannot reach a majority of the cluster, and "
+			      "the quorum disk responds too slowly to give its vote\n"
+			      "Check the storage");
 	else
 		return false;
 	return true;
@@ -152,28 +153,26 @@ static const char *get_node_name(const struct health_input *input, uint8_t node)
 	return node < input->n_nodes ? input->nodes[node].name : "another node";
 }
 
-void health_report_may_still_run(const struct health_input *input, const char *group, uint8_t node,
-				 struct health_report *report)
+void health_describe_may_still_run(const struct health_input *input, const char *group,
+				   uint8_t node, char text[HEALTH_TEXT_SIZE])
 {
 	const struct health_node *n = &input->nodes[node];
 
 	if (n->fence_state == FENCE_DELAYED || n->fence_state == FENCE_RUNNING)
-		health_add_reason(report,
-				  "group %s is down: node %s may still run it. %s is fencing %s",
-				  group, n->name, get_node_name(input, n->fence_executor), n->name);
+		health_format(text, "group %s is down: node %s may still run it. %s is fencing %s",
+			      group, n->name, get_node_name(input, n->fence_executor), n->name);
 	else if (n->fence_state == FENCE_FAILED ||
 		 (input->takeover_fence && n->fence_check == FENCE_CHECK_NONE))
-		health_add_reason(
-			report,
-			"group %s is down: node %s may still run it and cannot be fenced. Start "
-			"%s, or make sure it is off and run: holdfast fence confirm %s",
-			group, n->name, n->name, n->name);
+		health_format(text,
+			      "group %s is down: node %s may still run it and cannot be fenced\n"
+			      "Start %s, or make sure it is off and run: holdfast fence confirm "
+			      "%s",
+			      group, n->name, n->name, n->name);
 	else
-		health_add_reason(
-			report,
-			"group %s is down: node %s may still run it. Waiting for confirmation that "
-			"it has stopped",
-			group, n->name);
+		health_format(text,
+			      "group %s is down: node %s may still run it. Waiting for "
+			      "confirmation that it has stopped",
+			      group, n->name);
 }
 
 /* ---- Fence operations ---- */
@@ -183,24 +182,14 @@ void health_check_fence_operation(const struct health_input *input, const struct
 {
 	const char *by = get_node_name(input, n->fence_executor);
 
-	switch ((enum fence_state)n->fence_state) {
-	case FENCE_DELAYED:
-	case FENCE_RUNNING:
-		health_add_problem(report, HEALTH_DEGRADED, "%s is fencing node %s", by, n->name);
-		break;
-	case FENCE_FAILED:
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"%s could not fence node %s and will retry. The groups of %s stay down "
-			"until then. Details: holdfast fence status",
-			by, n->name, n->name);
-		break;
-	case FENCE_IDLE:
-	case FENCE_CONFIRMED:
-	case FENCE_STATE_COUNT_:
-	default:
-		break;
-	}
+	if (n->fence_state == FENCE_DELAYED || n->fence_state == FENCE_RUNNING)
+		health_add(report, PROBLEM_FENCING_PENDING, n->name, "%s is fencing node %s", by,
+			   n->name);
+	else if (n->fence_state == FENCE_FAILED)
+		health_add(report, PROBLEM_FENCING_PENDING, n->name,
+			   "%s could not fence node %s and will retry. The groups of %s stay "
+			   "down until then\nDetails: holdfast fence status",
+			   by, n->name, n->name);
 }
 
 /* ---- Fence devices ---- */
@@ -234,53 +223,49 @@ static void check_fence_devices(const struct health_input *input, uint8_t node,
 	enum health_level lost = n->member && group ? HEALTH_AT_RISK : HEALTH_DEGRADED;
 
 	if (n->fence_survived && n->member)
-		health_add_problem(report, HEALTH_AT_RISK,
-				   "node %s was confirmed as powered off but is still a cluster "
-				   "member. If the node is running, reboot it. Until then, it "
-				   "cannot start groups and is assumed to be powered off whenever "
-				   "it is unreachable",
-				   n->name);
+		health_add_as(report, HEALTH_AT_RISK, PROBLEM_FENCING_FAULT, n->name,
+			      "node %s was confirmed as powered off but is still a cluster "
+			      "member\n"
+			      "If the node is running, reboot it. Until then, it cannot start "
+			      "groups and is assumed to be powered off whenever it is unreachable",
+			      n->name);
 	if (n->fence_on_failure && !n->member)
-		health_add_problem(report, HEALTH_DEGRADED,
-				   "node %s was fenced and could not be powered on again: %.200s",
-				   n->name, n->fence_on_failure);
+		health_add(report, PROBLEM_FENCING_FAULT, n->name,
+			   "node %s was fenced and could not be powered on again: %.200s", n->name,
+			   n->fence_on_failure);
 	if (n->fence_race)
-		health_add_problem(report, HEALTH_DEGRADED, "%.250s", n->fence_race);
+		health_add(report, PROBLEM_FENCING_FAULT, n->name, "%.250s", n->fence_race);
 	if (n->fence_fault && health_is_fenceable(n))
-		health_add_problem(report, HEALTH_DEGRADED,
-				   "fencing of node %s is degraded: %.200s", n->name,
-				   n->fence_fault);
+		health_add(report, PROBLEM_FENCING_FAULT, n->name,
+			   "fencing of node %s is degraded: %.200s", n->name, n->fence_fault);
 	else if (n->fence_fault)
-		health_add_problem(report, lost, "node %s cannot be fenced: %.200s", n->name,
-				   n->fence_fault);
+		health_add_as(report, lost, PROBLEM_FENCING_UNAVAILABLE, n->name,
+			      "node %s cannot be fenced: %.200s", n->name, n->fence_fault);
 	else if (n->fence_pending && n->member && input->takeover_fence)
-		health_add_problem(
-			report, lost,
-			"node %s cannot be fenced until its fencing devices are verified. "
-			"Check: holdfast fence status %s",
-			n->name, n->name);
+		health_add_as(report, lost, PROBLEM_FENCING_UNAVAILABLE, n->name,
+			      "node %s cannot be fenced until its fencing devices are verified\n"
+			      "Check: holdfast fence status %s",
+			      n->name, n->name);
 	else if (n->fence_check == FENCE_CHECK_NONE && n->member && group)
-		health_add_reason(report,
-				  "node %s has no fencing device: if it fails, group %s stays down "
-				  "until you confirm that the node is off",
-				  n->name, group->name);
+		health_add(report, PROBLEM_NO_FENCE_DEVICE, n->name,
+			   "node %s has no fencing device: if it fails, group %s stays down "
+			   "until you confirm that the node is off",
+			   n->name, group->name);
 	else if (n->fence_check == FENCE_CHECK_ERROR && n->member && group)
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"no fencing device of node %s responds: if %s fails now, group %s stays "
-			"down until %s is back or confirmed off",
-			n->name, n->name, group->name, n->name);
+		health_add_as(report, HEALTH_AT_RISK, PROBLEM_FENCING_UNAVAILABLE, n->name,
+			      "no fencing device of node %s responds: if %s fails now, group %s "
+			      "stays down until %s is back or confirmed off",
+			      n->name, n->name, group->name, n->name);
 	else if (n->fence_check == FENCE_CHECK_ERROR)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"no fencing device of node %s responds. Check: holdfast fence status %s",
-			n->name, n->name);
+		health_add(report, PROBLEM_FENCING_UNAVAILABLE, n->name,
+			   "no fencing device of node %s responds\n"
+			   "Check: holdfast fence status %s",
+			   n->name, n->name);
 	else if (n->fence_check == FENCE_CHECK_DEGRADED)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"fencing of node %s is degraded: its first device is unreachable from at "
-			"least one node. Check: holdfast fence status %s",
-			n->name, n->name);
+		health_add(report, PROBLEM_FENCING_FAULT, n->name,
+			   "fencing of node %s is degraded: its first device is unreachable from "
+			   "at least one node\nCheck: holdfast fence status %s",
+			   n->name, n->name);
 }
 
 void health_check_fencing(const struct health_input *input, struct health_report *report)
@@ -308,15 +293,14 @@ static void check_never_seen_nodes(const struct health_input *input, struct heal
 			continue;
 		/* If the node has power, health_check_nodes() reports why it does not join. */
 		if (health_node_has_power(n))
-			health_add_reason(report, "waiting for node %s: no groups start without it",
-					  n->name);
+			health_add(report, PROBLEM_CLUSTER_BLOCKED, "",
+				   "waiting for node %s: no groups start without it", n->name);
 		else
-			health_add_reason(
-				report,
-				"waiting for node %s: it has been unreachable since the local "
-				"holdfastd started, and no groups start without it. Start %s, or "
-				"if it is off, run: holdfast fence confirm %s",
-				n->name, n->name, n->name);
+			health_add(report, PROBLEM_CLUSTER_BLOCKED, "",
+				   "waiting for node %s: it has been unreachable since the local "
+				   "holdfastd started, and no groups start without it\n"
+				   "Start %s, or if it is off, run: holdfast fence confirm %s",
+				   n->name, n->name, n->name);
 		return;
 	}
 }
@@ -333,24 +317,23 @@ void health_check_even_split(const struct health_input *input, struct health_rep
 {
 	for (uint8_t n = 0; input->even_split && input->suspended && n < input->n_nodes; n++)
 		if (n != input->self && !input->nodes[n].removed && !input->nodes[n].reachable)
-			health_add_problem(
-				report, HEALTH_AT_RISK,
-				"node %s is unreachable, and is not fenced in maintenance "
-				"mode. To continue without it: holdfast fence off %s, and "
-				"then holdfast maintenance off",
-				input->nodes[n].name, input->nodes[n].name);
+			health_add(report, PROBLEM_CLUSTER_BLOCKED, "",
+				   "node %s is unreachable, and is not fenced in maintenance "
+				   "mode\nTo continue without it: holdfast fence off %s, and "
+				   "then holdfast maintenance off",
+				   input->nodes[n].name, input->nodes[n].name);
 	if (input->even_split && input->suspended)
 		return;
 	if (input->even_split && !is_any_group_wanted(input))
-		health_add_problem(report, HEALTH_AT_RISK,
-				   "the cluster is split into equal halves. No node is fenced, "
-				   "because no group should run");
+		health_add(report, PROBLEM_CLUSTER_BLOCKED, "",
+			   "the cluster is split into equal halves. No node is fenced, because "
+			   "no group should run");
 	else if (input->even_split)
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"the cluster is split into equal halves. This half is fencing "
-			"the other half%s",
-			input->lease_by_even_split ? "; the groups in this half keep running" : "");
+		health_add(report, PROBLEM_CLUSTER_BLOCKED, "",
+			   "the cluster is split into equal halves. This half is fencing the "
+			   "other half%s",
+			   input->lease_by_even_split ? "; the groups in this half keep running"
+						      : "");
 	else if (input->fence_tie && !input->quorate && input->self_mode == NODE_MODE_ONLINE)
 		check_never_seen_nodes(input, report);
 }
@@ -388,170 +371,132 @@ static bool receives_any_heartbeat(const struct health_input *input)
 	return false;
 }
 
-static void report_service_stopped(const struct health_input *input, struct health_report *report)
-{
-	if (input->self_mode == NODE_MODE_STOPPING)
-		health_add_reason(report, "the cluster service on this node is stopping");
-	else if (health_all_nodes_stopped(input))
-		health_add_reason(
-			report,
-			"the cluster service is stopped on all nodes. To start it: holdfast "
-			"cluster start");
-	else
-		health_add_reason(
-			report,
-			"the cluster service on this node is stopped. To start it: holdfast "
-			"node start %s",
-			input->nodes[input->self].name);
-}
-
-static void report_no_quorum(const struct health_input *input, struct health_report *report)
+static void describe_no_quorum(const struct health_input *input, char text[HEALTH_TEXT_SIZE])
 {
 	char names[HEALTH_NAMES_SIZE];
 	bool receives = receives_any_heartbeat(input);
 
-	if (input->elsewhere)
-		health_add_reason(report, "this node is not a member of the cluster; %s %s",
-				  health_format_node_names(input, input->elsewhere, names),
-				  node_mask_count(input->elsewhere) > 1 ? "have quorum without it"
-									: "has quorum alone");
+	if (input->quorate)
+		health_format(text,
+			      "this node cannot run groups: its lease has not been renewed by a "
+			      "quorum of nodes");
+	else if (input->elsewhere)
+		health_format(text, "this node is not a member of the cluster; %s %s",
+			      health_format_node_names(input, input->elsewhere, names),
+			      node_mask_count(input->elsewhere) > 1 ? "have quorum without it"
+								    : "has quorum alone");
 	else if (input->awaited)
-		health_add_reason(report,
-				  "this node was stopped cleanly and has since had no contact with "
-				  "%s, which may be running the groups. If %s is powered off: "
-				  "holdfast fence confirm %s",
-				  input->awaited, input->awaited, input->awaited);
+		health_format(text,
+			      "this node was stopped cleanly and has since had no contact with "
+			      "%s, which may be running the groups\n"
+			      "If %s is powered off: holdfast fence confirm %s",
+			      input->awaited, input->awaited, input->awaited);
 	else if (input->arbiter && !input->arbiter_answers)
-		health_add_reason(
-			report,
-			"this node %s arbiter %s, so it runs no groups. Check its network: "
-			"ping %s",
-			receives ? "cannot form a cluster with the other node and cannot reach"
-				 : "can reach neither the other node nor",
-			input->arbiter_silent, input->arbiter_silent);
-	else if (report_missing_qdisk_vote(input, report))
+		health_format(text,
+			      "this node %s arbiter %s, so it runs no groups\n"
+			      "Check its network: ping %s",
+			      receives
+				      ? "cannot form a cluster with the other node and cannot reach"
+				      : "can reach neither the other node nor",
+			      input->arbiter_silent, input->arbiter_silent);
+	else if (describe_missing_qdisk_vote(input, text))
 		return;
 	else if (!receives)
-		health_add_reason(
-			report,
-			"no heartbeats arrive from other nodes. Check the network and firewall of "
-			"this node (UDP port %u), and start nodes that are down",
-			input->port);
+		health_format(text,
+			      "no heartbeats arrive from other nodes\nCheck the network and "
+			      "firewall of this node (UDP port %u), and start nodes that are down",
+			      input->port);
 	else
-		health_add_reason(
-			report,
-			"no quorum: this node is not in a majority of the cluster (%u of %u "
-			"votes needed) and runs no groups",
-			input->votes_total / 2 + 1, input->votes_total);
-}
-
-/*
- * Reports nodes that have lost their state directory. Such a node no longer knows how it has voted,
- * so it must not vote until it has caught up (P7).
- */
-static void check_state_loss(const struct health_input *input, struct health_report *report)
-{
-	for (uint8_t n = 0; n < input->n_nodes; n++)
-		if (input->nodes[n].lost_state)
-			health_add_reason(report,
-					  "node %s lost its state directory and has no vote until "
-					  "it has resynchronized with the other nodes. Start any "
-					  "nodes that are down",
-					  input->nodes[n].name);
+		health_format(text,
+			      "no quorum: this node is not in a majority of the cluster (%u of "
+			      "%u votes needed) and runs no groups",
+			      input->votes_total / 2 + 1, input->votes_total);
 }
 
 void health_check_quorum(const struct health_input *input, struct health_report *report)
 {
-	bool stopped =
-		input->self_mode == NODE_MODE_STOPPED || input->self_mode == NODE_MODE_STOPPING;
+	const char *self = input->nodes[input->self].name;
+	enum health_level level = input->elsewhere ? HEALTH_MAINTENANCE : HEALTH_NO_QUORUM;
+	char text[HEALTH_TEXT_SIZE];
 
 	if (input->quorate && input->lease_valid)
 		return;
-	health_raise_level(report,
-			   stopped && input->elsewhere ? HEALTH_MAINTENANCE : HEALTH_NO_QUORUM);
-	if (stopped)
-		report_service_stopped(input, report);
-	else if (!input->quorate)
-		report_no_quorum(input, report);
-	else
-		health_add_reason(report,
-				  "this node cannot run groups: its lease has not been renewed "
-				  "by a quorum of nodes");
-	if (!input->quorate)
-		check_state_loss(input, report);
+	if (input->self_mode == NODE_MODE_STOPPING) {
+		health_add_as(report, level, PROBLEM_LOCAL_NODE_STOPPED, self,
+			      "the cluster service on this node is stopping");
+	} else if (health_all_nodes_stopped(input)) {
+		health_add_as(report, is_any_group_wanted(input) ? HEALTH_DOWN : level,
+			      PROBLEM_CLUSTER_STOPPED, "",
+			      "the cluster service is stopped on all nodes\n"
+			      "To start it: holdfast cluster start");
+	} else if (input->self_mode == NODE_MODE_STOPPED) {
+		health_add_as(report, level, PROBLEM_LOCAL_NODE_STOPPED, self,
+			      "the cluster service on this node is stopped\n"
+			      "To start it: holdfast node start %s",
+			      self);
+	} else {
+		describe_no_quorum(input, text);
+		health_add(report, PROBLEM_NO_QUORUM, self, "%s", text);
+	}
+	/* A node that has forgotten its votes must not vote until it has caught up (P7). */
+	for (uint8_t n = 0; !input->quorate && n < input->n_nodes; n++)
+		if (input->nodes[n].lost_state)
+			health_add(report, PROBLEM_NODE_LOST, input->nodes[n].name,
+				   "node %s lost its state directory and has no vote until it "
+				   "has resynchronized with the other nodes\n"
+				   "Start any nodes that are down",
+				   input->nodes[n].name);
 }
 
 /* ---- Nodes that are not members ---- */
 
-/*
- * Reports a node that signs its heartbeats with another key. The advice assumes that the side with
- * quorum has the correct key file.
- */
-static void report_key_mismatch(const struct health_input *input, const struct health_node *n,
-				struct health_report *report)
+/* Describes why the node's heartbeats are rejected. Returns false if they are not. */
+static bool describe_dropped_heartbeats(const struct health_input *input,
+					const struct health_node *n, char text[HEALTH_TEXT_SIZE])
 {
 	const char *self = input->nodes[input->self].name;
+	uint8_t refused = n->reachable ? HB_OK : n->refused;
+	bool old = refused == HB_DROP_OLD_VERSION;
 
-	health_add_reason(report,
-			  "node %s signs its heartbeats with another key. Copy %.80s from %s to "
-			  "%s, and on that node run: systemctl reload holdfast",
-			  n->name, input->key_file, input->quorate ? self : n->name,
-			  input->quorate ? n->name : self);
-}
-
-static void report_config_mismatch(const struct health_input *input, const struct health_node *n,
-				   struct health_report *report)
-{
-	health_add_reason(
-		report,
-		"nodes %s and %s cannot form a cluster: their configurations have different nodes, "
-		"votes, groups or quorum disks. To compare: holdfast config diff %s",
-		input->nodes[input->self].name, n->name, n->name);
-}
-
-static void report_version_mismatch(const struct health_input *input, const struct health_node *n,
-				    struct health_report *report)
-{
-	bool old = n->refused == HB_DROP_OLD_VERSION;
-
-	health_add_reason(
-		report,
-		"node %s runs %s version of Holdfast, which is incompatible with version %s on "
-		"this node. Upgrade Holdfast on %s",
-		n->name, old ? "an older" : "a newer", HOLDFAST_VERSION,
-		old ? n->name : input->nodes[input->self].name);
-}
-
-/* Reports why the node's heartbeats are being dropped. Returns false if none are being dropped. */
-static bool report_dropped_heartbeats(const struct health_input *input, const struct health_node *n,
-				      struct health_report *report)
-{
-	if (n->refused == HB_DROP_KEY || n->refused == HB_DROP_HMAC)
-		report_key_mismatch(input, n, report);
-	else if (n->refused == HB_DROP_CLUSTER)
-		health_add_reason(
-			report,
-			"node %s uses a different cluster name. If it belongs to this cluster, "
-			"correct cluster.name on the node where it is wrong, and restart holdfastd "
-			"there",
-			n->name);
-	else if (n->refused == HB_DROP_VERSION || n->refused == HB_DROP_OLD_VERSION)
-		report_version_mismatch(input, n, report);
-	else if (n->refused == HB_DROP_REPLAY)
-		health_add_reason(report,
-				  "node %s has an outdated state directory, and will join once it "
-				  "receives heartbeats from this node. Check the network and that "
-				  "node's firewall (UDP port %u)",
-				  n->name, input->port);
-	else if (n->refused == HB_DROP_ADDRESS)
-		health_add_reason(
-			report,
-			"node %s sends its heartbeats from %s, which is not its address in this "
-			"node's configuration. Use the same configuration on both nodes",
-			n->name, n->unexpected_address);
-	else if (n->refused == HB_DROP_SENDER || n->refused == HB_DROP_FORMAT)
+	if (refused == HB_DROP_KEY || refused == HB_DROP_HMAC)
+		/* The advice assumes that the side with quorum has the correct key file. */
+		health_format(text,
+			      "node %s signs its heartbeats with another key\nCopy %.80s from %s "
+			      "to %s, and on that node run: systemctl reload holdfast",
+			      n->name, input->key_file, input->quorate ? self : n->name,
+			      input->quorate ? n->name : self);
+	else if (refused == HB_DROP_CLUSTER)
+		health_format(text,
+			      "node %s uses a different cluster name\n"
+			      "If it belongs to this cluster, correct cluster.name on the node "
+			      "where it is wrong, and restart holdfastd there",
+			      n->name);
+	else if (refused == HB_DROP_VERSION || old)
+		health_format(text,
+			      "node %s runs %s version of Holdfast, which is incompatible with "
+			      "version %s on this node\nUpgrade Holdfast on %s",
+			      n->name, old ? "an older" : "a newer", HOLDFAST_VERSION,
+			      old ? n->name : self);
+	else if (refused == HB_DROP_REPLAY)
+		health_format(text,
+			      "node %s has an outdated state directory, and will join once it "
+			      "receives heartbeats from this node\n"
+			      "Check the network and that node's firewall (UDP port %u)",
+			      n->name, input->port);
+	else if (refused == HB_DROP_ADDRESS)
+		health_format(text,
+			      "node %s sends its heartbeats from %s, which is not its address in "
+			      "this node's configuration\n"
+			      "Use the same configuration on both nodes",
+			      n->name, n->unexpected_address);
+	else if (refused == HB_DROP_SENDER || refused == HB_DROP_FORMAT ||
+		 n->state == PEER_MISMATCH)
 		/* The heartbeats are signed with our key but do not match our configuration. */
-		report_config_mismatch(input, n, report);
+		health_format(text,
+			      "nodes %s and %s cannot form a cluster: their configurations have "
+			      "different nodes, votes, groups or quorum disks\n"
+			      "To compare: holdfast config diff %s",
+			      self, n->name, n->name);
 	else
 		return false;
 	return true;
@@ -596,141 +541,96 @@ static bool is_excluded_by_config(const struct health_input *input, uint8_t node
 			      : n->state == PEER_REACHABLE && can_reach_majority(input);
 }
 
-/* Reports a node that is reachable but not a member. */
-static void report_isolated_node(const struct health_input *input, uint8_t node,
-				 struct health_report *report)
-{
-	node_mask others = get_unconnected_members(input, node);
-	char names[HEALTH_NAMES_SIZE];
-
-	if (others)
-		health_add_reason(
-			report, "node %s cannot join the cluster: it has no connection to %s",
-			input->nodes[node].name, health_format_node_names(input, others, names));
-	else if (input->quorate && !is_excluded_by_config(input, node))
-		health_add_reason(report, "node %s is reachable and is joining the cluster",
-				  input->nodes[node].name);
-}
-
-static void report_stopped_node(const struct health_node *n, struct health_report *report)
-{
-	if (n->reachable)
-		health_add_reason(report, "node %s is stopped. To start it: holdfast node start %s",
-				  n->name, n->name);
-	else
-		health_add_reason(report, "node %s has stopped cleanly%s", n->name,
-				  n->closed ? ". To start it there: systemctl start holdfast" : "");
-}
-
-static void report_unreachable_node(const struct health_input *input, const struct health_node *n,
-				    struct health_report *report)
+static void describe_unreachable_node(const struct health_input *input, const struct health_node *n,
+				      char text[HEALTH_TEXT_SIZE])
 {
 	if (n->closed && n->firewall)
-		health_add_reason(
-			report,
-			"the firewall of node %s rejects heartbeats. Open UDP port %u there",
-			n->name, input->port);
+		health_format(text,
+			      "the firewall of node %s rejects heartbeats\nOpen UDP port %u there",
+			      n->name, input->port);
 	else if (n->closed && !n->agent_gone)
-		health_add_reason(
-			report,
-			"node %s is up, but holdfastd is not listening on port %u. To start it "
-			"there: systemctl start holdfast",
-			n->name, input->port);
+		health_format(text,
+			      "node %s is up, but holdfastd is not listening on port %u\n"
+			      "To start it there: systemctl start holdfast",
+			      n->name, input->port);
 	else if (n->agent_gone)
-		health_add_reason(report,
-				  "node %s is up, but holdfastd is not running. To start it there: "
-				  "systemctl start holdfast",
-				  n->name);
+		health_format(text,
+			      "node %s is up, but holdfastd is not running\n"
+			      "To start it there: systemctl start holdfast",
+			      n->name);
 	else if (n->cut_off)
-		health_add_reason(
-			report,
-			"node %s is up and writes to the quorum disk, but its heartbeats do not "
-			"arrive. Check the network and that node's firewall (UDP port %u)",
-			n->name, input->port);
+		health_format(text,
+			      "node %s is up and writes to the quorum disk, but its heartbeats "
+			      "do not arrive\n"
+			      "Check the network and that node's firewall (UDP port %u)",
+			      n->name, input->port);
 	else
-		health_add_reason(report, "node %s %s", n->name,
-				  n->state == PEER_UNKNOWN
-					  ? "has been unreachable since the local holdfastd started"
-					  : "is unreachable");
+		health_format(text, "node %s %s", n->name,
+			      n->state == PEER_UNKNOWN
+				      ? "has been unreachable since the local holdfastd started"
+				      : "is unreachable");
 }
 
-/* Explains why the node is not a member, and how to fix that. */
-static void report_non_member(const struct health_input *input, uint8_t node,
-			      struct health_report *report)
+/* Explains why the node is not a member. Leaves `text` unchanged if another check does that. */
+static void describe_non_member(const struct health_input *input, uint8_t node,
+				char text[HEALTH_TEXT_SIZE])
 {
 	const struct health_node *n = &input->nodes[node];
+	node_mask unconnected = get_unconnected_members(input, node);
+	char names[HEALTH_NAMES_SIZE];
 
-	if (!n->reachable && report_dropped_heartbeats(input, n, report))
+	if (describe_dropped_heartbeats(input, n, text))
 		return;
-	if (n->one_way || (n->reachable && !node_mask_has(n->receives_from, input->self))) {
-		health_add_reason(
-			report,
-			"node %s is up, but receives no heartbeats from this node. Check the "
-			"network, and the firewall of %s (UDP port %u)",
-			n->name, n->name, input->port);
-		return;
-	}
-	switch ((enum peer_state)n->state) {
-	case PEER_LEFT:
-		report_stopped_node(n, report);
-		break;
-	case PEER_REACHABLE:
-	case PEER_ISOLATED:
-		report_isolated_node(input, node, report);
-		break;
-	case PEER_QUARANTINED:
-		if (n->reachable)
-			health_add_reason(
-				report,
-				"node %s is quarantined because it dropped out repeatedly. To let "
-				"it rejoin the cluster now: holdfast node start %s",
-				n->name, n->name);
-		else
-			report_unreachable_node(input, n, report);
-		break;
-	case PEER_MISMATCH:
-		report_config_mismatch(input, n, report);
-		break;
-	case PEER_UNRESPONSIVE:
-		health_add_reason(report, "node %s is up, but holdfastd is not responding there",
-				  n->name);
-		break;
-	case PEER_UNKNOWN:
-	case PEER_UNREACHABLE:
-	case PEER_MEMBER:
-	case PEER_STATE_COUNT_:
-	default:
-		report_unreachable_node(input, n, report);
-	}
-}
-
-static void check_node_membership(const struct health_input *input, uint8_t node,
-				  struct health_report *report)
-{
-	const struct health_node *n = &input->nodes[node];
-
-	if (n->member || node == input->self)
-		return;
-	if (input->quorate) {
-		health_raise_level(report, health_is_planned_absence(n) ? HEALTH_MAINTENANCE
-									: HEALTH_DEGRADED);
-		report_non_member(input, node, report);
-	} else if (n->keeps_us_out) {
-		health_add_reason(
-			report,
-			"node %s has quarantined this node, which dropped out repeatedly. To "
-			"rejoin the cluster now, run on %s: holdfast node start %s",
-			n->name, n->name, input->nodes[input->self].name);
-	} else if (input->self_mode != NODE_MODE_STOPPED) {
-		report_non_member(input, node, report);
-	}
+	if (n->one_way || (n->reachable && !node_mask_has(n->receives_from, input->self)))
+		health_format(text,
+			      "node %s is up, but receives no heartbeats from this node\n"
+			      "Check the network, and the firewall of %s (UDP port %u)",
+			      n->name, n->name, input->port);
+	else if (n->state == PEER_LEFT && n->reachable)
+		health_format(text, "node %s is stopped\nTo start it: holdfast node start %s",
+			      n->name, n->name);
+	else if (n->state == PEER_LEFT)
+		health_format(text, "node %s has stopped cleanly%s", n->name,
+			      n->closed ? "\nTo start it there: systemctl start holdfast" : "");
+	else if (n->state == PEER_QUARANTINED && n->reachable)
+		health_format(text,
+			      "node %s is quarantined because it dropped out repeatedly\n"
+			      "To let it rejoin the cluster now: holdfast node start %s",
+			      n->name, n->name);
+	else if (n->state == PEER_UNRESPONSIVE)
+		health_format(text, "node %s is up, but holdfastd is not responding there",
+			      n->name);
+	else if (n->state != PEER_REACHABLE && n->state != PEER_ISOLATED)
+		describe_unreachable_node(input, n, text);
+	else if (unconnected)
+		health_format(text, "node %s cannot join the cluster: it has no connection to %s",
+			      n->name, health_format_node_names(input, unconnected, names));
+	else if (input->quorate && !is_excluded_by_config(input, node))
+		health_format(text, "node %s is reachable and is joining the cluster", n->name);
 }
 
 void health_check_absent_nodes(const struct health_input *input, struct health_report *report)
 {
-	for (uint8_t n = 0; n < input->n_nodes; n++)
-		if (!input->nodes[n].removed)
-			check_node_membership(input, n, report);
+	for (uint8_t i = 0; i < input->n_nodes; i++) {
+		const struct health_node *n = &input->nodes[i];
+		char text[HEALTH_TEXT_SIZE] = "";
+
+		if (n->member || n->removed || i == input->self)
+			continue;
+		if (!input->quorate && n->keeps_us_out)
+			health_format(text,
+				      "node %s has quarantined this node, which dropped out "
+				      "repeatedly\nTo rejoin the cluster now, run on %s: "
+				      "holdfast node start %s",
+				      n->name, n->name, input->nodes[input->self].name);
+		else if (input->quorate || input->self_mode != NODE_MODE_STOPPED)
+			describe_non_member(input, i, text);
+		if (*text)
+			health_add(report,
+				   health_is_planned_absence(n) ? PROBLEM_NODE_STOPPED
+								: PROBLEM_NODE_LOST,
+				   n->name, "%s", text);
+	}
 }
 
 /* ---- members ---- */
@@ -740,11 +640,11 @@ void health_check_unresponsive(const struct health_node *n, struct health_report
 	char time[DURATION_STRLEN];
 
 	if (n->member && n->unresponsive_us)
-		health_add_problem(report, HEALTH_DEGRADED,
-				   "holdfastd on %s has not responded for %s, but the node still "
-				   "runs its groups. No failover or command is possible until it "
-				   "responds or stall_timeout expires",
-				   n->name, format_time_span(time, n->unresponsive_us));
+		health_add(report, PROBLEM_NODE_UNRESPONSIVE, n->name,
+			   "holdfastd on %s has not responded for %s, but the node still runs "
+			   "its groups. No failover or command is possible until it responds or "
+			   "stall_timeout expires",
+			   n->name, format_time_span(time, n->unresponsive_us));
 }
 
 /*
@@ -754,11 +654,10 @@ void health_check_unresponsive(const struct health_node *n, struct health_report
 static void check_removed_node_runs(const struct health_node *n, struct health_report *report)
 {
 	if (n->refused == HB_DROP_ADDRESS)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"node %s was removed, but holdfastd still runs there (%s). To stop it, run "
-			"on %s: systemctl disable --now holdfast",
-			n->name, n->unexpected_address, n->name);
+		health_add(report, PROBLEM_REMOVED_NODE_RUNNING, n->name,
+			   "node %s was removed, but holdfastd still runs there (%s)\n"
+			   "To stop it, run on %s: systemctl disable --now holdfast",
+			   n->name, n->unexpected_address, n->name);
 }
 
 static void check_command_port(const struct health_input *input, uint8_t node,
@@ -767,11 +666,10 @@ static void check_command_port(const struct health_input *input, uint8_t node,
 	const struct health_node *n = &input->nodes[node];
 
 	if (n->member && n->command_error && !n->unresponsive_us && !n->leaving)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"commands cannot be forwarded to node %s: %.220s. Groups are not "
-			"affected. Commands use TCP port %u between the nodes",
-			n->name, n->command_error, input->channel_port);
+		health_add(report, PROBLEM_NODE_UNRESPONSIVE, n->name,
+			   "commands cannot be forwarded to node %s: %.220s. Groups are not "
+			   "affected. Commands use TCP port %u between the nodes",
+			   n->name, n->command_error, input->channel_port);
 }
 
 static void check_config_differs(const struct health_input *input, uint8_t node,
@@ -779,37 +677,34 @@ static void check_config_differs(const struct health_input *input, uint8_t node,
 {
 	const struct health_node *n = &input->nodes[node];
 
-	/* For PEER_MISMATCH, report_non_member() has already reported the difference. */
+	/* For PEER_MISMATCH, describe_non_member() has already reported the difference. */
 	if (!n->config_differs || n->state == PEER_MISMATCH)
 		return;
 	if (!is_excluded_by_config(input, node))
-		health_add_problem(report, HEALTH_DEGRADED,
-				   "node %s uses a different configuration. To compare: holdfast "
-				   "config diff %s",
-				   n->name, n->name);
+		health_add(report, PROBLEM_CONFIG_DIFFERS, n->name,
+			   "node %s uses a different configuration\n"
+			   "To compare: holdfast config diff %s",
+			   n->name, n->name);
 	else if (input->elsewhere)
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"this node cannot join the cluster: its configuration differs from that of "
-			"node %s. To compare: holdfast config diff %s. Stop holdfastd, install "
-			"that node's file (holdfast config apply --offline FILE), then start "
-			"holdfastd again",
-			n->name, n->name);
+		health_add_as(report, HEALTH_AT_RISK, PROBLEM_CONFIG_DIFFERS, n->name,
+			      "this node cannot join the cluster: its configuration differs from "
+			      "that of node %s\nTo compare: holdfast config diff %s. Stop "
+			      "holdfastd, install that node's file (holdfast config apply "
+			      "--offline FILE), then start holdfastd again",
+			      n->name, n->name);
 	else if (input->quorate)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"node %s cannot join the cluster: it uses a different configuration. To "
-			"compare: holdfast config diff %s. Then, on the node with the correct "
-			"file: holdfast config apply /etc/holdfast/holdfast.conf",
-			n->name, n->name);
+		health_add(report, PROBLEM_CONFIG_DIFFERS, n->name,
+			   "node %s cannot join the cluster: it uses a different configuration\n"
+			   "To compare: holdfast config diff %s. Then, on the node with the "
+			   "correct file: holdfast config apply /etc/holdfast/holdfast.conf",
+			   n->name, n->name);
 	else
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"node %s and this node cannot form a cluster: their configurations differ. "
-			"To compare: holdfast config diff %s. Stop holdfastd on one node, install "
-			"the other node's file there (holdfast config apply --offline FILE), then "
-			"start holdfastd again",
-			n->name, n->name);
+		health_add_as(report, HEALTH_AT_RISK, PROBLEM_CONFIG_DIFFERS, n->name,
+			      "node %s and this node cannot form a cluster: their configurations "
+			      "differ\nTo compare: holdfast config diff %s. Stop holdfastd on "
+			      "one node, install the other node's file there (holdfast config "
+			      "apply --offline FILE), then start holdfastd again",
+			      n->name, n->name);
 }
 
 static const struct {
@@ -825,37 +720,35 @@ static const struct {
 	[NETWORK_SHARED_DEVICE] = {false, "Move one of the links to another device for redundancy"},
 };
 
-/*
- * Formats the network problem of this `kind` on `node`. Returns false if there is none, or if the
- * node is absent, because its report may then be out of date.
- */
-static bool describe_network_problem(const struct health_input *input, uint8_t node,
-				     enum network_problem kind, char ret[HEALTH_TEXT_SIZE])
+/* The report of an absent node may be out of date. */
+bool health_is_report_current(const struct health_input *input, uint8_t node)
 {
-	const struct health_node *n = &input->nodes[node];
-
-	if (!n->network[kind] || !(n->member || node == input->self))
-		return false;
-	(void)snprintf(ret, HEALTH_TEXT_SIZE, "node %s: %s. %s", n->name, n->network[kind],
-		       network_problems[kind].advice);
-	return true;
+	return input->nodes[node].member || node == input->self;
 }
 
 bool health_format_network_warning(const struct health_input *input, uint8_t node,
 				   enum network_problem kind, char ret[HEALTH_TEXT_SIZE])
 {
-	return !network_problems[kind].degrades && describe_network_problem(input, node, kind, ret);
+	const struct health_node *n = &input->nodes[node];
+
+	if (network_problems[kind].degrades || !n->network[kind] ||
+	    !health_is_report_current(input, node))
+		return false;
+	health_format(ret, "node %s: %s. %s", n->name, n->network[kind],
+		      network_problems[kind].advice);
+	return true;
 }
 
 static void check_network_problems(const struct health_input *input, uint8_t node,
 				   struct health_report *report)
 {
-	char text[HEALTH_TEXT_SIZE];
+	const struct health_node *n = &input->nodes[node];
 
 	for (enum network_problem kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++)
-		if (network_problems[kind].degrades &&
-		    describe_network_problem(input, node, kind, text))
-			health_add_problem(report, HEALTH_DEGRADED, "%s", text);
+		if (network_problems[kind].degrades && n->network[kind] &&
+		    health_is_report_current(input, node))
+			health_add(report, PROBLEM_NETWORK_FAULT, n->name, "node %s: %s\n%s",
+				   n->name, n->network[kind], network_problems[kind].advice);
 }
 
 static void check_node_files(const struct health_input *input, uint8_t node,
@@ -863,15 +756,15 @@ static void check_node_files(const struct health_input *input, uint8_t node,
 {
 	const struct health_node *n = &input->nodes[node];
 
-	if (n->member && n->store_failed && node != input->self)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"node %s cannot write its state directory. For details: holdfast events",
-			n->name);
+	if (node == input->self ? !input->store_ok : n->member && n->store_failed)
+		health_add(report, PROBLEM_STATE_NOT_WRITTEN, n->name,
+			   "node %s cannot write its state directory\n"
+			   "For details: holdfast events",
+			   n->name);
 	if (n->reachable && n->restart_problem && *n->restart_problem)
-		health_add_problem(report, HEALTH_DEGRADED,
-				   "node %s would not rejoin the cluster after a restart: %s",
-				   n->name, n->restart_problem);
+		health_add(report, PROBLEM_RESTART_WOULD_FAIL, n->name,
+			   "node %s would not rejoin the cluster after a restart: %s", n->name,
+			   n->restart_problem);
 }
 
 static void check_node_state(const struct health_input *input, uint8_t node,
@@ -884,19 +777,17 @@ static void check_node_state(const struct health_input *input, uint8_t node,
 		return;
 	}
 	if (n->member && n->leaving)
-		health_add_problem(report, HEALTH_MAINTENANCE, "node %s is stopping", n->name);
+		health_add(report, PROBLEM_NODE_STOPPED, n->name, "node %s is stopping", n->name);
 	if (n->standby)
-		health_add_problem(
-			report, HEALTH_MAINTENANCE,
-			"node %s is in standby. To let it run groups again: holdfast node "
-			"unstandby %s",
-			n->name, n->name);
+		health_add(report, PROBLEM_NODE_STANDBY, n->name,
+			   "node %s is in standby\n"
+			   "To let it run groups again: holdfast node unstandby %s",
+			   n->name, n->name);
 	if (n->maintenance)
-		health_add_problem(
-			report, HEALTH_MAINTENANCE,
-			"node %s is in maintenance mode: its services are not recovered, and no "
-			"groups move to it. To end it: holdfast maintenance off --node %s",
-			n->name, n->name);
+		health_add(report, PROBLEM_NODE_MAINTENANCE, n->name,
+			   "node %s is in maintenance mode: its services are not recovered, and "
+			   "no groups move to it\nTo end it: holdfast maintenance off --node %s",
+			   n->name, n->name);
 	health_check_unresponsive(n, report);
 	check_config_differs(input, node, report);
 	check_command_port(input, node, report);
@@ -924,7 +815,7 @@ static node_mask get_peers_with_link_down(const struct health_input *input, uint
 static void check_link_down(const struct health_input *input, uint8_t link,
 			    struct health_report *report)
 {
-	char names[HEALTH_NAMES_SIZE];
+	char names[HEALTH_NAMES_SIZE], number[] = {(char)('1' + link), '\0'};
 	node_mask reported = 0;
 
 	for (;;) {
@@ -944,9 +835,9 @@ static void check_link_down(const struct health_input *input, uint8_t link,
 		}
 		if (worst == NODE_NONE)
 			return;
-		health_add_problem(report, HEALTH_DEGRADED, "link %u between %s and %s is down",
-				   link + 1U, input->nodes[worst].name,
-				   health_format_node_names(input, most, names));
+		health_add(report, PROBLEM_LINK_FAULT, number, "link %u between %s and %s is down",
+			   link + 1U, input->nodes[worst].name,
+			   health_format_node_names(input, most, names));
 		reported |= node_bit(worst);
 	}
 }
@@ -958,7 +849,7 @@ static void check_link_down(const struct health_input *input, uint8_t link,
 static void check_lossy_link(const struct health_input *input, uint8_t link,
 			     struct health_report *report)
 {
-	char names[HEALTH_NAMES_SIZE];
+	char names[HEALTH_NAMES_SIZE], number[] = {(char)('1' + link), '\0'};
 	node_mask peers = 0;
 
 	for (uint8_t n = 0; n < input->n_nodes; n++)
@@ -966,12 +857,11 @@ static void check_lossy_link(const struct health_input *input, uint8_t link,
 			peers |= node_bit(n);
 	peers &= ~get_peers_with_link_down(input, input->self, link);
 	if (peers)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"link %u between %s and %s is losing most packets. Check the cables, the "
-			"switch ports and their load",
-			link + 1U, input->nodes[input->self].name,
-			health_format_node_names(input, peers, names));
+		health_add(report, PROBLEM_LINK_FAULT, number,
+			   "link %u between %s and %s is losing most packets\n"
+			   "Check the cables, the switch ports and their load",
+			   link + 1U, input->nodes[input->self].name,
+			   health_format_node_names(input, peers, names));
 }
 
 void health_check_nodes(const struct health_input *input, struct health_report *report)

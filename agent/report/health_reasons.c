@@ -1,30 +1,91 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Helpers with which all health checks add their reasons. */
+/* Turns the findings of the health checks into records (docs/design/problems.md). */
 #include "agent/report/health.h"
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
-/*
- * Appends a reason to the report. Callers must add the most important reasons first, because
- * reasons beyond HEALTH_REASONS_MAX are only counted.
- */
-void health_add_reason(struct health_report *report, const char *format, ...)
+const struct problem_type health_problem_types[PROBLEM_COUNT_] = {
+#define PROBLEM(id, name, type, level, ...) \
+	{.code = name, .object = ABOUT_##type, .severity = HEALTH_##level, __VA_ARGS__},
+#include "agent/report/health_codes.h"
+};
+
+void health_format(char text[HEALTH_TEXT_SIZE], const char *format, ...)
 {
-	size_t at = report->n_reasons++;
 	va_list ap;
 
-	if (at >= HEALTH_REASONS_MAX)
-		return;
 	va_start(ap, format);
-	(void)vsnprintf(report->reasons[at], HEALTH_TEXT_SIZE, format, ap);
+	(void)vsnprintf(text, HEALTH_TEXT_SIZE, format, ap);
 	va_end(ap);
 }
 
-void health_raise_level(struct health_report *report, enum health_level level)
+static void store_problem(struct health_report *report, const struct health_problem *problem)
 {
-	if (level > report->level)
-		report->level = level;
+	struct health_problem *p = report->problems, *end = p + report->n_problems;
+
+	while (p < end && (p->code != problem->code || strcmp(p->object, problem->object) != 0))
+		p++;
+	if (p == end || problem->severity > p->severity)
+		*p = *problem;
+	report->n_problems += p == end;
+}
+
+void health_add_as(struct health_report *report, enum health_level severity, enum problem_code code,
+		   const char *object, const char *format, ...)
+{
+	struct health_problem p = {.code = code, .severity = severity};
+	char *separator;
+	va_list ap;
+
+	va_start(ap, format);
+	(void)vsnprintf(p.message, sizeof p.message, format, ap);
+	va_end(ap);
+	(void)snprintf(p.object, sizeof p.object, "%s", object);
+	separator = strrchr(p.message, '\n');
+	if (separator) {
+		*separator = '\0';
+		health_format(p.remedy, "%s", separator + 1);
+	}
+	if (report->problems)
+		store_problem(report, &p);
+	if (severity > report->level)
+		report->level = severity;
+	report->all_working &= severity <= HEALTH_LIMITED || health_problem_types[code].setting;
+	if (report->n_reasons < HEALTH_REASONS_MAX)
+		health_format(report->reasons[report->n_reasons++], "%s%s%s", p.message,
+			      separator ? ". " : "", p.remedy);
+	else
+		health_format(report->reasons[HEALTH_REASONS_MAX - 1], "and %zu more reasons",
+			      ++report->n_omitted + 1);
+}
+
+/* Returns the group to which the problem's object belongs, or UINT16_MAX. */
+static uint16_t find_group(const struct health_input *input, const struct health_problem *p)
+{
+	enum problem_object type = health_problem_types[p->code].object;
+
+	for (uint16_t i = 0; type == ABOUT_GROUP && i < input->n_groups; i++)
+		if (strcmp(input->groups[i].name, p->object) == 0)
+			return i;
+	for (uint16_t i = 0; type == ABOUT_MONITOR && i < input->n_monitors; i++)
+		if (strcmp(input->monitors[i].name, p->object) == 0)
+			return input->monitors[i].group;
+	for (uint8_t i = 0; type == ABOUT_VOLUME && i < input->n_volumes; i++)
+		if (strcmp(input->volumes[i].name, p->object) == 0)
+			return input->volumes[i].group;
+	return UINT16_MAX;
+}
+
+bool health_is_planned(const struct health_input *input, const struct health_problem *problem)
+{
+	uint16_t group = find_group(input, problem);
+
+	if (problem->severity <= HEALTH_MAINTENANCE)
+		return problem->severity == HEALTH_MAINTENANCE;
+	return input->self_mode == NODE_MODE_STOPPED ||
+	       (group < input->n_groups && input->groups[group].in_maintenance);
 }
 
 char *health_format_node_names(const struct health_input *input, node_mask nodes,

@@ -5,15 +5,6 @@
 #include <stdio.h>
 
 /*
- * Returns whether the storage report of `node` is current. The report of an absent node may be out
- * of date.
- */
-static bool is_report_current(const struct health_input *input, uint8_t node)
-{
-	return input->nodes[node].member || node == input->self;
-}
-
-/*
  * Returns a node that has several paths to disk `id`, or NULL. A path that was removed, or that was
  * down at boot, does not appear in a node's multipath map at all. Such a missing path can be
  * detected only by comparison with another node.
@@ -22,7 +13,8 @@ static const struct health_node *find_node_with_multipath(const struct health_in
 							  uint32_t id)
 {
 	for (uint8_t n = 0; n < input->n_nodes; n++)
-		for (uint8_t i = 0; is_report_current(input, n) && i < input->nodes[n].n_disks; i++)
+		for (uint8_t i = 0;
+		     health_is_report_current(input, n) && i < input->nodes[n].n_disks; i++)
 			if (input->nodes[n].disks[i].id == id && input->nodes[n].disks[i].total > 1)
 				return &input->nodes[n];
 	return NULL;
@@ -53,17 +45,16 @@ static void check_disk_paths(const struct health_input *input, const struct heal
 		(void)snprintf(more, sizeof more, ", and paths to %u more %s are missing",
 			       count - 1, count == 2 ? "disk" : "disks");
 	if (worst->working < worst->total)
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"node %s has %u of %u paths to disk %s%s. On that node, run: multipath -ll",
-			n->name, worst->working, worst->total, worst->name, more);
+		health_add(report, PROBLEM_STORAGE_FAULT, n->name,
+			   "node %s has %u of %u paths to disk %s%s\n"
+			   "On that node, run: multipath -ll",
+			   n->name, worst->working, worst->total, worst->name, more);
 	else
-		health_add_problem(
-			report, HEALTH_DEGRADED,
-			"node %s has only one path to disk %s, while %s has several%s. Check "
-			"the paths with multipath -ll",
-			n->name, worst->name, find_node_with_multipath(input, worst->id)->name,
-			more);
+		health_add(report, PROBLEM_STORAGE_FAULT, n->name,
+			   "node %s has only one path to disk %s, while %s has several%s\n"
+			   "Check the paths with multipath -ll",
+			   n->name, worst->name, find_node_with_multipath(input, worst->id)->name,
+			   more);
 }
 
 void health_check_storage(const struct health_input *input, struct health_report *report)
@@ -71,11 +62,11 @@ void health_check_storage(const struct health_input *input, struct health_report
 	for (uint8_t i = 0; i < input->n_nodes; i++) {
 		const struct health_node *n = &input->nodes[i];
 
-		if (!is_report_current(input, i))
+		if (!health_is_report_current(input, i))
 			continue;
 		check_disk_paths(input, n, report);
 		if (n->storage_problem && *n->storage_problem)
-			health_add_problem(report, HEALTH_DEGRADED, "node %s: %s", n->name,
-					   n->storage_problem);
+			health_add(report, PROBLEM_STORAGE_FAULT, n->name, "node %s: %s", n->name,
+				   n->storage_problem);
 	}
 }

@@ -126,21 +126,21 @@ static void check_replica_in_sync(const struct health_input *input,
 		 * sync.
 		 */
 		if (volume->database && volume->problem[node])
-			health_add_problem(report, HEALTH_AT_RISK,
-					   "database %s has a problem on %s: %s", volume->name,
-					   name, volume->problem[node]);
+			health_add(report, PROBLEM_REPLICA_UNUSABLE, volume->name,
+				   "database %s has a problem on %s: %s", volume->name, name,
+				   volume->problem[node]);
 		return;
 	}
 	if (node_mask_has(health_get_uncounted_replicas(volume), node) && !volume->problem[node])
 		return;
 	format_resync_progress(volume, node, state, how);
-	health_add_problem(report, HEALTH_AT_RISK,
-			   "%s %s %s: the replica on %s cannot be used (%s)%s%s",
-			   health_volume_type_name(volume), volume->name,
-			   node_mask_count(volume->up_to_date) > 1 ? "lacks a standby"
-								   : "has only one replica in sync",
-			   name, how, volume->problem[node] ? ": " : "",
-			   volume->problem[node] ? volume->problem[node] : "");
+	health_add(report, PROBLEM_REPLICA_UNUSABLE, volume->name,
+		   "%s %s %s: the replica on %s cannot be used (%s)%s%s",
+		   health_volume_type_name(volume), volume->name,
+		   node_mask_count(volume->up_to_date) > 1 ? "lacks a standby"
+							   : "has only one replica in sync",
+		   name, how, volume->problem[node] ? ": " : "",
+		   volume->problem[node] ? volume->problem[node] : "");
 }
 
 /*
@@ -155,23 +155,23 @@ static void report_unusable_newest_data(const struct health_input *input,
 	char remedy[2 * NAME_SIZE + 96] = "";
 
 	if (volume->database && volume->on[node].replica_state == REPLICA_OUTDATED) {
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"database %s: the data on %s was replaced, for example by a restore. To "
-			"use that data, run: holdfast postgres promote %s %s --accept-data-loss",
-			volume->name, input->nodes[node].name, volume->name,
-			input->nodes[node].name);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "database %s: the data on %s was replaced, for example by a restore\n"
+			   "To use that data, run: holdfast postgres promote %s %s "
+			   "--accept-data-loss",
+			   volume->name, input->nodes[node].name, volume->name,
+			   input->nodes[node].name);
 		return;
 	}
 	if (other != NODE_NONE)
 		(void)snprintf(
 			remedy, sizeof remedy,
-			". If it is permanently lost: holdfast %s promote %s %s --accept-data-loss",
+			"\nIf it is permanently lost: holdfast %s promote %s %s --accept-data-loss",
 			get_cli_command_name(volume), volume->name, input->nodes[other].name);
-	health_add_problem(report, HEALTH_DOWN,
-			   "%s %s: the newest data is on %s and cannot be used%s%s%s",
-			   health_volume_type_name(volume), volume->name, input->nodes[node].name,
-			   problem ? ": " : "", problem ? problem : "", remedy);
+	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+		   "%s %s: the newest data is on %s and cannot be used%s%s%s",
+		   health_volume_type_name(volume), volume->name, input->nodes[node].name,
+		   problem ? ": " : "", problem ? problem : "", remedy);
 }
 
 /*
@@ -187,25 +187,23 @@ static void report_stale_replica(const struct health_input *input,
 
 	(void)health_format_node_names(input, newest, names);
 	if (half && volume->database) { /* PostgreSQL cannot start on a partial replica. */
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"database %s: the replica on %s is incomplete. Start %s, or, if it is "
-			"permanently lost, restore a backup: man holdfast-postgres",
-			volume->name, input->nodes[node].name, names);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "database %s: the replica on %s is incomplete\nStart %s, or, if it is "
+			   "permanently lost, restore a backup: man holdfast-postgres",
+			   volume->name, input->nodes[node].name, names);
 		return;
 	}
-	health_add_problem(
-		report, HEALTH_DOWN,
-		"%s %s: the replica on %s %s%s%s, %s %s newer data. Start %s, or, if it is "
-		"permanently lost: holdfast %s promote %s %s --accept-data-loss",
-		health_volume_type_name(volume), volume->name, input->nodes[node].name,
-		half		      ? "is incomplete"
-		: volume->maybe_stale ? "may be stale"
-				      : "is stale",
-		volume->stale_us ? " for " : "",
-		volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
-		volume->maybe_stale ? "may have" : "has", names, get_cli_command_name(volume),
-		volume->name, input->nodes[node].name);
+	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+		   "%s %s: the replica on %s %s%s%s, %s %s newer data\nStart %s, or, if it is "
+		   "permanently lost: holdfast %s promote %s %s --accept-data-loss",
+		   health_volume_type_name(volume), volume->name, input->nodes[node].name,
+		   half			 ? "is incomplete"
+		   : volume->maybe_stale ? "may be stale"
+					 : "is stale",
+		   volume->stale_us ? " for " : "",
+		   volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
+		   volume->maybe_stale ? "may have" : "has", names, get_cli_command_name(volume),
+		   volume->name, input->nodes[node].name);
 }
 
 /*
@@ -246,21 +244,19 @@ static bool report_positions_to_choose_from(const struct health_input *input,
 		return false;
 	(void)health_format_wal_position(volume->on[best].database.position, position);
 	if (known == volume->replicas)
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"database %s: it is unknown which replica has all commits. For their WAL "
-			"positions: holdfast postgres list. To use the most advanced one: holdfast "
-			"postgres promote %s %s --accept-data-loss",
-			volume->name, volume->name, input->nodes[best].name);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "database %s: it is unknown which replica has all commits\n"
+			   "For their WAL positions: holdfast postgres list. To use the most "
+			   "advanced one: holdfast postgres promote %s %s --accept-data-loss",
+			   volume->name, volume->name, input->nodes[best].name);
 	else
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"database %s: it is unknown which replica has all commits. The WAL of %s "
-			"ends at %s. Wait for the position of %s, or accept a possible loss: "
-			"holdfast postgres promote %s %s --accept-data-loss",
-			volume->name, input->nodes[best].name, position,
-			health_format_node_names(input, volume->replicas & ~known, names),
-			volume->name, input->nodes[best].name);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "database %s: it is unknown which replica has all commits. The WAL of "
+			   "%s ends at %s\nWait for the position of %s, or accept a possible "
+			   "loss: holdfast postgres promote %s %s --accept-data-loss",
+			   volume->name, input->nodes[best].name, position,
+			   health_format_node_names(input, volume->replicas & ~known, names),
+			   volume->name, input->nodes[best].name);
 	return true;
 }
 
@@ -284,14 +280,14 @@ static bool report_refused_promotion(const struct health_input *input,
 		return false;
 	if (missing)
 		(void)health_format_node_names(input, missing, names);
-	health_add_problem(report, HEALTH_DOWN,
-			   "database %s is not promoted: its most advanced replica, on %s, %s "
-			   "acknowledged commits. %s%s, or accept the loss: "
-			   "holdfast postgres promote %s %s --accept-data-loss",
-			   volume->name, input->nodes[node].name,
-			   log_position_before(best, needed) ? "lacks" : "may lack",
-			   missing ? "Start or repair " : "Restore the missing WAL", names,
-			   volume->name, input->nodes[node].name);
+	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+		   "database %s is not promoted: its most advanced replica, on %s, %s "
+		   "acknowledged commits\n"
+		   "%s%s, or accept the loss: holdfast postgres promote %s %s --accept-data-loss",
+		   volume->name, input->nodes[node].name,
+		   log_position_before(best, needed) ? "lacks" : "may lack",
+		   missing ? "Start or repair " : "Restore the missing WAL", names, volume->name,
+		   input->nodes[node].name);
 	return true;
 }
 
@@ -311,15 +307,14 @@ static void report_no_usable_replica(const struct health_input *input,
 	if (!newest && volume->maybe_stale) {
 		if (report_positions_to_choose_from(input, volume, report))
 			return;
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"%s %s: it is unknown which replica is the newest. The group will start "
-			"once the replicas %s. To choose a replica now: holdfast %s promote %s "
-			"NODE --accept-data-loss",
-			health_volume_type_name(volume), volume->name,
-			volume->database ? "are found to be identical"
-					 : "have been compared automatically",
-			get_cli_command_name(volume), volume->name);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "%s %s: it is unknown which replica is the newest. The group will "
+			   "start once the replicas %s\nTo choose a replica now: holdfast %s "
+			   "promote %s NODE --accept-data-loss",
+			   health_volume_type_name(volume), volume->name,
+			   volume->database ? "are found to be identical"
+					    : "have been compared automatically",
+			   get_cli_command_name(volume), volume->name);
 		return;
 	}
 	other = available & ~newest ? (uint8_t)node_mask_first(available & ~newest) : NODE_NONE;
@@ -350,52 +345,46 @@ static bool report_rolled_back_replicas(const struct health_input *input,
 	(void)health_format_node_names(input, others, other);
 	problem = volume->problem[node_mask_first(behind)];
 	if (problem)
-		health_add_problem(report, HEALTH_AT_RISK,
-				   "volume %s: cannot check or repair the replica on %s: %s",
-				   volume->name, input->nodes[node_mask_first(behind)].name,
-				   problem);
+		health_add(report, PROBLEM_REPLICA_UNUSABLE, volume->name,
+			   "volume %s: cannot check or repair the replica on %s: %s", volume->name,
+			   input->nodes[node_mask_first(behind)].name, problem);
 	if (in_use)
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"volume %s is in use on %s, whose disk was rolled back and may lack "
-			"acknowledged writes. Stop group %s, then choose a replica: "
-			"holdfast volume heal %s --keep NODE",
-			volume->name, input->nodes[g->current].name, g->name, volume->name);
+		health_add(report, PROBLEM_REPLICAS_DIVERGED, volume->name,
+			   "volume %s is in use on %s, whose disk was rolled back and may lack "
+			   "acknowledged writes\nStop group %s, then choose a replica: holdfast "
+			   "volume heal %s --keep NODE",
+			   volume->name, input->nodes[g->current].name, g->name, volume->name);
 	else if ((volume->up_to_date & others) && volume->desired.request.number)
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"volume %s: the replica on %s differs from the replica that an "
-			"administrator chose after a disk rollback. To overwrite it: holdfast "
-			"volume heal %s --keep %s",
-			volume->name, names, volume->name, other);
+		health_add(report, PROBLEM_REPLICAS_DIVERGED, volume->name,
+			   "volume %s: the replica on %s differs from the replica that an "
+			   "administrator chose after a disk rollback\n"
+			   "To overwrite it: holdfast volume heal %s --keep %s",
+			   volume->name, names, volume->name, other);
 	else if (volume->up_to_date & others)
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"volume %s has only one replica in sync: the disk of %s was rolled "
-			"back. A full resync follows, unless that disk has writes that %s "
-			"lacks. In that case, run: holdfast volume heal %s --keep NODE",
-			volume->name, names, other, volume->name);
+		health_add(report, PROBLEM_REPLICAS_DIVERGED, volume->name,
+			   "volume %s has only one replica in sync: the disk of %s was rolled "
+			   "back. A full resync follows, unless that disk has writes that %s "
+			   "lacks\nIn that case, run: holdfast volume heal %s --keep NODE",
+			   volume->name, names, other, volume->name);
 	else if ((others & volume->desired.up_to_date) && !(input->quorate && volume->maybe_stale))
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"volume %s: the disk of %s was rolled back and may lack acknowledged "
-			"writes. Start %s, or, if it is permanently lost: "
-			"holdfast volume promote %s %s --accept-data-loss",
-			volume->name, names, other, volume->name, names);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "volume %s: the disk of %s was rolled back and may lack acknowledged "
+			   "writes\nStart %s, or, if it is permanently lost: holdfast volume "
+			   "promote %s %s --accept-data-loss",
+			   volume->name, names, other, volume->name, names);
 	else
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"volume %s: the disk of %s was rolled back, and no replica is known to "
-			"have all acknowledged writes. Choose a replica: holdfast volume "
-			"promote %s NODE --accept-data-loss",
-			volume->name, names, volume->name);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "volume %s: the disk of %s was rolled back, and no replica is known "
+			   "to have all acknowledged writes\n"
+			   "Choose a replica: holdfast volume promote %s NODE --accept-data-loss",
+			   volume->name, names, volume->name);
 	return true;
 }
 
 static void check_site_replication(const struct health_volume *volume, struct health_report *report)
 {
 	static const char *const reasons[PAIR_STATE_COUNT_] = {
-		[PAIR_STATE_PAUSED] = "replication is paused. To continue: holdfast volume resume ",
+		[PAIR_STATE_PAUSED] = "replication is paused\nTo continue: holdfast volume resume ",
 		[PAIR_STATE_CUT] = "the replication link is down",
 		[PAIR_STATE_SLOW] = "the link cannot keep up with the writes",
 		[PAIR_STATE_TAKEN_OVER] =
@@ -405,21 +394,20 @@ static void check_site_replication(const struct health_volume *volume, struct he
 	char old[DURATION_STRLEN];
 
 	if (volume->pair == PAIR_STATE_SPLIT)
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"volume %s has different data at this site and at site %s: both were "
-			"written independently (split brain). Decide which site has the right "
-			"data, and replace the other replica: holdfast volume heal %s --keep "
-			"SITE",
-			volume->name, volume->site, volume->name);
+		health_add(report, PROBLEM_REPLICAS_DIVERGED, volume->name,
+			   "volume %s has different data at this site and at site %s: both were "
+			   "written independently (split brain)\n"
+			   "Decide which site has the right data, and replace the other replica: "
+			   "holdfast volume heal %s --keep SITE",
+			   volume->name, volume->site, volume->name);
 	else if (reasons[volume->pair])
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"volume %s and its replica at another site (%s) are out of sync%s%s: %s%s",
-			volume->name, volume->site, volume->pair_old_us ? " for " : "",
-			volume->pair_old_us ? format_time_span(old, volume->pair_old_us) : "",
-			reasons[volume->pair],
-			volume->pair == PAIR_STATE_PAUSED ? volume->name : "");
+		health_add(report, PROBLEM_SITE_OUT_OF_SYNC, volume->name,
+			   "volume %s and its replica at another site (%s) are out of sync%s%s: "
+			   "%s%s",
+			   volume->name, volume->site, volume->pair_old_us ? " for " : "",
+			   volume->pair_old_us ? format_time_span(old, volume->pair_old_us) : "",
+			   reasons[volume->pair],
+			   volume->pair == PAIR_STATE_PAUSED ? volume->name : "");
 }
 
 /*
@@ -478,9 +466,9 @@ static void report_volume_creation(const struct health_input *input,
 
 	for (uint8_t n = 0; n < input->n_nodes; n++)
 		away |= input->nodes[n].member ? 0 : volume->replicas & node_bit(n);
-	health_add_problem(report, HEALTH_DEGRADED, "volume %s is being created%s%s", volume->name,
-			   away ? ", which waits for node " : "",
-			   away ? health_format_node_names(input, away, names) : "");
+	health_add(report, PROBLEM_VOLUME_CREATING, volume->name, "volume %s is being created%s%s",
+		   volume->name, away ? ", which waits for node " : "",
+		   away ? health_format_node_names(input, away, names) : "");
 }
 
 /*
@@ -494,11 +482,10 @@ static bool check_database_initialized(const struct health_volume *volume,
 		return false;
 	if (!health_is_new_database(volume))
 		return true;
-	health_add_problem(
-		report, HEALTH_DOWN,
-		"database %s has no data yet. Run on the node that has the initial data: holdfast "
-		"postgres create %s",
-		volume->name, volume->name);
+	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+		   "database %s has no data yet\n"
+		   "Run on the node that has the initial data: holdfast postgres create %s",
+		   volume->name, volume->name);
 	return false;
 }
 
@@ -513,23 +500,22 @@ static bool report_missing_primary(const struct health_input *input,
 		if (volume->on[n].database.primary)
 			return false;
 	if (g->in_maintenance) {
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"database %s has no primary, and none is promoted in maintenance mode. A "
-			"server that is started by hand is read-only. To get a primary, end "
-			"maintenance mode",
-			volume->name);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "database %s has no primary, and none is promoted in maintenance "
+			   "mode. A server that is started by hand is read-only\n"
+			   "To get a primary, end maintenance mode",
+			   volume->name);
 		return true;
 	}
 	if (!g->blocked || !volume->up_to_date || (volume->up_to_date & ~volume->out_of_service))
 		return false;
 	n = node_mask_first(volume->up_to_date);
-	health_add_problem(report, HEALTH_DOWN,
-			   "database %s has no primary: only a node that is out of service has all "
-			   "commits. To use it: holdfast %s %s",
-			   volume->name,
-			   input->nodes[n].standby ? "node unstandby" : "maintenance off --node",
-			   input->nodes[n].name);
+	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+		   "database %s has no primary: only a node that is out of service has all "
+		   "commits\nTo use it: holdfast %s %s",
+		   volume->name,
+		   input->nodes[n].standby ? "node unstandby" : "maintenance off --node",
+		   input->nodes[n].name);
 	return true;
 }
 
@@ -551,31 +537,28 @@ void health_check_volume(const struct health_input *input, const struct health_v
 	}
 	check_site_replication(volume, report);
 	if (volume->restore_snapshot && g && g->wanted)
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"volume %s is being rolled back to snapshot %s. Its group starts "
-			"afterwards",
-			volume->name, volume->restore_snapshot);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "volume %s is being rolled back to snapshot %s. Its group starts "
+			   "afterwards",
+			   volume->name, volume->restore_snapshot);
 	if (volume->lacks_standby)
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"commits in database %s are blocked until a standby is available, "
-			"because synchronous_strict is set. Start a standby, or turn that "
-			"setting off",
-			volume->name);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "commits in database %s are blocked until a standby is available, "
+			   "because synchronous_strict is set\n"
+			   "Start a standby, or turn that setting off",
+			   volume->name);
 	else if (volume->frozen)
-		health_add_problem(
-			report, HEALTH_DOWN,
-			"writes to %s %s are blocked: a replica has just been lost, and the "
-			"cluster has not yet agreed to continue without it",
-			health_volume_type_name(volume), volume->name);
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "writes to %s %s are blocked: a replica has just been lost, and the "
+			   "cluster has not yet agreed to continue without it",
+			   health_volume_type_name(volume), volume->name);
 	if (split) {
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"the replicas of volume %s differ, according to %s: each was written "
-			"independently (split brain). Decide which node has the right data, and "
-			"replace the other replica: holdfast volume heal %s --keep NODE",
-			volume->name, health_format_node_names(input, split, names), volume->name);
+		health_add(report, PROBLEM_REPLICAS_DIVERGED, volume->name,
+			   "the replicas of volume %s differ, according to %s: each was written "
+			   "independently (split brain)\nDecide which node has the right data, "
+			   "and replace the other replica: holdfast volume heal %s --keep NODE",
+			   volume->name, health_format_node_names(input, split, names),
+			   volume->name);
 		return;
 	}
 	if (report_rolled_back_replicas(input, volume, g, report))
@@ -606,20 +589,20 @@ static void report_database_warnings(const struct health_input *input,
 		const struct health_node *node = &input->nodes[volume->warning_nodes[i]];
 
 		if (node->member)
-			health_add_problem(report, HEALTH_DEGRADED, "database %s on %s: %s",
-					   volume->name, node->name, volume->warnings[i]);
+			health_add(report, PROBLEM_DATABASE_WARNING, volume->name,
+				   "database %s on %s: %s", volume->name, node->name,
+				   volume->warnings[i]);
 	}
 }
 
 void health_check_all_volumes(const struct health_input *input, struct health_report *report)
 {
 	if (input->pool_used >= FULL_PERCENT)
-		health_add_problem(
-			report, HEALTH_AT_RISK,
-			"the LVM thin pool for volumes on this node is %u %% full. If it fills "
-			"up, the local replicas will fail. Enlarge it with lvextend, or remove "
-			"snapshots: holdfast volume snapshot NAME SNAPSHOT --delete",
-			input->pool_used);
+		health_add(report, PROBLEM_POOL_FULL, input->nodes[input->self].name,
+			   "the LVM thin pool for volumes on this node is %u %% full. If it "
+			   "fills up, the local replicas will fail\nEnlarge it with lvextend, or "
+			   "remove snapshots: holdfast volume snapshot NAME SNAPSHOT --delete",
+			   input->pool_used);
 	for (uint8_t i = 0; i < input->n_volumes; i++)
 		health_check_volume(input, &input->volumes[i], report);
 	for (uint8_t i = 0; i < input->n_volumes; i++)

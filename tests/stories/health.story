@@ -462,7 +462,7 @@ story no other node can run a group
 		2, nodes 3 of 5)"
 	five nodes; the scheduler has no node for g0; it is AT_RISK with "if node n0 fails, group"
 	set g0.failover_manual=yes # with manual failover, the lack of a spare is no problem
-	it is DEGRADED with "if node n0 fails, group g0 stays down until you start it"
+	it is LIMITED with "if node n0 fails, group g0 stays down until you start it"
 	five nodes; g0 meets NO_LINK on n2; it is AT_RISK with "no other node can run it"
 	g0 would fail over to nobody; g1 would fail over to n2
 
@@ -472,7 +472,7 @@ story the status gives the scheduler's reason
 	set g0.failover.blocked=GROUP_BLOCK_WAIT g0.failover.waits_for=g1
 	it is AT_RISK with "group g0 stops: it would wait for group g1"
 	the scheduler has no node for g1; give g1 current=n0 failover_manual=yes
-	it is DEGRADED with "it would wait for group g1"; verdict().config_limited
+	it is LIMITED with "it would wait for group g1"
 	g1 is offline; give g1 wanted=no stopped_by_command=yes
 	it is MAINTENANCE with "it would wait for group g1"
 
@@ -483,7 +483,7 @@ story a failover needs a quorum and a way to confirm that the node is down
 	g0 would fail over to nobody; g1 would fail over to n0
 	five nodes; set takeover_fence=yes n1.fence_check=FENCE_CHECK_NORMAL
 	g0 would fail over to nobody; g1 would fail over to n2
-	it is DEGRADED with "node n0 has no fencing device"
+	it is LIMITED with "node n0 has no fencing device"
 
 story a node without quorum blames a slow quorum disk
 	five nodes that hear nothing; set disk.state=QDISK_STATE_OK n0.connectivity.slow_disk=yes
@@ -491,8 +491,7 @@ story a node without quorum blames a slow quorum disk
 
 story a database in strict mode with two replicas does not survive a failure
 	five nodes; set g0.needed_for_commits={n0,n1}
-	it is DEGRADED with "if one of n0, n1 fails, commits in group g0 block"
-	verdict().config_limited
+	it is LIMITED with "if one of n0, n1 fails, commits in group g0 block"
 
 story a group that only a node in standby could take needs no fence confirmation
 	five nodes; n1 is out as UNREACHABLE; g1 is offline; give g1 allowed={n0,n1} may_run_on=n1
@@ -504,20 +503,18 @@ story a failed node is reported before its consequences
 	verdict().reasons[0] contains "node n1 is unreachable"
 
 story a cluster that is configured without failover is not healthy
-	five nodes; not verdict().config_limited
+	five nodes
 	the scheduler has no node for g0
-	set g0.allowed={n0}; it is DEGRADED with "group g0 stops: it can run on that node only"
-	verdict().config_limited; verdict().all_working
+	set g0.allowed={n0}; it is LIMITED with "group g0 stops: it can run on that node only"; verdict().all_working
 	the first line is "all groups are online, but a single failure can cause an outage (groups \
 		2 of 2, nodes 5 of 5)"
-	set suspended=yes; it is MAINTENANCE with "on that node only"; not verdict().config_limited
-	set suspended=no store_ok=no; it is DEGRADED with "state"; not verdict().config_limited
+	set suspended=yes; it is MAINTENANCE with "on that node only"
+	set suspended=no store_ok=no; it is DEGRADED with "state"
 	five nodes; the scheduler has no node for g1
-	set g1.failover_manual=yes; it is DEGRADED with "its failover is manual"
-	verdict().config_limited
+	set g1.failover_manual=yes; it is LIMITED with "its failover is manual"
 	g1 is offline; set g1.wanted=no; it is HEALTHY
 	five nodes; set n_nodes=1 votes_total=1 votes_view=1 n_groups=0
-	it is DEGRADED with "the cluster has only one node"; verdict().config_limited
+	it is LIMITED with "the cluster has only one node"
 
 story an unmet prerequisite on other nodes
 	five nodes; g0 meets MISSING on n1

@@ -54,6 +54,7 @@ static void randomize_group(struct rng *r, struct health_input *f, unsigned int 
 	group->current =
 		(uint8_t)(group->state == GROUP_OFFLINE ? NODE_NONE : rng_below(r, f->n_nodes));
 	group->owner = group->current;
+	group->failover_manual = rng_chance(r, 100);
 	group->failover.node = (uint8_t)(rng_chance(r, 800) ? rng_below(r, f->n_nodes) : NODE_NONE);
 	group->failed = group->state != GROUP_ONLINE && rng_chance(r, 200);
 	group->address_holder = "02:00:00:00:00:02";
