@@ -426,8 +426,9 @@ struct config {
 	struct site_config sites[SITES_MAX];
 	struct pair_config pairs[VOLUMES_MAX];
 	struct account_config accounts[ACCOUNTS_MAX];
-	uint16_t channel_port;	/* TCP port for connections between the nodes' daemons. */
-	char *script_directory; /* Holds the scripts for `holdfast script run`. */
+	uint64_t planned_grace_us; /* How long planned work causes no alert. */
+	uint16_t channel_port;	   /* TCP port for connections between the nodes' daemons. */
+	char *script_directory;	   /* Holds the scripts for `holdfast script run`. */
 	/*
 	 * For tests: a command that runs instead of power-off and reboot. If NULL, logind is used.
 	 */

@@ -95,6 +95,25 @@ FIELD(verdict, FLAG, config_limited,
              "Whether the cluster is degraded only because it is configured without failover."))
 FIELD(verdict, TEXT, text)
 FIELD(verdict, JSON, reasons)
+FIELD(verdict, JSON, problems)
+END
+
+OBJECT(problem)
+FIELD(problem, TEXT, code)
+FIELD(problem, TEXT, object_type)
+FIELD(problem, TEXT, object)
+FIELD(problem, TEXT, severity)
+FIELD(problem, FLAG, local)
+FIELD(problem, WALL, since_wall_us,
+      METRIC("problem_since_timestamp_seconds", "When this node first observed the problem."))
+FIELD(problem, FLAG, planned,
+      METRIC("problem_planned", "Whether the problem is planned and within its grace period."))
+FIELD(problem, WALL, planned_until_wall_us,
+      METRIC("problem_planned_until_timestamp_seconds", "The end of the problem's grace period."))
+FIELD(problem, FLAG, alert,
+      METRIC("problem_alert", "Whether the problem needs an administrator's attention."))
+FIELD(problem, TEXT, message)
+FIELD(problem, TEXT, remedy)
 END
 
 OBJECT(view)

@@ -147,6 +147,20 @@ static void collect_link_rows(struct metric_rows *rows, const json_t *status,
 		}
 }
 
+static void collect_problem_rows(struct metric_rows *rows, const json_t *status,
+				 const struct section *)
+{
+	static const char *const labels[] = {"code", "object_type", "object", "severity"};
+	const json_t *problem;
+
+	field_each (problem, field_get_object(status, "verdict"), "problems") {
+		struct metric_row *row = add_metric_row(rows, problem);
+
+		for (size_t i = 0; i < sizeof labels / sizeof *labels; i++)
+			add_row_label(row, labels[i], field_get_string(problem, labels[i]));
+	}
+}
+
 static void collect_failed_monitors(struct metric_rows *rows, const json_t *status,
 				    const struct section *)
 {
@@ -308,6 +322,7 @@ static const struct section status_sections[] = {
 	 NULL},
 	{collect_single_object, fields_of_cluster, NULL, NULL},
 	{collect_single_object, fields_of_verdict, "verdict", NULL},
+	{collect_problem_rows, fields_of_problem, NULL, NULL},
 	{collect_single_object, fields_of_view, "view", NULL},
 	{collect_named_objects, fields_of_node, "nodes", "node"},
 	{collect_link_rows, fields_of_link, NULL, NULL},

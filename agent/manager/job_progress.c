@@ -165,6 +165,7 @@ static void send_health_to_daemon(const struct request_context *req)
 
 	health_input_predict_failovers(req);
 	health_evaluate(req->health, &verdict);
+	(void)problems_update_start_times(req, &verdict);
 	msg.number = verdict.level > HEALTH_LIMITED;
 	memcpy(msg.text, verdict.text, sizeof msg.text);
 	(void)agent_conn_send(msg);

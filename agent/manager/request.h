@@ -91,6 +91,13 @@ uint16_t param_required_object(const struct request_context *req, const char *na
 			       const char *kind);
 const struct volume_config *param_required_volume(const struct request_context *req);
 
+/* ---- agent/manager/status_problems.c ---- */
+
+/* Saves when each problem began. Returns the saved times by "CODE OBJECT", in boot-time us. */
+json_t *problems_update_start_times(const struct request_context *req,
+				    const struct health_report *report);
+json_t *problems_to_json(const struct request_context *req, const struct health_report *report);
+
 /* ---- agent/manager/status_socket.c: the status fast path ---- */
 
 /*

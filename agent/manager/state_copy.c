@@ -174,6 +174,8 @@ static void allocate_state_copy(struct request_context *req)
 	req->core = local.core = exit_if_null(core == MAP_FAILED ? NULL : core);
 	req->shm = local.shm = exit_if_null(calloc(1, sizeof *local.shm));
 	req->health = exit_if_null(calloc(1, sizeof *req->health));
+	req->health->problem_buffer =
+		exit_if_null(malloc(HEALTH_PROBLEMS_MAX * sizeof(struct health_problem)));
 }
 
 /*

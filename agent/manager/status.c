@@ -103,7 +103,8 @@ static const char *cluster_status_name(const struct health_report *verdict,
 	return verdict->all_working ? "Normal" : "Caution";
 }
 
-static json_t *health_to_json(const struct health_report *verdict)
+static json_t *health_to_json(const struct request_context *req,
+			      const struct health_report *verdict)
 {
 	json_t *reasons = json_array();
 
@@ -112,7 +113,8 @@ static json_t *health_to_json(const struct health_report *verdict)
 	return status_json(verdict, .level = health_level_to_string(verdict->level),
 			   .at_risk = verdict->level == HEALTH_AT_RISK,
 			   .config_limited = verdict->level == HEALTH_LIMITED,
-			   .text = verdict->text, .reasons = reasons);
+			   .text = verdict->text, .reasons = reasons,
+			   .problems = problems_to_json(req, verdict));
 }
 
 static json_t *view_to_json(const struct config *config, const struct view *view)
@@ -202,7 +204,8 @@ static json_t *cluster_summary_to_json(const struct request_context *req)
 		.version = HOLDFAST_VERSION, .now_wall_us = req->shm->wall_us,
 		.status = cluster_status_name(&verdict, req->health),
 		.mode = cluster.desired.mode == CLUSTER_SUSPENDED ? "maintenance" : "running",
-		.verdict = health_to_json(&verdict), .warnings = warnings_to_json(shm, req->health),
+		.verdict = health_to_json(req, &verdict),
+		.warnings = warnings_to_json(shm, req->health),
 		.view = view_to_json(config, &self.view), .quorate = self.quorate,
 		.votes_total = self.votes_total, .votes_view = self.votes_view,
 		.even_split = self.even_split, .lease_by_even_split = self.lease_by_even_split,

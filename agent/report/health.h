@@ -39,18 +39,8 @@ enum problem_code {
 	PROBLEM_COUNT_
 };
 
-enum problem_object {
-	ABOUT_CLUSTER,
-	ABOUT_NODE,
-	ABOUT_LINK,
-	ABOUT_GROUP,
-	ABOUT_MONITOR,
-	ABOUT_VOLUME
-};
-
 extern const struct problem_type {
-	const char *code;
-	enum problem_object object;
+	const char *code, *object; /* `object` is the type of the object, such as "node". */
 	enum health_level severity;
 	bool local;   /* Other nodes cannot observe the problem. */
 	bool setting; /* The problem does not affect `all_working`. */
@@ -74,7 +64,7 @@ struct health_node {
 	bool member;
 	/* The node was removed and only its ID remains (docs/design/protocol.md, J8). */
 	bool removed;
-	bool leaving;
+	bool leaving, has_reboot_lock;
 	/* A node in standby or maintenance mode is assigned no new groups (O7, O8). */
 	bool standby, maintenance;
 	bool changing; /* The node is starting or stopping. */

@@ -351,7 +351,10 @@ bool health_all_nodes_stopped(const struct health_input *input)
 
 bool health_is_planned_absence(const struct health_node *n)
 {
-	return n->member ? n->leaving || n->standby || n->maintenance : n->state == PEER_LEFT;
+	if (n->member)
+		return n->leaving || n->standby || n->maintenance;
+	/* A daemon that has started after the node left knows only the stop command. */
+	return n->state == PEER_LEFT || (n->state == PEER_UNKNOWN && n->has_reboot_lock);
 }
 
 bool health_node_has_power(const struct health_node *n)

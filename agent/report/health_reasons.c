@@ -8,7 +8,7 @@
 
 const struct problem_type health_problem_types[PROBLEM_COUNT_] = {
 #define PROBLEM(id, name, type, level, ...) \
-	{.code = name, .object = ABOUT_##type, .severity = HEALTH_##level, __VA_ARGS__},
+	{.code = name, .object = type, .severity = HEALTH_##level, __VA_ARGS__},
 #include "agent/report/health_codes.h"
 };
 
@@ -64,15 +64,15 @@ void health_add_as(struct health_report *report, enum health_level severity, enu
 /* Returns the group to which the problem's object belongs, or UINT16_MAX. */
 static uint16_t find_group(const struct health_input *input, const struct health_problem *p)
 {
-	enum problem_object type = health_problem_types[p->code].object;
+	const char *type = health_problem_types[p->code].object;
 
-	for (uint16_t i = 0; type == ABOUT_GROUP && i < input->n_groups; i++)
+	for (uint16_t i = 0; strcmp(type, "group") == 0 && i < input->n_groups; i++)
 		if (strcmp(input->groups[i].name, p->object) == 0)
 			return i;
-	for (uint16_t i = 0; type == ABOUT_MONITOR && i < input->n_monitors; i++)
+	for (uint16_t i = 0; strcmp(type, "monitor") == 0 && i < input->n_monitors; i++)
 		if (strcmp(input->monitors[i].name, p->object) == 0)
 			return input->monitors[i].group;
-	for (uint8_t i = 0; type == ABOUT_VOLUME && i < input->n_volumes; i++)
+	for (uint8_t i = 0; strcmp(type, "volume") == 0 && i < input->n_volumes; i++)
 		if (strcmp(input->volumes[i].name, p->object) == 0)
 			return input->volumes[i].group;
 	return UINT16_MAX;
@@ -81,11 +81,13 @@ static uint16_t find_group(const struct health_input *input, const struct health
 bool health_is_planned(const struct health_input *input, const struct health_problem *problem)
 {
 	uint16_t group = find_group(input, problem);
+	bool stopped = input->self_mode == NODE_MODE_STOPPED;
 
 	if (problem->severity <= HEALTH_MAINTENANCE)
 		return problem->severity == HEALTH_MAINTENANCE;
-	return input->self_mode == NODE_MODE_STOPPED ||
-	       (group < input->n_groups && input->groups[group].in_maintenance);
+	for (uint8_t n = 0; !input->elsewhere && n < input->n_nodes; n++)
+		stopped &= input->nodes[n].removed || health_is_planned_absence(&input->nodes[n]);
+	return stopped || (group < input->n_groups && input->groups[group].in_maintenance);
 }
 
 char *health_format_node_names(const struct health_input *input, node_mask nodes,

@@ -74,6 +74,8 @@ static const struct config_key cluster[] = {
 	 .max = CONFIG_DURATION_MAX},
 	{KEY("quarantine_max", duration), AT(config, timing.quarantine_max_us), .min = SECONDS(1),
 	 .max = CONFIG_DURATION_MAX},
+	{KEY("planned_grace", duration), AT(config, planned_grace_us), .min = SECONDS(1),
+	 .max = CONFIG_DURATION_MAX, .default_value = "15m"},
 	{.name = NULL},
 };
 

@@ -1,17 +1,25 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Alerts for Holdfast clusters, based on the metrics of holdfast-rest on every node. Each cluster is
-# a separate job, as in prometheus.yml in this directory. No alert fires for a move, stop or restart
-# by command, or in maintenance mode, as long as one node still reports its metrics.
+# a separate job, as in prometheus.yml in this directory. Holdfast decides which problems are
+# planned, and for how long (cluster.planned_grace). docs/problems.md lists the codes.
 groups:
   - name: holdfast
     rules:
+      # Nodes without quorum have outdated information, so they count only if no node has quorum.
+      - record: holdfast:problem
+        expr: |
+          max by (job, code, object_type, object, severity) (
+            holdfast_problem_alert == 1
+            unless on (job, instance) (holdfast_quorate == 0 and on (job) holdfast_quorate == 1))
       - alert: HoldfastGroupDown
+        # Without quorum, no single node knows that a group is down, so this rule combines them.
         expr: |
           max by (job, group) (holdfast_group_should_run) == 1
           unless max by (job, group) (holdfast_group_online) == 1
           unless max by (job, group) (holdfast_group_service{service=~"stopped|elsewhere"}) == 1
-          unless max by (job, group) (holdfast_group_managed) == 0
-          unless on (job) max by (job) (holdfast_maintenance) == 1
+          unless on (job, group) label_replace(
+            holdfast_problem_planned{code="group-down"} == 1, "group", "$1", "object", "(.*)")
+          unless on (job) holdfast_problem_planned{code="cluster-stopped"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -35,9 +43,9 @@ groups:
           description: "Run holdfast status on both nodes. Stop holdfastd on the isolated one."
       - alert: HoldfastNodeLost
         expr: |
-          max by (job, node) (
-            holdfast_node_state{state=~"unreachable|cut-off|stalled|isolated|quarantined"} == 1
-            and on (job, instance) holdfast_quorate == 1)
+          max by (job, node) (label_replace(
+            holdfast:problem{code="node-lost"}, "node", "$1", "object", "(.*)"))
+          and on (job) holdfast_quorate == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -55,32 +63,48 @@ groups:
           description: "For the cause and the duration: holdfast explain {{ $labels.group }}"
       - alert: HoldfastAtRisk
         expr: |
-          max by (job) (holdfast_at_risk == 1 and on (job, instance) holdfast_quorate == 1)
-          unless on (job) max by (job) (holdfast_maintenance) == 1
-          unless on (job) max by (job) (holdfast_node_state{state="left"}) == 1
+          max by (job) (
+            holdfast:problem{severity="at-risk"}
+            or holdfast:problem{code=~"no-failover|quorum-at-risk"})
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "one more failure can stop groups of {{ $labels.job }}"
           description: "For the cause and the remedy: holdfast status"
       - alert: HoldfastFencingFails
-        expr: max by (job, node) (holdfast_fencing_check{check="Error"}) == 1
+        expr: |
+          max by (job, node) (label_replace(
+            holdfast:problem{code="fencing-unavailable"}, "node", "$1", "object", "(.*)"))
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "no fencing device of node {{ $labels.node }} responds"
+          summary: "node {{ $labels.node }} cannot be fenced"
           description: "Check: holdfast fence status {{ $labels.node }}"
       - alert: HoldfastStateNotWritten
-        expr: holdfast_store_ok == 0
+        expr: |
+          max by (job, node) (label_replace(
+            holdfast:problem{code="state-not-written"}, "node", "$1", "object", "(.*)"))
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot write its state directory; the disk may be full"
+          summary: "node {{ $labels.node }} cannot write its state directory; the disk may be full"
           description: "For the reason: holdfast events"
       - alert: HoldfastLinkDown
-        expr: holdfast_link_up == 0 and on (job, instance, node) holdfast_node_member == 1
+        expr: |
+          max by (job, link) (label_replace(
+            holdfast:problem{code="link-fault"}, "link", "$1", "object", "(.*)"))
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "heartbeat link {{ $labels.link }} of {{ $labels.instance }} to {{ $labels.node }} is down"
-          description: "Check the cable, the switch and the firewall of both nodes."
+          summary: "heartbeat link {{ $labels.link }} of {{ $labels.job }} is down or loses packets"
+          description: "Check the cable, the switch and the firewall. For the nodes: holdfast status"
+      - alert: HoldfastProblem
+        expr: |
+          max by (job, code, object_type, object) (holdfast:problem{
+            code!~"group-down|node-lost|no-failover|quorum-at-risk",
+            code!~"fencing-unavailable|state-not-written|link-fault"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.object_type }} {{ $labels.object }}: {{ $labels.code }}"
+          description: "For the cause and the remedy: holdfast status"

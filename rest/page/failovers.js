@@ -108,10 +108,12 @@ function outageSummary({down_ms, up_ms}) {
 }
 
 function steps(incident) {
+	// A first step such as the last heartbeat has no event of its own, and borrows a later step's.
+	const isInferred = (step, i) => i === 0 && incident.steps.slice(1).some(s => s.event.number === step.event.number);
 	return h('details', null, h('summary', null, `All steps (${incident.steps.length})`), h('div', {class: 'wide', tabindex: 0, role: 'region', 'aria-label': 'All steps'}, h('table', {class: 'steps'},
 		h('tr', null, ['Elapsed', 'Node', 'Event'].map(t => h('th', {key: t, scope: 'col'}, t))),
 		incident.steps.map((s, i) => h('tr', {key: i, class: s.event.severity}, h('td', null, span(s.at_ms)), h('td', null, s.origin),
-			h('td', null, i === 0 && s.description.startsWith('last heartbeat') ? s.description : s.event.message))))));
+			h('td', null, isInferred(s, i) ? s.description : s.event.message))))));
 }
 
 function startTime(incident) {

@@ -27,6 +27,22 @@ def test_metrics():
     snapshot.compare('metrics', facts)
 
 
+def test_problem_codes():
+    snapshot.compare('problems', (f'{c}: about a {t}' for c, t, _ in interfaces.problem_codes()))
+
+
+def test_problem_codes_are_documented():
+    text = Path(TOP, 'docs/problems.md').read_text()
+    rows = re.findall(r'(?m)^\| `(\S+)` \| (\w+) \| (\S+) \| \S', text)
+    assert sorted(rows) == sorted(interfaces.problem_codes())
+
+
+def test_alert_rules_use_existing_codes():
+    text = Path(TOP, 'packaging/prometheus/holdfast.rules.yml').read_text()
+    used = set('|'.join(re.findall(r'code[=!~]+"(.*?)"', text)).split('|'))
+    assert used <= {code for code, *_ in interfaces.problem_codes()}
+
+
 def test_rest():
     snapshot.compare('rest', interfaces.rest())
 

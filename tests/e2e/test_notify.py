@@ -81,7 +81,7 @@ def check_isolated_node_is_quiet(c):
     def rows():
         with open(f'{c.dir}/{isolated}/told', encoding='utf-8') as f:
             problems = json.load(f)['problems']
-        return [row for name, row in problems.items() if name.startswith('group app')]
+        return [row for name, row in problems.items() if name == 'group-down app']
 
     # Each notifier polls on its own schedule.
     c.wait(

@@ -7,9 +7,14 @@ import time
 import pytest
 
 NOTIFIER = pathlib.Path(__file__).parents[2] / 'packaging/holdfast-notify'
-RISK = 'if node n1 fails, group web stops: no other node can run it'
-LOST = 'node n2 is unreachable'
-STANDBY = 'node n2 is in standby. To let it run groups again: holdfast node unstandby n2'
+
+
+def record(code, name, severity='degraded', planned=False):
+    fields = {'code': code, 'object': name, 'severity': severity, 'local': False, 'remedy': None}
+    return fields | {'message': code, 'planned': planned, 'alert': not planned}
+
+
+RISK, LOST = record('no-failover', 'web'), record('node-lost', 'n2')
 
 
 @pytest.fixture(name='observe')
@@ -22,18 +27,17 @@ def make_observer(tmp_path, monkeypatch):
     monkeypatch.setenv('HOLDFAST_SOCKET', str(tmp_path / 'absent'))
     incidents = runpy.run_path(str(NOTIFIER))['Incidents']()
 
-    def observe(start, level, reasons, **n2):
+    def observe(start, *problems):
         """Presents a status for one minute, and returns the subjects of the new alerts."""
         status = {
             'cluster': 'front',
             'self': 'n1',
-            'quorate': level != 'no quorum',
+            'quorate': True,
             'view': {'coordinator': 'n1'},
-            'verdict': {'level': level, 'reasons': reasons},
-            'groups': [],
+            'verdict': {'problems': problems},
             'nodes': [
                 {'name': 'n1', 'self': True, 'state': 'member', 'mode': 'online'},
-                {'name': 'n2', 'self': False, **n2},
+                {'name': 'n2', 'self': False, 'state': 'member'},
             ],
         }
         log.write_text('')
@@ -45,18 +49,29 @@ def make_observer(tmp_path, monkeypatch):
 
 
 def test_subject_names_the_failed_node(observe):
-    assert observe(0, 'degraded', [RISK, LOST], state='unreachable') == [LOST]
+    assert observe(0, RISK, LOST) == ['node-lost']
 
 
 def test_standby_is_reported_late_and_does_not_hide_a_failure(observe):
-    assert not observe(0, 'maintenance', [RISK, STANDBY], state='member', standby=True)
-    assert observe(900, 'maintenance', [RISK, STANDBY], state='member', standby=True) == [STANDBY]
-    reasons = [RISK, LOST, STANDBY]
-    assert observe(1000, 'degraded', reasons, state='unreachable', standby=True) == [LOST]
+    assert not observe(0, record('node-standby', 'n2', planned=True))
+    assert observe(900, RISK, record('node-standby', 'n2')) == ['node-standby']
+    assert observe(1000, RISK, LOST, record('node-standby', 'n2')) == ['node-lost']
 
 
-def test_lost_quorum_is_not_delayed_by_a_stopped_node(observe):
-    assert observe(0, 'no quorum', ['node n3 is unreachable'], state='left')
+def test_fault_is_not_delayed_by_a_stopped_node(observe):
+    assert observe(0, record('node-stopped', 'n3', planned=True), LOST) == ['node-lost']
+    assert observe(900, record('node-stopped', 'n3'), LOST) == ['node-stopped']
+
+
+def test_new_wording_and_maintenance_mode_do_not_end_a_problem(observe):
+    assert observe(0, record('group-down', 'web'))
+    assert not observe(100, record('group-down', 'web') | {'message': 'other words'})
+    assert not observe(200, record('group-down', 'web', planned=True))
+
+
+def test_stopped_node_reports_only_if_no_other_node_can(observe):
+    assert not observe(0, record('local-node-stopped', 'n1', 'maintenance'))
+    assert observe(100, record('local-node-stopped', 'n1', 'no-quorum'))
 
 
 class Notifiers:
@@ -64,7 +79,7 @@ class Notifiers:
 
     def __init__(self, directory):
         self.directory, self.now, self.wall = directory, 1000, 2e9
-        self.members, self.reasons = ['n1', 'n2', 'n3'], []
+        self.members, self.problems = ['n1', 'n2', 'n3'], []
         self.events, self.sent, self.running = [], [], {}
         self.timeline = {'title': 'web failed over', 'evidence': [], 'up_ms': 1}
         self.program = lambda node: True
@@ -111,7 +126,7 @@ class Notifiers:
             for n in (self.members if node in self.members else [node])
         ]
         status = {'self': node, 'quorate': node in self.members, 'nodes': nodes, 'groups': []}
-        verdict = {'level': 'degraded' if self.reasons else 'healthy', 'reasons': self.reasons}
+        verdict = {'problems': self.problems}
         view = {'coordinator': self.members[0]}
         self.running[node].poll(status | {'verdict': verdict, 'view': view})
 
@@ -197,13 +212,13 @@ def test_long_queue_causes_no_duplicates(n):
 
 
 def test_problem_keeps_its_id_and_mentions_the_move(n):
-    n.reasons = ['node n4 is unreachable']
+    n.problems = [record('node-lost', 'n4')]
     n.log('group-placed')
     assert n.run() == [('n1', 'event'), ('n1', 'problem')]
     del n.running['n1']
-    n.reasons = []
+    n.problems = []
     assert n.run() == [('n2', 'resolved')]
-    n.reasons = ['node n4 is unreachable']
+    n.problems = [record('node-lost', 'n4')]
     assert n.run() == [('n2', 'problem')]
     first, resolved, second = (message for _, message in n.sent[1:])
     assert first.incident == resolved.incident != second.incident

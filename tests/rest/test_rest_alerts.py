@@ -81,7 +81,8 @@ def rule_test(stages):
     ]
     for s in every:
         values = ' '.join(
-            f'{samples[s]}+0x{n - 1}' if s in samples else f'_x{n}' for samples, _ in stages
+            f'{samples[s]}+0x{n - 1}' if s in samples else f'stale _x{n - 1}'
+            for samples, _ in stages
         )
         lines += [f'      - series: {quoted(s)}', f'        values: {quoted(values)}']
     lines.append('    promql_expr_test:')
@@ -127,8 +128,12 @@ def test_alerts_fire_only_for_real_faults(r):
     r.do('server1', 'group', 'move', 'failover1', 'server2')
     stage()
     r.do('server1', 'node', 'stop', 'server3', '--yes')
+    r.wait('the node to leave', lambda: len(r.status('server1')['view']['members']) == 2)
     stage()
+    end_grace_periods(r)
+    stage(('HoldfastAtRisk', True), ('HoldfastProblem', True))
     r.do('server1', 'node', 'start', 'server3')
+    r.tidy()
     r.do('server1', 'group', 'stop', 'failover2')
     stage()
     r.do('server1', 'group', 'start', 'failover2')
@@ -150,7 +155,7 @@ def test_alerts_fire_only_for_real_faults(r):
         )
         r.isolate('server2')
         r.wait('all to stop', lambda: not any(r.status(n)['quorate'] for n in r.names))
-        stage(*[('HoldfastGroupDown', False)] * 3)
+        stage(*[('HoldfastGroupDown', False), ('HoldfastProblem', True)] * 3)
     finally:
         for name in ('server2', 'server3'):
             r.run_in(name, 'nft', 'delete', 'table', 'inet', 'alone', check=False)

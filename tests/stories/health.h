@@ -56,10 +56,12 @@ static inline void healthy(struct health_input *f)
 /* Evaluates the input, in which every group is assigned to the node where it runs. */
 static inline const struct health_report *judge(struct health_input *f)
 {
+	static struct health_problem problems[HEALTH_PROBLEMS_MAX];
 	static struct health_report said;
 
 	for (uint16_t g = 0; g < f->n_groups; g++)
 		f->groups[g].owner = f->groups[g].current;
+	f->problem_buffer = problems;
 	health_evaluate(f, &said);
 	return &said;
 }
@@ -79,6 +81,17 @@ static inline bool has_reason(struct health_input *f, const char *part)
 		if (strstr(v->reasons[i], part))
 			return true;
 	return false;
+}
+
+static inline unsigned int count_problems(struct health_input *f, enum problem_code code,
+					  bool planned)
+{
+	const struct health_report *v = judge(f);
+	unsigned int count = 0;
+
+	for (const struct health_problem *p = v->problems; p < v->problems + v->n_problems; p++)
+		count += p->code == code && health_is_planned(f, p) == planned;
+	return count;
 }
 
 static inline void story_end(bool failed)

@@ -549,6 +549,27 @@ story the most important reasons come first, and a last line says that there are
 	verdict().reasons[0] contains "this node cannot run groups"
 	verdict().reasons[1] contains "g0 is not online"
 	verdict().reasons[HEALTH_REASONS_MAX - 1] = "and 26 more reasons"
+	count_problems(PROBLEM_GROUP_DOWN, no) = 40
+
+# ---- records ----
+
+condition $code is planned: count_problems(PROBLEM_$code, yes) = 1
+condition $code is unplanned: count_problems(PROBLEM_$code, no) = 1
+
+story a record has the most severe finding about its object, and a separate remedy
+	five nodes; set etcd_warning="nearly full" by_peer_lease=yes
+	verdict().n_problems = 1; verdict().problems[0].severity = HEALTH_AT_RISK
+	five nodes; n4 is out as LEFT; verdict().problems[0].message = "node n4 is stopped"
+	verdict().problems[0].remedy = "To start it: holdfast node start n4"
+
+story planned work covers its consequences, but no other fault
+	five nodes; set n2.standby=yes; the scheduler has no node for g0; NO_FAILOVER is planned
+	n2 is out as UNREACHABLE; NODE_LOST is unplanned; NO_FAILOVER is unplanned
+	set n2.has_reboot_lock=yes suspended=yes; NODE_LOST is unplanned
+	five nodes; g0 is offline; set g1.in_maintenance=yes; GROUP_DOWN is unplanned
+	set g0.in_maintenance=yes; GROUP_DOWN is planned
+	set n_monitors=1 m0.in_error={n0}; MONITOR_ERROR is planned
+	set m0.group=UINT16_MAX; MONITOR_ERROR is unplanned
 
 # ---- monitors ----
 

@@ -20,6 +20,7 @@ static const struct {
 } objects[] = {
 	{"Status", fields_of_cluster},
 	{"Verdict", fields_of_verdict},
+	{"Problem", fields_of_problem},
 	{"View", fields_of_view},
 	{"Node", fields_of_node},
 	{"Link", fields_of_link},
