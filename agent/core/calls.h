@@ -198,6 +198,7 @@ bool cluster_request_is_applied(const struct core *c, const struct request *r);
 void cluster_on_config_staged(struct core *c, const struct core_event *event);
 void cluster_apply_agreed_config(struct core *c);
 bool cluster_is_config_replaced(const struct core *c);
+void cluster_release_reboot_locks(struct core *c);
 void cluster_forget_replaced_config(struct core *c);
 
 /* ---- agent/core/request.c: administrators' requests ---- */

@@ -470,6 +470,26 @@ uint8_t cluster_handle_node_stop(struct core *c, const struct request *r)
 	return REPLY_NONE;
 }
 
+static void release_reboot_lock(struct core *c, struct node_desired *record)
+{
+	record->version = records_next_version(c);
+	record->target_state = TARGET_ONLINE;
+	records_on_desired_change(c);
+}
+
+/* Records that a node has returned. Otherwise its next crash would give it the lock again (O6). */
+void cluster_release_reboot_locks(struct core *c)
+{
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
+		struct node_desired *record = &c->desired.nodes[n];
+
+		if (record->version.epoch && record->target_state == TARGET_OFFLINE &&
+		    record->incarnation < c->peers[n].header.incarnation &&
+		    !node_has_reboot_lock(c, n))
+			release_reboot_lock(c, record);
+	}
+}
+
 uint8_t cluster_handle_node_start(struct core *c, const struct request *r)
 {
 	bool quarantined = node_mask_has(quarantine_cluster_set(c), r->target);
@@ -478,10 +498,8 @@ uint8_t cluster_handle_node_start(struct core *c, const struct request *r)
 	/* Revoke the reboot lock of a node that does not return (O6). */
 	if (!is_node_reachable(c, r->target) && !quarantined && r->value == VALUE_REBOOT_LOCK &&
 	    record->target_state == TARGET_OFFLINE) {
-		record->version = records_next_version(c);
 		record->request = r->id;
-		record->target_state = TARGET_ONLINE;
-		records_on_desired_change(c);
+		release_reboot_lock(c, record);
 		return REPLY_NONE;
 	}
 	if (!is_node_reachable(c, r->target) && !quarantined)

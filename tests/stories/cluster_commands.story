@@ -200,6 +200,13 @@ story one of many simultaneous requests gets the reboot lock, until that node re
 		boot holder; wait 2s; other asks for the reboot lock -> ACCEPTED
 		other asks for the reboot lock -> NOTHING_TO_DO
 
+story a node that has returned does not regain the reboot lock when it crashes
+	for n in n0 n1
+		started on 5 nodes; $n asks for the reboot lock -> ACCEPTED
+		power off $n; wait 1s; boot $n; wait 2s
+		power off $n; wait 2s; not peer_at(n2, $n).has_reboot_lock
+		power off n2; boot n2; wait 2s; not peer_at(n2, $n).has_reboot_lock
+
 story an administrator releases the reboot lock of a node that does not return
 	started on 5 nodes; n1 asks for the reboot lock -> ACCEPTED; power off n1; wait 1s
 	n2 requests NODE_START for n1 -> TARGET_DOWN; n2 asks for the reboot lock -> BUSY
