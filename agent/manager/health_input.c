@@ -307,6 +307,9 @@ static void collect_resource_health(const struct request_context *req)
 			group->failed_part_name = resource->name;
 		if (group->failure && is_last_failed_resource(req, i)) {
 			group->failed_resource = resource->name;
+			group->failed_has_journal =
+				resource->type && (resource->type->output_user ||
+						   strcmp(resource->type->name, "ocf") == 0);
 			if (resource->type && resource->type->describe)
 				resource->type->describe(config, resource, group->failed_service);
 		}

@@ -57,7 +57,7 @@ json_t *problems_to_json(const struct request_context *req, const struct health_
 	static const char *const severities[HEALTH_LEVEL_COUNT_] = {
 		"info", "limited", "maintenance", "degraded", "at-risk", "no-quorum", "down"};
 	json_t *times = problems_update_start_times(req, report), *list = json_array();
-	uint64_t now = clock_boottime().us, wall = clock_wall_us();
+	uint64_t now = clock_boottime().us, boot_wall_us = req->shm->wall_us - req->shm->at.us;
 	uint64_t grace_us = req->config->planned_grace_us;
 	char key[KEY_SIZE];
 
@@ -65,12 +65,11 @@ json_t *problems_to_json(const struct request_context *req, const struct health_
 		const struct health_problem *p = &report->problems[i];
 		const struct problem_type *type = &health_problem_types[p->code];
 		uint64_t start = (uint64_t)field_get_int(times, format_key(p, key));
-		uint64_t age_us = start ? now - start : 0;
 		/* Whole seconds hide the jitter between the two clocks. */
-		uint64_t since = (wall - age_us) / USEC_PER_SEC * USEC_PER_SEC;
+		uint64_t since = (boot_wall_us + (start ?: now)) / USEC_PER_SEC * USEC_PER_SEC;
 		/* Without a saved start, the grace period would never end. */
 		bool has_grace = start && health_is_planned(req->health, p);
-		bool planned = has_grace && age_us < grace_us;
+		bool planned = has_grace && now - start < grace_us;
 
 		(void)json_array_append_new(
 			list,

@@ -298,7 +298,7 @@ static void report_failed_resource(const struct health_group *g, struct health_r
 		   *g->failed_service ? " (" : "", g->failed_service, *g->failed_service ? ")" : "",
 		   g->failure);
 	/* The failure has at most one line of the program's output. The journal has the rest. */
-	if (strstr(g->failure, "exit status") || strstr(g->failure, "killed by signal"))
+	if (g->failed_has_journal)
 		health_add(report, PROBLEM_RESOURCE_FAILED, g->name,
 			   "group %s: to see the program's output, run this command on the node "
 			   "where it failed: journalctl -t holdfast-%s",

@@ -157,6 +157,7 @@ struct health_group {
 	 */
 	const char *failed_resource;
 	char failed_service[HEALTH_TEXT_SIZE];
+	bool failed_has_journal;   /* That resource runs programs whose output is in the journal. */
 	const char *blind_monitor; /* A resource whose monitor always reports "running", or NULL. */
 	/* Name of a resource of the running group that a command has stopped, or "". */
 	char stopped[NAME_SIZE];

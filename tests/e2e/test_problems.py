@@ -41,7 +41,7 @@ def test_crash_after_a_planned_reboot_is_not_planned(use_cluster):
 @pytest.mark.slow
 def test_all_planned_work_expires(use_cluster):
     c = ServiceCluster(
-        lambda c: [group_config('app', [c.service('sapp')])],
+        lambda c: [group_config('app', [c.service('sapp')], ('n1', 'n2'))],
         lambda c: [script_monitor('check', ['/bin/true'], 'target = "sapp";')],
         witnesses=['n3'],
         extra='planned_grace = "3s";',
@@ -53,7 +53,7 @@ def test_all_planned_work_expires(use_cluster):
         ('quorum-at-risk', 'node stop n3 --yes', 'node start n3'),
         ('node-standby', 'node standby n2', 'node unstandby n2'),  # gets a new grace period
         ('cluster-maintenance', 'maintenance on', 'maintenance off'),
-        ('monitor-paused', 'monitor pause check', 'monitor resume check'),
+        ('monitor-paused', 'monitor suspend check', 'monitor resume check'),
         ('group-stopped', 'group stop app', 'group start app'),
         ('cluster-stopped', 'cluster stop --yes', 'cluster start'),
     ):

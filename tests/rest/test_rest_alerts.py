@@ -103,9 +103,20 @@ def rule_test(stages):
     return '\n'.join(lines) + '\n'
 
 
+def list_problems(r, node):
+    return r.status(node)['verdict']['problems']
+
+
+def set_planned_grace(r, duration):
+    text = r.config_text('server1')
+    with open(f'{r.dir}/new.conf', 'w', encoding='utf-8') as f:
+        f.write(text.replace('flap_limit', f'planned_grace = "{duration}"; flap_limit'))
+    r.cli('server1', 'config', 'apply', f.name, '--yes')
+
+
 def test_alerts_fire_only_for_real_faults(r):
-    """Planned work fires no alert. An isolated node and the loss of quorum fire the matching
-    alerts.
+    """Planned work fires no alert until its grace period ends. An isolated node and the loss of
+    quorum fire the matching alerts.
     """
     tool = shutil.which('promtool') or PROMTOOL
     if not os.path.exists(tool):
@@ -130,10 +141,12 @@ def test_alerts_fire_only_for_real_faults(r):
     r.do('server1', 'node', 'stop', 'server3', '--yes')
     r.wait('the node to leave', lambda: len(r.status('server1')['view']['members']) == 2)
     stage()
-    end_grace_periods(r)
+    set_planned_grace(r, '1s')
+    r.wait('the expiry', lambda: all(p['alert'] for p in list_problems(r, 'server1')))
     stage(('HoldfastAtRisk', True), ('HoldfastProblem', True))
     r.do('server1', 'node', 'start', 'server3')
     r.tidy()
+    set_planned_grace(r, '15m')
     r.do('server1', 'group', 'stop', 'failover2')
     stage()
     r.do('server1', 'group', 'start', 'failover2')
