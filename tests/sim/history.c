@@ -213,6 +213,17 @@ static void set_first_version(struct world *w, struct command_seen *c,
 	c->first_at = w->now;
 }
 
+/* The coordinator ends a stop command once the node runs a later incarnation (O6). */
+static bool is_completed_node_stop(const struct world *w, const struct command_seen *c,
+				   const struct desired_record *record)
+{
+	uint32_t node = record->object - GROUPS_MAX;
+
+	return node < w->n_nodes && c->first.epoch && c->target_state == TARGET_OFFLINE &&
+	       record->target_state == TARGET_ONLINE &&
+	       record->incarnation < w->inv.history[node].incarnation;
+}
+
 static void link_record_to_command(struct world *w, const struct node *n,
 				   const struct desired_record *record)
 {
@@ -221,7 +232,7 @@ static void link_record_to_command(struct world *w, const struct node *n,
 	if (!record->request.number)
 		return;
 	c = find_or_add_command(w, &record->request);
-	if (!c)
+	if (!c || is_completed_node_stop(w, c, record))
 		return;
 	if (c->first.epoch && c->target_state != record->target_state)
 		world_report_violation(w, "I5", "n%u: object %u has a command's id, not its effect",
