@@ -360,11 +360,13 @@ bool health_is_serving(enum group_service service);
 
 /*
  * Reports a problem of the named object. A newline separates the message from the remedy. Important
- * problems must come first, because the list of reasons is cut off.
+ * problems must come first, because the list of reasons is cut off. Fills in the texts of `p`.
  */
-void health_add_as(struct health_report *report, enum health_level severity, enum problem_code code,
-		   const char *object, const char *format, ...)
-	__attribute__((format(printf, 5, 6)));
+void health_add_problem(struct health_report *report, struct health_problem *p, const char *object,
+			const char *format, ...) __attribute__((format(printf, 4, 5)));
+#define health_add_as(report, level, id, ...)                                                   \
+	health_add_problem(report, &(struct health_problem){.code = (id), .severity = (level)}, \
+			   __VA_ARGS__)
 /* Reports a problem with the usual severity of its code. */
 #define health_add(report, code, ...) \
 	health_add_as(report, health_problem_types[code].severity, code, __VA_ARGS__)

@@ -32,30 +32,30 @@ static void store_problem(struct health_report *report, const struct health_prob
 	report->n_problems += p == end;
 }
 
-void health_add_as(struct health_report *report, enum health_level severity, enum problem_code code,
-		   const char *object, const char *format, ...)
+void health_add_problem(struct health_report *report, struct health_problem *p, const char *object,
+			const char *format, ...)
 {
-	struct health_problem p = {.code = code, .severity = severity};
 	char *separator;
 	va_list ap;
 
 	va_start(ap, format);
-	(void)vsnprintf(p.message, sizeof p.message, format, ap);
+	(void)vsnprintf(p->message, sizeof p->message, format, ap);
 	va_end(ap);
-	(void)snprintf(p.object, sizeof p.object, "%s", object);
-	separator = strrchr(p.message, '\n');
+	(void)snprintf(p->object, sizeof p->object, "%s", object);
+	separator = strrchr(p->message, '\n');
 	if (separator) {
 		*separator = '\0';
-		health_format(p.remedy, "%s", separator + 1);
+		health_format(p->remedy, "%s", separator + 1);
 	}
 	if (report->problems)
-		store_problem(report, &p);
-	if (severity > report->level)
-		report->level = severity;
-	report->all_working &= severity <= HEALTH_LIMITED || health_problem_types[code].setting;
+		store_problem(report, p);
+	if (p->severity > report->level)
+		report->level = p->severity;
+	report->all_working &=
+		p->severity <= HEALTH_LIMITED || health_problem_types[p->code].setting;
 	if (report->n_reasons < HEALTH_REASONS_MAX)
-		health_format(report->reasons[report->n_reasons++], "%s%s%s", p.message,
-			      separator ? ". " : "", p.remedy);
+		health_format(report->reasons[report->n_reasons++], "%s%s%s", p->message,
+			      separator ? ". " : "", p->remedy);
 	else
 		health_format(report->reasons[HEALTH_REASONS_MAX - 1], "and %zu more reasons",
 			      ++report->n_omitted + 1);

@@ -364,7 +364,8 @@ static bool report_rolled_back_replicas(const struct health_input *input,
 		health_add(report, PROBLEM_REPLICAS_DIVERGED, volume->name,
 			   "volume %s has only one replica in sync: the disk of %s was rolled "
 			   "back. A full resync follows, unless that disk has writes that %s "
-			   "lacks\nIn that case, run: holdfast volume heal %s --keep NODE",
+			   "lacks\n"
+			   "In that case, run: holdfast volume heal %s --keep NODE",
 			   volume->name, names, other, volume->name);
 	else if ((others & volume->desired.up_to_date) && !(input->quorate && volume->maybe_stale))
 		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
