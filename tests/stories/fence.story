@@ -15,6 +15,12 @@ story a lost owner is taken over only after its fencing is confirmed (X1, X5, Q2
 	wait 5s; 1 power-off in total # the node is not fenced a second time
 	n2.fence[n0].off_incarnation = life # n2 has learned of the confirmation too (X6)
 
+story a node is fenced for a group that would start after its wait for another group (X1, G13)
+	fencing cluster of 3 with fence_tie=no
+	add group g1 like g0 with start_after=[g0] start_wait_continue=yes start_wait_us=1s
+	give r1 group=g1 n_deps=0; give g0 failover_manual=yes
+	bring it up; wait 1s; power off n0; within 5s g1 on n1; 1 power-off in total
+
 story a hung owner could resume, so it is powered off before the takeover
 	3 nodes that fence; freeze n0; within 500ms a device is busy
 	within 500ms g0 on n1; n0 is down

@@ -663,16 +663,20 @@ static void clear_obsolete_waits(struct core *c, uint16_t group)
 
 /*
  * Whether the group needs an owner, has an eligible node and is not blocked. Only such a group
- * justifies fencing (X1).
+ * justifies fencing (X1). A wait after which the group starts anyway is no block, because its timer
+ * does not run until the absent nodes are confirmed down (G13).
  */
 static bool is_ready_to_assign(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 	uint16_t other;
 
-	return record->target_state == TARGET_ONLINE && record->owner == NODE_NONE &&
-	       placement_blocking_reason(c, group, &other) == GROUP_BLOCK_NONE &&
-	       placement_select_node(c, group) != NODE_NONE;
+	if (record->target_state != TARGET_ONLINE || record->owner != NODE_NONE)
+		return false;
+	enum group_block block = placement_blocking_reason(c, group, &other);
+	if (block == GROUP_BLOCK_WAIT && c->cfg.groups[group].start_wait_continue)
+		return placement_any_eligible(c, group, votes_all_nodes(c));
+	return block == GROUP_BLOCK_NONE && placement_select_node(c, group) != NODE_NONE;
 }
 
 static node_mask node_bit_or_empty(uint8_t node)
