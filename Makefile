@@ -174,13 +174,13 @@ $(B)/bin/holdfast-once: $(B)/obj/agent/admin/main.o $(call lib,$(DAEMON) lib/sto
 	$(call link,$(EXPAT_LIBS))
 $(B)/bin/holdfast-work: $(B)/obj/agent/worker/main.o $(call lib,$(DAEMON) agent/monitor $(CONFIG) agent/resource lib/proc lib/net lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
-$(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,agent/manager agent/report lib/collect lib/store $(CONFIG) lib/proc lib/net agent/site/proxy agent/proxy lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,agent/manager agent/report hb/wire lib/collect lib/store $(CONFIG) lib/proc lib/net agent/site/proxy agent/proxy lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_node crm_resource pacemakerd
 $(B)/bin/holdfast-ocf: $(B)/obj/agent/resource/ocf/main.o $(call lib,agent/resource/ocf lib/varlink lib/proc lib/util)
 	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
-$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/collect lib/store $(CONFIG) agent/resource fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) hb/wire lib/collect lib/store $(CONFIG) agent/resource fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS) $(ZLIB_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * `holdfast may reboot` checks whether a node can go down now. The coordinator grants the reboot
- * lock to one node at a time (O6). This command additionally uses the simulator to check that no
- * service would stop.
+ * lock to one node at a time (O6). The effect on the groups comes from the predictor (G95).
  */
 #include "cli/call.h"
 #include "cli/text.h"
-#include "cli/tool.h"
 #include "include/status.h"
 #include "lib/util/clock.h"
 
@@ -57,105 +55,18 @@ static void check_reboot_lock_free(struct reboot_check *check, const json_t *sta
 	}
 }
 
-/*
- * Blocks the reboot if another node's heartbeats are too slow. Such a node can neither take over
- * groups nor renew the leases of other nodes (L21).
- */
-static void check_heartbeat_delays(struct reboot_check *check, const json_t *status)
+static void check_prediction(struct reboot_check *check)
 {
-	const json_t *server;
+	_cleanup_json_ json_t *reply =
+		call_agent(check->cli, "GetPrediction", NULL, CALL_TIMEOUT_US);
+	const json_t *node = field_find_by_name(reply, "nodes", check->node), *item;
 
-	field_each (server, status, "nodes")
-		if (!field_equals(server, "name", check->node) &&
-		    field_get_int(server, "lease_delay_us") > 0)
-			add_blocking_reason(
-				check,
-				"the heartbeat latency of node %s is too high for it to run groups",
-				field_get_string(server, "name"));
-}
-
-/*
- * Blocks the reboot while a group is starting or stopping, because that group might need this node.
- */
-static void check_no_group_pending(struct reboot_check *check, const json_t *status)
-{
-	const json_t *group;
-
-	field_each (group, status, "groups")
-		if (strstr(field_get_string(group, "status"), "Pending"))
-			add_blocking_reason(check, "group %s is starting or stopping",
-					    field_get_string(group, "name"));
-		else if (field_equals(group, "current", check->node) &&
-			 json_is_false(json_object_get(group, "managed")))
-			add_blocking_reason(check,
-					    "group %s is in maintenance mode and cannot be moved",
-					    field_get_string(group, "name"));
-}
-
-/*
- * Blocks the reboot if the group would move to a node that does not reach the arbiter reliably. The
- * simulation cannot detect this, because it assumes a perfect network.
- */
-static void check_target_reaches_arbiter(struct reboot_check *check, const json_t *status,
-					 const json_t *group)
-{
-	const char *name = field_get_string(group, "after");
-	const json_t *from = field_find_by_name(status, "nodes", check->node);
-	const json_t *to = field_find_by_name(status, "nodes", name);
-
-	if (field_equals(from, "arbiter", "good") &&
-	    (field_equals(to, "arbiter", "unstable") || field_equals(to, "arbiter", "lost")))
-		add_blocking_reason(
-			check, "group %s would move to %s, which cannot reach the arbiter reliably",
-			field_get_string(group, "name"), name);
-}
-
-/*
- * Blocks the reboot if the node runs a replicated group for which no standby is known to be in sync
- * (G80).
- */
-static void check_replicas_in_sync(struct reboot_check *check, const json_t *status)
-{
-	const json_t *group;
-
-	field_each (group, status, "groups") {
-		const char *name = field_get_string(group, "name");
-
-		if (string_array_contains(field_get_array(group, "needed_for_commits"),
-					  check->node))
-			add_blocking_reason(
-				check,
-				"group %s would have no standby in sync, so commits would block "
-				"because synchronous_strict is set",
-				name);
-		if (!field_equals(group, "current", check->node))
-			continue;
-		if (field_equals(group, "switchover", "not-in-sync"))
-			add_blocking_reason(check, "no other replica of group %s is in sync", name);
-		if (field_equals(group, "switchover", "unverified"))
-			add_blocking_reason(
-				check,
-				"cannot verify that the replicas of group %s are in sync. Check "
-				"the replicas, then run: holdfast group move %s --force",
-				name, name);
-	}
-}
-
-static void check_groups_survive_node_stop(struct reboot_check *check, const json_t *status)
-{
-	_cleanup_json_ json_t *prediction = tool_simulate_fault(check->cli, "leave", check->node);
-	const json_t *group;
-
-	field_each (group, prediction, "groups") {
-		bool moves = field_equals(group, "before", check->node);
-
-		if (*field_get_string(group, "before") &&
-		    (!*field_get_string(group, "after") ||
-		     (moves && field_get_bool(group, "unreachable"))))
-			add_blocking_reason(check, "%s", field_get_string(group, "text"));
-		else if (moves)
-			check_target_reaches_arbiter(check, status, group);
-	}
+	if (!field_get_bool(node, "member"))
+		add_blocking_reason(check, "the membership of node %s is changing", check->node);
+	field_each (item, node, "stop_risks")
+		add_blocking_reason(check, "%s", json_string_value(item) ?: "");
+	field_each (item, node, "stop_outages")
+		add_blocking_reason(check, "%s", field_get_string(item, "text"));
 }
 
 static void evaluate_reboot_safety(struct reboot_check *check)
@@ -183,8 +94,6 @@ static void evaluate_reboot_safety(struct reboot_check *check)
 		return;
 	}
 	check_reboot_lock_free(check, status);
-	check_heartbeat_delays(check, status);
-	check_replicas_in_sync(check, status);
 	if (!field_get_bool(status, "quorate"))
 		add_blocking_reason(check, "node %s has no quorum",
 				    field_get_string(status, "self"));
@@ -193,10 +102,12 @@ static void evaluate_reboot_safety(struct reboot_check *check)
 			check,
 			"groups cannot be moved while the cluster is in maintenance mode. To end "
 			"it: holdfast maintenance off");
-	else
-		check_no_group_pending(check, status);
-	if (!json_array_size(check->reasons))
-		check_groups_survive_node_stop(check, status);
+	else if (field_equals(server, "state", "unreachable") ||
+		 field_equals(server, "state", "unknown"))
+		add_blocking_reason(check, "node %s is unreachable", check->node);
+	else if (string_array_contains(field_get_array(field_get_object(status, "view"), "members"),
+				       check->node))
+		check_prediction(check);
 }
 
 /* ---- Acquiring the lock ---- */

@@ -109,17 +109,10 @@ enum cli_exit cli_run_archive_tool(struct cli *cli, const struct cli_args *args)
 
 /* ---- simulate: holdfast-tool predicts the outcome with the agent's decision code ---- */
 
-/* Returns the agent's configuration and status. */
 static json_t *fetch_simulation_input(struct cli *cli)
 {
-	_cleanup_json_ json_t *status = NULL, *config = NULL;
-
 	call_redirect_to_member(cli, cli->err);
-	status = call_get_status(cli);
-	config = status ? call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US) : NULL;
-	return config ? json_pack("{s:s, s:O}", "config", field_get_string(config, "text"),
-				  "status", status)
-		      : NULL;
+	return call_agent(cli, "GetPrediction", NULL, CALL_TIMEOUT_US);
 }
 
 json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *value)
@@ -129,8 +122,6 @@ json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *valu
 	char *argv[] = {(char *)TOOL, (char *)"simulate", (char *)"json", option, NULL};
 
 	(void)snprintf(option, sizeof option, "%s=%s", fault, value);
-	if (!state && !cli->failure)
-		(void)cli_report_error(cli, CLI_FAILED, "OutOfMemory", "out of memory");
 	return state ? tool_run_and_parse_json(cli, argv, state) : NULL;
 }
 

@@ -428,7 +428,7 @@ struct group_observed {
 	bool by_monitor; /* A monitor detected the group's last failure here (CAUSE_MONITOR). */
 	/*
 	 * The group was stopped on this node as the last step of failure recovery, and must not
-	 * fail over (G14).
+	 * fail over (G14). If `failed_attempt` is 0, see group_last_start_failed() instead.
 	 */
 	bool halted;
 	uint8_t unmet_prereq; /* enum unmet_prereq */

@@ -278,7 +278,8 @@ struct core_event {
 		} fence_check;
 		struct {
 			uint16_t group;
-			uint8_t prereq; /* enum unmet_prereq */
+			uint8_t prereq;		/* enum unmet_prereq */
+			bool last_start_failed; /* G16b */
 			/* how long clients could not reach the group on this node, or 0 */
 			uint64_t unreachable_us;
 			const char *text; /* a description, or NULL */
@@ -659,32 +660,6 @@ bool core_is_quiescent(const struct core *core, ha_time now, ha_time *ret_read_a
 /* Copies the delegation that CORE_ACTION_DELEGATE refers to. */
 void core_get_delegation(const struct core *core, struct delegation *ret);
 
-/* A snapshot of the whole cluster, as the status reports it, from which a simulation starts. */
-struct core_sim_state {
-	struct view view;		/* the view that is installed on the nodes in `up` */
-	node_mask up;			/* nodes whose daemons are running */
-	node_mask offline;		/* the nodes in `up` whose cluster service is stopped */
-	node_mask standby, maintenance; /* as in struct node_desired */
-	/* The nodes in `up` that get no reply from the arbiter. The core ignores this field. */
-	node_mask arbiter_lost;
-	/* The nodes that cannot use the quorum disk, or be fenced. The core ignores these too. */
-	node_mask disk_lost, unfenceable;
-	struct cluster_desired cluster;
-	uint64_t ratio_left_us;
-	struct group_desired desired_groups[GROUPS_MAX];
-	struct group_observed observed_groups[NODES_MAX][GROUPS_MAX];
-	uint8_t resource_states[NODES_MAX][RESOURCES_MAX]; /* enum resource_state */
-	struct monitor_desired desired_monitors[MONITORS_MAX];
-	struct monitor_observed observed_monitors[NODES_MAX][MONITORS_MAX];
-};
-/*
- * Creates a core that is already in the given state, with a new lease. Ownership and errors are as
- * for core_new().
- */
-_must_check_ int core_new_from_sim_state(const struct core_config *config,
-					 const struct core_sim_state *snapshot, ha_time now,
-					 struct core **ret);
-
 /*
  * Returns 1 if `config` changes nodes or votes, and 0 if it does not. The caller passes the result
  * on in CORE_EVENT_CONFIG_READY. Returns -EINVAL if the change is impossible in a running cluster
@@ -940,26 +915,6 @@ const char *unmet_prereq_to_string(enum unmet_prereq obstacle);
 const char *unmet_prereq_description(enum unmet_prereq obstacle);
 void core_get_group_info(const struct core *core, uint16_t group, ha_time now,
 			 struct core_group_info *ret);
-
-/* What the scheduler would do with a group if the group's owner failed (G95). */
-struct core_failover {
-	uint8_t node; /* the next owner; NODE_NONE if there would be none, or is none now */
-	/*
-	 * If there would be no next owner, the enum group_block. GROUP_BLOCK_NONE means that no
-	 * node is available.
-	 */
-	uint8_t blocked;
-	uint16_t waits_for; /* the group that this group would wait for, or UINT16_MAX */
-};
-/*
- * Fills in one entry for each group. The prediction assumes that the other members keep their
- * quorum, that the failed node is confirmed down, and that all starts succeed. It copies the core,
- * so it is too slow for the daemon's loop. `scratch` belongs to the caller, and has
- * core_forecast_size() bytes that are aligned as by malloc() and need no initial value.
- */
-void core_predict_failovers(const struct core *core, void *scratch,
-			    struct core_failover ret[static GROUPS_MAX]);
-size_t core_forecast_size(void);
 
 struct core_cluster_info {
 	struct cluster_desired desired;

@@ -69,24 +69,14 @@ static bool build_simulator_args(struct request *r, struct tool *t)
 
 static char *fetch_simulation_input(struct request *r)
 {
-	struct operate_call call = {.method = "GetConfig", .timeout_us = STATE_US};
-	json_t *status = json_incref((json_t *)status_cache_get(r->gateway, false, &r->failure));
-	json_t *config = NULL, *state = NULL;
-	char *text = NULL;
+	struct operate_call call = {.method = "GetPrediction", .timeout_us = STATE_US};
+	json_auto_t *state = NULL;
 
-	if (status) {
-		status_cache_get_node_to_query(r->gateway, call.server);
-		config = rest_call_agent(r->gateway, &call, &r->failure);
-	}
-	if (config)
-		state = json_pack("{s:O, s:O}", "config", json_object_get(config, "text"), "status",
-				  status);
-	if (state)
-		text = json_dumps(state, JSON_COMPACT);
-	json_decref(state);
-	json_decref(config);
-	json_decref(status);
-	return text;
+	if (!status_cache_get(r->gateway, false, &r->failure))
+		return NULL;
+	status_cache_get_node_to_query(r->gateway, call.server);
+	state = rest_call_agent(r->gateway, &call, &r->failure);
+	return state ? json_dumps(state, JSON_COMPACT) : NULL;
 }
 
 static char *read_output_file(int fd)

@@ -100,6 +100,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("SetRequester"), VARLINK_ACCESS_VIEW, varlink_handle_introduce},
 	{METHOD("GetStatus"), VARLINK_ACCESS_VIEW, forward_status_query},
 	{METHOD("GetConfig"), VARLINK_ACCESS_VIEW, forward_long_query},
+	{METHOD("GetPrediction"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("GetEvents"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("Explain"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("GetFailovers"), VARLINK_ACCESS_VIEW, forward_long_query},

@@ -109,6 +109,8 @@ bool node_serves_group_partly(const struct core *c, uint16_t group, unsigned int
  * Whether `node` is leaving gracefully, according to its own report or its desired record (S3, O2).
  */
 bool node_is_leaving(const struct core *c, unsigned int node);
+/* Returns the members other than `node` that are reachable and not leaving. */
+node_mask node_set_staying_without(const struct core *c, unsigned int node);
 bool node_has_reboot_lock(const struct core *c, unsigned int node);
 bool node_has_critical_error(const struct core *c, unsigned int node);
 bool node_has_monitor_error(const struct core *c, unsigned int node);
@@ -177,6 +179,8 @@ uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME
  */
 void restore_archive_volume_record(struct core *c, const struct stored_volume_record *record);
 void restore_unarchive_volume_record(struct core *c, uint16_t volume);
+/* Returns the index of the node, or NODE_NONE. */
+uint8_t restore_find_node(const struct core_config *cfg, const char name[NAME_SIZE]);
 
 /* ---- agent/core/request_cluster.c: the cluster record, and requests about nodes and the whole
  * cluster ---- */
@@ -219,6 +223,19 @@ void persist_on_write_done(struct core *c, uint64_t generation, int result);
 
 /* ---- agent/core/core.c: life cycle ---- */
 _must_check_ int core_config_validate(const struct core_config *cfg);
+
+/* ---- agent/core/reconfigure.c ---- */
+/*
+ * Maps each index in the new configuration to the index in the old one, or to UINT16_MAX for a new
+ * object.
+ */
+struct index_map {
+	uint16_t group[GROUPS_MAX], resource[RESOURCES_MAX], monitor[MONITORS_MAX],
+		volume[VOLUMES_MAX];
+};
+void index_map_build(const struct core_config *old, const struct core_config *cfg,
+		     struct index_map *map);
+void remap_array(void *to, const void *from, size_t size, const uint16_t *map, uint16_t n);
 
 /* ---- agent/core/invariants.c ---- */
 /* Gives up the lease if this node might serve a group without the right to do so. */

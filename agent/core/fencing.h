@@ -29,6 +29,7 @@ void fence_plan_and_execute(struct core *c);
  * although no fence device is known to be able to fence that node.
  */
 bool fence_has_unfenceable_node(const struct core *c);
+uint8_t fence_find_working_executor(const struct core *c, unsigned int target);
 /*
  * Returns whether this node trusts the reports of the fence devices in fencing level `level` of
  * `target`. Levels are numbered from 0 (X16).

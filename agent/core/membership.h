@@ -210,6 +210,8 @@ ha_time view_next_deadline(const struct core *c);
 
 /* ---- agent/core/membership/heartbeat.c: the contents of heartbeats ---- */
 void heartbeat_receive(struct core *c, const struct heartbeat *v, uint8_t link);
+/* Points `v` at the desired records, and at the observed records of `node`. */
+void heartbeat_attach_records(const struct core *c, uint8_t node, struct heartbeat *v);
 
 /* ---- agent/core/membership/heartbeat_tx.c: when heartbeats are sent ---- */
 void heartbeat_send_if_due(struct core *c);

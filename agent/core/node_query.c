@@ -39,6 +39,18 @@ bool node_has_reboot_lock(const struct core *c, unsigned int node)
 	return record->version.epoch && record->target_state == TARGET_OFFLINE && !back;
 }
 
+node_mask node_set_staying_without(const struct core *c, unsigned int node)
+{
+	node_mask staying = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(node))
+		if ((is_self(c, n) || (c->peers[n].reachable && !c->peers[n].mismatch)) &&
+		    !node_is_leaving(c, n))
+			staying |= node_bit(n);
+	return staying;
+}
+
 bool node_has_failed_group(const struct core *c, uint16_t group, unsigned int node)
 {
 	return c->peers[node].groups[group].failed_attempt == c->desired.groups[group].attempt;

@@ -31,6 +31,7 @@ bool placement_any_eligible(const struct core *c, uint16_t group, node_mask node
 bool placement_members_in_sync(struct core *c);
 /* Whether a failed probe on some member would keep the group from starting again (G22b). */
 bool placement_has_failed_probe(const struct core *c, uint16_t group);
+bool placement_stop_failed_on(const struct core *c, uint16_t group, unsigned int node);
 /* Whether the group could not run on `node`, or clients could not reach it there (G16). */
 bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned int node);
 /*
@@ -182,7 +183,7 @@ bool auto_move_colocation_set(struct core *c, uint16_t group);
 void scheduler_place_groups(struct core *c);
 /*
  * Unassigns or assigns one group without waiting for absent nodes or for the members' reports. This
- * is safe only on the copy of the core in forecast.c. Returns true if a record has changed.
+ * is safe only on the copy of the core in predict.c. Returns true if a record has changed.
  */
 bool scheduler_update_owner(struct core *c, uint16_t group);
 

@@ -9,15 +9,6 @@
 #include <errno.h>
 #include <string.h>
 
-/*
- * Maps each index in the new configuration to the index in the old one, or to UINT16_MAX for a new
- * object.
- */
-struct index_map {
-	uint16_t group[GROUPS_MAX], resource[RESOURCES_MAX], monitor[MONITORS_MAX],
-		volume[VOLUMES_MAX];
-};
-
 static node_mask find_renamed_nodes(const struct core_config *a, const struct core_config *b)
 {
 	node_mask mask = 0;
@@ -83,8 +74,8 @@ static uint16_t find_resource_by_name(const struct core_config *cfg, const char 
 	return UINT16_MAX;
 }
 
-static void build_index_map(const struct core_config *old, const struct core_config *cfg,
-			    struct index_map *map)
+void index_map_build(const struct core_config *old, const struct core_config *cfg,
+		     struct index_map *map)
 {
 	for (uint16_t g = 0; g < cfg->n_groups; g++)
 		map->group[g] = restore_find_group(old, cfg->groups[g].name);
@@ -147,7 +138,7 @@ static void remap_stopped_bits(const struct core *old, struct core *c, const str
  * Copies each element from its old index to its new one. Elements for new objects are left
  * unchanged.
  */
-static void remap_array(void *to, const void *from, size_t size, const uint16_t *map, uint16_t n)
+void remap_array(void *to, const void *from, size_t size, const uint16_t *map, uint16_t n)
 {
 	for (uint16_t i = 0; i < n; i++)
 		if (map[i] != UINT16_MAX)
@@ -401,7 +392,7 @@ int core_reconfigure(const struct core *old, const struct core_config *config, s
 	map = calloc(1, sizeof *map);
 	if (!c || !map)
 		return -ENOMEM;
-	build_index_map(&old->cfg, config, map);
+	index_map_build(&old->cfg, config, map);
 	*c = *old;
 	c->cfg = *config;
 	if (changes_members)

@@ -401,14 +401,10 @@ static node_mask members_running_group(const struct core *c, uint16_t group)
  */
 static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 {
-	node_mask staying = 0;
-	unsigned int n;
+	node_mask staying = node_set_staying_without(c, node);
 
 	if (!node_mask_has(local_hb(c)->installed.members, node) || node_is_leaving(c, node))
 		return REPLY_NONE;
-	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(node))
-		staying |= is_node_reachable(c, (uint8_t)n) && !node_is_leaving(c, n) ? node_bit(n)
-										      : 0;
 	bool needed = c->cfg.nodes[node].votes && !votes_keep_quorum_after_leave(c, staying);
 	bool stuck = fence_has_unfenceable_node(c);
 	for (uint16_t g = 0; (needed || stuck) && g < c->cfg.n_groups; g++) {

@@ -18,10 +18,10 @@ static uint8_t remap_node(const struct node_map *map, uint8_t node)
 	return node < NODES_MAX ? map->current[node] : NODE_NONE;
 }
 
-static uint8_t find_node_by_name(const struct core *c, const char name[NAME_SIZE])
+uint8_t restore_find_node(const struct core_config *cfg, const char name[NAME_SIZE])
 {
-	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		if (object_name_equal(c->cfg.nodes[n].name, name))
+	for (uint8_t n = 0; n < cfg->n_nodes; n++)
+		if (object_name_equal(cfg->nodes[n].name, name))
 			return n;
 	return NODE_NONE;
 }
@@ -292,7 +292,7 @@ static struct node_map build_node_map(const struct core *c, const struct durable
 
 	memset(&map, NODE_NONE, sizeof map);
 	for (uint8_t i = 0; i < durable->n_nodes && i < NODES_MAX; i++)
-		map.current[i] = find_node_by_name(c, durable->node_names[i]);
+		map.current[i] = restore_find_node(&c->cfg, durable->node_names[i]);
 	return map;
 }
 

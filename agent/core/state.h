@@ -396,8 +396,9 @@ struct group {
 	 * (G14).
 	 */
 	bool halted;
-	uint8_t tried_attempt; /* the start attempt for which a failed stop was last retried */
-	uint8_t unmet_prereq;  /* enum unmet_prereq, on this node */
+	uint8_t tried_attempt;	/* the start attempt for which a failed stop was last retried */
+	uint8_t unmet_prereq;	/* enum unmet_prereq, on this node */
+	bool last_start_failed; /* as of the last CORE_EVENT_PREREQ (G16b) */
 	/* This node cannot reach the arbiter, so the group reports PREREQ_NO_LINK (A24). */
 	bool cut_off;
 	/* the last request seen in the group's desired-state record */
@@ -1224,6 +1225,7 @@ struct core {
 	 */
 	bool not_converged;
 	bool invariant_violated; /* A violation has been logged since this core was created. */
+	bool simulated;		 /* Created by core_new_simulated(), so it has no drivers (G96). */
 	struct core_actions *actions;
 
 	struct core_node_state node;

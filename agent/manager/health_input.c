@@ -574,15 +574,3 @@ void health_input_collect(const struct request_context *req)
 	for (uint8_t i = 0; i < req->config->n_databases; i++)
 		collect_database_health(req, &req->config->databases[i]);
 }
-
-void health_input_predict_failovers(const struct request_context *req)
-{
-	_cleanup_free_ void *scratch = malloc(core_forecast_size());
-	struct core_failover failovers[GROUPS_MAX];
-
-	if (!scratch)
-		fail_exit("failed", "out of memory");
-	core_predict_failovers(req->core, scratch, failovers);
-	for (uint16_t g = 0; g < req->health->n_groups; g++)
-		req->health->groups[g].failover = failovers[g];
-}

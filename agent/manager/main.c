@@ -41,6 +41,7 @@ static const struct {
 	{"FenceStatus", .handle = handle_fence_status},
 	{"GetEvents", .handle = handle_get_events},
 	{"GetConfig", .handle = handle_get_config},
+	{"GetPrediction", .handle = handle_get_prediction},
 	{"GetSettings", .handle = handle_get_settings},
 	{"Explain", .handle = handle_explain},
 	{"GetFailovers", .handle = handle_get_failovers},

@@ -66,8 +66,6 @@ const struct varlink_groups *state_copy_access_groups(void);
 /* Sleeps briefly and calls state_copy_refresh(). */
 void state_copy_sleep_and_refresh(struct request_context *req);
 void health_input_collect(const struct request_context *req);
-/* Adds what health_evaluate() and health_get_failover_node() need, until the next refresh. */
-void health_input_predict_failovers(const struct request_context *req);
 /*
  * Returns the message in which `node` explains its unmet prerequisite for `group`. If `node` is
  * NODE_NONE, returns why the group last failed instead. Returns NULL if there is no message.
@@ -97,6 +95,11 @@ const struct volume_config *param_required_volume(const struct request_context *
 json_t *problems_update_start_times(const struct request_context *req,
 				    const struct health_report *report);
 json_t *problems_to_json(const struct request_context *req, const struct health_report *report);
+/* ---- agent/manager/prediction.c ---- */
+
+/* Adds what health_evaluate() and health_get_failover_node() need, until the next refresh. */
+void health_input_predict_failovers(const struct request_context *req);
+manager_handler_fn handle_get_prediction;
 
 /* ---- agent/manager/status_socket.c: the status fast path ---- */
 

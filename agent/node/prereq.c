@@ -446,10 +446,12 @@ static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now
 	}
 	if (listed)
 		check_watchdog_prereq(prereqs, g, info.current == prereqs->ctx->self, &finding);
-	if (listed && failed_start_describe(&prereqs->failed_starts, g, text))
+	bool start_failed = listed && failed_start_describe(&prereqs->failed_starts, g, text);
+	if (start_failed)
 		record_finding(&finding, PREREQ_WARNING, text);
 	if (finding.obstacle == PREREQ_WARNING)
 		finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
+	finding.wait_checksum ^= start_failed; /* Another finding may hide the warning. */
 	if (await_first_scan(prereqs, g, &info, &finding))
 		return;
 	bool outage_ended = finding.obstacle == PREREQ_OK && !finding.lost_us && finding.outage_us;
@@ -470,6 +472,7 @@ static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now
 		prereqs->ctx, &(struct core_event){.type = CORE_EVENT_PREREQ,
 						   .prereq = {.group = g,
 							      .prereq = (uint8_t)finding.obstacle,
+							      .last_start_failed = start_failed,
 							      .unreachable_us = unreached_us,
 							      .text = finding.text}});
 }

@@ -522,35 +522,6 @@ static void check_group_running(const struct health_input *input, const struct h
 			   format_time_span(text, g->retry_us));
 }
 
-/*
- * Returns whether exactly half of the votes can be a quorum. That is so if fencing or a quorum disk
- * is the tie-breaker.
- */
-static bool survives_even_split(const struct health_input *input)
-{
-	return input->fence_tie || input->disk.state != QDISK_STATE_NONE;
-}
-
-/*
- * Returns true if the current members would lose quorum if `node` failed. is_node_always_required()
- * asks the same for a cluster in which all nodes are up.
- */
-static bool quorum_depends_on_node(const struct health_input *input, unsigned int node)
-{
-	uint32_t left = 2 * (input->votes_view - input->nodes[node].votes);
-
-	return input->nodes[node].member &&
-	       (survives_even_split(input) ? left < input->votes_total
-					   : left <= input->votes_total);
-}
-
-static bool is_node_always_required(const struct health_input *input, unsigned int node)
-{
-	uint32_t left = 2 * (input->votes_total - input->nodes[node].votes);
-
-	return survives_even_split(input) ? left < input->votes_total : left <= input->votes_total;
-}
-
 static void check_shared_mac(const struct health_input *input, struct health_report *report)
 {
 	const uint8_t *mac = input->shared_mac;
@@ -639,6 +610,8 @@ static unsigned int count_configured_nodes(const struct health_input *input)
 
 static void check_quorum_redundancy(const struct health_input *input, struct health_report *report)
 {
+	bool complete = true; /* Every vote is present, so only the configuration is at fault. */
+
 	if (count_configured_nodes(input) == 1) {
 		health_add(report, PROBLEM_SINGLE_NODE, "",
 			   "the cluster has only one node: if it fails, all groups stop\n"
@@ -652,10 +625,12 @@ static void check_quorum_redundancy(const struct health_input *input, struct hea
 	}
 	if (check_unreachable_members(input, report) || health_check_qdisk(input, report))
 		return;
+	for (const struct health_node *n = input->nodes; n < input->nodes + input->n_nodes; n++)
+		complete &= !n->votes || (n->member && n->reachable && !n->leaving && !n->changing);
 	for (uint8_t n = 0; n < input->n_nodes; n++) {
-		if (!quorum_depends_on_node(input, n))
+		if (input->nodes[n].quorum_after_crash != OUTAGE_NO_MAJORITY)
 			continue;
-		if (is_node_always_required(input, n)) {
+		if (complete) {
 			health_add(report, PROBLEM_QUORUM_NEEDS_NODE, input->nodes[n].name,
 				   "if node %s fails, all groups stop: the other nodes cannot "
 				   "form a majority",
@@ -668,28 +643,10 @@ static void check_quorum_redundancy(const struct health_input *input, struct hea
 			      "if node %s fails too, the cluster loses quorum and all groups "
 			      "stop (%u of %u votes present)",
 			      input->nodes[n].name, input->votes_view, input->votes_total);
-		return;
 	}
 }
 
 /* ---- The failure of one node ---- */
-
-/*
- * Returns whether `heir` would get a lease and could confirm that `lost` is down. The checks of the
- * quorum, the tie-breaker and the fence devices report why it could not.
- */
-static bool could_take_over(const struct health_input *input, uint8_t lost, uint8_t heir)
-{
-	bool half = 2 * (input->votes_view - input->nodes[lost].votes) == input->votes_total;
-
-	if (input->takeover_fence && !health_is_fenceable(&input->nodes[lost]))
-		return false;
-	if (input->arbiter)
-		return !input->has_shared_mac && (heir != input->self || input->arbiter_answers) &&
-		       input->nodes[heir].connectivity.arbiter != ARBITER_REACH_LOST;
-	return !quorum_depends_on_node(input, lost) &&
-	       !(half && !input->fence_tie && health_lacks_qdisk(input, heir));
-}
 
 /* A group that is being moved has no prediction until it runs on its new owner. */
 static bool runs_on_owner(const struct health_input *input, const struct health_group *g)
@@ -700,12 +657,7 @@ static bool runs_on_owner(const struct health_input *input, const struct health_
 
 uint8_t health_get_failover_node(const struct health_input *input, const struct health_group *g)
 {
-	uint8_t heir = g->failover.node;
-
-	if (!input->quorate || !runs_on_owner(input, g) || heir >= input->n_nodes ||
-	    !could_take_over(input, g->current, heir) || g->unmet_prereq[heir] == PREREQ_NO_LINK)
-		return NODE_NONE;
-	return heir;
+	return runs_on_owner(input, g) ? g->failover.node : (uint8_t)NODE_NONE;
 }
 
 /* Returns true if the settings of the group, or of one that it needs, rule out a failover. */
@@ -726,6 +678,8 @@ static bool lacks_automatic_failover(const struct health_input *input, const str
 /* Whether an administrator has put a node or a group that a failover needs out of service. */
 static bool is_failover_suspended(const struct health_input *input, const struct health_group *g)
 {
+	if (g->failover.outage > OUTAGE_NOT_PLACED)
+		return false; /* A fault prevents the failover. */
 	if (g->failover.waits_for < input->n_groups) {
 		const struct health_group *needed = &input->groups[g->failover.waits_for];
 
@@ -739,11 +693,35 @@ static bool is_failover_suspended(const struct health_input *input, const struct
 	return false;
 }
 
+char *health_format_outage_cause(const struct health_input *input, const struct group_prediction *p,
+				 char text[HEALTH_TEXT_SIZE])
+{
+	static const char *const causes[OUTAGE_CAUSE_COUNT_] = {
+		[OUTAGE_FAILED_BEFORE] = "it has failed on every other node that could run it",
+		[OUTAGE_FAILED_PROBE] = "it is unknown whether it already runs on another node",
+		[OUTAGE_NO_LINK] = "clients cannot reach any other node that could run it",
+		[OUTAGE_UNCONFIRMED] = "no member could confirm that the absent nodes are off",
+		[OUTAGE_NO_TIEBREAKER] = "the other nodes cannot use the tie-breaker",
+		[OUTAGE_NO_MAJORITY] = "the other nodes cannot form a majority",
+	};
+
+	if (p->waits_for < input->n_groups)
+		(void)snprintf(text, HEALTH_TEXT_SIZE, "it would wait for group %s",
+			       input->groups[p->waits_for].name);
+	else
+		(void)snprintf(text, HEALTH_TEXT_SIZE, "%s",
+			       causes[p->outage]
+				       ?: p->blocked
+					  ? group_block_description((enum group_block)p->blocked)
+					  : "no other node can run it");
+	return text;
+}
+
 static void report_missing_failover(const struct health_input *input, const struct health_group *g,
 				    enum health_level level, struct health_report *report)
 {
-	const struct core_failover *next = &g->failover;
 	const char *node = input->nodes[g->current].name;
+	char cause[HEALTH_TEXT_SIZE];
 
 	if (node_mask_count(g->allowed) < 2)
 		health_add_as(report, level, PROBLEM_NO_FAILOVER, g->name,
@@ -754,25 +732,15 @@ static void report_missing_failover(const struct health_input *input, const stru
 			      "if node %s fails, group %s stays down until you start it: its "
 			      "failover is manual",
 			      node, g->name);
-	else if (next->waits_for < input->n_groups)
-		health_add_as(report, level, PROBLEM_NO_FAILOVER, g->name,
-			      "if node %s fails, group %s stops: it would wait for group %s", node,
-			      g->name, input->groups[next->waits_for].name);
-	/* Every other cause has a reason of its own in the report. */
-	else if (next->blocked == GROUP_BLOCK_EXCLUDED || next->blocked == GROUP_BLOCK_UNCHECKED)
-		health_add_as(report, level, PROBLEM_NO_FAILOVER, g->name,
-			      "if node %s fails, group %s stops: %s", node, g->name,
-			      group_block_description((enum group_block)next->blocked));
 	else
 		health_add_as(report, level, PROBLEM_NO_FAILOVER, g->name,
-			      "if node %s fails, group %s stops: no other node can run it", node,
-			      g->name);
+			      "if node %s fails, group %s stops: %s", node, g->name,
+			      health_format_outage_cause(input, &g->failover, cause));
 }
 
 static void check_failover(const struct health_input *input, const struct health_group *g,
 			   struct health_report *report)
 {
-	uint8_t heir = g->failover.node;
 	char names[HEALTH_NAMES_SIZE];
 
 	if (!runs_on_owner(input, g) || count_configured_nodes(input) == 1)
@@ -787,7 +755,10 @@ static void check_failover(const struct health_input *input, const struct health
 			   "if one of %s fails, commits in group %s block: synchronous_strict "
 			   "needs two replicas in sync",
 			   health_format_node_names(input, g->needed_for_commits, names), g->name);
-	if (heir < input->n_nodes && g->unmet_prereq[heir] != PREREQ_NO_LINK)
+	/* A lost majority and a missing fence device are reported once, for the node. */
+	if (g->failover.node != NODE_NONE || g->failover.outage == OUTAGE_NO_MAJORITY ||
+	    (g->failover.outage == OUTAGE_UNCONFIRMED && input->takeover_fence &&
+	     !health_is_fenceable(&input->nodes[g->current])))
 		return;
 	if (lacks_automatic_failover(input, g))
 		report_missing_failover(input, g, HEALTH_LIMITED, report);

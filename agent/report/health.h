@@ -10,6 +10,7 @@
 
 #include "include/core.h"
 #include "include/hb.h"
+#include "include/predict.h"
 #include "include/site_pairs.h"
 
 #include <netinet/in.h>
@@ -59,6 +60,7 @@ struct health_problem {
 struct health_node {
 	char name[NAME_SIZE];
 	uint32_t votes;
+	uint8_t quorum_after_crash; /* `quorum` of struct prediction */
 	bool hosts;
 	bool usable; /* The node is an online member and can take groups. */
 	bool member;
@@ -146,7 +148,7 @@ struct health_group {
 	bool wanted;
 	uint8_t owner; /* The assigned node, or NODE_NONE. */
 	bool failover_manual;
-	struct core_failover failover; /* Set only by health_input_predict_failovers(). */
+	struct group_prediction failover; /* Set only by health_input_predict_failovers(). */
 	node_mask allowed; /* Nodes that may run the group and have replicas of its volumes. */
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
 	const char *prereq_text[NODES_MAX];
@@ -339,16 +341,14 @@ const char *health_format_wal_position(struct log_position position,
 void health_check_volume(const struct health_input *input, const struct health_volume *volume,
 			 struct health_report *report);
 
-/*
- * Returns the node that would serve a running group if the group's node failed, or NODE_NONE. The
- * result combines the scheduler's choice with the quorum and the fencing that a takeover needs.
- */
+/* Formats the cause of a predicted outage as the end of a sentence, and returns `text`. */
+char *health_format_outage_cause(const struct health_input *input, const struct group_prediction *p,
+				 char text[HEALTH_TEXT_SIZE]);
+/* Returns the node that would serve a running group if the group's node failed, or NODE_NONE. */
 uint8_t health_get_failover_node(const struct health_input *input,
 				 const struct health_group *group);
 /* Returns false if the node has no fence device, or none that is verified and responds. */
 bool health_is_fenceable(const struct health_node *node);
-/* Returns true if the node has lost the quorum disk, or if the disk is too slow for it. */
-bool health_lacks_qdisk(const struct health_input *input, uint8_t node);
 
 enum group_service health_classify_group(const struct health_input *input,
 					 const struct health_group *group);

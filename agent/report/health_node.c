@@ -41,11 +41,6 @@ static bool has_lost_qdisk(const struct health_input *input, uint8_t node)
 	return node == input->self ? is_qdisk_unusable(input) : input->nodes[node].off_disk;
 }
 
-bool health_lacks_qdisk(const struct health_input *input, uint8_t node)
-{
-	return has_lost_qdisk(input, node) || input->nodes[node].connectivity.slow_disk;
-}
-
 static void check_qdisk_latency(const struct health_input *input, struct health_report *report)
 {
 	char names[HEALTH_NAMES_SIZE];

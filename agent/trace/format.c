@@ -511,6 +511,7 @@ static const struct {
 	TRACED_FIELD(FENCE_CHECK, fence_check.unverified),
 	TRACED_FIELD(FENCE_CHECK, fence_check.text),
 	TRACED_FIELD(PREREQ, prereq.group), TRACED_FIELD(PREREQ, prereq.prereq),
+	TRACED_FIELD(PREREQ, prereq.last_start_failed),
 	TRACED_FIELD(PREREQ, prereq.unreachable_us), TRACED_FIELD(PREREQ, prereq.text),
 	TRACED_FIELD(STORAGE, storage.group), TRACED_FIELD(STORAGE, storage.access),
 	TRACED_FIELD(STORAGE, storage.silent_us),

@@ -3,6 +3,7 @@
 #include "cli/simulate/simulate.h"
 #include "cli/tool/tools.h"
 
+#include "include/status.h"
 #include "lib/util/parse.h"
 
 #include <errno.h>
@@ -15,8 +16,11 @@
 #define CPU_LIMIT_S 5
 
 struct simulation {
-	struct config *config;
-	struct core_sim_state *seed;
+	struct config *config; /* the configuration to simulate */
+	struct config *live;   /* the configuration that `seed` refers to */
+	struct cluster_snapshot *seed;
+	/* The predictor's description of each group's outage, or NULL. */
+	const char *outages[GROUPS_MAX];
 	struct simulate_scenario scenario;
 	struct simulate_result result;
 };
@@ -36,7 +40,7 @@ static void parse_node_fault_option(struct simulation *p, const char *option, ch
 {
 	uint8_t node = find_node_or_exit(p, option, name);
 
-	if (!node_mask_has(p->seed->up, node))
+	if (!node_mask_has(p->seed->up, (unsigned int)config_find_node(p->live, name)))
 		errx(EX_DATAERR, "--%s: node %s is already down", option, name);
 	*(*option == 'd' ? &p->scenario.down : &p->scenario.leave) |= node_bit(node);
 }
@@ -62,18 +66,6 @@ static void parse_network_cut_option(struct simulation *p, const char *option, c
 		p->scenario.cut[other] |= node_bit(a);
 }
 
-/* Returns the node on which the monitor is active now, or else the first node of its list. */
-static uint8_t find_monitor_node(const struct simulation *p, uint16_t monitor)
-{
-	for (uint8_t n = 0; n < p->config->n_nodes; n++) {
-		uint8_t s = p->seed->observed_monitors[n][monitor].status;
-
-		if (node_mask_has(p->seed->up, n) && s != MONITOR_OFFLINE && s != MONITOR_UNUSED)
-			return n;
-	}
-	return (uint8_t)node_mask_first(p->config->monitors[monitor].nodes);
-}
-
 /* Parses one item of --fail: "MONITOR" or "MONITOR@NODE". */
 static void parse_monitor_failure_option(struct simulation *p, const char *option, char *text)
 {
@@ -86,8 +78,7 @@ static void parse_monitor_failure_option(struct simulation *p, const char *optio
 	if (q->n_fails == SIMULATE_FAILS_MAX)
 		errx(EX_DATAERR, "--%s names more than %d", option, SIMULATE_FAILS_MAX);
 	q->fail[q->n_fails].monitor = (uint16_t)m;
-	q->fail[q->n_fails++].node =
-		node ? find_node_or_exit(p, option, node) : find_monitor_node(p, (uint16_t)m);
+	q->fail[q->n_fails++].node = node ? find_node_or_exit(p, option, node) : (uint8_t)NODE_NONE;
 }
 
 /* Parses one item of --move, --start or --stop: "GROUP" or "GROUP@NODE". */
@@ -156,11 +147,8 @@ static json_t *read_state_from_stdin(void)
 	if (!root)
 		errx(EX_DATAERR, "cannot parse the cluster state on standard input: line %d: %s",
 		     error.line, error.text);
-	if (!json_is_string(json_object_get(root, "config")) ||
-	    !json_is_object(json_object_get(root, "status")))
-		errx(EX_DATAERR,
-		     "the JSON on standard input must contain the fields \"config\" (a string) "
-		     "and \"status\" (an object)");
+	if (!json_is_string(json_object_get(root, "config")))
+		errx(EX_DATAERR, "the cluster state has no string field \"config\"");
 	return root;
 }
 
@@ -195,6 +183,51 @@ static const char *get_node_name(const struct simulation *p, uint8_t node)
 	const char *name = config_node_name(p->config, node);
 
 	return name ? name : "nowhere";
+}
+
+/* Removes the group's events from the moment at which the simulation assigned it to a node. */
+static void drop_takeover_events(struct simulate_result *a, uint16_t group)
+{
+	bool placed = false;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < a->n; i++) {
+		const struct event *e = &a->lines[i].event;
+
+		placed |= e->group == group && e->id == EVENT_GROUP_PLACED;
+		if (!placed || e->group != group)
+			a->lines[kept++] = a->lines[i];
+	}
+	a->n = kept;
+}
+
+/*
+ * If the scenario is the loss of one node, adopts the outages that the predictor has found. It has
+ * seen the whole state of the core, and does not count on a retry to succeed (G96).
+ */
+static void adopt_predicted_outages(struct simulation *p, const json_t *state)
+{
+	const struct simulate_scenario *q = &p->scenario;
+	bool other_faults = q->n_fails || q->n_commands || p->config != p->live;
+	const json_t *node, *outage;
+
+	for (uint8_t n = 0; n < NODES_MAX; n++)
+		other_faults |= q->cut[n] != 0;
+	if (other_faults || node_mask_count(q->down | q->leave) != 1)
+		return;
+	node = field_find_by_name(state, "nodes",
+				  p->config->nodes[node_mask_first(q->down | q->leave)].name);
+	field_each (outage, node, q->down ? "crash_outages" : "stop_outages") {
+		int g = config_find_group(p->config, field_get_string(outage, "name"));
+
+		if (g < 0 || p->result.unreachable[g])
+			continue;
+		p->outages[g] = field_get_string(outage, "text");
+		if (p->result.after[g] != NODE_NONE)
+			drop_takeover_events(&p->result, (uint16_t)g);
+		p->result.after[g] = NODE_NONE;
+		p->result.outage_us[g] = UINT64_MAX;
+	}
 }
 
 static bool has_stop_command(const struct simulation *p, uint16_t group)
@@ -254,6 +287,8 @@ static const char *describe_group_outcome(const struct simulation *p, uint16_t g
 	uint8_t before = p->result.before[group], after = p->result.after[group];
 	size_t n;
 
+	if (p->outages[group])
+		return p->outages[group];
 	*text = '\0';
 	if (before == after && (before == NODE_NONE || p->result.outage_us[group] == 0 ||
 				p->result.unreachable[group]))
@@ -305,6 +340,9 @@ static void print_result_text(const struct simulation *p, const char *budget)
 		else
 			(void)printf("%.3f s\n", (double)a->outage_us[g] / 1e6);
 	}
+	for (uint16_t g = 0; g < p->config->n_groups; g++)
+		if (p->outages[g])
+			(void)printf("  %s\n", p->outages[g]);
 	if (!a->settled)
 		(void)printf(
 			"\nThe cluster is still changing after %.0f s. Use --for to simulate a "
@@ -361,7 +399,7 @@ int simulate_main(int argc, char **argv)
 	struct rlimit processor = {0};
 	bool json = false;
 	_cleanup_free_ char *budget = NULL;
-	json_t *state;
+	json_auto_t *state = NULL;
 
 	program_invocation_short_name = (char *)"holdfast simulate";
 	for (int i = 1; i < argc; i++) {
@@ -375,16 +413,17 @@ int simulate_main(int argc, char **argv)
 	if (processor.rlim_max)
 		(void)setrlimit(RLIMIT_CPU, &processor);
 	state = read_state_from_stdin();
-	p.config = load_config(path, state);
+	p.live = load_config(NULL, state);
+	p.config = path ? load_config(path, state) : p.live;
 	p.seed = check_alloc(calloc(1, sizeof *p.seed));
-	errmsg = simulate_load_status(p.config, json_object_get(state, "status"), p.seed);
+	errmsg = simulate_load_state(p.live, state, p.seed);
 	if (errmsg)
 		errx(EX_DATAERR, "%s", errmsg);
-	json_decref(state);
 	for (int i = 1; i < argc; i++)
 		parse_scenario_option(&p, argv[i]);
 	if (simulate_run_scenario(p.config, p.seed, &p.scenario, &p.result) < 0)
 		errx(EX_DATAERR, "the saved state does not match the configuration");
+	adopt_predicted_outages(&p, state);
 	budget = check_alloc(config_format_failover_times(p.config));
 	(json ? print_result_json : print_result_text)(&p, budget);
 	return fflush(stdout) == 0 ? EX_OK : EX_IOERR;

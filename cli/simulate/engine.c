@@ -6,6 +6,7 @@
 #include "cli/simulate/simulate.h"
 #include "cli/tool/tools.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
@@ -50,24 +51,26 @@ struct scheduled_event {
 struct sim_node {
 	struct core *core; /* The node's state machine, or NULL if the node is down. */
 	uint64_t round[MONITORS_MAX];
+	bool start_fails[GROUPS_MAX]; /* The last start on the real node has failed. */
+	struct monitor_observed initial[MONITORS_MAX]; /* as reported by the real node */
+	bool injected[MONITORS_MAX];		       /* The scenario makes the monitor fail. */
 };
 
 struct simulator {
 	const struct config *config;
-	const struct core_sim_state *seed;
 	const struct simulate_scenario *scenario;
 	struct simulate_result *result;
 	ha_time now, zero;
 	ha_time connected_at; /* Time by which all running nodes reach each other. */
 	bool faults_active;   /* Time 0 has passed, so the scenario's faults are in effect. */
-	node_mask arbiter_lost;
+	node_mask arbiter_lost, disk_lost;
 	uint64_t last_event_us;
 	TAILQ_HEAD(entries, scheduled_event) entries; /* Sorted by time, then by insertion order. */
 	size_t lines_capacity;
 	struct core_actions *actions;
 	struct durable_state *durable;
 	struct sim_node nodes[NODES_MAX];
-	struct { /* The quorum disk, which never answers the nodes in seed->disk_lost. */
+	struct { /* The quorum disk, which never answers the nodes in `disk_lost`. */
 		struct qdisk_heartbeat beats[NODES_MAX];
 		struct qdisk_poison_pill orders[NODES_MAX];
 		/* The state that each node has written to the disk, or NULL. */
@@ -124,6 +127,8 @@ static void send_heartbeat(struct simulator *sim, uint8_t from)
 	COPY(desired_monitors, n_monitors);
 	COPY(observed_monitors, n_monitors);
 	COPY(fences, n_fences);
+	COPY(desired_volumes, n_volumes);
+	COPY(observed_volumes, n_volumes);
 #undef COPY
 }
 
@@ -184,7 +189,7 @@ static void simulate_qdisk_write(struct simulator *sim, uint8_t node, const stru
 					.disk = {.round = a->disk.round, .slots = sim->disk.beats}};
 	struct durable_state **state = &sim->disk.states[node];
 
-	if (node_mask_has(sim->seed->disk_lost, node))
+	if (node_mask_has(sim->disk_lost, node))
 		return;
 	if (a->disk.state) {
 		*state = *state ? *state : check_alloc(malloc(sizeof **state));
@@ -198,17 +203,11 @@ static void simulate_qdisk_write(struct simulator *sim, uint8_t node, const stru
 		a->disk.read_records;
 }
 
+/* A present error persists, because it is unknown whether a recovery would repair it. */
 static bool is_monitor_failing(const struct simulator *sim, uint8_t node, uint16_t monitor)
 {
-	const struct simulate_scenario *q = sim->scenario;
-
-	/* A present error persists, because it is unknown whether a recovery would repair it. */
-	if (sim->seed->observed_monitors[node][monitor].status == MONITOR_ERROR)
-		return true;
-	for (uint8_t i = 0; sim->faults_active && i < q->n_fails; i++)
-		if (q->fail[i].monitor == monitor && q->fail[i].node == node)
-			return true;
-	return false;
+	return sim->nodes[node].injected[monitor] ||
+	       sim->nodes[node].initial[monitor].status == MONITOR_ERROR;
 }
 
 /*
@@ -228,10 +227,20 @@ static void schedule_monitor_result(struct simulator *sim, uint8_t node, uint16_
 	schedule_event(sim, node, &event, failing)->round = sim->nodes[node].round[monitor];
 }
 
-static uint64_t get_resource_op_time_us(const struct simulator *sim, uint16_t resource)
+static void simulate_resource_op(struct simulator *sim, uint8_t node, const struct core_action *a)
 {
-	return sim->config->resources[resource].fip ? sim->scenario->times.address_us
-						    : sim->scenario->times.program_us;
+	const struct resource_config *r = &sim->config->resources[a->resource.resource];
+	const struct simulate_times *times = &sim->scenario->times;
+	struct core_event done = {
+		.type = CORE_EVENT_RESOURCE_DONE,
+		.resource_done = {a->resource.operation, RESOURCE_RESULT_OK, NULL}};
+
+	if (a->type == CORE_ACTION_RESOURCE_START && !r->fip &&
+	    sim->nodes[node].start_fails[r->group]) {
+		done.resource_done.result = RESOURCE_RESULT_FAILED;
+		done.resource_done.text = "the last start of its group on this node failed";
+	}
+	(void)schedule_event(sim, node, &done, r->fip ? times->address_us : times->program_us);
 }
 
 static void add_event_to_result(struct simulator *sim, const struct event *event)
@@ -285,11 +294,7 @@ static bool execute_core_action(struct simulator *sim, uint8_t node, const struc
 		break;
 	case CORE_ACTION_RESOURCE_START:
 	case CORE_ACTION_RESOURCE_STOP:
-		done = (struct core_event){
-			.type = CORE_EVENT_RESOURCE_DONE,
-			.resource_done = {a->resource.operation, RESOURCE_RESULT_OK, NULL}};
-		(void)schedule_event(sim, node, &done,
-				     get_resource_op_time_us(sim, a->resource.resource));
+		simulate_resource_op(sim, node, a);
 		break;
 	case CORE_ACTION_EVENT:
 		add_event_to_result(sim, &a->event);
@@ -310,7 +315,7 @@ static bool execute_core_action(struct simulator *sim, uint8_t node, const struc
 			return false;
 		break;
 	/*
-	 * A fence device works unless the status says otherwise. A node that is powered on again
+	 * A fence device works unless its last check has failed. A node that is powered on again
 	 * does not rejoin.
 	 */
 	case CORE_ACTION_FENCE:
@@ -535,6 +540,18 @@ static void submit_group_commands(struct simulator *sim)
 	}
 }
 
+/* Returns the node on which the monitor is active, or else the first node of its list. */
+static uint8_t find_monitor_node(const struct simulator *sim, uint16_t monitor)
+{
+	for (uint8_t n = 0; n < sim->config->n_nodes; n++) {
+		uint8_t status = sim->nodes[n].initial[monitor].status;
+
+		if (status != MONITOR_OFFLINE && status != MONITOR_UNUSED)
+			return n;
+	}
+	return (uint8_t)node_mask_first(sim->config->monitors[monitor].nodes);
+}
+
 static void inject_scenario_faults(struct simulator *sim)
 {
 	static const struct core_event leave = {.type = CORE_EVENT_LEAVE};
@@ -549,9 +566,16 @@ static void inject_scenario_faults(struct simulator *sim)
 		power_off_node(sim, (uint8_t)n);
 	node_mask_for_each (n, q->leave)
 		feed_event_to_core(sim, (uint8_t)n, &leave);
-	for (uint8_t i = 0; i < q->n_fails; i++)
-		if (q->fail[i].node < NODES_MAX)
-			schedule_monitor_result(sim, q->fail[i].node, q->fail[i].monitor);
+	for (uint8_t i = 0; i < q->n_fails; i++) {
+		uint16_t monitor = q->fail[i].monitor;
+
+		n = q->fail[i].node == NODE_NONE ? find_monitor_node(sim, monitor)
+						 : q->fail[i].node;
+		if (n >= NODES_MAX)
+			continue;
+		sim->nodes[n].injected[monitor] = true;
+		schedule_monitor_result(sim, (uint8_t)n, monitor);
+	}
 	submit_group_commands(sim);
 	update_group_outages(sim);
 }
@@ -559,7 +583,7 @@ static void inject_scenario_faults(struct simulator *sim)
 /* Returns whether the monitor has already had all its effects on the node before time 0. */
 static bool is_recovery_over(const struct simulator *sim, uint8_t node, uint16_t monitor)
 {
-	const struct monitor_observed *observed = &sim->seed->observed_monitors[node][monitor];
+	const struct monitor_observed *observed = &sim->nodes[node].initial[monitor];
 
 	return observed->status == MONITOR_ERROR &&
 	       (observed->final || sim->config->monitors[monitor].gate);
@@ -599,26 +623,36 @@ static void run_until_stable(struct simulator *sim)
 
 /* ---- Creating and freeing the simulator ---- */
 
-static int create_node_cores(struct simulator *sim, const struct core_sim_state *seed)
+static int create_node_cores(struct simulator *sim, const struct cluster_snapshot *seed)
 {
-	struct core_config *core = check_alloc(calloc(1, sizeof *core));
-	int r = 0;
+	_cleanup_free_ struct core_config *config = check_alloc(calloc(1, sizeof *config));
+	struct heartbeat own;
+	unsigned int old;
+	int r = -EINVAL;
 
-	for (uint8_t n = 0; r >= 0 && n < sim->config->n_nodes; n++) {
-		if (!node_mask_has(seed->up, n))
+	node_mask_for_each (old, seed->up) {
+		struct connectivity links = heartbeat_connectivity(&seed->headers[old]);
+		int found = config_find_node(sim->config, seed->config.nodes[old].name);
+		uint8_t n = (uint8_t)found;
+
+		if (found < 0)
 			continue;
-		config_to_core(sim->config, n, core);
-		core->offload_interval_us = 0;
-		for (uint8_t k = 0; k < core->n_nodes; k++)
-			core->nodes[k].unverified_levels =
-				node_mask_has(seed->unfenceable, k)
-					? (uint8_t)((1U << core->nodes[k].n_fence_levels) - 1)
-					: 0;
-		/* Replication is not simulated. A stale replica is a missing prerequisite. */
-		core->n_volumes = 0;
-		r = core_new_from_sim_state(core, seed, sim->now, &sim->nodes[n].core);
+		config_to_core(sim->config, n, config);
+		r = core_new_simulated(config, seed, sim->now, &sim->nodes[n].core);
+		if (r < 0)
+			break;
+		(void)core_get_report(sim->nodes[n].core, n, &own);
+		memcpy(sim->nodes[n].initial, own.observed_monitors,
+		       own.n_monitors * sizeof *own.observed_monitors);
+		for (uint16_t g = 0; g < own.n_groups; g++)
+			sim->nodes[n].start_fails[g] =
+				group_last_start_failed(&own.observed_groups[g]);
+		if (links.arbiter == ARBITER_REACH_LOST)
+			sim->arbiter_lost |= node_bit(n);
+		if (seed->config.disk_timeout_us &&
+		    (links.slow_disk || !seed->headers[old].qdisk_ok))
+			sim->disk_lost |= node_bit(n);
 	}
-	free(core);
 	return r;
 }
 
@@ -639,17 +673,15 @@ static void simulator_free(struct simulator *sim)
 	free(sim);
 }
 
-int simulate_run_scenario(const struct config *config, const struct core_sim_state *seed,
+int simulate_run_scenario(const struct config *config, const struct cluster_snapshot *seed,
 			  const struct simulate_scenario *scenario, struct simulate_result *ret)
 {
 	struct simulator *sim = check_alloc(calloc(1, sizeof *sim));
 	int r;
 
 	*sim = (struct simulator){.config = config,
-				  .seed = seed,
 				  .scenario = scenario,
 				  .result = ret,
-				  .arbiter_lost = seed->arbiter_lost,
 				  .now = {USEC_PER_SEC * 3600},
 				  .actions = check_alloc(calloc(1, sizeof *sim->actions)),
 				  .durable = check_alloc(calloc(1, sizeof *sim->durable))};

@@ -4,12 +4,13 @@
 
 /*
  * `holdfast simulate` runs the decision state machine of every node on a virtual clock and a
- * lossless network, starting from the current status, and prints the resulting events. The real
+ * lossless network, starting from the current state, and prints the resulting events. The real
  * cluster is not affected. Operations have assumed durations (struct simulate_times), so the order
  * of the decisions is more reliable than their timing.
  */
 
 #include "include/config.h"
+#include "include/predict.h"
 
 #include <jansson.h>
 
@@ -37,7 +38,7 @@ struct simulate_scenario {
 	uint8_t n_fails;
 	struct {
 		uint16_t monitor;
-		uint8_t node;
+		uint8_t node;	    /* NODE_NONE: the node on which the monitor is active. */
 	} fail[SIMULATE_FAILS_MAX]; /* Monitors that fail permanently on a node. */
 	uint8_t n_commands;
 	/* Group commands that are issued at the start of the scenario. */
@@ -76,15 +77,15 @@ struct simulate_result {
  * configuration. The caller frees ret->lines.
  */
 _must_check_ int simulate_run_scenario(const struct config *config,
-				       const struct core_sim_state *seed,
+				       const struct cluster_snapshot *seed,
 				       const struct simulate_scenario *scenario,
 				       struct simulate_result *ret);
 
 /*
- * Converts a status reply into the initial state for core_new_from_sim_state(). Returns NULL on
- * success, or an error message.
+ * Reads the reply of GetPrediction, or the assumed placement that cli/simulate/README.md describes.
+ * `config` is the configuration in `state`. Returns NULL on success, or a static error message.
  */
-_must_check_ const char *simulate_load_status(const struct config *config, const json_t *status,
-					      struct core_sim_state *ret);
+_must_check_ const char *simulate_load_state(const struct config *config, const json_t *state,
+					     struct cluster_snapshot *ret);
 
 #endif

@@ -146,6 +146,7 @@ static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
 	} queries[] = {
 		{.method = "GetStatus"},
 		{.method = "GetConfig"},
+		{.method = "GetPrediction"},
 		{.method = "ConfigGet"},
 		{.method = "ConfigState"},
 		{.method = "ConfigCheck"},

@@ -943,6 +943,8 @@ def test_simulate_and_drill_match_reality(use_cluster):
     check_prediction(c, 'n2', result)
     c.cli('n2', 'monitor', 'unfail', 'watch', '--node', 'n1')
     c.wait_monitor('n1', 'watch', 'Normal')
+    saved = c.cli('n3', 'simulate', '--state', f'{c.dir}/state.json', '--fail', 'watch', '--json')
+    assert {g['name']: g['after'] for g in json.loads(saved.stdout)['groups']} == result
     result = simulate_fault(c, 'n3', '--down', 'n2')
     c.power_off('n2')
     check_prediction(c, 'n3', result)

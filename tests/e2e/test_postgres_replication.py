@@ -4,6 +4,7 @@ PostgreSQL servers (docs/design/postgres.md, U28 to U36).
 """
 import contextlib
 import glob
+import json
 import os
 import shutil
 import signal
@@ -323,6 +324,9 @@ def test_quorum_commit_and_read_only_address(use_cluster):
         f'address = "{READ_ADDRESS}/24"; }} ); }}, {{ name = "db"; nodes',
     )
     wait_reader(c, ['n2', 'n3'])
+    c.wait('a healthy status', lambda: c.status('n3')['verdict']['level'] == 'healthy')
+    predicted = json.loads(c.cli('n3', 'simulate', '--down', 'n1', '--json').stdout)['groups']
+    assert {g['name']: g['after'] for g in predicted} == {'db': 'n2', 'readers': 'n3'}
     c.run_in(
         'n2',
         'nft',

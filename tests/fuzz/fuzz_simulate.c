@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static struct config *config;
-	static struct core_sim_state seed;
+	static struct cluster_snapshot seed;
 	json_t *json;
 
 	if (!config) {
@@ -29,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			abort();
 	}
 	json = json_loadb((const char *)data, size, 0, NULL);
-	if (json && !simulate_load_status(config, json, &seed)) {
+	if (json && !simulate_load_state(config, json, &seed)) {
 		struct simulate_scenario query = {.horizon_us = 1000000, .down = 1};
 		struct simulate_result result;
 

@@ -39,22 +39,17 @@ class Imported:
         """Takes and returns {resource: node or None}. `down` is a node that loses power."""
         groups = [types.SimpleNamespace(name=g['name'], made=g) for g in self.config['groups']]
         owners = {g.name: before.get(g.made['resources'][0]['name']) for g in groups}
-        status = prediction.make_simulated_status(groups, dict(zip(nodes, nodes)), owners, nodes)
-        status['groups'] = [row for row in status['groups'] if row['current']]
-        status['resources'] = [one for row in status['groups'] for one in row['resources']]
-        status['monitors'] = [
-            {
-                'name': monitor['name'],
-                'nodes': [
-                    {'node': node, 'status': 'Error' if fails(monitor, node) else 'Normal'}
-                    for node in monitor.get('nodes', nodes)
-                ],
-            }
-            for monitor in self.config['monitors']
-        ]
+        placement = {
+            'nodes': nodes,
+            'groups': {name: node for name, node in owners.items() if node},
+            'monitor_errors': {
+                monitor['name']: [n for n in monitor.get('nodes', nodes) if fails(monitor, n)]
+                for monitor in self.config['monitors']
+            },
+        }
         result = prediction.run_simulator(
             f'{BIN}/holdfast-tool',
-            {'config': self.text, 'status': status},
+            {'config': self.text, 'placement': placement},
             'for=20s',
             *([f'down={down}'] if down else []),
         )

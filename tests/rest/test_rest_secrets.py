@@ -46,7 +46,8 @@ exit 1
 '''
 # Each resource is named after the action of its agent that fails.
 OCF_RESOURCES = ('ocf-start', 'ocf-monitor', 'ocf-stop', 'clone-start')
-QUERIES = '''GetStatus GetConfig GetEvents Explain GetFailovers RatioGet FenceStatus FenceHistory
+QUERIES = '''GetStatus GetConfig GetEvents Explain GetFailovers GetPrediction RatioGet
+FenceStatus FenceHistory
     VolumeList SiteList SiteStatus JobList AccountList ConfigState ConfigGet GetBackup GetReport'''
 
 

@@ -11,6 +11,8 @@ define two nodes
 	five nodes; set n_nodes=2 votes_total=2 votes_view=2 g0.allowed={n0,n1} g1.allowed={n0,n1}
 	set g0.failover.node=n1 g1.failover.node=n0
 define the scheduler has no node for $groups...: for g in $groups: set $g.failover.node=nobody
+define the majority needs $nodes...: for n in $nodes: set $n.quorum_after_crash=OUTAGE_NO_MAJORITY
+define $g would stop with $cause: set $g.failover.node=nobody $g.failover.outage=OUTAGE_$cause
 condition $g would fail over to $n: failover_node($g) = $n
 define give $object $settings...: for s in $settings: set $object.$s
 
@@ -187,15 +189,16 @@ story two nodes are off, and two others have a different configuration
 # ---- the quorum ----
 
 story one more failure would cost the quorum
-	five nodes; n3 is out as UNREACHABLE; n4 is out as LEFT
+	five nodes; n3 is out as UNREACHABLE; n4 is out as LEFT; the majority needs n0 n1 n2
 	it is AT_RISK with "the cluster loses quorum and all groups stop (3 of 5"
+	it is AT_RISK with "if node n0 fails too" "if node n1 fails too" "if node n2 fails too"
 	the first line is "all groups are online, but one more failure can stop them (groups 2 of \
 		2, nodes 3 of 5)"
 	g1 has failed everywhere; it is DOWN with "g1 is down"
 	five nodes; set lease_valid=no; it is NO_QUORUM with "this node cannot run groups"
 	# A two-node cluster cannot tolerate the loss of each node, however the votes are assigned.
 	# The status therefore stays healthy.
-	two nodes
+	two nodes; the majority needs n0 n1
 	it is AT_RISK with "if node n0 fails, all groups stop"
 
 story no quorum
@@ -301,7 +304,7 @@ story a quorum disk
 
 story a node without its peer, with a quorum disk
 	two nodes with a disk; n1 is out as UNREACHABLE; set n1.on_disk=yes n1.cut_off=yes g1.current=n0
-	it is AT_RISK with "node n1 is up and writes to the quorum disk"
+	the majority needs n0; it is AT_RISK with "node n1 is up and writes to the quorum disk"
 	the disk is LOST; it is AT_RISK with "will stop its groups unless the disk recovers"
 	the disk is OK; the quorum is lost; set disk.holders={n1}
 	it is NO_QUORUM with "n1 has the vote of the quorum disk and is in another partition"
@@ -334,7 +337,7 @@ story the fence devices of a node do not respond
 	set g1.current=n0; it is DEGRADED with "no fencing device of node n1 responds. Check"
 	set g1.current=n1 takeover_fence=no fence_tie=no
 	# Give n0 a majority, so that only the failed device check is reported.
-	set votes_total=3 votes_view=3 n0.votes=2
+	set votes_total=3 votes_view=3 n0.votes=2; the majority needs n0
 	it is AT_RISK with "no fencing device of node n1 responds. Check"
 
 story the fence devices of a node are not verified or not trusted
@@ -372,7 +375,7 @@ story the core has found an internal inconsistency
 
 story a fenced node could not be switched on again
 	two nodes that fence; set g1.current=n0; n1 is out as UNREACHABLE
-	set n1.fence_on_failure="bmc: power is off"
+	set n1.fence_on_failure="bmc: power is off"; the majority needs n0
 	it is AT_RISK with "node n1 was fenced and could not be powered on again: bmc: power is off"
 
 story a group waits for a node to be fenced
@@ -463,7 +466,7 @@ story no other node can run a group
 	five nodes; the scheduler has no node for g0; it is AT_RISK with "if node n0 fails, group"
 	set g0.failover_manual=yes # with manual failover, the lack of a spare is no problem
 	it is LIMITED with "if node n0 fails, group g0 stays down until you start it"
-	five nodes; g0 meets NO_LINK on n2; it is AT_RISK with "no other node can run it"
+	five nodes; g0 would stop with NO_LINK; it is AT_RISK with "clients cannot reach any other"
 	g0 would fail over to nobody; g1 would fail over to n2
 
 story the status gives the scheduler's reason
@@ -476,13 +479,14 @@ story the status gives the scheduler's reason
 	g1 is offline; give g1 wanted=no stopped_by_command=yes
 	it is MAINTENANCE with "it would wait for group g1"
 
-story a failover needs a quorum and a way to confirm that the node is down
-	two nodes; g0 would fail over to nobody
-	set disk.state=QDISK_STATE_OK; g0 would fail over to n1; it is HEALTHY
+story every predicted outage is reported
+	five nodes; g0 would stop with NO_TIEBREAKER; it is AT_RISK with "cannot use the tie-breaker"
+	g0 would stop with UNCONFIRMED; it is AT_RISK with "group g0 stops: no member could confirm"
+	g0 would stop with FAILED_BEFORE; it is AT_RISK with "it has failed on every other node"
+	two nodes; set disk.state=QDISK_STATE_OK; g0 would fail over to n1; it is HEALTHY
 	set n1.connectivity.slow_disk=yes; it is AT_RISK with "quorum disk responds too slowly on n1"
-	g0 would fail over to nobody; g1 would fail over to n0
 	five nodes; set takeover_fence=yes n1.fence_check=FENCE_CHECK_NORMAL
-	g0 would fail over to nobody; g1 would fail over to n2
+	g0 would stop with UNCONFIRMED; g1 would fail over to n2
 	it is LIMITED with "node n0 has no fencing device"
 
 story a node without quorum blames a slow quorum disk

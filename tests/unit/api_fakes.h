@@ -6,6 +6,7 @@
  * A fake core that answers queries from a table, and a fake client that records the replies it
  * receives. These functions replace the real ones (tests/unit/fake.h).
  */
+#include "include/predict.h"
 #include "tests/unit/api_fixture.h"
 #include "tests/unit/fake.h"
 
@@ -52,11 +53,14 @@ FAKE(void, core_get_group_info)
 	*ret = fake_core.group[group];
 }
 
-FAKE(void, core_predict_failovers)
-(const struct core *, void *, struct core_failover ret[static GROUPS_MAX])
+FAKE(void, core_predict)
+(const struct core *, enum node_loss, void *, struct prediction ret[static NODES_MAX])
 {
-	for (unsigned int g = 0; g < GROUPS_MAX; g++)
-		ret[g] = (struct core_failover){.node = NODE_NONE, .waits_for = UINT16_MAX};
+	for (unsigned int n = 0; n < NODES; n++)
+		for (unsigned int g = 0; g < GROUPS; g++)
+			ret[n].groups[g] = (struct group_prediction){.node = NODE_NONE,
+								     .outage = OUTAGE_NOT_PLACED,
+								     .waits_for = UINT16_MAX};
 }
 
 FAKE(void, core_get_cluster_info)(const struct core *, ha_time, struct core_cluster_info *ret)

@@ -336,6 +336,7 @@ static const struct varlink_method methods[] = {
 	{"io.holdfast.Agent.FenceConfirm", VARLINK_ACCESS_OPERATE, fence_confirm},
 	{"io.holdfast.Agent.GetStatus", VARLINK_ACCESS_VIEW, get_status},
 	{"io.holdfast.Agent.GetConfig", VARLINK_ACCESS_VIEW, get_config},
+	{"io.holdfast.Agent.GetPrediction", VARLINK_ACCESS_VIEW, get_config},
 	{"io.holdfast.Agent.GetSettings", VARLINK_ACCESS_VIEW, get_settings},
 	{"io.holdfast.Agent.GetEvents", VARLINK_ACCESS_VIEW, get_events},
 	{"io.holdfast.Agent.Explain", VARLINK_ACCESS_VIEW, handle_explain},

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests the simulator behind `holdfast simulate`. Each test starts from a status in the daemon's
- * format and checks the decisions of the real core.
+ * Tests the simulator behind `holdfast simulate`. Each test starts from an assumed placement
+ * and checks the decisions of the real core.
  */
 #include "cli/simulate/simulate.h"
 #include "tests/unit/test.h"
@@ -30,32 +30,12 @@ static const char conf[] =
 	"\"/bin/true\" ]; target = \"svc\";\n"
 	"  restarts = 1; interval = \"1s\"; } );\n";
 
-/* clang-format off */
-#define SERVER(n, self)						\
-	"{\"name\":\"" n "\",\"self\":" self ","		\
-	"\"state\":\"member\",\"mode\":\"online\",\"status\":\"Online\"}"
-#define GROUP(n, at)						\
-	"{\"name\":\"" n "\",\"status\":\"Online\","		\
-	"\"target_state\":\"online\",\"current\":\"" at "\","		\
-	"\"owner\":\"" at "\",\"failed_on\":[],\"failovers\":0,\"cause\":\"start\"}"
-#define ON(r, at)						\
-	"{\"name\":\"" r "\",\"nodes\":[{\"node\":\"" at "\",\"status\":\"Online\"}]}"
-
-static const char status_text[] =
-	"{\"nodes\":["
-	SERVER("n1", "false") "," SERVER("n2", "true") "," SERVER("n3", "false")
-	"],\"view\":{\"epoch\":7,\"coordinator\":\"n1\",\"members\":[\"n1\",\"n2\",\"n3\"]},"
-	"\"mode\":\"running\",\"ratio\":1,\"ratio_left_us\":0,\"groups\":["
-	GROUP("web", "n1") "," GROUP("db", "n1")
-	"],\"resources\":["
-	ON("ip", "n1") "," ON("svc", "n1") "," ON("dbs", "n1")
-	"],\"monitors\":[{\"name\":\"watch\",\"nodes\":"
-	"[{\"node\":\"n1\",\"status\":\"Normal\"}]}]}";
-/* clang-format on */
+static const char state_text[] = "{\"placement\": {\"nodes\": [\"n1\", \"n2\", \"n3\"],"
+				 " \"groups\": {\"web\": \"n1\", \"db\": \"n1\"}}}";
 
 struct fixture {
 	struct config *config;
-	struct core_sim_state *seed;
+	struct cluster_snapshot *seed;
 	struct simulate_scenario scenario;
 	struct simulate_result result;
 };
@@ -64,14 +44,14 @@ static int setup(void **state)
 {
 	struct fixture *w = calloc(1, sizeof *w);
 	struct config_report *report = calloc(1, sizeof *report);
-	json_t *status = json_loads(status_text, 0, NULL);
+	json_t *status = json_loads(state_text, 0, NULL);
 
 	assert_non_null(w);
 	assert_non_null(report);
 	assert_non_null(status);
 	w->seed = calloc(1, sizeof *w->seed);
 	assert_int_equal(config_load_text("t.conf", conf, &w->config, report), 0);
-	assert_null(simulate_load_status(w->config, status, w->seed));
+	assert_null(simulate_load_state(w->config, status, w->seed));
 	w->scenario.times.network_us = 200;
 	w->scenario.times.disk_us = 2000;
 	w->scenario.times.address_us = 1000;
@@ -239,31 +219,69 @@ TEST(suspended_cluster_does_not_fail_over, setup, teardown)
 {
 	struct fixture *w = *state;
 
-	w->seed->cluster.mode = CLUSTER_SUSPENDED;
+	w->seed->headers[w->seed->config.self].cluster =
+		(struct cluster_desired){.version.epoch = 1, .mode = CLUSTER_SUSPENDED};
 	w->scenario.down = node_bit(0);
 	run_simulation(w);
 	assert_int_equal(w->result.after[0], NODE_NONE);
 	assert_int_equal(count_events(w, EVENT_GROUP_PLACED), 0);
 }
 
-TEST(invalid_status_is_rejected, setup, teardown)
+/* The report of an idle node counts in every scenario, not only in those of the predictor. */
+TEST(failed_probe_prevents_a_failover, setup, teardown)
+{
+	struct fixture *w = *state;
+
+	w->scenario.cut[0] = 6;
+	w->scenario.cut[1] = w->scenario.cut[2] = 1;
+	w->seed->records[2].observed_groups[0].unmanaged = UNMANAGED_PROBING;
+	run_simulation(w);
+	assert_int_equal(w->result.after[0], 1); /* A probe in progress is assumed to end. */
+	w->seed->records[2].observed_resources[1].state = RESOURCE_UNKNOWN;
+	run_simulation(w);
+	assert_int_equal(w->result.after[0], NODE_NONE);
+}
+
+TEST(other_configuration_is_matched_by_name, setup, teardown)
+{
+	static struct config_report report;
+	static const char other[] =
+		"cluster = { name = \"t\"; detection_time = \"300ms\"; };"
+		"nodes = ( { name = \"n3\"; links = [ \"10.0.0.3\" ]; },"
+		"  { name = \"n2\"; links = [ \"10.0.0.2\" ]; },"
+		"  { name = \"n1\"; links = [ \"10.0.0.1\" ]; } );"
+		"groups = ( { name = \"db\"; accept_split_brain_risk = true; resources = ( {"
+		"  type = \"exec\"; name = \"dbs\"; start = [ \"/bin/true\" ];"
+		"  stop = [ \"/bin/true\" ]; } ); } );";
+	struct fixture *w = *state;
+
+	w->seed->records[2].observed_groups[1].unmet_prereq = PREREQ_MISSING;
+	w->config = config_free(w->config);
+	assert_int_equal(config_load_text("other.conf", other, &w->config, &report), 0);
+	w->scenario.down = node_bit(2);
+	run_simulation(w);
+	assert_int_equal(w->result.before[0], 2);
+	assert_int_equal(w->result.after[0], 1);
+}
+
+TEST(invalid_state_is_rejected, setup, teardown)
 {
 	static const struct {
 		const char *text, *errmsg;
 	} table[] = {
-		{"[]", "not an object"},
-		{"{}", "no node"},
-		{"{\"nodes\":[{\"name\":\"n9\",\"state\":\"member\"}]}", "no node"},
-		{"{\"nodes\":[{\"name\":\"n1\",\"state\":\"member\"}]}", "no quorum"},
-		{"{\"nodes\":[{\"name\":\"n1\",\"state\":\"member\"}],\"view\":7}", "no quorum"},
+		{"[]", "no node"},
+		{"{\"status\":{}}", "0.9.0"},
+		{"{\"placement\":{\"nodes\":[\"n9\"]}}", "no node"},
+		{"{\"nodes\":[{\"name\":\"n1\",\"report\":\"0\"}]}", "damaged"},
+		{"{\"nodes\":[{\"name\":\"n1\",\"report\":\"0001\"}]}", "damaged"},
 		{"{\"nodes\":7}", "no node"},
 	};
 	struct fixture *w = *state;
-	struct core_sim_state *seed = calloc(1, sizeof *seed);
+	struct cluster_snapshot *seed = calloc(1, sizeof *seed);
 
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		json_t *json = json_loads(table[i].text, 0, NULL);
-		const char *errmsg = simulate_load_status(w->config, json, seed);
+		const char *errmsg = simulate_load_state(w->config, json, seed);
 
 		assert_non_null(json);
 		if (!errmsg || !strstr(errmsg, table[i].errmsg))
@@ -273,7 +291,7 @@ TEST(invalid_status_is_rejected, setup, teardown)
 	free(seed);
 }
 
-/* core_new_from_sim_state() rejects a configuration that core_new() would reject. */
+/* core_new_simulated() rejects a configuration that core_new() would reject. */
 TEST(invalid_core_config_is_rejected, setup, teardown)
 {
 	struct fixture *w = *state;
@@ -282,7 +300,7 @@ TEST(invalid_core_config_is_rejected, setup, teardown)
 
 	config_to_core(w->config, 0, config);
 	config->self = 9;
-	assert_int_equal(core_new_from_sim_state(config, w->seed, (ha_time){1}, &core), -EINVAL);
+	assert_int_equal(core_new_simulated(config, w->seed, (ha_time){1}, &core), -EINVAL);
 	assert_null(core);
 	free(config);
 }

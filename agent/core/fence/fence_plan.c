@@ -151,7 +151,7 @@ static bool is_working_executor(const struct core *c, unsigned int executor, uns
  * Returns the lowest-numbered member that has successfully checked the fence devices of `target`
  * and has not failed to fence `target`, or NODE_NONE.
  */
-static uint8_t find_working_executor(const struct core *c, unsigned int target)
+uint8_t fence_find_working_executor(const struct core *c, unsigned int target)
 {
 	unsigned int n;
 
@@ -190,7 +190,7 @@ bool fence_has_unfenceable_node(const struct core *c)
 static uint8_t choose_executor(const struct core *c, unsigned int target)
 {
 	const struct fence_target_record *record = &c->peers[c->self].fences[target];
-	uint8_t other = find_working_executor(c, target);
+	uint8_t other = fence_find_working_executor(c, target);
 
 	if (record->executor < c->cfg.n_nodes &&
 	    record->executor_epoch == local_hb(c)->installed.epoch &&

@@ -489,6 +489,7 @@ void group_on_prereq_change(struct core *c, const struct core_event *event)
 	if (clear && logged_prereq == PREREQ_OK)
 		clear_group_failure(c, group);
 	c->groups.entries[group].unmet_prereq = prereq;
+	c->groups.entries[group].last_start_failed = event->prereq.last_start_failed;
 	c->peers[c->self].groups[group].unmet_prereq = effective_unmet_prereq(c, group);
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
@@ -1206,17 +1207,41 @@ static uint8_t count_reported_failures(const struct resource *r)
 				  r->state != RESOURCE_START_FAILED;
 }
 
+/* A simulated node repeats the real node's report about a group until it runs that group (G96). */
+static bool keeps_real_report(const struct core *c, uint16_t group)
+{
+	return c->simulated && c->groups.entries[group].state == GROUP_OFFLINE &&
+	       c->peers[c->self].groups[group].state == GROUP_OFFLINE;
+}
+
 static void publish_observed_state(struct core *c)
 {
 	struct peer *local = &c->peers[c->self];
 
+	c->groups.deadline = HA_TIME_NEVER;
+	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
+		if (keeps_real_report(c, c->cfg.resources[i].group))
+			continue;
+		local->resources[i] = (struct resource_observed){
+			.state = (uint8_t)core_get_resource_state(c, i, c->self),
+			.failures = count_reported_failures(&c->groups.resources[i]),
+		};
+		c->groups.deadline = ha_time_min(
+			c->groups.deadline, resource_next_deadline(c, &c->groups.resources[i]));
+	}
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
+		const struct group *g = &c->groups.entries[i];
+		bool has_mark = g->failed_attempt == c->desired.groups[i].attempt;
+		uint8_t attempt = g->last_start_failed && !has_mark ? 0 : g->failed_attempt;
+
+		if (keeps_real_report(c, i))
+			continue;
 		local->groups[i] = (struct group_observed){
-			.since = c->groups.entries[i].since,
-			.state = c->groups.entries[i].state,
-			.failed_attempt = c->groups.entries[i].failed_attempt,
-			.by_monitor = c->groups.entries[i].failed_cause == CAUSE_MONITOR,
-			.halted = c->groups.entries[i].halted,
+			.since = g->since,
+			.state = g->state,
+			.failed_attempt = attempt,
+			.by_monitor = g->failed_cause == CAUSE_MONITOR,
+			.halted = attempt ? g->halted : g->last_start_failed,
 			.unmet_prereq = effective_unmet_prereq(c, i),
 			.unmanaged = unmanaged_group_state(c, i),
 		};
@@ -1225,15 +1250,6 @@ static void publish_observed_state(struct core *c)
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++)
 		c->groups.has_unmanaged |= local->groups[i].unmanaged == UNMANAGED_RUNNING ||
 					   c->groups.entries[i].awaits_recheck;
-	c->groups.deadline = HA_TIME_NEVER;
-	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
-		local->resources[i] = (struct resource_observed){
-			.state = (uint8_t)core_get_resource_state(c, i, c->self),
-			.failures = count_reported_failures(&c->groups.resources[i]),
-		};
-		c->groups.deadline = ha_time_min(
-			c->groups.deadline, resource_next_deadline(c, &c->groups.resources[i]));
-	}
 	local->header.observed_digest = records_observed_digest(c, local);
 }
 

@@ -75,9 +75,9 @@ static struct peer_entry build_peer_entry(struct core *c, uint8_t n, ha_time now
 	return e;
 }
 
-static void attach_local_records(struct core *c, struct heartbeat *v)
+void heartbeat_attach_records(const struct core *c, uint8_t node, struct heartbeat *v)
 {
-	const struct peer *local = &c->peers[c->self];
+	const struct peer *p = &c->peers[node];
 
 	v->n_groups = c->cfg.n_groups;
 	v->n_resources = c->cfg.n_resources;
@@ -87,12 +87,12 @@ static void attach_local_records(struct core *c, struct heartbeat *v)
 	v->desired_groups = c->desired.groups;
 	v->desired_nodes = c->desired.nodes;
 	v->desired_monitors = c->desired.monitors;
-	v->observed_groups = local->groups;
-	v->observed_resources = local->resources;
-	v->observed_monitors = local->monitors;
-	v->fences = local->fences;
+	v->observed_groups = p->groups;
+	v->observed_resources = p->resources;
+	v->observed_monitors = p->monitors;
+	v->fences = p->fences;
 	v->desired_volumes = c->desired.volumes;
-	v->observed_volumes = local->volumes;
+	v->observed_volumes = p->volumes;
 }
 
 const struct heartbeat *core_build_heartbeat(struct core *c, ha_time now)
@@ -117,7 +117,7 @@ const struct heartbeat *core_build_heartbeat(struct core *c, ha_time now)
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		h->peer[n] = build_peer_entry(c, n, now);
 	request_fill_heartbeat(c, h);
-	attach_local_records(c, &c->heartbeat.out);
+	heartbeat_attach_records(c, c->self, &c->heartbeat.out);
 	return &c->heartbeat.out;
 }
 

@@ -262,7 +262,7 @@ bool placement_at_failover_limit(const struct core *c, uint16_t group)
  * arbiter, floating IPs are exempt, because this node checks by ARP or ND whether the addresses are
  * still in use (A5).
  */
-static bool group_stop_failed_on_node(const struct core *c, uint16_t group, unsigned int node)
+bool placement_stop_failed_on(const struct core *c, uint16_t group, unsigned int node)
 {
 	const struct group *g = &c->groups.entries[group];
 	bool probes_addresses = arbiter_in_single_node_view(c);
@@ -314,7 +314,7 @@ static bool may_be_stuck_on_absent_node(const struct core *c, uint16_t group, un
 	enum down_confirmation confirmation;
 	ha_time at;
 
-	if (!group_stop_failed_on_node(c, group, node) && !is_disk_used_externally(c, group, node))
+	if (!placement_stop_failed_on(c, group, node) && !is_disk_used_externally(c, group, node))
 		return false;
 	confirmation = down_get_confirmation(c, node, &at);
 	return !down_implies_stopped(confirmation) &&

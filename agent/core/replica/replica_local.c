@@ -387,7 +387,7 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 	bool committed;
 
 	observed->maybe_stale = replicas_local_staleness(c, v);
-	if (replicas_is_clone(c, v)) {
+	if (replicas_is_clone(c, v) && !c->simulated) {
 		bool changed = update_in_sync_report(c, v, clone_record_compute_in_sync(c, v));
 
 		changed |= clone_record_update_local(c, v);
@@ -512,7 +512,7 @@ bool replica_prepare_promotion(struct core *c, uint16_t index)
 	const struct volume_desired *record = &c->desired.volumes[v % VOLUMES_MAX];
 	node_mask members = local_hb(c)->installed.members, missing;
 
-	if (v == c->cfg.n_volumes)
+	if (v == c->cfg.n_volumes || c->simulated)
 		return true;
 	if (replicas_is_clone(c, v))
 		return clone_record_allows_promotion(c, v);

@@ -11,33 +11,6 @@ from .owners import format_duration
 SIMULATIONS_MAX = 16  # limit on distinct simulations, because each costs CPU time
 
 
-def make_simulated_status(groups, names, before, up):
-    """Builds as much of the daemon's status as `holdfast-tool simulate` needs."""
-
-    def row(group):
-        node = before[group.name] and names.get(before[group.name])
-        return {
-            'name': group.name,
-            'target_state': 'online' if node else 'offline',
-            'status': 'Online' if node else 'Offline',
-            'current': node,
-            'owner': node,
-            'resources': [
-                {
-                    'name': made['name'],
-                    'nodes': [{'node': node, 'status': 'Online'}] if node else [],
-                }
-                for made in group.made['resources']
-            ],
-        }
-
-    return {
-        'nodes': [{'name': node, 'state': 'member'} for node in up],
-        'view': {'members': up, 'coordinator': up[0]},
-        'groups': [row(group) for group in groups],
-    }
-
-
 def run_simulator(tool, state, *options):
     """Returns {group: (node or None, outage in seconds or None)}, or {} if the configuration is
     incomplete.
@@ -95,9 +68,13 @@ def predict_holdfast_outcomes(tool, config, followed, names):
                 if key not in results and len(results) < SIMULATIONS_MAX:
                     state = {
                         'config': config,
-                        'status': make_simulated_status(
-                            followed, names, placed, [names.get(node) for node in up]
-                        ),
+                        'placement': {
+                            'nodes': [names.get(node) for node in up],
+                            'groups': {
+                                one.name: placed[one.name] and names.get(placed[one.name])
+                                for one in followed
+                            },
+                        },
                     }
                     results[key] = run_simulator(tool, state, event)
                 text = describe_prediction(
