@@ -169,6 +169,12 @@ void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, 
  */
 void varlink_handle_introduce(struct varlink_call *call, json_t *parameters, void *userdata);
 
+/*
+ * Serializes a reply. Only an administrator gets the quoted output of programs (BK10). The caller
+ * frees the result, which is NULL if `message` is NULL or memory runs out.
+ */
+char *varlink_serialize_reply(const json_t *message, bool admin);
+
 /* ---- Socket files and access checks, shared with other programs ---- */
 
 /* Group IDs are resolved once, because a name service lookup could block the event loop. */
@@ -261,6 +267,8 @@ _must_check_ int varlink_client_connect_host(const char *path, const char *node,
 					     char error[VARLINK_HOST_ERROR_SIZE],
 					     struct varlink_client **ret);
 struct varlink_client *varlink_client_free(struct varlink_client *client);
+/* Hides the quoted output of programs in later replies, even from an administrator (BK10). */
+void varlink_client_hide_output(struct varlink_client *client);
 
 /*
  * Calls a method and waits for one reply. Takes ownership of `parameters`; on success the caller

@@ -15,6 +15,9 @@ int rest_connect_agent(const struct gateway *g, const char *node, struct varlink
 	int r = *node ? varlink_client_connect_host(socket, node, errmsg, ret)
 		      : varlink_client_connect(socket, ret);
 
+	/* The API server's account may be an administrator, but its users are not. */
+	if (r >= 0)
+		varlink_client_hide_output(*ret);
 	if (*errmsg)
 		(void)failure_set(f, r == -ENXIO ? FAILURE_URL : FAILURE_SENDING, "%s", errmsg);
 	else if (r < 0)

@@ -6,6 +6,7 @@
 #include "agent/api/internal.h"
 
 #include "lib/util/clock.h"
+#include "lib/util/utf8.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -22,8 +23,9 @@
  */
 #define LINK_STATS_INTERVAL_US USEC_PER_MSEC
 
-#define COUNT(list)	    (sizeof(list) / sizeof *(list))
-#define COPY_TEXT(to, text) (void)snprintf(to, sizeof(to), "%s", string_or_empty(text))
+#define COUNT(list) (sizeof(list) / sizeof *(list))
+#define COPY_TEXT(to, text) \
+	(void)utf8_sanitize(to, sizeof(to), string_or_empty(text), strlen(string_or_empty(text)))
 
 static const char *string_or_empty(const char *text)
 {
@@ -260,7 +262,8 @@ static void write_config_status(const struct api *api, struct status_shm *b)
 	const struct config_txn *apply = api->config_txn;
 
 	if (b->config_number != b->seqlock.config_number) {
-		COPY_TEXT(b->text, api->ctx->config_text);
+		(void)snprintf(b->text, sizeof b->text, "%s",
+			       string_or_empty(api->ctx->config_text));
 		b->config_number = b->seqlock.config_number;
 	}
 	b->applied_wall_us = apply->wall_us;

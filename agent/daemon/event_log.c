@@ -8,7 +8,7 @@
 #include "agent/report/event_names.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
-#include "lib/util/utf8.h"
+#include "lib/util/quote.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -61,7 +61,7 @@ void event_log_append(struct event_log *r, const struct event *event)
 	record.origin_number = ++r->local_number;
 	event_filter_record(&r->filter, event, r->local_number);
 	record.local_wall_us = record.wall_us;
-	utf8_mark_truncation(record.event.text, sizeof record.event.text);
+	quote_clean_text(record.event.text, sizeof record.event.text);
 	event_names_store(&record, &names);
 	(void)store_append_event(r->store, &record);
 }

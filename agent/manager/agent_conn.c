@@ -25,6 +25,7 @@ static struct {
 	int client;	/* -1: no client waits for a reply */
 	bool replying;	/* holdfastd was told that the reply has begun */
 	bool replied;
+	bool shows_output;
 	bool waiting; /* the request is in QUEUE_WAITING */
 	uint64_t job;
 } conn = {.control_fd = -1, .client = -1};
@@ -110,6 +111,11 @@ void agent_conn_end_job(uint64_t number, const char *errmsg)
 
 /* ---- the client ---- */
 
+void agent_conn_show_output(bool show)
+{
+	conn.shows_output = show;
+}
+
 /*
  * Writes `n` bytes to the client and returns whether that succeeded. The socket is non-blocking,
  * because holdfastd shares it. If the client is slow, the request moves to QUEUE_WAITING, so that
@@ -142,7 +148,7 @@ static bool write_to_client(const char *text, size_t n)
  */
 static bool send_json_to_client(json_t *message)
 {
-	_cleanup_free_ char *text = message ? json_dumps(message, JSON_COMPACT) : NULL;
+	_cleanup_free_ char *text = varlink_serialize_reply(message, conn.shows_output);
 	bool sent;
 
 	if (!text)

@@ -19,6 +19,8 @@ static json_t *config_text_to_json(const struct request_context *req,
 		object ? config_print_with_options(&printer, kind->section, object)
 		       : config_print_with_options(&printer, CONFIG_FILE, req->config);
 
+	/* A quotation mark in the configuration is ordinary text. */
+	agent_conn_show_output(true);
 	return text ? status_string_to_json(text) : NULL;
 }
 

@@ -7,6 +7,8 @@
 #include "agent/manager/config_job.h"
 
 #include "lib/util/clock.h"
+#include "lib/util/quote.h"
+#include "lib/util/utf8.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -161,13 +163,16 @@ json_t *handle_job_list(struct request_context *req)
 static void send_health_to_daemon(const struct request_context *req)
 {
 	struct manager_msg msg = {.kind = MANAGER_MSG_HEALTH};
+	_cleanup_free_ char *public = NULL;
 	struct health_report verdict;
 
 	health_input_predict_failovers(req);
 	health_evaluate(req->health, &verdict);
 	(void)problems_update_start_times(req, &verdict);
 	msg.number = verdict.level > HEALTH_LIMITED;
-	memcpy(msg.text, verdict.text, sizeof msg.text);
+	/* systemd shows this line to every user. */
+	public = exit_if_null(quote_hide_in_text(verdict.text));
+	utf8_format(msg.text, sizeof msg.text, "%s", public);
 	(void)agent_conn_send(msg);
 }
 

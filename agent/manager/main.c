@@ -105,6 +105,7 @@ static _Noreturn void run_request_and_exit(struct request_context *req, int cont
 	size_t i = 0, n = sizeof handlers / sizeof *handlers;
 
 	agent_conn_init(control_fd, client);
+	agent_conn_show_output(req->admin);
 	if (req->queue == QUEUE_LONG)
 		(void)setpriority(PRIO_PROCESS, 0, NICE);
 	while (i < n && strcmp(handlers[i].method, req->method) != 0)

@@ -131,6 +131,8 @@ void agent_conn_init(int control, int client);
  * to holdfastd are then dropped.
  */
 void agent_conn_init_client_only(int client);
+/* Sets whether replies keep the quoted output of programs. By default they do not (BK10). */
+void agent_conn_show_output(bool show);
 /* Sends `msg` to holdfastd. Returns the reply if this kind of message has one, otherwise 0. */
 uint64_t agent_conn_send(struct manager_msg msg);
 /* Moves the request to another queue, and waits until it may run there. */

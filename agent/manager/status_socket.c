@@ -64,12 +64,13 @@ void status_socket_close_in_child(void)
 		(void)close(processes[--n_processes].fd);
 }
 
-static _Noreturn void send_status_and_exit(struct request_context *req, int client)
+static _Noreturn void send_status_and_exit(struct request_context *req, int client, bool admin)
 {
 	status_socket_close_in_child();
 	(void)alarm(PROCESS_TIMEOUT_S);
 	req->parameters = exit_if_null(json_object());
 	agent_conn_init_client_only(client);
+	agent_conn_show_output(admin);
 	state_copy_refresh_fast_path(req, STDIN_FILENO);
 	(void)close(STDIN_FILENO);
 	agent_conn_reply_to_client(handle_get_status(req));
@@ -97,7 +98,7 @@ static void accept_status_client(struct request_context *req)
 		state_copy_preload_config(req);
 		processes[n_processes++] = (struct pollfd){.fd = exit_pipe[0]};
 		if (fork() == 0)
-			send_status_and_exit(req, client);
+			send_status_and_exit(req, client, peer.access == VARLINK_ACCESS_ADMIN);
 		(void)close(exit_pipe[1]);
 	}
 	close_client_with_timeout(client);

@@ -94,7 +94,7 @@ static void parse_identity_output(struct fence_runner *runner, size_t i)
 	memcpy(r->text, text, sizeof text);
 }
 
-/* The last line of another party's agent may also quote a secret among its parameters (BK10). */
+/* The last line of another party's agent is only for administrators (BK10). */
 static void get_last_line(const struct fence_runner *runner, size_t i, char ret[static FENCE_TEXT])
 {
 	_cleanup_(redactor_freep) struct redactor *redactor = NULL;
@@ -103,11 +103,10 @@ static void get_last_line(const struct fence_runner *runner, size_t i, char ret[
 	fence_output_last_line(&runner->output[i], &runner->secrets, line, sizeof line);
 	if (runner->unit[i].kind != FENCE_UNIT_OWN) {
 		redactor = redactor_new();
-		for (char *const *p = runner->unit[i].device->parameters; p && *p; p++)
-			redactor_add_parameter(redactor, *p);
-		redactor_filter_line(redactor, line, line, sizeof line);
+		redactor_filter_line(redactor, line, ret, FENCE_TEXT);
+	} else {
+		(void)utf8_sanitize(ret, FENCE_TEXT, line, strlen(line));
 	}
-	(void)utf8_sanitize(ret, FENCE_TEXT, line, strlen(line));
 }
 
 /*

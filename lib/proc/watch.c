@@ -8,6 +8,7 @@
 #include "lib/proc/program.h"
 #include "lib/util/clock.h"
 #include "lib/util/pidfd.h"
+#include "lib/util/utf8.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -89,6 +90,7 @@ void proc_find_failure_reason(const char *text, size_t n, const char *prefix,
 			      char ret[static PROC_TEXT_SIZE])
 {
 	find_last_line(text, n, prefix, ret, PROC_TEXT_SIZE);
+	(void)utf8_sanitize(ret, PROC_TEXT_SIZE, ret, strlen(ret));
 }
 
 void proc_find_redacted_reason(const char *text, size_t n, const char *prefix,
@@ -125,7 +127,6 @@ static pid_t spawn_program(const struct proc_watch *watch, const struct proc_pro
 	const int fds[3] = {program->input > 0 ? program->input : -1, out, errors};
 	pid_t parent = getpid(), pid;
 
-	program_record_private_values(program);
 	/*
 	 * vfork() avoids copying the address space, which dominates the cost of starting a small
 	 * program. It is unsafe if the child must call library functions before exec, for example

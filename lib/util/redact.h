@@ -35,23 +35,19 @@ void redactor_stop_sharing(struct redactor *redactor);
 
 /* Adds at most `n` bytes of `secret`, without surrounding white space. */
 void redactor_add_secret(struct redactor *redactor, const char *secret, size_t n);
-/* Adds the possible secrets in an agent's parameter, which has the form "name=value". */
-void redactor_add_parameter(struct redactor *redactor, const char *parameter);
-/* Adds the possible secrets in a NULL-terminated list of command arguments. */
-void redactor_add_arguments(struct redactor *redactor, char *const *arguments);
 
 /*
  * Returns a copy of `text` in which REDACTED replaces the redactor's secrets and text that looks
- * like a secret. The caller frees it. Returns NULL if memory runs out.
+ * like a secret, and quotations are hidden. The caller frees it. Returns NULL if memory runs out.
  */
 char *redactor_filter_text(const struct redactor *redactor, const char *text);
 
 /* A caller that must truncate a line before filtering it needs a buffer of this size. */
 #define REDACT_LINE_SIZE 4096
 /*
- * Filters a line, and then truncates it to fit into the `size` bytes of `ret`. Only the first half
- * of REDACT_LINE_SIZE bytes can appear in the result, because the caller may have cut a secret.
- * `ret` may be `line`.
+ * Filters a line of a program's output, and stores it as a quotation (lib/util/quote.h) in the
+ * `size` bytes of `ret`. Only the first half of REDACT_LINE_SIZE bytes can appear in the result,
+ * because the caller may have cut a secret.
  */
 void redactor_filter_line(const struct redactor *redactor, const char *line, char *ret,
 			  size_t size);

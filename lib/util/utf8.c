@@ -45,7 +45,7 @@ size_t utf8_sanitize(char *to, size_t size, const char *from, size_t n)
 		step = length ? length : 1;
 		if (at + step >= size)
 			break;
-		memcpy(to + at, length ? from : "?", step);
+		memmove(to + at, length ? from : "?", step);
 	}
 	to[at] = '\0';
 	return at;

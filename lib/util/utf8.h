@@ -22,7 +22,7 @@ size_t utf8_printable_length(const char *s, size_t n);
 
 /*
  * Copies as many whole characters of the `n` input bytes as fit, replacing unprintable bytes with
- * '?'. Returns the length of the result without its NUL.
+ * '?'. Returns the length of the result without its NUL. `to` may be `from`.
  */
 size_t utf8_sanitize(char *to, size_t size, const char *from, size_t n);
 

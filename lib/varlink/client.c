@@ -4,6 +4,7 @@
 #include "include/status.h"
 #include "lib/util/clock.h"
 #include "lib/util/dry_run.h"
+#include "lib/util/quote.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -31,6 +32,7 @@ struct varlink_client {
 	int broken; /* The -errno that ended the connection, or 0 while it is usable. */
 	/* The current call was made with the "more" flag, and further replies are still to come. */
 	bool more;
+	bool hides_output;
 	struct varlink_buffer in;
 	size_t scanned;
 	char *error;
@@ -65,6 +67,11 @@ struct varlink_client *varlink_client_free(struct varlink_client *client)
 	json_decref(client->error_parameters);
 	free(client);
 	return NULL;
+}
+
+void varlink_client_hide_output(struct varlink_client *client)
+{
+	client->hides_output = true;
 }
 
 const char *varlink_client_error(const struct varlink_client *client)
@@ -216,6 +223,8 @@ static int receive_bytes(struct varlink_client *client, ha_time deadline)
 
 static int receive_message(struct varlink_client *client, ha_time deadline, json_t **ret)
 {
+	_cleanup_free_ char *public = NULL;
+	const char *text;
 	json_t *message;
 	size_t n;
 	int r;
@@ -225,8 +234,10 @@ static int receive_message(struct varlink_client *client, ha_time deadline, json
 		if (r < 0)
 			return r;
 	}
-	message =
-		json_loadb(client->in.data + client->in.start, n - 1, JSON_REJECT_DUPLICATES, NULL);
+	text = client->in.data + client->in.start;
+	if (client->hides_output && !(text = public = quote_hide_in_json(text)))
+		return -ENOMEM;
+	message = json_loads(text, JSON_REJECT_DUPLICATES, NULL);
 	varlink_buffer_consume(&client->in, n);
 	client->scanned = 0;
 	if (!json_is_object(message)) {

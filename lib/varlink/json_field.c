@@ -2,6 +2,8 @@
 /* Accessors for fields of JSON messages (include/status.h). */
 #include "include/status.h"
 
+#include "include/varlink.h"
+#include "lib/util/quote.h"
 #include "lib/util/utf8.h"
 
 #include <string.h>
@@ -26,6 +28,15 @@ json_t *status_string_to_json(const char *text)
 		}
 	}
 	return json_string_nocheck(copy);
+}
+
+char *varlink_serialize_reply(const json_t *message, bool admin)
+{
+	_cleanup_free_ char *text = message ? json_dumps(message, JSON_COMPACT) : NULL;
+
+	if (text && !admin && strstr(text, QUOTE_OPEN))
+		return quote_hide_in_json(text);
+	return TAKE_PTR(text);
 }
 
 /* ---- reading ---- */

@@ -31,10 +31,9 @@ struct request {
 static void send_message(struct varlink_session *session, json_t *message)
 {
 	_cleanup_json_ json_t *owned = message;
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text =
+		varlink_serialize_reply(owned, session->peer.access == VARLINK_ACCESS_ADMIN);
 
-	if (owned)
-		text = json_dumps(owned, JSON_COMPACT);
 	/* If the reply cannot be queued, disconnect the client so that it does not wait forever. */
 	if (!text ||
 	    varlink_buffer_append(&session->out, text, strlen(text) + 1, VARLINK_QUEUE_MAX) < 0)

@@ -29,12 +29,12 @@ def test_failed_start_shows_last_output(use_cluster):
         )
 
     for command in ('status', 'explain'):
-        output = start_until(command, 'exit status 3: port in use')
+        output = start_until(command, 'exit status 3: ‹port in use›')
         print(output)
         assert "'none'" not in output
     # A silent program must not be given the output of an earlier run.
     c.write('n1', '/etc/start', 'exit 4\n')
-    assert 'exit status 4: port' not in start_until('status', 'exit status 4')
+    assert 'exit status 4: ‹port' not in start_until('status', 'exit status 4')
 
 
 def test_secrets_stay_out_of_events_and_reports(use_cluster):

@@ -74,6 +74,8 @@ class LeakyCluster(rig.ApiServerMixin, Cluster):
         self.more = f'''# {marker('comment')}
 monitors = (
   {{ name = "script"; type = "script"; retries = 0; command = {self.command('script')}; }},
+  {{ name = "shell"; type = "script"; retries = 0;
+    command = [ "/bin/sh", "-c", "echo shell said canary; exit 1" ]; }},
   {{ name = "http"; type = "http"; retries = 0; url = "http://127.0.0.1/CANARYpath?CANARYq"; }},
   {{ name = "https"; type = "http"; retries = 0; url = "https://127.0.0.1/CANARYtls"; }} );
 fencing = {{ devices = ( {{ name = "bmc"; agent = "{self.dir}/fence_leaky";
@@ -158,7 +160,7 @@ def test_no_secret_reaches_viewers_or_operators(use_cluster, invalid_file):
     for node in c.names:
         NotifyingCluster.listen(c, node)
     c.cli('n1', 'group', 'stop', 'g-ocf-stop', check=False)
-    for place in (*OCF_RESOURCES, 'script'):
+    for place in (*OCF_RESOURCES, 'script', 'shell'):
         c.wait(f'the failure of {place}', lambda: f'{place} said' in str(c.events('n3')))
     if invalid_file:
         c.write_config('n1', f'start [ "{marker("syntax")}" ];\n')
@@ -167,11 +169,15 @@ def test_no_secret_reaches_viewers_or_operators(use_cluster, invalid_file):
     c.wait('an alert', lambda: alerts.exists() and 'g-ocf-start' in alerts.read_text())
 
     seen = collect_replies(c)
-    assert_no_secret({**seen, 'alerts': alerts.read_text()}, key)
-    assert 'fence said' in seen['n1', 'operate', 'FenceOn']
-    assert 'ocf-start said' in seen['n3', 'operate', 'report']
+    assert_no_secret({**seen, 'alerts': alerts.read_text()}, key, ' said')
+    assert '(output hidden)' in seen['n1', 'operate', 'FenceOn']
+    assert '(output hidden)' in seen['n3', 'operate', 'report']
+    assert 'fence said' in call_socket(c, 'n1', 'admin', 'FenceOn', node='n2')
+    assert 'ocf-start said (hidden)' in c.cli('n3', 'status', check=False).stdout
     assert 'bmc.example.org' in seen['n3', 'view', 'config']
     assert marker('psk') in call_socket(c, 'n3', 'admin', 'GetConfig')
+    call_socket(c, 'n1', 'admin', 'AlertRecord', subject='/mnt/\x1b[2J', sent=True, resolved=False)
+    assert '/mnt/?[2J' in [event['text'] for event in c.events('n1')]
 
 
 class LeakyDatabases(rig.ApiServerMixin, Databases):

@@ -4,6 +4,7 @@
 #include "include/collect.h"
 #include "include/config_refs.h"
 #include "include/status.h"
+#include "lib/util/quote.h"
 #include "lib/util/utf8.h"
 
 #include <string.h>
@@ -71,44 +72,35 @@ TEST(a_part_of_a_secret_is_treated_like_any_other_text)
 	}
 }
 
-TEST(possible_secrets_in_arguments_are_removed)
-{
-	static const struct {
-		char *arguments[3];
-		const char *output, *expected;
-	} cases[] = {
-		{{"correcthorse"}, "bad correcthorse", "bad (hidden)"},
-		{{"a:b@c&d;e"}, "bad a:b@c&d;e", "bad (hidden)"},
-		{{"-pa:b@c&d;e"}, "bad a:b@c&d;e", "bad (hidden)"},
-		{{"--login=a:b@c&d;e"}, "bad a:b@c&d;e", "bad (hidden)"},
-		{{"app:hunter22@db"}, "bad hunter22", "bad (hidden)"},
-		{{"--token", "xyz"}, "bad xyz", "bad (hidden)"},
-		{{"--secret", "ab cd"}, "ab, ab cd", "ab, (hidden)"},
-		{{"user=app;pwd=/x;ssl=1"}, "app /x", "app (hidden)"},
-		{{"-c", "cli -a correcthorse || echo database"},
-		 "database correcthorse",
-		 "database (hidden)"},
-		{{"--password=xyz", "start"}, "start xyz", "start (hidden)"},
-		{{"/srv/application", "192.168.10.20"}, "/srv/application 192.168.10.20", NULL},
-	};
-
-	EACH (c, cases) {
-		_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
-
-		redactor_add_arguments(redactor, c->arguments);
-		expect_filtered(redactor, c->output, c->expected);
-	}
-}
-
-TEST(only_harmless_parameters_are_kept)
+TEST(quotations_are_hidden)
 {
 	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
+	_cleanup_free_ char *json = quote_hide_in_json("[\"a ‹b\\\"c\\\\\",\"‹d› e\"]");
+	char text[32];
 
-	redactor_add_parameter(redactor, "ip=bmc.example.org");
-	redactor_add_parameter(redactor, "psk=abc");
-	redactor_add_parameter(redactor, "login=hunter22");
-	expect_filtered(redactor, "bmc.example.org abc hunter22",
-			"bmc.example.org (hidden) (hidden)");
+	assert_string_equal(json, "[\"a " QUOTE_HIDDEN "\",\"" QUOTE_HIDDEN " e\"]");
+	expect_filtered(redactor, "‹a› b ‹cut\nc", QUOTE_HIDDEN " b " QUOTE_HIDDEN "\nc");
+	redactor_filter_line(redactor, "a›b\033\n", text, sizeof text);
+	assert_string_equal(text, "‹a???b??›");
+	redactor_filter_line(redactor, QUOTE_EXEMPT "no\033quorum", text, sizeof text);
+	assert_string_equal(text, "no?quorum");
+	redactor_filter_line(redactor, "", text, sizeof text);
+	assert_string_equal(text, "");
+}
+
+TEST(truncated_quotation_hides_its_output_and_nothing_else)
+{
+	for (int indent = 0; indent < 40; indent++) {
+		_cleanup_free_ char *public = NULL;
+		char text[96], message[128];
+
+		(void)snprintf(text, sizeof text, "\033%*s‹xxxxxxxxxxxx›", indent, "");
+		quote_clean_text(text, 32);
+		(void)snprintf(message, sizeof message, "%s remedy", text);
+		public = quote_hide_in_text(message);
+		assert_null(strpbrk(public, "x\033"));
+		assert_non_null(strstr(public, "remedy"));
+	}
 }
 
 TEST(truncation_reveals_no_part_of_a_secret)
@@ -117,12 +109,12 @@ TEST(truncation_reveals_no_part_of_a_secret)
 	char line[REDACT_LINE_SIZE] = "", result[16];
 
 	redactor_add_secret(redactor, "hunter22", 8);
-	redactor_filter_line(redactor, "0123456789 hunter22", result, sizeof result);
-	assert_string_equal(result, "0123456789 (hid");
+	redactor_filter_line(redactor, "1 hunter22", result, sizeof result);
+	assert_string_equal(result, "‹1 (h[...]›");
 	for (size_t i = 0; i < sizeof line - 1; i++)
 		line[i] = "hunter22"[i % 8];
 	redactor_filter_line(redactor, line, result, sizeof result);
-	assert_string_equal(result, "(hidden)");
+	assert_string_equal(result, "‹(hidden)›");
 }
 
 TEST(missing_or_full_redactor_hides_everything)

@@ -252,7 +252,7 @@ LEVEL_TEST(faulty_agent_is_never_confirmed)
 	} table[] = {
 		{"lying", "still on after the power-off command", 1000},
 		{"back", "still on after the power-off command", 1000},
-		{"fail", "off: ERROR: Failed: no plug", 5000},
+		{"fail", "off: ‹ERROR: Failed: no plug›", 5000},
 		{"signal", "killed by signal 11", 5000},
 		{"huge", "the end", 5000},
 		{"flood", "excessive output", 5000},
@@ -305,7 +305,7 @@ LEVEL_TEST(all_devices_must_be_off)
 {
 	add_device(w, "ok", "1");
 	add_device(w, "fail", "2");
-	assert_action_fails(w, FENCE_OP_OFF, "d2:2: off: ERROR: Failed: no plug");
+	assert_action_fails(w, FENCE_OP_OFF, "d2:2: off: ‹ERROR: Failed: no plug›");
 	assert_int_equal(w->end.end.power, FENCE_READ_UNKNOWN);
 	set_mode(w, 1, "ok");
 	assert_off_confirmed(w);
@@ -493,7 +493,7 @@ LEVEL_TEST(check_runs_monitor_and_status)
 	check_read_only_action(w, FENCE_OP_CHECK, NULL);
 	assert_calls("ok 1 monitor\nok 1 status\n");
 	add_device(w, "fail", "2");
-	check_read_only_action(w, FENCE_OP_CHECK, "d2:2: monitor: ERROR: Failed: no plug");
+	check_read_only_action(w, FENCE_OP_CHECK, "d2:2: monitor: ‹ERROR: Failed: no plug›");
 }
 
 /* Only the "monitor" action of the Redfish agent notices a BMC that does not offer ForceOff. */

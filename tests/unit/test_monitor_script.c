@@ -33,13 +33,13 @@ TEST(script_failures_name_the_cause, monitor_fixture_setup, monitor_fixture_tear
 	enable_all_monitors(w);
 	expect_error(w, 0, "exit status 3");
 	w->read = 0;
-	expect_error(w, 1, "exit status 1: second: ?[1m caf\303\251");
+	expect_error(w, 1, "exit status 1: ‹second: ?[1m caf\303\251›");
 	w->read = 0;
-	expect_error(w, 2, "killed by signal 9: dying");
+	expect_error(w, 2, "killed by signal 9: ‹dying›");
 	w->read = 0;
 	expect_error(w, 3, "cannot execute the program: No such file or directory");
 	w->read = 0;
-	expect_error(w, 4, "exit status 2: no end of line");
+	expect_error(w, 4, "exit status 2: ‹no end of line›");
 	w->read = 0;
 	expect_error(w, 5, "cannot find its user: No such file or directory");
 }

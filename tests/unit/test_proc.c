@@ -202,7 +202,7 @@ TEST(failure_reason_is_read_from_stderr, proc_fixture_setup, proc_fixture_teardo
 	proc_find_failure_reason("a\nreason:b\nreason:c", 19, "reason:", f->end.text);
 	assert_string_equal(f->end.text, "c");
 	proc_find_redacted_reason("reason:c", 8, "reason:", NULL, f->end.text);
-	assert_string_equal(f->end.text, REDACTED);
+	assert_string_equal(f->end.text, "‹" REDACTED "›");
 	/* A successful program reports no reason. */
 	assert_true(run_script_with(f, "echo reason:none >&2", program) > 0);
 	wait_for_completions(f, 2);

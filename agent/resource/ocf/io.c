@@ -6,6 +6,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"
+#include "lib/util/quote.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -157,7 +158,7 @@ json_t *ocf_io_call(const struct ocf *o, const char *node, const char *method, j
 
 void ocf_io_report_reason(const char *reason)
 {
-	(void)fprintf(stderr, OCF_REASON "%s\n", reason);
+	(void)fprintf(stderr, OCF_REASON QUOTE_EXEMPT "%s\n", reason);
 }
 
 /* ---- programs ---- */
