@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Parses the command line and dispatches the command. */
 #include "cli/cli.h"
+#include "include/varlink.h"
 #include "lib/util/dry_run.h"
+#include "lib/util/parse.h"
+#include "lib/util/utf8.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -161,6 +164,20 @@ static void apply_wait_default(struct cli *cli, struct cli_args *args)
 		args->value[wait - args->options] = "";
 }
 
+/* Viewers read the events, so options and arguments other than names are left out. */
+static void announce_command(const struct cli_command *command, const struct cli_args *args)
+{
+	char text[VARLINK_REQUESTER_SIZE];
+
+	(void)snprintf(text, sizeof text, "%s", command->name);
+	for (size_t i = 0; i < CLI_ARGS_MAX && args->arg[i] && parse_object_name(args->arg[i]) >= 0;
+	     i++)
+		(void)snprintf(text + strlen(text), sizeof text - strlen(text), " %s",
+			       args->arg[i]);
+	utf8_mark_truncation(text, sizeof text);
+	varlink_set_audit_context(NULL, text);
+}
+
 /* Parses the argument vector in `input->userdata` and runs the command that it names. */
 static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args *input)
 {
@@ -192,6 +209,7 @@ static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args
 	if (cli_find_option(args.options, "--dry-run") && cli_has_option(&args, "dry-run") &&
 	    !dry_run_enter())
 		cli_fail_exit(cli, CLI_FAILED, "OutOfMemory", "out of memory");
+	announce_command(command, &args);
 	return command->run(cli, &args);
 }
 

@@ -235,6 +235,7 @@ enum event_id {
 	EVENT_GROUP_RECHECK = 514,
 	EVENT_RESTART_RESUMED = 515, /* The coordinator completes an abandoned `group restart`. */
 	EVENT_RESOURCE_RESTART_RESUMED = 516, /* The same for `resource restart`. */
+	EVENT_REQUESTED_BY = 517,	      /* Names the requester of a job or script. */
 	EVENT_FAILURES_CLEARED = 519, /* `group start` has cleared the failed starts (G16b). */
 	EVENT_ALERT_SENT = 520,	      /* holdfast-notify has delivered an alert. */
 	EVENT_ALERT_FAILED = 521,

@@ -80,6 +80,11 @@ struct varlink_server_config {
 	 */
 	void (*on_write_call)(const struct varlink_call *call, const char *method, void *userdata);
 	/*
+	 * Called before the first such method of a connection. The call waits until the name of
+	 * account `uid` is passed to varlink_call_resume(). May be NULL.
+	 */
+	void (*look_up_login)(struct varlink_call *call, uid_t uid, void *userdata);
+	/*
 	 * Called when the client of a pending call has disconnected. Drop all references to `call`;
 	 * it is freed afterwards.
 	 */
@@ -100,6 +105,9 @@ struct varlink_server;
 _must_check_ int varlink_server_new(sd_event *event, const struct varlink_server_config *config,
 				    struct varlink_server **ret);
 struct varlink_server *varlink_server_free(struct varlink_server *server);
+
+/* Runs the handler of a call that has waited for look_up_login(). */
+void varlink_call_resume(struct varlink_call *call, const char *login);
 
 /* Sends the final reply and frees `call`. */
 void varlink_reply(struct varlink_call *call, json_t *parameters);
@@ -135,11 +143,13 @@ pid_t varlink_call_pid(const struct varlink_call *call);
 #define VARLINK_REQUESTER_SIZE 64
 
 /*
- * Describes the requester for display: "root", "user 1000", "user 1000 on n2", or the name set by
- * SetRequester.
+ * Describes the requester for display: "alice", "alice on n2", or "user 1000" if the login name is
+ * unknown (docs/auditing.md).
  */
 char *varlink_call_format_requester(const struct varlink_call *call,
 				    char requester[VARLINK_REQUESTER_SIZE]);
+/* Returns the command that the client says it is carrying out, such as "service add web", or "". */
+const char *varlink_call_command(const struct varlink_call *call);
 /*
  * Returns the access level of the call. For a call forwarded by the node proxy, this is the level
  * of the original client. Base authorization on this level, never on the UID.
@@ -169,6 +179,9 @@ void varlink_handle_lower_access(struct varlink_call *call, json_t *parameters, 
  */
 void varlink_handle_introduce(struct varlink_call *call, json_t *parameters, void *userdata);
 
+/* Handles the SetLogin method, with which another node's proxy names the user of a connection. */
+void varlink_handle_set_login(struct varlink_call *call, json_t *parameters, void *userdata);
+
 /*
  * Serializes a reply. Only an administrator gets the quoted output of programs (BK10). The caller
  * frees the result, which is NULL if `message` is NULL or memory runs out.
@@ -183,16 +196,12 @@ struct varlink_groups {
 		bool exists;
 		gid_t gid;
 	} by_access[VARLINK_ACCESS_COUNT_];
-	/* UID of holdfast-rest, which authenticates its users; 0 if that user does not exist. */
-	uid_t api_server_uid;
 };
 
 struct varlink_peer {
 	uid_t uid;
 	pid_t pid;
 	enum varlink_access access;
-	/* The peer is root or the API server, so the user names it gives are trusted. */
-	bool may_impersonate;
 };
 
 /* Resolves the group names. A group that does not exist is logged and grants no access. */
@@ -250,6 +259,12 @@ _must_check_ int varlink_status_address(const char *path, struct sockaddr_un *re
 #define VARLINK_INTERFACE "io.holdfast.Agent."
 
 struct varlink_client;
+
+/*
+ * Says for which command, and for which user unless `user` is NULL, this process and its children
+ * make their calls. The daemon treats `user` like the parameter of SetRequester.
+ */
+void varlink_set_audit_context(const char *user, const char *command);
 
 /*
  * Connects to the local daemon. Returns 0 or -errno: -ENOENT or -ECONNREFUSED if no daemon runs, or

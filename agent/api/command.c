@@ -15,6 +15,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/parse.h"
+#include "lib/util/utf8.h"
 
 #include <string.h>
 
@@ -210,10 +211,22 @@ static uint8_t find_node_running_group(const struct daemon_context *ctx, const s
 	return NODE_NONE;
 }
 
+/* Adds the command that the user has typed, if the event would show a different one. */
+static void describe_requester(const struct varlink_call *call, const struct command *command,
+			       char ret[static EVENT_TEXT_SIZE])
+{
+	const char *typed = varlink_call_command(call),
+		   *shown = event_request_command_name(command->kind);
+	size_t n = strlen(varlink_call_format_requester(call, ret));
+
+	if (*typed && strncmp(typed, shown, strlen(shown)) != 0)
+		utf8_format(ret + n, EVENT_TEXT_SIZE - n, " (%s)", typed);
+}
+
 void command_submit(struct api *api, struct varlink_call *call, struct command command)
 {
 	struct pending_command *slot = NULL;
-	char requester[VARLINK_REQUESTER_SIZE];
+	char requester[EVENT_TEXT_SIZE];
 
 	for (struct pending_command *e = api->pending_commands;
 	     e < api->pending_commands + COMMANDS_MAX; e++) {
@@ -229,22 +242,21 @@ void command_submit(struct api *api, struct varlink_call *call, struct command c
 				"too many commands are in progress on this node. Try again later");
 		return;
 	}
+	describe_requester(call, &command, requester);
 	command.submitted = true;
 	command.from = command_concerns_group(&command)
 			       ? find_node_running_group(api->ctx, &command)
 			       : NODE_NONE;
 	*slot = (struct pending_command){command, call, ++api->last_token};
-	api->ctx->post_event(api->ctx,
-			     &(struct core_event){.type = CORE_EVENT_REQUEST,
-						  .request = {.kind = command.kind,
-							      .target = command.target,
-							      .group = command.group,
-							      .object = command.object,
-							      .ratio = command.ratio,
-							      .value = command.value,
-							      .token = slot->token,
-							      .text = varlink_call_format_requester(
-								      call, requester)}});
+	api->ctx->post_event(api->ctx, &(struct core_event){.type = CORE_EVENT_REQUEST,
+							    .request = {.kind = command.kind,
+									.target = command.target,
+									.group = command.group,
+									.object = command.object,
+									.ratio = command.ratio,
+									.value = command.value,
+									.token = slot->token,
+									.text = requester}});
 	api->ctx->run_iteration(api->ctx);
 }
 

@@ -108,6 +108,7 @@ void method_fence_action(struct varlink_call *call, json_t *parameters, void *us
 		varlink_reply_invalid_param(call, "level");
 		return;
 	}
+	(void)varlink_call_format_requester(call, request.requester);
 	request.power_test = strstr(varlink_call_method(call), ".FencePowerTest");
 	request.level = (uint8_t)(level - 1);
 	if (!w) {

@@ -85,6 +85,13 @@ void fault_inject_drop_if_undone(struct api *api, const struct command *command)
 void fault_inject_on_disconnect(struct api *api, const void *client);
 void fault_inject_undo_abandoned(struct api *api, ha_time now);
 
+/* ---- agent/api/logins.c ---- */
+
+/* The look_up_login() callback of the Varlink server. */
+void logins_look_up(struct varlink_call *call, uid_t uid, void *userdata);
+bool logins_drop_call(struct api *api, const struct varlink_call *call);
+void logins_free_all(struct api *api);
+
 /* ---- agent/api/steps.c ---- */
 
 void method_database_step(struct varlink_call *call, json_t *parameters, void *userdata);

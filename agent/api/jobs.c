@@ -77,12 +77,23 @@ static void mark_resize_jobs_reached(struct api *api, const struct event *event)
 	}
 }
 
+static void record_requester(struct status_shm *shm, const struct event *event)
+{
+	struct job *job = find_job_by_number(shm, event->arg[0]);
+
+	if (job)
+		(void)snprintf(job->requester, sizeof job->requester, "%.*s",
+			       VARLINK_REQUESTER_SIZE - 1, event->text);
+}
+
 void jobs_apply_event(struct api *api, const struct event *event, const struct event_record *record)
 {
 	if (event->id == EVENT_JOB_STARTED)
 		record_job_started(api->shm, record);
 	else if (event->id == EVENT_JOB_DONE || event->id == EVENT_JOB_FAILED)
 		record_job_ended(api->shm, record);
+	else if (event->id == EVENT_REQUESTED_BY)
+		record_requester(api->shm, event);
 	else if (event->id == EVENT_VOLUME_GROWN)
 		mark_resize_jobs_reached(api, event);
 }
@@ -114,6 +125,10 @@ uint64_t jobs_log_start(struct api *api, const struct manager_request *request,
 	job = find_job_by_number(api->shm, number);
 	if (job)
 		job->process_running = true;
+	if (!request->internal) {
+		context_log_event(api->ctx, EVENT_REQUESTED_BY, number, 0, request->requester);
+		api->ctx->publish_events(api->ctx);
+	}
 	return number;
 }
 

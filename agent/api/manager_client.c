@@ -520,6 +520,7 @@ static void fill_requester_info(const struct daemon_context *ctx, const struct v
 		return;
 	request->uid = varlink_call_uid(call);
 	(void)varlink_call_format_requester(call, request->requester);
+	(void)snprintf(request->typed, sizeof request->typed, "%s", varlink_call_command(call));
 	request->more = varlink_call_wants_more(call);
 	request->oneway = varlink_call_is_oneway(call);
 	request->admin = varlink_call_access(call) >= VARLINK_ACCESS_ADMIN;

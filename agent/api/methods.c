@@ -97,6 +97,7 @@ static void method_alert_record(struct varlink_call *call, json_t *parameters, v
 
 static const struct varlink_method methods[] = {
 	{METHOD("DropPrivileges"), VARLINK_ACCESS_NONE, varlink_handle_lower_access},
+	{METHOD("SetLogin"), VARLINK_ACCESS_NONE, varlink_handle_set_login},
 	{METHOD("SetRequester"), VARLINK_ACCESS_VIEW, varlink_handle_introduce},
 	{METHOD("GetStatus"), VARLINK_ACCESS_VIEW, forward_status_query},
 	{METHOD("GetConfig"), VARLINK_ACCESS_VIEW, forward_long_query},
@@ -205,6 +206,8 @@ static void on_call_abandoned(struct varlink_call *call, void *userdata)
 {
 	struct api *api = userdata;
 
+	if (logins_drop_call(api, call))
+		return;
 	volumes_cancel_callbacks(api->volumes, call);
 	if (!manager_drop_call(api->manager, call) && !site_pairing_drop_call(api, call) &&
 	    !site_role_drop_call(api, call) && !script_drop_call(api, call) &&
@@ -224,18 +227,17 @@ static void on_client_disconnected(const void *client, void *userdata)
 /* Logs which user requested a change. The events that follow show its outcome. */
 static void log_modifying_call(const struct varlink_call *call, const char *method, void *)
 {
-	const char *name = strrchr(method, '.'), *origin = varlink_call_origin(call);
+	const char *name = strrchr(method, '.'), *typed = varlink_call_command(call);
+	char requester[VARLINK_REQUESTER_SIZE];
 
 	name = name ? name + 1 : method;
 	if (strncmp(name, "Ocf", 3) == 0)
 		/* Do not log these methods, because holdfast-ocf calls them every second. */
 		return;
-	if (origin)
-		log_info("command %s by user %u on node %s", name,
-			 (unsigned int)varlink_call_uid(call), origin);
-	else
-		log_info("command %s by user %u (process %d)", name,
-			 (unsigned int)varlink_call_uid(call), (int)varlink_call_pid(call));
+	log_info("command %s (uid %u, pid %d) by %s%s%s", name,
+		 (unsigned int)varlink_call_uid(call), (int)varlink_call_pid(call),
+		 varlink_call_format_requester(call, requester), *typed ? ": holdfast " : "",
+		 typed);
 }
 
 /* ---- life cycle ---- */
@@ -263,6 +265,7 @@ int api_start(struct api *api)
 		.methods = methods,
 		.userdata = api,
 		.on_write_call = log_modifying_call,
+		.look_up_login = logins_look_up,
 		.on_call_aborted = on_call_abandoned,
 		.on_disconnect = on_client_disconnected,
 	};
@@ -366,5 +369,6 @@ void api_stop(struct api *api)
 	config_check_free_all(api);
 	config_calls_free(&api->config_calls);
 	ocf_exchange_free_all(api);
+	logins_free_all(api);
 	status_shm_close(api);
 }

@@ -72,6 +72,7 @@ struct api {
 	struct script scripts[SCRIPTS_MAX];
 	struct step steps[STEPS_MAX];
 	struct ocf_exchange *exchanges; /* pending OcfExchange calls */
+	struct login_lookup *logins;
 	struct config_calls config_calls;
 	struct config_check config_checks[CONFIG_CHECKS_MAX];
 	struct fence_client fence_clients[FENCE_CLIENTS_MAX];

@@ -144,6 +144,7 @@ static struct script *find_free_script_slot(struct api *api, const char *name, b
 void method_script_run(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
+	char requester[VARLINK_REQUESTER_SIZE];
 	struct script_call params;
 	struct script *s;
 	uint64_t limit_us;
@@ -169,4 +170,6 @@ void method_script_run(struct varlink_call *call, json_t *parameters, void *user
 	(void)snprintf(s->name, sizeof s->name, "%s", params.name);
 	context_log_event(api->ctx, EVENT_SCRIPT_STARTED, varlink_call_uid(call), limit_us,
 			  s->name);
+	context_log_event(api->ctx, EVENT_REQUESTED_BY, 0, 0,
+			  varlink_call_format_requester(call, requester));
 }

@@ -11,6 +11,7 @@
 #include "agent/daemon/context.h"
 #include "include/ipc/status_shm.h"
 #include "include/fence.h"
+#include "include/varlink.h"
 
 struct fencing;
 struct worker_client;
@@ -63,6 +64,7 @@ struct fence_manual_request {
 	bool power_test; /* with FENCE_OP_TEST: really power the target off and on (X19) */
 	uint8_t level;	 /* the fencing level for a power test, counted from 0 */
 	uid_t uid;	 /* the user who made the request */
+	char requester[VARLINK_REQUESTER_SIZE]; /* that user, as events name it */
 	/*
 	 * `step` and `end` may be NULL. `end` is called once, unless fencing_detach_client() is
 	 * called first.

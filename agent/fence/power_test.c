@@ -480,7 +480,7 @@ int fence_power_test_begin(struct fencing *fencing, const struct fence_manual_re
 		.began = clock_boottime()};
 	enter_test_phase(test, POWER_TEST_SAVING);
 	fencing->save_at = clock_boottime();
-	(void)snprintf(text, sizeof text, "by user %u", (unsigned int)request->uid);
+	(void)snprintf(text, sizeof text, "by %s", request->requester);
 	log_test_event(fencing, COMMAND_BEGUN, text);
 	return 0;
 }

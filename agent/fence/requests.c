@@ -285,8 +285,7 @@ static void log_manual_request(struct daemon_context *ctx, const struct fence_jo
 	if (end)
 		(void)snprintf(event.text, sizeof event.text, "%.95s", end->text);
 	else
-		(void)snprintf(event.text, sizeof event.text, "by user %u",
-			       (unsigned int)job->request.uid);
+		(void)snprintf(event.text, sizeof event.text, "by %s", job->request.requester);
 	ctx->log_event(ctx, &event);
 }
 

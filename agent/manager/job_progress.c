@@ -114,6 +114,7 @@ static json_t *job_to_json(const struct request_context *req, const struct job *
 		       job->from);
 	return status_json(job, .number = job->number, .kind = job_kinds[job->kind].method,
 			   .object = job->object, .id = job->id, .user = user,
+			   .requester = *job->requester ? job->requester : NULL,
 			   .state = names[job->state],
 			   .percent = job->state == JOB_SUCCEEDED ? 100 : percent,
 			   .started_wall_us = job->began_wall_us,

@@ -106,6 +106,7 @@ static _Noreturn void run_request_and_exit(struct request_context *req, int cont
 
 	agent_conn_init(control_fd, client);
 	agent_conn_show_output(req->admin);
+	varlink_set_audit_context(req->requester, req->typed);
 	if (req->queue == QUEUE_LONG)
 		(void)setpriority(PRIO_PROCESS, 0, NICE);
 	while (i < n && strcmp(handlers[i].method, req->method) != 0)

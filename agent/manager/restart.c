@@ -15,8 +15,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STEP_TIMEOUT_US	     (300 * USEC_PER_SEC)
-#define REQUESTER_TIMEOUT_US (10 * USEC_PER_SEC)
+#define STEP_TIMEOUT_US (300 * USEC_PER_SEC)
 
 struct restart {
 	struct request_context *req;
@@ -78,18 +77,6 @@ static struct step_result describe_superseded(const struct restart *r)
 
 /* ---- running the commands ---- */
 
-/* Connects to holdfastd in such a way that the events name the client, not the manager. */
-static int connect_for_requester(const struct restart *r, struct varlink_client **ret)
-{
-	json_t *reply = NULL;
-	int error = varlink_client_connect(r->req->config->socket_path, ret);
-
-	return error < 0 ? error
-			 : varlink_client_call(*ret, "SetRequester",
-					       json_pack("{s:s}", "user", r->req->requester),
-					       REQUESTER_TIMEOUT_US, &reply);
-}
-
 static void describe_call_error(const struct restart *r, const struct varlink_client *client,
 				int error, struct step_result *ret)
 {
@@ -119,7 +106,7 @@ static struct step_result run_step(const struct restart *r, const char *method, 
 	ha_time deadline = ha_time_add(clock_boottime(), r->timeout_us);
 	struct varlink_client *client = NULL;
 	struct step_result result = {0};
-	int error = connect_for_requester(r, &client);
+	int error = varlink_client_connect(r->req->config->socket_path, &client);
 	json_t *reply = NULL;
 
 	if (error >= 0)

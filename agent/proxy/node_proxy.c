@@ -8,6 +8,7 @@
 
 #include "include/ipc/tcp.h"
 #include "lib/util/address.h"
+#include "lib/util/login.h"
 
 #include <errno.h>
 #include <string.h>
@@ -154,6 +155,29 @@ static bool read_target_name(struct relay *relay, char name[PROXY_TARGET_SIZE])
 }
 
 /*
+ * Sends the user's login name, which only this node can look up, ahead of the user's own calls. The
+ * call has no reply, so a daemon that does not know the method ignores it.
+ */
+static void forward_with_login(struct relay *relay)
+{
+	const struct varlink_peer *peer = &relay->slot->peer;
+	uid_t uid = login_find_uid(peer->pid, peer->uid);
+	char name[LOGIN_SIZE];
+
+	if (uid != 0 && peer->access > VARLINK_ACCESS_VIEW && !relay->to_tcp_helper) {
+		login_look_up_name(uid, name);
+		if (relay_send_json(relay, &relay->remote,
+				    json_pack("{s:s, s:b, s:{s:s}}", "method",
+					      VARLINK_INTERFACE "SetLogin", "oneway", 1,
+					      "parameters", "name", name)) < 0) {
+			relay_send_error(relay, "unreachable", "the node closed the connection");
+			return;
+		}
+	}
+	relay_forward_until_closed(relay);
+}
+
+/*
  * Tells the remote node which user the connection is for. An error reply is passed to the client
  * unchanged.
  */
@@ -177,7 +201,7 @@ static void open_remote_session(struct relay *relay, const char *name)
 		reply[n] = '\n';
 		(void)relay_send_all(relay, &relay->local, reply, (size_t)n + 1);
 	} else {
-		relay_forward_until_closed(relay);
+		forward_with_login(relay);
 	}
 }
 
@@ -202,7 +226,7 @@ static void run_outbound_relay(struct relay *relay)
 	relay->slot->node = (uint8_t)node;
 	if (node == channel->settings.self) {
 		if (relay_connect_agent(relay, &relay->remote))
-			relay_forward_until_closed(relay);
+			forward_with_login(relay);
 	} else if (is_reader_limit_reached(relay)) {
 		relay_send_error(relay, "busy", "read-only users have too many connections to %s",
 				 name);

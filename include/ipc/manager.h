@@ -68,6 +68,7 @@ struct manager_request {
 	uint8_t from;  /* the client's node */
 	uint32_t uid;
 	char requester[VARLINK_REQUESTER_SIZE]; /* the client, as events name it */
+	char typed[VARLINK_REQUESTER_SIZE];	/* see varlink_call_command() */
 	uint32_t id;				/* the volume or site of an internal job */
 	struct command command; /* the command whose result to report, if `method` is "command" */
 	/*

@@ -192,6 +192,7 @@ struct job {
 	bool reached;	      /* an event has reported that the target value was reached */
 	bool process_running; /* the local process that started the job is still running */
 	char from[NAME_SIZE]; /* the requester's node */
+	char requester[VARLINK_REQUESTER_SIZE];
 	char object[EVENT_TEXT_SIZE];
 	char message[EVENT_TEXT_SIZE]; /* why the job has failed */
 	uint64_t began_wall_us, ended_wall_us;

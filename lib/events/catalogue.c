@@ -571,7 +571,7 @@ static const struct event_info catalogue[] = {
 	 "{origin} could not apply the new configuration and keeps the old one{text}. It will try "
 	 "again"},
 	{EVENT_SCRIPT_STARTED, EVENT_NOTICE, "script-started", {"user id", "time limit"},
-	 "{origin} is running script{named} for user {0} (timeout {1time})"},
+	 "{origin} is running script{named} (timeout {1time})"},
 	{EVENT_SCRIPT_ENDED, EVENT_NOTICE, "script-ended",
 	 {"exit code, or 128 plus the signal number", "duration"},
 	 "script{named} on {origin} finished with exit code {0} after {1time}"},
@@ -592,6 +592,8 @@ static const struct event_info catalogue[] = {
 	{EVENT_RESOURCE_RESTART_RESUMED, EVENT_NOTICE, "resource-restart-resumed", {NULL},
 	 "starting resource {resource}, because {node} has not completed the restart that it "
 	 "began{text}"},
+	{EVENT_REQUESTED_BY, EVENT_NOTICE, "requested-by", {"job number, or 0 for a script"},
+	 "{origin} received the request for this {0?script|job}{from}"},
 	{EVENT_FAILURES_CLEARED, EVENT_INFO, "failures-cleared", {NULL},
 	 "the recorded failures of group {group} were cleared by a command{text}"},
 	{EVENT_ALERT_SENT, EVENT_INFO, "alert-sent", {"0 problem, 1 recovery"},

@@ -5,12 +5,10 @@
 
 #include <errno.h>
 #include <grp.h>
-#include <pwd.h>
 #include <string.h>
 #include <sys/socket.h>
 
-#define GROUPS_INITIAL	64
-#define API_SERVER_USER "holdfast-rest"
+#define GROUPS_INITIAL 64
 
 static bool resolve_group_id(const char *name, gid_t *ret_gid)
 {
@@ -51,9 +49,6 @@ enum varlink_access varlink_access_from_string(const char *name)
 void varlink_groups_load(struct varlink_groups *groups,
 			 const char *const names[VARLINK_ACCESS_COUNT_])
 {
-	const struct passwd *api_user = getpwnam(API_SERVER_USER);
-
-	groups->api_server_uid = api_user ? api_user->pw_uid : 0;
 	for (unsigned int i = VARLINK_ACCESS_VIEW; i < VARLINK_ACCESS_COUNT_; i++)
 		groups->by_access[i].exists = resolve_group_id(names[i], &groups->by_access[i].gid);
 }
@@ -118,8 +113,6 @@ int varlink_read_peer_creds(int fd, const struct varlink_groups *groups, struct 
 	by_other = varlink_access_for_user(groups, cred.uid, gids, n_gids);
 	*ret = (struct varlink_peer){.uid = cred.uid,
 				     .pid = cred.pid,
-				     .access = by_primary > by_other ? by_primary : by_other,
-				     .may_impersonate =
-					     cred.uid == groups->api_server_uid || cred.uid == 0};
+				     .access = by_primary > by_other ? by_primary : by_other};
 	return 0;
 }

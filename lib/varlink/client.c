@@ -26,6 +26,8 @@
 #define HOST_TIMEOUT_US		 120000000ULL
 #define STATUS_SOCKET_TIMEOUT_US 500000ULL
 #define REPLY_MAX		 (VARLINK_QUEUE_MAX + 4096)
+#define USER_VARIABLE		 "HOLDFAST_AUDIT_USER"
+#define COMMAND_VARIABLE	 "HOLDFAST_AUDIT_COMMAND"
 
 struct varlink_client {
 	int fd;
@@ -171,6 +173,14 @@ static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
 	return false;
 }
 
+void varlink_set_audit_context(const char *user, const char *command)
+{
+	if (user)
+		(void)setenv(USER_VARIABLE, user, 1);
+	/* A command that runs further commands remains the one that was typed. */
+	(void)setenv(COMMAND_VARIABLE, command, user != NULL);
+}
+
 static int send_call(struct varlink_client *client, const char *method, json_t *parameters,
 		     bool more)
 {
@@ -191,6 +201,10 @@ static int send_call(struct varlink_client *client, const char *method, json_t *
 		return -ENOMEM;
 	if (dry_run_is_active() && !is_allowed_in_dry_run(method, parameters))
 		return -EROFS;
+	/* jansson adds no member for a NULL string. */
+	(void)json_object_set_new(message, VARLINK_USER_MEMBER, json_string(getenv(USER_VARIABLE)));
+	(void)json_object_set_new(message, VARLINK_COMMAND_MEMBER,
+				  json_string(getenv(COMMAND_VARIABLE)));
 	text = json_dumps(message, JSON_COMPACT);
 	if (!text)
 		return -ENOMEM;

@@ -6,6 +6,8 @@
 
 #include "include/varlink.h"
 
+#include "lib/util/login.h"
+
 #include <stddef.h>
 
 /*
@@ -62,6 +64,10 @@ static inline size_t varlink_buffer_length(const struct varlink_buffer *b)
 enum varlink_access varlink_access_for_user(const struct varlink_groups *groups, uid_t uid,
 					    const gid_t *gids, size_t n);
 
+/* Optional members of a request, which older daemons ignore; see varlink_set_audit_context(). */
+#define VARLINK_USER_MEMBER    "io.holdfast.user"
+#define VARLINK_COMMAND_MEMBER "io.holdfast.command"
+
 /* ---- Protocol state of one client, without any I/O ---- */
 
 /* State shared by all sessions of a server. */
@@ -81,6 +87,9 @@ struct varlink_session {
 	uid_t origin_uid;
 	/* The user name that the client has given in a call of the method SetRequester, or "". */
 	char requester[VARLINK_REQUESTER_SIZE];
+	char command[VARLINK_REQUESTER_SIZE]; /* see varlink_call_command() */
+	char login[LOGIN_SIZE];	  /* The verified login name, or "" if it is not known yet. */
+	uint64_t forwarded_calls; /* The number of calls since DropPrivileges. */
 	struct varlink_buffer in, out;
 	size_t scanned;
 	struct varlink_call *call; /* The call in progress. */

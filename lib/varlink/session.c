@@ -6,6 +6,7 @@
  */
 #include "lib/varlink/internal.h"
 #include "lib/util/parse.h"
+#include "lib/util/quote.h"
 #include "lib/util/utf8.h"
 
 #include <assert.h>
@@ -13,10 +14,14 @@
 #include <stdio.h>
 #include <string.h>
 
+/* This account authenticates its own users, so the names that it gives are trusted. */
+#define API_SERVER_USER "holdfast-rest"
+
 struct varlink_call {
 	struct varlink_session *session;
 	const char *method; /* The method name, which points into the method table. */
 	bool more, oneway;
+	json_t *parameters; /* Owned while the call waits for the login name; otherwise NULL. */
 };
 
 struct request {
@@ -149,41 +154,66 @@ const char *varlink_call_origin(const struct varlink_call *call)
 	return call->session->origin[0] ? call->session->origin : NULL;
 }
 
+/* ---- the requester (docs/auditing.md) ---- */
+
 char *varlink_call_format_requester(const struct varlink_call *call,
 				    char requester[VARLINK_REQUESTER_SIZE])
 {
-	const char *origin = varlink_call_origin(call), *name = call->session->requester;
-	unsigned int uid = varlink_call_uid(call);
-	char user[VARLINK_ORIGIN_SIZE + 24];
+	const struct varlink_session *session = call->session;
+	const char *claimed = session->requester, *on = session->origin[0] ? " on " : "";
+	uid_t uid = varlink_call_uid(call);
+	char login[LOGIN_SIZE] = "root";
 
-	if (uid == 0)
-		(void)snprintf(user, sizeof user, "root%s%s", origin ? " on " : "",
-			       origin ? origin : "");
-	else
-		(void)snprintf(user, sizeof user, "user %u%s%s", uid, origin ? " on " : "",
-			       origin ? origin : "");
-	if (!*name)
-		(void)snprintf(requester, VARLINK_REQUESTER_SIZE, "%s", user);
-	else if (call->session->peer.may_impersonate && !origin)
-		(void)snprintf(requester, VARLINK_REQUESTER_SIZE, "%s", name);
-	else /* Any client could claim this name, so the real user is shown next to it. */
-		(void)snprintf(requester, VARLINK_REQUESTER_SIZE, "%.*s (%s)",
-			       (int)utf8_prefix_length(name, strlen(name),
-						       VARLINK_REQUESTER_SIZE - 4 - strlen(user)),
-			       name, user);
+	if (session->login[0])
+		memcpy(login, session->login, sizeof login);
+	else if (uid != 0)
+		login_read_name(uid, -1, login);
+	if (!*claimed || strcmp(login, "root") == 0 || strcmp(login, API_SERVER_USER) == 0)
+		utf8_format(requester, VARLINK_REQUESTER_SIZE, "%s%s%s", *claimed ? claimed : login,
+			    on, session->origin);
+	else /* Any client could claim this name, so the verified one comes first. */
+		utf8_format(requester, VARLINK_REQUESTER_SIZE, "%s%s%s for %s", login, on,
+			    session->origin, claimed);
 	return requester;
+}
+
+const char *varlink_call_command(const struct varlink_call *call)
+{
+	return call->session->command;
+}
+
+/* Returns false, and leaves `ret` unchanged, unless the member is a printable text that fits. */
+static bool copy_member(const json_t *object, const char *name, char *ret, size_t size)
+{
+	const char *text = json_string_value(json_object_get(object, name));
+
+	/* A quotation mark would hide the rest of an event from viewers. */
+	if (!text || !*text || strlen(text) >= size || !utf8_is_printable(text) ||
+	    strstr(text, QUOTE_OPEN))
+		return false;
+	memcpy(ret, text, strlen(text) + 1);
+	return true;
 }
 
 void varlink_handle_introduce(struct varlink_call *call, json_t *parameters, void *)
 {
-	const char *user = json_string_value(json_object_get(parameters, "user"));
-
-	if (!user || !*user || strlen(user) >= VARLINK_REQUESTER_SIZE || !utf8_is_printable(user)) {
+	if (copy_member(parameters, "user", call->session->requester, VARLINK_REQUESTER_SIZE))
+		varlink_reply(call, NULL);
+	else
 		varlink_reply_invalid_param(call, "user");
-		return;
-	}
-	(void)snprintf(call->session->requester, VARLINK_REQUESTER_SIZE, "%s", user);
-	varlink_reply(call, NULL);
+}
+
+void varlink_handle_set_login(struct varlink_call *call, json_t *parameters, void *)
+{
+	/* The proxy makes the first call, and the user makes all further ones. */
+	if (call->session->forwarded_calls != 1 ||
+	    call->session->peer.access < VARLINK_ACCESS_OPERATE)
+		varlink_reply_error(call, "io.holdfast.Agent.PermissionDenied",
+				    json_pack("{s:s}", "needs", "root"));
+	else if (copy_member(parameters, "name", call->session->login, LOGIN_SIZE))
+		varlink_reply(call, NULL);
+	else
+		varlink_reply_invalid_param(call, "name");
 }
 
 /* ---- lowering the access level of a forwarded connection ---- */
@@ -296,6 +326,45 @@ static void reply_permission_denied(struct varlink_call *call,
 				      "group", service->group[needs]));
 }
 
+static void run_handler(struct varlink_call *call, const struct varlink_method *method,
+			json_t *parameters)
+{
+	const struct varlink_service *service = call->session->service;
+
+	if (method->access > VARLINK_ACCESS_VIEW && service->on_write_call)
+		service->on_write_call(call, method->name, service->userdata);
+	method->handler(call, parameters, service->userdata);
+}
+
+void varlink_call_resume(struct varlink_call *call, const char *login)
+{
+	_cleanup_json_ json_t *parameters = TAKE_PTR(call->parameters);
+
+	(void)snprintf(call->session->login, LOGIN_SIZE, "%s", login);
+	run_handler(call, find_method(call->session->service, call->method), parameters);
+}
+
+/* Returns whether varlink_call_resume() takes care of the call. */
+static bool wait_for_login(struct varlink_call *call, json_t *parameters)
+{
+	struct varlink_session *session = call->session;
+	uid_t uid;
+
+	if (session->login[0] || session->origin[0] || !session->service->look_up_login)
+		return false;
+	uid = login_find_uid(session->peer.pid, session->peer.uid);
+	if (uid == 0)
+		return false;
+	/* A client that wants no reply may disconnect at once, which would abort the call. */
+	if (call->oneway) {
+		login_read_name(uid, -1, session->login);
+		return false;
+	}
+	call->parameters = json_incref(parameters);
+	session->service->look_up_login(call, uid, session->service->userdata);
+	return true;
+}
+
 /*
  * Checks the flags, access rights and parameter names of a request, and calls the method's handler.
  * `parameters` must be a JSON object.
@@ -341,10 +410,9 @@ static void dispatch_call(struct varlink_call *call, const struct request *reque
 		varlink_reply_invalid_param(call, unknown);
 		return;
 	}
-	if (method->access > VARLINK_ACCESS_VIEW && service->on_write_call)
-		service->on_write_call(call, method->name, service->userdata);
 	call->method = method->name;
-	method->handler(call, parameters, service->userdata);
+	if (method->access <= VARLINK_ACCESS_VIEW || !wait_for_login(call, parameters))
+		run_handler(call, method, parameters);
 }
 
 /* Parses and dispatches one request. `text` has `n` bytes, not counting the terminating NUL. */
@@ -379,6 +447,11 @@ static void handle_message(struct varlink_session *session, const char *text, si
 	*call = (struct varlink_call){
 		.session = session, .more = request.more, .oneway = request.oneway};
 	session->call = call;
+	session->forwarded_calls += session->origin[0] != '\0';
+	(void)copy_member(message, VARLINK_USER_MEMBER, session->requester,
+			  sizeof session->requester);
+	(void)copy_member(message, VARLINK_COMMAND_MEMBER, session->command,
+			  sizeof session->command);
 	dispatch_call(call, &request, request.parameters ? request.parameters : none);
 }
 
@@ -424,6 +497,7 @@ void varlink_session_cleanup(struct varlink_session *session)
 		 */
 		assert(session->call == call);
 		session->call = NULL;
+		json_decref(call->parameters);
 		free(call);
 	}
 	if (session->service->on_disconnect)

@@ -90,6 +90,7 @@ def test_method_permissions_match_manual(use_cluster):
     required = documented_permissions()
     # These methods are reserved for Holdfast's own processes and for other sites.
     others = ['DropPrivileges', 'PeerExchange', 'PeerPair', 'PeerHello', 'PeerTerm', 'PeerDemote']
+    others.append('SetLogin')
     c = use_cluster(
         ServiceCluster(
             lambda c: [group_config('app', [c.service('sapp')])],

@@ -188,6 +188,11 @@ FAKE(const void *, varlink_call_client)(const struct varlink_call *call)
 	return call;
 }
 
+FAKE(const char *, varlink_call_command)(const struct varlink_call *)
+{
+	return "";
+}
+
 FAKE(uid_t, varlink_call_uid)(const struct varlink_call *)
 {
 	return 1017;

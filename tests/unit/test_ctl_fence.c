@@ -10,6 +10,12 @@
 #include <errno.h>
 #include <sys/wait.h>
 
+FAKE(char *, varlink_call_format_requester)
+(const struct varlink_call *, char requester[VARLINK_REQUESTER_SIZE])
+{
+	return strcpy(requester, "alice");
+}
+
 /* ---- fake fence executor and watchdog ---- */
 
 static struct fence_step pdu_step = {
@@ -375,6 +381,7 @@ TEST(fence_requests_report_steps, fence_api_setup, api_fixture_teardown)
 		assert_int_equal(fake.request.action, orders[i / 2].verb);
 		assert_int_equal(fake.request.target, 1);
 		assert_int_equal(fake.request.uid, 1017);
+		assert_string_equal(fake.request.requester, "alice");
 		assert_false(call.ended);
 		fake.request.step(&step, fake.request.userdata);
 		assert_int_equal(call.n_more, call.more);

@@ -159,17 +159,17 @@ TEST(client_slot_limits)
 		struct varlink_peer peer;
 		bool ok;
 	} rows[] = {
-		{{0, 0, 0, 0}, {1000, 1, VARLINK_ACCESS_VIEW, false}, true},
-		{{15, 15, 15, 15}, {1000, 1, VARLINK_ACCESS_VIEW, false}, true},
-		{{16, 16, 16, 16}, {1000, 1, VARLINK_ACCESS_VIEW, false}, false},
-		{{28, 28, 0, 28}, {1000, 1, VARLINK_ACCESS_VIEW, false}, false},
-		{{28, 28, 0, 28}, {1000, 1, VARLINK_ACCESS_OPERATE, false}, true},
-		{{56, 56, 1, 28}, {1000, 1, VARLINK_ACCESS_OPERATE, false}, false},
-		{{55, 55, 55, 0}, {1000, 1, VARLINK_ACCESS_ADMIN, false}, true},
-		{{56, 56, 0, 28}, {1000, 1, VARLINK_ACCESS_ADMIN, false}, false},
-		{{56, 56, 0, 28}, {0, 1, VARLINK_ACCESS_ADMIN, false}, true},
-		{{63, 55, 8, 28}, {0, 1, VARLINK_ACCESS_ADMIN, false}, true},
-		{{64, 55, 9, 28}, {0, 1, VARLINK_ACCESS_ADMIN, false}, false},
+		{{0, 0, 0, 0}, {1000, 1, VARLINK_ACCESS_VIEW}, true},
+		{{15, 15, 15, 15}, {1000, 1, VARLINK_ACCESS_VIEW}, true},
+		{{16, 16, 16, 16}, {1000, 1, VARLINK_ACCESS_VIEW}, false},
+		{{28, 28, 0, 28}, {1000, 1, VARLINK_ACCESS_VIEW}, false},
+		{{28, 28, 0, 28}, {1000, 1, VARLINK_ACCESS_OPERATE}, true},
+		{{56, 56, 1, 28}, {1000, 1, VARLINK_ACCESS_OPERATE}, false},
+		{{55, 55, 55, 0}, {1000, 1, VARLINK_ACCESS_ADMIN}, true},
+		{{56, 56, 0, 28}, {1000, 1, VARLINK_ACCESS_ADMIN}, false},
+		{{56, 56, 0, 28}, {0, 1, VARLINK_ACCESS_ADMIN}, true},
+		{{63, 55, 8, 28}, {0, 1, VARLINK_ACCESS_ADMIN}, true},
+		{{64, 55, 9, 28}, {0, 1, VARLINK_ACCESS_ADMIN}, false},
 	};
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)

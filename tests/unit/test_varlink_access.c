@@ -149,7 +149,7 @@ static int child_lower(void)
 	json_decref(reply);
 	if (!has_requester_name(client, "user 5 on node2") || introduce_user(client, "") == 0 ||
 	    introduce_user(client, "alice") != 0 ||
-	    !has_requester_name(client, "alice (user 5 on node2)") ||
+	    !has_requester_name(client, "user 5 on node2 for alice") ||
 	    is_call_permitted(client, "io.test.Operate", "operate", OPERATE_GROUP))
 		return 8;
 	varlink_client_free(client);
@@ -165,7 +165,7 @@ static int child_impersonate(void)
 		return 1;
 	if (introduce_user(client, "alice\nroot") == 0 || introduce_user(client, "alice") != 0)
 		return 2;
-	if (!has_requester_name(client, "alice (user 65534)"))
+	if (!has_requester_name(client, "user 65534 for alice"))
 		return 3;
 	varlink_client_free(client);
 	return 0;
