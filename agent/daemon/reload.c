@@ -136,8 +136,8 @@ static int activate_pending_config(struct agent *agent, uint64_t generation,
 	agent->config_txn->pending.config = NULL;
 	agent->ctx.config = old;
 	api_on_config_change(&agent->api);
-	prereq_reset_for_reload(&agent->prereqs);
 	agent->ctx.config = config;
+	prereq_reset_for_reload(&agent->prereqs);
 	resources_reload(agent->resources, config);
 	switch_to_new_core(agent, &prepared);
 	resource_probe_changed(agent, old);

@@ -9,6 +9,7 @@ import pytest
 from lib import BIN, VIP, VIP6, Cluster, check, sh
 from test_arbiter import Pair
 from test_bpf_datapath import make_bpf_cluster, wait_datapath_ready
+from test_groups import group_config
 from test_reachability import wait_healthy, wait_reason, with_heartbeat_network
 from test_unknown_state import Services, unit
 
@@ -168,6 +169,24 @@ def test_failed_start_outlasts_its_mark(use_cluster, command):
     c.repair('app', 'start', 'n1')
     c.cli('n3', 'group', *command)
     wait_healthy(c)
+
+
+def test_failed_start_stays_with_its_group_when_another_is_removed(use_cluster):
+    c = use_cluster(Cluster())
+    c.make_service()
+    failing, sound = (group_config(name, [c.service(f's{name}')]) for name in 'ab')
+    c.groups = f'( {failing}, {sound} )'
+    c.order('sa', 'start', 'n1')
+    c.up().wait_group('n1', 'a', current=['n2'])
+    wait_reason(c, 'n1', 'last start of sa failed')
+    c.cli('n1', 'group', 'stop', 'a', '--wait')
+    c.groups = f'( {sound} )'
+    Path(c.dir, 'new').write_text(c.config_text('n1'))
+    c.wait_forwarding()
+    c.cli('n1', 'config', 'apply', f'{c.dir}/new', '--yes')
+    c.cli('n1', 'group', 'move', 'b', 'n3', '--wait')
+    wait_healthy(c)
+    assert 'b' not in [e['group'] for e in c.events('n1', 'prerequisite-unmet')]
 
 
 def test_bridge_with_a_guest_loses_its_uplink(use_cluster):
