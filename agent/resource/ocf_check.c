@@ -59,12 +59,12 @@ static void warn_unknown_parameter(const struct agent_check *check, const char *
 }
 
 /*
- * Returns whether the parameter is one of Pacemaker's meta attributes or a tracing option. Agents
+ * Returns whether the parameter has Pacemaker's reserved prefix or is a tracing option. Agents
  * accept these without declaring them.
  */
 static bool is_generic_parameter(const char *pair)
 {
-	return strncmp(pair, "CRM_meta_", 9) == 0 || strncmp(pair, "trace_", 6) == 0;
+	return strncmp(pair, "CRM_", 4) == 0 || strncmp(pair, "trace_", 6) == 0;
 }
 
 static void check_parameters(const struct agent_check *check)

@@ -90,6 +90,7 @@ FAULTS = {
     'mail': (primitive('mail', 'postfix'), ['default instance']),
     'relay': (primitive('relay', 'postfix', config_dir='/etc/postfix-relay'), []),
     'rsync': (primitive('rsync', 'rsyncd'), ['stale PID file']),
+    'vm': (primitive('vm', 'VirtualDomain', shutdown_mode='agent'), ['CRM_shutdown_mode']),
 }
 
 

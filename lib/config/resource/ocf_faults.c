@@ -107,6 +107,12 @@ static bool is_default_postfix(const struct config *, const struct resource_conf
 	       strcmp(directory, "/etc/postfix/") == 0;
 }
 
+static bool has_shutdown_mode(const struct config *, const struct resource_config *resource)
+{
+	return ocf_get_parameter(resource, "shutdown_mode") &&
+	       !ocf_get_parameter(resource, "CRM_shutdown_mode");
+}
+
 /* ---- the table ---- */
 
 #define TESTED_VERSIONS "4.12.0, 4.16.0"
@@ -154,6 +160,10 @@ const struct ocf_fault ocf_faults[] = {
 	{"rsyncd", TESTED_VERSIONS, NULL,
 	 "after a crash of the server or the node, the stale PID file makes every start fail",
 	 "Use type = \"systemd\" with unit = \"rsync.service\""},
+	{"VirtualDomain", "4.12.0", has_shutdown_mode,
+	 "it ignores shutdown_mode, so a guest that needs this mode is powered off when its stop "
+	 "times out",
+	 "Also set CRM_shutdown_mode, which the agent reads"},
 	{.agent = NULL},
 };
 
