@@ -29,4 +29,10 @@ void config_report_add_lines(struct config_report *report, const char *lines);
 const char *config_report_first_error(const struct config_report *report,
 				      char ret[CONFIG_BRIEF_SIZE]);
 
+/*
+ * Returns a copy of a monitor's URL without its path and query, which may hold a token (BK11). The
+ * caller frees it. Returns NULL if `url` is NULL or memory runs out.
+ */
+char *config_hide_url_path(const char *url);
+
 #endif

@@ -298,6 +298,7 @@ FIELD(monitor, STATE, status, .label = "Status", .column = "STATUS", .detail = t
       .words = "Normal|Caution|Error|Unknown|Suspend|Offline",
       METRIC("monitor_status", "Combined state of a monitor on all nodes."))
 FIELD(monitor, TEXT, type, .label = "Type", .column = "TYPE", .rest = 1)
+FIELD(monitor, TEXT, url)
 FIELD(monitor, TEXT, comment, .label = "Comment")
 FIELD(monitor, TEXT, recovery, .label = "Recovery Target", .column = "RECOVERS", .none = "-")
 FIELD(monitor, FLAG, critical, .label = "Critical", .rare = true, .words = "yes")

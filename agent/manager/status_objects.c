@@ -5,6 +5,7 @@
  */
 #include "agent/manager/request.h"
 
+#include "include/config_values.h"
 #include "include/resource_type.h"
 #include "agent/report/command.h"
 #include "lib/util/mac.h"
@@ -601,6 +602,7 @@ json_t *status_monitor_to_json(const struct request_context *req, size_t index)
 {
 	uint16_t m = (uint16_t)index;
 	const struct monitor_config *config = &req->config->monitors[m];
+	_cleanup_free_ char *url = config_hide_url_path(config->url);
 	struct core_monitor_info info;
 	const char *elsewhere;
 
@@ -609,7 +611,7 @@ json_t *status_monitor_to_json(const struct request_context *req, size_t index)
 	elsewhere = most_common_monitor_status(&info, config->nodes);
 	return status_json(
 		monitor, .name = config->name, .type = config_monitor_type_to_string(config->type),
-		.comment = config->comment,
+		.url = url, .comment = config->comment,
 		.status =
 			is_cluster_state_known(req) ? monitor_status_name(info.status) : "Unknown",
 		.critical = config->critical, .recovery = recovery_target_name(req->config, config),

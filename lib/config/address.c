@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Value types for addresses and URLs: node links, monitor targets and etcd endpoints. */
 #include "lib/config/internal.h"
+#include "include/config_values.h"
 #include "lib/util/address.h"
 #include "lib/util/hostname.h"
 #include "lib/util/parse.h"
@@ -226,17 +227,22 @@ static int parse_host_name(const struct config_slot *slot, const char *text,
 	return config_set_text(slot, text);
 }
 
-/* Prints a URL. Viewers see only its host and port, because the rest may hold a token (BK11). */
+char *config_hide_url_path(const char *url)
+{
+	const char *path = url ? strchr(url + strlen("https://"), '/') : NULL;
+	char *shown;
+
+	if (!path || !path[1])
+		return url ? strdup(url) : NULL;
+	return asprintf(&shown, "%.*s/" REDACTED, (int)(path - url), url) < 0 ? NULL : shown;
+}
+
 static void print_url(struct config_slot *slot)
 {
 	const char *url = *(char *const *)slot->field;
-	const char *path = url ? strchr(url + strlen("https://"), '/') : NULL;
-	_cleanup_free_ char *shown = NULL;
+	_cleanup_free_ char *shown = config_hide_url_path(url);
 
-	if (!slot->hide_secrets || !path || !path[1])
-		config_put_text(slot, url);
-	else if (asprintf(&shown, "%.*s/" REDACTED, (int)(path - url), url) > 0)
-		config_put_text(slot, shown);
+	config_put_text(slot, slot->hide_secrets ? shown : url);
 }
 
 /* ---- etcd endpoints ---- */

@@ -83,7 +83,7 @@ function monitorCommands(monitor, status) {
 	});
 }
 
-const monitorFacts = (m, status) => [fact('Type', typeLabel(m.type)), fact('Recovery target', m.recovery),
+const monitorFacts = (m, status) => [fact('Type', typeLabel(m.type)), fact('URL', m.url), fact('Recovery target', m.recovery),
 	status.nodes.map(n => fact(n.name, monitorLabel(monitorOn(m, n), n))), fact('Comment', m.comment)];
 
 // ---- nodes ----

@@ -115,17 +115,17 @@ const ghosts = node => (prediction.groups ?? []).filter(g => g.after === node &&
 function card(node, cluster) {
 	const {groups} = cluster, predictable = canPredict(node, cluster);
 	const {name} = node, bad = node.monitors_in_error ?? [], state = stateOf(node, cluster);
-	const lost = prediction.node === name, open = () => {
+	const previewed = prediction.node === name, open = () => {
 		if (predictable)
 			predictFailure(name);
 		openDialog('node', name);
 	};
-	return h('li', {key: name, class: `node ${state.look}${lost ? ' lost' : ''}`,
+	return h('li', {key: name, class: `node ${state.look}${previewed ? ' previewed' : ''}`,
 		onmouseenter: () => predictable && predictOnHover(name), onmouseleave: () => predictOnHover('')},
 	h('h3', null, h('button', {onclick: open, onfocus: () => predictable && predictOnHover(name), onblur: () => predictOnHover('')}, dot(state.look), name), ' ', h('small', null, state.word, !node.can_host && ', witness',
 		node.standby && ', standby', node.maintenance && ', in maintenance')),
 	h('small', null, node.addresses?.join(', ')),
-	h('div', {class: 'pills'}, groups.filter(g => g.current === name).map(pill), !lost && ghosts(name)),
+	h('div', {class: 'pills'}, groups.filter(g => g.current === name).map(pill), !previewed && ghosts(name)),
 	bad.length > 0 && h('p', {class: 'bad'}, `Failed monitors: ${bad.join(', ')}`),
 	h('p', {class: 'plugs'}));
 }

@@ -174,6 +174,7 @@ def test_no_secret_reaches_viewers_or_operators(use_cluster, invalid_file):
     assert '(output hidden)' in seen['n3', 'operate', 'report']
     assert 'fence said' in call_socket(c, 'n1', 'admin', 'FenceOn', node='n2')
     assert 'ocf-start said (hidden)' in c.cli('n3', 'status', check=False).stdout
+    assert 'https://127.0.0.1/(hidden)' in seen['n3', 'view', 'status']
     assert 'bmc.example.org' in seen['n3', 'view', 'config']
     assert marker('psk') in call_socket(c, 'n3', 'admin', 'GetConfig')
     call_socket(c, 'n1', 'admin', 'AlertRecord', subject='/mnt/\x1b[2J', sent=True, resolved=False)
