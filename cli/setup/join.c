@@ -9,6 +9,7 @@
 #include "include/config.h"
 #include "lib/util/address.h"
 #include "lib/util/clock.h"
+#include "lib/util/hostname.h"
 #include "lib/util/log.h"
 #include "lib/util/parse.h"
 #include "lib/util/secret.h"
@@ -209,20 +210,27 @@ static int serve_setup_requests(struct joiner *joiner)
 
 /* ---- Connecting ---- */
 
-/* Parses "10.0.0.1", or "10.0.0.1/7413" if a running cluster occupies the default port. */
-static int parse_setup_address(const char *text, struct sockaddr_storage *ret)
+/*
+ * Parses an address or a host name, followed by "/7413" if a running cluster occupies the default
+ * port. Returns NULL, or an error message.
+ */
+static const char *parse_setup_address(const char *text, struct sockaddr_storage *ret)
 {
-	char address[INET6_ADDRSTRLEN] = "";
+	char host[HOSTNAME_SIZE] = "", resolved[HOSTNAME_SIZE] = "";
 	uint64_t port = SETUP_PORT;
 	size_t n = strcspn(text, "/");
+	const char *problem;
 
-	if (n >= sizeof address || (text[n] && parse_u64(text + n + 1, 1, UINT16_MAX, &port) < 0))
-		return -EINVAL;
-	memcpy(address, text, n);
-	if (address_parse(address, ret) < 0)
-		return -EINVAL;
+	if (text[n] && parse_u64(text + n + 1, 1, UINT16_MAX, &port) < 0)
+		return "the port is invalid";
+	memcpy(host, text, n < sizeof host ? n : 0);
+	problem = hostname_is_valid(host) ? hostname_resolve(host, resolved) : NULL;
+	if (problem)
+		return problem;
+	if (address_parse(*resolved ? resolved : host, ret) < 0)
+		return "it is neither an address nor a host name";
 	address_set_port(ret, (uint16_t)port);
-	return 0;
+	return NULL;
 }
 
 /*
@@ -253,14 +261,15 @@ static int connect_to_first_machine(struct joiner *joiner, const char *address)
 {
 	struct relay *relay = &joiner->relay;
 	struct sockaddr_storage to;
+	const char *problem = parse_setup_address(address, &to);
 	uint8_t key[PROXY_SECRET_BYTES];
 	char code[CODE_SIZE], error_id[32], *line = NULL;
 	int skip = 0, r;
 	ssize_t n;
 
-	if (parse_setup_address(address, &to) < 0)
+	if (problem)
 		return set_errmsg(joiner->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "\"%.100s\" is not an address", address);
+				  "cannot join \"%.100s\": %s", address, problem);
 	r = read_join_code(joiner, code);
 	if (r < 0)
 		return r;

@@ -44,11 +44,7 @@ int hostname_get_node_name(char ret[HOSTNAME_SIZE])
 	return 0;
 }
 
-/*
- * Resolves a host name that must have exactly one address, preferring IPv4 to IPv6. Returns NULL on
- * success, or an error message.
- */
-static const char *resolve_link(const char *name, char ret[HOSTNAME_SIZE])
+const char *hostname_resolve(const char *name, char ret[HOSTNAME_SIZE])
 {
 	struct addrinfo hints = {.ai_socktype = SOCK_DGRAM}, *all = NULL;
 	int r = getaddrinfo(name, NULL, &hints, &all), family = AF_INET6;
@@ -103,7 +99,7 @@ static bool is_key(const char *token, const char *name)
 static void write_link(struct rewrite *w, const char *name)
 {
 	char address[HOSTNAME_SIZE] = "", message[3 * HOSTNAME_SIZE];
-	const char *problem = resolve_link(name, address);
+	const char *problem = hostname_resolve(name, address);
 
 	if (problem)
 		(void)snprintf(message, sizeof message,

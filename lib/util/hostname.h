@@ -28,6 +28,12 @@ void hostname_to_node_name(char *name);
 /* Gets the default node name of this machine. Returns 0 or -errno. */
 _must_check_ int hostname_get_node_name(char ret[HOSTNAME_SIZE]);
 
+/*
+ * Resolves a host name that must have exactly one address, preferring IPv4 to IPv6. May block.
+ * Returns NULL on success, or a static error message.
+ */
+const char *hostname_resolve(const char *name, char ret[HOSTNAME_SIZE]);
+
 /* Called for each host name that is replaced or cannot be resolved, with a message for the user. */
 typedef void hostname_report_fn(bool failed, unsigned int line, const char *message,
 				void *userdata);
