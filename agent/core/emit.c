@@ -31,6 +31,14 @@ struct core_action *core_emit_action(struct core *c, enum core_action_type type)
 	return action;
 }
 
+/* The daemons restart in turn during a membership change, and so briefly lose contact (J7). */
+static bool is_expected_now(const struct core *c, enum event_id id)
+{
+	return (id == EVENT_NODE_LATE || id == EVENT_NODE_STALLED || id == EVENT_LINK_DOWN ||
+		id == EVENT_NODE_ISOLATED || id == EVENT_TAKEOVER_WAITING) &&
+	       c->desired.cluster.changes_members;
+}
+
 struct event *core_log_event(struct core *c, enum event_id id, uint8_t node, const uint64_t arg[4])
 {
 	struct event *e = &core_emit_action(c, CORE_ACTION_EVENT)->event;
@@ -43,6 +51,10 @@ struct event *core_log_event(struct core *c, enum event_id id, uint8_t node, con
 	e->resource = UINT16_MAX;
 	e->epoch = local_hb(c)->installed.epoch;
 	memcpy(e->arg, arg, sizeof e->arg);
+	if (is_expected_now(c, id)) {
+		e->arg[3] = 1; /* makes the event a notice */
+		core_set_event_text(e, "this is expected while nodes or links are being changed");
+	}
 	return e;
 }
 

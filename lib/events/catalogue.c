@@ -164,7 +164,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_NODE_ISOLATED, EVENT_WARNING, "node-isolated",
 	 {"bit mask of the peers from which the affected node receives heartbeats"},
 	 "node {node} cannot join the cluster because it cannot reach all members{text}. It "
-	 "reaches only {0nodes}. Check its network"},
+	 "reaches {0?|only }{0nodes}. Check its network"},
 	{EVENT_NODE_QUARANTINED, EVENT_WARNING, "node-quarantined",
 	 {"quarantine", "number of recent failures"},
 	 "node {node} is quarantined for {0time} because it is flapping: it became unreachable "

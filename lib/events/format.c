@@ -603,14 +603,22 @@ enum event_severity event_get_severity(const struct event *event)
 	};
 	const struct event_info *info = event_lookup_info(event->id);
 	uint64_t value = event->arg[0];
+	bool expected = event->arg[3] == 1; /* during a change of nodes or links */
 
 	switch (event->id) {
 	case EVENT_GROUP_BLOCKED:
 		if (value == GROUP_BLOCK_SUSPENDED || value == GROUP_BLOCK_UNRESPONSIVE)
 			return EVENT_NOTICE;
 		break;
+	case EVENT_NODE_LATE:
+	case EVENT_NODE_STALLED:
+	case EVENT_LINK_DOWN:
+	case EVENT_NODE_ISOLATED:
+		if (expected)
+			return EVENT_NOTICE;
+		break;
 	case EVENT_TAKEOVER_WAITING:
-		if (value == 0)
+		if (value == 0 && !expected)
 			return EVENT_WARNING;
 		break;
 	case EVENT_ADDRESS_ANSWERED:

@@ -1,17 +1,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """`node add` and `node replace` complete, or leave the cluster and the machine as they were."""
+import time
+
 import pytest
 
 from machines import CONFIG, Machines
-from test_guides import PAIR, PING, TRIO, place, starts
+from test_guides import PAIR, PING, TRIO, WITNESSED, place, starts
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
-def begin_join(c, invitation, node):
+def begin_join(c, invitation, node, host='10.0.0.1'):
     inviter = c.terminal('n1', f'holdfast node {invitation}')
     command, code = inviter.expect(r'(holdfast join \S+)\s.*?code: (\S+)\s').groups()
-    joiner = c.terminal(node, command)
+    joiner = c.terminal(node, command.replace('10.0.0.1', host))
     joiner.expect('(?i)code.*: ')
     joiner.child.sendline(code)
     return inviter, joiner
@@ -48,6 +50,34 @@ def test_failed_addition_is_undone(use_cluster):
     for terminal in begin_join(c, 'add', 'n3'):
         assert terminal.finish() == 0, terminal.output
     c.wait_healthy()
+
+
+@pytest.mark.parametrize('nodes', [3, 4])
+def test_addition_by_host_name_logs_no_warning(use_cluster, nodes):
+    c = use_cluster(Machines(nodes)).up()
+    *old, new = c.names
+    c.create_cluster(PAIR if nodes == 3 else TRIO, old)
+    c.run(new, 'echo 10.0.0.1 first.example >>/etc/hosts')
+    since = time.time() * 1e6
+    for terminal in begin_join(c, 'add', new, 'first.example'):
+        assert terminal.finish() == 0, terminal.output
+    c.wait_healthy()
+    events = [e for e in c.events('n1') if e['wall_us'] > since]
+    assert not [e['message'] for e in events if e['severity'] in ('warning', 'error')]
+
+
+def test_rename_with_two_nodes_and_a_witness(use_cluster):
+    """Follows docs/nodes.md."""
+    c = use_cluster(Machines(3)).up()
+    c.create_cluster(WITNESSED, c.names)
+    place(c, 'web', 'n1')
+    before = starts(c, 'n1')
+    c.run('n2', 'systemctl stop holdfast; rm -r /etc/holdfast/* /var/lib/holdfast/*')
+    c.run('n2', 'hostname renamed')
+    for terminal in begin_join(c, 'replace n2', 'n2'):
+        assert terminal.finish() == 0, terminal.output
+    assert starts(c, 'n1') == before
+    c.wait_for('n1', 'holdfast group move web renamed --wait')
 
 
 @pytest.mark.parametrize('kind', ['arbiter', 'majority'])
