@@ -32,6 +32,11 @@ story after maintenance, a resource without a probe is stopped before its group 
 	n0 requests CLUSTER_RESUME -> ACCEPTED; during 2s g0 nowhere
 	set stuck[n2]={}; within 31s g0 on n1
 
+story the duration of a stop after maintenance excludes the time before it
+	g0 loses n1 after CLUSTER_SUSPEND and its service needs STOP
+	n0 requests CLUSTER_RESUME -> ACCEPTED; within 2s g0 on n1
+	event GROUP_OFFLINE; last[EVENT_GROUP_OFFLINE].arg[1] < 1s
+
 story after maintenance, no stop runs beside a group that has kept its node (G37)
 	cluster of 3; give r1 recheck=RECHECK_STOP; boot all; within 10s g0 on n0; wait 1s; clear events
 	n0 requests CLUSTER_SUSPEND -> ACCEPTED; n0 requests CLUSTER_RESUME -> ACCEPTED

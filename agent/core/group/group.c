@@ -1164,11 +1164,10 @@ static void update_group_state(struct core *c, uint16_t group)
 	uint8_t state = compute_group_state(c, g);
 	/*
 	 * The start time of the transition, for the duration in the event below. Restarting a
-	 * resource that has exited does not update `goal_since`, so the last state change counts if
-	 * it is later.
+	 * resource that has exited, or stopping one after maintenance, does not update
+	 * `goal_since`, so the last state change counts if it is later.
 	 */
-	ha_time began =
-		state == GROUP_ONLINE ? ha_time_max(g->goal_since, g->since) : g->goal_since;
+	ha_time began = ha_time_max(g->goal_since, g->since);
 	bool misplaced;
 
 	if (state == g->state)
