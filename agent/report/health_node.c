@@ -774,6 +774,9 @@ static void check_node_state(const struct health_input *input, uint8_t node,
 		check_removed_node_runs(n, report);
 		return;
 	}
+	/* A failed node remains a member while the others cannot fence or outvote it. */
+	if (n->member && n->state == PEER_UNREACHABLE)
+		health_add(report, PROBLEM_NODE_LOST, n->name, "node %s is unreachable", n->name);
 	if (n->member && n->leaving)
 		health_add(report, PROBLEM_NODE_STOPPED, n->name, "node %s is stopping", n->name);
 	if (n->standby)

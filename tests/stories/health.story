@@ -566,6 +566,10 @@ story a record has the most severe finding about its object, and a separate reme
 	five nodes; n4 is out as LEFT; verdict().problems[0].message = "node n4 is stopped"
 	verdict().problems[0].remedy = "To start it: holdfast node start n4"
 
+story a failed node that is still a member is lost
+	two nodes; set even_split=yes; give n1 state=PEER_UNREACHABLE reachable=no standby=yes
+	NODE_LOST is unplanned; set suspended=yes; NODE_LOST is unplanned
+
 story planned work covers its consequences, but no other fault
 	five nodes; set n2.standby=yes; the scheduler has no node for g0; NO_FAILOVER is planned
 	n2 is out as UNREACHABLE; NODE_LOST is unplanned; NO_FAILOVER is unplanned
