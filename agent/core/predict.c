@@ -69,6 +69,7 @@ static void restore_copy(struct predictor *f)
 {
 	struct core *c = &f->copy;
 
+	c->now = f->real->now;
 	local_hb(c)->installed = local_hb(f->real)->installed;
 	memcpy(c->desired.volumes, f->real->desired.volumes,
 	       c->cfg.n_volumes * sizeof *c->desired.volumes);
@@ -108,7 +109,9 @@ static bool run_pass(struct predictor *f)
 	for (uint16_t i = 0; i < f->n_groups; i++) {
 		before[i] = c->desired.groups[f->groups[i]].owner;
 		f->discarded.n = 0;
-		changed |= scheduler_update_owner(c, f->groups[i]);
+		core_clear_pending(c, TODO_AGAIN);
+		changed |=
+			scheduler_update_owner(c, f->groups[i]) || core_is_pending(c, TODO_AGAIN);
 	}
 	for (uint16_t i = 0; i < f->n_groups; i++) {
 		uint16_t g = f->groups[i];
@@ -122,40 +125,15 @@ static bool run_pass(struct predictor *f)
 	return changed;
 }
 
-/*
- * Lets the shortest wait for another group time out (G13). Returns false if no group waits that
- * would start after its timeout.
- */
-static bool expire_next_wait(struct predictor *f)
-{
-	struct group *first = NULL;
-	uint64_t shortest_us = UINT64_MAX;
-	bool can_start = false;
-
-	for (uint16_t i = 0; i < f->n_groups; i++) {
-		const struct core_group_config *cfg = &f->copy.cfg.groups[f->groups[i]];
-		struct group *g = &f->copy.groups.entries[f->groups[i]];
-
-		if (!g->waiting || g->wait_over)
-			continue;
-		can_start |= cfg->start_wait_continue;
-		if (!first || cfg->start_wait_us < shortest_us) {
-			first = g;
-			shortest_us = cfg->start_wait_us;
-		}
-	}
-	if (!first || !can_start)
-		return false;
-	first->wait_over = true;
-	return true;
-}
-
 static enum outage_cause predict_quorum(const struct predictor *f, unsigned int lost)
 {
 	const struct core *c = f->real;
 	node_mask staying = node_set_staying_without(c, lost);
 	unsigned int n;
 
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		if (connectivity_lacks_lease(c, n))
+			staying &= ~node_bit(n); /* Its own grants arrive too late as well (L21). */
 	if (votes_is_majority(c, staying))
 		return OUTAGE_NONE;
 	if (c->cfg.arbiter ? !staying : !votes_is_decidable_half(c, staying))
@@ -237,9 +215,14 @@ static void predict_node_loss(struct predictor *f, unsigned int lost, struct pre
 {
 	select_affected_groups(f, lost);
 	remove_node(f, lost);
-	for (unsigned int pass = 0; pass < PASSES_MAX; pass++)
-		if (!run_pass(f) && !expire_next_wait(f))
+	for (unsigned int pass = 0; pass < PASSES_MAX; pass++) {
+		f->copy.placement.deadline = HA_TIME_NEVER;
+		if (run_pass(f))
+			continue;
+		if (f->copy.placement.deadline.us == UINT64_MAX)
 			break;
+		f->copy.now = f->copy.placement.deadline; /* Let the next wait time out (G13). */
+	}
 	ret->quorum = (uint8_t)predict_quorum(f, lost);
 	for (uint16_t g = 0; g < f->real->cfg.n_groups; g++) {
 		uint8_t owner = f->real->desired.groups[g].owner;

@@ -594,7 +594,8 @@ static bool check_unreachable_members(const struct health_input *input,
 static bool are_all_absences_planned(const struct health_input *input)
 {
 	for (const struct health_node *n = input->nodes; n < input->nodes + input->n_nodes; n++)
-		if (!n->member && !n->removed && !health_is_planned_absence(n))
+		if (!n->removed &&
+		    (n->member ? n->lacks_lease || !n->reachable : !health_is_planned_absence(n)))
 			return false;
 	return true;
 }
@@ -621,28 +622,36 @@ static void check_quorum_redundancy(const struct health_input *input, struct hea
 	if (input->arbiter) {
 		check_shared_mac(input, report);
 		check_arbiter_replies(input, report);
+	} else if (check_unreachable_members(input, report)) {
 		return;
 	}
-	if (check_unreachable_members(input, report) || health_check_qdisk(input, report))
-		return;
+	health_check_qdisk(input, report);
 	for (const struct health_node *n = input->nodes; n < input->nodes + input->n_nodes; n++)
-		complete &= !n->votes || (n->member && n->reachable && !n->leaving && !n->changing);
+		complete &= !n->votes || (n->member && n->reachable && !n->leaving &&
+					  !n->changing && !n->lacks_lease);
 	for (uint8_t n = 0; n < input->n_nodes; n++) {
-		if (input->nodes[n].quorum_after_crash != OUTAGE_NO_MAJORITY)
-			continue;
-		if (complete) {
-			health_add(report, PROBLEM_QUORUM_NEEDS_NODE, input->nodes[n].name,
+		const char *name = input->nodes[n].name;
+		uint8_t outage = input->nodes[n].quorum_after_crash;
+
+		if (outage == OUTAGE_NO_TIEBREAKER)
+			health_add(report, PROBLEM_QUORUM_AT_RISK, name,
+				   "if node %s fails, all groups stop: the other nodes cannot use "
+				   "the tie-breaker",
+				   name);
+		else if (outage && complete)
+			health_add(report, PROBLEM_QUORUM_NEEDS_NODE, name,
 				   "if node %s fails, all groups stop: the other nodes cannot "
 				   "form a majority",
-				   input->nodes[n].name);
-			continue;
-		}
-		health_add_as(report,
-			      are_all_absences_planned(input) ? HEALTH_MAINTENANCE : HEALTH_AT_RISK,
-			      PROBLEM_QUORUM_AT_RISK, input->nodes[n].name,
-			      "if node %s fails too, the cluster loses quorum and all groups "
-			      "stop (%u of %u votes present)",
-			      input->nodes[n].name, input->votes_view, input->votes_total);
+				   name);
+		else if (outage && !input->arbiter)
+			health_add_as(
+				report,
+				are_all_absences_planned(input) ? HEALTH_MAINTENANCE
+								: HEALTH_AT_RISK,
+				PROBLEM_QUORUM_AT_RISK, name,
+				"if node %s fails too, the cluster loses quorum and all groups "
+				"stop (%u of %u votes present)",
+				name, input->votes_view, input->votes_total);
 	}
 }
 
@@ -700,7 +709,7 @@ char *health_format_outage_cause(const struct health_input *input, const struct 
 		[OUTAGE_FAILED_BEFORE] = "it has failed on every other node that could run it",
 		[OUTAGE_FAILED_PROBE] = "it is unknown whether it already runs on another node",
 		[OUTAGE_NO_LINK] = "clients cannot reach any other node that could run it",
-		[OUTAGE_UNCONFIRMED] = "no member could confirm that the absent nodes are off",
+		[OUTAGE_UNCONFIRMED] = "no member could confirm that it has stopped",
 		[OUTAGE_NO_TIEBREAKER] = "the other nodes cannot use the tie-breaker",
 		[OUTAGE_NO_MAJORITY] = "the other nodes cannot form a majority",
 	};
@@ -755,12 +764,17 @@ static void check_failover(const struct health_input *input, const struct health
 			   "if one of %s fails, commits in group %s block: synchronous_strict "
 			   "needs two replicas in sync",
 			   health_format_node_names(input, g->needed_for_commits, names), g->name);
-	/* A lost majority and a missing fence device are reported once, for the node. */
-	if (g->failover.node != NODE_NONE || g->failover.outage == OUTAGE_NO_MAJORITY ||
-	    (g->failover.outage == OUTAGE_UNCONFIRMED && input->takeover_fence &&
-	     !health_is_fenceable(&input->nodes[g->current])))
+	/* A lost quorum is reported once, for the node. */
+	if (g->failover.node != NODE_NONE || g->failover.outage >= OUTAGE_NO_TIEBREAKER)
 		return;
-	if (lacks_automatic_failover(input, g))
+	const struct health_node *owner = &input->nodes[g->current];
+	if (g->failover.outage == OUTAGE_UNCONFIRMED && input->takeover_fence &&
+	    owner->fence_check == FENCE_CHECK_NONE)
+		health_add(report, PROBLEM_NO_FENCE_DEVICE, owner->name,
+			   "node %s has no fencing device: if it fails, group %s stays down "
+			   "until you confirm that the node is off",
+			   owner->name, g->name);
+	else if (lacks_automatic_failover(input, g))
 		report_missing_failover(input, g, HEALTH_LIMITED, report);
 	else if (g->failover.blocked != GROUP_BLOCK_SUSPENDED) /* see check_cluster_mode() */
 		report_missing_failover(input, g,

@@ -406,11 +406,7 @@ void health_check_fencing(const struct health_input *input, struct health_report
 /* Reports a fence operation that targets the node. */
 void health_check_fence_operation(const struct health_input *input, const struct health_node *node,
 				  struct health_report *report);
-/*
- * Reports problems with the quorum disk. Returns true if this node cannot use it and would lose
- * quorum if another node failed.
- */
-bool health_check_qdisk(const struct health_input *input, struct health_report *report);
+void health_check_qdisk(const struct health_input *input, struct health_report *report);
 /*
  * Reports a cluster that is split into equal halves, or that is waiting for a node that it has
  * never seen.

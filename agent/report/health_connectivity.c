@@ -36,23 +36,22 @@ static void check_arbiter_lost(const struct health_input *input, struct health_r
 	node_mask answered = nodes_with_arbiter_reach(input, ARBITER_REACH_GOOD) |
 			     nodes_with_arbiter_reach(input, ARBITER_REACH_UNSTABLE);
 	node_mask lost = nodes_with_arbiter_reach(input, ARBITER_REACH_LOST);
-	enum health_level level = input->arbiter ? HEALTH_AT_RISK : HEALTH_DEGRADED;
 	char names[HEALTH_NAMES_SIZE], others[HEALTH_NAMES_SIZE];
 
 	if (!lost)
 		return;
 	if (answered)
-		health_add_as(report, level, PROBLEM_ARBITER_FAULT, "",
-			      "the arbiter is reachable from %.32s but not from %.32s, so "
-			      "clients probably cannot reach %.32s either\n"
-			      "Check its cable, switch port and firewall",
-			      health_format_node_names(input, answered, others),
-			      health_format_node_names(input, lost, names), names);
+		health_add(report, PROBLEM_ARBITER_FAULT, "",
+			   "the arbiter is reachable from %.32s but not from %.32s, so "
+			   "clients probably cannot reach %.32s either\n"
+			   "Check its cable, switch port and firewall",
+			   health_format_node_names(input, answered, others),
+			   health_format_node_names(input, lost, names), names);
 	/* Avoid a duplicate message if the arbiter has already been reported as unreachable. */
 	else if (!input->arbiter || input->arbiter_answers)
-		health_add_as(report, level, PROBLEM_ARBITER_FAULT, "",
-			      "the arbiter is unreachable from %s\nCheck the connection with ping",
-			      health_format_node_names(input, lost, names));
+		health_add(report, PROBLEM_ARBITER_FAULT, "",
+			   "the arbiter is unreachable from %s\nCheck the connection with ping",
+			   health_format_node_names(input, lost, names));
 }
 
 static void report_unstable_arbiter(const struct health_input *input, uint8_t node,
@@ -75,39 +74,19 @@ static void report_unstable_arbiter(const struct health_input *input, uint8_t no
 			   n->name);
 }
 
-/*
- * Returns whether the remaining nodes would keep their leases if any one member failed. A node
- * whose heartbeats are too slow for a lease is not counted, because the grants that it sends arrive
- * too late as well.
- */
-static bool survives_node_failure(const struct health_input *input)
-{
-	uint32_t votes = 0, most = 0;
-
-	for (const struct health_node *n = input->nodes; n < input->nodes + input->n_nodes; n++) {
-		if (!n->member || n->lacks_lease)
-			continue;
-		votes += n->votes;
-		most = n->votes > most ? n->votes : most;
-	}
-	return 2 * (votes - most) > input->votes_total;
-}
-
 static void check_heartbeat_delay(const struct health_input *input, const struct health_node *n,
 				  struct health_report *report)
 {
-	bool at_risk = n->lacks_lease && !survives_node_failure(input);
 	char delay[DURATION_STRLEN];
 
 	if (n->connectivity.starved || n->lacks_lease)
-		health_add_as(report, at_risk ? HEALTH_AT_RISK : HEALTH_DEGRADED,
-			      PROBLEM_NETWORK_FAULT, n->name,
-			      "node %s %s: its heartbeats take %s for a round trip\n"
-			      "Check whether its network link is saturated",
-			      n->name,
-			      n->lacks_lease ? "cannot get a lease, so it cannot run groups"
-					     : "lost its lease recently",
-			      format_time_span(delay, n->connectivity.delay_ms * USEC_PER_MSEC));
+		health_add(report, PROBLEM_NETWORK_FAULT, n->name,
+			   "node %s %s: its heartbeats take %s for a round trip\n"
+			   "Check whether its network link is saturated",
+			   n->name,
+			   n->lacks_lease ? "cannot get a lease, so it cannot run groups"
+					  : "lost its lease recently",
+			   format_time_span(delay, n->connectivity.delay_ms * USEC_PER_MSEC));
 	else if (n->delay_us && !input->nodes[input->self].connectivity.starved)
 		health_add(report, PROBLEM_NETWORK_FAULT, n->name,
 			   "heartbeats between %s and %s take %s for a round trip, too long to "

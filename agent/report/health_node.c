@@ -26,81 +26,39 @@ const char *health_qdisk_problem(const struct health_input *input)
 	return *input->disk.problem ? input->disk.problem : "it is not responding";
 }
 
-/* Returns true if losing one other node would leave `node` with exactly half of the votes. */
-static bool would_need_qdisk_vote(const struct health_input *input, uint8_t node)
+void health_check_qdisk(const struct health_input *input, struct health_report *report)
 {
-	for (uint8_t n = 0; n < input->n_nodes; n++)
-		if (n != node && input->nodes[n].member &&
-		    2 * (input->votes_view - input->nodes[n].votes) == input->votes_total)
-			return true;
-	return false;
-}
-
-static bool has_lost_qdisk(const struct health_input *input, uint8_t node)
-{
-	return node == input->self ? is_qdisk_unusable(input) : input->nodes[node].off_disk;
-}
-
-static void check_qdisk_latency(const struct health_input *input, struct health_report *report)
-{
+	bool in_use = 2 * input->votes_view == input->votes_total;
 	char names[HEALTH_NAMES_SIZE];
 	node_mask slow = 0;
-	bool needed = 2 * input->votes_view == input->votes_total;
 
-	for (uint8_t n = 0; n < input->n_nodes; n++) {
-		if (!input->nodes[n].member || !input->nodes[n].connectivity.slow_disk ||
-		    has_lost_qdisk(input, n))
-			continue;
-		slow |= node_bit(n);
-		needed |= would_need_qdisk_vote(input, n);
+	for (uint8_t i = 0; i < input->n_nodes; i++) {
+		const struct health_node *n = &input->nodes[i];
+
+		if (i == input->self && is_qdisk_unusable(input))
+			health_add_as(report, in_use ? HEALTH_AT_RISK : HEALTH_DEGRADED,
+				      PROBLEM_QUORUM_DISK_FAULT, n->name,
+				      "this node cannot use the quorum disk (%.95s)%s",
+				      health_qdisk_problem(input),
+				      in_use ? ", and will stop its groups unless the disk recovers"
+					     : ". Groups keep running as long as the nodes can "
+					       "reach each other");
+		else if (n->off_disk)
+			health_add(report, PROBLEM_QUORUM_DISK_FAULT, n->name,
+				   "node %s is not writing to the quorum disk: it has lost "
+				   "access or is using a copy of the disk\n"
+				   "Run on %s: holdfast status",
+				   n->name, n->name);
+		else if (n->member && n->connectivity.slow_disk)
+			slow |= node_bit(i);
 	}
 	if (slow)
-		health_add_as(report, needed ? HEALTH_AT_RISK : HEALTH_DEGRADED,
+		health_add_as(report, in_use ? HEALTH_AT_RISK : HEALTH_DEGRADED,
 			      PROBLEM_QUORUM_DISK_SLOW, "",
 			      "the quorum disk responds too slowly on %s: its vote requires I/O "
 			      "within half of quorum_disk.timeout\n"
 			      "Check the storage, or raise that timeout",
 			      health_format_node_names(input, slow, names));
-}
-
-static void check_peer_qdisk_writes(const struct health_input *input, struct health_report *report)
-{
-	for (uint8_t n = 0; n < input->n_nodes; n++) {
-		const char *name = input->nodes[n].name;
-
-		if (input->nodes[n].off_disk)
-			health_add_as(report,
-				      would_need_qdisk_vote(input, n) ? HEALTH_AT_RISK
-								      : HEALTH_DEGRADED,
-				      PROBLEM_QUORUM_DISK_FAULT, name,
-				      "node %s is not writing to the quorum disk: it has lost "
-				      "access or is using a copy of the disk. The node cannot "
-				      "take over if half of the nodes fail\n"
-				      "Run on %s: holdfast status",
-				      name, name);
-	}
-}
-
-bool health_check_qdisk(const struct health_input *input, struct health_report *report)
-{
-	const char *then = ". Groups keep running as long as the nodes can reach each other";
-	bool needed = would_need_qdisk_vote(input, input->self);
-
-	check_peer_qdisk_writes(input, report);
-	check_qdisk_latency(input, report);
-	if (!is_qdisk_unusable(input))
-		return false;
-	if (2 * input->votes_view == input->votes_total) {
-		then = ", and will stop its groups unless the disk recovers immediately";
-		needed = true;
-	} else if (needed) {
-		then = ". Groups keep running, but will stop if another node fails";
-	}
-	health_add_as(report, needed ? HEALTH_AT_RISK : HEALTH_DEGRADED, PROBLEM_QUORUM_DISK_FAULT,
-		      input->nodes[input->self].name,
-		      "this node cannot use the quorum disk (%.95s)%s", health_qdisk_problem(input),
-		      then);
-	return needed;
 }
 
 /*
@@ -189,18 +147,6 @@ void health_check_fence_operation(const struct health_input *input, const struct
 
 /* ---- Fence devices ---- */
 
-/*
- * Returns a group that would stay down if the node failed and could not be confirmed off, or NULL.
- */
-static const struct health_group *find_group_needing_fence(const struct health_input *input,
-							   uint8_t node)
-{
-	for (uint16_t g = 0; input->takeover_fence && g < input->n_groups; g++)
-		if (input->groups[g].wanted && input->groups[g].current == node)
-			return &input->groups[g];
-	return NULL;
-}
-
 bool health_is_fenceable(const struct health_node *n)
 {
 	if (n->fence_fault)
@@ -210,13 +156,9 @@ bool health_is_fenceable(const struct health_node *n)
 	       n->fence_check != FENCE_CHECK_ERROR;
 }
 
-static void check_fence_devices(const struct health_input *input, uint8_t node,
+static void check_fence_devices(const struct health_input *input, const struct health_node *n,
 				struct health_report *report)
 {
-	const struct health_node *n = &input->nodes[node];
-	const struct health_group *group = find_group_needing_fence(input, node);
-	enum health_level lost = n->member && group ? HEALTH_AT_RISK : HEALTH_DEGRADED;
-
 	if (n->fence_survived && n->member)
 		health_add_as(report, HEALTH_AT_RISK, PROBLEM_FENCING_FAULT, n->name,
 			      "node %s was confirmed as powered off but is still a cluster "
@@ -234,23 +176,13 @@ static void check_fence_devices(const struct health_input *input, uint8_t node,
 		health_add(report, PROBLEM_FENCING_FAULT, n->name,
 			   "fencing of node %s is degraded: %.200s", n->name, n->fence_fault);
 	else if (n->fence_fault)
-		health_add_as(report, lost, PROBLEM_FENCING_UNAVAILABLE, n->name,
-			      "node %s cannot be fenced: %.200s", n->name, n->fence_fault);
+		health_add(report, PROBLEM_FENCING_UNAVAILABLE, n->name,
+			   "node %s cannot be fenced: %.200s", n->name, n->fence_fault);
 	else if (n->fence_pending && n->member && input->takeover_fence)
-		health_add_as(report, lost, PROBLEM_FENCING_UNAVAILABLE, n->name,
-			      "node %s cannot be fenced until its fencing devices are verified\n"
-			      "Check: holdfast fence status %s",
-			      n->name, n->name);
-	else if (n->fence_check == FENCE_CHECK_NONE && n->member && group)
-		health_add(report, PROBLEM_NO_FENCE_DEVICE, n->name,
-			   "node %s has no fencing device: if it fails, group %s stays down "
-			   "until you confirm that the node is off",
-			   n->name, group->name);
-	else if (n->fence_check == FENCE_CHECK_ERROR && n->member && group)
-		health_add_as(report, HEALTH_AT_RISK, PROBLEM_FENCING_UNAVAILABLE, n->name,
-			      "no fencing device of node %s responds: if %s fails now, group %s "
-			      "stays down until %s is back or confirmed off",
-			      n->name, n->name, group->name, n->name);
+		health_add(report, PROBLEM_FENCING_UNAVAILABLE, n->name,
+			   "node %s cannot be fenced until its fencing devices are verified\n"
+			   "Check: holdfast fence status %s",
+			   n->name, n->name);
 	else if (n->fence_check == FENCE_CHECK_ERROR)
 		health_add(report, PROBLEM_FENCING_UNAVAILABLE, n->name,
 			   "no fencing device of node %s responds\n"
@@ -267,7 +199,7 @@ void health_check_fencing(const struct health_input *input, struct health_report
 {
 	for (uint8_t n = 0; n < input->n_nodes; n++) {
 		health_check_fence_operation(input, &input->nodes[n], report);
-		check_fence_devices(input, n, report);
+		check_fence_devices(input, &input->nodes[n], report);
 	}
 }
 

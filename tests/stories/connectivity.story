@@ -3,6 +3,7 @@
 # Nodes report whether they reach the arbiter (rules A22 to A24) and whether they can get a lease
 # (L20, L21). The timing is that of `holdfast setup`. Heartbeats use a separate network.
 include tests/stories/connectivity.h
+include tests/stories/predict.h
 
 define $time pass: call run_with_pings $time
 define start $count nodes with $settings...
@@ -117,3 +118,19 @@ story a delay that lets a lease continue can be too long for a new one (L20, L7)
 story a delay that a lease covers moves nothing (L20)
 	start 3 nodes with arbiter=no; the queue of n0 fills to 160ms; 3s pass; n1.n0.delay_us = 0
 	nothing has moved; no event LEASE_STARVED
+
+# ---- predictions (G95) ----
+
+story without the arbiter, a pair survives a clean stop but no crash (A12)
+	a pair; predict(LOSS_CRASH, n0).node = n1; predict(LOSS_CLEAN_STOP, n0).risk = RISK_NONE
+	n0 n1 lose the arbiter; 1s pass; predict(LOSS_CLEAN_STOP, n1).node = n0
+	each n in all: predict(LOSS_CRASH, $n).outage = OUTAGE_NO_TIEBREAKER
+
+story a standby with a bad connection to the arbiter is a risk, or no standby at all
+	a pair; set ping_loss[n1]=30; 200ms pass; predict(LOSS_CLEAN_STOP, n0).risk = RISK_WEAK_ARBITER
+	n1 loses the arbiter; 1s pass; predict(LOSS_CLEAN_STOP, n0).outage = OUTAGE_NO_LINK
+
+story the vote of a starved node does not keep a lease (L21)
+	start 3 nodes with arbiter=no; the queue of n1 fills to 400ms; 2s pass
+	predict(LOSS_CRASH, n1).node = n0; predict(LOSS_CRASH, n2).outage = OUTAGE_NO_MAJORITY
+	power off n2; 400ms pass; not n0 is leased

@@ -12,6 +12,7 @@ define two nodes
 	set g0.failover.node=n1 g1.failover.node=n0
 define the scheduler has no node for $groups...: for g in $groups: set $g.failover.node=nobody
 define the majority needs $nodes...: for n in $nodes: set $n.quorum_after_crash=OUTAGE_NO_MAJORITY
+define no tie-breaker survives $n: set $n.quorum_after_crash=OUTAGE_NO_TIEBREAKER
 define $g would stop with $cause: set $g.failover.node=nobody $g.failover.outage=OUTAGE_$cause
 condition $g would fail over to $n: failover_node($g) = $n
 define give $object $settings...: for s in $settings: set $object.$s
@@ -269,11 +270,12 @@ story arbiter reachability as the nodes report it (A22)
 	for lost,text in n0,"from n1 but not from n0" n1,"from n0 but not from n1"
 		two nodes with an arbiter; the arbiter is GOOD for n0 n1; it is HEALTHY
 		the arbiter is LOST for $lost
-		it is AT_RISK with $text
+		it is DEGRADED with $text
 		the arbiter is UNSTABLE for $lost; it is DEGRADED with "recently lost contact with the arbiter"
 		set $lost.connectivity.loss_percent=60
 		it is DEGRADED with "is losing 60 % of its pings to the arbiter, and may lose quorum"
-	the arbiter is LOST for n0 n1; it is AT_RISK with "the arbiter is unreachable from n0, n1"
+	the arbiter is LOST for n0 n1; no tie-breaker survives n0
+	it is AT_RISK with "the arbiter is unreachable from n0, n1"
 	five nodes; the arbiter is LOST for n3; it is HEALTHY # a witness serves no client
 	the arbiter is LOST for n2; the arbiter is GOOD for n0 n1
 	it is DEGRADED with "the arbiter is reachable from n0, n1 but not from n2"
@@ -284,19 +286,19 @@ story heartbeats are too slow for a lease (L20, L21)
 	give n2 connectivity.starved=yes connectivity.delay_ms=440 lacks_lease=yes
 	it is DEGRADED with "n2 cannot get a lease, so it cannot run groups: its heartbeats take 440 ms"
 	set n2.lacks_lease=no; it is DEGRADED with "node n2 lost its lease recently"
-	n4 is out as UNREACHABLE; set n2.lacks_lease=yes; it is AT_RISK with "cannot get a lease"
+	n4 is out as UNREACHABLE; set n2.lacks_lease=yes; the majority needs n0
+	it is AT_RISK with "cannot get a lease"
 
 define the disk is $state: set disk.state=QDISK_STATE_$state
 define two nodes with a disk: two nodes; set disk.state=QDISK_STATE_OK disk.problem=""
 
 story a quorum disk
 	two nodes with a disk; it is HEALTHY
-	the disk is LOST
-	it is AT_RISK with "cannot use the quorum disk (it is not responding). Groups keep \
-		running, but will stop if another node fails"
+	the disk is LOST; no tie-breaker survives n1
+	it is AT_RISK with "cannot use the quorum disk (it is not responding)" "if node n1 fails, all"
 	the disk is SLOT_CONFLICT
 	it is AT_RISK with "another machine uses this node's name on the disk"
-	two nodes with a disk; set n1.off_disk=yes
+	two nodes with a disk; set n1.off_disk=yes; no tie-breaker survives n0
 	it is AT_RISK with "node n1 is not writing to the quorum disk"
 	five nodes; the disk is LOST; set disk.problem="/dev/sdb: No such file or directory"
 	it is DEGRADED with "(/dev/sdb: No such file or directory). Groups keep running as long \
@@ -333,19 +335,16 @@ story the fence devices of a node do not respond
 	set n1.fence_check=FENCE_CHECK_DEGRADED
 	it is DEGRADED with "fencing of node n1 is degraded"
 	set n1.fence_check=FENCE_CHECK_ERROR
-	it is AT_RISK with "no fencing device of node n1 responds: if n1 fails now, group g1"
-	set g1.current=n0; it is DEGRADED with "no fencing device of node n1 responds. Check"
-	set g1.current=n1 takeover_fence=no fence_tie=no
-	# Give n0 a majority, so that only the failed device check is reported.
-	set votes_total=3 votes_view=3 n0.votes=2; the majority needs n0
-	it is AT_RISK with "no fencing device of node n1 responds. Check"
+	it is DEGRADED with "no fencing device of node n1 responds. Check"
+	g1 would stop with UNCONFIRMED; it is AT_RISK with "if node n1 fails, group g1 stops"
 
 story the fence devices of a node are not verified or not trusted
 	two nodes that fence; set n1.fence_check=FENCE_CHECK_UNKNOWN n1.fence_pending=yes
+	g1 would stop with UNCONFIRMED
 	it is AT_RISK with "node n1 cannot be fenced until its fencing devices are verified"
 	set n1.fence_pending=no n1.fence_check=FENCE_CHECK_ERROR n1.fence_fault="bmc: controls node n0"
 	it is AT_RISK with "node n1 cannot be fenced: bmc: controls node n0"
-	set g1.current=n0; it is DEGRADED with "node n1 cannot be fenced"
+	set g1.current=n0 g1.failover.node=n1; it is DEGRADED with "node n1 cannot be fenced"
 	set n1.fence_check=FENCE_CHECK_NORMAL # now only a fallback fence level is faulty
 	it is DEGRADED with "fencing of node n1 is degraded: bmc: controls node n0"
 
@@ -480,11 +479,13 @@ story the status gives the scheduler's reason
 	it is MAINTENANCE with "it would wait for group g1"
 
 story every predicted outage is reported
-	five nodes; g0 would stop with NO_TIEBREAKER; it is AT_RISK with "cannot use the tie-breaker"
+	five nodes; no tie-breaker survives n3; it is AT_RISK with "cannot use the tie-breaker"
+	five nodes
 	g0 would stop with UNCONFIRMED; it is AT_RISK with "group g0 stops: no member could confirm"
 	g0 would stop with FAILED_BEFORE; it is AT_RISK with "it has failed on every other node"
 	two nodes; set disk.state=QDISK_STATE_OK; g0 would fail over to n1; it is HEALTHY
-	set n1.connectivity.slow_disk=yes; it is AT_RISK with "quorum disk responds too slowly on n1"
+	set n1.connectivity.slow_disk=yes; no tie-breaker survives n0
+	it is AT_RISK with "quorum disk responds too slowly on n1"
 	five nodes; set takeover_fence=yes n1.fence_check=FENCE_CHECK_NORMAL
 	g0 would stop with UNCONFIRMED; g1 would fail over to n2
 	it is LIMITED with "node n0 has no fencing device"

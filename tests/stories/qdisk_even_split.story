@@ -2,6 +2,7 @@
 # Even splits with a quorum disk (docs/design/disk.md): witnesses, nodes that cannot reach the disk,
 # and the combination with fencing. The group must always get an owner. After each step, the fixture
 # checks that it does not have two.
+include tests/stories/predict.h
 use fencing
 
 define start all: boot all; within 5s g0 on n0; wait 500ms; clear events
@@ -130,6 +131,7 @@ story a disk is reported as slow before it becomes too slow for a takeover (B7a)
 	for took in 10ms..90ms/5ms
 		2 nodes with a disk; set round_us=$took; wait 500ms
 		during 500ms n0.n1.connectivity.slow_disk = ($took >= 40ms)
+		(predict(LOSS_CRASH, n0).outage == OUTAGE_NO_TIEBREAKER) = ($took >= 40ms)
 		power off n0
 		if $took < 50ms: within 2s g0 on n1
 		if $took > 50ms: not within 1s g0 on n1
