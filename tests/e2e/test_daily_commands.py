@@ -113,7 +113,8 @@ def test_restart_continues_without_its_client(c, target):
     c.flag('slow-stop-a', False)
     c.wait('b to run again', lambda: any(m.startswith('runs-b') for m in c.runs()))
     wait_for_status(c, 'n3', r'^healthy.*\nweb +online +n1 ', 0)
-    assert re.search(f'on n2 from root: {kind} start', c.cli('n2', 'events', '--all').stdout)
+    events = c.cli('n2', 'events', '--all').stdout
+    assert re.search(rf'on n2 from root \({kind} restart \w+\): {kind} start', events)
 
 
 def interrupt_restart(c, target, phase, command):

@@ -244,8 +244,9 @@ def test_failover_reaches_mail_server_and_webhook(use_cluster, inbox):
     c.wait('a mail about the node', lambda: any('unreachable' in m['Subject'] for m in mails))
     first, second = (post for post in posts if post['state'] == 'event')
     assert first['node'] == sender != second['node'] and first['incident'] == second['incident']
-    assert 'queue is stuck' in first['reasons'][0]
-    assert second['reasons'][0] in c.cli(second['node'], 'explain').stdout.splitlines()[0]
+    assert '(output hidden)' in first['reasons'][0] and 'queue is stuck' not in str(posts)
+    title = c.cli(second['node'], 'explain').stdout.splitlines()[0]
+    assert second['reasons'][0].replace('(output hidden)', '‹queue is stuck›') in title
     copies = [mail for mail in mails if first['incident'] in mail.get_content()]
     assert len(copies) == 2 and first['reasons'][0] in copies[0]['Subject']
     report(f'{copies[0]["Subject"]}\n{copies[0].get_content()}')

@@ -154,7 +154,7 @@ def test_inconclusive_check_degrades_every_node(use_cluster):
     # A failed check counts only after the first success, or after the initial grace period.
     for reason in ('first reason', 'second reason'):
         write(f'{c.dir}/unsure', reason)
-        c.wait(f'the {reason} on every node', lambda r=reason: count_warnings(r) == len(c.names))
+        c.wait(f'the {reason} on every node', lambda: count_warnings(f'‹{reason}›') == len(c.names))
     assert c.status('n3')['verdict']['level'] != 'healthy'
     os.unlink(f'{c.dir}/unsure')
     c.wait('the warning to end', lambda: count_warnings() == 0)
