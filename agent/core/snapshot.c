@@ -31,6 +31,9 @@ bool core_get_report(const struct core *c, uint8_t node, struct heartbeat *ret)
 	h->cluster.site = site_lease_is_valid(c) ? SITE_ACTIVE : SITE_PASSIVE;
 	node_mask_for_each (n, votes_all_nodes(c))
 		h->released |= down_all_confirmed(c, node_bit(n)) ? node_bit(n) : 0;
+	if (connectivity_lacks_lease(c, node))
+		h->mode =
+			NODE_MODE_STOPPING; /* It can neither run groups nor grant leases (L21). */
 	heartbeat_attach_records(c, node, ret);
 	return is_self(c, node) || p->reachable;
 }
@@ -163,7 +166,7 @@ static void join_view(struct core *c, struct view view)
 {
 	local_hb(c)->promised = c->membership.highest_epoch = view.epoch;
 	c->persist.epoch_reserve = view.epoch + EPOCH_BLOCK;
-	c->node.incarnation_stored = local_hb(c)->startup_done = c->desired.recommitted = true;
+	c->node.incarnation_stored = local_hb(c)->startup_done = true;
 	/* New versions and request IDs must differ from those in the loaded records. */
 	c->desired.version_counter = c->requests.last_number = UINT32_MAX / 2;
 	c->lease.longest_us = c->persist.lease_max_us =

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 
 /*
@@ -65,6 +66,8 @@ struct simulator {
 	bool faults_active;   /* Time 0 has passed, so the scenario's faults are in effect. */
 	node_mask arbiter_lost, disk_lost;
 	uint64_t last_event_us;
+	uint64_t takeover_us; /* The longest time for which a takeover may log no event. */
+	uint64_t wait_us;     /* How much longer to wait for the groups that are down now. */
 	TAILQ_HEAD(entries, scheduled_event) entries; /* Sorted by time, then by insertion order. */
 	size_t lines_capacity;
 	struct core_actions *actions;
@@ -491,8 +494,16 @@ static void update_group_outages(struct simulator *sim)
 {
 	struct simulate_result *a = sim->result;
 
+	sim->wait_us = 0;
 	for (uint16_t g = 0; g < sim->config->n_groups; g++) {
+		const struct group_config *group = &sim->config->groups[g];
+
 		a->after[g] = find_node_where_group_is_online(sim, g);
+		if (a->after[g] == NODE_NONE && a->before[g] != NODE_NONE)
+			sim->wait_us =
+				MAX(sim->wait_us, sim->takeover_us + (group->start_wait_continue
+									      ? group->start_wait_us
+									      : 0));
 		if (a->after[g] == NODE_NONE)
 			a->outage_us[g] = UINT64_MAX;
 		else if (a->outage_us[g] == UINT64_MAX)
@@ -591,7 +602,8 @@ static bool is_recovery_over(const struct simulator *sim, uint8_t node, uint16_t
 
 static uint64_t get_required_quiet_time_us(const struct simulator *sim)
 {
-	uint64_t us = QUIET_ROUNDS * sim->config->timing.timeout_us;
+	uint64_t us =
+		QUIET_ROUNDS * sim->config->timing.timeout_us + sim->scenario->times.program_us;
 
 	for (uint16_t m = 0; m < sim->config->n_monitors; m++) {
 		const struct monitor_config *c = &sim->config->monitors[m];
@@ -611,7 +623,7 @@ static void run_until_stable(struct simulator *sim)
 	uint64_t quiet = get_required_quiet_time_us(sim);
 
 	for (;;) {
-		ha_time until = ha_time_add((ha_time){sim->last_event_us}, quiet);
+		ha_time until = ha_time_add((ha_time){sim->last_event_us}, quiet + sim->wait_us);
 
 		sim->result->settled = until.us <= end.us;
 		if (!process_next_event(sim, ha_time_min(until, end)))
@@ -642,6 +654,11 @@ static int create_node_cores(struct simulator *sim, const struct cluster_snapsho
 		if (r < 0)
 			break;
 		(void)core_get_report(sim->nodes[n].core, n, &own);
+		sim->takeover_us = MAX(sim->takeover_us,
+				       (config->lease_us + config->disk_timeout_us) *
+						       (own.header.cluster.ratio ?: 1) +
+					       config->lease_margin_us + config->fence_priority_us +
+					       config->nodes[n].fence_delay_us);
 		memcpy(sim->nodes[n].initial, own.observed_monitors,
 		       own.n_monitors * sizeof *own.observed_monitors);
 		for (uint16_t g = 0; g < own.n_groups; g++)

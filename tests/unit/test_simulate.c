@@ -215,6 +215,21 @@ TEST(program_time_adds_to_outage, setup, teardown)
 	assert_int_equal(w->result.outage_us[0], without + 5 * USEC_PER_SEC);
 }
 
+TEST(long_waits_do_not_end_the_simulation, setup, teardown)
+{
+	struct fixture *w = *state;
+
+	w->scenario.down = node_bit(0);
+	w->seed->headers[w->seed->config.self].cluster =
+		(struct cluster_desired){.version.epoch = 1, .ratio = 50};
+	w->seed->headers[w->seed->config.self].ratio_left_us = 600 * USEC_PER_SEC;
+	run_simulation(w);
+	assert_int_equal(w->result.after[0], 1);
+	w->scenario.times.program_us = 25 * USEC_PER_SEC;
+	run_simulation(w);
+	assert_int_equal(w->result.after[0], 1);
+}
+
 TEST(suspended_cluster_does_not_fail_over, setup, teardown)
 {
 	struct fixture *w = *state;
