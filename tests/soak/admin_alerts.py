@@ -134,9 +134,12 @@ class Alerts:
             follows_fault = self.is_fault_step(last + SECOND // 20) and self.is_fault_step(first)
             yield Move(min([last, *writes.values()]), last, first, follows_fault)
 
-    def sent(self):
+    def messages(self):
         lines = self.path.read_text(encoding='utf-8').split('\n')[:-1]
-        return [m['incident'] for m in map(json.loads, filter(None, lines))]
+        return list(map(json.loads, filter(None, lines)))
+
+    def sent(self):
+        return [message['incident'] for message in self.messages()]
 
     def check(self):
         session = self.session

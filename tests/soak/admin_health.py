@@ -90,19 +90,28 @@ def may_break(s, p):
     return not (s.notes.settings or s.edit) and BREAKAGES[p.what].applies(s.rig)
 
 
-@action('node', 2, may_break, what=applicable_breakages)
-def break_standby(s, p):
-    standby, breakage = s.node('peer', p.group), BREAKAGES[p.what]
+def vacate_standby(s, p):
+    """Moves all groups away from the standby of the step's group, and returns that node."""
+    standby = s.node('peer', p.group)
     for group in s.notes.groups:
         if s.notes.owners[group] == standby:
             s.holdfast(f'group move {group} {p.node} {WAIT}')
     s.settle(lambda seen, statuses: check_healthy(statuses))
+    return standby
+
+
+@action('node', 2, may_break, what=applicable_breakages)
+def break_standby(s, p):
+    standby, breakage = vacate_standby(s, p), BREAKAGES[p.what]
+    s.redundancy.wait_for_silence()
     assert s.shell(standby, breakage.script), f'cannot break {p.what}'
     is_reported = p.what != 'nothing' and wait_for_verdicts(s, 0)
     s.counts[f'broken standbys, {"reported" if is_reported else "not reported"}: {p.what}'] += 1
     try:
         if is_reported:
             s.note(f'    {s.rig.status(p.node)["verdict"]["reasons"]}')
+            s.predictions.compare()
+            s.redundancy.expect_alerts(p.what)
         else:
             check_single_failures(s, p, standby)
     finally:
@@ -117,12 +126,12 @@ def break_standby(s, p):
 def stay_idle(s, p):
     """Only --replay runs this step. No node may ever doubt the health of an undisturbed cluster."""
     deadline = time.monotonic() + float(p.seconds)
-    earlier = s.alerts and s.alerts.sent()
+    earlier = s.alerts.sent()
     with s.undisturbed(s.notes.groups):
         while time.monotonic() < deadline:
             statuses = {node: status for node in s.rig.names if (status := s.rig.status(node))}
             check_healthy(statuses)
-            if s.alerts and (sent := s.alerts.sent()[len(earlier) :]):
+            if sent := s.alerts.sent()[len(earlier) :]:
                 raise Violation('alert', f'an undisturbed cluster has reported {sent}')
             s.counts['healthy verdicts of an idle cluster'] += len(statuses)
             s.counts['status queries that took over 0.5 s'] += len(s.rig.names) - len(statuses)

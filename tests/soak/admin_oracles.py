@@ -155,6 +155,7 @@ class Outage:
     holds: typing.Callable
     # In a partition of two nodes, either node may be the one that continues.
     is_symmetric: bool = False
+    is_planned: bool = False
 
 
 class Notes:

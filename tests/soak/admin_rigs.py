@@ -20,6 +20,7 @@ HOSTS = ('n1', 'n2')
 # Holdfast switches a fenced node on again. A power button that is pressed before that makes the
 # fence device look faulty.
 FENCE_TIMEOUT = 5
+GRACE_PERIOD = 30  # seconds for which planned work raises no alert
 LEDGER = '/var/soak/ledger'
 # While FAILING-ACTION-SERVICE exists, that action fails and appends a byte to the file.
 FAILING = '/var/soak/failing'
@@ -154,6 +155,7 @@ class Rig(RebootingMachines):
 
     title = None
     size, heartbeat_link = 2, 1
+    hosts, excluded_actions = HOSTS, ()
     has_services = True
     has_watchdog = has_fencing = has_outside = has_optional_witness = is_arbiter_pair = False
     cluster_keys = group_keys = service_keys = ''
@@ -172,17 +174,18 @@ class Rig(RebootingMachines):
 
     # ---- Setup ----
     def node_entry(self, node):
-        keys = 'witness = true; ' * (node not in HOSTS)
+        keys = 'witness = true; ' * (node not in self.hosts)
         keys += f'fence = ( {{ devices = "bmc-{node}"; }} ); ' * self.has_fencing
         address = self.address(node, self.heartbeat_link)
         return f'{{ name = "{node}"; links = [ "{address}" ]; {keys}}}'
 
     def group_entry(self, group):
+        hosts = ', '.join(f'"{node}"' for node in self.hosts)
         resources = ',\n    '.join(
             r.config(self.service_keys) for r in self.resources.values() if r.group == group
         )
         return (
-            f'{{ name = "{group}"; comment = "revision 0"; nodes = [ "n1", "n2" ]; '
+            f'{{ name = "{group}"; comment = "revision 0"; nodes = [ {hosts} ]; '
             f'failover_limit = 0;{self.group_keys} resources = (\n    {resources} ); }}'
         )
 
@@ -192,9 +195,10 @@ class Rig(RebootingMachines):
         check, target = f'"{OCF_AGENT}", "monitor", "app"', 'app'
         if 'app' not in self.resources:
             check, target = '"/usr/bin/true"', 'ip'
+        grace = '' if self.source_tree else f'planned_grace = "{GRACE_PERIOD}s";'
         separator = ',\n  '
         return f'''cluster = {{ name = "soak"; {self.cluster_keys}
-  {self.timing} failure_expiry = "1s";
+  {self.timing} failure_expiry = "1s"; {grace}
   flap_limit = 8; flap_window = "8s"; quarantine = "1s"; quarantine_max = "1s"; }};
 nodes = ( {separator.join(map(self.node_entry, self.names))} );
 groups = ( {separator.join(map(self.group_entry, groups))} );
@@ -387,6 +391,12 @@ class Watchdog(Rig):
         return 'agent = { watchdog = { device = "/dev/emulated/watchdog"; timeout = "2s"; }; };'
 
 
+class Three(Watchdog):
+    title = 'three nodes that can all run the groups, with watchdogs'
+    hosts = (*HOSTS, 'n3')
+    excluded_actions = 'change-key', 'fail-starts', 'fail-stops'  # These assume a single standby.
+
+
 class Fenced(Rig):
     title = 'two nodes with IPMI fencing'
     has_fencing = True
@@ -447,6 +457,7 @@ RIGS = {
     'pair': Pair,
     'trio': Trio,
     'watchdog': Watchdog,
+    'three': Three,
     'fenced': Fenced,
     'isolated': Isolated,
     'unprotected': Unprotected,

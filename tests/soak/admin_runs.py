@@ -15,11 +15,13 @@ import admin_failures  # noqa: F401 (registers its actions)
 import lib
 from admin_alerts import Alerts
 from admin_oracles import Ledger, Violation
+from admin_predictions import Predictions
+from admin_redundancy import Redundancy
 from admin_rigs import RIGS
 from admin_session import Session
 from admin_steps import Generator, Step
 
-RIG_CYCLE = ('watchdog', 'fenced', 'watchdog', 'fenced', 'pair', 'isolated', 'trio')
+RIG_CYCLE = ('watchdog', 'fenced', 'three', 'fenced', 'pair', 'isolated', 'trio')
 
 
 @dataclasses.dataclass
@@ -63,17 +65,19 @@ def run_steps(rig, steps, logs=None, show=lambda text: None):
     try:
         rig.create()
         session.settle()
-        if not rig.source_tree:  # An older build has no incident IDs.
+        if not rig.source_tree:  # An older build lacks the fields that these oracles read.
             session.alerts = Alerts(session)
+            session.predictions, session.redundancy = Predictions(session), Redundancy(session)
         for step in steps(session):
             result.steps.append(step)
             session.note(f'---- step {len(result.steps)}: {step}')
             start = time.monotonic()
             step.run(session)
+            session.redundancy.check()
+            session.predictions.compare()
             show(f'{len(result.steps):4} {time.monotonic() - start:4.1f}s {step}')
         session.check_crashes()
-        if session.alerts:
-            session.alerts.check()
+        session.alerts.check()
     except Violation as violation:
         result.violation = violation
     except (AssertionError, OSError, subprocess.SubprocessError):

@@ -23,6 +23,13 @@ COMMAND_LIMIT = 45
 CRASH = re.compile(r'holdfast.*(code=dumped|status=\d+/(SEGV|ABRT|BUS|ILL|FPE))')
 
 
+class Unchecked:
+    """Takes the place of an oracle that a run does not use."""
+
+    def __getattr__(self, name):
+        return lambda *arguments: []
+
+
 class Session:
     def __init__(self, rig, ledger):
         self.rig, self.ledger = rig, ledger
@@ -34,7 +41,7 @@ class Session:
         self.joined = dict.fromkeys(rig.names, 0)  # node -> when it joined with an empty event log
         self.counts = collections.Counter()  # for the summary
         self.unwanted_at = []  # times at which a command may have kept the floating IP stopped
-        self.alerts = None  # see admin_alerts.py
+        self.alerts = self.predictions = self.redundancy = Unchecked()  # see admin_runs.py
 
     def note(self, text):
         self.timeline.append((lib.Watch.now(), text))

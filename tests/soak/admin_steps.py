@@ -11,7 +11,7 @@ import types
 import typing
 
 from admin_oracles import CERTAIN, POSSIBLE, Violation, check_healthy
-from admin_rigs import ADDED, ADDED_ADDRESS, FENCE_TIMEOUT, HOSTS, MONITOR
+from admin_rigs import ADDED, ADDED_ADDRESS, FENCE_TIMEOUT, MONITOR
 from machines import CONFIG
 
 WAIT = '--wait --timeout 15s'
@@ -63,7 +63,7 @@ class Step(typing.NamedTuple):
             return False
         if outage and (action.kind in ('node', 'fault') or p.interrupt[:1].islower()):
             return False  # No rig survives the loss of two nodes.
-        return bool(action.when(s, p))
+        return self.action not in s.rig.excluded_actions and bool(action.when(s, p))
 
     def run(self, s):
         s.step = dict(self.parameters)
@@ -265,7 +265,7 @@ def run_script(s, _):
 def scope_option(subject):
     if subject == 'cluster':
         return ''
-    return f'--node {subject} ' if subject in HOSTS else f'--group {subject} '
+    return f'--node {subject} ' if re.fullmatch(r'n\d', subject) else f'--group {subject} '
 
 
 @action(
@@ -501,6 +501,7 @@ def stop_node(s, p):
     s.begin_outage(
         p.node, lambda: s.holdfast(f'node start {p.node} {WAIT}', p.node), lambda: is_stopped
     )
+    s.notes.outage.is_planned = True
 
 
 @action('node', 2, reaches_all_nodes, on=any_node, by=('systemctl', 'holdfast'))
@@ -510,6 +511,7 @@ def shut_down_node(s, p):
     elif not s.holdfast(f'node shutdown {p.node} --yes --force --no-wait', s.console(p.node)):
         return
     s.begin_power_outage(p.node)
+    s.notes.outage.is_planned = True
     boots = s.rig.boots[p.node]
     s.wait(
         f'{p.node} to power off', lambda: not s.rig.has_power(p.node) or s.rig.boots[p.node] > boots
@@ -827,6 +829,7 @@ def restore(s, _):
         if step.applies(s):
             step.run(s)
     s.settle(lambda seen, statuses: check_healthy(statuses))
+    s.redundancy.wait_for_silence()
 
 
 # The factors from which a run chooses one for each action. A fault takes up to four steps, because

@@ -259,6 +259,8 @@ class DrySession(Session):
         rig = mock.MagicMock(
             names=[f'n{i + 1}' for i in range(rig_class.size)],
             resources=select_resources(kinds),
+            hosts=rig_class.hosts,
+            excluded_actions=rig_class.excluded_actions,
             has_fencing=rig_class.has_fencing,
             has_outside=rig_class.has_outside,
             has_optional_witness=rig_class.has_optional_witness,
