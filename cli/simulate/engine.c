@@ -246,6 +246,19 @@ static void simulate_resource_op(struct simulator *sim, uint8_t node, const stru
 	(void)schedule_event(sim, node, &done, r->fip ? times->address_us : times->program_us);
 }
 
+/* Answers the probes that follow maintenance (G37a). A probe that has failed keeps failing. */
+static void simulate_resource_probes(struct simulator *sim, uint8_t node, uint16_t group)
+{
+	for (uint16_t r = 0; r < sim->config->n_resources; r++) {
+		const struct core_event stopped = {.type = CORE_EVENT_UNMANAGED,
+						   .unmanaged = {r, UNMANAGED_NONE, NULL}};
+
+		if (sim->config->resources[r].group == group &&
+		    !node_mask_has(core_get_failed_probes(sim->nodes[node].core, r), node))
+			(void)schedule_event(sim, node, &stopped, 0);
+	}
+}
+
 static void add_event_to_result(struct simulator *sim, const struct event *event)
 {
 	struct simulate_result *a = sim->result;
@@ -301,6 +314,8 @@ static bool execute_core_action(struct simulator *sim, uint8_t node, const struc
 		break;
 	case CORE_ACTION_EVENT:
 		add_event_to_result(sim, &a->event);
+		if (a->event.id == EVENT_GROUP_RECHECK)
+			simulate_resource_probes(sim, node, a->event.group);
 		break;
 	case CORE_ACTION_SCRIPT:
 		done = (struct core_event){.type = CORE_EVENT_SCRIPT_DONE,
