@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that `status`, `simulate` and `may reboot` give the same answer to "what if this node
+fails?", and that the answer is true."""
+import json
+import re
+
+import pytest
+
+from machines import Machines
+
+pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
+
+CLUSTER = """
+cluster = {{ name = "c"; failure_expiry = "1s"; }};
+nodes = (
+  {{ name = "n1"; links = [ "10.0.0.1" ]; }},
+  {{ name = "n2"; links = [ "10.0.0.2" ]; }},
+  {{ name = "n3"; links = [ "10.0.0.3" ]; witness = {witness}; }} );
+groups = ( {{ name = "g"; failback = "manual"; resources = (
+  {{ name = "app"; type = "systemd"; unit = "app.service"; isolate_on_quorum_loss = true; }} );
+}} );
+"""
+UNIT = '[Service]\nExecStartPre=/bin/test ! -e /run/broken\nExecStart=/bin/sleep infinity\n'
+
+
+def create_cluster(use_cluster, has_witness):
+    c = use_cluster(Machines(nodes=3)).up()
+    for node in c.names:
+        c.write(node, '/etc/systemd/system/app.service', UNIT)
+    c.create_cluster(CLUSTER.format(witness=json.dumps(has_witness)))
+    wait_for_answers(c, c.names, 'n1', 'n2')
+    return c
+
+
+def query(c, node, command):
+    return json.loads(c.run(node, f'holdfast {command} --json 2>/dev/null || true'))
+
+
+def check_answers(c, asked, lost, after):
+    """Checks that the commands expect the group on the node `after` once `lost` is gone."""
+    answers = {
+        fault: query(c, asked, f'simulate --{fault} {lost}')['groups'][0]['after']
+        for fault in ('down', 'leave')
+    }
+    answers['safe'] = query(c, asked, f'may reboot {lost}')['safe']
+    assert answers == {'down': after, 'leave': after, 'safe': bool(after)}, f'asked on {asked}'
+
+
+def wait_for_answers(c, nodes, owner, after):
+    for node in nodes:
+        c.wait_group(node, 'g', current=[owner])
+        c.wait(f'{node} to predict {after}', lambda: c.group(node, 'g')['failover_node'] == after)
+        check_answers(c, node, owner, after)
+
+
+@pytest.mark.parametrize('blind, other', [('n2', 'n3'), ('n3', 'n2')])
+def test_one_standby_of_two_cannot_probe(use_cluster, blind, other):
+    c = create_cluster(use_cluster, has_witness=False)
+    c.run(blind, 'systemctl mask --runtime --now dbus.socket dbus.service')
+    wait_for_answers(c, c.names, 'n1', None)
+    c.die('n1')
+    c.wait_members(other, ['n2', 'n3'])
+    c.wait('the end of the lease', lambda: c.events(other, 'takeover-safe'))
+    assert c.status(other)['verdict']['level'] == 'down'
+    c.run(other, '! systemctl is-active app')
+    c.run(blind, 'systemctl unmask --runtime dbus.socket dbus.service; systemctl start dbus')
+    c.wait_group(other, 'g', current=['n2', 'n3'])
+
+
+def test_last_start_on_the_only_standby_has_failed(use_cluster):
+    c = create_cluster(use_cluster, has_witness=True)
+    c.run('n2', 'touch /run/broken; ! holdfast group move g n2 --wait')
+    c.wait_group('n1', 'g', current=['n1'])
+    c.wait('the marks to expire', lambda: not any(c.group(n, 'g')['failed_on'] for n in c.names))
+    c.run('n1', 'holdfast may reboot', status=1)
+    wait_for_answers(c, c.names, 'n1', None)
+    c.run('n2', 'rm /run/broken; holdfast group start g --wait')
+    c.wait_healthy()
+    wait_for_answers(c, c.names, 'n1', 'n2')
+
+
+def test_owner_is_in_maintenance_mode(use_cluster):
+    c = create_cluster(use_cluster, has_witness=True)
+    c.run('n1', 'holdfast maintenance on --node n1 --wait')
+    assert c.group('n1', 'g')['failover_node'] == 'n2'
+    assert query(c, 'n1', 'simulate --down n1')['groups'][0]['after'] == 'n2'
+    c.die('n1')
+    c.wait_group('n2', 'g', current=['n2'])
+
+
+def test_status_names_every_node_that_must_not_fail(use_cluster):
+    c = create_cluster(use_cluster, has_witness=True)
+    c.die('n1')
+    wait_for_answers(c, ['n2', 'n3'], 'n2', None)
+    for asked in 'n2', 'n3':
+        check_answers(c, asked, 'n3', None)
+        reasons = '\n'.join(c.status(asked)['verdict']['reasons'])
+        conditions = re.findall(r'\bif (.*?) fails', reasons)
+        assert set(re.findall(r'\bn\d\b', ' '.join(conditions))) == {'n2', 'n3'}
