@@ -31,6 +31,18 @@ class Answers(typing.NamedTuple):
     reasons: list
 
 
+def find_doubtful_groups(status, outcomes):
+    """Returns the groups that would move to a node with a warning, where Holdfast cannot know
+    whether they will start (G16)."""
+    return {
+        group['name']
+        for group in status['groups']
+        for entry in group['unmet_prerequisites']
+        if entry['reason'] == 'warning'
+        and group['current'] != entry['node'] == outcomes.get(group['name'])
+    }
+
+
 def check_agreement(notes, status, answers):
     """A crash and a clean stop may have different outcomes, so they are never compared."""
     verdict = status['verdict']
@@ -48,8 +60,8 @@ def check_agreement(notes, status, answers):
         require(verdict['level'] != 'healthy', 'a crash stops a group of a healthy cluster')
         if notes.outage and not notes.subjects('maintenance'):
             require(answers.node in str(verdict['reasons']), 'the verdict omits a critical node')
-    if not all(answers.leave.values()):
-        require(not answers.may_reboot, 'a reboot that stops a group is permitted')
+    if not all(answers.leave.values()) or find_doubtful_groups(status, answers.leave):
+        require(not answers.may_reboot, 'a reboot that may stop a group is permitted')
     elif not (notes.outage or notes.subjects('maintenance') or notes.subjects('failing')):
         require(answers.may_reboot, 'a harmless reboot is refused')
 
@@ -132,6 +144,9 @@ class Predictions:
         seen = s.observe()
         outcomes = answers.leave if by == 'reboot' else answers.down
         predicted = {g: outcomes.get(g) for g in s.notes.groups if s.notes.serving_node(g, seen)}
+        for group in find_doubtful_groups(self.query(node, 'status', 'groups'), predicted):
+            s.counts['predictions for a node with a warning, which are not verified'] += 1
+            del predicted[group]
         s.note(f'tests by {by}: {answers}')
         boot_delay, self.rig.boot_delay = self.rig.boot_delay, math.inf
         if by == 'reboot':
@@ -142,7 +157,7 @@ class Predictions:
         self.wait_for_outcome(f'{by} of {node}', predicted)
         self.rig.boot_delay = boot_delay
         outcome = 'all groups survive' if all(predicted.values()) else 'a group stops'
-        s.counts[f'true predictions: {by}, {outcome}'] += 1
+        s.counts[f'true predictions: {by}, {outcome}'] += bool(predicted)
 
 
 FAILURES = ('crash', 'power', 'reboot', 'reboot')

@@ -12,8 +12,9 @@ from admin_redundancy import find_losses, find_open_problems, shorten_delays
 from admin_rigs import HOSTS, select_resources
 
 
-def compare(level='degraded', heir='n2', down='n2', leave='n2', may_reboot=True):
+def compare(level='degraded', heir='n2', down='n2', leave='n2', may_reboot=True, warned='n3'):
     group = {'name': 'web', 'status': 'Online', 'current': 'n1', 'failover_node': heir}
+    group['unmet_prerequisites'] = [{'node': warned, 'reason': 'warning'}]
     status = {'self': 'n2', 'verdict': {'level': level, 'reasons': []}, 'groups': [group]}
     answers = Answers('n1', {'web': down}, {'web': leave}, may_reboot, [])
     check_agreement(Notes(select_resources([])), status, answers)
@@ -28,6 +29,7 @@ def test_a_crash_and_a_clean_stop_may_differ():
     [
         {'heir': None},
         {'down': 'n3'},
+        {'warned': 'n2'},
         {'leave': None},
         {'may_reboot': False},
         {'level': 'healthy', 'heir': None, 'down': None},
