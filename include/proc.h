@@ -46,9 +46,14 @@ struct proc_program {
 	 * from the first line of a file that only root can read (lib/util/secret.h).
 	 */
 	char *const *secrets;
-	/* Jobs and health checks: the reason is another party's text, to be quoted (BK10). */
+	/* The prefix of the variables that hold an agent's parameters, or NULL. */
+	const char *parameter_prefix;
+	/* Jobs and health checks: the reason is another party's text, to be filtered (BK10). */
 	bool redact_reason;
-	/* Watched programs only: if set, receives the values of `secrets`. */
+	/*
+	 * Watched programs only: if set, receives the possible secrets among the program's
+	 * arguments, its parameters and `secrets`.
+	 */
 	struct redactor *redactor;
 	const char *user; /* The user to run as; NULL for root. */
 	/*
@@ -213,7 +218,7 @@ _must_check_ int proc_open_cgroup(pid_t process);
  */
 void proc_find_failure_reason(const char *text, size_t n, const char *prefix,
 			      char ret[static PROC_TEXT_SIZE]);
-/* The same for the output of another party's program, which becomes a quotation (BK10). */
+/* The same for the output of another party's program, from which secrets are removed (BK10). */
 void proc_find_redacted_reason(const char *text, size_t n, const char *prefix,
 			       const struct redactor *redactor, char ret[static PROC_TEXT_SIZE]);
 

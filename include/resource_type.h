@@ -95,6 +95,8 @@ struct resource_type {
 	 * is set, the result of a failed start quotes the program's last line in the journal.
 	 */
 	const char *(*output_user)(const struct resource_config *resource);
+	/* Required with `output_user`: returns the command line of a start or a promotion. */
+	char *const *(*start_command)(const struct resource_config *resource, bool promote);
 
 	/* Whether the driver has the callbacks probe() and reconcile() (include/resource.h). */
 	bool has_probe, has_reconcile;

@@ -57,8 +57,9 @@ int last_output_start_job(struct proc_jobs *jobs, const struct last_output_query
 			  proc_done_fn *done, void *userdata)
 {
 	char match[96], user[sizeof ENV_USER + LOGIN_NAME_MAX], since[40];
+	/* The command is not executed, but its secrets are removed from the line. */
 	const struct proc_program program = {.name = "last-output",
-					     .argv = (char *[]){(char[]){PROC_SELF}, NULL},
+					     .argv = query->command,
 					     .env = (char *[]){match, user, since, NULL},
 					     .redact_reason = true,
 					     .entry = print_last_line,

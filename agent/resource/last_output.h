@@ -11,9 +11,10 @@
 #include "include/proc.h"
 
 struct last_output_query {
-	const char *name;    /* the name of the program's job */
-	const char *user;    /* the account that ran it; NULL: root */
-	uint64_t elapsed_us; /* the time since it was started */
+	const char *name;     /* the name of the program's job */
+	const char *user;     /* the account that ran it; NULL: root */
+	char *const *command; /* its command line, whose arguments may be secret (BK10) */
+	uint64_t elapsed_us;  /* the time since it was started */
 };
 
 /*

@@ -69,6 +69,7 @@ int ocf_action_init(struct ocf_action *action, const struct resource_config *r,
 	action->program = (struct proc_program){.argv = action->argv,
 						.env = action->env,
 						.secrets = action->secrets,
+						.parameter_prefix = "OCF_RESKEY_",
 						.redact_reason = true};
 	if (!action->env || !action->secrets)
 		return -ENOMEM;

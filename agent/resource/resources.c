@@ -816,6 +816,7 @@ static bool look_up_last_output(struct resources *r, uint16_t index, const struc
 	    end->outcome != PROC_EXITED || end->code == 0)
 		return false;
 	query.user = config->type->output_user(config);
+	query.command = config->type->start_command(config, run->role_change);
 	job = last_output_start_job(r->ctx.jobs, &query, on_last_output, r);
 	if (job < 0)
 		return false;

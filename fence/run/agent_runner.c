@@ -103,6 +103,8 @@ static void get_last_line(const struct fence_runner *runner, size_t i, char ret[
 	fence_output_last_line(&runner->output[i], &runner->secrets, line, sizeof line);
 	if (runner->unit[i].kind != FENCE_UNIT_OWN) {
 		redactor = redactor_new();
+		for (char *const *p = runner->unit[i].device->parameters; p && *p; p++)
+			redactor_add_parameter(redactor, *p);
 		redactor_filter_line(redactor, line, ret, FENCE_TEXT);
 	} else {
 		(void)utf8_sanitize(ret, FENCE_TEXT, line, strlen(line));

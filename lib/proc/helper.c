@@ -237,6 +237,7 @@ static int fork_job_program(struct helper *h, struct process *p, struct proc_pro
 		capture_stderr(p, program);
 	p->redacts = program->redact_reason;
 	program->redactor = p->redactor = p->redacts ? redactor_new() : NULL;
+	program_record_private_values(program);
 	p->pid = p->cgroup[0] ? cgroup_fork(h->cgroups, p->cgroup) : fork();
 	if (p->pid < 0)
 		return p->cgroup[0] ? p->pid : -errno;
@@ -380,6 +381,8 @@ static int handle_start_command(struct helper *h, const struct proc_command *com
 	program.confine_argument = params[PARAM_CONFINE];
 	program.user = *params[PARAM_USER] ? params[PARAM_USER] : NULL;
 	program.reason_prefix = *params[PARAM_REASON_PREFIX] ? params[PARAM_REASON_PREFIX] : NULL;
+	if (*params[PARAM_PARAMETER_PREFIX])
+		program.parameter_prefix = params[PARAM_PARAMETER_PREFIX];
 	if (command->has_input && n < passed->n)
 		program.input = passed->fd[n++];
 	if (command->has_output && n < passed->n)

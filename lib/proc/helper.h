@@ -28,7 +28,15 @@ enum { COMMAND_PARAMS, COMMAND_ARGV, COMMAND_ENV, COMMAND_SECRETS, COMMAND_LISTS
  * The positions of the strings in the COMMAND_PARAMS list. An empty string means that the parameter
  * is not set.
  */
-enum { PARAM_NAME, PARAM_CGROUP, PARAM_USER, PARAM_REASON_PREFIX, PARAM_CONFINE, PARAM_COUNT };
+enum {
+	PARAM_NAME,
+	PARAM_CGROUP,
+	PARAM_USER,
+	PARAM_REASON_PREFIX,
+	PARAM_CONFINE,
+	PARAM_PARAMETER_PREFIX,
+	PARAM_COUNT
+};
 struct proc_command {
 	uint32_t job;
 	int32_t signal; /* The signal to send to the job, or 0 to start the job. */

@@ -131,6 +131,7 @@ static int send_start_command(struct proc_jobs *jobs, uint32_t job,
 		[PARAM_CGROUP] = program->cgroup ? program->cgroup : "",
 		[PARAM_USER] = program->user ? program->user : "",
 		[PARAM_CONFINE] = program->confine ? program->confine_argument : "",
+		[PARAM_PARAMETER_PREFIX] = program->parameter_prefix ?: "",
 		[PARAM_REASON_PREFIX] = program->reason_prefix ? program->reason_prefix : ""};
 	const void *lists[COMMAND_LISTS] = {params, program->argv, program->env, program->secrets};
 	struct passed_fds fds = {0};

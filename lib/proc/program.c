@@ -122,6 +122,18 @@ static const char *switch_to_user(const char *name)
 	return NULL;
 }
 
+void program_record_private_values(const struct proc_program *program)
+{
+	const char *prefix = program->parameter_prefix;
+
+	if (!program->redactor)
+		return;
+	redactor_add_arguments(program->redactor, program->argv + 1);
+	for (char *const *entry = program->env; prefix && entry && *entry; entry++)
+		if (strncmp(*entry, prefix, strlen(prefix)) == 0)
+			redactor_add_parameter(program->redactor, *entry + strlen(prefix));
+}
+
 /*
  * Builds the program's environment, including the secrets read from their files. Returns false on
  * failure. Nothing is freed, because the process is about to execute the program.

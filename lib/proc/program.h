@@ -9,6 +9,9 @@
 /* The maximum length of the error message that program_exec() writes to `failure_fd`. */
 #define PROGRAM_ERRMSG_SIZE 96
 
+/* Adds the arguments and parameters to program->redactor. program_exec() adds the secret files. */
+void program_record_private_values(const struct proc_program *program);
+
 /*
  * Executes the program with `fds` as standard input (-1 for /dev/null), output and error. On
  * failure, writes a message to `failure_fd` and exits. `parent` is the process that forked the

@@ -127,6 +127,7 @@ static pid_t spawn_program(const struct proc_watch *watch, const struct proc_pro
 	const int fds[3] = {program->input > 0 ? program->input : -1, out, errors};
 	pid_t parent = getpid(), pid;
 
+	program_record_private_values(program);
 	/*
 	 * vfork() avoids copying the address space, which dominates the cost of starting a small
 	 * program. It is unsafe if the child must call library functions before exec, for example

@@ -5,6 +5,7 @@
 #include "lib/util/quote.h"
 #include "lib/util/utf8.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <fnmatch.h>
 #include <stdio.h>
@@ -18,6 +19,10 @@
 #define SUBSTRING_MIN 4 /* Shorter secrets are removed only where they are a whole word. */
 #define HEX_KEY_MIN   32
 #define URL_TOKEN_MIN 20
+/* The minimum length of a possible secret. Shorter texts, such as "start", are too common. */
+#define CANDIDATE_MIN	8
+#define WORD_SEPARATORS WORD_END "'\""
+#define PART_SEPARATORS "=&;:@?," WORD_SEPARATORS
 
 /* ---- names ---- */
 
@@ -108,6 +113,83 @@ void redactor_add_secret(struct redactor *redactor, const char *secret, size_t n
 	}
 	memcpy(redactor->secrets + redactor->used, secret, n);
 	redactor->used += n + 1;
+}
+
+/* ---- possible secrets in arguments and parameters (BK10) ---- */
+
+static bool is_ip_address(const char *text, size_t n)
+{
+	char copy[INET6_ADDRSTRLEN + 1];
+	struct in6_addr address;
+
+	(void)snprintf(copy, sizeof copy, "%.*s", (int)n, text);
+	return inet_pton(strchr(copy, ':') ? AF_INET6 : AF_INET, copy, &address) == 1;
+}
+
+/* `labelled`: the text follows a name such as "password". */
+static void add_candidate(struct redactor *redactor, const char *text, size_t n, bool labelled)
+{
+	if (labelled ||
+	    (n >= CANDIDATE_MIN && *text != '/' && *text != '-' && !is_ip_address(text, n)))
+		redactor_add_secret(redactor, text, n);
+}
+
+/* Adds the parts of a word such as "-pSECRET", "user:SECRET@host" or "a=1&key=SECRET". */
+static void add_parts_of_word(struct redactor *redactor, const char *word, const char *end)
+{
+	bool labelled = false;
+
+	if (end - word > 2 && word[0] == '-' && word[1] != '-')
+		add_candidate(redactor, word + 2, (size_t)(end - word - 2), false);
+	for (const char *part = word; part < end;) {
+		size_t n = strcspn(part, PART_SEPARATORS);
+
+		/* A secret may itself contain separators. */
+		if (part > word && (part[-1] == '=' || part[-1] == ':'))
+			add_candidate(redactor, part, (size_t)(end - part), labelled);
+		if (part[n] != '=')
+			add_candidate(redactor, part, n, labelled);
+		labelled = part[n] == '=' && names_secret(part, n);
+		part += n + 1;
+	}
+}
+
+/* Returns whether the value ends with an option such as --password, which labels the next one. */
+static bool add_value(struct redactor *redactor, const char *value, bool labelled)
+{
+	bool follows_option = false;
+
+	add_candidate(redactor, value, strlen(value), labelled);
+	labelled = false;
+	for (const char *word = value; *(word += strspn(word, WORD_SEPARATORS));) {
+		size_t n = strcspn(word, WORD_SEPARATORS);
+
+		/* Lower-case words are the commands and messages of a script for "sh -c". */
+		if (labelled || follows_option || strspn(word, "abcdefghijklmnopqrstuvwxyz;") < n) {
+			add_candidate(redactor, word, n, labelled);
+			add_parts_of_word(redactor, word, word + n);
+		}
+		follows_option = *word == '-' || word[n - 1] == '=';
+		labelled = follows_option && !memchr(word, '=', n - 1) &&
+			   names_secret(word, n - (word[n - 1] == '='));
+		word += n;
+	}
+	return labelled;
+}
+
+void redactor_add_parameter(struct redactor *redactor, const char *parameter)
+{
+	size_t n = strcspn(parameter, "=");
+	enum secrecy secrecy = redact_classify_name(parameter, n);
+
+	if (parameter[n] && secrecy != SECRECY_PUBLIC)
+		(void)add_value(redactor, parameter + n + 1, secrecy >= SECRECY_LIKELY);
+}
+
+void redactor_add_arguments(struct redactor *redactor, char *const *arguments)
+{
+	for (bool labelled = false; *arguments; arguments++)
+		labelled = add_value(redactor, *arguments, labelled);
 }
 
 /* ---- filtering ---- */

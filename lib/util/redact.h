@@ -35,6 +35,10 @@ void redactor_stop_sharing(struct redactor *redactor);
 
 /* Adds at most `n` bytes of `secret`, without surrounding white space. */
 void redactor_add_secret(struct redactor *redactor, const char *secret, size_t n);
+/* Adds the possible secrets in an agent's parameter, which has the form "name=value". */
+void redactor_add_parameter(struct redactor *redactor, const char *parameter);
+/* Adds the possible secrets in a NULL-terminated list of command arguments. */
+void redactor_add_arguments(struct redactor *redactor, char *const *arguments);
 
 /*
  * Returns a copy of `text` in which REDACTED replaces the redactor's secrets and text that looks

@@ -22,6 +22,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	char quotation[32];
 
 	redactor_add_secret(redactor, SECRET, strlen(SECRET));
+	redactor_add_parameter(redactor, text ? text : "");
+	redactor_add_arguments(redactor, (char *[]){text, NULL});
 	result = redactor_filter_text(redactor, text ? text : "");
 	assert(!strstr(result, SECRET));
 	assert(!strstr(json, QUOTE_OPEN));

@@ -72,6 +72,46 @@ TEST(a_part_of_a_secret_is_treated_like_any_other_text)
 	}
 }
 
+TEST(possible_secrets_in_arguments_are_removed)
+{
+	static const struct {
+		char *arguments[3];
+		const char *output, *expected;
+	} cases[] = {
+		{{"correcthorse"}, "bad correcthorse", "bad (hidden)"},
+		{{"a:b@c&d;e"}, "bad a:b@c&d;e", "bad (hidden)"},
+		{{"-pa:b@c&d;e"}, "bad a:b@c&d;e", "bad (hidden)"},
+		{{"--login=a:b@c&d;e"}, "bad a:b@c&d;e", "bad (hidden)"},
+		{{"app:hunter22@db"}, "bad hunter22", "bad (hidden)"},
+		{{"--token", "xyz"}, "bad xyz", "bad (hidden)"},
+		{{"--secret", "ab cd"}, "ab, ab cd", "ab, (hidden)"},
+		{{"user=app;pwd=/x;ssl=1"}, "app /x", "app (hidden)"},
+		{{"-c", "cli -a correcthorse || echo database"},
+		 "database correcthorse",
+		 "database (hidden)"},
+		{{"--password=xyz", "start"}, "start xyz", "start (hidden)"},
+		{{"/srv/application", "192.168.10.20"}, "/srv/application 192.168.10.20", NULL},
+	};
+
+	EACH (c, cases) {
+		_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
+
+		redactor_add_arguments(redactor, c->arguments);
+		expect_filtered(redactor, c->output, c->expected);
+	}
+}
+
+TEST(only_harmless_parameters_are_kept)
+{
+	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();
+
+	redactor_add_parameter(redactor, "ip=bmc.example.org");
+	redactor_add_parameter(redactor, "psk=abc");
+	redactor_add_parameter(redactor, "login=hunter22");
+	expect_filtered(redactor, "bmc.example.org abc hunter22",
+			"bmc.example.org (hidden) (hidden)");
+}
+
 TEST(quotations_are_hidden)
 {
 	_cleanup_(redactor_freep) struct redactor *redactor = redactor_new();

@@ -207,5 +207,5 @@ TEST(monitor_result_reaches_core, setup, teardown)
 	assert_int_equal(e->event.type, CORE_EVENT_MONITOR);
 	assert_int_equal(e->event.monitor.monitor, 0);
 	assert_int_equal(e->event.monitor.status, MONITOR_ERROR);
-	assert_string_equal(e->text, "exit status 1: broken");
+	assert_string_equal(e->text, "exit status 1: ‹broken›");
 }

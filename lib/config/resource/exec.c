@@ -63,6 +63,13 @@ static const char *get_user(const struct resource_config *resource)
 	return ((const struct exec_priv *)resource->priv)->user;
 }
 
+static char *const *get_start_command(const struct resource_config *resource, bool promote)
+{
+	const struct exec_priv *priv = resource->priv;
+
+	return promote ? priv->promote : priv->start;
+}
+
 static void describe_resource(const struct config *, const struct resource_config *r,
 			      char ret[static RESOURCE_DESCRIPTION_SIZE])
 {
@@ -81,4 +88,5 @@ const struct resource_type resource_exec = {
 	.get_prerequisite = get_required_program,
 	.is_promotable = is_promotable,
 	.output_user = get_user,
+	.start_command = get_start_command,
 };
