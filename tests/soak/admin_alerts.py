@@ -68,9 +68,11 @@ def check_move(move, reports):
     if 'test failure' in report.title:  # The client cannot see when `monitor fail` took effect.
         earliest = 0
     is_unknown = report.is_start_unknown or report.down is None and 'not respond' in report.title
-    is_start_right = is_unknown or (
-        report.down is not None
-        and earliest - TOLERANCE_US <= report.down <= move.last_reply + TOLERANCE_US
+    # If the start fails after a crash, only the failed placement reports the outage until then.
+    is_start_right = is_unknown or any(
+        r.down is not None and earliest - TOLERANCE_US <= r.down <= move.last_reply + TOLERANCE_US
+        for r in found
+        if r is report or 'where it failed' in r.title and 'unreachable' in r.title
     )
     if not is_start_right or report.up and abs(report.up - move.next_reply) > TOLERANCE_US:
         raise Violation('explain', f'the client saw {move}, but the cluster says {report}')
