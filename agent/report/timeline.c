@@ -751,8 +751,6 @@ static int64_t sort_steps_by_time(struct timeline *timeline)
 	return first;
 }
 
-/* Time allowed for address announcements after the group has come online. */
-#define ANNOUNCE_US ((int64_t)USEC_PER_SEC)
 /* Maximum time between a group's stop on one node and its placement on another. */
 #define HANDOVER_US ((int64_t)USEC_PER_SEC)
 /* Maximum time between a node losing contact with its peers and stopping its groups. */
@@ -1205,30 +1203,6 @@ static void analyze_blocked_group(struct timeline_context *ctx)
 	ctx->end_us = (int64_t)ctx->anchor->event.at.us;
 }
 
-/*
- * Sets ctx->gateway if the new owner's gateway was unreachable when floating IPs were announced,
- * and replied only after the timeline's end event.
- */
-static void find_gateway_recovery(struct timeline_context *ctx)
-{
-	int64_t at;
-
-	if (!ctx->end || ctx->owner == NODE_NONE || ctx->end->event.id == EVENT_GROUP_FAILED)
-		return;
-	for (size_t i = 0; i < ctx->source->n; i++) {
-		const struct event_record *r = &ctx->source->records[i];
-
-		if (r->event.id == EVENT_GATEWAY_RECOVERED && r->event.origin == ctx->owner &&
-		    timeline_clock_convert(&ctx->clock, r, &at) && at > ctx->end_us &&
-		    at < ctx->next_us &&
-		    at - (int64_t)r->event.arg[0] <= ctx->end_us + ANNOUNCE_US) {
-			ctx->gateway = r;
-			ctx->gateway_us = at;
-			return;
-		}
-	}
-}
-
 static void analyze_anchor(struct timeline_context *ctx)
 {
 	const struct event *e = &ctx->anchor->event;
@@ -1259,7 +1233,7 @@ static void analyze_anchor(struct timeline_context *ctx)
 		ctx->start_unknown = is_outage_start_unknown(ctx);
 		if (ctx->start_unknown)
 			ctx->ended = ctx->unreachable = NULL;
-		find_gateway_recovery(ctx);
+		timeline_find_network_recovery(ctx);
 	}
 	compute_time_window(ctx);
 }
@@ -1334,9 +1308,9 @@ static void collect_timeline_steps(const struct timeline_context *ctx, struct ti
 		timeline_format_step_label(ctx, &r->event, label);
 		append_step(timeline, r, at, label);
 	}
-	if (ctx->gateway) {
-		timeline_format_step_label(ctx, &ctx->gateway->event, label);
-		append_step(timeline, ctx->gateway, ctx->gateway_us, label);
+	if (ctx->reached) {
+		timeline_format_step_label(ctx, &ctx->reached->event, label);
+		append_step(timeline, ctx->reached, ctx->reached_us, label);
 	}
 }
 
@@ -1364,10 +1338,10 @@ static void compute_outage_bounds(const struct timeline_context *ctx, int64_t fi
 
 		if (timeline->down_us < 0 && is_service_loss_event(ctx, &r->event))
 			timeline->down_us = timeline->steps[i].at_us;
-		if (ctx->end && r == ctx->end &&
+		if (r == ctx->end && !ctx->started_without_link &&
 		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_PREREQUISITE_MET))
 			timeline->up_us = timeline->steps[i].at_us;
-		if (r == ctx->gateway)
+		if (r == ctx->reached)
 			timeline->up_us = timeline->steps[i].at_us;
 	}
 	if (ctx->start_unknown || (timeline->up_us < timeline->down_us && ctx->group == UINT16_MAX))

@@ -11,6 +11,8 @@
 #include "include/core.h"
 
 #define SLACK_US ((int64_t)(20 * USEC_PER_MSEC)) /* Tolerance for measured clock offsets. */
+/* Time allowed for address announcements after the group has come online. */
+#define ANNOUNCE_US ((int64_t)USEC_PER_SEC)
 
 /*
  * Converts the boot-time clocks of several nodes to a common reference clock. Each incarnation of a
@@ -76,12 +78,13 @@ struct timeline_context {
 	int64_t previous_us; /* Time of the group's previous placement, or INT64_MIN. */
 	/* The EVENT_MONITOR_ERROR that caused the recovery, or NULL if none or not certain. */
 	const struct event_record *failed_check;
+	bool started_without_link; /* The new owner had no client link at `end`. */
 	/*
-	 * EVENT_GATEWAY_RECOVERED if the new owner's network started forwarding only after `end`;
-	 * otherwise NULL.
+	 * If clients could reach the new owner only after `end`, the event that says so: the return
+	 * of its client link, or EVENT_GATEWAY_RECOVERED. Otherwise NULL.
 	 */
-	const struct event_record *gateway;
-	int64_t gateway_us;
+	const struct event_record *reached;
+	int64_t reached_us;
 	struct timeline_clock clock;
 	/* The timeline's group; UINT16_MAX selects all events in the time window. */
 	uint16_t group;
@@ -124,6 +127,11 @@ const struct event_record *timeline_find_since_placement(const struct timeline_c
 							 uint16_t id, uint8_t origin);
 /* Returns whether a final action has stopped or reset the previous owner in that time. */
 bool timeline_final_action_stopped_node(const struct timeline_context *ctx);
+
+/* ---- timeline_network.c ---- */
+
+/* Sets `started_without_link`, `reached` and `reached_us`. The end event must be known. */
+void timeline_find_network_recovery(struct timeline_context *ctx);
 
 /* ---- timeline.c ---- */
 

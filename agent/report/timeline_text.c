@@ -393,23 +393,28 @@ static void format_link_outage_title(const struct timeline_context *ctx, const c
 	uint64_t us = ctx->anchor->event.arg[1];
 	char time[DURATION_STRLEN];
 
-	if (ctx->gateway)
-		us += (uint64_t)(ctx->gateway_us - ctx->end_us);
+	if (ctx->reached)
+		us += (uint64_t)(ctx->reached_us - ctx->end_us);
 	(void)snprintf(timeline->title, sizeof timeline->title,
 		       "clients could not reach group %s on %s for %s %s", group, node ? node : "?",
-		       ctx->gateway ? "about" : "at least", format_time_span(time, us));
+		       ctx->reached ? "about" : "at least", format_time_span(time, us));
 }
 
-/* If the gateway answered only after the group was online, appends that delay to the title. */
-static void add_gateway_to_title(const struct timeline_context *ctx, struct timeline *timeline)
+/* If clients could not yet reach the group when it was online, appends that to the title. */
+static void add_network_to_title(const struct timeline_context *ctx, struct timeline *timeline)
 {
 	size_t n = strlen(timeline->title);
 	char time[DURATION_STRLEN];
 
-	if (ctx->gateway)
+	if (ctx->reached)
+		(void)snprintf(timeline->title + n, sizeof timeline->title - n, "; the %s %s later",
+			       ctx->reached->event.id == EVENT_GATEWAY_RECOVERED
+				       ? "gateway answered"
+				       : "client link returned",
+			       format_time_span(time, (uint64_t)(ctx->reached_us - ctx->end_us)));
+	else if (ctx->started_without_link)
 		(void)snprintf(timeline->title + n, sizeof timeline->title - n,
-			       "; the gateway answered %s later",
-			       format_time_span(time, (uint64_t)(ctx->gateway_us - ctx->end_us)));
+			       "; clients could not reach it there");
 }
 
 /*
@@ -491,5 +496,5 @@ void timeline_format_title(const struct timeline_context *ctx, struct timeline *
 	(void)snprintf(timeline->title, sizeof timeline->title, "group %s %s%s%s %s %s%s%s", group,
 		       verb, from ? " from " : "", from ? from : "", from ? "to" : "on",
 		       to ? to : "no node", took, reason);
-	add_gateway_to_title(ctx, timeline);
+	add_network_to_title(ctx, timeline);
 }

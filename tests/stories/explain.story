@@ -454,3 +454,26 @@ story a lease that ended while the owner was paused does not date the outage
 	for id in EXPIRED REFUSED: set records[5].event.id=EVENT_LEASE_$id; explain g0; start_unknown
 	# Without the pause, the node has logged the end of its lease in time.
 	set records[6].event.id=EVENT_NO_MEMLOCK; explain g0; not start_unknown; the outage took 62ms
+
+story a failover to a node without a client link ends the outage only when the link returns
+	web has run on n0 for a while
+	at 50s n2 has web PREREQUISITE_UNMET with arg[0]=PREREQ_NO_LINK
+	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for LEAVE
+	at 63s n2 has web GROUP_ONLINE; explain g0; up_us = -1
+	title contains "; clients could not reach it there"
+	at 70s n2 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK
+	explain g0; the outage took 8s; title contains "; the client link returned 7 s later"
+
+story a client link that returns before the failover does not prolong the outage
+	web has run on n0 for a while
+	at 50s n2 has web PREREQUISITE_UNMET with arg[0]=PREREQ_NO_LINK
+	at 55s n2 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK
+	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for LEAVE
+	at 63s n2 has web GROUP_ONLINE; explain g0; the outage took 1s
+
+story a client link that returns after the group has stopped does not end the outage
+	web has run on n0 for a while
+	at 50s n2 has web PREREQUISITE_UNMET with arg[0]=PREREQ_NO_LINK
+	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for LEAVE
+	at 63s n2 has web GROUP_ONLINE; at 65s n2 has web GROUP_STOPPING
+	at 70s n2 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK; explain g0; up_us = -1
