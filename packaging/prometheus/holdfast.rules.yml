@@ -11,6 +11,11 @@ groups:
           max by (job, code, object_type, object, severity) (
             holdfast_problem_alert == 1
             unless on (job, instance) (holdfast_quorate == 0 and on (job) holdfast_quorate == 1))
+      # A reboot restarts a node's grace periods, so the first node that raises an alert decides.
+      - record: holdfast:planned
+        expr: |
+          max by (job, code, object) (holdfast_problem_planned == 1)
+          unless on (job, code, object) holdfast:problem
       - alert: HoldfastGroupDown
         # Without quorum, no single node knows that a group is down, so this rule combines them.
         expr: |
@@ -18,8 +23,8 @@ groups:
           unless max by (job, group) (holdfast_group_online) == 1
           unless max by (job, group) (holdfast_group_service{service=~"stopped|elsewhere"}) == 1
           unless on (job, group) label_replace(
-            holdfast_problem_planned{code="group-down"} == 1, "group", "$1", "object", "(.*)")
-          unless on (job) holdfast_problem_planned{code="cluster-stopped"} == 1
+            holdfast:planned{code="group-down"}, "group", "$1", "object", "(.*)")
+          unless on (job) holdfast:planned{code="cluster-stopped"}
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -103,6 +103,24 @@ def rule_test(stages):
     return '\n'.join(lines) + '\n'
 
 
+@pytest.fixture
+def promtool():
+    tool = shutil.which('promtool') or PROMTOOL
+    if not os.path.exists(tool):
+        pytest.skip('promtool is missing: packaging/install-deps tools')
+    return tool
+
+
+def check_rules(tool, directory, stages):
+    path = f'{directory}/alerts.yml'
+    with open(path, 'w', encoding='utf-8') as f:
+        f.write(rule_test(stages))
+    samples = subprocess.run(
+        [tool, 'test', 'rules', path], capture_output=True, text=True, check=False
+    )
+    check(samples.returncode == 0, f'promtool: {samples.stdout}{samples.stderr}')
+
+
 def list_problems(r, node):
     return r.status(node)['verdict']['problems']
 
@@ -114,13 +132,10 @@ def set_planned_grace(r, duration):
     r.cli('server1', 'config', 'apply', f.name, '--yes')
 
 
-def test_alerts_fire_only_for_real_faults(r):
+def test_alerts_fire_only_for_real_faults(r, promtool):
     """Planned work fires no alert until its grace period ends. An isolated node and the loss of
     quorum fire the matching alerts.
     """
-    tool = shutil.which('promtool') or PROMTOOL
-    if not os.path.exists(tool):
-        pytest.skip('promtool is missing: packaging/install-deps tools')
     with open(RULES, encoding='utf-8') as f:
         used = set(re.findall(r'holdfast_\w+', f.read()))
     r.tidy()
@@ -173,11 +188,26 @@ def test_alerts_fire_only_for_real_faults(r):
         for name in ('server2', 'server3'):
             r.run_in(name, 'nft', 'delete', 'table', 'inet', 'alone', check=False)
     r.tidy()
-    path = f'{r.dir}/alerts.yml'
-    with open(path, 'w', encoding='utf-8') as f:
-        f.write(rule_test(stages))
-    samples = subprocess.run(
-        [tool, 'test', 'rules', path], capture_output=True, text=True, check=False
-    )
-    check(samples.returncode == 0, f'promtool: {samples.stdout}{samples.stderr}')
+    check_rules(promtool, r.dir, stages)
     report(f'{len(stages)} stages, {len(stages[0][0])} series')
+
+
+@pytest.mark.parametrize('code, name', [('group-down', 'web'), ('cluster-stopped', 'c')])
+def test_a_rebooted_node_does_not_extend_the_grace_period(promtool, tmp_path, code, name):
+    """Each node dates a problem itself, so a node that keeps rebooting always calls it planned."""
+
+    def samples(node, is_planned):
+        labels = f'job="c",instance="{node}"'
+        problem = f'{labels},code="{code}",object="{name}"'
+        return {
+            f'holdfast_group_should_run{{{labels},group="web"}}': 1,
+            f'holdfast_problem_planned{{{problem}}}': int(is_planned),
+            f'holdfast_problem_alert{{{problem}}}': int(not is_planned),
+        }
+
+    alerts = [('HoldfastGroupDown', False)] + [('HoldfastProblem', True)] * (code != 'group-down')
+    stages = [
+        (samples('n1', True) | samples('n2', True), []),
+        (samples('n1', False) | samples('n2', True), alerts),
+    ]
+    check_rules(promtool, tmp_path, stages)
