@@ -119,6 +119,7 @@ class Redundancy:
     def __init__(self, session):
         self.session = session
         self.due = {}  # Loss -> the end of its grace period, or None after its alerts
+        self.boots = {}  # pid of a node's systemd -> when it was first seen
         self.prometheus = Prometheus(session.rig)
         session.wait('Prometheus to scrape all nodes', self.prometheus.is_ready, oracle='error')
 
@@ -148,11 +149,18 @@ class Redundancy:
         if not self.session.wait_up_to(SILENCE_LIMIT, lambda: not any(self.raised())):
             raise Violation('stale-alert', f'in a healthy cluster: {self.raised()}')
 
+    def longest_uptime(self, now):
+        pids = filter(None, map(self.session.rig.init_pid, self.session.rig.names))
+        self.boots = {pid: self.boots.get(pid, now) for pid in pids}
+        return now - min(self.boots.values(), default=0)
+
     def check(self):
+        """Grace periods begin again if all nodes have rebooted (docs/problems.md)."""
         now = time.monotonic()
+        uptime = self.longest_uptime(now)
         self.due = {x: self.due.get(x, now + GRACE_PERIOD * x.is_planned) for x in self.losses()}
         for loss, due in self.due.items():
-            if due and due <= now:
+            if due and due <= now and uptime >= GRACE_PERIOD * loss.is_planned:
                 self.expect_alerts(loss.kind, loss.subject, lambda: loss in self.losses())
                 self.due[loss] = None
 
