@@ -553,6 +553,9 @@ void health_check_volume(const struct health_input *input, const struct health_v
 			   "writes to %s %s are blocked: a replica has just been lost, and the "
 			   "cluster has not yet agreed to continue without it",
 			   health_volume_type_name(volume), volume->name);
+	/* DRBD may see a split brain too, but `volume heal` cannot keep a rolled-back replica. */
+	if (report_rolled_back_replicas(input, volume, g, report))
+		return;
 	if (split) {
 		health_add(report, PROBLEM_REPLICAS_DIVERGED, volume->name,
 			   "the replicas of volume %s differ, according to %s: each was written "
@@ -562,8 +565,6 @@ void health_check_volume(const struct health_input *input, const struct health_v
 			   volume->name);
 		return;
 	}
-	if (report_rolled_back_replicas(input, volume, g, report))
-		return;
 	if (volume->database && (!check_database_initialized(volume, g, report) ||
 				 report_missing_primary(input, volume, g, report)))
 		return;

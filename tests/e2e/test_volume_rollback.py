@@ -207,8 +207,8 @@ def test_rollback_is_found_after_promotion(use_cluster):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('keep', ['n1', 'n2'])
-def test_writes_after_rollback_wait_for_a_choice(use_cluster, keep):
+@pytest.mark.parametrize('keep, is_n1_slow', [('n1', False), ('n2', False), ('n2', True)])
+def test_writes_after_rollback_wait_for_a_choice(use_cluster, keep, is_n1_slow):
     """The rolled-back replica accepts writes. The peer then returns with a record of a higher
     epoch, which lists the peer as up to date. The administrator can still keep either replica.
     """
@@ -242,7 +242,11 @@ def test_writes_after_rollback_wait_for_a_choice(use_cluster, keep):
     if keep == 'n2':
         refusal = c.cli('n3', 'volume', 'heal', 'db', '--keep', 'n2', check=False).stderr
         check('holdfast volume promote db n2 --accept-data-loss' in refusal, refusal)
+        c.drbd.nodes['n1'].waits = 'drbdsetup' if is_n1_slow else None
         c.force_promotion('n2')
+        if is_n1_slow:  # n2 connects before n1 has stopped listening.
+            c.wait('DRBD to refuse', lambda: c.events('n1', 'volume-split'))
+            c.drbd.nodes['n1'].waits = None
         c.wait_reason('n3', 'holdfast volume heal db --keep n2')
     c.cli('n3', 'volume', 'heal', 'db', '--keep', keep, '--wait')
     c.cli('n3', 'group', 'start', 'db', '--wait')

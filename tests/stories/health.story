@@ -664,6 +664,7 @@ story the disk of a replica was rolled back (U18)
 	it is AT_RISK with "the disk of n1 was rolled back. A full resync follows, unless that disk"
 	it is AT_RISK with "that n0 lacks. In that case, run: holdfast volume heal db --keep NODE"
 	set v0.desired.request.number=1; it is AT_RISK with "holdfast volume heal db --keep n0"
+	the replicas are SPLIT_BRAIN and ROLLED_BACK; it is AT_RISK with "volume heal db --keep n0"
 	a volume; the replicas are ROLLED_BACK and CONSISTENT
 	it is AT_RISK with "volume db is in use on n0, whose disk was rolled back"
 	only n1 has the data; n1 is out as UNREACHABLE; the replicas are ROLLED_BACK and UNKNOWN
