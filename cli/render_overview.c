@@ -177,6 +177,8 @@ static const char *describe_group_state(const json_t *group)
 		return "partly failed";
 	if (field_equals(group, "status", "Error"))
 		return "failed";
+	if (field_get_bool(group, "parked"))
+		return "parked";
 	if (field_equals(group, "status", "Offline Pending"))
 		return "stopping";
 	if (field_equals(group, "service", "online") &&

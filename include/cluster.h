@@ -366,7 +366,20 @@ enum group_state {
 	GROUP_ONLINE,
 	GROUP_STOPPING,
 	GROUP_STOP_FAILED,
+	/* The resources run, but the kernel blocks them because the node has no lease (L30). */
+	GROUP_PARKED,
 	GROUP_STATE_COUNT_
+};
+
+/* Why a parked group is stopped instead of resumed (L30). */
+enum park_end {
+	PARK_END_NONE,
+	PARK_END_UNASSIGNED,
+	PARK_END_TIMEOUT,
+	PARK_END_REQUESTED, /* The group or its node is to be stopped. */
+	PARK_END_RESOURCE,  /* A resource has exited, or is to be started or stopped. */
+	PARK_END_UNFILTERED,
+	PARK_END_CONFIG,
 };
 
 /*
@@ -730,19 +743,20 @@ struct connectivity {
 	bool knows_standby;
 	bool knows_restart; /* The node's version can read group_desired.restarting (G49). */
 	bool slow_disk;	    /* The quorum disk is too slow for a reliable takeover (B7a). */
+	bool vouches;	    /* The node has missed no change of owner of a parkable group (L31). */
 };
 
 /*
  * Packs a connectivity report into 32 bits. The result is sent in `age_us` of the sender's own peer
- * entry. Older versions set that field to 0 and never read it (docs/design/wire.md). Bits 6 and
- * 7 are reserved, and ignored on receipt.
+ * entry. Older versions set that field to 0 and never read it (docs/design/wire.md). Bit 7 is
+ * reserved, and ignored on receipt.
  */
 static inline uint32_t connectivity_pack(struct connectivity report)
 {
 	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.slow_disk << 15 |
 	       (uint32_t)report.loss_percent << 8 | (uint32_t)report.knows_restart << 5 |
 	       (uint32_t)report.knows_standby << 4 | (uint32_t)report.checks_paths << 3 |
-	       (uint32_t)report.starved << 2 | report.arbiter;
+	       (uint32_t)report.vouches << 6 | (uint32_t)report.starved << 2 | report.arbiter;
 }
 
 static inline struct connectivity heartbeat_connectivity(const struct heartbeat_header *header)
@@ -754,6 +768,7 @@ static inline struct connectivity heartbeat_connectivity(const struct heartbeat_
 				     .checks_paths = bits >> 3 & 1,
 				     .knows_standby = bits >> 4 & 1,
 				     .knows_restart = bits >> 5 & 1,
+				     .vouches = bits >> 6 & 1,
 				     .loss_percent = bits >> 8 & 0x7f,
 				     .slow_disk = bits >> 15 & 1,
 				     .delay_ms = (uint16_t)(bits >> 16)};

@@ -580,6 +580,13 @@ bool config_is_group_unenforced(const struct config *config, uint16_t group);
  */
 bool config_group_needs_watchdog(const struct config *config, uint16_t group);
 /*
+ * Returns a static text that says why this group is stopped and not parked when its node's lease
+ * ends, even with park_timeout. Returns NULL if it can be parked (rule L30).
+ */
+const char *config_find_parking_obstacle(const struct config *config, uint16_t group);
+/* Returns true if the kernel can block all resources of the group, which parking requires. */
+bool config_group_is_blockable(const struct config *config, uint16_t group);
+/*
  * Returns true if the group has services that only a node with a watchdog may run. The result is
  * the same on all nodes, including a witness without a watchdog.
  */

@@ -280,6 +280,7 @@ struct core_event {
 			uint16_t group;
 			uint8_t prereq;		/* enum unmet_prereq */
 			bool last_start_failed; /* G16b */
+			bool unfiltered; /* The kernel would not block the whole group (L30). */
 			/* how long clients could not reach the group on this node, or 0 */
 			uint64_t unreachable_us;
 			const char *text; /* a description, or NULL */
@@ -703,6 +704,7 @@ struct core_self_info {
 	/* votes of all configured nodes, and of the members of the installed view */
 	uint32_t votes_total, votes_view;
 	bool holds_nothing;	 /* Every group is OFFLINE here. */
+	bool offline_or_parked;	 /* Every group is OFFLINE or PARKED here (W2). */
 	bool invariant_violated; /* EVENT_INVARIANT_VIOLATED has been logged. */
 	/* The nodes that support the lease have exactly half of the votes (L9). */
 	bool lease_by_even_split;
@@ -840,6 +842,7 @@ enum group_block {
 	GROUP_BLOCK_CONFIG_CHANGE, /* The group is paused for a configuration change (C7). */
 	/* The group's nodes are in standby or in maintenance mode (O7, O8). */
 	GROUP_BLOCK_STANDBY,
+	GROUP_BLOCK_OWNER_ABSENT, /* The owner may return and resume the group (L34). */
 	GROUP_BLOCK_COUNT_
 };
 const char *group_block_to_string(enum group_block block);
@@ -908,6 +911,7 @@ struct core_group_info {
 	node_mask banned_on; /* nodes that the group's location constraints exclude (M8) */
 	uint8_t unmet_prereq[NODES_MAX]; /* enum unmet_prereq, for the members and this node */
 	uint8_t local_unmet_prereq;	 /* enum unmet_prereq, as of the last CORE_EVENT_PREREQ */
+	bool unfiltered;		 /* as of the last CORE_EVENT_PREREQ */
 	uint8_t storage_access; /* enum storage_access, as of the last CORE_EVENT_STORAGE */
 };
 const char *unmet_prereq_to_string(enum unmet_prereq obstacle);
@@ -1031,6 +1035,8 @@ bool core_resource_is_in_doubt(const struct core *core, uint16_t resource);
  * finished stopping, or all resources if the whole group stops (E15).
  */
 bool core_resource_must_stop(const struct core *core, uint16_t resource);
+/* Whether the group is parked on this node (L30). */
+bool core_group_is_parked(const struct core *core, uint16_t group);
 /*
  * Returns the other nodes on which the resource is not confirmed to be stopped (E8). A member is
  * included if it does not report the resource as offline, or if it runs an older Holdfast version.

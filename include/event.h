@@ -215,6 +215,12 @@ enum event_id {
 	EVENT_TCP_TICKLED = 471, /* The clients of a previous owner were sent tickle ACKs. */
 	EVENT_TCP_PROBLEM = 472, /* Connections cannot be listed, shared or reset. */
 	EVENT_TCP_HELPER_EXITED = 473,
+	EVENT_GROUP_PARKED = 474,
+	EVENT_GROUP_RESUMED = 475,
+	EVENT_PARKING_ENDED = 476, /* A parked group is stopped (enum park_end). */
+	EVENT_FAILOVER_DELAYED = 477,
+	EVENT_STOP_FORCED = 478,  /* The stop of a blocked or hung service was cut short. */
+	EVENT_UPGRADE_WAIT = 479, /* Recovery waits for a package upgrade. */
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
 	EVENT_REQUEST_ANSWERED = 501,

@@ -229,6 +229,7 @@ FIELD(group, TEXT, current, .column = "CURRENT", .none = "None", .rest = 1)
 FIELD(group, TEXT, target_state, .column = "TARGET", .words = "online",
       METRIC("group_should_run", "Whether a group should run."))
 FIELD(group, TEXT, owner)
+FIELD(group, FLAG, parked)
 FIELD(group, FLAG, maintenance)
 FIELD(group, FLAG, managed,
       METRIC("group_managed", "Whether recovery of a group is enabled; 0 in maintenance mode."))

@@ -152,7 +152,7 @@ static void init_epochs_and_grants(struct core *c, const struct durable_state *d
 	 * reserve. The previous run may therefore have promised any epoch up to that reserve (P2).
 	 */
 	local_hb(c)->promised = durable ? durable->epoch_reserve : 0;
-	c->membership.highest_epoch = local_hb(c)->promised;
+	c->membership.highest_epoch = c->membership.forgotten_epoch = local_hb(c)->promised;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		records_observe_epoch(c, c->desired.groups[g].version.epoch);
 	records_observe_epoch(c, c->desired.cluster.version.epoch);
@@ -361,6 +361,7 @@ static void run_decisions(struct core *c)
 	view_run_membership_protocol(c); /* also updates which absent voters count as off */
 	qdisk_update_state(c);
 	lease_acquire_or_extend(c);
+	c->connectivity.local.vouches = owner_wait_can_vouch(c);
 	connectivity_update_report(c);
 	down_update_released_nodes(c);
 	request_process_pending(c);

@@ -47,6 +47,15 @@ void final_action_emit_power(struct core *c, enum final_action action,
  */
 void final_action_on_quorum_loss(struct core *c);
 
+/* ---- agent/core/group/parking.c: groups that outlast the lease (L30, L33) ---- */
+/* Parks the groups that qualify. Call this before the lease is ended. */
+void parking_on_lease_end(struct core *c);
+/* Returns why the group may not be parked any longer, or PARK_END_NONE. */
+enum park_end parking_reason_to_stop(const struct core *c, uint16_t group);
+/* Whether every local group is OFFLINE, or parked and confirmed by the installed view (L8). */
+bool parking_allows_new_lease(const struct core *c);
+void parking_on_lease_start(struct core *c);
+
 /* ---- agent/core/group/group.c: this node's groups and their resources ---- */
 void group_init_all(struct core *c, const bool *orphans);
 void group_reconcile_all(struct core *c);

@@ -17,9 +17,14 @@
 
 static const char *find_ownership_violation(const struct core *c)
 {
-	/* Without a lease, a group can only be stopping (L3, G1). */
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		REQUIRE(!c->groups.entries[g].run || (c->lease.valid && site_group_may_run(c, g)));
+	/* Without a lease, a group can only be stopping or parked (L3, G1, L30). */
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		if (group_is_parked(&c->groups.entries[g]))
+			REQUIRE(!c->lease.valid);
+		else
+			REQUIRE(!c->groups.entries[g].run ||
+				(c->lease.valid && site_group_may_run(c, g)));
+	}
 	REQUIRE(!c->lease.valid || local_hb(c)->installed.epoch);
 	REQUIRE(!local_hb(c)->installed.epoch ||
 		node_mask_has(local_hb(c)->installed.members, c->self));

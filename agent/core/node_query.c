@@ -169,6 +169,11 @@ uint64_t lease_exclusion_epoch(const struct core *c, unsigned int node)
 	return c->cfg.arbiter ? 0 : c->peers[node].excluded;
 }
 
+bool core_group_is_parked(const struct core *c, uint16_t group)
+{
+	return group_is_parked(&c->groups.entries[group]);
+}
+
 bool node_local_groups_offline(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)

@@ -39,6 +39,8 @@ bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned i
  * (B10).
  */
 bool placement_lacks_disk_lock(const struct core *c, unsigned int node);
+/* Whether `node` has lost its lease, and must stop a group before it gets another (L8). */
+bool placement_stops_delay_lease(const struct core *c, unsigned int node);
 /*
  * Returns whether a member believes that the current incarnation of `node` is powered off. Such a
  * node must not be given groups, because they would be taken over without fencing as soon as the
@@ -207,5 +209,17 @@ enum switchover_state switchover_check(const struct core *c, uint16_t group, nod
  */
 enum switchover_state switchover_check_colocated(const struct core *c, uint16_t group,
 						 node_mask targets);
+
+/* ---- agent/core/placement/owner_wait.c: groups whose owner has lost its lease ---- */
+/* Whether this node would know if a parkable group had been taken from its owner (L31). */
+bool owner_wait_can_vouch(const struct core *c);
+/* Whether a majority vouches. Valid only while the members are in sync, before the recommit. */
+bool owner_wait_is_vouched(const struct core *c);
+/* Whether an owner's lease must first reach the installed view, or end (L32). */
+bool owner_wait_delays_recommit(const struct core *c);
+/* Whether the group's owner has parked the group, or is absent and may have done so. */
+bool owner_wait_applies(const struct core *c, uint16_t group);
+/* If owner_wait_applies(), returns until when the group stays assigned to its owner (L34). */
+ha_time owner_wait_deadline(const struct core *c, uint16_t group);
 
 #endif

@@ -18,6 +18,14 @@ static ha_time groups_may_run_until(const struct core *c)
 	return c->lease.until;
 }
 
+static bool are_groups_offline_or_parked(const struct core *c)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (c->groups.entries[g].state != GROUP_OFFLINE && !core_group_is_parked(c, g))
+			return false;
+	return true;
+}
+
 void core_get_self_info(const struct core *c, ha_time now, struct core_self_info *ret)
 {
 	ha_time startup_end = ha_time_add(c->node.started_at, core_startup_wait_us(c));
@@ -42,6 +50,7 @@ void core_get_self_info(const struct core *c, ha_time now, struct core_self_info
 		.votes_view = votes_sum(c, local_hb(c)->installed.members),
 		.lease_by_even_split = c->lease.by_even_split,
 		.holds_nothing = node_local_groups_offline(c),
+		.offline_or_parked = are_groups_offline_or_parked(c),
 		.invariant_violated = c->invariant_violated,
 		.even_split = local_hb(c)->installed.epoch &&
 			      votes_is_fencing_split(c, local_hb(c)->proposed) &&
@@ -295,7 +304,7 @@ static uint8_t find_most_active_node(const struct core *c, uint16_t group)
 {
 	static const uint8_t rank[GROUP_STATE_COUNT_] = {
 		[GROUP_ONLINE] = 5,	 [GROUP_STARTING] = 4, [GROUP_STOPPING] = 3,
-		[GROUP_STOP_FAILED] = 2, [GROUP_UNKNOWN] = 1,
+		[GROUP_STOP_FAILED] = 2, [GROUP_UNKNOWN] = 1,  [GROUP_PARKED] = 3,
 	};
 	node_mask members =
 		local_hb(c)->installed.epoch ? local_hb(c)->installed.members : node_bit(c->self);
@@ -325,6 +334,9 @@ static void fill_block_reason(const struct core *c, uint16_t group, struct core_
 		ret->waits_for = ordering_group_to_stop_first(c, group);
 	else if (local_hb(c)->installed.epoch && (record->owner == NODE_NONE || halted))
 		ret->blocked = (uint8_t)placement_blocking_reason(c, group, &ret->waits_for);
+	else if (local_hb(c)->installed.epoch && ret->current == NODE_NONE &&
+		 owner_wait_applies(c, group))
+		ret->blocked = GROUP_BLOCK_OWNER_ABSENT;
 }
 
 /*
@@ -369,6 +381,7 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 		.waits_node = NODE_NONE,
 		.address_holder = "",
 		.local_unmet_prereq = c->groups.entries[group].unmet_prereq,
+		.unfiltered = c->groups.entries[group].unfiltered,
 		.storage_access = c->groups.entries[group].storage.access,
 	};
 	if (is_coordinator(c) && record->target_state == TARGET_ONLINE && holder == NODE_NONE)

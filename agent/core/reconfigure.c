@@ -395,6 +395,7 @@ int core_reconfigure(const struct core *old, const struct core_config *config, s
 	index_map_build(&old->cfg, config, map);
 	*c = *old;
 	c->cfg = *config;
+	c->reconfig.applied_epoch = local_hb(c)->promised;
 	if (changes_members)
 		member_change_migrate_state(old, c);
 	migrate_core_state(old, c, map);

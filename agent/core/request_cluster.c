@@ -389,7 +389,8 @@ static node_mask members_running_group(const struct core *c, uint16_t group)
 	node_mask_for_each (n, local_hb(c)->installed.members) {
 		uint8_t state = c->peers[n].groups[group].state;
 
-		if (state == GROUP_STARTING || state == GROUP_ONLINE || state == GROUP_STOPPING)
+		if (state == GROUP_STARTING || state == GROUP_ONLINE || state == GROUP_STOPPING ||
+		    state == GROUP_PARKED)
 			on |= node_bit(n);
 	}
 	return c->desired.groups[group].target_state == TARGET_ONLINE ? on : 0;

@@ -92,7 +92,7 @@ static void resume_group(struct core *c, uint16_t group)
 	struct group *g = &c->groups.entries[group];
 
 	record->version = (struct record_version){local_hb(c)->promised, 1};
-	g->state = observed->state;
+	g->state = observed->state == GROUP_PARKED ? (uint8_t)GROUP_ONLINE : observed->state;
 	g->run = g->state == GROUP_ONLINE || g->state == GROUP_STARTING;
 	g->failed_attempt = observed->failed_attempt;
 	g->unmet_prereq = observed->unmet_prereq;

@@ -424,6 +424,9 @@ struct group {
 	uint16_t failed_preferences[NODES_MAX];
 	node_mask preference_unchecked;
 	ha_time since, goal_since;
+	/* When the parked group will be stopped; ZERO: it is not parked. `run` stays set (L30). */
+	ha_time parked_until;
+	bool unfiltered; /* as of the last CORE_EVENT_PREREQ */
 	/* when a member that was serving the group released it; ZERO: none did (G29) */
 	ha_time released_at;
 	/* The remaining fields, up to `address_probe`, are used by the coordinator. */
@@ -943,6 +946,10 @@ struct core_membership_state {
 	/* When the proposed membership last changed, or a view was last installed. */
 	ha_time proposed_since;
 	ha_time installed_at;
+	/* When this node last installed a view after it had none. */
+	ha_time quorate_since;
+	/* An earlier run may have received records up to this epoch without storing them (L31). */
+	uint64_t forgotten_epoch;
 	/* When the node began to take part in the membership protocol. */
 	ha_time active_since;
 };
@@ -1108,6 +1115,8 @@ struct core_reconfig_state {
 	uint64_t durable_generation;
 	/* The configuration generation that the daemon was last told to apply (C2). */
 	uint64_t reported_generation;
+	/* The promised epoch at the time when this node last changed its configuration. */
+	uint64_t applied_epoch;
 };
 
 /* Writes to the state file. A field ending in _in_flight belongs to the write in progress. */
@@ -1310,6 +1319,11 @@ static inline uint16_t colocation_next_group(const struct core *c, uint16_t grou
 #define colocation_for_each(g, c, group)                                                \
 	for (uint16_t g = (c)->groups.entries[group].colocation_set; (g) != UINT16_MAX; \
 	     (g) = colocation_next_group(c, group, (g) + 1U))
+
+static inline bool group_is_parked(const struct group *g)
+{
+	return g->parked_until.us != 0;
+}
 
 static inline bool view_equal(const struct view *a, const struct view *b)
 {

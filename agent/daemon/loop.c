@@ -183,6 +183,10 @@ static void handle_emitted_event(struct agent *agent, const struct event *event)
 	}
 	if (event->id >= EVENT_RESOURCE_STARTING && event->id <= EVENT_RESOURCE_LOST)
 		agent->resources_changed = true;
+	if (event->id == EVENT_GROUP_PARKED || event->id == EVENT_GROUP_RESUMED) {
+		agent->resources_changed = true;
+		prereq_schedule_check(&agent->prereqs, clock_boottime());
+	}
 	if (event->id == EVENT_LINK_UP || event->id == EVENT_LINK_DOWN)
 		volumes_links_changed(agent->volumes, clock_boottime());
 	if (event->id == EVENT_LEASE_VALID)

@@ -211,14 +211,16 @@ void resource_update_health_checks(struct agent *agent)
 		uint8_t state = core_get_resource_state(agent->ctx.core, i, agent->ctx.self);
 
 		/*
-		 * Suspend the health check while a storage path is down, because it would time out
-		 * and cause a restart (E21).
+		 * Suspend the health check while a storage path is down or the group is parked,
+		 * because it would time out and cause a restart (E21, L30).
 		 */
 		if (r->type->has_monitor && !r->everywhere)
-			monitor_set_running(agent->monitors, monitor_index_of_resource(config, i),
-					    state == RESOURCE_ONLINE &&
-						    !agent->prereqs.storage.paused[r->group],
-					    false);
+			monitor_set_running(
+				agent->monitors, monitor_index_of_resource(config, i),
+				state == RESOURCE_ONLINE &&
+					!core_group_is_parked(agent->ctx.core, r->group) &&
+					!agent->prereqs.storage.paused[r->group],
+				false);
 	}
 }
 

@@ -51,6 +51,10 @@ static enum role determine_role(const struct roles *roles, uint16_t group,
 	core_get_self_info(ctx->core, now, &self);
 	change->owner = info.desired.owner;
 	change->reason = placement_cause_to_string((enum placement_cause)info.desired.cause);
+	if (core_group_is_parked(ctx->core, group)) { /* Another node may take the group over. */
+		change->reason = "no-quorum";
+		return ROLE_UNAVAILABLE;
+	}
 	if (!idle && !stuck)
 		return info.state == GROUP_ONLINE && info.current == ctx->self ? ROLE_ONLINE
 									       : ROLE_UNKNOWN;

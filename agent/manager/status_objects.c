@@ -272,9 +272,10 @@ static const char *group_status_name(const struct request_context *req,
 				     const struct core_group_info *info)
 {
 	static const char *const state_names[GROUP_STATE_COUNT_] = {
-		[GROUP_OFFLINE] = "Offline",   [GROUP_STARTING] = "Online Pending",
-		[GROUP_ONLINE] = "Online",     [GROUP_STOPPING] = "Offline Pending",
-		[GROUP_STOP_FAILED] = "Error", [GROUP_UNKNOWN] = "Unknown",
+		[GROUP_OFFLINE] = "Offline",	   [GROUP_STARTING] = "Online Pending",
+		[GROUP_ONLINE] = "Online",	   [GROUP_STOPPING] = "Offline Pending",
+		[GROUP_STOP_FAILED] = "Error",	   [GROUP_UNKNOWN] = "Unknown",
+		[GROUP_PARKED] = "Online Pending",
 	};
 
 	if (group_has_failed_for_good(info))
@@ -378,9 +379,9 @@ json_t *status_group_to_json(const struct request_context *req, size_t index)
 		.stop_after = group_names_to_json(req, config->stop_after, config->n_stop_after),
 		.exclusions = exclusion_names_to_json(req, g),
 		.enforcement = lease_enforcement_name(req, g), .uptime_us = info.online_us,
-		.maintenance = info.desired.maintenance, .managed = !info.in_maintenance,
-		.failovers = info.desired.failovers, .failovers_total = req->shm->failovers[g],
-		.failover_limit = config->failover_limit,
+		.parked = info.state == GROUP_PARKED, .maintenance = info.desired.maintenance,
+		.managed = !info.in_maintenance, .failovers = info.desired.failovers,
+		.failovers_total = req->shm->failovers[g], .failover_limit = config->failover_limit,
 		.blocked = group_block_to_json(req, &info),
 		.waits_for = awaited_group_name(req, &info),
 		.failed_on = status_node_names_json(req->config, info.failed_on),

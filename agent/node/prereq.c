@@ -47,6 +47,7 @@ struct finding {
 	 */
 	uint32_t wait_checksum;
 	bool recovering; /* `text` is about a floating IP that only waits for its hold time */
+	bool unfiltered; /* The group must not be parked, whatever `obstacle` is (L30). */
 };
 
 static void record_finding(struct finding *finding, enum unmet_prereq obstacle, const char *text)
@@ -218,6 +219,16 @@ static bool is_virtual_mac_of_interface(const struct prereqs *prereqs,
 	       mac_list_has(&own, fip->virtual_mac);
 }
 
+/* Whether the address would answer or stay routed without a lease. `link` is 0 if it has none. */
+static bool escapes_parking(const struct prereqs *prereqs, const struct net_fip_config *fip,
+			    int link)
+{
+	char errmsg[HB_PROBLEM_SIZE];
+
+	return (fip->routed && bgp_client_get_failure(prereqs->bgp)) ||
+	       (link && !datapath_enforces_interface(prereqs->bpf, link, errmsg));
+}
+
 /*
  * Checks the prerequisites of floating IP `i` and adds the result to `finding`. `here` is true if
  * the resource's group runs on this node, or is about to.
@@ -266,8 +277,11 @@ static void check_fip_prereqs(struct prereqs *prereqs, uint16_t i, bool here, ha
 			       place.interface);
 		record_finding(finding, here ? PREREQ_WARNING : PREREQ_MISSING, text);
 	}
-	update_fip_reachability(&prereqs->reach[i], r->fip,
-				fault >= 0 && fip_has_link(prereqs, r->fip, &place), fault, now);
+	/* The route of a parked group is withdrawn on purpose. */
+	if (!r->fip->routed || !core_group_is_parked(ctx->core, r->group))
+		update_fip_reachability(&prereqs->reach[i], r->fip,
+					fault >= 0 && fip_has_link(prereqs, r->fip, &place), fault,
+					now);
 	record_outage_duration(&prereqs->reach[i], here, now, finding);
 	if (is_fip_unreachable(prereqs, i, here, now)) {
 		describe_link_loss(&prereqs->reach[i], r, &place, text);
@@ -281,6 +295,8 @@ static void check_fip_prereqs(struct prereqs *prereqs, uint16_t i, bool here, ha
 	if (error >= 0 && group_relies_on_lease_filter(ctx->config, r->group) &&
 	    !datapath_enforces_interface(prereqs->bpf, place.link, errmsg))
 		record_finding(finding, PREREQ_LEASE_UNENFORCED, errmsg);
+	if (ctx->config->groups[r->group].park_timeout_us)
+		finding->unfiltered |= escapes_parking(prereqs, r->fip, error < 0 ? 0 : place.link);
 }
 
 static bool may_run_here(const struct daemon_context *ctx, const struct group_config *group)
@@ -456,6 +472,7 @@ static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now
 		return;
 	bool outage_ended = finding.obstacle == PREREQ_OK && !finding.lost_us && finding.outage_us;
 	if (finding.obstacle == info.local_unmet_prereq && !outage_ended &&
+	    finding.unfiltered == info.unfiltered &&
 	    finding.wait_checksum == prereqs->wait_checksum[g] &&
 	    (prereqs->reported || finding.obstacle == PREREQ_OK))
 		return;
@@ -473,6 +490,7 @@ static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now
 						   .prereq = {.group = g,
 							      .prereq = (uint8_t)finding.obstacle,
 							      .last_start_failed = start_failed,
+							      .unfiltered = finding.unfiltered,
 							      .unreachable_us = unreached_us,
 							      .text = finding.text}});
 }

@@ -468,6 +468,9 @@ static void describe_down_group(const struct health_input *input, const struct h
 			      g->left_failed, g->name);
 	else if (starting && node)
 		health_format(text, "group %s is starting on %s", g->name, node);
+	else if (g->state == GROUP_PARKED && node)
+		health_format(text, "group %s is parked on %s until that node has a lease", g->name,
+			      node);
 	else if (g->state == GROUP_STOPPING)
 		health_format(text, "group %s is stopping and will start again", g->name);
 	else if (g->state == GROUP_STOP_FAILED)

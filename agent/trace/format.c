@@ -128,7 +128,13 @@ static void serialize_group_config(struct codec *c, struct core_group_config *g)
 	codec_bit(c, &flags, &g->has_priorities);
 	bool delayed = g->failback_delay_us != 0;
 	codec_bit(c, &flags, &delayed);
+	bool parks = g->park_timeout_us != 0;
+	codec_bit(c, &flags, &parks);
 	codec_bits_end(c, &flags);
+	if (parks) {
+		codec_u64(c, &g->park_timeout_us);
+		codec_u64(c, &g->failover_delay_us);
+	}
 	if (delayed)
 		codec_u64(c, &g->failback_delay_us);
 	codec_u8(c, &g->standby_of);
@@ -511,7 +517,7 @@ static const struct {
 	TRACED_FIELD(FENCE_CHECK, fence_check.unverified),
 	TRACED_FIELD(FENCE_CHECK, fence_check.text),
 	TRACED_FIELD(PREREQ, prereq.group), TRACED_FIELD(PREREQ, prereq.prereq),
-	TRACED_FIELD(PREREQ, prereq.last_start_failed),
+	TRACED_FIELD(PREREQ, prereq.last_start_failed), TRACED_FIELD(PREREQ, prereq.unfiltered),
 	TRACED_FIELD(PREREQ, prereq.unreachable_us), TRACED_FIELD(PREREQ, prereq.text),
 	TRACED_FIELD(STORAGE, storage.group), TRACED_FIELD(STORAGE, storage.access),
 	TRACED_FIELD(STORAGE, storage.silent_us),

@@ -614,6 +614,20 @@ static void check_group_priorities(const struct config *config, const struct gro
 			     "remove stickiness");
 }
 
+static void check_parking(const struct config *config, uint16_t index, struct config_report *report)
+{
+	const struct group_config *group = &config->groups[index];
+
+	if (group->failover_delay_us && group->failover_delay_us >= group->park_timeout_us)
+		config_error(report, CONFIG_GROUP, group,
+			     "failover_delay needs a longer park_timeout, or the owner would stop "
+			     "the group during the delay. Set park_timeout, for example to \"1m\"");
+	else if (group->park_timeout_us && config_find_parking_obstacle(config, index))
+		config_warning(report, CONFIG_GROUP, group,
+			       "park_timeout has no effect, because %s",
+			       config_find_parking_obstacle(config, index));
+}
+
 bool config_could_isolate_group(const struct config *config, uint16_t group)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {
@@ -780,6 +794,7 @@ static void check_parsed_parts(const struct config *config, unsigned int parts,
 	for (uint16_t i = 0; i < config->n_groups; i++) {
 		check_group_priorities(config, &config->groups[i], report);
 		check_lease_enforcement(config, i, report);
+		check_parking(config, i, report);
 	}
 	config_check_each_field(config, CONFIG_RESOURCE, validate_field_by_value_type, report);
 	for (uint16_t i = 0; i < config->n_resources; i++) {

@@ -186,6 +186,8 @@ static const struct config_key group[] = {
 	{KEY("site", group_site), AT(group_config, site), .default_value = "any"},
 	{KEY("autostart", bool), AT(group_config, autostart), .default_value = "true"},
 	{KEY("failover", failover), AT(group_config, failover_manual), .default_value = "auto"},
+	{KEY("park_timeout", optional_duration), AT(group_config, park_timeout_us), .max = HOURS(1)},
+	{KEY("failover_delay", optional_duration), AT(group_config, failover_delay_us), .max = HOURS(1)},
 	{KEY("failback", failback), AT(group_config, failback), .default_value = "manual"},
 	{KEY("failback_delay", optional_duration), AT(group_config, failback_delay_us),
 	 .max = CONFIG_DURATION_MAX},

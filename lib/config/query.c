@@ -167,6 +167,29 @@ static struct config_unenforced find_resources_needing_watchdog(const struct con
 	return found;
 }
 
+bool config_group_is_blockable(const struct config *config, uint16_t group)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->group == group && !r->fip && !r->isolated && !resource_is_plain_clone(r))
+			return false;
+	}
+	return !config->groups[group].site;
+}
+
+const char *config_find_parking_obstacle(const struct config *config, uint16_t group)
+{
+	if (config->groups[group].site)
+		return "the group runs only at the active site";
+	if (!config_group_is_blockable(config, group))
+		return "the group has resources other than floating IPs, isolated services and "
+		       "unpromoted clones";
+	if (config_has_arbiter(config) || config_has_quorum_disk(config))
+		return "the cluster uses an arbiter or a quorum disk instead of a majority";
+	return config->kernel_support == KERNEL_SUPPORT_OFF ? "the eBPF lease filter is off" : NULL;
+}
+
 /* ---- watchdogs ---- */
 
 bool config_waits_for_watchdogs(const struct config *config)

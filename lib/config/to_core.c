@@ -82,6 +82,10 @@ static uint64_t compute_objects_hash(const struct config *config)
 		hash = hash64_u64(hash, config->databases[i].id);
 	for (uint8_t i = 0; i < config->n_promotable; i++)
 		hash = hash64_u64(hash, config->promotable[i]);
+	/* The coordinator must know which groups their owner may park (rule L32). */
+	for (uint16_t i = 0; i < config->n_groups; i++)
+		if (config->groups[i].park_timeout_us && config_group_is_blockable(config, i))
+			hash = hash_text(hash64_u64(hash, i), "park");
 	return hash;
 }
 
@@ -170,6 +174,8 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 	for (uint16_t i = 0; i < config->n_groups; i++) {
 		memcpy(&ret->groups[i], &config->groups[i], sizeof ret->groups[i]);
 		ret->groups[i].needs_watchdog = config_group_has_watched_services(config, i);
+		if (!config_group_is_blockable(config, i) || ret->arbiter || ret->disk_timeout_us)
+			ret->groups[i].park_timeout_us = ret->groups[i].failover_delay_us = 0;
 	}
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		memcpy(&ret->resources[i], &config->resources[i], sizeof ret->resources[i]);

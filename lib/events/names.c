@@ -42,12 +42,12 @@ DEFINE_ENUM_TO_STRING(node_mode_to_string, node_mode, mode, NODE_MODE_COUNT_, "?
 		      "starting", "online", "stopping", "stopped")
 
 DEFINE_ENUM_TO_STRING(group_state_to_string, group_state, state, GROUP_STATE_COUNT_, "?", "unknown",
-		      "offline", "starting", "online", "stopping", "stop-failed")
+		      "offline", "starting", "online", "stopping", "stop-failed", "parked")
 
 DEFINE_ENUM_TO_STRING(group_block_to_string, group_block, block, GROUP_BLOCK_COUNT_, "?", "none",
 		      "maintenance", "manual", "limit", "excluded", "monitor-error", "wait",
 		      "wait-failed", "stalled", "missing", "address-in-use", "unchecked", "halted",
-		      "data", "site", "in-use", "change", "standby")
+		      "data", "site", "in-use", "change", "standby", "owner-absent")
 
 const char *group_block_description(enum group_block block)
 {
@@ -70,6 +70,7 @@ const char *group_block_description(enum group_block block)
 		[GROUP_BLOCK_SITE] = "this site is not the active site",
 		[GROUP_BLOCK_IN_USE] = "its disk is mounted on another node",
 		[GROUP_BLOCK_CONFIG_CHANGE] = "its configuration is being changed",
+		[GROUP_BLOCK_OWNER_ABSENT] = "its node is absent, but may return and resume it",
 	};
 	return NAME_OR(reasons, block, "");
 }

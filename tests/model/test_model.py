@@ -28,6 +28,7 @@ MODELS = {
     's_': 'sites.pml',
     'w_': 'late_write.pml',
     'x_': 'storage_fence.pml',
+    'p_': 'parking.pml',
 }
 
 # Maps the name of each model configuration to its preprocessor definitions. HOSTS is the mask of
@@ -72,6 +73,10 @@ CONFIGURATIONS = {
     'w_watchdog': 'FORGET HANG WATCHDOG',
     'w_reservation': 'HANG',
     'x_storage': '',
+    'p_first': 'A=0 EMAX=4 RESTARTS=1',
+    'p_last': 'A=2 EMAX=4',
+    'p_back': 'A=1 WRITES=3 RESTARTS=1',
+    'p_old': 'A=0 OLD=2',
 }
 # Configurations with larger bounds, which are checked only with FULL=1. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
@@ -215,6 +220,18 @@ MUTANTS = {
     'x_old_lease': '',
     'x_late_result': '',
     'x_old_report': '',
+    'p_old_vouches': 'OLD=6',
+    'p_stays_parked': '',
+    'p_ignores_exclusion': '',
+    'p_one_vouches': '',
+    'p_adopts_old_lease': 'EMAX=4',
+    'p_adopts_parked': '',
+    'p_keeps_absent': 'EMAX=4 RESTARTS=1',
+    'p_counts_as_stopped': 'A=2',
+    'p_no_ack': '',
+    'p_old_record': '',
+    'p_lease_first': '',
+    'p_restart_vouches': 'RESTARTS=1',
 }
 
 # `make check` runs only the small configurations and a mutant of every model.
@@ -241,6 +258,7 @@ QUICK_MUTANTS = (
     's_free',
     'w_counts',
     'x_rejoin',
+    'p_ignores_exclusion',
 )
 
 # The searches that run long enough to benefit from an optimized build and a large hash table. The

@@ -35,6 +35,7 @@ static const char usage[] =
 	"  --every-step     check every step for lost wake-ups; combines with other options\n"
 	"  --clones         programs run on all nodes, and are promoted where their group is\n"
 	"  --isolated       the kernel ends what programs do with the lease; no watchdog does\n"
+	"  --parking        like --isolated, and most groups are parked instead of stopped\n"
 	"  --reach          the links of clients come and go, and some stay away\n"
 	"  --offload        offload the heartbeats of idle daemons; combines with other options\n"
 	"  --regroup        votes, nodes and takeover change all the time\n"
@@ -119,6 +120,7 @@ enum {
 	OPTION_FAILING,
 	OPTION_EVERY_STEP,
 	OPTION_ISOLATED,
+	OPTION_PARKING,
 	OPTION_CLONES,
 	OPTION_REACH,
 	OPTION_OFFLOAD,
@@ -156,6 +158,7 @@ static const struct option long_options[] = {
 	{"failing", no_argument, NULL, OPTION_FAILING},
 	{"every-step", no_argument, NULL, OPTION_EVERY_STEP},
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
+	{"parking", no_argument, NULL, OPTION_PARKING},
 	{"clones", no_argument, NULL, OPTION_CLONES},
 	{"reach", no_argument, NULL, OPTION_REACH},
 	{"offload", no_argument, NULL, OPTION_OFFLOAD},
@@ -186,6 +189,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_EVERY_STEP	? &o->schedule.every_step
 	       : option == OPTION_CLONES	? &o->schedule.clones
 	       : option == OPTION_ISOLATED	? &o->schedule.isolated
+	       : option == OPTION_PARKING	? &o->schedule.parking
 	       : option == OPTION_REACH		? &o->schedule.client_links
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload
 	       : option == OPTION_LYING		? &o->schedule.miswired
@@ -355,6 +359,8 @@ static void accumulate_stats(struct sim_stats *sum, const struct sim_stats *c)
 	sum->stops += c->stops;
 	sum->failovers += c->failovers;
 	sum->urgent_stops += c->urgent_stops;
+	sum->parked += c->parked;
+	sum->resumed += c->resumed;
 	sum->refusals += c->refusals;
 	sum->restarts += c->restarts;
 	sum->commands += c->commands;
@@ -409,7 +415,7 @@ static void print_summary(const struct options *o, const struct sim_stats *c,
 		       "a person, %llu views of half\n  of the votes, %llu halves cut apart in "
 		       "peace, %llu killed agents whose successor went on,\n  %llu disks "
 		       "replaced, %llu nodes without power switched on, "
-		       "%llu sleepers woken by their kernels\n",
+		       "%llu sleepers woken by their kernels,\n  %llu groups parked, %llu resumed\n",
 		       (unsigned long long)c->steps, (unsigned long long)c->datagrams,
 		       (unsigned long long)c->views, (unsigned long long)c->starts,
 		       (unsigned long long)c->stops, (unsigned long long)c->urgent_stops,
@@ -424,7 +430,8 @@ static void print_summary(const struct options *o, const struct sim_stats *c,
 		       (unsigned long long)c->fence_cancels, (unsigned long long)c->confirms,
 		       (unsigned long long)c->even_split_views, (unsigned long long)c->fence_races,
 		       (unsigned long long)c->hot_restarts, (unsigned long long)c->disks_replaced,
-		       (unsigned long long)c->powered_on, (unsigned long long)c->wakeups);
+		       (unsigned long long)c->powered_on, (unsigned long long)c->wakeups,
+		       (unsigned long long)c->parked, (unsigned long long)c->resumed);
 	if (o->schedule.arbiter)
 		printf("  two nodes answered on one segment for %.3f ms at most\n",
 		       (double)c->longest_double_us / 1e3);

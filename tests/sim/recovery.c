@@ -328,6 +328,21 @@ static uint64_t group_rules_bound(const struct schedule *s)
 	return bound;
 }
 
+/* The longest wait for an owner that may resume a group, if another node could run it (L34). */
+static uint64_t owner_wait_bound(const struct core_config *c)
+{
+	uint64_t longest = 0;
+
+	for (uint16_t i = 0; i < c->n_groups; i++) {
+		uint64_t us =
+			c->groups[i].failover_delay_us + c->stall_timeout_us + 2 * USEC_PER_SEC;
+
+		if (c->groups[i].park_timeout_us && us > longest)
+			longest = us;
+	}
+	return longest;
+}
+
 /*
  * Returns the time from the end of the faults within which the cluster must recover. It is the sum
  * of:
@@ -365,6 +380,7 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 	if (schedule_has_fault(s, FAULT_HANG) || schedule_has_fault(s, FAULT_START_SLOW) ||
 	    schedule_has_fault(s, FAULT_STOP_SLOW))
 		bound += c->resources[0].start_timeout_us + c->resources[0].stop_timeout_us;
+	bound += owner_wait_bound(c);
 	if (s->failing) /* a failed stop is repeated every 30 s (G15) */
 		bound += 30 * USEC_PER_SEC;
 	if (fencing)

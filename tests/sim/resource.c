@@ -77,13 +77,33 @@ static void check_start_order(struct world *w, const struct node *n, unsigned in
 					       n->config.resources[config->deps[i]].name);
 }
 
+static void supersede_other_instances(struct world *w, const struct node *n, uint16_t group)
+{
+	unsigned int other;
+
+	for (unsigned int r = 0; r < n->config.n_resources; r++) {
+		node_mask_for_each (other, w->inv.running[r] & ~node_bit(n->id))
+			w->node[other].resource[r].superseded |=
+				n->config.resources[r].group == group;
+	}
+}
+
+static void check_resumed_group(struct world *w, const struct node *n, uint16_t group)
+{
+	for (unsigned int r = 0; r < n->config.n_resources; r++)
+		if (n->config.resources[r].group == group && n->resource[r].superseded)
+			world_report_violation(w, "L31",
+					       "n%u resumes g%u after another node ran it", n->id,
+					       group);
+}
+
 void sim_resource_set_running(struct world *w, struct node *n, unsigned int resource, bool running)
 {
 	struct sim_resource *r = &n->resource[resource];
 
 	r->running = running;
 	if (!running)
-		r->excused = false;
+		r->excused = r->superseded = false;
 	if (running)
 		w->inv.running[resource] |= node_bit(n->id);
 	else
@@ -136,6 +156,8 @@ static void schedule_for_resource(struct world *w, struct node *n, enum sim_even
 
 void sim_resource_on_logged_event(struct world *w, struct node *n, const struct event *e)
 {
+	if (e->id == EVENT_GROUP_RESUMED)
+		check_resumed_group(w, n, e->group);
 	for (uint16_t r = 0; w->s->by_hand && r < n->config.n_resources; r++) {
 		const struct core_resource_config *config = &n->config.resources[r];
 
@@ -271,6 +293,8 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 		w->stats.starts++;
 		r->excused = late;
 		sim_resource_set_running(w, n, index, true);
+		if (sim_resource_is_serving(w, n, index))
+			supersede_other_instances(w, n, n->config.resources[index].group);
 		sim_watchdog_arm(w, n);
 		duration_us = random_start_duration(w, n);
 	} else {
@@ -499,7 +523,8 @@ void sim_watchdog_on_timer(struct world *w, struct node *n)
 	for (unsigned int i = 0; i < n->config.n_resources; i++) {
 		struct sim_resource *r = &n->resource[i];
 
-		if (!r->running || n->config.resources[i].address)
+		if (!r->running || n->config.resources[i].address ||
+		    n->config.groups[n->config.resources[i].group].park_timeout_us)
 			continue;
 		if (!is_late_stop_excused(n, i) && n->config.takeover == TAKEOVER_LEASE)
 			world_report_violation(w, "I1", "n%u: process %s outlives the lease", n->id,

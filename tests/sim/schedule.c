@@ -444,7 +444,7 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	gen_clocks_and_boot_times(ret, &rng);
 	gen_background_noise(ret, &rng, options->calm);
 	ret->watchdog = rng_chance(&rng, 700);
-	ret->isolated = options->isolated;
+	ret->isolated = options->isolated || options->parking;
 	gen_absent_node(ret, &rng);
 	ret->quiet_us = ret->config.timeout_us * rng_range(&rng, 5, 10);
 	rng = rng_make(options->seed, 2);
@@ -478,7 +478,7 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 		schedule_add_qdisk(ret);
 	if (options->volumes)
 		schedule_add_volumes(ret, options->databases);
-	ret->watchdog &= !options->isolated;
+	ret->watchdog &= !ret->isolated;
 	if (options->clones)
 		schedule_add_clones(ret);
 	for (size_t i = 0; i < ret->n_faults; i++) {
@@ -500,10 +500,29 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 		ret->faults_end_us = options->until_us;
 }
 
+/* The timers are of the same order as the faults, so that each of them can expire first. */
+static void add_parking(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, 91);
+	uint64_t t = s->config.timeout_us;
+
+	for (uint16_t i = 0; i < s->config.n_groups; i++) {
+		struct core_group_config *g = &s->config.groups[i];
+
+		if (rng_chance(&rng, 150))
+			continue;
+		g->failover_delay_us =
+			rng_chance(&rng, 700) ? rng_range_log(&rng, t / 4, 12 * t) : 0;
+		g->park_timeout_us = g->failover_delay_us + rng_range_log(&rng, 2 * t, 60 * t);
+	}
+}
+
 void schedule_generate(const struct schedule_options *options, struct schedule *ret)
 {
 	gen_base_schedule(options, ret);
 	ret->every_step = options->every_step;
+	if (options->parking)
+		add_parking(ret);
 	if (options->offload)
 		schedule_add_offload(ret);
 	for (uint16_t i = 0; ret->watchdog && i < ret->config.n_resources; i++)

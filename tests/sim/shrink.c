@@ -167,6 +167,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"failing", options->failing},
 		{"every-step", options->every_step},
 		{"isolated", options->isolated},
+		{"parking", options->parking},
 		{"reach", options->client_links},
 		{"offload", options->offload},
 		{"clones", options->clones},

@@ -35,6 +35,8 @@ CAMPAIGNS = {
     'failing': Campaign('--failing', 'FAILING_RUNS', 1000, 20, 500),
     'every-step': Campaign('--every-step', 'EVERY_STEP_RUNS', 100, 2, 100),
     'isolated': Campaign('--isolated', 'ISOLATED_RUNS', 1000, 40, 1000),
+    'parking': Campaign('--parking', 'PARKING_RUNS', 2000, 40, 1000),
+    'parking-kernel': Campaign('--parking --kernel', 'PARKING_RUNS', 2000, 20, 1000),
     'clones': Campaign('--clones', 'CLONE_RUNS', 1000, 40, 1000),
     'reach': Campaign('--reach', 'REACH_RUNS', 1000, 40, 1000),
     'regroup': Campaign('--regroup', 'REGROUP_RUNS', 2000, 50, 1000),

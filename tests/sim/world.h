@@ -109,6 +109,7 @@ struct sim_resource {
 	bool hangs;	/* the pending operation ends only when killed */
 	bool killed;
 	bool stop_failed;
+	bool superseded; /* Another node has started the group since this instance began (L31). */
 	/*
 	 * The resource may keep running after the lease ends without violating I1. See README.md.
 	 */
@@ -286,7 +287,8 @@ struct sim_stats {
 	uint64_t views, starts, stops, failovers, urgent_stops, refusals, restarts, commands,
 		accepted, resets, conflicts, quarantines, overlaps, probes, probe_replies,
 		interrupted_steps, stalls, fence_requests, fenced, fence_cancels, powered_on,
-		confirms, even_split_views, fence_races, hot_restarts, disks_replaced, wakeups;
+		confirms, even_split_views, fence_races, hot_restarts, disks_replaced, wakeups,
+		parked, resumed;
 	/* longest time that two nodes served on one segment (tests/sim/arbiter.c) */
 	uint64_t longest_double_us;
 	double worst_recovery; /* longest recovery, as a fraction of its time bound */

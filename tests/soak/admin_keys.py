@@ -71,6 +71,7 @@ VALUES = {
     'exclusions': 'name = "other"; kind = "absolute"; groups = [ "spare", "web", "batch" ];',
     'groups': f'''name = "other"; comment = "a"; nodes = [ "n2" ]; site = "active";
         autostart = false; failover = "manual"; failback = "auto"; failback_delay = "1s";
+        park_timeout = "9s"; failover_delay = "1s";
         priorities = [ "n1:10", "n2:20" ]; stickiness = 5; failover_limit = 9;
         failover_window = "1m"; start_after = [ "web" ]; start_after_same_node = true;
         start_wait = "9s"; start_wait_timeout = "continue"; stop_after = [ "web" ];

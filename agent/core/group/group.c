@@ -17,6 +17,8 @@
  *      +------ STOPPING <-----+------ must stop, or failed -----+
  *                 |
  *                 +--> STOP_FAILED (retried; blocks takeovers)
+ *
+ * An ONLINE group may also be PARKED between two leases (agent/core/group/parking.c).
  */
 #include "agent/core/state.h"
 
@@ -155,6 +157,7 @@ static void set_group_goal(struct core *c, uint16_t group, bool run)
 	const struct group_desired *record = &c->desired.groups[group];
 
 	g->run = run;
+	g->parked_until = HA_TIME_ZERO;
 	g->urgent = g->restarting = false;
 	if (!run && has_lost_right_to_run(c, group))
 		make_stop_urgent(c, g);
@@ -335,6 +338,25 @@ static void log_maintenance_change(struct core *c, uint16_t group)
 	g->maintenance_logged = suspended;
 }
 
+static void stop_parked_group_if_needed(struct core *c, uint16_t group)
+{
+	static const char *const reasons[] = {
+		[PARK_END_UNASSIGNED] = "it is no longer assigned to this node",
+		[PARK_END_TIMEOUT] = "park_timeout has passed",
+		[PARK_END_REQUESTED] = "a stop was requested",
+		[PARK_END_RESOURCE] = "a resource has exited, or is to be started or stopped",
+		[PARK_END_UNFILTERED] = "the kernel does not block all its traffic",
+		[PARK_END_CONFIG] = "the configuration has changed",
+	};
+	enum park_end reason = parking_reason_to_stop(c, group);
+
+	if (!reason)
+		return;
+	core_set_event_text(core_log_group(c, EVENT_PARKING_ENDED, group, c->self, reason),
+			    reasons[reason]);
+	set_group_goal(c, group, false);
+}
+
 static void update_group_goal(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
@@ -348,7 +370,9 @@ static void update_group_goal(struct core *c, uint16_t group)
 		 */
 		g->released_at = HA_TIME_ZERO;
 	mark_resources_to_stop(c, group);
-	if (g->run && !may_keep_group(c, group)) {
+	if (group_is_parked(g)) {
+		stop_parked_group_if_needed(c, group);
+	} else if (g->run && !may_keep_group(c, group)) {
 		set_group_goal(c, group, false);
 	} else if (!g->run && !g->urgent && has_lost_right_to_run(c, group)) {
 		make_stop_urgent(c, g); /* The lease has ended during a graceful stop. */
@@ -490,6 +514,7 @@ void group_on_prereq_change(struct core *c, const struct core_event *event)
 		clear_group_failure(c, group);
 	c->groups.entries[group].unmet_prereq = prereq;
 	c->groups.entries[group].last_start_failed = event->prereq.last_start_failed;
+	c->groups.entries[group].unfiltered = event->prereq.unfiltered;
 	c->peers[c->self].groups[group].unmet_prereq = effective_unmet_prereq(c, group);
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
@@ -739,6 +764,10 @@ void group_on_resource_lost(struct core *c, const struct core_event *event)
 	core_set_event_text(core_log_resource_event(c, EVENT_RESOURCE_LOST, i),
 			    event->resource_lost.text);
 	r->state = RESOURCE_START_FAILED;
+	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
+	/* The service may have exited because it was blocked, so the exit is not counted (L30). */
+	if (core_group_is_parked(c, c->cfg.resources[i].group))
+		return;
 	r->retried &= ha_time_since(c->now, r->started) < START_RETRY_US;
 	if (may_restart_lost_resource(c, i))
 		r->losses++;
@@ -746,7 +775,6 @@ void group_on_resource_lost(struct core *c, const struct core_event *event)
 		r->failures++;
 	else /* Use up all retries, so that the resource is not started here again. */
 		r->failures = UINT8_MAX;
-	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 }
 
 void group_time_out_operations(struct core *c)
@@ -1153,6 +1181,8 @@ static uint8_t compute_group_state(const struct core *c, const struct group *g)
 		return GROUP_STOP_FAILED;
 	if (unknown)
 		return GROUP_UNKNOWN;
+	if (group_is_parked(g))
+		return GROUP_PARKED;
 	if (g->run)
 		return online ? GROUP_ONLINE : GROUP_STARTING;
 	return offline ? GROUP_OFFLINE : GROUP_STOPPING;
@@ -1168,14 +1198,14 @@ static void update_group_state(struct core *c, uint16_t group)
 	 * `goal_since`, so the last state change counts if it is later.
 	 */
 	ha_time began = ha_time_max(g->goal_since, g->since);
-	bool misplaced;
+	bool misplaced, resumed = g->state == GROUP_PARKED && state == GROUP_ONLINE;
 
 	if (state == g->state)
 		return;
 	g->state = state;
 	g->since = c->now;
 	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
-	if (state != GROUP_ONLINE && state != GROUP_OFFLINE)
+	if (resumed || (state != GROUP_ONLINE && state != GROUP_OFFLINE))
 		return;
 	misplaced = g->stopping_misplaced;
 	g->stopping_misplaced = false;
@@ -1233,6 +1263,8 @@ static void publish_observed_state(struct core *c)
 		bool has_mark = g->failed_attempt == c->desired.groups[i].attempt;
 		uint8_t attempt = g->last_start_failed && !has_mark ? 0 : g->failed_attempt;
 
+		if (group_is_parked(g))
+			c->groups.deadline = ha_time_min(c->groups.deadline, g->parked_until);
 		if (keeps_real_report(c, i))
 			continue;
 		local->groups[i] = (struct group_observed){
@@ -1263,7 +1295,7 @@ void group_reconcile_all(struct core *c)
 	stop_fips_after_lease_loss(c);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		stop_misplaced_resources(c, g);
-		if (c->groups.entries[g].run)
+		if (c->groups.entries[g].run && !core_group_is_parked(c, g))
 			start_group_resources(c, g);
 		if (!c->groups.entries[g].run)
 			stop_group_resources(c, g);

@@ -18,7 +18,7 @@ static bool is_monitor_target_active(const struct core *c, const struct core_mon
 		uint16_t group = c->cfg.resources[cfg->active_resource].group;
 
 		return r->state == RESOURCE_ONLINE && !r->stop && !r->restart &&
-		       c->groups.entries[group].run;
+		       c->groups.entries[group].run && !core_group_is_parked(c, group);
 	}
 	if (cfg->active_group != UINT16_MAX)
 		return c->groups.entries[cfg->active_group].state == GROUP_ONLINE &&

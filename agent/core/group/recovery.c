@@ -89,7 +89,11 @@ bool recovery_pauses_monitor(const struct core *c, uint16_t monitor)
 	if (c->monitors.entries[monitor].recovering)
 		return true;
 	if (group != UINT16_MAX)
-		return c->groups.entries[group].restarting || group_lacks_storage(c, group);
+		return c->groups.entries[group].restarting || group_lacks_storage(c, group) ||
+		       core_group_is_parked(c, group);
+	for (uint16_t g = 0; cfg->recovery == RECOVER_NODE && g < c->cfg.n_groups; g++)
+		if (core_group_is_parked(c, g))
+			return true;
 	return cfg->recovery == RECOVER_NODE && any_group_restarting(c);
 }
 

@@ -33,8 +33,8 @@ bool connectivity_lacks_lease(const struct core *c, unsigned int node)
 uint8_t connectivity_placement_bits(const struct heartbeat_header *header,
 				    struct connectivity report)
 {
-	return (uint8_t)(report.slow_disk << 4 | report.arbiter << 2 | report.starved << 1 |
-			 (report.starved && !header->lease_epoch));
+	return (uint8_t)(report.vouches << 5 | report.slow_disk << 4 | report.arbiter << 2 |
+			 report.starved << 1 | (report.starved && !header->lease_epoch));
 }
 
 /* How long a fault must have been absent before the node counts as recovered. */

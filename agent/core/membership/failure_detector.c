@@ -8,25 +8,54 @@
 
 /* ---- quarantine: nodes that left too often are kept out of views for a while (rule D5) ---- */
 
+static bool is_only_standby(const struct core *c, uint16_t group, unsigned int node)
+{
+	unsigned int n, hosts = 0;
+
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		hosts += placement_group_lists_node(c, group, n) && !node_is_out_of_service(c, n);
+	return hosts == 1 && placement_group_lists_node(c, group, node) &&
+	       c->desired.groups[group].target_state == TARGET_ONLINE;
+}
+
+/*
+ * Returns how many departures lead to the node's quarantine, or 0 if none do. A quarantine must not
+ * cost a group its only standby, nor move a group whose owner was merely paused a few times.
+ */
+static uint32_t departure_limit(const struct core *c, unsigned int node)
+{
+	uint32_t limit = c->cfg.flap_limit;
+	bool owner = false, needed = false;
+
+	for (uint16_t g = 0; limit && g < c->cfg.n_groups; g++) {
+		bool owns = c->desired.groups[g].owner == node;
+
+		owner |= owns;
+		needed |= is_only_standby(c, g, node);
+		if (owns && c->cfg.groups[g].failover_delay_us)
+			limit = FLAPS_MAX;
+	}
+	return needed && !owner ? 0 : limit;
+}
+
 void quarantine_count_departures(struct core *c, node_mask departed)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, departed) {
 		struct peer *p = &c->peers[n];
-		uint32_t recent = 0;
+		uint32_t recent = 0, limit = departure_limit(c, n);
 
 		/*
 		 * Skip quarantine in a cluster with an arbiter: it is not needed there, and each
 		 * node would quarantine the other (A4).
 		 */
-		if (is_self(c, n) || p->left_incarnation || c->cfg.flap_limit == 0 ||
-		    c->cfg.arbiter)
+		if (is_self(c, n) || p->left_incarnation || limit == 0 || c->cfg.arbiter)
 			continue;
 		p->flaps[p->n_flaps++ % FLAPS_MAX] = c->now;
 		for (uint32_t i = 0; i < FLAPS_MAX && i < p->n_flaps; i++)
 			recent += ha_time_since(c->now, p->flaps[i]) < c->cfg.flap_window_us;
-		if (recent < c->cfg.flap_limit)
+		if (recent < limit)
 			continue;
 		uint64_t us = backoff_delay_us(p->strikes, c->cfg.quarantine_us,
 					       c->cfg.quarantine_max_us);

@@ -568,6 +568,8 @@ static void install_view_if_accepted(struct core *c)
 		return;
 	local_hb(c)->installed = local_hb(c)->accepted;
 	c->membership.installed_at = c->now;
+	if (!previous.epoch)
+		c->membership.quorate_since = c->now;
 	c->fencing.needed = 0;
 	c->desired.version_counter = 0;
 	c->desired.recommitted = false;

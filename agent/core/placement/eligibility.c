@@ -64,20 +64,26 @@ bool placement_lacks_disk_lock(const struct core *c, unsigned int node)
 				: !node_mask_has(d->writers, node) || !d->seen[node].slot.lock_us;
 }
 
+bool placement_stops_delay_lease(const struct core *c, unsigned int node)
+{
+	for (uint16_t g = 0; !c->peers[node].header.lease_epoch && g < c->cfg.n_groups; g++) {
+		uint8_t state = c->peers[node].groups[g].state;
+
+		if (state != GROUP_OFFLINE &&
+		    (state != GROUP_PARKED || c->desired.groups[g].owner != node))
+			return true;
+	}
+	return false;
+}
+
 /*
  * Returns whether `node` cannot acquire a lease: it lacks the quorum disk lock, its network is too
  * slow, or it has lost its lease and has not stopped all groups yet (L8).
  */
 static bool node_cannot_get_lease(const struct core *c, unsigned int node)
 {
-	bool leased = c->peers[node].header.lease_epoch != 0;
-
-	if (placement_lacks_disk_lock(c, node) || connectivity_lacks_lease(c, node))
-		return true;
-	for (uint16_t g = 0; !leased && g < c->cfg.n_groups; g++)
-		if (c->peers[node].groups[g].state != GROUP_OFFLINE)
-			return true;
-	return false;
+	return placement_lacks_disk_lock(c, node) || connectivity_lacks_lease(c, node) ||
+	       placement_stops_delay_lease(c, node);
 }
 
 bool placement_is_recorded_off(const struct core *c, unsigned int node)

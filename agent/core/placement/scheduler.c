@@ -240,6 +240,11 @@ static uint8_t reason_owner_cannot_keep_group(const struct core *c, uint16_t gro
 	if (connectivity_lacks_lease(c, owner) &&
 	    c->peers[owner].groups[group].state == GROUP_OFFLINE)
 		return CAUSE_FAILOVER; /* The owner's lease grants arrive too late (L21). */
+	if (record->version.epoch == local_hb(c)->installed.epoch &&
+	    node_has_accepted_view(c, owner) &&
+	    c->peers[owner].groups[group].state == GROUP_OFFLINE &&
+	    placement_stops_delay_lease(c, owner))
+		return CAUSE_START; /* A parked group did not resume, and its stop may hang. */
 	if (!node_has_failed_group(c, group, owner) && replicas_unavailable_on(c, group, owner))
 		/* The owner lacks the data, which is not a failure of the group (U5). */
 		return CAUSE_START;
@@ -319,12 +324,45 @@ static void recommit_group_record(struct core *c, uint16_t group)
 		record->target = last_owner;
 }
 
+/* Recommits the record with an owner that may resume the group (L31). Returns false if none may. */
+static bool recommit_for_parked_owner(struct core *c, uint16_t group)
+{
+	struct group_desired *record = &c->desired.groups[group];
+	ha_time until = owner_wait_applies(c, group) ? owner_wait_deadline(c, group) : HA_TIME_ZERO;
+	bool absent = !node_mask_has(local_hb(c)->installed.members, record->owner);
+
+	/* The successor of a daemon that has died without a lease stops all groups (S1). */
+	if (ha_time_reached(until, c->now) ||
+	    (absent && c->peers[record->owner].responder.daemon_gone))
+		return false;
+	record->version = records_next_version(c);
+	if (absent)
+		core_log_group(c, EVENT_FAILOVER_DELAYED, group, record->owner,
+			       ha_time_since(until, c->now));
+	return true;
+}
+
+/* Clears the owner if it has not resumed the group in time (L34). Returns true if it did so. */
+static bool end_owner_wait_if_due(struct core *c, uint16_t group)
+{
+	ha_time until = owner_wait_deadline(c, group);
+
+	if (ha_time_before(c->now, until)) {
+		c->placement.deadline = ha_time_min(c->placement.deadline, until);
+		return false;
+	}
+	recommit_group_record(c, group);
+	return true;
+}
+
 /*
  * Once per view, rewrites the records of volumes, groups, nodes, the cluster and monitors in the
  * view's epoch.
  */
 static void recommit_all_records(struct core *c)
 {
+	bool vouched = owner_wait_is_vouched(c);
+
 	c->desired.recommitted = true;
 	/*
 	 * In a single-node view, the peer may still run groups, so their records are rewritten one
@@ -338,7 +376,8 @@ static void recommit_all_records(struct core *c)
 	 */
 	(void)replicas_update_records(c);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		recommit_group_record(c, g);
+		if (!vouched || !recommit_for_parked_owner(c, g))
+			recommit_group_record(c, g);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		if (c->desired.nodes[n].version.epoch)
 			c->desired.nodes[n].version = records_next_version(c);
@@ -611,6 +650,7 @@ static bool reassign_to_stopping_node(struct core *c, uint16_t group, const stru
 	    (record->target != NODE_NONE && record->target != node) ||
 	    !placement_group_lists_node(c, group, node) || !placement_is_eligible(c, group, node) ||
 	    c->peers[node].groups[group].state == GROUP_UNKNOWN ||
+	    c->peers[node].groups[group].state == GROUP_PARKED || /* It would resume (L31). */
 	    may_run_unmanaged_elsewhere(s, node) || ordering_can_rejoin_leaders(c, group, node) ||
 	    placement_blocking_reason(c, group, &other) != GROUP_BLOCK_NONE)
 		return false;
@@ -717,10 +757,12 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 					     : node_bit_or_empty(c->groups.entries[g].may_run_on));
 		/* The group is free if no absent node may still run it. */
 		bool free = c->groups.entries[g].may_run_on == NODE_NONE;
-		if (unassign_group_if_needed(c, g) || restart_complete_if_abandoned(c, g) ||
-		    retry_update_group(c, g, s.active) ||
-		    (free && in_sync &&
-		     (auto_move_to_better_node(c, g) || auto_move_fail_back(c, g))))
+		if (owner_wait_applies(c, g))
+			changed |= end_owner_wait_if_due(c, g);
+		else if (unassign_group_if_needed(c, g) || restart_complete_if_abandoned(c, g) ||
+			 retry_update_group(c, g, s.active) ||
+			 (free && in_sync &&
+			  (auto_move_to_better_node(c, g) || auto_move_fail_back(c, g))))
 			changed = true;
 		else if (record->target_state == TARGET_ONLINE && record->owner == NODE_NONE &&
 			 free && in_sync &&
@@ -785,7 +827,7 @@ void scheduler_place_groups(struct core *c)
 	if (!check_startup_wait_done(c))
 		return;
 	if (!c->desired.recommitted) {
-		if (!in_sync)
+		if (!in_sync || owner_wait_delays_recommit(c))
 			return;
 		recommit_all_records(c);
 	}

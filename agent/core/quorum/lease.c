@@ -169,8 +169,8 @@ static node_mask peers_still_granting(const struct core *c)
 }
 
 /*
- * Ends this node's lease and discards its view. The node may then run nothing, and only a new view
- * can give it a lease again (L3, L7, V6).
+ * Ends this node's lease and discards its view. The node may then serve nothing, and only a new
+ * view can give it a lease again (L3, L7, V6).
  */
 void lease_terminate(struct core *c)
 {
@@ -203,6 +203,7 @@ void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch)
 		core_log(c, EVENT_DISK_LOCK_LOST, c->self, 1);
 	/* Treat the disk lock as lost until an I/O cycle shows that it is still ours. */
 	c->qdisk.lock_until = HA_TIME_ZERO;
+	parking_on_lease_end(c);
 	lease_terminate(c);
 }
 
@@ -212,6 +213,7 @@ void lease_end_if_expired(struct core *c)
 		return;
 	core_log(c, EVENT_LEASE_EXPIRED, NODE_NONE, ha_time_since(c->now, c->lease.until),
 		 peers_still_granting(c));
+	parking_on_lease_end(c);
 	lease_terminate(c);
 }
 
@@ -283,7 +285,7 @@ static void try_acquire_lease(struct core *c)
 	if (!node_has_accepted_view(c, c->self) ||
 	    local_hb(c)->installed.epoch != local_hb(c)->promised ||
 	    local_hb(c)->lease_epoch == local_hb(c)->installed.epoch ||
-	    (!c->lease.valid && !node_local_groups_offline(c)))
+	    (!c->lease.valid && !parking_allows_new_lease(c)))
 		return;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		until_by[n] = is_self(c, n) ? HA_TIME_ZERO : in_view_grant_until(c, n);
@@ -309,6 +311,7 @@ static void try_acquire_lease(struct core *c)
 	core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
 	core_log(c, EVENT_LEASE_VALID, NODE_NONE,
 		 until.us == UINT64_MAX ? 0 : ha_time_since(until, c->now), granting);
+	parking_on_lease_start(c);
 }
 
 static void extend_lease_in_even_split(struct core *c, const ha_time until_by[NODES_MAX])

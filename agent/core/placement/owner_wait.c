@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Decides whether a group stays assigned to an owner that has lost its lease, so that the owner can
+ * resume the parked group (docs/design/parking.md, L31, L32 and L34).
+ */
+#include "agent/core/state.h"
+
+/* After an outage, each node retries ARP once a second, so nodes do not return together. */
+#define STRAGGLER_US (2 * USEC_PER_SEC)
+/* A node that is reachable again needs up to two timeouts to join a view (V2, V3). */
+#define REJOIN_TIMEOUTS 3
+
+bool owner_wait_can_vouch(const struct core *c)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		const struct group_desired *record = &c->desired.groups[g];
+
+		if (!c->cfg.groups[g].park_timeout_us || record->owner == NODE_NONE)
+			continue;
+		const struct peer *p = &c->peers[record->owner];
+		bool included = node_mask_has(local_hb(c)->accepted.members, record->owner);
+
+		if (record->version.epoch < (included ? p->excluded : p->excluded_before) ||
+		    record->version.epoch <= c->membership.forgotten_epoch)
+			return false;
+	}
+	return true;
+}
+
+bool owner_wait_is_vouched(const struct core *c)
+{
+	node_mask vouching = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		vouching |= connectivity_get_report(c, n).vouches ? node_bit(n) : 0;
+	return votes_is_majority(c, vouching);
+}
+
+bool owner_wait_delays_recommit(const struct core *c)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		uint8_t owner = c->desired.groups[g].owner;
+
+		if (c->cfg.groups[g].park_timeout_us &&
+		    node_mask_has(local_hb(c)->installed.members, owner) &&
+		    c->peers[owner].header.lease_epoch &&
+		    c->peers[owner].header.lease_epoch != local_hb(c)->installed.epoch)
+			return !owner_wait_is_vouched(c);
+	}
+	return false;
+}
+
+bool owner_wait_applies(const struct core *c, uint16_t group)
+{
+	uint8_t owner = c->desired.groups[group].owner;
+
+	return c->cfg.groups[group].park_timeout_us && owner != NODE_NONE &&
+	       (!node_mask_has(local_hb(c)->installed.members, owner) ||
+		c->peers[owner].groups[group].state == GROUP_PARKED);
+}
+
+static bool could_fail_over(const struct core *c, uint16_t group)
+{
+	const struct core_group_config *cfg = &c->cfg.groups[group];
+
+	if (group_in_maintenance_mode(c, group) || cfg->failover_manual)
+		return false;
+	for (uint8_t i = 0; i < cfg->n_nodes; i++)
+		if (placement_is_eligible(c, group, cfg->nodes[i]))
+			return true;
+	/* Only a group without an owner is retried on the nodes where it has failed (G20). */
+	return node_set_where_group_failed(c, group);
+}
+
+static ha_time absent_owner_deadline(const struct core *c, uint16_t group, uint8_t owner)
+{
+	const struct peer *p = &c->peers[owner];
+	uint8_t state = p->groups[group].state;
+	uint64_t limit_us = could_fail_over(c, group) ? c->cfg.groups[group].failover_delay_us
+						      : c->cfg.groups[group].park_timeout_us;
+	ha_time at;
+
+	if ((state != GROUP_ONLINE && state != GROUP_PARKED) ||
+	    down_implies_stopped(down_get_confirmation(c, owner, &at)))
+		return HA_TIME_ZERO;
+	if (p->outside_since.us == c->membership.quorate_since.us && limit_us < STRAGGLER_US)
+		limit_us = STRAGGLER_US;
+	if (limit_us && p->reachable)
+		limit_us += REJOIN_TIMEOUTS * c->cfg.timeout_us;
+	return ha_time_add(p->outside_since, limit_us);
+}
+
+ha_time owner_wait_deadline(const struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	uint8_t owner = record->owner;
+
+	if (record_stops_group(record) || colocation_move_is_pending(record) ||
+	    node_is_draining(c, owner) || connectivity_lacks_lease(c, owner) ||
+	    c->desired.cluster.changes_members || c->desired.cluster.changes_takeover)
+		return HA_TIME_ZERO;
+	if (!node_mask_has(local_hb(c)->installed.members, owner))
+		return absent_owner_deadline(c, group, owner);
+	if (!node_has_accepted_view(c, owner))
+		return HA_TIME_NEVER; /* The next view decides. */
+	/* The owner gets no lease until the groups that it has lost have stopped (L8). */
+	return ha_time_add(c->membership.installed_at,
+			   c->cfg.stall_timeout_us + c->cfg.groups[group].failover_delay_us);
+}

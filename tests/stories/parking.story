@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Groups that outlast their node's lease (docs/design/parking.md). n0 runs them, and n2 is a witness.
+use bpf_cluster
+
+define a parkable group [with $settings...]
+	cluster of 3 with 1 witness; give g0 park_timeout_us=1min $settings
+	give r0 name="r0"; give r1 name="r1"
+define a second group [with $settings...]
+	add group g1 like g0 with failover_delay_us=0 $settings
+	add resource r2 like r1 with group=g1 n_deps=0 stop_timeout_us=1min
+define start: boot with kernels and a stall timeout of 1s; settle; clear events; clear starts n_stopped
+define the network fails for $time: isolate n0 n1 n2; wait $time
+define n0 loses power: isolate n0; power off n0
+condition nothing was restarted: starts = 0 and n_stopped = 0
+
+story the same instance continues after a network outage of any length (L30, L33)
+	for time in 10ms..80ms/1700us
+		a parkable group; start; the network fails for $time; restore all
+		wait 200ms; g0 on n0; nothing was restarted
+	a parkable group; start; the network fails for 30s
+	n0.g0.state = GROUP_PARKED; not n0 is leased; n0.offline_or_parked; not n0.holds_nothing
+	restore all; within 100ms g0 on n0; nothing was restarted
+	event GROUP_PARKED once; event GROUP_RESUMED once; no event GROUP_ONLINE GROUP_PLACED
+
+story without park_timeout, the group stops with the lease
+	a parkable group with park_timeout_us=0; start; the network fails for 1s; n0 runs none of r0 r1
+
+story a parked group stops when park_timeout has passed
+	a parkable group with park_timeout_us=2s; start; the network fails for 2s; n0 runs r0 r1
+	wait 50ms; n0 runs none of r0 r1; last PARKING_ENDED has arg[0] PARK_END_TIMEOUT
+	restore all; within 200ms g0 on n0
+
+story a group that the kernel does not block is not parked, and does not stay parked
+	a parkable group; start; n0 gets PREREQ prereq=PREREQ_WARNING unfiltered=yes text=""
+	the network fails for 100ms; n0 runs none of r0 r1; no event GROUP_PARKED
+	a parkable group; start; the network fails for 100ms
+	n0 gets PREREQ prereq=PREREQ_NO_LINK unfiltered=yes text=""; wait 10ms; n0 runs none of r0 r1
+
+story a service that exits while it is parked has not failed
+	a parkable group; start; r1 ends on n0; wait 100ms; g0 on n0
+	the network fails for 100ms; r1 ends on n0; wait 10ms; n0 runs none of r0
+	restore all; within 200ms g0 on n0; no event GROUP_FAILED
+
+story health checks rest while their group is parked
+	a parkable group; add monitor m0 with active_resource=r1
+	add monitor m1 with recovery=RECOVER_GROUP target=g0; add monitor m2 with recovery=RECOVER_NODE
+	start; n0 checks m0 m1 m2; the network fails for 100ms; n0 checks none of m0 m1 m2
+	restore all; wait 200ms; n0 checks m0 m1 m2
+
+story a node that shuts down stops its parked groups
+	a parkable group; start; the network fails for 100ms; n0 leaves; wait 10ms; n0 runs none of r0 r1
+
+story an owner that returns a little later than the others keeps its group (L34)
+	a parkable group; start; the network fails for 5s; restore n1 n2; wait 1500ms
+	restore all; within 200ms g0 on n0; nothing was restarted
+	the network fails for 5s; restore n1 n2; within 2200ms g0 on n1
+
+story without failover_delay, the failover is as fast as without parking
+	a parkable group; start; n0 loses power; within 60ms g0 on n1; no event FAILOVER_DELAYED
+
+story an owner that is absent for less than failover_delay keeps its group, also repeatedly
+	a parkable group with failover_delay_us=1s; start
+	for time in 100ms 300ms 1s 1s
+		isolate n0; wait $time; n1.g0.blocked = GROUP_BLOCK_OWNER_ABSENT
+		reconnect n0; within 200ms g0 on n0; wait 100ms
+	nothing was restarted; no event NODE_QUARANTINED
+	isolate n0; during 1s not g0 on n1; within 60ms g0 on n1
+	reconnect n0; within 200ms n0 is leased; n0 runs none of r0 r1; g0 on n1
+
+story an owner that keeps dropping out loses its group in the end (D5)
+	a parkable group with failover_delay_us=1s; start
+	for time in 1..8: isolate n0; wait 200ms; reconnect n0; wait 200ms
+	within 2s g0 on n1
+
+story the only standby is not quarantined (D5)
+	a parkable group with park_timeout_us=0; start
+	for time in 1..9: isolate n1; wait 200ms; reconnect n1; wait 200ms
+	no event NODE_QUARANTINED; n0 loses power; within 100ms g0 on n1
+
+story failover_delay does not apply to an owner that has left, is off or has restarted
+	a parkable group with failover_delay_us=30s; start; n0 leaves; within 200ms g0 on n1
+	a parkable group with failover_delay_us=30s; start; n0 loses power; wait 1s; g0 nowhere
+	n1 requests FENCE_CONFIRM for n0 -> ACCEPTED; g0 on n1
+	a parkable group with failover_delay_us=30s; start; n0 loses power; wait 1s
+	reconnect n0; boot n0; within 300ms g0.state = GROUP_ONLINE
+
+story a command ends the wait
+	for command in GROUP_START GROUP_MOVE
+		a parkable group with failover_delay_us=30s; start; n0 loses power; wait 1s
+		n1 requests $command of g0 -> ACCEPTED; g0 on n1
+
+story a group that cannot fail over waits for its owner
+	a parkable group with failover_manual=yes; start; isolate n0; wait 10s
+	reconnect n0; within 200ms g0 on n0; nothing was restarted
+
+story a group that was to be stopped meanwhile does not resume
+	for command,object in GROUP_STOP,g0 RESOURCE_STOP,r1
+		a parkable group with failover_delay_us=30s; start; isolate n0; wait 1s
+		n1 requests $command of $object -> ACCEPTED
+		reconnect n0; within 200ms n0 is leased; no event GROUP_RESUMED; not n0 runs r1
+
+story a group that has run elsewhere starts anew on its old node (L31)
+	a parkable group; start; isolate n0; within 1s g0 on n1; wait 100ms
+	power off n1; wait 100ms; n0 runs r0 r1; clear starts
+	reconnect n0; within 3s g0 on n0; starts = 2; no event GROUP_RESUMED
+
+story a witness that has missed the takeover does not vouch (L31)
+	a parkable group; start; isolate n0; within 1s n1.view.members = {n1,n2}
+	isolate n1; wait 100ms; n2.g0.desired.owner = n0
+	restore n0 n2; within 1s g0 on n0; no event GROUP_RESUMED
+
+story a restarted node does not vouch, but the others may be a majority without it (L31)
+	a parkable group; start; the network fails for 1s; power off n2; boot n2
+	restore n0 n2; within 1s g0 on n0; no event GROUP_RESUMED
+	a parkable group; start; the network fails for 1s; power off n2; boot n2
+	restore all; within 1s g0 on n0; nothing was restarted
+
+story a group resumes only when the groups that were reassigned have stopped (L8)
+	a parkable group with failover_delay_us=2s; a second group; start
+	isolate n0; within 100ms g1 on n1; set slow[n0]={r2}; reconnect n0
+	during 1s not n0 is leased; r2 succeeds on n0; within 50ms g0 on n0; event GROUP_RESUMED once
+
+story a parked group moves if the stop of another group hangs (L34)
+	a parkable group with failover_delay_us=2s; a second group; start
+	isolate n0; within 100ms g1 on n1; set slow[n0]={r2}; reconnect n0; within 3200ms g0 on n1
