@@ -178,6 +178,7 @@ struct scan {
 	unsigned int processes;
 	pid_t missing;	    /* the main process, until it has been seen */
 	ino_t clean_mounts; /* the last mount namespace that had no shared file system */
+	uid_t clean_user;   /* the user for whom it had none */
 	char leak[PROC_TEXT_SIZE];
 };
 
@@ -186,14 +187,18 @@ static bool has_shared_mount(struct scan *scan, pid_t pid, char ret[static PROC_
 	char path[32];
 	struct stat st;
 
+	(void)snprintf(path, sizeof path, "/proc/%d", (int)pid);
+	uid_t user = stat(path, &st) == 0 ? st.st_uid : 0;
+
 	(void)snprintf(path, sizeof path, "/proc/%d/ns/mnt", (int)pid);
 	if (stat(path, &st) < 0)
 		st.st_ino = 0;
-	if (st.st_ino && st.st_ino == scan->clean_mounts)
+	if (st.st_ino && st.st_ino == scan->clean_mounts && user == scan->clean_user)
 		return false;
 	if (mounts_find_writable_shared(pid, ret))
 		return true;
 	scan->clean_mounts = st.st_ino;
+	scan->clean_user = user;
 	return false;
 }
 

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 /*
  * Network and cluster file systems. Any other type is either local, or on a shared disk that a disk
@@ -45,6 +46,16 @@ bool mounts_is_writable_shared(const struct mountinfo_entry *mount)
 	return mount->writable && is_shared_type(mount->type, mount->target);
 }
 
+/* The kernel keeps even root out of another user's private FUSE mount. */
+static bool may_access(pid_t process, const struct mountinfo_entry *mount)
+{
+	char path[32];
+	struct stat st;
+
+	(void)snprintf(path, sizeof path, "/proc/%d", (int)process);
+	return !mount->private_to || (stat(path, &st) == 0 && st.st_uid == mount->private_to);
+}
+
 bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE])
 {
 	_cleanup_(mountinfo_close) struct mountinfo table = {0};
@@ -54,7 +65,7 @@ bool mounts_find_writable_shared(pid_t process, char ret[static EVENT_TEXT_SIZE]
 	(void)snprintf(path, sizeof path, "/proc/%d/mountinfo", (int)process);
 	table = mountinfo_open(AT_FDCWD, path);
 	while ((mount = mountinfo_next(&table)))
-		if (mounts_is_writable_shared(mount)) {
+		if (mounts_is_writable_shared(mount) && may_access(process, mount)) {
 			(void)snprintf(ret, EVENT_TEXT_SIZE, "can write to %.40s (%.12s)",
 				       mount->target, mount->type);
 			return true;

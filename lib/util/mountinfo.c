@@ -41,8 +41,14 @@ bool mountinfo_parse_line(char *line, struct mountinfo_entry *ret)
 	ret->source = strsep(&tail, " ");
 	if (!tail || !field[FIELD_OPTIONS] || field[FIELD_TARGET][0] != '/')
 		return false;
-	if (mountinfo_is_user_mount(ret->type, tail))
+	ret->private_to = 0;
+	if (mountinfo_is_user_mount(ret->type, tail)) {
+		const char *user = strstr(tail, ",user_id=");
+
 		ret->source = MOUNTINFO_USER_SOURCE;
+		if (user && !strstr(tail, ",allow_other"))
+			ret->private_to = (uid_t)strtoul(user + strlen(",user_id="), NULL, 10);
+	}
 	ret->root = field[FIELD_ROOT];
 	ret->target = field[FIELD_TARGET];
 	ret->writable = strncmp(field[FIELD_OPTIONS], "rw", 2) == 0;

@@ -20,6 +20,8 @@ struct mountinfo_entry {
 	const char *root; /* the directory of the file system that is mounted */
 	const char *target, *type, *source;
 	bool writable; /* at this mount point; another mount of the file system may differ */
+	/* The only user who can access this FUSE mount, or 0 if the kernel lets others in too. */
+	uid_t private_to;
 };
 
 /*
