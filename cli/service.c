@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define STEP_TIMEOUT_US	 (60 * USEC_PER_SEC)
 #define START_TIMEOUT_US (300 * USEC_PER_SEC)
@@ -41,6 +42,7 @@ struct service {
 	char unit[UNIT_SIZE];
 	const char *old_text;	 /* the configuration from which the plan was made */
 	const char *mount_point; /* of the disk to add, or NULL */
+	json_t *options;	 /* the input of the plan */
 	const json_t *plan;
 	bool joins_group;	/* the address belongs to a group that already runs */
 	const char *running_on; /* the node on which the unit already runs, or NULL */
@@ -166,6 +168,8 @@ static enum cli_exit print_json_result(const struct service *s, bool applied, co
 
 	(void)json_object_del(result, "text");
 	(void)json_object_del(result, "needs");
+	(void)json_object_del(result, "monitor");
+	(void)json_object_del(result, "parkable");
 	(void)json_object_update_new(result, json_pack("{s:s, s:b, s:s*}", "unit", s->unit,
 						       "applied", applied, "node", node));
 	return cli_print_json(s->cli, result);
@@ -189,11 +193,19 @@ static json_t *run_step(const struct service *s, const char *node, const char *s
 #define add_problem(s, node, format, ...) \
 	((s)->problems++, text_printf((s)->cli->err, "%s: " format "\n", node, __VA_ARGS__))
 
+static void keep_longest_limit(const struct service *s, const json_t *unit, const char *key)
+{
+	if (field_get_int(unit, key) > field_get_int(s->options, key))
+		(void)json_object_set(s->options, key, json_object_get(unit, key));
+}
+
 /* Checks that the unit can start on the node, and that only Holdfast will start it. */
 static void check_unit(struct service *s, const char *node, const json_t *unit)
 {
 	const json_t *other;
 
+	keep_longest_limit(s, unit, "start_limit_us");
+	keep_longest_limit(s, unit, "stop_limit_us");
 	if (field_equals(unit, "load_state", "not-found"))
 		add_problem(s, node, "%s is not installed", s->unit);
 	else if (!field_equals(unit, "load_state", "loaded"))
@@ -354,6 +366,15 @@ static bool find_failed_start(const struct service *s, json_int_t since, char re
 	return false;
 }
 
+static void pause_or_time_out(const struct service *s, ha_time deadline)
+{
+	if (ha_time_reached(deadline, clock_boottime()))
+		cli_fail_exit(s->cli, CLI_TIMEOUT, "Timeout",
+			      "%s was added, but has not started yet. Check: holdfast status",
+			      s->unit);
+	(void)poll(NULL, 0, POLL_MS);
+}
+
 /* Returns the node on which the service has started, or NULL with the reason in `ret_failure`. */
 static const char *wait_for_start(const struct service *s, json_int_t since, uint64_t timeout_us,
 				  char ret_failure[static LINE_SIZE])
@@ -378,12 +399,7 @@ static const char *wait_for_start(const struct service *s, json_int_t since, uin
 			unblocked_at = clock_boottime();
 		else if (ha_time_since(clock_boottime(), unblocked_at) > BLOCKED_MAX_US)
 			break;
-		if (ha_time_reached(deadline, clock_boottime()))
-			cli_fail_exit(
-				s->cli, CLI_TIMEOUT, "Timeout",
-				"%s was added, but has not started yet. Check: holdfast status",
-				s->unit);
-		(void)poll(NULL, 0, POLL_MS);
+		pause_or_time_out(s, deadline);
 	}
 	return NULL;
 }
@@ -411,6 +427,93 @@ static _Noreturn void undo_addition(const struct service *s, const char *new_tex
 	cli_fail_exit(cli, CLI_FAILED, "Undone", "%s was not added: %s", s->unit, failure);
 }
 
+/* When the service last began to start, came online and passed its check, by its node's clock. */
+struct start_times {
+	json_int_t began, online, checked;
+};
+
+/* Reads the events after number `since`. Returns false, with the reason, if the check has failed. */
+static bool read_start_times(const struct service *s, json_int_t since, struct start_times *ret,
+			     char ret_failure[static LINE_SIZE])
+{
+	const char *resource = field_get_string(s->plan, "resource");
+	struct cli quiet = cli_copy_quiet(s->cli);
+	_cleanup_json_ json_t *reply = call_agent(
+		&quiet, "GetEvents", json_pack("{s:I}", "since", since), CALL_TIMEOUT_US);
+	const json_t *event;
+
+	*ret_failure = '\0';
+	field_each (event, reply, "events") {
+		bool is_check = json_equal(json_object_get(event, "monitor"),
+					   json_object_get(s->plan, "monitor"));
+		json_int_t at = field_get_int(event, "boot_us");
+
+		if (!is_check && !field_equals(event, "resource", resource))
+			continue;
+		if (field_equals(event, "name", "resource-starting"))
+			*ret = (struct start_times){.began = at};
+		else if (field_equals(event, "name", "resource-online"))
+			ret->online = at;
+		else if (is_check && field_equals(event, "name", "monitor-normal"))
+			ret->checked = ret->checked ?: at;
+		else if (field_equals(event, "name", is_check ? "monitor-error" : "resource-lost"))
+			(void)snprintf(ret_failure, LINE_SIZE, "%s",
+				       field_get_string(event, "message"));
+	}
+	return !*ret_failure;
+}
+
+/* Waits for the first passed check. Returns the duration of the start in microseconds, or -1. */
+static json_int_t measure_start(const struct service *s, json_int_t since, uint64_t timeout_us,
+				char ret_failure[static LINE_SIZE])
+{
+	const ha_time deadline = ha_time_add(clock_boottime(), timeout_us);
+	bool has_check = json_object_get(s->plan, "monitor");
+	struct start_times t = {0};
+
+	for (unsigned int polls = 0; read_start_times(s, since, &t, ret_failure); polls++) {
+		/* The check is repeated once a second, so the service was ready up to a second earlier. */
+		if (t.began && t.online && (t.checked || !has_check))
+			return MAX(t.online, t.checked - (json_int_t)USEC_PER_SEC) - t.began;
+		if (polls == 2000 / POLL_MS && has_check)
+			text_printf(s->cli->err, "Waiting for %s to pass its check.\n", s->unit);
+		pause_or_time_out(s, deadline);
+	}
+	return -1;
+}
+
+/*
+ * Adds the keys for parking. This is a change of its own, because it needs the start time, and
+ * because a node with an older version rejects the keys.
+ */
+static void enable_parking(struct service *s, json_int_t start_us)
+{
+	const json_t *added = s->plan, *status = call_get_status(s->cli), *node;
+	FILE *out = cli_progress_stream(s->cli);
+	bool all_present = true;
+
+	field_each (node, status, "nodes")
+		all_present &= field_equals(node, "status", "Online") ||
+			       field_equals(node, "status", "Caution");
+	s->old_text = config_fetch_text(s->cli);
+	make_plan(s, "park-service", json_pack("{s:I}", "start_us", start_us));
+	if (!field_equals(s->plan, "text", s->old_text) &&
+	    (!all_present || !is_config_active(s->cli, s->old_text) ||
+	     !apply_text(s->cli, field_get_string(s->plan, "text"), NULL, false))) {
+		s->plan = added;
+		text_printf(
+			s->cli->err,
+			"A loss of quorum will restart the service. When all nodes are online and upgraded,\n"
+			"set park_timeout in group %s, as 'holdfast config check' suggests.\n",
+			field_get_string(added, "group"));
+		return;
+	}
+	text_printf(out, "With the start of the service, a failover takes about %s.\n",
+		    text_duration(field_get_int(s->plan, "failover_us") + start_us));
+	text_printf(out, "A pause of its node of up to %s causes no failover.\n",
+		    text_duration(field_get_int(s->plan, "tolerated_pause_us")));
+}
+
 static json_t *read_add_options(struct cli *cli, const struct cli_args *args)
 {
 	const char *disk = cli_option_value(args, "disk");
@@ -432,15 +535,19 @@ static json_t *read_add_options(struct cli *cli, const struct cli_args *args)
 enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 {
 	uint64_t timeout_us = cli_option_duration_us(cli, args, "timeout", START_TIMEOUT_US);
-	json_t *options = read_add_options(cli, args);
-	struct service s = {.cli = cli, .mount_point = cli_option_value(args, "mount-point")};
+	struct service s = {.cli = cli,
+			    .options = read_add_options(cli, args),
+			    .mount_point = cli_option_value(args, "mount-point")};
 	const char *new_text, *node;
 	char failure[LINE_SIZE];
-	json_int_t since;
+	json_int_t since, start_us = 0;
 
 	begin_command(&s, args);
-	make_plan(&s, "add-service", options);
+	make_plan(&s, "add-service", json_incref(s.options));
 	check_nodes(&s);
+	make_plan(&s, "add-service", json_incref(s.options)); /* now with the unit's timeouts */
+	if (!cli_has_option(args, "timeout"))
+		timeout_us += (uint64_t)field_get_int(s.options, "start_limit_us");
 	validate_plan(&s);
 	offer_protection(&s);
 	print_plan(&s, cli_progress_stream(cli));
@@ -460,6 +567,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	node = wait_for_start(&s, since, timeout_us, failure);
 	if (!node)
 		undo_addition(&s, new_text, failure);
+	since = needs_restart(&s) ? get_last_event_number(cli) : since;
 	/* The filter is attached already, but the socket restrictions need a new process. */
 	if (needs_restart(&s) &&
 	    !run_command(cli,
@@ -467,6 +575,12 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 					  field_get_string(s.plan, "resource"), NULL},
 			 cli->err))
 		undo_addition(&s, new_text, "the restart has failed");
+	if (needs_restart(&s) || (!s.running_on && !field_equals(s.plan, "protection", "clone")))
+		start_us = measure_start(&s, since, timeout_us, failure);
+	if (start_us < 0)
+		undo_addition(&s, new_text, failure);
+	if (field_get_bool(s.plan, "parkable"))
+		enable_parking(&s, start_us);
 	if (cli->json)
 		return print_json_result(&s, true, node);
 	text_printf(cli->out, "%s runs on %s, in group %s.\n", s.unit, node,

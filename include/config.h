@@ -700,6 +700,9 @@ struct config_failover_times {
 	uint64_t disk_lock_wait_us;
 };
 void config_compute_failover_times(const struct config *config, struct config_failover_times *ret);
+/* Returns the time from the failure of the group's node to its start elsewhere (rule L34). */
+struct config_span config_group_takeover_time(const struct config *config, uint16_t group,
+					      const struct config_failover_times *times);
 /*
  * Returns the maximum start time of a group: the timeouts and retries along its longest dependency
  * chain. Sets *ret_programs if the start runs any program.
@@ -832,6 +835,8 @@ char *config_text_add_entry(const char *text, const char *group, const char *lis
 			    const char *entry);
 char *config_text_remove_entry(const char *text, const char *group, const char *list,
 			       const char *name);
+/* Likewise, returns `text` with `keys`, such as "a = 1; ", inserted at the end of the group. */
+char *config_text_add_group_keys(const char *text, const char *group, const char *keys);
 
 /* ---- printing, in the file's own syntax ---- */
 

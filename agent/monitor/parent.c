@@ -38,7 +38,8 @@
 struct monitor_slot {
 	struct monitor_command cmd;
 	struct monitor_stats stats;
-	bool warns; /* the last result since the monitor started is a warning */
+	bool has_result; /* since the monitor started */
+	bool warns;	 /* the last result since the monitor started is a warning */
 	char warning[EVENT_TEXT_SIZE];
 };
 
@@ -74,15 +75,15 @@ static void disconnect_monitor_process(struct monitors *m)
 }
 
 /*
- * Arranges for the next monitor process to be told which monitors to run. Monitors that were
- * already running are marked as resumed, so that their initial grace period is not repeated.
+ * Arranges for the next monitor process to be told which monitors to run. Monitors that already
+ * have a result are marked as resumed, so that their initial grace period is not repeated.
  */
 static void mark_commands_unsent(struct monitors *m)
 {
 	for (uint16_t i = 0; i < m->n; i++) {
 		struct monitor_command *o = &m->slots[i].cmd;
 
-		o->resumed = o->run && !m->unsent;
+		o->resumed = o->run && m->slots[i].has_result;
 	}
 	m->unsent = true;
 	m->full = false;
@@ -117,11 +118,6 @@ static void on_process_exit(uint32_t job, const struct proc_result *end, void *u
 		return;
 	(void)snprintf(text, sizeof text, "the monitor process exited (%.60s)",
 		       end->text[0] ? end->text : "exit status 0");
-	/*
-	 * If the process never ran, it received no commands, so the monitors' initial grace periods
-	 * still apply.
-	 */
-	m->unsent |= end->outcome == PROC_NOT_RUN;
 	schedule_restart(m, end->outcome == PROC_NOT_RUN ? end->text : text, clock_boottime());
 	m->config.on_batch_end(m->config.userdata);
 }
@@ -170,7 +166,7 @@ void monitor_set_running(struct monitors *monitors, uint16_t monitor, bool run, 
 	if (o->run != run) {
 		o->seq = ++monitors->seq;
 		o->resumed = false;
-		monitors->slots[monitor].warns = false;
+		monitors->slots[monitor].has_result = monitors->slots[monitor].warns = false;
 	}
 	o->run = run;
 	o->failing = failing;
@@ -197,6 +193,7 @@ static void apply_monitor_update(struct monitors *m, struct monitor_update *upda
 	if (!update->has_result || !o->cmd.run || o->cmd.seq != update->seq)
 		return; /* the result may have been in flight when the monitor was stopped */
 	update->text[sizeof update->text - 1] = '\0';
+	o->has_result = true;
 	o->warns = update->status == MONITOR_CAUTION;
 	memcpy(o->warning, update->text, sizeof o->warning);
 	if (update->status == MONITOR_NORMAL || update->status == MONITOR_CAUTION ||
@@ -385,18 +382,12 @@ int monitor_new(const struct monitors_config *config, struct monitors **ret)
 
 static void stop_monitor_process(struct monitors *m)
 {
-	bool unsent = m->unsent;
-
 	m->full = false;
 	/*
 	 * If the socket is full, the shutdown message is lost. The monitor process then exits when
 	 * it reads EOF, without a graceful shutdown.
 	 */
 	send_commands(m, true);
-	/*
-	 * Restore the flag, because a process that is shutting down does not act on the commands.
-	 */
-	m->unsent = unsent;
 	disconnect_monitor_process(m);
 }
 

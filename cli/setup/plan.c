@@ -204,7 +204,9 @@ char *plan_format_config(const struct cluster_plan *plan)
 		confwrite_print(out,
 				"groups = (\n\t{ name = \"main\"; resources = (\n"
 				"\t\t{ type = \"fip\"; name = \"main-ip\"; address = \"%s\"; }\n"
-				"\t); }\n);\n",
+				"\t); ",
 				plan->address);
+	if (*plan->address)
+		(void)fputs(plan->n_nodes > 2 ? "park_timeout = \"1m\"; }\n);\n" : "}\n);\n", out);
 	return fclose(out) == 0 ? text : NULL;
 }

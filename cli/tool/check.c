@@ -37,8 +37,9 @@ static json_t *group_failover_times_to_json(const struct config *config,
 		bool programs;
 		uint64_t limit = config_group_max_start_us(config, i, &programs);
 		json_int_t wait = group->n_start_after ? (json_int_t)group->start_wait_us : 0;
+		const struct config_span takeover = config_group_takeover_time(config, i, times);
 		json_t *outage =
-			group->n_nodes < 2 ? json_null() : time_estimate_to_json(&times->takeover);
+			group->n_nodes < 2 ? json_null() : time_estimate_to_json(&takeover);
 
 		(void)json_array_append_new(
 			groups, json_pack("{s:s, s:b, s:o, s:I, s:I, s:b}", "name", group->name,

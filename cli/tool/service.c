@@ -10,6 +10,7 @@
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* The objects of a service are named after its unit, with these suffixes. */
 #define UNIT_SUFFIX    "-service"
@@ -17,12 +18,20 @@
 #define DISK_SUFFIX    "-disk"
 #define CHECK_SUFFIX   "-check"
 
+/* systemd's timeouts must expire before ours, so that systemd has killed the unit by then. */
+#define TIMEOUT_MARGIN_S 30U
+#define TIMEOUT_MAX_S	 86400U
+/* The first check may take this long even if the unit has no start timeout. */
+#define FIRST_WAIT_MAX_S     3600U
+#define FAILOVER_DELAY_MAX_S 4U
+
 enum mode { MODE_PLAIN, MODE_ISOLATE, MODE_CLONE };
 
 struct service {
 	const char *text; /* the active configuration, which `config` is parsed from */
 	struct config *config;
 	const char *unit, *address, *disk, *mount_point, *url; /* "" if not given */
+	unsigned int start_limit_s, stop_limit_s; /* the unit's own timeouts; 0: unknown */
 	char name[NAME_SIZE - sizeof UNIT_SUFFIX + 1];
 	/* The floating IP that already has `address`, or NULL. The service joins its group. */
 	const struct resource_config *fip;
@@ -114,6 +123,11 @@ static void print_resources(const struct service *s, enum mode mode, FILE *out)
 		confwrite_print(out, " clone = true;");
 	else
 		print_dependencies(s, out);
+	/* systemd applies the stop timeout to the stop command, and again to the signal. */
+	if (s->start_limit_s && s->stop_limit_s)
+		confwrite_print(out, "\n\t\t  start_timeout = \"%us\"; stop_timeout = \"%us\";",
+				MIN(s->start_limit_s + TIMEOUT_MARGIN_S, TIMEOUT_MAX_S),
+				MIN(2 * s->stop_limit_s + TIMEOUT_MARGIN_S, TIMEOUT_MAX_S));
 	confwrite_print(out, " }");
 }
 
@@ -129,9 +143,11 @@ static char *add_monitor(const struct service *s, enum mode mode, const char *te
 	_cleanup_free_ char *entry = check_alloc(confwrite_format(
 		"{ type = \"http\"; name = \"%s" CHECK_SUFFIX
 		"\"; target = \"%s%s\"; url = \"%s\";\n"
-		"\t  interval = \"5s\"; timeout = \"4s\"; retries = 2; restarts = %u; }",
+		"\t  interval = \"5s\"; timeout = \"4s\"; retries = 2; restarts = %u; "
+		"first_wait = \"%us\"; }",
 		s->name, clone ? get_group_name(s) : s->name, clone ? "" : UNIT_SUFFIX, s->url,
-		(unsigned int)!clone));
+		(unsigned int)!clone,
+		clone ? 10 : MIN(MAX(s->start_limit_s, 10), FIRST_WAIT_MAX_S)));
 
 	return config_text_add_entry(text, NULL, "monitors", entry);
 }
@@ -173,16 +189,22 @@ static json_t *describe_plan(const struct config *config, const char *unit, cons
 	const struct group_config *group = &config->groups[r->group];
 	struct config_failover_times times;
 	json_t *nodes = json_array();
+	bool parkable =
+		config_count_nodes(config) > 2 && !config_find_parking_obstacle(config, r->group);
+	uint64_t pause_us = config->timing.timeout_us - config->timing.interval_us * 3 / 2 +
+			    (parkable ? group->failover_delay_us : 0);
 
 	config_compute_failover_times(config, &times);
 	for (uint8_t i = 0; i < group->n_nodes; i++)
 		(void)json_array_append_new(nodes,
 					    json_string(config->nodes[group->nodes[i]].name));
-	return json_pack("{s:s, s:s, s:s, s:o, s:s, s:b, s:I, s:b}", "text", text, "group",
-			 group->name, "resource", r->name, "nodes", nodes, "protection",
-			 name_protection(config, r), "isolated", r->isolated, "failover_us",
-			 (json_int_t)times.takeover.typical_us, "waits_for_watchdog",
-			 config_watchdog_enforces(config));
+	return json_pack(
+		"{s:s, s:s, s:s, s:o, s:s, s:b, s:I, s:b, s:b, s:I}", "text", text, "group",
+		group->name, "resource", r->name, "nodes", nodes, "protection",
+		name_protection(config, r), "isolated", r->isolated, "failover_us",
+		(json_int_t)config_group_takeover_time(config, r->group, &times).typical_us,
+		"waits_for_watchdog", config_watchdog_enforces(config), "parkable", parkable,
+		"tolerated_pause_us", (json_int_t)pause_us);
 }
 
 /* Returns the plan, or NULL with the reason in s->errmsg. */
@@ -198,6 +220,9 @@ static json_t *try_mode(struct service *s, enum mode mode)
 		return NULL;
 	plan = describe_plan(next, s->unit, text);
 	(void)config_free(next);
+	if (*s->url)
+		(void)json_object_set_new(plan, "monitor",
+					  json_sprintf("%s" CHECK_SUFFIX, s->name));
 	return plan;
 }
 
@@ -228,6 +253,34 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 		(void)json_object_set_new(plan, "needs",
 					  json_string(arbiter ? "clone" : "isolate"));
 	return plan ?: make_error("NotChanged", status_string_to_json(s->errmsg));
+}
+
+/* A pause is worth waiting for about as long as the service would need to start elsewhere (L34). */
+static json_t *plan_parking(struct service *s, unsigned int start_s)
+{
+	const struct resource_config *unit = find_unit(s->config, s->unit);
+	_cleanup_free_ char *text = NULL;
+	struct config *next = NULL;
+	char keys[64] = "";
+	json_t *plan;
+
+	if (!unit)
+		return make_error("NoSuchService",
+				  json_string("the service was removed meanwhile"));
+	const struct group_config *group = &s->config->groups[unit->group];
+	size_t n = (size_t)snprintf(keys, sizeof keys, "%s",
+				    group->park_timeout_us ? "" : "park_timeout = \"1m\"; ");
+
+	if (!group->failover_delay_us && start_s && !unit->everywhere)
+		(void)snprintf(keys + n, sizeof keys - n, "failover_delay = \"%us\"; ",
+			       MIN(start_s, FAILOVER_DELAY_MAX_S));
+	text = config_text_add_group_keys(s->text, group->name, keys);
+	/* If the administrator's own values conflict with these, they stay as they are. */
+	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
+		return describe_plan(s->config, s->unit, s->text);
+	plan = describe_plan(next, s->unit, text);
+	(void)config_free(next);
+	return plan;
 }
 
 /* ---- service remove ---- */
@@ -304,6 +357,11 @@ static json_t *plan_removal(struct service *s)
 			 unit->name, "removes_group", whole);
 }
 
+static unsigned int get_seconds(const json_t *input, const char *key)
+{
+	return (unsigned int)MIN((uint64_t)field_get_int(input, key) / USEC_PER_SEC, TIMEOUT_MAX_S);
+}
+
 int service_plan_main(int argc, char **argv)
 {
 	json_auto_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL, *reply = NULL;
@@ -312,6 +370,8 @@ int service_plan_main(int argc, char **argv)
 			    .address = field_get_string(input, "address"),
 			    .disk = field_get_string(input, "disk"),
 			    .mount_point = field_get_string(input, "mount_point"),
+			    .start_limit_s = get_seconds(input, "start_limit_us"),
+			    .stop_limit_s = get_seconds(input, "stop_limit_us"),
 			    .url = field_get_string(input, "check")};
 
 	if (!*s.text || !*s.unit)
@@ -321,6 +381,8 @@ int service_plan_main(int argc, char **argv)
 		reply = make_error("NotChanged", status_string_to_json(s.errmsg));
 	else if (strcmp(argv[0], "add-service") == 0)
 		reply = plan_addition(&s, field_get_string(input, "mode"));
+	else if (strcmp(argv[0], "park-service") == 0)
+		reply = plan_parking(&s, get_seconds(input, "start_us"));
 	else
 		reply = plan_removal(&s);
 	(void)config_free(s.config);

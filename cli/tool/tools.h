@@ -64,7 +64,9 @@ int edit_add_group_main(int argc, char **argv);
  * The subcommands `add-service` and `remove-service` read {"text", "unit"}, and the first also
  * "address", "disk", "mount_point", "check" and "mode" ("", "isolate" or "clone"). They print the
  * new "text" with the fields of `holdfast service add --json`. "needs" names the mode that was used
- * because the cluster cannot protect the service without it.
+ * because the cluster cannot protect the service without it. "start_limit_us" and "stop_limit_us"
+ * in the input are the unit's own timeouts. `park-service` adds the keys for parking to the unit's
+ * group, given the measured "start_us".
  */
 int service_plan_main(int argc, char **argv);
 /*

@@ -47,6 +47,18 @@ static json_t *find_dependency(sd_bus *bus, const char *path, const char *proper
 	return found ?: json_string("");
 }
 
+/* Returns a time limit of a service, at most a day, or 0 for another type of unit. */
+static json_int_t get_limit_us(sd_bus *bus, const char *path, const char *property)
+{
+	const uint64_t day_us = 24 * 3600 * USEC_PER_SEC;
+	uint64_t us = 0;
+
+	if (sd_bus_get_property_trivial(bus, MANAGER_NAME, path, MANAGER_NAME ".Service", property,
+					NULL, 't', &us) < 0)
+		return 0;
+	return (json_int_t)(us < day_us ? us : day_us);
+}
+
 static bool is_mount_point(const char *path)
 {
 	struct statx st;
@@ -69,13 +81,15 @@ static json_t *inspect_unit(sd_bus *bus, const char *unit, const char *path,
 	if (cgroup >= 0 || cgroup == -ENOENT ? !isolation_find_leak(cgroup, main_pid, leak)
 					     : !isolation_predict_leak(unit, leak))
 		leak[0] = '\0';
-	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:[o, o, o]}", "load_state", load, "running",
-			 strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0, "enabled",
-			 strncmp(file, "enabled", 7) == 0, "mounted", is_mount_point(mount_point),
-			 "leak", status_string_to_json(leak), "started_by",
-			 find_dependency(bus, path, "WantedBy", ".target"),
+	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:[o, o, o], s:I, s:I}", "load_state", load,
+			 "running", strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0,
+			 "enabled", strncmp(file, "enabled", 7) == 0, "mounted",
+			 is_mount_point(mount_point), "leak", status_string_to_json(leak),
+			 "started_by", find_dependency(bus, path, "WantedBy", ".target"),
 			 find_dependency(bus, path, "RequiredBy", ".target"),
-			 find_dependency(bus, path, "TriggeredBy", NULL));
+			 find_dependency(bus, path, "TriggeredBy", NULL), "start_limit_us",
+			 get_limit_us(bus, path, "TimeoutStartUSec"), "stop_limit_us",
+			 get_limit_us(bus, path, "TimeoutStopUSec"));
 }
 
 int unit_step_main(int argc, char **)

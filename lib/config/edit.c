@@ -235,6 +235,13 @@ char *config_text_add_entry(const char *text, const char *group, const char *lis
 	return r < 0 ? NULL : splice_text(text, at, at, more);
 }
 
+char *config_text_add_group_keys(const char *text, const char *group, const char *keys)
+{
+	const char *end = scan_list_for_entry(text, "groups", group).found.end;
+
+	return end ? splice_text(text, end - 1, end - 1, keys) : NULL;
+}
+
 char *config_text_remove_entry(const char *text, const char *group, const char *list,
 			       const char *name)
 {

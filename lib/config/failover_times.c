@@ -286,6 +286,40 @@ static void print_node_failure_times(const struct config *config,
 			"down until fencing succeeds\n");
 }
 
+struct config_span config_group_takeover_time(const struct config *config, uint16_t group,
+					      const struct config_failover_times *times)
+{
+	uint64_t us = config_find_parking_obstacle(config, group)
+			      ? 0
+			      : config->groups[group].failover_delay_us;
+	const struct config_span *t = &times->takeover, *view = &times->view;
+
+	/* The delay begins with the new view. The lease expires meanwhile, but fencing waits. */
+	if (config->takeover == TAKEOVER_FENCE)
+		view = t;
+	return (struct config_span){MAX(t->best_us, view->best_us + us),
+				    MAX(t->typical_us, view->typical_us + us),
+				    MAX(t->worst_us, view->worst_us + us)};
+}
+
+static void print_parking(const struct config *config, uint16_t i, FILE *out)
+{
+	const struct group_config *group = &config->groups[i];
+	char text[DURATION_STRLEN];
+
+	if (config_count_nodes(config) < 3 || config_find_parking_obstacle(config, i))
+		return;
+	if (group->park_timeout_us)
+		(void)fprintf(
+			out, "    continues without a restart after a loss of quorum of up to %s\n",
+			format_duration(text, group->park_timeout_us));
+	else
+		(void)fputs(
+			"    restarts after any loss of quorum. To avoid that, set park_timeout = \"1m\",\n"
+			"    and for a service that starts slowly also failover_delay = \"4s\"\n",
+			out);
+}
+
 static void print_group_downtime(const struct config *config, uint16_t i,
 				 const struct config_failover_times *times, FILE *out)
 {
@@ -298,11 +332,14 @@ static void print_group_downtime(const struct config *config, uint16_t i,
 		(void)fprintf(out, "  %-46s no other node can run this group\n", group->name);
 		return;
 	}
-	print_best_typical_worst(group->name, &times->takeover, out);
+	const struct config_span takeover = config_group_takeover_time(config, i, times);
+
+	print_best_typical_worst(group->name, &takeover, out);
 	if (programs)
 		(void)fprintf(out, "  + service start time, at most %s",
 			      format_duration(text, limit));
 	(void)fputc('\n', out);
+	print_parking(config, i, out);
 }
 
 static void print_group_names(const struct config *config, const uint16_t *groups, uint8_t n,
