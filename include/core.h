@@ -70,7 +70,14 @@ enum core_event_type {
 	CORE_EVENT_MACS, /* the MAC addresses that this node uses for floating IPs (A8) */
 	/* Reports whether the disks that a group uses here have a working path (E21). */
 	CORE_EVENT_STORAGE,
+	CORE_EVENT_UPGRADE, /* A package manager is stopping or restarting a resource (G98). */
 	CORE_EVENT_TYPE_COUNT_
+};
+
+enum upgrade_phase {
+	UPGRADE_NONE,
+	UPGRADE_RUNNING,     /* The monitors that could recover the resource's group rest. */
+	UPGRADE_NEEDS_START, /* The CORE_EVENT_RESOURCE_LOST that follows is not a failure. */
 };
 
 enum storage_access {
@@ -208,6 +215,10 @@ struct core_event {
 			uint16_t resource;
 			const char *text;
 		} resource_lost;
+		struct {
+			uint16_t resource;
+			uint8_t phase; /* enum upgrade_phase */
+		} upgrade;
 		struct {
 			uint8_t kind;	/* enum request_kind */
 			uint8_t target; /* node or NODE_NONE */

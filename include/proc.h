@@ -322,6 +322,11 @@ bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAM
 /* Returns true if the cgroup contains a process that does not descend from a `tracked` program. */
 bool proc_cgroup_has_untracked(const char *path);
 /*
+ * Returns false if all processes in the cgroup `session` are known not to descend from the running
+ * systemd unit. Returns true in case of doubt, for example if `unit` is an alias. May block.
+ */
+bool proc_session_may_descend_from(const char *session, const char *unit);
+/*
  * Returns true if a process outside the cgroup with this descriptor descends from a process inside
  * it, and names that process in `ret_process`. A failure to list the processes counts as one.
  */
@@ -340,6 +345,8 @@ enum proc_activity {
  */
 enum proc_activity proc_cgroup_sample_activity(const char *run_directory, const char *name,
 					       pid_t client);
+/* The same for the cgroup with this directory descriptor. */
+enum proc_activity proc_sample_activity(int cgroup, pid_t client);
 /*
  * Sends SIGKILL to the same processes, without that exception, until they are gone. Gives up after
  * PROC_KILL_GRACE_US, so they may still exist afterwards.

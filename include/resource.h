@@ -32,6 +32,7 @@ struct exec_context {
 	bool leaving;	    /* the daemon or its node is shutting down */
 	bool wanted_online; /* the group should run somewhere, so a stop is part of a move */
 	bool restart;	    /* the resource failed and is stopped for a local restart */
+	bool hung;	    /* a monitor of the resource has failed by a timeout (G97) */
 	/* Bit mask of the nodes that cannot be using the resource: fenced nodes, and this node. */
 	uint32_t fenced_nodes;
 	uint8_t node;	/* index of this node */
@@ -402,5 +403,8 @@ _must_check_ int resources_find_leftovers(const struct config *config,
  * lease expires.
  */
 void resources_stop_all_fips(struct resources *resources);
+
+/* Whether the resource's recovery waits for a package manager that has stopped it (G98). */
+bool resources_is_upgrading(const struct resources *resources, uint16_t index);
 
 #endif

@@ -183,6 +183,8 @@ static inline bool is_event_valid(const struct hb_limits *limits, const struct c
 	case CORE_EVENT_STORAGE:
 		return e->storage.group < limits->n_groups &&
 		       e->storage.access < STORAGE_ACCESS_COUNT_;
+	case CORE_EVENT_UPGRADE:
+		return e->upgrade.resource < limits->n_resources;
 	case CORE_EVENT_UNMANAGED:
 		return e->unmanaged.resource < limits->n_resources &&
 		       e->unmanaged.unmanaged <= UNMANAGED_STANDBY;

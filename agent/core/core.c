@@ -265,6 +265,9 @@ static bool dispatch_resource_event(struct core *c, const struct core_event *eve
 	case CORE_EVENT_RESOURCE_LOST:
 		group_on_resource_lost(c, event);
 		break;
+	case CORE_EVENT_UPGRADE:
+		group_on_upgrade(c, event);
+		break;
 	case CORE_EVENT_MONITOR:
 		monitor_on_check_result(c, event);
 		break;

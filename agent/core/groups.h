@@ -61,6 +61,7 @@ void group_init_all(struct core *c, const bool *orphans);
 void group_reconcile_all(struct core *c);
 void group_on_resource_done(struct core *c, const struct core_event *event);
 void group_on_resource_lost(struct core *c, const struct core_event *event);
+void group_on_upgrade(struct core *c, const struct core_event *event);
 void group_time_out_operations(struct core *c);
 /*
  * Marks the group as failed here. All its resources are stopped, and the coordinator places the

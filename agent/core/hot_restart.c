@@ -84,6 +84,7 @@ static void fail_interrupted_operations(struct core *c)
 		     !placement_group_lists_node(c, c->cfg.resources[i].group, c->self)))
 			r->unmanaged = UNMANAGED_NONE;
 		r->probe_failed = false;
+		r->upgrade = UPGRADE_NONE; /* The new daemon finds the upgrade itself. */
 		if (!r->operation)
 			continue;
 		r->operation = 0;

@@ -237,6 +237,7 @@ struct resource {
 	/* the group's start attempt in which the final action for a failed stop was taken */
 	uint8_t stop_final_attempt;
 	bool killed, standby;
+	uint8_t upgrade; /* enum upgrade_phase, while ONLINE (G98) */
 	/* An automatic attempt has repeated the failed start, without lasting success (G20a). */
 	bool retried;
 	/*

@@ -50,6 +50,27 @@ static void log_resource_event(enum event_id id, uint16_t resource, const char *
 	agent->ctx.log_event(&agent->ctx, &event);
 }
 
+/* Whether a monitor that asks the service itself has failed because it got no answer (G97). */
+static bool has_check_timed_out(const struct agent *agent, uint16_t resource)
+{
+	for (uint16_t i = 0; i < agent->ctx.config->n_monitors; i++) {
+		const struct monitor_config *m = &agent->ctx.config->monitors[i];
+		struct core_monitor_info info;
+		struct monitor_stats stats;
+
+		if (m->recovery != RECOVER_RESOURCE || m->target != resource ||
+		    (m->type != MONITOR_HTTP && m->type != MONITOR_TCP &&
+		     m->type != MONITOR_SCRIPT))
+			continue;
+		core_get_monitor_info(agent->ctx.core, i, &info);
+		monitor_get_stats(agent->monitors, i, &stats);
+		if (info.on[agent->ctx.self].status == MONITOR_ERROR &&
+		    stats.last_us >= m->timeout_us)
+			return true;
+	}
+	return false;
+}
+
 static void fill_exec_context(uint16_t resource, struct exec_context *context, void *userdata)
 {
 	struct agent *agent = userdata;
@@ -74,6 +95,7 @@ static void fill_exec_context(uint16_t resource, struct exec_context *context, v
 		context->fenced_nodes |= peer.down_confirmation == DOWN_FENCED ? node_bit(n) : 0;
 	}
 	context->must_stop = core_resource_must_stop(agent->ctx.core, resource);
+	context->hung = context->stop && has_check_timed_out(agent, resource);
 	context->unconfirmed = core_nodes_not_confirmed_stopped(agent->ctx.core, resource);
 	context->leaving = agent->leaving || self.mode == NODE_MODE_STOPPING;
 	context->wanted_online = info.desired.target_state == TARGET_ONLINE;

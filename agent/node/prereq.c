@@ -339,6 +339,8 @@ static void record_check_warning(const struct prereqs *prereqs, uint16_t i, stru
 		monitor_get_warning(prereqs->monitors, monitor_index_of_resource(config, i));
 	char text[2 * EVENT_TEXT_SIZE];
 
+	if (resources_is_upgrading(prereqs->conflicts.resources, i))
+		warning = "interrupted by a package upgrade";
 	if (!warning)
 		return;
 	(void)snprintf(text, sizeof text, "resource %s: %s", config->resources[i].name, warning);

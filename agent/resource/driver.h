@@ -48,6 +48,8 @@ void resources_report_lost(struct resources *resources, uint16_t number, const c
  * resources that the daemon has started, because these resources are already being watched.
  */
 void resources_on_external_change(struct resources *resources, uint16_t index);
+/* Call this when the resource's unit is not running, although Holdfast has not stopped it (G98). */
+void resources_on_unit_interrupted(struct resources *resources, uint16_t index);
 /*
  * Like resources_probe(), for a resource that should not run here. The core does not wait for the
  * result.

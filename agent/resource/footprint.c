@@ -459,13 +459,16 @@ static bool is_in_script(const struct query *query, const struct footprint_item 
 static bool assign_new_item_to_footprint(const struct query *query, const struct items *record,
 					 struct footprint_item *item)
 {
+	const char *unit = get_option(query, "sessions=");
+
 	/*
-	 * For a systemd unit ("sessions=" is set), record the sessions with untracked processes.
+	 * For a systemd unit, record the sessions with untracked processes that may be its own.
 	 * For a script or OCF agent, record the sessions that a subreaper tracks, so that they can
 	 * still be found if the subreaper is killed.
 	 */
 	if (item->kind == FOOTPRINT_SESSION)
-		return item->candidate == (*get_option(query, "sessions=") != '\0');
+		return *unit ? item->candidate && proc_session_may_descend_from(item->name, unit)
+			     : !item->candidate;
 	if (item->kind == FOOTPRINT_AUTOMOUNT ||
 	    (item->kind == FOOTPRINT_MOUNT && is_system_mount(record, item)))
 		return false;

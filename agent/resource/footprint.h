@@ -19,7 +19,7 @@
  *   address=IP, nic=NAME     declared: an address, and the interface if one is configured
  *   cgroup=PATH              declared: the cgroup of a unit; `verify` terminates its processes
  *   urgent=true              these processes are killed without a grace period
- *   sessions=true            the resource has no reaper: `after` reports its login sessions
+ *   sessions=UNIT            the resource has no reaper: `after` reports its login sessions
  *   word=TEXT                a parameter or argument of the resource; may be repeated
  *   script=PATH              the program that starts the resource
  *   others=LINES             mount points and addresses that other resources declare

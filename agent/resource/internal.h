@@ -27,6 +27,8 @@ struct driver_run {
 	/* ID of the job that ends when the resource's last process exits; 0: none */
 	uint32_t watch_job;
 	uint32_t recheck_job; /* ID of the job that checks the isolation again; 0: none */
+	uint32_t unit_job;    /* ID of the job that follows a unit's stop or upgrade; 0: none */
+	bool lost_in_upgrade; /* the unit was found stopped while `unit_job` ran */
 	bool stop;
 	bool role_change;  /* the operation is a promotion or a demotion */
 	bool demote;	   /* with `role_change`: the operation is a demotion */
@@ -113,6 +115,7 @@ struct verification {
 struct resources {
 	struct resource_context ctx;
 	int marker_dir_fd;
+	int package_lock_fd; /* PACKAGE_LOCK, kept open because open() may block; or -1 */
 	void *states[RESOURCE_DRIVERS_MAX];
 	struct driver_run runs[RESOURCES_MAX];
 	struct clone_state clones[RESOURCES_MAX]; /* by resource number */
@@ -186,6 +189,15 @@ bool verify_defer_failure_report(struct resources *r, uint16_t index, const char
 void verify_cancel_job(struct resources *r, uint16_t number);
 /* Starts or ends the periodic check of isolated resources, as the configuration requires (K18). */
 void verify_schedule_rechecks(struct resources *r);
+/* Returns the variable with which a job reaches the same systemd as the daemon, or NULL. */
+char *resources_find_bus_variable(void);
+
+/* ---- unit_follow.c (G97, G98) ---- */
+/* Watches the progress of the stop that has just begun, if the unit is hung or blocked. */
+void unit_follow_stop(struct resources *r, uint16_t index, bool hung);
+/* Returns true if the loss of the resource is not reported now, because it is being upgraded. */
+bool unit_follow_defer_loss(struct resources *r, uint16_t index);
+void unit_follow_cancel(struct resources *r, uint16_t index);
 
 /* ---- Clones (G40 to G47) ---- */
 void clones_execute_action(struct resources *r, const struct core_action *action);

@@ -9,6 +9,7 @@
 #include "agent/resource/run_marker.h"
 #include "agent/resource/internal.h"
 #include "agent/resource/unmanaged.h"
+#include "agent/resource/unit_jobs.h"
 #include "agent/resource/last_output.h"
 #include "lib/util/hash.h"
 #include "lib/util/log.h"
@@ -16,6 +17,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -75,7 +77,7 @@ void resources_post_lost(struct resources *r, uint16_t index, const char *text)
 
 static void handle_resource_lost(struct resources *r, uint16_t index, const char *text)
 {
-	if (verify_defer_failure_report(r, index, text))
+	if (verify_defer_failure_report(r, index, text) || unit_follow_defer_loss(r, index))
 		return;
 	if (resources_config_at(r, index)->everywhere)
 		clones_on_instance_failed(r, index, text);
@@ -438,6 +440,7 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 	 * because the core has replaced that operation.
 	 */
 	verify_cancel_job(r, cmd->number);
+	unit_follow_cancel(r, index);
 	r->runs[index] =
 		(struct driver_run){.operation = cmd->operation,
 				    .watch_job = cmd->role_change ? r->runs[index].watch_job : 0,
@@ -463,6 +466,7 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 			       "cannot write the resource's marker file in the run directory", k);
 		return;
 	}
+	unit_follow_stop(r, index, cmd->context.hung);
 	if (!verify_before_start(r, index, cmd))
 		call_driver_start_stop(r, cmd);
 }
@@ -702,10 +706,12 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	resources_resume_process_watch(r, index);
 	if (!resource_get_driver(&r->ctx, cmd.config)->probe)
 		return;
-	r->runs[index] = (struct driver_run){.operation = operation,
-					     .watch_job = r->runs[index].watch_job,
-					     .background = background,
-					     .number = cmd.number};
+	r->runs[index] = (struct driver_run){
+		.operation = operation,
+		.watch_job = r->runs[index].watch_job,
+		.unit_job = resources_is_upgrading(r, index) ? r->runs[index].unit_job : 0,
+		.background = background,
+		.number = cmd.number};
 	cmd.exclusive = true;
 	cmd.context.cause = CAUSE_RESTART;
 	r->ctx.describe(index, &cmd.context, r->ctx.userdata);
@@ -1092,6 +1098,7 @@ int resources_new(const struct resource_context *ctx, const char *run_directory,
 	if (!r)
 		return -ENOMEM;
 	r->ctx = *ctx;
+	r->package_lock_fd = open(PACKAGE_LOCK, O_RDONLY | O_CLOEXEC);
 	r->on_verified = on_verify_job_done;
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		r->runs[i].number = i;
@@ -1126,6 +1133,7 @@ struct resources *resources_free(struct resources *r)
 	for (size_t i = 0; r->ctx.drivers[i]; i++)
 		if (r->states[i])
 			r->ctx.drivers[i]->destroy(r->states[i]);
+	cleanup_closep(&r->package_lock_fd);
 	if (r->marker_dir_fd >= 0)
 		(void)close(r->marker_dir_fd);
 	free(r);

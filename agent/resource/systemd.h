@@ -39,6 +39,8 @@ struct systemd_config {
 	 * resource by then.
 	 */
 	void (*lost)(const char *unit, const char *text, void *userdata);
+	/* Called, possibly repeatedly, as soon as a watched unit is not running. May be NULL. */
+	void (*interrupted)(const char *unit, void *userdata);
 	/*
 	 * Called when any unit was started or stopped outside Holdfast. `unit` is NULL if changes
 	 * may have been missed. May be NULL.

@@ -120,6 +120,8 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	const char *state = systemd_read_string_reply(m);
 
 	watch->call = sd_bus_slot_unref(watch->call);
+	if (state && !systemd_is_running(state) && systemd->config.interrupted)
+		systemd->config.interrupted(watch->unit, systemd->config.userdata);
 	/*
 	 * An error reply does not mean that the unit has stopped. The next signal triggers another
 	 * query.

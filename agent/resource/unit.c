@@ -41,6 +41,14 @@ static void on_unit_lost(const char *unit, const char *text, void *userdata)
 	ctx->process_events(ctx->userdata);
 }
 
+static void on_unit_interrupted(const char *unit, void *userdata)
+{
+	uint16_t index = find_resource_by_unit(resources_get_context(userdata)->config, unit);
+
+	if (index != UINT16_MAX)
+		resources_on_unit_interrupted(userdata, index);
+}
+
 static void on_unit_changed(const char *unit, void *userdata)
 {
 	const struct config *config = resources_get_context(userdata)->config;
@@ -73,6 +81,7 @@ static int init_systemd_driver(struct resources *resources, void **ret_state)
 					      .priority = ctx->priority,
 					      .done = on_operation_done,
 					      .lost = on_unit_lost,
+					      .interrupted = on_unit_interrupted,
 					      .changed = on_unit_changed,
 					      .is_resource = is_unit_a_resource,
 					      .is_leaving = is_daemon_leaving,
@@ -156,12 +165,12 @@ static void release_units(struct resources *resources, const struct config *next
 	}
 }
 
-static void add_footprint_options(const struct resource_config *, const void *state,
+static void add_footprint_options(const struct resource_config *config, const void *state,
 				  struct env_builder *options)
 {
 	const char *cgroup = state ? systemd_remaining_cgroup(state) : NULL;
 
-	env_add(options, "sessions=true");
+	env_add(options, "sessions=%s", get_unit(config));
 	if (cgroup)
 		env_add(options, "cgroup=%s", cgroup);
 }

@@ -224,8 +224,7 @@ struct verification *verify_collect_job(struct resources *r, uint32_t job,
 
 /* ---- the beginning of a stage ---- */
 
-/* A job must reach the same systemd as the daemon. */
-static char *find_bus_variable(void)
+char *resources_find_bus_variable(void)
 {
 	static const char prefix[] = "DBUS_SYSTEM_BUS_ADDRESS=";
 	char **variable = environ;
@@ -244,7 +243,7 @@ static int start_job(struct resources *r, uint16_t index, enum verify_stage stag
 	const struct proc_program program = {
 		.name = "verify",
 		.argv = argv,
-		.env = (char *[]){find_bus_variable(), NULL},
+		.env = (char *[]){resources_find_bus_variable(), NULL},
 		.entry = isolation ? r->ctx.check_isolation : footprint_main,
 		.reason_prefix = FOOTPRINT_REASON,
 		.reason_on_success = true,

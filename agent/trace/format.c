@@ -474,6 +474,7 @@ static const struct {
 	TRACED_FIELD(RESOURCE_DONE, resource_done.text),
 	TRACED_FIELD(RESOURCE_LOST, resource_lost.resource),
 	TRACED_FIELD(RESOURCE_LOST, resource_lost.text),
+	TRACED_FIELD(UPGRADE, upgrade.resource), TRACED_FIELD(UPGRADE, upgrade.phase),
 	TRACED_FIELD(REQUEST, request.kind), TRACED_FIELD(REQUEST, request.target),
 	TRACED_FIELD(REQUEST, request.group),
 	TRACED_FIELD(REQUEST, request.object), TRACED_FIELD(REQUEST, request.ratio),

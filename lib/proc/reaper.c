@@ -19,6 +19,7 @@
 
 #define EXIT_NOT_RUN  127
 #define ANCESTORS_MAX 1000
+#define ENVIRON_MAX   ((size_t)1 << 20)
 /*
  * The maximum number of passes that move escaped processes back into their cgroup. One pass is not
  * enough, because a process may fork just before it is moved.
@@ -448,6 +449,12 @@ enum proc_activity proc_cgroup_sample_activity(const char *run_directory, const 
 					       pid_t client)
 {
 	_cleanup_close_ int cgroup = cgroup_open_by_name(run_directory, name);
+
+	return proc_sample_activity(cgroup, client);
+}
+
+enum proc_activity proc_sample_activity(int cgroup, pid_t client)
+{
 	_cleanup_(free_task_list) struct tasks tasks = {0};
 	bool any = false, working = false;
 
@@ -507,4 +514,70 @@ bool proc_cgroup_has_untracked(const char *path)
 	if (cgroup >= 0)
 		cgroup_for_each_process(cgroup, ".", flag_process_without_reaper, &found);
 	return found;
+}
+
+/* ---- the origin of a login session (G34) ---- */
+
+struct descent {
+	const char *session;
+	char unit[NAME_MAX + 2]; /* "/UNIT" */
+	char invocation[40];
+	bool possible;
+};
+
+/* Whether a process without a parent has inherited the marks of a login or of another unit. */
+static bool is_foreign_orphan(pid_t pid, const char *invocation)
+{
+	static const char variable[] = "INVOCATION_ID=";
+	char path[32], user[16], init_user[16];
+	_cleanup_free_ char *env = NULL;
+	size_t size = 0;
+
+	(void)snprintf(path, sizeof path, "/proc/%d/loginuid", (int)pid);
+	if (file_read_line(path, user, sizeof user) &&
+	    file_read_line("/proc/1/loginuid", init_user, sizeof init_user) &&
+	    strcmp(user, init_user) != 0)
+		return true;
+	(void)snprintf(path, sizeof path, "/proc/%d/environ", (int)pid);
+	if (file_load(path, ENVIRON_MAX, &env, &size, NULL) < 0)
+		return false;
+	for (const char *at = env; at < env + size; at += strlen(at) + 1)
+		if (strncmp(at, variable, strlen(variable)) == 0)
+			return strcmp(at + strlen(variable), invocation) != 0;
+	return false;
+}
+
+static void check_descent(pid_t pid, void *userdata)
+{
+	struct descent *d = userdata;
+	struct task top = {.parent = pid};
+	char path[PATH_MAX];
+	bool known = true;
+
+	for (int depth = 0; known && depth < ANCESTORS_MAX && top.parent > 1; depth++)
+		known = read_task_status(top.parent, &top);
+	if (!known || !cgroup_get_process_path(top.pid, path))
+		d->possible = true;
+	else if (strcmp(path, d->session) == 0)
+		d->possible |= !is_foreign_orphan(top.pid, d->invocation);
+	else
+		d->possible |= strstr(path, d->unit) != NULL;
+}
+
+bool proc_session_may_descend_from(const char *session, const char *unit)
+{
+	_cleanup_close_ int cgroup = cgroup_open_by_path(session);
+	struct descent d = {.session = session};
+	char path[PATH_MAX];
+
+	(void)snprintf(d.unit, sizeof d.unit, "/%s", unit);
+	(void)snprintf(path, sizeof path, "/run/systemd/units/invocation:%s", unit);
+	if (cgroup < 0 || readlink(path, d.invocation, sizeof d.invocation - 1) < 0)
+		return true;
+	/* A process that exits during a pass leaves a doubt that the next pass resolves. */
+	for (int pass = 0; pass == 0 || (d.possible && pass < RECLAIM_ROUNDS); pass++) {
+		d.possible = false;
+		cgroup_for_each_process(cgroup, ".", check_descent, &d);
+	}
+	return d.possible;
 }

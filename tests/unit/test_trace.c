@@ -310,6 +310,7 @@ static const struct core_event samples[] = {
 	{.type = CORE_EVENT_FENCE_CHECK, .fence_check = {1, FENCE_CHECK_ERROR, "wrong password"}},
 	{.type = CORE_EVENT_REQUEST, .request = {.kind = REQUEST_FENCE_CONFIRM, .target = 1}},
 	{.type = CORE_EVENT_STORAGE, .storage = {0, STORAGE_LOST, 9000000}},
+	{.type = CORE_EVENT_UPGRADE, .upgrade = {1, UPGRADE_RUNNING}},
 	{.type = CORE_EVENT_PREREQ, .prereq = {0, PREREQ_NO_LINK, true, 300000, "no carrier"}},
 	{.type = CORE_EVENT_UNMANAGED, .unmanaged = {1, UNMANAGED_RUNNING, "by hand"}},
 	{.type = CORE_EVENT_ARBITER, .arbiter = {{5}}},

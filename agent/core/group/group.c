@@ -530,6 +530,7 @@ static void begin_resource_operation(struct core *c, uint16_t index, uint8_t sta
 	r->state = state;
 	r->unmanaged = UNMANAGED_NONE;
 	r->probe_failed = r->in_doubt = false;
+	r->upgrade = UPGRADE_NONE;
 	r->operation = core_next_operation_id(c);
 	r->killed = false;
 	r->started = c->now;
@@ -761,10 +762,12 @@ void group_on_resource_lost(struct core *c, const struct core_event *event)
 	if (i >= c->cfg.n_resources || c->groups.resources[i].state != RESOURCE_ONLINE)
 		return;
 	r = &c->groups.resources[i];
-	core_set_event_text(core_log_resource_event(c, EVENT_RESOURCE_LOST, i),
-			    event->resource_lost.text);
 	r->state = RESOURCE_START_FAILED;
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
+	if (r->upgrade == UPGRADE_NEEDS_START)
+		return;
+	core_set_event_text(core_log_resource_event(c, EVENT_RESOURCE_LOST, i),
+			    event->resource_lost.text);
 	/* The service may have exited because it was blocked, so the exit is not counted (L30). */
 	if (core_group_is_parked(c, c->cfg.resources[i].group))
 		return;
@@ -775,6 +778,19 @@ void group_on_resource_lost(struct core *c, const struct core_event *event)
 		r->failures++;
 	else /* Use up all retries, so that the resource is not started here again. */
 		r->failures = UINT8_MAX;
+}
+
+void group_on_upgrade(struct core *c, const struct core_event *event)
+{
+	uint16_t i = event->upgrade.resource;
+
+	if (i >= c->cfg.n_resources)
+		return;
+	bool online = c->groups.resources[i].state == RESOURCE_ONLINE;
+
+	c->groups.resources[i].upgrade = online ? event->upgrade.phase : (uint8_t)UPGRADE_NONE;
+	if (online && event->upgrade.phase == UPGRADE_RUNNING)
+		core_log_resource_event(c, EVENT_UPGRADE_WAIT, i);
 }
 
 void group_time_out_operations(struct core *c)

@@ -81,6 +81,17 @@ static bool group_lacks_storage(const struct core *c, uint16_t group)
 	return c->groups.entries[group].run && c->groups.entries[group].storage.access;
 }
 
+/* Whether the group is parked, or a package manager has stopped one of its services (L30, G98). */
+static bool is_outage_expected(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->groups.resources[i].upgrade == UPGRADE_RUNNING)
+			return true;
+	return group_is_parked(g);
+}
+
 bool recovery_pauses_monitor(const struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
@@ -90,9 +101,9 @@ bool recovery_pauses_monitor(const struct core *c, uint16_t monitor)
 		return true;
 	if (group != UINT16_MAX)
 		return c->groups.entries[group].restarting || group_lacks_storage(c, group) ||
-		       core_group_is_parked(c, group);
+		       is_outage_expected(c, group);
 	for (uint16_t g = 0; cfg->recovery == RECOVER_NODE && g < c->cfg.n_groups; g++)
-		if (core_group_is_parked(c, g))
+		if (is_outage_expected(c, g))
 			return true;
 	return cfg->recovery == RECOVER_NODE && any_group_restarting(c);
 }

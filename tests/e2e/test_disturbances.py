@@ -1,0 +1,190 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that disturbances which a single server survives cause no restart and no move
+(docs/design/parking.md, G97 and G98). The nodes boot systemd.
+"""
+import json
+
+import pytest
+
+from test_service import ADD, CHECK, CLUSTER, SERVER, Services
+
+pytestmark = [pytest.mark.root, pytest.mark.netns]
+
+ADDRESS = '10.0.0.100:8080'
+RECOVERIES = {'resource-lost', 'monitor-error', 'group-stopping', 'group-restarting'}
+PACKAGE = f"""mkdir -p app/DEBIAN app/lib/systemd/system
+printf '[Service]\\nExecStart={SERVER} 8080\\n' >app/lib/systemd/system/app.service
+printf 'Package: app\\nVersion: 1\\nArchitecture: all\\nMaintainer: a\\nDescription: a\\n' \\
+    >app/DEBIAN/control
+printf '#!/bin/sh\\nsystemctl stop app\\n' >app/DEBIAN/prerm
+printf '#!/bin/sh\\nwhile [ -e /run/busy ]; do sleep 0.1; done; ! systemctl is-active app\\n' \\
+    >app/DEBIAN/postinst
+chmod 755 app/DEBIAN app/DEBIAN/p*; dpkg-deb --build app; dpkg --install app.deb
+"""
+
+
+class Disturbed(Services):
+    since = 0
+
+    def add_service(self, options=CHECK):
+        """Adds the service, which starts on n1, and returns the result of the command."""
+        result = json.loads(self.run('n1', f'{ADD} {options} --isolate --json 2>/dev/null'))
+        self.expect_answer(ADDRESS, 'n1')
+        self.since = self.events('n1')[-1]['number']
+        return result
+
+    def history(self):
+        """Returns the names of the events about the service since it was added."""
+        events = [e for e in self.events('n1') if e['number'] > self.since]
+        return [e['name'] for e in events if e.get('group') == 'app' or e.get('monitor')]
+
+    def expect_event(self, name, count=1):
+        self.wait(f'event {name}', lambda: self.history().count(name) >= count)
+
+    def change_config(self, script):
+        self.run('n1', f"sed '{script}' /etc/holdfast/holdfast.conf >new.conf")
+        self.run('n1', 'holdfast config apply new.conf --yes')
+
+
+@pytest.fixture
+def c(use_cluster):
+    config = CLUSTER.replace(' stall_timeout = "1s";', '')
+    return use_cluster(Disturbed(3)).up().create_cluster(config)
+
+
+def test_service_outlasts_network_outages(c):
+    c.install_unit(f'ExecStartPre=sleep 1\nExecStart={SERVER} 8080')
+    assert c.add_service()['tolerated_pause_us'] > 1000000
+    c.change_config('s/failover_delay = ".s"/failover_delay = "50s"/')
+    pid = c.main_pid('n1')
+    client = c.terminal(
+        'client',
+        'exec 3<>/dev/tcp/10.0.0.100/8080; echo connected; read\n'
+        'printf "GET /hostname\\r\\n\\r\\n" >&3; grep -x n1 <&3',
+    )
+    client.expect('connected')
+    unblock = lambda node: c.block(node, False)
+    outages = (c.names, c.block, unblock), (c.names, c.cut, c.reconnect), (['n1'], c.block, unblock)
+    for count, (nodes, begin, end) in enumerate(outages, 1):
+        for node in nodes:
+            begin(node)
+        c.wait('the group to be parked', lambda: c.group('n1', 'app')['parked'])
+        c.run('n1', 'curl --silent --max-time 1 http://127.0.0.1:8080/', status=28)
+        for node in nodes:
+            end(node)
+        c.expect_event('group-resumed', count)
+        c.expect_answer(ADDRESS, 'n1')
+        c.wait_healthy()
+    client.child.sendline()
+    assert client.finish() == 0, 'the open connection was lost'
+    assert c.main_pid('n1') == pid and not RECOVERIES & set(c.history())
+
+
+@pytest.mark.slow
+def test_replaced_instance_is_stopped_by_signal(c):
+    """Like that of bind9, the stop command needs loopback, which is blocked."""
+    stop = 'ExecStop=curl --silent http://127.0.0.1:8080/\nTimeoutStopSec=1h'
+    c.install_unit(f'ExecStart={SERVER} 8080\n{stop}')
+    c.add_service()
+    c.block('n1')
+    c.expect_answer(ADDRESS, 'n2')
+    assert c.main_pid('n1')
+    c.block('n1', False)
+    c.wait_healthy()
+    assert not c.main_pid('n1') and 'group-resumed' not in c.history()
+    c.expect_event('stop-forced')
+    c.run('n1', 'holdfast group move app n1')
+
+
+@pytest.mark.slow
+def test_hung_service_is_killed_but_a_busy_one_is_not(c):
+    c.install_unit('ExecStart=python3 /opt/server.py\nTimeoutStopSec=1h')
+    for node in 'n1', 'n2':
+        c.write(
+            node,
+            '/opt/server.py',
+            'import http.server as h, os, signal, time\n'
+            'def stall(*_):\n'
+            '    while os.path.exists("/run/busy"): pass\n'
+            '    time.sleep(9999)\n'
+            'signal.signal(signal.SIGTERM, signal.SIG_IGN)\n'
+            'signal.signal(signal.SIGUSR1, stall)\n'
+            'os.chdir("/etc")\n'
+            'h.HTTPServer(("", 8080), h.SimpleHTTPRequestHandler).serve_forever()\n',
+        )
+    c.add_service()
+    pid = c.main_pid('n1')
+    c.run('n1', f'touch /run/busy; kill -USR1 {pid}')
+    c.expect_event('resource-stopping')
+    c.run('n1', f'sleep 12; kill -0 {pid}; rm /run/busy')
+    c.expect_event('stop-forced')
+    c.expect_answer(ADDRESS, 'n1')
+
+
+@pytest.mark.slow
+def test_start_ends_with_the_first_passed_check(c):
+    c.install_unit(f'ExecStart={SERVER} 8081\nTimeoutStartSec=1')
+    c.refuses(f'{ADD} {CHECK} --isolate', 'Waiting for app.service', 'not added: .*app-check')
+    c.install_unit(f'ExecStart=sh -c "sleep 30; exec {SERVER} 8080"\nTimeoutStartSec=600')
+    assert c.add_service()['tolerated_pause_us'] > 4000000
+    c.run('n1', 'grep "start_timeout = .630s" /etc/holdfast/holdfast.conf')
+    c.run('n1', 'holdfast resource restart app-service')
+    c.change_config('s/name = "other";/& comment = "changed during the start";/')
+    c.expect_answer(ADDRESS, 'n1')
+    assert not RECOVERIES & set(c.history())
+
+
+@pytest.mark.slow
+def test_package_upgrade_causes_no_recovery(c):
+    for node in 'n1', 'n2':
+        c.run(node, PACKAGE)
+    c.add_service()
+    c.change_config('s/interval = "5s"/interval = "1s"/')
+    for meanwhile in 'sleep 6', 'holdfastd --hand-over; sleep 6', 'true':
+        upgrade = c.terminal('n1', 'touch /run/busy; dpkg --install app.deb')
+        c.wait_for('n3', '{ holdfast status || true; } | grep "package upgrade"')
+        c.run('n1', f'{meanwhile}; rm /run/busy')
+        assert upgrade.finish() == 0, 'the service was started during the upgrade'
+        c.expect_answer(ADDRESS, 'n1')
+        c.wait_healthy()
+    assert not RECOVERIES & set(c.history())
+
+    # APT holds its lock while it waits at a prompt, which excuses no crash.
+    lock = 'f = open("/var/lib/dpkg/lock-frontend", "w"); fcntl.lockf(f, fcntl.LOCK_EX)'
+    apt = c.terminal('n1', f"python3 -c 'import fcntl; {lock}; input(\"locked\")'")
+    apt.expect('locked')
+    c.run('n1', 'systemctl kill --signal KILL app')
+    c.expect_event('resource-lost')
+    c.expect_answer(ADDRESS, 'n1')
+    apt.child.sendline()
+    apt.finish()
+
+    upgrade = c.terminal('n1', 'touch /run/busy; dpkg --install app.deb')
+    c.wait('the service to stop', lambda: not c.main_pid('n1'))
+    c.block('n1')
+    c.expect_answer(ADDRESS, 'n2')
+
+
+@pytest.mark.slow
+def test_other_users_do_not_affect_a_service(c):
+    wait = 'ExecStartPre=sh -c "touch /run/starting; while [ -e /run/busy ]; do sleep 0.1; done"'
+    c.install_unit(f'{wait}\nExecStart={SERVER} 8080')
+    options = 'fd=3,rootmode=40000,user_id=1234,group_id=1234'
+    for node in 'n1', 'n2':
+        c.run(node, f'mount -i -t fuse.sshfs -o {options} laptop /home 3<>/dev/fuse')
+    c.add_service()
+    c.run('n2', 'touch /run/busy; systemctl start systemd-logind')
+    move = c.terminal('n1', 'holdfast group move app n2')
+    c.wait_for('n2', 'test -e /run/starting')
+    session = 'su nobody -s /bin/sh -c "sleep 999"'
+    c.run('n2', f"systemd-run {session}; systemd-run sh -c '{session}; true'")
+    c.wait_for('n2', 'test $(ps -o cgroup:200 -C sleep | grep -c /session-) = 2')
+    c.run('n2', 'rm /run/busy')
+    assert move.finish() == 0, move.output
+    c.run('n1', 'holdfast group move app n1')
+    c.expect_answer(ADDRESS, 'n1')
+
+    c.install_unit(f'ExecStart={SERVER} 8081\nUser=nobody', name='mine')
+    for node in 'n1', 'n2':
+        c.run(node, f'mount -i -t fuse -o {options.replace("1234", "65534")} nas /srv 3<>/dev/fuse')
+    c.refuses('holdfast service add mine --isolate', 'can write to /srv')
