@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Usage: tcp_client.py ADDRESS PORT REQUEST_IN_HEX
+
+Sends the request on a new connection every 50 ms, and logs each answer for `Watch` in
+tests/e2e/lib.py.
+"""
+import asyncio
+import contextlib
+import sys
+import time
+
+PERIOD_S = 0.05
+REQUEST_TIMEOUT_S = 0.5
+
+
+async def ask(address, port, request):
+    with contextlib.suppress(OSError):
+        async with asyncio.timeout(REQUEST_TIMEOUT_S):
+            reader, writer = await asyncio.open_connection(address, int(port))
+            with contextlib.closing(writer):
+                writer.write(bytes.fromhex(request))
+                if await reader.read(4096):
+                    print(time.monotonic_ns() // 1000, 'server', flush=True)
+
+
+async def main():
+    async with asyncio.TaskGroup() as requests:
+        while True:
+            requests.create_task(ask(*sys.argv[1:]))
+            await asyncio.sleep(PERIOD_S)
+
+
+if __name__ == '__main__':
+    asyncio.run(main())
