@@ -167,7 +167,9 @@ def fault_full_disk(c, node):
         return receiver_failed or pid not in c.find_processes(node, 'postgres')
 
     def is_healthy():
-        return c.status(c.other(node))['verdict']['level'] == 'healthy'
+        """A strict pair always reports that its commits need both nodes."""
+        problems = c.status(c.other(node))['verdict']['problems']
+        return all(problem['code'] == 'commits-need-node' for problem in problems)
 
     c.wait('a healthy cluster', is_healthy)
     with data_disk.full(f'{c.dir}/{node}/lib'):
