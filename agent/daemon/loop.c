@@ -174,6 +174,20 @@ static void handle_store_reply(struct agent *agent, const struct store_result *a
 		persist_core_state(agent);
 }
 
+static void handle_lease_event(struct agent *agent, const struct event *event)
+{
+	if (event->id == EVENT_LEASE_VALID)
+		fencing_on_lease_regained(agent->fencing, &agent->bpf.lease_until);
+	if (event->id == EVENT_LEASE_EXPIRED || event->id == EVENT_LEASE_REFUSED)
+		resources_on_lease_lost(agent->resources);
+	if (event->id == EVENT_GROUP_RESUMED)
+		monitor_on_group_resumed(agent->monitors, event->group);
+	if (event->id == EVENT_GROUP_PARKED || event->id == EVENT_GROUP_RESUMED) {
+		agent->resources_changed = true;
+		prereq_schedule_check(&agent->prereqs, clock_boottime());
+	}
+}
+
 static void handle_emitted_event(struct agent *agent, const struct event *event)
 {
 	/* These events report that a peer has appeared, disappeared or changed. */
@@ -183,14 +197,9 @@ static void handle_emitted_event(struct agent *agent, const struct event *event)
 	}
 	if (event->id >= EVENT_RESOURCE_STARTING && event->id <= EVENT_RESOURCE_LOST)
 		agent->resources_changed = true;
-	if (event->id == EVENT_GROUP_PARKED || event->id == EVENT_GROUP_RESUMED) {
-		agent->resources_changed = true;
-		prereq_schedule_check(&agent->prereqs, clock_boottime());
-	}
+	handle_lease_event(agent, event);
 	if (event->id == EVENT_LINK_UP || event->id == EVENT_LINK_DOWN)
 		volumes_links_changed(agent->volumes, clock_boottime());
-	if (event->id == EVENT_LEASE_VALID)
-		fencing_on_lease_regained(agent->fencing, &agent->bpf.lease_until);
 	if (event->id == EVENT_NODE_LATE)
 		fencing_on_peer_late(agent->fencing, event->node);
 	if (event->id == EVENT_FENCE_DELAYED)

@@ -39,6 +39,7 @@ struct monitor_slot {
 	struct monitor_command cmd;
 	struct monitor_stats stats;
 	bool has_result; /* since the monitor started */
+	bool continues;	 /* the next start of the monitor follows no start of its target */
 	bool warns;	 /* the last result since the monitor started is a warning */
 	char warning[EVENT_TEXT_SIZE];
 };
@@ -157,20 +158,32 @@ static void flush_changed_commands(struct monitors *m)
 void monitor_set_running(struct monitors *monitors, uint16_t monitor, bool run, bool failing)
 {
 	struct monitor_command *o;
+	struct monitor_slot *slot;
 
 	if (monitor >= monitors->n)
 		return;
-	o = &monitors->slots[monitor].cmd;
+	slot = &monitors->slots[monitor];
+	o = &slot->cmd;
 	if (o->run == run && o->failing == failing)
 		return;
 	if (o->run != run) {
 		o->seq = ++monitors->seq;
-		o->resumed = false;
-		monitors->slots[monitor].has_result = monitors->slots[monitor].warns = false;
+		slot->has_result &= !run || slot->continues;
+		o->resumed = run && slot->has_result;
+		slot->continues = slot->warns = false;
 	}
 	o->run = run;
 	o->failing = failing;
 	flush_changed_commands(monitors);
+}
+
+void monitor_on_group_resumed(struct monitors *monitors, uint16_t group)
+{
+	const struct config *config = monitors->config.config;
+
+	for (uint16_t i = 0; i < config->n_monitors; i++)
+		if (config_get_monitor_group(config, &config->monitors[i]) == group)
+			monitors->slots[i].continues = true;
 }
 
 void monitor_set_timeout_ratio(struct monitors *monitors, uint16_t ratio)

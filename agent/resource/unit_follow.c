@@ -76,6 +76,19 @@ void unit_follow_stop(struct resources *r, uint16_t index, bool hung)
 			       config->stop_timeout_us, on_stop_job_done);
 }
 
+void resources_on_lease_lost(struct resources *r)
+{
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		struct driver_run *run = &r->runs[i];
+
+		if (!resources_config_at(r, i)->isolated || !run->operation || !run->stop ||
+		    run->unit_job)
+			continue;
+		run->urgent = true;
+		unit_follow_stop(r, i, false);
+	}
+}
+
 static void post_upgrade_phase(struct resources *r, uint16_t index, enum upgrade_phase phase)
 {
 	r->ctx.post(&(struct core_event){.type = CORE_EVENT_UPGRADE,

@@ -116,11 +116,15 @@ int unit_job_stop_hung(int, char **argv)
 {
 	_cleanup_(unit_close) struct unit u = {0};
 	_cleanup_close_ int cgroup = unit_open(argv[0], &u) ? open_unit_cgroup(&u) : -1;
+	int may_kill = false;
 
 	/* ExecStopPost= runs after the service has exited, and may have to clean up. */
 	if (!wait_until_idle(&u, cgroup, "ActiveState", "deactivating", HUNG_IDLE_US) ||
 	    property_is(&u, "SubState", "stop-post") ||
-	    strcmp(get_property(&u, SERVICE_INTERFACE, "KillMode"), "none") == 0)
+	    strcmp(get_property(&u, SERVICE_INTERFACE, "KillMode"), "none") == 0 ||
+	    sd_bus_get_property_trivial(u.bus, MANAGER_NAME, u.path, SERVICE_INTERFACE,
+					"SendSIGKILL", NULL, 'b', &may_kill) < 0 ||
+	    !may_kill)
 		return UNIT_JOB_NOTHING;
 	cgroup_kill(cgroup, ".");
 	return UNIT_JOB_KILLED_SERVICE;
@@ -187,10 +191,10 @@ int unit_job_await_upgrade(int, char **argv)
 		/* A crash is excused only while the service's own files are being replaced. */
 		if (!is_own && (failed || property_is(&u, "SubState", "auto-restart")))
 			return UNIT_JOB_NOTHING;
-		/* Another package may have stopped the unit, as postgresql-15 does. */
+		/* An instance, such as postgresql@15-main, often needs another package too. */
 		if (stopped &&
 		    (!unit_package_manager_runs(lock) ||
-		     !(is_own ? pending : is_unconfigured(NULL))) &&
+		     !(is_own && !strchr(argv[0], '@') ? pending : is_unconfigured(NULL))) &&
 		    systemd_is_stopped(get_property(&u, UNIT_INTERFACE, "ActiveState")))
 			return UNIT_JOB_NEEDS_START;
 	}

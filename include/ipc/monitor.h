@@ -94,6 +94,9 @@ struct monitors *monitor_free(struct monitors *monitors);
 _must_check_ int monitor_reconfigure(struct monitors *monitors, const struct config *config,
 				     const char *text);
 
+/* Lets the stopped monitors of a group that resumes skip a grace period that was over (L33). */
+void monitor_on_group_resumed(struct monitors *monitors, uint16_t group);
+
 /*
  * monitor_set_running() starts or stops a monitor's checks (CORE_ACTION_MONITOR).
  * monitor_set_timeout_ratio() sets the multiplier for all check timeouts (CORE_ACTION_RATIO).

@@ -533,18 +533,16 @@ static bool is_foreign_orphan(pid_t pid, const char *invocation)
 	_cleanup_free_ char *env = NULL;
 	size_t size = 0;
 
-	(void)snprintf(path, sizeof path, "/proc/%d/loginuid", (int)pid);
-	if (file_read_line(path, user, sizeof user) &&
-	    file_read_line("/proc/1/loginuid", init_user, sizeof init_user) &&
-	    strcmp(user, init_user) != 0)
-		return true;
 	(void)snprintf(path, sizeof path, "/proc/%d/environ", (int)pid);
 	if (file_load(path, ENVIRON_MAX, &env, &size, NULL) < 0)
 		return false;
 	for (const char *at = env; at < env + size; at += strlen(at) + 1)
 		if (strncmp(at, variable, strlen(variable)) == 0)
 			return strcmp(at + strlen(variable), invocation) != 0;
-	return false;
+	(void)snprintf(path, sizeof path, "/proc/%d/loginuid", (int)pid);
+	return file_read_line(path, user, sizeof user) &&
+	       file_read_line("/proc/1/loginuid", init_user, sizeof init_user) &&
+	       strcmp(user, init_user) != 0;
 }
 
 static void check_descent(pid_t pid, void *userdata)

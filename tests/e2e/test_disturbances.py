@@ -98,7 +98,7 @@ def test_replaced_instance_is_stopped_by_signal(c):
 
 @pytest.mark.slow
 def test_hung_service_is_killed_but_a_busy_one_is_not(c):
-    c.install_unit('ExecStart=python3 /opt/server.py\nTimeoutStopSec=1h')
+    c.install_unit('ExecStart=python3 /opt/server.py\nTimeoutSec=1h')
     for node in 'n1', 'n2':
         c.write(
             node,
@@ -114,7 +114,13 @@ def test_hung_service_is_killed_but_a_busy_one_is_not(c):
         )
     c.add_service()
     pid = c.main_pid('n1')
+    # The service hangs while it is parked, which must not give it another hour to start.
+    for node in 'n2', 'n3':
+        c.block(node)
+    c.expect_event('group-parked')
     c.run('n1', f'touch /run/busy; kill -USR1 {pid}')
+    for node in 'n2', 'n3':
+        c.block(node, False)
     c.expect_event('resource-stopping')
     c.run('n1', f'sleep 12; kill -0 {pid}; rm /run/busy')
     c.expect_event('stop-forced')
@@ -173,7 +179,9 @@ def test_other_users_do_not_affect_a_service(c):
     for node in 'n1', 'n2':
         c.run(node, f'mount -i -t fuse.sshfs -o {options} laptop /home 3<>/dev/fuse')
     c.add_service()
-    c.run('n2', 'touch /run/busy; systemctl start systemd-logind')
+    logind = '[Service]\nType=notify\nExecStart=/lib/systemd/systemd-logind\n'  # no sandbox
+    c.write('n2', '/etc/systemd/system/systemd-logind.service', logind)
+    c.run('n2', 'touch /run/busy; systemctl daemon-reload; systemctl start systemd-logind')
     move = c.terminal('n1', 'holdfast group move app n2')
     c.wait_for('n2', 'test -e /run/starting')
     session = 'su nobody -s /bin/sh -c "sleep 999"'

@@ -44,8 +44,18 @@ story a service that exits while it is parked has not failed
 story health checks rest while their group is parked
 	a parkable group; add monitor m0 with active_resource=r1
 	add monitor m1 with recovery=RECOVER_GROUP target=g0; add monitor m2 with recovery=RECOVER_NODE
-	start; n0 checks m0 m1 m2; the network fails for 100ms; n0 checks none of m0 m1 m2
-	restore all; wait 200ms; n0 checks m0 m1 m2
+	add monitor m3 with gate=LOCATION_PREFERRED gated_group=g0
+	start; n0 checks m0..m3; the network fails for 100ms; n0 checks none of m0..m3
+	restore all; wait 200ms; n0 checks m0..m3
+
+story an upgrade pauses only the monitors of its group, and is no failure (G98)
+	a parkable group; add monitor m0 with recovery=RECOVER_RESOURCE target=r1
+	add monitor m1 with recovery=RECOVER_NODE; start
+	for time in 1..3
+		n0 gets UPGRADE resource=r1 phase=UPGRADE_RUNNING; n0 checks none of m0; n0 checks m1
+		n0 gets UPGRADE resource=r1 phase=UPGRADE_NEEDS_START; r1 ends on n0
+		wait 100ms; g0 on n0; n0 checks m0
+	no event RESOURCE_LOST
 
 story a node that shuts down stops its parked groups
 	a parkable group; start; the network fails for 100ms; n0 leaves; wait 10ms; n0 runs none of r0 r1
@@ -54,6 +64,9 @@ story an owner that returns a little later than the others keeps its group (L34)
 	a parkable group; start; the network fails for 5s; restore n1 n2; wait 1500ms
 	restore all; within 200ms g0 on n0; nothing was restarted
 	the network fails for 5s; restore n1 n2; within 2200ms g0 on n1
+	a parkable group with failover_delay_us=1s; start; isolate n0; wait 500ms
+	the network fails for 5s; restore n1 n2; wait 1s
+	restore all; within 200ms g0 on n0; nothing was restarted
 
 story without failover_delay, the failover is as fast as without parking
 	a parkable group; start; n0 loses power; within 60ms g0 on n1; no event FAILOVER_DELAYED
@@ -123,3 +136,13 @@ story a group resumes only when the groups that were reassigned have stopped (L8
 story a parked group moves if the stop of another group hangs (L34)
 	a parkable group with failover_delay_us=2s; a second group; start
 	isolate n0; within 100ms g1 on n1; set slow[n0]={r2}; reconnect n0; within 3200ms g0 on n1
+
+story a parked group that cannot fail over waits for the stop of another group
+	a parkable group with failover_manual=yes; a second group with park_timeout_us=0; start
+	set slow[n0]={r2}; the network fails for 1s; restore all; wait 10s
+	r2 succeeds on n0; within 50ms g0 on n0; event GROUP_RESUMED once
+
+story an owner is not fenced for one group during the failover_delay of another (L34)
+	a parkable group with failover_delay_us=2s; a second group; configure takeover=TAKEOVER_FENCE
+	give n0 n_fence_levels=1 fence_timeout_us[0]=1s; start
+	isolate n0; wait 2s; no event FENCE_STARTED; within 200ms event FENCE_STARTED

@@ -74,7 +74,8 @@ void core_get_clone_input(const struct core *c, uint16_t resource, struct clone_
 		.node_leaving = local_hb(c)->mode == NODE_MODE_STOPPING ||
 				local_hb(c)->mode == NODE_MODE_STOPPED,
 		.urgent = record->target_state == TARGET_ONLINE &&
-			  (record->owner == NODE_NONE || replicas_resource_is_volume(c, resource)),
+			  (record->owner == NODE_NONE || owner_wait_applies(c, group) ||
+			   replicas_resource_is_volume(c, resource)),
 	};
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
 		ret->dependency_down |= depends_directly_on(&c->cfg.resources[resource], i) &&

@@ -102,8 +102,10 @@ bool recovery_pauses_monitor(const struct core *c, uint16_t monitor)
 	if (group != UINT16_MAX)
 		return c->groups.entries[group].restarting || group_lacks_storage(c, group) ||
 		       is_outage_expected(c, group);
-	for (uint16_t g = 0; cfg->recovery == RECOVER_NODE && g < c->cfg.n_groups; g++)
-		if (is_outage_expected(c, g))
+	for (uint16_t g = 0; !c->lease.valid && g < c->cfg.n_groups; g++)
+		if (core_group_is_parked(c, g) &&
+		    (cfg->recovery == RECOVER_NODE ||
+		     (cfg->gate && (cfg->gated_group == g || cfg->gated_group == UINT16_MAX))))
 			return true;
 	return cfg->recovery == RECOVER_NODE && any_group_restarting(c);
 }

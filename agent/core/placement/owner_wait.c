@@ -73,38 +73,57 @@ static bool could_fail_over(const struct core *c, uint16_t group)
 	return node_set_where_group_failed(c, group);
 }
 
-static ha_time absent_owner_deadline(const struct core *c, uint16_t group, uint8_t owner)
+static ha_time absent_owner_deadline(const struct core *c, uint16_t group, uint64_t limit_us)
 {
+	uint8_t owner = c->desired.groups[group].owner;
 	const struct peer *p = &c->peers[owner];
 	uint8_t state = p->groups[group].state;
-	uint64_t limit_us = could_fail_over(c, group) ? c->cfg.groups[group].failover_delay_us
-						      : c->cfg.groups[group].park_timeout_us;
-	ha_time at;
+	ha_time until = limit_us ? ha_time_add(p->outside_since, limit_us) : HA_TIME_ZERO, at;
 
 	if ((state != GROUP_ONLINE && state != GROUP_PARKED) ||
 	    down_implies_stopped(down_get_confirmation(c, owner, &at)))
 		return HA_TIME_ZERO;
-	if (p->outside_since.us == c->membership.quorate_since.us && limit_us < STRAGGLER_US)
-		limit_us = STRAGGLER_US;
-	if (limit_us && p->reachable)
-		limit_us += REJOIN_TIMEOUTS * c->cfg.timeout_us;
-	return ha_time_add(p->outside_since, limit_us);
+	if (ha_time_reached(p->outside_since, c->membership.quorate_since))
+		until = ha_time_max(until, ha_time_add(c->membership.quorate_since, STRAGGLER_US));
+	return until.us && p->reachable ? ha_time_add(until, REJOIN_TIMEOUTS * c->cfg.timeout_us)
+					: until;
 }
 
 ha_time owner_wait_deadline(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 	uint8_t owner = record->owner;
+	uint64_t limit_us = could_fail_over(c, group) ? c->cfg.groups[group].failover_delay_us
+						      : c->cfg.groups[group].park_timeout_us;
 
 	if (record_stops_group(record) || colocation_move_is_pending(record) ||
 	    node_is_draining(c, owner) || connectivity_lacks_lease(c, owner) ||
 	    c->desired.cluster.changes_members || c->desired.cluster.changes_takeover)
 		return HA_TIME_ZERO;
 	if (!node_mask_has(local_hb(c)->installed.members, owner))
-		return absent_owner_deadline(c, group, owner);
+		return absent_owner_deadline(c, group, limit_us);
 	if (!node_has_accepted_view(c, owner))
 		return HA_TIME_NEVER; /* The next view decides. */
 	/* The owner gets no lease until the groups that it has lost have stopped (L8). */
-	return ha_time_add(c->membership.installed_at,
-			   c->cfg.stall_timeout_us + c->cfg.groups[group].failover_delay_us);
+	return ha_time_add(c->membership.installed_at, c->cfg.stall_timeout_us + limit_us);
+}
+
+node_mask owner_wait_spared_nodes(struct core *c)
+{
+	node_mask spared = 0;
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		uint8_t owner = c->desired.groups[g].owner;
+
+		if (!owner_wait_applies(c, g) ||
+		    node_mask_has(local_hb(c)->installed.members, owner))
+			continue;
+		ha_time until = absent_owner_deadline(c, g, c->cfg.groups[g].failover_delay_us);
+
+		if (ha_time_reached(until, c->now))
+			continue;
+		c->placement.deadline = ha_time_min(c->placement.deadline, until);
+		spared |= node_bit(owner);
+	}
+	return spared;
 }

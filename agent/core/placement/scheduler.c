@@ -770,6 +770,8 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 					: assign_group_to_best_node(c, g, &s)))
 			changed = true;
 	}
+	if (needed)
+		needed &= ~owner_wait_spared_nodes(c);
 	/*
 	 * Before this site hands the active role to the other site, every absent node must be
 	 * confirmed down too (Z6).
