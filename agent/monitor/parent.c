@@ -38,6 +38,7 @@
 struct monitor_slot {
 	struct monitor_command cmd;
 	struct monitor_stats stats;
+	ha_time started_at;
 	bool has_result; /* since the monitor started */
 	bool continues;	 /* the next start of the monitor follows no start of its target */
 	bool warns;	 /* the last result since the monitor started is a warning */
@@ -75,16 +76,25 @@ static void disconnect_monitor_process(struct monitors *m)
 	m->job = 0;
 }
 
+static bool is_grace_over(const struct monitors *m, uint16_t i)
+{
+	const struct config *config = m->config.config;
+
+	return m->slots[i].has_result || i >= config->n_monitors ||
+	       ha_time_since(clock_boottime(), m->slots[i].started_at) >=
+		       config->monitors[i].first_wait_us;
+}
+
 /*
- * Arranges for the next monitor process to be told which monitors to run. Monitors that already
- * have a result are marked as resumed, so that their initial grace period is not repeated.
+ * Arranges for the next monitor process to be told which monitors to run. An initial grace period
+ * is repeated only if it was not over, because the service may still be starting.
  */
 static void mark_commands_unsent(struct monitors *m)
 {
 	for (uint16_t i = 0; i < m->n; i++) {
 		struct monitor_command *o = &m->slots[i].cmd;
 
-		o->resumed = o->run && m->slots[i].has_result;
+		o->resumed = o->run && is_grace_over(m, i);
 	}
 	m->unsent = true;
 	m->full = false;
@@ -169,6 +179,7 @@ void monitor_set_running(struct monitors *monitors, uint16_t monitor, bool run, 
 	if (o->run != run) {
 		o->seq = ++monitors->seq;
 		slot->has_result &= !run || slot->continues;
+		slot->started_at = clock_boottime();
 		o->resumed = run && slot->has_result;
 		slot->continues = slot->warns = false;
 	}

@@ -310,6 +310,7 @@ class RebootingMachines(Machines):
             file = image / 'usr/lib/systemd/system' / name
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(text, encoding='ascii')
+        (image / 'usr/bin').mkdir(exist_ok=True)
         shutil.copy(build_helper('watchdog_device'), image / 'usr/bin')
 
     def disk_path(self, node, path):

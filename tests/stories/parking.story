@@ -122,6 +122,11 @@ story a witness that has missed the takeover does not vouch (L31)
 	isolate n1; wait 100ms; n2.g0.desired.owner = n0
 	restore n0 n2; within 1s g0 on n0; no event GROUP_RESUMED
 
+story an owner that is readmitted with an excluded lease is not adopted (L32)
+	a parkable group; configure lease_us=500ms; start; isolate n0; within 1s n1.view.members = {n1,n2}
+	isolate n1; restore n0 n2; within 200ms n0.view.members = {n0,n2}; no event GROUP_PARKED
+	wait 3s; g0 on n0; event GROUP_PARKED; no event GROUP_RESUMED
+
 story a restarted node does not vouch, but the others may be a majority without it (L31)
 	a parkable group; start; the network fails for 1s; power off n2; boot n2
 	restore n0 n2; within 1s g0 on n0; no event GROUP_RESUMED

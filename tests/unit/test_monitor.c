@@ -126,13 +126,15 @@ TEST(process_is_restarted, monitor_fixture_setup, monitor_fixture_teardown)
 	pid_t first;
 
 	add_script(w, "test -e $D/good");
-	add_script(w, "exit 1")->first_wait_us = 3600 * USEC_PER_SEC;
+	add_script(w, "test ! -e $D/good")->first_wait_us = 3600 * USEC_PER_SEC;
 	add_script(w, "touch $D/must-not-run");
 	start_monitors(w);
 	monitor_set_timeout_ratio(w->monitors, 3);
 	monitor_set_running(w->monitors, 0, true, false);
 	monitor_set_running(w->monitors, 1, true, false);
 	(void)await_status(w, 0, MONITOR_ERROR);
+	w->read = 0;
+	(void)await_status(w, 1, MONITOR_NORMAL);
 	first = await_worker(w);
 	kill_worker(w);
 	assert_true(strstr(w->death, "the monitor process") == w->death);
@@ -141,7 +143,7 @@ TEST(process_is_restarted, monitor_fixture_setup, monitor_fixture_teardown)
 	(void)await_status(w, 0, MONITOR_NORMAL);
 	assert_true(await_worker(w) != first);
 	/*
-	 * After the process restarts, a monitor that was running skips its initial wait, and a
+	 * After the process restarts, a monitor that has passed skips its initial wait, and a
 	 * stopped monitor stays stopped.
 	 */
 	w->read = 0;
