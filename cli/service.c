@@ -24,6 +24,9 @@
 #define POLL_MS	       100
 #define UNIT_SIZE      256
 #define LINE_SIZE      400
+/* A wrapper script gets this long to begin its real work. A finding must then last (K18). */
+#define LEAK_SETTLE_MS 2000
+#define LEAK_LASTS_US  (3 * USEC_PER_SEC)
 
 #define ISOLATION_LIMITS                                                                           \
 	"Isolation makes the kernel block the service's network traffic when its node loses\n"     \
@@ -45,6 +48,8 @@ struct service {
 	json_t *options;	 /* the input of the plan */
 	const json_t *plan;
 	bool joins_group;	/* the address belongs to a group that already runs */
+	bool had_leak;		/* that group had a leak before */
+	bool needs_host_mounts; /* a node cannot give the unit its own mount namespace */
 	const char *running_on; /* the node on which the unit already runs, or NULL */
 	unsigned int problems;
 };
@@ -206,6 +211,7 @@ static void check_unit(struct service *s, const char *node, const json_t *unit)
 
 	keep_longest_limit(s, unit, "start_limit_us");
 	keep_longest_limit(s, unit, "stop_limit_us");
+	s->needs_host_mounts |= !field_get_bool(unit, "allows_private_mounts");
 	if (field_equals(unit, "load_state", "not-found"))
 		add_problem(s, node, "%s is not installed", s->unit);
 	else if (!field_equals(unit, "load_state", "loaded"))
@@ -258,6 +264,17 @@ static void check_node(struct service *s, const char *node, const char *owner)
 		s->running_on = node;
 }
 
+static bool group_has_leak(const struct service *s, const json_t *status)
+{
+	const json_t *problem;
+
+	field_each (problem, field_get_object(status, "verdict"), "problems")
+		if (field_equals(problem, "code", "isolation-leak") &&
+		    field_equals(problem, "object", field_get_string(s->plan, "group")))
+			return true;
+	return false;
+}
+
 static void check_nodes(struct service *s)
 {
 	const json_t *status = call_get_status(s->cli), *node;
@@ -272,6 +289,7 @@ static void check_nodes(struct service *s)
 			      "the address belongs to group %s, which is not online",
 			      field_get_string(group, "name"));
 	s->joins_group = group;
+	s->had_leak = group_has_leak(s, status);
 	field_each (node, status, "nodes")
 		if (field_get_bool(node, "can_host"))
 			check_node(s, field_get_string(node, "name"),
@@ -280,6 +298,35 @@ static void check_nodes(struct service *s)
 		cli_fail_exit(
 			s->cli, CLI_FAILED, "CheckFailed",
 			"nothing was changed. Correct these problems, and repeat this command");
+}
+
+/* An absent node may have a version that rejects new keys. */
+static bool are_all_nodes_present(struct cli *cli)
+{
+	const json_t *status = call_get_status(cli), *node;
+
+	field_each (node, status, "nodes")
+		if (!field_equals(node, "status", "Online") &&
+		    !field_equals(node, "status", "Caution"))
+			return false;
+	return true;
+}
+
+/* Adds read_only_shares to the plan, if the unit allows that and all nodes accept the key (K24). */
+static void plan_read_only_shares(struct service *s)
+{
+	const json_t *plan = s->plan;
+
+	if (!field_get_bool(plan, "isolated") || s->needs_host_mounts ||
+	    !are_all_nodes_present(s->cli))
+		return;
+	(void)json_object_set_new(s->options, "read_only_shares", json_true());
+	make_plan(s, "add-service", json_incref(s->options));
+	if (apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run", false))
+		return;
+	text_printf(s->cli->err, "Continuing without read_only_shares.\n");
+	(void)json_object_del(s->options, "read_only_shares");
+	s->plan = plan;
 }
 
 /*
@@ -318,6 +365,12 @@ static void print_plan(const struct service *s, FILE *out)
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		if (field_equals(s->plan, "protection", texts[i][0]))
 			text_printf(out, "Protection of %s: %s.\n", s->unit, texts[i][1]);
+	if (field_get_bool(s->options, "read_only_shares"))
+		text_printf(out, "Network file systems will be read-only for it.\n");
+	else if (field_equals(s->plan, "protection", "isolation"))
+		text_printf(
+			out,
+			"While it can write to a network file system, a takeover needs fencing.\n");
 	if (json_array_size(field_get_array(s->plan, "nodes")) < 2)
 		text_printf(out, "No other node can take it over.\n");
 	else
@@ -349,8 +402,9 @@ static json_int_t get_last_event_number(struct cli *cli)
 	return field_get_int(json_array_get(field_get_array(reply, "events"), 0), "number");
 }
 
-/* Looks for a failed start in the group among the events after number `since`. */
-static bool find_failed_start(const struct service *s, json_int_t since, char ret[static LINE_SIZE])
+/* Looks for an event of the group after number `since`, and copies its field `key`. */
+static bool find_event(const struct service *s, json_int_t since, const char *name, const char *key,
+		       char ret[static LINE_SIZE])
 {
 	struct cli quiet = cli_copy_quiet(s->cli);
 	_cleanup_json_ json_t *reply = call_agent(
@@ -358,9 +412,9 @@ static bool find_failed_start(const struct service *s, json_int_t since, char re
 	const json_t *event;
 
 	field_each (event, reply, "events")
-		if (field_equals(event, "name", "resource-start-failed") &&
+		if (field_equals(event, "name", name) &&
 		    field_equals(event, "group", field_get_string(s->plan, "group"))) {
-			(void)snprintf(ret, LINE_SIZE, "%s", field_get_string(event, "message"));
+			(void)snprintf(ret, LINE_SIZE, "%s", field_get_string(event, key));
 			return true;
 		}
 	return false;
@@ -383,7 +437,7 @@ static const char *wait_for_start(const struct service *s, json_int_t since, uin
 	struct cli quiet = cli_copy_quiet(s->cli);
 	ha_time unblocked_at = clock_boottime();
 
-	while (!find_failed_start(s, since, ret_failure)) {
+	while (!find_event(s, since, "resource-start-failed", "message", ret_failure)) {
 		_cleanup_json_ json_t *status = call_get_status(&quiet);
 		const json_t *group =
 			field_find_by_name(status, "groups", field_get_string(s->plan, "group"));
@@ -417,6 +471,11 @@ static _Noreturn void undo_addition(const struct service *s, const char *new_tex
 			      "%s did not start, and is still configured. To remove it: holdfast "
 			      "service remove %s",
 			      s->unit, s->unit);
+	if (s->joins_group && !s->had_leak && group_has_leak(s, call_get_status(cli)))
+		(void)run_command(cli,
+				  (const char *[]){"group", "clear-leak",
+						   field_get_string(s->plan, "group"), NULL},
+				  cli->err);
 	/* The stop has unmounted the disk, and the service must not start on an empty directory. */
 	if (s->running_on && s->mount_point)
 		text_printf(cli->err, "%s has stopped on %s. Mount %s there, and start it again.\n",
@@ -482,19 +541,38 @@ static json_int_t measure_start(const struct service *s, json_int_t since, uint6
 	return -1;
 }
 
+/* Returns true, with the reason, if the service that has just started on `node` has a leak. */
+static bool find_leak(const struct service *s, const char *node, json_int_t since,
+		      char ret_failure[static LINE_SIZE])
+{
+	char leak[LINE_SIZE];
+	ha_time began;
+
+	(void)poll(NULL, 0, LEAK_SETTLE_MS);
+	began = clock_boottime();
+	while (!find_event(s, since, "leak-found", "text", leak)) {
+		(void)snprintf(leak, sizeof leak, "%s",
+			       field_get_string(run_step(s, node, "inspect"), "leak"));
+		if (!*leak)
+			return false;
+		if (ha_time_since(clock_boottime(), began) > LEAK_LASTS_US)
+			break;
+		(void)poll(NULL, 0, POLL_MS);
+	}
+	(void)snprintf(ret_failure, LINE_SIZE, "%s cannot be isolated: %.100s", s->unit, leak);
+	return true;
+}
+
 /*
  * Adds the keys for parking. This is a change of its own, because it needs the start time, and
  * because a node with an older version rejects the keys.
  */
 static void enable_parking(struct service *s, json_int_t start_us)
 {
-	const json_t *added = s->plan, *status = call_get_status(s->cli), *node;
+	const json_t *added = s->plan;
 	FILE *out = cli_progress_stream(s->cli);
-	bool all_present = true;
+	bool all_present = are_all_nodes_present(s->cli);
 
-	field_each (node, status, "nodes")
-		all_present &= field_equals(node, "status", "Online") ||
-			       field_equals(node, "status", "Caution");
 	s->old_text = config_fetch_text(s->cli);
 	make_plan(s, "park-service", json_pack("{s:I}", "start_us", start_us));
 	if (!field_equals(s->plan, "text", s->old_text) &&
@@ -549,6 +627,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	if (!cli_has_option(args, "timeout"))
 		timeout_us += (uint64_t)field_get_int(s.options, "start_limit_us");
 	validate_plan(&s);
+	plan_read_only_shares(&s);
 	offer_protection(&s);
 	print_plan(&s, cli_progress_stream(cli));
 	if (cli_has_option(args, "dry-run") && cli->json)
@@ -577,7 +656,8 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 		undo_addition(&s, new_text, "the restart has failed");
 	if (needs_restart(&s) || (!s.running_on && !field_equals(s.plan, "protection", "clone")))
 		start_us = measure_start(&s, since, timeout_us, failure);
-	if (start_us < 0)
+	if (start_us < 0 ||
+	    (field_get_bool(s.plan, "isolated") && find_leak(&s, node, since, failure)))
 		undo_addition(&s, new_text, failure);
 	if (field_get_bool(s.plan, "parkable"))
 		enable_parking(&s, start_us);

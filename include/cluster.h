@@ -100,6 +100,14 @@ enum placement_cause {
 	CAUSE_COUNT_
 };
 
+/* A way around the lease filter of an isolated resource, in order of increasing severity (K23). */
+enum leak_kind {
+	LEAK_NONE,
+	LEAK_TEMPORARY, /* It counts while it exists, like a writable shared mount. */
+	LEAK_PROVEN,	/* It counts until an administrator clears it. */
+	LEAK_KIND_COUNT_
+};
+
 /*
  * The desired state of one group. A node may start the group only if the node has a valid lease,
  * the record names the node as owner, and the record was written in the node's current view (G1).
@@ -128,7 +136,24 @@ struct group_desired {
 	uint8_t stopped[RESOURCES_MAX / 8];
 	/* Those of the first 64 bits of `stopped` that a restart has set. They expire (G49). */
 	uint64_t restarting;
+	uint8_t leak; /* enum leak_kind */
+	/*
+	 * With a leak: 1 plus the owner, or else the former owner until it is known to have stopped
+	 * the group (Q7). Otherwise 0.
+	 */
+	uint8_t leak_on;
 };
+
+/* Returns the node on which the group may run with a leak, or NODE_NONE. */
+static inline uint8_t record_get_leak_node(const struct group_desired *record)
+{
+	return record->leak_on ? (uint8_t)(record->leak_on - 1) : (uint8_t)NODE_NONE;
+}
+
+static inline void record_set_leak_node(struct group_desired *record, uint8_t node)
+{
+	record->leak_on = node == NODE_NONE ? 0 : (uint8_t)(node + 1);
+}
 
 enum cluster_mode {
 	CLUSTER_RUN,
@@ -446,6 +471,7 @@ struct group_observed {
 	bool halted;
 	uint8_t unmet_prereq; /* enum unmet_prereq */
 	uint8_t unmanaged;    /* enum unmanaged_state */
+	uint8_t leak;	      /* enum leak_kind */
 };
 
 struct resource_observed {
@@ -559,6 +585,7 @@ enum request_kind {
 	REQUEST_NODE_RESUME,
 	REQUEST_GROUP_SUSPEND, /* begins maintenance mode for one group (O8) */
 	REQUEST_GROUP_RESUME,
+	REQUEST_GROUP_CLEAR_LEAK, /* K23 */
 	REQUEST_KIND_COUNT_
 };
 
@@ -744,19 +771,20 @@ struct connectivity {
 	bool knows_restart; /* The node's version can read group_desired.restarting (G49). */
 	bool slow_disk;	    /* The quorum disk is too slow for a reliable takeover (B7a). */
 	bool vouches;	    /* The node has missed no change of owner of a parkable group (L31). */
+	bool knows_leaks;   /* The node's version can read leaks in group records (K23). */
 };
 
 /*
  * Packs a connectivity report into 32 bits. The result is sent in `age_us` of the sender's own peer
- * entry. Older versions set that field to 0 and never read it (docs/design/wire.md). Bit 7 is
- * reserved, and ignored on receipt.
+ * entry. Older versions set that field to 0 and never read it (docs/design/wire.md).
  */
 static inline uint32_t connectivity_pack(struct connectivity report)
 {
 	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.slow_disk << 15 |
 	       (uint32_t)report.loss_percent << 8 | (uint32_t)report.knows_restart << 5 |
 	       (uint32_t)report.knows_standby << 4 | (uint32_t)report.checks_paths << 3 |
-	       (uint32_t)report.vouches << 6 | (uint32_t)report.starved << 2 | report.arbiter;
+	       (uint32_t)report.knows_leaks << 7 | (uint32_t)report.vouches << 6 |
+	       (uint32_t)report.starved << 2 | report.arbiter;
 }
 
 static inline struct connectivity heartbeat_connectivity(const struct heartbeat_header *header)
@@ -769,6 +797,7 @@ static inline struct connectivity heartbeat_connectivity(const struct heartbeat_
 				     .knows_standby = bits >> 4 & 1,
 				     .knows_restart = bits >> 5 & 1,
 				     .vouches = bits >> 6 & 1,
+				     .knows_leaks = bits >> 7 & 1,
 				     .loss_percent = bits >> 8 & 0x7f,
 				     .slow_disk = bits >> 15 & 1,
 				     .delay_ms = (uint16_t)(bits >> 16)};

@@ -69,6 +69,7 @@ struct resource_config {
 	 * unblock the traffic, so the resource must be stopped first (rule K18).
 	 */
 	bool isolated;
+	bool read_only_shares; /* Shared file systems are made read-only for the unit (K24). */
 	/* Points into `priv` for a floating IP; otherwise NULL. */
 	const struct net_fip_config *fip;
 };

@@ -71,6 +71,7 @@ enum core_event_type {
 	/* Reports whether the disks that a group uses here have a working path (E21). */
 	CORE_EVENT_STORAGE,
 	CORE_EVENT_UPGRADE, /* A package manager is stopping or restarting a resource (G98). */
+	CORE_EVENT_LEAK,    /* the result of a check of an isolated resource (K23) */
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -219,6 +220,11 @@ struct core_event {
 			uint16_t resource;
 			uint8_t phase; /* enum upgrade_phase */
 		} upgrade;
+		struct {
+			uint16_t resource;
+			uint8_t kind; /* enum leak_kind */
+			const char *text;
+		} leak;
 		struct {
 			uint8_t kind;	/* enum request_kind */
 			uint8_t target; /* node or NODE_NONE */

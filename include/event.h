@@ -221,6 +221,8 @@ enum event_id {
 	EVENT_FAILOVER_DELAYED = 477,
 	EVENT_STOP_FORCED = 478,  /* The stop of a blocked or hung service was cut short. */
 	EVENT_UPGRADE_WAIT = 479, /* Recovery waits for a package upgrade. */
+	EVENT_LEAK_FOUND = 480,	  /* An isolated resource can bypass the lease filter (K23). */
+	EVENT_LEAK_ENDED = 481,
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
 	EVENT_REQUEST_ANSWERED = 501,

@@ -13,6 +13,8 @@
 
 /* Flags that share a byte with the target state of a group or node. */
 enum { RECORD_MAINTENANCE = 0x10, RECORD_STANDBY = 0x20, RECORD_RESTARTING = 0x40 };
+/* In the same byte: a group's enum leak_kind, and whether the owner field has a former owner. */
+enum { RECORD_LEAK_SHIFT = 2, RECORD_LEAK = 0x0c, RECORD_FORMER_OWNER = 0x80 };
 
 static inline void codec_record_version(struct codec *c, struct record_version *v)
 {
@@ -116,6 +118,20 @@ static inline void codec_restart_marks(struct codec *c, struct group_desired *re
 		codec_validate(c, !((uint8_t)(record->restarting >> 8 * i) & ~record->stopped[i]));
 }
 
+/* The record has no room for `leak_on`, which differs from the owner only if there is none. */
+static inline void codec_group_owner(struct codec *c, struct group_desired *record, bool former)
+{
+	uint8_t node = c->is_reader ? 0 : former ? record_get_leak_node(record) : record->owner;
+
+	codec_u8(c, &node);
+	codec_validate(c, record->leak < LEAK_KIND_COUNT_ &&
+				  (!former || (record->leak && node < NODES_MAX)));
+	if (!c->is_reader)
+		return;
+	record->owner = former ? (uint8_t)NODE_NONE : node;
+	record_set_leak_node(record, record->leak ? node : (uint8_t)NODE_NONE);
+}
+
 /*
  * Encodes or decodes a group's record. Returns the highest index in the bitmap of stopped resources
  * plus 1, or 0 if the bitmap is empty, so that the caller can check the range.
@@ -123,10 +139,13 @@ static inline void codec_restart_marks(struct codec *c, struct group_desired *re
 static inline unsigned int codec_group_record(struct codec *c, struct group_desired *record)
 {
 	bool restarting = !c->is_reader && record->restarting && has_room_for_restart_marks(record);
+	bool former = !c->is_reader && record->leak_on && record->owner == NODE_NONE;
 	uint8_t target_state = c->is_reader
 				       ? 0
 				       : (uint8_t)(record->target_state | record->paused << 1 |
 						   (record->maintenance ? RECORD_MAINTENANCE : 0) |
+						   record->leak << RECORD_LEAK_SHIFT |
+						   (former ? RECORD_FORMER_OWNER : 0) |
 						   (restarting ? RECORD_RESTARTING : 0));
 	unsigned int resources;
 
@@ -137,11 +156,14 @@ static inline unsigned int codec_group_record(struct codec *c, struct group_desi
 		restarting = target_state & RECORD_RESTARTING;
 		record->restarting = 0;
 		record->maintenance = target_state & RECORD_MAINTENANCE;
-		target_state &= (uint8_t) ~(RECORD_MAINTENANCE | RECORD_RESTARTING);
+		record->leak = (target_state & RECORD_LEAK) >> RECORD_LEAK_SHIFT;
+		former = target_state & RECORD_FORMER_OWNER;
+		target_state &= (uint8_t) ~(RECORD_MAINTENANCE | RECORD_RESTARTING | RECORD_LEAK |
+					    RECORD_FORMER_OWNER);
 		record->paused = target_state == (TARGET_ONLINE | 1 << 1);
 		record->target_state = record->paused ? (uint8_t)TARGET_ONLINE : target_state;
 	}
-	codec_u8(c, &record->owner);
+	codec_group_owner(c, record, former);
 	codec_u8(c, &record->target);
 	codec_u8(c, &record->cause);
 	codec_u8(c, &record->attempt);

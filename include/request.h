@@ -61,6 +61,7 @@ static inline enum request_object_type request_kind_object_type(uint8_t kind)
 		[REQUEST_NODE_RESUME] = REQUEST_ON_NODE,
 		[REQUEST_GROUP_SUSPEND] = REQUEST_ON_GROUP,
 		[REQUEST_GROUP_RESUME] = REQUEST_ON_GROUP,
+		[REQUEST_GROUP_CLEAR_LEAK] = REQUEST_ON_GROUP,
 	};
 
 	return kind < REQUEST_KIND_COUNT_ ? types[kind] : REQUEST_ON_NOTHING;

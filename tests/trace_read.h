@@ -99,6 +99,7 @@ static inline bool is_request_valid(const struct hb_limits *limits, const struct
 	case REQUEST_GROUP_PAUSE:
 	case REQUEST_GROUP_SUSPEND:
 	case REQUEST_GROUP_RESUME:
+	case REQUEST_GROUP_CLEAR_LEAK:
 		return event->request.group < limits->n_groups;
 	case REQUEST_RESOURCE_START:
 	case REQUEST_RESOURCE_STOP:
@@ -183,6 +184,8 @@ static inline bool is_event_valid(const struct hb_limits *limits, const struct c
 	case CORE_EVENT_STORAGE:
 		return e->storage.group < limits->n_groups &&
 		       e->storage.access < STORAGE_ACCESS_COUNT_;
+	case CORE_EVENT_LEAK:
+		return e->leak.resource < limits->n_resources;
 	case CORE_EVENT_UPGRADE:
 		return e->upgrade.resource < limits->n_resources;
 	case CORE_EVENT_UNMANAGED:

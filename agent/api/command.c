@@ -59,6 +59,7 @@ static uint8_t request_kind_from_method(const char *method)
 		[REQUEST_NODE_RESUME] = "NodeMaintenanceOff",
 		[REQUEST_GROUP_SUSPEND] = "GroupMaintenanceOn",
 		[REQUEST_GROUP_RESUME] = "GroupMaintenanceOff",
+		[REQUEST_GROUP_CLEAR_LEAK] = "GroupClearLeak",
 		[REQUEST_RATIO_RESET] = "RatioReset",
 	};
 	const char *name = strrchr(method, '.');

@@ -137,6 +137,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("NodeMaintenanceOff"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("GroupMaintenanceOn"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("GroupMaintenanceOff"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("GroupClearLeak"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("RatioSet"), VARLINK_ACCESS_OPERATE, method_ratio_set},
 	{METHOD("RatioReset"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("FenceStatus"), VARLINK_ACCESS_VIEW, forward_short_query},

@@ -15,7 +15,7 @@
  *   site/site_role.c, restore.c, quorum/down_record.c, quorum/down_confirm.c, quorum/even_split.c,
  *   placement/eligibility.c, placement/colocation.c, placement/ordering.c,
  *   placement/config_pause.c, placement/select_node.c, placement/retry.c, quorum/arbiter_probe.c,
- *   placement/owner_wait.c, group/parking.c,
+ *   placement/owner_wait.c, placement/leak.c, group/parking.c,
  *   group/unmanaged.c, group/final_action.c, replica/replica_local.c, group/group.c,
  *   group/storage_loss.c, group/recovery.c, quorum/lease.c, membership/offload.c,
  *   membership/bpf_probe.c, membership/failure_detector.c, membership/node_mode.c,

@@ -255,6 +255,16 @@ static void handle_local_stop_event(struct core *c, const struct core_event *eve
 		record->incarnation ? record->incarnation : local_hb(c)->incarnation;
 }
 
+/* A coordinator with version 0.9.0 would take over despite the leak, so the resource fails. */
+static void on_leak_check(struct core *c, const struct core_event *event)
+{
+	const struct core_event lost = {.type = CORE_EVENT_RESOURCE_LOST,
+					.resource_lost = {event->leak.resource, event->leak.text}};
+
+	if (!leak_on_check_result(c, event))
+		group_on_resource_lost(c, &lost);
+}
+
 /* Handles an event about this node's resources or monitors. Returns false for any other event. */
 static bool dispatch_resource_event(struct core *c, const struct core_event *event)
 {
@@ -264,6 +274,9 @@ static bool dispatch_resource_event(struct core *c, const struct core_event *eve
 		break;
 	case CORE_EVENT_RESOURCE_LOST:
 		group_on_resource_lost(c, event);
+		break;
+	case CORE_EVENT_LEAK:
+		on_leak_check(c, event);
 		break;
 	case CORE_EVENT_UPGRADE:
 		group_on_upgrade(c, event);

@@ -20,6 +20,11 @@ bool clique_is_fully_connected(const struct clique_input *in, node_mask set);
  * L20, L21) ---- */
 struct connectivity connectivity_get_report(const struct core *c, unsigned int node);
 /*
+ * Returns the features that all nodes support. An older Holdfast version would drop every heartbeat
+ * that contains an unknown request or flag (O9).
+ */
+struct connectivity connectivity_common_features(const struct core *c);
+/*
  * Returns whether `node` receives too few grants and has no lease at present, so that it could not
  * start any group.
  */

@@ -66,6 +66,19 @@ bool placement_awaits_unresponsive(const struct core *c, uint16_t group);
 /* Whether another failover would exceed the group's limit (G10). */
 bool placement_at_failover_limit(const struct core *c, uint16_t group);
 
+/* ---- agent/core/placement/leak.c: leaks of isolated resources (K23, Q7) ---- */
+/* Returns false if the leak cannot be stored, because a node has an older version. */
+bool leak_on_check_result(struct core *c, const struct core_event *event);
+/* Returns the enum leak_kind that this node reports for the group. */
+uint8_t leak_get_local(const struct core *c, uint16_t group);
+/* The same, after dropping the findings about resources that have stopped. */
+uint8_t leak_update_local(struct core *c, uint16_t group);
+/* The caller gives the record its new `owner`, which may be NODE_NONE, and a new version. */
+void leak_before_owner_change(struct core *c, uint16_t group, uint8_t owner);
+/* `in_sync` is the result of placement_members_in_sync(). Returns true if a record has changed. */
+bool leak_update_records(struct core *c, bool in_sync);
+uint8_t leak_handle_clear_request(struct core *c, const struct request *r);
+
 /* ---- agent/core/placement/colocation.c: colocated groups (G21) ---- */
 void colocation_compute_sets(struct core *c);
 bool colocation_in_same_set(const struct core *c, uint16_t group, uint16_t other);

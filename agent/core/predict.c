@@ -149,16 +149,19 @@ static enum outage_cause predict_quorum(const struct predictor *f, unsigned int 
 	return votes_keep_quorum_after_leave(c, staying) ? OUTAGE_NONE : OUTAGE_NO_TIEBREAKER;
 }
 
-/* Whether the remaining members could confirm that no absent node runs the group (G3, Q4, A25). */
+/* Whether the other members could confirm that no absent node runs the group (G3, Q4, Q7, A25). */
 static bool could_confirm_down(const struct predictor *f, unsigned int lost, uint16_t group)
 {
 	const struct core *c = f->real;
 	uint8_t stuck = placement_find_blocking_absentee(c, group, 0);
 	node_mask targets = f->unfenced | (stuck == NODE_NONE ? 0 : node_bit(stuck));
+	bool leaks =
+		f->loss == LOSS_CRASH && record_get_leak_node(&c->desired.groups[group]) == lost;
 	unsigned int n;
 
 	if ((f->loss == LOSS_CRASH && votes_takeover_needs_fencing(c)) ||
-	    (placement_stop_failed_on(c, group, lost) && !c->cfg.groups[group].needs_watchdog))
+	    ((leaks || placement_stop_failed_on(c, group, lost)) &&
+	     !c->cfg.groups[group].needs_watchdog))
 		targets |= node_bit(lost);
 	node_mask_for_each (n, targets)
 		if (fence_find_working_executor(&f->copy, n) == NODE_NONE)

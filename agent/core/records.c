@@ -110,7 +110,8 @@ uint64_t records_observed_digest(const struct core *c, const struct peer *p)
 
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		h = hash64_u64(h, p->groups[i].since.us);
-		h = hash64_u64(h, (uint64_t)p->groups[i].unmanaged << 40 |
+		h = hash64_u64(h, (uint64_t)p->groups[i].leak << 48 |
+					  (uint64_t)p->groups[i].unmanaged << 40 |
 					  (uint64_t)p->groups[i].unmet_prereq << 32 |
 					  (uint64_t)p->groups[i].by_monitor << 24 |
 					  (uint64_t)p->groups[i].halted << 16 |

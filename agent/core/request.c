@@ -69,6 +69,7 @@ static const struct {
 	[REQUEST_NODE_RESUME] = {false, cluster_handle_node_maintenance},
 	[REQUEST_GROUP_SUSPEND] = {false, cluster_handle_group_maintenance},
 	[REQUEST_GROUP_RESUME] = {false, cluster_handle_group_maintenance},
+	[REQUEST_GROUP_CLEAR_LEAK] = {false, leak_handle_clear_request},
 };
 
 static enum request_object_type get_object_type(const struct request *r)
@@ -229,22 +230,12 @@ static bool is_unverified_move(const struct core *c, const struct request *r)
 	       switchover_check_colocated(c, r->group, targets) == SWITCHOVER_UNVERIFIED;
 }
 
-/*
- * Returns the features that all nodes support. An older Holdfast version would drop every heartbeat
- * that contains an unknown request or flag (O9).
- */
-static struct connectivity get_common_features(const struct core *c)
+static bool is_known_to_all_nodes(const struct core *c, uint8_t kind)
 {
-	struct connectivity all = {.knows_standby = true, .knows_restart = true};
-	unsigned int n;
-
-	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self)) {
-		if (!c->peers[n].header.n_peers)
-			continue;
-		all.knows_standby &= connectivity_get_report(c, n).knows_standby;
-		all.knows_restart &= connectivity_get_report(c, n).knows_restart;
-	}
-	return all;
+	if (kind == REQUEST_GROUP_CLEAR_LEAK)
+		return connectivity_common_features(c).knows_leaks;
+	return !request_kind_sets_service_mode(kind) ||
+	       connectivity_common_features(c).knows_standby;
 }
 
 void request_submit(struct core *c, const struct core_event *event)
@@ -276,8 +267,7 @@ void request_submit(struct core *c, const struct core_event *event)
 		reply_to_client(c, event->request.token, &r, split_handle_admin_confirm(c, &r));
 	} else if (!force && is_unverified_move(c, &r)) {
 		reply_to_client(c, event->request.token, &r, REPLY_STALE_REPLICA);
-	} else if (request_kind_sets_service_mode(r.kind) &&
-		   !get_common_features(c).knows_standby) {
+	} else if (!is_known_to_all_nodes(c, r.kind)) {
 		reply_to_client(c, event->request.token, &r, REPLY_OLD_VERSION);
 	} else if (c->requests.n_queued == REQUESTS_MAX) {
 		reply_to_client(c, event->request.token, &r, REPLY_BUSY);
@@ -927,7 +917,7 @@ static uint8_t handle_resource_stop(struct core *c, const struct request *r)
 	struct group_desired *record = &c->desired.groups[group];
 	bool stuck = record->owner != NODE_NONE &&
 		     core_get_resource_state(c, r->object, record->owner) == RESOURCE_STOP_FAILED;
-	bool restarts = r->value == VALUE_RESTART && get_common_features(c).knows_restart;
+	bool restarts = r->value == VALUE_RESTART && connectivity_common_features(c).knows_restart;
 
 	if (record->target_state == TARGET_OFFLINE ||
 	    (!set_stop_marks(c, r->object, restarts ? STOP_MARK_RESTART : STOP_MARK_ADMIN) &&

@@ -153,6 +153,8 @@ static void restore_group_records(struct core *c, const struct durable_state *du
 		c->desired.groups[g].request = remap_request_id(map, c->desired.groups[g].request);
 		c->desired.groups[g].owner = remap_node(map, c->desired.groups[g].owner);
 		c->desired.groups[g].target = remap_node(map, c->desired.groups[g].target);
+		record_set_leak_node(&c->desired.groups[g],
+				     remap_node(map, record_get_leak_node(&c->desired.groups[g])));
 		remap_stopped_bits(c, durable, i, g);
 	}
 }

@@ -31,6 +31,9 @@ bool core_get_report(const struct core *c, uint8_t node, struct heartbeat *ret)
 	h->cluster.site = site_lease_is_valid(c) ? SITE_ACTIVE : SITE_PASSIVE;
 	node_mask_for_each (n, votes_all_nodes(c))
 		h->released |= down_all_confirmed(c, node_bit(n)) ? node_bit(n) : 0;
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (c->desired.groups[g].leak_on) /* The node must not be simulated as off (Q7). */
+			h->released &= ~node_bit(record_get_leak_node(&c->desired.groups[g]));
 	if (connectivity_lacks_lease(c, node))
 		h->mode =
 			NODE_MODE_STOPPING; /* It can neither run groups nor grant leases (L21). */
@@ -105,6 +108,7 @@ static void resume_group(struct core *c, uint16_t group)
 		const struct resource_observed *r = &c->peers[c->self].resources[i];
 
 		c->groups.resources[i].failures = r->failures;
+		c->groups.resources[i].leak = observed->leak;
 		if (r->state != RESOURCE_STARTING && r->state != RESOURCE_STANDBY)
 			c->groups.resources[i].state =
 				r->state == RESOURCE_STOPPING ? (uint8_t)RESOURCE_ONLINE : r->state;

@@ -238,6 +238,7 @@ struct resource {
 	uint8_t stop_final_attempt;
 	bool killed, standby;
 	uint8_t upgrade; /* enum upgrade_phase, while ONLINE (G98) */
+	uint8_t leak;	 /* enum leak_kind, as of the last check of this instance (K23) */
 	/* An automatic attempt has repeated the failed start, without lasting success (G20a). */
 	bool retried;
 	/*
@@ -427,7 +428,8 @@ struct group {
 	ha_time since, goal_since;
 	/* When the parked group will be stopped; ZERO: it is not parked. `run` stays set (L30). */
 	ha_time parked_until;
-	bool unfiltered; /* as of the last CORE_EVENT_PREREQ */
+	bool unfiltered;    /* as of the last CORE_EVENT_PREREQ */
+	bool leak_unstored; /* A proven leak was found here, and is not in the record yet (K23). */
 	/* when a member that was serving the group released it; ZERO: none did (G29) */
 	ha_time released_at;
 	/* The remaining fields, up to `address_probe`, are used by the coordinator. */

@@ -458,6 +458,24 @@ static void explain_service_mode_rejection(const struct request_context *req,
 	}
 }
 
+static void explain_leak_rejection(const struct request_context *req, const struct command *c,
+				   const char *name)
+{
+	const char *code = reply_code_to_string((enum reply_code)c->code);
+	const struct health_group *g = &req->health->groups[c->group];
+
+	if (c->code == REPLY_UNMET_PREREQ)
+		fail_exit(
+			code,
+			"%s: the last check still found a leak: %s. Correct that, and restart the "
+			"group or wait 20 s for the next check",
+			name, g->leak_text ?: "see 'holdfast events'");
+	if (c->code == REPLY_NOT_CONFIRMED_DOWN)
+		fail_exit(code,
+			  "%s may still run on an absent node. For the next step: holdfast status",
+			  name);
+}
+
 static _Noreturn void fail_with_rejection_reason(const struct request_context *req,
 						 const struct command *c, const char *name)
 {
@@ -467,6 +485,8 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *r
 	const char *node = config_node_name(req->config, c->target) ?: "(none named)",
 		   *reason = NULL;
 
+	if (c->kind == REQUEST_GROUP_CLEAR_LEAK)
+		explain_leak_rejection(req, c, name);
 	explain_service_mode_rejection(req, c, name);
 	if (command_object_type(c) == REQUEST_ON_SITE)
 		explain_site_rejection(req, c);
@@ -1254,6 +1274,8 @@ enum command_outcome command_evaluate_progress(const struct request_context *req
 {
 	enum request_object_type type = request_kind_object_type(c->kind);
 
+	if (c->kind == REQUEST_GROUP_CLEAR_LEAK)
+		return outcome_with_text(text, OUTCOME_DONE, "no leak is recorded");
 	if (request_kind_sets_service_mode(c->kind))
 		return evaluate_service_mode_command(req, c, text);
 	if (type == REQUEST_ON_GROUP || type == REQUEST_ON_RESOURCE)

@@ -125,9 +125,6 @@ static void print_resource_lines(struct prereq_scan *scan, uint16_t i, FILE *out
 		return;
 	}
 	print_resource_needs(scan->ctx, i, out);
-	if (r->isolated)
-		(void)fprintf(out, "%u %c isolation %s\n", i, NEED_REQUIRED,
-			      r->type->get_unit ? r->type->get_unit(r) : "");
 	if (i + 1 == config->n_resources || r[1].group != r->group)
 		print_monitor_needs(scan->ctx, i, out);
 }

@@ -35,15 +35,17 @@ void prereq_apply_event(struct prereqs *prereqs, const struct event *event)
 {
 	bool failure =
 		event->id == EVENT_RESOURCE_START_FAILED || event->id == EVENT_RESOURCE_STOP_FAILED;
-	bool begins =
-		failure || event->id == EVENT_PREREQUISITE_UNMET || event->id == EVENT_DISK_IN_USE;
+	bool begins = failure || event->id == EVENT_PREREQUISITE_UNMET ||
+		      event->id == EVENT_DISK_IN_USE || event->id == EVENT_LEAK_FOUND;
 	uint8_t node =
 		failure || event->id == EVENT_GROUP_ONLINE ? (uint8_t)NODE_NONE : event->node;
 	struct prereq_message *message;
 	size_t i;
 
-	if (!begins && event->id != EVENT_PREREQUISITE_MET && event->id != EVENT_DISK_FREE &&
-	    event->id != EVENT_GROUP_ONLINE)
+	if (event->id == EVENT_LEAK_FOUND || event->id == EVENT_LEAK_ENDED)
+		node = PREREQ_MESSAGE_LEAK;
+	else if (!begins && event->id != EVENT_PREREQUISITE_MET && event->id != EVENT_DISK_FREE &&
+		 event->id != EVENT_GROUP_ONLINE)
 		return;
 	i = find_prereq_message(prereqs, event->group, node);
 	if (i == PREREQ_MESSAGES_MAX && begins)

@@ -799,6 +799,32 @@ static void check_failed_probes(const struct health_input *input, const struct h
 				   g->unknown, input->nodes[n].name, g->name, input->nodes[n].name);
 }
 
+/* Reports that an isolated resource of the group can bypass the lease filter (K23, Q7). */
+static void check_leak(const struct health_input *input, const struct health_group *g,
+		       struct health_report *report)
+{
+	const char *finding = g->leak_text ?: "see the event leak-found";
+	uint8_t n = record_get_leak_node(&g->desired);
+
+	if (input->quorate && n < input->n_nodes && !input->nodes[n].member)
+		health_add(
+			report, PROBLEM_ISOLATION_LEAK, g->name,
+			"group %s may still run on %s, where it is not isolated: %s\n"
+			"Start that node, or make sure it is off and run: holdfast fence confirm %s",
+			g->name, input->nodes[n].name, finding, input->nodes[n].name);
+	else if (g->desired.leak == LEAK_PROVEN)
+		health_add(report, PROBLEM_ISOLATION_LEAK, g->name,
+			   "group %s has bypassed its isolation: %s\n"
+			   "Correct that, then run: holdfast group clear-leak %s",
+			   g->name, finding, g->name);
+	else if (g->desired.leak)
+		health_add(report, PROBLEM_ISOLATION_LEAK, g->name,
+			   "group %s is not isolated at present: %s\n"
+			   "This ends with its cause. If that is a shared file system, unmount it "
+			   "or make it read-only for the service (read_only_shares)",
+			   g->name, finding);
+}
+
 /* Reports resources that were stopped by command while their group still counts as online. */
 static void check_stopped_resources(const struct health_input *input, const struct health_group *g,
 				    struct health_report *report)
@@ -919,6 +945,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 	for (uint16_t g = 0; g < input->n_groups; g++) {
 		check_disk_in_foreign_use(input, &input->groups[g], ret);
 		check_group_running(input, &input->groups[g], ret);
+		check_leak(input, &input->groups[g], ret);
 	}
 	health_check_all_volumes(input, ret);
 	/* An even split is reported after the groups, because a group that is down matters more. */

@@ -152,7 +152,8 @@ struct health_group {
 	node_mask allowed; /* Nodes that may run the group and have replicas of its volumes. */
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
 	const char *prereq_text[NODES_MAX];
-	const char *failure; /* Reason for the group's last failure; NULL if unknown. */
+	const char *failure;   /* Reason for the group's last failure; NULL if unknown. */
+	const char *leak_text; /* The finding behind `desired.leak`; NULL if unknown. */
 	/*
 	 * The name of the resource whose failure `failure` describes, or NULL. `failed_service` is
 	 * that resource's program, unit or address.

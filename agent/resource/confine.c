@@ -18,6 +18,7 @@
  * joined the cgroup, and a service may run a short command in another cgroup.
  */
 #define CHECK_US       (3 * USEC_PER_SEC)
+#define CHECK_MAX_US   (3 * CHECK_US)
 #define CHECK_PAUSE_US 100000
 
 #define LIST_ITEM(family) family,
@@ -59,52 +60,89 @@ const char *confine_this_process(const char *filter)
 	return r < 0 && !optional ? step : NULL;
 }
 
-enum { ARG_FILTER, ARG_UNIT, ARG_ACTION, ARG_RUN_DIRECTORY, ARG_RESOURCE, ARG_GROUP, ARG_COUNT };
+enum {
+	ARG_FILTER,
+	ARG_UNIT,
+	ARG_SHARES,
+	ARG_ACTION,
+	ARG_RUN_DIRECTORY,
+	ARG_RESOURCE,
+	ARG_GROUP,
+	ARG_COUNT
+};
 
-/* Returns 0, FOOTPRINT_PRESENT with the reason in `ret`, or -errno. */
-static int check_once(char **argv, bool started_now, char ret[static PROC_TEXT_SIZE])
+static enum isolation_result report_error(int error, char ret[static PROC_TEXT_SIZE])
+{
+	(void)snprintf(ret, PROC_TEXT_SIZE, "%s", strerror(-error));
+	return ISOLATION_UNKNOWN;
+}
+
+/* Returns 1 if the filter is in force for the cgroup, 0 if it is not, or -errno. */
+static int secure_filter(char **argv, int cgroup)
+{
+	int r = *argv[ARG_FILTER] ? hb_bpf_is_cgroup_filtered(argv[ARG_FILTER], cgroup) : 0;
+	char name[PATH_MAX];
+
+	if (r <= 0 || !*argv[ARG_UNIT])
+		return r;
+	/* systemd owns its attachment, and may replace it while the unit runs without a lease. */
+	isolation_format_link_name(argv[ARG_FILTER], argv[ARG_RESOURCE], name);
+	return hb_bpf_link_unit_filter(argv[ARG_FILTER], cgroup, name) ?: 1;
+}
+
+static enum isolation_result check_once(char **argv, char ret[static PROC_TEXT_SIZE])
 {
 	pid_t main_pid = 0;
 	_cleanup_close_ int cgroup =
 		*argv[ARG_UNIT] ? isolation_open_unit_cgroup(argv[ARG_UNIT], &main_pid)
 				: cgroup_open_by_name(argv[ARG_RUN_DIRECTORY], argv[ARG_RESOURCE]);
-	char name[PATH_MAX];
-	int r;
+	int filtered = cgroup < 0 ? 0 : secure_filter(argv, cgroup), r;
+	enum isolation_result result;
 
-	if (cgroup == -ESRCH && !started_now)
-		return 0; /* the watch of the unit decides whether it has failed */
-	if (cgroup < 0 && cgroup != -ESRCH && cgroup != -ENOENT)
-		return cgroup;
+	(void)snprintf(ret, PROC_TEXT_SIZE, "no process runs in its cgroup");
+	if (cgroup == -ESRCH)
+		return ISOLATION_INACTIVE;
+	if (cgroup < 0 && cgroup != -ENOENT)
+		return report_error(cgroup, ret);
 	r = footprint_find_recorded_item(argv + ARG_ACTION, ret);
-	if (r != 0 || isolation_find_leak(cgroup, main_pid, ret))
-		return r ?: FOOTPRINT_PRESENT;
-	r = *argv[ARG_FILTER] ? hb_bpf_is_cgroup_filtered(argv[ARG_FILTER], cgroup) : 0;
+	if (r != 0)
+		return r < 0 ? report_error(r, ret) : ISOLATION_BYPASSED;
+	result = isolation_find_leak(cgroup, main_pid,
+				     *argv[ARG_SHARES] ? SHARES_PROTECT : SHARES_VISIBLE, ret);
+	if (result != ISOLATION_OK || filtered > 0)
+		return result;
 	(void)snprintf(ret, PROC_TEXT_SIZE, "the lease filter is not attached to its cgroup");
-	if (r <= 0)
-		return r ?: FOOTPRINT_PRESENT;
-	/* systemd owns its attachment, and may replace it while the unit runs without a lease. */
-	isolation_format_link_name(argv[ARG_FILTER], argv[ARG_RESOURCE], name);
-	return *argv[ARG_UNIT] ? hb_bpf_link_unit_filter(argv[ARG_FILTER], cgroup, name) : 0;
+	return filtered < 0 ? report_error(filtered, ret) : ISOLATION_EXPOSED;
+}
+
+/* Repeats the check until it passes, or has had the same result for CHECK_US. */
+static enum isolation_result check_until_stable(char **argv, char ret[static PROC_TEXT_SIZE])
+{
+	enum isolation_result result = check_once(argv, ret);
+	ha_time began = clock_boottime(), since = began;
+
+	while (result != ISOLATION_OK && ha_time_since(clock_boottime(), since) < CHECK_US) {
+		enum isolation_result previous = result;
+
+		if (ha_time_since(clock_boottime(), began) > CHECK_MAX_US)
+			return ISOLATION_EXPOSED;
+		(void)usleep(CHECK_PAUSE_US);
+		result = check_once(argv, ret);
+		since = result == previous ? since : clock_boottime();
+	}
+	return result;
 }
 
 int confine_check_main(int argc, char **argv)
 {
-	bool started_now = argc >= ARG_COUNT && strcmp(argv[ARG_ACTION], "after") == 0;
 	char reason[PROC_TEXT_SIZE] = "";
-	ha_time until;
-	int r;
+	enum isolation_result result;
 
-	if (argc < ARG_COUNT ||
-	    (started_now && footprint_main(argc - ARG_ACTION, argv + ARG_ACTION) != 0))
-		return FOOTPRINT_ERROR;
-	r = check_once(argv, started_now, reason);
-	until = ha_time_add(clock_boottime(), CHECK_US);
-	while (r != 0 && ha_time_before(clock_boottime(), until)) {
-		(void)usleep(CHECK_PAUSE_US);
-		r = check_once(argv, started_now, reason);
-	}
-	if (r != 0)
-		(void)dprintf(STDERR_FILENO, FOOTPRINT_REASON "%s\n",
-			      r < 0 ? strerror(-r) : reason);
-	return r < 0 ? FOOTPRINT_ERROR : r;
+	if (argc < ARG_COUNT || (strcmp(argv[ARG_ACTION], "after") == 0 &&
+				 footprint_main(argc - ARG_ACTION, argv + ARG_ACTION) != 0))
+		return ISOLATION_UNKNOWN;
+	result = check_until_stable(argv, reason);
+	if (result != ISOLATION_OK)
+		(void)dprintf(STDERR_FILENO, FOOTPRINT_REASON "%s\n", reason);
+	return (int)result;
 }

@@ -18,14 +18,13 @@ const char *confine_this_process(const char *filter);
 
 /*
  * Checks that a running resource is isolated. The arguments are FILTER ("" if the daemon has
- * none), UNIT ("" for a resource that runs programs), and then those of footprint_main(), with
- * one of these actions:
+ * none), UNIT ("" for a resource that runs programs), SHARES ("ro" to apply K24, or ""), and then
+ * those of footprint_main(), with one of these actions:
  *
  *   after    after a start; also does what that action of footprint_main() does
- *   recheck  later; a unit that is not active passes
+ *   recheck  later
  *
- * The exit status is 0, FOOTPRINT_PRESENT if the resource is not isolated, or FOOTPRINT_ERROR if
- * that is unknown. The reason is printed as by footprint_main().
+ * The exit status is an enum isolation_result. The reason is printed as by footprint_main().
  */
 int confine_check_main(int argc, char **argv);
 

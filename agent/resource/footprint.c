@@ -108,23 +108,6 @@ static const char *get_option(const struct query *query, const char *name)
 
 /* ---- paths ---- */
 
-static const char *unescape_octal(const char *text, char ret[static PATH_MAX])
-{
-	size_t n = 0;
-
-	for (; *text && n < PATH_MAX - 1; text++) {
-		if (*text == '\\' && strspn(text + 1, "01234567") >= 3) {
-			ret[n++] = (char)((text[1] - '0') << 6 | (text[2] - '0') << 3 |
-					  (text[3] - '0'));
-			text += 3;
-		} else {
-			ret[n++] = *text;
-		}
-	}
-	ret[n] = '\0';
-	return ret;
-}
-
 static bool is_within_directory(const char *path, const char *directory)
 {
 	size_t n = strlen(directory);
@@ -139,7 +122,7 @@ static bool is_within_directory(const char *path, const char *directory)
 static bool text_mentions_item(const char *text, const struct footprint_item *item)
 {
 	char name[PATH_MAX];
-	size_t n = strlen(unescape_octal(item->name, name));
+	size_t n = strlen(mountinfo_unescape(item->name, name));
 
 	for (const char *at = text; n > 0 && (at = strstr(at, name)); at++) {
 		const char *end = at + n + (item->kind == FOOTPRINT_MOUNT && at[n] == '/');
@@ -249,7 +232,7 @@ static uint64_t get_mount_device(const struct footprint_item *mount)
 	char path[PATH_MAX];
 
 	return major(mount->id) ? mount->id
-				: stat_block_device(unescape_octal(mount->source, path));
+				: stat_block_device(mountinfo_unescape(mount->source, path));
 }
 
 static uint64_t read_diskseq(uint64_t device)
@@ -277,7 +260,7 @@ static bool is_device_busy(const struct footprint_item *mount)
 	_cleanup_close_ int fd = -1;
 	char path[PATH_MAX];
 
-	if (stat_block_device(unescape_octal(mount->source, path)) != mount->block)
+	if (stat_block_device(mountinfo_unescape(mount->source, path)) != mount->block)
 		(void)snprintf(path, sizeof path, "/dev/block/%u:%u", major(mount->block),
 			       minor(mount->block));
 	fd = open(path, O_RDONLY | O_EXCL | O_NONBLOCK | O_CLOEXEC);
@@ -408,7 +391,7 @@ static bool is_system_mount(const struct items *record, const struct footprint_i
 	for_each_item (old, record)
 		if (old->kind == FOOTPRINT_AUTOMOUNT && is_within_directory(mount->name, old->name))
 			return true;
-	(void)unescape_octal(mount->name, point);
+	(void)mountinfo_unescape(mount->name, point);
 	fstab = setmntent("/etc/fstab", "re");
 	while (fstab && !found && (entry = getmntent(fstab)))
 		found = strcmp(entry->mnt_dir, point) == 0 && !hasmntopt(entry, "noauto");
@@ -577,8 +560,8 @@ static void describe_item(const struct footprint_item *item, char ret[static PRO
 			       item->name);
 	} else {
 		(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is mounted on %.47s",
-			       unescape_octal(item->source, source),
-			       unescape_octal(item->name, point));
+			       mountinfo_unescape(item->source, source),
+			       mountinfo_unescape(item->name, point));
 	}
 }
 
@@ -613,7 +596,7 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 		return false;
 	(void)snprintf(ret, PROC_TEXT_SIZE,
 		       "%.32s is in use (lazy unmount, or a mount in another namespace)",
-		       unescape_octal(item->source, source));
+		       mountinfo_unescape(item->source, source));
 	return true;
 }
 
@@ -653,7 +636,7 @@ static const struct footprint_item *find_mount(const struct query *query,
 
 	for_each_item (item, kernel)
 		if (item->kind == FOOTPRINT_MOUNT &&
-		    strcmp(unescape_octal(item->name, path), point) == 0 &&
+		    strcmp(mountinfo_unescape(item->name, path), point) == 0 &&
 		    (!device || !major(item->id) || item->id == device))
 			return item;
 	return NULL;

@@ -2,9 +2,7 @@
 /* Inspects the processes of a resource with isolate_on_quorum_loss (K18). */
 #include "agent/resource/isolation.h"
 
-#include "agent/resource/mounts.h"
 #include "agent/resource/systemd_internal.h"
-#include "include/resource.h"
 #include "lib/proc/cgroup.h"
 #include "lib/util/file.h"
 
@@ -55,46 +53,6 @@ void isolation_format_link_name(const char *filter, const char *resource, char r
 	for (char *c = strrchr(ret, '/'); c && *c; c++)
 		if (*c == '.') /* bpffs allows no dots in names */
 			*c = '+';
-}
-
-/* An error counts as "yes". */
-static bool may_hide_mounts(const char *unit)
-{
-	static const char *const lists[] = {"ReadOnlyPaths", "InaccessiblePaths"};
-	/* The settings, each with the values that hide nothing. */
-	static const char *const settings[][2] = {
-		{"ProtectSystem", "no yes full"}, {"ProtectHome", "no"}, {"RootDirectory", ""}};
-	_cleanup_(sd_bus_flush_close_unrefp) sd_bus *bus = NULL;
-	_cleanup_free_ char *path = NULL;
-	bool hides =
-		sd_bus_open_system(&bus) < 0 || sd_bus_path_encode(UNIT_PREFIX, unit, &path) < 0;
-
-	for (size_t i = 0; !hides && i < sizeof lists / sizeof *lists; i++) {
-		char **paths = NULL;
-
-		hides = sd_bus_get_property_strv(bus, MANAGER_NAME, path, SERVICE_INTERFACE,
-						 lists[i], NULL, &paths) < 0 ||
-			(paths && paths[0]);
-		(void)exec_env_free(paths);
-	}
-	for (size_t i = 0; !hides && i < sizeof settings / sizeof *settings; i++) {
-		_cleanup_free_ char *value = NULL;
-
-		hides = sd_bus_get_property_string(bus, MANAGER_NAME, path, SERVICE_INTERFACE,
-						   settings[i][0], NULL, &value) < 0 ||
-			!strstr(settings[i][1], value);
-	}
-	return hides;
-}
-
-bool isolation_predict_leak(const char *unit, char ret[static PROC_TEXT_SIZE])
-{
-	char problem[PROC_TEXT_SIZE];
-
-	if (!mounts_find_writable_shared(getpid(), problem) || (*unit && may_hide_mounts(unit)))
-		return false;
-	(void)snprintf(ret, PROC_TEXT_SIZE, "it %.90s", problem);
-	return true;
 }
 
 static bool starts_with_any(const char *text, const char *const *prefixes)
@@ -179,7 +137,8 @@ struct scan {
 	pid_t missing;	    /* the main process, until it has been seen */
 	ino_t clean_mounts; /* the last mount namespace that had no shared file system */
 	uid_t clean_user;   /* the user for whom it had none */
-	char leak[PROC_TEXT_SIZE];
+	enum share_policy shares;
+	char leak[PROC_TEXT_SIZE], share[PROC_TEXT_SIZE];
 };
 
 static bool has_shared_mount(struct scan *scan, pid_t pid, char ret[static PROC_TEXT_SIZE])
@@ -191,11 +150,11 @@ static bool has_shared_mount(struct scan *scan, pid_t pid, char ret[static PROC_
 	uid_t user = stat(path, &st) == 0 ? st.st_uid : 0;
 
 	(void)snprintf(path, sizeof path, "/proc/%d/ns/mnt", (int)pid);
-	if (stat(path, &st) < 0)
+	if (scan->shares == SHARES_WRITTEN || stat(path, &st) < 0)
 		st.st_ino = 0;
 	if (st.st_ino && st.st_ino == scan->clean_mounts && user == scan->clean_user)
 		return false;
-	if (mounts_find_writable_shared(pid, ret))
+	if (mounts_find_writable_shared(pid, scan->shares, ret))
 		return true;
 	scan->clean_mounts = st.st_ino;
 	scan->clean_user = user;
@@ -213,27 +172,31 @@ static void inspect_process(pid_t pid, void *userdata)
 	scan->processes++;
 	if (pid == scan->missing)
 		scan->missing = 0;
-	if (is_engine_client(name) || has_shared_mount(scan, pid, problem) ||
-	    has_unfiltered_descriptor(pid, problem))
+	if (is_engine_client(name) || has_unfiltered_descriptor(pid, problem))
 		(void)snprintf(scan->leak, sizeof scan->leak, "%s %.79s", name, problem);
+	else if (!scan->share[0] && has_shared_mount(scan, pid, problem))
+		(void)snprintf(scan->share, sizeof scan->share, "%s %.79s", name, problem);
 }
 
-bool isolation_find_leak(int cgroup, pid_t main_pid, char ret[static PROC_TEXT_SIZE])
+enum isolation_result isolation_find_leak(int cgroup, pid_t main_pid, enum share_policy shares,
+					  char ret[static PROC_TEXT_SIZE])
 {
 	char process[PROC_NAME_SIZE];
-	struct scan scan = {.missing = main_pid};
+	struct scan scan = {.missing = main_pid, .shares = shares};
 
 	if (cgroup >= 0)
 		cgroup_for_each_process(cgroup, ".", inspect_process, &scan);
+	(void)snprintf(ret, PROC_TEXT_SIZE, "%s",
+		       scan.processes ? scan.share : "no process runs in its cgroup");
 	if (scan.leak[0])
 		(void)snprintf(ret, PROC_TEXT_SIZE, "%s", scan.leak);
 	else if (scan.missing)
 		(void)snprintf(ret, PROC_TEXT_SIZE, "its main process has moved to another cgroup");
 	else if (scan.processes == 0)
-		(void)snprintf(ret, PROC_TEXT_SIZE, "no process runs in its cgroup");
+		return ISOLATION_EMPTY;
 	else if (proc_cgroup_find_escaped(cgroup, process))
 		(void)snprintf(ret, PROC_TEXT_SIZE, "%s has moved to another cgroup", process);
 	else
-		return false;
-	return true;
+		return scan.share[0] ? ISOLATION_EXPOSED : ISOLATION_OK;
+	return ISOLATION_BYPASSED;
 }

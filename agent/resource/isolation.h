@@ -8,6 +8,7 @@
  * them only in a job (agent/resource/confine.h).
  */
 
+#include "agent/resource/mounts.h"
 #include "include/proc.h"
 
 #include <sys/socket.h>
@@ -36,20 +37,23 @@
  */
 _must_check_ int isolation_open_unit_cgroup(const char *unit, pid_t *ret_main);
 
-/*
- * Returns whether the processes in the cgroup, including its child cgroups, cannot be isolated.
- * `ret` then has the reason. An empty cgroup, and a negative `cgroup`, cannot be isolated, because
- * any work is then done elsewhere. `main_pid`, unless 0, must be in the cgroup. The lease filter
- * itself is not checked.
- */
-bool isolation_find_leak(int cgroup, pid_t main_pid, char ret[static PROC_TEXT_SIZE]);
+/* The result of a check, which is also the exit status of its job. */
+enum isolation_result {
+	ISOLATION_OK,
+	ISOLATION_UNKNOWN,
+	ISOLATION_BYPASSED, /* The service has used a way around the filter. */
+	ISOLATION_EXPOSED,  /* It could do so at present, for example through a shared mount. */
+	ISOLATION_EMPTY,    /* It has no process, so it has exited or works elsewhere. */
+	ISOLATION_INACTIVE, /* Its unit is not active. */
+};
 
 /*
- * Returns whether the service would see a writable shared file system if it were started now.
- * `unit` is "" for a resource that runs programs. The result is false for a unit whose settings may
- * hide such a file system.
+ * Inspects the processes in the cgroup, including its child cgroups. Unless the result is
+ * ISOLATION_OK, `ret` has the reason. A negative `cgroup` is empty. `main_pid`, unless 0, must be
+ * in the cgroup. The lease filter itself is not checked.
  */
-bool isolation_predict_leak(const char *unit, char ret[static PROC_TEXT_SIZE]);
+enum isolation_result isolation_find_leak(int cgroup, pid_t main_pid, enum share_policy shares,
+					  char ret[static PROC_TEXT_SIZE]);
 
 /* Writes the path at which the link of a unit is pinned, next to the pin `filter`. */
 void isolation_format_link_name(const char *filter, const char *resource,

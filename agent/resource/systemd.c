@@ -560,7 +560,7 @@ static int link_or_free_operation(struct unit_operation *op, int r)
 }
 
 int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, const char *unit,
-				bool stop, const char *program)
+				bool stop, const char *program, bool private_mounts)
 {
 	struct unit_operation *op;
 	int r = operation_new(systemd, operation, unit, &op);
@@ -570,18 +570,19 @@ int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, con
 	op->stop = stop;
 	if (!stop)
 		reset_failed_unit(systemd, unit);
-	return link_or_free_operation(op, program && !stop ? systemd_prepare_isolation(op, program)
-							   : begin_start_or_stop(op));
+	return link_or_free_operation(
+		op, program && !stop ? systemd_prepare_isolation(op, program, private_mounts)
+				     : begin_start_or_stop(op));
 }
 
 int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const char *unit,
 			    bool stop)
 {
-	return systemd_start_stop_isolated(systemd, operation, unit, stop, NULL);
+	return systemd_start_stop_isolated(systemd, operation, unit, stop, NULL, false);
 }
 
 int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation, const char *unit,
-				const char *program)
+				const char *program, bool private_mounts)
 {
 	struct unit_operation *op;
 	int r = operation_new(systemd, operation, unit, &op);
@@ -589,7 +590,7 @@ int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation, con
 	if (r < 0)
 		return r;
 	op->probe_only = true;
-	return link_or_free_operation(op, systemd_prepare_isolation(op, program));
+	return link_or_free_operation(op, systemd_prepare_isolation(op, program, private_mounts));
 }
 
 int systemd_probe_unit(struct systemd *systemd, uint32_t operation, const char *unit)

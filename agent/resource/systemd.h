@@ -71,9 +71,11 @@ _must_check_ int systemd_start_stop_unit(struct systemd *systemd, uint32_t opera
  * Like systemd_start_stop_unit(), for an isolated unit: one whose traffic is blocked when the
  * node's lease expires (K18). systemd attaches the BPF program at the path `program` to the unit's
  * cgroup at every start. It starts the unit even if that fails, so the caller must check.
+ * `private_mounts` gives the unit its own mount namespace (K24).
  */
 _must_check_ int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation,
-					     const char *unit, bool stop, const char *program);
+					     const char *unit, bool stop, const char *program,
+					     bool private_mounts);
 /*
  * Queries the state of a unit. The result is a failure if the unit is inactive or failed, and
  * UNCONFIRMED if systemd returns an error. Returns -errno if no request was sent.
@@ -84,7 +86,8 @@ _must_check_ int systemd_probe_unit(struct systemd *systemd, uint32_t operation,
  * `program` to the unit. The first call reloads systemd, which is slow.
  */
 _must_check_ int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation,
-					     const char *unit, const char *program);
+					     const char *unit, const char *program,
+					     bool private_mounts);
 /* Undoes the configuration of an isolated unit. A failure is only logged. */
 void systemd_end_isolation(struct systemd *systemd, const char *unit);
 /*

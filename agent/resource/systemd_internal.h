@@ -83,7 +83,7 @@ int systemd_get_property(struct systemd *systemd, const char *unit, const char *
  * Configures systemd to attach the BPF program to the unit's cgroup. The operation then continues
  * or fails asynchronously. Returns -errno if it could not begin.
  */
-int systemd_prepare_isolation(struct unit_operation *op, const char *program);
+int systemd_prepare_isolation(struct unit_operation *op, const char *program, bool private_mounts);
 void systemd_continue_operation(struct unit_operation *op);
 /* Reports the operation as failed, and frees `op`. */
 void systemd_fail_operation(struct unit_operation *op, const char *format, ...)

@@ -54,7 +54,7 @@ static bool reply_lists_filter(sd_bus_message *m, const char *program)
  * changed, 0 if it has not, or -errno.
  */
 static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
-				const char *program)
+				const char *program, bool private_mounts)
 {
 	_cleanup_free_ char *old_text = NULL;
 	char directory[PATH_MAX], path[PATH_MAX + sizeof DROP_IN], text[2 * PATH_MAX + 300];
@@ -70,8 +70,8 @@ static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
 	n = snprintf(text, sizeof text,
 		     "# By holdfastd, for isolate_on_quorum_loss\n[Service]\n"
 		     "IPIngressFilterPath=%s\nIPEgressFilterPath=%s\n"
-		     "RestrictAddressFamilies=~" ISOLATION_UNFILTERED_FAMILIES(FAMILY_NAME) "\n",
-		     program, program);
+		     "RestrictAddressFamilies=~" ISOLATION_UNFILTERED_FAMILIES(FAMILY_NAME) "\n%s",
+		     program, program, private_mounts ? "PrivateMounts=yes\n" : "");
 	if (n < 0 || (size_t)n >= sizeof text)
 		return -ENAMETOOLONG;
 	if (file_load(path, FILE_MAX, &old_text, &size, &mode) >= 0 && strcmp(old_text, text) == 0)
@@ -170,10 +170,10 @@ static int on_triggered_by_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	return 0;
 }
 
-int systemd_prepare_isolation(struct unit_operation *op, const char *program)
+int systemd_prepare_isolation(struct unit_operation *op, const char *program, bool private_mounts)
 {
 	const struct systemd_call call = {&op->call, on_triggered_by_reply, op};
-	int r = write_filter_drop_in(op->systemd, op->unit, program);
+	int r = write_filter_drop_in(op->systemd, op->unit, program, private_mounts);
 
 	op->rewritten = r > 0;
 	op->program = strdup(program);

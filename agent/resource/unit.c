@@ -108,7 +108,8 @@ static int start_stop_unit(const struct resource_command *cmd)
 {
 	update_unit_watch(cmd);
 	return systemd_start_stop_isolated(cmd->state, cmd->operation, get_unit(cmd->config),
-					   cmd->stop, cmd->lease_filter);
+					   cmd->stop, cmd->lease_filter,
+					   cmd->config->read_only_shares);
 }
 
 static int cancel_unit_job(const struct resource_command *cmd)
@@ -127,7 +128,8 @@ static int probe_unit(const struct resource_command *cmd)
 	update_unit_watch(cmd);
 	/* Configure the lease filter in systemd now, so that this does not delay a later start. */
 	if (cmd->config->isolated && ctx->get_lease_filter(program, errmsg, ctx->userdata) >= 0)
-		r = systemd_probe_isolated_unit(cmd->state, cmd->operation, unit, program);
+		r = systemd_probe_isolated_unit(cmd->state, cmd->operation, unit, program,
+						cmd->config->read_only_shares);
 	else
 		r = systemd_probe_unit(cmd->state, cmd->operation, unit);
 	if (r >= 0)

@@ -8,12 +8,14 @@
  * stage "probe" unless the driver found the resource running.
  *
  * For an isolated resource, "after" also checks the isolation, and "recheck" repeats that check
- * while the resource runs (K18).
+ * while the resource runs (K18). A finding is reported as a leak, and fails no operation (K23).
  */
 #include "agent/resource/env.h"
 #include "agent/resource/footprint.h"
 #include "agent/resource/run_marker.h"
 #include "agent/resource/internal.h"
+#include "agent/resource/isolation.h"
+#include "lib/util/clock.h"
 #include "lib/util/log.h"
 
 #include <arpa/inet.h>
@@ -26,6 +28,7 @@
 #define OBSERVE_US	    (5 * USEC_PER_SEC)
 #define VERIFY_US	    (20 * USEC_PER_SEC)
 #define RECHECK_INTERVAL_US (20 * USEC_PER_SEC)
+#define FIRST_RECHECK_US    (2 * USEC_PER_SEC)
 /*
  * A new mount or address is attributed to a resource's start if it appears within the resource's
  * timeouts plus this margin. The margin allows for a daemon restart.
@@ -105,6 +108,7 @@ static void add_isolation_arguments(const struct resources *r, const struct reso
 	/* A failed pin says nothing about the service. With "/", the job has no result. */
 	env_add(b, "%s", k == -EOPNOTSUPP ? "" : k < 0 ? "/" : filter);
 	env_add(b, "%s", config->type->get_unit ? config->type->get_unit(config) : "");
+	env_add(b, "%s", config->read_only_shares ? "ro" : "");
 }
 
 /*
@@ -176,11 +180,6 @@ static void evaluate_stage_result(const struct resource_config *config, struct v
 {
 	if (v->stage == STAGE_VERIFY) {
 		evaluate_stop_verification(v, end);
-	} else if (checks_isolation(config, v->stage) && !proc_succeeded(end)) {
-		v->result = end->aborted ? RESOURCE_RESULT_TIMEOUT : RESOURCE_RESULT_FAILED;
-		(void)snprintf(v->text, sizeof v->text, "%s: %.70s",
-			       has_found_item(end) ? "cannot be isolated" : "isolation unverified",
-			       end->text);
 	} else if (v->stage == STAGE_PROBE && has_found_item(end)) {
 		v->result = RESOURCE_RESULT_OK;
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
@@ -208,6 +207,59 @@ static void evaluate_stage_result(const struct resource_config *config, struct v
 	}
 }
 
+static enum isolation_result get_isolation_result(const struct proc_result *end)
+{
+	return end->outcome == PROC_EXITED && end->code <= ISOLATION_INACTIVE
+		       ? (enum isolation_result)end->code
+		       : ISOLATION_UNKNOWN;
+}
+
+static void post_leak(struct resources *r, uint16_t index, const struct proc_result *end)
+{
+	enum isolation_result result = get_isolation_result(end);
+	char text[EVENT_TEXT_SIZE];
+	struct core_event event = {.type = CORE_EVENT_LEAK, .leak = {index, LEAK_NONE, end->text}};
+
+	if (result != ISOLATION_OK)
+		event.leak.kind = result == ISOLATION_BYPASSED ? LEAK_PROVEN : LEAK_TEMPORARY;
+	if (result == ISOLATION_UNKNOWN) {
+		(void)snprintf(text, sizeof text, "the check has failed: %.70s", end->text);
+		event.leak.text = text;
+	}
+	r->ctx.post(&event, r->ctx.userdata);
+}
+
+/* A wrapper script may begin its real work only after the start has been checked. */
+static void recheck_soon(struct resources *r)
+{
+	uint64_t soon = ha_time_add(clock_boottime(), FIRST_RECHECK_US).us, due;
+
+	if (r->recheck_timer && sd_event_source_get_time(r->recheck_timer, &due) >= 0 && due > soon)
+		(void)sd_event_source_set_time(r->recheck_timer, soon);
+}
+
+/* The start fails only if nothing shows that the service runs at all. */
+static void evaluate_isolated_start(struct resources *r, uint16_t index, struct verification *v,
+				    const struct proc_result *end)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	enum isolation_result result = get_isolation_result(end);
+
+	if (v->aborted && result == ISOLATION_UNKNOWN) {
+		v->result = RESOURCE_RESULT_TIMEOUT;
+		(void)snprintf(v->text, sizeof v->text, "isolation unverified: %.70s", end->text);
+	} else if (result == ISOLATION_INACTIVE ||
+		   (result == ISOLATION_EMPTY && !config->type->get_unit)) {
+		v->result = RESOURCE_RESULT_FAILED;
+		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
+	} else {
+		if (result == ISOLATION_OK)
+			evaluate_stage_result(config, v, end);
+		post_leak(r, index, end);
+		recheck_soon(r);
+	}
+}
+
 struct verification *verify_collect_job(struct resources *r, uint32_t job,
 					const struct proc_result *end)
 {
@@ -216,7 +268,10 @@ struct verification *verify_collect_job(struct resources *r, uint32_t job,
 
 		if (!*slot || (*slot)->job != job)
 			continue;
-		evaluate_stage_result(resources_config_at(r, i), *slot, end);
+		if (checks_isolation(resources_config_at(r, i), (*slot)->stage))
+			evaluate_isolated_start(r, i, *slot, end);
+		else
+			evaluate_stage_result(resources_config_at(r, i), *slot, end);
 		return TAKE_PTR(*slot);
 	}
 	return NULL;
@@ -364,27 +419,23 @@ void verify_cancel_job(struct resources *r, uint16_t number)
 /* ---- the periodic check of isolated resources ---- */
 
 /*
- * An inconclusive check does not stop the resource. It is no evidence of a change since the start,
- * and the next check follows soon.
+ * An inconclusive check is no evidence of a change, and the next check follows soon. The watch of
+ * an inactive unit decides whether it has failed.
  */
 static void on_recheck_done(uint32_t job, const struct proc_result *end, void *userdata)
 {
 	struct resources *r = userdata;
-	char text[EVENT_TEXT_SIZE];
+	enum isolation_result result = get_isolation_result(end);
 
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
 		if (r->runs[i].recheck_job != job)
 			continue;
 		r->runs[i].recheck_job = 0;
-		(void)snprintf(text, sizeof text, "not isolated: %.80s", end->text);
-		if (has_found_item(end))
-			r->ctx.post(&(struct core_event){.type = CORE_EVENT_RESOURCE_LOST,
-							 .resource_lost = {.resource = i,
-									   .text = text}},
-				    r->ctx.userdata);
-		else if (!proc_succeeded(end))
+		if (result == ISOLATION_UNKNOWN)
 			log_warning("cannot check the isolation of resource %s: %s",
 				    resources_config_at(r, i)->name, end->text);
+		else if (result != ISOLATION_INACTIVE)
+			post_leak(r, i, end);
 	}
 	r->ctx.process_events(r->ctx.userdata);
 }

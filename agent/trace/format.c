@@ -475,6 +475,8 @@ static const struct {
 	TRACED_FIELD(RESOURCE_LOST, resource_lost.resource),
 	TRACED_FIELD(RESOURCE_LOST, resource_lost.text),
 	TRACED_FIELD(UPGRADE, upgrade.resource), TRACED_FIELD(UPGRADE, upgrade.phase),
+	TRACED_FIELD(LEAK, leak.resource), TRACED_FIELD(LEAK, leak.kind),
+	TRACED_FIELD(LEAK, leak.text),
 	TRACED_FIELD(REQUEST, request.kind), TRACED_FIELD(REQUEST, request.target),
 	TRACED_FIELD(REQUEST, request.group),
 	TRACED_FIELD(REQUEST, request.object), TRACED_FIELD(REQUEST, request.ratio),

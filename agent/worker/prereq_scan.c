@@ -4,7 +4,6 @@
  * free space. These checks may block.
  */
 #include "agent/node/prereq_client.h"
-#include "agent/resource/isolation.h"
 #include "include/config_mounts.h"
 #include "lib/util/file.h"
 
@@ -371,15 +370,6 @@ static void check_unit(struct scan *s, const char *unit)
 		check_service(s, object);
 }
 
-static void check_isolation(const struct scan *s, const char *unit)
-{
-	char leak[PROC_TEXT_SIZE];
-
-	if (isolation_predict_leak(unit, leak))
-		(void)fprintf(s->reply, "%s %c cannot be isolated: %s\n", s->resource, s->need,
-			      leak);
-}
-
 /* ---- the peer of a pair (A26) ---- */
 
 static void check_owner_answers(const struct scan *s, char *argument)
@@ -410,8 +400,6 @@ static void check_item(struct scan *s, const char *kind, char *argument)
 		check_file_exists(s, argument, "there is no such device");
 	else if (strcmp(kind, "room") == 0)
 		check_free_space(s, argument);
-	else if (strcmp(kind, "isolation") == 0)
-		check_isolation(s, argument);
 	else if (strcmp(kind, "owner") == 0)
 		check_owner_answers(s, argument);
 	else if (strcmp(kind, "unit") == 0)

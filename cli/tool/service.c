@@ -32,6 +32,7 @@ struct service {
 	struct config *config;
 	const char *unit, *address, *disk, *mount_point, *url; /* "" if not given */
 	unsigned int start_limit_s, stop_limit_s; /* the unit's own timeouts; 0: unknown */
+	bool read_only_shares;
 	char name[NAME_SIZE - sizeof UNIT_SUFFIX + 1];
 	/* The floating IP that already has `address`, or NULL. The service joins its group. */
 	const struct resource_config *fip;
@@ -119,6 +120,8 @@ static void print_resources(const struct service *s, enum mode mode, FILE *out)
 			s->name, s->unit);
 	if (mode == MODE_ISOLATE)
 		confwrite_print(out, " isolate_on_quorum_loss = true;");
+	if (mode == MODE_ISOLATE && s->read_only_shares)
+		confwrite_print(out, " read_only_shares = true;");
 	if (mode == MODE_CLONE)
 		confwrite_print(out, " clone = true;");
 	else
@@ -372,6 +375,7 @@ int service_plan_main(int argc, char **argv)
 			    .mount_point = field_get_string(input, "mount_point"),
 			    .start_limit_s = get_seconds(input, "start_limit_us"),
 			    .stop_limit_s = get_seconds(input, "stop_limit_us"),
+			    .read_only_shares = field_get_bool(input, "read_only_shares"),
 			    .url = field_get_string(input, "check")};
 
 	if (!*s.text || !*s.unit)

@@ -66,6 +66,44 @@ static bool is_mount_point(const char *path)
 	return statx(AT_FDCWD, path, 0, 0, &st) == 0 && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
+/* Returns whether a command line of the setting contains "mount". An error counts as "yes". */
+static bool may_run_mount(sd_bus *bus, const char *path, const char *setting)
+{
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
+	const char *word;
+
+	if (sd_bus_get_property(bus, MANAGER_NAME, path, MANAGER_NAME ".Service", setting, NULL, &m,
+				"a(sasbttttuii)") < 0 ||
+	    sd_bus_message_enter_container(m, 'a', NULL) < 0)
+		return true;
+	while (sd_bus_message_enter_container(m, 'r', "sasbttttuii") > 0) {
+		if (sd_bus_message_skip(m, "s") < 0 ||
+		    sd_bus_message_enter_container(m, 'a', "s") < 0)
+			return true;
+		while (sd_bus_message_read(m, "s", &word) > 0)
+			if (strstr(word, "mount"))
+				return true;
+		if (sd_bus_message_exit_container(m) < 0 ||
+		    sd_bus_message_skip(m, "bttttuii") < 0 || sd_bus_message_exit_container(m) < 0)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * A mount namespace would hide the unit's own mounts from its other commands and from the host
+ * (K24). A unit with Delegate= usually makes such mounts for containers.
+ */
+static bool allows_private_mounts(sd_bus *bus, const char *path)
+{
+	int delegate = 0;
+
+	return sd_bus_get_property_trivial(bus, MANAGER_NAME, path, MANAGER_NAME ".Service",
+					   "Delegate", NULL, 'b', &delegate) >= 0 &&
+	       !delegate && !may_run_mount(bus, path, "ExecStartPre") &&
+	       !may_run_mount(bus, path, "ExecStart");
+}
+
 static json_t *inspect_unit(sd_bus *bus, const char *unit, const char *path,
 			    const char *mount_point)
 {
@@ -78,18 +116,20 @@ static json_t *inspect_unit(sd_bus *bus, const char *unit, const char *path,
 
 	if (!load || !state || !file)
 		return NULL;
-	if (cgroup >= 0 || cgroup == -ENOENT ? !isolation_find_leak(cgroup, main_pid, leak)
-					     : !isolation_predict_leak(unit, leak))
+	if ((cgroup >= 0 || cgroup == -ENOENT) &&
+	    isolation_find_leak(cgroup, main_pid, SHARES_WRITTEN, leak) == ISOLATION_OK)
 		leak[0] = '\0';
-	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:[o, o, o], s:I, s:I}", "load_state", load,
-			 "running", strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0,
-			 "enabled", strncmp(file, "enabled", 7) == 0, "mounted",
-			 is_mount_point(mount_point), "leak", status_string_to_json(leak),
-			 "started_by", find_dependency(bus, path, "WantedBy", ".target"),
+	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:[o, o, o], s:I, s:I, s:b}", "load_state",
+			 load, "running",
+			 strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0, "enabled",
+			 strncmp(file, "enabled", 7) == 0, "mounted", is_mount_point(mount_point),
+			 "leak", status_string_to_json(leak), "started_by",
+			 find_dependency(bus, path, "WantedBy", ".target"),
 			 find_dependency(bus, path, "RequiredBy", ".target"),
 			 find_dependency(bus, path, "TriggeredBy", NULL), "start_limit_us",
 			 get_limit_us(bus, path, "TimeoutStartUSec"), "stop_limit_us",
-			 get_limit_us(bus, path, "TimeoutStopUSec"));
+			 get_limit_us(bus, path, "TimeoutStopUSec"), "allows_private_mounts",
+			 allows_private_mounts(bus, path));
 }
 
 int unit_step_main(int argc, char **)

@@ -379,7 +379,10 @@ static inline void codec_group_entry(struct codec *c, const struct hb_limits *li
 	if (!codec_reserve(c, 11))
 		return;
 	wire_codec_bounded_u64(c, &observed->since.us);
-	codec_u8(c, &observed->state);
+	flags = codec_bits_begin(c);
+	codec_bits_u8(c, &flags, 6, &observed->state);
+	codec_bits_u8(c, &flags, 2, &observed->leak);
+	codec_bits_end(c, &flags);
 	codec_u8(c, &observed->failed_attempt);
 	flags = codec_bits_begin(c);
 	codec_bit(c, &flags, &observed->halted);
@@ -396,6 +399,8 @@ static inline void codec_group_entry(struct codec *c, const struct hb_limits *li
 				  wire_is_node_or_none(desired->owner, limits) &&
 				  wire_is_node_or_none(desired->target, limits) &&
 				  observed->state < GROUP_STATE_COUNT_ &&
+				  observed->leak < LEAK_KIND_COUNT_ &&
+				  desired->leak_on <= limits->n_nodes &&
 				  observed->unmet_prereq < PREREQ_COUNT_ &&
 				  observed->unmanaged < UNMANAGED_COUNT_);
 }

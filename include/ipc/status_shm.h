@@ -131,6 +131,8 @@ struct fence_device {
  * shows only their kind.
  */
 #define PREREQ_MESSAGES_MAX 64
+/* The `node` of the message that describes the leak of a group (K23). */
+#define PREREQ_MESSAGE_LEAK 0xfe
 
 /*
  * A node's last message about an unmet prerequisite of a group. If `node` is NODE_NONE, the message

@@ -84,3 +84,20 @@ void mountinfo_close(const struct mountinfo *table)
 		(void)fclose(table->file);
 	free(table->line);
 }
+
+const char *mountinfo_unescape(const char *text, char ret[static PATH_MAX])
+{
+	size_t n = 0;
+
+	for (; *text && n < PATH_MAX - 1; text++) {
+		if (*text == '\\' && strspn(text + 1, "01234567") >= 3) {
+			ret[n++] = (char)((text[1] - '0') << 6 | (text[2] - '0') << 3 |
+					  (text[3] - '0'));
+			text += 3;
+		} else {
+			ret[n++] = *text;
+		}
+	}
+	ret[n] = '\0';
+	return ret;
+}

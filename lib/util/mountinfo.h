@@ -6,6 +6,7 @@
 
 #include "lib/util/cleanup.h"
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <sys/types.h>
@@ -31,6 +32,8 @@ struct mountinfo_entry {
 bool mountinfo_is_user_mount(const char *type, const char *super_options);
 /* Modifies `line`, into which the strings of *ret point. Returns false if it is malformed. */
 bool mountinfo_parse_line(char *line, struct mountinfo_entry *ret);
+/* Decodes the octal escapes in a string of an entry. Returns `ret`. */
+const char *mountinfo_unescape(const char *text, char ret[static PATH_MAX]);
 
 struct mountinfo {
 	int error; /* 0, or the -errno with which opening or reading has failed */

@@ -195,4 +195,6 @@ def test_other_users_do_not_affect_a_service(c):
     c.install_unit(f'ExecStart={SERVER} 8081\nUser=nobody', name='mine')
     for node in 'n1', 'n2':
         c.run(node, f'mount -i -t fuse -o {options.replace("1234", "65534")} nas /srv 3<>/dev/fuse')
-    c.refuses('holdfast service add mine --isolate', 'can write to /srv')
+    c.run('n1', 'holdfast service add mine --isolate')
+    mounts = '/proc/$(systemctl show --value -p MainPID mine)/mounts'
+    c.run(c.group('n1', 'mine')['current'], f'grep "^nas /srv fuse ro" {mounts}')

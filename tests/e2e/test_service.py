@@ -129,27 +129,12 @@ def test_service_that_cannot_be_isolated_is_removed_again(c):
         c.run(node, 'mknod /dev/shared b 7 0')
     leave = 'echo 0 >/sys/fs/cgroup/away/cgroup.procs; exec sleep 20'
     address = 'ip addr %s 10.0.0.77/24 dev eth0'
-
-    def script(text, ready):
-        """The start is inspected once, so it must not complete before the script is `ready`."""
-        wait = f'until {ready}; do sleep 0.05; done'.replace('$', '$$')
-        return f'ExecStart=/bin/sh -c "{text}"\nExecStartPost=/bin/sh -c "{wait}"'
-
     for lines, reason in (
-        ('Type=exec\nExecStart=/root/docker 999', 'docker leaves its work to a container engine'),
+        ('ExecStart=/root/docker 999', 'docker leaves its work to a container engine'),
         ('Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true', 'no process runs'),
-        (
-            script(f'({leave}) & wait', 'pgrep -x -P $MAINPID sleep'),
-            r'sleep \(PID \d+\) has moved',
-        ),
-        (
-            script(f'sleep 999 & {leave}', 'grep away /proc/$MAINPID/cgroup'),
-            'its main process has moved',
-        ),
-        (
-            script('exec sleep 999 3>/dev/shared', 'test -b /proc/$MAINPID/fd/3'),
-            'can write to the device',
-        ),
+        (f'ExecStart=/bin/sh -c "({leave}) & wait"', r'sleep \(PID \d+\) has moved'),
+        (f'ExecStart=/bin/sh -c "sleep 999 & {leave}"', 'its main process has moved'),
+        ('ExecStart=/bin/sh -c "exec sleep 999 3>/dev/shared"', 'can write to the device'),
         (
             f'ExecStartPre={address % "add"}\nExecStart=sleep 999\nExecStopPost={address % "del"}',
             'address 10.0.0.77',
@@ -161,15 +146,8 @@ def test_service_that_cannot_be_isolated_is_removed_again(c):
 
     # A standby that could not start the service is reported before it is needed.
     c.install_unit()
-    c.run('n2', MOUNT_FUSE)
-    c.refuses(f'{ADD} --isolate', r'n2: app.service cannot be isolated: it can write to /home')
-    c.run('n2', 'umount -l /home')
     c.run('n1', f'{ADD} --isolate')
     standby = 'n2' if c.group('n1', 'app')['current'] == 'n1' else 'n1'
-    c.run(standby, f'{MOUNT_FUSE}; systemctl restart holdfast')  # which scans at once
-    c.wait_for('n3', '{ holdfast status || true; } | grep "can write to /home"')
-    c.run(standby, 'umount -l /home')
-    c.wait_healthy()
     c.run(standby, 'umount /sys/fs/bpf')
     c.wait_for('n3', '{ holdfast status || true; } | grep "cannot write to /sys/fs/bpf"')
 

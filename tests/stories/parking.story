@@ -151,3 +151,10 @@ story an owner is not fenced for one group during the failover_delay of another 
 	a parkable group with failover_delay_us=2s; a second group; configure takeover=TAKEOVER_FENCE
 	give n0 n_fence_levels=1 fence_timeout_us[0]=1s; start
 	isolate n0; wait 2s; no event FENCE_STARTED; within 200ms event FENCE_STARTED
+
+story a group with a leak is not parked, and does not stay parked (K23)
+	a parkable group; start; n0 gets LEAK resource=r1 kind=LEAK_PROVEN text=""; wait 100ms
+	n0 gets LEAK resource=r1 kind=LEAK_NONE text=""
+	the network fails for 100ms; n0 runs none of r0 r1; no event GROUP_PARKED
+	a parkable group; start; the network fails for 100ms
+	n0 gets LEAK resource=r1 kind=LEAK_TEMPORARY text=""; wait 10ms; n0 runs none of r0 r1

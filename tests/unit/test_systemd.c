@@ -485,7 +485,7 @@ static void run_isolated(struct fixture *w, bool stop, uint8_t result, const cha
 {
 	unsigned int completions = w->completions;
 
-	assert_int_equal(systemd_start_stop_isolated(w->systemd, 1, UNIT, stop, PROGRAM), 0);
+	assert_int_equal(systemd_start_stop_isolated(w->systemd, 1, UNIT, stop, PROGRAM, false), 0);
 	wait_for_completions(w, completions + 1);
 	assert_int_equal(w->result, result);
 	assert_has(w->text, text);
@@ -494,7 +494,7 @@ static void run_isolated(struct fixture *w, bool stop, uint8_t result, const cha
 /* Installing the drop-in file causes only one systemd reload, preferably when holdfastd starts. */
 UNIT_TEST(isolation_drop_in_is_loaded_once)
 {
-	assert_int_equal(systemd_probe_isolated_unit(w->systemd, 7, UNIT, PROGRAM), 0);
+	assert_int_equal(systemd_probe_isolated_unit(w->systemd, 7, UNIT, PROGRAM, false), 0);
 	wait_for_completions(w, 1);
 	assert_int_equal(w->result, RESOURCE_RESULT_FAILED);
 	assert_string_equal(w->text, "nginx.service is inactive");

@@ -313,6 +313,7 @@ static const struct core_event samples[] = {
 	{.type = CORE_EVENT_UPGRADE, .upgrade = {1, UPGRADE_RUNNING}},
 	{.type = CORE_EVENT_PREREQ,
 	 .prereq = {0, PREREQ_NO_LINK, true, true, 300000, "no carrier"}},
+	{.type = CORE_EVENT_LEAK, .leak = {1, LEAK_PROVEN, "docker"}},
 	{.type = CORE_EVENT_UNMANAGED, .unmanaged = {1, UNMANAGED_RUNNING, "by hand"}},
 	{.type = CORE_EVENT_ARBITER, .arbiter = {{5}}},
 	{.type = CORE_EVENT_ADDRESS_PROBED,

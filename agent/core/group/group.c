@@ -1291,6 +1291,7 @@ static void publish_observed_state(struct core *c)
 			.halted = attempt ? g->halted : g->last_start_failed,
 			.unmet_prereq = effective_unmet_prereq(c, i),
 			.unmanaged = unmanaged_group_state(c, i),
+			.leak = leak_update_local(c, i),
 		};
 	}
 	c->groups.has_unmanaged = false;

@@ -21,6 +21,22 @@ struct connectivity connectivity_get_report(const struct core *c, unsigned int n
 				: heartbeat_connectivity(&c->peers[node].header);
 }
 
+struct connectivity connectivity_common_features(const struct core *c)
+{
+	struct connectivity all = {
+		.knows_standby = true, .knows_restart = true, .knows_leaks = true};
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self)) {
+		if (!c->peers[n].header.n_peers)
+			continue;
+		all.knows_standby &= connectivity_get_report(c, n).knows_standby;
+		all.knows_restart &= connectivity_get_report(c, n).knows_restart;
+		all.knows_leaks &= connectivity_get_report(c, n).knows_leaks;
+	}
+	return all;
+}
+
 bool connectivity_lacks_lease(const struct core *c, unsigned int node)
 {
 	return connectivity_get_report(c, node).starved && !c->peers[node].header.lease_epoch;
@@ -276,7 +292,7 @@ void connectivity_update_report(struct core *c)
 	uint8_t summary;
 
 	s->local.checks_paths = true;
-	s->local.knows_standby = s->local.knows_restart = true;
+	s->local.knows_standby = s->local.knows_restart = s->local.knows_leaks = true;
 	s->local.slow_disk = ha_time_before(c->now, c->qdisk.slow_until);
 	s->local.arbiter = (uint8_t)evaluate_arbiter_reach(c);
 	update_cut_off_groups(c);

@@ -313,14 +313,15 @@ static bool was_reset_by_watchdog(const struct core *c, uint16_t group, unsigned
 
 /*
  * Whether the absent `node` has reported a failed stop of the group or an external use of its disk,
- * and is not known to be off (Q4, G30).
+ * or may run the group with a leak, and is not known to be off (Q4, Q7, G30).
  */
 static bool may_be_stuck_on_absent_node(const struct core *c, uint16_t group, unsigned int node)
 {
 	enum down_confirmation confirmation;
 	ha_time at;
 
-	if (!placement_stop_failed_on(c, group, node) && !is_disk_used_externally(c, group, node))
+	if (!placement_stop_failed_on(c, group, node) && !is_disk_used_externally(c, group, node) &&
+	    record_get_leak_node(&c->desired.groups[group]) != node)
 		return false;
 	confirmation = down_get_confirmation(c, node, &at);
 	return !down_implies_stopped(confirmation) &&

@@ -20,7 +20,7 @@
  *   1. After a cold start, wait a while for all nodes.
  *   2. Once per view, when all members have the same records, recommit the records in the
  *      view's epoch, because nodes start nothing on older ones.
- *   3. Update the records of replicated volumes.
+ *   3. Update the records of replicated volumes, and store the leaks that nodes report.
  *   4. For each group, do the first of these that applies: unassign it; expire its
  *      failures or retry it; set a better node as its target, so that a later pass
  *      unassigns it; assign it to a node, or back to the node that is still stopping it.
@@ -186,6 +186,7 @@ static void set_group_owner(struct core *c, uint16_t group, uint8_t owner, uint8
 {
 	struct group_desired *record = &c->desired.groups[group];
 
+	leak_before_owner_change(c, group, owner);
 	if (record->owner != NODE_NONE)
 		c->groups.entries[group].last_owner =
 			record->target_state == TARGET_ONLINE ? record->owner : (uint8_t)NODE_NONE;
@@ -838,7 +839,8 @@ void scheduler_place_groups(struct core *c)
 	 * owner count only until the volume is reassigned.
 	 */
 	bool volumes_changed = replicas_update_records(c);
-	if (schedule_all_groups(c, in_sync) || volumes_changed)
+	bool leaks_changed = leak_update_records(c, in_sync);
+	if (schedule_all_groups(c, in_sync) || volumes_changed || leaks_changed)
 		records_on_desired_change(c);
 	cluster_forget_replaced_config(c);
 	cluster_release_reboot_locks(c);

@@ -14,6 +14,8 @@ static const struct config_key keys[] = {
 	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
 	 .help = "name of the unit, such as nginx.service"},
 	RESOURCE_ISOLATE,
+	{KEY("read_only_shares", bool), AT(resource_config, read_only_shares),
+	 .default_value = "false"},
 	RESOURCE_CLONE_KEY,
 	RESOURCE_VERIFY_STOP,
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),
@@ -57,6 +59,9 @@ static void check_unit_config(const struct config *config, uint16_t index,
 			"isolate_on_quorum_loss applies only to service units: unit \"%.100s\" "
 			"has no processes of its own",
 			unit);
+	if (r->read_only_shares && !r->isolated)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "read_only_shares requires isolate_on_quorum_loss = true");
 	for (uint16_t k = 0; k < index; k++) {
 		const struct resource_config *other = &config->resources[k];
 
