@@ -298,6 +298,11 @@ static inline void rng_groups(struct rng *rng, const struct hb_limits *limits,
 		actual->by_monitor = rng_below(rng, 2);
 		actual->halted = rng_below(rng, 2);
 		actual->unmanaged = (uint8_t)rng_below(rng, UNMANAGED_COUNT_);
+		actual->leak = actual->failed_attempt % LEAK_KIND_COUNT_;
+		intent->leak = intent->failovers % LEAK_KIND_COUNT_;
+		record_set_leak_node(intent, !intent->leak		  ? NODE_NONE
+					     : intent->owner != NODE_NONE ? intent->owner
+									  : intent->target);
 	}
 }
 
