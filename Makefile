@@ -168,11 +168,11 @@ all: $(PROGRAMS) ##! build the programs (default), into build/bin
 
 link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(PKG_LIBS) $(1)
-$(B)/bin/holdfastd: $(B)/obj/agent/daemon/main.o $(call lib,$(DAEMON) agent/report lib/store $(CONFIG) lib/proc agent/resource agent/resource/postgres agent/monitor fence/run agent/site/proxy agent/proxy lib/varlink lib/net $(HB) $(CORE) lib/util) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
+$(B)/bin/holdfastd: $(B)/obj/agent/daemon/main.o $(call lib,$(DAEMON) agent/report lib/store $(CONFIG) lib/proc agent/resource agent/tcp agent/resource/postgres agent/monitor fence/run agent/site/proxy agent/proxy lib/varlink lib/net $(HB) $(CORE) lib/util) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
 	$(call link,$(EXPAT_LIBS))
-$(B)/bin/holdfast-once: $(B)/obj/agent/admin/main.o $(call lib,$(DAEMON) lib/store $(CONFIG) fence/run agent/resource lib/proc lib/varlink lib/net $(HB) $(CORE) lib/util)
+$(B)/bin/holdfast-once: $(B)/obj/agent/admin/main.o $(call lib,$(DAEMON) lib/store $(CONFIG) fence/run agent/resource agent/tcp lib/proc lib/varlink lib/net $(HB) $(CORE) lib/util)
 	$(call link,$(EXPAT_LIBS))
-$(B)/bin/holdfast-work: $(B)/obj/agent/worker/main.o $(call lib,$(DAEMON) agent/monitor $(CONFIG) agent/resource lib/proc lib/net lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-work: $(B)/obj/agent/worker/main.o $(call lib,$(DAEMON) agent/monitor $(CONFIG) agent/resource agent/tcp lib/proc lib/net lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
 $(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,agent/manager agent/report hb/wire lib/collect lib/store $(CONFIG) lib/proc lib/net agent/site/proxy agent/proxy lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
@@ -180,7 +180,7 @@ PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_n
 $(B)/bin/holdfast-ocf: $(B)/obj/agent/resource/ocf/main.o $(call lib,agent/resource/ocf lib/varlink lib/proc lib/util)
 	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
-$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) hb/wire lib/collect lib/store $(CONFIG) agent/resource fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) hb/wire lib/collect lib/store $(CONFIG) agent/resource agent/tcp fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS) $(ZLIB_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@

@@ -406,7 +406,10 @@ void resources_stop_all_fips(struct resources *resources);
 
 /* Whether the resource's recovery waits for a package manager that has stopped it (G98). */
 bool resources_is_upgrading(const struct resources *resources, uint16_t index);
-/* Treats the pending stops of isolated resources as stops without a network (G97). */
+/*
+ * Drops the queued packets of isolated resources (G99a), and treats their pending stops as stops
+ * without a network (G97).
+ */
 void resources_on_lease_lost(struct resources *resources);
 
 #endif

@@ -12,6 +12,7 @@
 #include "include/proc.h"
 #include "agent/resource/env.h"
 #include "agent/resource/run_marker.h"
+#include "agent/resource/unsent.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/mountinfo.h"
@@ -750,6 +751,23 @@ static int find_remaining_item(const struct query *query, const struct items *fo
 	return 0;
 }
 
+/* A missing kernel feature does not fail the stop, because no retry could succeed (G99). */
+static int finish_stop(const struct query *query)
+{
+	uint64_t wait_us;
+	int r = 0;
+
+	if (parse_u64(get_option(query, "drain="), 0, UINT64_MAX, &wait_us) >= 0)
+		r = unsent_drain(wait_us);
+	if (r > 0)
+		report("discarded the unsent data of %d TCP connection%s", r, r == 1 ? "" : "s");
+	else if (r == -EOPNOTSUPP)
+		report("%s", "this system cannot discard unsent data, which may still arrive");
+	else if (r < 0)
+		return r;
+	return delete_footprint_file(query);
+}
+
 static int verify_resource_stopped(const struct query *query)
 {
 	_cleanup_(items_free) struct items record = {0}, kernel = {0}, footprint = {0};
@@ -784,7 +802,7 @@ static int verify_resource_stopped(const struct query *query)
 		report("reported success, but %s", evidence);
 	else if (r == 0 && process[0])
 		report("terminated %s, which the unit left running", process);
-	return r == 0 ? delete_footprint_file(query) : r;
+	return r == 0 ? finish_stop(query) : r;
 }
 
 int footprint_find_recorded_item(char **argv, char ret[static PROC_TEXT_SIZE])
@@ -827,7 +845,7 @@ int footprint_main(int argc, char **argv)
 	else if (strcmp(argv[0], "probe") == 0)
 		r = probe_declared_items(&query);
 	else if (strcmp(argv[0], "forget") == 0)
-		r = delete_footprint_file(&query);
+		r = finish_stop(&query);
 	if (r < 0)
 		report("%s", strerror(-r));
 	return r < 0 ? FOOTPRINT_ERROR : r;

@@ -24,6 +24,7 @@
  *   script=PATH              the program that starts the resource
  *   others=LINES             mount points and addresses that other resources declare
  *   window=MICROSECONDS      how long after `before` a new item can be due to the start
+ *   drain=MICROSECONDS       `verify` and `forget` discard unsent data after this wait (G99)
  */
 
 #include "include/proc.h"

@@ -38,6 +38,7 @@ struct driver_run {
 	bool probe_failed; /* the last probe gave no answer, and `probe_timer` will repeat it */
 	uint16_t number;   /* resource number, which is stable across reloads */
 	int exit_status;   /* of the failed program whose last output `job` is looking up */
+	ha_time began;	   /* of a start, stop, promotion or demotion */
 };
 
 /* What the probe program of a resource has shown about itself since the daemon started (G37a). */

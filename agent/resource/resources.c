@@ -11,6 +11,7 @@
 #include "agent/resource/unmanaged.h"
 #include "agent/resource/unit_jobs.h"
 #include "agent/resource/last_output.h"
+#include "lib/util/clock.h"
 #include "lib/util/hash.h"
 #include "lib/util/log.h"
 #include "lib/util/utf8.h"
@@ -448,6 +449,7 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 				    .role_change = cmd->role_change,
 				    .demote = cmd->stop && cmd->role_change,
 				    .urgent = cmd->context.urgent,
+				    .began = clock_boottime(),
 				    .number = cmd->number};
 	/*
 	 * Collect the values for the program's environment. Floating IPs run no program, and

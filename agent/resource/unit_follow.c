@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The daemon's side of the jobs in agent/resource/unit_jobs.c (G97, G98). */
+/* The daemon's side of the jobs in agent/resource/unit_jobs.c (G97, G98) and unsent.c (G99a). */
+#include <string.h>
+
 #include "agent/resource/internal.h"
 #include "agent/resource/run_marker.h"
 #include "agent/resource/unit_jobs.h"
+#include "agent/resource/unsent.h"
+#include "lib/util/log.h"
 
 #define UPGRADE_MAX_US (600 * USEC_PER_SEC)
+#define DROP_TIMEOUT_US (20 * USEC_PER_SEC)
 
 static void start_unit_job(struct resources *r, uint16_t index, int (*entry)(int, char **),
 			   uint64_t timeout_us, proc_done_fn *done)
@@ -76,8 +81,34 @@ void unit_follow_stop(struct resources *r, uint16_t index, bool hung)
 			       config->stop_timeout_us, on_stop_job_done);
 }
 
+static void on_unresolved_dropped(uint32_t, const struct proc_result *end, void *)
+{
+	if (!proc_succeeded(end))
+		log_warning("cannot drop the queued packets of isolated resources: %s", end->text);
+}
+
+/* Starts a job that drops the packets which isolated resources have already queued (G99a). */
+static void drop_unresolved(struct resources *r)
+{
+	const struct proc_program program = {.name = "unsent",
+					     .argv = (char *[]){(char *)"unsent", NULL},
+					     .entry = unsent_drop_unresolved_main,
+					     .timeout_us = DROP_TIMEOUT_US};
+	bool needed = false;
+	int k;
+
+	for (uint16_t i = 0; !needed && i < r->ctx.config->n_resources; i++)
+		needed = resources_config_at(r, i)->isolated &&
+			 run_marker_exists(r->marker_dir_fd, resources_config_at(r, i)->name);
+	k = needed ? proc_job_start(r->ctx.jobs, &program, on_unresolved_dropped, NULL) : 0;
+	if (k < 0)
+		log_warning("cannot drop the queued packets of isolated resources: %s",
+			    strerror(-k));
+}
+
 void resources_on_lease_lost(struct resources *r)
 {
+	drop_unresolved(r);
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
 		struct driver_run *run = &r->runs[i];
 

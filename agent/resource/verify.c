@@ -34,6 +34,9 @@
  * timeouts plus this margin. The margin allows for a daemon restart.
  */
 #define WINDOW_US (60 * USEC_PER_SEC)
+/* How long a stop waits for unsent data, with and without a lease (G99). */
+#define DRAIN_US	(2 * USEC_PER_SEC)
+#define URGENT_DRAIN_US (100 * USEC_PER_MSEC)
 
 static struct verification **get_verification_slot(struct resources *r, uint16_t index)
 {
@@ -94,6 +97,19 @@ static void add_other_resources_option(const struct resources *r, const struct c
 		b->failed = true;
 }
 
+/* The wait takes at most half of the remaining time, so that it cannot make the stop time out. */
+static void add_drain_option(const struct resource_config *config, const struct driver_run *run,
+			     struct env_builder *b)
+{
+	uint64_t used_us = ha_time_since(clock_boottime(), run->began);
+	uint64_t left_us =
+		used_us < config->stop_timeout_us ? config->stop_timeout_us - used_us : 0;
+	uint64_t wait_us = run->urgent ? URGENT_DRAIN_US : DRAIN_US;
+
+	if (run->stop && !resource_is_plain_clone(config))
+		env_add(b, "drain=%" PRIu64, wait_us < left_us / 2 ? wait_us : left_us / 2);
+}
+
 static bool checks_isolation(const struct resource_config *config, enum verify_stage stage)
 {
 	return config->isolated && (stage == STAGE_AFTER || stage == STAGE_RECHECK);
@@ -143,6 +159,7 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 		*ret_declares |= option_declares_footprint_item(b.env[i]);
 	env_add(&b, "window=%" PRIu64,
 		resource->start_timeout_us + resource->stop_timeout_us + (uint64_t)WINDOW_US);
+	add_drain_option(resource, &r->runs[index], &b);
 	if (r->runs[index].urgent)
 		env_add(&b, "urgent=true");
 	if (stage == STAGE_VERIFY || checks_isolation(resource, stage))
@@ -198,7 +215,8 @@ static void evaluate_stage_result(const struct resource_config *config, struct v
 		(void)snprintf(v->text, sizeof v->text,
 			       "cannot list the mounts and addresses before the start: %.40s",
 			       end->text);
-	} else if (v->stage == STAGE_AFTER && proc_succeeded(end) && end->has_reason) {
+	} else if ((v->stage == STAGE_AFTER || v->stage == STAGE_FORGET) && proc_succeeded(end) &&
+		   end->has_reason) {
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 		log_warning("resource %s: %s", config->name, end->text);
 	} else if (!proc_succeeded(end) && !v->aborted) {

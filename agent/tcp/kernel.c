@@ -132,7 +132,13 @@ static void on_socket_message(struct bytes message, const struct netlink_request
 			       .remote_port = m.id.idiag_dport},
 		.state = m.idiag_state,
 		.family = m.idiag_family,
-		.id = m.id};
+		.id = m.id,
+		.has_file = m.idiag_inode != 0,
+		.has_timer = m.idiag_timer != 0,
+		.retries = m.idiag_retrans,
+		.unacknowledged = m.idiag_wqueue};
+	(void)read_attribute((struct bytes){message.data + sizeof m, message.size - sizeof m},
+			     INET_DIAG_CGROUP_ID, &s.cgroup, sizeof s.cgroup);
 	request->on_socket(&s, request->userdata);
 }
 

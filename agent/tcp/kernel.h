@@ -16,6 +16,11 @@ struct tcp_socket {
 	uint8_t state; /* such as TCP_ESTABLISHED */
 	uint8_t family;
 	struct inet_diag_sockid id;
+	bool has_file;		 /* A process has the socket open. */
+	bool has_timer;		 /* The kernel will retransmit, or probe the peer. */
+	uint8_t retries;	 /* consecutive retransmissions or probes without an answer */
+	uint32_t unacknowledged; /* bytes in the send queue */
+	uint64_t cgroup;	 /* ID of the cgroup in which the socket was created; 0: unknown */
 };
 
 /* Calls `fn` for each socket of either IP version whose state has its bit set in `states`. */

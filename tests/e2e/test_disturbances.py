@@ -198,3 +198,14 @@ def test_other_users_do_not_affect_a_service(c):
     c.run('n1', 'holdfast service add mine --isolate')
     mounts = '/proc/$(systemctl show --value -p MainPID mine)/mounts'
     c.run(c.group('n1', 'mine')['current'], f'grep "^nas /srv fuse ro" {mounts}')
+
+
+@pytest.mark.slow
+def test_parking_drops_packets_that_wait_for_arp(c):
+    c.install_unit(f'ExecStart={SERVER} 8080')
+    c.add_service()
+    c.run('n1', 'ip ntable change name arp_cache dev eth0 mcast_probes 600')
+    c.run('n1', 'echo >/dev/udp/10.0.0.77/9; ip neigh show 10.0.0.77 | grep INCOMPLETE')
+    c.block('n1')
+    c.wait_for('n1', '! ip neigh show 10.0.0.77 | grep INCOMPLETE')
+    assert c.group('n1', 'app')['parked']

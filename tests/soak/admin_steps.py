@@ -597,10 +597,6 @@ def crash_kernel(s, p):
 
 def pull_cables(s, p, links, is_symmetric):
     def plug():
-        # Packets that have passed the lease filter wait for up to 3 s for an ARP reply, which is a
-        # known limit of isolation. The flush makes the outage appear longer than that.
-        if s.rig.has_outside and s.rig.has_power(p.node) and not hasattr(p, 'arp_queue'):
-            s.rig.ip(p.node, 'neigh flush all')
         s.rig.set_cables(p.node, links, True)
         for node in s.rig.names:  # A node that has lost a fence race may have stayed off.
             s.power_on(node, FENCE_TIMEOUT)
@@ -718,7 +714,10 @@ def stop_daemon(s, p):
 def lose_clients(s, p):
     """The node keeps its lease, so it stops its services while their data is still queued."""
     pull_cables(s, p, (0,), False)
-    s.wait('the floating IP to move', lambda: s.observe().nodes.get('ip') not in (None, p.node))
+    if hasattr(p, 'stop'):  # No node may take over before the stop has ended.
+        s.pause(2)
+    elif not hasattr(p, 'brief'):
+        s.wait('the address to move', lambda: s.observe().nodes.get('ip') not in (None, p.node))
 
 
 # These faults end the node's lease, so the other node must take over even if a stop hangs.
@@ -733,9 +732,12 @@ LEASE_FAULTS = {
     'hung-daemon': hang_daemon,
     'lost-daemon': lose_daemon,
 }
-RANDOM_FAULTS = {**LEASE_FAULTS, 'killed-daemon': restart_daemon, 'stopped-daemon': stop_daemon}
-# A known limit, which only --replay injects; see README.md.
-FAULTS = {**RANDOM_FAULTS, 'client-cable': lose_clients}
+FAULTS = {
+    **LEASE_FAULTS,
+    'killed-daemon': restart_daemon,
+    'stopped-daemon': stop_daemon,
+    'client-cable': lose_clients,
+}
 # For how many seconds a stop continues to hang after the repair. The rigs' stop_timeout is 8 s.
 STOP_OVERRUN = {'hangs': 0.7, 'times-out': 9}
 
@@ -776,7 +778,7 @@ def count_takeovers(s, before):
     'fault',
     10,
     is_idle_and_isolated,
-    fault=(*RANDOM_FAULTS, 'hung-daemon', 'heartbeats'),
+    fault=(*FAULTS, 'hung-daemon', 'heartbeats'),
     on=('owner',) * 8 + ('peer', 'witness'),
     stop=[None] * 16 + ['hangs'] * 7 + ['times-out'],
     during=[None] * 10 + [f'{name}@{delay}' for name in ('move', 'apply') for delay in DELAYS],
