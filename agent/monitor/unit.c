@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The systemd monitor asks systemd over the system bus whether a unit is active. */
 #include "agent/monitor/worker.h"
+#include "lib/util/systemd_bus.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -33,7 +34,7 @@ static int query_unit_state(const char *name, struct unit_query *unit)
 {
 	static const char *const properties[PROPERTY_COUNT_] = {"ActiveState", "SubState",
 								"LoadState"};
-	int r = sd_bus_open_system(&unit->bus);
+	int r = systemd_bus_open(&unit->bus);
 
 	if (r >= 0) /* disable the D-Bus timeout, because the check has its own */
 		r = sd_bus_set_method_call_timeout(unit->bus, UINT64_MAX);

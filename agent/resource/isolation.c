@@ -5,6 +5,7 @@
 #include "agent/resource/systemd_internal.h"
 #include "lib/proc/cgroup.h"
 #include "lib/util/file.h"
+#include "lib/util/systemd_bus.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -24,7 +25,7 @@ int isolation_open_unit_cgroup(const char *unit, pid_t *ret_main)
 {
 	_cleanup_(sd_bus_flush_close_unrefp) sd_bus *bus = NULL;
 	_cleanup_free_ char *path = NULL, *state = NULL, *cgroup = NULL;
-	int r = sd_bus_open_system(&bus);
+	int r = systemd_bus_open(&bus);
 	uint32_t pid = 0;
 
 	if (r >= 0)

@@ -17,6 +17,7 @@
 #include "include/core.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
+#include "lib/util/systemd_bus.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -196,7 +197,7 @@ int systemd_connect(struct systemd *systemd)
 		return 0;
 	if (systemd->disconnect_source)
 		return -ENOTCONN; /* the operations of the lost connection must be failed first */
-	r = sd_bus_open_system(&bus);
+	r = systemd_bus_open(&bus);
 	if (r < 0)
 		return r;
 	/* fails only if `bus` is invalid */

@@ -5,6 +5,7 @@
 #include "include/proc.h"
 #include "lib/proc/cgroup.h"
 #include "lib/util/file.h"
+#include "lib/util/systemd_bus.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -34,7 +35,7 @@ static void unit_close(const struct unit *u)
 
 static bool unit_open(const char *name, struct unit *ret)
 {
-	return sd_bus_open_system(&ret->bus) >= 0 &&
+	return systemd_bus_open(&ret->bus) >= 0 &&
 	       sd_bus_path_encode(UNIT_PREFIX, name, &ret->path) >= 0;
 }
 

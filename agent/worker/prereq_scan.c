@@ -6,6 +6,7 @@
 #include "agent/node/prereq_client.h"
 #include "include/config_mounts.h"
 #include "lib/util/file.h"
+#include "lib/util/systemd_bus.h"
 
 #include <arpa/inet.h>
 #include <dirent.h>
@@ -348,7 +349,7 @@ static void check_unit(struct scan *s, const char *unit)
 	_cleanup_free_ char *state = NULL;
 	const char *object;
 
-	if (!is_unit_file_expected(s, unit) || (!s->bus && sd_bus_open_system(&s->bus) < 0) ||
+	if (!is_unit_file_expected(s, unit) || (!s->bus && systemd_bus_open(&s->bus) < 0) ||
 	    sd_bus_call_method(s->bus, SYSTEMD_BUS_NAME, SYSTEMD_BUS_PATH,
 			       SYSTEMD_BUS_NAME ".Manager", "LoadUnit", NULL, &reply, "s",
 			       unit) < 0 ||

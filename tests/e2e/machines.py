@@ -39,6 +39,12 @@ PROMPTS_MAX = 30
 BOUNDING_SET = (
     '-sys_time,-sys_module,-sys_rawio,-syslog,-audit_control,-mac_admin,-wake_alarm,-block_suspend'
 )
+STOP_BUS = 'systemctl mask --runtime --now dbus.socket dbus.service'
+START_BUS = 'systemctl unmask --runtime dbus.socket dbus.service; systemctl start dbus'
+# Without the bus and its own socket, systemd can be reached only through HIDDEN_SYSTEMD (G22c).
+HIDDEN_SYSTEMD = 'unshare --mount sh -c "umount /run/systemd/private; {}"'
+HIDE_SYSTEMD = f'mount --bind /dev/null /run/systemd/private; {HIDDEN_SYSTEMD.format(STOP_BUS)}'
+REVEAL_SYSTEMD = f'umount /run/systemd/private; {START_BUS}'
 CONFIG = '/etc/holdfast/holdfast.conf'
 WATCHDOG_LOG = '/var/log/watchdog'
 # The device has a slice of its own, which keeps running when the rest of the node hangs.

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from machines import Machines
+from machines import HIDE_SYSTEMD, REVEAL_SYSTEMD, STOP_BUS, Machines
 
 pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
 
@@ -56,15 +56,29 @@ def wait_for_answers(c, nodes, owner, after):
 @pytest.mark.parametrize('blind, other', [('n2', 'n3'), ('n3', 'n2')])
 def test_one_standby_of_two_cannot_probe(use_cluster, blind, other):
     c = create_cluster(use_cluster, has_witness=False)
-    c.run(blind, 'systemctl mask --runtime --now dbus.socket dbus.service')
+    c.run(blind, HIDE_SYSTEMD)
     wait_for_answers(c, c.names, 'n1', None)
     c.die('n1')
     c.wait_members(other, ['n2', 'n3'])
     c.wait('the end of the lease', lambda: c.events(other, 'takeover-safe'))
     assert c.status(other)['verdict']['level'] == 'down'
     c.run(other, '! systemctl is-active app')
-    c.run(blind, 'systemctl unmask --runtime dbus.socket dbus.service; systemctl start dbus')
+    c.run(blind, REVEAL_SYSTEMD)
     c.wait_group(other, 'g', current=['n2', 'n3'])
+
+
+def test_standby_without_dbus_does_not_prevent_a_failover(use_cluster):
+    c = create_cluster(use_cluster, has_witness=False)
+    c.expect_double_start('app.service')
+    c.run('n3', STOP_BUS)
+    for count in (1, 2):  # The reconnection finds the first copy, and a signal the second.
+        c.run('n3', 'systemctl start app')
+        c.wait('the stop of the copy', lambda n=count: len(c.events('n3', 'resource-offline')) >= n)
+    wait_for_answers(c, c.names, 'n1', 'n2')
+    c.die('n1')
+    c.wait_group('n2', 'g', current=['n2'])
+    c.run('n2', 'holdfast group move g n3 --wait')
+    c.run('n3', 'systemctl is-active app && ! systemctl is-active dbus')
 
 
 def test_last_start_on_the_only_standby_has_failed(use_cluster):

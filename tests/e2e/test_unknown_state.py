@@ -5,7 +5,7 @@ node has assumed that it is stopped, and must not stop without a reason (G22, G3
 import pytest
 
 from lib import check
-from machines import CONFIG, Machines
+from machines import CONFIG, HIDDEN_SYSTEMD, HIDE_SYSTEMD, REVEAL_SYSTEMD, Machines
 
 pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
 
@@ -272,16 +272,17 @@ def test_probe_is_repeated_when_the_agent_can_be_executed(c):
     c.wait('the second copy to be stopped', lambda: c.nodes_with(7001) == ['n1'])
 
 
-def test_unit_is_unknown_while_the_bus_is_down(c):
+def test_unit_is_unknown_while_systemd_is_unreachable(c):
     c.create(unit('db.service'))
     c.run('n1', 'holdfast group stop g --wait')
-    c.run('n2', 'systemctl mask --runtime --now dbus.socket dbus.service; systemctl start db')
+    c.run('n2', HIDE_SYSTEMD)
+    c.run('n2', HIDDEN_SYSTEMD.format('systemctl start db'))
     c.wait(
         'the status to report the failed probe',
         lambda: 'unknown whether resource db runs on n2' in str(c.status('n3')['verdict']),
     )
     c.run('n1', 'holdfast group start g --no-wait')
-    c.run('n2', 'systemctl unmask --runtime dbus.socket dbus.service; systemctl start dbus')
+    c.run('n2', REVEAL_SYSTEMD)
     c.wait_online('n2')
     assert c.nodes_with(7002) == ['n2']
 
@@ -367,7 +368,7 @@ def test_stop_command_during_a_resource_restart(c):
 def test_changed_type_ends_a_failed_probe(c):
     c.create(unit('db.service'))
     c.run('n1', 'holdfast group stop g --wait')
-    c.run('n2', 'systemctl mask --runtime --now dbus.socket dbus.service')
+    c.run('n2', HIDE_SYSTEMD)
     c.wait('the failed probe', lambda: 'unknown whether' in str(c.status('n1')['verdict']))
     c.write('n1', '/root/new.conf', CLUSTER.format(resources=EXEC.replace('"svc"', '"db"')))
     c.run('n1', 'holdfast config apply /root/new.conf --yes; holdfast group start g --no-wait')

@@ -14,7 +14,7 @@ from admin_oracles import Violation, check_healthy
 from admin_rigs import FAILING, FENCE_TIMEOUT
 from admin_session import COMMAND_LIMIT, SETTLE_LIMIT
 from admin_steps import WAIT, action, any_node, repair
-from machines import ENVIRONMENT
+from machines import ENVIRONMENT, HIDE_SYSTEMD, REVEAL_SYSTEMD
 
 AGREEMENT_LIMIT = 15  # seconds; the state can change between two commands
 TAKEOVER_LIMIT = 8  # seconds after which a group that has not failed over counts as lost
@@ -192,13 +192,8 @@ def verify_prediction(s, p):
 
 # ---- Obstacles to a failover ----
 
-BUS = 'dbus.socket dbus.service'
 SCRIPTED = {
-    'no-probe': Breakage(
-        f'systemctl mask --runtime --now {BUS}',
-        f'systemctl unmask --runtime {BUS}; systemctl start dbus',
-        has('app'),
-    ),
+    'no-probe': Breakage(HIDE_SYSTEMD, REVEAL_SYSTEMD, has('app')),
     **{name: BREAKAGES[name] for name in ('masked-unit', 'unit-account', 'fence-secret')},
     'arbiter': BREAKAGES['arbiter']._replace(applies=lambda rig: rig.is_arbiter_pair),
 }
