@@ -9,6 +9,12 @@
 /* ---- agent/core/group/unmanaged.c: resources that run here although no daemon started them (G22)
  * ---- */
 void unmanaged_on_probe_result(struct core *c, const struct core_event *event);
+/* Sets `marked` for all direct and indirect dependencies of the group's marked resources. */
+void group_mark_dependencies(const struct core *c, const struct group *g, bool *marked);
+/* Whether the service depends on storage, all of which is known to be inactive here (G37b). */
+bool unmanaged_lacks_storage(const struct core *c, uint16_t index);
+/* Leaves a resource unknown whose precautionary stop has failed, and schedules a retry (G37b). */
+void unmanaged_on_stop_failed(struct core *c, uint16_t index);
 /* Rechecks the group's resources on this node when maintenance mode ends (G37). */
 void unmanaged_track_maintenance(struct core *c, uint16_t group);
 /* Returns the enum unmanaged_state that this node reports for the group. */

@@ -321,6 +321,23 @@ def test_disk_stays_in_use_on_the_standby(use_cluster):
     c.wait('the next poll to end the warning', lambda: not reported('is in use on n2'), 150)
 
 
+def test_script_on_the_shared_disk_is_restarted_by_hand(use_cluster):
+    c = use_cluster(Services())
+    c.add_disk('/dev/shared')
+    c.up().write('n1', '/root/disk/svc', SCRIPT)
+    c.run('n1', 'chmod 755 /root/disk/svc; mkfs.ext4 -q -d /root/disk /dev/shared')
+    c.create(
+        '{ name = "data"; type = "disk"; device = "/dev/shared"; mount_point = "/srv/d"; }',
+        EXEC.replace('/opt/', '/srv/d/'),
+    )
+    c.run('n1', 'holdfast maintenance on; /srv/d/svc stop; /srv/d/svc start')
+    c.wait('the exit to be noticed', lambda: c.events('n1', 'resource-lost'))
+    c.run('n1', 'holdfast maintenance off')
+    c.wait_online('n1')
+    c.wait_for_only_copy('n1')
+    assert 'storage is not active' in str(c.events('n2', 'resource-offline'))
+
+
 def test_ocf_service_that_runs_badly_on_the_standby(c):
     """Its monitor returns a generic error, which does not show that the service is stopped."""
     c.install_agent().create(OCF)

@@ -92,6 +92,49 @@ story a missing program does not hold back a group that ran throughout maintenan
 	n1 gets PREREQ group=g0 prereq=PREREQ_MISSING; n0 requests CLUSTER_SUSPEND -> ACCEPTED
 	n0 requests CLUSTER_RESUME -> ACCEPTED; power off n0; within 1s g0 on n2
 
+story the owner does not stop a lost service before the standbys are checked (G37)
+	r1 was stopped by hand on n0 and needs PROBE; clear n_stopped
+	n0 requests CLUSTER_RESUME -> ACCEPTED; n2 does not find r1; during 2s n_stopped = 0
+	n1 does not find r1; within 1s n0.r1 = RESOURCE_ONLINE
+
+story a monitor does not stop a service before the standbys are checked (G37)
+	two plain groups; add check m0 of r1; give r1 recheck=RECHECK_PROBE; start all
+	n0 requests CLUSTER_SUSPEND -> ACCEPTED; n0 requests CLUSTER_RESUME -> ACCEPTED
+	m0 finds an error on n0; no event MONITOR_RESTART
+	n1 does not find r1; n2 does not find r1; wait 1s
+	m0 finds an error on n0; event MONITOR_RESTART once
+
+define the stop of r1 fails on n1 after maintenance, and r0 is a $purpose
+	cluster of 3; give r0 address=no purpose=PURPOSE_$purpose recheck=RECHECK_PROBE
+	give r1 recheck=RECHECK_STOP stop_final=FINAL_REBOOT; boot all; within 10s g0 on n0
+	n0 requests CLUSTER_SUSPEND -> ACCEPTED; n0 gets RESOURCE_LOST resource=r1 text="exited"
+	wait 1s; set stuck[n1]={r1}; n0 requests CLUSTER_RESUME -> ACCEPTED; n2 does not find r0
+
+story a failed stop after maintenance is repeated, and takes no final action (G37b)
+	the stop of r1 fails on n1 after maintenance, and r0 is a SERVICE; n1 does not find r0
+	during 40s n0.r1 = RESOURCE_START_FAILED; n1.r1 = RESOURCE_UNKNOWN
+	event RESOURCE_STOP_FAILED 2 times; no event FINAL_ACTION
+	set stuck[n1]={}; within 31s n0.r1 = RESOURCE_ONLINE
+
+story a start command repeats that stop at once (G37b)
+	the stop of r1 fails on n1 after maintenance, and r0 is a SERVICE; n1 does not find r0
+	set stuck[n1]={}; n0 requests GROUP_START of g0; within 1s n0.r1 = RESOURCE_ONLINE
+
+story stopping the node releases a group whose stop command fails there (G37b)
+	the stop of r1 fails on n1 after maintenance, and r0 is a SERVICE; n1 does not find r0
+	n0 requests NODE_STOP for n1 -> ACCEPTED; within 1s n0.r1 = RESOURCE_ONLINE
+	wait 40s; event RESOURCE_STOP_FAILED once
+
+story a stop command need not work on a node without the service's disk (G37b)
+	the stop of r1 fails on n1 after maintenance, and r0 is a STORAGE
+	during 1s n0.r1 = RESOURCE_START_FAILED
+	n1 does not find r0; within 1s n0.r1 = RESOURCE_ONLINE; no event RESOURCE_STOP_FAILED
+
+story a stop command must work on a node that uses the service's disk (G37b)
+	the stop of r1 fails on n1 after maintenance, and r0 is a STORAGE; n1 finds r0 DISK_IN_USE
+	during 1s n0.r1 = RESOURCE_START_FAILED; n1.r1 = RESOURCE_UNKNOWN
+	n1 does not find r0; within 31s n0.r1 = RESOURCE_ONLINE
+
 story a failed probe holds the group back until a probe succeeds (G22b)
 	cluster of 3; n2 probes r1; n2 finds r1 PROBE_FAILED; during 10s g0 nowhere
 	n2 probes r1; n2 finds r1 PROBE_FAILED; event RESOURCE_UNKNOWN once

@@ -188,8 +188,7 @@ static bool is_out_of_start_retries(const struct core *c, uint16_t i)
 	       r->failures > c->cfg.resources[i].start_retries;
 }
 
-/* Sets `marked` for all direct and indirect dependencies of the group's marked resources. */
-static void mark_dependencies(const struct core *c, const struct group *g, bool *marked)
+void group_mark_dependencies(const struct core *c, const struct group *g, bool *marked)
 {
 	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
 		for (uint8_t d = 0; marked[i] && d < c->cfg.resources[i].n_deps; d++)
@@ -235,9 +234,9 @@ static void retry_failed_resources(struct core *c, uint16_t group)
 		failed[i] = is_out_of_start_retries(c, i);
 		below_disk[i] = failed[i] && c->cfg.resources[i].purpose == PURPOSE_STORAGE;
 	}
-	mark_dependencies(c, g, below_disk);
+	group_mark_dependencies(c, g, below_disk);
 	if (find_sound_services(c, g, in_use))
-		mark_dependencies(c, g, in_use);
+		group_mark_dependencies(c, g, in_use);
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
 		if (failed[i] ||
 		    (below_disk[i] && !in_use[i] && c->cfg.resources[i].purpose == PURPOSE_STORAGE))
@@ -263,6 +262,10 @@ static void apply_new_attempt(struct core *c, uint16_t group)
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
 		struct resource *r = &c->groups.resources[i];
 
+		if (requested && r->in_doubt) {
+			r->stop_tries = 0;
+			core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
+		}
 		if (r->state == RESOURCE_STOP_FAILED) {
 			r->stop_tries = 0;
 			r->deadline = c->now;
@@ -529,7 +532,9 @@ static void begin_resource_operation(struct core *c, uint16_t index, uint8_t sta
 	r->adopting = state == RESOURCE_STARTING && r->unmanaged == UNMANAGED_RUNNING;
 	r->state = state;
 	r->unmanaged = UNMANAGED_NONE;
-	r->probe_failed = r->in_doubt = false;
+	r->probe_failed = false;
+	r->in_doubt &=
+		state == RESOURCE_STOPPING && c->cfg.resources[index].recheck == RECHECK_STOP;
 	r->upgrade = UPGRADE_NONE;
 	r->operation = core_next_operation_id(c);
 	r->killed = false;
@@ -692,10 +697,18 @@ static void on_stop_failed(struct core *c, uint16_t index)
 	(void)group_take_final_action(c, cfg->stop_final, cfg->final_alone, &origin);
 }
 
-static void on_stop_finished(struct core *c, uint16_t index, bool ok, const char *text)
+static void on_stop_finished(struct core *c, uint16_t index, enum resource_result result,
+			     const char *text)
 {
 	struct resource *r = &c->groups.resources[index];
+	bool precaution = r->in_doubt && !c->groups.entries[c->cfg.resources[index].group].run;
+	bool ok = result == RESOURCE_RESULT_OK;
 
+	r->in_doubt = false;
+	if (precaution && result == RESOURCE_RESULT_FAILED && unmanaged_lacks_storage(c, index)) {
+		ok = true;
+		text = "its stop command has failed, but its storage is not active on this node";
+	}
 	core_set_event_text(
 		core_log_resource_event(c, ok ? EVENT_RESOURCE_OFFLINE : EVENT_RESOURCE_STOP_FAILED,
 					index),
@@ -703,7 +716,10 @@ static void on_stop_finished(struct core *c, uint16_t index, bool ok, const char
 	r->state = ok ? RESOURCE_OFFLINE : RESOURCE_STOP_FAILED;
 	r->operation = 0;
 	if (!ok) {
-		on_stop_failed(c, index);
+		if (precaution)
+			unmanaged_on_stop_failed(c, index);
+		else
+			on_stop_failed(c, index);
 		return;
 	}
 	r->stop_tries = 0;
@@ -720,7 +736,7 @@ static void on_operation_finished(struct core *c, uint16_t index, enum resource_
 		on_start_finished(c, index, result, text);
 		r->operation = 0;
 	} else {
-		on_stop_finished(c, index, result == RESOURCE_RESULT_OK, text);
+		on_stop_finished(c, index, result, text);
 	}
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS);
 }
@@ -1044,7 +1060,8 @@ static bool handle_resource_failures(struct core *c, uint16_t group)
 	const struct group *g = &c->groups.entries[group];
 	bool proceed = true, sound[RESOURCES_MAX];
 
-	if (group_in_maintenance_mode(c, group))
+	/* A service that was restarted by hand may work, and could not be started again (G37). */
+	if (group_in_maintenance_mode(c, group) || g->awaits_recheck)
 		return !any_resource_failed(c, g);
 	for (uint16_t i = g->first; g->run && i < g->first + g->n; i++) {
 		const struct resource *r = &c->groups.resources[i];
@@ -1239,9 +1256,7 @@ static void update_group_state(struct core *c, uint16_t group)
  */
 static ha_time resource_next_deadline(const struct core *c, const struct resource *r)
 {
-	return r->state == RESOURCE_STOP_FAILED && ha_time_reached(r->deadline, c->now)
-		       ? HA_TIME_NEVER
-		       : r->deadline;
+	return !r->operation && ha_time_reached(r->deadline, c->now) ? HA_TIME_NEVER : r->deadline;
 }
 
 /* A retry reports one failure, so that other nodes can tell it from a first start (G20a). */

@@ -342,6 +342,9 @@ static bool is_recovery_suspended(const struct core *c, const struct core_monito
 {
 	uint16_t group = recovery_target_group(c, cfg);
 
+	/* No node could start the group again before the standbys have been checked (G37). */
+	if (group != UINT16_MAX && c->groups.entries[group].awaits_recheck)
+		return true;
 	return core_in_maintenance_mode(c) || c->desired.nodes[c->self].maintenance ||
 	       (group == UINT16_MAX ? node_owns_group_in_maintenance(c, c->self)
 				    : group_in_maintenance_mode(c, group));

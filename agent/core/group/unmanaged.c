@@ -100,6 +100,35 @@ static bool is_lost_on_owner(const struct core *c, uint16_t group, uint16_t inde
 	return state != RESOURCE_ONLINE && state != RESOURCE_STARTING;
 }
 
+/* The local state of the storage below a resource. Of several states, the last one counts. */
+enum storage_below { BELOW_NONE, BELOW_INACTIVE, BELOW_MAYBE_ACTIVE, BELOW_PROBING };
+
+static enum storage_below classify_storage(const struct core *c, uint16_t index)
+{
+	const struct resource *r = &c->groups.resources[index];
+
+	if (c->cfg.resources[index].purpose != PURPOSE_STORAGE)
+		return BELOW_NONE;
+	if (r->unmanaged == UNMANAGED_PROBING && c->cfg.resources[index].recheck == RECHECK_PROBE)
+		return BELOW_PROBING;
+	return r->state == RESOURCE_OFFLINE && r->unmanaged == UNMANAGED_NONE ? BELOW_INACTIVE
+									      : BELOW_MAYBE_ACTIVE;
+}
+
+static enum storage_below find_storage_below(const struct core *c, uint16_t index)
+{
+	const struct group *g = &c->groups.entries[c->cfg.resources[index].group];
+	enum storage_below found = BELOW_NONE;
+	bool below[RESOURCES_MAX] = {false};
+
+	below[index] = true;
+	group_mark_dependencies(c, g, below);
+	for (uint16_t i = g->first; i < index; i++)
+		if (below[i] && classify_storage(c, i) > found)
+			found = classify_storage(c, i);
+	return found;
+}
+
 /*
  * Makes the state of the group's stopped resources unknown. A resource without a probe is stopped
  * only where the group does not run, and only if `may_stop` is set or the owner has lost it.
@@ -107,20 +136,18 @@ static bool is_lost_on_owner(const struct core *c, uint16_t group, uint16_t inde
 static void recheck_resources(struct core *c, uint16_t group, bool may_stop)
 {
 	const struct group *g = &c->groups.entries[group];
-	bool on_storage[RESOURCES_MAX] = {false}, any = false;
+	bool any = false;
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
 		const struct core_resource_config *cfg = &c->cfg.resources[i];
 		struct resource *r = &c->groups.resources[i];
 
-		for (uint8_t d = 0; d < cfg->n_deps; d++)
-			on_storage[i] |= on_storage[cfg->deps[d]] ||
-					 c->cfg.resources[cfg->deps[d]].purpose == PURPOSE_STORAGE;
 		if (r->state != RESOURCE_OFFLINE || r->unmanaged == UNMANAGED_DISK_IN_USE)
 			continue;
 		/* An agent may need files on the group's disk, which has a check of its own. */
 		if (cfg->recheck == RECHECK_PROBE)
-			r->in_doubt = !on_storage[i] || cfg->purpose == PURPOSE_STORAGE;
+			r->in_doubt = find_storage_below(c, i) == BELOW_NONE ||
+				      cfg->purpose == PURPOSE_STORAGE;
 		else if (cfg->recheck == RECHECK_STOP && !g->run &&
 			 (may_stop || is_lost_on_owner(c, group, i)))
 			r->in_doubt = true;
@@ -133,22 +160,54 @@ static void recheck_resources(struct core *c, uint16_t group, bool may_stop)
 		core_log_group(c, EVENT_GROUP_RECHECK, group, c->self);
 }
 
+/* Whether the stop command has failed, and is not to be repeated yet. */
+static bool awaits_retry(const struct core *c, const struct resource *r)
+{
+	return r->stop_tries &&
+	       (!ha_time_reached(r->deadline, c->now) || local_hb(c)->mode != NODE_MODE_ONLINE);
+}
+
 /*
  * Has the resources without a probe stopped. The stop waits for a missing prerequisite, such as its
- * program, because a failed stop can reset the node (G15).
+ * program, and for the probes of its storage, which decide what a failure means (G37b).
  */
 static void stop_resources_in_doubt(struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
+	bool probing = false;
 
+	/* All stops begin together, so that they keep their order. */
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		probing |= awaits_stop_command(c, i) && find_storage_below(c, i) == BELOW_PROBING;
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
 		if (!awaits_stop_command(c, i))
 			continue;
 		if (g->unmet_prereq == PREREQ_MISSING)
 			on_probe_failed(c, i, "its stop command waits for a missing prerequisite");
-		else
+		else if (awaits_retry(c, &c->groups.resources[i]))
+			on_probe_failed(c, i, "its stop command has failed");
+		else if (!probing)
 			c->groups.resources[i].state = RESOURCE_UNKNOWN;
 	}
+}
+
+bool unmanaged_lacks_storage(const struct core *c, uint16_t index)
+{
+	return c->cfg.resources[index].purpose != PURPOSE_STORAGE &&
+	       find_storage_below(c, index) == BELOW_INACTIVE;
+}
+
+void unmanaged_on_stop_failed(struct core *c, uint16_t index)
+{
+	struct resource *r = &c->groups.resources[index];
+
+	r->state = RESOURCE_OFFLINE;
+	r->unmanaged = UNMANAGED_PROBING;
+	r->in_doubt = true;
+	r->stop_tries = 1;
+	r->deadline = ha_time_add(c->now, STOP_RETRY_US);
+	c->groups.entries[c->cfg.resources[index].group].stopping_misplaced = true;
+	on_probe_failed(c, index, "its stop command has failed");
 }
 
 /* Whether all other members have seen the end of maintenance mode, and run nothing of the group. */
