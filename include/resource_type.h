@@ -100,6 +100,8 @@ struct resource_type {
 
 	/* Whether the driver has the callbacks probe() and reconcile() (include/resource.h). */
 	bool has_probe, has_reconcile;
+	/* With `has_probe`: whether this resource has what a probe needs. NULL means true. */
+	bool (*can_probe)(const struct resource_config *resource);
 	/*
 	 * The driver is not notified when the resource fails, so a monitor polls it. See
 	 * resource_get_monitor_ops().
@@ -120,6 +122,12 @@ static inline bool resource_is_plain_clone(const struct resource_config *resourc
 {
 	return resource->everywhere && resource->type &&
 	       !(resource->type->is_promotable && resource->type->is_promotable(resource));
+}
+
+static inline bool resource_has_probe(const struct resource_config *resource)
+{
+	return resource->type->has_probe &&
+	       (!resource->type->can_probe || resource->type->can_probe(resource));
 }
 
 static inline bool resource_is_self_fencing(const struct resource_config *resource)

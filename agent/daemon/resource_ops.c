@@ -293,7 +293,7 @@ bool resource_defer_loss(struct agent *agent, const struct core_event *event)
 	char text[EVENT_TEXT_SIZE];
 
 	if (event->type != CORE_EVENT_RESOURCE_LOST || i >= config->n_resources ||
-	    config->resources[i].type->is_address || !config->resources[i].type->has_probe)
+	    config->resources[i].type->is_address || !resource_has_probe(&config->resources[i]))
 		return false;
 	core_get_group_info(agent->ctx.core, config->resources[i].group, clock_boottime(), &info);
 	if (!info.in_maintenance)
@@ -317,6 +317,14 @@ void resource_probe_deferred(struct agent *agent)
 		resource_probe_all(agent);
 }
 
+/* A status command can be added while the resource runs, and counts as no change (G37c). */
+static bool has_gained_probe(const struct resource_config *r, const struct config *old)
+{
+	int before = config_find_resource(old, r->name);
+
+	return before >= 0 && resource_has_probe(r) && !resource_has_probe(&old->resources[before]);
+}
+
 void resource_probe_changed(struct agent *agent, const struct config *old)
 {
 	const struct config *config = agent->ctx.config;
@@ -326,14 +334,16 @@ void resource_probe_changed(struct agent *agent, const struct config *old)
 		bool probes = !r->type->is_address && can_host_group(agent, r->group);
 
 		/* A probe that has failed is not repeated for what the resource is now (G22b). */
-		if (!(probes && r->type->has_probe && !r->everywhere) &&
+		if (!(probes && resource_has_probe(r) && !r->everywhere) &&
 		    core_get_resource_state(agent->ctx.core, i, agent->ctx.self) ==
 			    RESOURCE_UNKNOWN)
 			agent->ctx.post_event(
 				&agent->ctx,
 				&(struct core_event){.type = CORE_EVENT_UNMANAGED,
 						     .unmanaged = {i, UNMANAGED_NONE, NULL}});
-		if (probes && config_classify_change(config, old, i) != CONFIG_RESOURCE_UNCHANGED)
+		if (probes &&
+		    (config_classify_change(config, old, i) != CONFIG_RESOURCE_UNCHANGED ||
+		     has_gained_probe(r, old)))
 			resources_probe(agent->resources, i);
 	}
 	/*

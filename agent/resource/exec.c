@@ -4,13 +4,14 @@
 #include "agent/resource/driver.h"
 #include "lib/config/resource/exec.h"
 
-static int run_configured_command(const struct resource_command *cmd)
+/* The status action of an LSB init script exits with 1 to 3 if the service is dead or stopped. */
+enum { LSB_NOT_RUNNING = 3, SHELL_CANNOT_EXECUTE = 126, SHELL_NOT_FOUND = 127 };
+
+static int run_command(const struct resource_command *cmd, char *const *argv)
 {
 	const struct exec_priv *priv = cmd->priv;
 	struct exec_context context = cmd->context;
-	char *const *const argv[] = {priv->start, priv->stop, priv->promote, priv->demote};
-	struct proc_program program = {.argv = argv[2 * cmd->role_change + cmd->stop],
-				       .user = priv->user};
+	struct proc_program program = {.argv = argv, .user = priv->user};
 	char **env;
 	int r;
 
@@ -19,6 +20,33 @@ static int run_configured_command(const struct resource_command *cmd)
 	r = resources_run_program(cmd, &program);
 	(void)exec_env_free(env);
 	return r;
+}
+
+static int run_configured_command(const struct resource_command *cmd)
+{
+	const struct exec_priv *priv = cmd->priv;
+	char *const *const argv[] = {priv->start, priv->stop, priv->promote, priv->demote};
+
+	return run_command(cmd, argv[2 * cmd->role_change + cmd->stop]);
+}
+
+static int run_status_command(const struct resource_command *cmd)
+{
+	return run_command(cmd, ((const struct exec_priv *)cmd->priv)->status);
+}
+
+static bool is_unusable_status(int status)
+{
+	return status == SHELL_CANNOT_EXECUTE || status == SHELL_NOT_FOUND;
+}
+
+static enum resource_probe_result evaluate_status_exit(const struct proc_result *end)
+{
+	if (end->code == 0)
+		return RESOURCE_PROBE_RUNNING;
+	return end->code <= LSB_NOT_RUNNING || is_unusable_status(end->code)
+		       ? RESOURCE_PROBE_STOPPED
+		       : RESOURCE_PROBE_UNKNOWN;
 }
 
 static bool watches_processes(const struct resource_config *resource)
@@ -42,6 +70,9 @@ const struct resource_driver exec_driver = {
 	.start_stop = run_configured_command,
 	.error_prefix = {"cannot start a process", "cannot start a process"},
 	.kill = resources_kill_program,
+	.probe = run_status_command,
+	.evaluate_probe = evaluate_status_exit,
+	.is_unusable_status = is_unusable_status,
 	.watches_processes = watches_processes,
 	.footprint = add_footprint_options,
 };

@@ -36,6 +36,7 @@ struct driver_run {
 	bool background;   /* a probe whose result the core is not waiting for */
 	bool probe_again;  /* discard the result of this probe, and repeat it */
 	bool probe_failed; /* the last probe gave no answer, and `probe_timer` will repeat it */
+	bool polled;	   /* the watched processes have exited, so `probe_timer` probes (G37c) */
 	uint16_t number;   /* resource number, which is stable across reloads */
 	int exit_status;   /* of the failed program whose last output `job` is looking up */
 	ha_time began;	   /* of a start, stop, promotion or demotion */
@@ -130,7 +131,7 @@ struct resources {
 	struct probe_history probe_history[RESOURCES_MAX]; /* by resource number */
 	bool logged_no_cgroups;
 	struct unmanaged_scan *unmanaged;
-	sd_event_source *probe_timer;	/* NULL while no failed probe waits for its repetition */
+	sd_event_source *probe_timer;	/* NULL while no probe waits for its repetition */
 	sd_event_source *recheck_timer; /* NULL while no resource is isolated */
 };
 

@@ -29,6 +29,8 @@
 #define PROBE_CGROUP "/look"
 #define ROLE_CGROUP  "/role"
 
+#define LAST_PROCESS_EXITED "its last process has exited"
+
 const struct resource_context *resources_get_context(const struct resources *r)
 {
 	return &r->ctx;
@@ -152,15 +154,46 @@ static void remember_finding(struct resources *r, uint16_t index, uint8_t result
 		*finding = result == RESOURCE_RESULT_FAILED ? 0 : hash;
 }
 
+static void poll_unwatched(struct resources *r, uint16_t index);
+
 static int on_probe_timer(sd_event_source *, uint64_t, void *userdata)
 {
 	struct resources *r = userdata;
 
 	r->probe_timer = sd_event_source_disable_unref(r->probe_timer);
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
-		if (r->runs[i].probe_failed)
+		if (r->runs[i].polled)
+			poll_unwatched(r, i);
+		else if (r->runs[i].probe_failed)
 			start_probe(r, i, false);
 	return 0;
+}
+
+static void schedule_probe(struct resources *r, uint16_t index)
+{
+	if (!r->probe_timer &&
+	    (sd_event_add_time_relative(r->ctx.event, &r->probe_timer, CLOCK_BOOTTIME,
+					PROBE_RETRY_US, 0, on_probe_timer, r) < 0 ||
+	     sd_event_source_set_priority(r->probe_timer, r->ctx.priority) < 0))
+		log_err("out of memory; cannot repeat the probe of %s",
+			resources_config_at(r, index)->name);
+}
+
+/*
+ * Handles a resource whose watched processes have exited. An administrator may have restarted it,
+ * which only a probe can show. Such a copy runs without the lease filter (G37c).
+ */
+static void poll_unwatched(struct resources *r, uint16_t index)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+
+	r->runs[index].polled = resource_has_probe(config) && !config->isolated;
+	if (!r->runs[index].polled) {
+		handle_resource_lost(r, index, LAST_PROCESS_EXITED);
+		return;
+	}
+	start_probe(r, index, true);
+	schedule_probe(r, index);
 }
 
 /*
@@ -180,11 +213,7 @@ static void handle_probe_failure(struct resources *r, uint16_t index, const char
 	}
 	r->runs[index].probe_failed = true;
 	resources_post_found(r, index, UNMANAGED_PROBE_FAILED, text);
-	if (!r->probe_timer &&
-	    (sd_event_add_time_relative(r->ctx.event, &r->probe_timer, CLOCK_BOOTTIME,
-					PROBE_RETRY_US, 0, on_probe_timer, r) < 0 ||
-	     sd_event_source_set_priority(r->probe_timer, r->ctx.priority) < 0))
-		log_err("out of memory; cannot repeat the probe of %s", config->name);
+	schedule_probe(r, index);
 }
 
 /*
@@ -204,6 +233,11 @@ static void handle_probe_result(struct resources *r, uint16_t index, uint8_t res
 	}
 	if (tested)
 		return;
+	if (r->runs[index].polled && result != RESOURCE_RESULT_OK) {
+		r->runs[index].polled = false;
+		handle_resource_lost(r, index, LAST_PROCESS_EXITED);
+		return;
+	}
 	if (result == RESOURCE_RESULT_FAILED)
 		handle_resource_lost(r, index, text);
 	else if (resources_config_at(r, index)->everywhere)
@@ -637,7 +671,7 @@ static void on_last_process_exit(uint32_t job, const struct proc_result *end, vo
 			"was used");
 		return;
 	}
-	handle_resource_lost(r, i, "its last process has exited");
+	poll_unwatched(r, i);
 	r->ctx.process_events(r->ctx.userdata);
 }
 
@@ -677,7 +711,7 @@ static const char *watch_started_processes(struct resources *r, uint16_t index,
 
 void resources_resume_process_watch(struct resources *r, uint16_t index)
 {
-	if (!r->runs[index].watch_job &&
+	if (!r->runs[index].watch_job && !r->runs[index].polled &&
 	    run_marker_has_processes(r->marker_dir_fd, resources_config_at(r, index)->name))
 		start_process_watch(r, index);
 }
@@ -706,13 +740,14 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 		 */
 		return;
 	resources_resume_process_watch(r, index);
-	if (!resource_get_driver(&r->ctx, cmd.config)->probe)
+	if (!resource_has_probe(cmd.config))
 		return;
 	r->runs[index] = (struct driver_run){
 		.operation = operation,
 		.watch_job = r->runs[index].watch_job,
 		.unit_job = resources_is_upgrading(r, index) ? r->runs[index].unit_job : 0,
 		.background = background,
+		.polled = r->runs[index].polled,
 		.number = cmd.number};
 	cmd.exclusive = true;
 	cmd.context.cause = CAUSE_RESTART;

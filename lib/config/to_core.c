@@ -158,7 +158,7 @@ static enum resource_recheck choose_recheck(const struct resource_config *resour
 	if (resource->fip || resource->everywhere || resource_is_self_fencing(resource) ||
 	    !resource->type)
 		return RECHECK_NONE;
-	return resource->type->has_probe ? RECHECK_PROBE : RECHECK_STOP;
+	return resource_has_probe(resource) ? RECHECK_PROBE : RECHECK_STOP;
 }
 
 /*

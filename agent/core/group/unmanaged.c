@@ -207,7 +207,10 @@ void unmanaged_on_stop_failed(struct core *c, uint16_t index)
 	r->stop_tries = 1;
 	r->deadline = ha_time_add(c->now, STOP_RETRY_US);
 	c->groups.entries[c->cfg.resources[index].group].stopping_misplaced = true;
-	on_probe_failed(c, index, "its stop command has failed");
+	if (c->cfg.resources[index].recheck == RECHECK_PROBE) /* configured during the stop */
+		core_log_group(c, EVENT_GROUP_RECHECK, c->cfg.resources[index].group, c->self);
+	else
+		on_probe_failed(c, index, "its stop command has failed");
 }
 
 /* Whether all other members have seen the end of maintenance mode, and run nothing of the group. */

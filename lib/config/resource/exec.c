@@ -10,6 +10,8 @@ static const struct config_key keys[] = {
 	{KEY("stop", command), PRIV_AT(exec_priv, stop), AUX_AT(exec_priv, user),
 	 .min = 1, .max = CONFIG_ARGV_MAX,
 	 .required = true, .help = "program that stops the resource, with arguments"},
+	{KEY("status", command), PRIV_AT(exec_priv, status), AUX_AT(exec_priv, user),
+	 .min = 1, .max = CONFIG_ARGV_MAX, .live = true},
 	RESOURCE_CLONE_KEY,
 	{KEY("promote", command), PRIV_AT(exec_priv, promote), AUX_AT(exec_priv, user),
 	 .min = 1, .max = CONFIG_ARGV_MAX},
@@ -51,6 +53,15 @@ static void check_exec_config(const struct config *config, uint16_t index,
 		config_error(report, CONFIG_RESOURCE, r,
 			     "promote requires a clone. Set clone = true, or remove promote "
 			     "and demote");
+	if (priv->status && r->everywhere)
+		config_error(
+			report, CONFIG_RESOURCE, r,
+			"a clone cannot have a status command. Remove status, and use a monitor");
+}
+
+static bool has_status_command(const struct resource_config *resource)
+{
+	return ((const struct exec_priv *)resource->priv)->status;
 }
 
 static bool is_promotable(const struct resource_config *resource)
@@ -89,4 +100,6 @@ const struct resource_type resource_exec = {
 	.is_promotable = is_promotable,
 	.output_user = get_user,
 	.start_command = get_start_command,
+	.has_probe = true,
+	.can_probe = has_status_command,
 };

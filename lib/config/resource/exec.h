@@ -6,6 +6,7 @@
 
 struct exec_priv {
 	char **start, **stop;
+	char **status;		  /* NULL: the resource has no probe */
 	char **promote, **demote; /* either both commands are set or neither is */
 	char *user;		  /* the account that runs the commands; NULL: root */
 	bool watch_processes;

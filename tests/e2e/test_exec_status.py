@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests an exec resource that is restarted by hand in maintenance mode (G37b, G37c)."""
+from pathlib import Path
+
+import pytest
+
+from lib import Cluster
+
+pytestmark = pytest.mark.root
+
+# Each node has its own directory, named after its address. The service holds a lock there.
+SCRIPT = """#!/bin/sh
+cd "${0%/*}/n$(ip -o -4 address show eth0 | sed 's|/.*||; s/.*[.]//')"
+[ ! -e broken-$1 ] || exit 4
+case $1 in
+start) exec 9>lock; flock -w 1 9 || exit 0; setsid sleep 600 >/dev/null 2>&1 & echo $! >pid ;;
+stop) flock -sn lock true || kill "$(cat pid)"; flock -s lock true ;;
+status) ! flock -sn lock true ;;
+esac
+"""
+
+
+class Scripted(Cluster):
+    def configure(self, *verbs):
+        keys = ' '.join(f'{verb} = [ "{self.dir}/svc", "{verb}" ];' for verb in verbs)
+        self.groups = f"""( {{ name = "g"; nodes = [ "n1", "n2" ]; accept_split_brain_risk = true;
+          resources = ( {{ type = "exec"; name = "svc"; {keys} }} ); }} )"""
+
+    def by_hand(self, node, verb):
+        return self.run_in(node, f'{self.dir}/svc', verb, check=False).returncode == 0
+
+    def restart_in_maintenance(self, *verbs):
+        Path(self.dir, 'svc').write_text(SCRIPT, encoding='ascii')
+        Path(self.dir, 'svc').chmod(0o755)
+        self.configure(*verbs)
+        self.up().wait_group('n1', 'g', current=['n1'])
+        self.cli('n1', 'maintenance', 'on')
+        self.by_hand('n1', 'stop')
+        self.wait('the exit to be noticed', lambda: self.events('n1', 'resource-lost'))
+        self.by_hand('n1', 'start')
+
+    def end_maintenance_with_broken(self, verb):
+        Path(self.dir, 'n2', f'broken-{verb}').touch()
+        self.cli('n1', 'maintenance', 'off', check=False)
+        self.wait('the way out', lambda: 'node stop n2' in str(self.status('n1')['verdict']))
+
+    def has_owner_stopped(self):
+        return 'stopping on n1' in str(self.events('n1', 'resource-stopping'))
+
+    def wait_restart(self):
+        self.wait('the restart', lambda: len(self.events('n1', 'resource-online')) == 2)
+
+
+@pytest.fixture(name='c')
+def scripted_fixture(use_cluster):
+    return use_cluster(Scripted(detection='2s'))
+
+
+def test_status_command_keeps_the_service_and_finds_a_second_copy(c):
+    c.restart_in_maintenance('start', 'stop', 'status')
+    c.by_hand('n2', 'start')
+    c.end_maintenance_with_broken('status')
+    Path(c.dir, 'n2', 'broken-status').unlink()
+    c.wait('the second copy to be stopped', lambda: not c.by_hand('n2', 'status'))
+    c.wait_group('n1', 'g', current=['n1'])
+    assert not c.has_owner_stopped()
+    c.by_hand('n1', 'stop')
+    c.wait_restart()
+
+
+@pytest.mark.parametrize('way_out', ['node-stop', 'status'])
+def test_service_keeps_running_while_its_stop_fails_on_the_standby(c, way_out):
+    c.restart_in_maintenance('start', 'stop')
+    c.end_maintenance_with_broken('stop')
+    assert c.by_hand('n1', 'status') and not c.has_owner_stopped()
+    if way_out == 'status':
+        c.configure('start', 'stop', 'status')
+        Path(c.dir, 'new.conf').write_text(c.config_text('n1'), encoding='ascii')
+        c.cli('n1', 'config', 'apply', f'{c.dir}/new.conf', '--yes')
+    else:
+        c.cli('n1', 'node', 'stop', 'n2')
+    c.wait_restart()
