@@ -1022,6 +1022,14 @@ static int64_t find_isolation_start_us(const struct timeline_context *ctx)
 	return first;
 }
 
+/* A node that has stopped the group reports a link loss without a duration. */
+static bool is_link_report_of_standby(const struct timeline_context *ctx,
+				      const struct event_record *r, int64_t at_us)
+{
+	return r->event.id == EVENT_PREREQUISITE_UNMET && !r->event.arg[1] && ctx->ended &&
+	       at_us > ctx->ended_us;
+}
+
 /*
  * Returns the latest event which reports that clients could not reach the group on its previous
  * owner, or that the previous owner lost its disk. Returns NULL if there is none.
@@ -1038,7 +1046,7 @@ static const struct event_record *find_link_or_disk_loss(const struct timeline_c
 		     r->event.id == EVENT_STORAGE_HANDOVER) &&
 		    r->event.group == ctx->group && r->event.origin == ctx->lost &&
 		    timeline_clock_convert(&ctx->clock, r, &at) && at <= anchor + SLACK_US &&
-		    at > anchor - LOOK_BACK_US)
+		    at > anchor - LOOK_BACK_US && !(cut && is_link_report_of_standby(ctx, r, at)))
 			cut = r;
 	}
 	return cut;
@@ -1161,8 +1169,6 @@ static void analyze_placement(struct timeline_context *ctx)
 		ctx->unreachable = find_unreachable_event(ctx);
 	if (ctx->unreachable)
 		ctx->lost = ctx->unreachable->event.node;
-	if (e->arg[0] == CAUSE_LINK)
-		ctx->cut = find_link_or_disk_loss(ctx);
 	find_end_event(ctx);
 }
 
@@ -1230,6 +1236,8 @@ static void analyze_anchor(struct timeline_context *ctx)
 			find_outage_start(ctx);
 			ctx->failed_check = find_failed_check(ctx);
 		}
+		if (e->id == EVENT_GROUP_PLACED && e->arg[0] == CAUSE_LINK)
+			ctx->cut = find_link_or_disk_loss(ctx);
 		ctx->start_unknown = is_outage_start_unknown(ctx);
 		if (ctx->start_unknown)
 			ctx->ended = ctx->unreachable = NULL;

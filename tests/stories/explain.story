@@ -384,6 +384,8 @@ story a link that returns while the group is stopping does not end the outage
 	at 60400ms n0 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK
 	at 61s n0 has web GROUP_OFFLINE; at 62s n0 assigns g0 to n2 from n0 for LINK
 	explain g0; down_us = 0
+	at 62010ms n0 has web PREREQUISITE_UNMET with arg[0]=PREREQ_NO_LINK
+	at 63s n2 has web GROUP_ONLINE; explain g0; the outage took 3s
 
 story the last heartbeat of a hung daemon dates the failover, but not the outage
 	web fails over; at 100299ms n1 logs NODE_STALL_EXPIRED of n0
