@@ -795,7 +795,8 @@ static void check_failed_probes(const struct health_input *input, const struct h
 			health_add(report, PROBLEM_PROBE_FAILED, g->name,
 				   "it is unknown whether resource %s runs on %s, so no node can "
 				   "start group %s\nFor the reason: holdfast events. If it does "
-				   "not run: holdfast node stop %s",
+				   "not run: holdfast node stop %s. If the quorum needs that node, "
+				   "repair it instead",
 				   g->unknown, input->nodes[n].name, g->name, input->nodes[n].name);
 }
 

@@ -367,6 +367,7 @@ story a standby cannot stop a resource of a running group
 story a probe fails on the standby (G22b)
 	two nodes that fence; set g0.current=n0 g0.unknown="db" g0.unknown_on={n1}
 	it is AT_RISK with "unknown whether resource db runs on n1"
+	it is AT_RISK with "node stop n1. If the quorum needs that node, repair it instead"
 
 story the core has found an internal inconsistency
 	two nodes that fence; set invariant_violated=yes
