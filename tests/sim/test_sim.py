@@ -36,6 +36,7 @@ CAMPAIGNS = {
     'every-step': Campaign('--every-step', 'EVERY_STEP_RUNS', 100, 2, 100),
     'isolated': Campaign('--isolated', 'ISOLATED_RUNS', 1000, 40, 1000),
     'parking': Campaign('--parking', 'PARKING_RUNS', 2000, 40, 1000),
+    'parking-fence': Campaign('--parking --fence', 'PARKING_RUNS', 2000, 20, 1000),
     'parking-kernel': Campaign('--parking --kernel', 'PARKING_RUNS', 2000, 20, 1000),
     'clones': Campaign('--clones', 'CLONE_RUNS', 1000, 40, 1000),
     'reach': Campaign('--reach', 'REACH_RUNS', 1000, 40, 1000),

@@ -217,10 +217,24 @@ void lease_end_if_expired(struct core *c)
 	lease_terminate(c);
 }
 
+/* Whether the coordinator may be waiting for this node to raise its lease or lose it (L32). */
+static bool lease_delays_recommit(const struct core *c)
+{
+	uint64_t epoch = local_hb(c)->installed.epoch;
+
+	for (uint16_t g = 0; local_hb(c)->lease_epoch < epoch && g < c->cfg.n_groups; g++)
+		if (c->cfg.groups[g].park_timeout_us && c->desired.groups[g].owner == c->self &&
+		    c->desired.groups[g].version.epoch < epoch)
+			return true;
+	return false;
+}
+
 void lease_record_grant(struct core *c, uint8_t node, ha_time stamp, uint64_t lease_us)
 {
 	struct peer *p = &c->peers[node];
 
+	if (!node_mask_has(local_hb(c)->accepted.members, node) && lease_delays_recommit(c))
+		return;
 	/*
 	 * Ignore a grant whose timestamp is older than the current lease (L2, L7), or lies in the
 	 * future and so cannot have come from this node.
