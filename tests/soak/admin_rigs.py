@@ -21,6 +21,7 @@ HOSTS = ('n1', 'n2')
 # fence device look faulty.
 FENCE_TIMEOUT = 5
 GRACE_PERIOD = 30  # seconds for which planned work raises no alert
+PARK_TIMEOUT, FAILOVER_DELAY = 6, 1  # seconds
 LEDGER = '/var/soak/ledger'
 # While FAILING-ACTION-SERVICE exists, that action fails and appends a byte to the file.
 FAILING = '/var/soak/failing'
@@ -158,6 +159,7 @@ class Rig(RebootingMachines):
     hosts, excluded_actions = HOSTS, ()
     has_services = True
     has_watchdog = has_fencing = has_outside = has_optional_witness = is_arbiter_pair = False
+    parks = False
     cluster_keys = group_keys = service_keys = ''
     timing = 'detection_time = "500ms"; stall_timeout = "3s";'
 
@@ -304,9 +306,9 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
                 if self.has_power(node):
                     self.port(node, link, is_plugged)
 
-    def drop_frames(self, node, sides, links):
+    def drop_frames(self, nodes, sides, links):
         """Makes switch ports drop frames but keep their carrier. Returns the repair function."""
-        ports = port_set(f'p{node}-{link}' for link in links)
+        ports = port_set(f'p{node}-{link}' for node in nodes for link in links)
         rules = Switch(self.ns('sw')).rules(*(f'{side} {ports} drop' for side in sides))
         self.switch_rules.enter_context(rules)
         return self.switch_rules.close
@@ -453,6 +455,12 @@ class Unprotected(Isolated):
     group_keys, service_keys = ' accept_split_brain_risk = true;', ''
 
 
+class Parking(Isolated):
+    title = 'isolated services that are parked instead of stopped when the lease ends'
+    parks = True
+    group_keys = f' park_timeout = "{PARK_TIMEOUT}s"; failover_delay = "{FAILOVER_DELAY}s";'
+
+
 RIGS = {
     'pair': Pair,
     'trio': Trio,
@@ -461,4 +469,5 @@ RIGS = {
     'fenced': Fenced,
     'isolated': Isolated,
     'unprotected': Unprotected,
+    'parking': Parking,
 }

@@ -11,6 +11,7 @@ import traceback
 
 import admin_health  # noqa: F401 (registers its actions)
 import admin_changes  # noqa: F401 (registers its actions)
+import admin_disturbances  # noqa: F401 (registers its actions)
 import admin_failures  # noqa: F401 (registers its actions)
 import lib
 from admin_alerts import Alerts
@@ -21,7 +22,7 @@ from admin_rigs import RIGS
 from admin_session import Session
 from admin_steps import Generator, Step
 
-RIG_CYCLE = ('watchdog', 'fenced', 'three', 'fenced', 'pair', 'isolated', 'trio')
+RIG_CYCLE = ('watchdog', 'fenced', 'three', 'fenced', 'pair', 'isolated', 'trio', 'parking')
 
 
 @dataclasses.dataclass

@@ -27,6 +27,7 @@ EXCLUDED_COMMANDS = {
         'config diff, backup, report, simulate, import, observe, version, help, group is-active'
     ),
     'needs DRBD, which containers lack; see make soak T=volume and make soak T=commands': 'volume',
+    'needs a service that escapes; see tests/e2e/test_leaks.py': 'group clear-leak',
     'needs a database; see make soak T=postgres': 'postgres',
     'needs a second cluster; see tests/e2e/test_site_failover.py': 'site',
     'needs a quorum disk, which no rig has; see tests/e2e/test_qdisk.py': 'disk',
@@ -684,7 +685,7 @@ def hang_service(s, p):
 
 
 def drop_frames(s, p, sides, links):
-    s.begin_outage(p.node, s.rig.drop_frames(p.node, sides, links), lambda: True)
+    s.begin_outage(p.node, s.rig.drop_frames([p.node], sides, links), lambda: True)
 
 
 def lose_daemon(s, p):
@@ -783,7 +784,8 @@ def count_takeovers(s, before):
     stop=[None] * 16 + ['hangs'] * 7 + ['times-out'],
     during=[None] * 10 + [f'{name}@{delay}' for name in ('move', 'apply') for delay in DELAYS],
     via=HOST,
-    brief=(None,) * 12 + (0.2, 0.3, 0.4, 1.1),  # about when the lease or stall_timeout ends
+    # about when the lease, stall_timeout, failover_delay or park_timeout ends
+    brief=(None,) * 12 + (0.2, 0.3, 0.4, 1.1, 1.3, 1.4, 6.3),
 )
 def disrupt(s, p):
     """Injects and repairs one fault, perhaps during a command and with stops that hang."""
