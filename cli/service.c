@@ -491,7 +491,7 @@ struct start_times {
 	json_int_t began, online, checked;
 };
 
-/* Reads the events after number `since`. Returns false, with the reason, if the check has failed. */
+/* Reads the events after number `since`. Returns false and the reason if the check has failed. */
 static bool read_start_times(const struct service *s, json_int_t since, struct start_times *ret,
 			     char ret_failure[static LINE_SIZE])
 {
@@ -531,7 +531,7 @@ static json_int_t measure_start(const struct service *s, json_int_t since, uint6
 	struct start_times t = {0};
 
 	for (unsigned int polls = 0; read_start_times(s, since, &t, ret_failure); polls++) {
-		/* The check is repeated once a second, so the service was ready up to a second earlier. */
+		/* The check runs once a second, so it may pass up to a second late. */
 		if (t.began && t.online && (t.checked || !has_check))
 			return MAX(t.online, t.checked - (json_int_t)USEC_PER_SEC) - t.began;
 		if (polls == 2000 / POLL_MS && has_check)
@@ -579,11 +579,11 @@ static void enable_parking(struct service *s, json_int_t start_us)
 	    (!all_present || !is_config_active(s->cli, s->old_text) ||
 	     !apply_text(s->cli, field_get_string(s->plan, "text"), NULL, false))) {
 		s->plan = added;
-		text_printf(
-			s->cli->err,
-			"A loss of quorum will restart the service. When all nodes are online and upgraded,\n"
-			"set park_timeout in group %s, as 'holdfast config check' suggests.\n",
-			field_get_string(added, "group"));
+		text_printf(s->cli->err,
+			    "A loss of quorum will restart the service. "
+			    "When all nodes are online and upgraded,\n"
+			    "set park_timeout in group %s, as 'holdfast config check' suggests.\n",
+			    field_get_string(added, "group"));
 		return;
 	}
 	text_printf(out, "With the start of the service, a failover takes about %s.\n",

@@ -216,7 +216,7 @@ enum event_id {
 	EVENT_TCP_PROBLEM = 472, /* Connections cannot be listed, shared or reset. */
 	EVENT_TCP_HELPER_EXITED = 473,
 	EVENT_GROUP_PARKED = 474,
-	EVENT_GROUP_RESUMED = 475,
+	EVENT_GROUP_UNPARKED = 475,
 	EVENT_PARKING_ENDED = 476, /* A parked group is stopped (enum park_end). */
 	EVENT_FAILOVER_DELAYED = 477,
 	EVENT_STOP_FORCED = 478,  /* The stop of a blocked or hung service was cut short. */

@@ -61,7 +61,7 @@ static bool describe_restored_connectivity(const struct network *network, const 
 	else if (event->id == EVENT_LINK_UP || event->id == EVENT_RESPONDER_UP)
 		(void)snprintf(ret, EVENT_TEXT_SIZE, "link %u to node %s is up",
 			       (unsigned int)event->arg[0] + 1U, node);
-	else if (event->id == EVENT_GROUP_RESUMED)
+	else if (event->id == EVENT_GROUP_UNPARKED)
 		(void)snprintf(ret, EVENT_TEXT_SIZE, "a parked group has resumed");
 	else if (event->id == EVENT_ARBITER_REACHABLE)
 		(void)snprintf(ret, EVENT_TEXT_SIZE, "the arbiter answers");

@@ -808,11 +808,11 @@ static void check_leak(const struct health_input *input, const struct health_gro
 	uint8_t n = record_get_leak_node(&g->desired);
 
 	if (input->quorate && n < input->n_nodes && !input->nodes[n].member)
-		health_add(
-			report, PROBLEM_ISOLATION_LEAK, g->name,
-			"group %s may still run on %s, where it is not isolated: %s\n"
-			"Start that node, or make sure it is off and run: holdfast fence confirm %s",
-			g->name, input->nodes[n].name, finding, input->nodes[n].name);
+		health_add(report, PROBLEM_ISOLATION_LEAK, g->name,
+			   "group %s may still run on %s, where it is not isolated: %s\n"
+			   "Start that node, or make sure it is off and run: "
+			   "holdfast fence confirm %s",
+			   g->name, input->nodes[n].name, finding, input->nodes[n].name);
 	else if (g->desired.leak == LEAK_PROVEN)
 		health_add(report, PROBLEM_ISOLATION_LEAK, g->name,
 			   "group %s has bypassed its isolation: %s\n"

@@ -560,8 +560,20 @@ static int link_or_free_operation(struct unit_operation *op, int r)
 	return r;
 }
 
-int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, const char *unit,
-				bool stop, const char *program, bool private_mounts)
+int systemd_start_isolated_unit(struct systemd *systemd, uint32_t operation, const char *unit,
+				const char *program, bool private_mounts)
+{
+	struct unit_operation *op;
+	int r = operation_new(systemd, operation, unit, &op);
+
+	if (r < 0)
+		return r;
+	reset_failed_unit(systemd, unit);
+	return link_or_free_operation(op, systemd_prepare_isolation(op, program, private_mounts));
+}
+
+int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const char *unit,
+			    bool stop)
 {
 	struct unit_operation *op;
 	int r = operation_new(systemd, operation, unit, &op);
@@ -571,15 +583,7 @@ int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation, con
 	op->stop = stop;
 	if (!stop)
 		reset_failed_unit(systemd, unit);
-	return link_or_free_operation(
-		op, program && !stop ? systemd_prepare_isolation(op, program, private_mounts)
-				     : begin_start_or_stop(op));
-}
-
-int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const char *unit,
-			    bool stop)
-{
-	return systemd_start_stop_isolated(systemd, operation, unit, stop, NULL, false);
+	return link_or_free_operation(op, begin_start_or_stop(op));
 }
 
 int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation, const char *unit,

@@ -68,13 +68,13 @@ struct systemd *systemd_free(struct systemd *systemd);
 _must_check_ int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation,
 					 const char *unit, bool stop);
 /*
- * Like systemd_start_stop_unit(), for an isolated unit: one whose traffic is blocked when the
+ * Like systemd_start_stop_unit(), but starts an isolated unit, whose traffic is blocked when the
  * node's lease expires (K18). systemd attaches the BPF program at the path `program` to the unit's
  * cgroup at every start. It starts the unit even if that fails, so the caller must check.
  * `private_mounts` gives the unit its own mount namespace (K24).
  */
-_must_check_ int systemd_start_stop_isolated(struct systemd *systemd, uint32_t operation,
-					     const char *unit, bool stop, const char *program,
+_must_check_ int systemd_start_isolated_unit(struct systemd *systemd, uint32_t operation,
+					     const char *unit, const char *program,
 					     bool private_mounts);
 /*
  * Queries the state of a unit. The result is a failure if the unit is inactive or failed, and

@@ -106,9 +106,12 @@ static void update_unit_watch(const struct resource_command *cmd)
 
 static int start_stop_unit(const struct resource_command *cmd)
 {
+	const char *unit = get_unit(cmd->config);
+
 	update_unit_watch(cmd);
-	return systemd_start_stop_isolated(cmd->state, cmd->operation, get_unit(cmd->config),
-					   cmd->stop, cmd->lease_filter,
+	if (cmd->stop || !cmd->lease_filter)
+		return systemd_start_stop_unit(cmd->state, cmd->operation, unit, cmd->stop);
+	return systemd_start_isolated_unit(cmd->state, cmd->operation, unit, cmd->lease_filter,
 					   cmd->config->read_only_shares);
 }
 

@@ -8,7 +8,7 @@
 #include "agent/resource/unsent.h"
 #include "lib/util/log.h"
 
-#define UPGRADE_MAX_US (600 * USEC_PER_SEC)
+#define UPGRADE_MAX_US	(600 * USEC_PER_SEC)
 #define DROP_TIMEOUT_US (20 * USEC_PER_SEC)
 
 static void start_unit_job(struct resources *r, uint16_t index, int (*entry)(int, char **),

@@ -75,8 +75,8 @@ static int open_unit_cgroup(struct unit *u)
 
 /*
  * Waits until the unit has been idle for `limit_us` in the state that `property` and `value` name.
- * Returns false if its processes exit first. Samples are counted instead of time, so that a pause of
- * the whole machine does not count.
+ * Returns false if its processes exit first. Samples are counted instead of time, so that a pause
+ * of the whole machine does not count.
  */
 static bool wait_until_idle(struct unit *u, int cgroup, const char *property, const char *value,
 			    uint64_t limit_us)
@@ -152,7 +152,7 @@ static char *query_packages(const char *option, const char *argument, const char
 	return text;
 }
 
-/* Whether the package, or any package if it is NULL, is unpacked or half installed or configured. */
+/* Whether the package (any package if NULL) is unpacked, half installed or half configured. */
 static bool is_unconfigured(const char *package)
 {
 	return strpbrk(query_packages("-Wf", "${db:Status-Abbrev}", package), "UHF");

@@ -26,7 +26,7 @@ int unit_job_stop_blocked(int argc, char **argv);
 int unit_job_stop_hung(int argc, char **argv);
 /* Waits until the unit runs again, or until the upgrade that has stopped it is complete. */
 int unit_job_await_upgrade(int argc, char **argv);
-/* Whether PACKAGE_LOCK, which is open as `fd`, is locked. False if `fd` is negative. Never blocks. */
+/* Whether PACKAGE_LOCK, open as `fd`, is locked. False if `fd` is negative. Never blocks. */
 bool unit_package_manager_runs(int fd);
 
 #endif

@@ -315,7 +315,8 @@ static void print_parking(const struct config *config, uint16_t i, FILE *out)
 			format_duration(text, group->park_timeout_us));
 	else
 		(void)fputs(
-			"    restarts after any loss of quorum. To avoid that, set park_timeout = \"1m\",\n"
+			"    restarts after any loss of quorum. "
+			"To avoid that, set park_timeout = \"1m\",\n"
 			"    and for a service that starts slowly also failover_delay = \"4s\"\n",
 			out);
 }

@@ -538,7 +538,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_GROUP_PARKED, EVENT_WARNING, "group-parked", {"time limit"},
 	 "group {group} is parked on {node}, which has lost quorum: its traffic is blocked, and it "
 	 "can resume within {0time}{text}"},
-	{EVENT_GROUP_RESUMED, EVENT_NOTICE, "group-resumed", {"time for which it was parked"},
+	{EVENT_GROUP_UNPARKED, EVENT_NOTICE, "group-unparked", {"time for which it was parked"},
 	 "group {group} has resumed on {node} without a restart, after {0time}{text}"},
 	{EVENT_PARKING_ENDED, EVENT_NOTICE, "parking-ended", {"reason"},
 	 "parked group {group} cannot resume on {node}{text}"},

@@ -72,7 +72,7 @@ def test_service_outlasts_network_outages(c):
         c.run('n1', 'curl --silent --max-time 1 http://127.0.0.1:8080/', status=28)
         for node in nodes:
             end(node)
-        c.expect_event('group-resumed', count)
+        c.expect_event('group-unparked', count)
         c.expect_answer(ADDRESS, 'n1')
         c.wait_healthy()
     client.child.sendline()
@@ -91,7 +91,7 @@ def test_replaced_instance_is_stopped_by_signal(c):
     assert c.main_pid('n1')
     c.block('n1', False)
     c.wait_healthy()
-    assert not c.main_pid('n1') and 'group-resumed' not in c.history()
+    assert not c.main_pid('n1') and 'group-unparked' not in c.history()
     c.expect_event('stop-forced')
     c.run('n1', 'holdfast group move app n1')
 

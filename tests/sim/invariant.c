@@ -229,7 +229,7 @@ static void update_event_stats(struct world *w, const struct event *e)
 	w->stats.quarantines += e->id == EVENT_NODE_QUARANTINED;
 	w->stats.stalls += e->id == EVENT_NODE_STALLED;
 	w->stats.parked += e->id == EVENT_GROUP_PARKED;
-	w->stats.resumed += e->id == EVENT_GROUP_RESUMED;
+	w->stats.resumed += e->id == EVENT_GROUP_UNPARKED;
 }
 
 static void check_resource_operation(struct world *w, const struct node *n,

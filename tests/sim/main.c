@@ -415,7 +415,8 @@ static void print_summary(const struct options *o, const struct sim_stats *c,
 		       "a person, %llu views of half\n  of the votes, %llu halves cut apart in "
 		       "peace, %llu killed agents whose successor went on,\n  %llu disks "
 		       "replaced, %llu nodes without power switched on, "
-		       "%llu sleepers woken by their kernels,\n  %llu groups parked, %llu resumed\n",
+		       "%llu sleepers woken by their kernels,\n"
+		       "  %llu groups parked, %llu resumed\n",
 		       (unsigned long long)c->steps, (unsigned long long)c->datagrams,
 		       (unsigned long long)c->views, (unsigned long long)c->starts,
 		       (unsigned long long)c->stops, (unsigned long long)c->urgent_stops,

@@ -156,7 +156,7 @@ static void schedule_for_resource(struct world *w, struct node *n, enum sim_even
 
 void sim_resource_on_logged_event(struct world *w, struct node *n, const struct event *e)
 {
-	if (e->id == EVENT_GROUP_RESUMED)
+	if (e->id == EVENT_GROUP_UNPARKED)
 		check_resumed_group(w, n, e->group);
 	for (uint16_t r = 0; w->s->by_hand && r < n->config.n_resources; r++) {
 		const struct core_resource_config *config = &n->config.resources[r];

@@ -20,7 +20,7 @@ story the same instance continues after a network outage of any length (L30, L33
 	a parkable group; start; the network fails for 30s
 	n0.g0.state = GROUP_PARKED; not n0 is leased; n0.offline_or_parked; not n0.holds_nothing
 	restore all; within 100ms g0 on n0; nothing was restarted
-	event GROUP_PARKED once; event GROUP_RESUMED once; no event GROUP_ONLINE GROUP_PLACED
+	event GROUP_PARKED once; event GROUP_UNPARKED once; no event GROUP_ONLINE GROUP_PLACED
 
 story without park_timeout, the group stops with the lease
 	a parkable group with park_timeout_us=0; start; the network fails for 1s; n0 runs none of r0 r1
@@ -110,33 +110,33 @@ story a group that was to be stopped meanwhile does not resume
 	for command,object in GROUP_STOP,g0 RESOURCE_STOP,r1
 		a parkable group with failover_delay_us=30s; start; isolate n0; wait 1s
 		n1 requests $command of $object -> ACCEPTED
-		reconnect n0; within 200ms n0 is leased; no event GROUP_RESUMED; not n0 runs r1
+		reconnect n0; within 200ms n0 is leased; no event GROUP_UNPARKED; not n0 runs r1
 
-story a group that has run elsewhere starts anew on its old node (L31)
+story a group that has run elsewhere starts again on its old node (L31)
 	a parkable group; start; isolate n0; within 1s g0 on n1; wait 100ms
 	power off n1; wait 100ms; n0 runs r0 r1; clear starts
-	reconnect n0; within 3s g0 on n0; starts = 2; no event GROUP_RESUMED
+	reconnect n0; within 3s g0 on n0; starts = 2; no event GROUP_UNPARKED
 
 story a witness that has missed the takeover does not vouch (L31)
 	a parkable group; start; isolate n0; within 1s n1.view.members = {n1,n2}
 	isolate n1; wait 100ms; n2.g0.desired.owner = n0
-	restore n0 n2; within 1s g0 on n0; no event GROUP_RESUMED
+	restore n0 n2; within 1s g0 on n0; no event GROUP_UNPARKED
 
 story an owner that is readmitted with an excluded lease is not adopted (L32)
 	a parkable group; configure lease_us=500ms; start; isolate n0; within 1s n1.view.members = {n1,n2}
 	isolate n1; restore n0 n2; within 200ms n0.view.members = {n0,n2}; no event GROUP_PARKED
-	wait 3s; g0 on n0; event GROUP_PARKED; no event GROUP_RESUMED
+	wait 3s; g0 on n0; event GROUP_PARKED; no event GROUP_UNPARKED
 
 story a restarted node does not vouch, but the others may be a majority without it (L31)
 	a parkable group; start; the network fails for 1s; power off n2; boot n2
-	restore n0 n2; within 1s g0 on n0; no event GROUP_RESUMED
+	restore n0 n2; within 1s g0 on n0; no event GROUP_UNPARKED
 	a parkable group; start; the network fails for 1s; power off n2; boot n2
 	restore all; within 1s g0 on n0; nothing was restarted
 
 story a group resumes only when the groups that were reassigned have stopped (L8)
 	a parkable group with failover_delay_us=2s; a second group; start
 	isolate n0; within 100ms g1 on n1; set slow[n0]={r2}; reconnect n0
-	during 1s not n0 is leased; r2 succeeds on n0; within 50ms g0 on n0; event GROUP_RESUMED once
+	during 1s not n0 is leased; r2 succeeds on n0; within 50ms g0 on n0; event GROUP_UNPARKED once
 
 story a parked group moves if the stop of another group hangs (L34)
 	a parkable group with failover_delay_us=2s; a second group; start
@@ -145,7 +145,7 @@ story a parked group moves if the stop of another group hangs (L34)
 story a parked group that cannot fail over waits for the stop of another group
 	a parkable group with failover_manual=yes; a second group with park_timeout_us=0; start
 	set slow[n0]={r2}; the network fails for 1s; restore all; wait 10s
-	r2 succeeds on n0; within 50ms g0 on n0; event GROUP_RESUMED once
+	r2 succeeds on n0; within 50ms g0 on n0; event GROUP_UNPARKED once
 
 story an owner is not fenced for one group during the failover_delay of another (L34)
 	a parkable group with failover_delay_us=2s; a second group; configure takeover=TAKEOVER_FENCE

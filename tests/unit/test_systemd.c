@@ -484,8 +484,10 @@ UNIT_TEST(restart_loop_counts_as_lost)
 static void run_isolated(struct fixture *w, bool stop, uint8_t result, const char *text)
 {
 	unsigned int completions = w->completions;
+	int r = stop ? systemd_start_stop_unit(w->systemd, 1, UNIT, true)
+		     : systemd_start_isolated_unit(w->systemd, 1, UNIT, PROGRAM, false);
 
-	assert_int_equal(systemd_start_stop_isolated(w->systemd, 1, UNIT, stop, PROGRAM, false), 0);
+	assert_int_equal(r, 0);
 	wait_for_completions(w, completions + 1);
 	assert_int_equal(w->result, result);
 	assert_has(w->text, text);

@@ -80,6 +80,7 @@ void parking_on_lease_start(struct core *c)
 		if (!group_is_parked(g))
 			continue;
 		g->parked_until = HA_TIME_ZERO;
-		core_log_group(c, EVENT_GROUP_RESUMED, i, c->self, ha_time_since(c->now, g->since));
+		core_log_group(c, EVENT_GROUP_UNPARKED, i, c->self,
+			       ha_time_since(c->now, g->since));
 	}
 }
