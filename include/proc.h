@@ -328,7 +328,8 @@ bool proc_cgroup_has_untracked(const char *path);
 bool proc_session_may_descend_from(const char *session, const char *unit);
 /*
  * Returns true if a process outside the cgroup with this descriptor descends from a process inside
- * it, and names that process in `ret_process`. A failure to list the processes counts as one.
+ * it, and names that process in `ret_process`. If the processes cannot be listed, returns true and
+ * an empty name.
  */
 bool proc_cgroup_find_escaped(int cgroup, char ret_process[static PROC_NAME_SIZE]);
 

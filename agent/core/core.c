@@ -261,7 +261,16 @@ static void on_leak_check(struct core *c, const struct core_event *event)
 	const struct core_event lost = {.type = CORE_EVENT_RESOURCE_LOST,
 					.resource_lost = {event->leak.resource, event->leak.text}};
 
-	if (!leak_on_check_result(c, event))
+	if (leak_on_check_result(c, event))
+		return;
+	const struct resource *r = &c->groups.resources[event->leak.resource];
+	const struct core_event failed = {
+		.type = CORE_EVENT_RESOURCE_DONE,
+		.resource_done = {r->operation, RESOURCE_RESULT_FAILED, event->leak.text}};
+
+	if (r->state == RESOURCE_STARTING)
+		group_on_resource_done(c, &failed);
+	else
 		group_on_resource_lost(c, &lost);
 }
 

@@ -179,6 +179,16 @@ static void inspect_process(pid_t pid, void *userdata)
 		(void)snprintf(scan->share, sizeof scan->share, "%s %.79s", name, problem);
 }
 
+static enum isolation_result describe_escape(const char *process, char ret[static PROC_TEXT_SIZE])
+{
+	if (!process[0]) {
+		(void)snprintf(ret, PROC_TEXT_SIZE, "the processes cannot be listed");
+		return ISOLATION_UNKNOWN;
+	}
+	(void)snprintf(ret, PROC_TEXT_SIZE, "%s has moved to another cgroup", process);
+	return ISOLATION_BYPASSED;
+}
+
 enum isolation_result isolation_find_leak(int cgroup, pid_t main_pid, enum share_policy shares,
 					  char ret[static PROC_TEXT_SIZE])
 {
@@ -196,7 +206,7 @@ enum isolation_result isolation_find_leak(int cgroup, pid_t main_pid, enum share
 	else if (scan.processes == 0)
 		return ISOLATION_EMPTY;
 	else if (proc_cgroup_find_escaped(cgroup, process))
-		(void)snprintf(ret, PROC_TEXT_SIZE, "%s has moved to another cgroup", process);
+		return describe_escape(process, ret);
 	else
 		return scan.share[0] ? ISOLATION_EXPOSED : ISOLATION_OK;
 	return ISOLATION_BYPASSED;

@@ -17,6 +17,7 @@
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/wait.h>
+#include <systemd/sd-login.h>
 
 #define REMOUNT_TIMEOUT_S 2 /* The lookup of a mount point may wait for its server. */
 
@@ -72,6 +73,34 @@ static bool is_same_namespace(int fd, const char *path)
 	return fstat(fd, &a) < 0 || stat(path, &b) < 0 || a.st_ino == b.st_ino;
 }
 
+/* Whether a process of another unit is in the namespace `mounts`. An error counts as "yes". */
+static bool has_other_users(int mounts, pid_t process)
+{
+	_cleanup_free_ char *unit = NULL;
+	const struct dirent *entry;
+	struct stat ours, theirs;
+	bool found = false;
+	DIR *all;
+
+	if (fstat(mounts, &ours) < 0 || sd_pid_get_unit(process, &unit) < 0)
+		return true;
+	all = opendir("/proc");
+	if (!all)
+		return true;
+	while (!found && (entry = readdir(all))) {
+		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+		_cleanup_free_ char *other = NULL;
+		char path[32];
+
+		(void)snprintf(path, sizeof path, "/proc/%d/ns/mnt", (int)pid);
+		found = stat(path, &theirs) == 0 && theirs.st_ino == ours.st_ino &&
+			sd_pid_get_unit(pid, &other) != -ESRCH &&
+			(!other || strcmp(unit, other) != 0);
+	}
+	(void)closedir(all);
+	return found;
+}
+
 /* Runs in a child process, because it enters the namespace. */
 static bool remount_in_namespace(int mounts, int root, const struct mountinfo_entry *mount)
 {
@@ -92,8 +121,8 @@ static bool remount_in_namespace(int mounts, int root, const struct mountinfo_en
 }
 
 /*
- * Returns true if the mount is now read-only in the namespace of the process, which must not be the
- * host's. The kernel refuses while a file is open for writing there.
+ * Returns true if the mount is now read-only in the namespace of the process, which must belong to
+ * its unit alone. The kernel refuses while a file is open for writing there.
  */
 static bool make_read_only(pid_t process, const struct mountinfo_entry *mount)
 {
@@ -107,7 +136,7 @@ static bool make_read_only(pid_t process, const struct mountinfo_entry *mount)
 	(void)snprintf(path, sizeof path, "/proc/%d/root", (int)process);
 	root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (mounts < 0 || root < 0 || is_same_namespace(mounts, "/proc/1/ns/mnt") ||
-	    is_same_namespace(mounts, "/proc/self/ns/mnt"))
+	    has_other_users(mounts, process) || strcmp(mount->target, "/") == 0)
 		return false;
 	child = fork();
 	if (child == 0)

@@ -66,22 +66,34 @@ static bool is_mount_point(const char *path)
 	return statx(AT_FDCWD, path, 0, 0, &st) == 0 && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
-/* Returns whether a command line of the setting contains "mount". An error counts as "yes". */
-static bool may_run_mount(sd_bus *bus, const char *path, const char *setting)
+static bool may_mount(const char *, const char *word)
+{
+	return strstr(word, "mount");
+}
+
+static bool may_write(const char *program, const char *)
+{
+	return strcmp(basename(program), "kill") != 0 &&
+	       strcmp(basename(program), "start-stop-daemon") != 0;
+}
+
+/* Returns whether any word of the setting's command lines matches. An error counts as "yes". */
+static bool has_command(sd_bus *bus, const char *path, const char *setting,
+			bool (*matches)(const char *program, const char *word))
 {
 	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
-	const char *word;
+	const char *program, *word;
 
 	if (sd_bus_get_property(bus, MANAGER_NAME, path, MANAGER_NAME ".Service", setting, NULL, &m,
 				"a(sasbttttuii)") < 0 ||
 	    sd_bus_message_enter_container(m, 'a', NULL) < 0)
 		return true;
 	while (sd_bus_message_enter_container(m, 'r', "sasbttttuii") > 0) {
-		if (sd_bus_message_skip(m, "s") < 0 ||
+		if (sd_bus_message_read(m, "s", &program) <= 0 ||
 		    sd_bus_message_enter_container(m, 'a', "s") < 0)
 			return true;
 		while (sd_bus_message_read(m, "s", &word) > 0)
-			if (strstr(word, "mount"))
+			if (matches(program, word))
 				return true;
 		if (sd_bus_message_exit_container(m) < 0 ||
 		    sd_bus_message_skip(m, "bttttuii") < 0 || sd_bus_message_exit_container(m) < 0)
@@ -92,7 +104,8 @@ static bool may_run_mount(sd_bus *bus, const char *path, const char *setting)
 
 /*
  * A mount namespace would hide the unit's own mounts from its other commands and from the host
- * (K24). A unit with Delegate= usually makes such mounts for containers.
+ * (K24). A unit with Delegate= usually makes such mounts for containers. A stop command gets a
+ * namespace of its own, in which the shares are writable, and may run after a takeover.
  */
 static bool allows_private_mounts(sd_bus *bus, const char *path)
 {
@@ -100,8 +113,10 @@ static bool allows_private_mounts(sd_bus *bus, const char *path)
 
 	return sd_bus_get_property_trivial(bus, MANAGER_NAME, path, MANAGER_NAME ".Service",
 					   "Delegate", NULL, 'b', &delegate) >= 0 &&
-	       !delegate && !may_run_mount(bus, path, "ExecStartPre") &&
-	       !may_run_mount(bus, path, "ExecStart");
+	       !delegate && !has_command(bus, path, "ExecStartPre", may_mount) &&
+	       !has_command(bus, path, "ExecStart", may_mount) &&
+	       !has_command(bus, path, "ExecStop", may_write) &&
+	       !has_command(bus, path, "ExecStopPost", may_write);
 }
 
 static json_t *inspect_unit(sd_bus *bus, const char *unit, const char *path,

@@ -381,10 +381,9 @@ bool proc_cgroup_find_escaped(int cgroup, char ret_process[static PROC_NAME_SIZE
 	char path[32], name[16];
 	struct task now;
 
-	if (!read_all_tasks(&tasks)) {
-		(void)snprintf(ret_process, PROC_NAME_SIZE, "an unknown process");
+	ret_process[0] = '\0';
+	if (!read_all_tasks(&tasks))
 		return true;
-	}
 	cgroup_for_each_process(cgroup, ".", mark_cgroup_member, &tasks);
 	mark_escaped_descendants(&tasks);
 	for (const struct task *task = tasks.list; task < tasks.list + tasks.n; task++) {

@@ -79,10 +79,11 @@ def test_shares_are_read_only_for_the_service(c):
     c.run('n1', 'systemctl start app')
     c.refuses(f'{ADD} --isolate --yes', 'n1: .* cannot be isolated: sleep can write to /mnt/early')
     c.run('n1', 'systemctl stop app')
-    c.install_unit('ExecStartPre=mount /srv\nExecStart=sleep 999')
-    c.refuses(f'{ADD} --isolate --dry-run', 'While it can write', status=0)
+    for command in 'ExecStartPre=mount /srv', 'ExecStop=touch /mnt/a', 'ExecStopPost=touch /mnt/a':
+        c.install_unit(f'{command}\nExecStart=sleep 999')
+        c.refuses(f'{ADD} --isolate --dry-run', 'While it can write', status=0)
 
-    c.install_unit()
+    c.install_unit(f'ExecStart={SERVER} 8080\nExecStop=-/bin/kill $MAINPID')
     assert 'will be read-only' in c.run('n1', f'{ADD} --isolate')
     pid = c.main_pid('n1')
     mount_share(c, 'n1', '/mnt/late')
@@ -111,3 +112,12 @@ def test_writable_share_does_not_prevent_a_start(c):
     wait_status(c, 'can write to /home')
     c.run('n2', 'grep "^nas /home fuse rw" /proc/mounts && holdfast group move app n1')
     c.wait_healthy()
+
+
+def test_namespace_of_another_unit_stays_writable(c):
+    mount_share(c, 'n1', '/mnt/share')
+    c.run('n1', 'systemd-run -u guest -p Type=exec -p PrivateMounts=yes sleep 999')
+    guest = c.run('n1', 'systemctl show -P MainPID guest').strip()
+    c.install_unit(f'ExecStart=nsenter -m -t {guest} sleep 999')
+    c.refuses(f'{ADD} --isolate', 'sleep can write to /mnt/share')
+    c.run('n1', f'true >>/proc/{guest}/root/mnt/share/file')

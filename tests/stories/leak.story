@@ -77,3 +77,9 @@ story while a node has version 0.9.0, no leak is sent, and the resource fails in
 	a running group; power off n2; wait 1s; call regard_as_old n0 n2
 	n0 finds a leak PROVEN; wait 1s; event RESOURCE_LOST once; n1.g0.desired.leak = LEAK_NONE
 	n0 requests GROUP_CLEAR_LEAK of g0 -> OLD_VERSION
+
+story while a node has version 0.9.0, a leak fails the start that finds it
+	a running group; power off n2; wait 1s; call regard_as_old n0 n2
+	n0 requests GROUP_STOP of g0; wait 1s; set slow_start[n0]={r1}
+	n0 requests GROUP_START of g0
+	wait 100ms; n0 finds a leak PROVEN; wait 10ms; event RESOURCE_START_FAILED once
