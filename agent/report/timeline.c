@@ -401,6 +401,11 @@ static bool is_same_incarnation(const struct event_record *a, const struct event
 	return a->event.origin == b->event.origin && a->origin_incarnation == b->origin_incarnation;
 }
 
+static bool is_service_start(const struct event *e)
+{
+	return e->id == EVENT_GROUP_ONLINE || e->id == EVENT_GROUP_UNPARKED;
+}
+
 /* Finds the last time that the group went online before the end of the timeline. */
 static void find_last_group_online(struct timeline_context *ctx)
 {
@@ -410,9 +415,8 @@ static void find_last_group_online(struct timeline_context *ctx)
 	for (size_t i = 0; i < ctx->source->n; i++) {
 		const struct event_record *r = &ctx->source->records[i];
 
-		if (r->event.id != EVENT_GROUP_ONLINE || r->event.group != ctx->group ||
-		    r == ctx->end || !timeline_clock_convert(&ctx->clock, r, &at) || at >= end ||
-		    at < best)
+		if (!is_service_start(&r->event) || r->event.group != ctx->group || r == ctx->end ||
+		    !timeline_clock_convert(&ctx->clock, r, &at) || at >= end || at < best)
 			continue;
 		ctx->served = r;
 		ctx->served_us = best = at;
@@ -587,6 +591,7 @@ static bool refutes_outage_start(const struct timeline_context *ctx, const struc
 		return is_lease_loss(&ctx->ended->event) && is_same_incarnation(r, ctx->ended) &&
 		       timeline_clock_convert(&ctx->clock, r, &at) &&
 		       at > ctx->ended_us - SLACK_US && at < ctx->ended_us + SLACK_US;
+	case EVENT_GROUP_UNPARKED:
 	case EVENT_GROUP_ONLINE: /* The group ran later, but a wrong clock hides that. */
 		return e->group == ctx->group && e->epoch > ctx->served->event.epoch &&
 		       e->epoch < ctx->anchor->event.epoch;
@@ -626,7 +631,7 @@ enum downtime_cause timeline_downtime_cause(const struct timeline_source *source
 	for (size_t i = 0; i < source->n; i++) {
 		const struct event_record *r = &source->records[i];
 
-		if (r->event.id == EVENT_GROUP_ONLINE && r->event.group == placed->event.group &&
+		if (is_service_start(&r->event) && r->event.group == placed->event.group &&
 		    r->number < placed->number && r->event.epoch < placed->event.epoch)
 			served = r;
 	}
@@ -848,7 +853,7 @@ static int64_t find_previous_activity_us(const struct timeline_context *ctx, int
 		int64_t slack = is_same_incarnation(r, ctx->anchor) ? 0 : SLACK_US;
 
 		if (r->event.group == ctx->group && r != ctx->anchor &&
-		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_GROUP_PLACED) &&
+		    (is_service_start(&r->event) || r->event.id == EVENT_GROUP_PLACED) &&
 		    timeline_clock_convert(&ctx->clock, r, &at) && at < anchor - slack &&
 		    at > previous)
 			previous = at;

@@ -479,3 +479,7 @@ story a client link that returns after the group has stopped does not end the ou
 	at 62s n0 has web GROUP_STOPPING; at 62010ms n0 assigns g0 to n2 from n0 for LEAVE
 	at 63s n2 has web GROUP_ONLINE; at 65s n2 has web GROUP_STOPPING
 	at 70s n2 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK; explain g0; up_us = -1
+
+story a lease loss that the group has outlasted does not begin a later outage (L33)
+	at 40s n0 logs LEASE_EXPIRED; at 41s n0 has web GROUP_UNPARKED
+	web fails over; explain g0; title contains "group web failed over from n0 to n2 in 38"
