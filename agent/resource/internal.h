@@ -20,6 +20,8 @@
 /* the periodic check and repair of a clone instance (G48) */
 #define OPERATION_RECONCILE (OPERATION_PROBE | OPERATION_INSTANCE)
 
+#define TERMINATED_LEFTOVERS "terminated processes that its stop program left running"
+
 /* The operation that the driver of one resource is executing. */
 struct driver_run {
 	uint32_t operation; /* ID of the pending operation; 0: none */
@@ -40,6 +42,10 @@ struct driver_run {
 	uint16_t number;   /* resource number, which is stable across reloads */
 	int exit_status;   /* of the failed program whose last output `job` is looking up */
 	ha_time began;	   /* of a start, stop, promotion or demotion */
+
+	bool confirming; /* the stop program has succeeded, and `status` must confirm it (G37c) */
+	bool left_processes; /* with `confirming`: the stop program left processes in the cgroup */
+	bool outlived_stop;  /* with `confirming`: `status` has reported "running" */
 };
 
 /* What the probe program of a resource has shown about itself since the daemon started (G37a). */
@@ -132,6 +138,7 @@ struct resources {
 	bool logged_no_cgroups;
 	struct unmanaged_scan *unmanaged;
 	sd_event_source *probe_timer;	/* NULL while no probe waits for its repetition */
+	sd_event_source *stop_timer;	/* NULL while no stop waits to repeat `status` */
 	sd_event_source *recheck_timer; /* NULL while no resource is isolated */
 };
 
@@ -193,6 +200,15 @@ void verify_cancel_job(struct resources *r, uint16_t number);
 void verify_schedule_rechecks(struct resources *r);
 /* Returns the variable with which a job reaches the same systemd as the daemon, or NULL. */
 char *resources_find_bus_variable(void);
+
+/* ---- exec_status.c (G37c) ---- */
+/*
+ * Handles the exit of a program if it belongs to a stop that the status command must confirm.
+ * Returns false if the caller has to report the result.
+ */
+bool exec_status_confirm_stop(struct resources *r, uint16_t index, const struct proc_result *end);
+/* Returns true if the operation was waiting for that confirmation. The caller then fails it. */
+bool exec_status_abort_stop(struct resources *r, uint16_t index, uint32_t operation);
 
 /* ---- unit_follow.c (G97, G98) ---- */
 /* Watches the progress of the stop that has just begun, if the unit is hung or blocked. */

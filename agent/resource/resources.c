@@ -512,7 +512,10 @@ void resources_abort_operation(struct resources *r, uint16_t index, uint32_t ope
 	struct resource_command cmd = resources_make_command(r, index, operation);
 	const struct resource_driver *driver = resource_get_driver(&r->ctx, cmd.config);
 
-	if (!verify_abort_job(r, index, operation) && driver->kill(&cmd) == RESOURCE_DONE)
+	if (exec_status_abort_stop(r, index, operation))
+		handle_driver_result(r, operation, RESOURCE_RESULT_TIMEOUT,
+				     "its status program has not confirmed the stop");
+	else if (!verify_abort_job(r, index, operation) && driver->kill(&cmd) == RESOURCE_DONE)
 		handle_driver_result(r, operation, RESOURCE_RESULT_TIMEOUT, driver->timeout_text);
 }
 
@@ -814,7 +817,7 @@ static const char *describe_program_exit(const struct resources *r, uint16_t ind
 	const struct resource_config *config = resources_config_at(r, index);
 
 	if (proc_succeeded(end) && r->runs[index].stop && end->left_processes)
-		return "terminated processes that its stop program left running";
+		return TERMINATED_LEFTOVERS;
 	if (end->aborted && end->outcome != PROC_STUCK) {
 		(void)snprintf(buf, EVENT_TEXT_SIZE,
 			       "its program was aborted. Output: journalctl -t holdfast-%s",
@@ -961,7 +964,7 @@ static void on_program_exit(uint32_t job, const struct proc_result *end, void *u
 			result = evaluate_probe_exit(r, i, end);
 		else if (is_refused_promotion(r, i, end))
 			result = RESOURCE_RESULT_REFUSED;
-		else if (look_up_last_output(r, i, end))
+		else if (exec_status_confirm_stop(r, i, end) || look_up_last_output(r, i, end))
 			return;
 		text = started ? watch_started_processes(r, i, end)
 			       : describe_program_exit(r, i, end, buf);
@@ -1164,6 +1167,7 @@ struct resources *resources_free(struct resources *r)
 		return NULL;
 	r->unmanaged = unmanaged_scan_free(r->unmanaged);
 	(void)sd_event_source_disable_unref(r->probe_timer);
+	(void)sd_event_source_disable_unref(r->stop_timer);
 	(void)sd_event_source_disable_unref(r->recheck_timer);
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		free(r->verifications[i]);

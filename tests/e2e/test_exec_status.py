@@ -11,7 +11,9 @@ pytestmark = pytest.mark.root
 # Each node has its own directory, named after its address. The service holds a lock there.
 SCRIPT = """#!/bin/sh
 cd "${0%/*}/n$(ip -o -4 address show eth0 | sed 's|/.*||; s/.*[.]//')"
+echo $1 >>calls
 [ ! -e broken-$1 ] || exit 4
+[ ! -e ignored-$1 ] || exit 0
 case $1 in
 start) exec 9>lock; flock -w 1 9 || exit 0; setsid sleep 600 >/dev/null 2>&1 & echo $! >pid ;;
 stop) flock -sn lock true || kill "$(cat pid)"; flock -s lock true ;;
@@ -21,23 +23,39 @@ esac
 
 
 class Scripted(Cluster):
+    options = ''
+
     def configure(self, *verbs):
         keys = ' '.join(f'{verb} = [ "{self.dir}/svc", "{verb}" ];' for verb in verbs)
         self.groups = f"""( {{ name = "g"; nodes = [ "n1", "n2" ]; accept_split_brain_risk = true;
-          resources = ( {{ type = "exec"; name = "svc"; {keys} }} ); }} )"""
+          resources = ( {{ type = "exec"; name = "svc"; {keys} {self.options} }} ); }} )"""
 
     def by_hand(self, node, verb):
         return self.run_in(node, f'{self.dir}/svc', verb, check=False).returncode == 0
 
-    def restart_in_maintenance(self, *verbs):
+    def create(self, *verbs):
         Path(self.dir, 'svc').write_text(SCRIPT, encoding='ascii')
         Path(self.dir, 'svc').chmod(0o755)
         self.configure(*verbs)
         self.up().wait_group('n1', 'g', current=['n1'])
+
+    def restart_in_maintenance(self, *verbs):
+        self.create(*verbs)
         self.cli('n1', 'maintenance', 'on')
         self.by_hand('n1', 'stop')
         self.wait('the exit to be noticed', lambda: self.events('n1', 'resource-lost'))
         self.by_hand('n1', 'start')
+
+    def run_outside_cgroup(self, options=''):
+        self.options = options
+        self.restart_in_maintenance('start', 'stop', 'status')
+        self.cli('n1', 'maintenance', 'off')
+        self.wait_group('n1', 'g', current=['n1'])
+
+    def wait_polls(self, count):
+        calls = Path(self.dir, 'n1', 'calls')
+        calls.write_bytes(b'')
+        self.wait('the status command', lambda: calls.read_bytes().count(b'status') >= count)
 
     def end_maintenance_with_broken(self, verb):
         Path(self.dir, 'n2', f'broken-{verb}').touch()
@@ -80,3 +98,21 @@ def test_service_keeps_running_while_its_stop_fails_on_the_standby(c, way_out):
     else:
         c.cli('n1', 'node', 'stop', 'n2')
     c.wait_restart()
+
+
+def test_move_waits_until_status_confirms_the_stop(c):
+    c.run_outside_cgroup()
+    Path(c.dir, 'n1', 'ignored-stop').touch()
+    c.cli('n1', 'group', 'move', 'g', 'n2', '--no-wait')
+    c.wait_polls(10)
+    assert not c.by_hand('n2', 'status')
+    Path(c.dir, 'n1', 'ignored-stop').unlink()
+    c.by_hand('n1', 'stop')
+    c.wait_group('n1', 'g', current=['n2'])
+
+
+def test_stop_fails_if_status_does_not_confirm_it(c):
+    c.run_outside_cgroup('stop_timeout = "1s";')
+    Path(c.dir, 'n1', 'ignored-stop').touch()
+    c.cli('n1', 'group', 'stop', 'g', '--no-wait')
+    c.wait('the failure', lambda: b'not confirmed the stop' in Path(c.dir, 'n1.log').read_bytes())
