@@ -105,3 +105,23 @@ bool exec_status_abort_stop(struct resources *r, uint16_t index, uint32_t operat
 	run->confirming = false;
 	return true;
 }
+
+const char *exec_status_evaluate_poll(struct resources *r, uint16_t index, uint8_t result)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	struct probe_history *history = &r->probe_history[r->runs[index].number];
+	ha_time now = clock_boottime();
+
+	if (result == RESOURCE_RESULT_OK || result == RESOURCE_RESULT_FAILED) {
+		history->inconclusive = false;
+		return result == RESOURCE_RESULT_OK ? NULL : LAST_PROCESS_EXITED;
+	}
+	if (!history->inconclusive) {
+		history->inconclusive = true;
+		history->inconclusive_since = now;
+		log_warning("the status program of %s gave no answer; repeating it", config->name);
+	}
+	if (ha_time_since(now, history->inconclusive_since) < config->stop_timeout_us)
+		return NULL;
+	return "its status program has given no answer for longer than stop_timeout";
+}

@@ -20,6 +20,7 @@
 /* the periodic check and repair of a clone instance (G48) */
 #define OPERATION_RECONCILE (OPERATION_PROBE | OPERATION_INSTANCE)
 
+#define LAST_PROCESS_EXITED  "its last process has exited"
 #define TERMINATED_LEFTOVERS "terminated processes that its stop program left running"
 
 /* The operation that the driver of one resource is executing. */
@@ -53,6 +54,8 @@ struct probe_history {
 	bool has_answered; /* It has said whether the resource runs. */
 	bool was_unusable; /* It has said that it cannot work here, and was believed. */
 	bool not_executed; /* Its last run failed before the program began. */
+	bool inconclusive; /* Its polls have given no answer since `inconclusive_since` (G37c). */
+	ha_time inconclusive_since;
 };
 
 /* The local state of a clone, a resource that runs on all nodes of its group. */
@@ -209,6 +212,8 @@ char *resources_find_bus_variable(void);
 bool exec_status_confirm_stop(struct resources *r, uint16_t index, const struct proc_result *end);
 /* Returns true if the operation was waiting for that confirmation. The caller then fails it. */
 bool exec_status_abort_stop(struct resources *r, uint16_t index, uint32_t operation);
+/* Records the result of a poll. Returns why the resource has failed, or NULL if it has not. */
+const char *exec_status_evaluate_poll(struct resources *r, uint16_t index, uint8_t result);
 
 /* ---- unit_follow.c (G97, G98) ---- */
 /* Watches the progress of the stop that has just begun, if the unit is hung or blocked. */

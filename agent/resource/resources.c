@@ -29,8 +29,6 @@
 #define PROBE_CGROUP "/look"
 #define ROLE_CGROUP  "/role"
 
-#define LAST_PROCESS_EXITED "its last process has exited"
-
 const struct resource_context *resources_get_context(const struct resources *r)
 {
 	return &r->ctx;
@@ -216,6 +214,17 @@ static void handle_probe_failure(struct resources *r, uint16_t index, const char
 	schedule_probe(r, index);
 }
 
+/* Returns false if the result must also be handled like that of any other probe. */
+static bool handle_poll_result(struct resources *r, uint16_t index, uint8_t result)
+{
+	const char *failure = exec_status_evaluate_poll(r, index, result);
+
+	r->runs[index].polled = !failure;
+	if (failure)
+		handle_resource_lost(r, index, failure);
+	return result != RESOURCE_RESULT_OK && r->runs[index].background;
+}
+
 /*
  * Reports the result of a probe to the core. Only the core knows whether the resource should be
  * running here. "Not running" is therefore posted both as a failure and as UNMANAGED_NONE, and the
@@ -233,11 +242,8 @@ static void handle_probe_result(struct resources *r, uint16_t index, uint8_t res
 	}
 	if (tested)
 		return;
-	if (r->runs[index].polled && result != RESOURCE_RESULT_OK) {
-		r->runs[index].polled = false;
-		handle_resource_lost(r, index, LAST_PROCESS_EXITED);
+	if (r->runs[index].polled && handle_poll_result(r, index, result))
 		return;
-	}
 	if (result == RESOURCE_RESULT_FAILED)
 		handle_resource_lost(r, index, text);
 	else if (resources_config_at(r, index)->everywhere)
@@ -674,6 +680,7 @@ static void on_last_process_exit(uint32_t job, const struct proc_result *end, vo
 			"was used");
 		return;
 	}
+	r->probe_history[r->runs[i].number].inconclusive = false;
 	poll_unwatched(r, i);
 	r->ctx.process_events(r->ctx.userdata);
 }
@@ -910,7 +917,8 @@ static uint8_t evaluate_probe_exit(struct resources *r, uint16_t index,
 	bool never_installed = history->was_unusable && !history->has_answered;
 
 	history->not_executed = end->outcome == PROC_NOT_RUN;
-	if (is_in_doubt(r, index) && (history->not_executed || (unusable && !never_installed)))
+	if ((is_in_doubt(r, index) || r->runs[index].polled) &&
+	    (history->not_executed || (unusable && !never_installed)))
 		return RESOURCE_RESULT_UNCONFIRMED;
 	history->was_unusable |= unusable;
 	history->has_answered |= exited && !unusable;

@@ -116,3 +116,13 @@ def test_stop_fails_if_status_does_not_confirm_it(c):
     Path(c.dir, 'n1', 'ignored-stop').touch()
     c.cli('n1', 'group', 'stop', 'g', '--no-wait')
     c.wait('the failure', lambda: b'not confirmed the stop' in Path(c.dir, 'n1.log').read_bytes())
+
+
+def test_inconclusive_status_is_tolerated_for_a_limited_time(c):
+    c.run_outside_cgroup('stop_timeout = "5s";')
+    Path(c.dir, 'n1', 'broken-status').touch()
+    c.wait_polls(3)
+    assert not c.has_owner_stopped()
+    c.wait('the failure', lambda: 'no answer' in str(c.events('n1', 'resource-lost')))
+    Path(c.dir, 'n1', 'broken-status').unlink()
+    c.wait_restart()
