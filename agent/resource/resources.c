@@ -707,7 +707,8 @@ static const char *watch_started_processes(struct resources *r, uint16_t index,
 
 	if (!watches_processes(r, config) || proc_jobs_check_cgroups(r->ctx.jobs) < 0)
 		return end->text;
-	if (!end->left_processes)
+	/* The watch of an adopted service ends at once, and polling takes over (G37c). */
+	if (!end->left_processes && (!r->findings[r->runs[index].number] || config->isolated))
 		return "its processes are not monitored, because the start program left no "
 		       "process running";
 	k = run_marker_set_processes(r->marker_dir_fd, config->name);

@@ -33,14 +33,14 @@ class Scripted(Cluster):
     def by_hand(self, node, verb):
         return self.run_in(node, f'{self.dir}/svc', verb, check=False).returncode == 0
 
-    def create(self, *verbs):
+    def install(self, *verbs):
         Path(self.dir, 'svc').write_text(SCRIPT, encoding='ascii')
         Path(self.dir, 'svc').chmod(0o755)
         self.configure(*verbs)
-        self.up().wait_group('n1', 'g', current=['n1'])
 
     def restart_in_maintenance(self, *verbs):
-        self.create(*verbs)
+        self.install(*verbs)
+        self.up().wait_group('n1', 'g', current=['n1'])
         self.cli('n1', 'maintenance', 'on')
         self.by_hand('n1', 'stop')
         self.wait('the exit to be noticed', lambda: self.events('n1', 'resource-lost'))
@@ -126,3 +126,16 @@ def test_inconclusive_status_is_tolerated_for_a_limited_time(c):
     c.wait('the failure', lambda: 'no answer' in str(c.events('n1', 'resource-lost')))
     Path(c.dir, 'n1', 'broken-status').unlink()
     c.wait_restart()
+
+
+def test_adopted_service_is_polled(c):
+    c.install('start', 'stop', 'status')
+    c.up(start=False).by_hand('n1', 'start')
+    pid = Path(c.dir, 'n1', 'pid').read_bytes()
+    for node in c.names:
+        c.start(node)
+    c.wait_group('n1', 'g', current=['n1'])
+    assert Path(c.dir, 'n1', 'pid').read_bytes() == pid
+    c.wait_polls(2)
+    c.by_hand('n1', 'stop')
+    c.wait('the restart', lambda: c.by_hand('n1', 'status'))
