@@ -18,8 +18,9 @@
 /* A peer that has missed this many retransmissions has been silent for at least 0.6 s. */
 #define RETRIES_MAX 2
 /* A reachable neighbour answers within this time. */
-#define RESOLVE_US    5000
-#define FILEID_KERNFS 0xfe /* the type of a file handle that consists of a cgroup's ID */
+#define RESOLVE_US	  5000
+#define FILEID_KERNFS	  0xfe /* the type of a file handle that consists of a cgroup's ID */
+#define ROOT_CGROUP_INODE 1
 
 /* ---- TCP connections ---- */
 
@@ -97,6 +98,9 @@ static int has_cgroup_ended(uint64_t id)
 		return hierarchy;
 	if (!id || !handle)
 		return id ? -ENOMEM : -EOPNOTSUPP;
+	/* The root has no cgroup.events. A 32-bit kernel has a generation in the upper half. */
+	if ((uint32_t)id == ROOT_CGROUP_INODE)
+		return 0;
 	*handle = (struct file_handle){.handle_bytes = sizeof id, .handle_type = FILEID_KERNFS};
 	memcpy(handle->f_handle, &id, sizeof id);
 	cgroup = open_by_handle_at(hierarchy, handle, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from lib import Cluster
+from lib import Cluster, sh
 
 pytestmark = pytest.mark.root
 
@@ -100,3 +100,16 @@ def test_stop_drops_packets_that_wait_for_arp(c):
     c.wait_stopped()
     assert 'INCOMPLETE' not in c.ip('n1', 'neigh show 10.91.0.77').stdout
     assert not c.events('n1', 'resource-timeout')
+
+
+def test_stop_spares_a_bystander_in_the_root_cgroup(c):
+    root = sh('findmnt', '-fnt', 'cgroup2', '-o', 'TARGET').stdout.strip()
+    if Path(root).stat().st_ino != 1:
+        pytest.skip('the root cgroup is not visible')
+    c.create(keys='stop_timeout = "2s";')
+    c.listen(5002)
+    c.run_in('n1', 'ss', '-Klt')  # A listener in the root cgroup would protect the bystander.
+    send = f'ip netns exec {c.ns("n1")} python3 {c.dir}/send 10.91.0.254 5002 exit'
+    sh('sh', '-ec', f'echo $$ >{root}/cgroup.procs; {send}')
+    c.command('stop')
+    assert 'of 1 TCP connection' in c.wait_stopped()
