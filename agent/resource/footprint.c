@@ -758,7 +758,7 @@ static int finish_stop(const struct query *query)
 	int r = 0;
 
 	if (parse_u64(get_option(query, "drain="), 0, UINT64_MAX, &wait_us) >= 0)
-		r = unsent_drain(wait_us);
+		r = unsent_drain(wait_us, *get_option(query, "urgent=") != '\0');
 	if (r > 0)
 		report("discarded the unsent data of %d TCP connection%s", r, r == 1 ? "" : "s");
 	else if (r == -EOPNOTSUPP)

@@ -17,8 +17,8 @@
 #define POLL_US	      5000
 /* A peer that has missed this many retransmissions has been silent for at least 0.6 s. */
 #define RETRIES_MAX 2
-/* A reachable neighbour answers within this time. */
-#define RESOLVE_US	  5000
+/* How long a node with a lease waits for a neighbour. A dead one delays each stop by this time. */
+#define RESOLVE_US	  (100 * USEC_PER_MSEC)
 #define FILEID_KERNFS	  0xfe /* the type of a file handle that consists of a cgroup's ID */
 #define ROOT_CGROUP_INODE 1
 
@@ -232,21 +232,37 @@ static bool has_neighbour(const struct neighbours *all, const struct neighbour *
 	return false;
 }
 
-static int drop_unresolved(void)
+static int forget_resolved(struct netlink *netlink, struct neighbours *pending)
 {
-	_cleanup_(neighbours_free) struct neighbours before = {0}, now = {0};
+	_cleanup_(neighbours_free) struct neighbours now = {0};
+	int r = netlink_dump_neighbours(netlink, collect_unresolved, &now);
+	size_t n = 0;
+
+	for (size_t i = 0; i < pending->n; i++)
+		if (has_neighbour(&now, &pending->list[i]))
+			pending->list[n++] = pending->list[i];
+	pending->n = n;
+	return r;
+}
+
+/* Deleting an entry fails the pending connect() of any program, so this waits at least once. */
+static int drop_unresolved(uint64_t wait_us)
+{
+	_cleanup_(neighbours_free) struct neighbours pending = {0};
 	_cleanup_(netlink_close) struct netlink netlink = {0};
+	ha_time until = ha_time_add(clock_boottime(), wait_us);
 	int r = netlink_open_requests(&netlink);
 
 	if (r >= 0)
-		r = netlink_dump_neighbours(&netlink, collect_unresolved, &before);
-	if (r < 0 || !before.n)
-		return r;
-	(void)usleep(RESOLVE_US);
-	r = netlink_dump_neighbours(&netlink, collect_unresolved, &now);
-	for (size_t i = 0; r >= 0 && i < now.n; i++) {
-		if (has_neighbour(&before, &now.list[i]))
-			r = netlink_neighbour_delete(&netlink, now.list[i].link, &now.list[i].ip);
+		r = netlink_dump_neighbours(&netlink, collect_unresolved, &pending);
+	while (r >= 0 && pending.n) {
+		(void)usleep(POLL_US);
+		r = forget_resolved(&netlink, &pending);
+		if (!ha_time_before(clock_boottime(), until))
+			break;
+	}
+	for (size_t i = 0; r >= 0 && i < pending.n; i++) {
+		r = netlink_neighbour_delete(&netlink, pending.list[i].link, &pending.list[i].ip);
 		r = r == -ENOENT || r == -ENODEV ? 0 : r;
 	}
 	return r;
@@ -254,7 +270,7 @@ static int drop_unresolved(void)
 
 int unsent_drop_unresolved_main(int, char **)
 {
-	return drop_unresolved() < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+	return drop_unresolved(0) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 /* sock_diag(7) answers ENOENT if the kernel has no module for TCP. */
@@ -264,11 +280,12 @@ static bool is_unsupported(int error)
 	       error == -EPERM || error == -EACCES || error == -EXDEV;
 }
 
-int unsent_drain(uint64_t wait_us)
+int unsent_drain(uint64_t wait_us, bool urgent)
 {
 	/* In the opposite order, a retransmission could enter the neighbour's queue again. */
 	int aborted = drain_connections(wait_us);
-	int r = drop_unresolved();
+	uint64_t resolve_us = wait_us / 2 < RESOLVE_US ? wait_us / 2 : RESOLVE_US;
+	int r = drop_unresolved(urgent ? 0 : resolve_us);
 
 	if (aborted < 0 || r >= 0)
 		r = aborted;

@@ -26,6 +26,18 @@ s.sendall(bytes({SIZE}))
 if sys.argv[3] == 'stay' and not os.fork():
     time.sleep(600)
 """
+# Connects to one new neighbour after another, each of which is resolved after 30 ms.
+CONNECTOR = """import socket, subprocess, time
+ip = subprocess.Popen(['ip', '-batch', '-'], stdin=subprocess.PIPE, text=True)
+for i in range(256, 1000):
+    address = f'10.77.{i // 256}.{i % 256}'
+    with socket.socket() as s:
+        s.setblocking(False)
+        s.connect_ex((address, 9))
+        time.sleep(0.03)
+        print(f'neigh replace {address} dev eth1 lladdr 2:0:0:0:0:1', file=ip.stdin, flush=True)
+        print('failed' if s.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) else 'ok', flush=True)
+"""
 
 
 class Senders(Cluster):
@@ -113,3 +125,16 @@ def test_stop_spares_a_bystander_in_the_root_cgroup(c):
     sh('sh', '-ec', f'echo $$ >{root}/cgroup.procs; {send}')
     c.command('stop')
     assert 'of 1 TCP connection' in c.wait_stopped()
+
+
+def test_stop_waits_for_the_slow_neighbour_of_a_bystander(c):
+    c.create(keys='stop_timeout = "2s";')
+    c.ip('n1', 'route add 10.77.0.0/16 dev eth1')
+    c.spawn('n1', ['python3', '-c', CONNECTOR], '9')
+    c.wait_output(9, 'ok')
+    c.command('stop')
+    c.wait_stopped()
+    output = Path(c.dir, '9')
+    size = output.stat().st_size
+    c.wait('the pending attempt', lambda: output.stat().st_size > size)
+    assert b'failed' not in output.read_bytes()
