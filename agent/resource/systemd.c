@@ -31,6 +31,9 @@
 /* longest unit name that fits into the journalctl command in an error message */
 #define MAX_UNIT_IN_HINT 32
 #define OPERATIONS_MAX	 (2 * RESOURCES_MAX)
+#define BUS_TRIAL_US	 (2 * USEC_PER_SEC)
+/* Calls that outlive their operation, such as the start of a guard, get this long to finish. */
+#define IDLE_US USEC_PER_SEC
 
 static void query_active_state(struct unit_operation *op);
 
@@ -42,6 +45,7 @@ static void operation_free(struct unit_operation *op)
 		at = &(*at)->next;
 	*at = op->next;
 	op->systemd->n_operations--;
+	op->systemd->busy_at = clock_boottime();
 	sd_bus_slot_unref(op->call);
 	free(op->program);
 	free(op->remaining_cgroup);
@@ -188,6 +192,48 @@ static int subscribe_to_manager(struct systemd *systemd, sd_bus *bus)
 	return r;
 }
 
+static int on_trial_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct systemd *systemd = userdata;
+
+	if (sd_bus_message_get_error(m) || systemd->operations ||
+	    ha_time_since(clock_boottime(), systemd->busy_at) < IDLE_US)
+		return 0;
+	log_info("D-Bus is available again; reconnecting to systemd through it");
+	close_bus(systemd);
+	systemd_reconnect(systemd);
+	return 0;
+}
+
+static void schedule_return_to_bus(struct systemd *systemd);
+
+/* The socket of a hung bus accepts connections too, so systemd must answer through the bus. */
+static int on_return_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	struct systemd *systemd = userdata;
+
+	systemd->return_timer = sd_event_source_disable_unref(systemd->return_timer);
+	systemd->trial_bus = sd_bus_close_unref(systemd->trial_bus);
+	schedule_return_to_bus(systemd);
+	if (systemd->return_timer && sd_bus_open_system(&systemd->trial_bus) >= 0 &&
+	    sd_bus_attach_event(systemd->trial_bus, systemd->config.event,
+				(int)systemd->config.priority) >= 0)
+		(void)sd_bus_call_method_async(systemd->trial_bus, NULL, MANAGER_NAME, MANAGER_PATH,
+					       "org.freedesktop.DBus.Peer", "Ping", on_trial_reply,
+					       systemd, NULL);
+	return 0;
+}
+
+/* A connection to systemd's own socket does not survive `systemctl daemon-reexec` (G22c). */
+static void schedule_return_to_bus(struct systemd *systemd)
+{
+	if (systemd->bus && sd_bus_is_bus_client(systemd->bus) == 0 && !systemd->return_timer &&
+	    sd_event_add_time_relative(systemd->config.event, &systemd->return_timer,
+				       CLOCK_BOOTTIME, BUS_TRIAL_US, 0, on_return_timer,
+				       systemd) < 0)
+		log_err("out of memory; cannot wait for the return of D-Bus");
+}
+
 int systemd_connect(struct systemd *systemd)
 {
 	sd_bus *bus = NULL;
@@ -209,6 +255,7 @@ int systemd_connect(struct systemd *systemd)
 		return r;
 	}
 	systemd->bus = bus;
+	schedule_return_to_bus(systemd);
 	return 0;
 }
 
@@ -658,6 +705,8 @@ struct systemd *systemd_free(struct systemd *systemd)
 		operation_free(systemd->operations);
 	systemd_unwatch_all(systemd);
 	close_bus(systemd);
+	sd_event_source_disable_unref(systemd->return_timer);
+	sd_bus_close_unref(systemd->trial_bus);
 	free(systemd);
 	return NULL;
 }

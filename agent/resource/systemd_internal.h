@@ -63,6 +63,10 @@ struct systemd {
 	struct unit_watch *watches;
 	/* timer for reconnecting to systemd and resuming the unit watches */
 	sd_event_source *reconnect_timer;
+	/* While `bus` is systemd's own socket, this timer tries the system bus (G22c). */
+	sd_event_source *return_timer;
+	sd_bus *trial_bus;
+	ha_time busy_at; /* when the last operation ended */
 	/* the unit that failed most recently; `lost_at` is the time of the failure */
 	char lost_unit[256];
 	ha_time lost_at;
@@ -110,6 +114,8 @@ bool systemd_has_pending_operation(const struct systemd *systemd, const char *un
 void systemd_order_shutdown(struct systemd *systemd, const char *unit);
 /* Schedules a reconnection to systemd, after which all units are watched and probed again. */
 void systemd_schedule_reconnect(struct systemd *systemd);
+/* Performs that reconnection now. */
+void systemd_reconnect(struct systemd *systemd);
 void systemd_unwatch_all(struct systemd *systemd);
 
 #endif

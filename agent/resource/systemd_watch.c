@@ -179,9 +179,8 @@ static int subscribe_to_unit(struct unit_watch *watch)
 	return r;
 }
 
-static int on_reconnect_timer(sd_event_source *, uint64_t, void *userdata)
+void systemd_reconnect(struct systemd *systemd)
 {
-	struct systemd *systemd = userdata;
 	int r = systemd_connect(systemd);
 
 	systemd->reconnect_timer = sd_event_source_disable_unref(systemd->reconnect_timer);
@@ -192,6 +191,11 @@ static int on_reconnect_timer(sd_event_source *, uint64_t, void *userdata)
 	/* Without a connection the probes fail, and the state of the units is unknown (G22b). */
 	if (systemd->config.changed && (r >= 0 || sd_booted() > 0))
 		systemd->config.changed(NULL, systemd->config.userdata);
+}
+
+static int on_reconnect_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	systemd_reconnect(userdata);
 	return 0;
 }
 

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from machines import HIDE_SYSTEMD, REVEAL_SYSTEMD, STOP_BUS, Machines
+from machines import HIDE_SYSTEMD, REVEAL_SYSTEMD, START_BUS, STOP_BUS, Machines
 
 pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
 
@@ -79,6 +79,18 @@ def test_standby_without_dbus_does_not_prevent_a_failover(use_cluster):
     c.wait_group('n2', 'g', current=['n2'])
     c.run('n2', 'holdfast group move g n3 --wait')
     c.run('n3', 'systemctl is-active app && ! systemctl is-active dbus')
+
+
+def test_node_returns_to_dbus_so_that_a_stop_survives_a_reexec(use_cluster):
+    c = create_cluster(use_cluster, has_witness=False)
+    directory = '/run/systemd/system/app.service.d'
+    drop_in = r'[Service]\nExecStop=systemctl daemon-reexec\nExecStop=sleep 1\n'
+    c.run('n1', f'mkdir -p {directory}; printf "{drop_in}" >{directory}/reexec.conf')
+    c.run('n1', f'{STOP_BUS}; sleep 2; {START_BUS}')
+    journal = 'journalctl -u holdfast | grep'
+    c.run('n1', f'timeout 15 sh -c "until {journal} D-Bus.is.available; do sleep 0.2; done"')
+    c.run('n1', 'holdfast group move g n2 --wait')
+    c.run('n1', f'! {journal} "connection to systemd was lost"')
 
 
 def test_last_start_on_the_only_standby_has_failed(use_cluster):
