@@ -6,13 +6,12 @@ use network
 
 story an address is added, announced at 0, 50 ms, 200 ms, 1 s and 3 s, and removed
 	for ip in 10.0.0.99 fd00::99
-		two hosts; start $ip; $ip on left
+		two hosts; let began = now(); start $ip; $ip on left
 		await STARTED of $ip; await ANNOUNCED of $ip; changes > 0; $ip answers
 		try_start_fip(number("$ip"), &CONFIG) = -EALREADY; try_start_fip(0, &CONFIG) = -EADDRINUSE
 		call await_announcement "$ip" yes 4 # IPv4 is also announced as an ARP reply
-		let first = announced_at("$ip", 1)
-		let gap = (announced_at("$ip", 5) - first); gap >= 2900ms and gap <= 8s
-		let gap = (announced_at("$ip", 2) - first); gap >= 45ms and gap <= 2s
+		let gap = (announced_at("$ip", 5) - began); gap >= 2900ms and gap <= 8s
+		let gap = (announced_at("$ip", 2) - began); gap >= 45ms and gap <= 2s
 		the series of $ip ends; no timer is set; 2 events
 		stop $ip; not $ip on left; stop $ip # stopping an absent address succeeds
 		wait 100ms; 2 events # no repair and no loss is reported
