@@ -122,10 +122,14 @@ inline hear(j, i)
 #else
 #define ADOPTS(j) (STATE(j) == ON && LEASE(j) == promised[j])
 #endif
-#ifdef MUTANT_KEEPS_ABSENT
-#define MAY_KEEP(j) (names_a[j] && (VOUCHED(j) || !HAS(accepted[j], A)))
+/* Vouching says nothing about an owner that has stopped the group, so it is not kept (G4, L31). */
+#define MAY_HOLD(j) (!HAS(accepted[j], A) || STATE(j) == ON || STATE(j) == PARKED)
+#ifdef MUTANT_KEEPS_STOPPED
+#define MAY_KEEP(j) (names_a[j] && VOUCHED(j))
+#elif defined(MUTANT_KEEPS_ABSENT)
+#define MAY_KEEP(j) (names_a[j] && MAY_HOLD(j) && (VOUCHED(j) || !HAS(accepted[j], A)))
 #else
-#define MAY_KEEP(j) (names_a[j] && !HAS(OLD, j) && (VOUCHED(j) || ADOPTS(j)))
+#define MAY_KEEP(j) (names_a[j] && !HAS(OLD, j) && MAY_HOLD(j) && (VOUCHED(j) || ADOPTS(j)))
 #endif
 
 #ifdef MUTANT_COUNTS_AS_STOPPED

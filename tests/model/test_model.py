@@ -227,6 +227,7 @@ MUTANTS = {
     'p_adopts_old_lease': 'EMAX=4',
     'p_adopts_parked': '',
     'p_keeps_absent': 'EMAX=4 RESTARTS=1',
+    'p_keeps_stopped': 'A=2 EMAX=4',
     'p_counts_as_stopped': 'A=2',
     'p_no_ack': '',
     'p_old_record': '',
