@@ -20,9 +20,6 @@
 /* the periodic check and repair of a clone instance (G48) */
 #define OPERATION_RECONCILE (OPERATION_PROBE | OPERATION_INSTANCE)
 
-#define LAST_PROCESS_EXITED  "its last process has exited"
-#define TERMINATED_LEFTOVERS "terminated processes that its stop program left running"
-
 /* The operation that the driver of one resource is executing. */
 struct driver_run {
 	uint32_t operation; /* ID of the pending operation; 0: none */
@@ -133,6 +130,7 @@ struct resources {
 	/* The running verification job of each resource, by resource number; NULL: none. */
 	struct verification *verifications[RESOURCES_MAX];
 	proc_done_fn *on_verified; /* called when a verification job ends */
+	proc_done_fn *on_upgraded; /* called when the wait for a package upgrade ends (G98) */
 	bool orphans[RESOURCES_MAX];
 	uint8_t monitor_trust[RESOURCES_MAX]; /* enum monitor_trust, by resource number */
 	/* By resource number: hash of the text of the probe that found it; 0: not found. */
@@ -204,22 +202,16 @@ void verify_schedule_rechecks(struct resources *r);
 /* Returns the variable with which a job reaches the same systemd as the daemon, or NULL. */
 char *resources_find_bus_variable(void);
 
-/* ---- exec_status.c (G37c) ---- */
-/*
- * Handles the exit of a program if it belongs to a stop that the status command must confirm.
- * Returns false if the caller has to report the result.
- */
-bool exec_status_confirm_stop(struct resources *r, uint16_t index, const struct proc_result *end);
-/* Returns true if the operation was waiting for that confirmation. The caller then fails it. */
-bool exec_status_abort_stop(struct resources *r, uint16_t index, uint32_t operation);
-/* Records the result of a poll. Returns why the resource has failed, or NULL if it has not. */
-const char *exec_status_evaluate_poll(struct resources *r, uint16_t index, uint8_t result);
-
 /* ---- unit_follow.c (G97, G98) ---- */
 /* Watches the progress of the stop that has just begun, if the unit is hung or blocked. */
 void unit_follow_stop(struct resources *r, uint16_t index, bool hung);
 /* Returns true if the loss of the resource is not reported now, because it is being upgraded. */
 bool unit_follow_defer_loss(struct resources *r, uint16_t index);
+/*
+ * Handles the end of the job that waits for an upgrade. Returns the index of the resource if its
+ * state must now be reported, or UINT16_MAX.
+ */
+uint16_t unit_follow_end_upgrade(struct resources *r, uint32_t job, const struct proc_result *end);
 void unit_follow_cancel(struct resources *r, uint16_t index);
 
 /* ---- Clones (G40 to G47) ---- */

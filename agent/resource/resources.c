@@ -11,6 +11,7 @@
 #include "agent/resource/unmanaged.h"
 #include "agent/resource/unit_jobs.h"
 #include "agent/resource/last_output.h"
+#include "lib/config/resource/exec.h"
 #include "lib/util/clock.h"
 #include "lib/util/hash.h"
 #include "lib/util/log.h"
@@ -24,10 +25,14 @@
 #include <string.h>
 
 #define PROBE_TIMEOUT_US (20 * USEC_PER_SEC)
+#define STOP_POLL_US	 (100 * USEC_PER_MSEC)
 #define PROBE_RETRY_US	 USEC_PER_SEC
 /* appended to the resource's cgroup path to give the cgroup of a probe */
 #define PROBE_CGROUP "/look"
 #define ROLE_CGROUP  "/role"
+
+#define LAST_PROCESS_EXITED  "its last process has exited"
+#define TERMINATED_LEFTOVERS "terminated processes that its stop program left running"
 
 const struct resource_context *resources_get_context(const struct resources *r)
 {
@@ -57,6 +62,130 @@ static uint16_t number_to_index(const struct resources *r, uint16_t number)
 	return UINT16_MAX; /* a reload has removed the resource */
 }
 
+/* ---- an exec service outside its cgroup, which only its status command can see (G37c) ---- */
+
+static void run_status(struct resources *r, uint16_t index);
+
+static int on_stop_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	struct resources *r = userdata;
+
+	r->stop_timer = sd_event_source_disable_unref(r->stop_timer);
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
+		if (r->runs[i].confirming && !r->runs[i].job)
+			run_status(r, i);
+	return 0;
+}
+
+static void schedule_status(struct resources *r)
+{
+	if (!r->stop_timer &&
+	    (sd_event_add_time_relative(r->ctx.event, &r->stop_timer, CLOCK_BOOTTIME, STOP_POLL_US,
+					USEC_PER_MSEC, on_stop_timer, r) < 0 ||
+	     sd_event_source_set_priority(r->stop_timer, r->ctx.priority) < 0))
+		log_err("out of memory; cannot repeat a status command, so a stop will time out");
+}
+
+static void complete_stop(struct resources *r, uint16_t index)
+{
+	struct driver_run *run = &r->runs[index];
+
+	run->confirming = false;
+	resources_report_result(r, run->operation, RESOURCE_RESULT_OK,
+				run->left_processes ? TERMINATED_LEFTOVERS : "");
+}
+
+static void run_status(struct resources *r, uint16_t index)
+{
+	struct resource_command cmd =
+		resources_make_command(r, index, OPERATION_PROBE | r->runs[index].number);
+
+	cmd.context.cause = CAUSE_RESTART;
+	r->ctx.describe(index, &cmd.context, r->ctx.userdata);
+	/* A reload may have removed the command, which confirms nothing. */
+	if (!resource_has_probe(cmd.config) ||
+	    resource_get_driver(&r->ctx, cmd.config)->probe(&cmd) < 0)
+		schedule_status(r);
+}
+
+/*
+ * A missing status command is normal on a node that lacks the software or its disk, but it says
+ * nothing about a service that was seen running.
+ */
+static bool shows_stopped(const struct resources *r, uint16_t index, const struct proc_result *end)
+{
+	const struct resource_driver *driver =
+		resource_get_driver(&r->ctx, resources_config_at(r, index));
+	uint8_t result = unmanaged_probe_result(driver, end);
+
+	if (result == UNMANAGED_NO_PROBE ||
+	    (result == RESOURCE_RESULT_FAILED && driver->is_unusable_status(end->code)))
+		return !r->runs[index].outlived_stop && !r->findings[r->runs[index].number];
+	return result == RESOURCE_RESULT_FAILED;
+}
+
+/*
+ * Handles the exit of a program if it belongs to a stop that the status command must confirm.
+ * Returns false if the caller has to report the result.
+ */
+static bool exec_status_confirm_stop(struct resources *r, uint16_t index,
+				     const struct proc_result *end)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	struct driver_run *run = &r->runs[index];
+
+	if (run->confirming) {
+		run->outlived_stop |= proc_succeeded(end);
+		if (shows_stopped(r, index, end))
+			complete_stop(r, index);
+		else
+			schedule_status(r);
+		return true;
+	}
+	if (!run->stop || resource_result_from_exit(end) != RESOURCE_RESULT_OK ||
+	    config->type != &resource_exec || !resource_has_probe(config))
+		return false;
+	run->confirming = true;
+	run->left_processes = end->left_processes;
+	run_status(r, index);
+	return true;
+}
+
+/* Returns true if the operation was waiting for that confirmation. The caller then fails it. */
+static bool exec_status_abort_stop(struct resources *r, uint16_t index, uint32_t operation)
+{
+	struct driver_run *run = &r->runs[index];
+
+	if (!run->confirming || run->operation != operation)
+		return false;
+	if (run->job)
+		proc_job_abort(r->ctx.jobs, run->job);
+	run->job = 0;
+	run->confirming = false;
+	return true;
+}
+
+/* Records the result of a poll. Returns why the resource has failed, or NULL if it has not. */
+static const char *exec_status_evaluate_poll(struct resources *r, uint16_t index, uint8_t result)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	struct probe_history *history = &r->probe_history[r->runs[index].number];
+	ha_time now = clock_boottime();
+
+	if (result == RESOURCE_RESULT_OK || result == RESOURCE_RESULT_FAILED) {
+		history->inconclusive = false;
+		return result == RESOURCE_RESULT_OK ? NULL : LAST_PROCESS_EXITED;
+	}
+	if (!history->inconclusive) {
+		history->inconclusive = true;
+		history->inconclusive_since = now;
+		log_warning("the status program of %s gave no answer; repeating it", config->name);
+	}
+	if (ha_time_since(now, history->inconclusive_since) < config->stop_timeout_us)
+		return NULL;
+	return "its status program has given no answer for longer than stop_timeout";
+}
+
 /* ---- events for the core ---- */
 
 void resources_post_result(struct resources *r, uint32_t operation, uint8_t result,
@@ -84,6 +213,18 @@ static void handle_resource_lost(struct resources *r, uint16_t index, const char
 		clones_on_instance_failed(r, index, text);
 	else
 		resources_post_lost(r, index, text);
+}
+
+static void on_upgrade_job_done(uint32_t job, const struct proc_result *end, void *userdata)
+{
+	struct resources *r = userdata;
+	uint16_t i = unit_follow_end_upgrade(r, job, end);
+
+	if (i != UINT16_MAX && end->outcome == PROC_EXITED && end->code == UNIT_JOB_RUNS_AGAIN)
+		resources_probe(r, i);
+	else if (i != UINT16_MAX)
+		resources_post_lost(r, i, "it stopped while a package manager was running");
+	r->ctx.process_events(r->ctx.userdata);
 }
 
 void resources_post_found(struct resources *r, uint16_t index, enum unmanaged_state state,
@@ -1149,6 +1290,7 @@ int resources_new(const struct resource_context *ctx, const char *run_directory,
 	r->ctx = *ctx;
 	r->package_lock_fd = open(PACKAGE_LOCK, O_RDONLY | O_CLOEXEC);
 	r->on_verified = on_verify_job_done;
+	r->on_upgraded = on_upgrade_job_done;
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		r->runs[i].number = i;
 	k = r->marker_dir_fd = run_marker_open_dir(run_directory);

@@ -127,23 +127,18 @@ static void post_upgrade_phase(struct resources *r, uint16_t index, enum upgrade
 		    r->ctx.userdata);
 }
 
-static void on_upgrade_job_done(uint32_t job, const struct proc_result *end, void *userdata)
+uint16_t unit_follow_end_upgrade(struct resources *r, uint32_t job, const struct proc_result *end)
 {
-	struct resources *r = userdata;
 	uint16_t i = collect_unit_job(r, job);
 	bool needs_start = has_exited_with(end, UNIT_JOB_NEEDS_START);
 
 	if (i == UINT16_MAX)
-		return;
+		return i;
 	bool lost = r->runs[i].lost_in_upgrade;
 
 	r->runs[i].lost_in_upgrade = false;
 	post_upgrade_phase(r, i, needs_start ? UPGRADE_NEEDS_START : UPGRADE_NONE);
-	if (lost && has_exited_with(end, UNIT_JOB_RUNS_AGAIN))
-		resources_probe(r, i);
-	else if (lost || needs_start)
-		resources_post_lost(r, i, "it stopped while a package manager was running");
-	r->ctx.process_events(r->ctx.userdata);
+	return lost || needs_start ? i : UINT16_MAX;
 }
 
 bool resources_is_upgrading(const struct resources *r, uint16_t index)
@@ -162,7 +157,7 @@ void resources_on_unit_interrupted(struct resources *r, uint16_t index)
 	    !unit_package_manager_runs(r->package_lock_fd) ||
 	    !run_marker_exists(r->marker_dir_fd, config->name))
 		return;
-	start_unit_job(r, index, unit_job_await_upgrade, UPGRADE_MAX_US, on_upgrade_job_done);
+	start_unit_job(r, index, unit_job_await_upgrade, UPGRADE_MAX_US, r->on_upgraded);
 	if (run->unit_job)
 		post_upgrade_phase(r, index, UPGRADE_RUNNING);
 }
