@@ -162,7 +162,7 @@ static bool could_confirm_down(const struct predictor *f, unsigned int lost, uin
 	if ((f->loss == LOSS_CRASH && votes_takeover_needs_fencing(c)) ||
 	    ((leaks || placement_stop_failed_on(c, group, lost)) &&
 	     !c->cfg.groups[group].needs_watchdog))
-		targets |= node_bit(lost);
+		targets |= lost == NODE_NONE ? 0 : node_bit(lost);
 	node_mask_for_each (n, targets)
 		if (fence_find_working_executor(&f->copy, n) == NODE_NONE)
 			return false;
