@@ -122,7 +122,8 @@ def test_client_is_served_after_partition_heals(use_cluster, kind):
     before = end_early_announcements(c, new_owner)
     drop_all_but_new_series(c)
     c.seed_client(VIP6, owner)
-    c.ip('sw', f'link set p{owner}-0 master br0', 'link set pc-0 master br0')
+    # The client returns first, because the owner's return triggers the only burst that can pass.
+    c.ip('sw', 'link set pc-0 master br0', f'link set p{owner}-0 master br0')
     check(c.wait_stable() == new_owner, 'the group has moved again')
     check(client_is_served_by(c, new_owner, RECOVERY_S), 'no reply after the partition has healed')
     c.wait(
