@@ -44,8 +44,8 @@ void resources_report_driver_outcome(struct resources *resources, uint16_t numbe
 				     const char *text);
 void resources_report_lost(struct resources *resources, uint16_t number, const char *text);
 /*
- * Call this when a resource was started or stopped outside Holdfast. The call is ignored for
- * resources that the daemon has started, because these resources are already being watched.
+ * Call this when a resource was started or stopped outside Holdfast. A resource that the daemon
+ * has started is already being watched, so only its isolation is checked again.
  */
 void resources_on_external_change(struct resources *resources, uint16_t index);
 /* Call this when the resource's unit is not running, although Holdfast has not stopped it (G98). */

@@ -141,6 +141,9 @@ struct resources {
 	sd_event_source *probe_timer;	/* NULL while no probe waits for its repetition */
 	sd_event_source *stop_timer;	/* NULL while no stop waits to repeat `status` */
 	sd_event_source *recheck_timer; /* NULL while no resource is isolated */
+	sd_event_source *mount_watch;	/* likewise */
+	ha_time rechecked_at;		/* when the last check of all isolated resources began */
+	ha_time first_recheck_at;	/* when the resource that started last is checked again */
 };
 
 static inline const struct resource_config *resources_config_at(const struct resources *r,
@@ -199,6 +202,8 @@ bool verify_defer_failure_report(struct resources *r, uint16_t index, const char
 void verify_cancel_job(struct resources *r, uint16_t number);
 /* Starts or ends the periodic check of isolated resources, as the configuration requires (K18). */
 void verify_schedule_rechecks(struct resources *r);
+/* Brings the next check forward, because an isolated resource may have a writable share (K24). */
+void verify_recheck_soon(struct resources *r);
 /* Returns the variable with which a job reaches the same systemd as the daemon, or NULL. */
 char *resources_find_bus_variable(void);
 

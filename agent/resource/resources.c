@@ -941,6 +941,8 @@ void resources_on_external_change(struct resources *r, uint16_t index)
 {
 	if (!run_marker_exists(r->marker_dir_fd, resources_config_at(r, index)->name))
 		resources_probe(r, index);
+	else if (resources_config_at(r, index)->isolated)
+		verify_recheck_soon(r);
 }
 
 /* ---- results ---- */
@@ -1320,6 +1322,7 @@ struct resources *resources_free(struct resources *r)
 	(void)sd_event_source_disable_unref(r->probe_timer);
 	(void)sd_event_source_disable_unref(r->stop_timer);
 	(void)sd_event_source_disable_unref(r->recheck_timer);
+	(void)sd_event_source_disable_unref(r->mount_watch);
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		free(r->verifications[i]);
 	for (size_t i = 0; r->ctx.drivers[i]; i++)

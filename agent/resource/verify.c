@@ -17,9 +17,11 @@
 #include "agent/resource/isolation.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
+#include "lib/util/mountinfo.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,6 +31,8 @@
 #define VERIFY_US	    (20 * USEC_PER_SEC)
 #define RECHECK_INTERVAL_US (20 * USEC_PER_SEC)
 #define FIRST_RECHECK_US    (2 * USEC_PER_SEC)
+#define RECHECK_PAUSE_US    (3 * USEC_PER_SEC) /* The mounts of a container host change often. */
+#define RECHECK_ACCURACY_US (50 * USEC_PER_MSEC)
 /*
  * A new mount or address is attributed to a resource's start if it appears within the resource's
  * timeouts plus this margin. The margin allows for a daemon restart.
@@ -247,13 +251,13 @@ static void post_leak(struct resources *r, uint16_t index, const struct proc_res
 	r->ctx.post(&event, r->ctx.userdata);
 }
 
-/* A wrapper script may begin its real work only after the start has been checked. */
-static void recheck_soon(struct resources *r)
+static void recheck_by(struct resources *r, ha_time latest)
 {
-	uint64_t soon = ha_time_add(clock_boottime(), FIRST_RECHECK_US).us, due;
+	uint64_t due;
 
-	if (r->recheck_timer && sd_event_source_get_time(r->recheck_timer, &due) >= 0 && due > soon)
-		(void)sd_event_source_set_time(r->recheck_timer, soon);
+	if (r->recheck_timer && sd_event_source_get_time(r->recheck_timer, &due) >= 0 &&
+	    due > latest.us)
+		(void)sd_event_source_set_time(r->recheck_timer, latest.us);
 }
 
 /* The start fails only if nothing shows that the service runs at all. */
@@ -274,7 +278,9 @@ static void evaluate_isolated_start(struct resources *r, uint16_t index, struct 
 		if (result == ISOLATION_OK)
 			evaluate_stage_result(config, v, end);
 		post_leak(r, index, end);
-		recheck_soon(r);
+		/* A wrapper script may begin its real work only after this check. */
+		r->first_recheck_at = ha_time_add(clock_boottime(), FIRST_RECHECK_US);
+		recheck_by(r, r->first_recheck_at);
 	}
 }
 
@@ -475,8 +481,43 @@ static int on_recheck_timer(sd_event_source *, uint64_t, void *userdata)
 		run->recheck_job = job < 0 ? 0 : (uint32_t)job;
 	}
 	r->recheck_timer = sd_event_source_disable_unref(r->recheck_timer);
+	r->rechecked_at = clock_boottime();
 	verify_schedule_rechecks(r);
+	if (ha_time_before(r->rechecked_at, r->first_recheck_at))
+		recheck_by(r, r->first_recheck_at);
 	return 0;
+}
+
+void verify_recheck_soon(struct resources *r)
+{
+	recheck_by(r, ha_time_add(r->rechecked_at, RECHECK_PAUSE_US));
+}
+
+static int on_mounts_changed(sd_event_source *, int, uint32_t, void *userdata)
+{
+	verify_recheck_soon(userdata);
+	return 0;
+}
+
+/*
+ * The table is never read here, because that can block. EPOLLPRI would get lost: the kernel reports
+ * it once, to the poll() with which the daemon waits for its event loop.
+ */
+static int watch_mounts(struct resources *r)
+{
+	int fd = open(MOUNTINFO_SELF, O_RDONLY | O_CLOEXEC), k;
+
+	if (fd < 0)
+		return -errno;
+	k = sd_event_add_io(r->ctx.event, &r->mount_watch, fd, EPOLLIN | EPOLLET, on_mounts_changed,
+			    r);
+	if (k < 0) {
+		(void)close(fd);
+		return k;
+	}
+	r->rechecked_at = clock_boottime(); /* The first event comes at once, without a change. */
+	(void)sd_event_source_set_io_fd_own(r->mount_watch, true);
+	return sd_event_source_set_priority(r->mount_watch, r->ctx.priority);
 }
 
 void verify_schedule_rechecks(struct resources *r)
@@ -485,9 +526,13 @@ void verify_schedule_rechecks(struct resources *r)
 
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
 		needed |= resources_config_at(r, i)->isolated;
+	if (!needed)
+		r->mount_watch = sd_event_source_disable_unref(r->mount_watch);
+	else if (!r->mount_watch && watch_mounts(r) < 0)
+		log_warning("cannot watch the mounts; a new share is found by the periodic check");
 	if (needed && !r->recheck_timer &&
 	    (sd_event_add_time_relative(r->ctx.event, &r->recheck_timer, CLOCK_BOOTTIME,
-					RECHECK_INTERVAL_US, USEC_PER_SEC, on_recheck_timer,
+					RECHECK_INTERVAL_US, RECHECK_ACCURACY_US, on_recheck_timer,
 					r) < 0 ||
 	     sd_event_source_set_priority(r->recheck_timer, r->ctx.priority) < 0))
 		log_err("out of memory; cannot watch the isolation of resources");

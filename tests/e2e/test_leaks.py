@@ -93,13 +93,35 @@ def test_shares_are_read_only_for_the_service(c):
     assert not c.events('n1', 'leak-found')
 
     # A mount with a file that is open for writing cannot become read-only.
-    mount_share(c, 'n1', '/mnt/busy')
-    c.run('n1', f'systemd-run -u writer sh -c "exec sleep 999 >>/proc/{pid}/root/mnt/busy/file"')
-    wait_status(c, 'can write to /mnt/busy')
+    remount = f'nsenter -m -t {pid} mount -i -o remount,bind,rw /mnt/late'
+    write = f'until {remount}; sleep 999 >>/proc/{pid}/root/mnt/late/file; do sleep 0.1; done'
+    c.run('n1', f'systemd-run -u writer sh -c "{write}"')
+    wait_status(c, 'can write to /mnt/late')
     c.run('n1', 'systemctl stop writer')
     c.wait_for('n1', 'holdfast events | grep "isolated again"')
     c.wait_healthy()
     assert c.main_pid('n1') == pid
+
+
+def test_new_mounts_and_restarts_do_not_wait_for_the_periodic_check(c):
+    """Each round begins right after a check, so the periodic one is 20 s away."""
+
+    def expect_read_only(point):
+        mounts = '/proc/$(systemctl show -P MainPID app)/mounts'
+        query = f'grep -s "^nas {point} fuse ro" {mounts} || true'
+        c.wait(f'{point} to become read-only', lambda: c.run('n1', query), 15)
+
+    c.install_unit(f'ExecStart={SERVER} 8080\nRestart=always')
+    c.run('n1', f'{ADD} --isolate')
+    for point in '/mnt/a', '/mnt/b':
+        mount_share(c, 'n1', point)
+        expect_read_only(point)
+    for restart in 'kill --signal KILL', 'restart':
+        old = c.main_pid('n1')
+        c.run('n1', f'systemctl {restart} app')
+        c.wait('a new process', lambda: c.main_pid('n1') not in (old, 0))
+        expect_read_only('/mnt/a')
+    assert not c.events('n1', 'leak-found')
 
 
 def test_writable_share_does_not_prevent_a_start(c):
