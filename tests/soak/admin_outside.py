@@ -86,6 +86,8 @@ class Outside(threading.Thread):
     def receive(self, sock, channel, target):
         try:
             data, ancillary, _, _ = sock.recvmsg(65536, 64)
+        except BlockingIOError:
+            raise
         except OSError:
             data = b''
         if not data and sock.type == socket.SOCK_STREAM:
@@ -108,12 +110,13 @@ class Outside(threading.Thread):
         self.open('', socket.SOCK_DGRAM, 'UDP database').bind(('', DATABASE_PORT))
         clients = {a: self.open(a, socket.SOCK_DGRAM, f'UDP {a}') for a in self.addresses}
         while not self.ended.wait(PERIOD):
-            while ready := self.selector.select(0):
-                for key, _ in ready:
-                    if key.fileobj is listener:
+            for key, _ in self.selector.select(0):
+                with contextlib.suppress(BlockingIOError):  # Each loop empties its socket.
+                    while key.fileobj is listener:
                         self.watch(listener.accept()[0], 'TCP database')
-                    else:
+                    while key.fileobj.type == socket.SOCK_DGRAM:
                         self.receive(key.fileobj, *key.data)
+                    self.receive(key.fileobj, *key.data)
             for address, sock in clients.items():
                 for port in self.ports:
                     self.ask(sock, (address, port))
