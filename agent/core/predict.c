@@ -204,6 +204,8 @@ static enum stop_risk find_stop_risk(const struct core *c, unsigned int lost, ui
 	     info.state == GROUP_PARKED) &&
 	    !info.failed)
 		return RISK_IN_TRANSITION;
+	if (info.blocked == GROUP_BLOCK_OWNER_ABSENT)
+		return RISK_IN_TRANSITION;
 	if (info.current != lost)
 		return RISK_NONE;
 	if (info.in_maintenance)

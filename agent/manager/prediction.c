@@ -62,7 +62,8 @@ static json_t *describe_risk(enum stop_risk risk, const char *group)
 				    "Check the replicas, then run: holdfast group move %s --force",
 				    group, group);
 	case RISK_IN_TRANSITION:
-		return json_sprintf("group %s is starting or stopping", group);
+		return json_sprintf("group %s is starting, stopping or waiting for its node",
+				    group);
 	case RISK_MAINTENANCE:
 		return json_sprintf("group %s is in maintenance mode and cannot be moved", group);
 	case RISK_WARNING:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Groups that outlast their node's lease (docs/design/parking.md). n0 runs them, and n2 is a witness.
 use bpf_cluster
+include tests/stories/predict.h
 
 define a parkable group [with $settings...]
 	cluster of 3 with 1 witness; give g0 park_timeout_us=1min $settings
@@ -158,3 +159,8 @@ story a group with a leak is not parked, and does not stay parked (K23)
 	the network fails for 100ms; n0 runs none of r0 r1; no event GROUP_PARKED
 	a parkable group; start; the network fails for 100ms
 	n0 gets LEAK resource=r1 kind=LEAK_TEMPORARY text=""; wait 10ms; n0 runs none of r0 r1
+
+story a reboot is a risk while a group waits for its absent owner (G95)
+	a parkable group with failover_delay_us=30s; start
+	n1 requests GROUP_MOVE of g0 -> ACCEPTED; within 200ms g0 on n1; wait 100ms; isolate n1; wait 1s
+	each n in n0 n2: predict(LOSS_CLEAN_STOP, $n).risk = RISK_IN_TRANSITION
