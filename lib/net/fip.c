@@ -1009,7 +1009,8 @@ static void handle_address_claim(struct net *net, struct fip *f, const struct pa
 	char ip[NET_IP_STRLEN], mac[NET_MAC_STRLEN], text[NET_TEXT_SIZE];
 	bool is_new = false;
 
-	if (f->state == FIP_HELD && !claim->probe)
+	/* Without a lease, this node may still have the address of a group that has moved (L30). */
+	if (f->state == FIP_HELD && !claim->probe && net_has_lease(net))
 		is_new = remote_dup_record_claim(f, claim, now);
 	/*
 	 * While a query is running, only report the claim as the query's result. The code that
