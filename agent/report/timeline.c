@@ -259,6 +259,31 @@ static int rank_placement_cause(const struct event_record *r)
 	return 1 + (cause < CAUSE_COUNT_ ? above_start[cause] : 0);
 }
 
+static bool is_same_incarnation(const struct event_record *a, const struct event_record *b)
+{
+	return a->event.origin == b->event.origin && a->origin_incarnation == b->origin_incarnation;
+}
+
+/*
+ * Returns whether the link outage that `end` reports lies within a time in which the group was
+ * parked. The lease outlasts the link a little, and a routed address returns just after the lease.
+ */
+static bool is_part_of_parking(const struct timeline_source *source, const struct event_record *end)
+{
+	const struct event *link = &end->event;
+
+	for (size_t i = 0; i < source->n; i++) {
+		const struct event *e = &source->records[i].event;
+
+		if (e->id == EVENT_GROUP_UNPARKED && e->group == link->group &&
+		    is_same_incarnation(&source->records[i], end) &&
+		    e->at.us - e->arg[0] < link->at.us - link->arg[1] + USEC_PER_SEC &&
+		    link->at.us < e->at.us + USEC_PER_SEC)
+			return true;
+	}
+	return false;
+}
+
 /*
  * Returns how significant `r` is as the central event of a timeline, from 1 for a group's first
  * start to 4 for a failover. Returns 0 if it cannot be a central event.
@@ -271,8 +296,9 @@ static int rank_anchor_candidate(const struct timeline_source *source, const str
 		return rank_placement_cause(r);
 	if (timeline_is_restart_event(&r->event))
 		return 3;
-	return is_group_still_blocked(source, r) || timeline_find_link_recovery(source, r) == r ? 4
-												: 0;
+	if (timeline_find_link_recovery(source, r) == r)
+		return is_part_of_parking(source, r) ? 0 : 4;
+	return is_group_still_blocked(source, r) || r->event.id == EVENT_GROUP_UNPARKED ? 4 : 0;
 }
 
 /*
@@ -382,7 +408,8 @@ static const struct event_record *find_anchor_for_event(const struct timeline_so
 {
 	const struct event_record *placed;
 
-	if (timeline_is_placement(r) || is_group_still_blocked(source, r))
+	if (timeline_is_placement(r) || is_group_still_blocked(source, r) ||
+	    r->event.id == EVENT_GROUP_UNPARKED)
 		return r;
 	if (timeline_find_link_recovery(source, r))
 		return timeline_find_link_recovery(source, r);
@@ -395,11 +422,6 @@ static const struct event_record *find_anchor_for_event(const struct timeline_so
 }
 
 /* ---- The start of the outage, as reported by the previous owner or by its peers ---- */
-
-static bool is_same_incarnation(const struct event_record *a, const struct event_record *b)
-{
-	return a->event.origin == b->event.origin && a->origin_incarnation == b->origin_incarnation;
-}
 
 static bool is_service_start(const struct event *e)
 {
@@ -606,7 +628,7 @@ static bool refutes_outage_start(const struct timeline_context *ctx, const struc
 /* A node that loses power logs nothing, so the time is known only if a peer has survived it. */
 static bool is_outage_start_unknown(const struct timeline_context *ctx)
 {
-	if (!timeline_is_placement(ctx->anchor))
+	if (!timeline_is_placement(ctx->anchor) && ctx->anchor->event.id != EVENT_GROUP_UNPARKED)
 		return false;
 	for (size_t i = 0; ctx->ended && i < ctx->source->n; i++)
 		if (refutes_outage_start(ctx, &ctx->source->records[i]))
@@ -1184,6 +1206,14 @@ static void analyze_restart(struct timeline_context *ctx)
 	find_end_event(ctx);
 }
 
+/* Fills in the context for a group that was parked and has resumed (L33). */
+static void analyze_parking(struct timeline_context *ctx)
+{
+	ctx->owner = ctx->lost = ctx->anchor->event.origin;
+	ctx->end = ctx->anchor;
+	ctx->end_us = (int64_t)ctx->anchor->event.at.us;
+}
+
 /*
  * Fills in the context for a link outage, in which the group stayed on its node until clients could
  * reach it again.
@@ -1223,7 +1253,7 @@ static void analyze_anchor(struct timeline_context *ctx)
 	timeline_clock_init(ctx->source, ctx->anchor, &ctx->clock);
 	bool link = timeline_find_link_recovery(ctx->source, ctx->anchor) == ctx->anchor;
 	if (e->id == EVENT_GROUP_PLACED || timeline_is_restart_event(e) || link ||
-	    is_group_still_blocked(ctx->source, ctx->anchor)) {
+	    e->id == EVENT_GROUP_UNPARKED || is_group_still_blocked(ctx->source, ctx->anchor)) {
 		ctx->group = e->group;
 		ctx->next_us = find_next_placement_us(ctx);
 		ctx->previous_us = find_previous_placement_us(ctx);
@@ -1231,6 +1261,8 @@ static void analyze_anchor(struct timeline_context *ctx)
 			analyze_placement(ctx);
 		else if (timeline_is_restart_event(e))
 			analyze_restart(ctx);
+		else if (e->id == EVENT_GROUP_UNPARKED)
+			analyze_parking(ctx);
 		else if (link)
 			analyze_link_outage(ctx);
 		else
@@ -1334,7 +1366,8 @@ static bool is_service_loss_event(const struct timeline_context *ctx, const stru
 		return is_involved_monitor_event(ctx, e);
 	return e->group == ctx->group &&
 	       (e->id == EVENT_GROUP_STOPPING || e->id == EVENT_GROUP_OFFLINE ||
-		e->id == EVENT_GROUP_FAILED || e->id == EVENT_RESOURCE_LOST);
+		e->id == EVENT_GROUP_FAILED || e->id == EVENT_RESOURCE_LOST ||
+		e->id == EVENT_GROUP_PARKED);
 }
 
 static void compute_outage_bounds(const struct timeline_context *ctx, int64_t first,
@@ -1352,7 +1385,7 @@ static void compute_outage_bounds(const struct timeline_context *ctx, int64_t fi
 		if (timeline->down_us < 0 && is_service_loss_event(ctx, &r->event))
 			timeline->down_us = timeline->steps[i].at_us;
 		if (r == ctx->end && !ctx->started_without_link &&
-		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_PREREQUISITE_MET))
+		    (is_service_start(&r->event) || r->event.id == EVENT_PREREQUISITE_MET))
 			timeline->up_us = timeline->steps[i].at_us;
 		if (r == ctx->reached)
 			timeline->up_us = timeline->steps[i].at_us;

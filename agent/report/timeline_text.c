@@ -54,7 +54,7 @@ static const struct timeline_event_info events[] = {
 	{EVENT_VIEW_INSTALLED, "new membership installed", SCOPE_NEW_OWNER, false},
 	{EVENT_VIEW_LOST, "no longer a member", SCOPE_BOTH_OWNERS, false},
 	{EVENT_LEASE_EXPIRED, "quorum lost", SCOPE_BOTH_OWNERS, false},
-	{EVENT_LEASE_REFUSED, "stopping its groups", SCOPE_BOTH_OWNERS, false},
+	{EVENT_LEASE_REFUSED, "stopping or parking its groups", SCOPE_BOTH_OWNERS, false},
 	{EVENT_LEASE_KEPT, "holdfastd was paused, its groups kept running", SCOPE_BOTH_OWNERS,
 	 true},
 	{EVENT_DISK_LOCK_ACQUIRED, "quorum disk lock acquired", SCOPE_NEW_OWNER, true},
@@ -79,6 +79,10 @@ static const struct timeline_event_info events[] = {
 	{EVENT_GROUP_FAILED, "group failed", SCOPE_GROUP, true},
 	{EVENT_GROUP_STOPPING, "group stopping", SCOPE_GROUP, false},
 	{EVENT_GROUP_OFFLINE, "group stopped", SCOPE_GROUP, true},
+	{EVENT_GROUP_PARKED, "group parked", SCOPE_GROUP, true},
+	{EVENT_GROUP_UNPARKED, "group resumed", SCOPE_GROUP, true},
+	{EVENT_PARKING_ENDED, "parked group cannot resume", SCOPE_GROUP, true},
+	{EVENT_FAILOVER_DELAYED, "waiting for the node to return", SCOPE_GROUP, true},
 	{EVENT_GROUP_NO_TARGET, "no node can run the group", SCOPE_GROUP, true},
 	{EVENT_GROUP_CONFLICT, "group runs on more than one node", SCOPE_GROUP, true},
 	{EVENT_GROUP_FAILOVER_LIMIT, "failover_limit reached", SCOPE_GROUP, true},
@@ -400,6 +404,17 @@ static void format_link_outage_title(const struct timeline_context *ctx, const c
 		       ctx->reached ? "about" : "at least", format_time_span(time, us));
 }
 
+static void format_parking_title(const struct timeline_context *ctx, const char *group,
+				 const char *node, struct timeline *timeline)
+{
+	char time[DURATION_STRLEN];
+
+	(void)snprintf(timeline->title, sizeof timeline->title,
+		       "group %s was parked on %s for %s: quorum was lost", group, node ?: "?",
+		       ctx->start_unknown ? "an unknown time"
+					  : format_time_span(time, ctx->anchor->event.arg[0]));
+}
+
 /* If clients could not yet reach the group when it was online, appends that to the title. */
 static void add_network_to_title(const struct timeline_context *ctx, struct timeline *timeline)
 {
@@ -459,6 +474,10 @@ void timeline_format_title(const struct timeline_context *ctx, struct timeline *
 	(void)format_failover_duration(ctx, timeline, took);
 	if (format_failed_start_title(ctx, group, to, timeline))
 		return;
+	if (e->id == EVENT_GROUP_UNPARKED) {
+		format_parking_title(ctx, group, to, timeline);
+		return;
+	}
 	if (timeline_is_restart_event(e)) {
 		format_restart_title(ctx, group, took, timeline);
 		return;

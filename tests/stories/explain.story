@@ -483,3 +483,20 @@ story a client link that returns after the group has stopped does not end the ou
 story a lease loss that the group has outlasted does not begin a later outage (L33)
 	at 40s n0 logs LEASE_EXPIRED; at 41s n0 has web GROUP_UNPARKED
 	web fails over; explain g0; title contains "group web failed over from n0 to n2 in 38"
+
+define web is parked at $time: at $time n0 logs LEASE_EXPIRED; at $time n0 has web GROUP_PARKED
+
+story the time for which a group was parked is an outage
+	web has run on n0 for a while; web is parked at 60s
+	at 90s n0 has web GROUP_UNPARKED with arg[0]=30s
+	explain g0; the outage took 30s; title contains "group web was parked on n0 for 30 s"
+	list() = 1; not rows[0].planned; tell(ANY,rows[0].number) = 0; the outage took 30s
+	# A routed address returns just after the group has resumed.
+	at 90080ms n0 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK arg[1]=80ms
+	list() = 1; explain g0; the outage took 30s
+	at 99s n0 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK arg[1]=80ms; list() = 2
+
+story a paused owner does not know for how long its parked group was blocked
+	web has run on n0 for a while; web is parked at 60s; at 60s n0 logs AGENT_STALLED with arg[0]=3s
+	at 60300ms n0 has web GROUP_UNPARKED with arg[0]=300ms
+	explain g0; start_unknown; title contains "for an unknown time"
