@@ -217,18 +217,18 @@ static const struct event_info catalogue[] = {
 	 "{1change} now consists of {0nodes}{text}"},
 	{EVENT_VIEW_LOST, EVENT_WARNING, "view-lost", {"bit mask of the former members"},
 	 "{origin} lost contact with the other nodes: it is no longer a cluster member and is "
-	 "stopping its groups{text}"},
+	 "stopping or parking its groups{text}"},
 	{EVENT_LEASE_VALID, EVENT_INFO, "lease-valid",
 	 {"time left", "bit mask of the nodes that granted the lease"},
 	 "{origin} has quorum and may run groups{text}"},
 	{EVENT_LEASE_EXPIRED, EVENT_ERROR, "lease-expired",
 	 {"time since the lease expired", "bit mask of the nodes that still grant the lease"},
-	 "{origin} lost quorum and is stopping its groups{text}. Check its network connection to "
-	 "the other nodes"},
+	 "{origin} lost quorum and is stopping or parking its groups{text}. Check its network "
+	 "connection to the other nodes"},
 	{EVENT_LEASE_REFUSED, EVENT_ERROR, "lease-refused", {"membership number (epoch) reported "
 							     "by the other node"},
-	 "{origin} is stopping its groups: {node} reports that a new cluster membership was formed "
-	 "without {origin}{text}"},
+	 "{origin} is stopping or parking its groups: {node} reports that a new cluster membership "
+	 "was formed without {origin}{text}"},
 	{EVENT_TAKEOVER_SAFE, EVENT_NOTICE, "takeover-safe",
 	 {"reason: 1 lease expired, 2 confirmed off, 3 stopped cleanly, 4 released its groups, 5 "
 	  "never runs groups, 6 lease expired and arbiter reachable, 8 floating IPs blocked by "
