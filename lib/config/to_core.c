@@ -175,7 +175,9 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 		memcpy(&ret->groups[i], &config->groups[i], sizeof ret->groups[i]);
 		ret->groups[i].needs_watchdog = config_group_has_watched_services(config, i);
 		if (!config_group_is_blockable(config, i) || ret->arbiter || ret->disk_timeout_us)
-			ret->groups[i].park_timeout_us = ret->groups[i].failover_delay_us = 0;
+			ret->groups[i].park_timeout_us = 0;
+		if (config_find_parking_obstacle(config, i))
+			ret->groups[i].failover_delay_us = 0;
 	}
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		memcpy(&ret->resources[i], &config->resources[i], sizeof ret->resources[i]);
