@@ -512,13 +512,12 @@ static void update_group_outages(struct simulator *sim)
 	sim->wait_us = 0;
 	for (uint16_t g = 0; g < sim->config->n_groups; g++) {
 		const struct group_config *group = &sim->config->groups[g];
+		uint64_t delay_us = group->failover_delay_us +
+				    (group->start_wait_continue ? group->start_wait_us : 0);
 
 		a->after[g] = find_node_where_group_is_online(sim, g);
 		if (a->after[g] == NODE_NONE && a->before[g] != NODE_NONE)
-			sim->wait_us =
-				MAX(sim->wait_us, sim->takeover_us + (group->start_wait_continue
-									      ? group->start_wait_us
-									      : 0));
+			sim->wait_us = MAX(sim->wait_us, sim->takeover_us + delay_us);
 		if (a->after[g] == NODE_NONE)
 			a->outage_us[g] = UINT64_MAX;
 		else if (a->outage_us[g] == UINT64_MAX)
@@ -665,6 +664,10 @@ static int create_node_cores(struct simulator *sim, const struct cluster_snapsho
 		if (found < 0)
 			continue;
 		config_to_core(sim->config, n, config);
+		/* A simulated core assumes that the lease filter is active. */
+		if (sim->config->kernel_support == KERNEL_SUPPORT_OFF)
+			for (uint16_t g = 0; g < config->n_groups; g++)
+				config->groups[g].park_timeout_us = 0;
 		r = core_new_simulated(config, seed, sim->now, &sim->nodes[n].core);
 		if (r < 0)
 			break;

@@ -103,6 +103,31 @@ TEST(idle_cluster_is_stable, setup, teardown)
 	}
 }
 
+TEST(parked_group_fails_over_after_a_long_delay, setup, teardown)
+{
+	struct fixture *w = *state;
+
+	w->config->resources[1].isolated = true;
+	w->config->groups[0].park_timeout_us = 120 * USEC_PER_SEC;
+	w->config->groups[0].failover_delay_us = 50 * USEC_PER_SEC;
+	w->scenario.cut[0] = node_bit(1) | node_bit(2);
+	w->scenario.cut[1] = w->scenario.cut[2] = node_bit(0);
+	run_simulation(w);
+	assert_int_equal(w->result.after[0], 1);
+	assert_in_range(w->result.outage_us[0], 50 * USEC_PER_SEC, 51 * USEC_PER_SEC);
+	assert_int_equal(count_events(w, EVENT_GROUP_PARKED), 1);
+
+	/* The other nodes do not wait for an owner that cannot resume the group. */
+	w->config->quorum_loss = FINAL_REBOOT;
+	run_simulation(w);
+	assert_in_range(w->result.outage_us[0], 1, USEC_PER_SEC);
+	w->config->quorum_loss = FINAL_STOP_GROUP;
+	w->config->kernel_support = KERNEL_SUPPORT_OFF;
+	run_simulation(w);
+	assert_in_range(w->result.outage_us[0], 1, USEC_PER_SEC);
+	assert_int_equal(count_events(w, EVENT_GROUP_PARKED), 0);
+}
+
 TEST(node_failure_causes_failover, setup, teardown)
 {
 	struct fixture *w = *state;

@@ -34,7 +34,8 @@ enum park_end parking_reason_to_stop(const struct core *c, uint16_t group)
 	    (c->desired.cluster.config_generation > c->cfg.config_generation &&
 	     c->desired.cluster.config_hash != c->cfg.config_hash))
 		return PARK_END_CONFIG;
-	if (!c->cfg.kernel || g->unfiltered || record->leak || leak_get_local(c, group))
+	if (!(c->cfg.kernel || c->simulated) || g->unfiltered || record->leak ||
+	    leak_get_local(c, group))
 		return PARK_END_UNFILTERED;
 	if (!are_resources_settled(c, group))
 		return PARK_END_RESOURCE;
