@@ -187,6 +187,9 @@ const char *config_find_parking_obstacle(const struct config *config, uint16_t g
 		       "unpromoted clones";
 	if (config_has_arbiter(config) || config_has_quorum_disk(config))
 		return "the cluster uses an arbiter or a quorum disk instead of a majority";
+	if (config->takeover == TAKEOVER_FENCE && config_count_nodes(config) == 2 &&
+	    config_is_even_split_possible(config))
+		return "each of the two nodes fences the other as soon as they lose contact";
 	if (config->quorum_loss != FINAL_STOP_GROUP)
 		return "on_quorum_loss stops the node";
 	return config->kernel_support == KERNEL_SUPPORT_OFF ? "the eBPF lease filter is off" : NULL;
