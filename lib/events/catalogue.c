@@ -59,7 +59,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_AGENT_RESUMED, EVENT_NOTICE, "agent-resumed", {"incarnation", "pid"},
 	 "holdfastd on {origin} was restarted while its groups kept running{text}"},
 	{EVENT_AGENT_NOT_RESUMED, EVENT_WARNING, "agent-not-resumed", {NULL},
-	 "holdfastd on {origin} could not resume after a crash, so the node's groups are being "
+	 "holdfastd on {origin} could not resume its saved state, so the node's groups are being "
 	 "restarted{text}"},
 	{EVENT_STATE_LOST, EVENT_WARNING, "state-lost",
 	 {"highest start count (incarnation) of this node that other nodes have "
