@@ -497,6 +497,7 @@ story the time for which a group was parked is an outage
 	at 99s n0 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK arg[1]=80ms; list() = 2
 
 story a paused owner does not know for how long its parked group was blocked
-	web has run on n0 for a while; web is parked at 60s; at 60s n0 logs AGENT_STALLED with arg[0]=3s
+	web has run on n0 for a while; web is parked at 60s
+	at 60s n0 logs AGENT_STALLED with arg[0]=3s
 	at 60300ms n0 has web GROUP_UNPARKED with arg[0]=300ms
 	explain g0; start_unknown; title contains "for an unknown time"
