@@ -106,14 +106,18 @@ static json_t *run_command(struct cli *cli, const char *const words[], FILE *err
 	return cli->failure == CLI_OK && text ? json_loads(text, 0, NULL) : NULL;
 }
 
-/*
- * Without `warn`, the messages of `config apply` are printed only if it fails. It would warn that a
- * removal reverts the last change.
- */
-static json_t *apply_text(struct cli *cli, const char *text, const char *option, bool warn)
+/* When the messages of `config apply` are printed. */
+enum apply_output {
+	PRINT_ALWAYS,
+	PRINT_ON_FAILURE, /* It would warn that a removal reverts the last change. */
+	PRINT_NEVER,	  /* A refusal is expected from older nodes, and the caller explains it. */
+};
+
+static json_t *apply_text(struct cli *cli, const char *text, const char *option,
+			  enum apply_output output)
 {
 	_cleanup_close_ int fd = file_create_memfd("service", text, strlen(text));
-	FILE *err = warn ? NULL : cli_capture_open();
+	FILE *err = output == PRINT_ALWAYS ? NULL : cli_capture_open();
 	_cleanup_free_ char *messages = NULL;
 	json_t *result;
 	char path[32];
@@ -124,7 +128,7 @@ static json_t *apply_text(struct cli *cli, const char *text, const char *option,
 	result = run_command(cli, (const char *[]){"config", "apply", path, "--yes", option, NULL},
 			     err ?: cli->err);
 	messages = err ? cli_capture_finish(err) : NULL;
-	if (!result && messages)
+	if (!result && messages && output == PRINT_ON_FAILURE)
 		fputs(messages, cli->err);
 	return result;
 }
@@ -139,8 +143,8 @@ static bool is_config_active(struct cli *cli, const char *expected)
 /* Has every node validate the plan, and refuses a plan that needs a cluster stop. */
 static void validate_plan(struct service *s)
 {
-	const json_t *result =
-		apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run", false);
+	const json_t *result = apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run",
+					  PRINT_ON_FAILURE);
 	const json_t *reason;
 
 	if (!result)
@@ -161,7 +165,7 @@ static void apply_plan(struct service *s, bool removes)
 		cli_fail_exit(s->cli, CLI_FAILED, "Conflict",
 			      "the configuration has changed meanwhile. Repeat this command");
 	if (!apply_text(s->cli, field_get_string(s->plan, "text"), removes ? "--stop-groups" : NULL,
-			!removes))
+			removes ? PRINT_ON_FAILURE : PRINT_ALWAYS))
 		cli_fail_exit(s->cli, s->cli->failure ?: CLI_FAILED, "NotApplied",
 			      "the new configuration was not confirmed. Check: holdfast status");
 }
@@ -322,9 +326,10 @@ static void plan_read_only_shares(struct service *s)
 		return;
 	(void)json_object_set_new(s->options, "read_only_shares", json_true());
 	make_plan(s, "add-service", json_incref(s->options));
-	if (apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run", false))
+	if (apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run", PRINT_NEVER))
 		return;
-	text_printf(s->cli->err, "Continuing without read_only_shares.\n");
+	text_printf(s->cli->err, "Not all nodes accept read_only_shares, so it is left out. "
+				 "Set it when all are upgraded.\n");
 	(void)json_object_del(s->options, "read_only_shares");
 	s->plan = plan;
 }
@@ -466,7 +471,7 @@ static _Noreturn void undo_addition(const struct service *s, const char *new_tex
 
 	text_printf(cli->err, "%s\nRemoving %s from the cluster again.\n", failure, s->unit);
 	if (!is_config_active(cli, new_text) ||
-	    !apply_text(cli, s->old_text, "--stop-groups", false))
+	    !apply_text(cli, s->old_text, "--stop-groups", PRINT_ON_FAILURE))
 		cli_fail_exit(cli, CLI_FAILED, "UndoFailed",
 			      "%s did not start, and is still configured. To remove it: holdfast "
 			      "service remove %s",
@@ -576,8 +581,10 @@ static void enable_parking(struct service *s, json_int_t start_us)
 	s->old_text = config_fetch_text(s->cli);
 	make_plan(s, "park-service", json_pack("{s:I}", "start_us", start_us));
 	if (!field_equals(s->plan, "text", s->old_text) &&
-	    (!all_present || !is_config_active(s->cli, s->old_text) ||
-	     !apply_text(s->cli, field_get_string(s->plan, "text"), NULL, false))) {
+	    (!all_present ||
+	     !apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run", PRINT_NEVER) ||
+	     !is_config_active(s->cli, s->old_text) ||
+	     !apply_text(s->cli, field_get_string(s->plan, "text"), NULL, PRINT_ON_FAILURE))) {
 		s->plan = added;
 		text_printf(s->cli->err,
 			    "A loss of quorum will restart the service. "
