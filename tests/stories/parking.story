@@ -81,6 +81,12 @@ story an owner that is absent for less than failover_delay keeps its group, also
 	isolate n0; during 1s not g0 on n1; within 60ms g0 on n1
 	reconnect n0; within 200ms n0 is leased; n0 runs none of r0 r1; g0 on n1
 
+story an owner keeps its group while the takeover still waits for watchdogs (W3)
+	a parkable group with failover_delay_us=1s; configure lease_margin_us=5s; start; wait 6s
+	clear starts n_stopped; isolate n0; wait 4s
+	reconnect n0; within 200ms g0 on n0; wait 100ms; nothing was restarted
+	n0 loses power; during 5s not g0 on n1; within 100ms g0 on n1
+
 story an owner that keeps dropping out loses its group in the end (D5)
 	a parkable group with failover_delay_us=1s; start
 	for time in 1..8: isolate n0; wait 200ms; reconnect n0; wait 200ms

@@ -89,6 +89,17 @@ static ha_time absent_owner_deadline(const struct core *c, uint16_t group, uint6
 					: until;
 }
 
+/* While the takeover waits for watchdogs (W3), a longer wait for the owner costs nothing. */
+static uint64_t extend_to_margin(const struct core *c, uint16_t group, uint64_t limit_us)
+{
+	node_mask owner = node_bit(c->desired.groups[group].owner);
+
+	if (!limit_us || limit_us >= c->cfg.lease_margin_us || down_all_confirmed(c, owner) ||
+	    placement_find_blocking_absentee(c, group, owner) == NODE_NONE)
+		return limit_us;
+	return c->cfg.lease_margin_us;
+}
+
 ha_time owner_wait_deadline(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
@@ -101,7 +112,7 @@ ha_time owner_wait_deadline(const struct core *c, uint16_t group)
 	    c->desired.cluster.changes_members || c->desired.cluster.changes_takeover)
 		return HA_TIME_ZERO;
 	if (!node_mask_has(local_hb(c)->installed.members, owner))
-		return absent_owner_deadline(c, group, limit_us);
+		return absent_owner_deadline(c, group, extend_to_margin(c, group, limit_us));
 	if (!node_has_accepted_view(c, owner))
 		return HA_TIME_NEVER; /* The next view decides. */
 	/* The owner gets no lease until the groups that it has lost have stopped (L8). */
