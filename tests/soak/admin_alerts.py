@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Checks after a run that each unplanned move has its alert, and an `explain` with true times.
+"""Checks that each unplanned move has its alert, and an `explain` with true times.
 
 The client's replies show when the floating IP moved. All containers share the host's clocks.
 """
@@ -86,6 +86,7 @@ class Alerts:
         self.session, self.rig = session, session.rig
         self.path = Path(self.rig.dir, 'alerts')
         self.path.touch()
+        self.checked_at, self.checked_incidents = 0, set()
         self.wall_offset = (time.time_ns() - time.monotonic_ns()) // 1000
         for node in self.rig.names:
             os.link(self.path, self.rig.disk_path(node, ALERTS))
@@ -98,11 +99,13 @@ class Alerts:
         return json.loads(self.rig.run(node, f'holdfast {command} --json 2>/dev/null'))
 
     def read_reports(self, node):
-        """Yields the report of each listed placement, with its incident ID."""
+        """Yields the report of each new placement, with its incident ID."""
         events = {e['number']: e for e in self.query(node, 'events --lines 9999')['events']}
         for row in self.query(node, 'explain --list')['failovers']:
             event = events.get(row['number'])
             if not event or event['name'] != 'group-placed':
+                continue
+            if incident_id(event) in self.checked_incidents:
                 continue
             timeline = self.query(node, f'explain --event {row["number"]}')
             start = row['started_wall_us'] - self.wall_offset
@@ -123,7 +126,7 @@ class Alerts:
         replies = [reply for reply in self.rig.watch.replies() if reply[1][0] != '=']
         members = self.session.notes.members('web')
         for (last, old), (first, new) in zip(replies, replies[1:]):
-            if old == new:
+            if old == new or first < self.checked_at:
                 continue
             if any(last < at < first for at in self.session.unwanted_at):
                 self.session.counts['moves of a stopped floating IP, which no client can time'] += 1
@@ -144,10 +147,13 @@ class Alerts:
         return [message['incident'] for message in self.messages()]
 
     def check(self):
+        """Checks what has happened since the last call. The cluster must be at rest."""
         session = self.session
         node = min(session.joined, key=session.joined.get)  # It has the longest history.
         moves = [m for m in self.observed_moves() if m.first_loss > session.joined[node]]
         reports = dict(self.read_reports(node))
+        self.checked_at = lib.Watch.now()
+        self.checked_incidents |= reports.keys()
         for report in reports.values():
             session.note(str(report))
         for move in moves:

@@ -23,6 +23,7 @@ from admin_session import Session
 from admin_steps import Generator, Step
 
 RIG_CYCLE = ('watchdog', 'fenced', 'three', 'fenced', 'pair', 'isolated', 'trio', 'parking')
+ALERT_CHECK_STEPS = 50  # A node's event history lasts for about 100 faults.
 
 
 @dataclasses.dataclass
@@ -76,6 +77,9 @@ def run_steps(rig, steps, logs=None, show=lambda text: None):
             step.run(session)
             session.redundancy.check()
             session.predictions.compare()
+            is_at_rest = not (session.notes.outage or session.notes.settings or session.edit)
+            if len(result.steps) % ALERT_CHECK_STEPS == 0 and is_at_rest:
+                session.alerts.check()
             show(f'{len(result.steps):4} {time.monotonic() - start:4.1f}s {step}')
         session.check_crashes()
         session.alerts.check()
