@@ -259,31 +259,6 @@ static int rank_placement_cause(const struct event_record *r)
 	return 1 + (cause < CAUSE_COUNT_ ? above_start[cause] : 0);
 }
 
-static bool is_same_incarnation(const struct event_record *a, const struct event_record *b)
-{
-	return a->event.origin == b->event.origin && a->origin_incarnation == b->origin_incarnation;
-}
-
-/*
- * Returns whether the link outage that `end` reports lies within a time in which the group was
- * parked. The lease outlasts the link a little, and a routed address returns just after the lease.
- */
-static bool is_part_of_parking(const struct timeline_source *source, const struct event_record *end)
-{
-	const struct event *link = &end->event;
-
-	for (size_t i = 0; i < source->n; i++) {
-		const struct event *e = &source->records[i].event;
-
-		if (e->id == EVENT_GROUP_UNPARKED && e->group == link->group &&
-		    is_same_incarnation(&source->records[i], end) &&
-		    e->at.us - e->arg[0] < link->at.us - link->arg[1] + USEC_PER_SEC &&
-		    link->at.us < e->at.us + USEC_PER_SEC)
-			return true;
-	}
-	return false;
-}
-
 /*
  * Returns how significant `r` is as the central event of a timeline, from 1 for a group's first
  * start to 4 for a failover. Returns 0 if it cannot be a central event.
@@ -297,7 +272,7 @@ static int rank_anchor_candidate(const struct timeline_source *source, const str
 	if (timeline_is_restart_event(&r->event))
 		return 3;
 	if (timeline_find_link_recovery(source, r) == r)
-		return is_part_of_parking(source, r) ? 0 : 4;
+		return timeline_is_part_of_parking(source, r) ? 0 : 4;
 	return is_group_still_blocked(source, r) || r->event.id == EVENT_GROUP_UNPARKED ? 4 : 0;
 }
 
@@ -470,7 +445,7 @@ static const struct event_record *find_fips_blocked_event(const struct timeline_
 static bool was_logged_while_serving(const struct timeline_context *ctx,
 				     const struct event_record *r, int64_t end_us, int64_t *at_us)
 {
-	return is_same_incarnation(r, ctx->served) &&
+	return timeline_same_incarnation(r, ctx->served) &&
 	       timeline_clock_convert(&ctx->clock, r, at_us) && *at_us > ctx->served_us &&
 	       *at_us < end_us;
 }
@@ -610,7 +585,8 @@ static bool refutes_outage_start(const struct timeline_context *ctx, const struc
 		       timeline_clock_convert(&ctx->clock, r, &at) && at > ctx->served_us &&
 		       at < ctx->ended_us;
 	case EVENT_AGENT_STALLED: /* The lease ended at some time during the pause. */
-		return is_lease_loss(&ctx->ended->event) && is_same_incarnation(r, ctx->ended) &&
+		return is_lease_loss(&ctx->ended->event) &&
+		       timeline_same_incarnation(r, ctx->ended) &&
 		       timeline_clock_convert(&ctx->clock, r, &at) &&
 		       at > ctx->ended_us - SLACK_US && at < ctx->ended_us + SLACK_US;
 	case EVENT_GROUP_UNPARKED:
@@ -666,7 +642,7 @@ enum downtime_cause timeline_downtime_cause(const struct timeline_source *source
 			continue;
 		if (r->event.id == EVENT_NODE_LEAVING && r->event.node == served->event.origin)
 			return DOWNTIME_STOPPED;
-		if (!is_same_incarnation(r, served))
+		if (!timeline_same_incarnation(r, served))
 			continue;
 		if (is_lease_loss(&r->event))
 			cause = DOWNTIME_QUORUM_LOST;
@@ -811,7 +787,7 @@ static const struct event_record *find_match_before_anchor(
 	for (size_t i = 0; i < ctx->source->n; i++) {
 		const struct event_record *r = &ctx->source->records[i];
 
-		if (is_same_incarnation(r, ctx->anchor) &&
+		if (timeline_same_incarnation(r, ctx->anchor) &&
 		    r->origin_number <= ctx->anchor->origin_number && match(ctx, r))
 			best = r;
 	}
@@ -872,7 +848,7 @@ static int64_t find_previous_activity_us(const struct timeline_context *ctx, int
 
 	for (size_t i = 0; i < ctx->source->n; i++) {
 		const struct event_record *r = &ctx->source->records[i];
-		int64_t slack = is_same_incarnation(r, ctx->anchor) ? 0 : SLACK_US;
+		int64_t slack = timeline_same_incarnation(r, ctx->anchor) ? 0 : SLACK_US;
 
 		if (r->event.group == ctx->group && r != ctx->anchor &&
 		    (is_service_start(&r->event) || r->event.id == EVENT_GROUP_PLACED) &&
@@ -917,7 +893,8 @@ bool timeline_command_was_rejected(const struct timeline_context *ctx,
 	for (size_t i = 0; i < ctx->source->n; i++) {
 		const struct event_record *r = &ctx->source->records[i];
 
-		if (r->event.id == EVENT_REQUEST_ANSWERED && is_same_incarnation(r, command) &&
+		if (r->event.id == EVENT_REQUEST_ANSWERED &&
+		    timeline_same_incarnation(r, command) &&
 		    r->event.arg[1] == command->event.arg[1])
 			return r->event.arg[2] != REPLY_ACCEPTED;
 	}
@@ -1017,7 +994,7 @@ static bool became_reachable_again(const struct timeline_context *ctx,
 
 		if (r->event.id == EVENT_NODE_REACHABLE &&
 		    r->event.node == unreachable->event.node &&
-		    is_same_incarnation(r, unreachable) &&
+		    timeline_same_incarnation(r, unreachable) &&
 		    r->origin_number > unreachable->origin_number &&
 		    timeline_clock_convert(&ctx->clock, r, &at) && at <= ctx->ended_us)
 			return true;
@@ -1037,7 +1014,8 @@ static int64_t find_isolation_start_us(const struct timeline_context *ctx)
 	for (size_t i = ctx->source->n; i-- > 0;) {
 		const struct event_record *r = &ctx->source->records[i];
 
-		if (r->event.id != EVENT_NODE_UNREACHABLE || !is_same_incarnation(r, ctx->served) ||
+		if (r->event.id != EVENT_NODE_UNREACHABLE ||
+		    !timeline_same_incarnation(r, ctx->served) ||
 		    !timeline_clock_convert(&ctx->clock, r, &at) || at > ctx->ended_us + SLACK_US ||
 		    at < ctx->ended_us - ISOLATION_US || became_reachable_again(ctx, r))
 			continue;

@@ -132,8 +132,20 @@ bool timeline_final_action_stopped_node(const struct timeline_context *ctx);
 
 /* Sets `started_without_link`, `reached` and `reached_us`. The end event must be known. */
 void timeline_find_network_recovery(struct timeline_context *ctx);
+/*
+ * Returns whether the link outage that `end` reports lies within a time in which the group was
+ * parked. The lease outlasts the link a little, and a routed address returns just after the lease.
+ */
+bool timeline_is_part_of_parking(const struct timeline_source *source,
+				 const struct event_record *end);
 
 /* ---- timeline.c ---- */
+
+static inline bool timeline_same_incarnation(const struct event_record *a,
+					     const struct event_record *b)
+{
+	return a->event.origin == b->event.origin && a->origin_incarnation == b->origin_incarnation;
+}
 
 /* Returns the time of the last heartbeat from the node that the event reports as unreachable. */
 static inline int64_t timeline_last_heartbeat_us(const struct event *unreachable)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Finds out when clients could reach a group that came online before its node's network did. */
+/* Relates the outages of a client link to the start and to the parking of a group. */
 #include "agent/report/timeline_internal.h"
 
 /*
@@ -59,4 +59,21 @@ void timeline_find_network_recovery(struct timeline_context *ctx)
 	if (timeline_is_placement(ctx->anchor))
 		find_link_return(ctx);
 	find_gateway_recovery(ctx, ctx->reached ? ctx->reached_us : ctx->end_us);
+}
+
+bool timeline_is_part_of_parking(const struct timeline_source *source,
+				 const struct event_record *end)
+{
+	const struct event *link = &end->event;
+
+	for (size_t i = 0; i < source->n; i++) {
+		const struct event *e = &source->records[i].event;
+
+		if (e->id == EVENT_GROUP_UNPARKED && e->group == link->group &&
+		    timeline_same_incarnation(&source->records[i], end) &&
+		    e->at.us - e->arg[0] < link->at.us - link->arg[1] + USEC_PER_SEC &&
+		    link->at.us < e->at.us + USEC_PER_SEC)
+			return true;
+	}
+	return false;
 }
