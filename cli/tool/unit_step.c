@@ -119,6 +119,21 @@ static bool allows_private_mounts(sd_bus *bus, const char *path)
 	       !has_command(bus, path, "ExecStopPost", may_write);
 }
 
+/*
+ * Before a unit is isolated, only the shares that it writes to count, because K24 will protect the
+ * others. Afterwards, any share that is still writable does.
+ */
+static enum share_policy choose_share_policy(sd_bus *bus, const char *path)
+{
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
+	bool isolated = sd_bus_get_property(bus, MANAGER_NAME, path, MANAGER_NAME ".Service",
+					    "IPEgressFilterPath", NULL, &m, "as") >= 0 &&
+			sd_bus_message_enter_container(m, 'a', "s") > 0 &&
+			sd_bus_message_at_end(m, false) == 0;
+
+	return isolated ? SHARES_VISIBLE : SHARES_WRITTEN;
+}
+
 static json_t *inspect_unit(sd_bus *bus, const char *unit, const char *path,
 			    const char *mount_point)
 {
@@ -132,7 +147,8 @@ static json_t *inspect_unit(sd_bus *bus, const char *unit, const char *path,
 	if (!load || !state || !file)
 		return NULL;
 	if ((cgroup >= 0 || cgroup == -ENOENT) &&
-	    isolation_find_leak(cgroup, main_pid, SHARES_WRITTEN, leak) == ISOLATION_OK)
+	    isolation_find_leak(cgroup, main_pid, choose_share_policy(bus, path), leak) ==
+		    ISOLATION_OK)
 		leak[0] = '\0';
 	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:[o, o, o], s:I, s:I, s:b}", "load_state",
 			 load, "running",

@@ -140,6 +140,6 @@ def test_namespace_of_another_unit_stays_writable(c):
     mount_share(c, 'n1', '/mnt/share')
     c.run('n1', 'systemd-run -u guest -p Type=exec -p PrivateMounts=yes sleep 999')
     guest = c.run('n1', 'systemctl show -P MainPID guest').strip()
-    c.install_unit(f'ExecStart=nsenter -m -t {guest} sleep 999')
+    c.install_unit(f'ExecStart=sh -c "sleep 1; exec nsenter -m -t {guest} sleep 999"')
     c.refuses(f'{ADD} --isolate', 'sleep can write to /mnt/share')
     c.run('n1', f'true >>/proc/{guest}/root/mnt/share/file')
