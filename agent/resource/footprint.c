@@ -760,7 +760,7 @@ static int finish_stop(const struct query *query)
 	if (parse_u64(get_option(query, "drain="), 0, UINT64_MAX, &wait_us) >= 0)
 		r = unsent_drain(wait_us, *get_option(query, "urgent=") != '\0');
 	if (r > 0)
-		report("discarded the unsent data of %d TCP connection%s", r, r == 1 ? "" : "s");
+		report("discarded unsent data of %d socket%s", r, r == 1 ? "" : "s");
 	else if (r == -EOPNOTSUPP)
 		report("%s", "this system cannot discard unsent data, which may still arrive");
 	else if (r < 0)

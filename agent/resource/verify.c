@@ -173,6 +173,14 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 
 /* ---- the end of a stage ---- */
 
+/* Keeps the driver's text, which may be the only record of an action such as a kill (I6). */
+static void append_remark(struct verification *v, const char *remark)
+{
+	size_t n = strlen(v->text);
+
+	(void)snprintf(v->text + n, sizeof v->text - n, "%s%s", n ? "; " : "", remark);
+}
+
 /*
  * Sets the result of a stop from the exit of its verification job. A stop that cannot be verified
  * counts as failed.
@@ -184,11 +192,13 @@ static void evaluate_stop_verification(struct verification *v, const struct proc
 
 	if (end->outcome != PROC_EXITED || end->code != 0)
 		v->result = end->aborted ? RESOURCE_RESULT_TIMEOUT : RESOURCE_RESULT_FAILED;
-	if (present || (v->result == RESOURCE_RESULT_OK && end->has_reason))
+	if (present)
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 	else if (v->result != RESOURCE_RESULT_OK)
 		(void)snprintf(v->text, sizeof v->text, "the stop cannot be verified: %.60s",
 			       end->aborted ? "the check did not finish in time" : end->text);
+	else if (end->has_reason)
+		append_remark(v, end->text);
 }
 
 static bool has_found_item(const struct proc_result *end)
@@ -221,7 +231,7 @@ static void evaluate_stage_result(const struct resource_config *config, struct v
 			       end->text);
 	} else if ((v->stage == STAGE_AFTER || v->stage == STAGE_FORGET) && proc_succeeded(end) &&
 		   end->has_reason) {
-		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
+		append_remark(v, end->text);
 		log_warning("resource %s: %s", config->name, end->text);
 	} else if (!proc_succeeded(end) && !v->aborted) {
 		log_warning("cannot inspect the mounts and addresses of resource %s: %s",

@@ -87,7 +87,9 @@ def test_stop_discards_unsent_data_but_not_that_of_a_bystander(c, service):
     c.cut('n1', 1)
     assert 'timer' in c.sockets(5001)
     c.command('stop')
-    assert 'discarded the unsent data of 1 TCP connection' in c.wait_stopped()
+    message = c.wait_stopped()
+    assert 'discarded unsent data of 1 socket' in message
+    assert ('terminated processes' in message) == (service[2] == 'stay')
     assert 'timer' not in c.sockets(5001)
     c.reconnect('n1', 1)
     Path(c.dir, 'read').touch()
@@ -124,7 +126,7 @@ def test_stop_spares_a_bystander_in_the_root_cgroup(c):
     send = f'ip netns exec {c.ns("n1")} python3 {c.dir}/send 10.91.0.254 5002 exit'
     sh('sh', '-ec', f'echo $$ >{root}/cgroup.procs; {send}')
     c.command('stop')
-    assert 'of 1 TCP connection' in c.wait_stopped()
+    assert 'of 1 socket' in c.wait_stopped()
 
 
 def test_stop_waits_for_the_slow_neighbour_of_a_bystander(c):
