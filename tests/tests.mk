@@ -175,10 +175,10 @@ define check_suite
 	+$(Q)tests/build build-tests
 	$(call pytest,-n $(JOBS) --junitxml=$(B)/junit-$@.xml -m "not (vm or stock or stress$(if $(1), or $(1)))")
 endef
-check: ##! run every kind of test, in about 5 minutes; for one kind: make check-unit, ...
+check: ##! run every kind of test, in about 10 minutes; for one kind: make check-unit, ...
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite,slow)
-check-all: ##! all tests that need no virtual or stock machine, in about 45 minutes on two cores
+check-all: ##! all tests that need no virtual or stock machine, in about two hours on two cores
 	$(needs) lint || [ $$? = 77 ] # the tests of the lint tools are skipped without them
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite)

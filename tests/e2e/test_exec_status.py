@@ -86,6 +86,7 @@ def test_status_command_keeps_the_service_and_finds_a_second_copy(c):
     c.wait_restart()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('way_out', ['node-stop', 'status'])
 def test_service_keeps_running_while_its_stop_fails_on_the_standby(c, way_out):
     c.restart_in_maintenance('start', 'stop')
@@ -118,6 +119,7 @@ def test_stop_fails_if_status_does_not_confirm_it(c):
     c.wait('the failure', lambda: b'not confirmed the stop' in Path(c.dir, 'n1.log').read_bytes())
 
 
+@pytest.mark.slow
 def test_inconclusive_status_is_tolerated_for_a_limited_time(c):
     c.run_outside_cgroup('stop_timeout = "5s";')
     Path(c.dir, 'n1', 'broken-status').touch()
@@ -128,6 +130,7 @@ def test_inconclusive_status_is_tolerated_for_a_limited_time(c):
     c.wait_restart()
 
 
+@pytest.mark.slow
 def test_adopted_service_is_polled(c):
     c.install('start', 'stop', 'status')
     c.up(start=False).by_hand('n1', 'start')

@@ -41,6 +41,7 @@ def assert_switchover_works(c):
     c.check_rows('after the switchover')
 
 
+@pytest.mark.slow
 def test_postgres_create_lists_all_problems(use_cluster):
     c = use_cluster(Databases()).set_up()
     for node in c.PAIR:
@@ -115,7 +116,8 @@ def test_postgres_create_finds_custom_directory(use_cluster, running):
     assert c.ask('SHOW data_directory') == [f'/var/lib/postgresql/{name}']
 
 
-@pytest.mark.parametrize('fault', ['start', pytest.param('firewall', marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize('fault', ['start', 'firewall'])
 def test_postgres_create_undoes_failure(use_cluster, fault):
     """The command rolls back after failures that its preflight checks cannot predict. One failure
     occurs after the base backup, and one before it."""
@@ -260,6 +262,7 @@ def wait_streaming(c):
     c.ask('SELECT 1', 'n2')
 
 
+@pytest.mark.slow
 def test_postgres_create_adopts_standby(use_cluster):
     c = use_cluster(Databases()).set_up()
     c.add_line('n1', 'postgresql.conf', "listen_addresses = '*'")

@@ -128,6 +128,7 @@ def test_postgres_limits_changed_by_hand(use_cluster):
     c.check_rows('after a failover')
 
 
+@pytest.mark.slow
 def test_postgres_reports_differences(use_cluster):
     c = use_cluster(pair())
     rule = 'host postgres app 10.1.0.0/16 scram-sha-256'
@@ -145,6 +146,7 @@ def test_postgres_reports_differences(use_cluster):
     wait_no_warnings(c)
 
 
+@pytest.mark.slow
 def test_postgres_failover_despite_alter_system_on_standby(use_cluster):
     c = use_cluster(pair())
     time.sleep(4)  # The supervisor also cleans the file in its first seconds.

@@ -116,6 +116,7 @@ def test_stop_drops_packets_that_wait_for_arp(c):
     assert not c.events('n1', 'resource-timeout')
 
 
+@pytest.mark.slow
 def test_stop_spares_a_bystander_in_the_root_cgroup(c):
     root = sh('findmnt', '-fnt', 'cgroup2', '-o', 'TARGET').stdout.strip()
     if Path(root).stat().st_ino != 1:
@@ -129,6 +130,7 @@ def test_stop_spares_a_bystander_in_the_root_cgroup(c):
     assert 'of 1 socket' in c.wait_stopped()
 
 
+@pytest.mark.slow
 def test_stop_waits_for_the_slow_neighbour_of_a_bystander(c):
     c.create(keys='stop_timeout = "2s";')
     c.ip('n1', 'route add 10.77.0.0/16 dev eth1')
