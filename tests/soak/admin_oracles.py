@@ -8,7 +8,7 @@ compared with those two.
 import dataclasses
 import typing
 
-from admin_rigs import HOSTS
+from admin_rigs import ADDED, HOSTS
 
 SECOND = 1000000
 FRESH_US = SECOND // 2  # A service runs if its last write or reply is at most this old.
@@ -172,6 +172,7 @@ class Notes:
         self.outage = None
         self.owners = dict.fromkeys(self.groups, HOSTS[0])  # where each group ran last
         self.diverged = None  # a node whose daemon has started with an edited file
+        self.unplugged = None  # a node whose client cable was pulled on purpose
 
     def members(self, group):
         return [name for name, resource in self.resources.items() if resource.group == group]
@@ -217,7 +218,8 @@ class Notes:
         nodes = {seen.nodes.get(name) for name in self.members(group)}
         if len(nodes) > 1 or 'ip' in self.members(group) and not seen.is_client_served:
             return None
-        return nodes.pop()
+        # Only the floating IP of `web` has a client. That of the added group needs the same cable.
+        return None if group == ADDED.group and nodes == {self.unplugged} else nodes.pop()
 
     def describe(self, group, seen):
         return ', '.join(

@@ -220,8 +220,10 @@ def failed_start(s, p, standby):
 @contextlib.contextmanager
 def no_client_link(s, _, standby):
     s.rig.set_cables(standby, (0,), False)
+    s.notes.unplugged = standby
     yield
     s.rig.set_cables(standby, (0,), True)
+    s.notes.unplugged = None
 
 
 @contextlib.contextmanager
