@@ -65,6 +65,9 @@ void check_finish(struct monitor *m, enum monitor_outcome outcome, const char *f
 
 	if (!check_is_running(m))
 		return;
+	/* An injected failure takes effect as soon as the service has started (M3). */
+	if (m->failing && outcome == MONITOR_GOOD)
+		monitor_plan_end_grace_period(&m->plan);
 	va_start(ap, format);
 	if (m->failing)
 		outcome = MONITOR_FAILED;

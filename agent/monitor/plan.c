@@ -129,13 +129,14 @@ static bool update_status(struct monitor_plan *plan, enum monitor_status status,
 	return must_report;
 }
 
-/*
- * Returns whether the monitor is in its initial grace period, in which the service may still be
- * starting. During that period, a failed check is ignored and repeated soon (M3).
- */
-static bool is_in_grace_period(const struct monitor_plan *plan, ha_time now)
+bool monitor_plan_is_in_grace_period(const struct monitor_plan *plan, ha_time now)
 {
 	return plan->status == MONITOR_OFFLINE && ha_time_before(now, plan->grace_until);
+}
+
+void monitor_plan_end_grace_period(struct monitor_plan *plan)
+{
+	plan->grace_until = HA_TIME_ZERO;
 }
 
 static void schedule_startup_recheck(struct monitor_plan *plan, ha_time now)
@@ -174,7 +175,7 @@ bool monitor_plan_end_check(struct monitor_plan *plan, enum monitor_outcome outc
 {
 	schedule_next_check(plan, now);
 	if (outcome != MONITOR_GOOD && outcome != MONITOR_IMPOSSIBLE &&
-	    is_in_grace_period(plan, now)) {
+	    monitor_plan_is_in_grace_period(plan, now)) {
 		schedule_startup_recheck(plan, now);
 		return false;
 	}

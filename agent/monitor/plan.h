@@ -75,6 +75,13 @@ void monitor_plan_set_timeout_ratio(struct monitor_plan *plan, uint16_t ratio);
  */
 void monitor_plan_schedule_early(struct monitor_plan *plan, ha_time now);
 
+/*
+ * Returns whether the monitor is in its initial grace period, in which the service may still be
+ * starting. During that period, a failed check is ignored and repeated soon (M3).
+ */
+bool monitor_plan_is_in_grace_period(const struct monitor_plan *plan, ha_time now);
+void monitor_plan_end_grace_period(struct monitor_plan *plan);
+
 /* Returns when the next check must begin, or when the running one times out. */
 ha_time monitor_plan_deadline(const struct monitor_plan *plan);
 /* Returns the timeout of one check, including the multiplier. */

@@ -51,7 +51,8 @@ static void begin_check(struct monitor *m, ha_time now)
 	monitor_stats_add_lateness(&m->durations, late_us, m->plan.config.interval_us);
 	check_set_timeout_text(m, "not finished");
 	check_update_timer(m);
-	if (m->failing && !m->driver->runs_when_failing)
+	if (m->failing && !m->driver->runs_when_failing &&
+	    !monitor_plan_is_in_grace_period(&m->plan, now))
 		check_succeed(m);
 	else if (m->driver->begin)
 		m->driver->begin(m);

@@ -33,6 +33,21 @@ TEST(dummy_failure, monitor_fixture_setup, monitor_fixture_teardown)
 	(void)await_status(w, 0, MONITOR_NORMAL);
 }
 
+/* A drill neither restarts a service that is still starting, nor waits out the whole first_wait. */
+TEST(dummy_failure_begins_when_the_service_has_started, monitor_fixture_setup,
+     monitor_fixture_teardown)
+{
+	struct monitor_fixture *w = *state;
+
+	add_script(w, "test -e $D/good")->first_wait_us = 3600 * USEC_PER_SEC;
+	start_monitors(w);
+	monitor_set_running(w->monitors, 0, true, true);
+	run_loop_for(w, 300000);
+	assert_int_equal(w->n, 0);
+	write_file(w, "good", "");
+	expect_error(w, 0, "test failure");
+}
+
 TEST(stopped_monitor_reports_nothing, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;
