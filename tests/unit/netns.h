@@ -155,6 +155,8 @@ static inline void add_host_addresses(struct netns_fixture *w)
 	shell("ip addr add 10.0.0.1/24 dev left && ip addr add fd00::1/64 dev left nodad");
 	shell_there(w, "ip addr add 10.0.0.2/24 dev right &&"
 		       "ip addr add fd00::2/64 dev right nodad");
+	/* The kernel reports an IPv6 address from a work queue, just before it adds this route. */
+	WAIT_FOR(succeeds("ip -6 route show table local fd00::1 | grep -q local"));
 }
 
 static inline struct net_fip_config fip_config_for(const char *ip)

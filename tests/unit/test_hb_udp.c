@@ -161,6 +161,8 @@ TEST(each_fragment_is_delivered_once, NULL, net_teardown)
 /* Only CAP_NET_ADMIN allows a receive buffer beyond net.core.rmem_max. */
 UDP_TEST(backlog_yields_newest_heartbeat)
 {
+	/* On a busy machine, the backlog would otherwise become stale before it is read. */
+	hb_udp_set_timing(net->lan, 600 * USEC_PER_SEC, 50);
 	for (uint64_t sequence = 1; sequence <= 400; sequence++)
 		net_send_heartbeat(net, 1, sequence, 3);
 	assert_received(net_receive(net->lan, NULL), 1, 1, 3, 400);
