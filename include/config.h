@@ -104,9 +104,10 @@ enum monitor_type {
 	MONITOR_PROCESS, /* a minimum number of processes with a given name are running */
 	MONITOR_USERSPACE, /* user space makes progress; may feed a watchdog */
 	MONITOR_SYSTEMD,   /* a systemd unit is active */
-	MONITOR_TCP,	   /* a TCP connection is accepted */
+	MONITOR_TCP,	   /* a TCP connection is accepted, and the server answers if asked */
 	MONITOR_HTTP,	   /* a web server answers */
 	MONITOR_DISK,	   /* a file system has space, a device or file can be read or written */
+	MONITOR_UDP,	   /* a UDP server answers */
 	MONITOR_TYPE_COUNT_
 };
 
@@ -118,6 +119,8 @@ struct monitor_config {
 	char comment[128];
 	enum monitor_type type;
 	uint64_t interval_us, timeout_us, first_wait_us;
+	/* How long the failed checks of a busy unit do not count (M12); 0: they always count. */
+	uint64_t progress_timeout_us;
 	uint8_t retries; /* An error is reported after retries + 1 consecutive failed checks. */
 	uint8_t rise;	 /* Consecutive successful checks that clear an error. */
 	bool retry_on_timeout;	 /* If false, a timeout is an error immediately. */
@@ -138,10 +141,12 @@ struct monitor_config {
 	uint32_t minimum; /* for a process monitor: the number of processes required */
 	char *watchdog;	  /* for a userspace monitor: the watchdog device to feed, or NULL */
 	char *unit;	  /* for a systemd monitor */
-	char *address;	  /* for a tcp monitor: a numeric address */
-	uint16_t port;	  /* for a tcp monitor */
-	char *url;	  /* for an http monitor: http[s]://numeric-address[:port]/path */
-	char *http_host;  /* for an http monitor: the virtual host, or NULL */
+	char *address;	  /* for a tcp or udp monitor: a numeric address */
+	uint16_t port;	  /* for a tcp or udp monitor */
+	/* for a tcp or udp monitor: its dialog (lib/util/dialog.h), by name or in full; or NULL */
+	char *protocol, *send, *expect, *quit;
+	char *url;	 /* for an http monitor: http[s]://numeric-address[:port]/path */
+	char *http_host; /* for an http monitor: the virtual host, or NULL */
 	/* for an http monitor: the expected status; 0 accepts any below 400 */
 	uint16_t http_status;
 	char *path; /* for a disk monitor: mount point, file or block device */
@@ -603,6 +608,9 @@ bool config_group_needs_bpf(const struct config *config, uint16_t group);
  */
 uint16_t config_get_monitor_group(const struct config *config,
 				  const struct monitor_config *monitor);
+/* Returns the unit of the systemd resource that the monitor watches, or NULL. It is borrowed. */
+const char *config_get_monitored_unit(const struct config *config,
+				      const struct monitor_config *monitor);
 /*
  * Returns a bit mask of the node's fencing levels that only cut off storage. After such a level has
  * succeeded, a takeover must still wait for the node's lease to expire (rule X13).

@@ -59,7 +59,7 @@ static bool has_check_timed_out(const struct agent *agent, uint16_t resource)
 		struct monitor_stats stats;
 
 		if (m->recovery != RECOVER_RESOURCE || m->target != resource ||
-		    (m->type != MONITOR_HTTP && m->type != MONITOR_TCP &&
+		    (m->type != MONITOR_HTTP && m->type != MONITOR_TCP && m->type != MONITOR_UDP &&
 		     m->type != MONITOR_SCRIPT))
 			continue;
 		core_get_monitor_info(agent->ctx.core, i, &info);

@@ -3,6 +3,7 @@
 #include "agent/monitor/worker.h"
 
 #include "agent/monitor/parse.h"
+#include "lib/proc/cgroup.h"
 #include "lib/util/clock.h"
 #include "lib/util/utf8.h"
 
@@ -41,7 +42,7 @@ bool check_is_running(const struct monitor *m)
 
 void check_clean_up(struct monitor *m)
 {
-	m->waits_for_old_child = m->child_is_current = false;
+	m->waits_for_old_child = m->child_is_current = m->has_passed = false;
 	if (m->queued)
 		child_pool_dequeue(m);
 	if (m->child)
@@ -55,6 +56,22 @@ static bool is_new_warning(const struct monitor *m, enum monitor_outcome outcome
 {
 	return m->index >= m->worker->config->n_monitors && outcome != MONITOR_GOOD &&
 	       m->plan.status == MONITOR_CAUTION && strcmp(text, m->update.text) != 0;
+}
+
+/* Returns whether the monitored unit has worked, or tried to, since the last check (M12). */
+static bool sample_unit_activity(struct monitor *m, ha_time now)
+{
+	_cleanup_close_ int cgroup =
+		cgroup_open_unit(config_get_monitored_unit(m->worker->config, m->config));
+	uint64_t before_us = m->activity_us, elapsed_us = ha_time_since(now, m->activity_at);
+	bool first = !m->activity_at.us;
+
+	m->activity_us = cgroup_read_cpu_usage_us(cgroup) + cgroup_read_stall_time_us(cgroup);
+	m->activity_at = now;
+	/* After a restart of the unit or of this process, the first sample proves nothing. */
+	return cgroup >= 0 &&
+	       (first || m->activity_us < before_us ||
+		m->activity_us - before_us > elapsed_us / 1000 * CGROUP_IDLE_PER_MILLE);
 }
 
 void check_finish(struct monitor *m, enum monitor_outcome outcome, const char *format, ...)
@@ -74,6 +91,8 @@ void check_finish(struct monitor *m, enum monitor_outcome outcome, const char *f
 	else
 		(void)vsnprintf(text, sizeof text, format, ap);
 	va_end(ap);
+	m->plan.busy =
+		m->config->progress_timeout_us && sample_unit_activity(m, now) && !m->failing;
 	monitor_stats_add_check(&m->durations, outcome, ha_time_since(now, m->plan.started));
 	if (outcome == MONITOR_GOOD)
 		m->durations.stats.last_good_at = now;

@@ -50,6 +50,7 @@ void monitor_plan_start(struct monitor_plan *plan, bool wait, ha_time now)
 	plan->failures = 0;
 	plan->good = 0;
 	plan->status = MONITOR_OFFLINE;
+	plan->busy_until = HA_TIME_NEVER;
 	plan->grace_until = ha_time_add(now, wait ? plan->config.first_wait_us : 0);
 	plan->due = ha_time_add(now, over_us * slot_to_offset(plan->config.slot) / 65536);
 }
@@ -171,6 +172,14 @@ static bool record_failed_check(struct monitor_plan *plan, enum monitor_outcome 
 	return update_status(plan, MONITOR_ERROR, true);
 }
 
+/* A restart does not help an overloaded server, and can cost it data or a long recovery (M12). */
+static bool is_excused_as_busy(struct monitor_plan *plan, ha_time now)
+{
+	plan->busy_until =
+		ha_time_min(plan->busy_until, ha_time_add(now, plan->config.progress_timeout_us));
+	return plan->busy && ha_time_before(now, plan->busy_until);
+}
+
 bool monitor_plan_end_check(struct monitor_plan *plan, enum monitor_outcome outcome, ha_time now)
 {
 	schedule_next_check(plan, now);
@@ -179,9 +188,16 @@ bool monitor_plan_end_check(struct monitor_plan *plan, enum monitor_outcome outc
 		schedule_startup_recheck(plan, now);
 		return false;
 	}
+	if (outcome != MONITOR_GOOD && outcome != MONITOR_IMPOSSIBLE &&
+	    is_excused_as_busy(plan, now)) {
+		plan->failures = 0;
+		plan->good = 0;
+		return plan->status != MONITOR_ERROR && update_status(plan, MONITOR_CAUTION, false);
+	}
 	if (outcome != MONITOR_GOOD)
 		return record_failed_check(plan, outcome);
 	plan->failures = 0;
+	plan->busy_until = HA_TIME_NEVER;
 	if (plan->failed && ++plan->good < plan->config.rise)
 		return false;
 	plan->good = 0;

@@ -27,6 +27,8 @@ struct monitor_plan_config {
 	 * already succeeded.
 	 */
 	uint64_t first_wait_us;
+	uint64_t
+		progress_timeout_us; /* how long the failed checks of a busy service do not count */
 	uint8_t retries, rise;
 	bool retry_on_timeout, recover_on_timeout;
 	uint16_t slot; /* index among all monitors; it staggers their checks within the interval */
@@ -56,6 +58,8 @@ struct monitor_plan {
 	ha_time due;	     /* scheduled time of the next check, or of the running one */
 	ha_time started;     /* start of the running or last check */
 	ha_time grace_until; /* end of the initial grace period */
+	ha_time busy_until;  /* end of progress_timeout for the current series of failed checks */
+	bool busy;	     /* the caller sets this before the end of a check (M12) */
 	bool first;	     /* the first check has not begun yet */
 	uint16_t failures;   /* number of failed checks in the current series of retries */
 	uint8_t good;	     /* consecutive successful checks since an error */

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The tcp monitor checks that a connection is accepted. The http monitor checks that a web server
- * replies with the expected status.
+ * The tcp and udp monitors hold a dialog with a server, which for tcp may be empty. The http
+ * monitor checks that a web server replies with the expected status.
  */
 #include "agent/monitor/parse.h"
 #include "agent/monitor/https.h"
 #include "agent/monitor/worker.h"
-#include "lib/util/address.h"
+#include "lib/util/dialog.h"
 #include "lib/util/parse.h"
 #include "lib/util/program.h"
 
@@ -20,13 +20,14 @@
 #define REQUEST_SIZE  (HTTP_PATH_MAX + 512)
 #define READ_SIZE     4096
 
-/* The state of one tcp or http check, which makes one connection. */
+/* The state of one tcp, udp or http check, which makes one connection. */
 struct tcp_check {
 	sd_event_source *source;      /* owns the socket */
 	char endpoint[ENDPOINT_SIZE]; /* address and port for messages, such as "10.0.0.9:80" */
-	bool connected;
+	struct dialog_run dialog;     /* not used by the http monitor */
 	/* The remaining fields are used only by the http monitor. */
-	char request[REQUEST_SIZE]; /* the HTTP request; empty for the tcp monitor */
+	bool connected;
+	char request[REQUEST_SIZE];
 	size_t request_n, sent;
 	struct http_reply reply;
 };
@@ -141,78 +142,13 @@ static void begin_https_check(struct monitor *m, const struct http_url *url)
 
 /* ---- connections ---- */
 
-/*
- * Returns whether the socket is connected to itself. That can happen when it connects to an unused
- * local port in the ephemeral range.
- */
-static bool is_self_connection(int fd)
-{
-	struct sockaddr_storage here = {0}, there = {0};
-	socklen_t n = sizeof here, k = sizeof there;
-
-	return getsockname(fd, (struct sockaddr *)&here, &n) == 0 &&
-	       getpeername(fd, (struct sockaddr *)&there, &k) == 0 && n == k &&
-	       memcmp(&here, &there, n) == 0;
-}
-
-static void on_connect_done(struct monitor *m, int fd)
-{
-	struct tcp_check *tcp = m->priv;
-	int error = 0;
-	socklen_t size = sizeof error;
-
-	if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) < 0)
-		error = errno;
-	if (error == 0 && is_self_connection(fd))
-		error = ECONNREFUSED;
-	tcp->connected = true;
-	if (error)
-		fail_endpoint(m, lowercase_strerror(error));
-	else if (tcp->request_n)
-		send_http_request(m, fd);
-	else
-		check_succeed(m);
-}
-
-static int on_socket_ready(sd_event_source *, int fd, uint32_t, void *userdata)
-{
-	struct monitor *m = userdata;
-	struct tcp_check *tcp = m->priv;
-
-	if (!tcp->connected)
-		on_connect_done(m, fd);
-	else if (tcp->sent < tcp->request_n)
-		send_http_request(m, fd);
-	else
-		read_http_reply(m, fd);
-	return 0;
-}
-
-static int start_connect(struct monitor *m, const struct sockaddr_storage *to)
-{
-	_cleanup_close_ int fd =
-		socket(to->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	struct tcp_check *tcp = m->priv;
-	int r;
-
-	if (fd < 0 || (connect(fd, (const struct sockaddr *)to, address_size(to)) < 0 &&
-		       errno != EINPROGRESS))
-		return -errno;
-	r = sd_event_add_io(m->worker->event, &tcp->source, fd, EPOLLOUT, on_socket_ready, m);
-	if (r >= 0 && sd_event_source_set_io_fd_own(tcp->source, true) >= 0)
-		(void)TAKE_FD(fd);
-	return r;
-}
-
-/*
- * Begins a check by connecting to `host` and `port`. If `path` is not NULL, an HTTP request for
- * that path is sent.
- */
+/* Connects to `host` and `port`, and calls `on_ready` whenever the socket is ready. */
 static void begin_connection_check(struct monitor *m, const char *host, const char *port,
-				   const char *path)
+				   sd_event_io_handler_t on_ready)
 {
 	struct tcp_check *tcp = m->priv;
 	struct sockaddr_storage to;
+	_cleanup_close_ int fd = -1;
 	int r;
 
 	if (check_parse_address(host, port, &to) < 0) {
@@ -220,24 +156,89 @@ static void begin_connection_check(struct monitor *m, const char *host, const ch
 		return;
 	}
 	format_endpoint(host, port, tcp->endpoint);
-	if (path)
-		tcp->request_n = (size_t)snprintf(
-			tcp->request, sizeof tcp->request,
-			"GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: holdfast/%s\r\n"
-			"Accept: */*\r\nConnection: close\r\n\r\n",
-			path, m->config->http_host ?: tcp->endpoint, HOLDFAST_VERSION);
 	check_set_timeout_text(m, "%.60s: no answer", tcp->endpoint);
-	r = start_connect(m, &to);
+	r = fd = dialog_connect(&to, tcp->dialog.udp);
+	if (r >= 0)
+		r = sd_event_add_io(m->worker->event, &tcp->source, fd, EPOLLOUT, on_ready, m);
 	if (r < 0)
 		fail_endpoint(m, lowercase_strerror(-r));
+	else if (sd_event_source_set_io_fd_own(tcp->source, true) >= 0)
+		(void)TAKE_FD(fd);
 }
 
-static void begin_tcp_check(struct monitor *m)
+/* The answer goes only to the log, because every viewer can read the result of a check. */
+static void log_answer(struct monitor *m, const struct dialog_run *run)
 {
+	char line[LINE_MAX_BYTES] = "";
+
+	for (size_t i = 0, n = 0; i < run->n && n + sizeof "%XX" <= sizeof line; i++) {
+		unsigned char c = (unsigned char)run->answer[i];
+
+		n += (size_t)snprintf(line + n, sizeof line - n,
+				      c < ' ' || c > '~' || c == '%' ? "%%%02X" : "%c", c);
+	}
+	check_log_output_line(m, line);
+}
+
+static int on_dialog_socket_ready(sd_event_source *source, int fd, uint32_t, void *userdata)
+{
+	struct monitor *m = userdata;
+	struct tcp_check *tcp = m->priv;
+	int r = dialog_continue(&tcp->dialog, fd);
+
+	m->has_passed = tcp->dialog.phase == DIALOG_CLOSING;
+	if (r == 0)
+		r = sd_event_source_set_io_events(source, EPOLLIN);
+	else if (r > 0)
+		check_succeed(m);
+	if (r == -EBADMSG)
+		log_answer(m, &tcp->dialog);
+	if (r < 0)
+		fail_endpoint(m, dialog_describe_error(r) ?: lowercase_strerror(-r));
+	return 0;
+}
+
+static void begin_dialog_check(struct monitor *m)
+{
+	const struct monitor_config *config = m->config;
+	const struct dialog_protocol *protocol = dialog_find_protocol(config->protocol);
+	struct tcp_check *tcp = m->priv;
 	char port[8];
 
-	(void)snprintf(port, sizeof port, "%u", m->config->port);
-	begin_connection_check(m, m->config->address, port, NULL);
+	tcp->dialog.udp = config->type == MONITOR_UDP;
+	tcp->dialog.dialog = protocol ? protocol->dialog
+				      : (struct dialog){config->send, config->expect, config->quit};
+	(void)snprintf(port, sizeof port, "%u", config->port);
+	begin_connection_check(m, config->address, port, on_dialog_socket_ready);
+}
+
+static int on_http_socket_ready(sd_event_source *, int fd, uint32_t, void *userdata)
+{
+	struct monitor *m = userdata;
+	struct tcp_check *tcp = m->priv;
+	int r = tcp->connected ? 0 : dialog_get_connect_result(fd);
+
+	tcp->connected = true;
+	if (r < 0)
+		fail_endpoint(m, lowercase_strerror(-r));
+	else if (tcp->sent < tcp->request_n)
+		send_http_request(m, fd);
+	else
+		read_http_reply(m, fd);
+	return 0;
+}
+
+static void begin_plain_http_check(struct monitor *m, const struct http_url *url)
+{
+	struct tcp_check *tcp = m->priv;
+
+	format_endpoint(url->host, url->port, tcp->endpoint);
+	tcp->request_n = (size_t)snprintf(
+		tcp->request, sizeof tcp->request,
+		"GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: holdfast/%s\r\n"
+		"Accept: */*\r\nConnection: close\r\n\r\n",
+		url->path, m->config->http_host ?: tcp->endpoint, HOLDFAST_VERSION);
+	begin_connection_check(m, url->host, url->port, on_http_socket_ready);
 }
 
 static void begin_http_check(struct monitor *m)
@@ -249,7 +250,7 @@ static void begin_http_check(struct monitor *m)
 	else if (url.tls)
 		begin_https_check(m, &url);
 	else
-		begin_connection_check(m, url.host, url.port, url.path);
+		begin_plain_http_check(m, &url);
 }
 
 static void close_check_connection(struct monitor *m)
@@ -260,9 +261,9 @@ static void close_check_connection(struct monitor *m)
 	*tcp = (struct tcp_check){0};
 }
 
-const struct monitor_driver monitor_driver_tcp = {.priv_size = sizeof(struct tcp_check),
-						  .begin = begin_tcp_check,
-						  .end = close_check_connection};
+const struct monitor_driver monitor_driver_dialog = {.priv_size = sizeof(struct tcp_check),
+						     .begin = begin_dialog_check,
+						     .end = close_check_connection};
 const struct monitor_driver monitor_driver_http = {.priv_size = sizeof(struct tcp_check),
 						   .begin = begin_http_check,
 						   .end = close_check_connection};

@@ -37,7 +37,8 @@ static const struct monitor_driver *const drivers[MONITOR_TYPE_COUNT_] = {
 	[MONITOR_PROCESS] = &monitor_driver_process,
 	[MONITOR_USERSPACE] = &monitor_driver_userspace,
 	[MONITOR_SYSTEMD] = &monitor_driver_systemd,
-	[MONITOR_TCP] = &monitor_driver_tcp,
+	[MONITOR_TCP] = &monitor_driver_dialog,
+	[MONITOR_UDP] = &monitor_driver_dialog,
 	[MONITOR_HTTP] = &monitor_driver_http,
 	[MONITOR_DISK] = &monitor_driver_disk,
 };
@@ -64,6 +65,10 @@ static void time_out_check(struct monitor *m)
 {
 	char limit[DURATION_STRLEN];
 
+	if (m->has_passed) {
+		check_succeed(m);
+		return;
+	}
 	(void)format_duration(limit, monitor_plan_timeout_us(&m->plan));
 	check_finish(m, m->driver->timeout_is_failure ? MONITOR_FAILED : MONITOR_TIMED_OUT,
 		     "%.70s within %s", m->timeout_text, limit);
@@ -203,6 +208,7 @@ static int init_monitor(struct worker *w, uint16_t index)
 		.interval_us = config->interval_us,
 		.timeout_us = config->timeout_us,
 		.first_wait_us = config->first_wait_us,
+		.progress_timeout_us = config->progress_timeout_us,
 		.retries = config->retries,
 		.rise = config->rise,
 		.retry_on_timeout = config->retry_on_timeout,

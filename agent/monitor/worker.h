@@ -122,6 +122,10 @@ struct monitor {
 	/* For the built-in monitor of a resource: the check that the job should run. */
 	struct resource_check resource_check;
 	struct log_ratelimit lines;
+	bool has_passed; /* the running check only cleans up, so a timeout does not fail it */
+	/* How long the monitored unit had worked or waited when the last check ended (M12). */
+	uint64_t activity_us;
+	ha_time activity_at;
 	void *priv; /* the driver's state, initially zeroed */
 };
 
@@ -167,7 +171,7 @@ struct monitor_driver {
 
 extern const struct monitor_driver monitor_driver_fip, monitor_driver_ping, monitor_driver_link,
 	monitor_driver_script, monitor_driver_pid, monitor_driver_process, monitor_driver_userspace,
-	monitor_driver_systemd, monitor_driver_tcp, monitor_driver_http, monitor_driver_disk,
+	monitor_driver_systemd, monitor_driver_dialog, monitor_driver_http, monitor_driver_disk,
 	monitor_driver_resource;
 
 /*

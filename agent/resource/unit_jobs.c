@@ -12,13 +12,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SAMPLE_US	(100 * USEC_PER_MSEC)
-#define BLOCKED_IDLE_US USEC_PER_SEC
-#define HUNG_IDLE_US	(5 * USEC_PER_SEC)
-/* Timers alone use less processor time than this. Asynchronous disk I/O uses more. */
-#define IDLE_CPU_PER_MILLE 5
-#define UPGRADE_POLL_US	   (250 * USEC_PER_MSEC)
-#define QUERY_TIMEOUT_US   (20 * USEC_PER_SEC)
+#define SAMPLE_US	 (100 * USEC_PER_MSEC)
+#define BLOCKED_IDLE_US	 USEC_PER_SEC
+#define HUNG_IDLE_US	 (5 * USEC_PER_SEC)
+#define UPGRADE_POLL_US	 (250 * USEC_PER_MSEC)
+#define QUERY_TIMEOUT_US (20 * USEC_PER_SEC)
 
 struct unit {
 	sd_bus *bus;
@@ -56,16 +54,6 @@ static bool property_is(struct unit *u, const char *name, const char *value)
 
 /* ---- stops that make no progress (G97) ---- */
 
-static uint64_t read_cpu_usage_us(int cgroup)
-{
-	char path[48], line[48];
-
-	(void)snprintf(path, sizeof path, "/proc/self/fd/%d/cpu.stat", cgroup);
-	return file_read_line(path, line, sizeof line)
-		       ? strtoull(line + strcspn(line, " "), NULL, 10)
-		       : 0;
-}
-
 static int open_unit_cgroup(struct unit *u)
 {
 	const char *path = get_property(u, SERVICE_INTERFACE, "ControlGroup");
@@ -81,7 +69,7 @@ static int open_unit_cgroup(struct unit *u)
 static bool wait_until_idle(struct unit *u, int cgroup, const char *property, const char *value,
 			    uint64_t limit_us)
 {
-	uint64_t idle_us = 0, cpu_us = read_cpu_usage_us(cgroup);
+	uint64_t idle_us = 0, cpu_us = cgroup_read_cpu_usage_us(cgroup);
 
 	while (idle_us < limit_us) {
 		(void)usleep(SAMPLE_US);
@@ -91,9 +79,10 @@ static bool wait_until_idle(struct unit *u, int cgroup, const char *property, co
 			return false;
 		idle_us += SAMPLE_US;
 		if (activity == PROC_ACTIVITY_WORKING || !property_is(u, property, value) ||
-		    read_cpu_usage_us(cgroup) - cpu_us > limit_us / 1000 * IDLE_CPU_PER_MILLE) {
+		    cgroup_read_cpu_usage_us(cgroup) - cpu_us >
+			    limit_us / 1000 * CGROUP_IDLE_PER_MILLE) {
 			idle_us = 0;
-			cpu_us = read_cpu_usage_us(cgroup);
+			cpu_us = cgroup_read_cpu_usage_us(cgroup);
 		}
 	}
 	return true;

@@ -237,6 +237,10 @@ static void check_monitor_settings(const struct config *config, uint16_t i,
 	check_monitor_final_action(monitor, report);
 	check_placement_monitor(monitor, report);
 	check_monitor_watchdog(config, i, report);
+	config_check_monitor_dialog(monitor, report);
+	if (monitor->progress_timeout_us && !config_get_monitored_unit(config, monitor))
+		config_error(report, CONFIG_MONITOR, monitor,
+			     "progress_timeout needs a target that is a resource of type systemd");
 	if (monitor->http_status > 0 && monitor->http_status < 100)
 		config_error(
 			report, CONFIG_MONITOR, monitor,

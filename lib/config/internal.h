@@ -32,6 +32,8 @@ uint64_t config_load_number(const void *field, uint8_t width);
 void config_store_number(void *field, uint8_t width, uint64_t v);
 /* Prints "key = value;", or nothing if the field is empty. */
 void config_print_field(struct config_slot *slot);
+/* Like config_print_text(), but hides the text from viewers. */
+void config_print_secret_text(struct config_slot *slot);
 /* Returns true if a value embeds a secret, as in "user=a,password=b" or "http://a:b@host/". */
 bool config_contains_secret(const char *text);
 /* Sets config_problem.quotation in the problem that was just added. */
@@ -90,6 +92,8 @@ struct config_monitor_type {
 	uint64_t first_wait_us;
 };
 extern const struct config_monitor_type config_monitor_types[MONITOR_TYPE_COUNT_ + 1];
+/* Checks how the keys protocol, send, expect and quit are combined. */
+void config_check_monitor_dialog(const struct monitor_config *m, struct config_report *report);
 
 /* A key table: either the common keys of a section, or the keys of one type within it. */
 struct config_keys {

@@ -270,6 +270,8 @@ static const struct config_key monitor[] = {
 	 .default_value = "1"},
 	{KEY("first_wait", duration), AT(monitor_config, first_wait_us),
 	 .max = CONFIG_DURATION_MAX},
+	{KEY("progress_timeout", optional_duration), AT(monitor_config, progress_timeout_us),
+	 .max = CONFIG_DURATION_MAX},
 	{KEY("retry_on_timeout", bool), AT(monitor_config, retry_on_timeout),
 	 .default_value = "true"},
 	{KEY("recover_on_timeout", bool), AT(monitor_config, recover_on_timeout),

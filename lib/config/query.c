@@ -356,3 +356,11 @@ uint16_t config_get_monitor_group(const struct config *config, const struct moni
 		return config->resources[m->target].group;
 	return m->recovery == RECOVER_GROUP ? m->target : UINT16_MAX;
 }
+
+const char *config_get_monitored_unit(const struct config *config, const struct monitor_config *m)
+{
+	const struct resource_config *r =
+		m->active_resource != UINT16_MAX ? &config->resources[m->active_resource] : NULL;
+
+	return r && r->type->get_unit ? r->type->get_unit(r) : NULL;
+}

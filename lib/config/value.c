@@ -81,6 +81,13 @@ void config_print_text(struct config_slot *slot)
 	config_put_text(slot, *(char *const *)slot->field);
 }
 
+void config_print_secret_text(struct config_slot *slot)
+{
+	const char *text = *(char *const *)slot->field;
+
+	config_put_text(slot, slot->hide_secrets && text ? REDACTED : text);
+}
+
 void config_print_string_list(struct config_slot *slot)
 {
 	char *const *words = *(char *const *const *)slot->field;

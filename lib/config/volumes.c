@@ -93,13 +93,6 @@ static int parse_limited_text(const struct config_slot *slot, const char *text,
 	return config_set_text(slot, text);
 }
 
-static void print_encrypted_secret(struct config_slot *slot)
-{
-	const char *text = *(char *const *)slot->field;
-
-	config_put_text(slot, slot->hide_secrets && text ? REDACTED : text);
-}
-
 /* ---- references to volumes ---- */
 
 int config_find_volume_by_id(const struct config *config, uint32_t id)
@@ -155,6 +148,6 @@ TYPE(lvm_name, STRING("a name in quotes"), .parse = parse_lvm_name, TEXT);
 TYPE(text, STRING("a string in quotes"), .parse = parse_limited_text, TEXT);
 TYPE(notes, STRING("a string in quotes"), .any_text = true, .parse = parse_limited_text, TEXT);
 TYPE(sealed, STRING("a string in quotes"), .hidden = true, .parse = parse_limited_text,
-     .print = print_encrypted_secret, .free = config_free_text);
+     .print = config_print_secret_text, .free = config_free_text);
 TYPE(volume, STRING("the name of a volume in quotes"), .parse = parse_volume_reference,
      .print = print_volume_reference);

@@ -436,6 +436,55 @@ int cgroup_open_by_path(const char *path)
 	return cgroup_contains_this_process(path) ? -EINVAL : open_cgroup_by_path(path);
 }
 
+/* Takes ownership of `slice`. */
+static int find_unit_in_slice(int slice, const char *unit) /* NOLINT(misc-no-recursion) */
+{
+	int fd = openat(slice, unit, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	DIR *directory = fdopendir(slice);
+	const struct dirent *entry;
+
+	while (fd < 0 && directory && (entry = readdir(directory))) {
+		int child = strcmp(strrchr(entry->d_name, '.') ?: "", ".slice") == 0
+				    ? openat(slice, entry->d_name, O_RDONLY | O_CLOEXEC)
+				    : -1;
+
+		if (child >= 0)
+			fd = find_unit_in_slice(child, unit);
+	}
+	(void)(directory ? closedir(directory) : close(slice));
+	return fd < 0 ? -ENOENT : fd;
+}
+
+int cgroup_open_unit(const char *unit)
+{
+	int root = open_cgroup_by_path("/");
+
+	return root < 0 ? root : find_unit_in_slice(root, unit);
+}
+
+/* Returns the number that follows `key` in the first line of a cgroup's file, or 0. */
+static uint64_t read_counter(int cgroup, const char *file, const char *key)
+{
+	char path[64], line[128];
+	const char *at;
+
+	(void)snprintf(path, sizeof path, "/proc/self/fd/%d/%s", cgroup, file);
+	at = file_read_line(path, line, sizeof line) ? strstr(line, key) : NULL;
+	return at ? strtoull(at + strlen(key), NULL, 10) : 0;
+}
+
+uint64_t cgroup_read_cpu_usage_us(int cgroup)
+{
+	return read_counter(cgroup, "cpu.stat", "usage_usec ");
+}
+
+uint64_t cgroup_read_stall_time_us(int cgroup)
+{
+	return read_counter(cgroup, "cpu.pressure", "total=") +
+	       read_counter(cgroup, "memory.pressure", "total=") +
+	       read_counter(cgroup, "io.pressure", "total=");
+}
+
 bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE])
 {
 	_cleanup_close_ int cgroup = cgroup_open_by_path(path);

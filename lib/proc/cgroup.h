@@ -13,6 +13,7 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #define CGROUP_NAME_SIZE 80
@@ -62,6 +63,22 @@ _must_check_ int cgroup_open_by_path(const char *path);
  * directory descriptor, or -errno.
  */
 _must_check_ int cgroup_open_by_name(const char *run_directory, const char *name);
+/*
+ * Opens the cgroup of a systemd unit in any slice, without asking systemd. Returns a directory
+ * descriptor, or -errno.
+ */
+_must_check_ int cgroup_open_unit(const char *unit);
+
+/* Timers alone use a smaller share of one processor than this. Asynchronous disk I/O uses more. */
+#define CGROUP_IDLE_PER_MILLE 5
+/* Returns the processor time that an open cgroup has used, or 0 on an error. */
+uint64_t cgroup_read_cpu_usage_us(int cgroup);
+/*
+ * Returns how long the processes of an open cgroup have waited for a processor, for memory and for
+ * disks. Returns 0 if the kernel has no pressure stall information.
+ */
+uint64_t cgroup_read_stall_time_us(int cgroup);
+
 /* Moves a process into the cgroup. Returns false if the kernel refuses. */
 bool cgroup_move_process(int home, const char *name, pid_t pid);
 /*

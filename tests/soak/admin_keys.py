@@ -40,6 +40,7 @@ SPARES = {
     'monitors/script': f'command = {TRUE};',
     'monitors/systemd': 'unit = "dbus.service";',
     'monitors/tcp': 'address = "127.0.0.1"; port = 1;',
+    'monitors/udp': 'address = "127.0.0.1"; port = 1; send = "a"; expect = "a";',
     'monitors/userspace': '',
 }
 
@@ -86,7 +87,7 @@ VALUES = {
         routes = [ "192.0.2.0/24 via 10.0.0.254" ]; rules = [ "from 192.0.2.0/24 lookup 101" ];''',
     'resources/exec': f'''{SERVICE} start = {ECHO}; stop = {ECHO}; promote = {TRUE};
         demote = {TRUE}; user = "nobody"; watch_processes = false; status = [ "/bin/false" ];''',
-    'resources/systemd': f'{SERVICE} unit = "spare@b.service"; read_only_shares = true;',
+    'resources/systemd': f'''{SERVICE} unit = "spare@b.service"; read_only_shares = true;''',
     'resources/ocf': f'''{SERVICE} agent = "soak:other"; parameters = {{ name = "a" }};
         secrets = {{ word = "/etc/holdfast/bmc.secret" }}; promotable = false;
         monitor_interval = "2s"; hang_timeout = "9s"; replication_check = {TRUE};''',
@@ -96,7 +97,7 @@ VALUES = {
         target = "spare-r"; recovery = "spare"; restarts = 1; failovers = 1;
         final_action = "stop-group"; final_action_on_last_node = true; before_restart = {TRUE};
         before_failover = {TRUE}; before_final = {TRUE}; script_timeout = "9s"; critical = true;
-        controls_placement = true; weight = 5;''',
+        controls_placement = true; weight = 5; progress_timeout = "9s";''',
     'monitors/disk': 'path = "/run"; method = "write"; limit = "99%";',
     'monitors/fip': 'resource = "spare-r"; check_link = false;',
     'monitors/http': 'url = "http://127.0.0.1/a"; host = "a.example"; status = 204;',
@@ -106,7 +107,9 @@ VALUES = {
     'monitors/process': 'process = "holdfastd"; minimum = 2;',
     'monitors/script': f'command = {ECHO}; user = "nobody";',
     'monitors/systemd': 'unit = "holdfast.service";',
-    'monitors/tcp': 'address = "127.0.0.2"; port = 2;',
+    'monitors/tcp': '''address = "127.0.0.2"; port = 2; protocol = "smtp"; send = "b"; expect = "b";
+        quit = "b";''',
+    'monitors/udp': 'address = "127.0.0.2"; port = 2; protocol = "dns"; send = "b"; expect = "b";',
     'monitors/userspace': 'watchdog = "/dev/other";',
 }
 KEYS = {

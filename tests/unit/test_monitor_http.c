@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Tests the TCP and HTTP monitors. */
+/* Tests the TCP, UDP and HTTP monitors. */
+#include "lib/util/dialog.h"
 #include "tests/unit/monitor_fixture.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -197,4 +200,127 @@ TEST(http_header_size_is_limited, monitor_fixture_setup, monitor_fixture_teardow
 	w->read = 0;
 	expect_error(w, 1, "its url must have the form http://ADDRESS:PORT/PATH");
 	stop_server(&server);
+}
+
+/* ---- dialogs (M11) ---- */
+
+TEST(answers_are_compared_with_patterns)
+{
+	static const struct {
+		const char *expect, *answer;
+		int result;
+	} cases[] = {
+		{"+OK", "+OK ready", 1},	{"+OK", "+O", 0},
+		{"+OK", "-ERR", -EBADMSG},	{"%2A OK", "* OK", 1},
+		{"%2A OK", "x OK", -EBADMSG},	{"*220 ", "220-wait\r\n", 0},
+		{"*220 ", "220-a\r\n220 b", 1}, {"a*ab", "aaab", 1},
+		{"??%FE", "ab\xfe", 1},		{"?", "", 0},
+	};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+		assert_int_equal(
+			dialog_match(cases[i].expect, cases[i].answer, strlen(cases[i].answer)),
+			cases[i].result);
+	for (const struct dialog_protocol *p = dialog_protocols; p->name; p++)
+		assert_true(dialog_is_valid_text(p->dialog.send ?: "") &&
+			    dialog_is_valid_text(p->dialog.expect) &&
+			    dialog_is_valid_text(p->dialog.quit ?: ""));
+}
+
+static struct monitor_config *add_dialog(struct monitor_fixture *w, enum monitor_type type,
+					 uint16_t port, const char *protocol)
+{
+	struct monitor_config *m = add_monitor(w, type);
+
+	m->address = (char *)(uintptr_t) "127.0.0.1";
+	m->port = port;
+	m->protocol = (char *)(uintptr_t)protocol;
+	return m;
+}
+
+TEST(dialog_results, monitor_fixture_setup, monitor_fixture_teardown)
+{
+	static const struct http_case cases[] = {
+		{"HTTP/1.1 503 Busy\r\n\r\n", 0, false, false, NULL},
+		{"HTTP/1.1 200 OK\r\n\r\n", 0, false, true, NULL}, /* the server does not close */
+		{"SSH-2.0-OpenSSH\r\n", 0, false, true, "unexpected answer"},
+		{"HTT", 0, false, false, "unexpected answer"},
+		{"", 0, false, false, "connection closed without an answer"},
+		{"", 0, false, true, "no answer within 3s"},
+	};
+	enum { N = sizeof cases / sizeof *cases };
+	struct monitor_fixture *w = *state;
+	struct server servers[N];
+	char text[EVENT_TEXT_SIZE];
+
+	for (size_t i = 0; i < N; i++) {
+		servers[i] = start_server(cases[i].response, false, cases[i].keep);
+		add_dialog(w, MONITOR_TCP, servers[i].port, "http")->timeout_us = 3 * USEC_PER_SEC;
+	}
+	enable_all_monitors(w);
+	for (uint16_t i = 0; i < N; i++) {
+		(void)snprintf(text, sizeof text, "127.0.0.1:%u: %s", servers[i].port,
+			       cases[i].text ?: "");
+		w->read = 0;
+		if (cases[i].text)
+			expect_error(w, i, text);
+		else
+			expect_healthy(w, i);
+	}
+	for (size_t i = 0; i < N; i++)
+		stop_server(&servers[i]);
+}
+
+/* Runs the monitors until `fd` is readable. */
+static void await_readable(struct monitor_fixture *w, int fd)
+{
+	ha_time until = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
+
+	while (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) == 0) {
+		assert_true(ha_time_before(clock_boottime(), until));
+		run_loop_once(w, 10000);
+	}
+}
+
+/* Postfix's postscreen blocks a client that speaks before the last line of the greeting. */
+TEST(smtp_check_waits_for_its_turn_and_says_goodbye, monitor_fixture_setup,
+     monitor_fixture_teardown)
+{
+	struct monitor_fixture *w = *state;
+	char data[16] = "";
+	uint16_t port;
+	_cleanup_close_ int listener = open_listener(false, &port), client = -1;
+
+	(void)add_dialog(w, MONITOR_TCP, port, "smtp");
+	enable_all_monitors(w);
+	await_readable(w, listener);
+	client = accept(listener, NULL, NULL);
+	assert_int_equal(write(client, "220-wait\r\n", 10), 10);
+	run_loop_for(w, 300 * USEC_PER_MSEC);
+	assert_int_equal(recv(client, data, sizeof data, MSG_DONTWAIT), -1);
+	assert_int_equal(write(client, "220 mail\r\n", 10), 10);
+	await_readable(w, client);
+	assert_int_equal(read(client, data, sizeof data), 6);
+	assert_string_equal(data, "QUIT\r\n");
+	assert_int_equal(shutdown(client, SHUT_WR), 0);
+	expect_healthy(w, 0);
+}
+
+TEST(udp_check_needs_an_answer, monitor_fixture_setup, monitor_fixture_teardown)
+{
+	struct monitor_fixture *w = *state;
+	struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	_cleanup_close_ int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	socklen_t size = sizeof a;
+	char query[64];
+
+	assert_int_equal(bind(fd, (struct sockaddr *)&a, size), 0);
+	assert_int_equal(getsockname(fd, (struct sockaddr *)&a, &size), 0);
+	add_dialog(w, MONITOR_UDP, ntohs(a.sin_port), "dns")->timeout_us = 3 * USEC_PER_SEC;
+	enable_all_monitors(w);
+	await_readable(w, fd);
+	assert_int_equal(recvfrom(fd, query, sizeof query, 0, (struct sockaddr *)&a, &size), 30);
+	assert_int_equal(sendto(fd, query, 30, 0, (struct sockaddr *)&a, size), 30);
+	expect_healthy(w, 0);
+	assert_non_null(strstr(await_status(w, 0, MONITOR_ERROR)->text, "no answer within 3s"));
 }

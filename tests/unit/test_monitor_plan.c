@@ -154,6 +154,34 @@ TEST(error_clears_after_rise_checks)
 	check_reports(&with_retry, "gfgffggg", "ncnce--n");
 }
 
+/* Each character is a check, 10 s apart: g good, b failed while busy, f failed while idle. */
+static void check_busy_reports(const char *checks, const char *expected)
+{
+	struct monitor_plan plan = make_plan(
+		(struct monitor_plan_config){.retries = 1, .progress_timeout_us = 45 * S});
+	char reported[16] = "";
+
+	monitor_plan_start(&plan, true, start);
+	for (size_t k = 0; checks[k]; k++) {
+		(void)monitor_plan_begin_check(&plan, plan.due);
+		plan.busy = checks[k] != 'f';
+		reported[k] = report_letter(
+			&plan, monitor_plan_end_check(
+				       &plan, checks[k] == 'g' ? MONITOR_GOOD : MONITOR_FAILED,
+				       plan.started));
+	}
+	assert_string_equal(reported, expected);
+}
+
+TEST(busy_service_is_recovered_only_after_progress_timeout)
+{
+	check_busy_reports("gbbbbbbb", "nc-----e");
+	check_busy_reports("gbff", "nc-e");
+	check_busy_reports("gfbfbg", "nc---n");
+	/* Each series of failures gets the whole time. */
+	check_busy_reports("bbbbgbbbbbg", "c---nc----n");
+}
+
 /* `rise` still applies if the monitor was stopped because its target moved away. */
 TEST(rise_applies_after_a_stop)
 {
