@@ -7,9 +7,19 @@ from .target import Settings, parse_unicast_address, is_valid_config_text
 
 ADDRESSES_MAX = 16
 MIRROR_DISK_REASON = "mirror disks are not imported. Use 'holdfast volume create'"
-USE_TCP_REASON = (
-    'this type is not supported. To check that the port accepts connections, use type "tcp"'
-)
+# The protocol and the default port of the monitors that ask a server.
+PROTOCOL_MONITORS = {
+    'ftpw': ('ftp', 21),
+    'smtpw': ('smtp', 25),
+    'pop3w': ('pop3', 110),
+    'imap4w': ('imap', 143),
+    'sambaw': ('smb', 445),
+}
+# A database is asked through its own client, because it logs or blocks incomplete logins.
+DATABASE_MONITORS = {
+    'mysqlw': (['/usr/bin/mysqladmin', 'ping'], 'root'),
+    'psqlw': (['/usr/bin/pg_isready', '--timeout=0'], 'postgres'),
+}
 UNSUPPORTED_MONITORS = {
     'pidw': 'the process of a start script cannot be monitored. Use type "pid" with the PID file '
     'of the program, or type "process" with its name',
@@ -19,7 +29,6 @@ UNSUPPORTED_MONITORS = {
         'Holdfast sends gratuitous ARP for floating IPs automatically. See "refresh" in '
         'holdfast.conf(5)'
     ),
-    **dict.fromkeys(('ftpw', 'smtpw', 'pop3w', 'imap4w'), USE_TCP_REASON),
 }
 UNSUPPORTED_MONITOR_REASON = (
     'this type is not supported. Use type "script" with a program, or type "tcp" for a port'
@@ -167,6 +176,30 @@ def convert_http_monitor(source, out, node):
     return None
 
 
+def convert_protocol_monitor(source, out, node):
+    protocol, port = PROTOCOL_MONITORS[node.tag]
+    out['address'] = node.peek('parameters/ipaddress') or '127.0.0.1'
+    if not parse_unicast_address(out['address']):
+        return 'host names are not supported. Give the IP address'
+    node.get('parameters/ipaddress')
+    out['port'] = source.read_number(node, 'parameters/port', 65535, port) or port
+    out['protocol'] = protocol
+    source.add_report_entry(node, '', 'Holdfast checks that the server answers, without a login')
+    return None
+
+
+def convert_database_monitor(source, out, node):
+    command, user = DATABASE_MONITORS[node.tag]
+    port = source.read_number(node, 'parameters/port', 65535, 0)
+    out['command'] = command + ([f'--port={port}'] if port else [])
+    if user != 'root':
+        out['user'] = user
+    source.add_report_entry(
+        node, '', f'{command[0]} checks that the local server answers, and runs no query'
+    )
+    return None
+
+
 # Maps a CLUSTERPRO monitor type to (Holdfast type, active, converter). `active` means that by
 # default the monitor runs only while its target is online.
 MONITOR_TYPES = {
@@ -178,6 +211,8 @@ MONITOR_TYPES = {
     'userw': ('userspace', False, convert_userspace_monitor),
     'diskw': ('disk', False, convert_disk_monitor),
     'httpw': ('http', True, convert_http_monitor),
+    **dict.fromkeys(PROTOCOL_MONITORS, ('tcp', True, convert_protocol_monitor)),
+    **dict.fromkeys(DATABASE_MONITORS, ('script', True, convert_database_monitor)),
 }
 
 
