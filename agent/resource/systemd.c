@@ -446,12 +446,6 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 		query_remaining_work(op, state);
 	else if (!op->stop && systemd_is_running(state))
 		complete_running(op, NULL);
-	else if (op->program && strcmp(state, "failed") == 0)
-		systemd_fail_operation(
-			op,
-			"%.24s has failed; see its journal. Isolated units cannot use packet "
-			"sockets",
-			op->unit);
 	else if (strcmp(state, "failed") == 0 && strlen(op->unit) <= MAX_UNIT_IN_HINT)
 		systemd_fail_operation(op, "%s has failed: journalctl -u %s", op->unit, op->unit);
 	else

@@ -455,7 +455,7 @@ def test_under_systemd(use_cluster):
     for mark in tools.values():
         servers = c.wait('the server', lambda: c.processes_named('sleep', mark))
         assert all(cgroup.startswith('session-') for cgroup in servers.values())
-    wait_event(c, 'n1', 'resource-start-failed', 'dhcp.service has failed', 'packet sockets')
+    wait_event(c, 'n1', 'resource-start-failed', 'dhcp.service has failed', 'journalctl -u')
     wait_event(c, 'n1', 'leak-found', 'privileged', 'a PACKET socket')
     for name in ('dhcp-group', 'privileged-group'):
         c.cli('n1', 'group', 'stop', name)
