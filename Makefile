@@ -84,7 +84,7 @@ DAEMON   := $(addprefix agent/,admin api daemon fence node peer site storage tra
 HB       := hb/loader hb/udp hb/wire
 DISK     := disk/fs disk/quorum disk/scsi
 CONFIG   := lib/config lib/config/resource
-TOOL     := cli/tool cli/simulate cli/archive
+TOOL     := cli/tool cli/application cli/simulate cli/archive
 MODULES  := $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(CORE) $(DAEMON) $(HB) $(DISK) $(TOOL) \
             $(addprefix agent/,manager monitor proxy report resource resource/bgp resource/nfs resource/ocf resource/postgres resource/postgres/admin site/etcd site/proxy tcp) \
             disk/volume fence/agents fence/run cli cli/compat cli/setup rest

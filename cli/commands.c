@@ -212,7 +212,8 @@ static const struct cli_option service_add_options[] = {
 	{"address", 0, "IP", "floating IP of the service, such as 10.0.0.100/24"},
 	{"disk", 0, "DEVICE", "shared disk with the data of the service"},
 	{"mount-point", 0, "DIR", "directory on which the disk is mounted"},
-	{"check", 0, "URL", "restart or move the service if this URL stops answering"},
+	{"local-data", 0, NULL, "accept that each node keeps its own data"},
+	{"check", 0, "CHECK", "health check: a URL, a protocol such as smtp:587, or none"},
 	{"isolate", 0, NULL, "have the kernel cut the service off when its node loses quorum"},
 	{"clone", 0, NULL, "run a stateless service on all nodes, and move only its address"},
 	{"dry-run", 0, NULL, "check all nodes and show the plan without changing anything"},
@@ -458,10 +459,10 @@ const struct cli_command cli_commands[] = {
 	 cli_show_events, NULL},
 	{"explain", "[GROUP]", 0, 1, "explain the last failover and its cause", NULL,
 	 explain_options, cli_explain_failover, NULL},
-	{"service add", "UNIT", 1, 1, "make a systemd service highly available",
-	 "Checks the unit on every node, adds it to the running cluster, and waits until it has "
-	 "started. A running instance is adopted. If the service does not start, it is removed "
-	 "again.",
+	{"service add", "UNIT...", 1, 9, "make a systemd service highly available",
+	 "Disables the units on every node, adds them to the running cluster as one group, and "
+	 "waits until the service answers. One running instance is adopted, and the others are "
+	 "stopped. A failure or Ctrl-C undoes all changes.",
 	 service_add_options, cli_service_add, NULL},
 	{"service remove", "UNIT", 1, 1, "stop a systemd service and remove it from the cluster",
 	 "Also removes the address, disk and health check that 'service add' has created.",

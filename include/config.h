@@ -70,6 +70,7 @@ struct resource_config {
 	 */
 	bool isolated;
 	bool read_only_shares; /* Shared file systems are made read-only for the unit (K24). */
+	bool local_data;       /* The administrator accepts that its data stay behind in a move. */
 	/* Points into `priv` for a floating IP; otherwise NULL. */
 	const struct net_fip_config *fip;
 };

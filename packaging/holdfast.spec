@@ -115,6 +115,7 @@ systemd-sysusers holdfast-rest.conf || :
 %{_prefix}/share/holdfast/examples
 %{_prefix}/share/holdfast/holdfast.*
 %{_prefix}/share/holdfast/import
+%{_prefix}/share/holdfast/profiles
 %{libexec}/remove-node
 /usr/lib/NetworkManager/dispatcher.d/50-holdfast
 /usr/lib/NetworkManager/dispatcher.d/pre-down.d/50-holdfast
@@ -125,6 +126,7 @@ systemd-sysusers holdfast-rest.conf || :
 /usr/share/ansible/roles/holdfast
 /usr/share/doc/holdfast
 /usr/share/fish/vendor_completions.d/holdfast.fish
+/usr/share/man/man5/holdfast-profile.5.gz
 /usr/share/man/man5/holdfast.conf.5.gz
 /usr/share/man/man7/*
 /usr/share/man/man8/fence_holdfast_*

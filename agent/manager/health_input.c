@@ -226,6 +226,9 @@ static void collect_group_health(const struct request_context *req, uint16_t g)
 	for (uint8_t n = 0; n < req->config->n_nodes; n++)
 		if (fact->unmet_prereq[n] != PREREQ_OK)
 			fact->prereq_text[n] = health_input_prereq_message(req, g, n);
+	for (uint16_t r = 0; r < req->config->n_resources; r++)
+		fact->local_data |= req->config->resources[r].group == g &&
+				    req->config->resources[r].local_data;
 	fact->leak_text = health_input_prereq_message(req, g, PREREQ_MESSAGE_LEAK);
 	if (fact->failed || fact->state == GROUP_STOP_FAILED)
 		fact->failure = health_input_prereq_message(req, g, NODE_NONE);

@@ -947,6 +947,10 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 		check_disk_in_foreign_use(input, &input->groups[g], ret);
 		check_group_running(input, &input->groups[g], ret);
 		check_leak(input, &input->groups[g], ret);
+		if (input->groups[g].local_data)
+			health_add(ret, PROBLEM_LOCAL_DATA, input->groups[g].name,
+				   "group %s has separate data on each node (local_data)",
+				   input->groups[g].name);
 	}
 	health_check_all_volumes(input, ret);
 	/* An even split is reported after the groups, because a group that is down matters more. */

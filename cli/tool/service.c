@@ -2,6 +2,7 @@
 /* Computes the configuration that `holdfast service add` or `service remove` applies. */
 #include "cli/tool/tools.h"
 #include "include/config.h"
+#include "include/config_mounts.h"
 #include "include/net.h"
 #include "include/resource_type.h"
 #include "include/status.h"
@@ -14,6 +15,7 @@
 
 /* The objects of a service are named after its unit, with these suffixes. */
 #define UNIT_SUFFIX    "-service"
+#define FURTHER_SUFFIX "-unit" /* followed by a digit, for each unit but the main one */
 #define ADDRESS_SUFFIX "-ip"
 #define DISK_SUFFIX    "-disk"
 #define CHECK_SUFFIX   "-check"
@@ -24,6 +26,7 @@
 /* The first check may take this long even if the unit has no start timeout. */
 #define FIRST_WAIT_MAX_S     3600U
 #define FAILOVER_DELAY_MAX_S 4U
+#define UNITS_MAX	     9
 
 enum mode { MODE_PLAIN, MODE_ISOLATE, MODE_CLONE };
 
@@ -32,7 +35,10 @@ struct service {
 	struct config *config;
 	const char *unit, *address, *disk, *mount_point, *url; /* "" if not given */
 	unsigned int start_limit_s, stop_limit_s; /* the unit's own timeouts; 0: unknown */
-	bool read_only_shares;
+	bool read_only_shares, local_data;
+	const char *progress_timeout; /* of new monitors, or NULL */
+	const json_t *input;
+	struct config_mounts *mounts; /* of `config` */
 	char name[NAME_SIZE - sizeof UNIT_SUFFIX + 1];
 	/* The floating IP that already has `address`, or NULL. The service joins its group. */
 	const struct resource_config *fip;
@@ -44,13 +50,46 @@ static json_t *make_error(const char *name, json_t *message)
 	return json_pack("{s:{s:s, s:o}}", "error", "name", name, "message", message);
 }
 
-static void derive_name(struct service *s)
+static void derive_name(struct service *s, const char *unit)
 {
-	size_t n = (size_t)((strrchr(s->unit, '.') ?: strchr(s->unit, '\0')) - s->unit);
+	size_t n = (size_t)((strrchr(unit, '.') ?: strchr(unit, '\0')) - unit);
 
 	for (size_t i = 0; i < n && i < sizeof s->name - 1; i++)
-		s->name[i] =
-			isalnum((unsigned char)s->unit[i]) || s->unit[i] == '_' ? s->unit[i] : '-';
+		s->name[i] = isalnum((unsigned char)unit[i]) || unit[i] == '_' ? unit[i] : '-';
+}
+
+/* Returns 0 for the main unit, and a number from 2 for each further one. */
+static size_t get_unit_number(const struct service *s, const char *unit)
+{
+	const json_t *entry;
+	size_t number = 1;
+
+	field_each (entry, s->input, "units") {
+		number += !field_equals(entry, "unit", s->unit);
+		if (field_equals(entry, "unit", unit))
+			break;
+	}
+	return strcmp(unit, s->unit) == 0 ? 0 : number;
+}
+
+static const char *name_resource(const struct service *s, const char *unit,
+				 char ret[static NAME_SIZE])
+{
+	size_t number = get_unit_number(s, unit);
+
+	if (number)
+		(void)snprintf(ret, NAME_SIZE, "%s" FURTHER_SUFFIX "%zu", s->name, number % 10);
+	else
+		(void)snprintf(ret, NAME_SIZE, "%s" UNIT_SUFFIX, s->name);
+	return ret;
+}
+
+static const char *name_monitor(const struct service *s, const char *unit,
+				char ret[static NAME_SIZE])
+{
+	(void)snprintf(ret, NAME_SIZE, "%s" CHECK_SUFFIX "%.0u", s->name,
+		       (unsigned int)get_unit_number(s, unit) % 10);
+	return ret;
 }
 
 static const struct resource_config *find_unit(const struct config *config, const char *unit)
@@ -79,26 +118,83 @@ static const struct resource_config *find_fip(const struct config *config, const
 	return NULL;
 }
 
+static void remove_entry(char **text, const char *group, const char *list, const char *name)
+{
+	_cleanup_free_ char *old = *text;
+
+	*text = old ? config_text_remove_entry(old, group, list, name) : NULL;
+}
+
+static unsigned int get_seconds(const json_t *input, const char *key)
+{
+	return (unsigned int)MIN((uint64_t)field_get_int(input, key) / USEC_PER_SEC, TIMEOUT_MAX_S);
+}
+
 /* ---- service add ---- */
 
-static void print_dependencies(const struct service *s, FILE *out)
+static void print_list_entry(const char *name, const char *suffix, unsigned int *n, FILE *out)
 {
-	if (!*s->address && !*s->disk)
-		return;
-	confwrite_print(out, "\n\t\t  depends = [ ");
-	if (s->fip)
-		confwrite_print(out, "\"%s\"", s->fip->name);
-	else if (*s->address)
-		confwrite_print(out, "\"%s" ADDRESS_SUFFIX "\"", s->name);
-	if (*s->disk)
-		confwrite_print(out,
-				*s->address ? ", \"%s" DISK_SUFFIX "\"" : "\"%s" DISK_SUFFIX "\"",
-				s->name);
-	confwrite_print(out, " ];");
+	confwrite_print(out, (*n)++ ? ", \"%s%s\"" : "\n\t\t  depends = [ \"%s%s\"", name, suffix);
+}
+
+/*
+ * A unit stops before all addresses and disks of its group, so that its clients can finish. The
+ * units that it depends on pass their own dependencies on.
+ */
+static void print_dependencies(const struct service *s, const json_t *unit, FILE *out)
+{
+	const struct resource_config *r;
+	char name[NAME_SIZE];
+	const json_t *other;
+	unsigned int n = 0;
+
+	field_each (other, unit, "depends")
+		print_list_entry(name_resource(s, json_string_value(other), name), "", &n, out);
+	if (n == 0) {
+		if (*s->address)
+			print_list_entry(s->fip ? s->fip->name : s->name,
+					 s->fip ? "" : ADDRESS_SUFFIX, &n, out);
+		if (*s->disk)
+			print_list_entry(s->name, DISK_SUFFIX, &n, out);
+		for (size_t i = 0; s->fip && (r = config_get_object(s->config, CONFIG_RESOURCE, i));
+		     i++)
+			if (r != s->fip && r->group == s->fip->group && n < DEPS_MAX &&
+			    (r->fip || s->mounts->path[i]))
+				print_list_entry(r->name, "", &n, out);
+	}
+	if (n)
+		confwrite_print(out, " ];");
+}
+
+static void print_unit(const struct service *s, const json_t *unit, enum mode mode, FILE *out)
+{
+	const char *id = field_get_string(unit, "unit");
+	char name[NAME_SIZE];
+
+	confwrite_print(out, "{ type = \"systemd\"; name = \"%s\"; unit = \"%s\";",
+			name_resource(s, id, name), id);
+	if (mode == MODE_ISOLATE)
+		confwrite_print(out, " isolate_on_quorum_loss = true;");
+	if (mode == MODE_ISOLATE && s->read_only_shares)
+		confwrite_print(out, " read_only_shares = true;");
+	if (s->local_data && strcmp(id, s->unit) == 0)
+		confwrite_print(out, " local_data = true;");
+	if (mode == MODE_CLONE)
+		confwrite_print(out, " clone = true;");
+	else
+		print_dependencies(s, unit, out);
+	/* systemd applies the stop timeout to the stop command, and again to the signal. */
+	if (s->start_limit_s && s->stop_limit_s)
+		confwrite_print(out, "\n\t\t  start_timeout = \"%us\"; stop_timeout = \"%us\";",
+				MIN(s->start_limit_s + TIMEOUT_MARGIN_S, TIMEOUT_MAX_S),
+				MIN(2 * s->stop_limit_s + TIMEOUT_MARGIN_S, TIMEOUT_MAX_S));
+	confwrite_print(out, " }");
 }
 
 static void print_resources(const struct service *s, enum mode mode, FILE *out)
 {
+	const json_t *unit;
+
 	if (*s->address && !s->fip) {
 		confwrite_print(
 			out, "{ type = \"fip\"; name = \"%s" ADDRESS_SUFFIX "\"; address = \"%s\";",
@@ -116,22 +212,11 @@ static void print_resources(const struct service *s, enum mode mode, FILE *out)
 		confwrite_print(out, mode == MODE_ISOLATE ? " reservation = true; },\n\t\t"
 							  : " },\n\t\t");
 	}
-	confwrite_print(out, "{ type = \"systemd\"; name = \"%s" UNIT_SUFFIX "\"; unit = \"%s\";",
-			s->name, s->unit);
-	if (mode == MODE_ISOLATE)
-		confwrite_print(out, " isolate_on_quorum_loss = true;");
-	if (mode == MODE_ISOLATE && s->read_only_shares)
-		confwrite_print(out, " read_only_shares = true;");
-	if (mode == MODE_CLONE)
-		confwrite_print(out, " clone = true;");
-	else
-		print_dependencies(s, out);
-	/* systemd applies the stop timeout to the stop command, and again to the signal. */
-	if (s->start_limit_s && s->stop_limit_s)
-		confwrite_print(out, "\n\t\t  start_timeout = \"%us\"; stop_timeout = \"%us\";",
-				MIN(s->start_limit_s + TIMEOUT_MARGIN_S, TIMEOUT_MAX_S),
-				MIN(2 * s->stop_limit_s + TIMEOUT_MARGIN_S, TIMEOUT_MAX_S));
-	confwrite_print(out, " }");
+	field_each (unit, s->input, "units") {
+		if (unit_i)
+			confwrite_print(out, ",\n\t\t");
+		print_unit(s, unit, mode, out);
+	}
 }
 
 static const char *get_group_name(const struct service *s)
@@ -139,26 +224,64 @@ static const char *get_group_name(const struct service *s)
 	return s->fip ? s->config->groups[s->fip->group].name : s->name;
 }
 
-static char *add_monitor(const struct service *s, enum mode mode, const char *text)
+/* `check` has the type of the monitor and that type's keys. */
+static void print_check(const json_t *check, FILE *out)
 {
-	/* The other instance of a clone already runs, so moving the group is the faster repair. */
-	bool clone = mode == MODE_CLONE;
-	_cleanup_free_ char *entry = check_alloc(confwrite_format(
-		"{ type = \"http\"; name = \"%s" CHECK_SUFFIX
-		"\"; target = \"%s%s\"; url = \"%s\";\n"
-		"\t  interval = \"5s\"; timeout = \"4s\"; retries = 2; restarts = %u; "
-		"first_wait = \"%us\"; }",
-		s->name, clone ? get_group_name(s) : s->name, clone ? "" : UNIT_SUFFIX, s->url,
-		(unsigned int)!clone,
-		clone ? 10 : MIN(MAX(s->start_limit_s, 10), FIRST_WAIT_MAX_S)));
+	static const char *const keys[] = {"url",    "address", "protocol", "send",
+					   "expect", "quit",	"user"};
+	const json_t *word;
 
+	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+		if (*field_get_string(check, keys[i])) {
+			(void)fprintf(out, " %s = ", keys[i]);
+			confwrite_print(out, "\"%s\";", field_get_string(check, keys[i]));
+		}
+	if (field_get_int(check, "port"))
+		confwrite_print(out, " port = %u;", (unsigned int)field_get_int(check, "port"));
+	field_each (word, check, "command")
+		confwrite_print(out, word_i ? ", \"%s\"" : " command = [ \"%s\"",
+				json_string_value(word));
+	if (json_object_get(check, "command"))
+		confwrite_print(out, " ];");
+}
+
+static char *add_monitor(const struct service *s, const char *unit, bool clone, const json_t *check,
+			 const char *text)
+{
+	_cleanup_free_ char *entry = NULL;
+	char monitor[NAME_SIZE], resource[NAME_SIZE];
+	size_t size;
+	FILE *out = check_alloc(open_memstream(&entry, &size));
+
+	/* The other instance of a clone already runs, so moving the group is the faster repair. */
+	confwrite_print(out, "{ type = \"%s\"; name = \"%s\"; target = \"%s\";",
+			field_get_string(check, "type"), name_monitor(s, unit, monitor),
+			clone ? get_group_name(s) : name_resource(s, unit, resource));
+	print_check(check, out);
+	/* Most servers log each connection, so an automatic check runs less often. */
+	confwrite_print(out, field_equals(check, "type", "http")
+				     ? "\n\t  interval = \"5s\"; timeout = \"4s\";"
+				     : "\n\t  interval = \"15s\"; timeout = \"8s\";");
+	confwrite_print(out, " retries = 2; restarts = %u; first_wait = \"%us\";",
+			(unsigned int)!clone,
+			clone ? 10 : MIN(MAX(s->start_limit_s, 10), FIRST_WAIT_MAX_S));
+	if (s->progress_timeout && !clone)
+		confwrite_print(out, "\n\t  progress_timeout = \"%s\";", s->progress_timeout);
+	confwrite_print(out, " }");
+	(void)check_alloc(fclose(out) == 0 ? entry : NULL);
 	return config_text_add_entry(text, NULL, "monitors", entry);
+}
+
+static json_t *make_url_check(const struct service *s)
+{
+	return check_alloc(json_pack("{s:s, s:s}", "type", "http", "url", s->url));
 }
 
 /* Returns the new text, or NULL if the entry of the group was not found. */
 static char *add_service_to_text(const struct service *s, enum mode mode)
 {
 	_cleanup_free_ char *entry = NULL, *text = NULL;
+	json_auto_t *check = make_url_check(s);
 	size_t size;
 	FILE *out = check_alloc(open_memstream(&entry, &size));
 
@@ -170,7 +293,8 @@ static char *add_service_to_text(const struct service *s, enum mode mode)
 	(void)check_alloc(fclose(out) == 0 ? entry : NULL);
 	text = s->fip ? config_text_add_entry(s->text, get_group_name(s), "resources", entry)
 		      : config_text_add_entry(s->text, NULL, "groups", entry);
-	return text && *s->url ? add_monitor(s, mode, text) : TAKE_PTR(text);
+	return text && *s->url ? add_monitor(s, s->unit, mode == MODE_CLONE, check, text)
+			       : TAKE_PTR(text);
 }
 
 static const char *name_protection(const struct config *config, const struct resource_config *r)
@@ -210,6 +334,27 @@ static json_t *describe_plan(const struct config *config, const char *unit, cons
 		"tolerated_pause_us", (json_int_t)pause_us);
 }
 
+/* Adds what only the command itself needs to a plan. */
+static void describe_group(const struct service *s, const struct config *config, json_t *plan)
+{
+	_cleanup_(config_free_mounts) struct config_mounts *mounts =
+		check_alloc(config_collect_mounts(config));
+	json_t *points = json_array(), *resources = json_object();
+	uint16_t group = find_unit(config, s->unit)->group;
+	const json_t *unit;
+
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].group == group && mounts->path[i])
+			(void)json_array_append_new(points, json_string(mounts->path[i]));
+	field_each (unit, s->input, "units") {
+		const char *id = field_get_string(unit, "unit");
+
+		(void)json_object_set_new(resources, id, json_string(find_unit(config, id)->name));
+	}
+	(void)json_object_update_new(
+		plan, json_pack("{s:o, s:o}", "mount_points", points, "resources", resources));
+}
+
 /* Returns the plan, or NULL with the reason in s->errmsg. */
 static json_t *try_mode(struct service *s, enum mode mode)
 {
@@ -222,6 +367,7 @@ static json_t *try_mode(struct service *s, enum mode mode)
 	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
 		return NULL;
 	plan = describe_plan(next, s->unit, text);
+	describe_group(s, next, plan);
 	(void)config_free(next);
 	if (*s->url)
 		(void)json_object_set_new(plan, "monitor",
@@ -234,14 +380,25 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 	enum mode mode = strcmp(wanted, "isolate") == 0 ? MODE_ISOLATE
 			 : strcmp(wanted, "clone") == 0 ? MODE_CLONE
 							: MODE_PLAIN;
-	const struct resource_config *existing = find_unit(s->config, s->unit);
 	bool arbiter = config_has_arbiter(s->config);
+	const json_t *unit;
 	json_t *plan;
 
-	if (existing)
-		return make_error("Exists", json_sprintf("%s is already resource %s of group %s",
-							 s->unit, existing->name,
-							 s->config->groups[existing->group].name));
+	field_each (unit, s->input, "units") {
+		const char *id = field_get_string(unit, "unit");
+		const struct resource_config *existing = find_unit(s->config, id);
+
+		if (existing)
+			return make_error("Exists",
+					  json_sprintf("%s is already resource %s of group %s", id,
+						       existing->name,
+						       s->config->groups[existing->group].name));
+		if (unit_i == UNITS_MAX)
+			return make_error("NotChanged",
+					  json_sprintf("a service can have at most %d units. Use "
+						       "holdfast config edit",
+						       UNITS_MAX));
+	}
 	if (arbiter && (mode == MODE_ISOLATE || *s->disk || !*s->address))
 		return make_error("NeedsWitness",
 				  json_sprintf("with only an arbiter, both nodes could run %s at "
@@ -249,7 +406,6 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 					       "run 'holdfast node add' here, "
 					       "and 'holdfast join --witness' on a third machine",
 					       s->unit));
-	s->fip = find_fip(s->config, s->address);
 	plan = try_mode(s, mode);
 	if (!plan && mode == MODE_PLAIN &&
 	    (plan = try_mode(s, arbiter ? MODE_CLONE : MODE_ISOLATE)))
@@ -259,18 +415,13 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 }
 
 /* A pause is worth waiting for about as long as the service would need to start elsewhere (L34). */
-static json_t *plan_parking(struct service *s, unsigned int start_s)
+static char *add_parking_keys(struct service *s, const struct resource_config *unit)
 {
-	const struct resource_config *unit = find_unit(s->config, s->unit);
+	const struct group_config *group = &s->config->groups[unit->group];
+	unsigned int start_s = get_seconds(s->input, "start_us");
 	_cleanup_free_ char *text = NULL;
 	struct config *next = NULL;
 	char keys[64] = "";
-	json_t *plan;
-
-	if (!unit)
-		return make_error("NoSuchService",
-				  json_string("the service was removed meanwhile"));
-	const struct group_config *group = &s->config->groups[unit->group];
 	size_t n = (size_t)snprintf(keys, sizeof keys, "%s",
 				    group->park_timeout_us ? "" : "park_timeout = \"1m\"; ");
 
@@ -279,9 +430,44 @@ static json_t *plan_parking(struct service *s, unsigned int start_s)
 			       MIN(start_s, FAILOVER_DELAY_MAX_S));
 	text = config_text_add_group_keys(s->text, group->name, keys);
 	/* If the administrator's own values conflict with these, they stay as they are. */
+	if (!field_get_bool(s->input, "parkable") || !text ||
+	    edit_parse_config(text, &next, s->errmsg) < 0)
+		return check_alloc(strdup(s->text));
+	(void)config_free(next);
+	return TAKE_PTR(text);
+}
+
+/* Adds what is known only when the service runs: its start time, and the checks that it passes. */
+static json_t *plan_completion(struct service *s)
+{
+	const struct resource_config *unit = find_unit(s->config, s->unit);
+	bool has_data = field_get_bool(s->input, "has_data");
+	json_auto_t *checks = json_deep_copy(field_get_object(s->input, "checks"));
+	_cleanup_free_ char *text = NULL;
+	struct config *next = NULL;
+	char name[NAME_SIZE];
+	json_t *plan, *check;
+	const char *id;
+
+	if (!unit)
+		return make_error("NoSuchService",
+				  json_string("the service was removed meanwhile"));
+	s->progress_timeout = has_data ? "10m" : "1m";
+	text = add_parking_keys(s, unit);
+	if (*s->url && has_data && !unit->everywhere) {
+		remove_entry(&text, NULL, "monitors", name_monitor(s, s->unit, name));
+		(void)json_object_set_new(checks, s->unit, make_url_check(s));
+	}
+	json_object_foreach (checks, id, check) {
+		_cleanup_free_ char *old = text;
+
+		text = old ? add_monitor(s, id, unit->everywhere, check, old) : NULL;
+	}
+	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
 	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
-		return describe_plan(s->config, s->unit, s->text);
+		return make_error("NotChanged", status_string_to_json(s->errmsg));
 	plan = describe_plan(next, s->unit, text);
+	describe_group(s, next, plan);
 	(void)config_free(next);
 	return plan;
 }
@@ -294,13 +480,49 @@ static bool has_suffix(const struct resource_config *r, const char *name, const 
 	       strcmp(r->name + strlen(name), suffix) == 0;
 }
 
+/* Returns whether `name` is that of the service, followed by `suffix` and a digit. */
+static bool is_numbered(const struct service *s, const char *name, const char *suffix)
+{
+	size_t n = strlen(s->name), k = strlen(suffix);
+
+	return strncmp(name, s->name, n) == 0 && strncmp(name + n, suffix, k) == 0 &&
+	       isdigit((unsigned char)name[n + k]) && !name[n + k + 1];
+}
+
+/*
+ * Finds the resource of a unit, or of the name that `service add` was given, which may have been an
+ * alias. Sets s->name to the name after which the service's objects are named.
+ */
+static const struct resource_config *find_service(struct service *s)
+{
+	const struct resource_config *unit = find_unit(s->config, s->unit), *r;
+	size_t n;
+
+	for (size_t i = 0; !unit && (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
+		if (r->type->get_unit && has_suffix(r, s->name, UNIT_SUFFIX))
+			unit = r;
+	n = unit ? strlen(unit->name) : 0;
+	if (n >= sizeof UNIT_SUFFIX &&
+	    strcmp(unit->name + n - strlen(UNIT_SUFFIX), UNIT_SUFFIX) == 0)
+		(void)snprintf(s->name, sizeof s->name, "%.*s", (int)(n - strlen(UNIT_SUFFIX)),
+			       unit->name);
+	return unit;
+}
+
+static bool is_unit_of_service(const struct service *s, const struct resource_config *r,
+			       const struct resource_config *unit)
+{
+	return r == unit || (r->group == unit->group && r->type->get_unit &&
+			     is_numbered(s, r->name, FURTHER_SUFFIX));
+}
+
 /* Returns whether the group has only the resources that `service add` creates for `unit`. */
 static bool is_group_of_service(const struct service *s, const struct resource_config *unit)
 {
 	const struct resource_config *r;
 
 	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
-		if (r->group == unit->group && r != unit &&
+		if (r->group == unit->group && !is_unit_of_service(s, r, unit) &&
 		    !has_suffix(r, s->name, ADDRESS_SUFFIX) && !has_suffix(r, s->name, DISK_SUFFIX))
 			return false;
 	return true;
@@ -315,21 +537,17 @@ static bool is_monitor_of_service(const struct service *s, const struct monitor_
 	(void)snprintf(name, sizeof name, "%s" CHECK_SUFFIX, s->name);
 	return config_get_monitor_group(config, m) == unit->group &&
 	       (whole_group || strcmp(m->name, name) == 0 ||
-		(m->recovery == RECOVER_RESOURCE && &config->resources[m->target] == unit));
-}
-
-static void remove_entry(char **text, const char *group, const char *list, const char *name)
-{
-	_cleanup_free_ char *old = *text;
-
-	*text = old ? config_text_remove_entry(old, group, list, name) : NULL;
+		is_numbered(s, m->name, CHECK_SUFFIX) ||
+		(m->recovery == RECOVER_RESOURCE &&
+		 is_unit_of_service(s, &config->resources[m->target], unit)));
 }
 
 static json_t *plan_removal(struct service *s)
 {
 	const struct config *config = s->config;
-	const struct resource_config *unit = find_unit(config, s->unit), *r;
+	const struct resource_config *unit = find_service(s), *r;
 	_cleanup_free_ char *text = check_alloc(strdup(s->text));
+	json_auto_t *units = json_array();
 	const struct monitor_config *m;
 	struct config *next = NULL;
 	const char *group;
@@ -347,22 +565,33 @@ static json_t *plan_removal(struct service *s)
 			remove_entry(&text, NULL, "monitors", m->name);
 	if (whole)
 		remove_entry(&text, NULL, "groups", group);
-	for (size_t i = 0; !whole && (r = config_get_object(config, CONFIG_RESOURCE, i)); i++)
-		if (r == unit || (r->group == unit->group && has_suffix(r, s->name, DISK_SUFFIX)))
+	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++) {
+		if (is_unit_of_service(s, r, unit))
+			(void)json_array_append_new(units, json_string(r->type->get_unit(r)));
+		if (!whole && (is_unit_of_service(s, r, unit) ||
+			       (r->group == unit->group && has_suffix(r, s->name, DISK_SUFFIX))))
 			remove_entry(&text, group, "resources", r->name);
+	}
 	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
 	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
 		return make_error("NotChanged",
 				  json_sprintf("cannot remove %s: %s. Use holdfast config edit",
 					       s->unit, s->errmsg));
 	(void)config_free(next);
-	return json_pack("{s:s, s:s, s:s, s:b}", "text", text, "group", group, "resource",
-			 unit->name, "removes_group", whole);
+	return json_pack("{s:s, s:s, s:s, s:b, s:O}", "text", text, "group", group, "resource",
+			 unit->name, "removes_group", whole, "units", units);
 }
 
-static unsigned int get_seconds(const json_t *input, const char *key)
+static json_t *make_plan(struct service *s, const char *subcommand)
 {
-	return (unsigned int)MIN((uint64_t)field_get_int(input, key) / USEC_PER_SEC, TIMEOUT_MAX_S);
+	_cleanup_(config_free_mounts) struct config_mounts *mounts =
+		check_alloc(config_collect_mounts(s->config));
+
+	s->mounts = mounts;
+	s->fip = find_fip(s->config, s->address);
+	if (strcmp(subcommand, "add-service") == 0)
+		return plan_addition(s, field_get_string(s->input, "mode"));
+	return strcmp(subcommand, "complete-service") == 0 ? plan_completion(s) : plan_removal(s);
 }
 
 int service_plan_main(int argc, char **argv)
@@ -376,19 +605,17 @@ int service_plan_main(int argc, char **argv)
 			    .start_limit_s = get_seconds(input, "start_limit_us"),
 			    .stop_limit_s = get_seconds(input, "stop_limit_us"),
 			    .read_only_shares = field_get_bool(input, "read_only_shares"),
+			    .local_data = field_get_bool(input, "local_data"),
+			    .input = input,
 			    .url = field_get_string(input, "check")};
 
 	if (!*s.text || !*s.unit)
 		return EX_USAGE;
-	derive_name(&s);
+	derive_name(&s, field_get_string(input, "name"));
 	if (edit_parse_config(s.text, &s.config, s.errmsg) < 0)
 		reply = make_error("NotChanged", status_string_to_json(s.errmsg));
-	else if (strcmp(argv[0], "add-service") == 0)
-		reply = plan_addition(&s, field_get_string(input, "mode"));
-	else if (strcmp(argv[0], "park-service") == 0)
-		reply = plan_parking(&s, get_seconds(input, "start_us"));
 	else
-		reply = plan_removal(&s);
+		reply = make_plan(&s, argv[0]);
 	(void)config_free(s.config);
 	return json_dumpf(reply, stdout, JSON_ENSURE_ASCII) < 0 || fflush(stdout) != 0 ? EX_IOERR
 										       : EX_OK;

@@ -61,17 +61,20 @@ int edit_set_storage_main(int argc, char **argv);
  */
 int edit_add_group_main(int argc, char **argv);
 /*
- * The subcommands `add-service` and `remove-service` read {"text", "unit"}, and the first also
- * "address", "disk", "mount_point", "check" and "mode" ("", "isolate" or "clone"). They print the
- * new "text" with the fields of `holdfast service add --json`. "needs" names the mode that was used
- * because the cluster cannot protect the service without it. "start_limit_us" and "stop_limit_us"
- * in the input are the unit's own timeouts. `park-service` adds the keys for parking to the unit's
- * group, given the measured "start_us".
+ * The subcommands `add-service` and `remove-service` read {"text", "unit", "name"}, where "name" is
+ * the unit as the administrator has named it. The first also reads the "units" of the step
+ * "resolve", "address", "disk", "mount_point", the URL "check", and "mode" ("", "isolate" or
+ * "clone"). They print the new "text" with the fields of `holdfast service add --json`. "needs"
+ * names the mode that was used because the cluster cannot protect the service without it.
+ * "start_limit_us" and "stop_limit_us" in the input are the units' own timeouts.
+ *
+ * `complete-service` takes the same input, with the measured "start_us", "parkable", "has_data" and
+ * the "checks" that each unit has passed. It adds the keys for parking and the monitors.
  */
 int service_plan_main(int argc, char **argv);
 /*
- * The subcommand `unit` reads {"unit": NAME, "step": "inspect" or "start"}, and prints the output
- * of the method UnitStep.
+ * The subcommand `unit` reads the parameters of the method UnitStep, and prints its output
+ * (cli/application/step.c).
  */
 int unit_step_main(int argc, char **argv);
 /*

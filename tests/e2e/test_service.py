@@ -89,10 +89,7 @@ def c(use_cluster):
 def test_add_isolate_and_remove(c):
     c.refuses(f'{ADD} --isolate', 'n1: app.service is not installed', 'n2: app.service is not')
     c.install_unit()
-    c.run('n1', 'systemctl enable --now app')
     c.run('n2', 'systemctl start app')
-    c.refuses(f'{ADD} --isolate', 'n1: .*systemctl disable app', 'n2: .*runs here and on n1')
-    c.run('n1', 'systemctl disable --now app')
     c.refuses(f'{ADD} --yes', 'Unix socket', 'add --isolate', status=64)
     c.refuses(f'{ADD} --isolate --dry-run', 'runs on n2, and will be restarted once', status=0)
 
@@ -245,7 +242,8 @@ def test_isolated_service_on_a_reserved_disk(use_cluster):
     c.refuses(add, '(?i)reservation')  # a loop device has none
 
     c.emulate_reservations()
-    assert 'the kernel blocks' in c.run('n1', add)
+    assert 'the kernel blocks' in c.run('n1', f'{add} {CHECK}')
+    c.run('n1', f'grep "progress_timeout = .10m" {CONFIG}')
     old = c.group('n3', 'app')['current']
     new = 'n2' if old == 'n1' else 'n1'
     c.run(old, 'sync; systemctl kill --kill-whom=main -s STOP holdfast')

@@ -87,7 +87,8 @@ VALUES = {
         routes = [ "192.0.2.0/24 via 10.0.0.254" ]; rules = [ "from 192.0.2.0/24 lookup 101" ];''',
     'resources/exec': f'''{SERVICE} start = {ECHO}; stop = {ECHO}; promote = {TRUE};
         demote = {TRUE}; user = "nobody"; watch_processes = false; status = [ "/bin/false" ];''',
-    'resources/systemd': f'''{SERVICE} unit = "spare@b.service"; read_only_shares = true;''',
+    'resources/systemd': f'''{SERVICE} unit = "spare@b.service"; read_only_shares = true;
+        local_data = true;''',
     'resources/ocf': f'''{SERVICE} agent = "soak:other"; parameters = {{ name = "a" }};
         secrets = {{ word = "/etc/holdfast/bmc.secret" }}; promotable = false;
         monitor_interval = "2s"; hang_timeout = "9s"; replication_check = {TRUE};''',

@@ -16,6 +16,8 @@ static const struct config_key keys[] = {
 	RESOURCE_ISOLATE,
 	{KEY("read_only_shares", bool), AT(resource_config, read_only_shares),
 	 .default_value = "false"},
+	{KEY("local_data", bool), AT(resource_config, local_data), .live = true,
+	 .default_value = "false"},
 	RESOURCE_CLONE_KEY,
 	RESOURCE_VERIFY_STOP,
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),

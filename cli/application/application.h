@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CLI_APPLICATION_APPLICATION_H
+#define HF_CLI_APPLICATION_APPLICATION_H
+
+/*
+ * What `holdfast service add` finds out about an application on one node
+ * (docs/design/applications.md). This code runs as root in holdfast-tool, may block, and calls
+ * step_fail() if systemd does not answer. Returned JSON values are new references.
+ */
+
+#include "cli/tool/tools.h"
+#include "include/status.h"
+
+#include <systemd/sd-bus.h>
+
+/* ---- reply.c ---- */
+
+/* Prints `reply`, of which it takes ownership, and returns the exit code. */
+int step_reply(json_t *reply);
+/* Replies to the step with {"failure": TEXT}, and exits. */
+_Noreturn void step_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* ---- profile.c ---- */
+
+#define PROFILE_SIZE_MAX    16384
+#define PROFILE_ERRMSG_SIZE 200
+
+/*
+ * Parses the text of a profile (holdfast-profile(5)) into an object with the same keys. Returns
+ * NULL, with "LINE: reason" in `ret_errmsg`, if the text is invalid.
+ */
+json_t *profile_parse(const char *text, char ret_errmsg[static PROFILE_ERRMSG_SIZE]);
+/*
+ * Returns the profile that lists `unit`, or with `by_name` the one whose file is named like the
+ * unit. Returns NULL if there is none. Fails the step if a profile is invalid, or if
+ * another account can change it.
+ */
+json_t *profile_find(const char *unit, bool by_name);
+
+/* ---- unit.c ---- */
+
+#define MANAGER_NAME	  "org.freedesktop.systemd1"
+#define UNIT_INTERFACE	  MANAGER_NAME ".Unit"
+#define SERVICE_INTERFACE MANAGER_NAME ".Service"
+
+/* Return the connection to systemd and the object path of a unit. Both are never freed. */
+sd_bus *unit_get_bus(void);
+const char *unit_get_path(const char *unit);
+/*
+ * Return a property of a unit, or "" or an empty array if its type has no such property. The string
+ * is never freed.
+ */
+const char *unit_get_string(const char *unit, const char *interface, const char *property);
+json_t *unit_get_list(const char *unit, const char *interface, const char *property);
+bool unit_has_suffix(const char *unit, const char *suffix);
+bool unit_is_running(const char *unit);
+/* Returns whether `systemctl disable` would keep the unit from starting at boot. */
+bool unit_is_enabled(const char *unit);
+/* Returns whether any word of the setting's command lines matches. An error counts as "yes". */
+bool unit_has_command(const char *unit, const char *setting,
+		      bool (*matches)(const char *program, const char *word));
+/* Returns the PIDs in the unit's cgroup and below it. */
+json_t *unit_list_processes(const char *unit);
+/* Returns the units that start `unit` at boot or on demand. */
+json_t *unit_list_launchers(const char *unit);
+/*
+ * Finds the units that do the work for the array `names`. Returns {"units": [{"unit", "depends"}]}
+ * in the order of their start, the "main" unit, the "umbrellas" that only start those units, and
+ * the services that they require but that keep running on every node ("shared").
+ */
+json_t *unit_resolve(const json_t *names);
+
+/*
+ * Runs a command as `user` (NULL: root), and returns whether it has succeeded. *ret_output, which
+ * the caller frees, is its standard output, and with `with_errors` also its standard error.
+ */
+bool application_run(const json_t *command, const char *user, uint64_t timeout_us, bool with_errors,
+		     char **ret_output);
+
+/* ---- data.c ---- */
+
+/*
+ * Returns the directories in which the unit keeps data on this node, except those on the file
+ * systems that the array `mount_points` names. `profile` may be NULL.
+ */
+json_t *application_find_data(const char *unit, const json_t *profile, const json_t *mount_points);
+
+/* ---- answer.c ---- */
+
+/*
+ * Looks for a health check that the unit passes now. `input` has the floating "address", and
+ * optionally the "check" to use, with the keys of a profile's, or "no_trial". Returns these fields:
+ *
+ *   listeners  the unit's listening sockets, as text
+ *   reachable  one of them serves the floating IP
+ *   check      the keys of a monitor that has passed; absent if there is none
+ *   error      why the expected check has not passed, or ""
+ *   fatal      that error shows that clients get no answer either
+ *   busy       the unit was using the processor
+ *   at_us      the boot time at which the step began
+ */
+json_t *application_find_check(const char *unit, const json_t *profile, const json_t *input);
+
+#endif

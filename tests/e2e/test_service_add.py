@@ -1,0 +1,161 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests what `holdfast service add` finds out about an application, and that it restores the nodes
+after a failure (docs/design/applications.md). test_applications.py uses real packages.
+"""
+import json
+
+import pytest
+
+from test_service import ADD, CLUSTER, SERVER, Services
+
+pytestmark = [pytest.mark.root, pytest.mark.netns]
+
+HOSTS = 'n1', 'n2'
+ADDRESS = '10.0.0.100:8080'
+STATE = 'systemctl show -p Id,UnitFileState,ActiveState'
+UMBRELLA = 'Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true'
+# SIGUSR1 keeps the server from answering, and busy while /run/busy exists.
+STALLING_SERVER = """import http.server as h, os, signal, time
+def stall(*_):
+    while os.path.exists("/run/busy"): pass
+    time.sleep(9999)
+signal.signal(signal.SIGUSR1, stall)
+os.chdir("/etc")
+h.HTTPServer(("", 8080), h.SimpleHTTPRequestHandler).serve_forever()
+"""
+
+
+class Hosts(Services):
+    def on_hosts(self, script):
+        return [self.run(node, script) for node in HOSTS]
+
+    def write_on_hosts(self, path, text):
+        for node in HOSTS:
+            self.write(node, path, text)
+
+    def monitor_events(self, name):
+        return [event for event in self.events('n1', name) if event.get('monitor')]
+
+
+@pytest.fixture
+def c(use_cluster):
+    return use_cluster(Hosts(3)).up().create_cluster(CLUSTER)
+
+
+def test_service_as_a_package_leaves_it(c):
+    """Field cases app-1, app-3 and app-6."""
+    c.install_unit(f'ExecStart={SERVER} 8080\nStateDirectory=shop\n[Install]\nAlias=www.service')
+    c.on_hosts('systemctl enable --now app')
+    add = ADD.replace('app', 'www') + ' --isolate'
+    c.refuses(add, 'would stay behind when it moves:\n  /var/lib/shop\n', '--local-data')
+    c.refuses(f'{add} --local-data', 'On n2, app.service will be disabled and stopped', status=64)
+
+    output = c.run('n2', f'{add} --local-data')
+    assert 'asks 10.0.0.100 on port 8080 (http)' in output, output
+    c.expect_answer(ADDRESS, 'n2')
+    assert not c.main_pid('n1')
+    c.on_hosts(f'{STATE} app | grep =disabled')
+    assert 'separate data on each node' in c.wait_for('n3', 'holdfast status')
+
+    c.run('n2', 'systemctl kill --signal STOP app')
+    c.wait('a warning', lambda: c.monitor_events('monitor-caution'))
+    c.run('n2', 'systemctl kill --signal CONT app')
+    assert 'systemctl enable --now app.service' in c.run('n1', 'holdfast service remove www --yes')
+
+
+@pytest.mark.slow
+def test_failure_restores_every_node(c):
+    """Field cases app-2 and app-3."""
+    c.install_unit(f'ExecStart={SERVER} --bind 127.0.0.1 8080\n[Install]\nAlias=www.service')
+    c.on_hosts('systemctl enable --now app')
+    before = c.on_hosts(f'{STATE} app www')
+    c.refuses(f'{ADD} --isolate --yes', 'does not listen on 10.0.0.100, but only on 127.0.0.1:8080')
+    assert c.on_hosts(f'{STATE} app www') == before
+
+    for name in 'INT', 'HUP':
+        add = c.terminal('n1', f'{ADD} --isolate --yes')
+        add.expect('Waiting for app.service to answer')
+        c.run('n1', f'pkill -{name} -x holdfast')
+        assert add.finish() == 1 and 'was interrupted' in add.output, add.output
+        assert c.on_hosts(f'{STATE} app www') == before
+        assert [group['name'] for group in c.status('n1')['groups']] == ['other']
+
+    c.on_hosts('systemctl disable --now app')
+    c.install_unit('ExecStart=python3 /opt/missing.py')
+    c.refuses(f'{ADD} --isolate', "can't open file '/opt/missing.py'", 'was not added')
+
+
+@pytest.mark.slow
+def test_workers_are_managed(c):
+    """Field cases app-4 and app-5: an umbrella with an instance, which requires a helper."""
+    c.install_unit('ExecStart=sleep 999', 'helper')
+    c.install_unit('ExecStart=sleep 999', 'second')
+    c.install_unit(UMBRELLA)
+    worker = f'ExecStart={SERVER} %i\n[Unit]\nPartOf=app.service\nRequires=helper.service'
+    c.install_unit(worker, 'app@')
+    c.on_hosts('systemctl --runtime add-wants app.service app@8080; systemctl enable --now app')
+    units = 'app@8080 helper second'
+    output = c.run('n1', ADD.replace('app', 'app second') + ' --isolate')
+    assert 'helper.service will move with it' in output, output
+    assert 'second.service has no health check' in output, output
+    for old, new in HOSTS, HOSTS[::-1]:
+        c.run('n1', f'holdfast group move app {new}')
+        c.expect_answer(ADDRESS, new)
+        c.run(old, f'systemctl is-active app {units}', status=3)
+    c.run('n1', 'systemctl kill --signal KILL app@8080')
+    c.wait('the loss', lambda: c.events('n1', 'resource-lost'))
+    c.expect_answer(ADDRESS, 'n1')
+    assert 'enable --now app.service ' in c.run('n1', 'holdfast service remove app --yes')
+    c.on_hosts(f'! systemctl is-active {units}')
+
+    # The umbrella of a named instance stays enabled if it has other instances.
+    c.on_hosts('systemctl --runtime add-wants app.service app@8081; systemctl enable app')
+    c.refuses(ADD.replace('app', 'app@8080') + ' --isolate', 'is started by app.service')
+
+
+@pytest.mark.slow
+def test_data_is_found_without_a_profile(c):
+    def find_data():
+        plan = c.run('n1', f'{ADD} --isolate --local-data --dry-run --json 2>/dev/null')
+        return json.loads(plan)['local_data']
+
+    c.on_hosts('mkdir -p /var/db /var/log/app /var/cache/app; useradd --system shop')
+    logs = '4>/var/log/app/a 5>/var/cache/app/a 6>/var/db/app.log'
+    c.install_unit(f'ExecStart=sh -c "exec {SERVER} 8080 3>>/var/db/rows {logs}"')
+    assert not find_data()
+    c.refuses(f'{ADD} --isolate', 'moves:\n  /var/db\nChoose', 'was not added')
+
+    c.run('n2', 'install -d -o shop /srv/orders')
+    c.install_unit(f'ExecStart={SERVER} 8080\nUser=shop')
+    assert find_data() == ['/srv/orders']
+
+    profile = '/etc/holdfast/profiles/app.conf'
+    keys = 'not_data = [ "/srv/orders" ]; data_command = [ "/bin/echo", "/var/db" ];'
+    c.write_on_hosts(profile, f'units = [ "app.service" ];\n{keys}\n')
+    assert find_data() == ['/var/db']
+    c.run('n2', f'chown shop {profile}')
+    c.refuses(f'{ADD} --isolate', f'n2: {profile} must belong to root')
+
+
+@pytest.mark.slow
+def test_busy_service_is_not_restarted(c):
+    """Rule M12, and field case app-12."""
+    further = '{ type = "fip"; name = "ip2"; address = "10.0.0.98/24"; }'
+    c.write('n1', '/root/new.conf', CLUSTER.replace('/24"; }', f'/24"; }}, {further}'))
+    c.run('n1', 'holdfast config apply new.conf --yes; holdfast group move other n1 || true')
+    c.write_on_hosts('/opt/server.py', STALLING_SERVER)
+    c.install_unit('ExecStart=python3 /opt/server.py')
+    c.run('n1', 'holdfast service add app --address 10.0.0.99/24 --isolate --yes')
+    c.run('n1', r'grep "depends = \[ .ip., .ip2. \]" /etc/holdfast/holdfast.conf')
+    faster = 's/"15s"/"1s"/; s/"8s"/"1s"/; s/progress_timeout = "1m"/progress_timeout = "1h"/'
+    c.run('n1', f"sed '{faster}' /etc/holdfast/holdfast.conf >new.conf")
+    c.run('n1', 'holdfast config apply new.conf --yes')
+    c.wait_monitor('n1', 'app-check', 'Normal')
+
+    pid = c.main_pid('n1')
+    c.run('n1', f'touch /run/busy; kill -USR1 {pid}')
+    c.wait('failed checks', lambda: c.status('n1')['monitors'][0]['statistics']['failures'] > 8)
+    assert c.monitor_events('monitor-caution') and not c.monitor_events('monitor-error')
+    c.run('n1', 'rm /run/busy')
+    c.expect_answer('10.0.0.99:8080', 'n1')
+    assert c.main_pid('n1') != pid
