@@ -119,7 +119,12 @@ check-guides: JOBS = $(shell echo $$((2 * $$(nproc))))
 check-guides: $(PROGRAMS) $(B)/test/fence_pdu ## the manual and the packages on containers with unmodified Debian: make check-guides [RELEASE=13] (root)
 	$(needs) check
 	$(Q)BUILD=$(B) /usr/bin/python3 tests/e2e/stock.py
-	$(call pytest,-n $(JOBS) -m stock tests/e2e)
+	$(call pytest,-n $(JOBS) -m "stock and not apps" tests/e2e)
+check-apps: JOBS = $(shell echo $$((2 * $$(nproc))))
+check-apps: $(PROGRAMS) ## `service add` with Debian's server packages: make check-apps [RELEASE=13] (root)
+	$(needs) check
+	$(Q)BUILD=$(B) /usr/bin/python3 tests/e2e/stock.py
+	$(call pytest,-n $(JOBS) -m apps tests/e2e)
 DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel holdfast-tcp holdfast-tool $(if $(filter 1,$(KEEP)),holdfast-rest))
 demo: ##! show a failover in a cluster on this machine; KEEP=1 leaves the cluster running
 	$(needs) demo
@@ -198,5 +203,5 @@ build-tests: $(COMPAT_TESTS)
 
 .PHONY: state-schema
 .PHONY: check-nfs
-.PHONY: check-guides check-ansible check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
+.PHONY: check-apps check-guides check-ansible check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
 .SECONDARY:
