@@ -447,6 +447,7 @@ static void restore_instance(const struct service *s, const json_t *instance, co
 
 void service_restore_nodes(const struct service *s)
 {
+	bool has_disks = json_array_size(field_get_array(s->plan, "mount_points"));
 	json_t *instance;
 	size_t i;
 
@@ -455,12 +456,13 @@ void service_restore_nodes(const struct service *s)
 			restore_instance(s, instance, "enable");
 		if (!field_get_bool(instance, "running"))
 			continue;
-		/* The stop has unmounted the disk, and the service must not start without it. */
-		if (s->new_text && field_get_bool(instance, "mounted"))
-			text_printf(s->cli->err,
-				    "%s has stopped on %s. Mount %s there, and start it again.\n",
-				    field_get_string(instance, "unit"),
-				    field_get_string(instance, "node"), s->mount_point);
+		/* The removal has unmounted the group's disks, and the service needs them. */
+		if (s->new_text && has_disks && !field_get_bool(instance, "stop"))
+			text_printf(
+				s->cli->err,
+				"%s has stopped on %s. Start it again when its disk is mounted.\n",
+				field_get_string(instance, "unit"),
+				field_get_string(instance, "node"));
 		else
 			restore_instance(s, instance, "start");
 	}

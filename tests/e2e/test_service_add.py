@@ -72,10 +72,11 @@ def test_failure_restores_every_node(c):
     c.refuses(f'{ADD} --isolate --yes', 'does not listen on 10.0.0.100, but only on 127.0.0.1:8080')
     assert c.on_hosts(f'{STATE} app www') == before
 
+    # As with Ctrl-C, the signal also reaches the command's child processes, and it is repeated.
     for name in 'INT', 'HUP':
-        add = c.terminal('n1', f'{ADD} --isolate --yes')
+        add = c.terminal('n1', f'setsid --fork --wait {ADD} --isolate --yes')
         add.expect('Waiting for app.service to answer')
-        c.run('n1', f'pkill -{name} -x holdfast')
+        c.run('n1', f'while kill -{name} -- -$(pgrep -ox holdfast); do sleep 0.02; done')
         assert add.finish() == 1 and 'was interrupted' in add.output, add.output
         assert c.on_hosts(f'{STATE} app www') == before
         assert [group['name'] for group in c.status('n1')['groups']] == ['other']
