@@ -241,7 +241,7 @@ static void check_instance(struct service *s, json_t *instance, const char *owne
 			    "%s runs here, but its floating IP is on %s. Stop the unit here, or "
 			    "run: holdfast group move %s %s",
 			    unit, owner, field_get_string(s->plan, "group"), node);
-	else if (strcmp(node, s->running_on) != 0)
+	else if (s->running_on && strcmp(node, s->running_on) != 0)
 		add_problem(s, node,
 			    "%s runs here, but the rest of the service on %s. Stop one part", unit,
 			    s->running_on);
