@@ -169,7 +169,7 @@ static void send_health_to_daemon(const struct request_context *req)
 
 	health_input_predict_failovers(req);
 	health_evaluate(req->health, &verdict);
-	(void)problems_update_start_times(req, &verdict);
+	json_decref(problems_update_start_times(req, &verdict));
 	msg.number = verdict.level > HEALTH_LIMITED;
 	/* systemd shows this line to every user. */
 	public = exit_if_null(quote_hide_in_text(verdict.text));

@@ -91,7 +91,10 @@ const struct volume_config *param_required_volume(const struct request_context *
 
 /* ---- agent/manager/status_problems.c ---- */
 
-/* Saves when each problem began. Returns the saved times by "CODE OBJECT", in boot-time us. */
+/*
+ * Saves when each problem began. Returns a new reference to the saved times by "CODE OBJECT", in
+ * boot-time us.
+ */
 json_t *problems_update_start_times(const struct request_context *req,
 				    const struct health_report *report);
 json_t *problems_to_json(const struct request_context *req, const struct health_report *report);

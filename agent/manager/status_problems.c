@@ -34,7 +34,7 @@ json_t *problems_update_start_times(const struct request_context *req,
 				    const struct health_report *report)
 {
 	char path[PATH_MAX], key[KEY_SIZE];
-	json_t *old, *times = json_object();
+	json_auto_t *old = NULL, *times = json_object();
 	json_int_t now;
 
 	(void)snprintf(path, sizeof path, "%s.problems", req->config->socket_path);
@@ -49,14 +49,15 @@ json_t *problems_update_start_times(const struct request_context *req,
 		(void)json_object_set_new(times, key,
 					  json_integer(since > 0 && since < now ? since : now));
 	}
-	return json_equal(old, times) || save_start_times(path, times) ? times : old;
+	return json_incref(json_equal(old, times) || save_start_times(path, times) ? times : old);
 }
 
 json_t *problems_to_json(const struct request_context *req, const struct health_report *report)
 {
 	static const char *const severities[HEALTH_LEVEL_COUNT_] = {
 		"info", "limited", "maintenance", "degraded", "at-risk", "no-quorum", "down"};
-	json_t *times = problems_update_start_times(req, report), *list = json_array();
+	json_auto_t *times = problems_update_start_times(req, report);
+	json_t *list = json_array();
 	uint64_t now = clock_boottime().us, boot_wall_us = req->shm->wall_us - req->shm->at.us;
 	uint64_t grace_us = req->config->planned_grace_us;
 	char key[KEY_SIZE];
