@@ -6,6 +6,13 @@
 #include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+const char *__lsan_default_suppressions(void);
+
+/* Suppresses a known leak in libconfig; see fuzz_config.c. */
+const char *__lsan_default_suppressions(void)
+{
+	return "leak:libconfig.so\n";
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

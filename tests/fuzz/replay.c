@@ -348,6 +348,9 @@ int main(int argc, char **argv)
 	install_crash_handlers();
 	if (run_all_inputs(argv[0], first, last, seed) < 0)
 		return EXIT_FAILURE;
+	/* LeakSanitizer calls report_crash() after the inputs have been freed. */
+	current_name = "all inputs";
+	crash_file = NULL;
 	for (size_t i = 0; i < n_inputs; i++) {
 		free(inputs[i].name);
 		free(inputs[i].data);
