@@ -64,18 +64,23 @@ static int try_dialog(const struct listener *l, const struct dialog *dialog)
 
 /*
  * A UDP server with a wildcard socket may answer from the address that the route to the client
- * selects, and clients discard that answer. A query from the floating IP itself would hide this.
+ * selects, and clients discard that answer. Such a server answers a loopback client only if that
+ * client asks the loopback address.
  */
 static bool answers_from_other_address(const struct listener *l, const struct dialog *dialog)
 {
 	_cleanup_close_ int fd = socket(l->target.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct dialog_run run = {.dialog = *dialog, .udp = true};
-	struct sockaddr_storage from;
+	struct listener loopback = {.udp = true};
+	const char *address = l->target.ss_family == AF_INET ? "127.0.0.1" : "::1";
 
-	return l->serves_fip && !address_equal(&l->bound, &l->target) &&
-	       address_parse(l->target.ss_family == AF_INET ? "127.0.0.1" : "::1", &from) >= 0 &&
-	       bind(fd, (struct sockaddr *)&from, address_size(&from)) == 0 &&
-	       connect(fd, (const struct sockaddr *)&l->target, address_size(&l->target)) == 0 &&
+	if (!l->udp || !l->serves_fip || address_equal(&l->bound, &l->target) ||
+	    address_parse(address, &loopback.target) < 0 ||
+	    bind(fd, (struct sockaddr *)&loopback.target, address_size(&loopback.target)) < 0 ||
+	    connect(fd, (const struct sockaddr *)&l->target, address_size(&l->target)) < 0)
+		return false;
+	address_set_port(&loopback.target, l->port);
+	return try_dialog(&loopback, dialog) == 0 &&
 	       hold_dialog(&run, fd, TRIAL_TIMEOUT_US) == -ETIMEDOUT;
 }
 
@@ -232,11 +237,9 @@ static json_t *try_check(struct search *s, const struct listener *l, const json_
 				   json_string_value(json_object_get(keys, "quit"))};
 	const struct dialog *dialog = protocol ? &protocol->dialog : &own;
 	char text[ENDPOINT_SIZE];
-	int r = try_dialog(l, dialog);
+	int r = answers_from_other_address(l, dialog) ? -EADDRNOTAVAIL : try_dialog(l, dialog);
 	json_t *check;
 
-	if (r == 0 && l->udp && answers_from_other_address(l, dialog))
-		r = -EADDRNOTAVAIL;
 	if (r < 0) {
 		s->fatal = r == -ETIMEDOUT || r == -EADDRNOTAVAIL;
 		(void)snprintf(s->error, sizeof s->error, "%s: %s",
