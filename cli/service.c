@@ -53,11 +53,11 @@ static json_t *begin_command(struct service *s, const struct cli_args *args)
 	json_t *names = json_array();
 	char unit[SERVICE_UNIT_SIZE] = "";
 
+	parse_unit_name(s->cli, args->arg[0], s->name);
 	for (size_t i = 0; i < CLI_ARGS_MAX && args->arg[i]; i++) {
 		parse_unit_name(s->cli, args->arg[i], unit);
 		(void)json_array_append_new(names, json_string(unit));
 	}
-	parse_unit_name(s->cli, args->arg[0], s->name);
 	s->unit = s->name;
 	if (!s->options)
 		cli_usage_error(s->cli, "the options must be valid UTF-8");
