@@ -416,7 +416,9 @@ def add_service(s, p):
     s.rig.resources[ADDED.name], s.notes.owners[ADDED.group] = ADDED, p.node
     if p.running == 'yes':
         s.shell(p.node, ADDED.command_by_hand('start'))
-    change_services(s, f'add {ADDED.name} --address {ADDED_ADDRESS}/24 --isolate --check none')
+    # The service listens on no port, and writes to its node's ledger.
+    options = '--isolate --check none --local-data'
+    change_services(s, f'add {ADDED.name} --address {ADDED_ADDRESS}/24 {options}')
 
 
 @action('routine', 25, lambda s, p: is_idle_and_isolated(s, p) and has_added(s), via=HOST)
