@@ -39,6 +39,8 @@ struct systemd_config {
 	 * resource by then.
 	 */
 	void (*lost)(const char *unit, const char *text, void *userdata);
+	/* Called when a watched unit runs again after a failure, without our help. May be NULL. */
+	void (*repaired)(const char *unit, const char *text, void *userdata);
 	/* Called, possibly repeatedly, as soon as a watched unit is not running. May be NULL. */
 	void (*interrupted)(const char *unit, void *userdata);
 	/*

@@ -29,6 +29,7 @@ struct unit_watch {
 	 * the unit is not in that state.
 	 */
 	ha_time active_since, restarts_since;
+	char failure[24]; /* systemd's result of a failure that is not yet reported, or "" */
 };
 
 /*
@@ -65,6 +66,7 @@ static void report_unit_lost(struct unit_watch *watch, const char *how)
 	char text[EVENT_TEXT_SIZE];
 
 	watch->restarts_since = HA_TIME_NEVER;
+	watch->failure[0] = '\0';
 	watch->systemd->lost_at = clock_boottime();
 	(void)snprintf(watch->systemd->lost_unit, sizeof watch->systemd->lost_unit, "%s",
 		       watch->unit);
@@ -113,6 +115,19 @@ static void detect_restart_loop(struct unit_watch *watch, const char *state)
 					   &call);
 }
 
+/* A crash can lose data, so it is reported even if Restart= has repaired it. */
+static void report_repaired_failure(struct unit_watch *watch)
+{
+	const struct systemd_config *config = &watch->systemd->config;
+	char text[EVENT_TEXT_SIZE];
+
+	(void)snprintf(text, sizeof text, "%.40s failed (%.15s); systemd has restarted it",
+		       watch->unit, watch->failure);
+	watch->failure[0] = '\0';
+	if (config->repaired)
+		config->repaired(watch->unit, text, config->userdata);
+}
+
 static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct unit_watch *watch = userdata;
@@ -120,6 +135,10 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	const char *state = systemd_read_string_reply(m);
 
 	watch->call = sd_bus_slot_unref(watch->call);
+	if (systemd_has_pending_operation(systemd, watch->unit))
+		watch->failure[0] = '\0';
+	if (state && systemd_is_running(state) && *watch->failure)
+		report_repaired_failure(watch);
 	if (state && !systemd_is_running(state) && systemd->config.interrupted)
 		systemd->config.interrupted(watch->unit, systemd->config.userdata);
 	/*
@@ -151,10 +170,32 @@ static void query_active_state(struct unit_watch *watch)
 					   "ActiveState", &call);
 }
 
-static int on_properties_changed(sd_bus_message *, void *userdata, sd_bus_error *)
+/* A restart resets the property Result within 100 ms, so a query could come too late. */
+static void note_failure(struct unit_watch *watch, sd_bus_message *m)
+{
+	const char *name, *result;
+
+	if (sd_bus_message_skip(m, "s") < 0 || sd_bus_message_enter_container(m, 'a', "{sv}") <= 0)
+		return;
+	while (sd_bus_message_enter_container(m, 'e', "sv") > 0 &&
+	       sd_bus_message_read(m, "s", &name) > 0) {
+		if (strcmp(name, "Result") == 0) {
+			if (sd_bus_message_read(m, "v", "s", &result) > 0 &&
+			    strcmp(result, "success") != 0)
+				(void)snprintf(watch->failure, sizeof watch->failure, "%s", result);
+			return;
+		}
+		if (sd_bus_message_skip(m, "v") < 0 || sd_bus_message_exit_container(m) < 0)
+			return;
+	}
+}
+
+static int on_properties_changed(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct unit_watch *watch = userdata;
 
+	if (!systemd_has_pending_operation(watch->systemd, watch->unit))
+		note_failure(watch, m);
 	if (!watch->timer) /* if the timer is running, it will query the state soon */
 		query_active_state(watch);
 	return 0;

@@ -41,6 +41,15 @@ static void on_unit_lost(const char *unit, const char *text, void *userdata)
 	ctx->process_events(ctx->userdata);
 }
 
+static void on_unit_repaired(const char *unit, const char *text, void *userdata)
+{
+	const struct resource_context *ctx = resources_get_context(userdata);
+	uint16_t index = find_resource_by_unit(ctx->config, unit);
+
+	if (index != UINT16_MAX)
+		ctx->log_event(EVENT_RESOURCE_LOST, index, text, ctx->userdata);
+}
+
 static void on_unit_interrupted(const char *unit, void *userdata)
 {
 	uint16_t index = find_resource_by_unit(resources_get_context(userdata)->config, unit);
@@ -81,6 +90,7 @@ static int init_systemd_driver(struct resources *resources, void **ret_state)
 					      .priority = ctx->priority,
 					      .done = on_operation_done,
 					      .lost = on_unit_lost,
+					      .repaired = on_unit_repaired,
 					      .interrupted = on_unit_interrupted,
 					      .changed = on_unit_changed,
 					      .is_resource = is_unit_a_resource,
