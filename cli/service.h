@@ -4,7 +4,8 @@
 
 /*
  * The parts of `holdfast service add` (docs/design/applications.md). service.c has the commands and
- * the plan, service_nodes.c inspects and prepares the nodes, and service_start.c follows the start.
+ * the plan, service_nodes.c inspects and prepares the nodes, service_disk.c deals with the shared
+ * disk, and service_start.c follows the start.
  */
 
 #include "cli/cli.h"
@@ -81,7 +82,10 @@ const json_t *service_run_step(const struct service *s, const char *node, const 
 void service_resolve_units(struct service *s, json_t *names);
 /* Inspects all nodes. Prints their problems and exits if there are any. */
 void service_check_nodes(struct service *s);
-/* Adds the service's data on the node to s->data. Returns false if the node cannot tell. */
+/*
+ * Adds the service's data on the node to s->data, and reports a restart policy of its containers in
+ * s->problems. Returns false if the node cannot tell.
+ */
 bool service_find_data(struct service *s, const char *node);
 /* Prints s->data, and the ways to keep it. */
 void service_print_data_advice(const struct service *s);
@@ -92,6 +96,16 @@ bool service_prepare_nodes(struct service *s);
 /* Enables and starts what was enabled and ran before. The cluster must not manage the units. */
 void service_restore_nodes(const struct service *s);
 bool service_group_has_leak(const struct service *s, const json_t *status);
+
+/* ---- service_disk.c ---- */
+
+/*
+ * Reports in s->problems the files that the disk would hide, and the accounts whose IDs differ. For
+ * data that still need a disk, it only prints those accounts.
+ */
+void service_check_disk(struct service *s);
+/* Prints the commands that move s->data to a shared disk. */
+void service_print_disk_advice(const struct service *s);
 
 /* ---- service_start.c ---- */
 

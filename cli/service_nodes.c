@@ -292,6 +292,8 @@ void service_check_nodes(struct service *s)
 				check_instance(s, instance, owner);
 		}
 	}
+	if (!s->problems)
+		service_check_disk(s);
 	if (json_array_size(s->data) && !s->local_data)
 		service_print_data_advice(s);
 	if (s->problems)
@@ -316,6 +318,13 @@ bool service_find_data(struct service *s, const char *node)
 
 		if (!found)
 			return false;
+		if (json_object_get(found, "restart_policy"))
+			add_problem(s, node,
+				    "%s cannot be managed, because %s. The engine would start "
+				    "a second copy on a standby. Remove the policy, and the "
+				    "containers that have it",
+				    field_get_string(entry, "unit"),
+				    field_get_string(found, "restart_policy"));
 		field_each (path, found, "data")
 			if (!string_array_contains(s->data, json_string_value(path)))
 				(void)json_array_append_new(s->data, json_deep_copy(path));
@@ -333,10 +342,9 @@ void service_print_data_advice(const struct service *s)
 	json_array_foreach (s->data, i, path) {
 		text_printf(err, "  %s\n", json_string_value(path));
 	}
-	fputs("Choose one of these:\n"
-	      "- Stop the service, move the data to a shared disk, and add the options --disk\n"
-	      "  and --mount-point. Link further directories to that disk on all nodes.\n"
-	      "- Put the data on a replicated volume ('holdfast volume create') in the group\n"
+	fputs("Choose one of these:\n", err);
+	service_print_disk_advice(s);
+	fputs("- Put the data on a replicated volume ('holdfast volume create') in the group\n"
 	      "  that has the service's address.\n"
 	      "- Add --local-data if each node may keep different data.\n",
 	      err);

@@ -221,12 +221,13 @@ static bool is_service_sound(struct service *s, json_int_t since)
 
 /* What the step "find-check" has reported for all units of the service. */
 struct answers {
-	json_t *checks;	       /* the passed check of each unit that has one */
-	bool reachable, busy;  /* any unit is */
-	const char *listeners; /* of the main unit, or of another one if that has none */
-	const char *error;     /* why an expected check has not passed, or NULL */
-	bool fatal;	       /* that error fails the addition */
-	bool guessing;	       /* a unit listens or is busy, but has no check yet */
+	json_t *checks;		  /* the passed check of each unit that has one */
+	json_t *container_checks; /* likewise for the containers of each unit */
+	bool reachable, busy;	  /* any unit is */
+	const char *listeners;	  /* of the main unit, or of another one if that has none */
+	const char *error;	  /* why an expected check has not passed, or NULL */
+	bool fatal;		  /* that error fails the addition */
+	bool guessing;		  /* a unit listens or is busy, but has no check yet */
 	json_int_t at_us;
 };
 
@@ -256,6 +257,8 @@ static void ask_unit(const struct service *s, const char *unit, struct answers *
 	}
 	if (check)
 		(void)json_object_set(a->checks, unit, check);
+	if (json_object_get(found, "alive"))
+		(void)json_object_set(a->container_checks, unit, json_object_get(found, "alive"));
 	if (*field_get_string(found, "listeners") && (is_main || !*a->listeners))
 		a->listeners = field_get_string(found, "listeners");
 	a->reachable |= field_get_bool(found, "reachable");
@@ -305,7 +308,9 @@ static bool wait_for_answers(struct service *s, json_int_t since, struct answers
 		uint64_t waited_us = ha_time_since(clock_boottime(), began);
 		bool unreachable;
 
-		*a = (struct answers){.checks = a->checks, .listeners = ""};
+		*a = (struct answers){.checks = a->checks,
+				      .container_checks = a->container_checks,
+				      .listeners = ""};
 		field_each (entry, s->resolved, "units")
 			ask_unit(s, field_get_string(entry, "unit"), a);
 		unreachable = must_find_listener(s) && !a->reachable;
@@ -330,6 +335,8 @@ static bool keeps_no_unaccepted_data(struct service *s)
 {
 	if (!service_find_data(s, s->node))
 		return fail(s, "cannot look for the data of %s on %s", s->unit, s->node);
+	if (s->problems)
+		return fail(s, "its containers have a restart policy");
 	if (s->local_data || !json_array_size(s->data))
 		return true;
 	service_print_data_advice(s);
@@ -360,7 +367,7 @@ static bool follow_start(struct service *s, json_int_t since)
 {
 	bool started = service_needs_restart(s) ||
 		       (!s->running_on && !field_equals(s->plan, "protection", "clone"));
-	struct answers answers = {.checks = json_object()};
+	struct answers answers = {.checks = json_object(), .container_checks = json_object()};
 	struct start_times t = {0};
 	ha_time settled_at;
 
@@ -384,8 +391,9 @@ static bool follow_start(struct service *s, json_int_t since)
 		return false;
 	(void)json_object_update_new(
 		s->options,
-		json_pack("{s:I, s:o, s:b}", "start_us", started ? t.online - t.began : 0, "checks",
-			  answers.checks, "has_data",
+		json_pack("{s:I, s:o, s:o, s:b}", "start_us", started ? t.online - t.began : 0,
+			  "checks", answers.checks, "container_checks", answers.container_checks,
+			  "has_data",
 			  json_array_size(s->data) ||
 				  json_array_size(field_get_array(s->plan, "mount_points"))));
 	return !service_is_interrupted(s);
@@ -467,6 +475,8 @@ static void print_checks(const struct service *s, FILE *out)
 		const char *unit = field_get_string(entry, "unit");
 		const json_t *check = json_object_get(checks, unit);
 
+		if (json_object_get(field_get_object(s->options, "container_checks"), unit))
+			text_printf(out, "A monitor checks that the containers of %s run.\n", unit);
 		if (field_equals(check, "type", "script"))
 			text_printf(out, "The health check of %s runs %s.\n", unit,
 				    json_string_value(
@@ -503,6 +513,7 @@ static void complete_configuration(struct service *s)
 				 PRINT_ON_FAILURE))) {
 		s->plan = added;
 		(void)json_object_del(s->options, "checks");
+		(void)json_object_del(s->options, "container_checks");
 		print_checks(s, out);
 		text_printf(
 			s->cli->err,

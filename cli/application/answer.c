@@ -5,6 +5,7 @@
 #include "lib/util/address.h"
 #include "lib/util/clock.h"
 #include "lib/util/dialog.h"
+#include "lib/util/program.h"
 
 #include <errno.h>
 #include <glob.h>
@@ -86,9 +87,33 @@ static bool answers_from_other_address(const struct listener *l, const struct di
 
 /* ---- listening sockets ---- */
 
-static json_t *list_socket_inodes(const char *unit)
+static void append_pid(pid_t pid, void *pids)
 {
-	json_auto_t *pids = unit_list_processes(unit);
+	(void)json_array_append_new(pids, json_integer(pid));
+}
+
+/* Docker's containers are outside the unit's cgroup, and may use the node's network. */
+static json_t *list_processes(const char *unit, const json_t *containers)
+{
+	json_t *pids = unit_list_processes(unit), *container;
+	size_t i;
+
+	json_array_foreach (containers, i, container) {
+		pid_t pid = (pid_t)field_get_int(container, "pid");
+		char path[PATH_MAX];
+		_cleanup_close_ int cgroup = pid > 0 && cgroup_get_process_path(pid, path)
+						     ? cgroup_open_by_path(path)
+						     : -1;
+
+		if (cgroup >= 0)
+			cgroup_for_each_process(cgroup, ".", append_pid, pids);
+	}
+	return pids;
+}
+
+static json_t *list_socket_inodes(const char *unit, const json_t *containers)
+{
+	json_auto_t *pids = list_processes(unit, containers);
 	json_t *inodes = check_alloc(json_object()), *pid;
 	size_t i;
 
@@ -160,6 +185,41 @@ static void choose_target(const struct search *s, struct listener *l)
 		address_set_port(&l->target, l->port);
 }
 
+static void add_listener(struct search *s, struct listener l)
+{
+	/* Skip the second address family of a port, and its SO_REUSEPORT sockets. */
+	for (const struct listener *o = s->listeners; o < s->listeners + s->n; o++)
+		if (o->port == l.port && o->udp == l.udp &&
+		    (o->serves_fip || address_equal(&o->bound, &l.bound)))
+			return;
+	if (s->n == LISTENERS_MAX)
+		return;
+	choose_target(s, &l);
+	s->reachable |= l.serves_fip;
+	s->listeners[s->n++] = l;
+}
+
+/* A published port is a NAT rule, for which no process of the unit needs to have a socket. */
+static void add_published_ports(struct search *s, const json_t *container)
+{
+	json_t *ports = json_object_get(container, "ports"), *bindings;
+	const json_t *binding;
+	const char *name;
+
+	json_object_foreach (ports, name, bindings) {
+		field_each (binding, ports, name) {
+			const char *address = field_get_string(binding, "HostIp");
+			struct listener l = {
+				.udp = strstr(name, "/udp"),
+				.port = (uint16_t)strtoul(field_get_string(binding, "HostPort"),
+							  NULL, 10)};
+
+			if (address_parse(*address ? address : "0.0.0.0", &l.bound) >= 0)
+				add_listener(s, l);
+		}
+	}
+}
+
 static void read_listeners(struct search *s, const char *table, const json_t *inodes)
 {
 	FILE *file = fopen(table, "re");
@@ -167,7 +227,6 @@ static void read_listeners(struct search *s, const char *table, const json_t *in
 
 	while (file && s->n < LISTENERS_MAX && fgets(line, sizeof line, file)) {
 		struct listener l = {.udp = strstr(table, "udp")};
-		bool known = false;
 
 		if (sscanf(line, "%*s %32[0-9A-F]:%4[0-9A-F] %*s %2s %*s %*s %*s %*s %*s %23s", hex,
 			   port, state, inode) != 4 ||
@@ -176,15 +235,8 @@ static void read_listeners(struct search *s, const char *table, const json_t *in
 			continue;
 		l.port = (uint16_t)strtoul(port, NULL, 16);
 		parse_bound_address(hex, &l.bound);
-		/* Skip the second address family of a port, and its SO_REUSEPORT sockets. */
-		for (const struct listener *o = s->listeners; o < s->listeners + s->n; o++)
-			known |= o->port == l.port && o->udp == l.udp &&
-				 (o->serves_fip || address_equal(&o->bound, &l.bound));
-		if (known || (l.udp && l.port >= EPHEMERAL_PORT_MIN))
-			continue;
-		choose_target(s, &l);
-		s->reachable |= l.serves_fip;
-		s->listeners[s->n++] = l;
+		if (!l.udp || l.port < EPHEMERAL_PORT_MIN)
+			add_listener(s, l);
 	}
 	if (file)
 		(void)fclose(file);
@@ -222,6 +274,8 @@ static json_t *describe_listeners(const struct search *s)
 
 static const char *describe_error(int error)
 {
+	if (error == -EKEYREJECTED)
+		return "the server refuses all clients";
 	if (error == -EADDRNOTAVAIL)
 		return "the answer comes from another address, so clients discard it";
 	return error == -ETIMEDOUT ? "no answer" : dialog_describe_error(error) ?: strerror(-error);
@@ -236,12 +290,16 @@ static json_t *try_check(struct search *s, const struct listener *l, const json_
 				   json_string_value(json_object_get(keys, "expect")),
 				   json_string_value(json_object_get(keys, "quit"))};
 	const struct dialog *dialog = protocol ? &protocol->dialog : &own;
+	const struct dialog refused = {dialog->send, field_get_string(keys, "refusal"),
+				       dialog->quit};
 	char text[ENDPOINT_SIZE];
 	int r = answers_from_other_address(l, dialog) ? -EADDRNOTAVAIL : try_dialog(l, dialog);
 	json_t *check;
 
+	if (r == 0 && *refused.expect && try_dialog(l, &refused) == 0)
+		r = -EKEYREJECTED;
 	if (r < 0) {
-		s->fatal = r == -ETIMEDOUT || r == -EADDRNOTAVAIL;
+		s->fatal = r == -EKEYREJECTED || r == -ETIMEDOUT || r == -EADDRNOTAVAIL;
 		(void)snprintf(s->error, sizeof s->error, "%s: %s",
 			       format_endpoint(&l->target, l, text), describe_error(r));
 		return NULL;
@@ -362,12 +420,26 @@ static bool is_unit_busy(const char *unit)
 	       ACTIVITY_SAMPLE_US / 100 * BUSY_PERCENT;
 }
 
+/* Returns the monitor that notices the death of a container, if the unit needs and passes it. */
+static json_t *try_container_check(const char *unit)
+{
+	struct search unused = {0};
+	json_auto_t *keys = NULL;
+	char tool[PATH_MAX];
+
+	if (!container_needs_monitor(unit) || program_find_executable("holdfast-tool", tool) < 0)
+		return NULL;
+	keys = json_pack("{s:[s, s, s]}", "command", tool, "containers", unit);
+	return try_command(&unused, unit, keys);
+}
+
 json_t *application_find_check(const char *unit, const json_t *profile, const json_t *input)
 {
 	static const char *const tables[] = {"/proc/net/tcp", "/proc/net/tcp6", "/proc/net/udp",
 					     "/proc/net/udp6"};
 	const json_t *keys = field_get_object(input, "check") ?: field_get_object(profile, "check");
-	json_auto_t *inodes = list_socket_inodes(unit);
+	json_auto_t *containers = container_list(unit);
+	json_auto_t *inodes = list_socket_inodes(unit, containers);
 	ha_time began = clock_boottime();
 	struct search s = {0};
 	json_t *check = NULL;
@@ -376,13 +448,16 @@ json_t *application_find_check(const char *unit, const json_t *profile, const js
 		s.fip.ss_family = AF_UNSPEC;
 	for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
 		read_listeners(&s, tables[i], inodes);
+	for (size_t i = 0; i < json_array_size(containers); i++)
+		add_published_ports(&s, json_array_get(containers, i));
 	qsort(s.listeners, s.n, sizeof *s.listeners, compare_listeners);
 	if (!field_get_bool(input, "no_trial"))
 		check = json_object_get(keys, "command") ? try_command(&s, unit, keys)
 			: keys				 ? try_known_check(&s, keys)
 							 : guess_check(&s);
-	return json_pack("{s:o, s:b, s:o*, s:o, s:b, s:b, s:I}", "listeners",
-			 describe_listeners(&s), "reachable", s.reachable, "check", check, "error",
+	return json_pack("{s:o, s:b, s:o*, s:o*, s:o, s:b, s:b, s:I}", "listeners",
+			 describe_listeners(&s), "reachable", s.reachable, "check", check, "alive",
+			 try_container_check(unit), "error",
 			 status_string_to_json(check ? "" : s.error), "fatal", !check && s.fatal,
 			 "busy", !(check && s.reachable) && is_unit_busy(unit), "at_us",
 			 (json_int_t)began.us);

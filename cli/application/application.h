@@ -59,6 +59,8 @@ bool unit_is_enabled(const char *unit);
 /* Returns whether any word of the setting's command lines matches. An error counts as "yes". */
 bool unit_has_command(const char *unit, const char *setting,
 		      bool (*matches)(const char *program, const char *word));
+/* Returns the words of ExecStart=. A shell script among them is split at its spaces. */
+json_t *unit_list_start_words(const char *unit);
 /* Returns the PIDs in the unit's cgroup and below it. */
 json_t *unit_list_processes(const char *unit);
 /* Returns the units that start `unit` at boot or on demand. */
@@ -85,6 +87,42 @@ bool application_run(const json_t *command, const char *user, uint64_t timeout_u
  */
 json_t *application_find_data(const char *unit, const json_t *profile, const json_t *mount_points);
 
+bool application_is_mount_point(const char *path);
+
+/* ---- disk.c ---- */
+
+/*
+ * Returns a sample of the "files" that a disk on `mount_point`, which may be "", hides or would
+ * hide on this node. The keys of "accounts", such as "user redis" and "group redis", name the
+ * unit's account and the owners of the files there and in the "paths" of `input`.
+ */
+json_t *application_survey_files(const char *unit, const char *mount_point, const json_t *input);
+/* Returns the numeric "ids" of those "accounts" of `input` that exist on this node. */
+json_t *application_resolve_accounts(const json_t *input);
+/*
+ * Returns whether any of the "files" of `input` is "found" on its "device". Unless a file system is
+ * mounted on `mount_point`, the device is mounted read-only, and only for this process.
+ */
+json_t *application_search_disk(const char *mount_point, const json_t *input);
+
+/* ---- container.c ---- */
+
+/* Returns whether the unit's ExecStart= itself starts containers with Docker, Podman or Compose. */
+bool container_is_engine_unit(const char *unit);
+/*
+ * Returns the containers of the unit or of its Compose project that exist on this node, also if the
+ * unit is inactive. Each has a "name", "status", "pid", "exit_code", "restart" policy, and the
+ * engine's "mounts" and "ports". Returns NULL if the engine does not answer within 20 s. A Docker
+ * daemon that is stopped is not started, and counts as having no containers.
+ */
+json_t *container_list(const char *unit);
+/* Returns whether any container of container_list() has a process. */
+bool container_is_any_running(const char *unit);
+/* Returns a phrase that names a restart policy of the unit's containers, or NULL. */
+json_t *container_find_restart_policy(const char *unit);
+/* Returns whether the running unit can stay active after one of its containers has died. */
+bool container_needs_monitor(const char *unit);
+
 /* ---- answer.c ---- */
 
 /*
@@ -94,6 +132,7 @@ json_t *application_find_data(const char *unit, const json_t *profile, const jso
  *   listeners  the unit's listening sockets, as text
  *   reachable  one of them serves the floating IP
  *   check      the keys of a monitor that has passed; absent if there is none
+ *   alive      the keys of a monitor for the unit's containers, if they need one
  *   error      why the expected check has not passed, or ""
  *   fatal      that error shows that clients get no answer either
  *   busy       the unit was using the processor

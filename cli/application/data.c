@@ -17,11 +17,12 @@
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
-#define FINDINGS_MAX	   16
-#define COMMAND_TIMEOUT_US (20 * USEC_PER_SEC)
-#define UID_NOBODY	   65534
-#define GFS2_MAGIC	   0x01161970
-#define STATE_DIRECTORIES  "{/var/lib,/var/spool,/var/opt,/srv}"
+#define FINDINGS_MAX	      16
+#define COMMAND_TIMEOUT_US    (20 * USEC_PER_SEC)
+#define UID_NOBODY	      65534
+#define ANONYMOUS_NAME_LENGTH 64
+#define GFS2_MAGIC	      0x01161970
+#define STATE_DIRECTORIES     "{/var/lib,/var/spool,/var/opt,/srv}"
 /* Lists the files of the package that contains the unit file $1. */
 #define LIST_PACKAGE                                                              \
 	"dpkg-query -L \"$(dpkg-query -S \"*${1#/usr}\" | sed 's/:.*//;q')\" || " \
@@ -36,6 +37,13 @@ struct search {
 static bool is_within(const char *path, const char *directory)
 {
 	return strcmp(path, directory) == 0 || config_path_is_inside(path, directory);
+}
+
+bool application_is_mount_point(const char *path)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, path, 0, 0, &st) == 0 && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
 static bool matches_any(const char *path, const char *const *patterns)
@@ -118,6 +126,22 @@ static void record_finding(struct search *s, const char *path)
 		(void)json_array_append_new(s->found, status_string_to_json(path));
 }
 
+/* A server usually creates further files beside one of its own, so their directory counts. */
+static void record_file(struct search *s, char *path)
+{
+	static const char *const general[] = {"", "/home", "/opt", "/srv", "/var", "/var/lib"};
+	char *slash = strrchr(path, '/');
+
+	*slash = '\0';
+	for (size_t i = 0; i < sizeof general / sizeof *general; i++)
+		if (strcmp(path, general[i]) == 0)
+			*slash = '/';
+	if (relate_to_disks(s, path) == ABOVE_DISK)
+		*slash = '/';
+	if (relate_to_disks(s, path) != ON_DISK)
+		record_finding(s, path);
+}
+
 enum source { CERTAIN, GUESSED };
 
 static void add_paths(struct search *s, const char *pattern, enum source source);
@@ -128,11 +152,15 @@ static void add_path(struct search *s, const char *name, /* NOLINT(misc-no-recur
 {
 	_cleanup_free_ char *path = realpath(name, NULL);
 	char entries[PATH_MAX + 2];
+	struct stat st;
 
 	if (!path || (source == GUESSED && !may_be_data(s, path)) || cannot_stay_behind(s, path))
 		return;
 	(void)snprintf(entries, sizeof entries, "%s/*", path);
-	if (relate_to_disks(s, path) == APART)
+	if (source == CERTAIN && stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+	    !is_within(path, "/etc"))
+		record_file(s, path);
+	else if (relate_to_disks(s, path) == APART)
 		record_finding(s, path);
 	/* Following a link here could lead in a circle. */
 	else if (relate_to_disks(s, path) == ABOVE_DISK && strcmp(path, name) == 0)
@@ -215,23 +243,14 @@ static void add_from_accounts(struct search *s)
 /* `link` is in /proc/PID/fd or /proc/PID/map_files, where its mode shows how the file is open. */
 static void add_if_written(struct search *s, const char *link)
 {
-	static const char *const general[] = {"", "/home", "/opt", "/srv", "/var", "/var/lib"};
-	char path[PATH_MAX] = "", *slash;
+	char path[PATH_MAX] = "";
 	struct stat st;
 
 	if (lstat(link, &st) < 0 || !(st.st_mode & S_IWUSR) || stat(link, &st) < 0 ||
 	    !S_ISREG(st.st_mode) || st.st_nlink == 0 || readlink(link, path, sizeof path - 1) < 0 ||
 	    *path != '/' || !may_be_data(s, path) || cannot_stay_behind(s, link))
 		return;
-	slash = strrchr(path, '/');
-	*slash = '\0';
-	for (size_t i = 0; i < sizeof general / sizeof *general; i++)
-		if (strcmp(path, general[i]) == 0)
-			*slash = '/';
-	if (relate_to_disks(s, path) == ABOVE_DISK)
-		*slash = '/';
-	if (relate_to_disks(s, path) != ON_DISK)
-		record_finding(s, path);
+	record_file(s, path);
 }
 
 static void add_from_process(struct search *s, pid_t pid)
@@ -311,6 +330,40 @@ static void add_from_package(struct search *s, const char *unit)
 			add_path(s, line, GUESSED);
 }
 
+/* ---- containers ---- */
+
+static void add_from_mount(struct search *s, const json_t *mount)
+{
+	const char *source = field_get_string(mount, "Source");
+	const char *name = field_get_string(mount, "Name");
+	char text[PATH_MAX];
+	struct stat st;
+
+	(void)snprintf(text, sizeof text, "the anonymous volume on %s (give it a name first)",
+		       field_get_string(mount, "Destination"));
+	if (!field_get_bool(mount, "RW"))
+		return;
+	if (strspn(name, "0123456789abcdef") == ANONYMOUS_NAME_LENGTH)
+		record_finding(s, text);
+	else if (stat(source, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)))
+		add_path(s, source, field_equals(mount, "Type", "volume") ? CERTAIN : GUESSED);
+}
+
+static void add_from_containers(struct search *s, const char *unit)
+{
+	json_auto_t *containers = container_list(unit);
+	const json_t *mount;
+	json_t *container;
+	size_t i;
+
+	if (!containers)
+		record_finding(s, "any volumes (the container engine has not answered)");
+	json_array_foreach (containers, i, container) {
+		field_each (mount, container, "mounts")
+			add_from_mount(s, mount);
+	}
+}
+
 json_t *application_find_data(const char *unit, const json_t *profile, const json_t *mount_points)
 {
 	json_auto_t *points = json_pack("{s:O?}", "paths", mount_points), *uids = json_object();
@@ -320,6 +373,11 @@ json_t *application_find_data(const char *unit, const json_t *profile, const jso
 	size_t i;
 
 	add_from_profile(&s);
+	/* The open files of such a unit are the engine's own, or have paths inside a container. */
+	if (container_is_engine_unit(unit)) {
+		add_from_containers(&s, unit);
+		return s.found;
+	}
 	add_from_unit(&s, unit);
 	if (!profile)
 		add_from_package(&s, unit);

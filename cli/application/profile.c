@@ -23,12 +23,14 @@ struct profile_key {
 };
 
 static const struct profile_key profile_keys[] = {
-	{"units", NAMES}, {"data", PATHS},	  {"data_command", COMMAND}, {"not_data", PATHS},
-	{"check", CHECK}, {"no_isolation", TEXT}, {"advice", TEXT},	     {0},
+	{"units", NAMES},    {"data", PATHS},	     {"data_command", COMMAND}, {"not_data", PATHS},
+	{"check", CHECK},    {"no_isolation", TEXT}, {"advice", TEXT},		{"title", TEXT},
+	{"arguments", TEXT}, {"unsynced", TEXT},     {"limits", TEXT},		{0},
 };
 static const struct profile_key check_keys[] = {
-	{"protocol", PROTOCOL}, {"port", PORT}, {"send", DIALOG_TEXT}, {"expect", DIALOG_TEXT},
-	{"quit", DIALOG_TEXT},	{"user", TEXT}, {"command", COMMAND},  {0},
+	{"protocol", PROTOCOL},	 {"port", PORT},	   {"send", DIALOG_TEXT},
+	{"expect", DIALOG_TEXT}, {"quit", DIALOG_TEXT},	   {"user", TEXT},
+	{"command", COMMAND},	 {"refusal", DIALOG_TEXT}, {0},
 };
 static const char *const expectations[] = {
 	[TEXT] = "a string in UTF-8",

@@ -4,9 +4,7 @@
 #include "cli/application/application.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #define JOURNAL_TIMEOUT_US (10 * USEC_PER_SEC)
 
@@ -20,13 +18,6 @@ static json_int_t get_limit_us(const char *unit, const char *property)
 					SERVICE_INTERFACE, property, NULL, 't', &us) < 0)
 		return 0;
 	return (json_int_t)(us < day_us ? us : day_us);
-}
-
-static bool is_mount_point(const char *path)
-{
-	struct statx st;
-
-	return statx(AT_FDCWD, path, 0, 0, &st) == 0 && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
 static bool may_mount(const char *, const char *word)
@@ -83,9 +74,9 @@ static json_t *inspect_unit(const char *unit, const json_t *parameters)
 	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:o, s:I, s:I, s:b, s:s, s:s}", "load_state",
 			 unit_get_string(unit, UNIT_INTERFACE, "LoadState"), "running",
 			 unit_is_running(unit), "enabled", unit_is_enabled(unit), "mounted",
-			 is_mount_point(field_get_string(parameters, "mount_point")), "leak",
-			 find_leak(unit), "started_by", unit_list_launchers(unit), "start_limit_us",
-			 get_limit_us(unit, "TimeoutStartUSec"), "stop_limit_us",
+			 application_is_mount_point(field_get_string(parameters, "mount_point")),
+			 "leak", find_leak(unit), "started_by", unit_list_launchers(unit),
+			 "start_limit_us", get_limit_us(unit, "TimeoutStartUSec"), "stop_limit_us",
 			 get_limit_us(unit, "TimeoutStopUSec"), "allows_private_mounts",
 			 allows_private_mounts(unit), "no_isolation",
 			 field_get_string(profile, "no_isolation"), "advice",
@@ -128,6 +119,7 @@ static json_t *run_step(const json_t *parameters)
 {
 	const char *unit = field_get_string(parameters, "unit");
 	const char *step = field_get_string(parameters, "step");
+	const char *mount_point = field_get_string(parameters, "mount_point");
 	const json_t *input = field_get_object(parameters, "input");
 	json_auto_t *profile = NULL;
 
@@ -135,6 +127,12 @@ static json_t *run_step(const json_t *parameters)
 		return unit_resolve(field_get_array(input, "units"));
 	if (strcmp(step, "inspect") == 0)
 		return inspect_unit(unit, parameters);
+	if (strcmp(step, "survey-files") == 0)
+		return application_survey_files(unit, mount_point, input);
+	if (strcmp(step, "resolve-accounts") == 0)
+		return application_resolve_accounts(input);
+	if (strcmp(step, "search-disk") == 0)
+		return application_search_disk(mount_point, input);
 	if (strcmp(step, "journal") == 0)
 		return read_journal(unit, field_get_int(input, "seconds"));
 	if (strcmp(step, "start") == 0 || strcmp(step, "stop") == 0 ||
@@ -142,9 +140,10 @@ static json_t *run_step(const json_t *parameters)
 		return change_unit(unit, step, field_get_bool(input, "alone"));
 	profile = profile_find(unit, false);
 	if (strcmp(step, "find-data") == 0)
-		return json_pack("{s:o}", "data",
+		return json_pack("{s:o, s:o*}", "data",
 				 application_find_data(unit, profile,
-						       field_get_array(input, "mount_points")));
+						       field_get_array(input, "mount_points")),
+				 "restart_policy", container_find_restart_policy(unit));
 	return strcmp(step, "find-check") == 0 ? application_find_check(unit, profile, input)
 					       : NULL;
 }

@@ -121,28 +121,62 @@ bool unit_is_enabled(const char *unit)
 					  : property_is(unit, "UnitFileState", "enabled");
 }
 
-bool unit_has_command(const char *unit, const char *setting,
-		      bool (*matches)(const char *program, const char *word))
+/* Returns each word of the setting's command lines as [program, word], or NULL on an error. */
+static json_t *read_commands(const char *unit, const char *setting)
 {
+	json_auto_t *words = check_alloc(json_array());
 	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
 	const char *program, *word;
 
 	if (sd_bus_get_property(unit_get_bus(), MANAGER_NAME, unit_get_path(unit),
 				SERVICE_INTERFACE, setting, NULL, &m, "a(sasbttttuii)") < 0 ||
 	    sd_bus_message_enter_container(m, 'a', NULL) < 0)
-		return true;
+		return NULL;
 	while (sd_bus_message_enter_container(m, 'r', "sasbttttuii") > 0) {
 		if (sd_bus_message_read(m, "s", &program) <= 0 ||
 		    sd_bus_message_enter_container(m, 'a', "s") < 0)
-			return true;
+			return NULL;
 		while (sd_bus_message_read(m, "s", &word) > 0)
-			if (matches(program, word))
-				return true;
+			(void)json_array_append_new(words, json_pack("[s, s]", program, word));
 		if (sd_bus_message_exit_container(m) < 0 ||
 		    sd_bus_message_skip(m, "bttttuii") < 0 || sd_bus_message_exit_container(m) < 0)
+			return NULL;
+	}
+	return json_incref(words);
+}
+
+bool unit_has_command(const char *unit, const char *setting,
+		      bool (*matches)(const char *program, const char *word))
+{
+	json_auto_t *words = read_commands(unit, setting);
+	json_t *pair;
+	size_t i;
+
+	json_array_foreach (words, i, pair) {
+		if (matches(json_string_value(json_array_get(pair, 0)),
+			    json_string_value(json_array_get(pair, 1))))
 			return true;
 	}
-	return false;
+	return !words;
+}
+
+json_t *unit_list_start_words(const char *unit)
+{
+	json_auto_t *pairs = read_commands(unit, "ExecStart");
+	json_t *words = check_alloc(json_array()), *pair;
+	bool is_script = false;
+	size_t i;
+
+	json_array_foreach (pairs, i, pair) {
+		const char *text = json_string_value(json_array_get(pair, 1)), *word;
+		_cleanup_free_ char *copy = check_alloc(strdup(text));
+
+		for (char *rest = copy; (word = strsep(&rest, is_script ? " \t\n;" : ""));)
+			if (*word)
+				(void)json_array_append_new(words, json_string(word));
+		is_script = strcmp(text, "-c") == 0 || strcmp(text, "-ec") == 0;
+	}
+	return words;
 }
 
 static void append_pid(pid_t pid, void *pids)

@@ -31,6 +31,7 @@ static const struct {
 	{"remove-service", service_plan_main},
 	{"complete-service", service_plan_main},
 	{"unit", unit_step_main},
+	{"containers", container_check_main},
 };
 
 int main(int argc, char **argv)

@@ -19,6 +19,7 @@
 #define ADDRESS_SUFFIX "-ip"
 #define DISK_SUFFIX    "-disk"
 #define CHECK_SUFFIX   "-check"
+#define ALIVE_SUFFIX   "-alive" /* the monitor of a unit's containers */
 
 /* systemd's timeouts must expire before ours, so that systemd has killed the unit by then. */
 #define TIMEOUT_MARGIN_S 30U
@@ -84,10 +85,10 @@ static const char *name_resource(const struct service *s, const char *unit,
 	return ret;
 }
 
-static const char *name_monitor(const struct service *s, const char *unit,
+static const char *name_monitor(const struct service *s, const char *unit, const char *suffix,
 				char ret[static NAME_SIZE])
 {
-	(void)snprintf(ret, NAME_SIZE, "%s" CHECK_SUFFIX "%.0u", s->name,
+	(void)snprintf(ret, NAME_SIZE, "%s%s%.0u", s->name, suffix,
 		       (unsigned int)get_unit_number(s, unit) % 10);
 	return ret;
 }
@@ -255,7 +256,10 @@ static char *add_monitor(const struct service *s, const char *unit, bool clone, 
 
 	/* The other instance of a clone already runs, so moving the group is the faster repair. */
 	confwrite_print(out, "{ type = \"%s\"; name = \"%s\"; target = \"%s\";",
-			field_get_string(check, "type"), name_monitor(s, unit, monitor),
+			field_get_string(check, "type"),
+			name_monitor(s, unit,
+				     field_get_bool(check, "alive") ? ALIVE_SUFFIX : CHECK_SUFFIX,
+				     monitor),
 			clone ? get_group_name(s) : name_resource(s, unit, resource));
 	print_check(check, out);
 	/* Most servers log each connection, so an automatic check runs less often. */
@@ -455,12 +459,18 @@ static json_t *plan_completion(struct service *s)
 	s->progress_timeout = has_data ? "10m" : "1m";
 	text = add_parking_keys(s, unit);
 	if (*s->url && has_data && !unit->everywhere) {
-		remove_entry(&text, NULL, "monitors", name_monitor(s, s->unit, name));
+		remove_entry(&text, NULL, "monitors", name_monitor(s, s->unit, CHECK_SUFFIX, name));
 		(void)json_object_set_new(checks, s->unit, make_url_check(s));
 	}
 	json_object_foreach (checks, id, check) {
 		_cleanup_free_ char *old = text;
 
+		text = old ? add_monitor(s, id, unit->everywhere, check, old) : NULL;
+	}
+	json_object_foreach (json_object_get(s->input, "container_checks"), id, check) {
+		_cleanup_free_ char *old = text;
+
+		(void)json_object_set_new(check, "alive", json_true());
 		text = old ? add_monitor(s, id, unit->everywhere, check, old) : NULL;
 	}
 	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");

@@ -69,7 +69,8 @@ int edit_add_group_main(int argc, char **argv);
  * "start_limit_us" and "stop_limit_us" in the input are the units' own timeouts.
  *
  * `complete-service` takes the same input, with the measured "start_us", "parkable", "has_data" and
- * the "checks" that each unit has passed. It adds the keys for parking and the monitors.
+ * the "checks" and "container_checks" that each unit has passed. It adds the keys for parking and
+ * the monitors.
  */
 int service_plan_main(int argc, char **argv);
 /*
@@ -77,6 +78,11 @@ int service_plan_main(int argc, char **argv);
  * (cli/application/step.c).
  */
 int unit_step_main(int argc, char **argv);
+/*
+ * The subcommand `containers UNIT` fails if no container of the unit runs, or if one is paused or
+ * has ended with an error. Monitors in users' configurations call it, so it must stay compatible.
+ */
+int container_check_main(int argc, char **argv);
 /*
  * The subcommand `install FILE [CONFIG]` validates FILE and replaces CONFIG with it, provided that
  * no agent is running.

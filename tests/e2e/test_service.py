@@ -239,6 +239,8 @@ def test_isolated_service_on_a_reserved_disk(use_cluster):
     c.run('n1', 'systemctl start app')
     c.refuses(add, 'runs here without the disk')
     c.run('n1', 'systemctl stop app')
+    c.refuses(add, 'would hide the files in /srv, such as starts')
+    c.run('n1', 'rm /srv/starts')
     c.refuses(add, '(?i)reservation')  # a loop device has none
 
     c.emulate_reservations()

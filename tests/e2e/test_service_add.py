@@ -3,6 +3,7 @@
 after a failure (docs/design/applications.md). test_applications.py uses real packages.
 """
 import json
+import re
 
 import pytest
 
@@ -12,6 +13,7 @@ pytestmark = [pytest.mark.root, pytest.mark.netns]
 
 HOSTS = 'n1', 'n2'
 ADDRESS = '10.0.0.100:8080'
+DISK = '/dev/mapper/data'
 STATE = 'systemctl show -p Id,UnitFileState,ActiveState'
 UMBRELLA = 'Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true'
 # SIGUSR1 keeps the server from answering, and busy while /run/busy exists.
@@ -35,6 +37,15 @@ class Hosts(Services):
 
     def monitor_events(self, name):
         return [event for event in self.events('n1', name) if event.get('monitor')]
+
+
+def follow_disk_advice(c, refusal):
+    """Runs the commands that a refusal gives for a shared disk, and returns the options to add. The
+    data of n1 count."""
+    for where, commands in re.findall(r'(?m)^  (On .*):\n((?:    .*\n)+)', refusal):
+        for node in HOSTS if 'all nodes' in where else ['n1']:
+            c.run(node, f'DISK={DISK}\n{commands}')
+    return re.search(r'--disk \$DISK --mount-point .*', refusal)[0].replace('$DISK', DISK)
 
 
 @pytest.fixture
@@ -160,3 +171,50 @@ def test_busy_service_is_not_restarted(c):
     c.run('n1', 'rm /run/busy')
     c.expect_answer('10.0.0.99:8080', 'n1')
     assert c.main_pid('n1') != pid
+
+
+@pytest.mark.slow
+def test_crash_that_systemd_repairs_is_logged(c):
+    c.install_unit(f'ExecStart={SERVER} 8080\nRestart=always')
+    c.run('n1', f'systemctl start app; {ADD} --isolate --yes; systemctl restart app')
+    c.expect_answer(ADDRESS, 'n1')
+    c.run('n1', 'systemctl kill --signal KILL app')
+    c.wait('the event', lambda: c.events('n1', 'resource-lost'))
+    c.expect_answer(ADDRESS, 'n1')
+    assert [event['text'] for event in c.events('n1', 'resource-lost')] == [
+        'app.service failed (signal); systemd has restarted it'
+    ]
+    assert not c.events('n1', 'resource-restarting')
+
+
+@pytest.mark.slow
+def test_disk_must_have_the_data(use_cluster):
+    c = use_cluster(Hosts(3))
+    c.add_disk(DISK)
+    c.up().create_cluster(CLUSTER).emulate_reservations()
+    c.run('n1', f'mkfs.ext4 -q {DISK}; useradd --uid 801 shop')
+    c.run('n2', 'useradd --uid 802 shop')
+    c.on_hosts('install -d -o shop /srv/app "/srv/it\'s;more"; hostname >/srv/app/hostname')
+    c.install_unit(f'ExecStart={SERVER} 8080 --directory /srv/app\nUser=shop')
+    add = f'{ADD} --isolate --yes'
+    with_disk = f'{add} --disk {DISK} --mount-point /srv/app'
+    differs = 'n2: user shop has the ID 802 here, but 801 on n1'
+    c.refuses(add, differs)
+    c.refuses(with_disk, differs, 'n1: the disk would hide', 'n2: the disk would hide')
+    c.run('n2', 'userdel shop; useradd --uid 801 shop; chown -R shop: /srv/*')
+
+    # A copy of the directory, instead of its contents, is one level too deep.
+    c.run('n1', f'mkdir /mnt; mount {DISK} /mnt; cp -a /srv/app /mnt; umount /mnt')
+    c.refuses(f'{with_disk} --local-data', 'would hide the files in /srv/app, .* hostname')
+    c.run('n2', f'rm /srv/app/*; mkfs.ext4 -qF {DISK}')
+    c.run('n1', f'mount {DISK} /srv/app; systemctl start app')
+    c.refuses(f'{with_disk} --local-data', 'n1: the disk would hide')
+    c.run('n1', 'systemctl stop app; umount /srv/app')
+
+    options = follow_disk_advice(c, c.run('n1', add, status=1))
+    c.refuses(f'{add} {options} --dry-run', 'All checks passed', status=0)
+    c.run('n1', f'{add} {options}')
+    for node in HOSTS[::-1]:
+        c.run('n1', f'holdfast group move app {node}')
+        c.expect_answer(ADDRESS, 'n1')
+    c.run('n1', 'findmnt --target "/srv/it\'s;more" | grep /dev/loop')
