@@ -256,6 +256,8 @@ docs: ##! build the searchable manual into build/docs
 	$(needs) docs
 	$(Q)/usr/bin/python3 -B -m mkdocs build --strict --site-dir $(abspath $(B))/docs
 	@echo "Open $(B)/docs/index.html in a browser."
+application-page: ## regenerate docs/applications.md after changing a profile
+	$(Q)docs/site/applications.py >docs/applications.md
 rule-index: ## regenerate docs/design/rules.md after adding or renaming a rule
 	$(Q)tests/lint/run --write-index
 format: ## format all C sources with clang-format
@@ -270,5 +272,5 @@ help: ## list the targets
 	@list() { grep -hE "^[a-z0-9%-]+:.*$$1 " Makefile tests/tests.mk tests/long.mk packaging/install.mk | sed "s/:.*$$1 /\t/" | expand -t 20; }; \
 	  list '##!'; printf '\nOther targets:\n'; list '##'
 
-.PHONY: all libraries docs lint rule-index format clean help
+.PHONY: all libraries docs application-page lint rule-index format clean help
 -include $(shell find $(B)/obj -name '*.d' 2>/dev/null)

@@ -47,6 +47,11 @@ def test_index_lists_every_page():
     assert {page for page in pages if f']({page})' not in index} == {'README.md'}
 
 
+def test_application_page_is_current():
+    page = sh(f'{DOCS}/site/applications.py').stdout
+    assert (DOCS / 'applications.md').read_text() == page, 'run `make application-page`'
+
+
 def test_marked_guides_are_run():
     tests = ''.join(path.read_text() for path in Path(TOP, 'tests/e2e').glob('test_*.py'))
     for page in PAGES:

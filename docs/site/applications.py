@@ -1,0 +1,118 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Prints docs/applications.md from the shipped profiles. `make application-page` runs this."""
+import json
+import re
+import textwrap
+from pathlib import Path
+
+PROFILES = Path(__file__).parents[2] / 'cli/application/profiles'
+STRING = r'"(?:[^"\\]|\\.)*"'
+INTRODUCTION = """\
+<!-- Generated from cli/application/profiles by `make application-page`. Do not edit. -->
+# Applications
+
+This page lists the command that protects each application, and its limits. Install the package on
+every node, apply the settings named here, and run the command on one node with your own floating
+IP. [A systemd service](service.md) explains the command, which also accepts applications that are
+not listed.
+
+The commands assume a cluster with [fencing](fencing.md) or watchdogs. In a cluster with only a
+witness, add `--isolate`.
+
+If the application has data, the command first refuses, and prints the commands that move the data
+to a [shared disk](service.md#data). It also finds directories that are not listed here.
+
+A failover after a power cut loses what a single server would lose. These servers acknowledge data
+before it is on disk: {unsynced}.
+
+A health check shows that the server answers, but not that its back ends work.
+"""
+CONCLUSION = """\
+## Podman and Docker Compose
+
+Run `holdfast service add UNIT --address 10.0.0.100/24` for [the unit](container.md) that starts the
+container or the Compose project.
+
+- **Data:** the volumes and the writable bind mounts.
+- **Health check:** the protocol that a published port suggests. For Compose, a second monitor
+  checks that no container has died.
+- **Limits:** A restart policy is refused. Docker cannot be isolated.
+
+## What is tested
+
+`make check-apps` installs each application on Debian 12 and 13, in a pair with fencing and a shared
+disk. A real client then uses it after a move, a power cut, the return of the node, a reinstallation
+of the package on both nodes, and a kill of the server. If the application has a health check, a
+frozen server must be reported within 30 s.
+
+The nodes are containers with emulated BMCs, and the power cut is a forced shutdown of ext4. The
+tests do not cover AppArmor, SELinux or a major upgrade of an application. Isolation is tested with
+nginx, Unbound, Postfix, Mosquitto and Podman.
+"""
+
+
+def read_profiles():
+    """Returns the keys of each profile. The keys of its check are merged with the others."""
+    profiles = {}
+    for path in sorted(PROFILES.glob('*.conf')):
+        text = re.sub(r'(?m)^\s*#.*', '', path.read_text(encoding='utf-8'))
+        keys = profiles[path.stem] = {}
+        for key, value in re.findall(rf'(\w+) = (\[?(?:\s*{STRING},?)+)', text):
+            strings = [json.loads(string) for string in re.findall(STRING, value)]
+            keys[key] = strings if value.startswith('[') else ''.join(strings)
+    return profiles
+
+
+def wrap(text, indent=''):
+    return textwrap.fill(
+        text, 100, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False
+    )
+
+
+def describe_data(profile):
+    parts = [f'`{path}`' for path in profile.get('data', [])]
+    if 'data_command' in profile:
+        parts.append('the directories that its configuration implies')
+    return ', '.join(parts) + '.' if parts else 'none by default.'
+
+
+def describe_check(profile):
+    if 'command' in profile:
+        return f'`{Path(profile["command"][0]).name}`.'
+    if 'protocol' in profile:
+        return f'a request in the protocol `{profile["protocol"]}`.'
+    return 'a fixed request.' if 'expect' in profile else 'none, so a hang is not noticed.'
+
+
+def describe(profile):
+    no_isolation = profile.get('no_isolation')
+    items = {
+        'Data': describe_data(profile),
+        'Health check': describe_check(profile),
+        'Settings': profile.get('advice'),
+        'Power cut': profile.get('unsynced'),
+        'Isolation': no_isolation and f'impossible, because {no_isolation}.',
+        'Limits': profile.get('limits'),
+    }
+    lines = [
+        wrap(f'- **{name}:** ' + re.sub(r"(?<!\w)'(.+?)'(?!\w)", r'`\1`', text), '  ')
+        for name, text in items.items()
+        if text
+    ]
+    command = f'holdfast service add {profile["arguments"]} --address 10.0.0.100/24'
+    return f'## {profile["title"]}\n\n```sh\n{command}\n```\n\n' + '\n'.join(lines) + '\n'
+
+
+def make_page():
+    profiles = sorted(read_profiles().values(), key=lambda profile: profile['title'].lower())
+    unsynced = ', '.join(profile['title'] for profile in profiles if 'unsynced' in profile)
+    paragraphs = [
+        wrap(text.format(unsynced=unsynced)) if '{' in text else text
+        for text in INTRODUCTION.split('\n\n')
+    ]
+    return '\n'.join(['\n\n'.join(paragraphs), *map(describe, profiles), CONCLUSION])
+
+
+if __name__ == '__main__':
+    print(make_page(), end='')
