@@ -7,10 +7,12 @@ Node nN has 10.0.0.N on eth0, 10.1.0.N on eth1, and a BMC at 10.80.0.10N. The cl
 also the gateway.
 """
 import contextlib
+import fcntl
 import os
 import re
 import shutil
 import signal
+import struct
 import sys
 import time
 from pathlib import Path
@@ -35,6 +37,7 @@ ENVIRONMENT = {
 }
 CONFIRMATION = r'\[(y/N|Y/n)\]'
 PROMPTS_MAX = 30
+FS_IOC_SHUTDOWN, SHUTDOWN_WITHOUT_LOG_FLUSH = 0x8004587D, 2
 # These capabilities only act on the kernel that the nodes share with this machine.
 BOUNDING_SET = (
     '-sys_time,-sys_module,-sys_rawio,-syslog,-audit_control,-mac_admin,-wake_alarm,-block_suspend'
@@ -106,11 +109,11 @@ class Machines(PoweredCluster):
         self.cgroup = f'{self.cgroups()[0]}/{self.prefix}machines'
         self.env['BOUNDING_SET'] = BOUNDING_SET
 
-    def add_disk(self, *paths):
+    def add_disk(self, *paths, size='64M'):
         """Gives all nodes an empty shared disk that appears under the given paths. Call this before
         up()."""
         image = f'{self.dir}/{os.path.basename(paths[0])}.disk'
-        sh('truncate', '-s', '64M', image)
+        sh('truncate', '-s', size, image)
         # Each node needs its own device, because exclusive opens are kernel-wide.
         for disks in self.disks.values():
             disks.update(dict.fromkeys(paths, loop_device.attach(image)))
@@ -169,6 +172,16 @@ class Machines(PoweredCluster):
     def wait_halted(self, node):
         """Waits until the node has shut down, and then removes its network stack."""
         self.wait(f'{node} to shut down', lambda: self.agents[node].poll() is not None, 180)
+        self.die(node)
+
+    def cut_power(self, node, mount_point):
+        """Like die(), but the file system on `mount_point` also loses its unwritten data, which the
+        kernel that all nodes share would otherwise write."""
+        directory = os.open(self.path(node, mount_point), os.O_DIRECTORY)
+        for cgroup in Path(self.cgroup).glob(f'{node}-*'):
+            (cgroup / 'cgroup.freeze').write_text('1')
+        fcntl.ioctl(directory, FS_IOC_SHUTDOWN, struct.pack('I', SHUTDOWN_WITHOUT_LOG_FLUSH))
+        os.close(directory)
         self.die(node)
 
     def boot(self, node):

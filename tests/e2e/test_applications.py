@@ -1,223 +1,265 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Protects Debian's server packages with `holdfast service add`, from the state in which APT leaves
-them. The witness runs each application's own client.
+them. The command is the one in docs/applications.md, and n3 runs each application's own client.
 """
 import re
-from typing import NamedTuple
+import runpy
+import time
 
 import pytest
 
-import stock
-from machines import StockMachines
+from applications import APPLICATIONS, COMPOSE, FIP, MEMCACHED, PHP
+from lib import TOP, report
+from machines import CONFIG, StockMachines
 from test_service import CLUSTER
+from test_service_add import DISK, HOSTS, follow_disk_advice
 
 pytestmark = [pytest.mark.root, pytest.mark.stock, pytest.mark.apps]
 
-HOSTS = 'n1', 'n2'
-FIP = '10.0.0.100'
-CURL = 'curl --silent --show-error --max-time 5'
-DIG = f'host -W 3 -t A localhost. {FIP}'
-PHP, POSTGRESQL = {'12': ('8.2', 15), '13': ('8.4', 17)}[stock.RELEASE]
+PROFILES = runpy.run_path(f'{TOP}/docs/site/applications.py')['read_profiles']()
+FENCED_PAIR = '''cluster = { name = "c"; takeover = "fence"; detection_time = "3s"; };
+nodes = ( { name = "n1"; links = [ "10.0.0.1" ]; fence = ( { devices = [ "n1" ]; } ); },
+          { name = "n2"; links = [ "10.0.0.2" ]; fence = ( { devices = [ "n2" ]; } ); } );
+fencing = { devices = ( %s ); };
+groups = (
+  { name = "other"; resources = ( { type = "fip"; name = "ip"; address = "10.0.0.99/24"; } ); } );
+'''
+FREEZE_REPORTED_S = 30
 
 
-class Application(NamedTuple):
-    packages: str
-    units: str
-    client: str  # succeeds if the service works
-    client_packages: str = ''
-    settings: str = ''  # the changes that the profile's advice asks for
-    refusal: str = ''  # why the command fails without those changes, if that is tested
-    data: tuple = ()
-    has_check: bool = True
+class Service:
+    """An application on n1 and n2, and the records that its clients have been promised."""
+
+    def __init__(self, c, name, app=None):
+        self.c, self.name, self.app = c, name, app or APPLICATIONS[name]
+        self.units = self.app.units or PROFILES[name]['arguments'].replace('VERSION', PHP)
+        self.group = self.units.split()[0]
+        self.command = f'holdfast service add {self.units} --address {FIP}/24 --yes'
+        self.owner, self.records, self.written = None, [], 0
+        c.apt_install(self.app.packages, HOSTS)
+        if self.app.client_packages:
+            c.apt_install(f'--no-install-recommends {self.app.client_packages}', ['n3'])
+
+    def configure(self):
+        # Kea does not start without the floating IP that its configuration names.
+        restart = f'systemctl restart {self.units}' + ' || true' * (self.name == 'kea')
+        for node in HOSTS if self.app.settings else ():
+            self.c.run(node, f'{self.app.settings}\n{restart}')
+        self.c.run('n1', self.app.contents)
+
+    def expect_data_refusal(self, options=''):
+        output = self.c.run('n1', f'{self.command} {options}', status=1)
+        print(output)
+        assert tuple(sorted(re.findall(r'(?m)^  (/.*)', output))) == self.app.data, output
+        return output
+
+    def add(self, options=''):
+        output = self.c.run('n1', f'{self.command} {options}')
+        print(output)
+        assert ('The health check of' in output) == self.app.has_check, output
+        self.owner = re.search(r'runs on (\S+), in group', output)[1]
+
+    def standby(self):
+        return HOSTS[self.owner == 'n1']
+
+    def write(self):
+        if self.app.write:
+            self.written += 1
+            self.c.wait_for('n3', f'N={self.written}\n{self.app.write}')
+            self.records.append(self.written)
+
+    def read(self):
+        node = self.owner if self.app.read_on_owner else 'n3'
+        for number in self.records if self.app.write else [0]:
+            self.c.wait_for(node, f'N={number}\n{self.app.read}')
+
+    def move(self):
+        self.c.run(self.owner, f'holdfast group move {self.group} {self.standby()}')
+        self.owner = self.standby()
+        self.read()
+
+    def settle(self):
+        """Waits until the cluster is healthy and the service has all its records."""
+        self.c.wait_healthy()
+        self.owner = self.c.wait_group('n1', self.group)['current']
+        self.read()
+
+    def count_alarms(self):
+        names = 'monitor-caution', 'monitor-error', 'resource-lost'
+        return sum(event['name'] in names for event in self.c.events(self.owner))
+
+    def signal(self, name):
+        """Sends a signal to the server, and returns the seconds until Holdfast reports it."""
+        config = self.c.path(self.owner, CONFIG).read_text()
+        unit = re.search(f'name = "{self.group}-service"; unit = "(.*?)"', config)[1]
+        before, began = self.count_alarms(), time.monotonic()
+        command = self.app.signal or f'systemctl kill --signal $S {unit}'
+        self.c.run(self.owner, f'S={name}\n{command}')
+        self.c.wait(f'a report of SIG{name}', lambda: self.count_alarms() > before)
+        return time.monotonic() - began
+
+    def wait_for_check(self):
+        """Returns right after a passed check, which is the worst time for a server to freeze."""
+
+        def count():
+            return self.c.monitor(self.owner, f'{self.group}-check')['statistics']['checks']
+
+        self.c.wait_monitor(self.owner, f'{self.group}-check', 'Normal')
+        before = count()
+        self.c.wait('the next check', lambda: count() > before)
+
+    def count_log_lines(self):
+        """Counts the lines in the journal and in the text files below /var/log."""
+        script = 'journalctl --sync; { journalctl -q; grep -rIh "" /var/log; } | wc -l'
+        return int(self.c.run(self.owner, script))
+
+    def freeze(self):
+        self.wait_for_check()
+        lines = self.count_log_lines()
+        self.wait_for_check()
+        lines = self.count_log_lines() - lines
+        seconds = self.signal('STOP')
+        report(f'{self.name}: {lines} log lines for a check; freeze reported in {seconds:.0f} s')
+        assert seconds < FREEZE_REPORTED_S
 
 
-APPLICATIONS = {
-    'nginx': Application('nginx', 'nginx', f'{CURL} --fail http://{FIP}/'),
-    'haproxy': Application(
-        'haproxy',
-        'haproxy',
-        f'{CURL} --fail http://{FIP}/up',
-        settings=r'printf "frontend a\n bind :80\n monitor-uri /up\n" >>/etc/haproxy/haproxy.cfg',
-    ),
-    'apache2': Application(
-        'apache2 php-fpm',
-        f'apache2 php{PHP}-fpm',
-        f'{CURL} http://{FIP}/a.php | grep -x 42',
-        settings=f'a2enmod proxy_fcgi; a2enconf php{PHP}-fpm\n'
-        "echo '<?= 6 * 7 ?>' >/var/www/html/a.php",
-    ),
-    'tomcat': Application('tomcat10', 'tomcat10', f'{CURL} --fail http://{FIP}:8080/'),
-    'squid': Application(
-        'squid',
-        'squid',
-        f'{CURL} --head --proxy {FIP}:3128 http://a.invalid/ | grep ^X-Squid-Error',
-        settings='echo "shutdown_lifetime 1 seconds" >>/etc/squid/squid.conf',
-    ),
-    'bind9': Application('bind9', 'bind9', f'host -W 3 -c CH -t TXT version.bind {FIP}', 'host'),
-    'unbound': Application(
-        'unbound',
-        'unbound',
-        DIG,
-        'host',
-        r'printf "server:\n interface-automatic: yes\n access-control: 10.0.0.0/24 allow\n" '
-        '>/etc/unbound/unbound.conf.d/cluster.conf',
-    ),
-    'dnsmasq': Application('dnsmasq', 'dnsmasq', DIG, 'host'),
-    'freeradius': Application(
-        'freeradius',
-        'freeradius',
-        f'echo Message-Authenticator=0x00 | radclient -r 1 {FIP} status word',
-        'freeradius-utils',
-        r'printf "client a {\n ipaddr = 10.0.0.3\n secret = word\n}\n" '
-        '>>/etc/freeradius/3.0/clients.conf',
-        has_check=False,
-    ),
-    'postfix': Application(
-        'postfix',
-        'postfix',
-        f'echo a | {CURL} smtp://{FIP} --mail-from a@a.test --mail-rcpt root@localhost -T -',
-        data=('/var/spool/postfix',),
-    ),
-    'dovecot': Application(
-        'dovecot-imapd dovecot-pop3d',
-        'dovecot',
-        f'{CURL} --insecure --ssl-reqd --user a:word imap://{FIP}/',
-        settings='useradd -m -G mail a; echo a:word | chpasswd',
-        data=('/home', '/var/mail'),
-    ),
-    'samba': Application(
-        'samba',
-        'smbd',
-        f'smbclient -N -L {FIP} | grep IPC',
-        'smbclient',
-        r'mkdir /opt/a; printf "[a]\npath = /opt/a\n" >>/etc/samba/smb.conf',
-        data=('/home', '/opt/a', '/var/lib/samba'),
-    ),
-    'vsftpd': Application(
-        'vsftpd',
-        'vsftpd',
-        f'{CURL} ftp://{FIP}/',
-        settings=r'printf "anonymous_enable=YES\nwrite_enable=YES\n" >>/etc/vsftpd.conf',
-        data=('/home', '/srv/ftp'),
-    ),
-    'openldap': Application(
-        'slapd', 'slapd', f'ldapwhoami -x -H ldap://{FIP}', 'ldap-utils', data=('/var/lib/ldap',)
-    ),
-    'mosquitto': Application(
-        'mosquitto',
-        'mosquitto',
-        f'mosquitto_pub -h {FIP} -q 1 -t a -m a',
-        'mosquitto-clients',
-        r'printf "listener 1883\nallow_anonymous true\n" >/etc/mosquitto/conf.d/cluster.conf',
-        data=('/var/lib/mosquitto',),
-    ),
-    'rabbitmq': Application(
-        'rabbitmq-server',
-        'rabbitmq-server',
-        f'amqp-declare-queue --server {FIP} --queue a',
-        'amqp-tools',
-        'echo NODENAME=rabbit@localhost >>/etc/rabbitmq/rabbitmq-env.conf\n'
-        'echo loopback_users = none >/etc/rabbitmq/rabbitmq.conf',
-        data=('/var/lib/rabbitmq',),
-    ),
-    'redis': Application(
-        'redis-server',
-        'redis',
-        f'redis-cli -h {FIP} -a word ping | grep PONG',
-        'redis-tools',
-        r'printf "bind * -::*\nrequirepass word\n" >>/etc/redis/redis.conf',
-        refusal="(?s)only on 127.0.0.1:6379.*Redis needs 'bind",
-        data=('/var/lib/redis',),
-    ),
-    'mariadb': Application(
-        'mariadb-server',
-        'mysql',
-        f'mariadb -h {FIP} -u a -pword -e "select 1"',
-        'mariadb-client',
-        """mariadb -e "create user a identified by 'word'"\n"""
-        r'printf "[mysqld]\nbind-address = *\n" >/etc/mysql/mariadb.conf.d/99-cluster.cnf',
-        data=('/var/lib/mysql',),
-    ),
-    'postgresql': Application(
-        'postgresql',
-        'postgresql',
-        f'psql -h {FIP} -U postgres -c "select 1"',
-        'postgresql-client',
-        f"pg_conftool {POSTGRESQL} main set listen_addresses '*'\n"
-        f'echo host all all 10.0.0.3/32 trust >>/etc/postgresql/{POSTGRESQL}/main/pg_hba.conf',
-        data=(f'/var/lib/postgresql/{POSTGRESQL}/main',),
-    ),
-    'prometheus': Application(
-        '--no-install-recommends prometheus',
-        'prometheus',
-        f'{CURL} --fail http://{FIP}:9090/-/ready',
-        data=('/var/lib/prometheus',),
-    ),
-    # No profile describes this one.
-    'memcached': Application(
-        'memcached',
-        'memcached',
-        f'memcping --servers={FIP}',
-        'libmemcached-tools',
-        "sed -i '/^-l /d' /etc/memcached.conf",
-        has_check=False,
-    ),
-}
+class FencedPair(StockMachines):
+    """n1 and n2 have a shared disk and fence each other. n3 is only a client."""
 
+    def __init__(self):
+        super().__init__(3, holdfast=None)
+        self.add_disk(DISK, size='1G')
 
-def add_command(units):
-    return f'holdfast service add {units} --address {FIP}/24 --isolate --yes'
+    def create(self):
+        self.apt_install('./holdfast_*.deb', HOSTS)
+        for node in HOSTS:
+            self.run(node, 'umask 77; echo secret >/etc/holdfast/bmc.secret')
+        agent = '/usr/sbin/fence_holdfast_ipmi'
+        devices = ', '.join(f'{{ name = "{n}"; {self.ipmi(n, agent=agent)} }}' for n in HOSTS)
+        return self.create_cluster(FENCED_PAIR % devices.replace(self.dir, '/etc/holdfast'), HOSTS)
+
+    def wait_healthy(self):
+        for node in HOSTS:
+            self.wait_for(node, 'holdfast status')
 
 
 @pytest.fixture
-def c(use_cluster):
+def pair(use_cluster):
+    return use_cluster(FencedPair()).up().create()
+
+
+@pytest.fixture
+def trio(use_cluster):
     config = CLUSTER.replace(' stall_timeout = "1s";', '')
     return use_cluster(StockMachines(3, 'holdfast_*.deb')).up().create_cluster(config)
 
 
+def test_enough_applications_have_a_check():
+    assert len(APPLICATIONS) == 23 and sum(app.has_check for app in APPLICATIONS.values()) >= 20
+
+
 @pytest.mark.parametrize('name', APPLICATIONS)
-def test_application(c, name):
-    app = APPLICATIONS[name]
-    add, group = add_command(app.units), app.units.split()[0]
-    c.apt_install(app.packages, HOSTS)
-    if app.client_packages:
-        c.apt_install(f'--no-install-recommends {app.client_packages}', ['n3'])
-    if app.refusal:
-        output = c.run('n1', f'{add} --local-data', status=1)
-        assert re.search(app.refusal, output), output
-    for node in HOSTS if app.settings else ():
-        c.run(node, f'{app.settings}\nsystemctl restart {app.units}')
-
-    if app.data:
-        output = c.run('n1', add, status=1)
-        assert tuple(sorted(re.findall(r'(?m)^  (/.*)', output))) == app.data, output
-    output = c.run('n1', f'{add} --local-data' if app.data else add)
-    print(output)
-    assert ('The health check of' in output) == app.has_check, output
-    c.wait_for('n3', app.client)
-    c.run('n1', f'holdfast group move {group} n2')
-    c.wait_for('n3', app.client)
+def test_application(pair, name):
+    c, s, options = pair, Service(pair, name), ''
+    s.configure()
+    if s.app.data:
+        c.run('n1', f'mkfs.ext4 -q {DISK}')
+        options = follow_disk_advice(c, s.expect_data_refusal())
+    s.add(options)
+    s.write()
+    s.move()
     c.wait_healthy()
-    assert not c.events('n3', 'monitor-caution') + c.events('n3', 'resource-lost')
+    assert not s.count_alarms()
 
-    if app.has_check:
-        unit = re.search(r'The health check of (\S+)', output)[1]
-        c.wait_monitor('n2', f'{group}-check', 'Normal')
-        c.run('n2', f'systemctl kill --signal STOP {unit}')
-        c.wait('a warning', lambda: c.events('n3', 'monitor-caution'))
+    s.write()
+    if s.app.data:
+        c.cut_power(s.owner, options.split()[-1])
+    else:
+        c.die(s.owner)
+    if 'unsynced' in PROFILES.get(name, {}):
+        s.records.pop()
+    failed, s.owner = s.owner, s.standby()
+    c.wait_group(s.owner, s.group, current=[s.owner])
+    s.read()
+    s.write()
+    c.boot(failed)
+    s.settle()
+
+    for node in s.standby(), s.owner:
+        c.apt_install(f'--reinstall {s.app.server_packages or s.app.packages}', [node])
+        s.settle()
+    s.move()
+
+    s.signal('KILL')
+    s.settle()
+    if s.app.has_check:
+        s.freeze()
 
 
-def test_answers_from_another_address_are_refused(c):
-    """Field case app-7."""
-    c.apt_install('unbound', HOSTS)
+@pytest.mark.parametrize('name', ['nginx', 'unbound', 'postfix', 'mosquitto', 'memcached'])
+def test_isolation(trio, name):
+    s = Service(trio, name, MEMCACHED if name == 'memcached' else None)
+    s.configure()
+    if s.app.data:
+        s.expect_data_refusal('--isolate')
+    s.add('--isolate' + ' --local-data' * bool(s.app.data))
+    s.move()
+    s.write()
+    s.settle()
+    assert not s.count_alarms()
+    if s.app.has_check:
+        s.freeze()
+
+
+def test_server_without_clients_is_refused(trio):
+    s = Service(trio, 'redis')
+    output = trio.run('n1', f'{s.command} --isolate --local-data', status=1)
+    assert re.search("(?s)only on 127.0.0.1:6379.*Redis needs 'bind", output), output
+
+    # Without a password, Redis stays in protected mode.
     for node in HOSTS:
-        c.write(node, '/etc/unbound/unbound.conf.d/a.conf', 'server:\n interface: 0.0.0.0\n')
-    output = c.run('n1', add_command('unbound'), status=1)
+        trio.run(node, 'echo "bind * -::*" >>/etc/redis/redis.conf; systemctl restart redis-server')
+    output = trio.run('n1', f'{s.command} --isolate --local-data', status=1)
+    assert re.search('(?s)refuses all clients.*Redis needs .* a password', output), output
+
+
+def test_answers_from_another_address_are_refused(trio):
+    """Field case app-7."""
+    s = Service(trio, 'unbound')
+    for node in HOSTS:
+        trio.write(node, '/etc/unbound/unbound.conf.d/a.conf', 'server:\n interface: 0.0.0.0\n')
+    output = trio.run('n1', f'{s.command} --isolate', status=1)
     assert 'comes from another address' in output and 'interface-automatic' in output, output
 
 
-def test_packet_sockets_are_refused(c):
+def test_packet_sockets_are_refused(trio):
     """Field case app-7."""
-    c.apt_install('kea-dhcp4-server', HOSTS)
-    output = c.run('n1', add_command('kea-dhcp4-server'), status=1)
+    output = trio.run('n1', f'{Service(trio, "kea").command} --isolate', status=1)
     assert re.search('packet socket. Set up fencing or watchdogs', output), output
+
+
+def test_restart_policies_are_refused(pair):
+    """Field case app-10."""
+
+    def refuses(reason):
+        output = pair.run('n1', f'{s.command} --local-data --dry-run', status=1)
+        assert f'n2: shop.service cannot be managed, because {reason}' in output, output
+        assert 'n1:' not in output, output
+
+    s, override = Service(pair, 'compose'), '/opt/shop/docker-compose.override.yml'
+    s.configure()
+    pair.run('n2', 'systemctl stop shop')
+    for keys in 'restart: always', 'deploy: { restart_policy: { condition: any } }':
+        pair.write('n2', override, f'services:\n  worker:\n    {keys}\n')
+        refuses('its Compose file has the restart policy a')
+    pair.run('n2', f'cd /opt/shop; {COMPOSE} up --no-start')
+    pair.write('n2', override, 'services:\n  worker:\n    restart: "no"\n')
+    refuses('its container shop')
+    pair.run('n2', f'cd /opt/shop; {COMPOSE} down')
+    pair.run('n2', 'docker create --restart always registry.example.com/shop:1')
+    pair.run('n1', f'{s.command} --local-data --dry-run')
+
+    unit = '[Service]\nExecStart=docker run --restart=always --name a registry.example.com/shop:1\n'
+    pair.write('n2', '/etc/systemd/system/shop.service', unit)
+    pair.run('n2', 'systemctl disable shop; systemctl daemon-reload')
+    refuses('its command has the restart policy always')

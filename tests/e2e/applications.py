@@ -1,0 +1,291 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Describes how test_applications.py installs, configures and uses each application."""
+from typing import NamedTuple
+
+import stock
+from test_guides import IMPORT_IMAGE
+
+FIP = '10.0.0.100'
+CURL = 'curl --silent --show-error --max-time 5'
+DIG = f'host -W 3 -t A localhost. {FIP}'
+PHP, POSTGRESQL = {'12': ('8.2', 15), '13': ('8.4', 17)}[stock.RELEASE]
+LOGIN = 'useradd -m -G mail a; echo a:word | chpasswd'
+
+
+class Application(NamedTuple):
+    """The commands `write` and `read` run on a client. They store and find the record number $N."""
+
+    packages: str
+    read: str  # without data: succeeds if the service works
+    write: str = ''
+    data: tuple = ()
+    client_packages: str = ''
+    settings: str = ''  # an administrator's configuration, and what the profile's advice asks for
+    contents: str = ''  # creates data on n1 alone, before the service is added
+    read_on_owner: bool = False  # the protocol cannot read
+    server_packages: str = ''  # to reinstall, if they are not `packages`
+    units: str = ''  # if no profile names them
+    signal: str = ''  # sends the signal $S to the server, if `systemctl kill` cannot
+    has_check: bool = True
+
+
+ZONE = r'''
+printf '$TTL 60\n@ SOA a. a. 1 60 60 60 60\n@ NS a.\n' >/var/lib/bind/a.zone
+echo 'zone "a.test" { type primary; file "/var/lib/bind/a.zone"; allow-update { 10.0.0.3; }; };' \
+    >>/etc/bind/named.conf.local
+'''
+KEA = f'''cat >/etc/kea/kea-dhcp4.conf <<END
+{{ "Dhcp4": {{ "interfaces-config": {{ "interfaces": [ "eth0/{FIP}" ] }},
+  "lease-database": {{ "type": "memfile" }},
+  "subnet4": [ {{ "id": 1, "subnet": "10.0.0.0/24",
+                 "pools": [ {{ "pool": "10.0.0.150 - 10.0.0.199" }} ] }} ] }} }}
+END'''
+# A server that has lost the lease offers an address from the beginning of its pool.
+DHCP = 'busybox udhcpc -i eth0 -fqn -t 2 -T 1 -s /bin/true -C -x 0x3d:ff0$N'
+LEASE = f'2>&1 | grep "lease of 10.0.0.19$N obtained from {FIP}"'
+LDAP_PASSWORD = r'''printf '%s\n' 'dn: olcDatabase={1}mdb,cn=config' 'replace: olcRootPW' \
+    'olcRootPW: word' | ldapmodify -Y EXTERNAL -H ldapi://'''
+IMAP = f'{CURL} --insecure --ssl-reqd --user a:word imap://{FIP}/INBOX'
+SMB = f'smbclient //{FIP}/a -U a%word -c'
+MARIADB = f'mariadb -h {FIP} --connect-timeout 5 -u a -pword a -Ne'
+PSQL = f'PGCONNECT_TIMEOUT=5 psql -h {FIP} -U postgres -Atc'
+REDIS = f'timeout 5 redis-cli -h {FIP} -a word'
+# Prometheus stores its own measurements. A record is the time of the newest one.
+SAMPLE = (
+    f"""{CURL} http://{FIP}:9090/api/v1/query -d 'query=timestamp(up{{job="prometheus"}})'"""
+    ' -d time=$(cat time$N) | grep value'
+)
+
+SHOP_IMAGE = r'''
+mkdir -p /etc/containers image/cgi-bin image/data
+printf '%s\n' '#!/busybox sh' 'echo "$QUERY_STRING" >"/data/$QUERY_STRING"' \
+    '/busybox sync "/data/$QUERY_STRING" /data' 'printf "\r\nstored"' >image/cgi-bin/put
+chmod 755 image/cgi-bin/put
+''' + IMPORT_IMAGE.replace('apt install busybox-static', '')
+SHOP = {
+    'write': f'{CURL} http://{FIP}/cgi-bin/put?$N | grep stored',
+    'read': f'{CURL} --fail http://{FIP}/data/$N',
+    'units': 'shop',
+}
+INSTALL_SHOP = '''
+[Install]
+WantedBy=multi-user.target
+END
+systemctl enable shop'''
+PODMAN_UNIT = r'''cat >/etc/systemd/system/shop.service <<'END'
+[Service]
+Type=notify
+NotifyAccess=all
+Delegate=yes
+KillMode=mixed
+ExecStart=/usr/bin/podman run --name shop --replace --rm --detach --pull=never \
+    --cgroups=split --sdnotify=conmon --volume orders:/data \
+    --publish 80:8080 registry.example.com/shop:1
+ExecStop=/usr/bin/podman stop --ignore shop
+ExecStopPost=/usr/bin/podman rm --force --ignore shop'''
+COMPOSE = 'docker-compose' if stock.RELEASE == '12' else 'docker compose'
+DOCKER = 'docker.io docker-compose' + ' docker-cli' * (stock.RELEASE != '12')
+# The unit stays active whatever happens to its containers, and the worker has no port.
+COMPOSE_PROJECT = f'''mkdir /opt/shop; cat >/opt/shop/docker-compose.yml <<END
+services:
+  web:
+    image: registry.example.com/shop:1
+    ports: [ "80:8080" ]
+    volumes: [ "orders:/data" ]
+  worker:
+    image: registry.example.com/shop:1
+volumes:
+  orders:
+END
+cat >/etc/systemd/system/shop.service <<END
+[Unit]
+Requires=docker.service
+After=docker.service
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+WorkingDirectory=/opt/shop
+ExecStart=/usr/bin/{COMPOSE} up --detach
+ExecStop=/usr/bin/{COMPOSE} down'''
+# The kill hits the container without a port, and the freeze hits the web server.
+SIGNAL_COMPOSE = '''name=web; [ $S != KILL ] || name=worker
+kill -$S $(docker top $(docker ps --quiet --filter name=$name) -o pid | tail -n +2)'''
+
+APPLICATIONS = {
+    'nginx': Application('nginx', f'{CURL} --fail http://{FIP}/'),
+    'haproxy': Application(
+        'haproxy',
+        f'{CURL} --fail http://{FIP}/up',
+        settings=r'printf "frontend a\n bind :80\n monitor-uri /up\n" >>/etc/haproxy/haproxy.cfg',
+    ),
+    'apache2': Application(
+        f'apache2 php{PHP}-fpm',
+        f'{CURL} http://{FIP}/a.php | grep -x 42',
+        settings=f'a2enmod proxy_fcgi; a2enconf php{PHP}-fpm\n'
+        "echo '<?= 6 * 7 ?>' >/var/www/html/a.php",
+    ),
+    'tomcat': Application('tomcat10', f'{CURL} --fail http://{FIP}:8080/'),
+    'squid': Application(
+        'squid',
+        f'{CURL} --head --proxy {FIP}:3128 http://a.invalid/ | grep ^X-Squid-Error',
+        settings='echo "shutdown_lifetime 1 seconds" >>/etc/squid/squid.conf',
+    ),
+    'bind9': Application(
+        'bind9',
+        f'host -W 3 -t TXT $N.a.test {FIP} | grep descriptive',
+        rf'printf "server {FIP}\nzone a.test\nadd $N.a.test 60 TXT a\nsend\n" | nsupdate -t 5',
+        ('/var/lib/bind',),
+        'bind9-dnsutils',
+        ZONE,
+    ),
+    'unbound': Application(
+        'unbound',
+        DIG,
+        client_packages='host',
+        settings=r'printf "server:\n interface-automatic: yes\n access-control: 10.0.0.0/24 '
+        r'allow\n" >/etc/unbound/unbound.conf.d/cluster.conf',
+    ),
+    'dnsmasq': Application('dnsmasq', DIG, client_packages='host'),
+    'kea': Application(
+        'kea-dhcp4-server',
+        f'{DHCP} {LEASE}',
+        f'{DHCP} -r 10.0.0.19$N {LEASE}',
+        ('/var/lib/kea',),
+        'busybox-static',
+        KEA,
+        has_check=False,
+    ),
+    'freeradius': Application(
+        'freeradius',
+        f'echo Message-Authenticator=0x00 | radclient -r 1 {FIP} status word',
+        client_packages='freeradius-utils',
+        settings=r'printf "client a {\n ipaddr = 10.0.0.3\n secret = word\n}\n" '
+        '>>/etc/freeradius/3.0/clients.conf',
+        has_check=False,
+    ),
+    # One copy of each mail is delivered, and the other one stays in the queue.
+    'postfix': Application(
+        'postfix',
+        'grep "^From $N@" /var/mail/root; postqueue -p | grep " $N@a.test"',
+        f'echo a | {CURL} smtp://{FIP} --mail-from $N@a.test --mail-rcpt root@localhost '
+        '--mail-rcpt a@b.test -T -',
+        ('/var/mail', '/var/spool/postfix'),
+        settings='postconf mynetworks=10.0.0.0/24 defer_transports=smtp',
+        read_on_owner=True,
+    ),
+    'dovecot': Application(
+        'dovecot-imapd dovecot-pop3d',
+        f'{IMAP} --request "SEARCH SUBJECT record$N" | grep "SEARCH [0-9]"',
+        rf'printf "Subject: record$N\r\n\r\na\r\n" >mail; {IMAP} -T mail',
+        ('/home', '/var/mail'),
+        settings=LOGIN,
+        server_packages='dovecot-core dovecot-imapd',
+    ),
+    'samba': Application(
+        'samba',
+        f'{SMB} "get $N -" | grep record$N',
+        f'echo record$N >file; {SMB} "put file $N"',
+        ('/home', '/opt/a', '/var/lib/samba'),
+        'smbclient',
+        f'{LOGIN}; install -d -o a /opt/a\n'
+        r'printf "[global]\nnetbios name = files\n[a]\npath = /opt/a\nwritable = yes\n" '
+        '>>/etc/samba/smb.conf',
+        r'printf "word\nword\n" | smbpasswd -sa a',
+    ),
+    'vsftpd': Application(
+        'vsftpd',
+        f'{CURL} --user a:word ftp://{FIP}/$N | grep record$N',
+        f'echo record$N | {CURL} --user a:word -T - ftp://{FIP}/$N',
+        ('/home', '/srv/ftp'),
+        settings=f'{LOGIN}; echo write_enable=YES >>/etc/vsftpd.conf',
+    ),
+    'openldap': Application(
+        'slapd ldap-utils',
+        f'ldapsearch -x -H ldap://{FIP} -b ou=$N,dc=nodomain',
+        r'printf "dn: ou=$N,dc=nodomain\nobjectClass: organizationalUnit\n" | '
+        f'ldapadd -x -H ldap://{FIP} -D cn=admin,dc=nodomain -w word',
+        ('/var/lib/ldap',),
+        'ldap-utils',
+        LDAP_PASSWORD,
+    ),
+    'mosquitto': Application(
+        'mosquitto',
+        f'mosquitto_sub -h {FIP} -t $N -C 1 -W 3',
+        f'mosquitto_pub -h {FIP} -q 1 --retain -t $N -m a',
+        ('/var/lib/mosquitto',),
+        'mosquitto-clients',
+        r'printf "listener 1883\nallow_anonymous true\n" >/etc/mosquitto/conf.d/cluster.conf',
+    ),
+    # The consumer's command fails, so that the message stays in its queue.
+    'rabbitmq': Application(
+        'rabbitmq-server',
+        f'{{ timeout 5 amqp-consume -s {FIP} -q $N -c 1 -- sh -c "cat; false" || :; }} | '
+        'grep record$N',
+        f'amqp-declare-queue -s {FIP} -d -q $N; amqp-publish -s {FIP} -p -r $N -b record$N',
+        ('/var/lib/rabbitmq',),
+        'amqp-tools',
+        'systemctl stop rabbitmq-server\n'
+        'echo NODENAME=rabbit@localhost >>/etc/rabbitmq/rabbitmq-env.conf\n'
+        'echo loopback_users = none >/etc/rabbitmq/rabbitmq.conf',
+    ),
+    'redis': Application(
+        'redis-server',
+        f'{REDIS} get $N | grep record$N',
+        f'{REDIS} set $N record$N | grep OK',
+        ('/var/lib/redis',),
+        'redis-tools',
+        r'printf "bind * -::*\nrequirepass word\n" >>/etc/redis/redis.conf',
+    ),
+    'mariadb': Application(
+        'mariadb-server',
+        f'{MARIADB} "select n from t" | grep -x $N',
+        f'{MARIADB} "insert into t values ($N)"',
+        ('/var/lib/mysql',),
+        'mariadb-client',
+        r'printf "[mysqld]\nbind-address = *\n" >/etc/mysql/mariadb.conf.d/99-cluster.cnf',
+        'mariadb -e "create database a; create table a.t (n int); '
+        '''grant all on a.* to a identified by 'word'"''',
+    ),
+    'postgresql': Application(
+        'postgresql',
+        f'{PSQL} "select n from t" | grep -x $N',
+        f'{PSQL} "insert into t values ($N)"',
+        (f'/var/lib/postgresql/{POSTGRESQL}/main',),
+        'postgresql-client',
+        f"pg_conftool {POSTGRESQL} main set listen_addresses '*'\n"
+        f'echo host all all 10.0.0.3/32 trust >>/etc/postgresql/{POSTGRESQL}/main/pg_hba.conf',
+        'runuser -u postgres -- psql -c "create table t (n int)"',
+        server_packages=f'postgresql-common postgresql-{POSTGRESQL}',
+    ),
+    'prometheus': Application(
+        '--no-install-recommends prometheus',
+        f'{SAMPLE} | cmp - sample$N',
+        f'echo $(($(date +%s) - 2)) >time$N; {SAMPLE} >sample$N',
+        ('/var/lib/prometheus',),
+    ),
+    'podman': Application(
+        '--no-install-recommends podman runc netavark iptables busybox-static',
+        data=('/var/lib/containers/storage/volumes/orders/_data',),
+        settings=SHOP_IMAGE + PODMAN_UNIT + INSTALL_SHOP,
+        server_packages='podman',
+        signal='kill -$S $(podman top shop hpid | tail -n +2)',
+        **SHOP,
+    ),
+    'compose': Application(
+        f'--no-install-recommends {DOCKER} iptables busybox-static',
+        data=('/var/lib/docker/volumes/shop_orders/_data',),
+        settings=SHOP_IMAGE.replace('podman', 'docker') + COMPOSE_PROJECT + INSTALL_SHOP,
+        server_packages='docker.io docker-compose',
+        signal=SIGNAL_COMPOSE,
+        **SHOP,
+    ),
+}
+# No profile describes this one.
+MEMCACHED = Application(
+    'memcached',
+    f'memcping --servers={FIP}',
+    client_packages='libmemcached-tools',
+    settings="sed -i '/^-l /d' /etc/memcached.conf",
+    units='memcached',
+    has_check=False,
+)
