@@ -220,7 +220,7 @@ cli_function cli_volume_create, cli_volume_resize, cli_volume_snapshot, cli_volu
 	cli_volume_resume_replication, cli_volume_switch_site, cli_volume_unpair;
 cli_function cli_config_check, cli_config_apply, cli_config_export, cli_config_diff,
 	cli_config_show;
-cli_function cli_service_add, cli_service_remove;
+cli_function cli_service_add, cli_service_remove, cli_service_check, cli_service_sync;
 cli_function cli_postgres_create, cli_postgres_promote, cli_postgres_set, cli_postgres_reset;
 /* Table formats of `postgres list` and `node list`, passed to cli_list_objects(). */
 extern const struct render_kind cli_databases, cli_nodes;

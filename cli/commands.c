@@ -222,8 +222,14 @@ static const struct cli_option service_add_options[] = {
 	{0},
 };
 
-static const struct cli_option service_remove_options[] = {
+static const struct cli_option service_plan_options[] = {
 	{"dry-run", 0, NULL, "show the plan without changing anything"},
+	YES_OPTION,
+	{0},
+};
+
+static const struct cli_option service_check_options[] = {
+	{"accept", 0, NULL, "remove the present findings from the status"},
 	YES_OPTION,
 	{0},
 };
@@ -466,7 +472,16 @@ const struct cli_command cli_commands[] = {
 	 service_add_options, cli_service_add, NULL},
 	{"service remove", "UNIT", 1, 1, "stop a systemd service and remove it from the cluster",
 	 "Also removes the address, disk and health check that 'service add' has created.",
-	 service_remove_options, cli_service_remove, NULL},
+	 service_plan_options, cli_service_remove, NULL},
+	{"service check", "NAME", 1, 1, "compare the standbys of a service with its owner",
+	 "NAME is a unit or a group. Also rehearses the start on each standby. "
+	 "Exit status: 0 no unaccepted findings, 1 otherwise.",
+	 service_check_options, cli_service_check, NULL},
+	{"service sync", "NAME [PATH...]", 1, CLI_ARGS_MAX - 1,
+	 "copy the configuration of a service from its owner to the standbys",
+	 "Lists the files that differ, and keeps a backup on each standby. PATH limits the copy to "
+	 "these files and directories. An accepted difference is copied only if PATH names it.",
+	 service_plan_options, cli_service_sync, NULL},
 	{"group list", "[GROUP]", 0, 1, "list the groups", NULL, NULL, cli_list_objects, NULL},
 	{"group is-active", "GROUP", 1, 1, "check whether a group is online on this node",
 	 "Exit status: 0 it is online here, 1 it is not, 3 holdfastd is unreachable.",

@@ -223,6 +223,8 @@ enum event_id {
 	EVENT_UPGRADE_WAIT = 479, /* Recovery waits for a package upgrade. */
 	EVENT_LEAK_FOUND = 480,	  /* An isolated resource can bypass the lease filter (K23). */
 	EVENT_LEAK_ENDED = 481,
+	EVENT_STANDBY_DIFFERS = 482, /* A service's files differ from the owner's (G16c). */
+	EVENT_STANDBY_MATCHES = 483,
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
 	EVENT_REQUEST_ANSWERED = 501,

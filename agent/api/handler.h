@@ -56,6 +56,8 @@ void command_reply_via_manager(struct api *api, struct varlink_call *call,
  * failed, sends an out-of-memory error.
  */
 void api_reply_or_oom(struct varlink_call *call, json_t *parameters);
+/* Logs which user requested a change. The events that follow show its outcome. */
+void api_log_command(const struct varlink_call *call);
 /*
  * Replies with the error Refused. `answer` is a stable keyword; the formatted message is for
  * humans.

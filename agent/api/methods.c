@@ -225,20 +225,26 @@ static void on_client_disconnected(const void *client, void *userdata)
 	config_txn_on_disconnect(userdata, client);
 }
 
-/* Logs which user requested a change. The events that follow show its outcome. */
-static void log_modifying_call(const struct varlink_call *call, const char *method, void *)
+void api_log_command(const struct varlink_call *call)
 {
-	const char *name = strrchr(method, '.'), *typed = varlink_call_command(call);
+	const char *method = varlink_call_method(call), *typed = varlink_call_command(call);
+	const char *name = strrchr(method, '.') ? strrchr(method, '.') + 1 : method;
 	char requester[VARLINK_REQUESTER_SIZE];
 
-	name = name ? name + 1 : method;
-	if (strncmp(name, "Ocf", 3) == 0)
-		/* Do not log these methods, because holdfast-ocf calls them every second. */
-		return;
 	log_info("command %s (uid %u, pid %d) by %s%s%s", name,
 		 (unsigned int)varlink_call_uid(call), (int)varlink_call_pid(call),
 		 varlink_call_format_requester(call, requester), *typed ? ": holdfast " : "",
 		 typed);
+}
+
+/* holdfast-ocf calls its methods every second, and UnitStep decides by its step. */
+static void log_modifying_call(const struct varlink_call *call, const char *method, void *)
+{
+	const char *name = strrchr(method, '.');
+
+	name = name ? name + 1 : method;
+	if (strncmp(name, "Ocf", 3) != 0 && strcmp(name, "UnitStep") != 0)
+		api_log_command(call);
 }
 
 /* ---- life cycle ---- */

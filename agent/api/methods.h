@@ -53,6 +53,7 @@ struct api {
 	struct store *store;
 	const struct bpf_datapath *bpf;
 	const struct prereqs *prereqs;
+	struct standby_check *standby;
 	const struct network *network;
 	const struct daemon_watchdog *watchdog;
 	const struct resources *resources;

@@ -443,6 +443,7 @@ void status_shm_write(struct api *api, bool changing)
 	b->late_us_max = api->late_us_max;
 	b->events_lost = store_count_lost_events(api->store);
 	memcpy(b->prereq_messages, api->prereqs->messages, sizeof b->prereq_messages);
+	memcpy(b->differences, api->prereqs->standby.differences, sizeof b->differences);
 	status_shm_track_qdisk_absence(api, now);
 	write_config_status(api, b);
 	write_bpf_status(api, now, &b->bpf);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Methods that run one step of a command in a helper program. DatabaseStep serves `holdfast
- * postgres create` and `set` (docs/design/postgres-admin.md), and UnitStep serves `holdfast service
- * add`. The input and the output are passed in memory files.
+ * postgres create` and `set` (docs/design/postgres-admin.md), and UnitStep serves `holdfast
+ * service`. The input and the output are passed in memory files.
  */
 #include "agent/api/internal.h"
 
@@ -37,6 +37,8 @@ static void on_step_exit(uint32_t job, const struct proc_result *end, void *user
 	else if (step->call)
 		api_reject_call(step->call, "failed", "%s: %s", step->program,
 				*end->text ? end->text : "invalid output");
+	if (field_get_bool(output, "standby_changed"))
+		standby_check_repeat(api->standby);
 	json_decref(output);
 	(void)close(step->output);
 	*step = (struct step){0};
@@ -166,6 +168,13 @@ void method_database_step(struct varlink_call *call, json_t *parameters, void *u
 void method_unit_step(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	static const struct step_helper helper = {"unit", "holdfast-tool", "unit"};
+	struct api *api = userdata;
+	json_t *context =
+		standby_check_describe_unit(api->ctx, field_get_string(parameters, "unit"));
 
-	begin_step(userdata, call, &helper, parameters);
+	/* Each standby asks for the description twice a minute (G16c). */
+	if (!field_equals(parameters, "step", "describe"))
+		api_log_command(call);
+	begin_step(api, call, &helper,
+		   json_object_set_new(parameters, "context", context) < 0 ? NULL : parameters);
 }

@@ -249,6 +249,7 @@ static int start_api(struct agent *agent)
 		.store = agent->store,
 		.bpf = &agent->bpf,
 		.prereqs = &agent->prereqs,
+		.standby = &agent->prereqs.standby,
 		.network = &agent->network,
 		.watchdog = &agent->watchdog,
 		.resources = agent->resources,
@@ -511,6 +512,7 @@ static void connect_modules_to_context(struct agent *agent)
 	ctx->warn = add_status_warning;
 	agent->bpf.ctx = agent->ports.ctx = agent->recovery_hooks.ctx = agent->roles.ctx = ctx;
 	agent->prereqs.ctx = agent->prereqs.scan.ctx = agent->prereqs.conflicts.ctx = ctx;
+	agent->prereqs.standby.ctx = ctx;
 	path_monitor_init(&agent->prereqs.storage, ctx, &agent->prereqs.check_at);
 	agent->prereqs.bpf = agent->prereqs.conflicts.bpf = &agent->bpf;
 	agent->watchdog.ctx = agent->power.ctx = agent->event_log.ctx = ctx;

@@ -229,6 +229,12 @@ static void collect_group_health(const struct request_context *req, uint16_t g)
 	for (uint16_t r = 0; r < req->config->n_resources; r++)
 		fact->local_data |= req->config->resources[r].group == g &&
 				    req->config->resources[r].local_data;
+	for (size_t i = 0; i < STANDBY_DIFFERENCES_MAX; i++) {
+		const struct standby_difference *d = &req->shm->differences[i];
+
+		if (*d->text && d->node < NODES_MAX && strcmp(d->group, config->name) == 0)
+			fact->difference[d->node] = d->text;
+	}
 	fact->leak_text = health_input_prereq_message(req, g, PREREQ_MESSAGE_LEAK);
 	if (fact->failed || fact->state == GROUP_STOP_FAILED)
 		fact->failure = health_input_prereq_message(req, g, NODE_NONE);

@@ -467,6 +467,10 @@ static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now
 	bool start_failed = listed && failed_start_describe(&prereqs->failed_starts, g, text);
 	if (start_failed)
 		record_finding(&finding, PREREQ_WARNING, text);
+	const char *rehearsal = standby_check_get_failure(&prereqs->standby, g);
+	if (rehearsal)
+		record_finding(&finding, PREREQ_WARNING, rehearsal);
+	start_failed |= rehearsal != NULL;
 	if (finding.obstacle == PREREQ_WARNING)
 		finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
 	finding.wait_checksum ^= start_failed; /* Another finding may hide the warning. */
@@ -504,6 +508,7 @@ void prereq_check_all(struct prereqs *prereqs)
 	prereqs->check_at = HA_TIME_NEVER;
 	prereq_scan_start_if_due(&prereqs->scan, now);
 	restart_check_start_if_due(&prereqs->restart, now);
+	standby_check_start_if_due(&prereqs->standby, now);
 	path_monitor_update(&prereqs->storage, now);
 	conflicts_scan_local(&prereqs->conflicts);
 	for (uint16_t g = 0; g < prereqs->ctx->config->n_groups; g++)
@@ -526,6 +531,7 @@ void prereq_replay_events(struct prereqs *prereqs, struct store *store)
 		prereq_apply_event(prereqs, &event);
 		failed_start_apply_event(&prereqs->failed_starts, prereqs->ctx, &event);
 		restart_check_apply_event(&prereqs->restart, &event);
+		standby_check_apply_event(&prereqs->standby, &event);
 		path_monitor_apply_event(&prereqs->storage, &event);
 	}
 }
@@ -537,6 +543,7 @@ void prereq_reset_for_reload(struct prereqs *prereqs)
 	memset(prereqs->wait_checksum, 0, sizeof prereqs->wait_checksum);
 	prereqs->reported = false;
 	failed_start_reload(&prereqs->failed_starts, prereqs->ctx->config);
+	standby_check_reload(&prereqs->standby);
 	conflicts_reload(&prereqs->conflicts);
 	path_monitor_reload(&prereqs->storage);
 	memset(prereqs->scan.text, 0, sizeof prereqs->scan.text);

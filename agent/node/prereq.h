@@ -13,6 +13,7 @@
 #include "agent/node/failed_start.h"
 #include "agent/node/prereq_client.h"
 #include "agent/node/restart_check.h"
+#include "agent/node/standby_check.h"
 #include "agent/storage/path_monitor.h"
 #include "include/ipc/monitor.h"
 #include "include/ipc/status_shm.h"
@@ -39,6 +40,7 @@ struct prereqs {
 	const char *watchdog_error; /* why the watchdog cannot be trusted; "" if it can */
 	struct prereq_scan scan;
 	struct restart_check restart;
+	struct standby_check standby;
 	struct failed_starts failed_starts;
 	struct path_monitor storage;
 	struct address_conflicts conflicts;

@@ -108,6 +108,21 @@ static void print_monitor_needs(const struct daemon_context *ctx, uint16_t last,
 	}
 }
 
+/* A floating IP that names its interface is located even if that interface has no IPv6. */
+static void print_ipv6_need(const struct prereq_scan *scan, uint16_t i, FILE *out)
+{
+	const struct daemon_context *ctx = scan->ctx;
+	const struct net_fip_config *fip = ctx->config->resources[i].fip;
+	struct net_fip_location place;
+	char interface[IF_NAMESIZE];
+
+	if (fip && fip->family == AF_INET6 &&
+	    core_get_resource_state(ctx->core, i, ctx->self) == RESOURCE_OFFLINE &&
+	    net_fip_locate(scan->net, fip, &place) >= 0 &&
+	    if_indextoname((unsigned int)place.link, interface))
+		(void)fprintf(out, "%u %c ipv6 %s\n", i, classify_need(ctx, i), interface);
+}
+
 static void print_resource_lines(struct prereq_scan *scan, uint16_t i, FILE *out)
 {
 	const struct config *config = scan->ctx->config;
@@ -125,6 +140,7 @@ static void print_resource_lines(struct prereq_scan *scan, uint16_t i, FILE *out
 		return;
 	}
 	print_resource_needs(scan->ctx, i, out);
+	print_ipv6_need(scan, i, out);
 	if (i + 1 == config->n_resources || r[1].group != r->group)
 		print_monitor_needs(scan->ctx, i, out);
 }

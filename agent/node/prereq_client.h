@@ -9,7 +9,7 @@
  *
  * Each line of the request is "RESOURCE NEED KIND ARGUMENT", with a resource index and the
  * character of an enum prereq_need. The kinds are "program" PATH, "device" PATH, "room" PATH (free
- * space), "unit" NAME and "account" NAME. An account also runs the programs that
+ * space), "unit" NAME, "ipv6" INTERFACE and "account" NAME. An account also runs the programs that
  * follow it, and "" is root. Lines of the kind "mount" PATH come first, and name the file systems
  * that the cluster mounts. The reply has a line "RESOURCE NEED MESSAGE" for each missing item.
  * Items that cannot be checked are left out.

@@ -709,7 +709,8 @@ char *health_format_outage_cause(const struct health_input *input, const struct 
 				 char text[HEALTH_TEXT_SIZE])
 {
 	static const char *const causes[OUTAGE_CAUSE_COUNT_] = {
-		[OUTAGE_FAILED_BEFORE] = "it has failed on every other node that could run it",
+		[OUTAGE_FAILED_BEFORE] =
+			"it has failed on every other node that could run it, or would fail there",
 		[OUTAGE_FAILED_PROBE] = "it is unknown whether it already runs on another node",
 		[OUTAGE_NO_LINK] = "clients cannot reach any other node that could run it",
 		[OUTAGE_UNCONFIRMED] = "no member could confirm that it has stopped",
@@ -886,6 +887,17 @@ static void check_unmet_prerequisites(const struct health_input *input,
 	}
 }
 
+static void check_standby_differences(const struct health_input *input,
+				      const struct health_group *g, struct health_report *report)
+{
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		if (g->difference[n] && input->nodes[n].member && n != g->current)
+			health_add(report, PROBLEM_STANDBY_DIFFERS, g->name,
+				   "the standby %s differs from the owner of group %s: %s\n"
+				   "Check: holdfast service check %s",
+				   input->nodes[n].name, g->name, g->difference[n], g->name);
+}
+
 static void format_headline(const struct health_input *input, struct health_report *report)
 {
 	static const char *const caveats[HEALTH_LEVEL_COUNT_] = {
@@ -947,6 +959,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 		check_disk_in_foreign_use(input, &input->groups[g], ret);
 		check_group_running(input, &input->groups[g], ret);
 		check_leak(input, &input->groups[g], ret);
+		check_standby_differences(input, &input->groups[g], ret);
 		if (input->groups[g].local_data)
 			health_add(ret, PROBLEM_LOCAL_DATA, input->groups[g].name,
 				   "group %s has separate data on each node (local_data)",

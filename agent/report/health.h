@@ -152,6 +152,7 @@ struct health_group {
 	node_mask allowed; /* Nodes that may run the group and have replicas of its volumes. */
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
 	const char *prereq_text[NODES_MAX];
+	const char *difference[NODES_MAX]; /* How each standby differs from the owner, or NULL. */
 	const char *failure;   /* Reason for the group's last failure; NULL if unknown. */
 	bool local_data;       /* A resource has the key local_data. */
 	const char *leak_text; /* The finding behind `desired.leak`; NULL if unknown. */

@@ -6,6 +6,7 @@
 #include "agent/node/prereq_client.h"
 #include "include/config_mounts.h"
 #include "lib/util/file.h"
+#include "lib/util/local_path.h"
 #include "lib/util/systemd_bus.h"
 
 #include <arpa/inet.h>
@@ -27,12 +28,11 @@
 #define SYSTEMD_BUS_PATH "/org/freedesktop/systemd1"
 #define SERVICE		 SYSTEMD_BUS_NAME ".Service"
 #define OWNER_QUERIES	 4
-#define SYMLINKS_MAX	 16
 
 struct scan {
 	FILE *reply;
 	sd_bus *bus;
-	char *mounts[RESOURCES_MAX]; /* with symbolic links resolved */
+	char *mounts[RESOURCES_MAX + 1]; /* with symbolic links resolved; ends with NULL */
 	size_t n_mounts;
 	/* The following fields describe the current line of the request. */
 	const char *resource, *user;
@@ -51,55 +51,11 @@ static void report_item(const struct scan *s, const char *item, const char *prob
 
 /* ---- files ---- */
 
-static bool is_inside_mount(const struct scan *s, const char *path)
-{
-	for (size_t i = 0; i < s->n_mounts; i++)
-		if (strcmp(path, s->mounts[i]) == 0 || config_path_is_inside(path, s->mounts[i]))
-			return true;
-	return false;
-}
-
-/*
- * Resolves the symbolic links of an absolute path that need not exist. Returns false as soon as
- * the path enters a file system that the cluster mounts, where an access could hang or delay an
- * unmount, or if the path cannot be resolved.
- */
-static bool resolve_local_path(const struct scan *s, const char *path, char ret[PATH_MAX])
-{
-	char pending[PATH_MAX], target[PATH_MAX], *rest = pending, *name;
-	unsigned int links = 0;
-
-	ret[0] = '\0';
-	if (*path != '/' || snprintf(pending, PATH_MAX, "%s", path) >= PATH_MAX)
-		return false;
-	while ((name = strsep(&rest, "/"))) {
-		size_t end = strlen(ret);
-		ssize_t n;
-
-		if (strcmp(name, "..") == 0 && end)
-			*strrchr(ret, '/') = '\0';
-		if (!*name || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
-			continue;
-		if ((size_t)snprintf(ret + end, PATH_MAX - end, "/%s", name) >= PATH_MAX - end ||
-		    is_inside_mount(s, ret))
-			return false;
-		n = readlink(ret, target, PATH_MAX - 1);
-		if (n <= 0)
-			continue;
-		if (++links > SYMLINKS_MAX ||
-		    snprintf(target + n, (size_t)(PATH_MAX - n), "/%s", rest ?: "") >= PATH_MAX - n)
-			return false;
-		ret[*target == '/' ? 0 : end] = '\0';
-		rest = memcpy(pending, target, strlen(target) + 1);
-	}
-	return true;
-}
-
 static void add_mount(struct scan *s, const char *path)
 {
 	char real[PATH_MAX];
 
-	if (s->n_mounts < RESOURCES_MAX && resolve_local_path(s, path, real) &&
+	if (s->n_mounts < RESOURCES_MAX && local_path_resolve(s->mounts, path, real) &&
 	    (s->mounts[s->n_mounts] = strdup(real)))
 		s->n_mounts++;
 }
@@ -126,7 +82,7 @@ static bool is_file_expected(const struct scan *s, const char *path)
 {
 	char real[PATH_MAX];
 
-	if (!resolve_local_path(s, path, real))
+	if (!local_path_resolve(s->mounts, path, real))
 		return false;
 	return s->need != NEED_PROVIDED ||
 	       (!config_path_is_inside(real, "/run") && has_entries(dirname(real)));
@@ -200,6 +156,17 @@ static void check_free_space(const struct scan *s, const char *path)
 		(void)fprintf(s->reply, "%s %c no %s left on %s\n", s->resource, s->need,
 			      fs.f_bavail * fs.f_frsize < FREE_SPACE_MIN ? "space" : "inodes",
 			      path);
+}
+
+static void check_ipv6(const struct scan *s, const char *interface)
+{
+	char path[PATH_MAX], value[8];
+
+	(void)snprintf(path, sizeof path, "/proc/sys/net/ipv6/conf/%s/disable_ipv6", interface);
+	if (file_read_line(path, value, sizeof value)
+		    ? *value != '0'
+		    : access("/proc/sys/net/ipv4", F_OK) == 0 && access(path, F_OK) < 0)
+		report_item(s, interface, "IPv6 is disabled");
 }
 
 /* ---- systemd units; `object` is the D-Bus path of a unit ---- */
@@ -401,6 +368,8 @@ static void check_item(struct scan *s, const char *kind, char *argument)
 		check_file_exists(s, argument, "there is no such device");
 	else if (strcmp(kind, "room") == 0)
 		check_free_space(s, argument);
+	else if (strcmp(kind, "ipv6") == 0)
+		check_ipv6(s, argument);
 	else if (strcmp(kind, "owner") == 0)
 		check_owner_answers(s, argument);
 	else if (strcmp(kind, "unit") == 0)

@@ -433,24 +433,30 @@ static json_t *try_container_check(const char *unit)
 	return try_command(&unused, unit, keys);
 }
 
-json_t *application_find_check(const char *unit, const json_t *profile, const json_t *input)
+static void find_listeners(struct search *s, const char *unit)
 {
 	static const char *const tables[] = {"/proc/net/tcp", "/proc/net/tcp6", "/proc/net/udp",
 					     "/proc/net/udp6"};
-	const json_t *keys = field_get_object(input, "check") ?: field_get_object(profile, "check");
 	json_auto_t *containers = container_list(unit);
 	json_auto_t *inodes = list_socket_inodes(unit, containers);
+
+	for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
+		read_listeners(s, tables[i], inodes);
+	for (size_t i = 0; i < json_array_size(containers); i++)
+		add_published_ports(s, json_array_get(containers, i));
+	qsort(s->listeners, s->n, sizeof *s->listeners, compare_listeners);
+}
+
+json_t *application_find_check(const char *unit, const json_t *profile, const json_t *input)
+{
+	const json_t *keys = field_get_object(input, "check") ?: field_get_object(profile, "check");
 	ha_time began = clock_boottime();
 	struct search s = {0};
 	json_t *check = NULL;
 
 	if (address_parse(field_get_string(input, "address"), &s.fip) < 0)
 		s.fip.ss_family = AF_UNSPEC;
-	for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
-		read_listeners(&s, tables[i], inodes);
-	for (size_t i = 0; i < json_array_size(containers); i++)
-		add_published_ports(&s, json_array_get(containers, i));
-	qsort(s.listeners, s.n, sizeof *s.listeners, compare_listeners);
+	find_listeners(&s, unit);
 	if (!field_get_bool(input, "no_trial"))
 		check = json_object_get(keys, "command") ? try_command(&s, unit, keys)
 			: keys				 ? try_known_check(&s, keys)
@@ -461,4 +467,18 @@ json_t *application_find_check(const char *unit, const json_t *profile, const js
 			 status_string_to_json(check ? "" : s.error), "fatal", !check && s.fatal,
 			 "busy", !(check && s.reachable) && is_unit_busy(unit), "at_us",
 			 (json_int_t)began.us);
+}
+
+json_t *application_list_listeners(const char *unit)
+{
+	_cleanup_free_ struct search *s = check_alloc(calloc(1, sizeof *s));
+	json_t *list = check_alloc(json_array());
+	char text[INET6_ADDRSTRLEN];
+
+	find_listeners(s, unit);
+	for (const struct listener *l = s->listeners; l < s->listeners + s->n; l++)
+		(void)json_array_append_new(list, json_pack("{s:s, s:i, s:b}", "address",
+							    address_format(&l->bound, text), "port",
+							    l->port, "udp", l->udp));
+	return list;
 }

@@ -52,6 +52,11 @@ const char *unit_get_path(const char *unit);
  */
 const char *unit_get_string(const char *unit, const char *interface, const char *property);
 json_t *unit_get_list(const char *unit, const char *interface, const char *property);
+/* Returns a boolean property of a service, or false. */
+bool unit_get_bool(const char *unit, const char *property);
+/* Returns a message at the first element of an array property, or NULL. The caller frees it. */
+sd_bus_message *unit_open_array(const char *unit, const char *interface, const char *property,
+				const char *type);
 bool unit_has_suffix(const char *unit, const char *suffix);
 bool unit_is_running(const char *unit);
 /* Returns whether `systemctl disable` would keep the unit from starting at boot. */
@@ -139,5 +144,7 @@ bool container_needs_monitor(const char *unit);
  *   at_us      the boot time at which the step began
  */
 json_t *application_find_check(const char *unit, const json_t *profile, const json_t *input);
+/* Returns the unit's listening sockets, as [{"address", "port", "udp"}]. */
+json_t *application_list_listeners(const char *unit);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The steps of `holdfast service add` that holdfastd runs on each node (method UnitStep). */
 #include "agent/resource/isolation.h"
-#include "cli/application/application.h"
+#include "cli/application/standby.h"
 
 #include <errno.h>
 #include <string.h>
@@ -138,6 +138,8 @@ static json_t *run_step(const json_t *parameters)
 	if (strcmp(step, "start") == 0 || strcmp(step, "stop") == 0 ||
 	    strcmp(step, "enable") == 0 || strcmp(step, "disable") == 0)
 		return change_unit(unit, step, field_get_bool(input, "alone"));
+	if (standby_has_step(step))
+		return standby_run_step(unit, step, parameters);
 	profile = profile_find(unit, false);
 	if (strcmp(step, "find-data") == 0)
 		return json_pack("{s:o, s:o*}", "data",

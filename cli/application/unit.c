@@ -82,6 +82,27 @@ json_t *unit_get_list(const char *unit, const char *interface, const char *prope
 	return list;
 }
 
+bool unit_get_bool(const char *unit, const char *property)
+{
+	int value = 0;
+
+	(void)sd_bus_get_property_trivial(unit_get_bus(), MANAGER_NAME, unit_get_path(unit),
+					  SERVICE_INTERFACE, property, NULL, 'b', &value);
+	return value;
+}
+
+sd_bus_message *unit_open_array(const char *unit, const char *interface, const char *property,
+				const char *type)
+{
+	sd_bus_message *m = NULL;
+
+	if (sd_bus_get_property(unit_get_bus(), MANAGER_NAME, unit_get_path(unit), interface,
+				property, NULL, &m, type) < 0 ||
+	    sd_bus_message_enter_container(m, 'a', NULL) < 0)
+		return sd_bus_message_unref(m);
+	return m;
+}
+
 /* Returns the units in several lists of dependencies. */
 #define get_dependencies(unit, ...) merge_lists(unit, (const char *[]){__VA_ARGS__, NULL})
 static json_t *merge_lists(const char *unit, const char *const *properties)
@@ -125,12 +146,11 @@ bool unit_is_enabled(const char *unit)
 static json_t *read_commands(const char *unit, const char *setting)
 {
 	json_auto_t *words = check_alloc(json_array());
-	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m =
+		unit_open_array(unit, SERVICE_INTERFACE, setting, "a(sasbttttuii)");
 	const char *program, *word;
 
-	if (sd_bus_get_property(unit_get_bus(), MANAGER_NAME, unit_get_path(unit),
-				SERVICE_INTERFACE, setting, NULL, &m, "a(sasbttttuii)") < 0 ||
-	    sd_bus_message_enter_container(m, 'a', NULL) < 0)
+	if (!m)
 		return NULL;
 	while (sd_bus_message_enter_container(m, 'r', "sasbttttuii") > 0) {
 		if (sd_bus_message_read(m, "s", &program) <= 0 ||

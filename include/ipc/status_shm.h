@@ -145,6 +145,14 @@ struct prereq_message {
 	char text[EVENT_TEXT_SIZE]; /* the message, or "" if this entry is unused */
 };
 
+/* How a standby differs from the owner of a group (G16c). A name outlasts a reload. */
+struct standby_difference {
+	char group[NAME_SIZE];
+	uint8_t node;
+	char text[EVENT_TEXT_SIZE]; /* "" if this entry is unused */
+};
+#define STANDBY_DIFFERENCES_MAX 64
+
 #define REPLICA_PROBLEMS_MAX (VOLUMES_MAX * DATABASE_REPLICAS_MAX)
 
 /*
@@ -282,6 +290,7 @@ struct status_shm {
 	bool blind_monitors[RESOURCES_MAX];
 	int64_t database_behind[VOLUMES_MAX]; /* replication lag in bytes; -1: unknown */
 	struct prereq_message prereq_messages[PREREQ_MESSAGES_MAX];
+	struct standby_difference differences[STANDBY_DIFFERENCES_MAX];
 	struct replica_problem replica_problems[REPLICA_PROBLEMS_MAX];
 	struct database_warning database_warnings[DATABASE_WARNINGS_MAX];
 	size_t n_arbiters, n_warnings, n_devices, n_jobs;

@@ -165,6 +165,7 @@ static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
 		{"UnitStep", "step", "survey-files"},
 		{"UnitStep", "step", "resolve-accounts"},
 		{"UnitStep", "step", "search-disk"},
+		{"UnitStep", "step", "check-standby"},
 		{"DatabaseStep", "step", "check-primary"},
 		{"DatabaseStep", "step", "check-standby"},
 		{"ScriptRun", "script", "keepalived-status"},

@@ -1,0 +1,360 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Lists the files and packages of a service that should be the same on all nodes. Only root can add
+ * a path to that list: through a profile, the unit, a package, or a file that only root can change.
+ */
+#include "cli/application/standby.h"
+#include "lib/util/local_path.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <glob.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define FILES_MAX	   5000
+#define PATH_LENGTH_MAX	   300
+#define COMMAND_TIMEOUT_US (10 * USEC_PER_SEC)
+/*
+ * Prints "NAME VERSION" for the packages that contain the files $1 and $2 or match a further
+ * argument, and then the paths of the first package.
+ */
+#define QUERY_PACKAGES                                                                              \
+	"set -f; u=${1:-/-} p=${2:-/-}; shift 2\n"                                                  \
+	"if [ -s /var/lib/dpkg/status ]; then\n"                                                    \
+	"  find() { dpkg-query -S \"${1#/usr}\" \"/usr${1#/usr}\" |\n"                              \
+	"    sed '/^diversion /d; s/[:,].*//; q'; }\n"                                              \
+	"  u=$(find \"$u\")\n"                                                                      \
+	"  dpkg-query -W -f '${db:Status-Status} ${Package} ${Version}\\n' dpkg- $u \\\n"           \
+	"    $(find \"$p\") \"$@\" | sed -n '/^not-installed /d; /^config-files /d; s/[^ ]* //p'\n" \
+	"  [ -z \"$u\" ] || dpkg-query -L $u | grep ^/etc/\n"                                       \
+	"else\n"                                                                                    \
+	"  f='%{NAME} %{VERSION}-%{RELEASE}\\n'\n"                                                  \
+	"  { rpm -qf --qf \"$f\" \"$u\" \"$p\"; [ $# = 0 ] || rpm -qa --qf \"$f\" \"$@\"; } |\n"    \
+	"    grep -v ' .* '\n"                                                                      \
+	"  rpm -qcf \"$u\" | grep ^/etc/\n"                                                         \
+	"fi; true"
+
+enum origin {
+	TREE,	     /* a file, or a directory with everything in it */
+	SINGLE,	     /* a file or a link */
+	INCLUDED,    /* a file that a line of the configuration includes */
+	CERTIFICATE, /* a file that the configuration names, if it has a key or a certificate */
+	ANCESTOR,    /* a directory that a copy may have to create */
+};
+
+struct collection {
+	const struct standby *s;
+	struct manifest *manifest;
+	json_t *queue; /* of [path, origin] */
+};
+
+static void enqueue(struct collection *c, const char *path, enum origin origin)
+{
+	if (*path == '/' && json_array_size(c->queue) < (size_t)4 * FILES_MAX)
+		(void)json_array_append_new(c->queue, json_pack("[s, i]", path, origin));
+}
+
+static void enqueue_matches(struct collection *c, const char *pattern, enum origin origin)
+{
+	_cleanup_(globfree) glob_t paths = {0};
+	char real[PATH_MAX];
+
+	if (local_path_resolve(c->s->mounts, pattern, real))
+		(void)glob(pattern, GLOB_NOESCAPE, NULL, &paths);
+	for (size_t i = 0; i < paths.gl_pathc; i++)
+		enqueue(c, paths.gl_pathv[i], origin);
+}
+
+static bool is_excluded(const struct collection *c, const char *path)
+{
+	/* Files of editors and package managers, and places without lasting configuration. */
+	static const char *const patterns[] = {"*/.*.sw?", "*/.git",   "*~",	    "*.dpkg-*",
+					       "*.ucf-*",  "*.rpmnew", "*.rpmsave", "/dev",
+					       "/proc",	   "/run",     "/sys",	    "/tmp"};
+	const json_t *pattern;
+
+	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+		if (fnmatch(patterns[i], path, FNM_LEADING_DIR) == 0)
+			return true;
+	field_each (pattern, c->s->profile, "not_configuration")
+		if (fnmatch(json_string_value(pattern), path, FNM_LEADING_DIR) == 0)
+			return true;
+	return strlen(path) > PATH_LENGTH_MAX;
+}
+
+/* ---- references ---- */
+
+static bool is_certificate(const char *path, const char *data)
+{
+	const char *suffix = strrchr(path, '.') ?: "";
+
+	return data && (strstr(data, "-----BEGIN ") || strcmp(suffix, ".jks") == 0 ||
+			strcmp(suffix, ".p12") == 0 || strcmp(suffix, ".pfx") == 0);
+}
+
+/* Most formats have comments that begin with # or ;, and spell their includes in this way. */
+static void enqueue_references(struct collection *c, char *text)
+{
+	char *line, *word;
+
+	while ((line = strsep(&text, "\n"))) {
+		bool includes;
+
+		line += strspn(line, " \t");
+		if (*line == ';' || strncmp(line, "//", 2) == 0)
+			continue;
+		line[strcspn(line, "#")] = '\0';
+		includes = strncasecmp(line + (*line == '!'), "include", strlen("include")) == 0;
+		while ((word = strsep(&line, " \t\r\"'=<>,;:()")))
+			if (*word == '/' && word[1] != '/' && includes)
+				enqueue_matches(c, word, INCLUDED);
+			else if (*word == '/' && word[1] != '/')
+				enqueue(c, word, CERTIFICATE);
+	}
+}
+
+/* ---- files ---- */
+
+static void enqueue_children(struct collection *c, const struct place *p)
+{
+	int fd = openat(p->directory, p->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	DIR *directory = fd < 0 ? NULL : check_alloc(fdopendir(fd));
+	const struct dirent *child;
+	char path[2 * PATH_MAX];
+
+	while (directory && (child = readdir(directory))) {
+		(void)snprintf(path, sizeof path, "%s/%s", p->path, child->d_name);
+		if (strcmp(child->d_name, ".") != 0 && strcmp(child->d_name, "..") != 0)
+			enqueue(c, path, TREE);
+	}
+	if (directory)
+		(void)closedir(directory);
+}
+
+/* Returns the target of the link at `p` as an absolute path. */
+static const char *get_target(const struct place *p, const json_t *entry,
+			      char ret[static 2 * PATH_MAX])
+{
+	const char *target = field_get_string(entry, "content");
+
+	(void)snprintf(ret, (size_t)2 * PATH_MAX, "%.*s%s",
+		       *target == '/' ? 0 : (int)(p->name - p->path), p->path, target);
+	return ret;
+}
+
+/* Certificates are often reached through a link, as those of Certbot are. */
+static bool links_to_certificate(const struct collection *c, const struct place *p)
+{
+	_cleanup_(place_close) struct place target = {.directory = -1};
+	_cleanup_free_ char *data = NULL;
+	json_auto_t *entry = NULL;
+	char real[PATH_MAX];
+	size_t n;
+
+	if (p->writer == ROOT_ONLY && local_path_resolve(c->s->mounts, p->path, real) &&
+	    !is_excluded(c, real) && place_open(c->s->mounts, real, &target) >= 0)
+		entry = place_read_entry(&target, &data, &n);
+	return entry && is_certificate(target.path, data);
+}
+
+static bool is_wanted(const struct collection *c, const struct place *p, const struct stat *st,
+		      enum origin origin)
+{
+	const json_t *known = json_object_get(c->manifest->files, p->path);
+
+	if (is_excluded(c, p->path) ||
+	    (known && (origin >= INCLUDED || !field_get_bool(known, "referenced"))))
+		return false;
+	if (S_ISDIR(st->st_mode))
+		return origin == TREE || origin == ANCESTOR;
+	if (origin != CERTIFICATE)
+		return true;
+	/* A log can contain a certificate too. */
+	return S_ISLNK(st->st_mode) ? links_to_certificate(c, p)
+				    : st->st_size < (1 << 20) && !strstr(p->path, "/log");
+}
+
+static void follow_entry(struct collection *c, const struct place *p, const json_t *entry,
+			 enum origin origin)
+{
+	char path[2 * PATH_MAX];
+
+	if (field_equals(entry, "type", "directory") && origin == TREE)
+		enqueue_children(c, p);
+	/* The packages' versions stand for the files in /usr. */
+	if (field_equals(entry, "type", "link") && p->writer == ROOT_ONLY &&
+	    !strstr(get_target(p, entry, path), "/usr/"))
+		enqueue(c, path, origin == CERTIFICATE ? CERTIFICATE : INCLUDED);
+	(void)snprintf(path, sizeof path, "%.*s", (int)(p->name - p->path - 1), p->path);
+	if (strrchr(path, '/') > path && !json_object_get(c->manifest->files, path))
+		enqueue(c, path, ANCESTOR);
+}
+
+static void add_path(struct collection *c, const char *path, enum origin origin)
+{
+	_cleanup_(place_close) struct place p = {.directory = -1};
+	_cleanup_free_ char *data = NULL;
+	json_auto_t *entry = NULL;
+	struct stat st;
+	size_t n;
+
+	if (place_open(c->s->mounts, path, &p) < 0 ||
+	    fstatat(p.directory, p.name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
+	    !is_wanted(c, &p, &st, origin))
+		return;
+	entry = place_read_entry(&p, &data, &n);
+	if (!entry || (origin == CERTIFICATE && data && !is_certificate(p.path, data)))
+		return;
+	if (origin >= INCLUDED)
+		(void)json_object_set_new(entry, "referenced", json_true());
+	if (json_object_size(c->manifest->files) == FILES_MAX)
+		step_fail("%s has more than %d configuration files", c->s->unit, FILES_MAX);
+	(void)json_object_set(c->manifest->files, p.path, entry);
+	if (origin <= INCLUDED) {
+		const struct stat parents = {.st_uid = p.writer};
+
+		c->manifest->writer =
+			place_add_writers(place_add_writers(c->manifest->writer, &parents), &st);
+	}
+	follow_entry(c, &p, entry, origin);
+	if (data && origin != CERTIFICATE && place_add_writers(p.writer, &st) == ROOT_ONLY)
+		enqueue_references(c, data);
+}
+
+/* ---- the unit and its packages ---- */
+
+static bool is_packaged(const char *path)
+{
+	static char *const directories[] = {"/usr", "/lib", "/bin", "/sbin", NULL};
+
+	return local_path_is_in_any(directories, path) && strncmp(path, "/usr/local/", 11) != 0;
+}
+
+/* systemd looks for a program without a path in these directories. */
+static json_t *find_program(const char *name)
+{
+	static const char *const directories[] = {"/usr/local/sbin", "/usr/local/bin", "/usr/sbin",
+						  "/usr/bin"};
+
+	for (size_t i = 0; *name != '/' && i < sizeof directories / sizeof *directories; i++) {
+		json_auto_t *path = json_sprintf("%s/%s", directories[i], name);
+
+		if (path && access(json_string_value(path), F_OK) == 0)
+			return json_incref(path);
+	}
+	return json_string(name);
+}
+
+/* Any other argument may be the service's data. */
+static bool is_configuration_argument(const char *path)
+{
+	return strncmp(path, "/etc/", strlen("/etc/")) == 0 ||
+	       (!is_packaged(path) &&
+		fnmatch("*.@(cfg|conf|ini|toml|yaml|yml)", path, FNM_EXTMATCH) == 0);
+}
+
+static void enqueue_unit_files(struct collection *c, const char *file, const json_t *command)
+{
+	json_auto_t *drop_ins = unit_get_list(c->s->unit, UNIT_INTERFACE, "DropInPaths");
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m =
+		unit_open_array(c->s->unit, SERVICE_INTERFACE, "EnvironmentFiles", "a(sb)");
+	const char *path;
+	json_t *word;
+	int optional;
+	size_t i;
+
+	(void)json_array_append_new(drop_ins, json_string(file));
+	json_array_foreach (drop_ins, i, word) {
+		if (!is_packaged(json_string_value(word)))
+			enqueue(c, json_string_value(word), SINGLE);
+	}
+	while (m && sd_bus_message_read(m, "(sb)", &path, &optional) > 0)
+		enqueue_matches(c, path, SINGLE);
+	json_array_foreach (command, i, word) {
+		path = strchrnul(json_string_value(word), '/');
+		if (i == 0 ? !is_packaged(path) : is_configuration_argument(path))
+			enqueue(c, path, SINGLE);
+	}
+}
+
+/* Compose reads these files in the working directory without being told. */
+static void enqueue_compose_files(struct collection *c)
+{
+	static const char *const names[] = {"*compose*.y*ml", ".env"};
+	const char *directory = unit_get_string(c->s->unit, SERVICE_INTERFACE, "WorkingDirectory");
+	char pattern[PATH_MAX];
+
+	for (size_t i = 0; *directory && i < sizeof names / sizeof *names; i++) {
+		(void)snprintf(pattern, sizeof pattern, "%s/%s", directory, names[i]);
+		enqueue_matches(c, pattern, SINGLE);
+	}
+}
+
+static void add_packages(struct collection *c, const char *file, const char *program, bool guess)
+{
+	json_auto_t *command = json_pack("[s, s, s, s, s, s]", "/bin/sh", "-c", QUERY_PACKAGES,
+					 "sh", file, program);
+	_cleanup_free_ char *output = NULL;
+	char *line;
+
+	(void)json_array_extend(command, json_object_get(c->s->profile, "packages"));
+	if (!application_run(command, "nobody", COMMAND_TIMEOUT_US, false, &output))
+		step_fail("the package manager has not answered");
+	for (char *rest = output; (line = strsep(&rest, "\n"));) {
+		char *space = strchr(line, ' ');
+
+		if (*line == '/' && guess)
+			enqueue(c, line, SINGLE);
+		if (*line == '/' || !space)
+			continue;
+		*space = '\0';
+		(void)json_object_set_new(c->manifest->packages, line, json_string(space + 1));
+	}
+}
+
+static void enqueue_namesakes(struct collection *c)
+{
+	static const char *const suffixes[] = {"", ".conf", ".d"};
+	char path[PATH_MAX];
+
+	for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+		(void)snprintf(path, sizeof path, "/etc/%.*s%s", (int)strcspn(c->s->unit, "@."),
+			       c->s->unit, suffixes[i]);
+		enqueue(c, path, TREE);
+	}
+}
+
+void manifest_collect(const struct standby *s, struct manifest *ret)
+{
+	const char *source = unit_get_string(s->unit, UNIT_INTERFACE, "SourcePath");
+	const char *file =
+		*source ? source : unit_get_string(s->unit, UNIT_INTERFACE, "FragmentPath");
+	json_auto_t *queue = json_array(), *command = unit_list_start_words(s->unit);
+	bool guess = !json_object_get(s->profile, "configuration");
+	struct collection c = {s, ret, queue};
+	const json_t *item;
+
+	*ret = (struct manifest){check_alloc(json_object()), check_alloc(json_object()), ROOT_ONLY};
+	field_each (item, s->profile, "configuration")
+		enqueue_matches(&c, json_string_value(item), TREE);
+	if (guess)
+		enqueue_namesakes(&c);
+	if (json_array_size(command))
+		(void)json_array_set_new(
+			command, 0, find_program(json_string_value(json_array_get(command, 0))));
+	enqueue_unit_files(&c, file, command);
+	if (container_is_engine_unit(s->unit))
+		enqueue_compose_files(&c);
+	add_packages(&c, file, json_string_value(json_array_get(command, 0)) ?: "", guess);
+	for (size_t i = 0; (item = json_array_get(queue, i)); i++)
+		add_path(&c, json_string_value(json_array_get(item, 0)),
+			 (enum origin)json_integer_value(json_array_get(item, 1)));
+}
+
+void manifest_free(const struct manifest *manifest)
+{
+	json_decref(manifest->files);
+	json_decref(manifest->packages);
+}

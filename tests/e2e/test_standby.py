@@ -1,0 +1,198 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that a standby rehearses the start of a service and compares its files with the owner's
+(G16c), and `holdfast service sync`. test_applications.py runs the tests of the shipped profiles.
+"""
+import json
+
+import pytest
+
+from test_service import ADD, CLUSTER, SERVER
+from test_service_add import Hosts
+
+pytestmark = [pytest.mark.root, pytest.mark.netns]
+
+CHECK = 'holdfast service check app'
+SYNC = 'holdfast service sync app'
+PROFILE = '/etc/holdfast/profiles/app.conf'
+DROP_IN = '/etc/systemd/system/app.service.d/a.conf'
+# The test fails with the text that follows "error" in the configuration, and tries to write.
+TEST = 'touch /var/written /run/written 2>/dev/null; ! grep ^error /etc/shop/main'
+CERTIFICATE = '-----BEGIN CERTIFICATE-----\n{}\n'
+
+
+class Standby(Hosts):
+    def add_service(self, lines=''):
+        keys = f'configuration = [ "/etc/shop" ]; test = [ "/bin/sh", "-c", "{TEST}" ];'
+        self.write_on_hosts(PROFILE, f'units = [ "app.service" ];\n{keys}\n')
+        self.write_on_hosts('/etc/shop/main', 'certificate "/etc/ssl/shop/live.pem";\n')
+        self.install_unit(f'ExecStart={SERVER} 8080\n{lines}')
+        self.run('n1', f'systemctl start app; {ADD} --isolate --yes --local-data')
+
+    def findings(self, kind=None):
+        """Returns the texts of the unaccepted findings."""
+        result = json.loads(self.run('n3', f'{CHECK} --json || true'))
+        assert result['complete'], result
+        found = [f for f in result['findings'] if not f['accepted']]
+        return [f['text'] for f in found if kind in (None, f['kind'])]
+
+    def problems(self, code):
+        problems = self.status('n3')['verdict']['problems']
+        return ''.join(problem['message'] for problem in problems if problem['code'] == code)
+
+    def wait_problem(self, code, text):
+        """Waits for a problem with the text, or for none if the text is empty."""
+        self.wait(
+            f'{code}: {text or "none"}',
+            lambda: text in self.problems(code) if text else not self.problems(code),
+            90,
+        )
+
+
+@pytest.fixture
+def c(use_cluster):
+    config = CLUSTER.replace(' stall_timeout = "1s";', '')
+    return use_cluster(Standby(3)).up().create_cluster(config)
+
+
+def test_broken_standby_is_reported_and_repaired(c):
+    """Field case app-8."""
+    c.add_service()
+    c.run('n2', 'echo error in password=s3cret >>/etc/shop/main')
+    c.wait_problem('prerequisite-unmet', 'app.service: its configuration fails the test')
+    c.wait_problem('standby-differs', 'standby n2 differs from the owner of group app: /etc/shop/m')
+    c.run('n1', 'holdfast may reboot', status=1)
+    assert 'error in password=s3cret' in c.run('n1', CHECK, status=1)
+    c.run('n2', '! (holdfast events --json; holdfast status --json; journalctl) | grep s3cret')
+    c.run('n2', 'test ! -e /var/written -a ! -e /run/written')
+
+    c.refuses(SYNC, 'n2: replace /etc/shop/main', status=64)
+    c.run('n1', f'{SYNC} --dry-run')
+    c.run('n2', 'grep s3cret /etc/shop/main')
+    c.run('n3', f'{SYNC} --yes')
+    c.run('n2', 'grep s3cret /var/lib/holdfast/service-backups/*/etc/shop/main')
+    c.wait_healthy()
+    c.wait_problem('standby-differs', '')
+    c.run('n1', 'holdfast may reboot')
+    c.run('n1', 'test $(journalctl | grep -c "UnitStep.* on n2") = 1')
+    c.run('n2', 'systemctl is-system-running; ! systemctl --all | grep holdfast-rehearsal')
+
+
+@pytest.mark.slow
+def test_rehearsal(c):
+    """Field cases app-9 and app-10. A sound standby lacks what its unit's start creates."""
+    c.add_service('StateDirectory=shop\nWorkingDirectory=/var/lib/shop\nRuntimeDirectory=shop')
+    assert not c.findings()
+    c.run('n2', 'test ! -e /var/lib/shop')
+    for setting, text in {
+        'Group=none': 'one of its groups is missing',
+        'SupplementaryGroups=none': 'one of its groups is missing',
+        'WorkingDirectory=/opt/none': 'WorkingDirectory= cannot be entered',
+        'ReadWritePaths=/opt/none': 'a path of its sandbox is missing',
+        'NetworkNamespacePath=/opt/none': 'its network namespace is missing',
+        'LoadCredential=key:/opt/none': 'one of its credentials is missing',
+        '[Unit]\nRequires=none.service': 'it requires none.service (not-found)',
+        '[Unit]\nConditionPathExists=/opt/none': 'one of its conditions is not met',
+        '[Unit]\nAssertHost=n1': 'one of its conditions is not met',
+        'WorkingDirectory=-/opt/none\nReadWritePaths=-/opt/none /run/none\nDynamicUser=yes': '',
+    }.items():
+        c.write('n2', DROP_IN, f'[Service]\n{setting}\n')
+        c.run('n2', 'systemctl daemon-reload')
+        found = ''.join(c.findings('obstacle'))
+        assert text in found and bool(text) == bool(found), setting
+    assert f'n2: remove  {DROP_IN}' in c.run('n1', f'{SYNC} --yes')
+    assert not c.findings()
+
+    for excuse in 'cannot bind 10.0.0.100', 'Read-only file system':
+        c.write('n2', '/etc/shop/main', f'error: {excuse}\n')
+        assert not c.findings('obstacle')
+    c.run('n1', f'{SYNC} --yes')
+
+    c.run('n2', f'systemd-run --unit hook {SERVER} 8080')
+    c.wait_problem('prerequisite-unmet', 'has port 8080 outside app.service')
+    c.run('n2', 'systemctl stop hook')
+    c.wait_problem('prerequisite-unmet', '')
+
+    c.run('n2', 'pkill -STOP -x holdfast-exec')
+    c.wait_problem('prerequisite-unmet', 'cannot start programs')
+    c.run('n2', 'pkill -CONT -x holdfast-exec')
+    c.wait_problem('prerequisite-unmet', '')
+
+
+@pytest.mark.slow
+def test_service_without_a_profile_or_a_port(c):
+    c.run('n2', 'useradd --system other')
+    c.on_hosts('useradd --system shop; touch /etc/worker.ini /etc/default/worker')
+    c.install_unit(
+        'ExecStart=tail -f /etc/worker.ini\nEnvironmentFile=/etc/default/worker\nUser=shop'
+    )
+    c.run('n1', 'systemctl start app; holdfast service add app --isolate --yes')
+    c.run('n1', 'echo a >/etc/worker.ini; chmod 600 /etc/default/worker')
+    c.run('n2', "sed -i '/^Package: coreutils$/,/^$/ s/^Version: /&9:/' /var/lib/dpkg/status")
+    c.run('n2', 'setsid -f tail -f /etc/worker.ini &>/dev/null')
+    expected = (
+        'is a second copy of app.service',
+        '/etc/default/worker has another owner or mode',
+        '/etc/worker.ini differs',
+        'package coreutils is 9:',
+        'account shop has the IDs',
+    )
+    found = c.findings()
+    assert len(found) == len(expected) and all(map(str.__contains__, found, expected)), found
+
+
+@pytest.mark.slow
+def test_acceptance_outlasts_a_move_but_not_a_change(c):
+    c.add_service()
+    for node in 'n1', 'n2':
+        c.write(node, f'/etc/ssl/archive/{node}.pem', CERTIFICATE.format(node))
+        c.run(node, f'mkdir /etc/ssl/shop; ln -s ../archive/{node}.pem /etc/ssl/shop/live.pem')
+    c.run('n1', 'for i in $(seq 400); do seq $i >/etc/shop/a-file-with-a-long-name-$i; done')
+    c.run('n1', 'seq 50000 >/etc/shop/large')
+    c.run('n1', f'until {SYNC} /etc/shop --yes >/dev/null; do :; done')
+    assert len(set(c.on_hosts('cat /etc/shop/* | cksum'))) == 1
+    assert c.findings() == ['/etc/ssl/archive/n1.pem is missing', '/etc/ssl/shop/live.pem differs']
+    c.run('n1', f'{SYNC} --yes')
+    c.run('n2', 'grep n1 /etc/ssl/shop/live.pem')
+
+    c.on_hosts('hostname >/etc/shop/name')
+    c.wait_problem('standby-differs', '/etc/shop/name differs')
+    c.run('n3', 'holdfast status')
+    c.run('n1', f'{CHECK} --accept --yes; {SYNC} --yes; {CHECK}')
+    c.wait_problem('standby-differs', '')
+    c.run('n2', 'grep n2 /etc/shop/name; holdfast group move app n2')
+    assert not c.findings()
+    c.run('n2', 'echo more >>/etc/shop/name')
+    assert c.findings() == ['/etc/shop/name differs']
+
+
+@pytest.mark.slow
+def test_account_gains_nothing(c):
+    """Field cases pg-16 and pg-17: the account controls a directory of the configuration."""
+    c.run('n2', 'useradd --system other')
+    c.on_hosts('useradd --system shop; install -d -o shop -g shop /etc/shop/own /etc/shop/own/sub')
+    c.on_hosts('install -d -m 700 /etc/private; hostname >/etc/private/key')
+    c.add_service()
+    as_shop = 'cd /etc/shop/own; setpriv --reuid shop --regid shop --clear-groups sh -ec'
+    c.run('n1', f'{as_shop} "ln -s /etc/private/key read; echo include /etc/private/key >list"')
+    c.run('n1', f'{as_shop} "echo new | tee key >sub/key; cp /bin/true run; chmod 4755 run"')
+    c.run('n2', f'{as_shop} "ln -s /etc/private/key key; rmdir sub; ln -s /etc/private sub"')
+    c.run('n2', 'echo error >>/etc/shop/main')
+    assert 'another account can change it' in c.findings('note')[0]
+    assert not c.findings('obstacle') and '/etc/private' not in ''.join(c.findings())
+
+    c.run('n1', f'{SYNC} /etc/shop/own/sub/key --yes | grep "has a symbolic link"', status=1)
+    c.run('n1', f'{SYNC} --yes')
+    assert c.run('n2', 'stat -c %U:%a /etc/private; cat /etc/private/*') == 'root:700\nn2\n'
+    modes = c.run('n2', 'cd /etc/shop/own; stat -c "%U %A" key read run sub/key').splitlines()
+    assert modes == [f'shop {m}' for m in ('-rw-r--r--', 'lrwxrwxrwx', '-rwxr-xr-x', '-rw-r--r--')]
+
+
+@pytest.mark.slow
+def test_standby_without_ipv6(use_cluster):
+    """Field case app-9."""
+    config = CLUSTER.replace('"10.0.0.99/24";', '"fd00::99/64"; interface = "eth0";')
+    c = use_cluster(Standby(3)).up().create_cluster(config)
+    c.run('n1', 'holdfast group move other n1 || holdfast group is-active other')
+    for value, text in (1, 'eth0: IPv6 is disabled'), (0, ''):
+        c.run('n2', f'echo {value} >/proc/sys/net/ipv6/conf/eth0/disable_ipv6')
+        c.wait_problem('prerequisite-unmet', text)
