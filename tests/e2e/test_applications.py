@@ -84,6 +84,10 @@ class Service:
         self.owner = self.c.wait_group('n1', self.group)['current']
         self.read()
 
+    def poll(self, what, condition):
+        """Like wait(), but leaves the processors to the other tests."""
+        self.c.wait(what, lambda: condition() or time.sleep(0.4))
+
     def count_alarms(self):
         names = 'monitor-caution', 'monitor-error', 'resource-lost'
         return sum(event['name'] in names for event in self.c.events(self.owner))
@@ -95,7 +99,7 @@ class Service:
         before, began = self.count_alarms(), time.monotonic()
         command = self.app.signal or f'systemctl kill --signal $S {unit}'
         self.c.run(self.owner, f'S={name}\n{command}')
-        self.c.wait(f'a report of SIG{name}', lambda: self.count_alarms() > before)
+        self.poll(f'a report of SIG{name}', lambda: self.count_alarms() > before)
         return time.monotonic() - began
 
     def wait_for_check(self):
@@ -106,7 +110,7 @@ class Service:
 
         self.c.wait_monitor(self.owner, f'{self.group}-check', 'Normal')
         before = count()
-        self.c.wait('the next check', lambda: count() > before)
+        self.poll('the next check', lambda: count() > before)
 
     def count_log_lines(self):
         """Counts the lines in the journal and in the text files below /var/log."""
