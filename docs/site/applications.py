@@ -22,6 +22,7 @@ witness, add `--isolate`.
 
 If the application has data, the command first refuses, and prints the commands that move the data
 to a [shared disk](service.md#data). It also finds directories that are not listed here.
+An argument with `VERSION` needs the installed version, as in `php8.2-fpm`.
 
 A failover after a power cut loses what a single server would lose. These servers acknowledge data
 before it is on disk: {unsynced}.

@@ -178,7 +178,7 @@ APPLICATIONS = {
         f'{IMAP} --request "SEARCH SUBJECT record$N" | grep "SEARCH [0-9]"',
         rf'printf "Subject: record$N\r\n\r\na\r\n" >mail; {IMAP} -T mail',
         ('/home', '/var/mail'),
-        settings=LOGIN,
+        settings=f'{LOGIN}; echo "mbox_write_locks = fcntl" >/etc/dovecot/conf.d/99-cluster.conf',
         server_packages='dovecot-core dovecot-imapd',
     ),
     'samba': Application(
