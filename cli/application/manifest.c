@@ -95,8 +95,9 @@ static bool is_certificate(const char *path, const char *data)
 }
 
 /* Most formats have comments that begin with # or ;, and spell their includes in this way. */
-static void enqueue_references(struct collection *c, char *text)
+json_t *manifest_find_references(char *text)
 {
+	json_t *paths = check_alloc(json_object());
 	char *line, *word;
 
 	while ((line = strsep(&text, "\n"))) {
@@ -108,10 +109,23 @@ static void enqueue_references(struct collection *c, char *text)
 		line[strcspn(line, "#")] = '\0';
 		includes = strncasecmp(line + (*line == '!'), "include", strlen("include")) == 0;
 		while ((word = strsep(&line, " \t\r\"'=<>,;:()")))
-			if (*word == '/' && word[1] != '/' && includes)
-				enqueue_matches(c, word, INCLUDED);
-			else if (*word == '/' && word[1] != '/')
-				enqueue(c, word, CERTIFICATE);
+			if (*word == '/' && word[1] != '/' && !field_get_bool(paths, word))
+				(void)json_object_set_new(paths, word, json_boolean(includes));
+	}
+	return paths;
+}
+
+static void enqueue_references(struct collection *c, char *text)
+{
+	json_auto_t *paths = manifest_find_references(text);
+	const char *path;
+	json_t *included;
+
+	json_object_foreach (paths, path, included) {
+		if (json_is_true(included))
+			enqueue_matches(c, path, INCLUDED);
+		else
+			enqueue(c, path, CERTIFICATE);
 	}
 }
 
@@ -209,6 +223,10 @@ static void add_path(struct collection *c, const char *path, enum origin origin)
 		return;
 	if (origin >= INCLUDED)
 		(void)json_object_set_new(entry, "referenced", json_true());
+	if (!S_ISLNK(st.st_mode) && path_is_mount_point(p.path))
+		p.mount_length = strlen(p.path);
+	if (p.mount_length)
+		(void)json_object_set_new(entry, "mount", json_stringn(p.path, p.mount_length));
 	if (json_object_size(c->manifest->files) == FILES_MAX)
 		step_fail("%s has more than %d configuration files", c->s->unit, FILES_MAX);
 	(void)json_object_set(c->manifest->files, p.path, entry);

@@ -299,7 +299,8 @@ static struct outcome run_transient(struct rehearsal *r, const json_t *command, 
 					   "StartTransientUnit") < 0)
 		return outcome;
 	r->request = m;
-	(void)sd_bus_message_append(m, "ss", name, "fail");
+	/* WorkingDirectory= implies a dependency, which would mount a shared disk from fstab. */
+	(void)sd_bus_message_append(m, "ss", name, "ignore-dependencies");
 	(void)sd_bus_message_open_container(m, 'a', "(sv)");
 	(void)sd_bus_message_append(m, "(sv)(sv)(sv)(sv)", "Type", "s", "oneshot", "AddRef", "b", 1,
 				    "CollectMode", "s", "inactive-or-failed", "DefaultDependencies",

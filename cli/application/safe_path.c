@@ -24,6 +24,19 @@ uid_t place_add_writers(uid_t writer, const struct stat *st)
 	return writer == ROOT_ONLY ? st->st_uid : MANY_WRITERS;
 }
 
+static bool is_mount_root(int directory, const char *path)
+{
+	struct statx st;
+
+	return statx(directory, path, AT_EMPTY_PATH | AT_NO_AUTOMOUNT, 0, &st) == 0 &&
+	       st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
+bool path_is_mount_point(const char *path)
+{
+	return *path && is_mount_root(AT_FDCWD, path);
+}
+
 void place_close(const struct place *place)
 {
 	if (place->directory >= 0)
@@ -60,6 +73,8 @@ static int enter_directory(struct place *p, const char *rest, char ret_next[stat
 		return -ENOTDIR;
 	for (int i = 0; is_parent && i < 2 && *p->path; i++)
 		*strrchr(p->path, '/') = '\0';
+	if (is_mount_root(fd, "") || p->mount_length > strlen(p->path))
+		p->mount_length = is_mount_root(fd, "") ? strlen(p->path) : 0;
 	p->writer = place_add_writers(p->writer, &st);
 	place_close(p);
 	p->directory = TAKE_FD(fd);

@@ -104,6 +104,7 @@ static void compare_file(struct report *r, const char *path, const json_t *liste
 	json_t *finding;
 
 	(void)json_object_del(theirs, "referenced");
+	(void)json_object_del(theirs, "mount");
 	if ((!ours && !theirs) || json_equal(ours, theirs))
 		return;
 	if (!ours || !theirs)
@@ -124,6 +125,21 @@ static int compare_strings(const void *a, const void *b)
 	return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
+/*
+ * A script or an OCF agent may have mounted a shared disk on the owner alone. Its files are not
+ * missing here, and a copy would write them into the empty mount point.
+ */
+static bool is_on_owners_disk(const json_t *theirs, const char *path)
+{
+	_cleanup_free_ char *copy = check_alloc(strdup(path));
+	const char *mount;
+
+	while (*copy && !json_object_get(theirs, copy))
+		*strrchr(copy, '/') = '\0';
+	mount = field_get_string(json_object_get(theirs, copy), "mount");
+	return *mount && !path_is_mount_point(mount);
+}
+
 static void compare_files(struct report *r, json_t *ours, json_t *theirs)
 {
 	_cleanup_free_ const char **paths = check_alloc(
@@ -142,7 +158,8 @@ static void compare_files(struct report *r, json_t *ours, json_t *theirs)
 	}
 	qsort(paths, n, sizeof *paths, compare_strings);
 	for (size_t i = 0; i < n; i++)
-		compare_file(r, paths[i], json_object_get(theirs, paths[i]));
+		if (!is_on_owners_disk(theirs, paths[i]))
+			compare_file(r, paths[i], json_object_get(theirs, paths[i]));
 }
 
 static void compare_packages(struct report *r, const json_t *ours, json_t *theirs)

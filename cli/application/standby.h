@@ -69,6 +69,7 @@ struct place {
 	const char *name;    /* points into `path` */
 	/* Who else than root can change the directories: ROOT_ONLY, one user ID or MANY_WRITERS. */
 	uid_t writer;
+	size_t mount_length; /* of the innermost mount point among the directories; 0 for "/" */
 };
 #define ROOT_ONLY    ((uid_t)0)
 #define MANY_WRITERS ((uid_t)-1)
@@ -80,6 +81,7 @@ struct place {
  */
 int place_open(char *const *mounts, const char *path, struct place *ret);
 void place_close(const struct place *place);
+bool path_is_mount_point(const char *path);
 struct stat;
 /* Returns `writer` together with the accounts that can change a file with this status. */
 uid_t place_add_writers(uid_t writer, const struct stat *st);
@@ -101,6 +103,7 @@ struct manifest {
 	/*
 	 * The entries of the service's files by path. An entry has "referenced": true if it is only
 	 * listed because another file names it, so that its absence on the owner means nothing.
+	 * "mount" is its mount point, unless that is the root.
 	 */
 	json_t *files;
 	json_t *packages; /* the version of each package, by name */
@@ -108,6 +111,11 @@ struct manifest {
 };
 void manifest_collect(const struct standby *s, struct manifest *ret);
 void manifest_free(const struct manifest *manifest);
+/*
+ * Returns the full paths in the text of a configuration file, which is modified, as the keys of an
+ * object. The value is true if the text includes that path.
+ */
+json_t *manifest_find_references(char *text);
 
 /* ---- rehearse.c ---- */
 

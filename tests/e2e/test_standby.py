@@ -119,6 +119,19 @@ def test_rehearsal(c):
 
 
 @pytest.mark.slow
+def test_disk_that_only_the_owner_mounts(c):
+    """The cluster does not know the disk. The standby must neither mount it nor fill its place."""
+    mount = '[Mount]\nWhat=none\nWhere=/etc/shop/disk\nType=tmpfs\n'
+    c.write_on_hosts('/etc/systemd/system/etc-shop-disk.mount', mount)
+    c.on_hosts('mkdir -p /etc/shop/disk')
+    c.add_service('WorkingDirectory=/etc/shop/disk')
+    c.run('n1', 'mountpoint /etc/shop/disk; touch /etc/shop/disk/rows')
+    c.run('n2', 'touch /etc/shop/disk/hidden')
+    assert not c.findings()
+    c.run('n2', '! mountpoint /etc/shop/disk')
+
+
+@pytest.mark.slow
 def test_service_without_a_profile_or_a_port(c):
     c.run('n2', 'useradd --system other')
     c.on_hosts('useradd --system shop; touch /etc/worker.ini /etc/default/worker')

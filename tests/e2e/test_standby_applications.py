@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests the checks of a standby (G16c) with Debian's server packages."""
+import json
+
+import pytest
+
+from machines import StockMachines
+from test_service import CLUSTER
+from test_standby import Standby
+
+pytestmark = [pytest.mark.root, pytest.mark.stock, pytest.mark.apps]
+
+# The package, the unit and a configuration file of each application whose profile has a test.
+TESTED = (
+    ('apache2', 'apache2', 'apache2/apache2.conf'),
+    ('bind9', 'named', 'bind/named.conf.local'),
+    ('dnsmasq', 'dnsmasq', 'dnsmasq.d/a.conf'),
+    ('dovecot-imapd', 'dovecot', 'dovecot/dovecot.conf'),
+    ('freeradius', 'freeradius', 'freeradius/3.0/clients.conf'),
+    ('haproxy', 'haproxy', 'haproxy/haproxy.cfg'),
+    ('mariadb-server', 'mariadb', 'mysql/mariadb.conf.d/50-server.cnf'),
+    ('nginx', 'nginx', 'nginx/sites-available/default'),
+    ('postfix', 'postfix', 'postfix/main.cf'),
+    ('samba', 'smbd', 'samba/smb.conf'),
+    ('squid', 'squid', 'squid/squid.conf'),
+    ('unbound', 'unbound', 'unbound/unbound.conf'),
+)
+
+
+class StockStandby(Standby, StockMachines):
+    pass
+
+
+def test_profiles_find_a_syntax_error(use_cluster):
+    """Runs the standby's step without an owner, so that one machine serves for all packages."""
+    c = use_cluster(StockMachines(1, 'holdfast_*.deb')).up()
+    c.run('n1', 'printf "#!/bin/sh\\nexit 101" | install /dev/stdin /usr/sbin/policy-rc.d')
+    c.apt_install('--no-install-recommends ' + ' '.join(package for package, _, _ in TESTED))
+    c.run('n1', 'systemctl daemon-reload; echo "frontend a\n bind :81" >>/etc/haproxy/haproxy.cfg')
+
+    def rehearse(unit):
+        context = {'state_directory': '/nonexistent'}
+        step = json.dumps({'unit': f'{unit}.service', 'step': 'check-standby', 'context': context})
+        return json.loads(c.run('n1', f"echo '{step}' | /usr/libexec/holdfast/holdfast-tool unit"))
+
+    c.run('n1', 'touch /root/began')
+    sound = {unit: rehearse(unit)['findings'] for _, unit, _ in TESTED}
+    written = c.run('n1', 'find /etc /var /run -newer /root/began ! -path "*/journal/*"')
+    for _, _, file in TESTED:
+        c.run('n1', f'echo "[wrong {{" >>/etc/{file}')
+    broken = {unit: [f['kind'] for f in rehearse(unit)['findings']] for _, unit, _ in TESTED}
+    assert not any(sound.values()), sound
+    assert all(kinds == ['obstacle'] for kinds in broken.values()), broken
+    assert all(path.startswith('/run/systemd') for path in written.split()), written
+
+
+def test_apache(use_cluster):
+    """Field cases app-8 and app-10."""
+    config = CLUSTER.replace(' stall_timeout = "1s";', '')
+    c = use_cluster(StockStandby(3, 'holdfast_*.deb')).up().create_cluster(config)
+    c.apt_install('apache2 ssl-cert', ['n1', 'n2'])
+    c.on_hosts('a2enmod ssl; a2ensite default-ssl')
+    c.run('n1', 'holdfast service add apache2 --address 10.0.0.100/24 --isolate --yes')
+    c.wait_problem('standby-differs', '/etc/ssl/certs/ssl-cert-snakeoil.pem differs')
+
+    c.run('n2', 'apache2ctl graceful')
+    c.wait_problem('prerequisite-unmet', 'outside apache2.service')
+    c.run('n2', 'apache2ctl stop; echo Wrong >/etc/apache2/conf-enabled/new.conf')
+    c.wait_problem('prerequisite-unmet', 'its configuration fails the test')
+    c.run('n1', 'holdfast service sync apache2 --yes; holdfast service check apache2')
+    c.run('n1', 'holdfast group move apache2 n2')
+    certificate = c.run('n1', 'cat /etc/ssl/certs/ssl-cert-snakeoil.pem')
+    assert certificate in c.wait_for('n3', 'openssl s_client 10.0.0.100:443 </dev/null')
+    c.wait_healthy()
