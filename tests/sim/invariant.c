@@ -21,8 +21,8 @@
  *
  * Further checks are "bound" (steps, actions and messages stay within limits), "N4" (a
  * command gets exactly one timely reply, and only one of two conditional commands with the
- * same precondition is accepted), "P" (one state write at a time), "G7" (start order),
- * "G11" (exclusions) and "T4" (no lost wake-ups).
+ * same precondition is accepted), "P" (one state write at a time), "G7" (start and stop
+ * order), "G11" (exclusions) and "T4" (no lost wake-ups).
  *
  * This file checks I1, I3 and I6. tests/sim/history.c checks I4 and I5, and
  * tests/sim/recovery.c checks I2.

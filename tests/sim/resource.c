@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "agent/core/state.h"
 #include "tests/sim/world.h"
 
 #include <string.h>
@@ -75,6 +76,32 @@ static void check_start_order(struct world *w, const struct node *n, unsigned in
 			world_report_violation(w, "G7", "n%u starts %s before %s is online", n->id,
 					       config->name,
 					       n->config.resources[config->deps[i]].name);
+}
+
+static bool has_dependents(const struct core_config *config, unsigned int resource)
+{
+	for (unsigned int r = 0; r < config->n_resources; r++)
+		for (unsigned int i = 0; i < config->resources[r].n_deps; i++)
+			if (config->resources[r].deps[i] == resource)
+				return true;
+	return false;
+}
+
+/* Checks that the planned stop of a group removes no address from under a service (G7a). */
+static void check_address_stop(struct world *w, const struct node *n, unsigned int address)
+{
+	const struct core_resource_config *all = n->config.resources;
+	uint16_t group = all[address].group;
+
+	if (n->core->groups.entries[group].run)
+		return;
+	for (unsigned int r = 0; r < n->config.n_resources; r++)
+		if (all[r].group == group && !all[r].address && all[r].n_deps &&
+		    all[all[r].deps[0]].address && !has_dependents(&n->config, r) &&
+		    n->resource[r].pending && !n->resource[r].starting &&
+		    !n->resource[r].stop_failed)
+			world_report_violation(w, "G7", "n%u removes %s before %s has stopped",
+					       n->id, all[address].name, all[r].name);
 }
 
 static void supersede_other_instances(struct world *w, const struct node *n, uint16_t group)
@@ -264,6 +291,8 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 				       n->config.resources[index].name);
 		return;
 	}
+	if (!start && !action->resource.urgent && r->online && n->config.resources[index].address)
+		check_address_stop(w, n, index);
 	r->pending = true;
 	r->starting = start;
 	r->online = false;

@@ -5,6 +5,35 @@ use groups
 
 define started: two groups on 3 nodes; start all
 
+# ---- G7a ----
+
+define a second address: cluster of 3; add resource r2 like r0
+define g0 begins a slow move: start all; set slow[n0]={r1}; request GROUP_MOVE of g0 to n1 -> ACCEPTED
+
+story a service stops before an address on which it does not depend
+	a second address; g0 begins a slow move; during 100ms n0 runs r0 r2
+	r1 succeeds on n0; within 1s n1 runs r0 r1 r2
+
+story the loss of the lease ends the wait of an address for a service
+	a second address; g0 begins a slow move; n0 runs r2
+	isolate n0; within 2s not n0 runs r2; n0.r1 = RESOURCE_STOPPING
+
+story an address does not wait for a service that uses no address
+	a second address; give r1 n_deps=0; g0 begins a slow move; n0 runs none of r0 r2
+
+story an address that depends on the service stops before it
+	cluster of 3; add resource r2 like r0 with deps=[r1]; g0 begins a slow move
+	not n0 runs r2; n0 runs r0; r1 succeeds on n0; within 1s n1 runs r0 r1 r2
+
+story addresses that depend on different services do not wait for each other
+	cluster of 3; add resource r2 like r1; add resource r3 like r0 with deps=[r1]
+	add resource r4 like r0 with deps=[r2]; start all
+	request GROUP_MOVE of g0 to n1 -> ACCEPTED; within 1s n1 runs r0 r1 r2 r3 r4
+
+story the stop of a single address does not wait for a service
+	a second address; start all; request RESOURCE_STOP of r2 -> ACCEPTED
+	not n0 runs r2; n0 runs r0 r1
+
 # ---- G12 ----
 
 story a resource stops with its dependents and starts with its dependencies

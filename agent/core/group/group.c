@@ -919,15 +919,41 @@ static bool stop_databases_before_addresses(struct core *c, uint16_t group)
 	return stopping;
 }
 
+/*
+ * Returns whether a service that depends on a floating IP has yet to stop. Its clients may use the
+ * group's other addresses too (G7a). A service on which an address depends is ignored, because two
+ * such addresses would wait for each other.
+ */
+static bool has_service_on_addresses(const struct core *c, const struct group *g)
+{
+	bool below_address[RESOURCES_MAX] = {false}, above_address[RESOURCES_MAX] = {false};
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		below_address[i] = above_address[i] = c->cfg.resources[i].address;
+	group_mark_dependencies(c, g, below_address);
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		for (uint8_t d = 0; d < c->cfg.resources[i].n_deps; d++)
+			above_address[i] |= above_address[c->cfg.resources[i].deps[d]];
+		if (above_address[i] && !below_address[i] &&
+		    !counts_as_stopped(g, &c->groups.resources[i]))
+			return true;
+	}
+	return false;
+}
+
 /* Stops the group's resources, dependents before their dependencies (G7). */
 static void stop_group_resources(struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 	bool keep_addresses = stop_databases_before_addresses(c, group);
 
-	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
-		if (!keep_addresses || !c->cfg.resources[i].address)
+	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;) {
+		bool in_use = !g->urgent && c->groups.resources[i].state == RESOURCE_ONLINE;
+
+		if (!c->cfg.resources[i].address ||
+		    !(keep_addresses || (in_use && has_service_on_addresses(c, g))))
 			stop_resource_when_ready(c, g, i);
+	}
 }
 
 /*
