@@ -134,6 +134,7 @@ struct change_request {
 	 */
 	const char *name;
 	bool wait;
+	ha_time began; /* set only for a restart */
 	ha_time deadline;
 };
 
@@ -179,6 +180,31 @@ static void print_request_result(const struct change_request *req, const char *r
 		print_progress_line(req, now);
 }
 
+/* Only an administrator may read the journal, so a refusal is not reported. */
+static void print_journal_of_failed_unit(const struct change_request *req, const json_t *reply)
+{
+	const char *unit = field_get_string(reply, "unit");
+	struct cli quiet = cli_copy_quiet(req->cli);
+	const json_t *journal, *line;
+
+	if (!*unit)
+		return;
+	quiet.host = field_get_string(reply, "node");
+	journal = field_get_object(
+		call_agent(&quiet, "UnitStep",
+			   json_pack("{s:s, s:s, s:{s:I}}", "unit", unit, "step", "journal",
+				     "input", "seconds",
+				     (json_int_t)(ha_time_since(clock_boottime(), req->began) /
+						  USEC_PER_SEC) +
+					     1),
+			   CALL_TIMEOUT_US),
+		"output");
+	if (json_array_size(field_get_array(journal, "lines")))
+		text_printf(req->cli->err, "The journal of %s on %s:\n", unit, quiet.host);
+	field_each (line, journal, "lines")
+		text_printf(req->cli->err, "  %s\n", json_string_value(line));
+}
+
 static enum cli_exit print_final_result(const struct change_request *req, const json_t *reply)
 {
 	const char *result = field_get_string(reply, "outcome"), *command = req->cli->command;
@@ -210,6 +236,7 @@ static enum cli_exit print_final_result(const struct change_request *req, const 
 			"holdfast: %s: holdfastd stopped reporting progress before the command "
 			"finished\n",
 			command);
+	print_journal_of_failed_unit(req, reply);
 	return code;
 }
 
@@ -327,7 +354,8 @@ enum cli_exit cli_restart(struct cli *cli, const struct cli_args *args)
 		.cli = cli, .change = args->userdata, .name = args->arg[0], .wait = true};
 
 	call_redirect_to_member(cli, cli->err);
-	req.deadline = ha_time_add(clock_boottime(), 2 * step_us + ACCEPT_TIMEOUT_US);
+	req.began = clock_boottime();
+	req.deadline = ha_time_add(req.began, 2 * step_us + ACCEPT_TIMEOUT_US);
 	return call_and_follow_progress(&req, call_connect_agent(cli),
 					json_pack("{s:o, s:I}", req.change->parameter,
 						  status_string_to_json(req.name), "timeout_us",

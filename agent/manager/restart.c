@@ -8,6 +8,7 @@
  */
 #include "agent/manager/request.h"
 
+#include "include/resource_type.h"
 #include "agent/report/command.h"
 #include "lib/util/clock.h"
 
@@ -15,7 +16,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STEP_TIMEOUT_US (300 * USEC_PER_SEC)
+#define STEP_TIMEOUT_US	  (300 * USEC_PER_SEC)
+#define SETTLE_TIMEOUT_US (10 * USEC_PER_SEC)
 
 struct restart {
 	struct request_context *req;
@@ -23,6 +25,7 @@ struct restart {
 	const char *name;
 	const char *group;   /* the group itself, or the group of the resource */
 	uint64_t timeout_us; /* for each command */
+	json_t *restarted;   /* for a resource: its name and those of its dependents, as keys */
 };
 
 /* The result of one command. */
@@ -32,6 +35,7 @@ struct step_result {
 	char text[400];	  /* the last progress message, or the reason for the refusal */
 	/* the group's newest request when the command was accepted; number 0: unknown */
 	struct request_id request;
+	const char *unit, *node; /* the systemd unit that has failed, and where; or NULL */
 };
 
 static const json_t *read_status(struct request_context *req)
@@ -122,7 +126,9 @@ static struct step_result run_step(const struct restart *r, const char *method, 
 		(void)snprintf(result.text, sizeof result.text, "%s",
 			       field_get_string(reply, "progress"));
 		result.done = field_get_bool(reply, "done");
-		if (r->req->more && *result.text && !field_get_bool(reply, "failed"))
+		/* The result of the last start is reported only after check_units(). */
+		if (r->req->more && *result.text && !field_get_bool(reply, "failed") &&
+		    !(result.done && strcmp(method, "GroupStart") == 0))
 			agent_conn_report_progress(json_pack("{s:s, s:o}", "outcome", "accepted",
 							     "progress",
 							     status_string_to_json(result.text)));
@@ -227,7 +233,7 @@ static bool has_stopped_dependency(const struct request_context *req, int resour
 static struct step_result start_resources_again(const struct restart *r, const json_t *before,
 						struct step_result result)
 {
-	json_t *affected = exit_if_null(json_object());
+	json_t *affected = r->restarted;
 	struct core_group_info group = read_group(r);
 	/* A cluster with an older version sets no marks. */
 	bool check_marks = group.desired.restarting || is_superseded(r, &result, &group);
@@ -255,7 +261,86 @@ static struct step_result start_resources_again(const struct restart *r, const j
 		if (result.done)
 			result = start;
 	}
-	json_decref(affected);
+	return result;
+}
+
+/* ---- the check after the start (G49a) ---- */
+
+/* Returns the output of the step "settle", or NULL if the node has not run it. */
+static const json_t *watch_unit(const struct restart *r, const char *node, const char *unit)
+{
+	const struct config *config = r->req->config;
+	char errmsg[VARLINK_HOST_ERROR_SIZE];
+	struct varlink_client *client = NULL;
+	json_t *reply = NULL;
+	int error =
+		strcmp(node, config_node_name(config, r->req->self)) == 0
+			? varlink_client_connect(config->socket_path, &client)
+			: varlink_client_connect_host(config->socket_path, node, errmsg, &client);
+
+	if (error >= 0)
+		error = varlink_client_call(client, "UnitStep",
+					    json_pack("{s:s, s:s}", "unit", unit, "step", "settle"),
+					    SETTLE_TIMEOUT_US, &reply);
+	(void)varlink_client_free(client);
+	reply = error < 0 ? NULL : json_object_get(reply, "output");
+	return json_object_get(reply, "exited") ? reply : NULL;
+}
+
+/* Returns a copy of the unit's name if the restart has included this resource, or NULL. */
+static const char *get_restarted_unit(const struct restart *r, const char *name)
+{
+	int i = config_find_resource(r->req->config, name);
+	const struct resource_config *resource = i < 0 ? NULL : &r->req->config->resources[i];
+
+	if (!resource || !resource->type->get_unit || is_stopped(r->req, i) ||
+	    (r->restarted && !json_object_get(r->restarted, name)))
+		return NULL;
+	return json_string_value(json_string(resource->type->get_unit(resource)));
+}
+
+/*
+ * Fails the restart if one of its units has exited, and adds systemd's result to a failed restart.
+ * The group may have left `previous_node` because of that failure.
+ */
+static struct step_result check_units(const struct restart *r, const char *previous_node,
+				      struct step_result result)
+{
+	const json_t *status = read_status(r->req), *resource;
+	const char *node =
+		result.done ? field_get_string(field_find_by_name(status, "groups", r->group),
+					       "current")
+			    : "";
+
+	node = *node ? node : previous_node;
+	field_each (resource, status, "resources") {
+		const char *name = field_get_string(resource, "name");
+		const char *unit = field_equals(resource, "group", r->group) && *node
+					   ? get_restarted_unit(r, name)
+					   : NULL;
+		const json_t *output = unit ? watch_unit(r, node, unit) : NULL;
+		const char *cause = field_get_string(output, "result");
+
+		if (unit && !output && result.done) {
+			(void)snprintf(
+				result.text, sizeof result.text,
+				"%s was started on %s, but that node has not said whether it "
+				"keeps running. Check: holdfast status",
+				unit, node);
+			continue;
+		}
+		if (!field_get_bool(output, "exited") ||
+		    (!result.done && (!*cause || strcmp(cause, "success") == 0)))
+			continue;
+		if (read_group(r).desired.target_state == TARGET_OFFLINE ||
+		    !get_restarted_unit(r, name))
+			return result.done ? describe_superseded(r) : result;
+		result = (struct step_result){.unit = unit, .node = node};
+		(void)snprintf(result.text, sizeof result.text,
+			       "%s did not keep running on %s (result: %s). Check: holdfast status",
+			       unit, node, *cause ? cause : "unknown");
+		break;
+	}
 	return result;
 }
 
@@ -346,6 +431,7 @@ static json_t *restart_object(struct request_context *req, const char *kind)
 			refuse_clone_in_maintenance(&r, before, resource);
 
 	r.group = field_get_string(group, "name");
+	r.restarted = whole ? NULL : exit_if_null(json_object());
 	field_each (resource, before, "resources")
 		if (field_equals(resource, "group", r.group))
 			refuse_failed_probe(&r, field_get_string(resource, "name"));
@@ -361,9 +447,10 @@ static json_t *restart_object(struct request_context *req, const char *kind)
 			       : start_resources_again(&r, before, result);
 	if (*result.refusal)
 		fail_exit(result.refusal, "%s", result.text);
-	return json_pack("{s:s, s:o, s:b, s:b}", "outcome", "accepted", "progress",
+	result = check_units(&r, field_get_string(group, "current"), result);
+	return json_pack("{s:s, s:o, s:b, s:b, s:s*, s:s*}", "outcome", "accepted", "progress",
 			 status_string_to_json(result.text), "done", result.done, "failed",
-			 !result.done);
+			 !result.done, "unit", result.unit, "node", result.node);
 }
 
 json_t *handle_group_restart(struct request_context *req)

@@ -447,6 +447,14 @@ static void find_listeners(struct search *s, const char *unit)
 	qsort(s->listeners, s->n, sizeof *s->listeners, compare_listeners);
 }
 
+bool application_is_listening(const char *unit)
+{
+	struct search s = {0};
+
+	find_listeners(&s, unit);
+	return s.n > 0;
+}
+
 json_t *application_find_check(const char *unit, const json_t *profile, const json_t *input)
 {
 	const json_t *keys = field_get_object(input, "check") ?: field_get_object(profile, "check");

@@ -128,7 +128,18 @@ json_t *container_find_restart_policy(const char *unit);
 /* Returns whether the running unit can stay active after one of its containers has died. */
 bool container_needs_monitor(const char *unit);
 
+/* ---- settle.c ---- */
+
+/*
+ * Waits until the unit, which has just been started, is known to run or has exited (G49a). Returns
+ * "exited" and systemd's "result".
+ */
+json_t *application_settle(const char *unit);
+
 /* ---- answer.c ---- */
+
+/* Returns whether a process of the unit listens on a TCP or UDP port. */
+bool application_is_listening(const char *unit);
 
 /*
  * Looks for a health check that the unit passes now. `input` has the floating "address", and

@@ -133,6 +133,8 @@ static json_t *run_step(const json_t *parameters)
 		return application_resolve_accounts(input);
 	if (strcmp(step, "search-disk") == 0)
 		return application_search_disk(mount_point, input);
+	if (strcmp(step, "settle") == 0)
+		return application_settle(unit);
 	if (strcmp(step, "journal") == 0)
 		return read_journal(unit, field_get_int(input, "seconds"));
 	if (strcmp(step, "start") == 0 || strcmp(step, "stop") == 0 ||
