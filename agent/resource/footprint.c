@@ -3,14 +3,15 @@
  * Determines the footprint of a resource: the mounts, addresses and login sessions (items) that
  * belong to it. The kernel does not say which process created a mount or an address. An item
  * therefore belongs to a resource that declares the item. An item also belongs to a resource if the
- * item appeared during the resource's start and has no other known origin. This file only reads
- * mounts and addresses, and never removes one.
+ * item appeared during the resource's start and has no other known origin. A guest belongs only
+ * to a resource that names it (G34a). This file never removes a mount, an address or a guest.
  */
 #include "agent/resource/footprint.h"
 
 #include "include/net.h"
 #include "include/proc.h"
 #include "agent/resource/env.h"
+#include "agent/resource/guest.h"
 #include "agent/resource/run_marker.h"
 #include "agent/resource/unsent.h"
 #include "lib/util/clock.h"
@@ -43,8 +44,8 @@
 #define SETTLE_TRIES 10
 #define SETTLE_US    50000
 /*
- * Number of retries of the check after a stop if the resource has a login session. An init script
- * often returns as soon as it has signalled its server, before the server has exited.
+ * Number of retries of the check after a stop if the resource has a login session or a guest. A
+ * script often returns as soon as it has signalled its server, before the server has exited.
  */
 #define SESSION_TRIES ((int)(PROC_REMAINING_GRACE_US / SETTLE_US))
 
@@ -59,9 +60,11 @@ struct query {
 struct items {
 	struct footprint_item *list;
 	size_t n;
-	char *text; /* the strings of the items point into `text`, `addresses` and `sessions` */
+	char *text; /* the strings of the items point into this field and the next four */
 	struct net_local_address *addresses;
 	char **sessions;
+	struct guest_claims *claims;
+	struct guest *guests;
 	/* The remaining fields are used only for a footprint file. */
 	const char *group;
 	/*
@@ -81,6 +84,8 @@ static void items_free(const struct items *items)
 	free(items->list);
 	free(items->text);
 	free(items->addresses);
+	free(items->claims);
+	free(items->guests);
 	(void)exec_env_free(items->sessions);
 }
 
@@ -212,6 +217,62 @@ static int read_kernel_items(struct items *ret)
 	if (n < 0)
 		return n;
 	return r < 0 ? r : read_login_sessions(ret);
+}
+
+/*
+ * Adds the running guests that the resource names. A strong claim is also an item itself, because
+ * its guest may appear only after the start has returned.
+ */
+static int read_claimed_guests(const struct query *query, struct items *ret)
+{
+	struct guest_claims *claims = ret->claims = calloc(1, sizeof *claims);
+	size_t n = 0, end[GUEST_CLAIMS_MAX] = {0};
+	int r = 0;
+
+	if (!claims)
+		return -ENOMEM;
+	guest_claim_declared(query->options, claims);
+	guest_claim_stopped(query->options, query->resource, claims);
+	for (size_t i = 0; r >= 0 && i < claims->n; i++) {
+		r = guest_find_running(claims->list[i].key, &ret->guests, &n);
+		end[i] = n;
+	}
+	for (size_t i = 0, k = 0; r >= 0 && i < claims->n; i++) {
+		bool strong = claims->list[i].evidence >= GUEST_STOPPED;
+		struct footprint_item item = {.kind = FOOTPRINT_GUEST,
+					      .name = "-",
+					      .source = claims->list[i].key,
+					      .named = true};
+
+		r = strong ? items_add(ret, &item) : 0;
+		for (; r >= 0 && k < end[i]; k++) {
+			item.name = ret->guests[k].cgroup;
+			item.source = ret->guests[k].key;
+			item.named = strong && !ret->guests[k].in_other_project;
+			r = items_add(ret, &item);
+		}
+	}
+	return r;
+}
+
+/* A guest whose state cannot be read counts as running. */
+static bool is_guest_running(const char *key, const char *cgroup, char ret[static PROC_TEXT_SIZE])
+{
+	_cleanup_free_ struct guest *guests = NULL;
+	char process[PROC_NAME_SIZE];
+	size_t n = 0, i = 0;
+	int r = guest_find_running(key, &guests, &n);
+
+	while (i < n && guests[i].in_other_project)
+		i++;
+	if (i < n)
+		key = guests[i].key;
+	else if (r >= 0 && !(*cgroup == '/' && proc_cgroup_is_populated(cgroup, process)))
+		return false;
+	(void)snprintf(ret, PROC_TEXT_SIZE, "%.*s guest %.40s %s", (int)strcspn(key, "/"), key,
+		       strchrnul(key, '/') + !!strchr(key, '/'),
+		       r < 0 ? "cannot be inspected" : "is still running");
+	return true;
 }
 
 /* Returns the number of the block device that `path` names, or 0 if it names none. */
@@ -363,6 +424,8 @@ static int save_footprint_file(const struct query *query, const struct items *re
 
 static bool is_same_item(const struct footprint_item *a, const struct footprint_item *b)
 {
+	if (a->kind == FOOTPRINT_GUEST)
+		return b->kind == a->kind && strcmp(a->source, b->source) == 0;
 	return a->kind == b->kind && strcmp(a->name, b->name) == 0 &&
 	       (a->kind == FOOTPRINT_ADDRESS || a->id == b->id);
 }
@@ -453,6 +516,8 @@ static bool assign_new_item_to_footprint(const struct query *query, const struct
 	if (item->kind == FOOTPRINT_SESSION)
 		return *unit ? item->candidate && proc_session_may_descend_from(item->name, unit)
 			     : !item->candidate;
+	if (item->kind == FOOTPRINT_GUEST)
+		return true;
 	if (item->kind == FOOTPRINT_AUTOMOUNT ||
 	    (item->kind == FOOTPRINT_MOUNT && is_system_mount(record, item)))
 		return false;
@@ -489,8 +554,10 @@ static int compute_footprint(const struct query *query, const struct items *reco
 		return r;
 	for_each_item (item, kernel) {
 		struct footprint_item copy = *item;
+		/* The start has adopted a guest that the stop certainly ends (G34a). */
+		bool adopted = item->kind == FOOTPRINT_GUEST && item->named;
 
-		if (r >= 0 && !find_same_item(record, item) &&
+		if (r >= 0 && (adopted || !find_same_item(record, item)) &&
 		    assign_new_item_to_footprint(query, record, &copy))
 			r = items_add(ret, &copy);
 	}
@@ -501,7 +568,8 @@ static int compute_footprint(const struct query *query, const struct items *reco
 
 static bool is_declared_by_other(const struct query *query, const struct footprint_item *item)
 {
-	return text_mentions_item(get_option(query, "others="), item);
+	return item->kind != FOOTPRINT_GUEST &&
+	       text_mentions_item(get_option(query, "others="), item);
 }
 
 static bool other_resource_claims_item(const struct query *query, const char *resource,
@@ -574,6 +642,10 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 	bool shared = false;
 	char source[PATH_MAX];
 
+	/* No other resource can excuse a guest that this one certainly stops. */
+	if (item->kind == FOOTPRINT_GUEST)
+		return is_guest_running(item->source, item->name, ret) &&
+		       (item->named || !belongs_to_other_resource(query, item));
 	for_each_item (found, kernel) {
 		bool elsewhere = same_device && found->kind == FOOTPRINT_MOUNT &&
 				 found->id == item->id && strcmp(found->source, item->source) == 0;
@@ -676,7 +748,15 @@ static const struct footprint_item *find_declared_address(const struct query *qu
 	return NULL;
 }
 
-/* Returns whether a mount, address or cgroup that the resource declares exists (G33). */
+static bool declared_guest_runs(const struct query *query, char ret[static PROC_TEXT_SIZE])
+{
+	struct guest_claims claims = {0};
+
+	guest_claim_declared(query->options, &claims);
+	return claims.n > 0 && is_guest_running(claims.list[0].key, "-", ret);
+}
+
+/* Returns whether a mount, address, cgroup or guest that the resource declares exists (G33). */
 static bool declared_item_exists(const struct query *query, const struct items *kernel,
 				 char ret[static PROC_TEXT_SIZE])
 {
@@ -691,16 +771,17 @@ static bool declared_item_exists(const struct query *query, const struct items *
 	else if (*cgroup && proc_cgroup_is_populated(cgroup, process))
 		(void)snprintf(ret, PROC_TEXT_SIZE, "process %s is in the unit's cgroup", process);
 	else
-		return false;
+		return declared_guest_runs(query, ret);
 	return true;
 }
 
 /* ---- actions, which return 0, FOOTPRINT_PRESENT or -errno ---- */
 
-static const struct footprint_item *find_session_item(const struct items *items)
+static const struct footprint_item *find_item_of_kind(const struct items *items,
+						      enum footprint_kind kind)
 {
 	for_each_item (item, items)
-		if (item->kind == FOOTPRINT_SESSION)
+		if (item->kind == kind)
 			return item;
 	return NULL;
 }
@@ -722,9 +803,15 @@ static int update_footprint_record(const struct query *query, bool before)
 	if (r >= 0)
 		r = read_kernel_items(&kernel);
 	if (r >= 0)
+		r = read_claimed_guests(query, &kernel);
+	if (r >= 0)
 		r = compute_footprint(query, &record, &kernel, &footprint);
 	if (!before && *get_option(query, "sessions="))
-		report_escaped_session(find_session_item(&footprint));
+		report_escaped_session(find_item_of_kind(&footprint, FOOTPRINT_SESSION));
+	if (!before && r >= 0 && !kernel.guests &&
+	    (*get_option(query, "guest=") || *get_option(query, "domain=")))
+		report("%s",
+		       "its guest was not found on this node, so its stop cannot be verified");
 	if (before) {
 		footprint.pending_since_us = clock_boottime().us;
 		for_each_item (item, &kernel) {
@@ -773,7 +860,7 @@ static int verify_resource_stopped(const struct query *query)
 	_cleanup_(items_free) struct items record = {0}, kernel = {0}, footprint = {0};
 	char process[PROC_NAME_SIZE] = "", evidence[PROC_TEXT_SIZE];
 	const char *cgroup = get_option(query, "cgroup=");
-	int r = load_footprint_file(query, query->resource, &record), tries;
+	int r = load_footprint_file(query, query->resource, &record), tries = SETTLE_TRIES;
 
 	if (*cgroup && proc_cgroup_is_populated(cgroup, process))
 		proc_cgroup_terminate(cgroup, *get_option(query, "urgent=")
@@ -781,6 +868,8 @@ static int verify_resource_stopped(const struct query *query)
 						      : PROC_REMAINING_GRACE_US);
 	if (r >= 0 && record.pending_since_us)
 		r = read_kernel_items(&kernel);
+	if (r >= 0 && record.pending_since_us)
+		r = read_claimed_guests(query, &kernel);
 	if (r >= 0)
 		r = compute_footprint(query, &record, &kernel, &footprint);
 	/*
@@ -793,7 +882,9 @@ static int verify_resource_stopped(const struct query *query)
 		r = save_footprint_file(query, &footprint);
 	if (r >= 0)
 		r = find_remaining_item(query, &footprint, evidence);
-	tries = find_session_item(&footprint) ? SESSION_TRIES : SETTLE_TRIES;
+	if (find_item_of_kind(&footprint, FOOTPRINT_SESSION) ||
+	    find_item_of_kind(&footprint, FOOTPRINT_GUEST))
+		tries = SESSION_TRIES;
 	for (int i = 0; r == FOOTPRINT_PRESENT && i < tries; i++) {
 		(void)usleep(SETTLE_US);
 		r = find_remaining_item(query, &footprint, evidence);
@@ -814,7 +905,8 @@ int footprint_find_recorded_item(char **argv, char ret[static PROC_TEXT_SIZE])
 	if (r >= 0 && record.n > 0)
 		r = read_kernel_items(&kernel);
 	for_each_item (item, &record)
-		if (r >= 0 && !item->baseline && (item->kind != FOOTPRINT_MOUNT || item->block) &&
+		if (r >= 0 && !item->baseline && item->kind != FOOTPRINT_GUEST &&
+		    (item->kind != FOOTPRINT_MOUNT || item->block) &&
 		    recorded_item_remains(&query, &kernel, item, ret))
 			return FOOTPRINT_PRESENT;
 	return r < 0 ? r : 0;

@@ -20,6 +20,10 @@
  *   cgroup=PATH              declared: the cgroup of a unit; `verify` terminates its processes
  *   urgent=true              these processes are killed without a grace period
  *   sessions=UNIT            the resource has no reaper: `after` reports its login sessions
+ *   guest=KEY                declared: a virtual machine or container (guest.h)
+ *   domain=PATH              declared: the libvirt domain that this file defines
+ *   unverifiable=AGENT       the resource runs a guest that has no key
+ *   stop=WORD                a word of the command that stops the resource; may be repeated
  *   word=TEXT                a parameter or argument of the resource; may be repeated
  *   script=PATH              the program that starts the resource
  *   others=LINES             mount points and addresses that other resources declare
@@ -57,11 +61,13 @@ enum footprint_kind {
 	FOOTPRINT_ADDRESS,
 	/* a logind session that was opened by su, runuser or sudo and has processes */
 	FOOTPRINT_SESSION,
+	/* a virtual machine or container; `name` is its cgroup or "-", and `source` is its key */
+	FOOTPRINT_GUEST,
 	FOOTPRINT_KINDS
 };
 
 /*
- * One item of a resource's footprint: a mount, an IP address or a login session. Paths keep the
+ * One item of a resource's footprint: a mount, an IP address, a login session or a guest. Paths keep the
  * octal escapes of /proc/self/mountinfo.
  */
 struct footprint_item {

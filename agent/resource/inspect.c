@@ -5,16 +5,21 @@
 #include "agent/resource/disk_timeout.h"
 #include "agent/resource/env.h"
 #include "agent/resource/fip_routed.h"
+#include "agent/resource/guest.h"
 #include "agent/resource/nfs.h"
 #include "agent/resource/ocf.h"
+#include "agent/resource/systemd_internal.h"
 #include "agent/resource/driver.h"
+#include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"
+#include "lib/util/systemd_bus.h"
 
 #include <dirent.h>
 
 #define TEST_US		     (10 * USEC_PER_SEC)
 #define CONNECTIONS_CHECK_US (5 * USEC_PER_SEC)
+#define UNIT_QUERY_US	     (2 * USEC_PER_SEC) /* A hung bus must not delay the check for each unit. */
 #define FILE_MAX	     ((size_t)1 << 20)
 /*
  * The recommended value of start_retries for a resource that runs drbdadm. Each retry takes at
@@ -186,6 +191,72 @@ static void inspect_nfs_server(const struct config *config, const struct resourc
 			config_warning(report, CONFIG_RESOURCE, r, "%.400s", line);
 }
 
+/* ---- guests (G34a) ---- */
+
+/* Notes the first program of a unit's ExecStart= if it leaves the work to an engine. */
+static void find_engine_client(sd_bus *bus, const char *unit, struct guest_claims *ret)
+{
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
+	_cleanup_free_ char *path = NULL;
+	const char *program;
+
+	if (sd_bus_path_encode(UNIT_PREFIX, unit, &path) >= 0 &&
+	    sd_bus_get_property(bus, MANAGER_NAME, path, SERVICE_INTERFACE, "ExecStart", NULL, &m,
+				"a(sasbttttuii)") >= 0 &&
+	    sd_bus_message_enter_container(m, 'a', NULL) > 0 &&
+	    sd_bus_message_enter_container(m, 'r', "sasbttttuii") > 0 &&
+	    sd_bus_message_read(m, "s", &program) > 0 && guest_is_remote_control(basename(program)))
+		(void)snprintf(ret->unverifiable, sizeof ret->unverifiable, "%s",
+			       basename(program));
+}
+
+static void read_guest_claims(const struct resource_config *r, const struct resource_driver *driver,
+			      struct guest_claims *ret)
+{
+	struct env_builder b = env_builder_init(NULL);
+	char **options;
+
+	driver->footprint(r, NULL, &b);
+	options = env_builder_finish(&b);
+	if (options) {
+		guest_claim_declared(options, ret);
+		guest_claim_stopped(options, r->name, ret);
+	}
+	(void)exec_env_free(options);
+}
+
+/* Warns about each resource that runs a guest which the verified stop would not find. */
+static void inspect_guests(const struct config *config, struct config_report *report)
+{
+	_cleanup_(sd_bus_close_unrefp) sd_bus *bus = NULL;
+	ha_time until = ha_time_add(clock_boottime(), UNIT_QUERY_US);
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+		struct guest_claims claims = {0};
+
+		if (!r->verify_stop || r->everywhere)
+			continue;
+		if (r->type == &resource_exec || r->type == &resource_ocf) {
+			read_guest_claims(r, r->type == &resource_exec ? &exec_driver : &ocf_driver,
+					  &claims);
+		} else if (r->type == &resource_systemd &&
+			   !ha_time_reached(until, clock_boottime()) &&
+			   (bus || systemd_bus_open(&bus) >= 0)) {
+			(void)sd_bus_set_method_call_timeout(bus, UNIT_QUERY_US);
+			find_engine_client(bus, r->type->get_unit(r), &claims);
+		}
+		if (*claims.unverifiable)
+			config_warning(
+				report, CONFIG_RESOURCE, r,
+				"Holdfast cannot verify the stop of the container or virtual "
+				"machine that is controlled with %s. If a stop leaves it "
+				"running, it can run on two nodes. See \"Containers and "
+				"virtual machines\" in resource-agents.md",
+				claims.unverifiable);
+	}
+}
+
 /* ---- DRBD resources that were set up for Pacemaker and are started by a command ---- */
 
 /* Returns whether this file mentions crm-fence-peer outside a comment. */
@@ -264,6 +335,7 @@ void resource_check_on_machine(const struct config *config, struct config_report
 	fip_routed_check_on_machine(config, report);
 	inspect_disks(config, report);
 	inspect_connections(config, report);
+	inspect_guests(config, report);
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type == &resource_nfs)
 			inspect_nfs_server(config, &config->resources[i], report);

@@ -63,6 +63,11 @@ static bool option_declares_footprint_item(const char *option)
 	       strncmp(option, "cgroup=", 7) == 0;
 }
 
+static bool option_declares_guest(const char *option)
+{
+	return strncmp(option, "guest=", 6) == 0 || strncmp(option, "domain=", 7) == 0;
+}
+
 /* Prints the mount points and addresses that `config` declares, one per line. */
 static void print_declared_items(const struct resources *r, const struct resource_config *config,
 				 FILE *out)
@@ -133,7 +138,7 @@ static void add_isolation_arguments(const struct resources *r, const struct reso
 
 /*
  * Builds the arguments of a verification job, or returns NULL if memory is short. Sets
- * *ret_declares if the resource declares a mount, an address or a cgroup.
+ * *ret_declares if the resource declares a mount, an address, a cgroup or a guest.
  */
 static char **build_footprint_argv(struct resources *r, uint16_t index, enum verify_stage stage,
 				   bool *ret_declares)
@@ -160,7 +165,8 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 		resource_get_driver(&r->ctx, resource)
 			->footprint(resource, find_driver_state(r, resource->type), &b);
 	for (size_t i = first; !b.failed && i < b.n; i++)
-		*ret_declares |= option_declares_footprint_item(b.env[i]);
+		*ret_declares |=
+			option_declares_footprint_item(b.env[i]) || option_declares_guest(b.env[i]);
 	env_add(&b, "window=%" PRIu64,
 		resource->start_timeout_us + resource->stop_timeout_us + (uint64_t)WINDOW_US);
 	add_drain_option(resource, &r->runs[index], &b);

@@ -249,3 +249,110 @@ TEST(malformed_lines)
 	EACH (line, records)
 		assert_false(footprint_parse_record(strdupa(*line), &item));
 }
+
+/* ---- guests (G34a) ---- */
+
+static int setup_guests(void **state)
+{
+	setup(state);
+	assert_int_equal(mount("run", "/run", "tmpfs", 0, NULL), 0);
+	shell("mkdir -p /run/libvirt/qemu && cp /bin/sh conmon");
+	return 0;
+}
+
+/* Runs a shell under the name `program`, with the given arguments, until the test ends. */
+static pid_t spawn_idle(uid_t user, const char *program, const char *arguments)
+{
+	int ready[2];
+	pid_t pid;
+
+	assert_int_equal(pipe(ready), 0);
+	pid = must_fork();
+	if (pid == 0) {
+		if (dup2(ready[1], STDOUT_FILENO) >= 0 && setuid(user) == 0)
+			execl("/bin/sh", "sh", "-c",
+			      format_text("exec %s -ec 'echo; kill -STOP $$' %s", program,
+					  arguments),
+			      NULL);
+		_exit(1);
+	}
+	assert_true(readable(ready[0], 5000));
+	close(ready[0]);
+	close(ready[1]);
+	return pid;
+}
+
+static pid_t start_domain(const char *name)
+{
+	pid_t pid = spawn_idle(0, "sh", format_text("-name guest=%s,debug-threads=on", name));
+
+	shell("printf %d >/run/libvirt/qemu/%s.pid", (int)pid, name);
+	return pid;
+}
+
+TEST(domain_is_remembered_without_its_definition, setup_guests, teardown)
+{
+	pid_t other = start_domain("web2"), guest;
+
+	scratch_write("vm.xml", "<domain><!-- <name>web2</name> -->\n<name>web</name>", 0644);
+	assert_no_footprint("probe", "vm", "domain=vm.xml");
+	assert_no_footprint("before", "vm", "domain=vm.xml");
+	guest = start_domain("web");
+	assert_no_footprint("after", "vm", "domain=vm.xml");
+	assert_string_equal(evidence, "");
+	assert_footprint_found("reported as stopped, but libvirt guest web is", "probe", "vm",
+			       "domain=vm.xml");
+	shell("rm vm.xml");
+	kill_child(guest);
+	guest = start_domain("web");
+	assert_footprint_found("libvirt guest web is still running", "verify", "vm",
+			       "domain=vm.xml");
+	kill_child(guest);
+	/* The PID file remains, and another process may get the number. */
+	shell("printf %d >/run/libvirt/qemu/web.pid", (int)getpid());
+	assert_no_footprint("verify", "vm", "domain=vm.xml");
+	kill_child(other);
+}
+
+TEST(start_reports_a_declared_guest_that_is_missing, setup_guests, teardown)
+{
+	assert_no_footprint("before", "shop", "guest=lxc/missing");
+	assert_no_footprint("after", "shop", "guest=lxc/missing");
+	assert_has(evidence, "its stop cannot be verified");
+}
+
+#define SCRIPT_OPTIONS "stop=/bin/sh", "stop=script", "stop=off"
+
+TEST(script_is_blamed_only_for_its_own_guests, setup_guests, teardown)
+{
+	pid_t old = start_domain("old"), adopted = start_domain("adopted"), new, stranger;
+
+	scratch_write("script",
+		      "echo stranger\ncase $1 in\noff) virsh destroy adopted; halt_all ;;\nesac\n"
+		      "halt_all() { virsh destroy old; virsh destroy new; }\n",
+		      0644);
+	assert_no_footprint("before", "vm", SCRIPT_OPTIONS);
+	new = start_domain("new");
+	stranger = start_domain("stranger");
+	assert_no_footprint("after", "vm", SCRIPT_OPTIONS);
+	assert_footprint_found("guest adopted is", "verify", "vm", SCRIPT_OPTIONS);
+	kill_child(adopted);
+	assert_footprint_found("guest new is", "verify", "vm", SCRIPT_OPTIONS);
+	kill_child(new);
+	assert_no_footprint("verify", "vm", SCRIPT_OPTIONS);
+	kill_child(old);
+	kill_child(stranger);
+}
+
+TEST(container_of_another_user_does_not_count, setup_guests, teardown)
+{
+	const char *arguments = strdupa(format_text("-c 0123abcd -n shop -p %s/pid", scratch));
+	pid_t monitor = spawn_idle(65534, "./conmon", arguments);
+
+	scratch_write("pid", format_text("%d", (int)getpid()), 0644);
+	assert_no_footprint("verify", "shop", "guest=podman/shop");
+	kill_child(monitor);
+	monitor = spawn_idle(0, "./conmon", arguments);
+	assert_footprint_found("podman guest shop is", "verify", "shop", "guest=podman/shop");
+	kill_child(monitor);
+}
