@@ -4,7 +4,7 @@ Debian's agents and engines."""
 import pytest
 
 import stock
-from machines import StockMachines
+from machines import CONFIG, StockMachines
 from test_guides import IMPORT_IMAGE
 from test_shutdown import GUEST, QEMU_CONFIG
 
@@ -41,11 +41,11 @@ def create_cluster(c, **resources):
         f'{{ name = "{name}"; autostart = false; resources = ( {{ name = "{name}"; {keys} }} ); }}'
         for name, keys in resources.items()
     )
-    c.write('n1', '/root/new.conf', CLUSTER % ', '.join(groups))
-    output = c.run('n1', 'holdfast config check /root/new.conf')
-    assert 'cannot verify' not in output
-    c.create_cluster(CLUSTER % '')
-    c.run('n1', 'holdfast config apply /root/new.conf')
+    c.write('n1', CONFIG, CLUSTER % ', '.join(groups))
+    c.run('n1', 'holdfast keygen /etc/holdfast/key')
+    assert 'cannot verify' not in c.run('n1', f'holdfast config check {CONFIG}')
+    c.run('n1', 'systemctl enable --now holdfast')
+    c.wait_members('n1', c.names)
 
 
 def agent(agent_name, **parameters):
@@ -58,11 +58,11 @@ def start(c, group):
 
 
 def stop(c, group):
-    c.run('n1', f'holdfast group stop {group} --wait --yes')
+    c.run('n1', f'holdfast group stop {group} --wait')
 
 
 def assert_stop_fails(c, group, guest):
-    c.run('n1', f'holdfast group stop {group} --wait --yes', status=1)
+    c.run('n1', f'holdfast group stop {group} --wait', status=1)
     message = c.events('n1', 'resource-stop-failed')[-1]['message']
     assert f'reported success, but {guest} is still running' in message
 
@@ -119,6 +119,10 @@ def test_docker_containers(c):
         cart='type = "exec"; start = [ "/bin/sh", "/root/cart", "start" ]; '
         'stop = [ "/bin/sh", "/root/cart", "stop" ];',
     )
+    c.write('n1', '/etc/systemd/system/box.service', '[Service]\nExecStart=docker run box\n')
+    unit = '{ type = "systemd"; name = "box"; unit = "box.service"; }'
+    c.write('n1', '/root/unit.conf', CLUSTER % f'{{ name = "g"; resources = ( {unit} ); }}')
+    assert '"box": Holdfast cannot verify' in c.run('n1', 'holdfast config check /root/unit.conf')
     for group in 'cart', 'shop', 'site':
         start(c, group)
         stop(c, group)
