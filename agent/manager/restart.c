@@ -329,8 +329,10 @@ static struct step_result check_units(const struct restart *r, const char *previ
 				unit, node);
 			continue;
 		}
+		/* A unit may be offline on purpose, for example at a standby site. */
 		if (!field_get_bool(output, "exited") ||
-		    (!result.done && (!*cause || strcmp(cause, "success") == 0)))
+		    ((!result.done || field_equals(resource, "status", "Offline")) &&
+		     (!*cause || strcmp(cause, "success") == 0)))
 			continue;
 		if (read_group(r).desired.target_state == TARGET_OFFLINE ||
 		    !get_restarted_unit(r, name))

@@ -67,8 +67,8 @@ enum footprint_kind {
 };
 
 /*
- * One item of a resource's footprint: a mount, an IP address, a login session or a guest. Paths keep the
- * octal escapes of /proc/self/mountinfo.
+ * One item of a resource's footprint: a mount, an IP address, a login session or a guest. Paths
+ * keep the octal escapes of /proc/self/mountinfo.
  */
 struct footprint_item {
 	enum footprint_kind kind;

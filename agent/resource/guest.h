@@ -23,7 +23,7 @@
 struct guest {
 	char key[GUEST_KEY_SIZE]; /* of this single guest */
 	char cgroup[512];	  /* a cgroup that holds only this guest, or "-" */
-	/* The container is of the Compose file, but its project has another name than the default. */
+	/* The container is of the Compose file, but its project has a custom name. */
 	bool in_other_project;
 };
 

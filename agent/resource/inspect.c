@@ -19,7 +19,7 @@
 
 #define TEST_US		     (10 * USEC_PER_SEC)
 #define CONNECTIONS_CHECK_US (5 * USEC_PER_SEC)
-#define UNIT_QUERY_US	     (2 * USEC_PER_SEC) /* A hung bus must not delay the check for each unit. */
+#define UNIT_QUERY_US	     (2 * USEC_PER_SEC) /* for all units together, if the bus hangs */
 #define FILE_MAX	     ((size_t)1 << 20)
 /*
  * The recommended value of start_retries for a resource that runs drbdadm. Each retry takes at

@@ -261,7 +261,8 @@ static void add_guest_options(const struct resource_config *resource, struct env
 {
 	const struct ocf_priv *priv = resource->priv;
 	const char *agent = strrchr(priv->agent, ':') + 1;
-	const char *name = ocf_get_parameter(resource, "container") ?: ocf_get_parameter(resource, "name") ?: resource->name;
+	const char *container = ocf_get_parameter(resource, "container");
+	const char *name = container ?: ocf_get_parameter(resource, "name");
 	const char *uri = ocf_get_parameter(resource, "hypervisor") ?: "qemu:///system";
 	const char *config = ocf_get_parameter(resource, "config");
 	const char *directory = ocf_get_parameter(resource, "dirpath");
@@ -276,7 +277,7 @@ static void add_guest_options(const struct resource_config *resource, struct env
 			*file == '/' ? "" : "/", file);
 	} else if (strcmp(agent, "docker") == 0 || strcmp(agent, "podman") == 0 ||
 		   strcmp(agent, "lxc") == 0) {
-		env_add(options, "guest=%s/%s", agent, name);
+		env_add(options, "guest=%s/%s", agent, name ?: resource->name);
 	} else if (fnmatch("@(VirtualDomain*|Xen|ManageVE|rkt|vmware)", agent, FNM_EXTMATCH) == 0) {
 		env_add(options, "unverifiable=%s", agent);
 	} else if (ocf_agent_path(priv->agent, path) >= 0) {

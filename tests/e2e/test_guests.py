@@ -25,7 +25,7 @@ services:
 SCRIPT = f'''#!/bin/sh
 NAME=cart
 case $1 in
-start) docker run --rm {RUN.format('$NAME')}; docker run {RUN.format('stranger')} || true ;;
+start) docker run --rm {RUN.format('$NAME')}; docker run {RUN.format('unrelated')} || true ;;
 stop) docker kill "$NAME" || true ;;
 esac
 '''
@@ -127,7 +127,7 @@ def test_docker_containers(c):
         start(c, group)
         stop(c, group)
         start(c, group)
-    c.run('n1', 'docker ps | grep stranger')
+    c.run('n1', 'docker ps | grep unrelated')
 
     c.run('n1', 'mv /srv/my-site/docker-compose.yml /root')
     name = c.run('n1', 'docker ps --format "{{.Names}}" | grep site').strip()

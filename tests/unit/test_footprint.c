@@ -325,15 +325,15 @@ TEST(start_reports_a_declared_guest_that_is_missing, setup_guests, teardown)
 
 TEST(script_is_blamed_only_for_its_own_guests, setup_guests, teardown)
 {
-	pid_t old = start_domain("old"), adopted = start_domain("adopted"), new, stranger;
+	pid_t old = start_domain("old"), adopted = start_domain("adopted"), new, unrelated;
 
 	scratch_write("script",
-		      "echo stranger\ncase $1 in\noff) virsh destroy adopted; halt_all ;;\nesac\n"
+		      "echo unrelated\ncase $1 in\noff) virsh destroy adopted; halt_all ;;\nesac\n"
 		      "halt_all() { virsh destroy old; virsh destroy new; }\n",
 		      0644);
 	assert_no_footprint("before", "vm", SCRIPT_OPTIONS);
 	new = start_domain("new");
-	stranger = start_domain("stranger");
+	unrelated = start_domain("unrelated");
 	assert_no_footprint("after", "vm", SCRIPT_OPTIONS);
 	assert_footprint_found("guest adopted is", "verify", "vm", SCRIPT_OPTIONS);
 	kill_child(adopted);
@@ -341,7 +341,7 @@ TEST(script_is_blamed_only_for_its_own_guests, setup_guests, teardown)
 	kill_child(new);
 	assert_no_footprint("verify", "vm", SCRIPT_OPTIONS);
 	kill_child(old);
-	kill_child(stranger);
+	kill_child(unrelated);
 }
 
 TEST(container_of_another_user_does_not_count, setup_guests, teardown)

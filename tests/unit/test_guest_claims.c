@@ -100,7 +100,8 @@ TEST(stock_agents_name_no_guests)
 	if (glob("/usr/lib/ocf/resource.d/heartbeat/*", 0, NULL, &agents) != 0)
 		skip();
 	for (char **path = agents.gl_pathv; *path; path++)
-		if (!strstr(" docker docker-compose podman lxc VirtualDomain Xen ManageVE rkt vmware ",
+		if (!strstr(" docker docker-compose podman lxc VirtualDomain Xen ManageVE rkt "
+			    "vmware ",
 			    format_text(" %s ", basename(*path))))
 			assert_stop("", format_text("stop=%s", *path), "stop=stop");
 	globfree(&agents);
@@ -110,10 +111,11 @@ static const char *check_resource(const char *keys)
 {
 	static struct config_report report;
 	struct config *config = NULL;
-	const char *text = format_text(
-		"cluster = { name = \"c\"; }; nodes = ( { name = \"n\"; links = [ \"10.0.0.1\" ]; } );"
-		"groups = ( { name = \"g\"; resources = ( { name = \"r\"; %s } ); } );",
-		keys);
+	const char *text =
+		format_text("cluster = { name = \"c\"; };"
+			    "nodes = ( { name = \"n\"; links = [ \"10.0.0.1\" ]; } );"
+			    "groups = ( { name = \"g\"; resources = ( { name = \"r\"; %s } ); } );",
+			    keys);
 
 	assert_int_equal(config_load_text("test", text, &config, &report), 0);
 	report = (struct config_report){0};
