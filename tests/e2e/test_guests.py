@@ -20,6 +20,8 @@ services:
   web:
     image: {IMAGE}
     network_mode: host
+    command: /busybox sleep 9999
+    stop_signal: SIGKILL
 '''
 # The start also stands for a user who starts an unrelated container at the same moment.
 SCRIPT = f'''#!/bin/sh
