@@ -95,15 +95,15 @@ static void append(char word[static WORD_SIZE], const char *text, size_t n)
 	if (used + n < WORD_SIZE)
 		(void)snprintf(word + used, WORD_SIZE - used, "%.*s", (int)n, text);
 	else
-		(void)strcpy(word, UNKNOWN);
+		memcpy(word, UNKNOWN, sizeof UNKNOWN);
 }
 
 /* The last word of a command that is too long is unknown. */
 static char *add_word(struct command *command)
 {
 	if (command->n == WORDS_MAX)
-		return strcpy(command->word[WORDS_MAX - 1], UNKNOWN);
-	return strcpy(command->word[command->n++], "");
+		return memcpy(command->word[WORDS_MAX - 1], UNKNOWN, sizeof UNKNOWN);
+	return memset(command->word[command->n++], 0, 1);
 }
 
 /*
@@ -414,7 +414,7 @@ static void run_command(struct script *s, const struct command *raw)
 
 	expand_command(s, raw, &c);
 	if (c.n == 2 && strcmp(c.word[0], "cd") == 0) {
-		(void)strcpy(s->directory, c.word[1]);
+		memcpy(s->directory, c.word[1], sizeof s->directory);
 		for (size_t n = strlen(s->directory); n > 1 && s->directory[n - 1] == '/'; n--)
 			s->directory[n - 1] = '\0';
 	} else if (c.n > 0) {
