@@ -15,10 +15,9 @@ struct survey {
 	struct service service;
 	const json_t *group;
 	json_t *units; /* the names of the service's units */
-	/* The output of "check-standby" for each unit on each standby, with "node" and "unit". */
+	/* The pages of "check-standby" for each unit on each standby, with "node" and "unit". */
 	json_t *reports;
 	unsigned int unchecked; /* how many of those are missing */
-	json_int_t omitted;
 };
 
 /* `name` is that of a unit, or the name under which `service add` has added it. */
@@ -66,26 +65,26 @@ static void find_units(struct survey *v, const char *name)
 			      field_get_string(v->group, "name"));
 }
 
-static void ask_standby(struct survey *v, const char *node, json_t *input)
+static void ask_standby(struct survey *v, const char *node, const char *unit, json_t *input)
 {
-	json_t *unit;
-	size_t i;
+	json_int_t offset = 0;
 
-	json_array_foreach (v->units, i, unit) {
-		json_t *report =
-			json_deep_copy(service_run_step(&v->service, node, json_string_value(unit),
-							"check-standby", json_incref(input)));
+	do {
+		json_t *report;
 
+		(void)json_object_set_new(input, "offset", json_integer(offset));
+		report = json_deep_copy(service_run_step(&v->service, node, unit, "check-standby",
+							 json_incref(input)));
+		offset = field_get_int(report, "next");
 		if (!field_get_bool(report, "compared")) {
 			text_printf(v->service.cli->err, "%s: cannot compare %s with %s.\n", node,
-				    json_string_value(unit), field_get_string(v->group, "current"));
+				    unit, field_get_string(v->group, "current"));
 			v->unchecked++;
 		}
-		if (json_object_update_new(
-			    report, json_pack("{s:s, s:O}", "node", node, "unit", unit)) == 0)
+		if (json_object_update_new(report, json_pack("{s:s, s:s, s:[]}", "node", node,
+							     "unit", unit, "ids")) == 0)
 			(void)json_array_append_new(v->reports, report);
-		v->omitted += field_get_int(report, "omitted");
-	}
+	} while (offset);
 }
 
 static struct survey survey_standbys(struct cli *cli, const char *name, json_t *input)
@@ -95,8 +94,10 @@ static struct survey survey_standbys(struct cli *cli, const char *name, json_t *
 
 	find_units(&v, name);
 	field_each (node, v.group, "nodes")
-		if (!field_equals(v.group, "current", json_string_value(node)))
-			ask_standby(&v, json_string_value(node), input);
+		for (size_t i = 0; i < json_array_size(v.units); i++)
+			if (!field_equals(v.group, "current", json_string_value(node)))
+				ask_standby(&v, json_string_value(node),
+					    json_string_value(json_array_get(v.units, i)), input);
 	return v;
 }
 
@@ -116,43 +117,38 @@ static json_t *finding_to_json(const json_t *report, const json_t *finding)
 
 static void print_finding(const json_t *finding, FILE *out)
 {
+	_cleanup_free_ char *detail = strdup(field_get_string(finding, "detail"));
+	char *rest = detail;
+
 	text_printf(out, "%s: %s%s\n", field_get_string(finding, "node"),
 		    field_get_string(finding, "text"),
 		    field_get_bool(finding, "accepted") ? " (accepted)" : "");
-	for (const char *line = field_get_string(finding, "detail"); *line;) {
-		int n = (int)strcspn(line, "\n");
-
-		text_printf(out, "  %.*s\n", n, line);
-		line += n + (line[n] == '\n');
-	}
+	while (rest && *rest)
+		text_printf(out, "  %s\n", strsep(&rest, "\n"));
 }
 
 /* The owner stores them too, because it will be a standby after a move. */
-static void accept_findings(struct survey *v, json_t *ids)
+static void accept_findings(struct survey *v, const json_t *report)
 {
 	const json_t *node;
-	json_t *list;
-	const char *unit;
 
 	field_each (node, v->group, "nodes")
-		json_object_foreach (ids, unit, list) {
-			v->unchecked += !service_run_step(&v->service, json_string_value(node),
-							  unit, "accept-findings",
-							  json_pack("{s:O}", "ids", list));
-		}
+		if (json_array_size(field_get_array(report, "ids")) &&
+		    !service_run_step(&v->service, json_string_value(node),
+				      field_get_string(report, "unit"), "accept-findings",
+				      json_pack("{s:O}", "ids", json_object_get(report, "ids"))))
+			v->unchecked++;
 }
 
 enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 {
 	struct survey v = survey_standbys(cli, args->arg[0], json_object());
-	json_t *all = json_array(), *ids = json_object(), *report;
+	json_t *all = json_array(), *report;
 	FILE *out = cli_progress_stream(cli);
 	const json_t *finding;
 	size_t i, open = 0;
 
 	json_array_foreach (v.reports, i, report) {
-		const char *unit = field_get_string(report, "unit");
-
 		field_each (finding, report, "findings") {
 			(void)json_array_append_new(all, finding_to_json(report, finding));
 			if (!cli->json || cli_has_option(args, "accept"))
@@ -160,34 +156,31 @@ enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 			if (field_get_bool(finding, "accepted") ||
 			    field_equals(finding, "kind", "note"))
 				continue;
-			if (!json_object_get(ids, unit))
-				(void)json_object_set_new(ids, unit, json_array());
-			(void)json_array_append(json_object_get(ids, unit),
+			(void)json_array_append(json_object_get(report, "ids"),
 						json_object_get(finding, "id"));
 			open++;
 		}
 	}
-	if (v.omitted)
-		text_printf(out, "%lld more findings will be shown after these.\n", v.omitted);
 	fflush(out);
 	if (open && cli_has_option(args, "accept")) {
 		confirm_unless_yes(cli, args, "Accept these findings");
-		accept_findings(&v, ids);
+		json_array_foreach (v.reports, i, report) {
+			accept_findings(&v, report);
+		}
 		open = 0;
 	}
 	if (cli->json)
-		(void)cli_print_json(cli,
-				     json_pack("{s:s, s:o, s:b}", "owner",
-					       field_get_string(v.group, "current"), "findings",
-					       all, "complete", !v.unchecked && !v.omitted));
+		(void)cli_print_json(cli, json_pack("{s:s, s:o, s:b}", "owner",
+						    field_get_string(v.group, "current"),
+						    "findings", all, "complete", !v.unchecked));
 	else if (open)
 		text_printf(out,
 			    "To copy the files from %s: holdfast service sync %s\n"
 			    "To keep things as they are: holdfast service check %s --accept\n",
 			    field_get_string(v.group, "current"), args->arg[0], args->arg[0]);
-	else if (!v.unchecked && !v.omitted)
+	else if (!v.unchecked)
 		text_printf(out, "The standbys of %s have no unaccepted findings.\n", args->arg[0]);
-	return open || v.unchecked || v.omitted ? CLI_FAILED : CLI_OK;
+	return open || v.unchecked ? CLI_FAILED : CLI_OK;
 }
 
 /* ---- service sync ---- */
@@ -209,7 +202,7 @@ static json_t *read_paths(struct cli *cli, const struct cli_args *args)
 }
 
 /* Prints the changes, and adds their "ids" to each report. Two units may share a file. */
-static json_t *preview_changes(const struct survey *v, bool with_accepted, FILE *out)
+static json_t *preview_changes(const struct survey *v, bool named, FILE *out)
 {
 	json_t *changes = json_array(), *seen = json_object(), *report;
 	const json_t *finding;
@@ -217,18 +210,24 @@ static json_t *preview_changes(const struct survey *v, bool with_accepted, FILE 
 	size_t i;
 
 	json_array_foreach (v->reports, i, report) {
-		json_t *ids = json_array();
+		json_t *ids = json_object_get(report, "ids");
 
-		(void)json_object_set_new(report, "ids", ids);
 		field_each (finding, report, "findings") {
 			(void)snprintf(key, sizeof key, "%s %s", field_get_string(report, "node"),
 				       field_get_string(finding, "id"));
-			if ((field_get_bool(finding, "accepted") && !with_accepted) ||
+			if ((field_get_bool(finding, "accepted") && !named) ||
 			    json_object_get(seen, key))
 				continue;
 			(void)json_object_set_new(seen, key, json_true());
 			if (!json_object_get(finding, "path")) {
 				text_printf(out, "%s: %s; a copy cannot correct that\n",
+					    field_get_string(report, "node"),
+					    field_get_string(finding, "text"));
+				continue;
+			}
+			if (field_get_bool(finding, "guessed") && !named) {
+				text_printf(out,
+					    "%s: %s; to copy it, add its path to this command\n",
 					    field_get_string(report, "node"),
 					    field_get_string(finding, "text"));
 				continue;
@@ -288,12 +287,10 @@ enum cli_exit cli_service_sync(struct cli *cli, const struct cli_args *args)
 		text_printf(out, json_array_size(changes) ? "Nothing was changed.\n"
 							  : "No file needs to be copied.\n");
 	}
-	if (v.unchecked || (apply && v.omitted))
+	if (v.unchecked)
 		cli_fail_exit(cli, CLI_FAILED, "Incomplete",
 			      "some files may still differ from those of %s. Repeat this command",
 			      owner);
-	if (v.omitted)
-		text_printf(out, "%lld more findings will be shown after these.\n", v.omitted);
 	return !cli->json ? CLI_OK
 			  : cli_print_json(cli, json_pack("{s:s, s:o, s:b, s:o}", "owner", owner,
 							  "changes", changes, "applied", apply,

@@ -335,17 +335,12 @@ static json_t *try_known_check(struct search *s, const json_t *keys)
 /* Replaces the argument %I as systemd does, so that each instance of a template checks itself. */
 static void insert_instance(json_t *command, const char *unit)
 {
-	const char *at = strchrnul(unit, '@'), *suffix = strrchr(at, '.') ?: at;
-	_cleanup_free_ char *instance =
-		check_alloc(suffix > at ? strndup(at + 1, (size_t)(suffix - at - 1)) : strdup(""));
 	json_t *word;
 	size_t i;
 
-	for (char *c = instance; (c = strchr(c, '-'));)
-		*c = '/';
 	json_array_foreach (command, i, word) {
-		if (strcmp(json_string_value(word), "%I") == 0)
-			(void)json_string_set(word, instance);
+		(void)json_array_set_new(command, i,
+					 unit_insert_instance(unit, json_string_value(word)));
 	}
 }
 

@@ -57,6 +57,8 @@ bool unit_get_bool(const char *unit, const char *property);
 /* Returns a message at the first element of an array property, or NULL. The caller frees it. */
 sd_bus_message *unit_open_array(const char *unit, const char *interface, const char *property,
 				const char *type);
+/* Replaces %I in `text` with the unit's instance name, with slashes for its dashes. */
+json_t *unit_insert_instance(const char *unit, const char *text);
 bool unit_has_suffix(const char *unit, const char *suffix);
 bool unit_is_running(const char *unit);
 /* Returns whether `systemctl disable` would keep the unit from starting at boot. */

@@ -7,6 +7,7 @@
 #include "lib/util/local_path.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <glob.h>
@@ -14,6 +15,7 @@
 #include <sys/stat.h>
 
 #define FILES_MAX	   5000
+#define BYTES_MAX	   ((size_t)64 << 20)
 #define PATH_LENGTH_MAX	   300
 #define COMMAND_TIMEOUT_US (10 * USEC_PER_SEC)
 /*
@@ -39,7 +41,7 @@
 enum origin {
 	TREE,	     /* a file, or a directory with everything in it */
 	SINGLE,	     /* a file or a link */
-	INCLUDED,    /* a file that a line of the configuration includes */
+	INCLUDED,    /* like TREE, but the configuration includes it or links to it */
 	CERTIFICATE, /* a file that the configuration names, if it has a key or a certificate */
 	ANCESTOR,    /* a directory that a copy may have to create */
 };
@@ -48,11 +50,14 @@ struct collection {
 	const struct standby *s;
 	struct manifest *manifest;
 	json_t *queue; /* of [path, origin] */
+	size_t bytes;  /* read so far */
 };
 
 static void enqueue(struct collection *c, const char *path, enum origin origin)
 {
-	if (*path == '/' && json_array_size(c->queue) < (size_t)4 * FILES_MAX)
+	if (json_array_size(c->queue) == (size_t)4 * FILES_MAX)
+		c->manifest->truncated = true;
+	else if (*path == '/')
 		(void)json_array_append_new(c->queue, json_pack("[s, i]", path, origin));
 }
 
@@ -61,27 +66,43 @@ static void enqueue_matches(struct collection *c, const char *pattern, enum orig
 	_cleanup_(globfree) glob_t paths = {0};
 	char real[PATH_MAX];
 
+	/* A pattern without a match is kept, because it matters who could create one. */
 	if (local_path_resolve(c->s->mounts, pattern, real))
-		(void)glob(pattern, GLOB_NOESCAPE, NULL, &paths);
+		(void)glob(pattern, GLOB_NOESCAPE | GLOB_NOCHECK, NULL, &paths);
 	for (size_t i = 0; i < paths.gl_pathc; i++)
 		enqueue(c, paths.gl_pathv[i], origin);
 }
 
+static bool matches_key(const struct collection *c, const char *key, const char *path)
+{
+	const json_t *pattern;
+
+	field_each (pattern, c->s->profile, key)
+		if (fnmatch(json_string_value(pattern), path, FNM_LEADING_DIR) == 0)
+			return true;
+	return false;
+}
+
+static bool is_packaged(const char *path)
+{
+	static char *const directories[] = {"/usr", "/lib", "/bin", "/sbin", NULL};
+
+	return local_path_is_in_any(directories, path) && strncmp(path, "/usr/local/", 11) != 0;
+}
+
+/* The versions of the packages stand for their files. */
 static bool is_excluded(const struct collection *c, const char *path)
 {
 	/* Files of editors and package managers, and places without lasting configuration. */
-	static const char *const patterns[] = {"*/.*.sw?", "*/.git",   "*~",	    "*.dpkg-*",
-					       "*.ucf-*",  "*.rpmnew", "*.rpmsave", "/dev",
-					       "/proc",	   "/run",     "/sys",	    "/tmp"};
-	const json_t *pattern;
+	static const char *const patterns[] = {"*/.*.sw?",   "*/.git",	 "*~",	      "*.dpkg-*",
+					       "*.ucf-*",    "*.rpmnew", "*.rpmsave", "/dev",
+					       "/proc",	     "/run",	 "/sys",      "/tmp",
+					       "/var/cache", "*/log",	 "*/logs",    "*.log"};
 
 	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
 		if (fnmatch(patterns[i], path, FNM_LEADING_DIR) == 0)
 			return true;
-	field_each (pattern, c->s->profile, "not_configuration")
-		if (fnmatch(json_string_value(pattern), path, FNM_LEADING_DIR) == 0)
-			return true;
-	return strlen(path) > PATH_LENGTH_MAX;
+	return is_packaged(path) || matches_key(c, "data", path) || strlen(path) > PATH_LENGTH_MAX;
 }
 
 /* ---- references ---- */
@@ -101,16 +122,18 @@ json_t *manifest_find_references(char *text)
 	char *line, *word;
 
 	while ((line = strsep(&text, "\n"))) {
-		bool includes;
+		bool includes = false;
 
 		line += strspn(line, " \t");
 		if (*line == ';' || strncmp(line, "//", 2) == 0)
 			continue;
 		line[strcspn(line, "#")] = '\0';
-		includes = strncasecmp(line + (*line == '!'), "include", strlen("include")) == 0;
-		while ((word = strsep(&line, " \t\r\"'=<>,;:()")))
+		while ((word = strsep(&line, " \t\r\"'=<>,;:()!$"))) {
+			includes |= strncasecmp(word, "include", strlen("include")) == 0;
 			if (*word == '/' && word[1] != '/' && !field_get_bool(paths, word))
 				(void)json_object_set_new(paths, word, json_boolean(includes));
+			includes &= *word != '/';
+		}
 	}
 	return paths;
 }
@@ -131,7 +154,7 @@ static void enqueue_references(struct collection *c, char *text)
 
 /* ---- files ---- */
 
-static void enqueue_children(struct collection *c, const struct place *p)
+static void enqueue_children(struct collection *c, const struct place *p, enum origin origin)
 {
 	int fd = openat(p->directory, p->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	DIR *directory = fd < 0 ? NULL : check_alloc(fdopendir(fd));
@@ -141,7 +164,7 @@ static void enqueue_children(struct collection *c, const struct place *p)
 	while (directory && (child = readdir(directory))) {
 		(void)snprintf(path, sizeof path, "%s/%s", p->path, child->d_name);
 		if (strcmp(child->d_name, ".") != 0 && strcmp(child->d_name, "..") != 0)
-			enqueue(c, path, TREE);
+			enqueue(c, path, origin);
 	}
 	if (directory)
 		(void)closedir(directory);
@@ -176,18 +199,19 @@ static bool links_to_certificate(const struct collection *c, const struct place 
 static bool is_wanted(const struct collection *c, const struct place *p, const struct stat *st,
 		      enum origin origin)
 {
-	const json_t *known = json_object_get(c->manifest->files, p->path);
+	const json_t *known =
+		field_get_object(json_object_get(c->manifest->files, p->path), "listing");
 
+	/* A path is visited again only for a stronger reason. */
 	if (is_excluded(c, p->path) ||
-	    (known && (origin >= INCLUDED || !field_get_bool(known, "referenced"))))
+	    (known && !(origin < INCLUDED && field_get_bool(known, "referenced")) &&
+	     !(origin == INCLUDED && field_get_bool(known, "ancestor"))))
 		return false;
 	if (S_ISDIR(st->st_mode))
-		return origin == TREE || origin == ANCESTOR;
+		return origin != SINGLE && origin != CERTIFICATE;
 	if (origin != CERTIFICATE)
 		return true;
-	/* A log can contain a certificate too. */
-	return S_ISLNK(st->st_mode) ? links_to_certificate(c, p)
-				    : st->st_size < (1 << 20) && !strstr(p->path, "/log");
+	return S_ISLNK(st->st_mode) ? links_to_certificate(c, p) : st->st_size < (1 << 20);
 }
 
 static void follow_entry(struct collection *c, const struct place *p, const json_t *entry,
@@ -195,15 +219,50 @@ static void follow_entry(struct collection *c, const struct place *p, const json
 {
 	char path[2 * PATH_MAX];
 
-	if (field_equals(entry, "type", "directory") && origin == TREE)
-		enqueue_children(c, p);
-	/* The packages' versions stand for the files in /usr. */
+	if (field_equals(entry, "type", "directory") && origin != ANCESTOR)
+		enqueue_children(c, p, origin);
 	if (field_equals(entry, "type", "link") && p->writer == ROOT_ONLY &&
-	    !strstr(get_target(p, entry, path), "/usr/"))
-		enqueue(c, path, origin == CERTIFICATE ? CERTIFICATE : INCLUDED);
+	    field_equals(entry, "user", "root"))
+		enqueue(c, get_target(p, entry, path),
+			origin == CERTIFICATE ? CERTIFICATE : INCLUDED);
 	(void)snprintf(path, sizeof path, "%.*s", (int)(p->name - p->path - 1), p->path);
 	if (strrchr(path, '/') > path && !json_object_get(c->manifest->files, path))
 		enqueue(c, path, ANCESTOR);
+}
+
+static json_t *describe_listing(const struct place *p, const struct stat *st, enum origin origin)
+{
+	bool referenced = origin >= INCLUDED;
+	bool is_mount = !S_ISLNK(st->st_mode) && path_is_mount_point(p->path);
+	size_t n = is_mount ? strlen(p->path) : p->mount_length;
+
+	return json_pack("{s:b, s:b, s:b, s:o*}", "referenced", referenced, "ancestor",
+			 origin == ANCESTOR, "guessed",
+			 referenced && (place_add_writers(p->writer, st) != ROOT_ONLY ||
+					strncmp(p->path, "/etc/", strlen("/etc/")) != 0),
+			 "mount", n ? json_stringn(p->path, n) : NULL);
+}
+
+/*
+ * Opens a path, and returns whether it exists. The server may read a file that is excluded or not
+ * yet there, so the accounts that could write it count in any case.
+ */
+static bool open_and_add_writers(struct collection *c, const char *path, enum origin origin,
+				 struct place *p, struct stat *st)
+{
+	int r = place_open(c->s->mounts, path, p);
+	bool exists = r >= 0 && fstatat(p->directory, p->name, st, AT_SYMLINK_NOFOLLOW) == 0;
+	uid_t *writer = &c->manifest->writer;
+
+	if (r == -EXDEV || matches_key(c, "not_configuration", p->path))
+		return false;
+	if (origin <= INCLUDED)
+		*writer = r == -ELOOP
+				  ? MANY_WRITERS
+				  : place_add_writers(*writer, &(struct stat){.st_uid = p->writer});
+	if (origin <= INCLUDED && exists && !S_ISCHR(st->st_mode))
+		*writer = place_add_writers(*writer, st);
+	return exists;
 }
 
 static void add_path(struct collection *c, const char *path, enum origin origin)
@@ -212,43 +271,24 @@ static void add_path(struct collection *c, const char *path, enum origin origin)
 	_cleanup_free_ char *data = NULL;
 	json_auto_t *entry = NULL;
 	struct stat st;
-	size_t n;
+	size_t n = 0;
 
-	if (place_open(c->s->mounts, path, &p) < 0 ||
-	    fstatat(p.directory, p.name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
-	    !is_wanted(c, &p, &st, origin))
+	if (!open_and_add_writers(c, path, origin, &p, &st) || !is_wanted(c, &p, &st, origin))
 		return;
 	entry = place_read_entry(&p, &data, &n);
+	c->bytes += n;
 	if (!entry || (origin == CERTIFICATE && data && !is_certificate(p.path, data)))
 		return;
-	if (origin >= INCLUDED)
-		(void)json_object_set_new(entry, "referenced", json_true());
-	if (!S_ISLNK(st.st_mode) && path_is_mount_point(p.path))
-		p.mount_length = strlen(p.path);
-	if (p.mount_length)
-		(void)json_object_set_new(entry, "mount", json_stringn(p.path, p.mount_length));
-	if (json_object_size(c->manifest->files) == FILES_MAX)
-		step_fail("%s has more than %d configuration files", c->s->unit, FILES_MAX);
+	(void)json_object_set_new(entry, "listing", describe_listing(&p, &st, origin));
 	(void)json_object_set(c->manifest->files, p.path, entry);
-	if (origin <= INCLUDED) {
-		const struct stat parents = {.st_uid = p.writer};
-
-		c->manifest->writer =
-			place_add_writers(place_add_writers(c->manifest->writer, &parents), &st);
-	}
+	if (json_object_size(c->manifest->files) > FILES_MAX || c->bytes > BYTES_MAX)
+		c->manifest->truncated = true;
 	follow_entry(c, &p, entry, origin);
 	if (data && origin != CERTIFICATE && place_add_writers(p.writer, &st) == ROOT_ONLY)
 		enqueue_references(c, data);
 }
 
 /* ---- the unit and its packages ---- */
-
-static bool is_packaged(const char *path)
-{
-	static char *const directories[] = {"/usr", "/lib", "/bin", "/sbin", NULL};
-
-	return local_path_is_in_any(directories, path) && strncmp(path, "/usr/local/", 11) != 0;
-}
 
 /* systemd looks for a program without a path in these directories. */
 static json_t *find_program(const char *name)
@@ -269,8 +309,7 @@ static json_t *find_program(const char *name)
 static bool is_configuration_argument(const char *path)
 {
 	return strncmp(path, "/etc/", strlen("/etc/")) == 0 ||
-	       (!is_packaged(path) &&
-		fnmatch("*.@(cfg|conf|ini|toml|yaml|yml)", path, FNM_EXTMATCH) == 0);
+	       fnmatch("*.@(cfg|conf|ini|toml|yaml|yml)", path, FNM_EXTMATCH) == 0;
 }
 
 static void enqueue_unit_files(struct collection *c, const char *file, const json_t *command)
@@ -285,14 +324,13 @@ static void enqueue_unit_files(struct collection *c, const char *file, const jso
 
 	(void)json_array_append_new(drop_ins, json_string(file));
 	json_array_foreach (drop_ins, i, word) {
-		if (!is_packaged(json_string_value(word)))
-			enqueue(c, json_string_value(word), SINGLE);
+		enqueue(c, json_string_value(word), SINGLE);
 	}
 	while (m && sd_bus_message_read(m, "(sb)", &path, &optional) > 0)
 		enqueue_matches(c, path, SINGLE);
 	json_array_foreach (command, i, word) {
 		path = strchrnul(json_string_value(word), '/');
-		if (i == 0 ? !is_packaged(path) : is_configuration_argument(path))
+		if (i == 0 || is_configuration_argument(path))
 			enqueue(c, path, SINGLE);
 	}
 }
@@ -344,6 +382,22 @@ static void enqueue_namesakes(struct collection *c)
 	}
 }
 
+/* A link at the top stands for the directory to which it leads. */
+static void enqueue_from_profile(struct collection *c, const char *pattern)
+{
+	_cleanup_(place_close) struct place p = {.directory = -1};
+	json_auto_t *path = unit_insert_instance(c->s->unit, pattern);
+	json_auto_t *inside = json_sprintf("%s/name", json_string_value(path) ?: "");
+
+	if (!path || !inside)
+		return;
+	enqueue_matches(c, json_string_value(path), TREE);
+	if (place_open(c->s->mounts, json_string_value(inside), &p) == 0) {
+		*strrchr(p.path, '/') = '\0';
+		enqueue(c, p.path, TREE);
+	}
+}
+
 void manifest_collect(const struct standby *s, struct manifest *ret)
 {
 	const char *source = unit_get_string(s->unit, UNIT_INTERFACE, "SourcePath");
@@ -351,12 +405,13 @@ void manifest_collect(const struct standby *s, struct manifest *ret)
 		*source ? source : unit_get_string(s->unit, UNIT_INTERFACE, "FragmentPath");
 	json_auto_t *queue = json_array(), *command = unit_list_start_words(s->unit);
 	bool guess = !json_object_get(s->profile, "configuration");
-	struct collection c = {s, ret, queue};
+	struct collection c = {s, ret, queue, 0};
 	const json_t *item;
 
-	*ret = (struct manifest){check_alloc(json_object()), check_alloc(json_object()), ROOT_ONLY};
+	*ret = (struct manifest){.files = check_alloc(json_object()),
+				 .packages = check_alloc(json_object())};
 	field_each (item, s->profile, "configuration")
-		enqueue_matches(&c, json_string_value(item), TREE);
+		enqueue_from_profile(&c, json_string_value(item));
 	if (guess)
 		enqueue_namesakes(&c);
 	if (json_array_size(command))
@@ -366,9 +421,11 @@ void manifest_collect(const struct standby *s, struct manifest *ret)
 	if (container_is_engine_unit(s->unit))
 		enqueue_compose_files(&c);
 	add_packages(&c, file, json_string_value(json_array_get(command, 0)) ?: "", guess);
-	for (size_t i = 0; (item = json_array_get(queue, i)); i++)
+	for (size_t i = 0; !ret->truncated && (item = json_array_get(queue, i)); i++)
 		add_path(&c, json_string_value(json_array_get(item, 0)),
 			 (enum origin)json_integer_value(json_array_get(item, 1)));
+	if (ret->truncated)
+		ret->writer = MANY_WRITERS;
 }
 
 void manifest_free(const struct manifest *manifest)

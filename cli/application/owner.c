@@ -4,12 +4,15 @@
 #include "include/varlink.h"
 #include "lib/util/file.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <pwd.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #define CALL_TIMEOUT_US (15 * USEC_PER_SEC)
 #define PAGE_BYTES	(28 * 1024)
+#define LOOKUPS_MAX	64 /* in one call */
 #define ACCOUNTS_MAX	32
 #define COMMAND_MAX	4096
 #define UID_NOBODY	65534
@@ -68,14 +71,41 @@ static json_t *list_accounts(const struct standby *s)
 bool process_get_fingerprint(pid_t pid, char ret[static FINGERPRINT_SIZE])
 {
 	_cleanup_free_ char *command = NULL;
+	json_auto_t *identity = NULL;
+	const struct passwd *account;
 	char path[40];
+	struct stat st;
 	size_t n = 0;
 
 	(void)snprintf(path, sizeof path, "/proc/%d/cmdline", pid);
 	if (file_load(path, COMMAND_MAX, &command, &n, NULL) < 0 || n == 0)
 		return false;
 	fingerprint_data(command, n, ret);
+	/* Any user can imitate a command line. */
+	*strrchr(path, '/') = '\0';
+	account = stat(path, &st) == 0 ? getpwuid(st.st_uid) : NULL;
+	identity = json_pack("[s, s]", ret, account ? account->pw_name : "");
+	fingerprint_json(identity, ret);
 	return true;
+}
+
+static json_t *read_entries(const struct standby *s, const json_t *input)
+{
+	json_t *entries = json_object();
+	const json_t *path;
+
+	field_each (path, input, "paths") {
+		_cleanup_(place_close) struct place p = {.directory = -1};
+		int r = place_open(s->mounts, json_string_value(path) ?: "", &p);
+		json_t *entry = r < 0 ? NULL : place_read_entry(&p, NULL, NULL);
+
+		if (r >= 0 && faccessat(p.directory, p.name, F_OK, AT_SYMLINK_NOFOLLOW) < 0)
+			r = -errno;
+		if (entry || r == -ENOENT || r == -ENOTDIR || r == -ELOOP)
+			(void)json_object_set_new(entries, json_string_value(path),
+						  entry ?: json_null());
+	}
+	return json_pack("{s:o}", "files", entries);
 }
 
 static json_t *describe_service(const struct standby *s, const struct manifest *manifest)
@@ -95,13 +125,20 @@ json_t *owner_describe(const struct standby *s, const json_t *input)
 {
 	_cleanup_(manifest_free) struct manifest manifest = {0};
 	json_int_t offset = field_get_int(input, "offset"), index = 0;
-	json_t *reply, *page = json_object(), *entry;
+	json_t *reply, *page, *entry;
 	char fingerprint[FINGERPRINT_SIZE];
 	const char *path;
 	size_t bytes = 0;
 
+	/* The standby has given up by then, and holdfastd runs only a few steps at a time. */
+	(void)alarm(CALL_TIMEOUT_US / USEC_PER_SEC);
+	if (json_object_get(input, "paths"))
+		return read_entries(s, input);
 	manifest_collect(s, &manifest);
+	if (manifest.truncated)
+		step_fail("it has too many files");
 	fingerprint_json(manifest.files, fingerprint);
+	page = json_object();
 	reply = offset ? json_object() : describe_service(s, &manifest);
 	json_object_foreach (manifest.files, path, entry) {
 		json_auto_t *pair = json_pack("[s, O]", path, entry);
@@ -128,7 +165,6 @@ json_t *owner_run_step(const struct standby *s, const char *step, json_t *input)
 		json_pack("{s:s, s:s, s:o}", "unit", s->unit, "step", step, "input", input);
 	json_auto_t *reply = NULL;
 	char errmsg[VARLINK_HOST_ERROR_SIZE];
-	json_t *output;
 
 	if (!*owner ||
 	    (!client && varlink_client_connect_host(field_get_string(s->context, "socket"), owner,
@@ -136,10 +172,7 @@ json_t *owner_run_step(const struct standby *s, const char *step, json_t *input)
 	    varlink_client_call(client, "UnitStep", json_incref(parameters), CALL_TIMEOUT_US,
 				&reply) < 0)
 		return NULL;
-	output = json_object_get(reply, "output");
-	if (json_object_get(output, "failure"))
-		step_fail("on %s: %s", owner, field_get_string(output, "failure"));
-	return json_incref(output);
+	return json_incref(json_object_get(reply, "output"));
 }
 
 json_t *owner_fetch_description(const struct standby *s, const json_t *files)
@@ -168,4 +201,28 @@ json_t *owner_fetch_description(const struct standby *s, const json_t *files)
 		more = field_get_bool(page, "more");
 	}
 	return json_incref(description);
+}
+
+bool owner_look_up(const struct standby *s, json_t *ours, json_t *theirs)
+{
+	json_auto_t *paths = json_array();
+	size_t left = json_object_size(ours);
+	const char *path;
+	json_t *entry;
+
+	json_object_foreach (ours, path, entry) {
+		json_auto_t *reply = NULL;
+
+		/* An empty directory does no harm, and may still hold excluded files. */
+		if (!json_object_get(theirs, path) && !field_equals(entry, "type", "directory") &&
+		    !field_get_bool(field_get_object(entry, "listing"), "referenced"))
+			(void)json_array_append_new(paths, json_string(path));
+		if (json_array_size(paths) < (--left ? LOOKUPS_MAX : 1U))
+			continue;
+		reply = owner_run_step(s, "describe", json_pack("{s:O}", "paths", paths));
+		if (json_object_update(theirs, json_object_get(reply, "files")) < 0)
+			return false;
+		(void)json_array_clear(paths);
+	}
+	return true;
 }

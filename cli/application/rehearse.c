@@ -6,10 +6,13 @@
  * in an empty mount point.
  */
 #include "cli/application/standby.h"
+#include "lib/util/capability.h"
 #include "lib/util/file.h"
 #include "lib/util/local_path.h"
 
+#include <ctype.h>
 #include <errno.h>
+#include <linux/capability.h>
 #include <poll.h>
 #include <pwd.h>
 #include <string.h>
@@ -24,40 +27,42 @@
 
 enum treatment {
 	ACCOUNT,     /* copied unless it is empty, or systemd allocates the account */
-	ENVIRONMENT, /* copied as it is */
-	FILES,	     /* a(sb): the entries for local paths are copied */
-	/* The configuration test has a sandbox of its own instead of the following settings. */
-	SANDBOX,     /* copied as it is */
+	PLAIN,	     /* copied as it is */
 	PATH,	     /* copied if the path is local */
 	PATHS,	     /* as: the local paths are copied */
+	FILES,	     /* a(sb): likewise */
 	CREDENTIALS, /* a(ss): likewise */
 	CONDITIONS,  /* a(sbbsi): likewise, and those without a path */
 };
 
+/* `true` gets no environment, which may be another account's. The test has its own sandbox. */
+enum runs { FOR_TRUE = 1, FOR_TEST = 2, FOR_BOTH = 3 };
+
 static const struct setting {
 	const char *name, *type;
 	enum treatment treatment;
+	enum runs runs;
 } settings[] = {
-	{"User", "s", ACCOUNT},
-	{"Group", "s", ACCOUNT},
-	{"SupplementaryGroups", "as", ENVIRONMENT},
-	{"Environment", "as", ENVIRONMENT},
-	{"EnvironmentFiles", "a(sb)", FILES},
-	{"AmbientCapabilities", "t", SANDBOX},
-	{"CPUAffinity", "ay", SANDBOX},
-	{"PrivateUsers", "b", SANDBOX},
-	{"PrivateNetwork", "b", SANDBOX},
-	{"PrivateDevices", "b", SANDBOX},
-	{"ProtectSystem", "s", SANDBOX},
-	{"ProtectHome", "s", SANDBOX},
-	{"WorkingDirectory", "s", PATH},
-	{"NetworkNamespacePath", "s", PATH},
-	{"ReadWritePaths", "as", PATHS},
-	{"ReadOnlyPaths", "as", PATHS},
-	{"InaccessiblePaths", "as", PATHS},
-	{"LoadCredential", "a(ss)", CREDENTIALS},
-	{"Conditions", "a(sbbsi)", CONDITIONS},
-	{"Asserts", "a(sbbsi)", CONDITIONS},
+	{"User", "s", ACCOUNT, FOR_BOTH},
+	{"Group", "s", ACCOUNT, FOR_BOTH},
+	{"SupplementaryGroups", "as", PLAIN, FOR_BOTH},
+	{"Environment", "as", PLAIN, FOR_TEST},
+	{"EnvironmentFiles", "a(sb)", FILES, FOR_TEST},
+	{"AmbientCapabilities", "t", PLAIN, FOR_TRUE},
+	{"CPUAffinity", "ay", PLAIN, FOR_TRUE},
+	{"PrivateUsers", "b", PLAIN, FOR_TRUE},
+	{"PrivateNetwork", "b", PLAIN, FOR_TRUE},
+	{"PrivateDevices", "b", PLAIN, FOR_TRUE},
+	{"ProtectSystem", "s", PLAIN, FOR_TRUE},
+	{"ProtectHome", "s", PLAIN, FOR_TRUE},
+	{"WorkingDirectory", "s", PATH, FOR_BOTH},
+	{"NetworkNamespacePath", "s", PATH, FOR_TRUE},
+	{"ReadWritePaths", "as", PATHS, FOR_TRUE},
+	{"ReadOnlyPaths", "as", PATHS, FOR_TRUE},
+	{"InaccessiblePaths", "as", PATHS, FOR_TRUE},
+	{"LoadCredential", "a(ss)", CREDENTIALS, FOR_TRUE},
+	{"Conditions", "a(sbbsi)", CONDITIONS, FOR_TRUE},
+	{"Asserts", "a(sbbsi)", CONDITIONS, FOR_TRUE},
 };
 
 struct rehearsal {
@@ -65,6 +70,7 @@ struct rehearsal {
 	bool provided;	 /* something that starts earlier may create missing paths (G16a) */
 	bool own_files;	 /* the unit has another view of the file system than the host */
 	json_t *created; /* the directories that systemd creates for the unit */
+	json_t *sources; /* the paths from which it builds the unit's view of the file system */
 	sd_bus_message *request;
 };
 
@@ -130,6 +136,7 @@ static void inspect_file_view(struct rehearsal *r)
 						 {"CacheDirectory", "/var/cache"},
 						 {"LogsDirectory", "/var/log"},
 						 {"ConfigurationDirectory", "/etc"}};
+	static const char *const roots[] = {"RootDirectory", "RootImage"};
 	static const char *const binds[] = {"BindPaths", "BindReadOnlyPaths"};
 	const char *unit = r->s->unit;
 
@@ -142,19 +149,27 @@ static void inspect_file_view(struct rehearsal *r)
 						    json_sprintf("%s/%.*s", created[i][1],
 								 (int)strcspn(name, "/"), name));
 	}
-	r->own_files = *unit_get_string(unit, SERVICE_INTERFACE, "RootDirectory") ||
-		       *unit_get_string(unit, SERVICE_INTERFACE, "RootImage");
+	for (size_t i = 0; i < sizeof roots / sizeof *roots; i++) {
+		const char *root = unit_get_string(unit, SERVICE_INTERFACE, roots[i]);
+
+		r->own_files |= *root != '\0';
+		(void)json_array_append_new(r->sources, json_string(root));
+	}
 	for (size_t i = 0; i < sizeof binds / sizeof *binds; i++) {
 		_cleanup_(sd_bus_message_unrefp) sd_bus_message *m =
 			unit_open_array(unit, SERVICE_INTERFACE, binds[i], "a(ssbt)");
+		const char *source, *target;
+		uint64_t flags;
+		int optional;
 
-		r->own_files |= m && sd_bus_message_at_end(m, false) == 0;
+		while (m &&
+		       sd_bus_message_read(m, "(ssbt)", &source, &target, &optional, &flags) > 0) {
+			(void)json_array_append_new(r->sources,
+						    json_string(optional ? "" : source));
+			if (strcmp(source, target) != 0)
+				(void)json_array_append_new(r->created, json_string(target));
+		}
 	}
-}
-
-static bool is_any_command(const char *, const char *)
-{
-	return true;
 }
 
 /* Returns whether the start would find the path as it is now. Optional paths have a prefix. */
@@ -164,7 +179,7 @@ static bool is_local(const struct rehearsal *r, const char *path)
 	json_t *created;
 	size_t i;
 
-	if (r->own_files || !local_path_resolve(r->s->mounts, path, real) ||
+	if (!local_path_resolve(r->s->mounts, path, real) ||
 	    local_path_is_in_any((char *[]){"/run", "/tmp", "/var/tmp", NULL}, real))
 		return false;
 	json_array_foreach (r->created, i, created) {
@@ -205,13 +220,14 @@ static void copy_setting(const struct rehearsal *r, const struct setting *settin
 	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
 	sd_bus_message *request = r->request;
 
-	if (sd_bus_get_property(unit_get_bus(), MANAGER_NAME, unit_get_path(r->s->unit),
+	if ((r->own_files && (treatment == ACCOUNT || treatment == PATH || treatment == PATHS)) ||
+	    sd_bus_get_property(unit_get_bus(), MANAGER_NAME, unit_get_path(r->s->unit),
 				treatment == CONDITIONS ? UNIT_INTERFACE : SERVICE_INTERFACE,
 				setting->name, NULL, &m, setting->type) < 0)
 		return;
 	if (treatment == ACCOUNT || treatment == PATH) {
 		if (sd_bus_message_read(m, "s", &text) > 0 && *text &&
-		    (treatment == PATH ? is_local(r, text)
+		    (treatment == PATH ? strcmp(text, "~") == 0 || is_local(r, text)
 				       : !unit_get_bool(r->s->unit, "DynamicUser")))
 			(void)sd_bus_message_append(request, "(sv)", setting->name, "s", text);
 		return;
@@ -220,7 +236,7 @@ static void copy_setting(const struct rehearsal *r, const struct setting *settin
 	(void)sd_bus_message_open_container(request, 'r', "sv");
 	(void)sd_bus_message_append(request, "s", setting->name);
 	(void)sd_bus_message_open_container(request, 'v', type);
-	if (treatment == ENVIRONMENT || treatment == SANDBOX) {
+	if (treatment == PLAIN) {
 		(void)sd_bus_message_copy(request, m, false);
 	} else {
 		(void)sd_bus_message_enter_container(m, 'a', NULL);
@@ -230,6 +246,17 @@ static void copy_setting(const struct rehearsal *r, const struct setting *settin
 	}
 	(void)sd_bus_message_close_container(request);
 	(void)sd_bus_message_close_container(request);
+}
+
+/* A real bind mount could create its mount point. */
+static void require_sources(const struct rehearsal *r)
+{
+	const char *path;
+
+	for (size_t i = 0; (path = json_string_value(json_array_get(r->sources, i))); i++)
+		if (is_local(r, path))
+			(void)sd_bus_message_append(r->request, "(sv)", "ReadOnlyPaths", "as", 1,
+						    path);
 }
 
 /* A disk that a failover mounts during the test would be writable, so the mount points are hidden. */
@@ -245,6 +272,14 @@ static void add_sandbox(const struct rehearsal *r, int output)
 				    "mode=1777,size=16M");
 	(void)sd_bus_message_append(m, "(sv)(sv)", "NoNewPrivileges", "b", 1, "LimitFSIZE", "t",
 				    OUTPUT_MAX);
+	/* The search for included files can miss one, so even root gets little more than reading. */
+	(void)sd_bus_message_append(m, "(sv)(sv)(sv)(sv)", "CapabilityBoundingSet", "t",
+				    CAPABILITY(CAP_DAC_READ_SEARCH) | CAPABILITY(CAP_SETUID) |
+					    CAPABILITY(CAP_SETGID) |
+					    CAPABILITY(CAP_NET_BIND_SERVICE),
+				    "PrivateDevices", "b", 1, "ProtectKernelTunables", "b", 1,
+				    "ProtectControlGroups", "b", 1);
+	(void)sd_bus_message_append(m, "(sv)", "RestrictAddressFamilies", "(bas)", 0, 1, "AF_UNIX");
 	(void)sd_bus_message_append(m, "(sv)(sv)", "StandardOutputFileDescriptor", "h", output,
 				    "StandardErrorFileDescriptor", "h", output);
 	for (char *const *mount = r->s->mounts; *mount; mount++) {
@@ -308,10 +343,14 @@ static struct outcome run_transient(struct rehearsal *r, const json_t *command, 
 	(void)sd_bus_message_append(m, "(sv)(sv)(sv)", "TimeoutStartUSec", "t", TIMEOUT_US,
 				    "TimeoutStopUSec", "t", USEC_PER_SEC, "LogLevelMax", "i", 0);
 	for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
-		if (output < 0 || settings[i].treatment < SANDBOX)
+		if (settings[i].runs & (output < 0 ? FOR_TRUE : FOR_TEST))
 			copy_setting(r, &settings[i]);
+	if (unit_get_bool(r->s->unit, "DynamicUser"))
+		(void)sd_bus_message_append(m, "(sv)", "User", "s", "nobody");
 	if (output >= 0)
 		add_sandbox(r, output);
+	else
+		require_sources(r);
 	add_command(m, command);
 	(void)sd_bus_message_close_container(m);
 	(void)sd_bus_message_append(m, "a(sa(sv))", 0);
@@ -370,6 +409,15 @@ static json_t *rehearse_settings(struct rehearsal *r)
 							    : NULL;
 }
 
+static bool has_address(const char *text, const char *address)
+{
+	for (const char *at = text; (at = strstr(at, address)); at++)
+		if ((at == text || !isxdigit((unsigned char)at[-1])) &&
+		    !isxdigit((unsigned char)at[strlen(address)]))
+			return true;
+	return false;
+}
+
 /* Returns whether the output blames the sandbox, or an address or a disk of the group. */
 static bool is_excused(const struct rehearsal *r, const char *output)
 {
@@ -381,7 +429,7 @@ static bool is_excused(const struct rehearsal *r, const char *output)
 	    (r->provided && strstr(output, strerror(ENOENT))))
 		return true;
 	field_each (address, r->s->context, "addresses")
-		if (strstr(output, json_string_value(address)))
+		if (has_address(output, json_string_value(address)))
 			return true;
 	while ((word = strsep(&rest, " \t\n\"'`=<>,;:()[]")))
 		if (*word == '/' && !local_path_resolve(r->s->mounts, word, real))
@@ -398,7 +446,8 @@ static json_t *rehearse_test(struct rehearsal *r, const json_t *command, uid_t w
 	struct outcome o;
 	size_t n;
 
-	if (writer != ROOT_ONLY && (!user || writer != user->pw_uid))
+	if (writer != ROOT_ONLY &&
+	    (!user || writer != user->pw_uid || unit_get_bool(r->s->unit, "DynamicUser")))
 		return make_note(r->s, "its configuration is not tested, because another account "
 				       "can change it");
 	if (output < 0 || r->own_files)
@@ -418,9 +467,11 @@ static json_t *rehearse_test(struct rehearsal *r, const json_t *command, uid_t w
 json_t *rehearse_start(const struct standby *s, const struct manifest *manifest)
 {
 	const json_t *test = field_get_array(s->profile, "test");
-	json_auto_t *created = json_array();
-	struct rehearsal r = {
-		.s = s, .provided = field_get_bool(s->context, "provided"), .created = created};
+	json_auto_t *created = json_array(), *sources = json_array();
+	struct rehearsal r = {.s = s,
+			      .provided = field_get_bool(s->context, "provided"),
+			      .created = created,
+			      .sources = sources};
 	json_t *finding;
 
 	/* The check of prerequisites reports a unit that is missing. */
@@ -430,6 +481,5 @@ json_t *rehearse_start(const struct standby *s, const struct manifest *manifest)
 	finding = check_requirements(&r) ?: rehearse_settings(&r);
 	if (finding || !json_array_size(test))
 		return finding;
-	r.provided |= unit_has_command(s->unit, "ExecStartPre", is_any_command);
 	return rehearse_test(&r, test, manifest->writer);
 }

@@ -16,8 +16,8 @@
 
 uid_t place_add_writers(uid_t writer, const struct stat *st)
 {
-	if (!S_ISLNK(st->st_mode) &&
-	    (st->st_mode & S_IWOTH || (st->st_mode & S_IWGRP && st->st_gid != 0)))
+	/* With an ACL, the group's bits show the rights of any account that it names. */
+	if (!S_ISLNK(st->st_mode) && st->st_mode & (S_IWGRP | S_IWOTH))
 		return MANY_WRITERS;
 	if (st->st_uid == 0 || st->st_uid == writer)
 		return writer;
@@ -65,7 +65,7 @@ static int enter_directory(struct place *p, const char *rest, char ret_next[stat
 
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return -errno;
-	if ((S_ISLNK(st.st_mode) || is_parent) && p->writer != ROOT_ONLY)
+	if ((S_ISLNK(st.st_mode) || is_parent) && place_add_writers(p->writer, &st) != ROOT_ONLY)
 		return -ELOOP;
 	if (S_ISLNK(st.st_mode))
 		return expand_link(p, fd, rest, ret_next);
@@ -112,7 +112,7 @@ int place_open(char *const *mounts, const char *path, struct place *ret)
 	char pending[PATH_MAX];
 	int r = 1;
 
-	ret->directory = -1;
+	*ret = (struct place){.directory = -1};
 	if (*path != '/' || snprintf(pending, sizeof pending, "%s", path) >= PATH_MAX)
 		return -EINVAL;
 	for (int i = 0; r == 1 && i < SYMLINKS_MAX; i++)

@@ -6,6 +6,7 @@
  * acceptance outlasts a move but not a further change.
  */
 #include "cli/application/standby.h"
+#include "include/config_mounts.h"
 #include "include/event.h"
 #include "lib/proc/cgroup.h"
 #include "lib/util/address.h"
@@ -99,24 +100,28 @@ static json_t *read_local_entry(const struct standby *s, const char *path)
 
 static void compare_file(struct report *r, const char *path, const json_t *listed)
 {
-	json_auto_t *ours = read_local_entry(r->s, path), *theirs = json_deep_copy(listed);
+	json_auto_t *ours = read_local_entry(r->s, path);
+	json_auto_t *theirs = json_is_null(listed) ? NULL : json_deep_copy(listed);
+	const json_t *listing = field_get_object(listed, "listing");
 	const char *problem = "differs";
 	json_t *finding;
 
-	(void)json_object_del(theirs, "referenced");
-	(void)json_object_del(theirs, "mount");
-	if ((!ours && !theirs) || json_equal(ours, theirs))
+	(void)json_object_del(theirs, "listing");
+	if ((!ours && !theirs) || json_equal(ours, theirs) ||
+	    (ours && field_get_bool(listing, "ancestor")))
 		return;
 	if (!ours || !theirs)
 		problem = ours ? "is not on the owner" : "is missing";
 	else if (json_equal(json_object_get(ours, "content"), json_object_get(theirs, "content")))
 		problem = "has another owner or mode";
 	finding = make_finding("difference", "%s %s", path, problem);
-	(void)json_object_update_new(finding, json_pack("{s:s, s:s, s:O*}", "path", path, "action",
-							!ours	  ? "add"
-							: !theirs ? "remove"
-								  : "replace",
-							"wanted", theirs));
+	(void)json_object_update_new(finding,
+				     json_pack("{s:s, s:s, s:b, s:O*}", "path", path, "action",
+					       !ours	 ? "add"
+					       : !theirs ? "remove"
+							 : "replace",
+					       "guessed", field_get_bool(listing, "guessed"),
+					       "wanted", theirs));
 	add_finding(r, finding, path, ours, theirs);
 }
 
@@ -134,26 +139,23 @@ static bool is_on_owners_disk(const json_t *theirs, const char *path)
 	_cleanup_free_ char *copy = check_alloc(strdup(path));
 	const char *mount;
 
-	while (*copy && !json_object_get(theirs, copy))
+	while (*copy && !field_get_object(json_object_get(theirs, copy), "listing"))
 		*strrchr(copy, '/') = '\0';
-	mount = field_get_string(json_object_get(theirs, copy), "mount");
+	mount = field_get_string(field_get_object(json_object_get(theirs, copy), "listing"),
+				 "mount");
 	return *mount && !path_is_mount_point(mount);
 }
 
-static void compare_files(struct report *r, json_t *ours, json_t *theirs)
+static void compare_files(struct report *r, const json_t *ours, json_t *theirs)
 {
-	_cleanup_free_ const char **paths = check_alloc(
-		calloc(json_object_size(ours) + json_object_size(theirs) + 1, sizeof *paths));
+	_cleanup_free_ const char **paths =
+		check_alloc(calloc(json_object_size(theirs) + 1, sizeof *paths));
 	const char *path;
 	json_t *entry;
 	size_t n = 0;
 
 	json_object_foreach (theirs, path, entry) {
 		if (!json_equal(entry, json_object_get(ours, path)))
-			paths[n++] = path;
-	}
-	json_object_foreach (ours, path, entry) {
-		if (!json_object_get(theirs, path) && !field_get_bool(entry, "referenced"))
 			paths[n++] = path;
 	}
 	qsort(paths, n, sizeof *paths, compare_strings);
@@ -307,7 +309,8 @@ static struct report make_report(const struct standby *s, bool with_obstacles)
 
 	manifest_collect(s, &manifest);
 	owner = owner_fetch_description(s, manifest.files);
-	r.compared = owner;
+	r.compared = owner && (json_object_get(owner, "failure") || manifest.truncated ||
+			       owner_look_up(s, manifest.files, json_object_get(owner, "files")));
 	/* A clone runs here anyway, and another running unit is stopped or adopted (G22). */
 	if (with_obstacles && !field_get_bool(s->context, "clone") && !unit_is_running(s->unit)) {
 		if (container_is_any_running(s->unit))
@@ -320,9 +323,16 @@ static struct report make_report(const struct standby *s, bool with_obstacles)
 			find_same_process(&r, json_object_get(owner, "process"));
 		add_rehearsal(&r, &manifest);
 	}
-	if (!owner)
+	if (!r.compared)
 		return r;
-	compare_files(&r, manifest.files, json_object_get(owner, "files"));
+	if (json_object_get(owner, "failure") || manifest.truncated)
+		add_finding(&r,
+			    make_finding("difference", "%s cannot be compared: %s", s->unit,
+					 manifest.truncated ? "it has too many files"
+							    : field_get_string(owner, "failure")),
+			    "failure", json_object_get(owner, "failure"), NULL);
+	else
+		compare_files(&r, manifest.files, json_object_get(owner, "files"));
 	compare_packages(&r, manifest.packages, json_object_get(owner, "packages"));
 	compare_accounts(&r, json_object_get(owner, "accounts"));
 	return r;
@@ -359,41 +369,39 @@ static json_t *summarize_standby(const struct standby *s, const json_t *)
 			 r.compared ? summarize_kind(&r, "difference") : NULL);
 }
 
+/* A missing directory above a selected path is selected too. */
 static bool is_selected(const json_t *finding, const json_t *input)
 {
+	const char *own = field_get_string(finding, "path");
 	const json_t *path;
 
-	field_each (path, input, "paths")
-		if (local_path_is_in_any(
-			    (char *[]){(char *)(uintptr_t)(json_string_value(path) ?: "-"), NULL},
-			    field_get_string(finding, "path")))
+	field_each (path, input, "paths") {
+		const char *named = json_string_value(path) ?: "-";
+
+		if (strcmp(own, named) == 0 || config_path_is_inside(own, named) ||
+		    (field_equals(finding, "action", "add") && config_path_is_inside(named, own)))
 			return true;
+	}
 	return !json_array_size(field_get_array(input, "paths"));
 }
 
-/* The reply has room for a few hundred findings, so the accepted ones come last. */
+/* The reply has room for about 150 findings. "next" is the "offset" of the following ones, or 0. */
 static json_t *check_standby(const struct standby *s, const json_t *input)
 {
 	_cleanup_(report_free) const struct report r =
 		make_report(s, !field_get_bool(input, "only_files"));
 	json_t *shown = json_array(), *finding;
-	size_t i, bytes = 0;
-	int omitted = 0;
+	size_t i = (size_t)field_get_int(input, "offset"), bytes = 0;
 
-	for (int accepted = 0; accepted < 2; accepted++)
-		json_array_foreach (r.findings, i, finding) {
-			if (field_get_bool(finding, "accepted") != accepted ||
-			    !is_selected(finding, input))
-				continue;
-			(void)json_object_del(finding, "wanted");
-			bytes += json_dumpb(finding, NULL, 0, JSON_ENSURE_ASCII) + 2;
-			if (bytes <= REPLY_BYTES)
-				(void)json_array_append(shown, finding);
-			else
-				omitted += !accepted;
-		}
-	return json_pack("{s:o, s:i, s:b}", "findings", shown, "omitted", omitted, "compared",
-			 r.compared);
+	for (; bytes < REPLY_BYTES && (finding = json_array_get(r.findings, i)); i++) {
+		if (!is_selected(finding, input))
+			continue;
+		(void)json_object_del(finding, "wanted");
+		bytes += json_dumpb(finding, NULL, 0, JSON_ENSURE_ASCII);
+		(void)json_array_append(shown, finding);
+	}
+	return json_pack("{s:o, s:i, s:b}", "findings", shown, "next",
+			 i < json_array_size(r.findings) ? (int)i : 0, "compared", r.compared);
 }
 
 /* Copies only what the preview has shown: a file that has changed since then has another ID. */

@@ -45,15 +45,20 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 
 /*
  * Runs a step on the owner, and takes ownership of `input`. Returns NULL if the owner does not
- * answer or has an older version. Fails the step if the owner's step has failed.
+ * answer or has an older version, and {"failure": TEXT} if its step has failed.
  */
 json_t *owner_run_step(const struct standby *s, const char *step, json_t *input);
 /*
  * Returns the owner's "files" (a manifest), "packages", "accounts", "listeners" and "process", or
- * NULL as owner_run_step() does. `files` is this node's manifest.
+ * fails as owner_run_step() does. `files` is this node's manifest.
  */
 json_t *owner_fetch_description(const struct standby *s, const json_t *files);
-/* The step with which the owner answers that request, in pages. */
+/*
+ * Adds the owner's entries for the paths that only `ours` lists to the manifest `theirs`, with null
+ * for a name that the owner certainly lacks. Returns false if the owner does not answer.
+ */
+bool owner_look_up(const struct standby *s, json_t *ours, json_t *theirs);
+/* The step with which the owner answers these two requests, in pages. */
 json_t *owner_describe(const struct standby *s, const json_t *input);
 /* Returns {"uid", "gid"} of an account, which is empty if the account does not exist. */
 json_t *account_describe(const char *name);
@@ -101,13 +106,17 @@ void fingerprint_json(const json_t *value, char ret[static FINGERPRINT_SIZE]);
 
 struct manifest {
 	/*
-	 * The entries of the service's files by path. An entry has "referenced": true if it is only
-	 * listed because another file names it, so that its absence on the owner means nothing.
-	 * "mount" is its mount point, unless that is the root.
+	 * The entries of the service's files by path. Each also has an object "listing":
+	 *
+	 *   referenced  the path is listed only because another file names it or is inside it
+	 *   ancestor    it is a directory above another entry, and only has to exist
+	 *   guessed     it may belong to other software, and is copied only if it is named
+	 *   mount       its mount point, unless that is the root
 	 */
 	json_t *files;
 	json_t *packages; /* the version of each package, by name */
 	uid_t writer;	  /* of the configuration, as in struct place */
+	bool truncated;	  /* the files are too many or too large, and `files` lacks some */
 };
 void manifest_collect(const struct standby *s, struct manifest *ret);
 void manifest_free(const struct manifest *manifest);

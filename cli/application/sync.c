@@ -4,6 +4,7 @@
 #include "lib/util/file.h"
 #include "lib/util/hex.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -81,6 +82,22 @@ static int change_link_owner(int fd, const struct stat *wanted)
 	return fchownat(fd, "", wanted->st_uid, wanted->st_gid, AT_EMPTY_PATH) < 0 ? -errno : 0;
 }
 
+/* Otherwise an account could gain the files in a directory of root, by renaming directories. */
+static bool may_change_directory(const struct place *p, int fd)
+{
+	struct dirent **names = NULL;
+	struct stat st;
+	int n;
+
+	if (p->writer == ROOT_ONLY || (fstat(fd, &st) == 0 && st.st_uid == p->writer))
+		return true;
+	n = scandirat(fd, ".", &names, NULL, NULL);
+	for (int i = 0; i < n; i++)
+		free(names[i]);
+	free(names);
+	return n == 2;
+}
+
 /* A file or link is renamed into place, so nothing is written through a link that was there. */
 static int write_entry(const struct place *p, const json_t *entry, const json_t *data)
 {
@@ -94,7 +111,7 @@ static int write_entry(const struct place *p, const json_t *entry, const json_t 
 	if (field_equals(entry, "type", "directory")) {
 		(void)mkdirat(p->directory, p->name, 0700);
 		fd = openat(p->directory, p->name, O_RDONLY | O_DIRECTORY | flags);
-		return set_attributes(fd, &st);
+		return fd < 0 || may_change_directory(p, fd) ? set_attributes(fd, &st) : -EPERM;
 	}
 	(void)unlinkat(p->directory, TEMPORARY, 0);
 	if (field_equals(entry, "type", "link")) {
@@ -144,6 +161,8 @@ static void fetch_file(const struct standby *s, json_t *change)
 				  field_get_string(wanted, "content"), "offset", (json_int_t)n));
 		size_t length = strlen(field_get_string(chunk, "data")) / 2;
 
+		if (json_object_get(chunk, "failure"))
+			step_fail("%s", field_get_string(chunk, "failure"));
 		if (!chunk || length > CHUNK_BYTES ||
 		    hex_decode(field_get_string(chunk, "data"), length, data + n) < 0)
 			step_fail("the owner has not sent %s", path);
@@ -156,28 +175,30 @@ static void fetch_file(const struct standby *s, json_t *change)
 	(void)json_object_set_new(change, "data", check_alloc(json_stringn_nocheck(data, n)));
 }
 
-/* The directories of a backup belong to root, so that no other account can redirect a write. */
+/* The backup may hold another account's link, so it must consist of real directories. */
 static void back_up(const struct standby *s, const char *backup, const char *path)
 {
 	_cleanup_(place_close) struct place from = {.directory = -1}, to = {.directory = -1};
 	_cleanup_free_ char *bytes = NULL;
 	json_auto_t *entry = NULL, *data = NULL;
 	char copy[2 * PATH_MAX];
+	struct stat st;
 	size_t n = 0;
-	int r;
+	int r = 0;
 
-	if (place_open(s->mounts, path, &from) >= 0)
+	if (place_open(s->mounts, path, &from) >= 0 && strcmp(from.path, path) == 0)
 		entry = place_read_entry(&from, &bytes, &n);
 	if (!entry || field_equals(entry, "type", "directory"))
 		return;
 	(void)snprintf(copy, sizeof copy, "%s%s", backup, path);
-	for (char *slash = copy + strlen(backup); (slash = strchr(slash + 1, '/'));) {
+	for (char *slash = copy + strlen(backup); r == 0 && (slash = strchr(slash + 1, '/'));) {
 		*slash = '\0';
 		(void)mkdir(copy, 0755);
+		r = lstat(copy, &st) == 0 && S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
 		*slash = '/';
 	}
 	data = check_alloc(json_stringn_nocheck(bytes ?: "", n));
-	r = n == CONTENT_MAX ? -EFBIG : place_open((char *[]){NULL}, copy, &to);
+	r = r < 0 ? r : n == CONTENT_MAX ? -EFBIG : place_open((char *[]){NULL}, copy, &to);
 	r = r < 0 ? r : write_entry(&to, entry, data);
 	r = r < 0 ? r : sync_directory(&to);
 	if (r < 0)
@@ -197,8 +218,9 @@ static int clear_place(const struct place *p, const json_t *wanted)
 											   : 0;
 }
 
+/* Stores the first error in `errmsg`. One obstacle must not leave the other files half changed. */
 static void change_path(const struct standby *s, const json_t *change, bool write,
-			const char *backup)
+			char errmsg[static PATH_MAX])
 {
 	_cleanup_(place_close) struct place p = {.directory = -1};
 	const char *path = field_get_string(change, "path");
@@ -214,9 +236,9 @@ static void change_path(const struct standby *s, const json_t *change, bool writ
 		r = write ? write_entry(&p, wanted, json_object_get(change, "data"))
 			  : clear_place(&p, wanted);
 	r = r < 0 ? r : sync_directory(&p);
-	if (r < 0)
-		step_fail("cannot change %s: %s. The backup is in %s", path,
-			  r == -ELOOP ? "its path has a symbolic link" : strerror(-r), backup);
+	if (r < 0 && !*errmsg)
+		(void)snprintf(errmsg, PATH_MAX, "cannot change %.1000s: %s", path,
+			       r == -ELOOP ? "its path has a symbolic link" : strerror(-r));
 }
 
 static void create_backup_directory(const struct standby *s, char ret[static PATH_MAX])
@@ -235,7 +257,7 @@ static void create_backup_directory(const struct standby *s, char ret[static PAT
 
 json_t *sync_apply(const struct standby *s, const json_t *changes)
 {
-	char backup[PATH_MAX];
+	char backup[PATH_MAX], errmsg[PATH_MAX] = "";
 	json_t *change;
 	size_t i;
 
@@ -248,9 +270,12 @@ json_t *sync_apply(const struct standby *s, const json_t *changes)
 		back_up(s, backup, field_get_string(change, "path"));
 	}
 	for (i = json_array_size(changes); i-- > 0;)
-		change_path(s, json_array_get(changes, i), false, backup);
+		change_path(s, json_array_get(changes, i), false, errmsg);
 	json_array_foreach (changes, i, change) {
-		change_path(s, change, true, backup);
+		change_path(s, change, true, errmsg);
 	}
+	if (*errmsg)
+		step_fail("%s. Change it by hand. The backup of the other files is in %s", errmsg,
+			  backup);
 	return json_string(backup);
 }

@@ -44,6 +44,21 @@ const char *unit_get_path(const char *unit)
 	return keep_string(path);
 }
 
+json_t *unit_insert_instance(const char *unit, const char *text)
+{
+	const char *mark = strstr(text, "%I"), *at = strchr(unit, '@');
+	char instance[256] = "";
+
+	if (!mark)
+		return json_string(text);
+	if (at && strrchr(at, '.'))
+		(void)snprintf(instance, sizeof instance, "%.*s", (int)(strrchr(at, '.') - at - 1),
+			       at + 1);
+	for (char *c = instance; (c = strchr(c, '-'));)
+		*c = '/';
+	return json_sprintf("%.*s%s%s", (int)(mark - text), text, instance, mark + 2);
+}
+
 bool unit_has_suffix(const char *unit, const char *suffix)
 {
 	return strcmp(strrchr(unit, '.') ?: "", suffix) == 0;

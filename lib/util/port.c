@@ -75,6 +75,16 @@ static bool entry_covers_address(const struct socket_entry *entry,
 	return entry->n == 4 && memcmp(entry->address, &v6->sin6_addr, sizeof v6->sin6_addr) == 0;
 }
 
+/* A TCP socket cannot listen on the wildcard address beside one on any address of its family. */
+static bool is_wildcard_for(const struct sockaddr_storage *address,
+			    const struct socket_entry *entry)
+{
+	if (address->ss_family == AF_INET)
+		return entry->n == 1 && !((const struct sockaddr_in *)address)->sin_addr.s_addr;
+	return entry->n == 4 &&
+	       IN6_IS_ADDR_UNSPECIFIED(&((const struct sockaddr_in6 *)address)->sin6_addr);
+}
+
 static int find_bound_socket(const char *path, const struct sockaddr_storage *address, bool tcp,
 			     struct socket_entry *ret)
 {
@@ -89,7 +99,7 @@ static int find_bound_socket(const char *path, const struct sockaddr_storage *ad
 	while (r < 0 && fgets(line, sizeof line, file)) {
 		*ret = parse_socket_entry(line);
 		if (ret->port == port && (!tcp || ret->state == TCP_LISTENING) &&
-		    entry_covers_address(ret, address))
+		    (entry_covers_address(ret, address) || (tcp && is_wildcard_for(address, ret))))
 			r = 0;
 	}
 	(void)fclose(file);

@@ -17,6 +17,7 @@ PROFILE = '/etc/holdfast/profiles/app.conf'
 DROP_IN = '/etc/systemd/system/app.service.d/a.conf'
 # The test fails with the text that follows "error" in the configuration, and tries to write.
 TEST = 'touch /var/written /run/written 2>/dev/null; ! grep ^error /etc/shop/main'
+AS_SHOP = 'setpriv --reuid shop --regid shop --clear-groups'
 CERTIFICATE = '-----BEGIN CERTIFICATE-----\n{}\n'
 
 
@@ -28,12 +29,13 @@ class Standby(Hosts):
         self.install_unit(f'ExecStart={SERVER} 8080\n{lines}')
         self.run('n1', f'systemctl start app; {ADD} --isolate --yes --local-data')
 
-    def findings(self, kind=None):
-        """Returns the texts of the unaccepted findings."""
+    def findings(self, *kinds):
+        """Returns the texts of the unaccepted findings; by default, of all but the notes."""
+        kinds = kinds or ('obstacle', 'difference')
         result = json.loads(self.run('n3', f'{CHECK} --json || true'))
         assert result['complete'], result
         found = [f for f in result['findings'] if not f['accepted']]
-        return [f['text'] for f in found if kind in (None, f['kind'])]
+        return [f['text'] for f in found if f['kind'] in kinds]
 
     def problems(self, code):
         problems = self.status('n3')['verdict']['problems']
@@ -80,7 +82,7 @@ def test_broken_standby_is_reported_and_repaired(c):
 @pytest.mark.slow
 def test_rehearsal(c):
     """Field cases app-9 and app-10. A sound standby lacks what its unit's start creates."""
-    c.add_service('StateDirectory=shop\nWorkingDirectory=/var/lib/shop\nRuntimeDirectory=shop')
+    c.add_service('StateDirectory=shop\nWorkingDirectory=/var/lib/shop\nExecStartPre=true')
     assert not c.findings()
     c.run('n2', 'test ! -e /var/lib/shop')
     for setting, text in {
@@ -90,6 +92,9 @@ def test_rehearsal(c):
         'ReadWritePaths=/opt/none': 'a path of its sandbox is missing',
         'NetworkNamespacePath=/opt/none': 'its network namespace is missing',
         'LoadCredential=key:/opt/none': 'one of its credentials is missing',
+        'BindReadOnlyPaths=/opt/none': 'a path of its sandbox is missing',
+        'BindPaths=/etc:/opt/a\nWorkingDirectory=/opt/none': 'WorkingDirectory= cannot be entered',
+        'User=lp\nWorkingDirectory=~': 'WorkingDirectory= cannot be entered',
         '[Unit]\nRequires=none.service': 'it requires none.service (not-found)',
         '[Unit]\nConditionPathExists=/opt/none': 'one of its conditions is not met',
         '[Unit]\nAssertHost=n1': 'one of its conditions is not met',
@@ -102,12 +107,17 @@ def test_rehearsal(c):
     assert f'n2: remove  {DROP_IN}' in c.run('n1', f'{SYNC} --yes')
     assert not c.findings()
 
-    for excuse in 'cannot bind 10.0.0.100', 'Read-only file system':
-        c.write('n2', '/etc/shop/main', f'error: {excuse}\n')
-        assert not c.findings('obstacle')
+    for error, counts in {
+        'cannot bind 10.0.0.100:80': False,
+        'Read-only file system': False,
+        'cannot reach 110.0.0.100': True,
+        '/etc/a: No such file or directory': True,
+    }.items():
+        c.write('n2', '/etc/shop/main', f'error: {error}\n')
+        assert bool(c.findings('obstacle')) == counts, error
     c.run('n1', f'{SYNC} --yes')
 
-    c.run('n2', f'systemd-run --unit hook {SERVER} 8080')
+    c.run('n2', f'systemd-run --unit hook {SERVER} --bind 127.0.0.1 8080')
     c.wait_problem('prerequisite-unmet', 'has port 8080 outside app.service')
     c.run('n2', 'systemctl stop hook')
     c.wait_problem('prerequisite-unmet', '')
@@ -141,7 +151,7 @@ def test_service_without_a_profile_or_a_port(c):
     c.run('n1', 'systemctl start app; holdfast service add app --isolate --yes')
     c.run('n1', 'echo a >/etc/worker.ini; chmod 600 /etc/default/worker')
     c.run('n2', "sed -i '/^Package: coreutils$/,/^$/ s/^Version: /&9:/' /var/lib/dpkg/status")
-    c.run('n2', 'setsid -f tail -f /etc/worker.ini &>/dev/null')
+    c.run('n2', f'setsid -f {AS_SHOP} tail -f /etc/worker.ini &>/dev/null <&1')
     expected = (
         'is a second copy of app.service',
         '/etc/default/worker has another owner or mode',
@@ -161,7 +171,7 @@ def test_acceptance_outlasts_a_move_but_not_a_change(c):
         c.run(node, f'mkdir /etc/ssl/shop; ln -s ../archive/{node}.pem /etc/ssl/shop/live.pem')
     c.run('n1', 'for i in $(seq 400); do seq $i >/etc/shop/a-file-with-a-long-name-$i; done')
     c.run('n1', 'seq 50000 >/etc/shop/large')
-    c.run('n1', f'until {SYNC} /etc/shop --yes >/dev/null; do :; done')
+    c.run('n1', f'{SYNC} /etc/shop --yes')
     assert len(set(c.on_hosts('cat /etc/shop/* | cksum'))) == 1
     assert c.findings() == ['/etc/ssl/archive/n1.pem is missing', '/etc/ssl/shop/live.pem differs']
     c.run('n1', f'{SYNC} --yes')
@@ -185,7 +195,7 @@ def test_account_gains_nothing(c):
     c.on_hosts('useradd --system shop; install -d -o shop -g shop /etc/shop/own /etc/shop/own/sub')
     c.on_hosts('install -d -m 700 /etc/private; hostname >/etc/private/key')
     c.add_service()
-    as_shop = 'cd /etc/shop/own; setpriv --reuid shop --regid shop --clear-groups sh -ec'
+    as_shop = f'cd /etc/shop/own; {AS_SHOP} sh -ec'
     c.run('n1', f'{as_shop} "ln -s /etc/private/key read; echo include /etc/private/key >list"')
     c.run('n1', f'{as_shop} "echo new | tee key >sub/key; cp /bin/true run; chmod 4755 run"')
     c.run('n2', f'{as_shop} "ln -s /etc/private/key key; rmdir sub; ln -s /etc/private sub"')
@@ -198,6 +208,53 @@ def test_account_gains_nothing(c):
     assert c.run('n2', 'stat -c %U:%a /etc/private; cat /etc/private/*') == 'root:700\nn2\n'
     modes = c.run('n2', 'cd /etc/shop/own; stat -c "%U %A" key read run sub/key').splitlines()
     assert modes == [f'shop {m}' for m in ('-rw-r--r--', 'lrwxrwxrwx', '-rwxr-xr-x', '-rw-r--r--')]
+
+
+@pytest.mark.slow
+def test_configuration_of_others_is_not_tested(c):
+    c.on_hosts('useradd --system shop; install -d -o shop /opt/site')
+    c.add_service()
+    c.run('n2', 'echo error >>/etc/shop/main')
+    for change in (
+        'echo "a { include /opt/site/*.conf; }" >/etc/shop/a',
+        'echo IncludeOptional /opt/site/ >/etc/shop/a',
+        'ln -s /opt/site /etc/shop/a',
+        'install -m 664 /dev/null /etc/shop/a',
+        'install -o shop /dev/null /etc/shop/a.dpkg-new',
+    ):
+        c.run('n2', f'rm -f /etc/shop/a*; {change}')
+        assert c.findings('note') and not c.findings('obstacle'), change
+
+    c.run('n2', 'rm /etc/shop/a*; sed -i "s/touch.*main/id -un; false/" ' + PROFILE)
+    c.write('n2', DROP_IN, '[Service]\nDynamicUser=yes\nUser=shop\n')
+    assert '\n  nobody\n' in c.run('n2', f'systemctl daemon-reload; {CHECK}', status=1)
+
+    # An account's files on the owner cannot switch off the rehearsal.
+    c.run('n1', 'cd /etc/shop; truncate -s 4M $(seq 20)')
+    assert c.findings('obstacle') and 'too many files' in c.findings('difference')[0]
+
+
+@pytest.mark.slow
+def test_sync_keeps_what_is_not_configuration(c):
+    c.on_hosts('useradd --system shop; install -d -o shop /etc/shop/own; touch /etc/common.env')
+    c.on_hosts('install -d -m 700 /etc/shop/own/private; touch /etc/shop/own/private/key~')
+    c.add_service()
+    c.on_hosts('echo hook ssh -i /root/id /srv/www/a.pem >>/etc/shop/main')
+    c.run('n1', 'mkdir /srv/www')
+    c.run('n2', 'mkdir /srv/large; ln -s large /srv/www; mkdir /etc/shop/old; touch $_/{a,a~}')
+    for node in 'n1', 'n2':
+        c.write(node, '/root/id', CERTIFICATE.format(node))
+        c.write(node, '/srv/www/a.pem', CERTIFICATE)
+    c.write('n2', DROP_IN, '[Service]\nEnvironmentFile=/etc/common.env\n')
+    c.run('n2', 'systemctl daemon-reload')
+    assert '/root/id differs; to copy it, add its path' in c.run('n1', f'{SYNC} --yes')
+    c.run('n2', 'ls /etc/common.env /srv/www/a.pem; test -L /srv/www -a ! -e /etc/shop/old/a')
+    assert c.findings() == ['/root/id differs']
+    c.run('n1', f'{SYNC} /root/id --yes; {CHECK}')
+
+    c.run('n1', f'cd /etc/shop/own; {AS_SHOP} sh -c "mv private private~; mkdir private"')
+    assert 'cannot change /etc/shop/own/private' in c.run('n1', f'{SYNC} --yes', status=1)
+    assert c.run('n2', 'stat -c %U:%a /etc/shop/own/private') == 'root:700\n'
 
 
 @pytest.mark.slow
