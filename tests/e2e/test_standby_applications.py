@@ -49,9 +49,10 @@ def test_profiles_find_a_syntax_error(use_cluster):
     for _, _, file in TESTED:
         c.run('n1', f'echo "[wrong {{" >>/etc/{file}')
     broken = {unit: [f['kind'] for f in rehearse(unit)['findings']] for _, unit, _ in TESTED}
-    assert not any(sound.values()), sound
-    assert all(kinds == ['obstacle'] for kinds in broken.values()), broken
-    assert all(path.startswith('/run/systemd') for path in written.split()), written
+    print(sound, broken, written, sep='\n')
+    assert not any(sound.values())
+    assert all(kinds == ['obstacle'] for kinds in broken.values())
+    assert all(path.startswith('/run/systemd') for path in written.split())
 
 
 def test_apache(use_cluster):
