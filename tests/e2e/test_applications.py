@@ -2,6 +2,7 @@
 """Protects Debian's server packages with `holdfast service add`, from the state in which APT leaves
 them. The command is the one in docs/applications.md, and n3 runs each application's own client.
 """
+import json
 import re
 import runpy
 import time
@@ -83,6 +84,14 @@ class Service:
         self.c.wait_healthy()
         self.owner = self.c.wait_group('n1', self.group)['current']
         self.read()
+
+    def check_standby(self):
+        """Runs the check that a standby repeats only every 30 s. Each machine has some files of its
+        own, such as a generated certificate, so differences are expected."""
+        command = f'holdfast service check {self.group} --json 2>/dev/null || true'
+        findings = json.loads(self.c.run(self.owner, command))['findings']
+        print(findings)
+        assert not [finding for finding in findings if finding['kind'] == 'obstacle']
 
     def poll(self, what, condition):
         """Like wait(), but leaves the processors to the other tests."""
@@ -193,6 +202,7 @@ def test_application(pair, name):
         c.apt_install(f'--reinstall {s.app.server_packages or s.app.packages}', [node])
         s.settle()
     s.move()
+    s.check_standby()
 
     s.signal('KILL')
     s.settle()
