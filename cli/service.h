@@ -70,7 +70,7 @@ bool service_is_config_active(struct cli *cli, const char *expected);
 /* Returns whether the plan's keys are known to be accepted by every node. */
 bool service_can_use_new_keys(const struct service *s);
 
-/* ---- service_nodes.c ---- */
+/* ---- service_step.c ---- */
 
 /*
  * Calls UnitStep, and takes ownership of `input`, which may be NULL. Returns the step's output, or
@@ -78,6 +78,9 @@ bool service_can_use_new_keys(const struct service *s);
  */
 const json_t *service_run_step(const struct service *s, const char *node, const char *unit,
 			       const char *step, json_t *input);
+
+/* ---- service_nodes.c ---- */
+
 /* Sets s->resolved and s->unit for the array `names`. Exits on an error. */
 void service_resolve_units(struct service *s, json_t *names);
 /* Inspects all nodes. Prints their problems and exits if there are any. */
