@@ -20,22 +20,24 @@
 #define COMMAND_TIMEOUT_US (10 * USEC_PER_SEC)
 /*
  * Prints "NAME VERSION" for the packages that contain the files $1 and $2 or match a further
- * argument, and then the paths of the first package.
+ * argument, and then the paths of the first package. "dpkg-" matches no package; without any name,
+ * dpkg-query would list them all.
  */
-#define QUERY_PACKAGES                                                                              \
-	"set -f; u=${1:-/-} p=${2:-/-}; shift 2\n"                                                  \
-	"if [ -s /var/lib/dpkg/status ]; then\n"                                                    \
-	"  find() { dpkg-query -S \"${1#/usr}\" \"/usr${1#/usr}\" |\n"                              \
-	"    sed '/^diversion /d; s/[:,].*//; q'; }\n"                                              \
-	"  u=$(find \"$u\")\n"                                                                      \
-	"  dpkg-query -W -f '${db:Status-Status} ${Package} ${Version}\\n' dpkg- $u \\\n"           \
-	"    $(find \"$p\") \"$@\" | sed -n '/^not-installed /d; /^config-files /d; s/[^ ]* //p'\n" \
-	"  [ -z \"$u\" ] || dpkg-query -L $u | grep ^/etc/\n"                                       \
-	"else\n"                                                                                    \
-	"  f='%{NAME} %{VERSION}-%{RELEASE}\\n'\n"                                                  \
-	"  { rpm -qf --qf \"$f\" \"$u\" \"$p\"; [ $# = 0 ] || rpm -qa --qf \"$f\" \"$@\"; } |\n"    \
-	"    grep -v ' .* '\n"                                                                      \
-	"  rpm -qcf \"$u\" | grep ^/etc/\n"                                                         \
+#define QUERY_PACKAGES                                                                           \
+	"set -f; u=${1:-/-} p=${2:-/-}; shift 2\n"                                               \
+	"if [ -s /var/lib/dpkg/status ]; then\n"                                                 \
+	"  find() { dpkg-query -S \"${1#/usr}\" \"/usr${1#/usr}\" |\n"                           \
+	"    sed '/^diversion /d; s/[:,].*//; q'; }\n"                                           \
+	"  u=$(find \"$u\")\n"                                                                   \
+	"  dpkg-query -W -f '${db:Status-Status} ${Package} ${Version}\\n' dpkg- $u \\\n"        \
+	"    $(find \"$p\") \"$@\" |\n"                                                          \
+	"    sed '/^not-installed /d; /^config-files /d; s/[^ ]* //'\n"                          \
+	"  [ -z \"$u\" ] || dpkg-query -L $u | grep ^/etc/\n"                                    \
+	"else\n"                                                                                 \
+	"  f='%{NAME} %{VERSION}-%{RELEASE}\\n'\n"                                               \
+	"  { rpm -qf --qf \"$f\" \"$u\" \"$p\"; [ $# = 0 ] || rpm -qa --qf \"$f\" \"$@\"; } |\n" \
+	"    grep -v ' .* '\n"                                                                   \
+	"  rpm -qcf \"$u\" | grep ^/etc/\n"                                                      \
 	"fi; true"
 
 enum origin {

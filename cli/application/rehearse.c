@@ -259,7 +259,7 @@ static void require_sources(const struct rehearsal *r)
 						    path);
 }
 
-/* A disk that a failover mounts during the test would be writable, so the mount points are hidden. */
+/* Mount points are hidden, because a disk that a failover mounts meanwhile would be writable. */
 static void add_sandbox(const struct rehearsal *r, int output)
 {
 	sd_bus_message *m = r->request;
@@ -272,7 +272,7 @@ static void add_sandbox(const struct rehearsal *r, int output)
 				    "mode=1777,size=16M");
 	(void)sd_bus_message_append(m, "(sv)(sv)", "NoNewPrivileges", "b", 1, "LimitFSIZE", "t",
 				    OUTPUT_MAX);
-	/* The search for included files can miss one, so even root gets little more than reading. */
+	/* The search for included files can miss one, so even root may do little but read. */
 	(void)sd_bus_message_append(m, "(sv)(sv)(sv)(sv)", "CapabilityBoundingSet", "t",
 				    CAPABILITY(CAP_DAC_READ_SEARCH) | CAPABILITY(CAP_SETUID) |
 					    CAPABILITY(CAP_SETGID) |

@@ -19,7 +19,7 @@
 
 /* ---- on the owner ---- */
 
-/* With an ACL, the group's bits of the mode are a mask, and a copy would grant them to the group. */
+/* With an ACL, the group's bits are a mask, and a copy would grant them to the group. */
 static bool has_acl(const struct place *p)
 {
 	char path[PATH_MAX + 32];
