@@ -46,8 +46,10 @@ def test_profiles_find_a_syntax_error(use_cluster):
     c.run('n1', 'touch /root/began')
     sound = {unit: rehearse(unit)['findings'] for _, unit, _ in TESTED}
     written = c.run('n1', 'find /etc /var /run -newer /root/began ! -path "*/journal/*"')
-    for _, _, file in TESTED:
-        c.run('n1', f'echo "[wrong {{" >>/etc/{file}')
+    for _, unit, file in TESTED:
+        # MariaDB starts despite a syntax error in an included file, but not with an unknown option.
+        line = 'wrong=1' if unit == 'mariadb' else '[wrong {'
+        c.run('n1', f'echo "{line}" >>/etc/{file}')
     broken = {unit: [f['kind'] for f in rehearse(unit)['findings']] for _, unit, _ in TESTED}
     print(sound, broken, written, sep='\n')
     assert not any(sound.values())
