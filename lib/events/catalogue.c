@@ -555,7 +555,7 @@ static const struct event_info catalogue[] = {
 	{EVENT_STANDBY_DIFFERS, EVENT_WARNING, "standby-differs", {NULL},
 	 "the standby {node} differs from the owner of group {group}{text}"},
 	{EVENT_STANDBY_MATCHES, EVENT_NOTICE, "standby-matches", {NULL},
-	 "{node} has no unaccepted difference for group {group} any more"},
+	 "the differences of {node} for group {group} have ended or were accepted{text}"},
 	{EVENT_REQUEST_RECEIVED, EVENT_NOTICE, "request-received",
 	 {"request kind", "request number",
 	  "index of the resource or monitor, timeout multiplier, or configuration hash"},
