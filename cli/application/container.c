@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Finds the containers of a unit that calls Docker, Podman or Compose. */
+#include "agent/resource/guest.h"
 #include "cli/application/application.h"
 #include "lib/util/time.h"
 
@@ -7,6 +8,8 @@
 #include <string.h>
 
 #define ENGINE_TIMEOUT_US (20 * USEC_PER_SEC)
+/* The monitor has 8 s, and must have time left to ask the kernel. */
+#define CHECK_TIMEOUT_US  (5 * USEC_PER_SEC)
 #define PROJECT_LABEL	  "com.docker.compose.project"
 /* Prints one object for each container. The names of the fields are those of both engines. */
 #define INSPECT_ALL                                                                            \
@@ -84,28 +87,36 @@ static const char *get_working_directory(const char *unit)
 }
 
 /* Runs a command as the unit's user. The caller frees *ret_output. */
-static bool run_as_unit(const char *unit, const json_t *command, char **ret_output)
+static bool run_as_unit(const char *unit, const json_t *command, uint64_t timeout_us,
+			char **ret_output)
 {
 	const char *user = unit_get_string(unit, SERVICE_INTERFACE, "User");
 
-	return application_run(command, *user ? user : NULL, ENGINE_TIMEOUT_US, false, ret_output);
+	return application_run(command, *user ? user : NULL, timeout_us, false, ret_output);
 }
 
 /* ---- which containers belong to the unit ---- */
 
-static bool is_project_directory(const char *unit, const struct engine_call *call, const char *path)
+/* Returns the directory of the unit's Compose project, which the caller frees, or NULL. */
+static char *resolve_project_directory(const char *unit, const struct engine_call *call)
 {
 	const char *option = get_option(call, "--project-directory", NULL);
 	const char *file = option ? NULL : get_option(call, "--file", "-f");
 	const char *name = option ?: file ?: "";
-	_cleanup_free_ char *ours = NULL, *theirs = realpath(path, NULL);
 	char full[2 * PATH_MAX];
 
 	(void)snprintf(full, sizeof full, "%s/%s", *name == '/' ? "" : get_working_directory(unit),
 		       name);
 	if (file)
 		*basename(full) = '\0';
-	ours = realpath(full, NULL);
+	return realpath(full, NULL);
+}
+
+static bool is_project_directory(const char *unit, const struct engine_call *call, const char *path)
+{
+	_cleanup_free_ char *ours = resolve_project_directory(unit, call);
+	_cleanup_free_ char *theirs = realpath(path, NULL);
+
 	return ours && theirs && strcmp(ours, theirs) == 0;
 }
 
@@ -138,22 +149,25 @@ bool container_is_engine_unit(const char *unit)
 	return call.engine;
 }
 
-json_t *container_list(const char *unit)
+/* A query would start a stopped Docker daemon through its socket unit. */
+static bool is_engine_stopped(const struct engine_call *call)
 {
-	_cleanup_(free_call) struct engine_call call = find_call(unit);
+	return strcmp(call->engine, "docker") == 0 &&
+	       strcmp(unit_get_string("docker.service", UNIT_INTERFACE, "LoadState"), "loaded") ==
+		       0 &&
+	       !unit_is_running("docker.service");
+}
+
+/* Returns NULL if the engine has not answered. */
+static json_t *ask_engine(const char *unit, const struct engine_call *call, uint64_t timeout_us)
+{
 	json_auto_t *command =
-		json_pack("[s, s, s, s?]", "/bin/sh", "-c", INSPECT_ALL, call.engine);
+		json_pack("[s, s, s, s]", "/bin/sh", "-c", INSPECT_ALL, call->engine);
 	json_auto_t *containers = check_alloc(json_array());
 	_cleanup_free_ char *output = NULL;
 	const char *line;
 
-	/* A query would start a stopped Docker daemon through its socket unit. */
-	if (!call.engine || (strcmp(call.engine, "docker") == 0 &&
-			     strcmp(unit_get_string("docker.service", UNIT_INTERFACE, "LoadState"),
-				    "loaded") == 0 &&
-			     !unit_is_running("docker.service")))
-		return json_incref(containers);
-	if (!run_as_unit(unit, command, &output))
+	if (!run_as_unit(unit, command, timeout_us, &output))
 		return NULL;
 	for (char *rest = output; (line = strsep(&rest, "\n"));) {
 		json_auto_t *container = json_loads(line, 0, NULL);
@@ -161,10 +175,19 @@ json_t *container_list(const char *unit)
 
 		if (*name == '/')
 			(void)json_object_set_new(container, "name", json_string(name + 1));
-		if (container && belongs_to_unit(unit, &call, container))
+		if (container && belongs_to_unit(unit, call, container))
 			(void)json_array_append(containers, container);
 	}
 	return json_incref(containers);
+}
+
+json_t *container_list(const char *unit)
+{
+	_cleanup_(free_call) struct engine_call call = find_call(unit);
+
+	return !call.engine || is_engine_stopped(&call)
+		       ? check_alloc(json_array())
+		       : ask_engine(unit, &call, ENGINE_TIMEOUT_US);
 }
 
 bool container_is_any_running(const char *unit)
@@ -201,7 +224,7 @@ static char *read_project(const char *unit, const struct engine_call *call)
 	for (size_t i = 0; *(word = get_word(call, i)); i++) {
 		if (strcmp(word, "up") == 0 || strcmp(word, "start") == 0) {
 			(void)json_array_append_new(command, json_string("config"));
-			(void)run_as_unit(unit, command, &output);
+			(void)run_as_unit(unit, command, ENGINE_TIMEOUT_US, &output);
 			return output;
 		}
 		(void)json_array_append_new(command, json_string(word));
@@ -263,13 +286,54 @@ bool container_needs_monitor(const char *unit)
 		strcmp(unit_get_string(unit, SERVICE_INTERFACE, "Type"), "oneshot") == 0);
 }
 
+/* Returns the key of the unit's containers (guest.h), or NULL if only the engine knows them. */
+static json_t *make_guest_key(const char *unit, const struct engine_call *call)
+{
+	const char *project = get_option(call, "--project-name", "-p");
+	const char *name = get_option(call, "--name", NULL);
+	_cleanup_free_ char *directory = NULL;
+
+	if (strcmp(call->engine, "docker") != 0 &&
+	    (call->compose || *unit_get_string(unit, SERVICE_INTERFACE, "User")))
+		return NULL;
+	if (!call->compose)
+		return name ? json_sprintf("%s/%s", call->engine, name) : NULL;
+	if (project)
+		return json_sprintf("project/%s", project);
+	directory = resolve_project_directory(unit, call);
+	return directory ? json_sprintf("compose%s/%s", directory,
+					basename(get_option(call, "--file", "-f") ?: ""))
+			 : NULL;
+}
+
+/*
+ * Containers serve without their engine, and a restart would need the engine to stop them. Its
+ * silence therefore fails the check only if the containers are known to be gone.
+ */
+static int check_without_engine(const char *unit, const struct engine_call *call)
+{
+	json_auto_t *key = make_guest_key(unit, call);
+	_cleanup_free_ struct guest *guests = NULL;
+	size_t n = 0;
+
+	if (!key || guest_find_running(json_string_value(key), &guests, &n) < 0 || n > 0)
+		return EXIT_SUCCESS;
+	puts("no container of the unit runs, and the container engine has not answered");
+	return EXIT_FAILURE;
+}
+
 int container_check_main(int argc, char **argv)
 {
-	json_auto_t *containers = argc == 2 ? container_list(argv[1]) : NULL;
+	_cleanup_(free_call) struct engine_call call = find_call(argc == 2 ? argv[1] : "");
+	json_auto_t *containers = NULL;
 	bool any_runs = false;
 	json_t *container;
 	size_t i;
 
+	if (call.engine && !is_engine_stopped(&call))
+		containers = ask_engine(argv[1], &call, CHECK_TIMEOUT_US);
+	if (call.engine && !containers)
+		return check_without_engine(argv[1], &call);
 	json_array_foreach (containers, i, container) {
 		if (field_equals(container, "status", "running")) {
 			any_runs = true;
@@ -283,7 +347,6 @@ int container_check_main(int argc, char **argv)
 		}
 	}
 	if (!any_runs)
-		puts(containers ? "no container of the unit runs"
-				: "the container engine has not answered");
+		puts("no container of the unit runs");
 	return any_runs ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -38,7 +38,8 @@ container or the Compose project.
 - **Data:** the volumes and the writable bind mounts.
 - **Health check:** the protocol that a published port suggests. For Compose, a second monitor
   checks that no container has died.
-- **Limits:** A restart policy is refused. Docker cannot be isolated.
+- **Limits:** A restart policy is refused. Docker cannot be isolated. Its containers run outside
+  the unit, so a busy one is restarted as soon as its check has failed three times.
 
 ## What is tested
 

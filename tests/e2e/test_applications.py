@@ -277,3 +277,14 @@ def test_restart_policies_are_refused(pair):
     pair.write('n2', '/etc/systemd/system/shop.service', unit)
     pair.run('n2', 'systemctl disable shop; systemctl daemon-reload')
     refuses('its command has the restart policy always')
+
+
+def test_silent_engine_fails_no_running_container(pair):
+    s, check = Service(pair, 'compose'), 'timeout 8 /usr/libexec/holdfast/holdfast-tool containers'
+    s.configure()
+    pids = pair.run('n1', 'for id in $(docker ps -q); do docker top $id -o pid | tail -n +2; done')
+    pair.run('n1', 'systemctl kill --kill-who=main --signal STOP docker')
+    pair.run('n1', f'{check} shop.service')
+    pair.run('n1', f'kill -KILL {" ".join(pids.split())}')
+    assert 'no container of the unit runs' in pair.run('n1', f'{check} shop.service', status=1)
+    pair.run('n1', 'systemctl kill --kill-who=main --signal CONT docker')
