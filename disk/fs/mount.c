@@ -16,6 +16,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <libmount/libmount.h>
 #include <linux/fs.h>
@@ -30,6 +32,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 /* ---- block devices: whether they are in use, and whether they respond ---- */
@@ -655,6 +658,61 @@ static bool record_device_from_mount_table(struct mount_op *op)
 	return op->device && save_mount_record(op);
 }
 
+/* Returns whether there is a file below `directory`, among its first entries. */
+static bool contains_file(const char *directory)
+{
+	FTS *tree = fts_open((char *[]){(char *)(uintptr_t)directory, NULL},
+			     FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR | FTS_XDEV, NULL);
+	const FTSENT *entry = NULL;
+
+	for (int i = 0; tree && i < 1000 && (entry = fts_read(tree)) && entry->fts_info != FTS_F;
+	     i++)
+		continue;
+	bool found = entry && entry->fts_info == FTS_F;
+
+	if (tree)
+		(void)fts_close(tree);
+	return found;
+}
+
+/* A file system that has ever had a file was put there on purpose, so it may cover anything. */
+static bool is_file_system_unused(const char *mount_point)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, mount_point, 0, STATX_BTIME | STATX_MTIME, &st) == 0 &&
+	       st.stx_mask & STATX_BTIME && st.stx_mtime.tv_sec <= st.stx_btime.tv_sec &&
+	       !contains_file(mount_point);
+}
+
+/*
+ * Mounts the file system, unless it is new and would hide the data of a service (E35). A refusal is
+ * noted on the file system, because the group would otherwise start without its data elsewhere.
+ */
+static bool mount_without_hiding_files(struct mount_op *op, const char *filesystem)
+{
+	static const char attribute[] = "trusted.holdfast.hides";
+	char self[HOST_NAME_MAX + 1] = "", host[HOST_NAME_MAX + 1] = "";
+	const char *mount_point = op->spec->mount_point;
+	bool covers_files = contains_file(mount_point);
+
+	if (mount_filesystem(op, filesystem) != MOUNT_DONE)
+		return false;
+	if (!is_file_system_unused(mount_point))
+		return true;
+	(void)gethostname(self, sizeof self - 1);
+	if (covers_files)
+		(void)setxattr(mount_point, attribute, self, strlen(self), 0);
+	if (getxattr(mount_point, attribute, host, sizeof host - 1) < 0 && !covers_files)
+		return true;
+	if (!covers_files && strcmp(host, self) == 0 && removexattr(mount_point, attribute) == 0)
+		return true;
+	(void)umount2(mount_point, 0);
+	set_errmsg(op, "it is empty, and would hide the files in %.24s on %.16s", mount_point,
+		   covers_files ? self : host);
+	return false;
+}
+
 static enum mount_result fsck_and_mount(struct mount_op *op)
 {
 	_cleanup_free_ char *filesystem = NULL;
@@ -676,7 +734,7 @@ static enum mount_result fsck_and_mount(struct mount_op *op)
 			      "minute\n",
 			      op->device);
 	if (!run_fsck_if_needed(op, filesystem) || !save_mount_record(op) ||
-	    mount_filesystem(op, filesystem) != MOUNT_DONE)
+	    !mount_without_hiding_files(op, filesystem))
 		return MOUNT_FAILED;
 	return record_device_from_mount_table(op) ? MOUNT_DONE : MOUNT_FAILED;
 }
@@ -1092,6 +1150,21 @@ enum mount_result mount_stop(const struct mount_spec *spec, char errmsg[static M
 
 /* ---- probes and health checks ---- */
 
+/* Whether the kernel has a file system on the device, in whichever mount namespace. */
+static bool has_active_file_system(const char *device)
+{
+	_cleanup_free_ char *path = realpath(device, NULL);
+	char pattern[PATH_MAX];
+	glob_t found = {0};
+	bool active;
+
+	(void)snprintf(pattern, sizeof pattern, "/sys/fs/{ext4,xfs,f2fs,btrfs/*/devices}/%s",
+		       basename(path ?: device));
+	active = glob(pattern, GLOB_BRACE, NULL, &found) == 0;
+	globfree(&found);
+	return active;
+}
+
 enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
 	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
@@ -1101,9 +1174,14 @@ enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static 
 	if (!load_mounts_and_device(&op))
 		return MOUNT_FAILED;
 	fs = find_mount_of_our_device(&op);
-	/* After `umount -l`, no mount table has the file system, but the kernel still writes. */
-	if (!fs && spec->was_in_use && op.device && wait_until_device_free(op.device) == -EBUSY) {
-		set_errmsg(&op, "end the processes that keep the detached file system open");
+	/*
+	 * After `umount -l`, or in another mount namespace, our table lacks the file system. The
+	 * exclusive open could disturb an administrator's command, so it needs a reason.
+	 */
+	if (!fs && op.device && (spec->was_in_use || has_active_file_system(op.device)) &&
+	    wait_until_device_free(op.device) == -EBUSY) {
+		set_errmsg(&op,
+			   "end the processes that keep the detached file system open or mounted");
 		return MOUNT_IN_USE;
 	}
 	if (!fs)

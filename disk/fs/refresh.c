@@ -165,6 +165,28 @@ static bool kernel_has_partition(const char *disk, blkid_partition wanted)
 }
 
 /*
+ * Removes the kernel's partitions that the table lacks or has elsewhere, because the kernel lets no
+ * other partition grow over them. One that is in use stays.
+ */
+static void remove_stale_partitions(const char *disk, const char *device, blkid_partlist table)
+{
+	_cleanup_list_ struct sysfs_list entries = sysfs_list_directory(disk, "");
+	char text[24];
+
+	for (int i = 0; i < entries.n; i++) {
+		int number = (int)sysfs_read_number(entries.entry[i]->d_name, "partition");
+		blkid_partition current = blkid_partlist_get_partition_by_partno(table, number);
+
+		if (number == 0 || (current && (blkid_partition_is_extended(current) ||
+						kernel_has_partition(disk, current))))
+			continue;
+		(void)snprintf(text, sizeof text, "%d", number);
+		(void)run_command(
+			(const char *[]){"partx", "--delete", "--nr", text, device, NULL});
+	}
+}
+
+/*
  * Updates the kernel's partitions of a disk from its partition table. partx is run only for the
  * partitions that differ, because partx deletes and recreates each partition.
  */
@@ -179,6 +201,8 @@ static int refresh_kernel_partitions(const char *disk, char errmsg[static DISK_E
 	drop_page_cache(device);
 	probe = blkid_new_probe_from_filename(device);
 	table = probe ? blkid_probe_get_partitions(probe) : NULL;
+	if (table)
+		remove_stale_partitions(disk, device, table);
 	for (int i = 0; table && r == 0 && i < blkid_partlist_numof_partitions(table); i++) {
 		blkid_partition partition = blkid_partlist_get_partition(table, i);
 

@@ -321,6 +321,32 @@ def test_disk_stays_in_use_on_the_standby(use_cluster):
     c.wait('the next poll to end the warning', lambda: not reported('is in use on n2'), 150)
 
 
+def test_disk_is_mounted_in_a_private_namespace_of_the_standby(use_cluster):
+    c = use_cluster(Services())
+    c.add_disk('/dev/shared')
+    c.up().run('n1', 'mkfs.ext4 -q /dev/shared')
+    c.create('{ name = "data"; type = "disk"; device = "/dev/shared"; mount_point = "/srv/d"; }')
+    command = 'mount -o ro,noload /dev/shared /mnt && exec /bin/sleep 7006'
+    c.run('n2', f"systemd-run --property=PrivateMounts=yes /bin/sh -c '{command}'")
+    c.wait('the holder', lambda: c.copies(7006))
+    c.run('n2', 'mount -t tmpfs other /srv')  # Any change of the mounts starts a probe.
+    c.wait('the warning', lambda: 'is in use on n2' in str(c.status('n3')['verdict']['reasons']))
+
+
+def test_new_file_system_hides_no_data(use_cluster):
+    c = use_cluster(Services())
+    c.add_disk('/dev/shared')
+    c.up().run('n1', 'mkfs.ext4 -q /dev/shared')
+    c.create('{ name = "data"; type = "disk"; device = "/dev/shared"; mount_point = "/srv/d"; }')
+    c.run('n1', 'holdfast group stop g --wait; echo data >/srv/d/file')
+    c.run('n1', '! holdfast group start g n1 --wait')
+    c.wait('both refusals', lambda: len(c.events('n3', 'resource-start-failed')) >= 2)
+    assert 'would hide the files in /srv/d on n1' in str(c.events('n3', 'resource-start-failed'))
+    c.run('n2', '! mountpoint -q /srv/d')
+    c.run('n1', 'holdfast group stop g --wait; mv /srv/d/file /srv')
+    c.run('n1', 'holdfast group start g n1 --wait; holdfast group move g n2 --wait')
+
+
 def test_script_on_the_shared_disk_is_restarted_by_hand(use_cluster):
     c = use_cluster(Services())
     c.add_disk('/dev/shared')

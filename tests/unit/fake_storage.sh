@@ -106,6 +106,14 @@ kpartx() {
 	}
 }
 
+# As in the kernel, the first partition cannot grow while the second one exists.
+partx() {
+	case $1 in
+	--delete) rm -r "$B/sda/sda$3" "$B/sda$3" ;;
+	--update) [ ! -e $B/sda2 ] && echo 8192 >$B/sda1/size ;;
+	esac
+}
+
 lvmconfig() { :; }
 
 set_up() {
@@ -126,7 +134,7 @@ set_up() {
 	ln -s $B/data "/sys/dev/block/$number"
 	disk sda && disk sdb && disk sdc
 	echo sda | tee pvs >extents
-	for tool in lvchange vgs lvs dmsetup multipathd udevadm kpartx lvmconfig; do
+	for tool in lvchange vgs lvs dmsetup multipathd udevadm kpartx partx lvmconfig; do
 		printf '#!/bin/sh\ncd %s; . ./fake_storage.sh; echo %s "$@" >>log\n%s\n' "$PWD" \
 			$tool "test ! -e $tool.fails && $tool \"\$@\"" >bin/$tool
 	done

@@ -336,6 +336,17 @@ TEST(resized_lun_is_rescanned, setup, teardown)
 	assert_non_null(strstr(errmsg, "sda was resized"));
 }
 
+TEST(deleted_partition_is_removed_before_another_grows, setup, teardown)
+{
+	const struct disk_list disk = {.n = 1, .name = {"sda"}};
+
+	run("rm /dev/sda; truncate -s 8M /dev/sda; echo 2048,8192 | sfdisk -q /dev/sda;"
+	    "for n in 1 2; do p=$B/sda/sda$n; mkdir $p; ln -s $p $B; echo $n >$p/partition;"
+	    "echo $((n * 2048)) >$p/start; echo 2048 >$p/size; done");
+	assert_int_equal(refresh_sizes_and_partitions(&disk, errmsg), 0);
+	run("grep -qx 8192 $B/sda1/size");
+}
+
 TEST(start_checks_that_disk_is_writable, setup, teardown)
 {
 	sda->writes = DEAD_SESSION;
