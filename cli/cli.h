@@ -216,8 +216,9 @@ cli_function cli_site_pair, cli_site_list, cli_site_remove, cli_site_status, cli
 	cli_site_set_auto_failover;
 cli_function cli_volume_create, cli_volume_resize, cli_volume_snapshot, cli_volume_list_snapshots,
 	cli_volume_move, cli_volume_delete, cli_volume_restore, cli_volume_promote_stale_replica,
-	cli_volume_heal_split_brain, cli_volume_pair, cli_volume_pause_replication,
-	cli_volume_resume_replication, cli_volume_switch_site, cli_volume_unpair;
+	cli_volume_verify, cli_volume_heal_split_brain, cli_volume_pair,
+	cli_volume_pause_replication, cli_volume_resume_replication, cli_volume_switch_site,
+	cli_volume_unpair;
 cli_function cli_config_check, cli_config_apply, cli_config_export, cli_config_diff,
 	cli_config_show;
 cli_function cli_service_add, cli_service_remove, cli_service_check, cli_service_sync;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The `holdfast volume` commands. Long operations run as jobs, which --wait follows. */
+#include "cli/volume.h"
+
 #include "cli/call.h"
 #include "cli/change.h"
 #include "cli/config.h"
@@ -32,11 +34,47 @@
 
 /* ---- Configuring where volumes are stored, when the first one is created ---- */
 
-/*
- * Writes the LVM volume group that stores the volumes to the configuration. `location` is "vg0", or
- * "vg0/pool" with a thin pool.
- */
-static void configure_volume_storage(struct cli *cli, const char *location)
+static bool is_in_list(const char *list, const char *name)
+{
+	size_t n = strlen(name);
+
+	for (const char *at = list; (at = strstr(at, name)); at++)
+		if ((at == list || at[-1] == ',') && (!at[n] || at[n] == ','))
+			return true;
+	return false;
+}
+
+/* A name that does not exist must not stay in the configuration. Old nodes cannot be asked. */
+static void check_volume_group(struct cli *cli, const char *location, const char *nodes)
+{
+	_cleanup_free_ char *group = strndup(location, strcspn(location, "/"));
+	const char *pool = strchr(location, '/');
+	const json_t *status = call_get_status(cli), *node;
+	unsigned int asked = 0;
+
+	field_each (node, status, "nodes") {
+		struct cli target = cli_copy_quiet(cli);
+		const char *failure;
+
+		target.host = field_get_string(node, "name");
+		if (!field_get_bool(node, "can_host") ||
+		    (nodes ? !is_in_list(nodes, target.host) : ++asked > 2))
+			continue;
+		failure = field_get_string(
+			json_object_get(call_agent(&target, "StorageCheck",
+						   json_pack("{s:s, s:s*, s:i}", "volume_group",
+							     group, "thin_pool",
+							     pool ? pool + 1 : NULL, "bytes", 0),
+						   ACCEPT_TIMEOUT_US),
+					"output"),
+			"failure");
+		if (*failure)
+			cli_fail_exit(cli, CLI_FAILED, "CheckFailed", "%s: %s", target.host,
+				      failure);
+	}
+}
+
+void volume_configure_storage(struct cli *cli, const char *location)
 {
 	const char *text = field_get_string(
 		config_edit_with_tool(cli, "storage", "storage", location), "text");
@@ -196,8 +234,10 @@ enum cli_exit cli_volume_create(struct cli *cli, const struct cli_args *args)
 		   *storage = cli_option_value(args, "volume-group");
 	json_int_t bytes = parse_size_argument(cli, args->arg[1]);
 
-	if (storage)
-		configure_volume_storage(cli, storage);
+	if (storage) {
+		check_volume_group(cli, storage, nodes);
+		volume_configure_storage(cli, storage);
+	}
 	return submit_job_wait_if_requested(cli, args, "VolumeCreate",
 					    json_pack("{s:s, s:I, s:b, s:o*}", "name", args->arg[0],
 						      "bytes", bytes, "thin",

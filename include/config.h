@@ -591,6 +591,12 @@ bool config_group_needs_watchdog(const struct config *config, uint16_t group);
  * ends, even with park_timeout. Returns NULL if it can be parked (rule L30).
  */
 const char *config_find_parking_obstacle(const struct config *config, uint16_t group);
+bool config_group_has_volume(const struct config *config, uint16_t group);
+/*
+ * Returns true if the group has a volume, and may start on another node while its stop hangs on a
+ * node without a lease (rule U15c).
+ */
+bool config_lease_suffices(const struct config *config, uint16_t group);
 /* Returns true if the kernel can block all resources of the group, which parking requires. */
 bool config_group_is_blockable(const struct config *config, uint16_t group);
 /*
@@ -847,6 +853,12 @@ char *config_text_remove_entry(const char *text, const char *group, const char *
 			       const char *name);
 /* Likewise, returns `text` with `keys`, such as "a = 1; ", inserted at the end of the group. */
 char *config_text_add_group_keys(const char *text, const char *group, const char *keys);
+/*
+ * Likewise, returns `text` with `setting`, such as "a = 1; " or "", in place of `key`. That is a
+ * key of the group itself if `resource` is NULL.
+ */
+char *config_text_replace_key(const char *text, const char *group, const char *resource,
+			      const char *key, const char *setting);
 
 /* ---- printing, in the file's own syntax ---- */
 

@@ -129,6 +129,7 @@ struct replica_report {
 	uint8_t state;	 /* enum replica_state */
 	uint8_t percent; /* resync progress */
 	bool frozen;	 /* Writes are suspended. */
+	bool hung;	 /* The replica's disk has stopped completing requests (U15b). */
 	/*
 	 * DRBD's generation identifiers show that this replica has accepted writes while another
 	 * replica was disconnected (U8).
@@ -923,6 +924,8 @@ struct core_group_info {
 	 * replicas. Losing either node would block commits.
 	 */
 	node_mask needed_for_commits;
+	/* The node that is not the owner, but has the only in-sync replica of a volume (U15a). */
+	node_mask last_replica;
 	node_mask stale_on; /* the group's members that lack up-to-date replicas of its data */
 	node_mask failed_on;
 	node_mask banned_on; /* nodes that the group's location constraints exclude (M8) */

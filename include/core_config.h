@@ -89,6 +89,13 @@ struct core_group_config {
 	uint8_t standby_of;
 	/* Every node in `nodes` has a watchdog, without which it may not run the group (W1, W3). */
 	bool needs_watchdog;
+	/*
+	 * For a group with a volume whose disk hangs (U15c). `lease_suffices`: the group may start
+	 * elsewhere once its node has no lease. `reset_action` is the enum final_action with which
+	 * the node ends the group otherwise, or FINAL_NONE.
+	 */
+	bool lease_suffices;
+	uint8_t reset_action;
 };
 
 /* Groups that must not run on the same node (rule G11). */

@@ -271,7 +271,12 @@ enum event_id {
 	EVENT_VOLUME_STALE_PROMOTED = 702, /* An administrator has promoted a stale replica. */
 	EVENT_VOLUME_BLOCKED = 703,	   /* Writes have been suspended for a long time. */
 	EVENT_VOLUME_DISK_ROLLBACK = 704,  /* A replica's disk went back in time (U18b). */
-	EVENT_VOLUME_PROBLEM = 720,	   /* A node's replica does not work. */
+	/* The disk of the owner's replica has failed or hangs. arg[1] is the next owner (U15a). */
+	EVENT_VOLUME_DISK_DEAD = 705,
+	EVENT_VOLUME_DISK_HUNG = 706,
+	EVENT_VOLUME_DISK_WAIT = 707, /* The disk hangs, but the group has to stay. */
+	EVENT_VOLUME_VERIFIED = 710,  /* A verification has found the replicas identical (U19). */
+	EVENT_VOLUME_PROBLEM = 720,   /* A node's replica does not work. */
 	EVENT_VOLUME_RECOVERED = 721,
 	EVENT_VOLUME_SPLIT = 722, /* Both replicas were written independently. */
 	EVENT_VOLUME_HEALED = 723,

@@ -26,6 +26,7 @@ enum outage_cause {
 enum stop_risk {
 	RISK_NONE,
 	RISK_BLOCKED_COMMITS, /* U33 */
+	RISK_LAST_REPLICA,    /* U15a */
 	RISK_NOT_IN_SYNC,     /* G80 */
 	RISK_UNVERIFIED,      /* G80 */
 	RISK_IN_TRANSITION,   /* The group is starting or stopping, and may need the node. */

@@ -351,6 +351,7 @@ FIELD(volume, FLAG, target, .label = "Replication Target", .rare = true, .words 
 FIELD(volume, JSON, snapshots,
       METRIC("volume_snapshots", "Number of snapshots of a volume on this node."))
 FIELD(volume, WALL, created_wall_us, .label = "Created")
+FIELD(volume, WALL, verified_wall_us, .label = "Verified", .rare = true)
 FIELD(volume, WALL, deleted_wall_us, .label = "Deleted", .rare = true)
 FIELD(volume, WALL, purged_wall_us, .rare = true)
 FIELD(volume, TEXT, message, .label = "Message", .detail = true, .rare = true)

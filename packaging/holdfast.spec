@@ -24,7 +24,7 @@ BuildRequires:  gcc make clang llvm pkgconfig pam-devel (sg3_utils-devel or libs
 BuildRequires:  pkgconfig(libsystemd) pkgconfig(libnl-3.0) pkgconfig(libconfig) pkgconfig(jansson) pkgconfig(expat) pkgconfig(zlib) pkgconfig(gnutls)
 BuildRequires:  pkgconfig(nettle) pkgconfig(libbpf) pkgconfig(libseccomp) pkgconfig(libfreeipmi) pkgconfig(libmodbus) pkgconfig(libmicrohttpd) pkgconfig(mount)
 BuildRequires:  pkgconfig(blkid) pkgconfig(libcurl) pkgconfig(libpq)
-Suggests:       python3 libpq
+Suggests:       python3 libpq rsync
 Requires:       systemd
 
 %description
@@ -100,6 +100,7 @@ systemd-sysusers holdfast-rest.conf || :
 %{_unitdir}/holdfast-notify.service
 %{_unitdir}/holdfast-reboot.*
 %{_unitdir}/holdfast-shutdown.service
+%{_unitdir}/holdfast-verify.*
 %{_unitdir}/*.d/holdfast-shutdown.conf
 %{_unitdir}/holdfast.service
 /usr/bin/holdfast

@@ -96,6 +96,8 @@ void logins_free_all(struct api *api);
 
 void method_database_step(struct varlink_call *call, json_t *parameters, void *userdata);
 void method_unit_step(struct varlink_call *call, json_t *parameters, void *userdata);
+void method_volume_checksums(struct varlink_call *call, json_t *parameters, void *userdata);
+void method_storage_check(struct varlink_call *call, json_t *parameters, void *userdata);
 /*
  * Detaches a call whose client has disconnected, without interrupting its step. Returns true if the
  * call was a pending step.

@@ -162,6 +162,8 @@ static const struct varlink_method methods[] = {
 	{METHOD("VolumePromote"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("VolumeHeal"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("VolumeStep"), VARLINK_ACCESS_ADMIN, method_volume_step},
+	{METHOD("VolumeChecksums"), VARLINK_ACCESS_ADMIN, method_volume_checksums},
+	{METHOD("StorageCheck"), VARLINK_ACCESS_ADMIN, method_storage_check},
 	{METHOD("PairStart"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("PairComplete"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("PairModify"), VARLINK_ACCESS_OPERATE, forward_job_request},

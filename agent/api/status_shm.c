@@ -114,15 +114,13 @@ static uint32_t replica_id_from_event(const struct config *config, const struct 
 }
 
 /*
- * Clears the database problems that `node` reported before its daemon restarted. The new daemon
+ * Clears the replica problems that `node` reported before its daemon restarted. The new daemon
  * reports current problems again, but never reports that an earlier problem has ended.
  */
-static void clear_database_problems(struct api *api, uint8_t node)
+static void clear_replica_problems(struct api *api, uint8_t node)
 {
 	for (size_t i = 0; i < REPLICA_PROBLEMS_MAX; i++)
-		if (api->shm->replica_problems[i].node == node &&
-		    config_find_volume_by_id(api->ctx->config, api->shm->replica_problems[i].id) <
-			    0)
+		if (api->shm->replica_problems[i].node == node)
 			api->shm->replica_problems[i].id = 0;
 }
 
@@ -133,7 +131,7 @@ static void record_replica_problem(struct api *api, const struct event *event)
 	uint32_t id = replica_id_from_event(config, event);
 
 	if (event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED)
-		clear_database_problems(api, event->origin);
+		clear_replica_problems(api, event->origin);
 	if (!id || event->node >= NODES_MAX)
 		return;
 	for (size_t i = 0; i < REPLICA_PROBLEMS_MAX; i++) {
@@ -151,6 +149,8 @@ static void record_replica_problem(struct api *api, const struct event *event)
 	if (event->id == EVENT_VOLUME_RECOVERED || event->id == EVENT_DATABASE_RECOVERED)
 		return;
 	slot->id = id;
+	if (event->id == EVENT_VOLUME_PROBLEM)
+		slot->kind = (uint8_t)event->arg[1];
 	memcpy(slot->text, event->text, sizeof slot->text);
 }
 

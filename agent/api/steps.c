@@ -2,16 +2,20 @@
 /*
  * Methods that run one step of a command in a helper program. DatabaseStep serves `holdfast
  * postgres create` and `set` (docs/design/postgres-admin.md), and UnitStep serves `holdfast
- * service`. The input and the output are passed in memory files.
+ * service`. StorageCheck and VolumeChecksums inspect storage. The input and the output are passed
+ * in memory files.
  */
 #include "agent/api/internal.h"
 
 #include "include/ipc/postgres.h"
+#include "include/ipc/volume.h"
 #include "lib/util/address.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #define OUTPUT_MAX (48 * 1024)
@@ -105,6 +109,7 @@ static int complete_input(const struct daemon_context *ctx, const json_t *parame
 
 struct step_helper {
 	const char *name, *program, *subcommand;
+	char *arguments[5];
 };
 
 static int spawn_step(struct api *api, const struct step_helper *helper, const char *text,
@@ -112,7 +117,14 @@ static int spawn_step(struct api *api, const struct step_helper *helper, const c
 {
 	_cleanup_close_ int input = file_create_memfd("step-input", text, strlen(text));
 	_cleanup_close_ int output = file_create_memfd("step-output", "", 0);
-	char path[PATH_MAX], *argv[] = {path, (char *)(uintptr_t)helper->subcommand, NULL};
+	char path[PATH_MAX], *argv[] = {path,
+					(char *)(uintptr_t)helper->subcommand,
+					helper->arguments[0],
+					helper->arguments[1],
+					helper->arguments[2],
+					helper->arguments[3],
+					helper->arguments[4],
+					NULL};
 	const struct proc_program program = {.name = helper->name,
 					     .argv = argv,
 					     .input = input,
@@ -154,7 +166,7 @@ static void begin_step(struct api *api, struct varlink_call *call, const struct 
 
 void method_database_step(struct varlink_call *call, json_t *parameters, void *userdata)
 {
-	static const struct step_helper helper = {"postgres", POSTGRES_PROGRAM, "step"};
+	static const struct step_helper helper = {"postgres", POSTGRES_PROGRAM, "step", {0}};
 	struct api *api = userdata;
 	json_t *input = json_object_get(parameters, "input");
 
@@ -167,14 +179,60 @@ void method_database_step(struct varlink_call *call, json_t *parameters, void *u
 
 void method_unit_step(struct varlink_call *call, json_t *parameters, void *userdata)
 {
-	static const struct step_helper helper = {"unit", "holdfast-tool", "unit"};
+	static const struct step_helper helper = {"unit", "holdfast-tool", "unit", {0}};
 	struct api *api = userdata;
 	json_t *context =
 		standby_check_describe_unit(api->ctx, field_get_string(parameters, "unit"));
 
-	/* Each standby asks for the description twice a minute (G16c). */
-	if (!field_equals(parameters, "step", "describe"))
+	/* Each standby asks for the description twice a minute (G16c), and a copy is polled. */
+	if (strncmp(field_get_string(parameters, "step"), "describe", strlen("describe")) != 0)
 		api_log_command(call);
 	begin_step(api, call, &helper,
 		   json_object_set_new(parameters, "context", context) < 0 ? NULL : parameters);
+}
+
+#define ARGUMENT_SIZE (VOLUME_LVM_SIZE + 16)
+
+/* Runs holdfast-volume with the parameters `volume` and `bytes`, and up to two more arguments. */
+static void inspect_storage(struct api *api, struct varlink_call *call, const json_t *parameters,
+			    const char *action, char more[2][ARGUMENT_SIZE])
+{
+	char directory[PATH_MAX + 32], id[ARGUMENT_SIZE], size[ARGUMENT_SIZE];
+	const struct step_helper helper = {
+		"volume",
+		VOLUME_PROGRAM,
+		action,
+		{directory, id, size, more[0], *more[1] ? more[1] : NULL}};
+	uint64_t volume, bytes;
+
+	if (!api_get_number_param(call, parameters, "volume", 0, &volume) ||
+	    !api_get_number_param(call, parameters, "bytes", 0, &bytes))
+		return;
+	(void)snprintf(directory, sizeof directory, "directory=%s/" VOLUME_RUN_SUBDIR,
+		       api->ctx->config->run_directory);
+	(void)snprintf(id, sizeof id, "id=%" PRIu64, volume);
+	(void)snprintf(size, sizeof size, "bytes=%" PRIu64, bytes);
+	begin_step(api, call, &helper, parameters);
+}
+
+void method_volume_checksums(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	char more[2][ARGUMENT_SIZE] = {""};
+	uint64_t offset;
+
+	if (!api_get_number_param(call, parameters, "offset", 0, &offset))
+		return;
+	(void)snprintf(more[0], ARGUMENT_SIZE, "offset=%" PRIu64, offset);
+	inspect_storage(userdata, call, parameters, "checksums", more);
+}
+
+void method_storage_check(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	char more[2][ARGUMENT_SIZE];
+
+	(void)snprintf(more[0], ARGUMENT_SIZE, "group=%s",
+		       field_get_string(parameters, "volume_group"));
+	(void)snprintf(more[1], ARGUMENT_SIZE, "pool=%s",
+		       field_get_string(parameters, "thin_pool"));
+	inspect_storage(userdata, call, parameters, "storage", more);
 }

@@ -15,9 +15,9 @@
  *   site/site_role.c, restore.c, quorum/down_record.c, quorum/down_confirm.c, quorum/even_split.c,
  *   placement/eligibility.c, placement/colocation.c, placement/ordering.c,
  *   placement/config_pause.c, placement/select_node.c, placement/retry.c, quorum/arbiter_probe.c,
- *   placement/owner_wait.c, placement/leak.c, group/parking.c,
- *   group/unmanaged.c, group/final_action.c, replica/replica_local.c, group/group.c,
- *   group/storage_loss.c, group/recovery.c, quorum/lease.c, membership/offload.c,
+ *   placement/owner_wait.c, placement/leak.c, group/parking.c, group/unmanaged.c,
+ *   group/final_action.c, replica/replica_local.c, group/group.c, group/storage_loss.c,
+ *   group/recovery.c, quorum/lease.c, replica/hung_disk.c, membership/offload.c,
  *   membership/bpf_probe.c, membership/failure_detector.c, membership/node_mode.c,
  *   membership/state_loss.c, quorum/qdisk_priority.c, quorum/qdisk_slots.c, quorum/qdisk.c,
  *   membership/view.c, fence/fence_exec.c, fence/power_on.c, fence/fence_plan.c, group/monitor.c,
@@ -116,6 +116,8 @@ bool node_has_reboot_lock(const struct core *c, unsigned int node);
 bool node_has_critical_error(const struct core *c, unsigned int node);
 bool node_has_monitor_error(const struct core *c, unsigned int node);
 bool node_local_groups_offline(const struct core *c); /* Whether every group is OFFLINE here. */
+/* Whether `node` reports the group as OFFLINE, although it has only blocked the group (U15c). */
+bool node_stops_released_group(const struct core *c, uint16_t group, unsigned int node);
 /*
  * Returns whether every group and every resource is OFFLINE on this node, and the node has no
  * lease.

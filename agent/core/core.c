@@ -395,6 +395,7 @@ static void run_decisions(struct core *c)
 	state_loss_update_recovery(c);
 	fence_plan_and_execute(c);
 	storage_loss_update_groups(c);
+	hung_disk_update_groups(c);
 	group_reconcile_all(c);
 	monitor_update_all(c);
 	persist_start_write_if_needed(c);

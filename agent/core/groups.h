@@ -61,6 +61,10 @@ enum park_end parking_reason_to_stop(const struct core *c, uint16_t group);
 /* Whether every local group is OFFLINE, or parked and confirmed by the installed view (L8). */
 bool parking_allows_new_lease(const struct core *c);
 void parking_on_lease_start(struct core *c);
+/* Whether nothing of a group with a volume can serve on this node without a lease (K18, U10). */
+bool parking_is_blocked_without_lease(const struct core *c, uint16_t group);
+/* Whether this node reports the group as OFFLINE, although its stop hangs (U15c). */
+bool parking_has_released_group(const struct core *c, uint16_t group);
 
 /* ---- agent/core/group/group.c: this node's groups and their resources ---- */
 void group_init_all(struct core *c, const bool *orphans);

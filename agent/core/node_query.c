@@ -174,6 +174,19 @@ bool core_group_is_parked(const struct core *c, uint16_t group)
 	return group_is_parked(&c->groups.entries[group]);
 }
 
+bool node_stops_released_group(const struct core *c, uint16_t group, unsigned int node)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	if (c->peers[node].groups[group].state != GROUP_OFFLINE)
+		return false;
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->peers[node].resources[i].state == RESOURCE_STOPPING ||
+		    c->peers[node].resources[i].state == RESOURCE_STOP_FAILED)
+			return true;
+	return false;
+}
+
 bool node_local_groups_offline(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)

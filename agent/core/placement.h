@@ -214,6 +214,8 @@ node_mask switchover_successors_with_space(const struct core *c, uint16_t group)
  * block commits.
  */
 node_mask switchover_needed_for_commits(const struct core *c, uint16_t group);
+/* Returns the member that has the group's only in-sync volume replicas, unless it is the owner. */
+node_mask switchover_last_replica(const struct core *c, uint16_t group);
 /* Returns whether a planned action may move the group to at least one of `targets`. */
 enum switchover_state switchover_check(const struct core *c, uint16_t group, node_mask targets);
 /*

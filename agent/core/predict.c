@@ -200,6 +200,8 @@ static enum stop_risk find_stop_risk(const struct core *c, unsigned int lost, ui
 								: RISK_NOT_IN_SYNC;
 	if (node_mask_has(info.needed_for_commits, lost))
 		return RISK_BLOCKED_COMMITS;
+	if (node_mask_has(info.last_replica, lost))
+		return RISK_LAST_REPLICA;
 	if ((info.state == GROUP_STARTING || info.state == GROUP_STOPPING ||
 	     info.state == GROUP_PARKED) &&
 	    !info.failed)

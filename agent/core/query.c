@@ -395,6 +395,7 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 	ret->successors = switchover_successors_with_space(c, group);
 	ret->without_slots = database_standbys_without_slots(c, group);
 	ret->needed_for_commits = switchover_needed_for_commits(c, group);
+	ret->last_replica = switchover_last_replica(c, group);
 	if (switchover_group_has_replicas(c, group))
 		ret->stale_on = placement_nodes_blocked_by(c, group, GROUP_BLOCK_DATA);
 	ret->failed_on = node_set_where_group_failed(c, group);

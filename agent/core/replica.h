@@ -9,6 +9,11 @@
 /* ---- agent/core/replica/replica_set.c: which replicas of a volume have the current data ---- */
 /* Whether the volume stands for a promotable clone, whose replicas are its instances. */
 bool replicas_is_clone(const struct core *c, unsigned int volume);
+/* Whether `v` is a volume of the group, and neither a database nor a clone. */
+bool replicas_is_drbd_volume_of(const struct core *c, unsigned int v, uint16_t group);
+/* Returns a volume of the group that is promoted here and whose disk hangs, or n_volumes. */
+unsigned int replicas_find_hung_volume(const struct core *c, uint16_t group);
+bool replicas_disk_hangs(const struct core *c, uint16_t group);
 /* Whether the record is from this view and names this node as the volume's last owner. */
 bool replicas_is_assigned_locally(const struct core *c, unsigned int volume);
 /* Whether the record is assigned locally, and contains this node's newest report (U4). */
@@ -178,5 +183,8 @@ static inline bool replicas_record_is_from_backup(const struct volume_desired *r
 {
 	return !record->version.epoch && record->report_seq;
 }
+
+/* ---- agent/core/replica/hung_disk.c: an owner whose disk hangs (U15b, U15c) ---- */
+void hung_disk_update_groups(struct core *c);
 
 #endif

@@ -423,7 +423,9 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 		    switchover_check(c, g, staying & nodes_in_service(c)) != SWITCHOVER_SAFE)
 			return REPLY_STALE_REPLICA;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (node_mask_has(switchover_needed_for_commits(c, g), node))
+		if (node_mask_has(switchover_needed_for_commits(c, g) |
+					  switchover_last_replica(c, g),
+				  node))
 			return REPLY_STALE_REPLICA;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (node_mask_has(members_running_group(c, g), node) &&
@@ -589,6 +591,8 @@ static uint8_t check_standby_is_safe(const struct core *c, uint8_t node)
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		bool owns = c->desired.groups[g].owner == node;
 
+		if (node_mask_has(switchover_last_replica(c, g), node))
+			return REPLY_STALE_REPLICA;
 		if (c->desired.groups[g].target_state != TARGET_ONLINE ||
 		    (!owns && !may_arrive_on(c, g, node)))
 			continue;

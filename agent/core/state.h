@@ -432,6 +432,10 @@ struct group {
 	bool leak_unstored; /* A proven leak was found here, and is not in the record yet (K23). */
 	/* when a member that was serving the group released it; ZERO: none did (G29) */
 	ha_time released_at;
+	/* The disk of one of the group's volumes hangs on this node (U15b); ZERO: it does not. */
+	ha_time hung_since, hand_over_at;
+	bool hang_logged;
+	bool abandoned; /* This node gave up its lease, because the group cannot stop (U15c). */
 	/* The remaining fields, up to `address_probe`, are used by the coordinator. */
 	uint8_t last_owner; /* the owner before the group was unassigned, or NODE_NONE */
 	uint8_t may_run_on;
@@ -468,6 +472,7 @@ struct group {
 	 * favour no other node.
 	 */
 	ha_time worse_since;
+	ha_time diskless_since; /* since when the owner has had no in-sync replica; ZERO: it has */
 	/* The node to which the group could fail back, and since when (G9); ZERO: to none. */
 	uint8_t failback_node;
 	ha_time failback_since;

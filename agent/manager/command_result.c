@@ -403,6 +403,12 @@ static void explain_switchover_rejection(const struct request_context *req, cons
 				"synchronous_strict would suspend its commits. To accept that, "
 				"repeat the command with --force",
 				name, group->name);
+		if (!move && node_mask_has(group->last_replica, node))
+			fail_exit(code,
+				  "%s: refused, because node %s has the only working replica of "
+				  "group %s. Repair the other replica first (holdfast status), or "
+				  "accept the outage with --force",
+				  name, req->health->nodes[node].name, group->name);
 		if (group->current == node && group->switchover == SWITCHOVER_UNVERIFIED)
 			fail_exit(
 				code,

@@ -129,6 +129,12 @@ struct volume_step *volume_steps_add(struct volume_steps *steps, const char *nod
  */
 uint64_t volume_steps_run_job(struct request_context *req, const struct volume_steps *steps,
 			      uint8_t kind, struct config_job change);
+/*
+ * Fails the request if a node that has no replica yet could not create one, or if the sector sizes
+ * of the nodes differ. A volume that is being created has the ID 0.
+ */
+void volume_check_storage(const struct request_context *req, const struct volume_config *volume,
+			  const uint8_t nodes[static VOLUME_REPLICAS]);
 
 manager_handler_fn handle_volume_snapshot, handle_snapshot_received_data, handle_volume_heal;
 /* Fails the request unless a snapshot of the volume can be restored now. */

@@ -374,10 +374,18 @@ static void collect_replica_health(const struct request_context *req, uint8_t i,
 		fact->stale_us = (now_s - fact->desired.lost_s) * USEC_PER_SEC;
 	for (uint8_t k = 0; k < n_nodes; k++)
 		fact->replicas |= node_bit(nodes[k]);
-	for (size_t k = 0; k < REPLICA_PROBLEMS_MAX; k++)
-		if (req->shm->replica_problems[k].id == id)
-			fact->problem[req->shm->replica_problems[k].node] =
-				req->shm->replica_problems[k].text;
+	for (size_t k = 0; k < REPLICA_PROBLEMS_MAX; k++) {
+		const struct replica_problem *p = &req->shm->replica_problems[k];
+
+		if (p->id != id)
+			continue;
+		if (p->kind == VOLUME_PROBLEM_POOL)
+			req->health->nodes[p->node].pool_warning = p->text;
+		else if (p->kind == VOLUME_PROBLEM_DIFFERS)
+			fact->difference = p->text;
+		else
+			fact->problem[p->node] = p->text;
+	}
 	for (size_t k = 0; k < DATABASE_WARNINGS_MAX && fact->n_warnings < HEALTH_WARNINGS_MAX;
 	     k++) {
 		const struct database_warning *warning = &req->shm->database_warnings[k];
@@ -438,21 +446,6 @@ static void collect_database_health(const struct request_context *req,
 	memcpy(req->health->volumes[i].name, r->name, NAME_SIZE);
 	collect_replica_health(req, i, database->id, config->groups[r->group].nodes,
 			       config->groups[r->group].n_nodes);
-}
-
-/* Returns how full the thin pool is, in percent. All thin volumes share one pool. */
-static uint8_t thin_pool_used_percent(const struct request_context *req)
-{
-	const struct config *config = req->config;
-	uint64_t used = 0;
-
-	for (uint8_t i = 0; i < config->n_volumes; i++) {
-		const struct volume_report *r = &req->shm->volumes[i].report;
-
-		if (config->volumes[i].thin && r->pool_bytes > r->pool_free)
-			used = 100 - r->pool_free * 100 / r->pool_bytes;
-	}
-	return (uint8_t)used;
 }
 
 /*
@@ -552,7 +545,6 @@ void health_input_collect(const struct request_context *req)
 	core_get_self_info(req->core, req->now, self);
 	facts->starting = !self->startup_done;
 	facts->store_ok = !self->store_failed;
-	facts->pool_used = thin_pool_used_percent(req);
 	facts->self_mode = self->mode;
 	facts->self = req->self;
 	facts->port = req->config->port;

@@ -55,6 +55,8 @@ static json_t *describe_risk(enum stop_risk risk, const char *group)
 		return json_sprintf("group %s would have no standby in sync, so commits would "
 				    "block because synchronous_strict is set",
 				    group);
+	case RISK_LAST_REPLICA:
+		return json_sprintf("group %s would lose its only working replica", group);
 	case RISK_NOT_IN_SYNC:
 		return json_sprintf("no other replica of group %s is in sync", group);
 	case RISK_UNVERIFIED:

@@ -23,15 +23,18 @@ static json_t *replicas_to_json(const struct request_context *req, const uint8_t
 
 		(void)json_array_append_new(
 			replicas,
-			status_json(replica, .node = req->config->nodes[node].name, .state = state,
-				    .percent = syncing ? fact->on[node].percent : STATUS_NONE,
-				    .left_us =
-					    syncing && fact->left_us ? fact->left_us : STATUS_NONE,
-				    .problem = fact->problem[node],
-				    .position = health_format_wal_position(
-					    fact->on[node].database.position, position),
-				    .stale_since_wall_us =
-					    stale && lost_s ? lost_s * USEC_PER_SEC : STATUS_NONE));
+			status_json(
+				replica, .node = req->config->nodes[node].name, .state = state,
+				.percent =
+					syncing && (fact->database || fact->on[node].percent < 100)
+						? fact->on[node].percent
+						: STATUS_NONE,
+				.left_us = syncing && fact->left_us ? fact->left_us : STATUS_NONE,
+				.problem = fact->problem[node],
+				.position = health_format_wal_position(
+					fact->on[node].database.position, position),
+				.stale_since_wall_us =
+					stale && lost_s ? lost_s * USEC_PER_SEC : STATUS_NONE));
 	}
 	return replicas;
 }
@@ -158,6 +161,8 @@ json_t *status_volume_to_json(const struct request_context *req, size_t index)
 		.replicas = replicas_to_json(req, volume->nodes, fact), .thin = volume->thin,
 		.snapshots = snapshots_to_json(&req->shm->volumes[index]),
 		.created_wall_us = seconds_to_status_time(volume->created_s),
+		.verified_wall_us =
+			seconds_to_status_time(req->shm->volumes[index].report.verified_wall_s),
 		.deleted_wall_us = seconds_to_status_time(volume->deleted_s),
 		.purged_wall_us = seconds_to_status_time(volume->purged_s),
 		.target = volume->target, .pair = pair_status_json_for_volume(req, (uint8_t)index),

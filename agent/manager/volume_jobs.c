@@ -167,6 +167,8 @@ static void edit_create_volume(struct config_job *change, struct config *config)
 	if (!volume->bytes)
 		fail_exit("bad-value", "the size is missing");
 	choose_replica_nodes(change, config, volume);
+	if (!change->id)
+		volume_check_storage(change->req, volume, volume->nodes);
 	config_job_set_notes(change, &volume->notes);
 	assign_volume_id(change, config, volume);
 	change->id = volume->id;
@@ -419,14 +421,15 @@ json_t *handle_volume_restore(struct request_context *req)
 
 /* ---- progress ---- */
 
-static const char *find_creation_problem(const struct health_volume *fact)
+/* Returns a node that cannot create its replica, or NODE_NONE. */
+static uint8_t find_creation_problem(const struct health_volume *fact)
 {
 	unsigned int n;
 
 	node_mask_for_each (n, fact->replicas)
 		if (fact->problem[n] && fact->on[n].replica_state <= REPLICA_NONE)
-			return fact->problem[n];
-	return NULL;
+			return (uint8_t)n;
+	return NODE_NONE;
 }
 
 /*
@@ -453,13 +456,14 @@ static struct job_progress evaluate_create_job(const struct request_context *req
 	const struct health_volume *fact = &facts->volumes[i];
 	bool started_here =
 		job->number % NODES_MAX == req->self && job->incarnation == facts->incarnation;
-	const char *problem = find_creation_problem(fact);
+	uint8_t troubled = find_creation_problem(fact);
 	unsigned int n, complete = 0;
 	bool online;
 
-	if (problem && fact->never_used && started_here &&
+	if (troubled != NODE_NONE && fact->never_used && started_here &&
 	    clock_wall_us() > job->began_wall_us + CREATE_TIMEOUT_US) {
-		struct job_progress failed = job_progress_failed("%s", problem);
+		struct job_progress failed = job_progress_failed(
+			"%s: %s", facts->nodes[troubled].name, fact->problem[troubled]);
 
 		failed.undo = edit_undo_create;
 		return failed;
@@ -470,7 +474,7 @@ static struct job_progress evaluate_create_job(const struct request_context *req
 	online = fact->group >= facts->n_groups || !facts->groups[fact->group].wanted ||
 		 facts->suspended || facts->groups[fact->group].state == GROUP_ONLINE;
 	return job_progress_make(complete == node_mask_count(fact->replicas) && online,
-				 complete * 40);
+				 health_get_creation_percent(fact) % 100 * 4 / 5 ?: complete * 40);
 }
 
 /*

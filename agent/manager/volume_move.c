@@ -71,6 +71,11 @@ static void edit_start_move(struct config_job *change, struct config *config)
 		 replica_position(config, volume, to) >= 0)
 		fail_exit("bad-target", "volume %s has no replica on %s, or already has one on %s",
 			  volume->name, from, to);
+	else if (!change->value && config_find_node(config, to) >= 0)
+		volume_check_storage(
+			change->req, volume,
+			(const uint8_t[]){volume->nodes[!replica_position(config, volume, from)],
+					  (uint8_t)config_find_node(config, to)});
 	volume->from = from;
 	volume->to = to;
 	/*

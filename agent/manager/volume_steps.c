@@ -176,6 +176,57 @@ uint64_t volume_steps_run_job(struct request_context *req, const struct volume_s
 	return job;
 }
 
+/* ---- checks before a replica is created (U1a) ---- */
+
+/* Returns NULL if the node cannot tell, for example because it is absent or has version 0.9.0. */
+static json_t *ask_about_storage(const struct request_context *req,
+				 const struct volume_config *volume, uint8_t node, uint64_t bytes)
+{
+	const struct config *config = req->config;
+	char error[VARLINK_HOST_ERROR_SIZE] = "";
+	struct varlink_client *client = NULL;
+	json_t *reply = NULL, *output;
+
+	if (req->health->nodes[node].member &&
+	    varlink_client_connect_host(config->socket_path, config->nodes[node].name, error,
+					&client) >= 0 &&
+	    varlink_client_call(client, "StorageCheck",
+				json_pack("{s:s, s:s*, s:I}", "volume_group",
+					  config->storage.volume_group, "thin_pool",
+					  volume->thin ? config->storage.thin_pool : NULL, "bytes",
+					  (json_int_t)bytes),
+				STEP_TIMEOUT_US, &reply) < 0)
+		reply = NULL;
+	output = json_incref(json_object_get(reply, "output"));
+	(void)varlink_client_free(client);
+	return output;
+}
+
+void volume_check_storage(const struct request_context *req, const struct volume_config *volume,
+			  const uint8_t nodes[static VOLUME_REPLICAS])
+{
+	const struct node_config *all = req->config->nodes;
+	json_int_t sector[VOLUME_REPLICAS];
+
+	for (size_t i = 0; i < VOLUME_REPLICAS; i++) {
+		bool exists = volume->id && memchr(volume->nodes, nodes[i], volume->n_nodes);
+		json_auto_t *answer =
+			ask_about_storage(req, volume, nodes[i], exists ? 0 : volume->bytes);
+
+		if (json_object_get(answer, "failure") && !exists)
+			fail_exit("no-device", "%s: %s", all[nodes[i]].name,
+				  field_get_string(answer, "failure"));
+		sector[i] = field_get_int(answer, "sector_bytes");
+	}
+	if (sector[0] && sector[1] && sector[0] != sector[1])
+		fail_exit(
+			"no-device",
+			"the disks of %s have sectors of %d bytes, and those of %s of %d bytes, so "
+			"a file system from one node may not mount on the other. Use disks with "
+			"the same logical sector size",
+			all[nodes[0]].name, (int)sector[0], all[nodes[1]].name, (int)sector[1]);
+}
+
 /* ---- snapshots ---- */
 
 /* Builds a snapshot name from `prefix` and the current time. */
@@ -375,6 +426,17 @@ static uint8_t find_non_member_replica(const struct request_context *req,
 	return NODE_NONE;
 }
 
+static bool is_split(const struct health_volume *fact)
+{
+	bool split = false;
+	unsigned int n;
+
+	node_mask_for_each (n, fact->replicas)
+		split |= fact->on[n].replica_state == REPLICA_SPLIT_BRAIN ||
+			 fact->on[n].replica_state == REPLICA_ROLLED_BACK;
+	return split;
+}
+
 static void check_split_can_be_healed(const struct request_context *req, uint32_t id)
 {
 	uint8_t index = volume_index_or_fail(req, id),
@@ -383,15 +445,13 @@ static void check_split_can_be_healed(const struct request_context *req, uint32_
 	const struct health_volume *fact = &req->health->volumes[index];
 	const char *name = req->config->nodes[keep].name;
 	uint8_t out = find_non_member_replica(req, fact);
-	bool split = false;
-	unsigned int n;
+	bool split = is_split(fact);
+	const struct health_group *group =
+		fact->group < req->health->n_groups ? &req->health->groups[fact->group] : NULL;
 
-	node_mask_for_each (n, fact->replicas)
-		split |= fact->on[n].replica_state == REPLICA_SPLIT_BRAIN ||
-			 fact->on[n].replica_state == REPLICA_ROLLED_BACK;
 	if (!node_mask_has(fact->replicas, keep))
 		fail_exit("bad-target", "node %s has no replica of volume %s", name, volume->name);
-	if (!split)
+	if (!split && !fact->difference)
 		fail_exit("nothing-to-do", "volume %s has no split brain", volume->name);
 	if (out != NODE_NONE)
 		fail_exit("target-down",
@@ -414,6 +474,11 @@ static void check_split_can_be_healed(const struct request_context *req, uint32_
 				  ? req->health->groups[fact->group].name
 				  : volume->name,
 			  volume->name, name);
+	if (!split && group && group->current != NODE_NONE && group->current != keep)
+		fail_exit("in-use",
+			  "volume %s is using the replica that would be overwritten. First run: "
+			  "holdfast group move %s %s",
+			  volume->name, group->name, name);
 	if (!volume->thin && !param_optional_flag(req, "accept_data_loss"))
 		fail_exit("data-loss",
 			  "volume %s is not thin-provisioned, so the overwritten data cannot be "
@@ -432,6 +497,7 @@ json_t *handle_volume_heal(struct request_context *req)
 	bool force = param_optional_flag(req, "accept_data_loss");
 	bool theirs = config_find_object(req->config, CONFIG_SITE, keep) >= 0;
 	struct volume_steps steps = {.id = volume->id, .check = check_split_can_be_healed};
+	bool split = is_split(&req->health->volumes[volume - req->config->volumes]);
 	char lost[NAME_SIZE];
 	uint8_t node;
 
@@ -444,9 +510,13 @@ json_t *handle_volume_heal(struct request_context *req)
 	for (uint8_t k = 0; k < volume->n_nodes; k++)
 		if (volume->nodes[k] != node)
 			volume_steps_add(&steps, req->config->nodes[volume->nodes[k]].name,
-					 VOLUME_DISCARD, lost)
+					 split ? VOLUME_DISCARD : VOLUME_OVERWRITE, lost)
 				->force = force;
-	(void)volume_steps_add(&steps, keep, VOLUME_KEEP, "");
+	if (split)
+		(void)volume_steps_add(&steps, keep, VOLUME_KEEP, "");
+	for (uint8_t k = 0; !split && k < volume->n_nodes; k++)
+		(void)volume_steps_add(&steps, req->config->nodes[volume->nodes[k]].name,
+				       VOLUME_STORE_VERIFICATION, VOLUME_HEALED);
 	agent_conn_end_job(
 		volume_steps_run_job(req, &steps, JOB_VOLUME_HEAL, config_job_for_volume(volume)),
 		"");

@@ -295,7 +295,8 @@ static void check_fip_prereqs(struct prereqs *prereqs, uint16_t i, bool here, ha
 	if (error >= 0 && group_relies_on_lease_filter(ctx->config, r->group) &&
 	    !datapath_enforces_interface(prereqs->bpf, place.link, errmsg))
 		record_finding(finding, PREREQ_LEASE_UNENFORCED, errmsg);
-	if (ctx->config->groups[r->group].park_timeout_us)
+	if (ctx->config->groups[r->group].park_timeout_us ||
+	    config_lease_suffices(ctx->config, r->group))
 		finding->unfiltered |= escapes_parking(prereqs, r->fip, error < 0 ? 0 : place.link);
 }
 

@@ -58,6 +58,7 @@ struct health_problem {
 #define HEALTH_PROBLEMS_MAX ((size_t)PROBLEM_COUNT_ * MONITORS_MAX)
 
 struct health_node {
+	const char *pool_warning; /* Says how full its thin pool is, if nearly full; or NULL. */
 	char name[NAME_SIZE];
 	uint32_t votes;
 	uint8_t quorum_after_crash; /* `quorum` of struct prediction */
@@ -221,6 +222,7 @@ struct health_volume {
 	uint64_t stale_us; /* Time since a replica was lost; 0 if none was, or if unknown. */
 	uint64_t left_us;  /* Remaining time of the current resync; 0 if unknown. */
 	const char *problem[NODES_MAX]; /* Reason why each replica does not work, or NULL. */
+	const char *difference;		/* What a verification has found (U19), or NULL. */
 	uint8_t pair;			/* enum pair_state */
 	const char *site;		/* The site to which the volume is replicated. */
 	const char *restore_snapshot;	/* The snapshot that is being restored, or NULL. */
@@ -281,7 +283,6 @@ struct health_input {
 	uint16_t n_groups;
 	uint16_t n_monitors;
 	uint8_t n_volumes;
-	uint8_t pool_used; /* Percentage of this node's thin pool that is in use. */
 	struct health_node nodes[NODES_MAX];
 	struct health_group groups[GROUPS_MAX];
 	struct health_monitor monitors[MONITORS_MAX];
@@ -334,6 +335,9 @@ bool health_is_new_database(const struct health_volume *volume);
 /* Returns the state of one replica: "in-sync", "syncing", "stale", and so on. */
 const char *health_replica_state_name(const struct health_input *input,
 				      const struct health_volume *volume, uint8_t node);
+bool health_is_resyncing(const struct health_volume *volume, uint8_t node);
+/* Returns how much of the slowest new replica has been zeroed, or 100 if none is being zeroed. */
+unsigned int health_get_creation_percent(const struct health_volume *volume);
 /* Returns the working standbys that need not be in sync, as they are out of service (U38). */
 node_mask health_get_uncounted_replicas(const struct health_volume *volume);
 /* Formats a text such as "0/3000060 on timeline 2". Returns `ret`, or NULL if it is unknown. */

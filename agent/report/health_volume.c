@@ -11,8 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FULL_PERCENT 90
-
 const char *health_volume_type_name(const struct health_volume *volume)
 {
 	return volume->database ? "database" : "volume";
@@ -25,6 +23,14 @@ static const char *get_cli_command_name(const struct health_volume *volume)
 }
 
 /* ---- State of a replica ---- */
+
+/* DRBD's progress is 100 % when there is no resync. */
+bool health_is_resyncing(const struct health_volume *volume, uint8_t node)
+{
+	const struct volume_observed *on = &volume->on[node];
+
+	return on->percent && (volume->database || on->percent < 100);
+}
 
 const char *health_replica_state_name(const struct health_input *input,
 				      const struct health_volume *volume, uint8_t node)
@@ -47,7 +53,7 @@ const char *health_replica_state_name(const struct health_input *input,
 	case REPLICA_PARTIAL:
 		return "syncing";
 	case REPLICA_OUTDATED:
-		return on->percent ? "syncing" : "stale";
+		return health_is_resyncing(volume, node) ? "syncing" : "stale";
 	case REPLICA_FAILED:
 		return "failed";
 	case REPLICA_SPLIT_BRAIN:
@@ -100,7 +106,7 @@ static void format_resync_progress(const struct health_volume *volume, uint8_t n
 {
 	char left[DURATION_STRLEN], percent[16] = "";
 
-	if (volume->on[node].percent)
+	if (health_is_resyncing(volume, node))
 		(void)snprintf(percent, sizeof percent, ", %u %%", volume->on[node].percent);
 	(void)snprintf(text, HEALTH_NAMES_SIZE, "%s%s%s%s", state, percent,
 		       volume->left_us && *percent ? ", " : "",
@@ -129,10 +135,16 @@ static void check_replica_in_sync(const struct health_input *input,
 			health_add(report, PROBLEM_REPLICA_UNUSABLE, volume->name,
 				   "database %s has a problem on %s: %s", volume->name, name,
 				   volume->problem[node]);
+		else if (volume->problem[node])
+			health_add(report, PROBLEM_VOLUME_WARNING, volume->name,
+				   "volume %s has a problem on %s: %s", volume->name, name,
+				   volume->problem[node]);
 		return;
 	}
 	if (node_mask_has(health_get_uncounted_replicas(volume), node) && !volume->problem[node])
 		return;
+	if (strcmp(state, "syncing") == 0 && !volume->database && volume->on[node].percent == 100)
+		state = "incomplete";
 	format_resync_progress(volume, node, state, how);
 	health_add(report, PROBLEM_REPLICA_UNUSABLE, volume->name,
 		   "%s %s %s: the replica on %s cannot be used (%s)%s%s",
@@ -161,6 +173,12 @@ static void report_unusable_newest_data(const struct health_input *input,
 			   "--accept-data-loss",
 			   volume->name, input->nodes[node].name, volume->name,
 			   input->nodes[node].name);
+		return;
+	}
+	if (!volume->database && !problem && volume->on[node].replica_state <= REPLICA_NONE) {
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "volume %s waits for %s to attach the replica with the newest data",
+			   volume->name, input->nodes[node].name);
 		return;
 	}
 	if (other != NODE_NONE)
@@ -318,6 +336,11 @@ static void report_no_usable_replica(const struct health_input *input,
 		return;
 	}
 	other = available & ~newest ? (uint8_t)node_mask_first(available & ~newest) : NODE_NONE;
+	/* A member that cannot run groups yet is probably starting. */
+	node_mask_for_each (n, newest)
+		if (!volume->database && input->nodes[n].member &&
+		    volume->on[n].replica_state <= REPLICA_NONE)
+			available |= node_bit(n);
 	if (newest & available)
 		report_unusable_newest_data(
 			input, volume, (uint8_t)node_mask_first(newest & available), other, report);
@@ -459,16 +482,30 @@ bool health_group_awaits_volume(const struct health_input *input, const struct h
 	return false;
 }
 
+unsigned int health_get_creation_percent(const struct health_volume *volume)
+{
+	unsigned int n, lowest = 100;
+
+	node_mask_for_each (n, get_replicas_in_state(volume, REPLICA_NONE))
+		if (volume->on[n].percent && volume->on[n].percent < lowest)
+			lowest = volume->on[n].percent;
+	return lowest;
+}
+
 static void report_volume_creation(const struct health_input *input,
 				   const struct health_volume *volume, struct health_report *report)
 {
-	char names[HEALTH_NAMES_SIZE];
+	char names[HEALTH_NAMES_SIZE], percent[16] = "";
 	node_mask away = 0;
 
 	for (uint8_t n = 0; n < input->n_nodes; n++)
 		away |= input->nodes[n].member ? 0 : volume->replicas & node_bit(n);
-	health_add(report, PROBLEM_VOLUME_CREATING, volume->name, "volume %s is being created%s%s",
-		   volume->name, away ? ", which waits for node " : "",
+	if (health_get_creation_percent(volume) < 100)
+		(void)snprintf(percent, sizeof percent, " (%u %%)",
+			       health_get_creation_percent(volume));
+	health_add(report, PROBLEM_VOLUME_CREATING, volume->name,
+		   "volume %s is being created%s%s%s", volume->name, percent,
+		   away ? ", which waits for node " : "",
 		   away ? health_format_node_names(input, away, names) : "");
 }
 
@@ -565,6 +602,13 @@ void health_check_volume(const struct health_input *input, const struct health_v
 			   volume->name);
 		return;
 	}
+	if (volume->difference)
+		health_add(
+			report, PROBLEM_REPLICAS_DIVERGED, volume->name,
+			"volume %s: %s\nFind out which disk is damaged, and keep the other one: "
+			"holdfast volume heal %s --keep NODE. If you have replaced that disk, run: "
+			"holdfast volume verify",
+			volume->name, volume->difference, volume->name);
 	if (volume->database && (!check_database_initialized(volume, g, report) ||
 				 report_missing_primary(input, volume, g, report)))
 		return;
@@ -599,12 +643,14 @@ static void report_database_warnings(const struct health_input *input,
 
 void health_check_all_volumes(const struct health_input *input, struct health_report *report)
 {
-	if (input->pool_used >= FULL_PERCENT)
-		health_add(report, PROBLEM_POOL_FULL, input->nodes[input->self].name,
-			   "the LVM thin pool for volumes on this node is %u %% full. If it "
-			   "fills up, the local replicas will fail\nEnlarge it with lvextend, or "
-			   "remove snapshots: holdfast volume snapshot NAME SNAPSHOT --delete",
-			   input->pool_used);
+	for (const struct health_node *n = input->nodes; n < input->nodes + input->n_nodes; n++)
+		if (n->pool_warning && n->member)
+			health_add(
+				report, PROBLEM_POOL_FULL, n->name,
+				"on %s, %s. If it fills up, the replicas in it will fail\nEnlarge "
+				"it with lvextend, or remove snapshots: holdfast volume snapshot "
+				"NAME SNAPSHOT --delete",
+				n->name, n->pool_warning);
 	for (uint8_t i = 0; i < input->n_volumes; i++)
 		health_check_volume(input, &input->volumes[i], report);
 	for (uint8_t i = 0; i < input->n_volumes; i++)

@@ -45,6 +45,8 @@ struct volume_replica {
 	struct volume_report report; /* the helper's last report; its id is 0 if there is none */
 	struct snapshots snapshots;
 	char logged_problem[VOLUME_PROBLEM_SIZE]; /* the problem in the last event; "": none */
+	uint8_t logged_kind;			  /* its enum volume_problem_kind */
+	bool logged_hung;
 	ha_time logged_at;
 	ha_time frozen_at; /* when writes were suspended; HA_TIME_ZERO if they are not */
 };
@@ -364,6 +366,7 @@ static void post_replica_state(struct volumes *v, uint8_t index, const struct vo
 			   .state = r->replica_state,
 			   .percent = r->percent,
 			   .frozen = r->frozen,
+			   .hung = r->hung,
 			   .ahead = r->ahead,
 			   .site_may_use = serves,
 			   .seq = r->change,
@@ -383,13 +386,15 @@ static void post_replica_state(struct volumes *v, uint8_t index, const struct vo
 
 /*
  * Returns when a change of the replica's problem should be logged. The start and the end of a
- * problem are logged at once, but a problem that replaces another one is rate-limited.
+ * problem are logged at once, but a problem that replaces one of its kind is rate-limited.
  */
 static ha_time problem_event_due_at(const struct volume_replica *replica)
 {
 	if (strcmp(replica->report.problem, replica->logged_problem) == 0)
 		return HA_TIME_NEVER;
-	return *replica->report.problem && *replica->logged_problem
+	return *replica->report.problem && *replica->logged_problem &&
+			       replica->report.problem_kind == replica->logged_kind &&
+			       replica->report.hung == replica->logged_hung
 		       ? ha_time_add(replica->logged_at, PROBLEM_LOG_INTERVAL_US)
 		       : HA_TIME_ZERO;
 }
@@ -402,11 +407,13 @@ static void log_replica_problem(struct volumes *v, struct volume_replica *replic
 	if (!ha_time_reached(problem_event_due_at(replica), now))
 		return;
 	memcpy(replica->logged_problem, problem, sizeof replica->logged_problem);
+	replica->logged_kind = replica->report.problem_kind;
+	replica->logged_hung = replica->report.hung;
 	replica->logged_at = now;
 	index = find_local_volume_index(v, replica->report.id);
 	if (index >= 0)
 		context_log_event(v->ctx, *problem ? EVENT_VOLUME_PROBLEM : EVENT_VOLUME_RECOVERED,
-				  (uint64_t)index, 0, problem);
+				  (uint64_t)index, replica->logged_kind, problem);
 }
 
 /*
@@ -452,6 +459,11 @@ static void handle_replica_report(struct volumes *v, struct volume_report *repor
 		log_split_brain_change(v->ctx, (uint8_t)index, replica->report.replica_state,
 				       report->replica_state);
 	}
+	if (local_replica_position(v->ctx, &v->ctx->config->volumes[index]) == 0 &&
+	    replica->report.pool_bytes &&
+	    report->verified_wall_s > replica->report.verified_wall_s &&
+	    report->problem_kind != VOLUME_PROBLEM_DIFFERS)
+		context_log_event(v->ctx, EVENT_VOLUME_VERIFIED, (uint64_t)index, 0, "");
 	replica->report = *report;
 	/* with REPLICA_UNKNOWN, only the report's `problem` is valid */
 	if (report->replica_state != REPLICA_UNKNOWN)
@@ -841,6 +853,9 @@ void volumes_run_timers(struct volumes *v, ha_time now)
 void volumes_apply_directive(struct volumes *v, const struct core_action *action)
 {
 	const struct volume_config *volume = &v->ctx->config->volumes[action->volume.volume];
+	struct core_volume_info info;
+
+	core_get_volume_info(v->ctx->core, action->volume.volume, &info);
 	const struct volume_directive directive = {
 		.kind = VOLUME_MESSAGE_DIRECTIVE,
 		.id = volume->id,
@@ -850,6 +865,7 @@ void volumes_apply_directive(struct volumes *v, const struct core_action *action
 		.link = action->volume.may_connect != 0,
 		.leaving = action->volume.leaving,
 		.never_used = action->volume.never_used,
+		.was_assigned = info.desired.last_owner != NODE_NONE,
 		.stamp_action = action->volume.stamp_action,
 		.required_stamp = action->volume.required_stamp,
 	};

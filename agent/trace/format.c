@@ -130,7 +130,12 @@ static void serialize_group_config(struct codec *c, struct core_group_config *g)
 	codec_bit(c, &flags, &delayed);
 	bool parks = g->park_timeout_us != 0;
 	codec_bit(c, &flags, &parks);
+	codec_bit(c, &flags, &g->lease_suffices);
+	bool resets = g->reset_action != FINAL_NONE;
+	codec_bit(c, &flags, &resets);
 	codec_bits_end(c, &flags);
+	if (resets)
+		codec_u8(c, &g->reset_action);
 	if (parks) {
 		codec_u64(c, &g->park_timeout_us);
 		codec_u64(c, &g->failover_delay_us);
@@ -539,7 +544,7 @@ static const struct {
 	TRACED_FIELD(VOLUME, volume.volume), TRACED_FIELD(VOLUME, volume.state),
 	TRACED_FIELD(VOLUME, volume.percent),
 	TRACED_FIELD(VOLUME, volume.frozen), TRACED_FIELD(VOLUME, volume.ahead),
-	TRACED_FIELD(VOLUME, volume.site_may_use),
+	TRACED_FIELD(VOLUME, volume.hung), TRACED_FIELD(VOLUME, volume.site_may_use),
 	TRACED_FIELD(VOLUME, volume.seq), TRACED_FIELD(VOLUME, volume.applied_directive),
 	TRACED_FIELD(VOLUME, volume.connected),
 	TRACED_FIELD(VOLUME, volume.in_sync), TRACED_FIELD(VOLUME, volume.promoted),

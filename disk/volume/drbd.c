@@ -61,7 +61,7 @@ static char read_major_version(void)
 	return fd >= 0 && read(fd, &first, 1) == 1 ? first : 0;
 }
 
-static bool is_drbd_9(void)
+bool drbd_is_version_9(void)
 {
 	return read_major_version() == '9';
 }
@@ -173,11 +173,11 @@ bool drbd_query_state_fast(struct volume_op *op, struct drbd_state *ret)
 static const char *read_generation_uuids(struct volume_op *op)
 {
 	const struct volume *v = op->v;
-	int r = is_drbd_9() ? volume_op_run_tool(op, TOOL_TIMEOUT_US,
-						 ARGV("drbdsetup", "get-gi", v->resource,
-						      peer_node_id(v), "0"))
-			    : volume_op_run_tool(op, TOOL_TIMEOUT_US,
-						 ARGV("drbdsetup", "get-gi", v->minor));
+	int r = drbd_is_version_9() ? volume_op_run_tool(op, TOOL_TIMEOUT_US,
+							 ARGV("drbdsetup", "get-gi", v->resource,
+							      peer_node_id(v), "0"))
+				    : volume_op_run_tool(op, TOOL_TIMEOUT_US,
+							 ARGV("drbdsetup", "get-gi", v->minor));
 
 	return r == 0 ? op->output : "";
 }
@@ -228,7 +228,7 @@ static bool create_resource(struct volume_op *op)
 	static const char error_prefix[] = "cannot prepare DRBD";
 	const struct volume *v = op->v;
 
-	if (!is_drbd_9())
+	if (!drbd_is_version_9())
 		return RUN_TOOL(op, error_prefix, "drbdsetup", "new-resource", v->resource) &&
 		       RUN_TOOL(op, error_prefix, "drbdsetup", "new-minor", v->resource, v->minor,
 				"0");
@@ -243,8 +243,8 @@ bool drbd_create_metadata(struct volume_op *op)
 	const struct volume *v = op->v;
 
 	return RUN_TOOL(op, "cannot prepare the replica", "drbdmeta", "--force", v->minor,
-			is_drbd_9() ? "v09" : "v08", v->backing, "internal", "create-md",
-			is_drbd_9() ? "1" : NULL);
+			drbd_is_version_9() ? "v09" : "v08", v->backing, "internal", "create-md",
+			drbd_is_version_9() ? "1" : NULL);
 }
 
 /*
@@ -266,7 +266,7 @@ int drbd_check_site_metadata_uuid(struct volume_op *op)
 	const struct volume *v = op->v;
 	char mark[17];
 	int r = volume_op_run_tool(op, TOOL_TIMEOUT_US,
-				   ARGV("drbdmeta", v->minor, is_drbd_9() ? "v09" : "v08",
+				   ARGV("drbdmeta", v->minor, drbd_is_version_9() ? "v09" : "v08",
 					v->backing, "internal", "read-dev-uuid"));
 
 	format_pair_uuid_prefix(v, mark);
@@ -285,8 +285,8 @@ bool drbd_write_site_metadata_uuid(struct volume_op *op)
 
 	format_pair_uuid_prefix(v, mark);
 	return RUN_TOOL(op, "cannot prepare the replica", "drbdmeta", "--force", v->minor,
-			is_drbd_9() ? "v09" : "v08", v->backing, "internal", "write-dev-uuid",
-			mark);
+			drbd_is_version_9() ? "v09" : "v08", v->backing, "internal",
+			"write-dev-uuid", mark);
 }
 
 /*
@@ -297,7 +297,7 @@ static bool attach_backing_disk(struct volume_op *op)
 {
 	static const char error_prefix[] = "cannot attach the backing disk";
 	const struct volume *v = op->v;
-	const char *format = is_drbd_9() ? "v09" : "v08";
+	const char *format = drbd_is_version_9() ? "v09" : "v08";
 
 	/*
 	 * Ignore the failure if check-resize prints nothing. That happens when a reinstalled system
@@ -312,7 +312,7 @@ static bool attach_backing_disk(struct volume_op *op)
 	if (!RUN_TOOL(op, error_prefix, "drbdmeta", v->minor, format, v->backing, "internal",
 		      "apply-al"))
 		return false;
-	if (is_drbd_9())
+	if (drbd_is_version_9())
 		return RUN_TOOL(op, error_prefix, "drbdsetup", "attach", v->minor, v->backing,
 				v->backing, "internal", "--on-io-error=detach");
 	return RUN_TOOL(op, error_prefix, "drbdsetup", "attach", v->minor, v->backing, v->backing,
@@ -412,7 +412,7 @@ bool drbd_connect(struct volume_op *op, bool discard)
 
 	if (!install_usermode_helper(op))
 		return false;
-	if (is_drbd_9())
+	if (drbd_is_version_9())
 		return update_peer_settings(op) &&
 		       RUN_TOOL(op, error_prefix, "drbdsetup", "connect", v->resource,
 				peer_node_id(v), more);
@@ -428,7 +428,7 @@ static bool run_disconnect(struct volume_op *op, const char *here, const char *t
 	const struct volume *v = op->v;
 	const char *more = force ? "--force" : NULL;
 
-	return is_drbd_9()
+	return drbd_is_version_9()
 		       ? RUN_TOOL(op, error_prefix, "drbdsetup", "disconnect", v->resource,
 				  peer_node_id(v), more)
 		       : RUN_TOOL(op, error_prefix, "drbdsetup", "disconnect", here, there, more);
@@ -470,7 +470,7 @@ bool drbd_promote(struct volume_op *op, bool force)
 
 	return install_usermode_helper(op) &&
 	       RUN_TOOL(op, "cannot be promoted", "drbdsetup", "primary",
-			is_drbd_9() ? v->resource : v->minor, force ? "--force" : NULL);
+			drbd_is_version_9() ? v->resource : v->minor, force ? "--force" : NULL);
 }
 
 bool drbd_demote(struct volume_op *op)
@@ -478,7 +478,7 @@ bool drbd_demote(struct volume_op *op)
 	const struct volume *v = op->v;
 
 	return RUN_TOOL(op, "cannot be demoted", "drbdsetup", "secondary",
-			is_drbd_9() ? v->resource : v->minor);
+			drbd_is_version_9() ? v->resource : v->minor);
 }
 
 bool drbd_resume_io(struct volume_op *op)
@@ -546,7 +546,7 @@ bool drbd_set_protocol(struct volume_op *op, bool force_sync)
 	static const char error_prefix[] = "cannot change the DRBD protocol for site replication";
 	const struct volume *v = op->v;
 
-	if (is_drbd_9())
+	if (drbd_is_version_9())
 		return RUN_TOOL(op, error_prefix, "drbdsetup", "net-options", v->resource,
 				peer_node_id(v), protocol_option(v, force_sync));
 	return RUN_TOOL(op, error_prefix, "drbdsetup", "net-options", v->here, v->there,
@@ -560,7 +560,7 @@ bool drbd_set_fencing_policy(struct volume_op *op)
 	const char *policy =
 		*v->wait == '1' ? "--fencing=resource-and-stonith" : "--fencing=dont-care";
 
-	if (is_drbd_9())
+	if (drbd_is_version_9())
 		return RUN_TOOL(op, error_prefix, "drbdsetup", "net-options", v->resource,
 				peer_node_id(v), policy);
 	return RUN_TOOL(op, error_prefix, "drbdsetup", "disk-options", v->minor, policy);
@@ -610,6 +610,11 @@ bool drbd_invalidate_peer(struct volume_op *op)
 			op->v->minor);
 }
 
+bool drbd_invalidate(struct volume_op *op)
+{
+	return RUN_TOOL(op, "cannot start the resync", "drbdsetup", "invalidate", op->v->minor);
+}
+
 bool drbd_new_current_uuid(struct volume_op *op)
 {
 	return RUN_TOOL(op, "cannot mark the peer replica as stale", "drbdsetup",
@@ -617,12 +622,12 @@ bool drbd_new_current_uuid(struct volume_op *op)
 }
 
 /*
- * Enlarges the DRBD device. The added space holds no data on either side, so it is not
- * resynchronized.
+ * Enlarges the DRBD device. The added space of a thick replica holds whatever its extents held
+ * before, so only that is resynchronized (U1b).
  */
 bool drbd_resize(struct volume_op *op)
 {
 	return RUN_TOOL(op, "cannot be enlarged", "drbdsetup", "resize", op->v->minor,
-			"--assume-clean") &&
+			*op->v->pool || op->v->is_site_resource ? "--assume-clean" : NULL) &&
 	       RUN_TOOL(op, "cannot be enlarged", "drbdsetup", "check-resize", op->v->minor);
 }

@@ -88,9 +88,13 @@ static enum drbd_link_state parse_link_state(const char *token)
 }
 
 /* Sets the replication state, and clears the split-brain flag if replication is working. */
-static void set_resync_state(struct drbd_state *d, enum drbd_resync_state resync)
+static void set_resync_state(struct drbd_state *d, const char *token)
 {
+	enum drbd_resync_state resync =
+		(enum drbd_resync_state)lookup_keyword(resyncs, token, RESYNC_OTHER);
+
 	d->resync = resync;
+	d->verifying = strncmp(token, "Verify", strlen("Verify")) == 0;
 	d->split &= resync == RESYNC_OFF || resync == RESYNC_OTHER;
 }
 
@@ -112,8 +116,7 @@ static void apply_event_field(struct drbd_state *d, enum object object, const ch
 	else if (strcmp(key, "connection") == 0)
 		d->link = parse_link_state(value);
 	else if (strcmp(key, "replication") == 0)
-		set_resync_state(
-			d, (enum drbd_resync_state)lookup_keyword(resyncs, value, RESYNC_OTHER));
+		set_resync_state(d, value);
 	else if (strcmp(key, "out-of-sync") == 0 && parse_u64(value, 0, UINT64_MAX, &number) >= 0)
 		d->behind_kib = number;
 	else if (strcmp(key, "size") == 0 && parse_u64(value, 0, UINT64_MAX, &number) >= 0)

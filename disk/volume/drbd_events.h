@@ -42,8 +42,9 @@ struct drbd_state {
 	bool up;
 	/* whether this node is Primary, and whether the peer is known to be Primary */
 	bool promoted, peer_promoted;
-	bool frozen; /* I/O is suspended because the peer was lost and may still be running */
-	bool split;  /* split brain: the replicas have diverged and refuse to connect */
+	bool frozen;	/* I/O is suspended because the peer was lost and may still be running */
+	bool split;	/* split brain: the replicas have diverged and refuse to connect */
+	bool verifying; /* an administrator runs DRBD's own verification */
 	/* no requests are pending on the disk; known only with `drbdsetup events2 --statistics` */
 	bool idle;
 	enum drbd_disk_state disk, peer_disk;

@@ -6,9 +6,15 @@
 #include "disk/volume/stamp.h"
 #include "disk/volume/volume.h"
 
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
 #include "lib/util/parse.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -31,6 +37,12 @@
 #define TAG_SIZE "holdfast_size_"
 /* LVM tag that tells an administrator the purpose of a stamp's logical volume. */
 #define TAG_STAMP "holdfast_stamp"
+/* Prefixes of the tags with the time and the result of the last verification (U19). */
+#define TAG_VERIFIED	     "holdfast_verified_"
+#define TAG_DIFFERS	     "holdfast_differs_"
+#define ZERO_CHUNK_BYTES     (64ULL << 20)
+#define ZERO_SLICE_US	     (10 * USEC_PER_SEC)
+#define DEFAULT_EXTENT_BYTES (4ULL << 20)
 /* LVM's exit status for a missing volume, and also for any other failure */
 #define LVM_EXIT_FAILED 5
 #define SECTOR		512
@@ -68,20 +80,28 @@ struct lv_info {
 	bool exists, unfinished;
 	/* the logical volume is left over from before a replica was last moved to this node */
 	bool predates_move;
-	uint64_t bytes;
+	uint64_t bytes, verified_s, differing_bytes;
 	size_t n_sizes;
 	uint64_t sizes[LVM_SIZES];
 };
 
-/* Collects the volume's earlier sizes from `tags`, a comma-separated list of LVM tags. */
-static void parse_size_tags(char *tags, struct lv_info *lv)
+static bool parse_number_tag(const char *tag, const char *prefix, uint64_t *ret)
+{
+	return strncmp(tag, prefix, strlen(prefix)) == 0 &&
+	       parse_u64(tag + strlen(prefix), 1, UINT64_MAX / 2, ret) >= 0;
+}
+
+/* Collects the numbers from `tags`, a comma-separated list of LVM tags. */
+static void parse_number_tags(char *tags, struct lv_info *lv)
 {
 	char *tag;
 
-	while ((tag = strsep(&tags, ",")) && lv->n_sizes < LVM_SIZES)
-		lv->n_sizes += strncmp(tag, TAG_SIZE, strlen(TAG_SIZE)) == 0 &&
-			       parse_u64(tag + strlen(TAG_SIZE), 1, UINT64_MAX / 2,
-					 &lv->sizes[lv->n_sizes]) >= 0;
+	while ((tag = strsep(&tags, ","))) {
+		if (lv->n_sizes < LVM_SIZES)
+			lv->n_sizes += parse_number_tag(tag, TAG_SIZE, &lv->sizes[lv->n_sizes]);
+		(void)parse_number_tag(tag, TAG_VERIFIED, &lv->verified_s);
+		(void)parse_number_tag(tag, TAG_DIFFERS, &lv->differing_bytes);
+	}
 }
 
 static bool has_tag(const char *tags, const char *begin, const char *end)
@@ -128,7 +148,7 @@ static bool query_logical_volume(struct volume_op *op, const char *name, struct 
 	ret->unfinished = strstr(tags, TAG_UNFINISHED) != NULL;
 	ret->predates_move =
 		strcmp(op->v->moved, "0") != 0 && !has_tag(tags, TAG_MOVED, op->v->moved);
-	parse_size_tags(tags, ret);
+	parse_number_tags(tags, ret);
 	return true;
 }
 
@@ -244,6 +264,50 @@ static bool tag_replica_finished(struct volume_op *op, const char *path, const c
 			"--addtag", moved, path);
 }
 
+static bool zero_chunk(int fd, uint64_t offset, uint64_t end)
+{
+	off_t n = (off_t)(end - offset < ZERO_CHUNK_BYTES ? end - offset : ZERO_CHUNK_BYTES);
+
+	/* The first mode lets the disk unmap the blocks, and the second one may write them. */
+	return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset, n) == 0 ||
+	       fallocate(fd, FALLOC_FL_ZERO_RANGE | FALLOC_FL_KEEP_SIZE, (off_t)offset, n) == 0;
+}
+
+/*
+ * Zeroes a new thick replica for at most ZERO_SLICE_US (U1b). A file in the run directory has the
+ * position, so the work begins again after a reboot.
+ */
+static bool zero_new_replica(struct volume_op *op, bool just_created)
+{
+	ha_time until = ha_time_add(clock_boottime(), ZERO_SLICE_US);
+	_cleanup_close_ int fd = open(op->v->backing, O_WRONLY | O_CLOEXEC);
+	off_t end = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
+	_cleanup_free_ char *saved = NULL;
+	char path[PATH_MAX], text[24];
+	uint64_t offset = 0;
+	bool ok = end >= 0;
+	size_t n;
+
+	(void)snprintf(path, sizeof path, "%s/%s.zeroed", op->v->directory, op->v->id);
+	if (just_created || file_load(path, sizeof text, &saved, &n, NULL) < 0 ||
+	    parse_u64(saved, 0, UINT64_MAX / 2, &offset) < 0)
+		offset = 0;
+	for (; ok && offset < (uint64_t)end && ha_time_before(clock_boottime(), until);
+	     offset += ZERO_CHUNK_BYTES)
+		ok = zero_chunk(fd, offset, (uint64_t)end);
+	if (!ok || fsync(fd) < 0)
+		return volume_op_fail(op, "cannot zero the new replica: %.32s", strerror(errno));
+	if (offset >= (uint64_t)end) {
+		(void)unlink(path);
+		return true;
+	}
+	n = (size_t)snprintf(text, sizeof text, "%" PRIu64, offset);
+	if (file_write_atomic(path, text, n, NULL) < 0)
+		return volume_op_fail(op, "cannot write to %.48s", op->v->directory);
+	op->incomplete = printf("zeroed %" PRIu64 "\n", offset * 100 / (uint64_t)end) > 0;
+	return false;
+}
+
 bool lvm_ensure_replica(struct volume_op *op)
 {
 	static const char error_prefix[] = "cannot create the replica";
@@ -267,6 +331,10 @@ bool lvm_ensure_replica(struct volume_op *op)
 	if (lv.exists &&
 	    !RUN_TOOL(op, "cannot activate the replica", "lvchange", "--activate", "y", path))
 		return false;
+	/* A replica without a size tag has never been finished, so it has no data. */
+	if (op->needs_zeroing && !*op->v->pool && (!lv.exists || (lv.unfinished && !lv.n_sizes)) &&
+	    !zero_new_replica(op, !lv.exists))
+		return false;
 	(void)snprintf(tag, sizeof tag, TAG_SIZE "%" PRIu64, op->v->size);
 	if ((!lv.exists || lv.unfinished) &&
 	    (!drbd_create_metadata(op) || !tag_replica_finished(op, path, tag)))
@@ -276,6 +344,65 @@ bool lvm_ensure_replica(struct volume_op *op)
 		return false;
 	return !lv.exists || lv.bytes >= bytes ||
 	       RUN_TOOL(op, "cannot enlarge the replica", "lvextend", "--size", size, path);
+}
+
+/* ---- verification (U19) ---- */
+
+bool lvm_find_former_metadata(struct volume_op *op, struct byte_range ret[static LVM_SIZES],
+			      size_t *ret_n)
+{
+	uint64_t extent = 0;
+	struct lv_info lv;
+
+	*ret_n = 0;
+	if (!query_replica_lv(op, &lv))
+		return false;
+	if (lv.n_sizes > 1 &&
+	    RUN_TOOL(op, "cannot inspect the volume group", "vgs", "--noheadings", "--nosuffix",
+		     "--units", "b", "--options", "vg_extent_size", op->v->group))
+		extent = strtoull(op->output, NULL, 10);
+	extent = extent ?: DEFAULT_EXTENT_BYTES;
+	for (size_t i = 0; i < lv.n_sizes; i++) {
+		uint64_t used = volume_size_with_metadata(volume_size_with_metadata(lv.sizes[i]));
+
+		ret[(*ret_n)++] =
+			(struct byte_range){lv.sizes[i], (used + extent - 1) / extent * extent};
+	}
+	return true;
+}
+
+/* Replaces the tag with the number `old` in one command. A number of 0 stands for no tag. */
+static bool replace_number_tag(struct volume_op *op, const char *prefix, uint64_t old, uint64_t new)
+{
+	char path[192], from[48], to[48];
+
+	format_lv_path(op->v, "", path);
+	(void)snprintf(from, sizeof from, "%s%" PRIu64, prefix, old);
+	(void)snprintf(to, sizeof to, "%s%" PRIu64, prefix, new);
+	return old == new || RUN_TOOL(op, "cannot store the result", "lvchange", "--deltag", from,
+				      new ? "--addtag" : path, new ? to : NULL, path);
+}
+
+bool lvm_store_verification(struct volume_op *op, const char *result)
+{
+	bool healed = strcmp(result, VOLUME_HEALED) == 0;
+	uint64_t bytes = 0;
+	struct lv_info lv;
+
+	if (!healed && parse_u64(result, 0, UINT64_MAX / 2, &bytes) < 0)
+		return volume_op_fail(op, "invalid size");
+	return query_replica_lv(op, &lv) &&
+	       replace_number_tag(op, TAG_DIFFERS, lv.differing_bytes, bytes) &&
+	       (healed || replace_number_tag(op, TAG_VERIFIED, lv.verified_s,
+					     clock_wall_us() / USEC_PER_SEC));
+}
+
+bool lvm_print_verification(struct volume_op *op)
+{
+	struct lv_info lv;
+
+	return query_replica_lv(op, &lv) &&
+	       printf("verified %" PRIu64 " %" PRIu64 "\n", lv.verified_s, lv.differing_bytes) > 0;
 }
 
 /* ---- snapshots ---- */
@@ -383,7 +510,7 @@ static bool print_snapshot_line(struct volume_op *, const struct snapshot *s)
 	struct lv_info lv = {0};
 
 	memcpy(tags, s->tags, sizeof tags);
-	parse_size_tags(tags, &lv);
+	parse_number_tags(tags, &lv);
 	return printf("snapshot %s %" PRIu64 " %" PRIu64 "\n", s->name, s->time_s, lv.sizes[0]) > 0;
 }
 
@@ -450,4 +577,49 @@ bool lvm_has_space_to_grow(struct volume_op *op, uint64_t bytes)
 	       volume_op_fail(op, "volume group %.40s has only %s free, but %s is needed",
 			      op->v->group, format_size(rest, left),
 			      format_size(more, needed - lv.bytes));
+}
+
+bool lvm_has_space_for_replica(struct volume_op *op)
+{
+	/* The stamp takes an extent of its own. */
+	uint64_t needed = volume_size_with_metadata(volume_size_with_metadata(op->v->size)) +
+			  DEFAULT_EXTENT_BYTES;
+	char more[SIZE_STRLEN], rest[SIZE_STRLEN];
+	uint64_t all, left;
+
+	if (lvm_get_free_space(op, &all, &left))
+		return *op->v->pool || !op->v->size || needed <= left ||
+		       volume_op_fail(
+			       op,
+			       "volume group %.32s has only %s free, but %s is needed. Add a "
+			       "disk with vgextend",
+			       op->v->group, format_size(rest, left), format_size(more, needed));
+	if (op->timed_out)
+		return volume_op_fail(op, "LVM does not answer");
+	if (is_volume_group_missing(op))
+		return volume_op_fail(op,
+				      "there is no volume group %.24s. Create it on an empty disk: "
+				      "vgcreate %.24s DISK",
+				      op->v->group, op->v->group);
+	return volume_op_fail(op, "cannot inspect %.32s%s%.32s", op->v->group,
+			      *op->v->pool ? "/" : "", op->v->pool);
+}
+
+uint64_t lvm_get_sector_size(struct volume_op *op)
+{
+	char *rest = op->output, *path;
+	int largest = 0;
+
+	if (volume_op_run_tool(op, TOOL_LONG_TIMEOUT_US,
+			       ARGV("vgs", "--noheadings", "--options", "pv_name", op->v->group)) !=
+	    0)
+		return 0;
+	while ((path = strsep(&rest, " \n"))) {
+		_cleanup_close_ int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+		int bytes = 0;
+
+		if (fd >= 0 && ioctl(fd, BLKSSZGET, &bytes) == 0 && bytes > largest)
+			largest = bytes;
+	}
+	return (uint64_t)largest;
 }

@@ -8,11 +8,12 @@
  *   hold                     suspends writes for a snapshot (dm_device.c)
  *   stamp                    reads and advances the replica's stamp (stamp.c)
  *   start, stop, find, look  operations of a resource of type volume (start.c)
+ *   checksums, storage       answer the methods of holdfastd (inspect.c)
  *   keep, keep-site          for holdfast-drbd, before a replica is overwritten
  *
  * Steps print their results for `watch`: the lines "state AHEAD LEFT" and
- * "site AHEAD LEFT", one line for each snapshot, "room BYTES FREE", and
- * "sizes KIB SITE_KIB".
+ * "site AHEAD LEFT", one line for each snapshot, "room BYTES FREE",
+ * "verified SECONDS BYTES", "zeroed PERCENT" and "sizes KIB SITE_KIB".
  */
 #include "disk/volume/plan.h"
 #include "disk/volume/stamp.h"
@@ -68,7 +69,7 @@ static bool print_space_and_snapshots(struct volume_op *op)
 		(void)printf("room %" PRIu64 " %" PRIu64 "\n", bytes, left);
 	else if (op->timed_out)
 		return volume_op_fail(op, "LVM does not answer");
-	return lvm_print_snapshots(op);
+	return lvm_print_verification(op) && lvm_print_snapshots(op);
 }
 
 /*
@@ -92,7 +93,8 @@ static bool release_obsolete_replica(struct volume_op *op)
 
 static bool create_and_attach_replica(struct volume_op *op)
 {
-	return release_obsolete_replica(op) && lvm_ensure_replica(op) && drbd_bring_up(op);
+	return (release_obsolete_replica(op) && lvm_ensure_replica(op) && drbd_bring_up(op)) ||
+	       op->incomplete;
 }
 
 /*
@@ -254,6 +256,20 @@ static bool discard_local_data(struct volume_op *op, const char *name)
 	return (d.link == DRBD_STANDALONE || drbd_disconnect(op, true)) && drbd_connect(op, true);
 }
 
+/* Like discard_local_data(), for replicas that DRBD takes for identical (U19). */
+static bool overwrite_local_data(struct volume_op *op, const char *name)
+{
+	struct drbd_state d;
+
+	if (!drbd_query_state(op, &d))
+		return false;
+	if (d.promoted)
+		return volume_op_fail(op, "the volume is in use on this node");
+	if (d.link != DRBD_CONNECTED || d.peer_disk != DRBD_UP_TO_DATE)
+		return volume_op_fail(op, "the other replica is not connected and in sync");
+	return (lvm_create_snapshot(op, name) || op->force) && drbd_invalidate(op);
+}
+
 /* ---- all steps ---- */
 
 /* Which locks a step takes against other processes; see volume_op_lock(). */
@@ -294,6 +310,8 @@ static const struct {
 	[STEP_SNAPSHOT] = {.run_named = lvm_create_snapshot, .locks = LOCKS_NONE},
 	[STEP_REMOVE_SNAPSHOT] = {.run_named = lvm_remove_snapshot, .locks = LOCKS_NONE},
 	[STEP_DISCARD] = {.run_named = discard_local_data},
+	[STEP_OVERWRITE] = {.run_named = overwrite_local_data},
+	[STEP_STORE_VERIFICATION] = {.run_named = lvm_store_verification, .locks = LOCKS_NONE},
 	[STEP_ABORT_IO] = {.run = volume_abort_blocked_writes, .locks = LOCKS_UNFREEZE},
 	[STEP_CHECK_SPACE] = {.run_named = check_space_for_size},
 	[STEP_MOUNT] = {.run_named = snapshot_mount_readonly, .locks = LOCKS_NONE},
@@ -313,8 +331,9 @@ static bool run_step_with_locks(struct volume_op *op, enum replica_step step, co
 
 struct arguments {
 	const char *id, *name, *directory, *snapshot, *path, *stamp;
+	const char *offset, *bytes, *group, *pool;
 	struct start_stop_options options;
-	bool needs_resync;
+	bool needs_resync, needs_zeroing;
 };
 
 static bool parse_argument(const char *arg, struct arguments *a)
@@ -330,6 +349,11 @@ static bool parse_argument(const char *arg, struct arguments *a)
 		{"snapshot=", &a->snapshot, NULL},
 		{"path=", &a->path, NULL},
 		{"stamp=", &a->stamp, NULL},
+		{"offset=", &a->offset, NULL},
+		{"bytes=", &a->bytes, NULL},
+		{"group=", &a->group, NULL},
+		{"pool=", &a->pool, NULL},
+		{"needs_zeroing=", NULL, &a->needs_zeroing},
 		{"standalone=", NULL, &a->options.standalone},
 		{"force=", NULL, &a->options.force},
 		{"urgent=", NULL, &a->options.urgent},
@@ -349,6 +373,21 @@ static bool parse_argument(const char *arg, struct arguments *a)
 	}
 	(void)fprintf(stderr, "holdfast-volume: unknown argument \"%s\"\n", arg);
 	return false;
+}
+
+static int run_inspection(struct volume_op *op, bool checksums, const struct arguments *a)
+{
+	struct volume planned = {0};
+	uint64_t offset;
+
+	if (parse_u64(a->offset, 0, UINT64_MAX / 2, &offset) < 0 ||
+	    parse_u64(a->bytes, 0, UINT64_MAX / 2, &planned.size) < 0)
+		return -1;
+	if (checksums)
+		return inspect_print_checksums(op, offset, planned.size);
+	(void)snprintf(planned.group, sizeof planned.group, "%s", a->group);
+	(void)snprintf(planned.pool, sizeof planned.pool, "%s", a->pool);
+	return inspect_print_storage(&(struct volume_op){.v = &planned, .lock = -1, .io_lock = -1});
 }
 
 /*
@@ -371,6 +410,8 @@ static int dispatch_action(struct volume_op *op, const char *action, const struc
 		return volume_probe_in_use(op);
 	if (strcmp(action, "look") == 0)
 		return volume_check_health(op);
+	if (strcmp(action, "checksums") == 0 || strcmp(action, "storage") == 0)
+		return run_inspection(op, *action == 'c', a);
 	if (strcmp(action, "hold") == 0)
 		return dm_device_suspend_for_snapshot(op);
 	if (strcmp(action, "stamp") == 0)
@@ -427,6 +468,7 @@ static int run_volume_action(const char *action, const struct arguments *a)
 			       .io_lock = -1,
 			       .force = a->options.force,
 			       .needs_resync = a->needs_resync,
+			       .needs_zeroing = a->needs_zeroing,
 			       .path = a->path};
 	int r = load_volume_settings(action, a, &volume);
 
@@ -447,7 +489,13 @@ static int run_volume_action(const char *action, const struct arguments *a)
 
 int main(int argc, char **argv)
 {
-	struct arguments a = {.name = "", .snapshot = "", .stamp = "0"};
+	struct arguments a = {.name = "",
+			      .snapshot = "",
+			      .stamp = "0",
+			      .offset = "0",
+			      .bytes = "0",
+			      .group = "",
+			      .pool = ""};
 	int r = -1;
 
 	log_set_name("holdfast-volume");

@@ -2,7 +2,11 @@
 /* Decides the next step for the local replica of a volume, and builds the reports about it. */
 #include "disk/volume/plan.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
+
+#define POOL_WARNING_PERCENT 80
 
 const char *replica_step_to_string(enum replica_step step)
 {
@@ -35,6 +39,8 @@ const char *replica_step_to_string(enum replica_step step)
 		[STEP_MOUNT] = "mount",
 		[STEP_CHECK_SNAPSHOT] = "check",
 		[STEP_RESYNC] = "resync",
+		[STEP_OVERWRITE] = "overwrite",
+		[STEP_STORE_VERIFICATION] = "verified",
 		[STEP_REINITIALIZE] = "reinitialize",
 	};
 
@@ -217,6 +223,8 @@ static enum replica_step plan_maintenance_step(const struct replica *c)
 		return STEP_LIST;
 	if (is_replica_too_small(c))
 		return STEP_GROW;
+	if (c->marked_bytes)
+		return STEP_STORE_VERIFICATION;
 	return c->has_consistent_snapshot && d->resync == RESYNC_ESTABLISHED &&
 			       d->disk == DRBD_UP_TO_DATE
 		       ? STEP_REMOVE_SNAPSHOT
@@ -335,7 +343,10 @@ static uint8_t derive_replica_state(const struct replica *c)
 	case DRBD_DISKLESS:
 		if (c->settings.target_state != VOLUME_IN_USE && !c->removed)
 			return REPLICA_OUTDATED; /* the replica still exists, but cannot be used */
-		return d->up ? REPLICA_FAILED : REPLICA_NONE;
+		/* DRBD has no disk for a moment in every start. */
+		return d->up && !(c->attaching && c->reported_state <= REPLICA_NONE)
+			       ? REPLICA_FAILED
+			       : REPLICA_NONE;
 	case DRBD_DISK_FAILED:
 		return REPLICA_FAILED;
 	case DRBD_INCONSISTENT:
@@ -393,11 +404,54 @@ void plan_build_replica_report(const struct replica *replica, struct volume_repo
 		.connected = d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF &&
 			     !replica->peer_removed,
 		.in_sync = is_peer_in_sync(d) && !replica->peer_removed && !replica->needs_resync,
-		.percent = resync_percent(d, replica->resync_total_kib),
+		.hung = replica->hung,
+		.percent = replica->zeroed_percent ?: resync_percent(d, replica->resync_total_kib),
 		.behind_bytes = d->behind_kib * 1024,
 		.bytes = usable_volume_size(replica),
+		.pool_bytes = replica->pool_bytes,
+		.pool_free = replica->pool_free,
 		.stamp = replica->stamp,
+		.verified_wall_s = replica->verified_s,
 	};
+}
+
+static unsigned int get_thin_pool_percent(const struct replica *c)
+{
+	return *c->settings.pool && c->pool_bytes > c->pool_free
+		       ? (unsigned int)((c->pool_bytes - c->pool_free) / (c->pool_bytes / 100 ?: 1))
+		       : 0;
+}
+
+void plan_describe_problem(const struct replica *replica, const char *failure,
+			   struct volume_report *report)
+{
+	const struct volume_settings *s = &replica->settings;
+	unsigned int percent = get_thin_pool_percent(replica);
+	/* DRBD's disk passes through that state whenever it is detached. */
+	bool failed = report->replica_state == REPLICA_FAILED && !replica->detaching;
+	char *text = report->problem;
+
+	if ((failed || replica->hung) && percent >= 100) {
+		(void)snprintf(text, VOLUME_PROBLEM_SIZE,
+			       "its thin pool is full. Run: lvextend --size +SIZE %.20s/%.20s",
+			       s->group, s->pool);
+	} else if (replica->hung || *failure || failed) {
+		(void)snprintf(text, VOLUME_PROBLEM_SIZE, "%s",
+			       replica->hung ? "its disk is not responding"
+			       : *failure    ? failure
+					     : "its disk has failed");
+	} else if (replica->differing_bytes) {
+		report->problem_kind = VOLUME_PROBLEM_DIFFERS;
+		(void)snprintf(
+			text, VOLUME_PROBLEM_SIZE,
+			"a verification has found that the replicas differ in at least %" PRIu64
+			" KiB",
+			replica->differing_bytes / 1024);
+	} else if (percent >= POOL_WARNING_PERCENT) {
+		report->problem_kind = VOLUME_PROBLEM_POOL;
+		(void)snprintf(text, VOLUME_PROBLEM_SIZE, "the thin pool %.24s/%.24s is %u %% full",
+			       s->group, s->pool, percent / 5 * 5);
+	}
 }
 
 /*
@@ -448,6 +502,7 @@ enum report_change plan_compare_reports(const struct volume_report *a,
 	    a->ahead != b->ahead || a->connected != b->connected || a->in_sync != b->in_sync)
 		return REPORT_STATE_CHANGED;
 	return a->directive != b->directive || a->percent != b->percent || a->bytes != b->bytes ||
+			       a->hung != b->hung || a->verified_wall_s != b->verified_wall_s ||
 			       a->pool_free != b->pool_free || a->stamp != b->stamp ||
 			       strcmp(a->problem, b->problem) != 0
 		       ? REPORT_PROGRESS

@@ -45,11 +45,13 @@ enum replica_step {
 	/* The following steps are requested by an administrator's commands. */
 	STEP_SNAPSHOT,
 	STEP_REMOVE_SNAPSHOT,
-	STEP_DISCARD,	     /* let the peer overwrite this replica */
-	STEP_ABORT_IO,	     /* kill the blocked writers, and detach the disk */
-	STEP_CHECK_SPACE,    /* check that there is space to grow */
-	STEP_MOUNT,	     /* mount a snapshot read-only */
-	STEP_CHECK_SNAPSHOT, /* check that a snapshot exists */
+	STEP_DISCARD,		 /* let the peer overwrite this replica */
+	STEP_OVERWRITE,		 /* the same for a connected replica (U19) */
+	STEP_STORE_VERIFICATION, /* tag the replica with the result of a verification */
+	STEP_ABORT_IO,		 /* kill the blocked writers, and detach the disk */
+	STEP_CHECK_SPACE,	 /* check that there is space to grow */
+	STEP_MOUNT,		 /* mount a snapshot read-only */
+	STEP_CHECK_SNAPSHOT,	 /* check that a snapshot exists */
 	STEP_COUNT_
 };
 const char *replica_step_to_string(enum replica_step step);
@@ -137,6 +139,15 @@ struct replica {
 	uint8_t reported_state; /* enum replica_state in the newest report */
 	enum stamp_state stamp_state;
 	uint64_t stamp; /* the stamp that was last read or written; 0: none */
+	bool hung;	/* the disk has stopped completing requests (U15b) */
+	bool attaching; /* the last step was STEP_UP, and has not failed */
+	bool detaching; /* a step that takes the replica down has begun, and no STEP_UP since */
+	uint8_t zeroed_percent;
+	/* DRBD's own verification has ended, and the next query shows what it has marked (U19) */
+	bool marks_unread;
+	uint64_t marked_bytes; /* marked by that verification, and not stored in a tag yet */
+	uint64_t verified_s, differing_bytes; /* the last verification, according to STEP_LIST */
+	uint64_t pool_bytes, pool_free;	      /* of the volume group or thin pool; 0: unknown */
 };
 
 /*
@@ -162,10 +173,13 @@ enum replica_step plan_next_site_step(const struct replica *replica);
  */
 bool plan_build_site_report(const struct replica *replica, struct volume_pair_report *ret);
 /*
- * Builds the report on the local replica, except for the field `change`, the times and the problem
- * text.
+ * Builds the report on the local replica, except for the field `change`, the remaining time and the
+ * problem.
  */
 void plan_build_replica_report(const struct replica *replica, struct volume_report *ret);
+/* Sets the report's problem. `failure` is the error of a step or of the stamp, or "". */
+void plan_describe_problem(const struct replica *replica, const char *failure,
+			   struct volume_report *report);
 /*
  * How a report differs from the previous one. REPORT_PROGRESS means that the changes are limited to
  * `directive`, sizes, percentages, the stamp and the problem text. REPORT_STATE_CHANGED means that

@@ -11,8 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 
 #define SLOT_SIZE (STAMP_BYTES / 2)
 /* The kernel's I/O statistics can be turned off, so they are trusted for this many requests. */
@@ -112,25 +110,17 @@ bool stamp_erase(struct volume_op *op)
 	return pwrite(fd, slots, sizeof slots, 0) == sizeof slots || fail_with_errno(op, "write");
 }
 
-/* Returns the number of sectors written to or discarded from the replica, or 0 if it is unknown. */
-static uint64_t count_written_sectors(const struct volume *v)
+/*
+ * Waits for as long as the replica's own disk hangs, which may not be the disk of the stamp (U15b).
+ * DRBD deals with errors.
+ */
+static void probe_replica(const struct volume *v)
 {
-	_cleanup_close_ int fd = -1;
-	uint64_t written = 0, discarded = 0;
-	char path[64], text[512] = "";
-	struct stat st;
+	_cleanup_close_ int fd = volume_open_direct(v->backing, O_RDONLY);
+	_Alignas(SLOT_SIZE) uint8_t block[SLOT_SIZE];
 
-	if (stat(v->backing, &st) < 0 || !S_ISBLK(st.st_mode))
-		return 0;
-	(void)snprintf(path, sizeof path, "/sys/dev/block/%u:%u/stat", major(st.st_rdev),
-		       minor(st.st_rdev));
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 || read(fd, text, sizeof text - 1) < 0)
-		return 0;
-	/* NOLINTNEXTLINE(cert-err34-c) */
-	(void)sscanf(text, "%*s %*s %*s %*s %*s %*s %" SCNu64 " %*s %*s %*s %*s %*s %*s %" SCNu64,
-		     &written, &discarded);
-	return written + discarded;
+	if (fd >= 0)
+		(void)!pread(fd, block, sizeof block, 0);
 }
 
 int stamp_serve_requests(struct volume_op *op)
@@ -144,8 +134,9 @@ int stamp_serve_requests(struct volume_op *op)
 	if (fd < 0)
 		return DISK_FAILED;
 	while (recv(STDIN_FILENO, &request, sizeof request, 0) == sizeof request) {
-		uint64_t sectors = count_written_sectors(op->v);
+		uint64_t sectors = disk_activity_read(op->v->backing).written_sectors;
 
+		probe_replica(op->v);
 		/* An idle volume must not make all nodes write their state files every second. */
 		if (sectors && sectors == stamped_sectors && ++idle < IDLE_REQUESTS_MAX)
 			request.step = 0;

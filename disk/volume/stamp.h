@@ -11,6 +11,22 @@
 #include "disk/volume/plan.h"
 #include "disk/volume/volume.h"
 
+/* ---- disk_activity.c ---- */
+
+/* The kernel's statistics of a block device. Discards count as writes. */
+struct disk_activity {
+	uint64_t read_ms, write_ms; /* the total time of the completed requests */
+	uint64_t written_sectors, pending_writes;
+};
+
+/* Returns zeros if the statistics are unavailable. Never touches the disk. */
+struct disk_activity disk_activity_read(const char *path);
+/* Whether requests have waited between two samples, and none has ended. */
+bool disk_activity_is_stalled(const struct disk_activity *before, const struct disk_activity *now,
+			      bool probe_waits);
+/* Returns false for a process that is stopped, or only lacks a processor. */
+bool disk_activity_is_process_asleep(pid_t pid);
+
 /* ---- stamp.c ---- */
 
 /*
@@ -38,15 +54,19 @@ struct stamp_watch {
 	char printed[256];
 	int fd;	       /* socket to the process; -1: none */
 	bool waiting;  /* a request is unanswered */
+	bool waited;   /* it was unanswered at the last sample too */
 	ha_time due;   /* when that request times out, or else when the next one may be sent */
 	uint64_t step; /* the step that the replica's use since the last request calls for */
+	struct disk_activity activity; /* of the replica, at the last sample */
+	ha_time sample_due;
+	unsigned int stalled_samples;
 	char problem[PROC_TEXT_SIZE]; /* why the stamp cannot be read or written; "": it can */
 };
 
 void stamp_watch_init(struct stamp_watch *watch);
 /*
  * Starts or ends the process as the replica's state requires, exchanges messages with it, and
- * updates `stamp` and `stamp_state` of the replica. Never blocks.
+ * updates `stamp`, `stamp_state` and `hung` of the replica. Never blocks.
  */
 void stamp_watch_poll(struct stamp_watch *watch, struct replica *replica, const char *directory);
 /* Ends the process, so that the next stamp_watch_poll() reads the stamp again. */

@@ -10,6 +10,8 @@
 
 #define STAMP_INTERVAL_US USEC_PER_SEC
 #define STAMP_TIMEOUT_US  (30 * USEC_PER_SEC)
+/* Samples are counted instead of time, so that a paused machine does not look like a hung disk. */
+#define HUNG_SAMPLES 10
 
 void stamp_watch_init(struct stamp_watch *watch)
 {
@@ -31,6 +33,8 @@ void stamp_watch_reset(struct stamp_watch *watch, struct replica *replica)
 	watch->due = HA_TIME_ZERO;
 	watch->step = 0;
 	watch->problem[0] = '\0';
+	watch->stalled_samples = 0;
+	replica->hung = false;
 	replica->stamp_state = STAMP_UNREAD;
 }
 
@@ -76,7 +80,7 @@ static void receive_reply(struct stamp_watch *watch, struct replica *replica, ha
 		replica->stamp = stamp;
 		replica->stamp_state = STAMP_READ;
 		watch->problem[0] = '\0';
-		watch->waiting = false;
+		watch->waiting = watch->waited = false;
 		watch->due = ha_time_add(now, STAMP_INTERVAL_US);
 	} else if (watch->fd >= 0 && watch->child.pid <= 0) {
 		proc_find_failure_reason(watch->printed, watch->output.n, DISK_REASON, errmsg);
@@ -96,6 +100,24 @@ static bool is_request_needed(const struct stamp_watch *watch, const struct repl
 					     plan_stamp_minimum(replica) || *watch->problem);
 }
 
+static void sample_disk(struct stamp_watch *watch, struct replica *replica, ha_time now)
+{
+	bool waits = watch->waiting && disk_activity_is_process_asleep(watch->child.pid);
+	struct disk_activity before = watch->activity;
+	char path[2 * VOLUME_LVM_SIZE];
+
+	(void)snprintf(path, sizeof path, "/dev/%s/hf-%" PRIu32, replica->settings.group,
+		       replica->settings.id);
+	watch->activity = disk_activity_read(path);
+	if (!disk_activity_is_stalled(&before, &watch->activity, waits && watch->waited))
+		watch->stalled_samples = 0;
+	else if (watch->stalled_samples < HUNG_SAMPLES)
+		watch->stalled_samples++;
+	replica->hung = watch->stalled_samples == HUNG_SAMPLES;
+	watch->waited = waits;
+	watch->sample_due = ha_time_add(now, STAMP_INTERVAL_US);
+}
+
 void stamp_watch_poll(struct stamp_watch *watch, struct replica *replica, const char *directory)
 {
 	ha_time now = clock_boottime();
@@ -109,6 +131,8 @@ void stamp_watch_poll(struct stamp_watch *watch, struct replica *replica, const 
 		return;
 	}
 	receive_reply(watch, replica, now);
+	if (ha_time_reached(watch->sample_due, now))
+		sample_disk(watch, replica, now);
 	/* Keep the step when the replica's use ends, so that its last writes are stamped too. */
 	if (plan_stamp_step(replica) > watch->step)
 		watch->step = plan_stamp_step(replica);
@@ -132,7 +156,9 @@ void stamp_watch_poll(struct stamp_watch *watch, struct replica *replica, const 
 
 ha_time stamp_watch_deadline(const struct stamp_watch *watch, const struct replica *replica)
 {
-	return ha_time_min(watch->child.pid > 0 ? watch->child.deadline : HA_TIME_NEVER,
-			   watch->waiting || is_request_needed(watch, replica) ? watch->due
-									       : HA_TIME_NEVER);
+	ha_time due = watch->child.pid > 0 ? watch->child.deadline : HA_TIME_NEVER;
+
+	if (watch->waiting || is_request_needed(watch, replica))
+		due = ha_time_min(due, watch->due);
+	return plan_needs_stamp(replica) ? ha_time_min(due, watch->sample_due) : due;
 }

@@ -126,6 +126,8 @@ struct volume_op {
 	bool needs_resync; /* the watcher has seen DRBD withhold writes from the peer (U11c) */
 	/* the stamp that the cluster remembers, if the replica's is lower; otherwise 0 */
 	uint64_t required_stamp;
+	bool needs_zeroing;	     /* a new thick replica must be zeroed (U1b) */
+	bool incomplete;	     /* the step has made progress, and must be repeated */
 	const char *path;	     /* where to mount a snapshot; may be NULL */
 	char errmsg[PROC_TEXT_SIZE]; /* describes the last failure */
 	/* A message that names the processes that a stop has terminated; "": there were none. */
@@ -177,6 +179,7 @@ int drbd_netlink_main(int argc, char **argv);
 /* ---- DRBD ---- */
 
 bool drbd_is_version_84(void);
+bool drbd_is_version_9(void);
 /* Queries the full state of the resource. */
 bool drbd_query_state(struct volume_op *op, struct drbd_state *ret);
 /*
@@ -249,6 +252,8 @@ bool drbd_detach_and_resume_io(struct volume_op *op);
 bool drbd_skip_initial_sync(struct volume_op *op);
 /* Begins a full resync to the peer. For DRBD 8.4 only. */
 bool drbd_invalidate_peer(struct volume_op *op);
+/* Begins a full resync from the peer. */
+bool drbd_invalidate(struct volume_op *op);
 /*
  * Starts a new data generation, so that DRBD's UUIDs show that the replica was written without its
  * peer. For DRBD 8.4 only, while disconnected.
@@ -272,7 +277,10 @@ bool lvm_get_size_history(struct volume_op *op, uint64_t ret[static LVM_SIZES], 
 #define STAMP_SUFFIX "-stamp"
 #define STAMP_BYTES  8192
 
-/* Creates the replica and its stamp's volume, completes an interrupted creation, or enlarges it. */
+/*
+ * Creates the replica and its stamp's volume, completes an interrupted creation, or enlarges it. If
+ * zeroing takes long, prints "zeroed PERCENT" and fails with `incomplete` set.
+ */
 bool lvm_ensure_replica(struct volume_op *op);
 /* Makes the next lvm_ensure_replica() write new DRBD metadata. DRBD must be down by then. */
 bool lvm_mark_replica_unfinished(struct volume_op *op);
@@ -283,6 +291,20 @@ bool lvm_mark_replica_unfinished(struct volume_op *op);
 bool lvm_invalidate_old_replica(struct volume_op *op, bool *ret);
 /* Returns whether the volume group has enough space to enlarge the volume to `bytes`. */
 bool lvm_has_space_to_grow(struct volume_op *op, uint64_t bytes);
+/* Returns whether the volume group exists and has room for a new replica of this volume. */
+bool lvm_has_space_for_replica(struct volume_op *op);
+/* Returns the largest logical sector size of the volume group's disks, or 0 if it is unknown. */
+uint64_t lvm_get_sector_size(struct volume_op *op);
+struct byte_range {
+	uint64_t begin, end;
+};
+/* Finds the ranges of the volume that held DRBD's own metadata before the volume grew (U19). */
+bool lvm_find_former_metadata(struct volume_op *op, struct byte_range ret[static LVM_SIZES],
+			      size_t *ret_n);
+/* `result` is the `name` of VOLUME_STORE_VERIFICATION. */
+bool lvm_store_verification(struct volume_op *op, const char *result);
+/* Prints the line "verified SECONDS DIFFERING_BYTES" to standard output. */
+bool lvm_print_verification(struct volume_op *op);
 #define LVM_PATH 200
 /* Removes the replica with its stamp and all its snapshots. */
 bool lvm_remove_replica(struct volume_op *op);
@@ -432,6 +454,16 @@ int volume_check_health(struct volume_op *op);
  * holdfastd does not allow the writes to complete without the peer (U7).
  */
 bool volume_abort_blocked_writes(struct volume_op *op);
+
+/* ---- Actions that print a JSON object, with "failure" on error, and return an exit status ---- */
+
+/* Prints "checksums", one for each of the VOLUME_CHECKSUM_PARTS parts of the range (U19). */
+int inspect_print_checksums(struct volume_op *op, uint64_t offset, uint64_t bytes);
+/*
+ * Prints "free_bytes", "sector_bytes", "uuid" and "drbd_9", if this node could create a replica of
+ * the volume (U1a). Without a volume group, only the tools are checked.
+ */
+int inspect_print_storage(struct volume_op *op);
 
 /* ---- `holdfast-volume watch` ---- */
 

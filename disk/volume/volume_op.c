@@ -266,8 +266,8 @@ bool volume_is_stop_abandoned(const char *directory, uint32_t id)
 
 void volume_remove_run_files(const struct volume *v)
 {
-	static const char *const endings[] = {".stop", ".pair", VOLUME_SETTINGS_SUFFIX, ".io-lock",
-					      ".lock"};
+	static const char *const endings[] = {
+		".stop", ".pair", ".zeroed", VOLUME_SETTINGS_SUFFIX, ".io-lock", ".lock"};
 	char path[PATH_MAX];
 
 	for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {

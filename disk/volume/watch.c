@@ -45,8 +45,11 @@
 #define DISK_STABLE_US	 (300 * USEC_PER_SEC)
 #define SETTLE_US	 (200 * USEC_PER_MSEC)
 #define LIST_INTERVAL_US (300 * USEC_PER_SEC) /* maximum age of the reported free space */
-#define PROGRESS_US	 (2 * USEC_PER_SEC)
-#define STOP_CHECK_US	 (5 * USEC_PER_SEC) /* maximum delay in noticing a failed stop */
+/* A thin pool may fill up, so its space is read more often, and sooner if much is written. */
+#define POOL_INTERVAL_US     (60 * USEC_PER_SEC)
+#define POOL_INTERVAL_MIN_US (2 * USEC_PER_SEC)
+#define PROGRESS_US	     (2 * USEC_PER_SEC)
+#define STOP_CHECK_US	     (5 * USEC_PER_SEC) /* maximum delay in noticing a failed stop */
 /* how long the watcher waits for a starting volume to set up its site replication */
 #define START_US (3 * USEC_PER_SEC)
 
@@ -118,7 +121,7 @@ struct volume_state {
 	struct progress progress, pair_progress;
 	ha_time listed_at;	 /* when the last STEP_LIST ended */
 	ha_time stop_checked_at; /* when the last check for an incomplete stop was made */
-	uint64_t pool_bytes, pool_free;
+	uint64_t listed_sectors; /* how much had been written to the replica by then */
 	struct stamp_watch stamp;
 };
 
@@ -239,10 +242,7 @@ static void report_replica_if_changed(struct volume_state *v)
 		return;
 	plan_build_replica_report(c, &report);
 	report.left_us = report.percent < 100 ? v->progress.left_us : 0;
-	report.pool_bytes = v->pool_bytes;
-	report.pool_free = v->pool_free;
-	(void)snprintf(report.problem, sizeof report.problem, "%s",
-		       *v->problem ? v->problem : v->stamp.problem);
+	plan_describe_problem(c, *v->problem ? v->problem : v->stamp.problem, &report);
 	difference = v->last_report.kind ? plan_compare_reports(&v->last_report, &report)
 					 : REPORT_STATE_CHANGED;
 	if (difference == REPORT_UNCHANGED)
@@ -616,7 +616,7 @@ static void on_command_message(struct volume_watcher *w, const struct volume_com
 
 	if (cmd->type == VOLUME_RESUME_IO) {
 		on_resume_command(w, cmd);
-	} else if (!v || cmd->type > VOLUME_CHECK_SNAPSHOT) {
+	} else if (!v || cmd->type >= VOLUME_COMMAND_COUNT_) {
 		reply_to_command(w->daemon_fd, cmd->number, "there is no such volume on this node");
 	} else if (cmd->type == VOLUME_SUSPEND_IO &&
 		   (v->replica.drbd.frozen || v->replica.pair.drbd.frozen)) {
@@ -706,6 +706,10 @@ static void on_drbd_state_change(struct volume_state *v, const struct drbd_state
 		c->queried = c->snapshots_listed = false;
 	if (d->resync == RESYNC_ESTABLISHED)
 		c->ahead = false;
+	if (before->verifying && !d->verifying && d->resync == RESYNC_ESTABLISHED) {
+		c->marks_unread = true;
+		c->queried = false;
+	}
 	if (d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF)
 		c->was_in_sync = d->resync == RESYNC_ESTABLISHED && d->disk == DRBD_UP_TO_DATE &&
 				 d->peer_disk == DRBD_UP_TO_DATE;
@@ -865,11 +869,17 @@ static void poll_event_reader(struct volume_watcher *w)
 
 /* ---- starting a step ---- */
 
-static const char *snapshot_name_for_step(const struct volume_state *v, enum replica_step step)
+/* Formats the step's argument, which is usually the name of a snapshot. */
+static void format_step_argument(const struct volume_state *v, enum replica_step step,
+				 char ret[static NAME_SIZE + 16])
 {
-	if (step == STEP_ROLL_BACK)
-		return v->restored;
-	return v->runs_command ? v->command.name : CONSISTENT_SNAPSHOT;
+	const char *name = v->runs_command ? v->command.name : CONSISTENT_SNAPSHOT;
+
+	if (step == STEP_STORE_VERIFICATION && !v->runs_command)
+		(void)snprintf(ret, NAME_SIZE + 16, "snapshot=%" PRIu64, v->replica.marked_bytes);
+	else
+		(void)snprintf(ret, NAME_SIZE + 16, "snapshot=%s",
+			       step == STEP_ROLL_BACK ? v->restored : name);
 }
 
 static void spawn_step_process(const struct volume_state *v, enum replica_step step,
@@ -878,7 +888,7 @@ static void spawn_step_process(const struct volume_state *v, enum replica_step s
 	const struct volume_settings *s = &v->replica.settings;
 	char id[24], name[NAME_SIZE + 8], directory[PATH_MAX], snapshot[NAME_SIZE + 16];
 	char path[VOLUME_PATH_SIZE + 8], stamp[32];
-	char force[] = "force=true", needs_resync[32];
+	char force[] = "force=true", needs_resync[32], needs_zeroing[32];
 	char *argv[] = {(char[]){"/proc/self/exe"},
 			(char *)(uintptr_t)replica_step_to_string(step),
 			id,
@@ -888,6 +898,7 @@ static void spawn_step_process(const struct volume_state *v, enum replica_step s
 			path,
 			stamp,
 			needs_resync,
+			needs_zeroing,
 			v->runs_command && v->command.force ? force : NULL,
 			NULL};
 	const struct proc_program program = {
@@ -901,11 +912,13 @@ static void spawn_step_process(const struct volume_state *v, enum replica_step s
 	(void)snprintf(id, sizeof id, "id=%" PRIu32, s->id);
 	(void)snprintf(name, sizeof name, "name=%s", s->name);
 	(void)snprintf(directory, sizeof directory, "directory=%s", v->directory);
-	(void)snprintf(snapshot, sizeof snapshot, "snapshot=%s", snapshot_name_for_step(v, step));
+	format_step_argument(v, step, snapshot);
 	(void)snprintf(path, sizeof path, "path=%s", v->runs_command ? v->command.path : "");
 	(void)snprintf(stamp, sizeof stamp, "stamp=%" PRIu64, v->replica.directive.required_stamp);
 	(void)snprintf(needs_resync, sizeof needs_resync, "needs_resync=%s",
 		       v->replica.needs_resync ? "true" : "false");
+	(void)snprintf(needs_zeroing, sizeof needs_zeroing, "needs_zeroing=%s",
+		       s->moved || v->replica.directive.was_assigned ? "false" : "true");
 	proc_watch_start(child, &program, output);
 }
 
@@ -924,6 +937,10 @@ static void begin_step(struct volume_state *v, enum replica_step step)
 	v->step_bytes = v->replica.settings.bytes;
 	v->replica.busy = step != STEP_LIST;
 	v->link_changed = v->site_link_changed = v->pair_changed = v->preempted = false;
+	v->replica.attaching = step == STEP_UP;
+	if (step == STEP_UP || step == STEP_DOWN || step == STEP_REMOVE ||
+	    step == STEP_REINITIALIZE || step == STEP_ABORT_IO)
+		v->replica.detaching = step != STEP_UP;
 	if (step == STEP_UP)
 		v->creating_for_move = v->replica.settings.moved;
 	if (step == STEP_QUERY)
@@ -952,7 +969,10 @@ static enum replica_step step_for_command(const struct volume_state *v)
 						  [VOLUME_ABORT_IO] = STEP_ABORT_IO,
 						  [VOLUME_CHECK_SPACE] = STEP_CHECK_SPACE,
 						  [VOLUME_MOUNT] = STEP_MOUNT,
-						  [VOLUME_CHECK_SNAPSHOT] = STEP_CHECK_SNAPSHOT};
+						  [VOLUME_CHECK_SNAPSHOT] = STEP_CHECK_SNAPSHOT,
+						  [VOLUME_STORE_VERIFICATION] =
+							  STEP_STORE_VERIFICATION,
+						  [VOLUME_OVERWRITE] = STEP_OVERWRITE};
 
 	return v->command.number ? steps[v->command.type] : STEP_NONE;
 }
@@ -1060,12 +1080,26 @@ static enum replica_step next_command_step(struct volume_state *v)
 								     : step_for_command(v);
 }
 
+static bool is_listing_outdated(const struct volume_state *v, ha_time now)
+{
+	uint64_t age_us = ha_time_since(now, v->listed_at);
+	uint64_t written = (v->stamp.activity.written_sectors - v->listed_sectors) * 512;
+
+	if (!*v->replica.settings.pool)
+		return age_us >= LIST_INTERVAL_US;
+	return age_us >= POOL_INTERVAL_US ||
+	       (age_us >= POOL_INTERVAL_MIN_US &&
+		(written > v->replica.pool_free / 4 || v->replica.hung ||
+		 v->replica.reported_state == REPLICA_FAILED));
+}
+
 static void begin_next_step(struct volume_state *v)
 {
 	ha_time now = clock_boottime();
 	enum replica_step step;
 
 	check_for_abandoned_stop(v, now);
+	v->replica.snapshots_listed &= !is_listing_outdated(v, now);
 	step = plan_next_replica_step(&v->replica);
 	expire_backoff(&v->retry);
 	expire_backoff(&v->pair_retry);
@@ -1079,8 +1113,6 @@ static void begin_next_step(struct volume_state *v)
 	if (step == STEP_NONE && needs_progress_query(v) &&
 	    ha_time_since(now, v->queried_at) >= PROGRESS_US)
 		step = STEP_QUERY;
-	if (ha_time_since(now, v->listed_at) >= LIST_INTERVAL_US)
-		v->replica.snapshots_listed = false;
 	if (step != STEP_NONE)
 		begin_step(v, step);
 }
@@ -1122,6 +1154,11 @@ static void parse_query_output(struct volume_state *v)
 	 * `ahead` may be stale. `ahead_unknown` then stays set.
 	 */
 	v->replica.ahead_unknown &= !v->replica.queried;
+	if (v->replica.marks_unread && v->replica.queried) {
+		v->replica.marks_unread = false;
+		v->replica.marked_bytes =
+			v->replica.drbd.resync == RESYNC_ESTABLISHED ? left_kib * 1024 : 0;
+	}
 	v->queried_at = clock_boottime();
 	update_resync_progress(&v->progress, left_kib, &v->replica.drbd,
 			       &v->replica.resync_total_kib);
@@ -1135,8 +1172,15 @@ static void parse_query_output(struct volume_state *v)
 
 static void parse_list_output(struct volume_state *v)
 {
+	const char *verified = strstr(v->printed, "verified ");
+	struct replica *c = &v->replica;
+
 	/* NOLINTNEXTLINE(cert-err34-c) */
-	(void)sscanf(v->printed, "room %" SCNu64 " %" SCNu64, &v->pool_bytes, &v->pool_free);
+	(void)sscanf(v->printed, "room %" SCNu64 " %" SCNu64, &c->pool_bytes, &c->pool_free);
+	/* NOLINTNEXTLINE(cert-err34-c) */
+	(void)sscanf(verified ?: "", "verified %" SCNu64 " %" SCNu64, &c->verified_s,
+		     &c->differing_bytes);
+	v->listed_sectors = v->stamp.activity.written_sectors;
 	send_snapshot_list(v);
 	v->replica.snapshots_listed = true;
 	v->listed_at = clock_boottime();
@@ -1193,8 +1237,21 @@ static void apply_step_success(struct volume_state *v, enum replica_step step)
 	if (step == STEP_SITE_CONFIGURE)
 		c->pair.configured = !v->pair_changed;
 	if (step == STEP_SNAPSHOT || step == STEP_REMOVE_SNAPSHOT || step == STEP_DISCARD ||
-	    step == STEP_SITE_DROP_SNAPSHOT)
+	    step == STEP_SITE_DROP_SNAPSHOT || step == STEP_OVERWRITE ||
+	    step == STEP_STORE_VERIFICATION)
 		c->snapshots_listed = false;
+	if (step == STEP_STORE_VERIFICATION)
+		c->marked_bytes = 0;
+}
+
+/* Returns whether STEP_UP has only zeroed a part of a new replica, and notes its progress. */
+static bool note_zeroing(struct volume_state *v)
+{
+	const char *line = strstr(v->printed, "zeroed ");
+
+	v->replica.zeroed_percent =
+		line ? (uint8_t)strtoul(line + strlen("zeroed "), NULL, 10) ?: 1 : 0;
+	return line;
 }
 
 static void on_step_exit(struct volume_state *v)
@@ -1209,6 +1266,11 @@ static void on_step_exit(struct volume_state *v)
 		(void)snprintf(errmsg, sizeof errmsg, "%s", v->child.result.text);
 	v->running_step = STEP_NONE;
 	v->replica.busy = false;
+	v->replica.attaching &= ok;
+	if (step == STEP_UP && note_zeroing(v)) {
+		v->problem[0] = '\0';
+		return;
+	}
 	/* These steps may have raised the stamp. */
 	if (step == STEP_REINITIALIZE || step == STEP_DISCARD)
 		stamp_watch_reset(&v->stamp, &v->replica);

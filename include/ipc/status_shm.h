@@ -162,6 +162,7 @@ struct standby_difference {
 struct replica_problem {
 	uint32_t id; /* ID of the volume; 0: none */
 	uint8_t node;
+	uint8_t kind; /* enum volume_problem_kind */
 	char text[EVENT_TEXT_SIZE];
 };
 

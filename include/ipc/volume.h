@@ -46,6 +46,11 @@
 #define VOLUME_SITE_PORT  290
 #define VOLUME_PROXY_PORT 291
 
+/* `holdfast-volume checksums` divides a range of at most this size into equal parts (U19). */
+#define VOLUME_CHECKSUM_BYTES_MAX (64ULL << 20)
+#define VOLUME_CHECKSUM_PARTS	  64
+#define VOLUME_CHECKSUM_IGNORED	  0 /* matches any checksum of the other replica */
+
 #define VOLUME_LVM_SIZE	    64
 #define VOLUME_PAIR_SIZE    37 /* Size of a UUID as text. */
 #define VOLUME_PROBLEM_SIZE 160
@@ -215,9 +220,17 @@ struct volume_directive {
 	 * loss.
 	 */
 	bool never_used;
+	bool was_assigned;    /* A new replica gets a full resync instead of zeroes (U1b). */
 	uint8_t stamp_action; /* enum stamp_action */
 	/* the stamp that the cluster remembers of this replica; 0 with STAMP_ADVANCE (U18) */
 	uint64_t required_stamp;
+};
+
+/* The kind of a replica's problem. It is the second argument of EVENT_VOLUME_PROBLEM. */
+enum volume_problem_kind {
+	VOLUME_PROBLEM_OTHER,
+	VOLUME_PROBLEM_POOL,	/* The replica works, but its thin pool is nearly full. */
+	VOLUME_PROBLEM_DIFFERS, /* A verification has found differences (U19). */
 };
 
 /*
@@ -238,12 +251,14 @@ struct volume_report {
 	bool promoted;	    /* the replica is promoted on this node */
 	bool peer_promoted; /* the other replica is promoted, as far as is known */
 	bool frozen;	    /* writes are blocked */
+	bool hung;	    /* the local disk has stopped completing requests (U15b) */
 	/* DRBD's generation UUIDs show that this replica has writes that the other lacks (U8) */
 	bool ahead;
 	bool connected;
 	/* the replicas are connected, and the other one has all of this one's data */
 	bool in_sync;
-	uint8_t percent;       /* progress of a resync in either direction; otherwise 100 */
+	/* progress of a resync in either direction, or of zeroing a new replica; otherwise 100 */
+	uint8_t percent;
 	uint64_t behind_bytes; /* remaining data of the resync */
 	uint64_t left_us;      /* estimated remaining time; 0: unknown */
 	/*
@@ -254,6 +269,8 @@ struct volume_report {
 	/* size and free space of the volume group or thin pool; 0: unknown */
 	uint64_t pool_bytes, pool_free;
 	uint64_t stamp; /* the stamp that the replica's disk has stored; 0: none or unreadable */
+	uint64_t verified_wall_s; /* when the replicas were last compared; 0: never, or unknown */
+	uint8_t problem_kind;	  /* enum volume_problem_kind */
 	char problem[VOLUME_PROBLEM_SIZE]; /* a problem to show to the administrator; "": none */
 };
 
@@ -288,8 +305,17 @@ enum volume_command_type {
 	VOLUME_MOUNT,
 	/* Checks that the local replica has this snapshot, and that the snapshot is usable. */
 	VOLUME_CHECK_SNAPSHOT,
+	/*
+	 * Stores the result of a verification (U19). `name` is the number of bytes that differ, or
+	 * VOLUME_HEALED, which only forgets the differences.
+	 */
+	VOLUME_STORE_VERIFICATION,
+	/* Like VOLUME_DISCARD, but for a connected replica. It gets a full resync. */
+	VOLUME_OVERWRITE,
+	VOLUME_COMMAND_COUNT_
 };
 #define VOLUME_PATH_SIZE 128
+#define VOLUME_HEALED	 "healed"
 
 struct volume_command {
 	uint8_t kind;

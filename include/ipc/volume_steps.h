@@ -14,7 +14,8 @@ static const char *const volume_step_names[] = {
 	[VOLUME_RESUME_IO] = "go-on",	   [VOLUME_SNAPSHOT_REMOVE] = "remove",
 	[VOLUME_DISCARD] = "discard",	   [VOLUME_KEEP] = "keep",
 	[VOLUME_CHECK_SPACE] = "fit",	   [VOLUME_MOUNT] = "mount",
-	[VOLUME_CHECK_SNAPSHOT] = "check",
+	[VOLUME_CHECK_SNAPSHOT] = "check", [VOLUME_STORE_VERIFICATION] = "verified",
+	[VOLUME_OVERWRITE] = "overwrite",
 };
 
 #endif

@@ -12,6 +12,7 @@
 #include "lib/util/secret.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <ifaddrs.h>
 #include <limits.h>
 #include <linux/bpf.h>
@@ -69,6 +70,19 @@ static void check_bpf_available(const struct config *config, struct config_repor
 			"machine is a node, its floating IPs could be active on two nodes at once "
 			"if holdfastd hangs. Allow BPF programs, or configure a watchdog",
 			strerror(-r));
+}
+
+static void check_drbd_version(const struct config *config, struct config_report *report)
+{
+	_cleanup_close_ int fd = config->storage.volume_group
+					 ? open("/sys/module/drbd/version", O_RDONLY | O_CLOEXEC)
+					 : -1;
+	char major;
+
+	if (fd >= 0 && read(fd, &major, 1) == 1 && major == '9')
+		config_report_warning(report, config->storage.line,
+				      "storage: this machine has DRBD 9, with which Holdfast has "
+				      "never been tested. Use the kernel's own DRBD 8.4");
 }
 
 void config_check_quorum_device(const struct config *config, struct config_report *report)
@@ -334,6 +348,7 @@ void config_check_local_machine(const struct config *config, mode_t mode,
 			"only for tests",
 			config->power_command);
 	check_bpf_available(config, report);
+	check_drbd_version(config, report);
 	check_script_dir_perms(config, report);
 	if (config->watchdog.device && access(config->watchdog.device, F_OK) < 0)
 		config_report_warning(

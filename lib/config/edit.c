@@ -242,6 +242,41 @@ char *config_text_add_group_keys(const char *text, const char *group, const char
 	return end ? splice_text(text, end - 1, end - 1, keys) : NULL;
 }
 
+/* Returns the position after the setting whose name is at `at`, including its terminator. */
+static const char *skip_setting(const char *at)
+{
+	int depth = 0;
+
+	at = skip_space_and_comments(conftext_token_end(at)); /* "=" or ":" */
+	at = skip_space_and_comments(conftext_token_end(at));
+	while (*at) {
+		bool is_string = *at == '"';
+
+		depth += !!strchr("([{", *at) - !!strchr(")]}", *at);
+		at = skip_space_and_comments(conftext_token_end(at));
+		if (!depth && !(is_string && *at == '"'))
+			break;
+	}
+	return *at == ';' || *at == ',' ? at + 1 + (at[1] == ' ') : at;
+}
+
+char *config_text_replace_key(const char *text, const char *group, const char *resource,
+			      const char *key, const char *setting)
+{
+	struct scan s = resource ? scan_list_in_group(text, group, "resources", resource)
+				 : scan_list_for_entry(text, "groups", group);
+	const char *at;
+
+	if (!s.closed || !s.found.end)
+		return NULL;
+	at = skip_space_and_comments(s.found.begin + 1);
+	while (isalpha((unsigned char)*at) && !token_is_name(at, key))
+		at = skip_space_and_comments(skip_setting(at));
+	if (!*at)
+		return NULL;
+	return splice_text(text, at, token_is_name(at, key) ? skip_setting(at) : at, setting);
+}
+
 char *config_text_remove_entry(const char *text, const char *group, const char *list,
 			       const char *name)
 {

@@ -167,6 +167,28 @@ static struct config_unenforced find_resources_needing_watchdog(const struct con
 	return found;
 }
 
+bool config_group_has_volume(const struct config *config, uint16_t group)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].group == group &&
+		    config->resources[i].type == &resource_volume)
+			return true;
+	return false;
+}
+
+bool config_lease_suffices(const struct config *config, uint16_t group)
+{
+	struct config_unenforced found = find_resources_needing_watchdog(config, group);
+
+	/* The storage may lose a reservation, so a stop must release such a disk (E13). */
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].group == group &&
+		    resource_uses_reservation(&config->resources[i]))
+			return false;
+	return config->takeover == TAKEOVER_LEASE && config_group_has_volume(config, group) &&
+	       !found.addresses && !found.programs;
+}
+
 bool config_group_is_blockable(const struct config *config, uint16_t group)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {

@@ -161,6 +161,16 @@ static enum resource_recheck choose_recheck(const struct resource_config *resour
 	return resource_has_probe(resource) ? RECHECK_PROBE : RECHECK_STOP;
 }
 
+/* After a panic, the other nodes fence this node, and power it on again (U15c, X15). */
+static uint8_t choose_reset_action(const struct config *config, uint16_t group)
+{
+	if (!config_group_has_volume(config, group))
+		return FINAL_NONE;
+	if (config->watchdog.device)
+		return FINAL_WATCHDOG_RESET;
+	return config->takeover == TAKEOVER_FENCE ? FINAL_PANIC : FINAL_NONE;
+}
+
 /*
  * Copies the groups, resources, monitors and exclusions into the core's configuration. memcpy()
  * works because each configuration struct begins with the corresponding struct of the core.
@@ -176,6 +186,8 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 		ret->groups[i].needs_watchdog = config_group_has_watched_services(config, i);
 		if (!config_group_is_blockable(config, i) || ret->arbiter || ret->disk_timeout_us)
 			ret->groups[i].park_timeout_us = 0;
+		ret->groups[i].lease_suffices = config_lease_suffices(config, i);
+		ret->groups[i].reset_action = choose_reset_action(config, i);
 		if (config_find_parking_obstacle(config, i))
 			ret->groups[i].failover_delay_us = 0;
 	}

@@ -665,9 +665,9 @@ static const struct event_info catalogue[] = {
 	 "the fail count of monitor {0monitor} on {node} has expired and was reset{text}"},
 	{EVENT_VOLUME_DEGRADED, EVENT_WARNING, "volume-degraded",
 	 {"volume", "nodes", "time for which writes were blocked"},
-	 "volume {0volume} is degraded: it continues without its replica on {1nodes}. Writes were "
-	 "blocked for {2time}{text}. The volume cannot fail over until that replica is in sync "
-	 "again"},
+	 "volume {0volume} is degraded: it continues without its replica on {1nodes}. Writes "
+	 "resumed {2time} after DRBD had given up on that replica{text}. The volume cannot fail "
+	 "over until that replica is in sync again"},
 	{EVENT_VOLUME_IN_SYNC, EVENT_NOTICE, "volume-in-sync", {"volume"},
 	 "all replicas of volume {0volume} are in sync again{text}"},
 	{EVENT_VOLUME_STALE_PROMOTED, EVENT_WARNING, "volume-stale-promoted",
@@ -680,11 +680,21 @@ static const struct event_info catalogue[] = {
 	{EVENT_VOLUME_DISK_ROLLBACK, EVENT_ERROR, "volume-disk-rollback", {"volume"},
 	 "the replica of volume {0volume} on {node} is older than its last recorded state{text}. "
 	 "Its disk was rolled back or restored, so it needs a full resync from the other replica"},
-	{EVENT_VOLUME_PROBLEM, EVENT_WARNING, "volume-problem", {"volume"},
-	 "the replica of volume {0volume} on {node} is unusable{text}. Holdfast keeps retrying. "
-	 "The volume remains available while another replica is in sync"},
+	{EVENT_VOLUME_DISK_DEAD, EVENT_ERROR, "volume-disk-dead", {"volume", "next owner"},
+	 "the disk of volume {0volume} on {node} has failed, so group {group} moves to the replica "
+	 "on {1node}{text}"},
+	{EVENT_VOLUME_DISK_HUNG, EVENT_ERROR, "volume-disk-hung", {"volume", "next owner"},
+	 "the disk of volume {0volume} on {node} is not responding, and group {group} cannot stop "
+	 "there. {node} makes way for {1node}{text}"},
+	{EVENT_VOLUME_DISK_WAIT, EVENT_ERROR, "volume-disk-wait", {"volume"},
+	 "the disk of volume {0volume} on {node} is not responding, but group {group} waits for "
+	 "it{text}"},
+	{EVENT_VOLUME_VERIFIED, EVENT_INFO, "volume-verified", {"volume"},
+	 "the replicas of volume {0volume} were compared, and are identical{text}"},
+	{EVENT_VOLUME_PROBLEM, EVENT_WARNING, "volume-problem", {"volume", "kind of problem"},
+	 "the replica of volume {0volume} on {node} has a problem{text}"},
 	{EVENT_VOLUME_RECOVERED, EVENT_NOTICE, "volume-recovered", {"volume"},
-	 "the replica of volume {0volume} on {node} has recovered{text}"},
+	 "the replica of volume {0volume} on {node} no longer has a problem{text}"},
 	{EVENT_VOLUME_SPLIT, EVENT_ERROR, "volume-split", {"volume"},
 	 "split brain on volume {0volume}: its replicas have diverged. The service keeps running "
 	 "on its local replica. Decide which node has the correct data, then overwrite the other "

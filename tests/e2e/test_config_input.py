@@ -56,6 +56,18 @@ def test_cause_is_named(tmp_path, line, cause):
 
 
 @pytest.mark.netns
+@pytest.mark.parametrize('version', ['8.4.11', '9.2.12'])
+def test_drbd_9_is_named_as_untested(tmp_path, version):
+    (tmp_path / 'c').write_text(make_config(more='storage = { volume_group = "vg0"; };'))
+    script = (
+        'mount -t tmpfs modules /sys/module && mkdir /sys/module/drbd && '
+        f'echo {version} >/sys/module/drbd/version && {BIN}/holdfast config check c 2>&1'
+    )
+    output = sh('unshare', '-mn', 'sh', '-c', script, cwd=tmp_path).stdout
+    assert ('has never been tested' in output) == version.startswith('9')
+
+
+@pytest.mark.netns
 def test_host_names_are_replaced(tmp_path):
     text = make_config(LONG_NAME, 'one')
     result = run_on_host(tmp_path, 'x', text, 'apply', '--offline', '--config', f'{tmp_path}/out')

@@ -296,7 +296,7 @@ def test_full_thin_pool_is_reported(use_cluster):
     start_cluster(c)
     c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
     for percent, status in (
-        (94.6, 'the LVM thin pool for volumes on this node is 95 % full'),
+        (94.6, 'on n2, the thin pool vg0/pool is 90 % full'),
         (20, 'healthy'),
     ):
         c.drbd.nodes['n2'].pool_percent = percent

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Spin model of a parked group (docs/design/parking.md, L30 to L33). Node A runs the group at
- * first. The instance must never serve again once another node has been assigned the group.
+ * first. The instance must never serve again once another node has been assigned the group. With
+ * HUNG, A may also release a group whose disk hangs (docs/design/volumes.md, U15c).
  *
  * cluster.pml shows that lease expiry is a valid down confirmation, so this model has no time. It
  * has what that model omits: records that pass from view to view, and are lost in a restart.
@@ -33,6 +34,7 @@
 #define ON	 1
 #define PARKED	 2
 #define STOPPING 3
+#define RELEASED 4 /* The stop hangs, and A reports the group as OFFLINE (U15c). */
 
 byte promised[N], accepted[N]; /* `accepted` is a member mask; 0: no view */
 byte version[N];	       /* of the group's record: epoch * 4 + counter */
@@ -66,7 +68,7 @@ inline set_record(i, v, owner)
 	version[i] = v; names_a[i] = owner;
 	forget_reports(i);
 #ifndef MUTANT_STAYS_PARKED
-	state = ((i) == A && !names_a[i] && state != OFF -> STOPPING : state) /* G2, L30 */
+	state = ((i) == A && !names_a[i] && state != OFF && state != RELEASED -> STOPPING : state) /* G2, L30 */
 #endif
 }
 
@@ -135,7 +137,7 @@ inline hear(j, i)
 #ifdef MUTANT_COUNTS_AS_STOPPED
 #define STOPPED(j) (STATE(j) == OFF || STATE(j) == PARKED)
 #else
-#define STOPPED(j) (STATE(j) == OFF)
+#define STOPPED(j) (STATE(j) == OFF || STATE(j) == RELEASED)
 #endif
 /* G3 and Q1. A down confirmation says nothing about a lease from a later view. */
 #define FREE(j) (HAS(accepted[j], A) -> STOPPED(j) : (!lease || lease > promised[j]))
@@ -173,6 +175,8 @@ inline hear(j, i)
 #endif
 #ifdef MUTANT_LEASE_FIRST /* as if the confirmation of another group were enough */
 #define MAY_BEGIN true
+#elif defined(MUTANT_LEASE_RETURNS)
+#define MAY_BEGIN (state == OFF || state == RELEASED || state == PARKED && CONFIRMED)
 #else
 #define MAY_BEGIN (state == OFF || state == PARKED && CONFIRMED)
 #endif
@@ -226,6 +230,12 @@ active proctype cluster()
 	LIVES(0) LIVES(1) LIVES(2)
 	:: d_step { lease -> lease = 0; accepted[A] = 0; forget_reports(A);
 		state = (state == ON -> PARKED : state); printf("the lease ends\n") }
+#ifdef MUTANT_KEEPS_LEASE
+	:: d_step { state != OFF -> state = RELEASED; printf("A releases\n") }
+#elif defined(HUNG)
+	:: d_step { state != OFF -> lease = 0; accepted[A] = 0; forget_reports(A);
+		state = RELEASED; printf("A gives up its lease\n") }
+#endif
 	:: d_step { state != OFF -> state = OFF; first = false; printf("A stops\n") }
 	:: d_step { state == OFF && lease && ASSIGNED -> state = ON; printf("A starts\n");
 		assert(SAFE) }

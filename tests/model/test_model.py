@@ -77,6 +77,7 @@ CONFIGURATIONS = {
     'p_last': 'A=2 EMAX=4',
     'p_back': 'A=1 WRITES=3 RESTARTS=1',
     'p_old': 'A=0 OLD=2',
+    'p_hung': 'A=1 HUNG RESTARTS=1',
 }
 # Configurations with larger bounds, which are checked only with FULL=1. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
@@ -232,6 +233,8 @@ MUTANTS = {
     'p_no_ack': '',
     'p_old_record': '',
     'p_lease_first': '',
+    'p_keeps_lease': 'HUNG',
+    'p_lease_returns': 'HUNG',
     'p_restart_vouches': 'RESTARTS=1',
 }
 

@@ -199,6 +199,7 @@ static void apply_node_fault(struct node *n, const struct fault *f, int delta)
 		n->start_fail = (uint8_t)(n->start_fail + delta);
 		break;
 	case FAULT_STOP_FAIL:
+	case FAULT_REPLICA_HANG:
 		n->stop_fail = (uint8_t)(n->stop_fail + delta);
 		break;
 	case FAULT_HANG:

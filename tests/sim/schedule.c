@@ -43,8 +43,8 @@ static const char *const fault_names[FAULT_TYPE_COUNT_] = {
 	"replay",     "blackout",    "monitor",	  "config",	 "split",	"overload",
 	"cut-probes", "cut-vectors", "device",	  "confirm",	 "replace",	"kill",
 	"frames",     "arbiter",     "reach",	  "quorum-hang", "quorum-slow", "quorum-fail",
-	"quorum-cut", "copy-cut",    "copy-slow", "lossy",	 "lag",		"queue",
-	"storm",      "broken",
+	"quorum-cut", "copy-cut",    "copy-slow", "copy-hang",	 "lossy",	"lag",
+	"queue",      "storm",	     "broken",
 };
 
 static const char *const theme_names[THEME_COUNT_] = {

@@ -69,6 +69,7 @@ enum fault_type {
 	FAULT_REPLICA_CUT, /* the replicas cannot reach each other */
 	/* messages between daemon and volume helper take up to fault.value us */
 	FAULT_REPLICA_SLOW,
+	FAULT_REPLICA_HANG, /* the disk of the node's replicas hangs, and all its stops fail */
 	/*
 	 * Faults of the switch ports of two nodes with an arbiter (tests/sim/arbiter_net.c).
 	 * fault.kind is a mask of enum port_direction.

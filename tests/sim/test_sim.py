@@ -28,6 +28,7 @@ CAMPAIGNS = {
     'disk': Campaign('--disk', 'DISK_RUNS', 2000, 320, 1000),
     'disk-reach': Campaign('--disk --reach', 'DISK_RUNS', 2000, 40, 1000),
     'volumes': Campaign('--volumes', 'VOLUME_RUNS', 3000, 100, 1000),
+    'hung-disks': Campaign('--volumes --isolated', 'ISOLATED_RUNS', 1000, 10, 500),
     'databases': Campaign('--databases', 'DATABASE_RUNS', 1000, 50, 500),
     'sites': Campaign('--sites', 'SITES_RUNS', 500, 20, 250),
     'enabled': Campaign('--enabled', 'ENABLED_RUNS', 1000, 40, 1000),

@@ -394,6 +394,7 @@ static void report_replica_state(struct world *w, struct sim_volume *v, struct s
 			 : x->consistent ? REPLICA_CONSISTENT
 					 : REPLICA_PARTIAL,
 		.frozen = x->primary && !x->standalone && v->link == SIM_DISCONNECTED,
+		.hung = x->hung,
 		.ahead = x->ahead,
 		.seq = x->change,
 		.applied_directive = x->applied_directive,
@@ -603,6 +604,14 @@ void sim_volume_apply_fault(struct world *w, const struct fault *f, int delta)
 	if (f->type == FAULT_REPLICA_SLOW) {
 		w->volumes.slow = (uint8_t)(w->volumes.slow + delta);
 		w->volumes.slow_us = f->value;
+	}
+	for (unsigned int i = 0; f->type == FAULT_REPLICA_HANG && i < count_drbd_volumes(w); i++) {
+		struct sim_replica *x = replica_on_node(&w->volumes.volume[i], f->node);
+
+		if (!x)
+			continue;
+		x->hung = (uint8_t)(x->hung + delta);
+		notify_replica_change(w, &w->volumes.volume[i], x);
 	}
 	sim_volume_on_topology_change(w);
 }

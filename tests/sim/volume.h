@@ -41,6 +41,7 @@ struct sim_replica {
 	bool last_primary;
 	bool reattached; /* the replica was reattached after its last connection to the peer */
 	bool split_brain;
+	uint8_t hung;	  /* number of faults that make the disk hang */
 	bool may_connect; /* the replica is allowed to connect, and tries to */
 	/* Ground truth. */
 	bool has_all_writes; /* the replica has every acknowledged write */

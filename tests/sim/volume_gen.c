@@ -12,6 +12,7 @@
 #define VOLUME_STREAM	     13
 #define INITIAL_STATE_STREAM 14
 #define ROLLBACK_STREAM	     52
+#define HANG_STREAM	     93
 
 static void append_fault(struct schedule *s, struct fault f)
 {
@@ -102,6 +103,25 @@ static void gen_disk_rollbacks(struct schedule *s)
 	gen_alternating_outages(s, &rng);
 }
 
+/* Lets a disk hang for long enough that its node gives up its lease amid other faults (U15c). */
+static void gen_hung_disk(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, HANG_STREAM);
+	struct core_config *c = &s->config;
+	const uint64_t lead_us = 10 * USEC_PER_SEC;
+	uint64_t at_us = rng_below(&rng, s->faults_end_us);
+
+	for (unsigned int g = 0; g < c->n_volumes; g++)
+		c->groups[g].lease_suffices = c->takeover == TAKEOVER_LEASE;
+	for (unsigned int i = 0; i < s->n_faults; i++)
+		s->faults[i].at_us += s->faults[i].at_us >= at_us ? lead_us : 0;
+	s->faults_end_us += lead_us;
+	append_fault(s, (struct fault){.at_us = at_us,
+				       .duration_us = lead_us + rng_below(&rng, 20 * c->timeout_us),
+				       .type = FAULT_REPLICA_HANG,
+				       .node = c->groups[0].nodes[rng_chance(&rng, 200)]});
+}
+
 void schedule_add_volumes(struct schedule *s, bool database)
 {
 	struct rng rng = rng_make(s->seed, VOLUME_STREAM);
@@ -141,6 +161,8 @@ void schedule_add_volumes(struct schedule *s, bool database)
 					       .type = rng_chance(&rng, 800) ? FAULT_REPLICA_CUT
 									     : FAULT_REPLICA_SLOW,
 					       .value = (uint32_t)rng_range_log(&rng, 100, 2 * t)});
+	if (s->isolated && !database)
+		gen_hung_disk(s);
 }
 
 /* ---- before the first boot ---- */

@@ -20,8 +20,9 @@ static struct {
 	bool whole[2], old[2];
 	uint8_t making; /* the progress of the volume's creation, or 0 if it is not being created */
 	bool alone[2], ahead[2];
-	bool left[2]; /* still primary after a stop, because the demotion failed */
-	bool serves;  /* the volume is in use at this site */
+	bool left[2];	       /* still primary after a stop, because the demotion failed */
+	bool hung[2], dead[2]; /* the state of the disk */
+	bool serves;	       /* the volume is in use at this site */
 	uint64_t stamp[2];
 	struct replica_report said[2];
 } DRBD;
@@ -38,7 +39,9 @@ static inline struct replica_report drbd_report(const struct world *w, uint8_t i
 	node_mask other = node_bit(1U - i);
 
 	return (struct replica_report){
+		.hung = DRBD.hung[i],
 		.state = DRBD.making	 ? DRBD.making
+			 : DRBD.dead[i]	 ? REPLICA_FAILED
 			 : DRBD.whole[i] ? REPLICA_CONSISTENT
 			 : DRBD.old[i]	 ? REPLICA_OUTDATED
 					 : REPLICA_PARTIAL,
@@ -48,7 +51,7 @@ static inline struct replica_report drbd_report(const struct world *w, uint8_t i
 		.seq = DRBD.said[i].seq,
 		.applied_directive = w->directive[i].number,
 		.connected = link ? other : 0,
-		.in_sync = link ? other : 0,
+		.in_sync = link && !DRBD.dead[1 - i] ? other : 0,
 		.promoted = (promoted ? node_bit(i) : 0) |
 			    (link && (w->running[1 - i][0] || DRBD.left[1 - i]) ? other : 0),
 		.wall_s = 1000 + w->now.us / USEC_PER_SEC,

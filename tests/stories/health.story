@@ -613,8 +613,12 @@ define only $n has the data
 
 story problems of a volume that is in use
 	a volume; it is HEALTHY
-	set pool_used=93
-	it is AT_RISK with "the LVM thin pool for volumes on this node is 93 % full"
+	set n1.pool_warning="the thin pool vg/pool is 85 % full"
+	it is AT_RISK with "on n1, the thin pool vg/pool is 85 % full"
+	a volume; give v0 difference="the replicas differ"
+	it is AT_RISK with "keep the other one: holdfast volume heal db --keep NODE"
+	a volume; give v0 problem[n1]="cannot enlarge the replica"
+	it is DEGRADED with "volume db has a problem on n1: cannot enlarge the replica"
 	a volume; give v0 desired.up_to_date={n0} up_to_date={n0} left_us=2min on[n1].percent=43
 	the replicas are CONSISTENT and PARTIAL
 	it is AT_RISK with "volume db has only one replica in sync: the replica on n1 cannot be \

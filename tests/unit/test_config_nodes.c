@@ -135,3 +135,26 @@ TEST(resources_are_edited_only_in_their_group)
 	assert_null(config_text_remove_entry(text, "a", "resources", "r"));
 	assert_null(config_text_add_entry(text, "c", "resources", "{}"));
 }
+
+TEST(key_of_a_resource_is_replaced_or_added)
+{
+	static const char *const cases[][2] = {
+		{"k = [ \"a\", \"]\" ]; z = 1; ", "NEW; z = 1; "},
+		{"z = \"k\" \"k\"; k : \"a\" /* ; */ \"b\", ", "z = \"k\" \"k\"; NEW; "},
+		{"z = { k = 1; }; ", "z = { k = 1; }; NEW; "},
+	};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		char text[2][128];
+
+		for (size_t k = 0; k < 2; k++)
+			snprintf(text[k], sizeof text[k],
+				 "groups = ({name=\"g\"; resources=({name=\"r\"; %s});});",
+				 cases[i][k]);
+		_cleanup_free_ char *next =
+			config_text_replace_key(text[0], "g", "r", "k", "NEW; ");
+
+		assert_string_equal(next, text[1]);
+		assert_null(config_text_replace_key(text[0], "g", "s", "k", ""));
+	}
+}

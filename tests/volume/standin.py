@@ -97,6 +97,7 @@ class Node:
         self.count, self.trouble = 0, None
         self.disk_hangs = False  # I/O to /dev/sdx hangs; that disk is unrelated to volumes
         self.filters = {}  # the administrator's filters in lvm.conf
+        self.physical_volume = '/dev/null'
         self.group_fails = False  # LVM cannot read or lock the volume group
         self.hangs = None  # name of a program that always hangs
         self.hung = 0  # number of commands that have hung
@@ -596,6 +597,11 @@ class FakeStorage:
         r.tell()
         threading.Thread(target=r.resynchronize, args=(r, r.other), daemon=True).start()
 
+    def invalidate(self, r, *_):
+        r.resync = 'StartingSyncT'
+        r.tell()
+        threading.Thread(target=r.resynchronize, args=(r.other, r), daemon=True).start()
+
     def resize(self, r, *_):
         if 'Primary' not in (r.role, r.other and r.other.role):
             raise CommandFailed(
@@ -691,9 +697,15 @@ class FakeStorage:
         return '\n'.join(f'{key}={value}' for key, value in node.filters.items())
 
     def vgs(self, node, argv):
-        options = self.options(argv)[1]
+        words, options = self.options(argv)
         if '--select' in options:
             return '  vg0' if options['--select'] == 'vg_name="vg0"' else ''
+        if words != ['vg0']:
+            raise CommandFailed(5, f'  Volume group "{words[0]}" not found')
+        if options['--options'] == 'vg_extent_size':
+            return f'  {EXTENT}'
+        if options['--options'] == 'pv_name':
+            return f'  {node.physical_volume}'
         return f'  {1 << 30} {node.free}'
 
     def lvcreate(self, node, argv):

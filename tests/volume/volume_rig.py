@@ -85,6 +85,7 @@ Directive = struct(
     'link:b',
     'leaves:b',
     'fresh:b',
+    'was_assigned:b',
     'stamp_action:b',
     'required_stamp:q',
 )
@@ -98,6 +99,7 @@ Report = struct(
     'promoted:b',
     'there:b',
     'frozen:b',
+    'hung:b',
     'ahead:b',
     'connected:b',
     'in_sync:b',
@@ -108,6 +110,8 @@ Report = struct(
     'pool_bytes:q',
     'pool_free:q',
     'stamp:q',
+    'verified_wall_s:q',
+    'problem_kind:b',
     ('problem', text(160)),
 )
 Pair = struct(

@@ -1326,7 +1326,8 @@ static void publish_observed_state(struct core *c)
 			continue;
 		local->groups[i] = (struct group_observed){
 			.since = g->since,
-			.state = g->state,
+			.state = parking_has_released_group(c, i) ? (uint8_t)GROUP_OFFLINE
+								  : g->state,
 			.failed_attempt = attempt,
 			.by_monitor = g->failed_cause == CAUSE_MONITOR,
 			.halted = attempt ? g->halted : g->last_start_failed,

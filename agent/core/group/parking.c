@@ -85,3 +85,22 @@ void parking_on_lease_start(struct core *c)
 			       ha_time_since(c->now, g->since));
 	}
 }
+
+bool parking_is_blocked_without_lease(const struct core *c, uint16_t group)
+{
+	return c->cfg.groups[group].lease_suffices && c->cfg.kernel &&
+	       !c->groups.entries[group].unfiltered && !c->desired.groups[group].leak &&
+	       !leak_get_local(c, group);
+}
+
+bool parking_has_released_group(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	if (!g->abandoned || c->lease.valid || !parking_is_blocked_without_lease(c, group))
+		return false;
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->cfg.resources[i].address && c->groups.resources[i].state != RESOURCE_OFFLINE)
+			return false;
+	return g->state == GROUP_STOPPING || g->state == GROUP_STOP_FAILED;
+}

@@ -73,12 +73,13 @@ static bool any_group_restarting(const struct core *c)
 }
 
 /*
- * Returns whether the group runs here but has lost the path to its disk. A check that fails for
- * that reason must not restart the group (E21).
+ * Returns whether the group runs here but its disk does not respond. A check that fails for that
+ * reason must not restart the group (E21, U15b).
  */
 static bool group_lacks_storage(const struct core *c, uint16_t group)
 {
-	return c->groups.entries[group].run && c->groups.entries[group].storage.access;
+	return c->groups.entries[group].run &&
+	       (c->groups.entries[group].storage.access || replicas_disk_hangs(c, group));
 }
 
 /* Whether the group is parked, or a package manager has stopped one of its services (L30, G98). */

@@ -10,6 +10,8 @@
 #define DAMPING_FIRST_US  (10 * USEC_PER_SEC)
 #define DAMPING_DOUBLINGS 13 /* The longest wait is about a day. */
 #define DAMPING_RESET_US  (3600 * USEC_PER_SEC)
+/* A disk that has failed only once is attached again within this time, and the group stays. */
+#define DEAD_DISK_MOVE_US (15 * USEC_PER_SEC)
 
 static bool damping_allows_move(struct core *c, struct flap_damping *d)
 {
@@ -165,10 +167,50 @@ static bool move_to_working_watchdog(struct core *c, uint16_t group)
 	       request_set_group_target(c, group, target, CAUSE_GATE);
 }
 
+/* Returns a volume whose record does not name the group's owner, or n_volumes. */
+static unsigned int find_volume_without_owner_replica(const struct core *c, uint16_t group)
+{
+	unsigned int v = 0;
+
+	while (v < c->cfg.n_volumes &&
+	       (!replicas_is_drbd_volume_of(c, v, group) ||
+		node_mask_has(c->desired.volumes[v].up_to_date, c->desired.groups[group].owner)))
+		v++;
+	return v;
+}
+
+/* DRBD uses the other replica for a dead disk, but the group then depends on both nodes (U15a). */
+static bool move_to_good_replica(struct core *c, uint16_t group)
+{
+	unsigned int v = find_volume_without_owner_replica(c, group);
+	uint8_t owner = c->desired.groups[group].owner, target;
+	ha_time *since = &c->groups.entries[group].diskless_since;
+
+	if (v == c->cfg.n_volumes) {
+		*since = HA_TIME_ZERO;
+		return false;
+	}
+	if (!since->us || ha_time_before(*since, c->peers[owner].groups[group].since))
+		*since = c->now;
+	if (ha_time_since(c->now, *since) < DEAD_DISK_MOVE_US) {
+		c->placement.deadline =
+			ha_time_min(c->placement.deadline, ha_time_add(*since, DEAD_DISK_MOVE_US));
+		return false;
+	}
+	target = placement_select_among(c, group, ~node_bit(owner));
+	if (c->peers[owner].volumes[v].replica_state != REPLICA_FAILED || target == NODE_NONE ||
+	    switchover_check_colocated(c, group, node_bit(target)) != SWITCHOVER_SAFE ||
+	    !request_set_group_target(c, group, target, CAUSE_LINK))
+		return false;
+	*since = HA_TIME_ZERO;
+	core_log_group(c, EVENT_VOLUME_DISK_DEAD, group, owner, v, target);
+	return true;
+}
+
 /*
- * Starts a move in three cases: clients cannot reach the group and another node is certainly better
- * (G16), the owner's watchdog has failed, or the group's monitors prefer another node. Returns true
- * if a move was started.
+ * Starts a move in these cases: clients cannot reach the group and another node is certainly better
+ * (G16), the owner's replica or watchdog has failed, or the group's monitors prefer another node.
+ * Returns true if a move was started.
  */
 bool auto_move_to_better_node(struct core *c, uint16_t group)
 {
@@ -182,7 +224,8 @@ bool auto_move_to_better_node(struct core *c, uint16_t group)
 		return false;
 	}
 	if (c->peers[record->owner].groups[group].unmet_prereq != PREREQ_NO_LINK)
-		return move_to_working_watchdog(c, group) || move_to_preferred_node(c, group);
+		return move_to_good_replica(c, group) || move_to_working_watchdog(c, group) ||
+		       move_to_preferred_node(c, group);
 	target = placement_select_among(c, group, ~node_bit(record->owner));
 	return target != NODE_NONE && request_set_group_target(c, group, target, CAUSE_LINK);
 }

@@ -69,8 +69,9 @@ bool placement_stops_delay_lease(const struct core *c, unsigned int node)
 	for (uint16_t g = 0; !c->peers[node].header.lease_epoch && g < c->cfg.n_groups; g++) {
 		uint8_t state = c->peers[node].groups[g].state;
 
-		if (state != GROUP_OFFLINE &&
-		    (state != GROUP_PARKED || c->desired.groups[g].owner != node))
+		if ((state != GROUP_OFFLINE &&
+		     (state != GROUP_PARKED || c->desired.groups[g].owner != node)) ||
+		    node_stops_released_group(c, g, node))
 			return true;
 	}
 	return false;
@@ -273,6 +274,8 @@ bool placement_stop_failed_on(const struct core *c, uint16_t group, unsigned int
 	const struct group *g = &c->groups.entries[group];
 	bool probes_addresses = arbiter_in_single_node_view(c);
 
+	if (c->cfg.groups[group].lease_suffices && node_stops_released_group(c, group, node))
+		return false;
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
 		if (c->peers[node].resources[i].state == RESOURCE_STOP_FAILED &&
 		    !(probes_addresses && c->cfg.resources[i].address))

@@ -138,3 +138,25 @@ node_mask switchover_needed_for_commits(const struct core *c, uint16_t group)
 	}
 	return 0;
 }
+
+node_mask switchover_last_replica(const struct core *c, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	node_mask last = 0;
+
+	for (unsigned int v = 0; record->target_state == TARGET_ONLINE && v < c->cfg.n_volumes;
+	     v++) {
+		const struct core_volume_config *cfg = &c->cfg.volumes[v];
+		node_mask good = 0;
+		unsigned int n;
+
+		if (!replicas_is_drbd_volume_of(c, v, group))
+			continue;
+		node_mask_for_each (n, local_hb(c)->installed.members & cfg->replica_nodes &
+					       c->desired.volumes[v].up_to_date)
+			good |= replicas_usable_on(c, v, n) ? node_bit(n) : 0;
+		if (node_mask_count(good) == 1 && record->owner != NODE_NONE)
+			last |= good & ~node_bit(record->owner);
+	}
+	return last;
+}

@@ -207,6 +207,19 @@ static bool is_connected_or_connecting(const struct core *c, unsigned int v, uns
 		node_mask_has(local_hb(c)->installed.members, node));
 }
 
+/*
+ * A stale replica that meets a promoted one without a disk begins a new data generation, although
+ * the connection is refused. DRBD would later report a split brain (U8a).
+ */
+static bool would_fake_split_brain(const struct core *c, unsigned int v, unsigned int node)
+{
+	node_mask current = c->desired.volumes[v].up_to_date & (node_bit(c->self) | node_bit(node));
+
+	return node_mask_count(current) == 1 &&
+	       c->peers[node_mask_first(current)].volumes[v].replica_state == REPLICA_FAILED &&
+	       !node_mask_has(c->replicas.entries[v].report.connected, node);
+}
+
 static node_mask compute_allowed_connections(const struct core *c, unsigned int v)
 {
 	const struct local_replica *replica = &c->replicas.entries[v];
@@ -236,7 +249,8 @@ static node_mask compute_allowed_connections(const struct core *c, unsigned int 
 			     (!is_promoted_locally(c, v) ||
 			      node_mask_has(local_hb(c)->installed.members, n));
 
-		mask |= stays || may_connect_to_replica(c, v, n) ? node_bit(n) : 0;
+		if ((stays || may_connect_to_replica(c, v, n)) && !would_fake_split_brain(c, v, n))
+			mask |= node_bit(n);
 	}
 	return mask;
 }
@@ -402,6 +416,9 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 		return observed->maybe_stale != before.maybe_stale;
 	stamp_update_local(c, v);
 	observed->replica_state = stamp_adjust_replica_state(c, v);
+	/* A hung replica stays in the record, but no node may rely on it (U15b). */
+	if (replica->report.hung && observed->replica_state != REPLICA_ROLLED_BACK)
+		observed->replica_state = REPLICA_FAILED;
 	observed->percent = replica->report.percent;
 	update_standalone_state(c, v);
 	bool report_changed = update_in_sync_report(c, v, compute_in_sync_replicas(c, v));

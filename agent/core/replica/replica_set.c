@@ -53,6 +53,14 @@ bool replicas_is_clone(const struct core *c, unsigned int v)
 	return resource != UINT16_MAX && c->cfg.resources[resource].replication;
 }
 
+bool replicas_is_drbd_volume_of(const struct core *c, unsigned int v, uint16_t group)
+{
+	const struct core_volume_config *cfg = get_volume_config(c, v);
+
+	return cfg->resource != UINT16_MAX && c->cfg.resources[cfg->resource].group == group &&
+	       !cfg->database && !replicas_is_clone(c, v);
+}
+
 bool replicas_is_assigned_locally(const struct core *c, unsigned int v)
 {
 	const struct volume_desired *record = &c->desired.volumes[v];
@@ -358,6 +366,22 @@ bool replicas_resource_is_volume(const struct core *c, uint16_t resource)
 		if (get_volume_config(c, v)->resource == resource)
 			return !replicas_is_clone(c, v);
 	return false;
+}
+
+unsigned int replicas_find_hung_volume(const struct core *c, uint16_t group)
+{
+	unsigned int v = 0;
+
+	while (v < c->cfg.n_volumes &&
+	       !(c->replicas.entries[v].report.hung && replicas_is_drbd_volume_of(c, v, group) &&
+		 node_mask_has(c->replicas.entries[v].report.promoted, c->self)))
+		v++;
+	return v;
+}
+
+bool replicas_disk_hangs(const struct core *c, uint16_t group)
+{
+	return replicas_find_hung_volume(c, group) < c->cfg.n_volumes;
 }
 
 bool replicas_up_to_date_on_any(const struct core *c, uint16_t group, node_mask nodes)

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Takes a group from an owner whose replica has a hung disk (docs/design/volumes.md, U15b and
+ * U15c). The group cannot stop, so its owner gives up the lease or resets itself.
+ */
+#include "agent/core/state.h"
+
+/*
+ * How long another node must be able to take the group while the local disk hangs. If the disks of
+ * both nodes stall together, they neither stop nor resume at exactly the same time.
+ */
+#define HUNG_DISK_HANDOVER_US (10 * USEC_PER_SEC)
+#define RESET_RETRY_US	      (60 * USEC_PER_SEC)
+
+/* Returns why the group would not start on another node, or NULL. */
+static const char *find_failover_obstacle(const struct core *c, uint16_t group)
+{
+	uint16_t other;
+
+	if (placement_select_among(c, group, ~node_bit(c->self)) == NODE_NONE)
+		return "no other node with an in-sync replica can run the group";
+	if (c->desired.groups[group].owner == NODE_NONE)
+		return placement_blocking_reason(c, group, &other) != GROUP_BLOCK_NONE
+			       ? "the group has failed, and may not start elsewhere"
+			       : NULL;
+	return c->cfg.groups[group].failover_manual ? "the group has manual failover" : NULL;
+}
+
+/* Returns why all local groups must stay on this node, or NULL. */
+static const char *find_reason_to_keep_node(const struct core *c)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		if (c->groups.entries[g].state == GROUP_OFFLINE)
+			continue;
+		if (group_in_maintenance_mode(c, g))
+			return "a group on this node is in maintenance mode";
+		if (c->desired.groups[g].owner == c->self && !replicas_disk_hangs(c, g) &&
+		    (find_failover_obstacle(c, g) ||
+		     switchover_check(c, g, ~node_bit(c->self)) != SWITCHOVER_SAFE))
+			return "another group on this node could not fail over";
+	}
+	return NULL;
+}
+
+/* A unit that this daemon has not started may have been started by hand, without isolation. */
+static bool may_release_by_lease(const struct core *c, uint16_t group, unsigned int v)
+{
+	return c->replicas.entries[v].ran && parking_is_blocked_without_lease(c, group);
+}
+
+/* Returns why the group cannot be handed over now, or NULL. */
+static const char *find_handover_obstacle(const struct core *c, uint16_t group, unsigned int v)
+{
+	if (c->desired.groups[group].target_state != TARGET_ONLINE)
+		return "the group is being stopped";
+	if (find_failover_obstacle(c, group))
+		return find_failover_obstacle(c, group);
+	if (!may_release_by_lease(c, group, v) && !c->cfg.groups[group].reset_action)
+		return "the service is not isolated, and there is no watchdog and no fencing";
+	return find_reason_to_keep_node(c);
+}
+
+static void log_handover(struct core *c, uint16_t group, unsigned int v, const char *how)
+{
+	core_set_event_text(core_log_group(c, EVENT_VOLUME_DISK_HUNG, group, c->self, v,
+					   placement_select_among(c, group, ~node_bit(c->self))),
+			    how);
+}
+
+static void hand_over_group(struct core *c, uint16_t group, unsigned int v)
+{
+	const struct final_origin origin = {group, c->cfg.volumes[v].resource, UINT16_MAX};
+
+	if (!may_release_by_lease(c, group, v)) {
+		log_handover(c, group, v, "it resets itself");
+		(void)final_action_execute(c, c->cfg.groups[group].reset_action, false, &origin);
+		return;
+	}
+	/* The end of the lease stops all groups, so those on the same disk need not wait longer. */
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		v = replicas_find_hung_volume(c, g);
+		if (g == group ||
+		    (v < c->cfg.n_volumes && c->groups.entries[g].hung_since.us &&
+		     may_release_by_lease(c, g, v) && !find_handover_obstacle(c, g, v))) {
+			log_handover(c, g, v, "it gives up its lease");
+			c->groups.entries[g].abandoned = true;
+		}
+	}
+	lease_terminate(c);
+}
+
+static void update_hung_group(struct core *c, uint16_t group, unsigned int v)
+{
+	struct group *g = &c->groups.entries[group];
+	const char *obstacle = find_handover_obstacle(c, group, v);
+
+	if (!g->hung_since.us)
+		g->hung_since = c->now;
+	if (obstacle || !g->hand_over_at.us)
+		g->hand_over_at = ha_time_add(c->now, HUNG_DISK_HANDOVER_US);
+	if (ha_time_reached(g->hand_over_at, c->now)) {
+		g->hand_over_at = ha_time_add(c->now, RESET_RETRY_US);
+		hand_over_group(c, group, v);
+	} else if (obstacle && !g->hang_logged &&
+		   ha_time_since(c->now, g->hung_since) >= HUNG_DISK_HANDOVER_US) {
+		g->hang_logged = true;
+		core_set_event_text(core_log_group(c, EVENT_VOLUME_DISK_WAIT, group, c->self, v),
+				    obstacle);
+	}
+}
+
+/* No timer is needed, because a handover requires a successor, whose heartbeats run this. */
+void hung_disk_update_groups(struct core *c)
+{
+	for (uint16_t i = 0; c->cfg.n_volumes && i < c->cfg.n_groups; i++) {
+		struct group *g = &c->groups.entries[i];
+		unsigned int v = replicas_find_hung_volume(c, i);
+		uint8_t owner = c->desired.groups[i].owner;
+
+		g->abandoned &= g->state != GROUP_OFFLINE;
+		if (v < c->cfg.n_volumes && g->state != GROUP_OFFLINE &&
+		    (owner == c->self || owner == NODE_NONE) &&
+		    !(g->abandoned && parking_is_blocked_without_lease(c, i))) {
+			update_hung_group(c, i, v);
+		} else {
+			g->hung_since = g->hand_over_at = HA_TIME_ZERO;
+			g->hang_logged = false;
+		}
+	}
+}

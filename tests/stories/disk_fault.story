@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# A dead or hung disk below a replicated volume (docs/design/volumes.md, U15a to U15c).
+use bpf_cluster
+use volumes
+
+define started [with $settings...]
+	a volume on 3 nodes with 1 witness; give g0 $settings
+	boot with kernels and a stall timeout of 1s; wait 3s; g0 is online on n0; clear events
+define an isolated group: started with lease_suffices=yes
+define the disk of $n hangs: set DRBD.hung[$n]=yes slow[$n]={r0,r1}
+define the disk of $n returns: set DRBD.hung[$n]=no slow[$n]={}
+
+# ---- a dead disk (U15a) ----
+
+story a group moves from a dead disk to the good replica
+	an isolated group; set DRBD.dead[n0]=yes; wait 14s; g0 is online on n0
+	the record lists {n1}
+	wait 3s; g0 is online on n1; event VOLUME_DISK_DEAD once
+
+story a disk that is attached again in time causes no move
+	an isolated group; set DRBD.dead[n0]=yes; wait 5s; set DRBD.dead[n0]=no
+	wait 20s; g0 is online on n0; no event GROUP_STOPPING
+
+story the last good replica is protected although the group runs on the other node (vol-5)
+	started with failover_manual=yes; set DRBD.dead[n0]=yes; wait 20s; g0 is online on n0
+	request NODE_REBOOT for n1 -> STALE_REPLICA; request NODE_STOP for n1 -> STALE_REPLICA
+	request NODE_STANDBY for n1 -> STALE_REPLICA; n2.g0.last_replica = {n1}
+	set DRBD.dead[n0]=no; wait 100ms; request NODE_REBOOT for n1 -> ACCEPTED
+
+story a stale replica does not connect while the current one has no disk (vol-6)
+	an isolated group; the replicas disconnect; wait 100ms; the record lists {n0}
+	set DRBD.dead[n0]=yes; wait 100ms
+	directive[n0].may_connect = {}; directive[n1].may_connect = {}
+	set DRBD.dead[n0]=no; wait 100ms
+	directive[n0].may_connect = {n1}; directive[n1].may_connect = {n0}
+
+# ---- a hung disk (U15b, U15c) ----
+
+story an isolated group is taken over although its stop hangs (vol-4)
+	an isolated group; the disk of n0 hangs; wait 9s; g0 is online on n0; n0 is leased
+	wait 3s; n1 runs r0 r1; n0 runs r0; not n0 is leased; event VOLUME_DISK_HUNG once
+	power[n0] = FINAL_NONE; not n0 writes standalone
+
+story the old instance stays blocked until it has stopped, also after the disk's return
+	an isolated group; set DRBD.hung[n0]=yes stuck[n0]={r0,r1}; wait 12s; n1 runs r0 r1
+	set DRBD.hung[n0]=no; wait 40s; not n0 is leased; not n0 writes standalone; n1 runs r0 r1
+	set stuck[n0]={}; wait 62s; n0 is leased; g0 is online on n1; the record lists {n0,n1}
+
+story a blocked node that is then switched off does not hold up a later start (Q4)
+	an isolated group; set DRBD.hung[n0]=yes stuck[n0]={r0,r1}; wait 12s; n1 runs r0 r1
+	power off n0; wait 1s; request GROUP_STOP of g0 -> ACCEPTED; wait 1s
+	request GROUP_START of g0 on n1 -> ACCEPTED; wait 1s; g0 is online on n1
+
+story a stall that ends in time changes nothing
+	an isolated group; the disk of n0 hangs; wait 9s; the disk of n0 returns
+	wait 1s; the disk of n0 hangs; wait 9s; the disk of n0 returns
+	wait 20s; g0 is online on n0; no event GROUP_STOPPING VOLUME_DISK_HUNG
+
+story if both disks hang, the group waits, also when the standby's returns a little earlier
+	an isolated group; the disk of n0 hangs; wait 2s; the disk of n1 hangs; wait 1min
+	event VOLUME_DISK_WAIT once; the disk of n1 returns; wait 5s; the disk of n0 returns
+	wait 20s; g0 is online on n0; no event GROUP_STOPPING VOLUME_DISK_HUNG
+
+story the only in-sync replica is not given up
+	an isolated group; the replicas disconnect; wait 100ms; the disk of n0 hangs; wait 1min
+	n0 is leased; event VOLUME_DISK_WAIT once
+
+story a standby whose disk hangs is no reason to stop the owner
+	an isolated group; the disk of n1 hangs; wait 100ms
+	request NODE_REBOOT for n0 -> STALE_REPLICA; request GROUP_MOVE of g0 to n1 -> STALE_REPLICA
+
+story a move that was requested just before the hang is completed
+	an isolated group; set slow[n0]={r0,r1}; n0 submits GROUP_MOVE of g0 to n1; wait 1s
+	the disk of n0 hangs; wait 12s; n1 runs r0 r1
+
+story a node that cannot block the group resets itself
+	started with reset_action=FINAL_WATCHDOG_RESET; the disk of n0 hangs; wait 9s
+	power[n0] = FINAL_NONE; wait 2s; power[n0] = FINAL_WATCHDOG_RESET; n1 runs none of r0 r1
+
+story a group that the kernel does not block is never released
+	an isolated group; n0 gets PREREQ prereq=PREREQ_WARNING unfiltered=yes text=""
+	the disk of n0 hangs; wait 1min; n0 is leased; n1 runs none of r0 r1
+	event VOLUME_DISK_WAIT once
+
+story a sound group that could not fail over is not sacrificed
+	a volume on 3 nodes with 1 witness; give g0 lease_suffices=yes
+	add group g1 like g0 with failover_manual=yes; add resource r2 like r1 with group=g1 n_deps=0
+	boot with kernels and a stall timeout of 1s; wait 3s; g1 is online on n0
+	the disk of n0 hangs; wait 1min; n0 is leased; event VOLUME_DISK_WAIT once
+
+story manual failover leaves the decision to the administrator
+	started with lease_suffices=yes failover_manual=yes; the disk of n0 hangs; wait 1min
+	n0 is leased; n0 submits GROUP_MOVE of g0 to n1; wait 12s; n1 runs r0 r1
