@@ -212,6 +212,11 @@ static const struct cli_option service_add_options[] = {
 	{"address", 0, "IP", "floating IP of the service, such as 10.0.0.100/24"},
 	{"disk", 0, "DEVICE", "shared disk with the data of the service"},
 	{"mount-point", 0, "DIR", "directory on which the disk is mounted"},
+	{"replicate", 0, "=DIRS", "move the data, or these directories, to replicated volumes"},
+	{"from", 0, "NODE", "with --replicate: the node whose data count"},
+	{"volume-group", 0, "VG", "with --replicate: LVM volume group on both nodes"},
+	{"empty-disk", 0, "DEVICE", "with --replicate: create that volume group on this disk"},
+	{"size", 0, "SIZE", "with --replicate: size of each volume"},
 	{"local-data", 0, NULL, "accept that each node keeps its own data"},
 	{"check", 0, "CHECK", "health check: a URL, a protocol such as smtp:587, or none"},
 	{"isolate", 0, NULL, "have the kernel cut the service off when its node loses quorum"},
@@ -364,6 +369,13 @@ static const struct cli_option promote_options[] = {
 	{0},
 };
 
+static const struct cli_option verify_options[] = {
+	{"rate", 0, "SIZE", "read at most this much per second (default 50M)"},
+	{"older-than", 0, "TIME",
+	 "for a timer on each node: skip the volumes that were verified or created within TIME, "
+	 "and those of other nodes"},
+	{0},
+};
 static const struct cli_option heal_options[] = {
 	WAIT_OPTIONS,
 	{"keep", 0, "NODE", "the node or site whose data is kept"},
@@ -661,7 +673,13 @@ const struct cli_command cli_commands[] = {
 	 "promote a stale replica if the up-to-date replica is permanently lost",
 	 "Without --accept-data-loss, the command only shows what would be lost.", promote_options,
 	 cli_volume_promote_stale_replica, CHANGE("VolumePromote", "volume", "volume")},
-	{"volume heal", "VOLUME", 1, 1, "resolve a split brain by choosing the data to keep",
+	{"volume verify", "[VOLUME]", 0, 1,
+	 "compare the two replicas of a volume, or of all volumes",
+	 "The volume stays in use. Differences make the status degraded until 'holdfast volume "
+	 "heal' "
+	 "is run. The exit status is 1 if the replicas differ or could not be compared.",
+	 verify_options, cli_volume_verify, NULL},
+	{"volume heal", "VOLUME", 1, 1, "choose the data to keep if the replicas differ",
 	 "If possible, the discarded data is kept in a snapshot named 'lost-...'.", heal_options,
 	 cli_volume_heal_split_brain, NULL},
 	{"volume pair", "VOLUME", 1, 2, "replicate a volume to another site",

@@ -9,6 +9,7 @@
 #include "cli/service.h"
 #include "cli/text.h"
 #include "cli/tool.h"
+#include "include/ipc/volume.h"
 #include "include/status.h"
 #include "lib/util/dialog.h"
 #include "lib/util/file.h"
@@ -149,11 +150,20 @@ static void validate_plan(struct service *s)
 static enum cli_exit print_json_result(const struct service *s, bool applied, const char *node)
 {
 	static const char *const internal[] = {"text",	   "needs",	   "monitor",
-					       "parkable", "mount_points", "resources"};
-	json_t *result = json_deep_copy(s->plan);
+					       "parkable", "mount_points", "resources",
+					       "stem",	   "volume_group", "protected"};
+	json_t *result = json_deep_copy(s->plan), *volumes = json_array(), *replica;
+	size_t k;
 
 	for (size_t i = 0; i < sizeof internal / sizeof *internal; i++)
 		(void)json_object_del(result, internal[i]);
+	json_array_foreach (s->replicas, k, replica) {
+		(void)json_array_append_new(
+			volumes,
+			json_pack("{s:O, s:O}", "volume", json_object_get(replica, "volume"),
+				  "directory", json_object_get(replica, "directory")));
+	}
+	(void)json_object_set_new(result, "volumes", volumes);
 	(void)json_object_update_new(result,
 				     json_pack("{s:s, s:b, s:s*, s:O*}", "unit", s->unit, "applied",
 					       applied, "node", node, "local_data", s->data));
@@ -225,7 +235,8 @@ static void print_plan(const struct service *s, FILE *out)
 			text_printf(out, "Protection of %s: %s.\n", s->unit, texts[i][1]);
 	if (field_get_bool(s->options, "read_only_shares"))
 		text_printf(out, "Network file systems will be read-only for it.\n");
-	else if (field_equals(s->plan, "protection", "isolation"))
+	else if (field_equals(s->plan, "protection", "isolation") &&
+		 !field_get_bool(s->plan, "protected"))
 		text_printf(
 			out,
 			"While it can write to a network file system, a takeover needs fencing.\n");
@@ -251,7 +262,8 @@ static void print_plan(const struct service *s, FILE *out)
 			    json_string_value(entry));
 	for (size_t i = 0; (entry = json_array_get(s->data, i)); i++)
 		text_printf(out, "Each node keeps its own %s.\n", json_string_value(entry));
-	if (s->joins_group)
+	service_print_replicas(s, out);
+	if (s->joins_group && !field_get_bool(s->plan, "protected"))
 		text_printf(
 			out,
 			"It joins group %s, which is interrupted if the service fails to start.\n",
@@ -292,9 +304,17 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 	if (clone && (isolate || disk || !cli_has_option(args, "address")))
 		cli_usage_error(s->cli,
 				"--clone needs --address, and excludes --isolate and --disk");
-	s->options = json_pack("{s:s?, s:s?, s:s?, s:s?, s:s}", "address",
-			       cli_option_value(args, "address"), "disk", disk, "mount_point",
-			       s->mount_point, "check",
+	s->replicas = cli_has_option(args, "replicate") ? json_array() : NULL;
+	if (s->replicas && (clone || disk))
+		cli_usage_error(s->cli, "--replicate excludes --clone and --disk");
+	if (!s->replicas &&
+	    (cli_has_option(args, "from") || cli_has_option(args, "size") ||
+	     cli_has_option(args, "volume-group") || cli_has_option(args, "empty-disk")))
+		cli_usage_error(s->cli,
+				"--from, --size, --volume-group and --empty-disk need --replicate");
+	s->options = json_pack("{s:O*, s:s?, s:s?, s:s?, s:s?, s:s}", "replicas", s->replicas,
+			       "address", cli_option_value(args, "address"), "disk", disk,
+			       "mount_point", s->mount_point, "check",
 			       read_check_option(s, cli_option_value(args, "check")), "mode",
 			       isolate ? "isolate"
 			       : clone ? "clone"
@@ -310,12 +330,19 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	read_add_options(&s, args);
 	service_resolve_units(&s, begin_command(&s, args));
 	service_make_plan(&s, "add-service");
+	if (s.replicas) {
+		service_plan_replicas(&s, args);
+		service_make_plan(&s, "add-service"); /* now with the directories */
+	} else {
+		service_refuse_unused_volumes(&s);
+	}
 	service_check_nodes(&s);
 	service_make_plan(&s, "add-service"); /* now with the units' timeouts */
 	if (!cli_has_option(args, "timeout"))
 		s.timeout_us += 2 * (uint64_t)field_get_int(s.options, "start_limit_us");
 	validate_plan(&s);
-	if (field_get_bool(s.plan, "isolated") && !s.needs_host_mounts) /* K24 */
+	if (field_get_bool(s.plan, "isolated") && !s.needs_host_mounts &&
+	    !field_get_bool(s.plan, "protected")) /* K24 */
 		plan_new_key(&s, "read_only_shares");
 	if (s.local_data)
 		plan_new_key(&s, "local_data");
@@ -329,7 +356,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 		text_printf(cli->out, "All checks passed. Nothing was changed.\n");
 		return CLI_OK;
 	}
-	if (service_needs_restart(&s))
+	if (service_needs_restart(&s) || s.replicas)
 		confirm_unless_yes(cli, args, "Add and restart %s", s.unit);
 	else if (preparations || (s.joins_group && cli->interactive))
 		confirm_unless_yes(cli, args, "Add %s", s.unit);
@@ -373,12 +400,84 @@ static void print_disabled_units(const struct service *s)
 	fputc('\n', s->cli->out);
 }
 
+static void print_kept_volumes(const struct service *s)
+{
+	json_t *replica;
+	size_t i;
+
+	json_array_foreach (s->replicas, i, replica) {
+		const char *volume = field_get_string(replica, "volume");
+
+		text_printf(s->cli->out,
+			    "Its data stay on volume %s, and it starts only while " VOLUME_DEVICES
+			    "%s\n"
+			    "is mounted on %s. See: systemctl cat %s\n",
+			    volume, volume, field_get_string(replica, "directory"), s->unit);
+	}
+}
+
+/* Undoes a `service add --replicate` that was killed. Returns false if there is nothing to undo. */
+static bool undo_unfinished_copy(struct service *s, const struct cli_args *args)
+{
+	json_t *nodes = json_array();
+	const json_t *status = call_get_status(s->cli), *node;
+	bool unfinished = false;
+
+	for (size_t i = 0; i < json_array_size(s->replicas); i++)
+		unfinished |= !field_get_bool(json_array_get(s->replicas, i), "in_use");
+	if (!unfinished)
+		return false;
+	if (service_has_moved_data(s))
+		cli_fail_exit(
+			s->cli, CLI_FAILED, "NotChanged",
+			"the data of %s are on its volumes, and the originals may be outdated. To "
+			"use the volumes, repeat 'holdfast service add' with --replicate",
+			s->unit);
+	field_each (node, status, "nodes")
+		if (field_get_bool(node, "can_host"))
+			(void)json_array_append(nodes, json_object_get(node, "name"));
+	s->plan = json_pack("{s:o}", "nodes", nodes);
+	text_printf(cli_progress_stream(s->cli),
+		    "An unfinished copy of the data of %s will be deleted.\n", s->unit);
+	if (cli_has_option(args, "dry-run"))
+		return true;
+	confirm_unless_yes(s->cli, args, "Delete it");
+	service_abandon_copies(s);
+	service_delete_copies(s);
+	if (s->problems)
+		cli_flush_and_exit(s->cli, CLI_FAILED);
+	text_printf(
+		cli_progress_stream(s->cli),
+		"The original data are unchanged. If the copy has stopped or disabled %s, start it "
+		"again.\n",
+		s->unit);
+	return true;
+}
+
+/* The volumes carry the name of the unit that does the work, of which s->name may be an alias. */
+static void find_volumes_of_service(struct service *s, json_t *names)
+{
+	struct cli quiet = cli_copy_quiet(s->cli);
+	const json_t *resolved =
+		service_run_step(&(struct service){.cli = &quiet}, s->cli->host, s->name, "resolve",
+				 json_pack("{s:O}", "units", names));
+
+	s->unit =
+		*field_get_string(resolved, "main") ? field_get_string(resolved, "main") : s->name;
+	service_find_copies(s);
+	s->unit = json_array_size(s->replicas) ? s->unit : s->name;
+	(void)json_object_set(s->options, "replicas", s->replicas);
+}
+
 enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
 {
 	bool dry_run = cli_has_option(args, "dry-run");
-	struct service s = {.cli = cli, .options = json_object()};
+	struct service s = {.cli = cli, .options = json_object(), .replicas = json_array()};
+	json_t *names = begin_command(&s, args);
 
-	(void)begin_command(&s, args);
+	find_volumes_of_service(&s, names);
+	if (undo_unfinished_copy(&s, args))
+		return cli->json ? print_json_result(&s, false, NULL) : CLI_OK;
 	service_make_plan(&s, "remove-service");
 	validate_plan(&s);
 	text_printf(
@@ -395,7 +494,9 @@ enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
 	if (cli->json)
 		return print_json_result(&s, !dry_run, NULL);
 	text_printf(cli->out, dry_run ? "%s was not changed.\n" : "%s was removed.\n", s.unit);
-	if (!dry_run)
+	if (!dry_run) {
 		print_disabled_units(&s);
+		print_kept_volumes(&s);
+	}
 	return CLI_OK;
 }

@@ -5,7 +5,8 @@
 /*
  * The parts of `holdfast service add` (docs/design/applications.md). service.c has the commands and
  * the plan, service_nodes.c inspects and prepares the nodes, service_disk.c deals with the shared
- * disk, and service_start.c follows the start.
+ * disk, service_replicas.c and service_migrate.c with --replicate, and service_start.c follows the
+ * start.
  */
 
 #include "cli/cli.h"
@@ -30,6 +31,17 @@ struct service {
 	bool unchecked;	 /* --check none */
 	bool local_data; /* --local-data */
 
+	/*
+	 * The directories of --replicate, or NULL. Each is {"directory", "volume", "bytes",
+	 * "exists", "complete", "since", "contents"}. The last has an entry for each node.
+	 */
+	json_t *replicas;
+	const char *replica_nodes[2];
+	size_t source; /* the index of the node whose data count */
+	const char *volume_group, *empty_disk;
+	bool chooses_directories; /* The search for data must not resolve an account's links. */
+	bool lacks_group[2];	  /* The volume group must be created on `empty_disk`. */
+
 	/* What the inspection of the nodes has found. */
 	bool joins_group;	/* the address belongs to a group that already runs */
 	bool had_leak;		/* that group had a leak before */
@@ -45,6 +57,7 @@ struct service {
 	uint64_t timeout_us; /* for the start */
 	const char *node;    /* where the service has started, or NULL */
 	bool interrupted;
+	bool stopped_group; /* --replicate has stopped the group of a protected service */
 	char failure[SERVICE_LINE_SIZE];
 };
 
@@ -109,6 +122,32 @@ bool service_group_has_leak(const struct service *s, const json_t *status);
 void service_check_disk(struct service *s);
 /* Prints the commands that move s->data to a shared disk. */
 void service_print_disk_advice(const struct service *s);
+
+/* ---- service_replicas.c ---- */
+
+/* Fills in s->replicas and the fields that follow it. Exits if they cannot be replicated. */
+void service_plan_replicas(struct service *s, const struct cli_args *args);
+void service_print_replicas(const struct service *s, FILE *out);
+void service_print_replicate_advice(const struct service *s);
+/* For a command without --replicate: exits if the unit's data were moved to a volume earlier. */
+void service_refuse_unused_volumes(struct service *s);
+/* Returns the notes of a volume that was created for the unit, or NULL. The caller owns them. */
+json_t *service_read_volume_notes(const json_t *volume, const char *unit);
+
+/* ---- service_migrate.c: a bool result is false with s->failure ---- */
+
+/* Creates the volumes, and runs the first pass of the copy. */
+bool service_copy_while_running(struct service *s);
+/* Guards the stopped units, copies the rest, renames the originals, and plans again. */
+bool service_switch_to_volumes(struct service *s);
+/* Returns whether a volume may have newer data than its original. */
+bool service_has_moved_data(const struct service *s);
+/* Ends the incomplete copies and removes their guards, so that the service can start again. */
+void service_abandon_copies(struct service *s);
+/* Deletes the volumes of those copies. Counts in s->problems the volumes that are left. */
+void service_delete_copies(struct service *s);
+/* Lists in s->replicas the volumes that were created for s->unit, with "in_use". */
+void service_find_copies(struct service *s);
 
 /* ---- service_start.c ---- */
 

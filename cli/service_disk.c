@@ -21,7 +21,10 @@ static const json_t *survey_node(struct service *s, const char *node, json_t *ac
 
 		survey = service_run_step(
 			s, node, field_get_string(entry, "unit"), "survey-files",
-			json_pack("{s:O*}", "paths", s->local_data ? NULL : s->data));
+			json_pack("{s:O*}", "paths",
+				  s->replicas	  ? json_object_get(s->plan, "mount_points")
+				  : s->local_data ? NULL
+						  : s->data));
 		s->problems += !survey;
 		json_object_foreach (json_object_get(survey, "accounts"), key, value) {
 			if (!string_array_contains(accounts, key))
@@ -67,7 +70,7 @@ static unsigned int compare_accounts(struct service *s, const json_t *accounts)
 {
 	json_auto_t *first = json_object();
 	unsigned int differences = 0;
-	const json_t *node;
+	const json_t *node, *name;
 
 	field_each (node, s->plan, "nodes") {
 		const json_t *result =
@@ -77,6 +80,15 @@ static unsigned int compare_accounts(struct service *s, const json_t *accounts)
 		json_t *id;
 
 		s->problems += !result;
+		/* The files of a missing account would belong to whoever gets its ID. */
+		for (size_t i = 0; result && s->replicas && (name = json_array_get(accounts, i));
+		     i++)
+			if (!json_object_get(json_object_get(result, "ids"),
+					     json_string_value(name))) {
+				differences++;
+				text_printf(s->cli->err, "%s: %s does not exist here\n",
+					    json_string_value(node), json_string_value(name));
+			}
 		json_object_foreach (json_object_get(result, "ids"), account, id) {
 			const json_t *other = json_object_get(first, account);
 
@@ -102,7 +114,7 @@ void service_check_disk(struct service *s)
 	json_auto_t *accounts = json_array();
 	const json_t *node;
 
-	if (!s->mount_point && (s->local_data || !json_array_size(s->data)))
+	if (!s->mount_point && !s->replicas && (s->local_data || !json_array_size(s->data)))
 		return;
 	field_each (node, s->plan, "nodes") {
 		const json_t *files = survey_node(s, json_string_value(node), accounts);
@@ -112,11 +124,11 @@ void service_check_disk(struct service *s)
 	}
 	if (!compare_accounts(s, accounts))
 		return;
-	fputs("Files on a shared disk need the same numeric IDs on all nodes. Stop the service,\n"
+	fputs("Files that move between nodes need the same numeric IDs on all. Stop the service,\n"
 	      "change the IDs with usermod --uid or groupmod --gid, and then change the owner of\n"
 	      "the account's files with chown.\n",
 	      s->cli->err);
-	s->problems += !!s->mount_point;
+	s->problems += s->mount_point || s->replicas;
 }
 
 /* ---- advice ---- */

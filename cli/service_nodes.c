@@ -250,7 +250,9 @@ void service_check_nodes(struct service *s)
 	if (field_equals(status, "mode", "maintenance") || field_get_bool(group, "maintenance"))
 		cli_fail_exit(s->cli, CLI_FAILED, "InMaintenance",
 			      "no service starts in maintenance mode. End it first");
-	if (group && !field_equals(group, "status", "Online"))
+	/* A --replicate that was killed may have left a protected service stopped or failed. */
+	if (group && !field_equals(group, "status", "Online") &&
+	    !field_get_bool(s->plan, "protected"))
 		cli_fail_exit(s->cli, CLI_FAILED, "NotOnline",
 			      "the address belongs to group %s, which is not online",
 			      field_get_string(group, "name"));
@@ -259,7 +261,12 @@ void service_check_nodes(struct service *s)
 	field_each (node, status, "nodes")
 		if (field_get_bool(node, "can_host"))
 			inspect_node(s, field_get_string(node, "name"));
-	if (!field_equals(s->plan, "protection", "clone")) {
+	if (s->replicas) {
+		json_array_foreach (s->instances, i, instance) {
+			if (is_running_server(instance) && !field_get_bool(s->plan, "protected"))
+				(void)json_object_set_new(instance, "stop", json_true());
+		}
+	} else if (!field_equals(s->plan, "protection", "clone")) {
 		choose_instance(s, owner, field_get_string(status, "self"));
 		json_array_foreach (s->instances, i, instance) {
 			if (is_running_server(instance))
@@ -287,8 +294,9 @@ bool service_find_data(struct service *s, const char *node)
 	field_each (entry, s->resolved, "units") {
 		const json_t *found =
 			service_run_step(s, node, field_get_string(entry, "unit"), "find-data",
-					 json_pack("{s:O}", "mount_points",
-						   json_object_get(s->plan, "mount_points")));
+					 json_pack("{s:O, s:b}", "mount_points",
+						   json_object_get(s->plan, "mount_points"),
+						   "keep_links", s->chooses_directories));
 
 		if (!found)
 			return false;
@@ -317,11 +325,14 @@ void service_print_data_advice(const struct service *s)
 		text_printf(err, "  %s\n", json_string_value(path));
 	}
 	fputs("Choose one of these:\n", err);
-	service_print_disk_advice(s);
-	fputs("- Put the data on a replicated volume ('holdfast volume create') in the group\n"
-	      "  that has the service's address.\n"
-	      "- Add --local-data if each node may keep different data.\n",
-	      err);
+	if (s->replicas) {
+		service_print_replicate_advice(s);
+	} else {
+		service_print_disk_advice(s);
+		fputs("- Add --replicate to move the data to volumes, which DRBD replicates.\n",
+		      err);
+	}
+	fputs("- Add --local-data if each node may keep different data.\n", err);
 	if (s->advice)
 		text_printf(err, "%s\n", s->advice);
 }

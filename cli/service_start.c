@@ -456,14 +456,47 @@ static void remove_from_cluster(const struct service *s)
 					  cli->err);
 }
 
+/* The service must not return to an original that may lack writes. */
+static _Noreturn void keep_moved_data(const struct service *s)
+{
+	if (s->new_text)
+		cli_fail_exit(
+			s->cli, CLI_FAILED, "NotUndone",
+			"%s stays in the cluster, because its data are now on volumes: %s. Check: "
+			"holdfast status",
+			s->unit, s->failure);
+	cli_fail_exit(
+		s->cli, CLI_FAILED, "NotUndone",
+		"%s is stopped, and its data are on volumes: %s. Repeat this command to finish",
+		s->unit, s->failure);
+}
+
+static bool change_group(struct service *s, const char *verb)
+{
+	return service_run_command(s->cli,
+				   (const char *[]){"group", verb,
+						    field_get_string(s->plan, "group"), "--wait",
+						    NULL},
+				   s->cli->err) ||
+	       fail(s, "cannot %s group %s", verb, field_get_string(s->plan, "group"));
+}
+
 static _Noreturn void undo_addition(struct service *s)
 {
 	text_printf(s->cli->err, "%s\n", s->failure);
 	if (s->new_text && !s->interrupted)
 		print_diagnosis(s);
+	if (service_has_moved_data(s))
+		keep_moved_data(s);
 	if (s->new_text)
 		remove_from_cluster(s);
-	service_restore_nodes(s);
+	if (s->replicas)
+		service_abandon_copies(s);
+	if (s->stopped_group)
+		(void)change_group(&(struct service){.cli = s->cli, .plan = s->plan}, "start");
+	else if (!field_get_bool(s->plan, "protected"))
+		service_restore_nodes(s);
+	service_delete_copies(s);
 	cli_fail_exit(s->cli, CLI_FAILED, "Undone", "%s was not added: %s", s->unit, s->failure);
 }
 
@@ -537,12 +570,12 @@ static bool apply_addition(struct service *s)
 {
 	bool confirmed;
 
-	if (service_is_interrupted(s))
+	if (!s->replicas && service_is_interrupted(s))
 		return false;
 	if (!service_is_config_active(s->cli, s->old_text))
 		return fail(s, "the configuration has changed meanwhile. Repeat this command");
-	confirmed =
-		service_apply_text(s->cli, field_get_string(s->plan, "text"), NULL, PRINT_ALWAYS);
+	confirmed = service_apply_text(s->cli, field_get_string(s->plan, "text"),
+				       s->replicas ? "--stop-groups" : NULL, PRINT_ALWAYS);
 	if (!confirmed && s->cli->failure == CLI_FAILED &&
 	    service_is_config_active(s->cli, s->old_text))
 		return fail(s, "the nodes did not accept the new configuration");
@@ -556,13 +589,44 @@ static bool apply_addition(struct service *s)
 	return true;
 }
 
+/* The last pass must read the data of the node on which the service ran last. */
+static bool stop_protected_service(struct service *s)
+{
+	const json_t *group = field_find_by_name(call_get_status(s->cli), "groups",
+						 field_get_string(s->plan, "group"));
+
+	if (*field_get_string(group, "current") &&
+	    !field_equals(group, "current", s->replica_nodes[s->source]))
+		return fail(s, "the service has moved to another node meanwhile");
+	s->stopped_group = !field_equals(group, "status", "Offline");
+	return change_group(s, "stop");
+}
+
+static void replicate_protected_service(struct service *s)
+{
+	if (!service_copy_while_running(s) || !stop_protected_service(s) ||
+	    !service_switch_to_volumes(s) || !apply_addition(s) || !change_group(s, "start"))
+		undo_addition(s);
+	s->node = field_get_string(field_find_by_name(call_get_status(s->cli), "groups",
+						      field_get_string(s->plan, "group")),
+				   "current");
+}
+
 void service_carry_out_plan(struct service *s)
 {
-	json_int_t since = get_last_event_number(s->cli);
+	json_int_t since;
 
 	defer_signals();
+	if (field_get_bool(s->plan, "protected")) {
+		replicate_protected_service(s);
+		return;
+	}
+	if ((s->replicas && !service_copy_while_running(s)) || !service_prepare_nodes(s) ||
+	    (s->replicas && !service_switch_to_volumes(s)))
+		undo_addition(s);
+	since = get_last_event_number(s->cli);
 	s->began = clock_boottime();
-	if (!service_prepare_nodes(s) || !apply_addition(s) || !follow_start(s, since))
+	if (!apply_addition(s) || !follow_start(s, since))
 		undo_addition(s);
 	complete_configuration(s);
 }

@@ -8,14 +8,19 @@
 #include <string.h>
 
 #define STEP_TIMEOUT_US (60 * USEC_PER_SEC)
-/* A standby may wait for two rehearsals, or fetch a few hundred files one by one. */
+/*
+ * A standby may wait for two rehearsals, or fetch a few hundred files one by one. A directory may
+ * have millions of files.
+ */
 #define STANDBY_TIMEOUT_US (600 * USEC_PER_SEC)
 
 const json_t *service_run_step(const struct service *s, const char *node, const char *unit,
 			       const char *step, json_t *input)
 {
 	struct cli target = cli_copy_nonfatal(s->cli);
-	uint64_t timeout_us = strstr(step, "-standby") ? STANDBY_TIMEOUT_US : STEP_TIMEOUT_US;
+	uint64_t timeout_us = strstr(step, "-standby") || strstr(step, "-directory")
+				      ? STANDBY_TIMEOUT_US
+				      : STEP_TIMEOUT_US;
 	const json_t *output;
 
 	if (strcmp(step, "start") == 0 || strcmp(step, "stop") == 0)

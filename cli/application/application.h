@@ -90,11 +90,16 @@ bool application_run(const json_t *command, const char *user, uint64_t timeout_u
 
 /*
  * Returns the directories in which the unit keeps data on this node, except those on the file
- * systems that the array `mount_points` names. `profile` may be NULL.
+ * systems that the input's "mount_points" names. With "keep_links", it resolves no links. `profile`
+ * may be NULL.
  */
-json_t *application_find_data(const char *unit, const json_t *profile, const json_t *mount_points);
+json_t *application_find_data(const char *unit, const json_t *profile, const json_t *input);
 
 bool application_is_mount_point(const char *path);
+/* Ends the name of a directory whose data were moved to a volume. */
+#define ORIGINAL_SUFFIX ".before-holdfast"
+/* Runs a step of `service add --replicate` (migrate.c). Returns NULL for any other step. */
+json_t *migrate_run_step(const char *unit, const char *step, const json_t *input);
 
 /* ---- disk.c ---- */
 

@@ -9,8 +9,8 @@
 
 #define ENGINE_TIMEOUT_US (20 * USEC_PER_SEC)
 /* The monitor has 8 s, and must have time left to ask the kernel. */
-#define CHECK_TIMEOUT_US  (5 * USEC_PER_SEC)
-#define PROJECT_LABEL	  "com.docker.compose.project"
+#define CHECK_TIMEOUT_US (5 * USEC_PER_SEC)
+#define PROJECT_LABEL	 "com.docker.compose.project"
 /* Prints one object for each container. The names of the fields are those of both engines. */
 #define INSPECT_ALL                                                                            \
 	"ids=$(\"$0\" ps --all --quiet) || exit; [ -z \"$ids\" ] || \"$0\" container inspect " \

@@ -31,7 +31,8 @@
 struct search {
 	const json_t *profile, *mount_points;
 	json_t *found;
-	json_t *uids; /* of the service's accounts, except root and nobody, as keys */
+	json_t *uids;	  /* of the service's accounts, except root and nobody, as keys */
+	bool keeps_links; /* A finding is the name that was found, instead of its target. */
 };
 
 static bool is_within(const char *path, const char *directory)
@@ -65,7 +66,8 @@ static bool may_be_data(const struct search *s, const char *path)
 	field_each (other, s->profile, "not_data")
 		if (matches_any(path, (const char *[]){json_string_value(other), NULL}))
 			return false;
-	return strcmp(path, "/") != 0 && !matches_any(path, others);
+	return strcmp(path, "/") != 0 && !strstr(path, ORIGINAL_SUFFIX) &&
+	       !matches_any(path, others);
 }
 
 /* `file` is on a disk of the group, on a file system that all nodes share, or only in memory. */
@@ -156,6 +158,10 @@ static void add_path(struct search *s, const char *name, /* NOLINT(misc-no-recur
 
 	if (!path || (source == GUESSED && !may_be_data(s, path)) || cannot_stay_behind(s, path))
 		return;
+	if (s->keeps_links && !is_within(name, "/proc")) {
+		free(path);
+		path = check_alloc(strdup(name));
+	}
 	(void)snprintf(entries, sizeof entries, "%s/*", path);
 	if (source == CERTAIN && stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
 	    !is_within(path, "/etc"))
@@ -364,11 +370,13 @@ static void add_from_containers(struct search *s, const char *unit)
 	}
 }
 
-json_t *application_find_data(const char *unit, const json_t *profile, const json_t *mount_points)
+json_t *application_find_data(const char *unit, const json_t *profile, const json_t *input)
 {
-	json_auto_t *points = json_pack("{s:O?}", "paths", mount_points), *uids = json_object();
+	json_auto_t *points = json_pack("{s:O?}", "paths", json_object_get(input, "mount_points"));
+	json_auto_t *uids = json_object();
 	json_auto_t *pids = unit_list_processes(unit);
-	struct search s = {profile, points, check_alloc(json_array()), uids};
+	struct search s = {profile, points, check_alloc(json_array()), uids,
+			   field_get_bool(input, "keep_links")};
 	json_t *pid;
 	size_t i;
 

@@ -144,12 +144,10 @@ static json_t *run_step(const json_t *parameters)
 		return standby_run_step(unit, step, parameters);
 	profile = profile_find(unit, false);
 	if (strcmp(step, "find-data") == 0)
-		return json_pack("{s:o, s:o*}", "data",
-				 application_find_data(unit, profile,
-						       field_get_array(input, "mount_points")),
+		return json_pack("{s:o, s:o*}", "data", application_find_data(unit, profile, input),
 				 "restart_policy", container_find_restart_policy(unit));
 	return strcmp(step, "find-check") == 0 ? application_find_check(unit, profile, input)
-					       : NULL;
+					       : migrate_run_step(unit, step, input);
 }
 
 int unit_step_main(int argc, char **)

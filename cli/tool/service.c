@@ -3,6 +3,7 @@
 #include "cli/tool/tools.h"
 #include "include/config.h"
 #include "include/config_mounts.h"
+#include "include/ipc/volume.h"
 #include "include/net.h"
 #include "include/resource_type.h"
 #include "include/status.h"
@@ -18,8 +19,11 @@
 #define FURTHER_SUFFIX "-unit" /* followed by a digit, for each unit but the main one */
 #define ADDRESS_SUFFIX "-ip"
 #define DISK_SUFFIX    "-disk"
-#define CHECK_SUFFIX   "-check"
-#define ALIVE_SUFFIX   "-alive" /* the monitor of a unit's containers */
+/* These two follow the name of a volume. */
+#define VOLUME_SUFFIX "-vol"
+#define FS_SUFFIX     "-fs"
+#define CHECK_SUFFIX  "-check"
+#define ALIVE_SUFFIX  "-alive" /* the monitor of a unit's containers */
 
 /* systemd's timeouts must expire before ours, so that systemd has killed the unit by then. */
 #define TIMEOUT_MARGIN_S 30U
@@ -138,6 +142,33 @@ static void print_list_entry(const char *name, const char *suffix, unsigned int 
 	confwrite_print(out, (*n)++ ? ", \"%s%s\"" : "\n\t\t  depends = [ \"%s%s\"", name, suffix);
 }
 
+/* Returns the entries of --replicate, once their volumes exist. */
+static const json_t *get_replica(const struct service *s, size_t i)
+{
+	return field_get_bool(s->input, "volumes_exist")
+		       ? json_array_get(field_get_array(s->input, "replicas"), i)
+		       : NULL;
+}
+
+static void print_replica_dependencies(const struct service *s, unsigned int *n, FILE *out)
+{
+	for (size_t i = 0; get_replica(s, i); i++)
+		print_list_entry(field_get_string(get_replica(s, i), "volume"), FS_SUFFIX, n, out);
+}
+
+static void print_replica(const json_t *replica, FILE *out)
+{
+	const char *name = field_get_string(replica, "volume");
+
+	confwrite_print(out,
+			"{ type = \"volume\"; name = \"%s" VOLUME_SUFFIX
+			"\"; volume = \"%s\"; },\n\t\t"
+			"{ type = \"disk\"; name = \"%s" FS_SUFFIX "\"; device = \"" VOLUME_DEVICES
+			"%s\";\n\t\t  "
+			"mount_point = \"%s\"; depends = \"%s" VOLUME_SUFFIX "\"; }",
+			name, name, name, name, field_get_string(replica, "directory"), name);
+}
+
 /*
  * A unit stops before all addresses and disks of its group, so that its clients can finish. The
  * units that it depends on pass their own dependencies on.
@@ -157,6 +188,7 @@ static void print_dependencies(const struct service *s, const json_t *unit, FILE
 					 s->fip ? "" : ADDRESS_SUFFIX, &n, out);
 		if (*s->disk)
 			print_list_entry(s->name, DISK_SUFFIX, &n, out);
+		print_replica_dependencies(s, &n, out);
 		for (size_t i = 0; s->fip && (r = config_get_object(s->config, CONFIG_RESOURCE, i));
 		     i++)
 			if (r != s->fip && r->group == s->fip->group && n < DEPS_MAX &&
@@ -212,6 +244,10 @@ static void print_resources(const struct service *s, enum mode mode, FILE *out)
 		/* The lease filter does not stop the kernel's writes to the disk (E5). */
 		confwrite_print(out, mode == MODE_ISOLATE ? " reservation = true; },\n\t\t"
 							  : " },\n\t\t");
+	}
+	for (size_t i = 0; get_replica(s, i); i++) {
+		print_replica(get_replica(s, i), out);
+		confwrite_print(out, ",\n\t\t");
 	}
 	field_each (unit, s->input, "units") {
 		if (unit_i)
@@ -355,8 +391,13 @@ static void describe_group(const struct service *s, const struct config *config,
 
 		(void)json_object_set_new(resources, id, json_string(find_unit(config, id)->name));
 	}
-	(void)json_object_update_new(
-		plan, json_pack("{s:o, s:o}", "mount_points", points, "resources", resources));
+	field_each (unit, s->input, "replicas")
+		if (!string_array_contains(points, field_get_string(unit, "directory")))
+			(void)json_array_append(points, json_object_get(unit, "directory"));
+	(void)json_object_update_new(plan,
+				     json_pack("{s:o, s:o, s:s, s:s*}", "mount_points", points,
+					       "resources", resources, "stem", s->name,
+					       "volume_group", config->storage.volume_group));
 }
 
 /* Returns the plan, or NULL with the reason in s->errmsg. */
@@ -379,6 +420,113 @@ static json_t *try_mode(struct service *s, enum mode mode)
 	return plan;
 }
 
+/* Makes a configured unit depend on the new file systems too. */
+static void add_replica_dependencies(const struct service *s, const struct resource_config *unit,
+				     char **text)
+{
+	const char *group = s->config->groups[unit->group].name;
+	_cleanup_free_ char *old = *text, *setting = NULL, *next = NULL;
+	unsigned int n = 0;
+	size_t size;
+	FILE *out = check_alloc(open_memstream(&setting, &size));
+
+	for (uint8_t i = 0; i < unit->n_deps; i++)
+		print_list_entry(s->config->resources[unit->deps[i]].name, "", &n, out);
+	print_replica_dependencies(s, &n, out);
+	confwrite_print(out, " ]; ");
+	(void)check_alloc(fclose(out) == 0 ? setting : NULL);
+	next = old ? config_text_replace_key(old, group, unit->name, "depends",
+					     setting + strspn(setting, "\n\t "))
+		   : NULL;
+	*text = next && !s->local_data
+			? config_text_replace_key(next, group, unit->name, "local_data", "")
+			: TAKE_PTR(next);
+}
+
+/* Returns whether `name` is that of the service, followed by `suffix` and a digit. */
+static bool is_numbered(const struct service *s, const char *name, const char *suffix)
+{
+	size_t n = strlen(s->name), k = strlen(suffix);
+
+	return strncmp(name, s->name, n) == 0 && strncmp(name + n, suffix, k) == 0 &&
+	       isdigit((unsigned char)name[n + k]) && !name[n + k + 1];
+}
+
+static bool is_unit_of_service(const struct service *s, const struct resource_config *r,
+			       const struct resource_config *unit)
+{
+	return r == unit || (r->group == unit->group && r->type->get_unit &&
+			     is_numbered(s, r->name, FURTHER_SUFFIX));
+}
+
+/* Returns a unit that was added together with `main_unit`, but is missing from the input. */
+static const char *find_omitted_unit(const struct service *s,
+				     const struct resource_config *main_unit)
+{
+	const struct resource_config *r;
+	const json_t *entry;
+
+	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++) {
+		bool omitted = is_unit_of_service(s, r, main_unit);
+
+		field_each (entry, s->input, "units")
+			omitted &= find_unit(s->config, field_get_string(entry, "unit")) != r;
+		if (omitted)
+			return r->type->get_unit(r);
+	}
+	return NULL;
+}
+
+/* Plans --replicate for a service that the cluster already runs. */
+static json_t *plan_replication(struct service *s, const struct resource_config *main_unit)
+{
+	const char *group = s->config->groups[main_unit->group].name;
+	_cleanup_free_ char *text = check_alloc(strdup(s->text));
+	struct config *next = NULL;
+	const json_t *entry;
+	json_t *plan;
+
+	if (find_omitted_unit(s, main_unit))
+		return make_error("NotChanged",
+				  json_sprintf("%s belongs to this service. Name that unit too",
+					       find_omitted_unit(s, main_unit)));
+	for (size_t i = 0; text && get_replica(s, i); i++) {
+		_cleanup_free_ char *old = text, *resources = NULL;
+		size_t size;
+		FILE *out = check_alloc(open_memstream(&resources, &size));
+
+		print_replica(get_replica(s, i), out);
+		(void)check_alloc(fclose(out) == 0 ? resources : NULL);
+		text = config_text_add_entry(old, group, "resources", resources);
+	}
+	field_each (entry, s->input, "units") {
+		const struct resource_config *unit =
+			find_unit(s->config, field_get_string(entry, "unit"));
+
+		if (!unit || unit->group != main_unit->group || unit->everywhere)
+			return make_error("NotChanged",
+					  json_sprintf("%s is a clone, or is not in group %s",
+						       field_get_string(entry, "unit"), group));
+		if (get_replica(s, 0))
+			add_replica_dependencies(s, unit, &text);
+	}
+	/* A group with a volume cannot be parked, so these keys would only cause warnings. */
+	for (size_t i = 0; text && get_replica(s, 0) && i < 2; i++) {
+		_cleanup_free_ char *old = text;
+
+		text = config_text_replace_key(old, group, NULL,
+					       i ? "failover_delay" : "park_timeout", "");
+	}
+	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
+	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
+		return make_error("NotChanged", status_string_to_json(s->errmsg));
+	plan = describe_plan(next, s->unit, text);
+	describe_group(s, next, plan);
+	(void)config_free(next);
+	(void)json_object_set_new(plan, "protected", json_true());
+	return plan;
+}
+
 static json_t *plan_addition(struct service *s, const char *wanted)
 {
 	enum mode mode = strcmp(wanted, "isolate") == 0 ? MODE_ISOLATE
@@ -388,6 +536,8 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 	const json_t *unit;
 	json_t *plan;
 
+	if (json_object_get(s->input, "replicas") && find_unit(s->config, s->unit))
+		return plan_replication(s, find_unit(s->config, s->unit));
 	field_each (unit, s->input, "units") {
 		const char *id = field_get_string(unit, "unit");
 		const struct resource_config *existing = find_unit(s->config, id);
@@ -403,7 +553,8 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 						       "holdfast config edit",
 						       UNITS_MAX));
 	}
-	if (arbiter && (mode == MODE_ISOLATE || *s->disk || !*s->address))
+	if (arbiter && (mode == MODE_ISOLATE || *s->disk || json_object_get(s->input, "replicas") ||
+			!*s->address))
 		return make_error("NeedsWitness",
 				  json_sprintf("with only an arbiter, both nodes could run %s at "
 					       "once. Add a witness first: "
@@ -490,15 +641,6 @@ static bool has_suffix(const struct resource_config *r, const char *name, const 
 	       strcmp(r->name + strlen(name), suffix) == 0;
 }
 
-/* Returns whether `name` is that of the service, followed by `suffix` and a digit. */
-static bool is_numbered(const struct service *s, const char *name, const char *suffix)
-{
-	size_t n = strlen(s->name), k = strlen(suffix);
-
-	return strncmp(name, s->name, n) == 0 && strncmp(name + n, suffix, k) == 0 &&
-	       isdigit((unsigned char)name[n + k]) && !name[n + k + 1];
-}
-
 /*
  * Finds the resource of a unit, or of the name that `service add` was given, which may have been an
  * alias. Sets s->name to the name after which the service's objects are named.
@@ -519,11 +661,16 @@ static const struct resource_config *find_service(struct service *s)
 	return unit;
 }
 
-static bool is_unit_of_service(const struct service *s, const struct resource_config *r,
-			       const struct resource_config *unit)
+/* Returns whether the resource starts or mounts a volume that --replicate has created. */
+static bool is_replica_of_service(const struct service *s, const struct resource_config *r)
 {
-	return r == unit || (r->group == unit->group && r->type->get_unit &&
-			     is_numbered(s, r->name, FURTHER_SUFFIX));
+	const json_t *replica;
+
+	field_each (replica, s->input, "replicas")
+		if (has_suffix(r, field_get_string(replica, "volume"), VOLUME_SUFFIX) ||
+		    has_suffix(r, field_get_string(replica, "volume"), FS_SUFFIX))
+			return true;
+	return false;
 }
 
 /* Returns whether the group has only the resources that `service add` creates for `unit`. */
@@ -533,7 +680,8 @@ static bool is_group_of_service(const struct service *s, const struct resource_c
 
 	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
 		if (r->group == unit->group && !is_unit_of_service(s, r, unit) &&
-		    !has_suffix(r, s->name, ADDRESS_SUFFIX) && !has_suffix(r, s->name, DISK_SUFFIX))
+		    !is_replica_of_service(s, r) && !has_suffix(r, s->name, ADDRESS_SUFFIX) &&
+		    !has_suffix(r, s->name, DISK_SUFFIX))
 			return false;
 	return true;
 }
@@ -578,7 +726,7 @@ static json_t *plan_removal(struct service *s)
 	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++) {
 		if (is_unit_of_service(s, r, unit))
 			(void)json_array_append_new(units, json_string(r->type->get_unit(r)));
-		if (!whole && (is_unit_of_service(s, r, unit) ||
+		if (!whole && (is_unit_of_service(s, r, unit) || is_replica_of_service(s, r) ||
 			       (r->group == unit->group && has_suffix(r, s->name, DISK_SUFFIX))))
 			remove_entry(&text, group, "resources", r->name);
 	}

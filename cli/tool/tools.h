@@ -84,6 +84,11 @@ int unit_step_main(int argc, char **argv);
  */
 int container_check_main(int argc, char **argv);
 /*
+ * `copy VOLUME SINCE` copies the directory $SOURCE to a volume. SINCE is 0 for the first pass,
+ * which creates the file system, and otherwise the Unix time at which that pass began.
+ */
+int migrate_copy_main(int argc, char **argv);
+/*
  * The subcommand `install FILE [CONFIG]` validates FILE and replaces CONFIG with it, provided that
  * no agent is running.
  */
