@@ -64,7 +64,7 @@ soak/isolation: $(PROGRAMS) $(B)/test/fence_pdu ## faults against isolated servi
 		--only disrupt --only lose-network --only pause-node \
 		--steps $$steps --length $$steps --shorten 0 $(SEED:%=--seed %) --logs $(B)/soak-isolation
 soak/volume: deb ## a database on a replicated volume, in virtual machines with random faults [FAULTS=50]
-	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres MORE=postgresql-15 MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(or $(FAULTS),50)
+	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres MORE="postgresql-15 thin-provisioning-tools" MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(or $(FAULTS),50)
 # $(call san_lab,PROGRAM): TREE=DIRECTORY tests the build in another source tree.
 san_lab = $(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-san REPS=$(REPS) tests/lab/$(1) $(TREE:%=--tree %)
 soak/san: build-shipped ## storage maintenance and faults on iSCSI with multipath and LVM, in virtual machines [ROUNDS=60] [SEED=N] [POLICY=queue] [ONLY=NAME] [TREE=DIR]
@@ -146,7 +146,7 @@ bench/san: build-shipped ## path failures and storage maintenance on a SAN, comp
 bench/volume: deb ## failover of ext4 on a replicated volume, compared with Pacemaker and drbd-utils, in virtual machines [REPS=3]
 	$(Q)BUILD=$(B) REPS=$(REPS) tests/lab/bench-volume
 bench/database: deb ## failover of PostgreSQL on a replicated volume after a power cut, with and without the watchdog wait, in virtual machines [REPS=3]
-	$(Q)LAB=$(or $(LAB),/tmp/lab)-postgres MORE=postgresql-15 tests/lab/lab build --if-needed
+	$(Q)LAB=$(or $(LAB),/tmp/lab)-postgres MORE="postgresql-15 thin-provisioning-tools" tests/lab/lab build --if-needed
 	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres REPS=$(REPS) tests/lab/bench-database
 bench/disk: deb ## failover of a service on a shared disk, compared with Pacemaker and sbd, in virtual machines [REPS=3]
 	$(Q)BUILD=$(B) REPS=$(REPS) tests/lab/bench-disk

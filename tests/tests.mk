@@ -148,6 +148,9 @@ check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup
 	$(needs) check
 	$(Q)packaging/make-packages $(B)/packages others || [ $$? = 77 ] # the test that needs these packages is then skipped
 	$(call pytest_vm,package failover setup sites postgres ansible) -k "not (lost_site or lost_link or test_change or rolling_reboot)"
+check-replicate: deb ## stock MariaDB and Samba on real DRBD, with damaged, hung and dead disks (root, 20 min)
+	$(needs) check
+	$(call pytest_vm,volume)
 check-ansible: deb ## create, reconfigure and upgrade a cluster of virtual machines with Ansible, with rolling reboots (root, 10 min)
 	$(needs) check
 	$(call pytest_vm,ansible)
@@ -203,5 +206,5 @@ build-tests: $(COMPAT_TESTS)
 
 .PHONY: state-schema
 .PHONY: check-nfs
-.PHONY: check-apps check-guides check-ansible check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
+.PHONY: check-apps check-guides check-ansible check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites check-replicate check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
 .SECONDARY:

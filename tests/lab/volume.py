@@ -46,7 +46,7 @@ RESOURCES = f"""{{ type = "volume"; name = "volume"; volume = "data"; }},
 depends = [ "volume" ]; }}"""
 
 
-def make_volume(cluster, groups, fill):
+def make_volume(cluster, groups, fill, options=''):
     """Creates a volume in the running cluster, as an administrator would, and then adds `groups` to
     the configuration. The shell command `fill` populates the new file system at /mnt.
     """
@@ -58,7 +58,7 @@ def make_volume(cluster, groups, fill):
         )
     start_cluster(cluster + 'groups = ();\n')
     wait('the cluster', is_cluster_online)
-    guest(1, 'holdfast volume create data 200M --wait')
+    guest(1, f'holdfast volume create data 200M --wait {options}')
     owner = wait(
         'the volume',
         lambda: next((i for i in NODES if guest(i, f'[ ! -b {VOLUME} ] || echo here')), 0),
@@ -88,3 +88,29 @@ def are_replicas_in_sync():
         )
 
     return all(map_nodes(says))
+
+
+# ---- faults of the disk with the replicas ----
+
+
+def throttle_disk(i, bytes_per_second):
+    limits = dict.fromkeys(('bps_rd', 'bps_wr', 'iops', 'iops_rd', 'iops_wr'), 0)
+    lab.qmp(i, 'block_set_io_throttle', {'device': 'data', 'bps': bytes_per_second, **limits})
+
+
+def hang_disk(i):
+    """The disk completes one more request, and the next one after more than an hour."""
+    throttle_disk(i, 1)
+
+
+def resume_disk(i):
+    throttle_disk(i, 0)
+
+
+def break_disk(i):
+    """Unplugs the disk, so that all requests fail until the machine boots again."""
+    guest(
+        i,
+        'disk=$(readlink -f /dev/disk/by-id/virtio-data); '
+        'echo 1 >/sys/block/${disk##*/}/device/../remove',
+    )
