@@ -61,7 +61,7 @@ struct service {
 	char failure[SERVICE_LINE_SIZE];
 };
 
-/* ---- service.c ---- */
+/* ---- service_step.c ---- */
 
 /* Replaces s->plan with the output of holdfast-tool's `subcommand`. Exits on an error. */
 void service_make_plan(struct service *s, const char *subcommand);
@@ -83,14 +83,16 @@ bool service_is_config_active(struct cli *cli, const char *expected);
 /* Returns whether the plan's keys are known to be accepted by every node. */
 bool service_can_use_new_keys(const struct service *s);
 
-/* ---- service_step.c ---- */
-
 /*
  * Calls UnitStep, and takes ownership of `input`, which may be NULL. Returns the step's output, or
  * NULL after printing the error.
  */
 const json_t *service_run_step(const struct service *s, const char *node, const char *unit,
 			       const char *step, json_t *input);
+/* A signal stays pending until the next safe point, and cannot interrupt the undoing. */
+void service_defer_signals(void);
+/* Returns true, with s->failure, if a signal has asked the command to end. */
+bool service_is_interrupted(struct service *s);
 
 /* ---- service_nodes.c ---- */
 
@@ -128,7 +130,8 @@ void service_print_disk_advice(const struct service *s);
 /* Fills in s->replicas and the fields that follow it. Exits if they cannot be replicated. */
 void service_plan_replicas(struct service *s, const struct cli_args *args);
 void service_print_replicas(const struct service *s, FILE *out);
-void service_print_replicate_advice(const struct service *s);
+/* Lists in s->replicas the volumes that were created for s->unit, with "in_use". */
+void service_find_copies(struct service *s);
 /* For a command without --replicate: exits if the unit's data were moved to a volume earlier. */
 void service_refuse_unused_volumes(struct service *s);
 /* Returns the notes of a volume that was created for the unit, or NULL. The caller owns them. */
@@ -146,14 +149,10 @@ bool service_has_moved_data(const struct service *s);
 void service_abandon_copies(struct service *s);
 /* Deletes the volumes of those copies. Counts in s->problems the volumes that are left. */
 void service_delete_copies(struct service *s);
-/* Lists in s->replicas the volumes that were created for s->unit, with "in_use". */
-void service_find_copies(struct service *s);
 
 /* ---- service_start.c ---- */
 
 bool service_needs_restart(const struct service *s);
-/* Returns true, with s->failure, if a signal has asked the command to end. */
-bool service_is_interrupted(struct service *s);
 /* Carries out the plan until the service answers. Undoes all changes and exits on a failure. */
 void service_carry_out_plan(struct service *s);
 

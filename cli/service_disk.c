@@ -80,7 +80,7 @@ static unsigned int compare_accounts(struct service *s, const json_t *accounts)
 		json_t *id;
 
 		s->problems += !result;
-		/* The files of a missing account would belong to whoever gets its ID. */
+		/* The files of a missing account would belong to any account with its ID. */
 		for (size_t i = 0; result && s->replicas && (name = json_array_get(accounts, i));
 		     i++)
 			if (!json_object_get(json_object_get(result, "ids"),

@@ -319,19 +319,3 @@ void service_delete_copies(struct service *s)
 		s->problems++;
 	}
 }
-
-void service_find_copies(struct service *s)
-{
-	const json_t *list = call_agent(s->cli, "VolumeList", json_object(), CALL_TIMEOUT_US),
-		     *volume;
-
-	field_each (volume, list, "volumes") {
-		json_t *notes = service_read_volume_notes(volume, s->unit);
-		const char *name = field_get_string(volume, "name");
-
-		if (notes && json_object_update_new(
-				     notes, json_pack("{s:s, s:b}", "volume", name, "in_use",
-						      !field_equals(volume, "group", name))) == 0)
-			(void)json_array_append_new(s->replicas, notes);
-	}
-}

@@ -314,6 +314,16 @@ bool service_find_data(struct service *s, const char *node)
 	return true;
 }
 
+static void print_replicate_advice(const struct service *s)
+{
+	fputs("- Name them in --replicate=DIR,..., together with these directories:\n",
+	      s->cli->err);
+	for (size_t i = 0; i < json_array_size(s->replicas); i++)
+		text_printf(s->cli->err, "    %s\n",
+			    field_get_string(json_array_get(s->replicas, i), "directory"));
+	fputs("  They will be empty on the standby.\n", s->cli->err);
+}
+
 void service_print_data_advice(const struct service *s)
 {
 	FILE *err = s->cli->err;
@@ -326,7 +336,7 @@ void service_print_data_advice(const struct service *s)
 	}
 	fputs("Choose one of these:\n", err);
 	if (s->replicas) {
-		service_print_replicate_advice(s);
+		print_replicate_advice(s);
 	} else {
 		service_print_disk_advice(s);
 		fputs("- Add --replicate to move the data to volumes, which DRBD replicates.\n",

@@ -30,6 +30,22 @@ json_t *service_read_volume_notes(const json_t *volume, const char *unit)
 		       : NULL;
 }
 
+void service_find_copies(struct service *s)
+{
+	const json_t *list = call_agent(s->cli, "VolumeList", json_object(), CALL_TIMEOUT_US),
+		     *volume;
+
+	field_each (volume, list, "volumes") {
+		json_t *notes = service_read_volume_notes(volume, s->unit);
+		const char *name = field_get_string(volume, "name");
+
+		if (notes && json_object_update_new(
+				     notes, json_pack("{s:s, s:b}", "volume", name, "in_use",
+						      !field_equals(volume, "group", name))) == 0)
+			(void)json_array_append_new(s->replicas, notes);
+	}
+}
+
 /* ---- nodes and directories ---- */
 
 static const char *get_protected_owner(const struct service *s)
@@ -485,14 +501,4 @@ void service_print_replicas(const struct service *s, FILE *out)
 	}
 	if (json_array_size(s->replicas))
 		text_printf(out, "The service will be stopped for the last pass of the copy.\n");
-}
-
-void service_print_replicate_advice(const struct service *s)
-{
-	fputs("- Name them in --replicate=DIR,..., together with these directories:\n",
-	      s->cli->err);
-	for (size_t i = 0; i < json_array_size(s->replicas); i++)
-		text_printf(s->cli->err, "    %s\n",
-			    field_get_string(json_array_get(s->replicas, i), "directory"));
-	fputs("  They will be empty on the standby.\n", s->cli->err);
 }

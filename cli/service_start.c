@@ -9,7 +9,6 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -23,42 +22,12 @@
 /* An idle server that has opened a socket gets this long to open the others and to answer. */
 #define IDLE_MAX_US (10 * USEC_PER_SEC)
 
-static const int interrupting_signals[] = {SIGINT, SIGTERM, SIGHUP};
-
 /* Stores why the addition has failed, and evaluates to false. */
 #define fail(s, ...) ((void)snprintf((s)->failure, sizeof(s)->failure, __VA_ARGS__), false)
 
 bool service_needs_restart(const struct service *s)
 {
 	return s->running_on && field_get_bool(s->plan, "isolated");
-}
-
-/* A signal stays pending until the next safe point, and cannot interrupt the undoing. */
-static void defer_signals(void)
-{
-	struct sigaction action;
-	sigset_t set;
-
-	(void)sigemptyset(&set);
-	(void)sigaddset(&set, SIGPIPE);
-	/* A blocked signal becomes pending even if it is ignored, as SIGHUP is under nohup. */
-	for (size_t i = 0; i < sizeof interrupting_signals / sizeof *interrupting_signals; i++)
-		if (sigaction(interrupting_signals[i], NULL, &action) == 0 &&
-		    action.sa_handler != SIG_IGN)
-			(void)sigaddset(&set, interrupting_signals[i]);
-	(void)sigprocmask(SIG_BLOCK, &set, NULL);
-}
-
-bool service_is_interrupted(struct service *s)
-{
-	sigset_t pending;
-
-	(void)sigpending(&pending);
-	for (size_t i = 0; i < sizeof interrupting_signals / sizeof *interrupting_signals; i++)
-		s->interrupted |= sigismember(&pending, interrupting_signals[i]) > 0;
-	if (s->interrupted)
-		(void)fail(s, "the command was interrupted");
-	return s->interrupted;
 }
 
 /* Returns false if the command was interrupted. */
@@ -616,7 +585,7 @@ void service_carry_out_plan(struct service *s)
 {
 	json_int_t since;
 
-	defer_signals();
+	service_defer_signals();
 	if (field_get_bool(s->plan, "protected")) {
 		replicate_protected_service(s);
 		return;

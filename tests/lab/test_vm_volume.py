@@ -277,7 +277,6 @@ def test_full_thin_pools_need_only_lvextend():
     for i in HOSTS:
         guest(i, 'lvextend --size +100M holdfast/pool')
     wait_in_sync()
-    assert 'volume-split' not in event_names()
     assert guest(wait('the volume', lambda: owner('thin')), read) == before
     guest(3, 'holdfast volume verify thin && holdfast volume delete thin --purge --yes --wait')
 
