@@ -451,10 +451,11 @@ static void choose_sizes(struct service *s, json_int_t given)
 		if (!field_get_bool(replica, "exists"))
 			(void)json_object_set_new(
 				replica, "bytes",
-				json_integer(given
-						     ?: MIN(used + MAX(used, 1024 * MIB),
-							    get_minimum_size(s, replica) +
-								    (available - needed) / n)));
+				json_integer(
+					given
+						?: MIN(used + MAX(used, 1024 * MIB),
+						       get_minimum_size(s, replica) +
+							       (available - needed) / MAX(n, 1))));
 	}
 }
 

@@ -235,6 +235,8 @@ enum cli_exit cli_volume_create(struct cli *cli, const struct cli_args *args)
 	json_int_t bytes = parse_size_argument(cli, args->arg[1]);
 
 	if (storage) {
+		/* This exits if the cluster has another volume group already. */
+		(void)config_edit_with_tool(cli, "storage", "storage", storage);
 		check_volume_group(cli, storage, nodes);
 		volume_configure_storage(cli, storage);
 	}

@@ -110,7 +110,10 @@ kpartx() {
 partx() {
 	case $1 in
 	--delete) rm -r "$B/sda/sda$3" "$B/sda$3" ;;
-	--update) [ ! -e $B/sda2 ] && echo 8192 >$B/sda1/size ;;
+	--update)
+		[ ! -e $B/sda2 ] && mkdir -p $B/sda/sda1 && ln -sf $B/sda/sda1 $B && cd $B/sda1 &&
+			echo 1 >partition && echo 2048 >start && echo 8192 >size
+		;;
 	esac
 }
 

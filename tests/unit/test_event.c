@@ -60,7 +60,7 @@ static const char *get_public_event_name(const char *constant)
 static size_t read_header_ids(struct event_info ids[], size_t max)
 {
 	FILE *f = fopen("include/event.h", "re");
-	static char text[256][48];
+	static char text[512][48];
 	char line[256];
 	size_t n = 0;
 
@@ -84,8 +84,8 @@ static size_t read_header_ids(struct event_info ids[], size_t max)
 
 TEST(every_id_has_catalogue_entry)
 {
-	struct event_info ids[256] = {0};
-	size_t n = read_header_ids(ids, 256);
+	struct event_info ids[512] = {0};
+	size_t n = read_header_ids(ids, 512);
 
 	assert_true(n > 80);
 	for (size_t i = 0; i < n; i++) {

@@ -340,7 +340,10 @@ TEST(deleted_partition_is_removed_before_another_grows, setup, teardown)
 {
 	const struct disk_list disk = {.n = 1, .name = {"sda"}};
 
-	run("rm /dev/sda; truncate -s 8M /dev/sda; echo 2048,8192 | sfdisk -q /dev/sda;"
+	/* The table has one partition of 8192 sectors, which begins at sector 2048. */
+	run("rm /dev/sda; truncate -s 446 /dev/sda;"
+	    "printf '\\0\\0\\0\\0\\203\\0\\0\\0\\0\\10\\0\\0\\0\\40\\0\\0' >>/dev/sda;"
+	    "truncate -s 510 /dev/sda; printf '\\125\\252' >>/dev/sda; truncate -s 8M /dev/sda;"
 	    "for n in 1 2; do p=$B/sda/sda$n; mkdir $p; ln -s $p $B; echo $n >$p/partition;"
 	    "echo $((n * 2048)) >$p/start; echo 2048 >$p/size; done");
 	assert_int_equal(refresh_sizes_and_partitions(&disk, errmsg), 0);
