@@ -411,7 +411,7 @@ int migrate_copy_main(int argc, char **argv)
 	r = run_program((const char *[]){"rsync", "--archive", "--hard-links", "--acls", "--xattrs",
 					 "--sparse", "--numeric-ids", "--delete",
 					 "--modify-window=-1", "--no-inc-recursive",
-					 "--info=progress2", (SOURCE "/"), TARGET, NULL});
+					 "--info=progress2", (SOURCE "/"), (TARGET), NULL});
 	/* While the service runs, its files may vanish or change their type (23 and 24). */
 	if (r != 0 && (since || (r != 23 && r != 24)))
 		errx(EXIT_FAILURE, "rsync has ended with status %d", r);

@@ -119,7 +119,7 @@ void hung_disk_update_groups(struct core *c)
 
 		g->abandoned &= g->state != GROUP_OFFLINE;
 		if (v < c->cfg.n_volumes && g->state != GROUP_OFFLINE &&
-		    (owner == c->self || owner == NODE_NONE) &&
+		    (owner == NODE_NONE || owner == c->self) &&
 		    !(g->abandoned && parking_is_blocked_without_lease(c, i))) {
 			update_hung_group(c, i, v);
 		} else {
