@@ -384,17 +384,24 @@ static void post_replica_state(struct volumes *v, uint8_t index, const struct vo
 		endpoint->reported_serving = serves;
 }
 
+static bool is_problem_worse(const struct volume_replica *replica)
+{
+	uint8_t kind = replica->report.problem_kind;
+
+	return (kind != replica->logged_kind &&
+		(kind == VOLUME_PROBLEM_OTHER || replica->logged_kind == VOLUME_PROBLEM_POOL)) ||
+	       replica->report.hung > replica->logged_hung;
+}
+
 /*
  * Returns when a change of the replica's problem should be logged. The start and the end of a
- * problem are logged at once, but a problem that replaces one of its kind is rate-limited.
+ * problem are logged at once, but a problem that replaces an equal or worse one is rate-limited.
  */
 static ha_time problem_event_due_at(const struct volume_replica *replica)
 {
 	if (strcmp(replica->report.problem, replica->logged_problem) == 0)
 		return HA_TIME_NEVER;
-	return *replica->report.problem && *replica->logged_problem &&
-			       replica->report.problem_kind == replica->logged_kind &&
-			       replica->report.hung == replica->logged_hung
+	return *replica->report.problem && *replica->logged_problem && !is_problem_worse(replica)
 		       ? ha_time_add(replica->logged_at, PROBLEM_LOG_INTERVAL_US)
 		       : HA_TIME_ZERO;
 }

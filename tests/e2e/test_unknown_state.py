@@ -326,7 +326,7 @@ def test_disk_is_mounted_in_a_private_namespace_of_the_standby(use_cluster):
     c.add_disk('/dev/shared')
     c.up().run('n1', 'mkfs.ext4 -q /dev/shared')
     c.create('{ name = "data"; type = "disk"; device = "/dev/shared"; mount_point = "/srv/d"; }')
-    command = 'mount -o ro,noload /dev/shared /mnt && exec /bin/sleep 7006'
+    command = 'mount -m -o ro,noload /dev/shared /opt/peek && exec /bin/sleep 7006'
     c.run('n2', f"systemd-run --property=PrivateMounts=yes /bin/sh -c '{command}'")
     c.wait('the holder', lambda: c.copies(7006))
     c.run('n2', 'mount -t tmpfs other /srv')  # Any change of the mounts starts a probe.

@@ -135,6 +135,8 @@ def test_volume_move_without_space(use_cluster):
     c = use_cluster(VolumeMoveCluster())
     c.make()
     c.drbd.nodes['n3'].free = 4 << 20
+    assert 'n3: volume group vg0 has only 4' in c.move('n2', 'n3', check=False).stderr
+    c.drbd.nodes['n3'].free = c.drbd.nodes['n3'].unusable = 1 << 30
     refused = c.move('n2', 'n3', check=False)
     check(refused.returncode == 1 and 'n3' in refused.stderr, f'{refused}')
     check(c.copies('n4', 'db') == {'n1': 'in-sync', 'n2': 'in-sync'}, f'{c.volume("n4", "db")}')
@@ -144,7 +146,7 @@ def test_volume_move_without_space(use_cluster):
         not in c.cli('n4', 'volume', 'move', 'db', 'n2', 'n4', '--yes', check=False).stderr,
     )
     c.wait('the event that the volume works again', lambda: c.events('n4', 'volume-recovered'))
-    c.drbd.nodes['n3'].free = 1 << 30
+    c.drbd.nodes['n3'].unusable = 0
     c.move('n2', 'n3')
     report(refused.stderr.strip())
 

@@ -98,6 +98,7 @@ class Node:
         self.disk_hangs = False  # I/O to /dev/sdx hangs; that disk is unrelated to volumes
         self.filters = {}  # the administrator's filters in lvm.conf
         self.physical_volume = '/dev/null'
+        self.unusable = 0  # so many of them are taken just before each lvcreate
         self.group_fails = False  # LVM cannot read or lock the volume group
         self.hangs = None  # name of a program that always hangs
         self.hung = 0  # number of commands that have hung
@@ -721,7 +722,7 @@ class FakeStorage:
                 * EXTENT
             )
             tags, of = {options['--addtag']}, None
-            if '--size' in options and size > node.free:
+            if '--size' in options and size > node.free - node.unusable:
                 raise CommandFailed(
                     5,
                     f'  Volume group "{words[0]}" has insufficient free space '

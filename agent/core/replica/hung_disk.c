@@ -12,12 +12,22 @@
 #define HUNG_DISK_HANDOVER_US (10 * USEC_PER_SEC)
 #define RESET_RETRY_US	      (60 * USEC_PER_SEC)
 
+static node_mask get_other_nodes(const struct core *c)
+{
+	return c->self < NODES_MAX ? ~node_bit(c->self) : 0;
+}
+
+static uint8_t find_successor(const struct core *c, uint16_t group)
+{
+	return placement_select_among(c, group, get_other_nodes(c));
+}
+
 /* Returns why the group would not start on another node, or NULL. */
 static const char *find_failover_obstacle(const struct core *c, uint16_t group)
 {
 	uint16_t other;
 
-	if (placement_select_among(c, group, ~node_bit(c->self)) == NODE_NONE)
+	if (find_successor(c, group) == NODE_NONE)
 		return "no other node with an in-sync replica can run the group";
 	if (c->desired.groups[group].owner == NODE_NONE)
 		return placement_blocking_reason(c, group, &other) != GROUP_BLOCK_NONE
@@ -36,7 +46,7 @@ static const char *find_reason_to_keep_node(const struct core *c)
 			return "a group on this node is in maintenance mode";
 		if (c->desired.groups[g].owner == c->self && !replicas_disk_hangs(c, g) &&
 		    (find_failover_obstacle(c, g) ||
-		     switchover_check(c, g, ~node_bit(c->self)) != SWITCHOVER_SAFE))
+		     switchover_check(c, g, get_other_nodes(c)) != SWITCHOVER_SAFE))
 			return "another group on this node could not fail over";
 	}
 	return NULL;
@@ -63,7 +73,7 @@ static const char *find_handover_obstacle(const struct core *c, uint16_t group, 
 static void log_handover(struct core *c, uint16_t group, unsigned int v, const char *how)
 {
 	core_set_event_text(core_log_group(c, EVENT_VOLUME_DISK_HUNG, group, c->self, v,
-					   placement_select_among(c, group, ~node_bit(c->self))),
+					   find_successor(c, group)),
 			    how);
 }
 
