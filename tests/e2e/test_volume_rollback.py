@@ -244,10 +244,11 @@ def test_writes_after_rollback_wait_for_a_choice(use_cluster, keep, is_n1_slow):
         check('holdfast volume promote db n2 --accept-data-loss' in refusal, refusal)
         c.drbd.nodes['n1'].waits = 'drbdsetup' if is_n1_slow else None
         c.force_promotion('n2')
-        if is_n1_slow:  # n2 connects before n1 has stopped listening.
-            c.wait('DRBD to refuse', lambda: c.events('n1', 'volume-split'))
-            c.drbd.nodes['n1'].waits = None
         c.wait_reason('n3', 'holdfast volume heal db --keep n2')
+        if is_n1_slow:  # n1 is still listening, so n2 must not connect.
+            time.sleep(2)
+            check(not c.events('n1', 'volume-split'), 'the replicas have met')
+            c.drbd.nodes['n1'].waits = None
     c.cli('n3', 'volume', 'heal', 'db', '--keep', keep, '--wait')
     c.cli('n3', 'group', 'start', 'db', '--wait')
     c.wait_replicas('n3', 'db', **BOTH_IN_SYNC)

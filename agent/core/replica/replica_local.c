@@ -180,6 +180,9 @@ static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigne
 
 	if (!node_mask_has(local_hb(c)->installed.members, node) || !stamp_is_verified(c, v))
 		return false;
+	/* After a forced promotion, that node's kernel may still be trying to connect (U18d). */
+	if (c->peers[node].volumes[v].replica_state == REPLICA_ROLLED_BACK)
+		return false;
 	/*
 	 * The record may be stale, but both nodes are present, so let DRBD determine the newer
 	 * replica (U11).
