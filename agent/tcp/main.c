@@ -144,6 +144,19 @@ static void acknowledge_settings(struct tcp_helper *h)
 					   .number = h->settings.generation});
 }
 
+static void ignore_socket(const struct tcp_socket *, void *)
+{
+}
+
+/*
+ * The first request makes the kernel load two modules, which must not happen during a takeover. A
+ * failure is reported by the first real scan.
+ */
+static void load_kernel_modules(void)
+{
+	(void)!tcp_kernel_list_sockets(0, ignore_socket, NULL);
+}
+
 static int apply_settings(struct tcp_helper *h, struct tcp_settings *next)
 {
 	node_mask gone = h->settings.members & ~next->members;
@@ -232,7 +245,9 @@ int main(int argc, char **)
 	h.scan_at = h.tickle_at = HA_TIME_NEVER;
 	for (size_t n = 0; n < NODES_MAX; n++)
 		h.in[n].fd = -1;
-	for (r = drop_privileges(); r >= 0;)
+	r = drop_privileges();
+	load_kernel_modules();
+	while (r >= 0)
 		r = run_iteration(&h);
 	varlink_listener_close(&h.listener);
 	if (r == -ECONNRESET)
