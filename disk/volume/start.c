@@ -51,6 +51,25 @@ static bool promote_replica(struct volume_op *op, const struct start_stop_option
 	return drbd_promote(op, options->force);
 }
 
+/*
+ * Sets up the layers above the promoted replica. If that fails while writes must wait for the other
+ * site, an administrator may have lifted the requirement in the meantime (Y9).
+ */
+static bool apply_current_site_settings(struct volume_op *op, const struct drbd_state *d)
+{
+	const struct volume *v = op->v;
+	struct volume now;
+	bool ok = site_apply_replication_settings(op, d);
+
+	if (ok || *v->wait != '1' || volume_read_settings(v->directory, v->id, v->name, &now) < 0 ||
+	    *now.told != '1' || *now.wait == '1')
+		return ok;
+	op->v = &now;
+	ok = site_apply_replication_settings(op, d);
+	op->v = v;
+	return ok;
+}
+
 int volume_start_resource(struct volume_op *op, const struct start_stop_options *options)
 {
 	struct drbd_state d;
@@ -70,8 +89,7 @@ int volume_start_resource(struct volume_op *op, const struct start_stop_options 
 	 * because a resync from another site is incomplete. Its device is created once the data are
 	 * consistent.
 	 */
-	return site_apply_replication_settings(op, &d) || site_is_inconsistent(op) ? 0
-										   : DISK_FAILED;
+	return apply_current_site_settings(op, &d) || site_is_inconsistent(op) ? 0 : DISK_FAILED;
 }
 
 /* ---- stop ---- */

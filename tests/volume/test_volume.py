@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests holdfast-volume on two nodes and between two sites, with DRBD 8.4 and 9. See volume_rig.py.
 """
+import concurrent.futures
 import contextlib
 import ctypes
 import fcntl
@@ -1057,7 +1058,7 @@ def test_site_lost_during_resync(sites):
 @pytest.mark.slow
 def test_writes_wait_for_other_site(sites):
     """A volume can be configured to wait for the other site. While that site is unreachable, writes
-    then block and the volume does not start.
+    then block and the volume does not start. A pause also releases a start that is in progress.
     """
     a, b, c, d = sites
     for agent in (a, b):
@@ -1073,9 +1074,12 @@ def test_writes_wait_for_other_site(sites):
     a.stop()
     assert b.run('start', limit=3)[0] is None, 'it begins without the other site'
     b.stop()
-    for agent in (a, b):
-        agent.pair(link=0, wait=0)  # pause the replication
-    b.start()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        start = pool.submit(b.start)
+        wait('the start to wait for the other site', lambda: 'hf-7-site' in b.node.resources)
+        for agent in (a, b):
+            agent.pair(link=0, wait=0)  # pause the replication
+        start.result()
     b.wait_pair(serves=1, frozen=0, ahead=1)
 
 
