@@ -143,7 +143,7 @@ bench/watch: $(B)/test/bench_watch ## cost of 5,000 resource checks a minute, co
 	$(Q)$(B)/test/bench_watch
 bench/san: build-shipped ## path failures and storage maintenance on a SAN, compared with Pacemaker and sbd, in virtual machines [REPS=3] [ONLY=PART] [TREE=DIR]
 	$(call san_lab,bench-san) $(ONLY)
-bench/volume: deb ## failover of ext4 on a replicated volume, compared with Pacemaker and drbd-utils, in virtual machines [REPS=3]
+bench/volume: deb ## write speed and failover of ext4 on a replicated volume, compared with plain DRBD and Pacemaker, in virtual machines [REPS=3]
 	$(Q)BUILD=$(B) REPS=$(REPS) tests/lab/bench-volume
 bench/database: deb ## failover of PostgreSQL on a replicated volume after a power cut, with and without the watchdog wait, in virtual machines [REPS=3]
 	$(Q)LAB=$(or $(LAB),/tmp/lab)-postgres MORE="postgresql-15 thin-provisioning-tools" tests/lab/lab build --if-needed

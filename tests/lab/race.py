@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Common code of the VM benchmarks: measures the outage of a service when its node loses power."""
+import contextlib
 import os
 import statistics
 import sys
@@ -25,8 +26,11 @@ def set_realtime(now, processes):
         os.sched_setscheduler(int(thread), policy, os.sched_param(int(now)))
 
 
-def measure_power_loss(name, client, begin, ready, end):
-    """Returns the median outage in seconds."""
+def measure_power_loss(name, client, begin, ready, end, observe=contextlib.nullcontext):
+    """Returns the median outage in seconds.
+
+    The context `observe(I)` is entered just before VM I loses power, and left after the takeover.
+    """
 
     def owner_of():
         wait(f'{name} to be ready', ready)
@@ -39,9 +43,10 @@ def measure_power_loss(name, client, begin, ready, end):
         i = int(owner[2:])
         needed = [os.getpid(), lab.pid(i, 'bmc')] + [lab.pid(k) for k in lab.vms() if k != i]
         set_realtime(True, needed)
-        since = time.monotonic()
-        lab.power(i, 'off')
-        wait('the takeover', lambda o=owner, s=since: [n for n in client.served_since(s) if n != o])
+        with observe(i):
+            since = time.monotonic()
+            lab.power(i, 'off')
+            wait('the takeover', lambda o=owner, s=since: set(client.served_since(s)) - {o})
         times.append(client.silence(since))
         set_realtime(False, needed)
         log(f'{name}: {owner} lost its power, {times[-1]:.1f} s without service')

@@ -4,6 +4,7 @@ Pacemaker, on VMs that lose power in turn.
 
 Import this module first, because it selects the image that contains Pacemaker.
 """
+import contextlib
 import os
 import subprocess
 
@@ -89,6 +90,16 @@ def start_pacemaker(services, **sections):
         guest(1, f'cibadmin --replace -o {name} --xml-file /root/{name}.xml')
 
 
+def start_pacemaker_with_sbd(disk, resources, **sections):
+    """Like start_pacemaker(), with sbd on the shared `disk` for fencing."""
+    fencing = f"""<primitive id="fencing" class="stonith" type="fence_sbd">
+<instance_attributes id="f"><nvpair id="f1" name="devices" value="{disk}"/></instance_attributes>
+</primitive>"""
+    guest(1, f'sbd -d {disk} create && sbd -d {disk} allocate vm1 && sbd -d {disk} allocate vm2')
+    on_both(f'grep -q ^SBD_DEVICE /etc/default/sbd || echo SBD_DEVICE={disk} >>/etc/default/sbd')
+    start_pacemaker('sbd', resources=fencing + resources, **sections)
+
+
 def pacemaker_runs(started):
     """Returns whether both nodes are online and `started` resources have started."""
     seen = [guest(i, 'crm_mon -1', check=False) for i in NODES]
@@ -104,14 +115,9 @@ def stop_pacemaker(services):
 # ---- the comparison ----
 
 
-def compare_products(machines, set_up, products):
-    """Measures each product and prints the results.
-
-    `products` maps each name to its functions (start, is_ready, stop). Pacemaker must be last;
-    RIVAL=no omits it. `machines` are the arguments of `lab up`.
-    """
-    if os.environ.get('RIVAL') == 'no':
-        products.popitem()
+@contextlib.contextmanager
+def running_machines(machines):
+    """Runs VMs that have both products and the service. `machines` are the arguments of `lab up`."""
     env = dict(
         os.environ, MORE='pacemaker pacemaker-cli-utils corosync sbd fence-agents resource-agents'
     )
@@ -123,13 +129,25 @@ def compare_products(machines, set_up, products):
         for i in NODES:
             write(i, '/etc/systemd/system/ledger.service', UNIT)
         on_both('systemctl daemon-reload')
+        yield
+    finally:
+        lab.down()
+
+
+def compare_products(machines, set_up, products):
+    """Measures each product and prints the results.
+
+    `products` maps each name to its functions (start, is_ready, stop). Pacemaker must be last;
+    RIVAL=no omits it.
+    """
+    if os.environ.get('RIVAL') == 'no':
+        products.popitem()
+    with running_machines(machines):
         set_up()
         client = Client(ADDRESS)
         medians = {
             name: measure_power_loss(name, client, *product) for name, product in products.items()
         }
-    finally:
-        lab.down()
     baseline = list(medians.values())[-1]
     for name, median in medians.items():
         log(
