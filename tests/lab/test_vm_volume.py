@@ -3,13 +3,15 @@
 then fail (field cases vol-1 to vol-9). vm3 is a witness, and there is no fencing.
 """
 import json
+import pathlib
+import re
 import subprocess
 import threading
 import time
 
 import pytest
 
-from vm_service import guest, install, lab, status, wait
+from vm_service import HERE, guest, install, lab, status, wait
 from volume import break_disk, hang_disk, resume_disk
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
@@ -146,16 +148,21 @@ def test_nothing_is_chosen_silently():
     assert 'cannot use /dev/vda' in refusal(1, f'{ADD_DATABASE} --from vm1 --empty-disk /dev/vda')
 
 
-def test_killed_copy_is_undone():
-    command = f'{ADD_DATABASE} --from vm1 --empty-disk {DISK} --size 300M'
+def kill_when(i, command, condition):
     guest(
-        2,
-        f'{command} >/tmp/output & until grep -q "^Copying /var" /tmp/output; do '
-        'kill -0 $! || exit; sleep 0.2; done; kill -KILL $!',
+        i,
+        f'{command} >/tmp/output & until {condition}; do kill -0 $! || exit; sleep 0.1; done; '
+        'kill -KILL $!',
     )
+
+
+@pytest.mark.parametrize('step', ('Copying /var', 'Copying the last changes'))
+def test_killed_copy_is_undone(step):
+    command = f'{ADD_DATABASE} --from vm1 --empty-disk {DISK} --size 300M'
+    kill_when(2, command, f'grep -q "^{step}" /tmp/output')
     guest(2, 'holdfast service remove mariadb --yes')
     wait('the volume to go', lambda: not guest(1, 'lvs --noheadings'))
-    assert query('SELECT COUNT(*) FROM ledger', '10.77.0.1') == '3\n'
+    assert wait('the rows', lambda: query('SELECT COUNT(*) FROM ledger', '10.77.0.1')) == '3\n'
 
 
 def test_mariadb_keeps_the_rows_written_during_the_copy():
@@ -190,6 +197,7 @@ def test_protected_samba_gets_its_files_replicated():
     guest(first, 'systemd-run --unit=writer -p StandardOutput=append:/srv/files/a sleep 1d')
     assert 'another program still writes to /srv/files/' in refusal(3, replicate)
     guest(first, 'systemctl stop writer; systemctl is-active smbd')
+    kill_when(first, replicate, 'test -e /srv/files.before-holdfast')
     assert 'warning' not in guest(3, f'{replicate} 2>&1')
     wait_in_sync()
     guest(3, f'holdfast group move smbd vm{3 - first} --wait')
@@ -207,6 +215,58 @@ def test_protected_samba_gets_its_files_replicated():
     assert 'already has the data of /srv/files' in guest(1, add)
     assert guest(owner('smbd'), 'cat /srv/files/a') == 'new\n'
     guest(3, 'holdfast group stop smbd --wait')
+
+
+def read_guide_blocks(heading):
+    """Returns the code blocks of a section of the guide, with sizes that suit the machines."""
+    text = pathlib.Path(HERE, '../../docs/volumes.md').read_text(encoding='utf-8')
+    section = text.split(f'## {heading}\n')[1].split('\n## ')[0]
+    section = section.replace('100G', '32M').replace('200G', '64M').replace('vg0', 'holdfast')
+    return re.findall(r'```\w+\n(.*?)```', section, re.S)
+
+
+def test_guide_creates_and_resizes_a_volume():
+    create, make_file_system, change = read_guide_blocks('Create a volume manually')
+    (resize,) = read_guide_blocks('Resize a volume')
+    guest(1, f'set -e; {create}')
+    guest(wait('the volume', lambda: owner('data')), make_file_system)
+    added = ' '.join(line[1:] for line in change.splitlines() if line.startswith('+'))
+    guest(
+        1,
+        f"cat >/tmp/edit <<'EOF'\n/name = \"smbd\"/,/resources = (/s|resources = (|&{added}|\nEOF\n"
+        "EDITOR='sed -i -f /tmp/edit' holdfast config edit --yes --stop-groups",
+    )
+    guest(3, 'holdfast group start smbd --wait')
+    first = owner('smbd')
+    guest(first, f'set -e; echo kept >/srv/data/file; {resize}')
+    guest(first, 'dd if=/dev/urandom of=/srv/data/large bs=1M count=40 conv=fsync')
+    before = guest(first, 'md5sum /srv/data/{file,large}')
+    wait_in_sync()
+    guest(3, f'holdfast group move smbd vm{3 - first} --wait')
+    assert guest(3 - first, 'md5sum /srv/data/{file,large}') == before
+    guest(3, 'holdfast volume verify data && holdfast group stop smbd --wait')
+
+
+def test_synchronous_writes_flush_both_disks():
+    def count_flushes():
+        stat = f'/sys/class/block/$(basename $(readlink {DISK}))/stat'
+        return [int(guest(i, f'cat {stat}').split()[15]) for i in HOSTS]
+
+    first, before = wait_in_sync(), count_flushes()
+    guest(first, 'cd /var/lib/mysql; dd if=/dev/zero of=x bs=4k count=200 oflag=sync && rm x')
+    assert min(b - a for a, b in zip(before, count_flushes())) >= 200
+
+
+def test_timer_verifies_the_volumes_that_are_due():
+    def verified():
+        volumes = json.loads(guest(3, 'holdfast volume list --json'))['volumes']
+        return next(v for v in volumes if v['name'] == 'mariadb-data').get('verified_wall_us')
+
+    wait_in_sync()
+    assert not verified()
+    for i in HOSTS:
+        guest(i, 'systemctl is-active holdfast-verify.timer && systemctl start holdfast-verify')
+    wait('the result', verified)
 
 
 def test_verification_under_load_and_repair():
