@@ -234,9 +234,12 @@ enum cli_exit cli_volume_create(struct cli *cli, const struct cli_args *args)
 		   *storage = cli_option_value(args, "volume-group");
 	json_int_t bytes = parse_size_argument(cli, args->arg[1]);
 
-	if (storage) {
-		/* This exits if the cluster has another volume group already. */
-		(void)config_edit_with_tool(cli, "storage", "storage", storage);
+	/*
+	 * The tool exits if the cluster has another volume group already. It makes no change if the
+	 * cluster cannot have volumes, which the user must learn before preparing any disk.
+	 */
+	if (storage &&
+	    *field_get_string(config_edit_with_tool(cli, "storage", "storage", storage), "text")) {
 		check_volume_group(cli, storage, nodes);
 		volume_configure_storage(cli, storage);
 	}

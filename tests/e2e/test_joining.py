@@ -406,5 +406,9 @@ def test_node_is_added_removed_and_added_again(use_cluster):
     assert {os.stat(config + suffix).st_mode & 0o777 for suffix in ('', '.previous')} == {0o600}
     c.on('n1', f'{BIN}/holdfast', 'group', 'move', 'main', 'n3', '--wait')
     create = c.begin('n1', *volume)
-    check(c.ended(create, 'volume create') == 0, c.said('n1', 'volume'))
+    # The cluster may have volumes now, so only the missing storage of these machines is refused.
+    check(
+        create.wait() == 1 and re.search('n1: .*(not installed|DRBD|vg0)', c.said('n1', 'volume')),
+        c.said('n1', 'volume'),
+    )
     check(c.has('n3'), 'the service was touched')
