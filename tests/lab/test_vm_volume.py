@@ -160,9 +160,11 @@ def kill_when(i, command, condition):
 def test_killed_copy_is_undone(step):
     command = f'{ADD_DATABASE} --from vm1 --empty-disk {DISK} --size 300M'
     kill_when(2, command, f'grep -q "^{step}" /tmp/output')
-    guest(2, 'holdfast service remove mariadb --yes')
+    assert 'start it again' in guest(2, 'holdfast service remove mariadb --yes')
+    for i in HOSTS if 'last' in step else ():
+        guest(i, 'systemctl enable --now mariadb')
     wait('the volume to go', lambda: not guest(1, 'lvs --noheadings'))
-    assert wait('the rows', lambda: query('SELECT COUNT(*) FROM ledger', '10.77.0.1')) == '3\n'
+    assert query('SELECT COUNT(*) FROM ledger', '10.77.0.1') == '3\n'
 
 
 def test_mariadb_keeps_the_rows_written_during_the_copy():
