@@ -251,13 +251,24 @@ def fault_damaged_wal(c, node):
     yield
 
 
+def take_snapshot(c, node, snapshot):
+    """Copies the data directory of a frozen server. Returns False if the copy took so long that
+    Holdfast replaced the server, because such a copy mixes two states, unlike any real snapshot.
+    """
+    shutil.rmtree(snapshot, ignore_errors=True)
+    c.send(node, 'postgres', signal.SIGSTOP)
+    postmaster = c.postmaster(node)
+    sh('cp', '-a', c.data(node), snapshot, check=False)  # Temporary files may vanish.
+    survived = postmaster in c.find_processes(node, 'postgres')
+    c.send(node, 'postgres', signal.SIGCONT)
+    c.settle()
+    return survived
+
+
 def fault_restored_disk(c, node):
     """Rolls the data directory back in place, as the restore of a block-level snapshot does."""
     snapshot = f'{c.dir}/snapshot'
-    c.send(node, 'postgres', signal.SIGSTOP)
-    sh('cp', '-a', c.data(node), snapshot, check=False)  # Temporary files may vanish.
-    c.send(node, 'postgres', signal.SIGCONT)
-    c.settle()
+    check(any(take_snapshot(c, node, snapshot) for _ in range(5)), 'no snapshot was fast enough')
     c.power_off(node)
     yield
     for path in glob.glob(f'{c.data(node)}/pg_wal/**/0*', recursive=True):
