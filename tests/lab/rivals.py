@@ -117,7 +117,7 @@ def stop_pacemaker(services):
 
 @contextlib.contextmanager
 def running_machines(machines):
-    """Runs VMs that have both products and the service. `machines` are the arguments of `lab up`."""
+    """Runs VMs with both products and the service. `machines` are the arguments of `lab up`."""
     env = dict(
         os.environ, MORE='pacemaker pacemaker-cli-utils corosync sbd fence-agents resource-agents'
     )
