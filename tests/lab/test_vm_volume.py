@@ -265,9 +265,15 @@ def test_timer_verifies_the_volumes_that_are_due():
         return next(v for v in volumes if v['name'] == 'mariadb-data').get('verified_wall_us')
 
     wait_in_sync()
-    assert not verified()
     for i in HOSTS:
         guest(i, 'systemctl is-active holdfast-verify.timer && systemctl start holdfast-verify')
+    assert not verified(), 'a new volume is not due for 30 days'
+    for i in HOSTS:
+        guest(
+            i,
+            'systemctl cat holdfast-verify | sed s/30d/1s/ >/run/systemd/system/due.service; '
+            'systemctl start due',
+        )
     wait('the result', verified)
 
 
