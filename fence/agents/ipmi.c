@@ -7,15 +7,21 @@
 
 #include <freeipmi/freeipmi.h>
 
+#include <netdb.h>
+#include <poll.h>
 #include <string.h>
+#include <sys/socket.h>
 
 struct ipmi {
 	struct fence_ipmi_settings settings;
-	int cipher; /* the cipher suite that has worked in this run; -1: none yet */
+	int cipher;		  /* the cipher suite that has worked in this run; -1: none yet */
+	unsigned int workarounds; /* those that were found necessary in this run */
 };
 
-#define STACK_WIPED   (64U * 1024)
-#define RESEND_MAX_US USEC_PER_SEC
+#define STACK_WIPED    (64U * 1024)
+#define RESEND_MAX_US  USEC_PER_SEC
+#define QUERY_ATTEMPTS 3
+#define QUERY_WAIT_US  (500 * USEC_PER_MSEC)
 
 static int ipmi_init_settings(const struct fence_args *args, void *device,
 			      struct fence_error *error)
@@ -74,10 +80,10 @@ static int try_open_session(const struct ipmi *ipmi, ipmi_ctx_t ctx, int cipher,
 
 	switch (s->interface) {
 	case FENCE_IPMI_LAN_2_0:
-		r = ipmi_ctx_open_outofband_2_0(ctx, s->host, s->username, s->password,
-						s->kg_bytes ? s->kg : NULL, s->kg_bytes,
-						s->privilege, (uint8_t)cipher, ms, resend,
-						s->workarounds, IPMI_FLAGS_DEFAULT);
+		r = ipmi_ctx_open_outofband_2_0(
+			ctx, s->host, s->username, s->password, s->kg_bytes ? s->kg : NULL,
+			s->kg_bytes, s->privilege, (uint8_t)cipher, ms, resend,
+			s->workarounds | ipmi->workarounds, IPMI_FLAGS_DEFAULT);
 		break;
 	case FENCE_IPMI_LAN_1_5:
 		r = ipmi_ctx_open_outofband(ctx, s->host, s->username, s->password,
@@ -113,16 +119,81 @@ static void close_session(ipmi_ctx_t *ctx)
 	wipe_stack();
 }
 
+/* Returns a UDP socket that is connected to `host`, which is HOST:PORT, or -1. */
+static int connect_to_bmc(const char *host)
+{
+	const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM};
+	const char *port = strrchr(host, ':');
+	int brackets = host[0] == '[', fd;
+	char name[FENCE_IPMI_HOST_SIZE];
+	struct addrinfo *found;
+
+	(void)snprintf(name, sizeof name, "%.*s", (int)(port - host) - 2 * brackets,
+		       host + brackets);
+	if (getaddrinfo(name, port + 1, &hints, &found) != 0)
+		return -1;
+	fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd >= 0 && connect(fd, found->ai_addr, found->ai_addrlen) < 0) {
+		close(fd);
+		fd = -1;
+	}
+	freeaddrinfo(found);
+	return fd;
+}
+
+/* Returns the number of bytes on one page of the BMC's cipher suites, or -1. */
+static int read_suites_page(int fd, uint8_t page, ha_time until,
+			    uint8_t ret[FENCE_IPMI_SUITES_PAGE_SIZE])
+{
+	uint8_t query[FENCE_IPMI_SUITES_QUERY_SIZE], reply[64];
+
+	fence_ipmi_build_suites_query(page, query);
+	for (int i = 0; i < QUERY_ATTEMPTS; i++) {
+		int ms = (int)(fence_remaining_us(until, QUERY_WAIT_US) / USEC_PER_MSEC), r;
+		ssize_t n;
+
+		if (send(fd, query, sizeof query, 0) < 0 ||
+		    poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, ms) != 1)
+			continue;
+		n = recv(fd, reply, sizeof reply, MSG_DONTWAIT);
+		r = n < 0 ? -1 : fence_ipmi_parse_suites_reply(reply, (size_t)n, page, ret);
+		if (r >= 0)
+			return r;
+	}
+	return -1;
+}
+
+/* Returns whether the BMC lists its cipher suites, and `suite` is not among them. */
+static bool is_suite_unlisted(const struct ipmi *ipmi, int suite, ha_time until)
+{
+	uint8_t records[FENCE_IPMI_SUITES_PAGES * FENCE_IPMI_SUITES_PAGE_SIZE];
+	_cleanup_close_ int fd = connect_to_bmc(ipmi->settings.host);
+	int r = FENCE_IPMI_SUITES_PAGE_SIZE;
+	size_t n = 0;
+
+	for (uint8_t page = 0; page < FENCE_IPMI_SUITES_PAGES && r == FENCE_IPMI_SUITES_PAGE_SIZE;
+	     page++) {
+		r = fd < 0 ? -1 : read_suites_page(fd, page, until, records + n);
+		if (r < 0)
+			return false;
+		n += (size_t)r;
+	}
+	return n > 0 && !fence_ipmi_records_list_suite(records, n, (uint8_t)suite);
+}
+
 /*
  * Returns whether an error may be due to a cipher suite that the BMC does not know. BMCs report an
- * unsupported suite with many different errors, and some do not reply at all.
+ * unsupported suite with many different errors, and some do not reply at all. Some continue with
+ * another suite, so that the credentials appear to be wrong. The BMC is asked in that case, because
+ * a second login with a wrong password would lock the account sooner.
  */
-static bool may_be_cipher_suite_error(int number)
+static bool may_be_cipher_suite_error(const struct ipmi *ipmi, int number, int suite, ha_time until)
 {
 	switch (number) {
 	case IPMI_ERR_USERNAME_INVALID:
 	case IPMI_ERR_PASSWORD_INVALID:
 	case IPMI_ERR_K_G_INVALID:
+		return is_suite_unlisted(ipmi, suite, until);
 	case IPMI_ERR_HOSTNAME_INVALID:
 	case IPMI_ERR_PARAMETERS:
 	case IPMI_ERR_SYSTEM_ERROR:
@@ -131,6 +202,22 @@ static bool may_be_cipher_suite_error(int number)
 	default:
 		return true;
 	}
+}
+
+/*
+ * libfreeipmi asks for the highest privilege level, and gives up before the login if the BMC does
+ * not name that level. Returns whether to ask again for the level that is needed.
+ */
+static bool enable_privilege_workaround(struct ipmi *ipmi, int number)
+{
+	const unsigned int flag = IPMI_WORKAROUND_FLAGS_OUTOFBAND_2_0_OPEN_SESSION_PRIVILEGE;
+
+	if (number != IPMI_ERR_PRIVILEGE_LEVEL_CANNOT_BE_OBTAINED ||
+	    ipmi->settings.interface != FENCE_IPMI_LAN_2_0 ||
+	    (ipmi->settings.workarounds | ipmi->workarounds) & flag)
+		return false;
+	ipmi->workarounds |= flag;
+	return true;
 }
 
 /*
@@ -143,16 +230,15 @@ static int open_session(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 {
 	int suites[2] = {FENCE_IPMI_AUTO_1, FENCE_IPMI_AUTO_2};
 	size_t n = 2;
-	int r = 0;
 
 	if (ipmi->settings.interface != FENCE_IPMI_LAN_2_0 || ipmi->settings.cipher >= 0 ||
 	    ipmi->cipher >= 0) {
 		suites[0] = ipmi->settings.cipher >= 0 ? ipmi->settings.cipher : ipmi->cipher;
 		n = 1;
 	}
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0;;) {
 		ipmi_ctx_t ctx = ipmi_ctx_create();
-		int number;
+		int number, r;
 
 		if (!ctx)
 			return fence_set_error(error, true, "out of memory");
@@ -168,10 +254,12 @@ static int open_session(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 		}
 		r = fail_session_open(ipmi, ctx, suites[i], error);
 		close_session(&ctx);
-		if (!may_be_cipher_suite_error(number))
-			break;
+		if (enable_privilege_workaround(ipmi, number))
+			continue;
+		if (i + 1 == n || !may_be_cipher_suite_error(ipmi, number, suites[i], until))
+			return r;
+		i++;
 	}
-	return r;
 }
 
 static int fail_command(const struct ipmi *ipmi, ipmi_ctx_t ctx, fiid_obj_t reply, const char *what,

@@ -34,4 +34,16 @@ _must_check_ int fence_ipmi_parse_settings(const struct fence_args *args,
 #define FENCE_IPMI_PARAMS 16
 extern const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS];
 
+/* A BMC lists its cipher suites without a login, in pages of which only the last is not full. */
+#define FENCE_IPMI_SUITES_QUERY_SIZE 26
+#define FENCE_IPMI_SUITES_PAGE_SIZE  16
+#define FENCE_IPMI_SUITES_PAGES	     64
+/* Builds the UDP datagram that asks for `page`, which counts from 0. */
+void fence_ipmi_build_suites_query(uint8_t page, uint8_t ret[FENCE_IPMI_SUITES_QUERY_SIZE]);
+/* Extracts the records from the reply for `page`. Returns their size in bytes, or -EBADMSG. */
+_must_check_ int fence_ipmi_parse_suites_reply(const uint8_t *data, size_t n, uint8_t page,
+					       uint8_t ret[FENCE_IPMI_SUITES_PAGE_SIZE]);
+/* Returns whether the concatenated records of all pages contain the standard suite `suite`. */
+bool fence_ipmi_records_list_suite(const uint8_t *records, size_t n, uint8_t suite);
+
 #endif

@@ -247,10 +247,6 @@ def test_fencing(pair):
         guide.through('Store the BMC password')
         for node in pair.names:
             pair.run(node, 'cd /etc/holdfast; umask 77; echo secret | tee {bmc,hypervisor}.secret')
-        # ipmi_sim deviates from the specification when it opens a session.
-        for address in '"10.80.0.101";', '"10.80.0.102";':
-            line = f'{address} username = "admin"; '
-            guide.substitute(line + '}', line + 'workaround_flags = "opensesspriv"; }')
         guide.through('IPMI')
         pair.wait_healthy()
         guide.step()

@@ -39,6 +39,8 @@ class Bmc17(threading.Thread):
         self.console = self.client_random = self.random = self.role = self.k1 = self.k2 = b''
         self.sequence = 0
         self.refusal = b'\xc1'  # completion code for unsupported commands
+        self.listed_suites = None  # for Get Channel Cipher Suites; None: it gets no reply
+        self.pages_read = self.refused_suites = 0
         self.start()
 
     def run(self):
@@ -64,6 +66,9 @@ class Bmc17(threading.Thread):
         if kind in (OPEN, RAKP1, RAKP3):
             out = {OPEN: self.open, RAKP1: self.rakp1, RAKP3: self.rakp3}[kind](payload)
             return [bytes((6, kind + 1)) + bytes(8) + struct.pack('<H', len(out)) + out]
+        if kind == 0 and self.listed_suites:
+            out = self.command(payload)
+            return [bytes((6, 0)) + bytes(8) + struct.pack('<H', len(out)) + out]
         if kind == 0xC0 and hmac.compare_digest(mac(self.k1, data[4:-16])[:16], data[-16:]):
             self.sealed += 1
             aes = Cipher(algorithms.AES(self.k2[:16]), modes.CBC(payload[:16])).decryptor()
@@ -74,6 +79,7 @@ class Bmc17(threading.Thread):
     def open(self, p):
         self.console = p[4:8]
         if p[8:] != SUITE:
+            self.refused_suites += 1
             return bytes((p[0], 0x11, 0, 0)) + self.console  # status: no matching cipher suite
         return bytes((p[0], 0, p[1] or 4, 0)) + self.console + struct.pack('<I', SID) + SUITE
 
@@ -131,6 +137,10 @@ class Bmc17(threading.Thread):
             response = bytes((0, 1, 0x80, 4, 2, 0, 0, 0, 0))
         elif (function, number) == (6, 0x3B):
             response = bytes((0, m[6]))
+        elif (function, number) == (6, 0x54):
+            records = b''.join(bytes((0xC0, n, 3, 0x44, 0x81)) for n in self.listed_suites)
+            response = b'\0\1' + records[(m[8] & 0x3F) * 16 :][:16]
+            self.pages_read += 1
         elif (function, number) == (0, 1):
             response = bytes((0, self.power, 0, 0))
         elif (function, number) == (0, 2):

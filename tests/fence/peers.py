@@ -2,7 +2,8 @@
 """Emulated devices on the loopback interface, for the tests of the fence agents.
 
 The devices are: OpenIPMI's ipmi_sim; a UDP proxy that corrupts the replies of ipmi_sim; a socket
-that never replies; a Modbus server (fence_pdu); and a pair of pseudo-terminals.
+that never replies; a Modbus server (fence_pdu); a pair of pseudo-terminals; and the devices of
+foreign_device.py.
 """
 import contextlib
 import os
@@ -12,6 +13,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -146,6 +148,32 @@ class Bmc:
         self.reservation.close()
         self.log.close()
         shutil.rmtree(self.dir)
+
+
+class ForeignDevice:
+    """A foreign_device.py process. `kind` is 'bmc' or 'pdu'."""
+
+    def __init__(self, kind, directory):
+        self.dir = directory
+        self.port, self.reservation = reserve_port()
+        self.process = subprocess.Popen(
+            [sys.executable, f'{HERE}/foreign_device.py', kind, str(self.port), directory]
+        )
+        if not wait_for(self.is_listening, 60):
+            self.stop()
+            raise RuntimeError(f'the {kind} did not start')
+
+    def is_listening(self):
+        found = subprocess.check_output(['ss', '-Hltun', f'sport = {self.port}'])
+        return found and (self.dir / 'power').exists()
+
+    def power(self):
+        return (self.dir / 'power').read_text()
+
+    def stop(self):
+        self.process.kill()
+        self.process.wait()
+        self.reservation.close()
 
 
 class UdpProxy(threading.Thread):
