@@ -36,7 +36,7 @@ PKG_CFLAGS = $(call pkg,--cflags $(PKGS)) $(patsubst -I%,-isystem %,$(call pkg,-
 PKG_LIBS   = $(call pkg,--libs $(PKGS))
 FENCE_IPMI_LIBS   = $(call pkg,--libs libfreeipmi) # fence agents only
 FENCE_MODBUS_LIBS = $(call pkg,--libs libmodbus)
-CURL_LIBS  = $(call pkg,--libs libcurl) # holdfast-etcd, holdfast-https and fence_holdfast_redfish
+CURL_LIBS  = $(call pkg,--libs libcurl) # holdfast-etcd, holdfast-https and two fence agents
 DISK_LIBS  = $(call pkg,--libs mount blkid) -lsgutils2 # holdfast-disk
 TLS_LIBS   = $(call pkg,--libs gnutls) # the TLS proxies and the API server
 REST_LIBS  = $(call pkg,--libs libmicrohttpd) $(TLS_LIBS) -lpam # API server only
@@ -230,6 +230,10 @@ $(B)/bin/holdfast-drbd: $(B)/obj/disk/volume/main_drbd.o $(call lib,disk/volume 
 	$(call own_link)
 $(B)/bin/fence_holdfast_ipmi: $(B)/obj/fence/agents/main_ipmi.o $(call lib,fence/agents lib/proc lib/util)
 	$(call own_link,$(FENCE_IPMI_LIBS))
+$(B)/bin/fence_holdfast_libvirt: $(B)/obj/fence/agents/main_libvirt.o $(call lib,fence/agents lib/proc lib/util)
+	$(call own_link)
+$(B)/bin/fence_holdfast_proxmox: $(B)/obj/fence/agents/main_proxmox.o $(call lib,fence/agents lib/proc lib/util)
+	$(call own_link,$(CURL_LIBS) $(call pkg,--libs jansson))
 $(B)/bin/fence_holdfast_modbus: $(B)/obj/fence/agents/main_modbus.o $(call lib,fence/agents lib/proc lib/util)
 	$(call own_link,$(FENCE_MODBUS_LIBS))
 $(B)/bin/fence_holdfast_redfish: $(B)/obj/fence/agents/main_redfish.o $(call lib,fence/agents lib/proc lib/util)

@@ -165,6 +165,11 @@ struct fence_driver {
 	 * node then runs the action `on` itself when it returns.
 	 */
 	bool isolates;
+	/*
+	 * Set if the device cannot report "off" prematurely, as a hypervisor cannot. One reading
+	 * then confirms a power-off.
+	 */
+	bool reads_exactly;
 	/* Implements the action `list` by printing NAME,ALIAS lines. May be NULL. */
 	fence_query_fn *list;
 	/*
@@ -200,8 +205,8 @@ struct fence_driver {
 };
 
 /* The drivers. Each is defined in the file named after it, such as ipmi.c. */
-extern const struct fence_driver fence_ipmi_driver, fence_modbus_driver, fence_redfish_driver,
-	fence_scsi_driver, fence_script_driver;
+extern const struct fence_driver fence_ipmi_driver, fence_libvirt_driver, fence_modbus_driver,
+	fence_proxmox_driver, fence_redfish_driver, fence_scsi_driver, fence_script_driver;
 
 /* Runs the whole agent. Returns its exit code. */
 int fence_agent_main(const struct fence_driver *driver, int argc, char **argv);

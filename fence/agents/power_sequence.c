@@ -12,6 +12,7 @@
  */
 #include "fence/agents/power_sequence.h"
 
+#include <errno.h>
 #include <string.h>
 
 /* consecutive readings of off, each in its own session, that confirm a power-off */
@@ -152,7 +153,7 @@ static int poll_for_off_once(struct off_attempt *off, struct fence_error *error)
 		return error->final ? r : 0;
 	}
 	if (power == FENCE_POWER_OFF)
-		return ++off->off_readings >= READINGS_OFF;
+		return ++off->off_readings >= READINGS_OFF || seq->driver->reads_exactly;
 	if (off->off_readings > 0 && off->how == FENCE_CMD_CYCLE)
 		return 1;
 	if (off->off_readings > 0) {
@@ -264,13 +265,15 @@ static int attempt_power_on(struct fence_sequence *seq, struct fence_error *erro
 			return 0;
 		if (r < 0 && error->final)
 			return r;
+		/* Unless the command was accepted, `error` has the reason for that. */
 		if (ha_time_reached(until, get_current_time(seq)))
-			return r < 0 ? r
-				     : fence_set_error(error, false,
-						       "power is still off after %g "
-						       "s",
-						       (double)seq->timing.power_timeout_us /
-							       USEC_PER_SEC);
+			return r < 0 || !accepted
+				       ? -EIO
+				       : fence_set_error(error, false,
+							 "power is still off after %g "
+							 "s",
+							 (double)seq->timing.power_timeout_us /
+								 USEC_PER_SEC);
 		sleep_within_deadline(seq,
 				      (r < 0 || !accepted) &&
 						      seq->timing.fail_us > seq->timing.poll_us

@@ -7,11 +7,10 @@
  * sends. The protocol is DMTF DSP0266; the resources are described in DSP0268.
  */
 
-#include "fence/agents/agent_main.h"
+#include "fence/agents/https_host.h"
 
 #include <jansson.h>
 
-#define REDFISH_HOST_SIZE 280 /* size of the string "host:port" */
 #define REDFISH_PATH_SIZE 256 /* maximum size of a URL path on the BMC */
 #define REDFISH_TEXT_SIZE 128 /* maximum size kept of a text from the BMC */
 /* maximum size of a reply; a ComputerSystem resource has about 10 KiB */
@@ -23,7 +22,7 @@
 enum redfish_auth { REDFISH_AUTH_AUTO, REDFISH_AUTH_BASIC, REDFISH_AUTH_SESSION };
 
 struct redfish_settings {
-	char host[REDFISH_HOST_SIZE]; /* "host:port" as in a URL */
+	char host[HTTPS_HOST_SIZE];   /* "host:port" as in a URL */
 	char root[REDFISH_PATH_SIZE]; /* the service root, without a trailing slash */
 	/*
 	 * URL path of the computer system, without a trailing slash. If it is "", the BMC must

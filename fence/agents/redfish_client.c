@@ -3,6 +3,7 @@
 #include "fence/agents/redfish_client.h"
 
 #include "fence/agents/deadline.h"
+#include "fence/agents/https.h"
 #include "lib/util/clock.h"
 #include "lib/util/utf8.h"
 
@@ -21,29 +22,11 @@ enum credentials { CREDENTIALS_NONE, CREDENTIALS_BASIC, CREDENTIALS_TOKEN };
 /* ---- one request and its reply ---- */
 
 struct transfer {
-	char *body;
-	size_t n;
-	bool too_long;
+	struct https_body body;
 	bool is_command;
 	unsigned int attempts; /* number of times that libcurl has tried to send the request */
 	char error[CURL_ERROR_SIZE];
 };
-
-static size_t on_body_data(char *data, size_t size, size_t count, void *userdata)
-{
-	struct transfer *transfer = userdata;
-	size_t n = size * count;
-	char *body;
-
-	transfer->too_long = n > REDFISH_BODY_MAX - transfer->n;
-	body = transfer->too_long ? NULL : realloc(transfer->body, transfer->n + n + 1);
-	if (!body)
-		return 0;
-	memcpy(body + transfer->n, data, n);
-	transfer->body = body;
-	transfer->n += n;
-	return n;
-}
 
 /*
  * Called by libcurl before it sends a request; aborts any second attempt to send a command. libcurl
@@ -58,43 +41,19 @@ static int on_before_request(void *userdata, char *, char *, int, int)
 								: CURL_PREREQFUNC_OK;
 }
 
-static bool configure_tls_trust(CURL *curl, const struct redfish_settings *s)
-{
-	if (s->pin && curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, s->pin) != CURLE_OK)
-		return false;
-	if (!s->ca_file && !s->pin && !s->insecure)
-		return true;
-	(void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-	if (curl_easy_setopt(curl, CURLOPT_CAINFO, s->ca_file) != CURLE_OK)
-		return false;
-	/*
-	 * Without a CA file, skip the checks of issuer and host name, which factory certificates
-	 * fail. A pinned public key identifies the BMC by itself.
-	 */
-	if (!s->ca_file) {
-		(void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
-		(void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
-	}
-	return true;
-}
-
 static int open_curl_handle(struct redfish_client *client, struct fence_error *error)
 {
-	CURL *curl = curl_easy_init();
+	const struct redfish_settings *s = &client->settings;
+	const struct https_trust trust = {
+		.ca_file = s->ca_file, .pin = s->pin, .insecure = s->insecure};
+	CURL *curl = https_open(&trust, "fence_holdfast_redfish/" HOLDFAST_VERSION);
 
-	if (!curl || !configure_tls_trust(curl, &client->settings) ||
+	if (!curl ||
 	    curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_before_request) != CURLE_OK) {
 		curl_easy_cleanup(curl);
 		return fence_set_error(error, true, "libcurl cannot be set up for BMC %.80s",
 				       client->settings.host);
 	}
-	(void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
-	(void)curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-	(void)curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	(void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-	(void)curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
-	(void)curl_easy_setopt(curl, CURLOPT_USERAGENT, "fence_holdfast_redfish/" HOLDFAST_VERSION);
-	(void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body_data);
 	client->curl = curl;
 	return 0;
 }
@@ -163,7 +122,7 @@ static int fail_transfer(const struct redfish_client *client, CURLcode code,
 		return fence_set_error(error, true,
 				       "cannot load the CA certificates for BMC %.80s: %s", s->host,
 				       text);
-	if (transfer->too_long)
+	if (transfer->body.too_long)
 		return fence_set_error(error, false, "BMC %.80s sent a reply of more than %u bytes",
 				       s->host, REDFISH_BODY_MAX);
 	if (transfer->attempts == 0)
@@ -199,14 +158,14 @@ static CURLcode perform_transfer(struct redfish_client *client, const char *path
 				 struct transfer *transfer)
 {
 	struct curl_slist *headers = build_request_headers(token, transfer->is_command);
-	char url[sizeof "https://" + REDFISH_HOST_SIZE + REDFISH_PATH_SIZE];
+	char url[sizeof "https://" + HTTPS_HOST_SIZE + REDFISH_PATH_SIZE];
 	CURL *curl = client->curl;
 	CURLcode code;
 
 	(void)snprintf(url, sizeof url, "https://%s%s", client->settings.host, path);
 	code = headers ? curl_easy_setopt(curl, CURLOPT_URL, url) : CURLE_OUT_OF_MEMORY;
 	(void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-	(void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
+	(void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer->body);
 	(void)curl_easy_setopt(curl, CURLOPT_PREREQDATA, transfer);
 	(void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, transfer->error);
 	if (code == CURLE_OK)
@@ -227,7 +186,8 @@ static int send_single_request(struct redfish_client *client, const struct redfi
 			       enum credentials credentials, struct redfish_reply *reply,
 			       struct fence_error *error)
 {
-	struct transfer transfer = {.is_command = request->body != NULL};
+	struct transfer transfer = {.body.max = REDFISH_BODY_MAX,
+				    .is_command = request->body != NULL};
 	CURLcode code;
 	int r = client->curl ? 0 : open_curl_handle(client, error);
 
@@ -239,7 +199,7 @@ static int send_single_request(struct redfish_client *client, const struct redfi
 				credentials == CREDENTIALS_TOKEN ? client->token : NULL, &transfer);
 	if (code == CURLE_OK) {
 		(void)curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &reply->status);
-		reply->json = redfish_parse_body(transfer.body, transfer.n);
+		reply->json = redfish_parse_body(transfer.body.data, transfer.body.n);
 		if (redfish_link_to_path(client->settings.host,
 					 get_reply_header(client, "Location"), reply->location) < 0)
 			reply->location[0] = '\0';
@@ -250,7 +210,7 @@ static int send_single_request(struct redfish_client *client, const struct redfi
 		client->no_reuse = client->no_reuse || reply->delivery == REDFISH_MAYBE_LOST;
 		r = fail_transfer(client, code, &transfer, error);
 	}
-	free(transfer.body);
+	free(transfer.body.data);
 	return r;
 }
 

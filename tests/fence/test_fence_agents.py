@@ -130,6 +130,40 @@ def lan(bmc, **more):
 # ---- IPMI ----
 
 
+def with_defaults(bmc, **more):
+    """Returns only the parameters that docs/fencing.md sets, and the port."""
+    return dict(ip='127.0.0.1', ipport=bmc.port, username='admin', password='secret') | more
+
+
+def test_ipmi_defaults_work_with_ipmi_sim(bmc):
+    expect(agent('ipmi', action='reboot', **with_defaults(bmc)), 0, 'Rebooted')
+    expect(agent('ipmi', action='status', **with_defaults(bmc, password='no')), 1, 'password')
+
+
+def test_ipmi_defaults_work_with_pyghmi(start_peer, tmp_path):
+    """Case env-2: this BMC answers a request for cipher suite 17 with suite 3."""
+    pytest.importorskip('pyghmi', reason='packaging/install-deps tools')
+    bmc = start_peer(peers.ForeignDevice, 'bmc', tmp_path)
+    expect(agent('ipmi', action='off', **with_defaults(bmc)), 0, 'Powered OFF')
+    assert bmc.power() == '0'
+    expect(agent('ipmi', action='on', **with_defaults(bmc)), 0, 'Powered ON')
+    assert not expect(agent('ipmi', action='identify', **with_defaults(bmc)), 0).out
+    (tmp_path / 'logins').unlink()
+    expect(agent('ipmi', action='off', **with_defaults(bmc, password='no')), 1, 'password invalid')
+    assert bmc.power() == '1' and len((tmp_path / 'logins').read_text().split()) == 2
+
+
+@pytest.mark.parametrize('suites', [None, [1, 2, 3, 17]])
+def test_ipmi_wrong_password_is_tried_with_one_suite(start_peer, suites):
+    """Every failed login brings the account closer to being locked."""
+    import bmc17
+
+    bmc = start_peer(bmc17.Bmc17)
+    bmc.listed_suites = suites
+    expect(agent('ipmi', action='off', **with_defaults(bmc, password='no')), 1, 'suite 17: passw')
+    assert bool(bmc.pages_read) == bool(suites) and bmc.refused_suites == 0
+
+
 def test_ipmi_actions(bmc):
     expect(agent('ipmi', action='status', **lan(bmc)), 0, 'Status: ON')
     expect(agent('ipmi', action='monitor', **lan(bmc)), 0)
@@ -752,7 +786,7 @@ def test_same_results_as_fence_ipmilan(bmc, power, more):
         assert theirs.out == ours.out, f'{more}: {theirs}; {ours}'
 
 
-@pytest.mark.parametrize('name', ['ipmi', 'modbus', 'redfish', 'script'])
+@pytest.mark.parametrize('name', ['ipmi', 'libvirt', 'modbus', 'proxmox', 'redfish', 'script'])
 def test_metadata(name):
     r = expect(agent(name, action='metadata'), 0, f'<resource-agent name="fence_holdfast_{name}"')
     assert run([f'{BUILD}/bin/fence_holdfast_{name}', '-o', 'metadata']).out == r.out
@@ -856,6 +890,18 @@ def test_modbus_actions(pdu):
     )
     assert pdu.say('get') == '11011111'
     expect(agent('modbus', action='cycle', **outlets(pdu)), 1, 'action=cycle is not supported')
+
+
+def test_modbus_works_with_pymodbus(start_peer, tmp_path):
+    pytest.importorskip('pymodbus', reason='packaging/install-deps tools')
+    pdu = start_peer(peers.ForeignDevice, 'pdu', tmp_path)
+    params = dict(ip='127.0.0.1', ipport=pdu.port, plug='0,3')
+    expect(agent('modbus', action='off', **params), 0, 'Powered OFF')
+    assert pdu.power() == '01101111'
+    expect(agent('modbus', action='status', **params), 2, 'Status: OFF')
+    expect(agent('modbus', action='on', **params), 0, 'Powered ON')
+    assert pdu.power() == '11111111'
+    expect(agent('modbus', action='status', **params | {'plug': 8}), 1, 'address')
 
 
 def test_modbus_registers(pdu):
