@@ -794,7 +794,9 @@ struct core_peer_info {
 	/* how long the peer's daemon has been stalled, or 0 if it is running */
 	uint64_t unresponsive_us;
 	uint64_t kernel_rtt_us; /* round trip of the newest probe */
-	uint8_t reaches_us;	/* Bit 0 is set if the peer reports this node as reachable. */
+	/* When the newest probe that the peer's BPF responder has answered was sent, or zero. */
+	ha_time kernel_alive_at;
+	uint8_t reaches_us; /* Bit 0 is set if the peer reports this node as reachable. */
 	uint64_t incarnation;
 	/* A local time at which the peer was certainly alive, because it sent a heartbeat later. */
 	ha_time alive_at;

@@ -190,6 +190,7 @@ void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct 
 							     ha_time_since(now, c->now)
 						   : 0,
 		.kernel_rtt_us = p->responder.rtt_us,
+		.kernel_alive_at = p->responder.stamp,
 		.reaches_us = p->verified && h->peer[c->self].reachable,
 		.incarnation = h->incarnation,
 		.alive_at = p->verified ? h->peer[c->self].stamp : HA_TIME_ZERO,

@@ -270,6 +270,11 @@ void fence_verify_record_off(struct fencing *fencing, uint8_t target, uint8_t le
  * running (X21). Call this for a reachable target.
  */
 void fence_verify_check_survival(struct fencing *fencing, uint8_t target, ha_time now);
+/*
+ * Compares the "off" of a finished job with the replies of the target's kernel (X29). Returns false
+ * while that is undecided. If the kernel has outlived the "off", the job and its level fail.
+ */
+bool fence_verify_settle_off(struct fencing *fencing, struct fence_job *job, ha_time now);
 void fence_verify_record_step(struct fence_job *job, const struct fence_step *step);
 /*
  * Returns true if the job must wait for a heartbeat of its target before its power readings can be

@@ -239,11 +239,12 @@ static void apply_exit_status(struct fence_job *job, const struct proc_result *h
 
 /*
  * Evaluates a finished job, frees it and returns true. Returns false if the job must still wait for
- * a heartbeat of its target.
+ * a heartbeat of its target, or for the silence of its kernel.
  */
 static bool try_complete_job(struct fencing *fencing, struct fence_job *job, ha_time now)
 {
-	if (fence_verify_must_wait(fencing, job, now)) {
+	if (fence_verify_must_wait(fencing, job, now) ||
+	    !fence_verify_settle_off(fencing, job, now)) {
 		fencing->settle_at = ha_time_add(now, HEARTBEAT_POLL_US);
 		return false;
 	}

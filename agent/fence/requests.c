@@ -607,7 +607,8 @@ void fencing_on_peer_late(struct fencing *fencing, uint8_t target)
 
 /*
  * Returns whether a power reading that was taken before fencing was requested shows that the target
- * is off. The reading counts only if it began after the target's last heartbeat.
+ * is off. The reading counts only if it began after the target's last heartbeat, and after the last
+ * probe that its kernel has answered (X29).
  */
 static bool early_probe_found_off(const struct fencing *fencing, uint8_t target)
 {
@@ -617,7 +618,8 @@ static bool early_probe_found_off(const struct fencing *fencing, uint8_t target)
 
 	core_get_peer_info(fencing->ctx->core, target, now, &info);
 	return early->off && info.incarnation == early->incarnation &&
-	       ha_time_since(now, early->began) <= info.silence_us;
+	       ha_time_since(now, early->began) <= info.silence_us &&
+	       ha_time_before(info.kernel_alive_at, early->began);
 }
 
 void fencing_on_fence_delayed(struct fencing *fencing, uint8_t target)

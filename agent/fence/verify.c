@@ -270,32 +270,84 @@ void fence_verify_record_off(struct fencing *fencing, uint8_t target, uint8_t l,
 		fencing->peers_at = clock_boottime();
 }
 
-void fence_verify_check_survival(struct fencing *fencing, uint8_t target, ha_time now)
+/* Returns whether a node that was alive at `alive_at` has outlived an "off" at `off_at`. */
+static bool has_survived(const struct fencing *fencing, ha_time off_at, ha_time alive_at)
 {
 	struct core_cluster_info cluster;
+
+	core_get_cluster_info(fencing->ctx->core, clock_boottime(), &cluster);
+	return ha_time_since(alive_at, off_at) > cluster.timeout_us + SURVIVAL_US;
+}
+
+static void distrust_survived_level(struct fencing *fencing, uint8_t target, uint8_t l)
+{
+	struct fence_level *level = &fencing->targets[target].levels[l];
+
+	level->off_at = HA_TIME_ZERO;
+	(void)fence_evidence_add_test(&level->evidence, level->evidence.test_number + 1,
+				      FENCE_TEST_NOT_PASSED);
+	(void)snprintf(level->fault, sizeof level->fault,
+		       "node %s kept running although its devices reported power off",
+		       fencing->ctx->config->nodes[target].name);
+	fence_verify_on_evidence_change(fencing, target, l, level->fault);
+}
+
+void fence_verify_check_survival(struct fencing *fencing, uint8_t target, ha_time now)
+{
 	struct core_peer_info info;
 
-	core_get_cluster_info(fencing->ctx->core, now, &cluster);
 	core_get_peer_info(fencing->ctx->core, target, now, &info);
 	for (uint8_t l = 0; l < fencing->targets[target].n_levels; l++) {
-		struct fence_level *level = &fencing->targets[target].levels[l];
+		const struct fence_level *level = &fencing->targets[target].levels[l];
 
 		if (!level->off_at.us || level->off_incarnation != info.incarnation)
 			continue;
-		if (ha_time_since(info.alive_at, level->off_at) <=
-		    cluster.timeout_us + SURVIVAL_US) {
+		if (has_survived(fencing, level->off_at, info.alive_at))
+			distrust_survived_level(fencing, target, l);
+		else
 			fencing->peers_at =
 				ha_time_min(fencing->peers_at, ha_time_add(now, SURVIVAL_POLL_US));
-			continue;
-		}
-		level->off_at = HA_TIME_ZERO;
-		(void)fence_evidence_add_test(&level->evidence, level->evidence.test_number + 1,
-					      FENCE_TEST_NOT_PASSED);
-		(void)snprintf(level->fault, sizeof level->fault,
-			       "node %s kept running although its devices reported power off",
-			       fencing->ctx->config->nodes[target].name);
-		fence_verify_on_evidence_change(fencing, target, l, level->fault);
 	}
+}
+
+/* ---- nodes whose kernel still answers (rule X29) ---- */
+
+/* Returns whether the job's result would be passed to the core as a loss of power. */
+static bool would_confirm_power_off(const struct fencing *fencing, const struct fence_job *job)
+{
+	struct core_peer_info info;
+
+	if (!job->end.ok ||
+	    (!job->stale &&
+	     config_storage_fence_levels(fencing->ctx->config, job->target) & 1U << job->level))
+		return false;
+	if (job->kind == FENCE_JOB_POWER_PROBE)
+		return job->action == FENCE_OP_STATUS && job->end.power == FENCE_READ_OFF &&
+		       !job->early && !job->stale;
+	/* A delay would let the core fence a responsive node too, and then power it on again. */
+	if (job->kind == FENCE_JOB_MANUAL)
+		return job->action == FENCE_OP_OFF && !job->stale &&
+		       (!fence_peer_is_reachable(fencing, job->target, &info) ||
+			info.unresponsive_us);
+	return job->kind == FENCE_JOB_CORE && job->action == FENCE_OP_OFF;
+}
+
+bool fence_verify_settle_off(struct fencing *fencing, struct fence_job *job, ha_time now)
+{
+	struct core_peer_info info;
+
+	if (!would_confirm_power_off(fencing, job))
+		return true;
+	core_get_peer_info(fencing->ctx->core, job->target, now, &info);
+	if (!has_survived(fencing, job->finished, info.kernel_alive_at))
+		return !info.kernel_paths;
+	if (!job->stale)
+		distrust_survived_level(fencing, job->target, job->level);
+	job->end.ok = job->confirmed = false;
+	job->end.power = FENCE_READ_UNKNOWN;
+	(void)snprintf(job->end.text, sizeof job->end.text,
+		       "the devices report power off, but the node's kernel still answers");
+	return true;
 }
 
 /* ---- readings ---- */

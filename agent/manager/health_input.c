@@ -5,6 +5,7 @@
  */
 #include "agent/manager/request.h"
 
+#include "include/fence_agents.h"
 #include "include/resource_type.h"
 #include "agent/report/command.h"
 #include "lib/util/clock.h"
@@ -169,6 +170,29 @@ static void collect_remote_view(const struct request_context *req)
 		facts->elsewhere = 0;
 }
 
+static const struct fence_device_config *find_blind_device(const struct config *config, uint8_t n)
+{
+	const struct fence_device_config *device = NULL;
+
+	for (uint8_t l = 0; l < config->nodes[n].n_fence_levels; l++) {
+		device = fence_level_blind_device(config, n, l);
+		if (!device)
+			break;
+	}
+	return device;
+}
+
+static const char *find_device_error(const struct request_context *req, uint8_t n)
+{
+	for (size_t i = 0; i < req->shm->n_devices; i++) {
+		const struct fence_device *device = &req->shm->devices[i];
+
+		if (device->target == n && device->state == FENCE_DEVICE_ERROR && device->text[0])
+			return device->text;
+	}
+	return NULL;
+}
+
 static void collect_fencing_health(const struct request_context *req, uint8_t n)
 {
 	struct health_node *fact = &req->health->nodes[n];
@@ -181,6 +205,8 @@ static void collect_fencing_health(const struct request_context *req, uint8_t n)
 	fact->fence_survived = fence_is_recorded_off(req, n, &info);
 	fact->fence_fault = *summary->fault ? summary->fault : NULL;
 	fact->fence_on_failure = *summary->on_failure ? summary->on_failure : NULL;
+	fact->fence_error = find_device_error(req, n);
+	fact->fence_blind = find_blind_device(req->config, n);
 	fact->fence_race = *summary->race ? summary->race : NULL;
 	fact->fence_state = info.state;
 	fact->fence_executor = info.executor;

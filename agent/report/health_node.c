@@ -2,6 +2,7 @@
 /* Health checks for nodes: quorum, missing nodes and their causes, and links. */
 #include "agent/report/health.h"
 
+#include "include/fence_agents.h"
 #include "lib/util/parse.h"
 
 /* ---- the quorum disk ---- */
@@ -185,9 +186,9 @@ static void check_fence_devices(const struct health_input *input, const struct h
 			   n->name, n->name);
 	else if (n->fence_check == FENCE_CHECK_ERROR)
 		health_add(report, PROBLEM_FENCING_UNAVAILABLE, n->name,
-			   "no fencing device of node %s responds\n"
+			   "no fencing device of node %s responds%s%.200s\n"
 			   "Check: holdfast fence status %s",
-			   n->name, n->name);
+			   n->name, n->fence_error ? ": " : "", n->fence_error ?: "", n->name);
 	else if (n->fence_check == FENCE_CHECK_DEGRADED)
 		health_add(report, PROBLEM_FENCING_FAULT, n->name,
 			   "fencing of node %s is degraded: its first device is unreachable from "
@@ -195,11 +196,26 @@ static void check_fence_devices(const struct health_input *input, const struct h
 			   n->name, n->name);
 }
 
+static void check_stopped_node_is_confirmed(const struct health_input *input,
+					    const struct health_node *n,
+					    struct health_report *report)
+{
+	if (n->fence_blind && n->hosts && n->member && input->takeover_fence)
+		health_add(report, PROBLEM_NO_FENCE_DEVICE, n->name,
+			   "if node %s is switched off, its groups stay down until you run "
+			   "'holdfast fence confirm %s': %.100s also reads off for a machine that "
+			   "may still run\n%s",
+			   n->name, n->name, n->fence_blind->agent,
+			   fence_agent_find(n->fence_blind)->advice
+				   ?: "Add a fencing level with another agent");
+}
+
 void health_check_fencing(const struct health_input *input, struct health_report *report)
 {
 	for (uint8_t n = 0; n < input->n_nodes; n++) {
 		health_check_fence_operation(input, &input->nodes[n], report);
 		check_fence_devices(input, &input->nodes[n], report);
+		check_stopped_node_is_confirmed(input, &input->nodes[n], report);
 	}
 }
 

@@ -4,6 +4,7 @@
  * one virtual clock.
  */
 #include "cli/simulate/simulate.h"
+#include "include/fence_agents.h"
 #include "cli/tool/tools.h"
 
 #include <errno.h>
@@ -289,6 +290,29 @@ static void simulate_state_write(struct simulator *sim, uint8_t node)
 }
 
 /*
+ * A fence device works unless its last check has failed, or its agent cannot confirm a node that is
+ * already off (X26). A node that is powered on again does not rejoin.
+ */
+static void simulate_fence_operation(struct simulator *sim, uint8_t node,
+				     const struct core_action *a)
+{
+	struct core_event done = {.type = CORE_EVENT_FENCE_DONE,
+				  .fence_done = {a->fence.operation, RESOURCE_RESULT_OK, NULL}};
+	bool off = a->fence.command == FENCE_COMMAND_OFF;
+
+	if (a->fence.command == FENCE_COMMAND_ON_IF_OFF)
+		return;
+	if (off && node_mask_has(sim->scenario->down, a->fence.target) &&
+	    fence_level_blind_device(sim->config, a->fence.target, a->fence.level)) {
+		done.fence_done.result = RESOURCE_RESULT_FAILED;
+		done.fence_done.text = "the agent cannot confirm a machine that is already off; "
+				       "use 'holdfast fence confirm'";
+	}
+	schedule_event(sim, node, &done, sim->scenario->times.fence_us)->target =
+		off ? a->fence.target : (uint8_t)NODE_NONE;
+}
+
+/*
  * Simulates one action requested by a node's state machine. Returns false if the action takes the
  * node down; the caller then drops its remaining actions.
  */
@@ -332,19 +356,8 @@ static bool execute_core_action(struct simulator *sim, uint8_t node, const struc
 		    a->power.action == FINAL_PANIC)
 			return false;
 		break;
-	/*
-	 * A fence device works unless its last check has failed. A node that is powered on again
-	 * does not rejoin.
-	 */
 	case CORE_ACTION_FENCE:
-		if (a->fence.command == FENCE_COMMAND_ON_IF_OFF)
-			break;
-		done = (struct core_event){
-			.type = CORE_EVENT_FENCE_DONE,
-			.fence_done = {a->fence.operation, RESOURCE_RESULT_OK, NULL}};
-		schedule_event(sim, node, &done, times->fence_us)->target =
-			a->fence.command == FENCE_COMMAND_OFF ? a->fence.target
-							      : (uint8_t)NODE_NONE;
+		simulate_fence_operation(sim, node, a);
 		break;
 	case CORE_ACTION_PROBE_ADDRESS:
 		simulate_address_probe(sim, node, a);

@@ -41,10 +41,11 @@ static void check_meaning_of_off(const struct fence_device_config *device,
 		config_warning(
 			report, CONFIG_DEVICE, device,
 			"known fault of agent %s (fence-agents %s): it %s. If a node %s, its "
-			"groups stay down until it returns or you run 'holdfast fence confirm'",
+			"groups stay down until it returns or you run 'holdfast fence confirm'%s%s",
 			device->agent, known->version, known->behaviour,
 			config_fence_agent_is(device, "fence_vmware_rest") ? "is suspended"
-									   : "already reads off");
+									   : "already reads off",
+			known->advice ? ". " : "", known->advice ? known->advice : "");
 	if (fence_switch_is_set(device, "missing_as_off"))
 		config_warning(
 			report, CONFIG_DEVICE, device,

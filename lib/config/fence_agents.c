@@ -29,11 +29,11 @@ const struct fence_known_agent fence_known_agents[] = {
 	 FENCE_OFF_POWER, DEBIAN_12, "reads the power state from the management controller", NULL},
 	{"fence_ibmblade, fence_ilo_moonshot, fence_intelmodular, fence_hds_cb", FENCE_OFF_POWER,
 	 DEBIAN_12, "reads the power state from the enclosure", NULL},
-	{"fence_bladecenter, fence_cisco_ucs, fence_hpblade", FENCE_OFF_POWER, DEBIAN_12,
+	{"fence_bladecenter, fence_hpblade", FENCE_OFF_POWER, DEBIAN_12,
 	 "reads the power state from the enclosure; with missing_as_off, a blade that is not "
 	 "found reads off",
 	 NULL},
-	{"fence_apc, fence_apc_snmp, fence_cdu, fence_cyberpower_ssh, fence_eaton_snmp, "
+	{"fence_apc, fence_apc_snmp, fence_cdu, fence_eaton_snmp, "
 	 "fence_emerson, fence_eps, fence_ipdu, fence_lindypdu, fence_netio, fence_powerman, "
 	 "fence_raritan, fence_raritan_px3, fence_tripplite_snmp, fence_wti",
 	 FENCE_OFF_POWER, DEBIAN_12, "reads the state of a PDU outlet", NULL},
@@ -57,11 +57,12 @@ const struct fence_known_agent fence_known_agents[] = {
 	{"fence_virsh", FENCE_OFF_AMBIGUOUS, DEBIAN_12,
 	 "reads off for a guest that is suspended, saved or shutting down, or has migrated to "
 	 "another host",
-	 NULL},
+	 "Use fence_holdfast_libvirt"},
 	{"fence_virt, fence_xvm", FENCE_OFF_AMBIGUOUS, DEBIAN_12,
 	 "reads off for a guest that is saved or not found", NULL},
 	{"fence_pve", FENCE_OFF_AMBIGUOUS, DEBIAN_12,
-	 "reads off for the status stopped, which a guest that is suspended to disk has too", NULL},
+	 "reads off for the status stopped, which a guest that is suspended to disk has too",
+	 "Use fence_holdfast_proxmox"},
 	{"fence_vmware_rest, fence_vmware, fence_vmware_soap, fence_vmware_vcloud",
 	 FENCE_OFF_AMBIGUOUS, DEBIAN_12, "reads off for a suspended guest", NULL},
 	{"fence_vbox", FENCE_OFF_AMBIGUOUS, DEBIAN_12, "reads off for a saved guest", NULL},
@@ -78,6 +79,10 @@ const struct fence_known_agent fence_known_agents[] = {
 	{"fence_amt", FENCE_OFF_AMBIGUOUS, DEBIAN_12, "reads off for every sleep state", NULL},
 	{"fence_ironic", FENCE_OFF_AMBIGUOUS, DEBIAN_12,
 	 "reads the state that Ironic has recorded, and not the machine", NULL},
+	{"fence_cisco_ucs", FENCE_OFF_AMBIGUOUS, DEBIAN_12,
+	 "reads off for every power state other than on, such as unknown or degraded", NULL},
+	{"fence_cyberpower_ssh", FENCE_OFF_AMBIGUOUS, DEBIAN_12,
+	 "reads the state of another outlet on a PDU with more than nine outlets", NULL},
 
 	{"fence_scsi, fence_mpath", FENCE_OFF_STORAGE, DEBIAN_12,
 	 "removes the reservation key of the node",
@@ -137,6 +142,22 @@ bool fence_agent_off_means(const struct fence_device_config *device, enum fence_
 	const struct fence_known_agent *known = fence_agent_find(device);
 
 	return known && known->off == off;
+}
+
+const struct fence_device_config *fence_level_blind_device(const struct config *config,
+							   uint8_t node, uint8_t level)
+{
+	const struct fence_level_config *l = &config->nodes[node].fence[level];
+
+	for (uint8_t i = 0; i < l->n_devices; i++) {
+		const struct fence_device_config *device =
+			&config->fencing.devices[l->devices[i].device];
+
+		if (fence_agent_off_means(device, FENCE_OFF_AMBIGUOUS) &&
+		    !config_fence_agent_is(device, "fence_vmware_rest"))
+			return device;
+	}
+	return NULL;
 }
 
 bool fence_agent_is_rejected(const struct fence_device_config *device,

@@ -226,3 +226,47 @@ def test_swapped_outlets_and_cold_start(use_cluster):
     c.wait_owner(['n1', 'n3'])
     check('power 0' in c.bmc['n2'].orders(), 'n2 was not fenced by its second level')
     check(len(c.power_cuts('n3')) == 1, f'the failed level was used again: {c.power_log("n3")}')
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('nodes, fault', [(2, 'freeze'), (3, 'freeze'), (2, 'kill_agent')])
+def test_off_is_refused_while_the_kernel_answers(use_cluster, nodes, fault):
+    """Case env-3: between two checks, the BMC begins to read "off", and the daemon fails (X29).
+
+    Two nodes only read the BMC during the fence delay, whereas three nodes command it off.
+    """
+    c = use_cluster(PoweredCluster(nodes, extra='stall_timeout = "1s";').up())
+    owner = c.wait_stable()
+    others = [n for n in c.names if n != owner]
+    wait_verification(c, owner, 'seen-on')
+    peers.write(f'{c.bmc[owner].dir}/power', '0\n')
+    c.bmc[owner].set_behaviour('lie')
+    getattr(c, fault)(owner)
+    wait_verification(c, owner, 'test-failed', others)
+    wait_verdict(c, others[0], f'node {owner} kept running')
+    for n in others:
+        check(not c.events(n, 'fence-confirmed') and not c.has_address(n), f'{n} took over')
+
+
+@pytest.mark.slow
+def test_agent_that_cannot_confirm_a_stopped_guest_is_announced(use_cluster):
+    """Case env-1. The agent has the name of fence_virsh, but works through the test's BMC."""
+    c = PoweredCluster()
+    c.program(f'{c.dir}/fence_virsh', f'#!/bin/sh\nexec {BUILD}/bin/fence_holdfast_ipmi "$@"\n')
+    for n in c.names:
+        c.devices[f'bmc-{n}'] = c.ipmi(n).replace(
+            f'{BUILD}/bin/fence_holdfast_ipmi', f'{c.dir}/fence_virsh'
+        )
+    use_cluster(c.up())
+    owner = c.wait('an owner', c.address_owners)[0]
+    standby = other_node(c, owner)
+    wait_verification(c, owner, 'seen-on')
+    verdict = wait_verdict(c, standby, f'if node {owner} is switched off')
+    check('Use fence_holdfast_libvirt' in json.dumps(verdict), f'{verdict}')
+    predicted = c.cli(standby, 'simulate', '--down', owner, check=False).stdout
+    check('fence confirm' in predicted and 'until an administrator acts' in predicted, predicted)
+
+    # Case env-4: the status quotes the error of an agent.
+    c.bmc[owner].set_behaviour('broken')
+    c.cli(standby, 'fence', 'test', check=False)
+    wait_verdict(c, standby, 'refused to report its power state')
