@@ -177,6 +177,20 @@ static uint8_t get_assigned_member(const struct tcp_client *t, uint16_t group, h
 								      : NODE_NONE;
 }
 
+/* `first` is the index of the first resource of a group. */
+static uint8_t count_online_resources(const struct tcp_client *t, uint16_t first)
+{
+	const struct config *config = t->ctx->config;
+	uint16_t group = config->resources[first].group;
+	uint8_t n = 0;
+
+	for (uint16_t i = first;
+	     i < config->n_resources && config->resources[i].group == group && n < UINT8_MAX; i++)
+		if (core_get_resource_state(t->ctx->core, i, t->ctx->self) == RESOURCE_ONLINE)
+			n++;
+	return n;
+}
+
 static void update_field(struct tcp_client *t, void *field, const void *value, size_t size)
 {
 	t->unsent |= memcmp(field, value, size) != 0;
@@ -187,12 +201,14 @@ static void update_addresses(struct tcp_client *t, ha_time now)
 {
 	const struct config *config = t->ctx->config;
 	struct tcp_address a = {0};
-	uint16_t n = 0, group = UINT16_MAX;
+	uint16_t n = 0, first = 0, group = UINT16_MAX;
 	bool list_forwarded = true;
 
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
 
+		if (resource->group != config->resources[first].group)
+			first = i;
 		/* conntrackd preserves the forwarded connections of the whole node (TC7). */
 		list_forwarded &= strcmp(resource->type->name, "connections") != 0;
 		if (!is_watched(resource))
@@ -200,6 +216,7 @@ static void update_addresses(struct tcp_client *t, ha_time now)
 		if (resource->group != group) {
 			group = resource->group;
 			a.backups = choose_backups(t, &config->groups[group]);
+			a.n_online = count_online_resources(t, first);
 			a.owner = get_assigned_member(t, group, now);
 		}
 		a.ip = get_ip(resource);

@@ -28,6 +28,9 @@ struct tcp_watched_address {
 	unsigned int interface;
 	ha_time tickle_from;
 	uint32_t unreported; /* resets or first tickles that the daemon has not been told of */
+	/* The UDP flows in connection tracking (TC9). */
+	bool flows_outdated; /* All flows may stem from an earlier time with this address. */
+	uint8_t sweeps_left; /* how often the flows without a reply are still to be deleted */
 };
 
 /* The stream on which this node sends its list to a peer. */
@@ -74,7 +77,7 @@ struct tcp_helper {
 	struct tcp_list stale;
 	ha_time scan_at, scanned_at;
 	struct tcp_counters counters; /* at the last scan of the sockets */
-	ha_time tickle_at;
+	ha_time tickle_at, sweep_at;
 	size_t tickle_position; /* where the current pass through `stale` continues */
 	struct varlink_listener listener;
 	int accepted_fd; /* a stream whose first byte has not arrived, or -1 */
@@ -109,11 +112,21 @@ void tcp_report_problem(struct tcp_helper *h, enum tcp_problem problem, const ch
  * unless it is NULL.
  */
 void tcp_scan(struct tcp_helper *h, bool forced, void (*on_reset)(struct tcp_helper *));
+/* Aborts the sockets of this node that are the clients of stale connections (TC5). */
+void tcp_abort_local_clients(struct tcp_helper *h);
 
 /* ---- tickle.c ---- */
 
 /* Sends a bounded number of the tickles that are due, and sets `tickle_at`. */
 void tcp_send_due_tickles(struct tcp_helper *h, ha_time now);
+
+/* ---- udp.c ---- */
+
+/* Schedules the sweeps that a change of an address's settings from `old` needs (TC9). */
+void tcp_schedule_udp_sweeps(struct tcp_helper *h, struct tcp_watched_address *a,
+			     const struct tcp_address *old);
+/* Deletes the tracked UDP flows that would keep clients from the service, and sets `sweep_at`. */
+void tcp_sweep_udp_flows(struct tcp_helper *h, ha_time now);
 
 /* ---- share.c ---- */
 

@@ -40,7 +40,8 @@ struct netlink_request {
 
 static int read_netlink_replies(int fd, const struct netlink_request *request)
 {
-	static _Alignas(struct nlmsghdr) uint8_t buffer[NETLINK_BUFFER_BYTES];
+	/* Not static, because `on_message` may send another request. */
+	_Alignas(struct nlmsghdr) uint8_t buffer[NETLINK_BUFFER_BYTES];
 
 	for (;;) {
 		ssize_t left = recv(fd, buffer, sizeof buffer, 0);
@@ -267,6 +268,62 @@ int tcp_kernel_list_forwarded(void (*fn)(const struct tcp_connection *, void *),
 					 .on_message = on_tracking_message,
 					 .on_connection = fn,
 					 .userdata = userdata});
+}
+
+struct flow_deletion {
+	bool (*filter)(const struct udp_flow *, const void *);
+	const void *userdata;
+	int error;
+};
+
+static void on_flow_message(struct bytes message, const struct netlink_request *request)
+{
+	static int fd = -1; /* The socket of the dump is busy. */
+	struct flow_deletion *deletion = request->userdata;
+	struct bytes all, tuple;
+	struct udp_flow flow;
+	uint8_t protocol;
+	uint32_t status;
+	int r;
+
+	if (message.size < sizeof(struct nfgenmsg))
+		return;
+	all = (struct bytes){message.data + sizeof(struct nfgenmsg),
+			     message.size - sizeof(struct nfgenmsg)};
+	tuple = find_attribute(all, CTA_TUPLE_ORIG);
+	if (!read_attribute(find_attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_NUM, &protocol,
+			    sizeof protocol) ||
+	    protocol != IPPROTO_UDP || !read_attribute(all, CTA_STATUS, &status, sizeof status) ||
+	    !read_tracked_address(find_attribute(tuple, CTA_TUPLE_IP), CTA_IP_V4_DST, CTA_IP_V6_DST,
+				  &flow.destination))
+		return;
+	flow.forwarded = ntohl(status) & IPS_DST_NAT;
+	flow.replied = ntohl(status) & IPS_SEEN_REPLY;
+	if (!deletion->filter(&flow, deletion->userdata))
+		return;
+	/* The dumped entry identifies itself by its tuple, zone and ID. */
+	r = call_netlink(&fd, &(struct netlink_request){.protocol = NETLINK_NETFILTER,
+							.type = NFNL_SUBSYS_CTNETLINK << 8 |
+								IPCTNL_MSG_CT_DELETE,
+							.payload = message});
+	if (r < 0 && r != -ENOENT)
+		deletion->error = r;
+}
+
+int tcp_kernel_delete_udp_flows(bool (*filter)(const struct udp_flow *, const void *),
+				const void *userdata)
+{
+	static int fd = -1;
+	const struct nfgenmsg header = {.nfgen_family = AF_UNSPEC, .version = NFNETLINK_V0};
+	struct flow_deletion deletion = {filter, userdata, 0};
+	int r = call_netlink(&fd, &(struct netlink_request){
+					  .protocol = NETLINK_NETFILTER,
+					  .type = NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET,
+					  .payload = {(const void *)&header, sizeof header},
+					  .on_message = on_flow_message,
+					  .userdata = &deletion});
+
+	return r < 0 ? r : deletion.error;
 }
 
 /* ---- addresses ---- */

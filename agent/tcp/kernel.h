@@ -45,6 +45,15 @@ bool tcp_kernel_tracks_connections(void);
 _must_check_ int tcp_kernel_list_forwarded(void (*fn)(const struct tcp_connection *, void *),
 					   void *userdata);
 
+struct udp_flow {
+	struct in6_addr destination; /* of the first packet, before NAT */
+	bool forwarded;		     /* Netfilter translates the destination. */
+	bool replied;
+};
+/* Deletes each UDP flow that `filter` accepts from connection tracking. */
+_must_check_ int tcp_kernel_delete_udp_flows(bool (*filter)(const struct udp_flow *, const void *),
+					     const void *userdata);
+
 struct tcp_placement {
 	unsigned int copies; /* the number of interfaces that have the address */
 	unsigned int interface;

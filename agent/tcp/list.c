@@ -111,6 +111,12 @@ static void truncate_list(struct tcp_list *list, size_t n)
 		tcp_list_clear(list);
 }
 
+bool tcp_list_contains(const struct tcp_list *list, const struct tcp_connection *connection)
+{
+	return list->n &&
+	       bsearch(connection, list->item, list->n, sizeof *list->item, compare_connections);
+}
+
 void tcp_list_subtract(struct tcp_list *list, const struct tcp_list *other)
 {
 	size_t kept = 0, position = 0;

@@ -51,6 +51,7 @@ void tcp_list_merge(struct tcp_list *list, const struct tcp_list *from, tcp_filt
 /* Appends the items of `from` that are not in `except` to the empty list `ret`. */
 void tcp_list_difference(struct tcp_list *ret, const struct tcp_list *from,
 			 const struct tcp_list *except);
+bool tcp_list_contains(const struct tcp_list *list, const struct tcp_connection *connection);
 void tcp_list_subtract(struct tcp_list *list, const struct tcp_list *other);
 void tcp_list_remove_if(struct tcp_list *list, tcp_filter_fn *filter, const void *userdata);
 

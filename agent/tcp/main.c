@@ -60,6 +60,8 @@ static int replace_settings(struct tcp_helper *h, struct tcp_settings *next, boo
 			list[i] = *old;
 		*ret_changed |= list[i].settings.state != next->address[i].state;
 		update_address(&list[i], &next->address[i]);
+		tcp_schedule_udp_sweeps(h, &list[i],
+					old ? &old->settings : &(struct tcp_address){0});
 	}
 	free(h->address);
 	h->address = list;
@@ -202,7 +204,7 @@ static int run_iteration(struct tcp_helper *h)
 	struct pollfd p[1 + TCP_SHARE_POLL_COUNT] = {{h->daemon_fd, POLLIN, 0}};
 	ha_time next = tcp_share_prepare_poll(h, p + 1), now;
 
-	next = ha_time_min(next, ha_time_min(h->scan_at, h->tickle_at));
+	next = ha_time_min(ha_time_min(next, h->sweep_at), ha_time_min(h->scan_at, h->tickle_at));
 	if (poll(p, sizeof p / sizeof *p, ha_time_poll_timeout_ms(next, clock_boottime())) < 0)
 		return errno == EINTR ? 0 : -errno;
 	if (p[0].revents) /* The daemon may be waiting, and an address may have gone. */
@@ -211,6 +213,8 @@ static int run_iteration(struct tcp_helper *h)
 	now = clock_boottime();
 	if (ha_time_reached(h->tickle_at, now))
 		tcp_send_due_tickles(h, now);
+	if (ha_time_reached(h->sweep_at, now))
+		tcp_sweep_udp_flows(h, now);
 	if (ha_time_reached(h->scan_at, now))
 		tcp_scan(h, false, NULL);
 	return 0;
@@ -242,7 +246,7 @@ int main(int argc, char **)
 	}
 	h.daemon_fd = STDIN_FILENO;
 	h.listener.fd = h.accepted_fd = -1;
-	h.scan_at = h.tickle_at = HA_TIME_NEVER;
+	h.scan_at = h.tickle_at = h.sweep_at = HA_TIME_NEVER;
 	for (size_t n = 0; n < NODES_MAX; n++)
 		h.in[n].fd = -1;
 	r = drop_privileges();

@@ -248,3 +248,55 @@ void tcp_scan(struct tcp_helper *h, bool forced, void (*on_reset)(struct tcp_hel
 	tcp_list_clear(&scan.found);
 	free(scan.doomed);
 }
+
+/* ---- clients on this node ---- */
+
+static bool has_local_client(const struct tcp_helper *h)
+{
+	struct ifaddrs *interfaces;
+	bool found = false;
+
+	if (h->stale.n == 0 || getifaddrs(&interfaces) < 0)
+		return false;
+	for (size_t i = 0; !found && i < h->stale.n; i++)
+		found = tcp_is_held_here(&h->stale.item[i], h) &&
+			tcp_kernel_locate_address(interfaces, &h->stale.item[i].remote).copies;
+	freeifaddrs(interfaces);
+	return found;
+}
+
+static bool is_stale_client(const struct tcp_helper *h, const struct tcp_socket *s)
+{
+	const struct tcp_connection *c = &s->connection;
+	const struct tcp_connection server = {.local = c->remote,
+					      .local_port = c->remote_port,
+					      .remote = c->local,
+					      .remote_port = c->local_port};
+
+	return tcp_is_held_here(&server, h) && tcp_list_contains(&h->stale, &server) &&
+	       !tcp_list_contains(&h->live, &server);
+}
+
+static void on_client_socket(const struct tcp_socket *s, void *userdata)
+{
+	struct scan *scan = userdata;
+
+	if (is_stale_client(scan->helper, s))
+		doom_socket(scan, s);
+}
+
+void tcp_abort_local_clients(struct tcp_helper *h)
+{
+	struct scan scan = {.helper = h};
+
+	if (has_local_client(h) &&
+	    tcp_kernel_list_sockets(STATE(ESTABLISHED) | STATE(FIN_WAIT2), on_client_socket,
+				    &scan) >= 0 &&
+	    scan.n_doomed) {
+		tcp_scan(h, true, NULL); /* A client may have reconnected from the same port. */
+		for (size_t i = 0; i < scan.n_doomed; i++)
+			if (is_stale_client(h, &scan.doomed[i]))
+				(void)!tcp_kernel_abort_socket(&scan.doomed[i]);
+	}
+	free(scan.doomed);
+}

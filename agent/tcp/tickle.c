@@ -92,6 +92,7 @@ void tcp_send_due_tickles(struct tcp_helper *h, ha_time now)
 	if (h->tickle_position < h->stale.n)
 		return;
 	h->tickle_position = 0;
+	tcp_abort_local_clients(h);
 	tcp_report_counts(h, TCP_ADDRESS_HELD, TCP_REPORT_TICKLED);
 	tcp_list_remove_if(&h->stale, is_finished, h);
 	h->tickle_at = ha_time_max(h->tickle_at, get_earliest_due_time(h, now));

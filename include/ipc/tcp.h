@@ -39,7 +39,7 @@ struct tcp_address {
 	uint8_t owner;	    /* The member to which the group is assigned, or NODE_NONE. */
 	/* With TCP_ADDRESS_RESETTING: the address moves to another node, rather than stops. */
 	bool moving;
-	uint8_t padding;
+	uint8_t n_online; /* The resources of its group that are online here, at most 255. */
 };
 
 /* The daemon sends its complete state whenever any part of it changes. */

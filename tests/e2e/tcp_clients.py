@@ -26,10 +26,10 @@ def allow_many_files():
 class TcpCluster(Cluster):
     """Every node listens all the time and never accepts, so only Holdfast can end a connection."""
 
-    def __init__(self, keys='', more_resources='', **kw):
+    def __init__(self, keys='', more_resources='', group_keys='', **kw):
         super().__init__(**kw)
         self.sockets = []
-        self.groups = f'''( {{ name = "web"; resources = (
+        self.groups = f'''( {{ name = "web"; {group_keys} resources = (
   {{ type = "fip"; name = "v4"; address = "{VIP}/24"; check = "0"; {keys} }},
   {{ type = "fip"; name = "v6"; address = "{VIP6}/64"; check = "0"; {keys} }}
   {more_resources} ); }} )'''

@@ -2,10 +2,12 @@
 """Tests that clients which wait for data are told when a floating IP moves (docs/design/tcp.md)."""
 import contextlib
 import os
+import select
 import signal
 import socket
 import threading
 import time
+from itertools import permutations
 
 import pytest
 
@@ -15,7 +17,7 @@ from tcp_clients import IPV4_PORT, TARGETS, TcpCluster, ended
 pytestmark = pytest.mark.netns
 slow = pytest.mark.slow
 
-NFS_PORT = 2049
+NFS_PORT, UDP_PORT = 2049, 7002
 RECORD_BYTES = 37
 MANY = TARGETS * 20  # The list of these connections is larger than a TLS handshake.
 QUIET_S = 2  # long enough for two scans, or for three tickles
@@ -301,6 +303,94 @@ def test_reconnect_from_same_port(use_cluster):
     check(VIP not in sources, 'a connection from the floating IP is tracked')
     clients[0].close()
     check_still_open(c.connect([TARGETS[0]], source=source))
+
+
+@slow
+def test_clients_on_the_nodes_are_reset(use_cluster):
+    """Case env-10. One of the clients runs on the node that takes over."""
+    c, owner = start(use_cluster)
+    others = [n for n in c.names if n != owner]
+    helper = c.helper_pid(owner)
+    os.kill(helper, signal.SIGSTOP)
+    clients = [s for n in others for s in c.connect(MANY, n)]
+    os.kill(helper, signal.SIGCONT)
+    wait_shared(c, owner, clients)
+    c.power_off(owner)
+    wait_ended(c, clients)
+    check_still_open(c.connect(client=c.wait_owner(others)))
+
+
+class UdpEcho:
+    """A server in each node's container, and a client that keeps its source port."""
+
+    def __init__(self, c, address):
+        self.target, self.servers, self.number = (address, UDP_PORT + (':' in address)), [], 0
+        family = socket.AF_INET6 if ':' in address else socket.AF_INET
+        for name in [f'{n}box' for n in c.names] + ['c']:
+            with c.inside(name):
+                self.client = socket.socket(family, socket.SOCK_DGRAM)
+            c.sockets.append(self.client)
+            if name != 'c':
+                self.client.bind(('', self.target[1]))
+                self.servers.append(self.client)
+
+    def answers(self):
+        self.number += 1
+        self.client.sendto(b'%d' % self.number, self.target)
+        while ready := select.select([self.client, *self.servers], [], [], 0.1)[0]:
+            data, sender = ready[0].recvfrom(100)
+            if ready[0] is not self.client:
+                ready[0].sendto(data, sender)
+            elif int(data) == self.number:
+                return True
+        return False
+
+
+def publish_udp_port(c, node, host):
+    """Gives the node's container a new address, and forwards UDP to it as a runtime would."""
+    c.ip(
+        f'{node}box',
+        'addr flush dev eth0 scope global',
+        f'addr add 10.81.0.{host}/24 dev eth0',
+        f'addr add fd81::{host}/64 dev eth0 nodad',
+        'route replace default via 10.81.0.1',
+    )
+    rules = f'''table inet nat {{ chain c {{ type nat hook prerouting priority dstnat;
+ip daddr {VIP} meta l4proto udp dnat ip to 10.81.0.{host}
+ip6 daddr {VIP6} meta l4proto udp dnat ip6 to fd81::{host}; }}; }}'''
+    sh('ip', 'netns', 'exec', c.ns(node), 'nft', '-f', '-', input=rules)
+
+
+@slow
+def test_udp_flows_reach_a_container_that_starts_late(use_cluster, tmp_path):
+    """Case env-8. The NAT rule appears after the client's first datagram. When the group returns
+    to its first node, the container there has another address."""
+    ready = tmp_path / 'ready'
+    ready.touch()
+    c, first = start(
+        use_cluster,
+        more_resources=f''', {{ type = "exec"; name = "box"; depends = [ "v4", "v6" ];
+  start = [ "/bin/sh", "-c", "until [ -e {ready} ]; do sleep 0.1; done" ];
+  stop = [ "/bin/true" ]; }}''',
+        group_keys='accept_split_brain_risk = true;',
+    )
+    for n in c.names:
+        c.add_inner_host(n, f'{n}box', 81)
+        c.add_firewall(n, 'input')
+    flows = [UdpEcho(c, address) for address in (VIP, VIP6)]
+    publish_udp_port(c, first, 2)
+    c.wait('replies', lambda: all(flow.answers() for flow in flows))
+    for host, (old, new) in enumerate(permutations([first, other_node(c, first)]), 3):
+        ready.unlink()
+        c.run_in(old, 'nft', 'delete table inet nat')
+        c.cli(old, 'group', 'move', 'web', new, '--no-wait')
+        c.wait_owner([new])
+        for _ in range(3):
+            check(not any(flow.answers() for flow in flows), 'a reply without a container')
+        publish_udp_port(c, new, host)
+        ready.touch()
+        c.wait('replies', lambda: all([flow.answers() for flow in flows]))
+        c.wait_group(new, 'web', current=[new])
 
 
 def forward_to_containers(c):
