@@ -65,6 +65,9 @@ struct net_route {
 	uint32_t table, metric, mtu, mark, mark_mask;
 };
 
+/* Each renewal is an address event, and ntpd rescans only after 2 s without such an event. */
+#define NET_RENEWAL_PAUSE_S 3
+
 struct net_fip_config {
 	int family; /* AF_INET or AF_INET6 */
 	union {
@@ -82,7 +85,10 @@ struct net_fip_config {
 	 * protects needs no lifetime (see net_guard_fn).
 	 */
 	uint32_t lifetime_s;
-	/* If not 0, a protected address gets this lifetime instead of none. */
+	/*
+	 * If not 0, a protected address gets this lifetime instead of none. It is renewed
+	 * NET_RENEWAL_PAUSE_S less often than `lifetime_s`, and must allow for that.
+	 */
 	uint32_t protected_lifetime_s;
 	/*
 	 * A routing daemon announces the address, which is on the loopback interface

@@ -15,7 +15,7 @@ uint32_t fip_routed_lifetime_s(const struct config *config, const struct net_fip
 	 */
 	const uint64_t us = config->timing.stall_timeout_us + 2 * config->timing.lease_us;
 
-	return fip->routed ? (uint32_t)(us / USEC_PER_SEC) + 2 : 0;
+	return fip->routed ? (uint32_t)(us / USEC_PER_SEC) + 2 + NET_RENEWAL_PAUSE_S : 0;
 }
 
 static void check_sessions(const struct resource_config *resource, struct config_report *report)

@@ -946,26 +946,31 @@ static bool is_guarded_by_lease_filter(const struct net *net, const struct fip *
 }
 
 /*
- * Resets the expiry time (valid_lft) of the address once a third of its lifetime has passed. A
- * failed renewal is retried on the next call.
+ * Resets the expiry time (valid_lft) of the address once a third of its lifetime has passed. For a
+ * protected address, only the protection is checked that often. Its renewals follow a longer period
+ * of the clock, so that those of all addresses coincide. A failed renewal is retried on the next
+ * call.
  */
 void fip_renew_lifetime(struct net *net, struct fip *f, ha_time now)
 {
 	uint64_t third_us = f->config.lifetime_s * USEC_PER_SEC / 3;
+	uint64_t period_us = third_us + NET_RENEWAL_PAUSE_S * USEC_PER_SEC;
+	bool new_period = now.us / period_us != f->renewed_at.us / period_us, guarded;
 	uint32_t lifetime_s;
 
 	if (f->state != FIP_HELD || !f->config.lifetime_s ||
-	    ha_time_since(now, f->renewed_at) < third_us ||
+	    (ha_time_since(now, f->renewed_at) < third_us && !new_period) ||
 	    !table_find_address(&net->table, f->address.link, &f->address.ip))
 		return; /* If the address is missing, reconcile_fip_address() restores it. */
-	lifetime_s = choose_lifetime_s(f, is_guarded_by_lease_filter(net, f));
-	if (!lifetime_s) {
+	guarded = is_guarded_by_lease_filter(net, f);
+	lifetime_s = choose_lifetime_s(f, guarded);
+	if (!lifetime_s || (guarded && lifetime_s == f->address.lifetime_s && !new_period)) {
 		f->renewed_at = now;
 		return;
 	}
 	f->address.lifetime_s = lifetime_s;
-	if (netlink_address_add(&net->netlink, &f->address, true) >= 0)
-		f->renewed_at = now;
+	f->renewed_at =
+		netlink_address_add(&net->netlink, &f->address, true) >= 0 ? now : HA_TIME_ZERO;
 }
 
 static ha_time fip_state_deadline(const struct fip *f)

@@ -141,7 +141,7 @@ struct fip {
 	ha_time announce_at;
 	ha_time probe_at;
 	ha_time check_end;
-	ha_time renewed_at;  /* When the address's lifetime in the kernel was last renewed. */
+	ha_time renewed_at;  /* When the address's lifetime was last renewed or checked. */
 	ha_time quiet_until; /* No conflict event is sent before this time. */
 	ha_time added_at;
 	/*

@@ -18,7 +18,7 @@ from pathlib import Path
 from guide import read_blocks
 from lib import PORT, Cluster, Watch, read_all_processes, require_dependency, sh
 
-ROUTER_CONF, BIRD_CONF, FRR_SETUP, FRR_CONF, GROUPS_CONF = (
+ROUTER_SYSCTL, ROUTER_CONF, BIRD_CONF, FRR_SETUP, FRR_CONF, GROUPS_CONF = (
     block.text for block in read_blocks('bgp.md')
 )
 ADDRESSES = re.findall(r'address = "(.*?)"', GROUPS_CONF)
@@ -95,6 +95,22 @@ class RoutedCluster(Cluster):
                 f'addr add fd00:{subnet}::1/64 dev br-{name} nodad',
             )
             self.make_host(name)
+        Path(self.dir, 'sysctl.conf').write_text(ROUTER_SYSCTL)
+        self.run_in(ROUTER, '/lib/systemd/systemd-sysctl', f'{self.dir}/sysctl.conf')
+
+    def add_local_client(self, node):
+        """Creates a client in the subnet of `node`, and returns its name."""
+        name, subnet = f'c{node}', self.number(node)
+        self.others.append(name)
+        sh('ip', 'netns', 'add', self.ns(name))
+        self.ip(
+            ROUTER,
+            f'link add to-{name} master br-{node} up type veth peer name eth0 '
+            f'netns {self.ns(name)}',
+        )
+        commands = (line.replace('10/', '20/') for line in self.address_commands(node, 0))
+        self.ip(name, 'link set eth0 up', *commands)
+        return name
 
     # ---- Routing daemons ----
     def for_node(self, text, node):

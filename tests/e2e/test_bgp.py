@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Routed floating IPs with real BIRD and FRR, configured as in 'bgp.md' (docs/design/bgp.md)."""
 import fcntl
+import itertools
 import re
 import signal
 import struct
@@ -21,6 +22,7 @@ UNSAFE_EDITS = {
     'bird': [('bfd on;', ''), ('restart off', 'restart on'), ('hold time 9;', '')],
     'frr': [
         ('bfd profile FAST', 'description x'),
+        ('1 bfd\n', '1 description x\n'),
         ('restart-disable', 'restart'),
         ('timers bgp 1 9', ''),
     ],
@@ -176,6 +178,46 @@ def test_dead_guard_is_replaced(start):
     wait_status(c, owner, 'healthy')
     c.freeze(owner)
     wait_guard_withdrew(c, owner)
+
+
+@slow
+def test_lifetimes_are_renewed_together_and_rarely(start):
+    """Case env-11: ntpd rescans the addresses only after 2 s without any change."""
+    c, owner = start()
+    monitor = ['timeout', '12', 'ip', '-timestamp', '-oneline', 'monitor', 'address']
+    output = c.run_in(owner, *monitor, check=False).stdout
+    stamps = re.findall(r'Timestamp: (.*) (\d+) usec', output)
+    times = [time.mktime(time.strptime(day)) + int(us) / 1e6 for day, us in stamps]
+    assert len(times) >= 4 and max(b - a for a, b in zip(times, times[1:])) > 3, output
+    assert len(times) <= 10, output
+
+
+@slow
+def test_clients_in_the_subnets_of_the_nodes(start):
+    """Case env-6: an ICMP redirect would tie such a client to the node in its subnet."""
+    c, owner = start()
+    clients = [c.add_local_client(n) for n in c.names]
+    for node in [*c.names, owner]:
+        if c.wait_owner() != node:
+            c.cli(node, 'group', 'move', 'web', node)
+        c.wait_served(node)
+        for client, address in itertools.product(clients, ADDRESSES):
+            c.run_in(client, 'ping', '-c3', '-i0.1', '-w20', address)
+
+
+@slow
+@both_daemons
+def test_reload_of_routing_daemon_keeps_sessions(start, daemon):
+    """Case env-7. The commands are those of ExecReload= in the packages' units."""
+    c, owner = start(daemon)
+    changes = c.count_route_changes()
+    for _ in range(2):
+        c.run_routing(
+            owner, 'birdc configure' if daemon == 'bird' else '/usr/lib/frr/frrinit.sh reload'
+        )
+        c.wait_sessions()
+    wait_status(c, owner, 'healthy')
+    assert c.count_route_changes() == changes and c.wait_owner() == owner
 
 
 @slow
