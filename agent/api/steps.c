@@ -71,8 +71,8 @@ static json_t *peers_to_json(const struct daemon_context *ctx, const json_t *nam
 			continue;
 		addresses = json_array();
 		for (uint8_t i = 0; i < node->n_links; i++) {
-			(void)address_format(&node->link[i], text);
-			(void)json_array_append_new(addresses, json_string(text));
+			if (*address_format(&node->link[i], text))
+				(void)json_array_append_new(addresses, json_string(text));
 		}
 		(void)json_array_append_new(
 			peers, json_pack("{s:s, s:o}", "name", node->name, "addresses", addresses));

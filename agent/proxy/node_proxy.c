@@ -93,6 +93,9 @@ static bool connect_to_node(struct relay *relay, const char *name)
 	for (uint8_t link = 0; link < s->n_links; link++) {
 		int r = -EACCES;
 
+		if (!s->node[s->self].link[link].ss_family ||
+		    !s->node[relay->slot->node].link[link].ss_family)
+			continue; /* A witness may lack a link. */
 		for (uint8_t i = 0; i < s->n_secrets && r == -EACCES; i++)
 			r = connect_via_link(relay, link, &s->secret[i]);
 		if (r >= 0)
@@ -511,6 +514,8 @@ static int open_listeners(struct node_proxy *channel)
 		struct proxy_port port = {.accepted = accept_node_connection,
 					  .address = s->node[s->self].link[i]};
 
+		if (!port.address.ss_family)
+			continue;
 		address_set_port(&port.address, s->port);
 		(void)snprintf(port.log_suffix, sizeof port.log_suffix, " (link %u)", i + 1U);
 		(void)snprintf(port.impact, sizeof port.impact,
@@ -537,7 +542,7 @@ static bool are_settings_valid(const struct proxy_settings *s)
 		for (uint8_t i = 0; ok && i < s->n_links; i++)
 			ok = s->node[n].link[i].ss_family == AF_INET ||
 			     s->node[n].link[i].ss_family == AF_INET6 ||
-			     (s->node[n].link[i].ss_family == AF_UNSPEC && n != s->self);
+			     s->node[n].link[i].ss_family == AF_UNSPEC;
 	}
 	return ok;
 }

@@ -40,6 +40,9 @@ struct new_node {
 	json_t *files;
 	struct machine self, machine;
 	struct varlink_client *client;
+	/* The machine is a witness, and `links` has its measured paths. */
+	bool is_measured;
+	struct witness_link links[LINKS_MAX];
 	/* The change of the configuration. Its `text` is NULL if none is needed. */
 	struct transaction txn;
 	char errmsg[SETUP_ERRMSG_SIZE];
@@ -178,11 +181,18 @@ static const char *find_link_address(struct new_node *s, uint8_t k)
 	const struct machine_address *local = NULL;
 	char text[INET6_ADDRSTRLEN] = "";
 
-	(void)address_format(&s->config->nodes[self < 0 ? 0 : self].link[k], text);
+	if (s->is_measured && *s->links[k].address)
+		return s->links[k].address;
+	if (!*address_format(&s->config->nodes[self < 0 ? 0 : self].link[k], text)) {
+		(void)set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
+				 "%s lacks link %u. Run this command on a node that has all links",
+				 s->self.name, k + 1U);
+		return NULL;
+	}
 	for (uint8_t i = 0; i < s->self.n_addresses; i++)
 		if (strcmp(s->self.address[i].text, text) == 0)
 			local = &s->self.address[i];
-	for (uint8_t i = 0; local && i < s->machine.n_addresses; i++)
+	for (uint8_t i = 0; local && !s->is_measured && i < s->machine.n_addresses; i++)
 		if (plan_is_same_network(local, &s->machine.address[i]))
 			return s->machine.address[i].text;
 	(void)set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
@@ -197,7 +207,7 @@ static int print_new_node_entry(struct new_node *s, FILE *out)
 {
 	confwrite_print(out, "{ name = \"%s\"; links = [", s->machine.name);
 	for (uint8_t k = 0; k < s->config->n_links; k++) {
-		const char *address = find_link_address(s, k);
+		const char *address = s->is_measured ? s->links[k].address : find_link_address(s, k);
 
 		if (!address)
 			return -ENOENT;
@@ -219,11 +229,15 @@ static int set_next_config(struct new_node *s, const char *next)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOENT,
 				  "cannot edit the node list in " SETUP_CONFIG);
 	r = config_load_text(SETUP_CONFIG, next, &config, report);
+	if (r < 0)
+		(void)set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
+				 "adding %s makes the configuration invalid: %s", s->machine.name,
+				 config_report_first_error(report, error));
+	else if (s->is_measured) /* A third node can change the default timers. */
+		r = witness_check_timing(config, s->links, s->machine.name, s->errmsg);
 	(void)config_free(config);
 	if (r < 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
-				  "adding %s makes the configuration invalid: %s", s->machine.name,
-				  config_report_first_error(report, error));
+		return r;
 	if (json_object_set_new(s->files, SETUP_CONFIG, json_string(next)) < 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");
 	s->txn.text = field_get_string(s->files, SETUP_CONFIG);
@@ -312,12 +326,29 @@ static int replace_node_in_config(struct new_node *s)
 	return set_next_config(s, next);
 }
 
+/* A witness needs only a route to each node, so its links are found by measurement. */
+static int measure_witness(struct new_node *s)
+{
+	int old = s->is_addition ? NODE_NONE : config_find_node(s->config, s->name);
+	const struct witness_survey survey = {s->config, &s->machine, s->client, (uint8_t)old};
+	char text[INET6_ADDRSTRLEN];
+
+	s->is_measured = s->is_addition && s->machine.witness;
+	for (uint8_t k = 0; !s->is_addition && k < s->config->n_links; k++)
+		s->is_measured |= s->config->nodes[old].witness &&
+				  *address_format(&s->config->nodes[old].link[k], text) &&
+				  !machine_has_address(&s->machine, text);
+	return s->is_measured ? witness_find_links(&survey, s->links, s->errmsg) : 0;
+}
+
 static int validate_new_machine(struct new_node *s, const struct join_connection *joiner)
 {
 	json_t *parameters =
 		json_pack("{s:s, s:b}", "cluster", s->config->cluster_name, "fence", 0);
 	int r = join_fetch_machine_info(joiner, parameters, &s->self, &s->machine, s->errmsg);
 
+	if (r >= 0)
+		r = measure_witness(s);
 	if (r < 0)
 		return r;
 	return s->is_addition ? add_node_to_config(s) : replace_node_in_config(s);

@@ -220,6 +220,39 @@ struct link_probe {
  */
 void network_probe_links(struct link_probe *probe, uint8_t n, uint64_t cookie);
 
+/* ---- The paths between a new witness and a running cluster ---- */
+
+struct config;
+struct varlink_client;
+
+struct witness_survey {
+	const struct config *config; /* of the running cluster */
+	const struct machine *machine;
+	struct varlink_client *client; /* the connection to `machine` */
+	uint8_t replaced;	       /* the witness whose links it takes over, or NODE_NONE */
+};
+
+/* The worst figures among the paths from the witness to the nodes. */
+struct witness_link {
+	char address[INET6_ADDRSTRLEN]; /* of the witness; empty if it lacks the link */
+	unsigned int loss_percent;	/* of round trips */
+	uint64_t round_trip_us;		/* 90th percentile */
+};
+
+/* Serves the request MeasurePath on the witness, which takes up to two seconds. */
+json_t *witness_measure_path(const json_t *parameters);
+/* Has the machine measure each link. Returns -errno with a message unless one link is usable. */
+_must_check_ int witness_find_links(const struct witness_survey *survey,
+				    struct witness_link ret[LINKS_MAX],
+				    char errmsg[SETUP_ERRMSG_SIZE]);
+/*
+ * Compares the links with the timers of `config`, which includes the witness `name`. Returns -ETIME
+ * with a message if all are too slow, and logs a warning if they lose too many packets.
+ */
+_must_check_ int witness_check_timing(const struct config *config,
+				      const struct witness_link links[LINKS_MAX], const char *name,
+				      char errmsg[SETUP_ERRMSG_SIZE]);
+
 /* ---- TLS in an unprivileged process ---- */
 
 int tunnel_main(void);

@@ -77,6 +77,11 @@ static json_t *handle_probe_links(struct joiner *, const json_t *parameters)
 	return json_pack("{s:o}", "heard", results);
 }
 
+static json_t *handle_measure_path(struct joiner *, const json_t *parameters)
+{
+	return witness_measure_path(parameters);
+}
+
 static json_t *run_requested_bmc_check(struct joiner *joiner, const json_t *parameters,
 				       bmc_step_fn *step)
 {
@@ -164,6 +169,7 @@ static const struct {
 	{SETUP_INTERFACE "Accept", handle_acceptance},
 	{SETUP_INTERFACE "Refuse", handle_rejection},
 	{SETUP_INTERFACE "DetectBmc", handle_detect_bmc},
+	{SETUP_INTERFACE "MeasurePath", handle_measure_path},
 };
 
 /* ---- Request loop ---- */

@@ -37,9 +37,11 @@ static void sockaddr_to_map_address(const struct sockaddr_storage *from, __u8 re
 static void write_peer_config(struct kernel_state *s, const struct hb_bpf_config *c, uint8_t n)
 {
 	struct kernel_peer *peer = &s->peer[n];
-	/* A removed node has no address. */
-	bool configured = n < c->n_nodes && n != c->self && c->address[n][0].ss_family;
+	bool configured = false;
 
+	/* A removed node has no address, and a witness may lack some. */
+	for (uint8_t k = 0; n < c->n_nodes && n != c->self && k < c->n_links; k++)
+		configured = configured || c->address[n][k].ss_family;
 	peer->configured = configured;
 	peer->votes = configured ? c->votes[n] : 0;
 	for (uint8_t k = 0; k < LINKS_MAX; k++) {

@@ -81,6 +81,11 @@ static int parse_link_address(const struct config_slot *slot, const char *text,
 	union config_address address;
 	int family = parse_host_address(text, &address, errmsg);
 
+	if (!*text) { /* A witness may lack a link. */
+		*link = (struct sockaddr_storage){.ss_family = AF_UNSPEC};
+		node->n_links++;
+		return 0;
+	}
 	if (hostname_is_valid(text))
 		return config_set_errmsg(
 			errmsg, "holdfastd does not resolve host names. To replace them "

@@ -428,13 +428,45 @@ static const struct node_config *find_duplicate_link(const struct config *config
 	return NULL;
 }
 
+/* Returns the node against which the links of all others are checked. */
+static const struct node_config *find_first_host(const struct config *config)
+{
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		if (!config->nodes[n].witness && !config->nodes[n].removed)
+			return &config->nodes[n];
+	return config_get_present_node(config, 0);
+}
+
+static bool share_a_link(const struct node_config *a, const struct node_config *b)
+{
+	for (uint8_t k = 0; k < a->n_links; k++)
+		if (a->link[k].ss_family && b->link[k].ss_family)
+			return true;
+	return false;
+}
+
+/* A witness may lack links, but a view needs a path between each two of its members (V1). */
+static void check_witness_links(const struct config *config, const struct node_config *node,
+				struct config_report *report)
+{
+	for (const struct node_config *other = config->nodes;
+	     other < config->nodes + config->n_nodes; other++)
+		if (other != node && other->n_links && !share_a_link(node, other)) {
+			config_error(report, CONFIG_NODE, node,
+				     "the witness has no link in common with node \"%s\". Give it "
+				     "an address on a link of that node",
+				     other->name);
+			return;
+		}
+}
+
 static void check_node_links(const struct config *config, const struct node_config *node,
 			     struct config_report *report)
 {
-	const struct node_config *first = config_get_present_node(config, 0);
+	const struct node_config *first = find_first_host(config);
 	char text[INET6_ADDRSTRLEN];
 
-	if (node->n_links != first->n_links)
+	if (node->witness ? node->n_links > first->n_links : node->n_links != first->n_links)
 		config_error(
 			report, CONFIG_NODE, node,
 			"the number of addresses in links (%u) differs from that of node \"%s\" "
@@ -444,14 +476,21 @@ static void check_node_links(const struct config *config, const struct node_conf
 		config_error(
 			report, CONFIG_NODE, node,
 			"the links setting has no address, so other nodes cannot reach this node");
+	else if (node->witness)
+		check_witness_links(config, node, report);
 	for (uint8_t k = 0; k < node->n_links; k++) {
 		const struct node_config *duplicate = find_duplicate_link(config, node, k);
 
+		if (!node->link[k].ss_family && !node->witness)
+			config_error(report, CONFIG_NODE, node,
+				     "link %u has no address. Only a witness may lack a link", k + 1U);
+		if (!node->link[k].ss_family)
+			continue;
 		if (duplicate)
 			config_error(report, CONFIG_NODE, node,
 				     "address %s in links is already used by node \"%s\"",
 				     config_format_link(&node->link[k], text), duplicate->name);
-		if (k < first->n_links && node->link[k].ss_family != first->link[k].ss_family)
+		if (first->link[k].ss_family && node->link[k].ss_family != first->link[k].ss_family)
 			config_error(report, CONFIG_NODE, node,
 				     "address %s of link %u is not in the same address family as "
 				     "that of node \"%s\". A link cannot mix IPv4 and IPv6 "

@@ -385,6 +385,15 @@ static void read_object(struct parser *parser, const struct object *object)
 		derive_monitor_defaults(parser, object);
 }
 
+/* A witness may list fewer links than the other nodes. */
+static uint8_t count_links(const struct config *config)
+{
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		if (!config->nodes[n].witness && !config->nodes[n].removed)
+			return config->nodes[n].n_links;
+	return config->n_nodes ? config->nodes[0].n_links : 0;
+}
+
 /* ---- entry point ---- */
 
 /*
@@ -406,7 +415,6 @@ static unsigned int parse_all_sections(struct parser *parser, const config_setti
 	const struct object file = {
 		.setting = root, .dest = parser->config, .label = "the configuration"};
 	struct config_report *report = parser->report;
-	const struct node_config *first;
 	size_t before = 0;
 	unsigned int good = 0;
 
@@ -418,8 +426,7 @@ static unsigned int parse_all_sections(struct parser *parser, const config_setti
 				config_key_find(CONFIG_FILE, NULL, parts[i].keys[k]));
 		while (parser->n_read < parser->n)
 			read_object(parser, &parser->objects[parser->n_read++]);
-		first = config_get_present_node(parser->config, 0);
-		parser->config->n_links = first ? first->n_links : 0;
+		parser->config->n_links = count_links(parser->config);
 		if (parts[i].check == CHECK_GROUPS && report->errors == before)
 			config_add_mount_dependencies(parser->config, report);
 		if (parts[i].check == CHECK_GROUPS && report->errors == before)

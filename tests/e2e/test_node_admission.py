@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """`node add` and `node replace` complete, or leave the cluster and the machine as they were."""
+import re
 import time
 
 import pytest
@@ -10,10 +11,10 @@ from test_guides import PAIR, PING, TRIO, WITNESSED, place, starts
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 
-def begin_join(c, invitation, node, host='10.0.0.1'):
+def begin_join(c, invitation, node, host='10.0.0.1', options=''):
     inviter = c.terminal('n1', f'holdfast node {invitation}')
     command, code = inviter.expect(r'(holdfast join \S+)\s.*?code: (\S+)\s').groups()
-    joiner = c.terminal(node, command.replace('10.0.0.1', host))
+    joiner = c.terminal(node, re.sub(r'\S+/', f'{host}/', command) + options)
     joiner.expect('(?i)code.*: ')
     joiner.child.sendline(code)
     return inviter, joiner

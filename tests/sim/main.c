@@ -36,6 +36,7 @@ static const char usage[] =
 	"  --clones         programs run on all nodes, and are promoted where their group is\n"
 	"  --isolated       the kernel ends what programs do with the lease; no watchdog does\n"
 	"  --parking        like --isolated, and most groups are parked instead of stopped\n"
+	"  --far-witness    witnesses have only one of the links, with delay and loss\n"
 	"  --reach          the links of clients come and go, and some stay away\n"
 	"  --offload        offload the heartbeats of idle daemons; combines with other options\n"
 	"  --regroup        votes, nodes and takeover change all the time\n"
@@ -121,6 +122,7 @@ enum {
 	OPTION_EVERY_STEP,
 	OPTION_ISOLATED,
 	OPTION_PARKING,
+	OPTION_FAR_WITNESS,
 	OPTION_CLONES,
 	OPTION_REACH,
 	OPTION_OFFLOAD,
@@ -159,6 +161,7 @@ static const struct option long_options[] = {
 	{"every-step", no_argument, NULL, OPTION_EVERY_STEP},
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
 	{"parking", no_argument, NULL, OPTION_PARKING},
+	{"far-witness", no_argument, NULL, OPTION_FAR_WITNESS},
 	{"clones", no_argument, NULL, OPTION_CLONES},
 	{"reach", no_argument, NULL, OPTION_REACH},
 	{"offload", no_argument, NULL, OPTION_OFFLOAD},
@@ -190,6 +193,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_CLONES	? &o->schedule.clones
 	       : option == OPTION_ISOLATED	? &o->schedule.isolated
 	       : option == OPTION_PARKING	? &o->schedule.parking
+	       : option == OPTION_FAR_WITNESS ? &o->schedule.far_witness
 	       : option == OPTION_REACH		? &o->schedule.client_links
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload
 	       : option == OPTION_LYING		? &o->schedule.miswired

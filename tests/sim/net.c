@@ -119,15 +119,16 @@ static void transmit_datagram(struct world *w, struct node *n, struct sim_datagr
 			      uint8_t to, uint8_t link)
 {
 	const struct schedule *s = w->s;
-	uint32_t loss = w->faults_over ? 0 : s->loss_permille + w->net.loss_permille;
+	const struct schedule_path path = schedule_get_path(s, n->id, to, link);
+	uint32_t loss = w->faults_over ? 0 : path.loss_permille + w->net.loss_permille;
 	uint32_t duplicate_permille = s->duplicate_permille + w->net.duplicate_permille;
 	unsigned int copies = duplicate_permille && rng_chance(&n->rng, duplicate_permille) ? 2 : 1;
 
-	if (w->net.cut[n->id][to][link] || w->net.cut_heartbeats[n->id][to][link] ||
+	if (!path.exists || w->net.cut[n->id][to][link] || w->net.cut_heartbeats[n->id][to][link] ||
 	    (loss && rng_chance(&n->rng, loss)))
 		return;
 	for (unsigned int i = 0; i < copies; i++) {
-		uint64_t delay = s->delay_us + rng_below(&n->rng, s->delay_jitter_us + 1);
+		uint64_t delay = path.delay_us + rng_below(&n->rng, s->delay_jitter_us + 1);
 		uint64_t transit_us = sim_port_transit_us(w, n->id, to);
 
 		if (transit_us == NEVER)

@@ -57,17 +57,18 @@ void sim_net_transmit_probe(struct world *w, uint8_t from, uint8_t to, const str
 {
 	const struct schedule *s = w->s;
 	struct sim_net *net = &w->net;
-	uint32_t loss = w->faults_over ? 0 : s->loss_permille + net->loss_permille;
+	const struct schedule_path path = schedule_get_path(s, from, to, p->link);
+	uint32_t loss = w->faults_over ? 0 : path.loss_permille + net->loss_permille;
 	uint32_t duplicate_permille = s->duplicate_permille + net->duplicate_permille;
 	unsigned int copies =
 		duplicate_permille && rng_chance(&net->rng, duplicate_permille) ? 2 : 1;
 
 	record_probe_for_replay(w, from, p);
-	if (net->cut[from][to][p->link] || net->cut_probes[from][to][p->link] ||
+	if (!path.exists || net->cut[from][to][p->link] || net->cut_probes[from][to][p->link] ||
 	    (loss && rng_chance(&net->rng, loss)))
 		return;
 	for (unsigned int i = 0; i < copies; i++) {
-		uint64_t delay = s->delay_us + rng_below(&net->rng, s->delay_jitter_us + 1);
+		uint64_t delay = path.delay_us + rng_below(&net->rng, s->delay_jitter_us + 1);
 		uint64_t transit_us = sim_port_transit_us(w, from, to);
 
 		if (transit_us == NEVER)

@@ -128,7 +128,7 @@ static void gen_nodes(struct schedule *s, struct rng *rng, const struct schedule
 	unsigned int witnesses = 0;
 
 	c->n_nodes = gen_node_count(rng, options);
-	if (c->n_nodes > 2 && rng_chance(rng, 300))
+	if (c->n_nodes > 2 && (rng_chance(rng, 300) || options->far_witness))
 		witnesses = 1 + (unsigned int)rng_below(rng, (c->n_nodes - 1U) / 2);
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
 		(void)snprintf(c->nodes[i].name, NAME_SIZE, "n%u", i);
@@ -142,6 +142,29 @@ static void gen_nodes(struct schedule *s, struct rng *rng, const struct schedule
 		c->nodes[0].hosts = false;
 		c->nodes[c->n_nodes - 1].hosts = true;
 	}
+}
+
+static void move_witnesses_away(struct schedule *s, struct rng *rng)
+{
+	struct core_config *c = &s->config;
+
+	for (unsigned int i = 0; i < c->n_nodes; i++)
+		s->far |= c->nodes[i].hosts ? 0 : node_bit(i);
+	c->n_links = c->n_links > 1 ? c->n_links : 2;
+	s->far_link = (uint8_t)rng_below(rng, c->n_links);
+	s->near_delay_us = s->delay_us;
+	s->near_loss_permille = s->loss_permille;
+	s->delay_us += rng_below(rng, c->interval_us / 4);
+	s->loss_permille += (uint32_t)rng_below(rng, 31);
+}
+
+struct schedule_path schedule_get_path(const struct schedule *s, unsigned int a, unsigned int b,
+				       unsigned int link)
+{
+	if (s->far && !(s->far & (node_bit(a) | node_bit(b))))
+		return (struct schedule_path){true, s->near_delay_us, s->near_loss_permille};
+	return (struct schedule_path){!s->far || link == s->far_link, s->delay_us,
+				      s->loss_permille};
 }
 
 static void gen_timing(struct schedule *s, struct rng *rng)
@@ -443,6 +466,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	gen_resource_times(ret, &rng);
 	gen_clocks_and_boot_times(ret, &rng);
 	gen_background_noise(ret, &rng, options->calm);
+	if (options->far_witness)
+		move_witnesses_away(ret, &rng);
 	ret->watchdog = rng_chance(&rng, 700);
 	ret->isolated = options->isolated || options->parking;
 	gen_absent_node(ret, &rng);

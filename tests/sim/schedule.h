@@ -241,6 +241,14 @@ struct schedule {
 	uint64_t max_lease_us;
 	/* Background conditions, which apply throughout the run. */
 	uint64_t delay_us, delay_jitter_us, step_jitter_us, disk_us;
+	/*
+	 * The nodes in `far` have only the link `far_link`. If there are any, `delay_us` and
+	 * `loss_permille` apply to their paths, and the `near` values to all other paths.
+	 */
+	node_mask far;
+	uint8_t far_link;
+	uint64_t near_delay_us;
+	uint32_t near_loss_permille;
 	uint32_t loss_permille, duplicate_permille;
 	uint64_t qdisk_io_us;	    /* typical duration of one I/O on the quorum disk */
 	uint64_t start_us, stop_us; /* longest start and stop times of a healthy resource */
@@ -280,6 +288,7 @@ struct schedule_options {
 	bool every_step;      /* check every step for lost wake-ups */
 	bool isolated;	      /* the kernel isolates services when the lease ends; no watchdog */
 	bool parking;	      /* like `isolated`, and most groups have a park_timeout (L30) */
+	bool far_witness; /* witnesses have one link, with delay and loss */
 	bool clones;	      /* services are promotable clones: tests/sim/clone.c */
 	bool client_links;    /* client links fail and recover: tests/sim/client_links.c */
 	bool offload;	      /* heartbeat offload: tests/sim/stall_gen.c */
@@ -353,5 +362,14 @@ const char *theme_to_string(enum theme theme);
 int theme_from_string(const char *name);
 /* Formats the fault as one readable line. Returns buf. */
 char *fault_format(const struct fault *fault, char *buf, size_t size);
+
+/* One link between two nodes, without any faults. */
+struct schedule_path {
+	bool exists;
+	uint64_t delay_us;
+	uint32_t loss_permille;
+};
+struct schedule_path schedule_get_path(const struct schedule *s, unsigned int a, unsigned int b,
+				       unsigned int link);
 
 #endif
