@@ -185,6 +185,11 @@ enum group_block placement_blocking_reason(const struct core *c, uint16_t group,
  * set of nodes on which the group runs. Returns true if the group's record has changed.
  */
 bool retry_update_group(struct core *c, uint16_t group, node_mask active);
+/*
+ * Returns the local time at which a group that is online on its owner has been so for `uptime_us`,
+ * or HA_TIME_NEVER if the owner's clock is not known yet.
+ */
+ha_time retry_online_deadline(const struct core *c, uint16_t group, uint64_t uptime_us);
 
 /* ---- agent/core/placement/auto_move.c: automatic moves of running groups ---- */
 /* Moves the group to a node that its clients can reach, or that its monitors prefer (G16, M9). */

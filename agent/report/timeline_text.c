@@ -305,7 +305,7 @@ static void describe_placement_cause(const struct event *e, const char *from, co
 		[CAUSE_RESTART] = {"moved", ": restart"},
 		[CAUSE_GATE] = {"moved", ": a placement monitor or the watchdog reported an error"},
 		[CAUSE_COLOCATION] = {"moved", ": it is colocated with another group"},
-		[CAUSE_LINK] = {"failed over", ": clients could not reach it on that node"},
+		[CAUSE_LINK] = {"failed over", ": clients could not reach it on that node, or its disk failed"},
 		[CAUSE_SITE] = {"moved", ": this site became the active one"},
 		[CAUSE_CONFIG_CHANGE] = {"moved", ": its configuration was changed"},
 		[CAUSE_FOLLOW_STANDBY] = {"moved", ": it must run on a usable database standby"},

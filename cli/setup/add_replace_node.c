@@ -207,7 +207,8 @@ static int print_new_node_entry(struct new_node *s, FILE *out)
 {
 	confwrite_print(out, "{ name = \"%s\"; links = [", s->machine.name);
 	for (uint8_t k = 0; k < s->config->n_links; k++) {
-		const char *address = s->is_measured ? s->links[k].address : find_link_address(s, k);
+		const char *address =
+			s->is_measured ? s->links[k].address : find_link_address(s, k);
 
 		if (!address)
 			return -ENOENT;

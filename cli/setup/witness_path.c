@@ -101,8 +101,10 @@ json_t *witness_measure_path(const json_t *parameters)
 	size_t n = 0;
 
 	if (there && address_parse(there, &to) >= 0) {
-		address_set_port(&to, (uint16_t)json_integer_value(json_object_get(parameters, "port")));
-		if (here && *here ? address_parse(here, &from) >= 0 : find_source_address(&to, &from))
+		address_set_port(&to,
+				 (uint16_t)json_integer_value(json_object_get(parameters, "port")));
+		if (here && *here ? address_parse(here, &from) >= 0
+				  : find_source_address(&to, &from))
 			n = time_handshakes(&from, &to, us);
 	}
 	/* A lease needs most round trips to be in time, so the median would be too optimistic. */
@@ -140,7 +142,8 @@ static int measure_node(const struct witness_survey *s, const struct sockaddr_st
 	}
 	(void)snprintf(link->address, sizeof link->address, "%s", here);
 	link->loss_percent = loss > link->loss_percent ? (unsigned int)loss : link->loss_percent;
-	link->round_trip_us = (uint64_t)us > link->round_trip_us ? (uint64_t)us : link->round_trip_us;
+	link->round_trip_us =
+		(uint64_t)us > link->round_trip_us ? (uint64_t)us : link->round_trip_us;
 	return 0;
 }
 
@@ -177,7 +180,8 @@ int witness_find_links(const struct witness_survey *s, struct witness_link ret[L
 			return r;
 		for (uint8_t earlier = 0; earlier < k; earlier++)
 			if (strcmp(ret[earlier].address, link->address) == 0)
-				*link = (struct witness_link){0}; /* Each link needs its own address. */
+				*link = (struct witness_link){
+					0}; /* Each link needs its own address. */
 		if (*link->address)
 			(void)printf("link %u: %s, round trip %.1f ms, %u %% loss\n", k + 1U,
 				     link->address, (double)link->round_trip_us / USEC_PER_MSEC,
@@ -185,11 +189,12 @@ int witness_find_links(const struct witness_survey *s, struct witness_link ret[L
 		found = found || *link->address;
 	}
 	if (!found)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ENETUNREACH,
-				  "%s does not reach all nodes over any one link. Check the routes "
-				  "in both directions, and that firewalls allow UDP port %u and TCP "
-				  "port %u",
-				  s->machine->name, s->config->port, s->config->channel_port);
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -ENETUNREACH,
+			"%s does not reach all nodes over any one link. Check the routes "
+			"in both directions, and that firewalls allow UDP port %u and TCP "
+			"port %u",
+			s->machine->name, s->config->port, s->config->channel_port);
 	if (!machine_has_address(s->machine, s->machine->remote_address))
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ENETUNREACH,
 				  "%s connects from %s, which is not one of its addresses. Nodes "
@@ -232,14 +237,14 @@ int witness_check_timing(const struct config *config, const struct witness_link 
 			   (link->round_trip_us <= limit_us && lost_leases_per_day(t, link) < 1);
 	}
 	if (best_us > limit_us)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ETIME,
-				  "the round trip to %s takes %.0f ms, but the timers allow %.0f ms. "
-				  "Set detection_time = \"%.0fms\" or more with 'holdfast config "
-				  "edit', and join again",
-				  name, (double)best_us / USEC_PER_MSEC,
-				  (double)limit_us / USEC_PER_MSEC,
-				  1.5 * (double)t->timeout_us / USEC_PER_MSEC * (double)best_us /
-					  (double)limit_us);
+		return set_errmsg(
+			errmsg, SETUP_ERRMSG_SIZE, -ETIME,
+			"the round trip to %s takes %.0f ms, but the timers allow %.0f ms. "
+			"Set detection_time = \"%.0fms\" or more with 'holdfast config "
+			"edit', and join again",
+			name, (double)best_us / USEC_PER_MSEC, (double)limit_us / USEC_PER_MSEC,
+			1.5 * (double)t->timeout_us / USEC_PER_MSEC * (double)best_us /
+				(double)limit_us);
 	if (!reliable)
 		log_warning("the path to %s loses packets. While one node is down, the other may "
 			    "lose its lease more than once a day, which interrupts its groups. To "

@@ -483,7 +483,8 @@ static void check_node_links(const struct config *config, const struct node_conf
 
 		if (!node->link[k].ss_family && !node->witness)
 			config_error(report, CONFIG_NODE, node,
-				     "link %u has no address. Only a witness may lack a link", k + 1U);
+				     "link %u has no address. Only a witness may lack a link",
+				     k + 1U);
 		if (!node->link[k].ss_family)
 			continue;
 		if (duplicate)

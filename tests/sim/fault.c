@@ -92,7 +92,8 @@ static bool is_any_path_severed(const struct world *w)
 			unsigned int links_up = 0;
 
 			for (unsigned int k = 0; k < c->n_links; k++)
-				links_up += schedule_get_path(w->s, i, j, k).exists && !w->net.cut[i][j][k] && !w->net.cut_heartbeats[i][j][k];
+				links_up += schedule_get_path(w->s, i, j, k).exists &&
+					    !w->net.cut[i][j][k] && !w->net.cut_heartbeats[i][j][k];
 			if (i != j && links_up == 0)
 				return true;
 		}

@@ -193,7 +193,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_CLONES	? &o->schedule.clones
 	       : option == OPTION_ISOLATED	? &o->schedule.isolated
 	       : option == OPTION_PARKING	? &o->schedule.parking
-	       : option == OPTION_FAR_WITNESS ? &o->schedule.far_witness
+	       : option == OPTION_FAR_WITNESS	? &o->schedule.far_witness
 	       : option == OPTION_REACH		? &o->schedule.client_links
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload
 	       : option == OPTION_LYING		? &o->schedule.miswired

@@ -288,7 +288,7 @@ struct schedule_options {
 	bool every_step;      /* check every step for lost wake-ups */
 	bool isolated;	      /* the kernel isolates services when the lease ends; no watchdog */
 	bool parking;	      /* like `isolated`, and most groups have a park_timeout (L30) */
-	bool far_witness; /* witnesses have one link, with delay and loss */
+	bool far_witness;     /* witnesses have one link, with delay and loss */
 	bool clones;	      /* services are promotable clones: tests/sim/clone.c */
 	bool client_links;    /* client links fail and recover: tests/sim/client_links.c */
 	bool offload;	      /* heartbeat offload: tests/sim/stall_gen.c */

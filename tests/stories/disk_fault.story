@@ -17,6 +17,12 @@ story a group moves from a dead disk to the good replica
 	the record lists {n1}
 	wait 3s; g0 is online on n1; event VOLUME_DISK_DEAD once
 
+story a group leaves a dead disk in time although the coordinator has booted after its owner
+	a volume on 3 nodes with 1 witness; set ahead_us[n1]=600s; boot all; wait 3s
+	request GROUP_MOVE of g0 to n1 -> ACCEPTED; wait 1s; g0 is online on n1
+	set DRBD.dead[n1]=yes; wait 14s; g0 is online on n1
+	wait 3s; g0 is online on n0
+
 story a disk that is attached again in time causes no move
 	an isolated group; set DRBD.dead[n0]=yes; wait 5s; set DRBD.dead[n0]=no
 	wait 20s; g0 is online on n0; no event GROUP_STOPPING

@@ -36,9 +36,20 @@ static ha_time reserve_link_time(struct world *w, unsigned int count)
 	return ha_time_add(w->line_free, DELAY_US + w->line_us);
 }
 
+static ha_time local_now(const struct world *w, uint8_t i)
+{
+	return ha_time_add(w->now, w->ahead_us[i]);
+}
+
+static ha_time to_world_time(const struct world *w, uint8_t i, ha_time local)
+{
+	return local.us == HA_TIME_NEVER.us ? local
+					    : (ha_time){ha_time_since(local, (ha_time){w->ahead_us[i]})};
+}
+
 static void send_heartbeat(struct world *w, uint8_t from)
 {
-	const struct heartbeat *v = core_build_heartbeat(w->core[from], w->now);
+	const struct heartbeat *v = core_build_heartbeat(w->core[from], local_now(w, from));
 
 	/*
 	 * The lease duration in a heartbeat must not exceed the duration recorded on disk (P4), and
@@ -424,7 +435,7 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 		execute_resource_action(w, i, a);
 		break;
 	case CORE_ACTION_LEASE:
-		w->lease[i] = a->lease.until;
+		w->lease[i] = to_world_time(w, i, a->lease.until);
 		if (w->kernels)
 			kernel_set_lease(w->kernels, i, a);
 		break;
@@ -543,7 +554,7 @@ void step(struct world *w, uint8_t i, const struct core_event *event)
 
 		step(w, i, &e);
 	}
-	core_step(w->core[i], event, w->now, mine);
+	core_step(w->core[i], event, local_now(w, i), mine);
 	core_assert_invariants(w->core[i]);
 	w->most_actions = mine->n > w->most_actions ? mine->n : w->most_actions;
 	/*
@@ -612,7 +623,7 @@ static void deliver_probe_packet(struct world *w, unsigned int k)
  */
 static ha_time next_wakeup_at(const struct world *w, uint8_t i)
 {
-	ha_time at = core_next_deadline(w->core[i]);
+	ha_time at = to_world_time(w, i, core_next_deadline(w->core[i]));
 	unsigned int n;
 
 	node_mask_for_each (n,
@@ -703,7 +714,7 @@ void boot(struct world *w, uint8_t i)
 	if (w->kernels)
 		kernel_boot(w->kernels, &w->config, i);
 	assert_int_equal(core_new(&w->config, w->on_disk[i] ? &w->disk[i] : NULL, w->running[i],
-				  w->now, &w->core[i]),
+				  local_now(w, i), &w->core[i]),
 			 0);
 	w->budget[i] = -1;
 	drop_deferred_work(w, i);

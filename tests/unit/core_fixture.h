@@ -66,6 +66,8 @@ struct round {
 
 struct world {
 	ha_time now;
+	/* How far a node's clock is ahead of `now`. Set it before a boot, and without kernels. */
+	uint64_t ahead_us[N_MAX];
 	uint8_t n;
 	struct core_config config;
 	struct core *core[N_MAX];

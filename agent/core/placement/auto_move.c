@@ -184,17 +184,19 @@ static bool move_to_good_replica(struct core *c, uint16_t group)
 {
 	unsigned int v = find_volume_without_owner_replica(c, group);
 	uint8_t owner = c->desired.groups[group].owner, target;
-	ha_time *since = &c->groups.entries[group].diskless_since;
+	ha_time *since = &c->groups.entries[group].diskless_since, at;
 
 	if (v == c->cfg.n_volumes) {
 		*since = HA_TIME_ZERO;
 		return false;
 	}
-	if (!since->us || ha_time_before(*since, c->peers[owner].groups[group].since))
+	if (!since->us)
 		*since = c->now;
-	if (ha_time_since(c->now, *since) < DEAD_DISK_MOVE_US) {
-		c->placement.deadline =
-			ha_time_min(c->placement.deadline, ha_time_add(*since, DEAD_DISK_MOVE_US));
+	/* `since` may be from an earlier run of the group. */
+	at = ha_time_max(ha_time_add(*since, DEAD_DISK_MOVE_US),
+			 retry_online_deadline(c, group, DEAD_DISK_MOVE_US));
+	if (!ha_time_reached(at, c->now)) {
+		c->placement.deadline = ha_time_min(c->placement.deadline, at);
 		return false;
 	}
 	target = placement_select_among(c, group, ~node_bit(owner));

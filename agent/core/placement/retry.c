@@ -15,6 +15,26 @@ static uint64_t retry_backoff_us(unsigned int retries)
 	return backoff_delay_us(retries, START_RETRY_US, RETRY_MAX_US);
 }
 
+ha_time retry_online_deadline(const struct core *c, uint16_t group, uint64_t uptime_us)
+{
+	uint8_t owner = c->desired.groups[group].owner;
+	const struct peer *p = &c->peers[owner];
+	/*
+	 * The owner reports on its own clock when the group came online. Compute the group's uptime
+	 * at one of its heartbeats, and from that the local time at which the uptime reaches
+	 * the limit.
+	 */
+	uint64_t up_us =
+		ha_time_since(is_self(c, owner) ? c->now : p->news_stamp, p->groups[group].since);
+	ha_time at = is_self(c, owner) ? c->now : p->news_received;
+
+	if (!at.us)
+		return HA_TIME_NEVER;
+	at = ha_time_add(at, uptime_us);
+	at.us -= up_us < at.us ? up_us : at.us;
+	return at;
+}
+
 /*
  * Whether the group has been online on its owner, and nowhere else, for `limit_us`. Always false if
  * the limit is 0.
@@ -22,25 +42,12 @@ static uint64_t retry_backoff_us(unsigned int retries)
 static bool has_been_online_for(struct core *c, uint16_t group, node_mask active, uint64_t limit_us)
 {
 	const struct group_desired *record = &c->desired.groups[group];
-	const struct group_observed *a;
-	ha_time since, at;
+	ha_time at;
 
-	if (record->owner == NODE_NONE || active != node_bit(record->owner) || !limit_us)
+	if (record->owner == NODE_NONE || active != node_bit(record->owner) || !limit_us ||
+	    c->peers[record->owner].groups[group].state != GROUP_ONLINE)
 		return false;
-	a = &c->peers[record->owner].groups[group];
-	if (a->state != GROUP_ONLINE)
-		return false;
-	/*
-	 * The owner reports on its own clock when the group came online. Compute the group's uptime
-	 * at one of its heartbeats, and from that the local time at which the uptime reaches
-	 * the limit.
-	 */
-	since = is_self(c, record->owner) ? c->now : c->peers[record->owner].news_stamp;
-	at = is_self(c, record->owner) ? c->now : c->peers[record->owner].news_received;
-	if (!at.us)
-		return false;
-	at = ha_time_add(at, limit_us);
-	at.us -= ha_time_since(since, a->since) < at.us ? ha_time_since(since, a->since) : at.us;
+	at = retry_online_deadline(c, group, limit_us);
 	if (ha_time_reached(at, c->now))
 		return true;
 	c->placement.deadline = ha_time_min(c->placement.deadline, at);
