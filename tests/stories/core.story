@@ -50,6 +50,10 @@ story a witness breaks the tie, but never hosts
 	kill n0; within 500ms g0 on n1
 	kill n1; wait 500ms; not n2 runs r0
 
+story the owner keeps its standby rather than a witness with a lower ID (V1)
+	cluster of 3; give n0 hosts=no; boot all; within 5s g0 on n1; wait 1s
+	cut n0 n2; wait 2s; n1.view.members = {n1,n2}; g0 on n1
+
 story when a node leaves there is no lease to wait for
 	started; n0 leaves; let then = now.us
 	within 500ms g0 on n1; (now.us - then) < 30ms

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Finds the best set of nodes that can all reach each other (V1). The criteria are, in this order:
- * quorum, the most running groups kept, the most votes, the most nodes, the most members of the
+ * quorum, the most running groups kept, the most votes, the most nodes, the most nodes that are no witnesses, the most members of the
  * newest installed view, and the lowest ids. The search is exact (Bron and Kerbosch 1973, with
  * branch and bound). There are at most 32 nodes, and usually all of them reach each other.
  */
@@ -21,13 +21,16 @@ struct clique_search {
  */
 static uint64_t score_node_set(const struct clique_search *s, node_mask mask)
 {
-	uint64_t groups = 0, votes = votes_sum(s->c, mask);
+	uint64_t groups = 0, hosts = 0, votes = votes_sum(s->c, mask);
 	unsigned int n;
 
-	node_mask_for_each (n, mask)
+	node_mask_for_each (n, mask) {
 		groups += s->in->groups[n];
-	return (uint64_t)votes_is_quorate(s->c, mask) << 63 | groups << 48 | votes << 12 |
-	       (uint64_t)node_mask_count(mask) << 6 | node_mask_count(mask & s->in->preferred);
+		hosts += s->c->cfg.nodes[n].hosts;
+	}
+	return (uint64_t)votes_is_quorate(s->c, mask) << 63 | groups << 48 | votes << 18 |
+	       (uint64_t)node_mask_count(mask) << 12 | hosts << 6 |
+	       node_mask_count(mask & s->in->preferred);
 }
 
 /*
