@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from holdfast_import import command
+from holdfast_import.target import ImportReport
 from differential import Imported
 from test_import_agents import primitive
 from test_import_cases import (
@@ -250,3 +251,12 @@ def test_unknown_keyword_is_reported_everywhere():
 def test_unknown_corosync_setting_is_reported():
     files = xml(R1) + [('corosync.conf', b'totem {\n}\nquorum {\nlast_man_standing: 1\n}')]
     assert (4, 'quorum/last_man_standing') in [note[:2] for note in Imported(files).notes]
+
+
+@pytest.mark.parametrize('nodes', ['ab', 'abc'])
+def test_need_for_a_majority_is_announced(nodes):
+    """Case env-12."""
+    text = b'vrrp_instance web {\n interface eth0\n virtual_ipaddress {\n 10.0.0.9/24\n }\n}\n'
+    report = ImportReport()
+    command.select_converter([(f'{n}/keepalived.conf', text) for n in nodes], report, True).convert()
+    assert ('only while 2 of the 3 nodes' in str(vars(report))) == (len(nodes) == 3)

@@ -486,6 +486,14 @@ class Keepalived:
                 "other nodes later with 'holdfast node add'",
                 False,
             )
+        if len(self.nodes) > 2:
+            self.add_report_entry(
+                self.instances[0][0].line,
+                f'Holdfast serves the addresses only while {len(self.nodes) // 2 + 1} of the '
+                f'{len(self.nodes)} nodes reach each other, whereas keepalived serves them from '
+                'any one node',
+                False,
+            )
         self.report_unused_settings()
         return Settings(
             cluster=cluster, nodes=self.make_nodes(), groups=made, monitors=self.monitors
