@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Parses the command line and dispatches the command. */
 #include "cli/cli.h"
+#include "cli/ssh_session.h"
 #include "include/varlink.h"
 #include "lib/util/dry_run.h"
 #include "lib/util/parse.h"
@@ -179,6 +180,14 @@ static void announce_command(const struct cli_command *command, const struct cli
 }
 
 /* Parses the argument vector in `input->userdata` and runs the command that it names. */
+/* Returns whether the command asks for confirmation, can wait for a change, or drains a node. */
+static bool may_move_groups(const struct cli_args *args)
+{
+	return cli_find_option(args->options, "--yes") ||
+	       cli_find_option(args->options, "--wait") ||
+	       (cli_find_option(args->options, "--take") && cli_has_option(args, "take"));
+}
+
 static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args *input)
 {
 	const char *socket = getenv("HOLDFAST_SOCKET");
@@ -210,6 +219,8 @@ static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args
 	    !dry_run_enter())
 		cli_fail_exit(cli, CLI_FAILED, "OutOfMemory", "out of memory");
 	announce_command(command, &args);
+	if (may_move_groups(&args))
+		ssh_session_prepare_for_loss(cli);
 	return command->run(cli, &args);
 }
 

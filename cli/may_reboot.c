@@ -4,6 +4,7 @@
  * lock to one node at a time (O6). The effect on the groups comes from the predictor (G95).
  */
 #include "cli/call.h"
+#include "cli/ssh_session.h"
 #include "cli/text.h"
 #include "include/status.h"
 #include "lib/util/clock.h"
@@ -185,6 +186,10 @@ static void take_reboot_lock_and_move_groups(struct reboot_check *check)
 		moved = status && count_groups_not_back_online(before, status, check->node) == 0;
 		if (!moved)
 			(void)usleep(100000);
+	}
+	if (requested && ssh_session_is_lost()) { /* The shell that would reboot is gone. */
+		(void)send_reboot_lock_request(check, "NodeStart", 0);
+		cli_flush_and_exit(cli, CLI_FAILED);
 	}
 	if (requested && !moved) {
 		(void)send_reboot_lock_request(check, "NodeStart", 0);
