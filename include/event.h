@@ -43,6 +43,7 @@ enum event_id {
 	EVENT_CLOCK_SET = 120,		/* An administrator or a program has set the wall clock. */
 	EVENT_MANAGER_EXITED = 121,	/* holdfast-manager has ended and is restarted. */
 	EVENT_INVARIANT_VIOLATED = 122, /* The core has found its own state inconsistent. */
+	EVENT_NODE_SUPERSEDED = 123,	/* Another machine has taken the place of this one (P11). */
 	EVENT_RESTART_BLOCKED = 128,	/* The daemon would not come up again (P10). */
 	EVENT_RESTART_POSSIBLE = 129,
 	EVENT_PORT_IN_USE = 130, /* Another process uses the heartbeat port. */

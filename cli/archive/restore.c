@@ -21,7 +21,7 @@
  */
 #define EPOCH_MARGIN	   (16 * STATE_RESET_EPOCHS)
 #define EPOCHS_PER_SECOND  16
-#define INCARNATION_MARGIN 100000
+#define INCARNATION_MARGIN 100000 /* The old machines recognize this leap (P11). */
 /*
  * The backup's age is capped at this value when the epoch is advanced. SCSI reservation keys
  * contain the epoch and are compared as 32-bit serial numbers, so the increase must stay below

@@ -78,6 +78,12 @@ static const struct event_info catalogue[] = {
 	{EVENT_INVARIANT_VIOLATED, EVENT_ERROR, "invariant-violated", {"lease given up"},
 	 "holdfastd on {origin} has found an internal inconsistency{text}. This is a defect in "
 	 "Holdfast. Report it, and restart holdfast.service on that node"},
+	{EVENT_NODE_SUPERSEDED, EVENT_ERROR, "node-superseded",
+	 {"highest start count (incarnation) of this node that other nodes have seen",
+	  "start count (incarnation) in the local state file"},
+	 "this machine was {origin} before that node was replaced or restored, so holdfastd exits"
+	 "{text}. Disconnect this machine. If it should be {origin} again, make sure that the other "
+	 "machine stays off, and empty the state directory here"},
 	{EVENT_RESTART_BLOCKED, EVENT_WARNING, "restart-blocked", {NULL},
 	 "{origin} would not rejoin the cluster after a restart{text}"},
 	{EVENT_RESTART_POSSIBLE, EVENT_NOTICE, "restart-possible", {NULL},

@@ -198,6 +198,7 @@ def test_backup_and_restore(use_cluster):
     c.start('n3')
     c.wait_stable()
     before = c.status('n3')
+    old_state = Path(c.dir, 'n3/state/state').read_bytes()
 
     lose_all_nodes(c)
     for directory in [script.parent, *Path(c.dir).glob('*/etc/private')]:
@@ -220,6 +221,14 @@ def test_backup_and_restore(use_cluster):
     assert after['view']['epoch'] > before['view']['epoch']
     for old, new in zip(before['nodes'], after['nodes']):
         assert new['incarnation'] > old['incarnation']
+
+    # Case env-13: the old n3 boots. It must not take the incarnation from its successor (P11).
+    c.kill_agent('n3')
+    Path(c.dir, 'n3/state/state').write_bytes(old_state)
+    c.start('n3')
+    assert c.agents['n3'].wait(60) == 0
+    assert 'was replaced or restored' in Path(c.dir, 'n3.log').read_text()
+    assert c.status('n1')['nodes'][2]['incarnation'] == after['nodes'][2]['incarnation']
 
 
 def test_restore_rejects_hostile_archives(tmp_path):

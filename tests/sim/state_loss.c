@@ -76,6 +76,7 @@ void sim_replace_node_disk(struct world *w, struct node *n, const struct fault *
 			    n->backup.incarnation < w->inv.history[n->id].incarnation;
 	if (n->has_state_file)
 		n->disk = n->backup;
+	n->has_backup = n->has_state_file; /* A backup from before a new disk is refused (P11). */
 	w->inv.history[n->id].restored_backup = n->has_state_file;
 	/* A node that was never in a view has promised nothing, and so has nothing to lose. */
 	w->inv.history[n->id].had_records =

@@ -27,6 +27,13 @@ story a disk that was restored from an old backup is detected
 	switch off n2; call restore n2; boot n2
 	within 2s all are in; event STATE_LOST once
 
+story the old machine does not come back after its replacement (P11)
+	3 nodes have settled; call back_up n2
+	replace the disk of n2; within 2s all are in; let life = n2.incarnation
+	switch off n2; call restore n2; boot n2; wait 2s
+	event NODE_SUPERSEDED once; n0.view.members = {n0,n1}; disk[n0].last_seen[n2] = life
+	replace the disk of n2; within 2s all are in
+
 story restarted peers detect a state loss from the incarnations on their own disks
 	3 nodes have settled; restart n2
 	switch off all; wipe n2; boot all

@@ -43,8 +43,9 @@ static ha_time local_now(const struct world *w, uint8_t i)
 
 static ha_time to_world_time(const struct world *w, uint8_t i, ha_time local)
 {
-	return local.us == HA_TIME_NEVER.us ? local
-					    : (ha_time){ha_time_since(local, (ha_time){w->ahead_us[i]})};
+	return local.us == HA_TIME_NEVER.us
+		       ? local
+		       : (ha_time){ha_time_since(local, (ha_time){w->ahead_us[i]})};
 }
 
 static void send_heartbeat(struct world *w, uint8_t from)

@@ -13,6 +13,12 @@
  */
 #define LOST_EPOCHS_BOUND (1ULL << 20)
 
+/*
+ * A new machine raises the node's incarnation by this much, as does `holdfast restore`. Half of it
+ * is taken for such a leap, because the old machine may have restarted since its backup (P11).
+ */
+#define NEW_MACHINE_LEAP 100000
+
 static uint64_t *locate_stamp_filter_bit(struct core *c, ha_time stamp, uint64_t *ret_bit)
 {
 	uint64_t hash = hash64_u64(HASH64_INIT, stamp.us);
@@ -130,9 +136,25 @@ static bool may_have_lost_state(const struct core *c)
 	       !c->node.has_joined && !c->node.leave_requested;
 }
 
+/* Returns whether the local state is that of a machine whose successor has had `incarnation`. */
+static bool is_superseded(const struct core *c, uint64_t incarnation)
+{
+	return !local_hb(c)->never_joined && !local_hb(c)->lost_state &&
+	       incarnation > local_hb(c)->incarnation + NEW_MACHINE_LEAP / 2;
+}
+
 static void restart_above_incarnation(struct core *c, uint64_t incarnation, uint64_t lease_us)
 {
+	if (is_superseded(c, incarnation)) {
+		/* The peers would take a new incarnation for the end of the successor. */
+		core_log(c, EVENT_NODE_SUPERSEDED, c->self, incarnation, local_hb(c)->incarnation);
+		c->node.leave_requested = true;
+		core_set_pending(c, TODO_AGAIN);
+		return;
+	}
 	core_log(c, EVENT_STATE_LOST, c->self, incarnation, local_hb(c)->incarnation);
+	if (local_hb(c)->never_joined)
+		incarnation += NEW_MACHINE_LEAP;
 	local_hb(c)->lost_state = true;
 	local_hb(c)->never_joined = false;
 	replicas_mark_records_stale(c);
