@@ -118,6 +118,13 @@ static const char *get_lan_heartbeat_status(const json_t *status, const json_t *
 	return render_normalize_status(get_peer_link_status(server, link));
 }
 
+/* The local node's own address is in the rows of its peers. */
+static bool lacks_link(const json_t *node, const json_t *peer, unsigned int link)
+{
+	return field_get_bool(node, "self") ? field_equals(find_link(peer, link), "address", "")
+					    : field_equals(find_link(node, link), "peer_address", "");
+}
+
 /*
  * Returns the heartbeat map symbol for the path from `from` to `to`: 'o' if it works, 'x' if it has
  * failed, and '-' if it is unused or unknown. This is based on the latest report from node `from`.
@@ -133,6 +140,8 @@ static char get_link_connectivity_symbol(const json_t *from, const json_t *to, u
 	field_each (number, field_get_object(from, "paths"), field_get_string(to, "name"))
 		if (json_integer_value(number) == (json_int_t)link)
 			return 'o';
+	if (lacks_link(from, to, link) || lacks_link(to, from, link))
+		return '-';
 	return field_get_bool(from, "self") && peer_link_has_status(to, link, "Unused") ? '-' : 'x';
 }
 

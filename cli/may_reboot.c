@@ -187,7 +187,7 @@ static void take_reboot_lock_and_move_groups(struct reboot_check *check)
 		if (!moved)
 			(void)usleep(100000);
 	}
-	if (requested && ssh_session_is_lost()) { /* The shell that would reboot is gone. */
+	if (requested && ssh_session_is_lost(cli)) { /* The shell that would reboot is gone. */
 		(void)send_reboot_lock_request(check, "NodeStart", 0);
 		cli_flush_and_exit(cli, CLI_FAILED);
 	}
@@ -237,6 +237,8 @@ static enum cli_exit check_or_wait_until_reboot_allowed(struct reboot_check *che
 {
 	for (bool reported = false;; reported = true) {
 		evaluate_reboot_safety(check);
+		if (ssh_session_is_lost(check->cli))
+			return CLI_FAILED;
 		if (!json_array_size(check->reasons) && cli_has_option(args, "take") &&
 		    !check->holds_lock)
 			take_reboot_lock_and_move_groups(check);

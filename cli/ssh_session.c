@@ -71,12 +71,22 @@ static bool is_floating_ip(const json_t *resource, const struct sockaddr_storage
 
 static void block_hangup_signals(void)
 {
+	struct sigaction hangup;
 	sigset_t signals;
 
 	(void)sigemptyset(&signals);
-	(void)sigaddset(&signals, SIGHUP);
+	/* A blocked signal becomes pending even if it is ignored, as SIGHUP is under nohup. */
+	if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
+		(void)sigaddset(&signals, SIGHUP);
 	(void)sigaddset(&signals, SIGPIPE);
 	(void)sigprocmask(SIG_BLOCK, &signals, NULL);
+}
+
+static bool is_prepared(void)
+{
+	sigset_t blocked;
+
+	return sigprocmask(SIG_BLOCK, NULL, &blocked) == 0 && sigismember(&blocked, SIGPIPE) == 1;
 }
 
 void ssh_session_prepare_for_loss(struct cli *cli)
@@ -85,11 +95,9 @@ void ssh_session_prepare_for_loss(struct cli *cli)
 	struct sockaddr_storage server;
 	char text[INET6_ADDRSTRLEN];
 	const json_t *resource;
-	sigset_t blocked;
 
 	/* A nested command has inherited the preparation. */
-	if (sigprocmask(SIG_BLOCK, NULL, &blocked) < 0 || sigismember(&blocked, SIGHUP) ||
-	    !find_server_address(&server))
+	if (is_prepared() || !find_server_address(&server))
 		return;
 	reply = varlink_read_cached_status(cli->socket);
 	field_each (resource, json_object_get(reply, "status"), "resources") {
@@ -107,9 +115,12 @@ void ssh_session_prepare_for_loss(struct cli *cli)
 	}
 }
 
-bool ssh_session_is_lost(void)
+/* Without a terminal there is no SIGHUP, but sshd closes the pipes. */
+bool ssh_session_is_lost(const struct cli *cli)
 {
+	struct pollfd output = {.fd = fileno(cli->out)};
 	sigset_t pending;
 
-	return sigpending(&pending) == 0 && sigismember(&pending, SIGHUP) == 1;
+	return is_prepared() && (poll(&output, 1, 0) > 0 ||
+		(sigpending(&pending) == 0 && sigismember(&pending, SIGHUP) == 1));
 }

@@ -11,7 +11,7 @@
  * the command can finish without its terminal. Does nothing if holdfastd does not answer.
  */
 void ssh_session_prepare_for_loss(struct cli *cli);
-/* Returns whether the terminal has hung up since then. */
-bool ssh_session_is_lost(void);
+/* Returns whether that session has ended. Always false if no warning was printed. */
+bool ssh_session_is_lost(const struct cli *cli);
 
 #endif

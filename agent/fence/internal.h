@@ -36,7 +36,7 @@ struct fence_observation {
 struct fence_job {
 	struct fence_job *next;
 	uint32_t number;	 /* ID of the job that runs the fencing process */
-	uint32_t core_operation; /* FENCE_JOB_CORE: ID under which the result is reported */
+	uint32_t core_operation; /* the core's request that waits for this job; 0: none */
 	enum fence_job_kind kind;
 	enum fence_op action;
 	uint8_t target, level;

@@ -213,6 +213,21 @@ static void finish_core_request(struct fencing *fencing, const struct fence_job 
 	fence_history_add(fencing, job);
 }
 
+/*
+ * An administrator's power-off that only waits for the kernel's silence (X29) is not preempted,
+ * because the node would then be powered on again (X12). The request is answered after it.
+ */
+static bool defer_to_manual_off(struct fencing *fencing, const struct fence_job *request)
+{
+	struct fence_job *manual = fence_job_find_by_target(fencing, request->target);
+
+	if (!manual || manual->kind != FENCE_JOB_MANUAL || manual->action != FENCE_OP_OFF ||
+	    !manual->finished.us || manual->stale)
+		return false;
+	manual->core_operation = request->core_operation;
+	return true;
+}
+
 static void start_core_request(struct fencing *fencing, const struct core_action *action)
 {
 	static const char postponed[] =
@@ -237,6 +252,8 @@ static void start_core_request(struct fencing *fencing, const struct core_action
 					  postponed);
 		return;
 	}
+	if (job.action == FENCE_OP_OFF && defer_to_manual_off(fencing, &job))
+		return;
 	fence_check_abort_all(fencing);
 	fencing->on_at[job.target] = HA_TIME_ZERO;
 	for (struct fence_job *other = fencing->jobs; other; other = other->next)
@@ -424,6 +441,9 @@ static void handle_manual_level_result(struct fencing *fencing, struct fence_job
 {
 	if (job->kind == FENCE_JOB_MANUAL && job->action == FENCE_OP_OFF && job->end.ok)
 		confirm_manual_power_off(fencing, job);
+	if (job->core_operation)
+		fence_post_result_to_core(fencing->ctx, job->core_operation, RESOURCE_RESULT_FAILED,
+					  "an administrator's power-off came first");
 	if (job->action == FENCE_OP_ON && job->end.ok)
 		handle_power_on_result(fencing, job);
 	/* update the device status, so that it agrees with the test's result */

@@ -30,7 +30,7 @@ struct tcp_watched_address {
 	uint32_t unreported; /* resets or first tickles that the daemon has not been told of */
 	/* The UDP flows in connection tracking (TC9). */
 	bool flows_outdated; /* All flows may stem from an earlier time with this address. */
-	uint8_t sweeps_left; /* how often the flows without a reply are still to be deleted */
+	ha_time sweep_until; /* Flows without a reply are deleted until then; zero: not at all. */
 };
 
 /* The stream on which this node sends its list to a peer. */

@@ -8,7 +8,7 @@
 #include "lib/util/clock.h"
 
 /* A container runtime may add its NAT rules some time after its unit counts as started. */
-#define SWEEPS		  6
+#define SWEEP_PERIOD_US (10 * USEC_PER_SEC)
 #define SWEEP_INTERVAL_US (2 * USEC_PER_SEC)
 
 void tcp_schedule_udp_sweeps(struct tcp_helper *h, struct tcp_watched_address *a,
@@ -17,12 +17,12 @@ void tcp_schedule_udp_sweeps(struct tcp_helper *h, struct tcp_watched_address *a
 	bool arrived = old->state == TCP_ADDRESS_ABSENT;
 
 	if (a->settings.state != TCP_ADDRESS_HELD) {
-		a->sweeps_left = 0;
+		a->sweep_until = HA_TIME_ZERO;
 	} else if (arrived || a->settings.n_online > old->n_online) {
 		/* A helper that has just started finds addresses whose flows are in use. */
 		a->flows_outdated |= arrived && h->address;
-		a->sweeps_left = SWEEPS;
 		h->sweep_at = clock_boottime();
+		a->sweep_until = ha_time_add(h->sweep_at, SWEEP_PERIOD_US);
 	}
 }
 
@@ -30,7 +30,7 @@ static bool is_outdated(const struct udp_flow *flow, const void *helper)
 {
 	const struct tcp_watched_address *a = tcp_find_address(helper, &flow->destination);
 
-	return a && a->sweeps_left && (a->flows_outdated || (!flow->forwarded && !flow->replied));
+	return a && a->sweep_until.us && (a->flows_outdated || (!flow->forwarded && !flow->replied));
 }
 
 void tcp_sweep_udp_flows(struct tcp_helper *h, ha_time now)
@@ -48,7 +48,9 @@ void tcp_sweep_udp_flows(struct tcp_helper *h, ha_time now)
 		struct tcp_watched_address *a = &h->address[i];
 
 		a->flows_outdated = false;
-		if (a->sweeps_left && --a->sweeps_left)
+		if (ha_time_reached(a->sweep_until, now))
+			a->sweep_until = HA_TIME_ZERO;
+		else
 			h->sweep_at = ha_time_add(now, SWEEP_INTERVAL_US);
 	}
 }

@@ -21,7 +21,12 @@
  */
 #define EPOCH_MARGIN	   (16 * STATE_RESET_EPOCHS)
 #define EPOCHS_PER_SECOND  16
-#define INCARNATION_MARGIN 100000 /* The old machines recognize this leap (P11). */
+/*
+ * The old machines must find the leap large (P11), even if they had replaced others since the
+ * backup, or stem from an earlier restore of it.
+ */
+#define INCARNATION_MARGIN 10000000
+#define INCARNATIONS_PER_SECOND 100
 /*
  * The backup's age is capped at this value when the epoch is advanced. SCSI reservation keys
  * contain the epoch and are compared as 32-bit serial numbers, so the increase must stay below
@@ -305,7 +310,7 @@ static struct state_reset_options choose_counters(const struct restore *r)
 	return (struct state_reset_options){
 		.epoch = epoch > minimum ? epoch : minimum,
 		.incarnation = (uint64_t)(field_get_int(r->manifest, "incarnation") +
-					  INCARNATION_MARGIN + age_s),
+					  INCARNATION_MARGIN + INCARNATIONS_PER_SECOND * age_s),
 		.lease_max_us = r->config->timing.lease_us,
 	};
 }

@@ -14,7 +14,7 @@
 #define COMMAND_MAX (sizeof LIBVIRT_QUERY + (size_t)2 * GUEST_MAX)
 
 struct libvirt {
-	char uris[URIS_SIZE];
+	char virsh[PATH_MAX], uris[URIS_SIZE];
 	struct libvirt_host hosts[LIBVIRT_HOSTS_MAX];
 	size_t n_hosts;
 	const char *guest;
@@ -66,6 +66,10 @@ static int libvirt_init_settings(const struct fence_args *args, void *device,
 	if (strlen(guest) > GUEST_MAX || strchr(guest, '\'') || !utf8_is_printable(guest))
 		return fence_set_error(error, true,
 				       "plug cannot be passed to virsh; use the UUID of the guest");
+	if (!proc_find_in_path("virsh", libvirt->virsh))
+		return fence_set_error(error, true,
+				       "virsh is not installed. It is in the package "
+				       "libvirt-clients (RPM: libvirt-client)");
 	libvirt->guest = guest;
 	libvirt->session_us = fence_args_get_duration_us(args, "login_timeout") +
 			      fence_args_get_duration_us(args, "shell_timeout");
@@ -95,45 +99,63 @@ static int fail_virsh(const struct libvirt *libvirt, const struct libvirt_host *
 	return fence_set_error(error, false, "%.100s: %s", host->uri, text);
 }
 
-static int run_virsh(struct libvirt *libvirt, const struct libvirt_host *host, char *commands,
-		     ha_time until, struct fence_error *error)
+/* All runs share one buffer, which a run fills only while finish_virsh() waits for it. */
+struct virsh_run {
+	struct proc_watch watch;
+	struct proc_output output;
+};
+
+static void start_virsh(struct libvirt *libvirt, const struct libvirt_host *host, char *commands,
+			ha_time until, struct virsh_run *ret)
 {
-	char virsh[PATH_MAX], connect[sizeof "--connect=" + URIS_SIZE];
+	char connect[sizeof "--connect=" + URIS_SIZE];
 	const struct proc_program program = {
-		.argv = (char *[]){virsh, (char[]){"--quiet"}, connect, commands, NULL},
+		.argv = (char *[]){libvirt->virsh, (char[]){"--quiet"}, connect, commands, NULL},
 		.timeout_us = fence_remaining_us(until, libvirt->session_us),
 		.dies_with_parent = true};
-	struct proc_output output = {
-		.data = libvirt->output, .size = OUTPUT_MAX, .max_total = OUTPUT_MAX};
-	struct proc_result end;
 
-	if (!proc_find_in_path("virsh", virsh))
-		return fence_set_error(error, true,
-				       "virsh is not installed. It is in the package "
-				       "libvirt-clients (RPM: libvirt-client)");
 	(void)snprintf(connect, sizeof connect, "--connect=%s", host->uri);
-	fence_run_program(&program, &output, &end);
-	libvirt->output[output.n] = '\0';
-	return proc_succeeded(&end) ? 0 : fail_virsh(libvirt, host, &end, error);
+	ret->output = (struct proc_output){
+		.data = libvirt->output, .size = OUTPUT_MAX, .max_total = OUTPUT_MAX};
+	proc_watch_start(&ret->watch, &program, &ret->output);
 }
 
+static int finish_virsh(struct libvirt *libvirt, const struct libvirt_host *host,
+			struct virsh_run *run, struct fence_error *error)
+{
+	proc_watch_wait(&run->watch);
+	libvirt->output[run->output.n] = '\0';
+	return proc_succeeded(&run->watch.result)
+		       ? 0
+		       : fail_virsh(libvirt, host, &run->watch.result, error);
+}
+
+/* The hosts are asked in parallel, so that their number does not delay a failover. */
 static int query_all_hosts(struct libvirt *libvirt, ha_time until, enum fence_power *ret_power,
 			   struct fence_error *error)
 {
+	struct virsh_run runs[LIBVIRT_HOSTS_MAX];
 	char query[COMMAND_MAX];
+	int r = 0;
 
 	(void)snprintf(query, sizeof query, LIBVIRT_QUERY, libvirt->guest, libvirt->guest);
+	for (size_t i = 0; i < libvirt->n_hosts; i++)
+		start_virsh(libvirt, &libvirt->hosts[i], query, until, &runs[i]);
 	for (size_t i = 0; i < libvirt->n_hosts; i++) {
 		struct libvirt_host *host = &libvirt->hosts[i];
-		int r = run_virsh(libvirt, host, query, until, error);
 
+		if (r < 0) {
+			proc_watch_kill(&runs[i].watch);
+			proc_watch_wait(&runs[i].watch);
+			continue;
+		}
+		r = finish_virsh(libvirt, host, &runs[i], error);
 		if (r >= 0)
 			r = libvirt_parse_query(libvirt->output, libvirt->guest, host, error);
-		if (r < 0)
-			return r;
 	}
-	return libvirt_combine_states(libvirt->hosts, libvirt->n_hosts, libvirt->guest, ret_power,
-				      error);
+	return r < 0 ? r
+		     : libvirt_combine_states(libvirt->hosts, libvirt->n_hosts, libvirt->guest,
+					      ret_power, error);
 }
 
 /* A guest may migrate to a host that has already been asked, so "off" needs a second round. */
@@ -155,9 +177,11 @@ static int command_guest(struct libvirt *libvirt, const struct libvirt_host *hos
 			 ha_time until, struct fence_error *error)
 {
 	char command[COMMAND_MAX];
+	struct virsh_run run;
 
 	(void)snprintf(command, sizeof command, "%s --domain %s", verb, host->uuid);
-	return run_virsh(libvirt, host, command, until, error);
+	start_virsh(libvirt, host, command, until, &run);
+	return finish_virsh(libvirt, host, &run, error);
 }
 
 /*

@@ -23,8 +23,7 @@
 enum libvirt_state {
 	LIBVIRT_ABSENT,
 	LIBVIRT_MIGRATED, /* shut off, because it has moved to another host */
-	LIBVIRT_DEFINED,  /* shut off, and it has not run here since libvirt was started */
-	LIBVIRT_STOPPED,  /* shut off, after it has run here */
+	LIBVIRT_SHUT_OFF,
 	LIBVIRT_SAVED,	  /* shut off, but its memory is in a file */
 	LIBVIRT_ACTIVE,	  /* it has a process: running, paused, suspended or migrating */
 };
@@ -49,7 +48,7 @@ _must_check_ int libvirt_parse_query(const char *output, const char *guest,
 _must_check_ int libvirt_combine_states(const struct libvirt_host *hosts, size_t n,
 					const char *guest, enum fence_power *ret_power,
 					struct fence_error *error);
-/* Returns the host on which to start a guest that is off, or NULL if the choice is not clear. */
+/* Returns the host on which to start a guest that is off, or NULL if several or none have it. */
 const struct libvirt_host *libvirt_choose_start_host(const struct libvirt_host *hosts, size_t n);
 
 #endif

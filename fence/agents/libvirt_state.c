@@ -53,11 +53,7 @@ static enum libvirt_state classify_shut_off(const char *reason, const char *mana
 {
 	if (line_is(reason, "saved)") || !line_is(managed_save, "no"))
 		return LIBVIRT_SAVED;
-	if (line_is(reason, "migrated)"))
-		return LIBVIRT_MIGRATED;
-	/* "failed" is what an aborted migration leaves on its destination. */
-	return line_is(reason, "unknown)") || line_is(reason, "failed)") ? LIBVIRT_DEFINED
-									 : LIBVIRT_STOPPED;
+	return line_is(reason, "migrated)") ? LIBVIRT_MIGRATED : LIBVIRT_SHUT_OFF;
 }
 
 int libvirt_parse_query(const char *output, const char *guest, struct libvirt_host *host,
@@ -94,7 +90,7 @@ int libvirt_parse_query(const char *output, const char *guest, struct libvirt_ho
 /* A guest that is not persistent disappears from its host when it is destroyed. */
 static bool accounts_for_guest(const struct libvirt_host *host)
 {
-	return host->state == LIBVIRT_DEFINED || host->state == LIBVIRT_STOPPED ||
+	return host->state == LIBVIRT_SHUT_OFF ||
 	       (host->state == LIBVIRT_ABSENT && host->destroyed);
 }
 
@@ -138,19 +134,14 @@ int libvirt_combine_states(const struct libvirt_host *hosts, size_t n, const cha
 /* Another host may have an old copy of the guest's disk, so the choice is never a guess. */
 const struct libvirt_host *libvirt_choose_start_host(const struct libvirt_host *hosts, size_t n)
 {
-	static const enum libvirt_state preferred[] = {LIBVIRT_STOPPED, LIBVIRT_DEFINED};
+	const struct libvirt_host *found = NULL;
 
-	for (size_t p = 0; p < FENCE_LENGTH(preferred); p++) {
-		const struct libvirt_host *found = NULL;
-
-		for (size_t i = 0; i < n; i++) {
-			if (hosts[i].state == preferred[p] && found)
-				return NULL;
-			if (hosts[i].state == preferred[p])
-				found = &hosts[i];
-		}
+	for (size_t i = 0; i < n; i++) {
+		if (hosts[i].state != LIBVIRT_SHUT_OFF)
+			continue;
 		if (found)
-			return found;
+			return NULL;
+		found = &hosts[i];
 	}
-	return NULL;
+	return found;
 }

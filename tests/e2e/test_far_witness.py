@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A pair with a direct cable gains a witness behind a router (case env-5)."""
 import os
+import re
 import time
 
 import pytest
@@ -69,6 +70,8 @@ def test_far_witness_breaks_ties_and_disturbs_nothing(use_cluster, networks):
     c.run('n1', f'holdfast service add app --address 10.0.0.101/24 --check {URL} --isolate')
     place(c, 'app', 'n1')
     wait_served(c, 'n1')
+    for node in c.names:
+        assert not re.search(r' x\b', c.run(node, 'holdfast status --heartbeats | grep ^n'))
     c.run(WITNESS, 'holdfast events >/dev/null; holdfast group move web n2 --wait')
 
     before = starts(c, 'n1')

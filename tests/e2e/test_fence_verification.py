@@ -270,3 +270,17 @@ def test_agent_that_cannot_confirm_a_stopped_guest_is_announced(use_cluster):
     c.bmc[owner].set_behaviour('broken')
     c.cli(standby, 'fence', 'test', check=False)
     wait_verdict(c, standby, 'refused to report its power state')
+
+
+@pytest.mark.slow
+def test_hung_node_stays_off_after_a_manual_power_off(use_cluster):
+    """The kernel's silence ends the wait of X29 just when the cluster begins to fence the node."""
+    c = use_cluster(PoweredCluster(3, extra='stall_timeout = "60s";', detection='2s').up())
+    owner = c.wait_stable()
+    others = [n for n in c.names if n != owner]
+    wait_verification(c, owner, 'seen-on')
+    c.freeze(owner)
+    c.wait('the stall', lambda: c.events(others[0], 'node-stalled'))
+    c.cli(others[0], 'fence', 'off', owner, '--yes')
+    c.wait_owner(others)
+    check(c.bmc[owner].orders() == ['power 0'], f'{c.bmc[owner].orders()}')

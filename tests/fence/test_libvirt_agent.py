@@ -139,9 +139,11 @@ def test_guest_that_migrates_between_two_queries_is_on(a, b, tmp_path):
     virsh = shutil.which('virsh')
     (tmp_path / 'virsh').write_text(
         f'''#!/bin/sh
+case $2 in *{b.dir}*) until [ -e {tmp_path}/moved ]; do /bin/sleep 0.1; done; esac
 {virsh} "$@" || exit
 [ -e {tmp_path}/moved ] ||
-    {virsh} -c '{b.uri}' migrate --live --p2p --tunnelled {UUID} '{a.uri}' >{tmp_path}/moved
+    {virsh} -c '{b.uri}' migrate --live --p2p --tunnelled {UUID} '{a.uri}' >/dev/null
+: >{tmp_path}/moved
 '''
     )
     (tmp_path / 'virsh').chmod(0o755)
@@ -183,10 +185,7 @@ def test_name_that_is_the_id_of_another_guest(a):
 
 def test_guest_is_not_started_on_a_guessed_host(a, b):
     b.add_guest(GUEST, UUID)
-    expect(fence('reboot', b, a), 0, 'Rebooted')
-    assert a.state(UUID) == 'running (booted)'
-    a.virsh('destroy', UUID)
-    a.restart_daemon()
+    expect(fence('off', b, a), 0, 'Powered OFF')
     expect(fence('on', a, b), 1, 'not clear which host')
 
 

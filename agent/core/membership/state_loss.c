@@ -14,8 +14,8 @@
 #define LOST_EPOCHS_BOUND (1ULL << 20)
 
 /*
- * A new machine raises the node's incarnation by this much, as does `holdfast restore`. Half of it
- * is taken for such a leap, because the old machine may have restarted since its backup (P11).
+ * A new machine raises the node's incarnation by this much, and `holdfast restore` by more. Half of
+ * it is taken for such a leap, because the old machine may have restarted meanwhile (P11).
  */
 #define NEW_MACHINE_LEAP 100000
 
@@ -136,10 +136,16 @@ static bool may_have_lost_state(const struct core *c)
 	       !c->node.has_joined && !c->node.leave_requested;
 }
 
+/* `never_joined` does not survive a restart once a peer has been heard, but the records tell. */
+static bool has_blank_state(const struct core *c)
+{
+	return local_hb(c)->never_joined || !records_newest_epoch(c);
+}
+
 /* Returns whether the local state is that of a machine whose successor has had `incarnation`. */
 static bool is_superseded(const struct core *c, uint64_t incarnation)
 {
-	return !local_hb(c)->never_joined && !local_hb(c)->lost_state &&
+	return !has_blank_state(c) && !local_hb(c)->lost_state &&
 	       incarnation > local_hb(c)->incarnation + NEW_MACHINE_LEAP / 2;
 }
 
@@ -153,7 +159,7 @@ static void restart_above_incarnation(struct core *c, uint64_t incarnation, uint
 		return;
 	}
 	core_log(c, EVENT_STATE_LOST, c->self, incarnation, local_hb(c)->incarnation);
-	if (local_hb(c)->never_joined)
+	if (has_blank_state(c))
 		incarnation += NEW_MACHINE_LEAP;
 	local_hb(c)->lost_state = true;
 	local_hb(c)->never_joined = false;
