@@ -121,8 +121,9 @@ static const char *get_lan_heartbeat_status(const json_t *status, const json_t *
 /* The local node's own address is in the rows of its peers. */
 static bool lacks_link(const json_t *node, const json_t *peer, unsigned int link)
 {
-	return field_get_bool(node, "self") ? field_equals(find_link(peer, link), "address", "")
-					    : field_equals(find_link(node, link), "peer_address", "");
+	return field_get_bool(node, "self")
+		       ? field_equals(find_link(peer, link), "address", "")
+		       : field_equals(find_link(node, link), "peer_address", "");
 }
 
 /*

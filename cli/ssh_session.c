@@ -122,5 +122,5 @@ bool ssh_session_is_lost(const struct cli *cli)
 	sigset_t pending;
 
 	return is_prepared() && (poll(&output, 1, 0) > 0 ||
-		(sigpending(&pending) == 0 && sigismember(&pending, SIGHUP) == 1));
+				 (sigpending(&pending) == 0 && sigismember(&pending, SIGHUP) == 1));
 }

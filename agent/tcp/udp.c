@@ -8,7 +8,7 @@
 #include "lib/util/clock.h"
 
 /* A container runtime may add its NAT rules some time after its unit counts as started. */
-#define SWEEP_PERIOD_US (10 * USEC_PER_SEC)
+#define SWEEP_PERIOD_US	  (10 * USEC_PER_SEC)
 #define SWEEP_INTERVAL_US (2 * USEC_PER_SEC)
 
 void tcp_schedule_udp_sweeps(struct tcp_helper *h, struct tcp_watched_address *a,
@@ -30,7 +30,8 @@ static bool is_outdated(const struct udp_flow *flow, const void *helper)
 {
 	const struct tcp_watched_address *a = tcp_find_address(helper, &flow->destination);
 
-	return a && a->sweep_until.us && (a->flows_outdated || (!flow->forwarded && !flow->replied));
+	return a && a->sweep_until.us &&
+	       (a->flows_outdated || (!flow->forwarded && !flow->replied));
 }
 
 void tcp_sweep_udp_flows(struct tcp_helper *h, ha_time now)

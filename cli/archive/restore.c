@@ -19,13 +19,13 @@
  * The cluster kept increasing its epoch and incarnation numbers after the backup was taken. These
  * margins are added on restore, so that no number is used twice (BK7).
  */
-#define EPOCH_MARGIN	   (16 * STATE_RESET_EPOCHS)
-#define EPOCHS_PER_SECOND  16
+#define EPOCH_MARGIN	  (16 * STATE_RESET_EPOCHS)
+#define EPOCHS_PER_SECOND 16
 /*
  * The old machines must find the leap large (P11), even if they had replaced others since the
  * backup, or stem from an earlier restore of it.
  */
-#define INCARNATION_MARGIN 10000000
+#define INCARNATION_MARGIN	10000000
 #define INCARNATIONS_PER_SECOND 100
 /*
  * The backup's age is capped at this value when the epoch is advanced. SCSI reservation keys

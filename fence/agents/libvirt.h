@@ -24,8 +24,8 @@ enum libvirt_state {
 	LIBVIRT_ABSENT,
 	LIBVIRT_MIGRATED, /* shut off, because it has moved to another host */
 	LIBVIRT_SHUT_OFF,
-	LIBVIRT_SAVED,	  /* shut off, but its memory is in a file */
-	LIBVIRT_ACTIVE,	  /* it has a process: running, paused, suspended or migrating */
+	LIBVIRT_SAVED,	/* shut off, but its memory is in a file */
+	LIBVIRT_ACTIVE, /* it has a process: running, paused, suspended or migrating */
 };
 
 struct libvirt_host {

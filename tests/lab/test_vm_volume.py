@@ -261,7 +261,8 @@ def test_synchronous_writes_flush_both_disks():
 
 def test_timer_verifies_the_volumes_that_are_due():
     def verified():
-        volumes = json.loads(guest(3, 'holdfast volume list --json'))['volumes']
+        """Only a node with a replica knows the time."""
+        volumes = json.loads(guest(1, 'holdfast volume list --json'))['volumes']
         return next(v for v in volumes if v['name'] == 'mariadb-data').get('verified_wall_us')
 
     wait_in_sync()
