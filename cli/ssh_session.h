@@ -7,8 +7,8 @@
 #include "cli/cli.h"
 
 /*
- * If this process belongs to such a session, prints a warning and blocks SIGHUP and SIGPIPE, so that
- * the command can finish without its terminal. Does nothing if holdfastd does not answer.
+ * If this process belongs to such a session, prints a warning and blocks SIGHUP and SIGPIPE, so
+ * that the command can finish without its terminal. Does nothing if holdfastd does not answer.
  */
 void ssh_session_prepare_for_loss(struct cli *cli);
 /* Returns whether that session has ended. Always false if no warning was printed. */

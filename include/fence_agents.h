@@ -34,8 +34,8 @@ const struct fence_known_agent *fence_agent_find(const struct fence_device_confi
 /* Returns false for an agent that is not known. */
 bool fence_agent_off_means(const struct fence_device_config *device, enum fence_off_meaning off);
 /*
- * Returns a device that keeps a level of `node` from confirming a machine that is already off (X26),
- * or NULL if there is none. The result points into `config`.
+ * Returns a device that keeps a level of `node` from confirming a machine that is already off
+ * (X26), or NULL if there is none. The result points into `config`.
  */
 const struct fence_device_config *fence_level_blind_device(const struct config *config,
 							   uint8_t node, uint8_t level);

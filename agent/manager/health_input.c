@@ -197,6 +197,7 @@ static void collect_fencing_health(const struct request_context *req, uint8_t n)
 {
 	struct health_node *fact = &req->health->nodes[n];
 	const struct fence_summary *summary = &req->shm->nodes[n].fence;
+	const struct fence_device_config *blind = find_blind_device(req->config, n);
 	struct core_fence_info info;
 
 	fence_get_effective_info(req, n, &info);
@@ -206,7 +207,8 @@ static void collect_fencing_health(const struct request_context *req, uint8_t n)
 	fact->fence_fault = *summary->fault ? summary->fault : NULL;
 	fact->fence_on_failure = *summary->on_failure ? summary->on_failure : NULL;
 	fact->fence_error = find_device_error(req, n);
-	fact->fence_blind = find_blind_device(req->config, n);
+	fact->blind_agent = blind ? blind->agent : NULL;
+	fact->better_agent = blind ? fence_agent_find(blind)->advice : NULL;
 	fact->fence_race = *summary->race ? summary->race : NULL;
 	fact->fence_state = info.state;
 	fact->fence_executor = info.executor;

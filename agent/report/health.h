@@ -128,10 +128,13 @@ struct health_node {
 	/* The node still runs although a fence device confirmed it off (X21). */
 	bool fence_survived;
 	const char *fence_fault; /* Reason why a fencing level is not trusted, or NULL. */
-	const char
-		*fence_error; /* Why the local check of one of its devices has failed, or NULL. */
-	/* A device because of which no level can confirm that it is already off (X26), or NULL. */
-	const struct fence_device_config *fence_blind;
+	/* Why the local check of one of its devices has failed, or NULL. */
+	const char *fence_error;
+	/*
+	 * The agent because of which no level can confirm that the node is already off (X26), and
+	 * what to use instead. Either may be NULL.
+	 */
+	const char *blind_agent, *better_agent;
 	/* Why the node could not be powered on after fencing, or NULL. */
 	const char *fence_on_failure;
 	const char *fence_race; /* Why priority_delay is too short for this node (X10), or NULL. */

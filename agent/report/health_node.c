@@ -2,7 +2,6 @@
 /* Health checks for nodes: quorum, missing nodes and their causes, and links. */
 #include "agent/report/health.h"
 
-#include "include/fence_agents.h"
 #include "lib/util/parse.h"
 
 /* ---- the quorum disk ---- */
@@ -200,14 +199,13 @@ static void check_stopped_node_is_confirmed(const struct health_input *input,
 					    const struct health_node *n,
 					    struct health_report *report)
 {
-	if (n->fence_blind && n->hosts && n->member && input->takeover_fence)
+	if (n->blind_agent && n->hosts && n->member && input->takeover_fence)
 		health_add(report, PROBLEM_NO_FENCE_DEVICE, n->name,
 			   "if node %s is switched off, its groups stay down until you run "
 			   "'holdfast fence confirm %s': %.100s also reads off for a machine that "
 			   "may still run\n%s",
-			   n->name, n->name, n->fence_blind->agent,
-			   fence_agent_find(n->fence_blind)->advice
-				   ?: "Add a fencing level with another agent");
+			   n->name, n->name, n->blind_agent,
+			   n->better_agent ?: "Add a fencing level with another agent");
 }
 
 void health_check_fencing(const struct health_input *input, struct health_report *report)

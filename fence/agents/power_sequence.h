@@ -36,7 +36,8 @@ struct fence_sequence {
 /*
  * Sends the command `how` (OFF, SOFT or CYCLE), and reads the power state until two consecutive
  * readings, in separate sessions, report off. For CYCLE, off followed by on is enough, because
- * power was lost. If the driver `reads_exactly`, one reading is enough. Any other outcome is FENCE_NOT_CONFIRMED, with the reason in `error`.
+ * power was lost. If the driver `reads_exactly`, one reading is enough. Any other outcome is
+ * FENCE_NOT_CONFIRMED, with the reason in `error`.
  */
 _must_check_ enum fence_confirmation fence_sequence_power_off(struct fence_sequence *seq,
 							      enum fence_power_command how,

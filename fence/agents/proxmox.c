@@ -146,7 +146,11 @@ static void proxmox_close(void *device)
 
 /* ---- requests ---- */
 
-enum method { GET, POST };
+struct request {
+	const char *path;
+	bool post;
+	ha_time until;
+};
 
 /* `reason` is the status line of the reply, if there was one. */
 static int check_transfer(const struct proxmox *p, CURLcode code, const char *path,
@@ -171,21 +175,22 @@ static int check_transfer(const struct proxmox *p, CURLcode code, const char *pa
 }
 
 /* On success, *ret is the member "data" of the reply, which the caller owns. */
-static int send_request(struct proxmox *p, enum method method, const char *path, ha_time until,
-			json_t **ret, struct fence_error *error)
+static int send_request(struct proxmox *p, struct request request, json_t **ret,
+			struct fence_error *error)
 {
-	uint64_t connect_us = fence_remaining_us(until, p->connect_us);
-	uint64_t total_us = fence_remaining_us(until, p->connect_us + p->reply_us);
+	uint64_t connect_us = fence_remaining_us(request.until, p->connect_us);
+	uint64_t total_us = fence_remaining_us(request.until, p->connect_us + p->reply_us);
 	char url[sizeof "https:///api2/json" + HTTPS_HOST_SIZE + PATH_SIZE],
 		reason[REASON_SIZE] = "";
 	struct https_body body = {.max = BODY_MAX};
 	json_auto_t *reply = NULL;
 	int r;
 
-	(void)snprintf(url, sizeof url, "https://%s/api2/json%s", p->hosts[p->current], path);
+	(void)snprintf(url, sizeof url, "https://%s/api2/json%s", p->hosts[p->current],
+		       request.path);
 	if (curl_easy_setopt(p->curl, CURLOPT_URL, url) != CURLE_OK)
 		return fence_set_error(error, true, "out of memory");
-	if (method == POST)
+	if (request.post)
 		(void)curl_easy_setopt(p->curl, CURLOPT_POSTFIELDS, "");
 	else
 		(void)curl_easy_setopt(p->curl, CURLOPT_HTTPGET, 1L);
@@ -194,7 +199,7 @@ static int send_request(struct proxmox *p, enum method method, const char *path,
 	(void)curl_easy_setopt(p->curl, CURLOPT_TIMEOUT_MS, (long)(total_us / USEC_PER_MSEC));
 	(void)curl_easy_setopt(p->curl, CURLOPT_WRITEDATA, &body);
 	(void)curl_easy_setopt(p->curl, CURLOPT_HEADERDATA, reason);
-	r = check_transfer(p, curl_easy_perform(p->curl), path, reason, error);
+	r = check_transfer(p, curl_easy_perform(p->curl), request.path, reason, error);
 	if (r >= 0 && body.data)
 		reply = json_loadb(body.data, body.n, JSON_REJECT_DUPLICATES, NULL);
 	free(body.data);
@@ -204,24 +209,27 @@ static int send_request(struct proxmox *p, enum method method, const char *path,
 	return *ret ? 0
 		    : fence_set_error(error, false,
 				      "Proxmox host %.80s: the reply to %.80s is not valid",
-				      p->hosts[p->current], path);
+				      p->hosts[p->current], request.path);
 }
 
-static int send_guest_request(struct proxmox *p, enum method method, const char *resource,
-			      ha_time until, json_t **ret, struct fence_error *error)
+/* The path of `request` is relative to the guest. */
+static int send_guest_request(struct proxmox *p, struct request request, json_t **ret,
+			      struct fence_error *error)
 {
 	char path[PATH_SIZE];
 
 	(void)snprintf(path, sizeof path, "/nodes/%s/qemu/%" PRIu64 "/%s", p->node, p->vmid,
-		       resource);
-	return send_request(p, method, path, until, ret, error);
+		       request.path);
+	request.path = path;
+	return send_request(p, request, ret, error);
 }
 
 /* A host without quorum still lists a guest that the other hosts have restarted elsewhere. */
 static int ask_for_guest_node(struct proxmox *p, ha_time until, struct fence_error *error)
 {
 	json_auto_t *status = NULL, *resources = NULL;
-	int r = send_request(p, GET, "/cluster/status", until, &status, error);
+	int r = send_request(p, (struct request){.path = "/cluster/status", .until = until},
+			     &status, error);
 
 	if (r < 0)
 		return r;
@@ -231,7 +239,8 @@ static int ask_for_guest_node(struct proxmox *p, ha_time until, struct fence_err
 			"Proxmox host %.80s has no quorum, so it does not know where "
 			"guest %" PRIu64 " runs",
 			p->hosts[p->current], p->vmid);
-	r = send_request(p, GET, "/cluster/resources?type=vm", until, &resources, error);
+	r = send_request(p, (struct request){.path = "/cluster/resources?type=vm", .until = until},
+			 &resources, error);
 	return r < 0 ? r : proxmox_find_guest(resources, p->vmid, p->node, error);
 }
 
@@ -259,9 +268,13 @@ static int proxmox_read_power_state(void *device, ha_time until, enum fence_powe
 	int r = locate_guest(p, until, error);
 
 	if (r >= 0)
-		r = send_guest_request(p, GET, "config?current=1", until, &config, error);
+		r = send_guest_request(p,
+				       (struct request){.path = "config?current=1", .until = until},
+				       &config, error);
 	if (r >= 0)
-		r = send_guest_request(p, GET, "status/current", until, &status, error);
+		r = send_guest_request(p,
+				       (struct request){.path = "status/current", .until = until},
+				       &status, error);
 	return r < 0 ? r : proxmox_parse_power(config, status, p->vmid, ret_power, error);
 }
 
@@ -280,7 +293,8 @@ static int wait_for_task(struct proxmox *p, const json_t *id, ha_time until,
 	curl_free(escaped);
 	while (!ha_time_reached(until, clock_boottime())) {
 		json_auto_t *task = NULL;
-		int r = send_request(p, GET, path, until, &task, error);
+		int r = send_request(p, (struct request){.path = path, .until = until}, &task,
+				     error);
 
 		if (r >= 0)
 			r = proxmox_parse_task(task, p->vmid, error);
@@ -302,7 +316,9 @@ static int proxmox_send_command(void *device, enum fence_power_command command, 
 
 	if (r < 0 || (power == FENCE_POWER_ON) == on)
 		return r;
-	r = send_guest_request(p, POST, on ? "status/start" : "status/stop", until, &task, error);
+	r = send_guest_request(p,
+			       (struct request){on ? "status/start" : "status/stop", true, until},
+			       &task, error);
 	return r < 0 ? r : wait_for_task(p, task, until, error);
 }
 
@@ -313,7 +329,9 @@ static int proxmox_print_uuid(void *device, ha_time until, FILE *out, struct fen
 	int r = locate_guest(device, until, error);
 
 	if (r >= 0)
-		r = send_guest_request(device, GET, "config?current=1", until, &config, error);
+		r = send_guest_request(device,
+				       (struct request){.path = "config?current=1", .until = until},
+				       &config, error);
 	if (r >= 0 && proxmox_parse_uuid(config, uuid))
 		(void)fprintf(out, "uuid=%s\n", uuid);
 	return r;

@@ -82,8 +82,8 @@ static const struct event_info catalogue[] = {
 	 {"highest start count (incarnation) of this node that other nodes have seen",
 	  "start count (incarnation) in the local state file"},
 	 "this machine was {origin} before that node was replaced or restored, so holdfastd exits"
-	 "{text}. Disconnect this machine. If it should be {origin} again, make sure that the other "
-	 "machine stays off, and empty the state directory here"},
+	 "{text}. Disconnect this machine. If it should be {origin} again, make sure that the "
+	 "other machine stays off, and empty the state directory here"},
 	{EVENT_RESTART_BLOCKED, EVENT_WARNING, "restart-blocked", {NULL},
 	 "{origin} would not rejoin the cluster after a restart{text}"},
 	{EVENT_RESTART_POSSIBLE, EVENT_NOTICE, "restart-possible", {NULL},

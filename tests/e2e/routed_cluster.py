@@ -100,7 +100,7 @@ class RoutedCluster(Cluster):
 
     def add_local_client(self, node):
         """Creates a client in the subnet of `node`, and returns its name."""
-        name, subnet = f'c{node}', self.number(node)
+        name = f'c{node}'
         self.others.append(name)
         sh('ip', 'netns', 'add', self.ns(name))
         self.ip(

@@ -258,5 +258,6 @@ def test_need_for_a_majority_is_announced(nodes):
     """Case env-12."""
     text = b'vrrp_instance web {\n interface eth0\n virtual_ipaddress {\n 10.0.0.9/24\n }\n}\n'
     report = ImportReport()
-    command.select_converter([(f'{n}/keepalived.conf', text) for n in nodes], report, True).convert()
+    files = [(f'{n}/keepalived.conf', text) for n in nodes]
+    command.select_converter(files, report, True).convert()
     assert ('only while 2 of the 3 nodes' in str(vars(report))) == (len(nodes) == 3)

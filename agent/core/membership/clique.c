@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Finds the best set of nodes that can all reach each other (V1). The criteria are, in this order:
- * quorum, the most running groups kept, the most votes, the most nodes, the most nodes that are no witnesses, the most members of the
- * newest installed view, and the lowest ids. The search is exact (Bron and Kerbosch 1973, with
- * branch and bound). There are at most 32 nodes, and usually all of them reach each other.
+ * quorum, the most running groups kept, the most votes, the most nodes, the fewest witnesses, the
+ * most members of the newest installed view, and the lowest ids. The search is exact (Bron and
+ * Kerbosch 1973, with branch and bound). There are at most 32 nodes, and usually all of them reach
+ * each other.
  */
 #include "agent/core/state.h"
 
