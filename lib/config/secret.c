@@ -11,11 +11,30 @@
 #define NAME_LEN_MAX  63
 #define VALUE_LEN_MAX 1023
 
+/*
+ * Returns whether the first URL in the text has credentials. In general, a name without a password
+ * may be a token. With SSH, it only names the account, and the check goes on to the next URL.
+ */
+static bool url_has_credentials(const char *text)
+{
+	for (const char *mark; (mark = strstr(text, "://"));) {
+		const char *login = mark + strlen("://");
+		const char *end = memrchr(login, '@', strcspn(login, "/"));
+
+		if (!end)
+			return false;
+		if (mark - text < 3 || strncmp(mark - 3, "ssh", 3) != 0 ||
+		    memchr(login, ':', (size_t)(end - login)))
+			return true;
+		text = end;
+	}
+	return false;
+}
+
 bool config_contains_secret(const char *text)
 {
 	static const char name_chars[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 					 "0123456789_-";
-	const char *url = strstr(text, "://");
 
 	for (const char *s = text; (s = strchr(s, '=')); s++) {
 		size_t n = 0;
@@ -25,8 +44,7 @@ bool config_contains_secret(const char *text)
 		if (n > 0 && s[1] && redact_classify_name(s - n, n) == SECRECY_CERTAIN)
 			return true;
 	}
-	/* Detects credentials in a URL, in the form user:password@host. */
-	return url && memchr(url + 3, '@', strcspn(url + 3, "/"));
+	return url_has_credentials(text);
 }
 
 /*

@@ -71,7 +71,9 @@ def test_far_witness_breaks_ties_and_disturbs_nothing(use_cluster, networks):
     place(c, 'app', 'n1')
     wait_served(c, 'n1')
     for node in c.names:
-        assert not re.search(r' x\b', c.run(node, 'holdfast status --heartbeats | grep ^n'))
+        shown = c.run(node, 'holdfast status --heartbeats')
+        rows = re.findall(r'^ +server\d :((?: +[ox-])+) *$', shown, re.M)
+        assert len(rows) == 9 and 'x' not in ''.join(rows), shown
     c.run(WITNESS, 'holdfast events >/dev/null; holdfast group move web n2 --wait')
 
     before = starts(c, 'n1')
