@@ -70,6 +70,7 @@ def test_far_witness_breaks_ties_and_disturbs_nothing(use_cluster, networks):
     c.run('n1', f'holdfast service add app --address 10.0.0.101/24 --check {URL} --isolate')
     place(c, 'app', 'n1')
     wait_served(c, 'n1')
+    c.wait_healthy()  # The witness learns last that the group is online.
     for node in c.names:
         shown = c.run(node, 'holdfast status --heartbeats')
         rows = re.findall(r'^ +server\d :((?: +[ox-])+) *$', shown, re.M)
