@@ -118,12 +118,17 @@ static const char *get_lan_heartbeat_status(const json_t *status, const json_t *
 	return render_normalize_status(get_peer_link_status(server, link));
 }
 
-/* The local node's own address is in the rows of its peers. */
+/*
+ * Returns whether `node` is configured without the link, which an empty address shows. A missing
+ * address shows nothing. The local node's own address is in the rows of its peers.
+ */
 static bool lacks_link(const json_t *node, const json_t *peer, unsigned int link)
 {
-	return field_get_bool(node, "self")
-		       ? field_equals(find_link(peer, link), "address", "")
-		       : field_equals(find_link(node, link), "peer_address", "");
+	const json_t *address = field_get_bool(node, "self")
+					? json_object_get(find_link(peer, link), "address")
+					: json_object_get(find_link(node, link), "peer_address");
+
+	return json_is_string(address) && json_string_length(address) == 0;
 }
 
 /*
