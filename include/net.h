@@ -375,6 +375,12 @@ struct net_remote_dup {
 };
 bool net_find_remote_dup(const struct net *net, const struct net_fip_config *config, ha_time now,
 			 struct net_remote_dup *ret);
+/*
+ * Returns whether another host has sent from the virtual MAC address of this held floating IP
+ * within the last two minutes, and if so, that host's IP address.
+ */
+bool net_find_virtual_mac_user(const struct net *net, const struct net_fip_config *config,
+			       ha_time now, char ret_address[static INET6_ADDRSTRLEN]);
 typedef bool (*net_host_fn)(const struct sockaddr_storage *address, void *userdata);
 /*
  * Identifies the host that uses one of our floating IPs. The function looks up the host's MAC

@@ -8,6 +8,7 @@
 #include "lib/util/address.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
+#include "lib/util/mac.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -151,10 +152,11 @@ bool conflicts_has_duplicate(const struct address_conflicts *c, uint16_t resourc
 			     bool group_stopped)
 {
 	const struct net_fip_config *fip = get_resource_fip(c, resource);
-	char interface[NET_IFNAME_MAX];
+	char interface[NET_IFNAME_MAX], user[INET6_ADDRSTRLEN];
 	struct net_remote_dup remote;
 
-	if (net_find_remote_dup(c->net, fip, clock_boottime(), &remote))
+	if (net_find_remote_dup(c->net, fip, clock_boottime(), &remote) ||
+	    net_find_virtual_mac_user(c->net, fip, clock_boottime(), user))
 		return true;
 	switch (net_find_local_dup(c->net, fip, clock_boottime(), interface)) {
 	case NET_LOCAL_DUP_NOARP:
@@ -261,6 +263,19 @@ static void describe_remote_duplicate(struct address_conflicts *c, const char *i
 		       s.name ? " (node " : "", s.name ? s.name : "", s.name ? ")" : "");
 }
 
+/* Suggests a locally administered address that ends with the last four bytes of the floating IP. */
+static void describe_virtual_mac_user(const struct net_fip_config *fip, const char *user,
+				      char ret[static EVENT_TEXT_SIZE])
+{
+	uint8_t derived[MAC_BYTES] = {0x02, 0x48};
+	char text[MAC_TEXT_SIZE];
+
+	memcpy(derived + 2, (const uint8_t *)&fip->address + (fip->family == AF_INET ? 0 : 12), 4);
+	(void)snprintf(ret, EVENT_TEXT_SIZE, "%.39s also uses its virtual_mac; choose %s", user,
+		       memcmp(derived, fip->virtual_mac, MAC_BYTES) ? mac_format(text, derived)
+								    : "another");
+}
+
 static void describe_fip_conflict(struct address_conflicts *c, uint16_t resource,
 				  char ret[static EVENT_TEXT_SIZE])
 {
@@ -277,7 +292,7 @@ static void describe_fip_conflict(struct address_conflicts *c, uint16_t resource
 						", so it is not removed"},
 	};
 	const struct net_fip_config *fip = get_resource_fip(c, resource);
-	char interface[NET_IFNAME_MAX], buf[INET6_ADDRSTRLEN];
+	char interface[NET_IFNAME_MAX], buf[INET6_ADDRSTRLEN], user[INET6_ADDRSTRLEN];
 	const char *ip = format_fip_address(fip, buf);
 	struct net_remote_dup remote;
 	enum net_local_dup local;
@@ -291,6 +306,8 @@ static void describe_fip_conflict(struct address_conflicts *c, uint16_t resource
 		(void)snprintf(ret, EVENT_TEXT_SIZE, "%s%s%.15s%s%s", ip, phrases[local].between,
 			       interface, phrases[local].behind,
 			       c->muted[resource] ? ". It is blocked" : "");
+	else if (net_find_virtual_mac_user(c->net, fip, clock_boottime(), user))
+		describe_virtual_mac_user(fip, user, ret);
 }
 
 void conflicts_describe_group(struct address_conflicts *c, uint16_t group,

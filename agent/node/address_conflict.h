@@ -28,9 +28,9 @@ struct address_conflicts {
 /* Tells the core which floating IPs are assigned on this node by a program other than Holdfast. */
 void conflicts_scan_local(struct address_conflicts *conflicts);
 /*
- * Returns true if another host uses the floating IP, or another program has assigned it on this
- * node. With `group_stopped`, a local assignment counts only if it is on an interface such as
- * loopback and makes the kernel answer ARP requests.
+ * Returns true if another host uses the floating IP or its virtual MAC address, or another program
+ * has assigned it on this node. With `group_stopped`, a local assignment counts only if it is on an
+ * interface such as loopback and makes the kernel answer ARP requests.
  */
 bool conflicts_has_duplicate(const struct address_conflicts *conflicts, uint16_t resource,
 			     bool group_stopped);

@@ -6,6 +6,7 @@
 #include "lib/net/filter.h"
 
 #include <assert.h>
+#include <linux/if_packet.h>
 #include <netinet/in.h>
 
 /*
@@ -15,6 +16,7 @@
 #define BLOCK_SIZE 200
 #define ACCEPT	   0xffff
 
+#define SOURCE_MAC_TAIL	 8
 #define ARP_SENDER_AT	 14
 #define ARP_TARGET_AT	 24
 #define IPV6_NEXT_AT	 6
@@ -105,6 +107,25 @@ void filter_build_arp_nd(struct filter *ret, int family, const uint32_t *tails, 
 		emit_load(ret, BPF_W, ARP_TARGET_AT);
 	} else if (n > 0) {
 		emit_nd_prologue(ret);
+	}
+	emit_address_comparisons(ret, tails, n);
+	emit_return(ret, 0);
+}
+
+void filter_build_source_mac(struct filter *ret, const uint32_t *tails, size_t n)
+{
+	assert(n <= FILTER_ADDRESSES_MAX);
+	ret->n = 0;
+	if (n > 0) {
+		emit_load(ret, BPF_W, (uint32_t)(SKF_AD_OFF + SKF_AD_PKTTYPE));
+		emit_jump_if_equal(ret, PACKET_BROADCAST, 2, 0);
+		emit_jump_if_equal(ret, PACKET_MULTICAST, 1, 0);
+		emit_return(ret, 0);
+		/* A tagged frame belongs to another network. Its VLAN interface gets it untagged. */
+		emit_load(ret, BPF_W, (uint32_t)(SKF_AD_OFF + SKF_AD_VLAN_TAG_PRESENT));
+		emit_jump_if_equal(ret, 0, 1, 0);
+		emit_return(ret, 0);
+		emit_load(ret, BPF_W, (uint32_t)(SKF_LL_OFF + SOURCE_MAC_TAIL));
 	}
 	emit_address_comparisons(ret, tails, n);
 	emit_return(ret, 0);

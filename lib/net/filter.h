@@ -33,4 +33,10 @@ struct filter {
  */
 void filter_build_arp_nd(struct filter *ret, int family, const uint32_t *tails, size_t n);
 
+/*
+ * Builds a filter for untagged broadcast and multicast frames of any protocol. `tails` are the last
+ * 32 bits of at most FILTER_ADDRESSES_MAX source MAC addresses.
+ */
+void filter_build_source_mac(struct filter *ret, const uint32_t *tails, size_t n);
+
 #endif

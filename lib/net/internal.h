@@ -161,6 +161,9 @@ struct fip {
 	unsigned int removals;
 	struct query_state query;
 	struct remote_dup_state remote_dup;
+	/* The last host that has sent from the virtual MAC address, and when; zero: never. */
+	struct net_ip mac_user;
+	ha_time mac_user_seen;
 
 	bool routes_due; /* A check of this floating IP's routes is scheduled for `routes_at`. */
 	bool routes_renew;
@@ -225,6 +228,7 @@ struct net {
 	struct netlink netlink;
 	struct sock arp;
 	struct sock nd;
+	struct sock virtual_macs;
 	int epoll;
 	/* Puts addresses under the BPF lease filter before they are added. May be NULL. */
 	net_guard_fn *guard;
@@ -421,6 +425,10 @@ _must_check_ int virtual_mac_add_to_filter(struct net *net, const struct fip *f)
 void virtual_mac_remove_from_filter(struct net *net, const struct net_fip_config *config, int link);
 /* Returns whether a claim for a floating IP names its virtual MAC address instead of a host. */
 bool virtual_mac_is_in_claim(const struct net *net, const struct packet_claim *claim);
+/* Makes net->virtual_macs receive from the held virtual MAC addresses. Returns 0 or -errno. */
+_must_check_ int virtual_mac_update_socket_filter(struct net *net);
+/* Records the hosts that send from those addresses. It may leave frames for the next call. */
+void virtual_mac_receive_foreign_frames(struct net *net, ha_time now);
 
 /* ---- route.c ---- */
 /* Replaces the routes stored for the floating IP with a copy of the routes in `config`. */

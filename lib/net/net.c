@@ -35,6 +35,9 @@ static int open_net_sockets(struct net *net)
 	r = sock_open(&net->nd, AF_INET6);
 	if (r < 0)
 		return r;
+	r = sock_open(&net->virtual_macs, AF_PACKET);
+	if (r < 0)
+		return r;
 	net->epoll = epoll_create1(EPOLL_CLOEXEC);
 	if (net->epoll < 0)
 		return -errno;
@@ -43,6 +46,8 @@ static int open_net_sockets(struct net *net)
 		r = add_fd_to_epoll(net->epoll, net->arp.fd);
 	if (r >= 0)
 		r = add_fd_to_epoll(net->epoll, net->nd.fd);
+	if (r >= 0)
+		r = add_fd_to_epoll(net->epoll, net->virtual_macs.fd);
 	return r < 0 ? r : net_resync_table(net);
 }
 
@@ -53,7 +58,7 @@ int net_new(struct net **ret)
 
 	if (!net)
 		return -ENOMEM;
-	net->epoll = net->arp.fd = net->nd.fd = -1;
+	net->epoll = net->arp.fd = net->nd.fd = net->virtual_macs.fd = -1;
 	r = open_net_sockets(net);
 	if (r < 0) {
 		net_free(net);
@@ -70,6 +75,7 @@ struct net *net_free(struct net *net)
 		return NULL;
 	if (net->epoll >= 0)
 		(void)close(net->epoll);
+	sock_close(&net->virtual_macs);
 	sock_close(&net->nd);
 	sock_close(&net->arp);
 	netlink_close(&net->netlink);
@@ -145,6 +151,7 @@ void net_dispatch(struct net *net, ha_time now)
 		neighbours_flush_unresolved(net);
 	net->claims_pending = !fip_receive_claims(net, &net->arp, now);
 	net->claims_pending |= !fip_receive_claims(net, &net->nd, now);
+	virtual_mac_receive_foreign_frames(net, now);
 	done = process_due_fips(net, now) && done && !net->claims_pending;
 	announce_flush(net);
 	remote_dup_probe_round(net, now);

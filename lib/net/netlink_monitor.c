@@ -251,6 +251,8 @@ int net_update_socket_filters(struct net *net)
 
 	if (r >= 0)
 		r = update_socket_filter(net, &net->nd);
+	/* A failure is tolerable, because it only disables a warning. */
+	(void)!virtual_mac_update_socket_filter(net);
 	if (r >= 0)
 		net->filters_stale = false;
 	return r;

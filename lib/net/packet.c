@@ -7,6 +7,7 @@
 #include "lib/util/codec.h"
 
 #include <errno.h>
+#include <linux/if_ether.h>
 
 #define ARP_HARDWARE_ETHERNET 1
 #define ARP_PROTOCOL_IPV4     0x0800
@@ -14,6 +15,8 @@
 #define ARP_REPLY	      2
 #define ARP_SENDER_IP_AT      14
 
+#define IPV4_SOURCE_AT	 12
+#define IPV6_SOURCE_AT	 8
 #define IPV6_HEADER_SIZE 40
 #define IPV6_NEXT_ICMP	 58
 /*
@@ -282,5 +285,22 @@ int packet_parse_nd(const uint8_t *data, size_t size, struct packet_claim *ret)
 	if (result < 0)
 		return result;
 	*ret = claim;
+	return 0;
+}
+
+int packet_parse_source(uint16_t ethertype, const uint8_t *data, size_t size, struct net_ip *ret)
+{
+	int family = ethertype == ETH_P_IPV6 ? AF_INET6 : AF_INET;
+	size_t at = ethertype == ETH_P_IPV6 ? IPV6_SOURCE_AT
+		    : ethertype == ETH_P_IP ? IPV4_SOURCE_AT
+					    : ARP_SENDER_IP_AT;
+
+	if (ethertype != ETH_P_IPV6 && ethertype != ETH_P_IP && ethertype != ETH_P_ARP)
+		return -ENOMSG;
+	if (size < at + net_ip_size(family))
+		return -EBADMSG;
+	if (!memcmp(data + at, ip6_any, net_ip_size(family)))
+		return -ENOMSG;
+	*ret = net_ip_from(family, data + at);
 	return 0;
 }

@@ -74,5 +74,12 @@ void packet_solicited_mac(uint8_t ret[NET_MAC_SIZE], const struct net_ip *target
  */
 _must_check_ int packet_parse_arp(const uint8_t *data, size_t size, struct packet_claim *ret);
 _must_check_ int packet_parse_nd(const uint8_t *data, size_t size, struct packet_claim *ret);
+/*
+ * Reads the source address of an IPv4, IPv6 or ARP packet. `ethertype` is in host byte order.
+ * Returns -ENOMSG for other protocols and for the unspecified address, and -EBADMSG if the packet
+ * is too short.
+ */
+_must_check_ int packet_parse_source(uint16_t ethertype, const uint8_t *data, size_t size,
+				     struct net_ip *ret);
 
 #endif

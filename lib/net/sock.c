@@ -17,7 +17,9 @@
 
 static uint16_t socket_ethertype(const struct sock *s)
 {
-	return htons(s->family == AF_INET ? ETH_P_ARP : ETH_P_IPV6);
+	return htons(s->family == AF_INET    ? ETH_P_ARP
+		     : s->family == AF_INET6 ? ETH_P_IPV6
+					     : ETH_P_ALL);
 }
 
 static int attach_address_filter(int fd, int family, const uint32_t *tails, size_t n)
@@ -26,11 +28,14 @@ static int attach_address_filter(int fd, int family, const uint32_t *tails, size
 	struct sock_fprog program;
 	int none = 0;
 
-	filter_build_arp_nd(&filter, family, tails, n);
+	if (family == AF_PACKET)
+		filter_build_source_mac(&filter, tails, n);
+	else
+		filter_build_arp_nd(&filter, family, tails, n);
 	program = (struct sock_fprog){.len = filter.n, .filter = filter.code};
 	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)) >= 0)
 		return 0;
-	if (errno != ENOMEM)
+	if (errno != ENOMEM || family == AF_PACKET) /* That socket would receive all traffic. */
 		return -errno;
 	/*
 	 * The filter is larger than net.core.optmem_max allows, so run without a filter. Waking up
@@ -43,13 +48,15 @@ static int attach_address_filter(int fd, int family, const uint32_t *tails, size
 int sock_open(struct sock *ret, int family)
 {
 	_cleanup_close_ int fd = -1;
-	int priority = TC_PRIO_CONTROL;
+	int priority = TC_PRIO_CONTROL, yes = 1;
 
 	fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return -errno;
 	if (setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &priority, sizeof(priority)) < 0)
 		return -errno;
+	/* This saves a copy of each outgoing packet. Linux before 4.20 lacks the option. */
+	(void)setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &yes, sizeof(yes));
 	*ret = (struct sock){.family = family, .fd = TAKE_FD(fd)};
 	return 0;
 }
@@ -166,4 +173,36 @@ int sock_receive_claim(struct sock *s, struct packet_claim *ret_claim, int *ret_
 	*ret_claim = claim;
 	*ret_link = from.sll_ifindex;
 	return 1;
+}
+
+int sock_receive_source(struct sock *s, struct packet_claim *ret_claim, int *ret_link)
+{
+	uint8_t buffer[PACKET_ND_SIZE];
+	struct sockaddr_ll from = {0};
+	socklen_t from_size = sizeof(from);
+	ssize_t got;
+
+	if (!s->listening)
+		return 0;
+	got = recvfrom(s->fd, buffer, sizeof(buffer), 0, (struct sockaddr *)&from, &from_size);
+	if (got < 0 && errno != ENETDOWN && errno != EINTR)
+		return 0;
+	*ret_link = 0;
+	if (got < 0 || from.sll_halen != NET_MAC_SIZE ||
+	    packet_parse_source(ntohs(from.sll_protocol), buffer, (size_t)got, &ret_claim->ip) < 0)
+		return 1;
+	memcpy(ret_claim->frame_source, from.sll_addr, NET_MAC_SIZE);
+	*ret_link = from.sll_ifindex;
+	return 1;
+}
+
+int sock_join_multicast(struct sock *s, int link, const uint8_t group[NET_MAC_SIZE])
+{
+	struct packet_mreq request = {
+		.mr_ifindex = link, .mr_type = PACKET_MR_MULTICAST, .mr_alen = NET_MAC_SIZE};
+
+	memcpy(request.mr_address, group, NET_MAC_SIZE);
+	if (setsockopt(s->fd, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &request, sizeof(request)) < 0)
+		return -errno;
+	return 0;
 }

@@ -25,7 +25,8 @@ struct sock_packet {
 #define SOCK_BATCH_MAX 64
 
 struct sock {
-	int family; /* AF_INET for the ARP socket, AF_INET6 for the neighbour discovery socket. */
+	/* AF_INET: ARP. AF_INET6: neighbour discovery. AF_PACKET: frames from virtual MACs. */
+	int family;
 	int fd;
 	bool listening;
 	size_t n_queued; /* Packets waiting to be sent as a batch. */
@@ -36,7 +37,8 @@ _must_check_ int sock_open(struct sock *ret, int family);
 void sock_close(struct sock *s);
 /*
  * Makes the socket receive only the packets that claim or probe one of `n` addresses. `tails` holds
- * the last 32 bits of each address (net_ip_last_32_bits()).
+ * the last 32 bits of each address (net_ip_last_32_bits()). For AF_PACKET, these are MAC addresses,
+ * and the socket receives the broadcast and multicast frames that are sent from them.
  */
 _must_check_ int sock_listen_for_addresses(struct sock *s, const uint32_t *tails, size_t n);
 /*
@@ -55,5 +57,12 @@ void sock_send_batch(struct sock *s, struct sock_packet *packets, size_t n);
  * packet was ignored, *ret_link is 0.
  */
 _must_check_ int sock_receive_claim(struct sock *s, struct packet_claim *ret_claim, int *ret_link);
+/*
+ * Like sock_receive_claim(), for the AF_PACKET socket. Sets only `ip` and `frame_source`, which are
+ * the source addresses of the packet.
+ */
+_must_check_ int sock_receive_source(struct sock *s, struct packet_claim *ret_claim, int *ret_link);
+/* Makes an interface receive the frames for a multicast address until the socket is closed. */
+_must_check_ int sock_join_multicast(struct sock *s, int link, const uint8_t group[NET_MAC_SIZE]);
 
 #endif

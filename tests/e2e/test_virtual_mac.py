@@ -4,7 +4,9 @@
 The cluster has two nodes and an arbiter. The client has static neighbour entries, so it reaches a
 floating IP only through the virtual MAC address. The gateway resolves addresses normally.
 """
+import ipaddress
 import json
+import re
 import time
 
 import pytest
@@ -19,6 +21,12 @@ pytestmark = pytest.mark.root
 MACS = {VIP: '00:00:5e:00:01:33', VIP6: '00:00:5e:00:02:33'}
 SECOND_VIP = '10.90.0.202'
 ROUTED = '10.91.0.1'
+# An ARP request of 10.92.0.7 in VLAN 7, from the MAC address in the argument.
+SEND_TAGGED = """import socket, sys
+s, mac = socket.socket(socket.AF_PACKET, socket.SOCK_RAW), sys.argv[1]
+s.bind(('eth0', 0))
+arp = f'0806 0001 0800 0604 0001 {mac} 0a5c0007 000000000000 0a5c0008'
+s.send(bytes.fromhex(f'ffffffffffff {mac} 8100 0007 {arp}'))"""
 ECHO = {'ip': 'icmp type echo-request', 'ip6': 'icmpv6 type echo-request'}
 
 
@@ -256,3 +264,53 @@ def test_owner_that_loses_its_programs_gives_up_the_group(use_cluster):
     c.thaw('n1')
     c.wait_served_by('n2')
     assert c.address_owners() == ['n2']
+
+
+def use_mac_elsewhere(c, mac, address):
+    """Gives the gateway an interface with that MAC address, as a VRRP router has."""
+    c.ip(
+        'g',
+        f'link add vrrp link eth0 address {mac} type macvlan',
+        'link set vrrp addrgenmode none',
+        f'addr add {address} dev vrrp' + ' nodad' * (':' in address),
+        'link set vrrp up',
+    )
+
+
+@pytest.mark.parametrize(
+    'address, other, destination',
+    [
+        pytest.param(VIP, '10.92.0.7/24', '10.92.0.8', id='arp'),
+        pytest.param(VIP, '10.92.0.7/24', '224.0.0.18', id='vrrp', marks=pytest.mark.slow),
+        pytest.param(VIP6, 'fe80::7/64', 'ff02::12', id='vrrp6', marks=pytest.mark.slow),
+    ],
+)
+def test_foreign_use_of_the_virtual_mac_is_reported(use_cluster, address, other, destination):
+    """Case env-9. The other machine has a different IP address."""
+    c = use_cluster(VirtualMacPair().up())
+    use_mac_elsewhere(c, MACS[address], other)
+
+    def report():
+        ping(c, 'g', '-I', 'vrrp', destination)
+        return re.search(r'(\S+) also uses its virtual_mac; choose ([0-9a-f:]+)', shown(c))
+
+    derived = b'\x02\x48' + ipaddress.ip_address(address).packed[-4:]
+    assert c.wait('the report', report).groups() == (other.partition('/')[0], derived.hex(':'))
+    assert c.address_owners() == ['n1']
+
+
+def shown(c):
+    return c.cli('n2', 'status', check=False).stdout
+
+
+@pytest.mark.slow
+def test_reflected_frames_and_other_networks_are_no_foreign_use(use_cluster):
+    """Some virtual switches return a guest's own broadcasts to it."""
+    c = use_cluster(VirtualMacPair().up())
+    c.ip('sw', 'link set pn1-0 type bridge_slave hairpin on')
+    c.cli('n1', 'group', 'move', 'web', 'n2', '--wait')
+    c.cli('n1', 'group', 'move', 'web', 'n1', '--wait')
+    c.run_in('g', 'python3', '-c', SEND_TAGGED, MACS[VIP].replace(':', ''))
+    ping(c, 'n1', '-I', VIP, '-b', '10.90.0.255')
+    time.sleep(6)  # longer than the interval of the prerequisite scan
+    assert 'virtual_mac' not in shown(c) + c.cli('n1', 'events').stdout

@@ -28,7 +28,7 @@ static int parse_virtual_mac(const struct config_slot *slot, const char *text,
 
 	if (!parse_mac(text, mac))
 		return config_set_errmsg(err,
-					 "must be a MAC address such as \"00:00:5e:00:01:33\"");
+					 "must be a MAC address such as \"02:48:0a:00:00:64\"");
 	if (mac[0] & 1 || !memcmp(mac, zero, sizeof zero))
 		return config_set_errmsg(
 			err, "must be a unicast address: the first byte must be even, and the "
