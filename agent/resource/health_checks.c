@@ -116,14 +116,26 @@ static int list_ocf_checks(const struct resource_config *r,
 			   char errmsg[static EVENT_TEXT_SIZE])
 {
 	_cleanup_free_ struct ocf_metadata *meta = calloc(1, sizeof *meta);
+	const struct ocf_priv *priv = r->priv;
 	char path[OCF_PATH_SIZE];
-	int k = meta ? ocf_agent_path(((const struct ocf_priv *)r->priv)->agent, path) : -ENOMEM;
+	int k = meta ? ocf_agent_path(priv->agent, path) : -ENOMEM;
 
 	if (k >= 0)
 		k = ocf_metadata_read(path, meta, errmsg);
 	if (k < 0)
 		return k;
+	if (!meta->n_checks && priv->check_interval_s)
+		meta->checks[meta->n_checks++] =
+			(struct resource_check){.timeout_s = CHECK_TIMEOUT_S};
 	memcpy(ret, meta->checks, sizeof meta->checks);
+	/* The configuration replaces the values of the quickest check, and bounds those of the others. */
+	for (int i = 0; i < meta->n_checks; i++) {
+		if (priv->check_interval_s &&
+		    (i == 0 || ret[i].interval_s < priv->check_interval_s))
+			ret[i].interval_s = priv->check_interval_s;
+		if (priv->check_timeout_s && (i == 0 || ret[i].timeout_s < priv->check_timeout_s))
+			ret[i].timeout_s = priv->check_timeout_s;
+	}
 	(void)snprintf(errmsg, EVENT_TEXT_SIZE, "its resource agent has no regular monitor action");
 	return meta->n_checks;
 }

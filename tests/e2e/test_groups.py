@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 import pytest
 
@@ -567,16 +568,47 @@ def test_failed_ocf_resource_is_recovered(use_cluster):
     c.wait_group('n1', 'web')
 
 
+class OwnAgents(ServiceCluster):
+    def own_mounts(self, node):
+        return f'mount --bind {self.dir}/agents /usr/lib/ocf/resource.d;'
+
+    def install_agent(self, text):
+        os.makedirs(f'{self.dir}/agents/test')
+        with open(f'{self.dir}/agents/test/agent', 'w', encoding='ascii') as f:
+            f.write(text)
+        os.chmod(f.name, 0o755)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+@pytest.mark.parametrize('action', ['', '<action name="monitor" interval="1h" timeout="5s"/>'])
+def test_configured_ocf_check_interval(use_cluster, action):
+    """Case env-12. The agent recommends no monitor action, or a rare one."""
+    resource = """{ type = "ocf"; name = "r"; agent = "test:agent";
+        check_interval = "1s"; check_timeout = "77s"; }"""
+    c = use_cluster(OwnAgents(lambda _: [group_config('web', [resource], nodes=('n1',))]))
+    c.install_agent(
+        f"""#!/bin/sh
+case $1 in
+meta-data) echo '<resource-agent name="agent"><actions>{action}</actions></resource-agent>' ;;
+start) : >{c.dir}/started ;;
+stop) rm -f {c.dir}/started ;;
+monitor) [ -e {c.dir}/started ] || exit 7
+    echo "$OCF_RESKEY_CRM_meta_interval $OCF_RESKEY_CRM_meta_timeout" >>{c.dir}/started ;;
+esac
+"""
+    )
+    c.up().ready('web')
+    c.wait('three checks', lambda: Path(c.dir, 'started').read_text().count('1000 77000') >= 3)
+
+
+
 @pytest.mark.root
 @pytest.mark.slow
 def test_blind_ocf_monitor(use_cluster):
     """The monitor actions of two OCF agents initially report their services as running on every
     node. After a stop, only one of the two reports its service as stopped.
     """
-
-    class OwnAgents(ServiceCluster):
-        def own_mounts(self, node):
-            return f'mount --bind {self.dir}/agents /usr/lib/ocf/resource.d;'
 
     c = use_cluster(
         OwnAgents(
@@ -592,18 +624,15 @@ def test_blind_ocf_monitor(use_cluster):
             ]
         )
     )
-    os.makedirs(f'{c.dir}/agents/test')
-    with open(f'{c.dir}/agents/test/agent', 'w', encoding='ascii') as f:
-        f.write(
-            f'''#!/bin/sh
+    c.install_agent(
+        f'''#!/bin/sh
 stopped={c.dir}/$OCF_RESOURCE_INSTANCE.stopped.$(stat -Lc %i /proc/self/ns/net)
 case $1/$OCF_RESOURCE_INSTANCE in
 stop/*) : >"$stopped" ;;
 monitor/honest) [ ! -e "$stopped" ] || {{ : >{c.dir}/asked; exit 7; }} ;;
 esac
 '''
-        )
-    os.chmod(f'{c.dir}/agents/test/agent', 0o755)
+    )
     c.up().ready('web')
     standby = 'n2' if c.group('n1', 'web')['current'] == 'n1' else 'n1'
     c.wait('the honest monitor to be tested', lambda: os.path.exists(f'{c.dir}/asked'))

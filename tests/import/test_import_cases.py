@@ -755,3 +755,32 @@ def test_pacemaker_fencing(devices, expected):
 @pytest.mark.parametrize('files, expected, words', as_parameters(KEEPALIVED))
 def test_keepalived(files, expected, words):
     check(files, expected, words)
+
+
+LEVEL = (
+    '<instance_attributes id="i"><nvpair id="l" name="OCF_CHECK_LEVEL" value="10"/>'
+    '</instance_attributes>'
+)
+
+
+@pytest.mark.parametrize(
+    'operations, expected',
+    [
+        ('', (None, None)),
+        ('<op id="a" name="monitor" interval="30" timeout="90s"/>', ('30s', '90s')),
+        ('<op id="a" name="monitor" interval="500ms"/>', ('1s', None)),
+        ('<op id="a" name="monitor" interval="0" timeout="90s"/>', (None, None)),
+        ('<op id="a" name="monitor" interval="5" role="Stopped"/>', (None, None)),
+        ('<op id="a" name="monitor" interval="5" enabled="false"/>', (None, None)),
+        (
+            f'<op id="a" name="monitor" interval="5">{LEVEL}</op>'
+            '<op id="b" name="monitor" interval="40"/><op id="c" name="monitor" interval="20"/>',
+            ('20s', None),
+        ),
+    ],
+)
+def test_pacemaker_monitor_operations(operations, expected):
+    """Case env-12."""
+    text = cib(dummy('r1', f'<operations>{operations}</operations>'))
+    (resource,) = convert([('cib.xml', text.encode())])['groups'][0]['resources']
+    assert (resource.get('check_interval'), resource.get('check_timeout')) == expected

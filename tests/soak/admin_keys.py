@@ -91,7 +91,8 @@ VALUES = {
         local_data = true;''',
     'resources/ocf': f'''{SERVICE} agent = "soak:other"; parameters = {{ name = "a" }};
         secrets = {{ word = "/etc/holdfast/bmc.secret" }}; promotable = false;
-        monitor_interval = "2s"; hang_timeout = "9s"; replication_check = {TRUE};''',
+        monitor_interval = "2s"; hang_timeout = "9s"; replication_check = {TRUE};
+        check_interval = "7s"; check_timeout = "9s";''',
     'monitors': f'''name = "other"; type = "link"; comment = "a"; nodes = [ "n2" ];
         interval = "9s"; timeout = "9s"; retries = 1; rise = 2; first_wait = "1s";
         retry_on_timeout = false; recover_on_timeout = false; timing = "always";

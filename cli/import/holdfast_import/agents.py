@@ -2,6 +2,7 @@
 """Converts Pacemaker primitives to Holdfast resources, or gives the reason why that is impossible.
 """
 import ipaddress
+import math
 import re
 
 from .target import (
@@ -12,6 +13,7 @@ from .target import (
     format_config_duration,
 )
 
+TRUE_VALUES = ('on', 'true', 'yes', 'y', '1')
 CLUSTER_FS_REASON = 'cluster file systems and their lock managers are not supported'
 NEEDS_PACEMAKER_REASON = 'this agent needs a running Pacemaker'
 
@@ -383,8 +385,8 @@ TIMEOUT_LIMITS = {
 }
 MONITOR_OP_REASONS = {
     'ocf': (
-        'the monitor action runs at the interval that the agent recommends. For another '
-        'interval, add a monitor of type "script"'
+        'Holdfast takes only the most frequent ordinary monitor operation, and runs deeper checks '
+        'as the agent recommends'
     ),
     'fip': 'Holdfast monitors the address automatically',
     'disk': 'Holdfast monitors the file system automatically',
@@ -422,6 +424,30 @@ def convert_operation_timeouts(made, operations, default, fenced, note):
             )
     if fenced:
         made['on_stop_failure'] = 'reboot'
+
+
+def convert_monitor_operations(made, operations, default_timeout):
+    """Takes the interval and timeout of an ordinary OCF resource from its most frequent monitor
+    operation. An operation with parameters of its own, such as a check level, does not count."""
+    recurring = [
+        operation
+        for operation in operations.values()
+        if operation.get('name') == 'monitor'
+        and parse_duration(operation.get('interval'))
+        and operation.get('role', 'Started') == 'Started'
+        and operation.get('enabled', 'true').lower() in TRUE_VALUES
+        and not operation.all('instance_attributes')
+    ]
+    if not recurring:
+        return
+    operation = min(recurring, key=lambda one: parse_duration(one.get('interval')))
+    operation.used = True
+    for key, seconds, high in (
+        ('check_interval', parse_duration(operation.get('interval')), 86400),
+        ('check_timeout', parse_duration(operation.get('timeout')) or default_timeout, 3600),
+    ):
+        if seconds:
+            made[key] = format_config_duration(min(math.ceil(seconds), high))
 
 
 def convert_promotable_operations(made, operations):

@@ -8,9 +8,11 @@ import re
 
 from .agents import (
     MONITOR_OP_REASONS,
+    TRUE_VALUES,
     NotImportable,
     convert_promotable_drbd,
     convert_primitive,
+    convert_monitor_operations,
     convert_operation_timeouts,
     convert_promotable_operations,
     parse_duration,
@@ -34,7 +36,6 @@ MULTI_PROMOTED_REASON = (
     'more primaries are not supported'
 )
 UNIQUE_CLONE_REASON = 'globally unique clones are not supported'
-TRUE_VALUES = ('on', 'true', 'yes', 'y', '1')
 NOT_MANAGED = 'a resource is unmanaged in Pacemaker and may still be running'
 UNMANAGED_HINT = (
     'unmanaged resources keep running when Pacemaker stops. Make them managed before the '
@@ -493,6 +494,8 @@ class Cib(Constraints):
         )
         if unit.roles:
             convert_promotable_operations(made, operations)
+        elif made['type'] == 'ocf':
+            convert_monitor_operations(made, operations, self.op_timeout)
         for operation in operations.values():
             if operation.get('name') == 'monitor' and not operation.used:
                 self.report_not_imported(operation, MONITOR_OP_REASONS[made['type']])

@@ -85,6 +85,10 @@ static const struct config_key keys[] = {
 	{KEY("parameters", parameters), PRIV_AT(ocf_priv, parameters), .max = 64},
 	{KEY("secrets", secrets), PRIV_AT(ocf_priv, secrets), AUX_AT(ocf_priv, parameters),
 	 .max = 32},
+	{KEY("check_interval", duration_s), PRIV_AT(ocf_priv, check_interval_s), .live = true,
+	 .max = HOURS(24), .default_value = "0s"},
+	{KEY("check_timeout", duration_s), PRIV_AT(ocf_priv, check_timeout_s), .live = true,
+	 .max = HOURS(1), .default_value = "0s"},
 	RESOURCE_CLONE_KEY,
 	{KEY("promotable", bool), PRIV_AT(ocf_priv, promotable), .default_value = "true"},
 	{KEY("monitor_interval", duration), PRIV_AT(ocf_priv, monitor_interval_us), .live = true,
@@ -150,6 +154,10 @@ static void check_ocf_config(const struct config *config, uint16_t index,
 		config_error(report, CONFIG_RESOURCE, r,
 			     "replication_check applies only to a promotable clone. Set clone "
 			     "and promotable to true, or remove replication_check");
+	if (r->everywhere && (priv->check_interval_s || priv->check_timeout_s))
+		config_error(report, CONFIG_RESOURCE, r,
+			     "check_interval and check_timeout do not apply to a clone. Use "
+			     "monitor_interval");
 	ocf_check_faults(config, index, report);
 }
 

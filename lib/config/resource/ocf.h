@@ -18,6 +18,8 @@ struct ocf_priv {
 	char *agent;	   /* the agent's name, such as "heartbeat:IPaddr2" */
 	char **parameters; /* the agent's parameters, each as "name=value" */
 	char **secrets;	   /* "name=file": the value is the first line of the file */
+	/* For a resource that is not a clone; 0: what the agent's metadata recommends. */
+	uint32_t check_interval_s, check_timeout_s;
 	/* The remaining fields apply only to clones. */
 	bool promotable;
 	uint64_t monitor_interval_us, hang_timeout_us;
