@@ -267,10 +267,10 @@ static int invite_next_node(struct setup_state *setup)
 /* ---- Testing links and BMCs ---- */
 
 /*
- * Tests every heartbeat link to `node`. This machine and that node send probes to each other at the
- * same time.
+ * Tests the `n` heartbeat links to `node` whose numbers are in `link`. This machine and that node
+ * send probes to each other at the same time.
  */
-static int probe_node_links(struct setup_state *setup, uint8_t node,
+static int probe_node_links(struct setup_state *setup, uint8_t node, const uint8_t *link, uint8_t n,
 			    struct link_probe probe[LINKS_MAX])
 {
 	json_t *links = json_array(), *reply = NULL;
@@ -279,12 +279,12 @@ static int probe_node_links(struct setup_state *setup, uint8_t node,
 
 	(void)!getrandom(&cookie, sizeof cookie, 0);
 	cookie >>= 1; /* Clear the top bit, because JSON integers are signed. */
-	for (uint8_t k = 0; k < setup->plan.n_links; k++) {
+	for (uint8_t k = 0; k < n; k++) {
 		probe[k] = (struct link_probe){0};
 		(void)snprintf(probe[k].local, sizeof probe[k].local, "%s",
-			       plan_get_link_address(&setup->plan, 0, k));
+			       plan_get_link_address(&setup->plan, 0, link[k]));
 		(void)snprintf(probe[k].remote, sizeof probe[k].remote, "%s",
-			       plan_get_link_address(&setup->plan, node, k));
+			       plan_get_link_address(&setup->plan, node, link[k]));
 		(void)json_array_append_new(links, json_pack("{s:s, s:s}", "here", probe[k].remote,
 							     "there", probe[k].local));
 	}
@@ -292,10 +292,10 @@ static int probe_node_links(struct setup_state *setup, uint8_t node,
 		setup->client[node], SETUP_INTERFACE "Probe",
 		json_pack("{s:I, s:o}", "cookie", (json_int_t)cookie, "links", links));
 	if (r >= 0) {
-		network_probe_links(probe, setup->plan.n_links, cookie);
+		network_probe_links(probe, n, cookie);
 		r = varlink_client_next_reply(setup->client[node], CALL_US, &reply);
 	}
-	for (uint8_t k = 0; r >= 0 && k < setup->plan.n_links; k++)
+	for (uint8_t k = 0; r >= 0 && k < n; k++)
 		probe[k].reachable =
 			probe[k].reachable &&
 			json_is_true(json_array_get(json_object_get(reply, "heard"), k));
@@ -310,20 +310,25 @@ static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
 {
 	struct cluster_plan *plan = &setup->plan;
 	struct link_probe probe[LINKS_MAX];
-	int r = probe_node_links(setup, node, probe);
+	uint8_t link[LINKS_MAX] = {0}, n = 0;
+	int r;
 
-	for (uint8_t k = plan->n_links; r >= 0 && k-- > 0;) {
+	for (uint8_t k = 0; k < plan->n_links; k++)
+		if (*plan_get_link_address(plan, node, k))
+			link[n++] = k;
+	r = probe_node_links(setup, node, link, n, probe);
+	for (uint8_t k = n; r >= 0 && k-- > 0;) {
 		(void)printf("network %s - %s: %s\n", probe[k].local, probe[k].remote,
 			     probe[k].reachable ? "works" : "heartbeats are blocked");
 		if (probe[k].reachable)
 			continue;
-		if (plan->n_links == 1)
+		if (--n == 0)
 			return set_errmsg(
 				setup->errmsg, SETUP_ERRMSG_SIZE, -EHOSTUNREACH,
 				"heartbeats are blocked between %s and %s. Open UDP port %d in "
 				"the firewalls of both machines, then run this command again",
 				probe[k].local, probe[k].remote, SETUP_HEARTBEAT_PORT);
-		plan_drop_link(plan, k);
+		plan_drop_link(plan, link[k]);
 	}
 	return r;
 }

@@ -118,6 +118,7 @@ struct machine {
 	int64_t ahead_us; /* How far the machine's clock is ahead of the local clock. */
 	/* For each heartbeat link, the index into `address` of the address that the link uses. */
 	uint8_t link[LINKS_MAX];
+#define LINK_ABSENT UINT8_MAX /* A witness lacks the link. */
 };
 
 /*
@@ -193,10 +194,11 @@ struct cluster_plan {
 };
 /*
  * Chooses the heartbeat links from the networks that all nodes share, such that each link has its
- * own interface. Returns -ENOENT if the nodes share no network.
+ * own interface. A witness needs only the first. Returns -ENOENT if the nodes share no network.
  */
 _must_check_ int plan_choose_links(struct cluster_plan *plan);
 void plan_drop_link(struct cluster_plan *plan, uint8_t link);
+/* Returns "" for a link that a witness lacks. */
 const char *plan_get_link_address(const struct cluster_plan *plan, uint8_t node, uint8_t link);
 bool plan_is_same_network(const struct machine_address *a, const struct machine_address *b);
 /*

@@ -52,7 +52,8 @@ static bool has_link_on_interface(const struct cluster_plan *plan, const struct 
 				  int address)
 {
 	for (uint8_t k = 0; k < plan->n_links; k++)
-		if (strcmp(machine->address[machine->link[k]].interface,
+		if (machine->link[k] != LINK_ABSENT &&
+		    strcmp(machine->address[machine->link[k]].interface,
 			   machine->address[address].interface) == 0)
 			return true;
 	return false;
@@ -69,7 +70,8 @@ static bool shares_device_with_link(struct cluster_plan *plan, const struct mach
 	const struct machine_address *candidate = &machine->address[address];
 
 	for (uint8_t k = 0; k < plan->n_links; k++) {
-		if (!(candidate->shares & 1U << machine->link[k]))
+		if (machine->link[k] == LINK_ABSENT ||
+		    !(candidate->shares & 1U << machine->link[k]))
 			continue;
 		(void)snprintf(plan->skipped, sizeof plan->skipped,
 			       "%s of %s is not used for heartbeats: it depends on the same device "
@@ -83,17 +85,25 @@ static bool shares_device_with_link(struct cluster_plan *plan, const struct mach
 
 static void try_address_as_heartbeat_link(struct cluster_plan *plan, uint8_t address)
 {
-	int found[NODES_MAX] = {address};
+	int found[NODES_MAX] = {address}, n_present = 0;
 
 	for (uint8_t n = 0; n < plan->n_nodes; n++) {
 		if (n > 0)
 			found[n] = find_address_on_network(&plan->node[n],
 							   &plan->node[0].address[address]);
-		if (found[n] < 0 || has_link_on_interface(plan, &plan->node[n], found[n]))
+		/* A witness needs only the first link, so it must not cost the others their cable. */
+		if (found[n] < 0 && plan->node[n].witness && plan->n_links > 0)
+			found[n] = LINK_ABSENT;
+		else if (found[n] < 0 || has_link_on_interface(plan, &plan->node[n], found[n]))
 			return;
+		else
+			n_present++;
 	}
+	if (n_present < 2)
+		return;
 	for (uint8_t n = 0; n < plan->n_nodes; n++)
-		if (shares_device_with_link(plan, &plan->node[n], found[n]))
+		if (found[n] != LINK_ABSENT &&
+		    shares_device_with_link(plan, &plan->node[n], found[n]))
 			return;
 	for (uint8_t n = 0; n < plan->n_nodes; n++)
 		plan->node[n].link[plan->n_links] = (uint8_t)found[n];
@@ -127,7 +137,9 @@ void plan_drop_link(struct cluster_plan *plan, uint8_t link)
 
 const char *plan_get_link_address(const struct cluster_plan *plan, uint8_t node, uint8_t link)
 {
-	return plan->node[node].address[plan->node[node].link[link]].text;
+	const struct machine *machine = &plan->node[node];
+
+	return machine->link[link] == LINK_ABSENT ? "" : machine->address[machine->link[link]].text;
 }
 
 /* ---- Formatting holdfast.conf ---- */

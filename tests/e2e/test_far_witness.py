@@ -125,3 +125,20 @@ def test_unusable_paths_are_refused(use_cluster):
     c.run(WITNESS, 'ip route add default via 10.5.0.1')
     admit(c, f'replace {WITNESS}')
     assert '[ "10.5.0.4", "" ]' in c.run('n2', f'cat {CONFIG}')
+
+
+@pytest.mark.parametrize('order', [('n2', WITNESS), (WITNESS, 'n2')], ids=['last', 'first'])
+def test_setup_with_a_far_witness_keeps_the_cable(use_cluster, order):
+    c = use_cluster(FarWitness()).up()
+    c.line.loss = 0
+    terminals = [c.terminal('n1', 'holdfast setup --nodes 3 --cluster front --ip none')]
+    for node in order:
+        command, code = terminals[0].expect(r'(holdfast join \S+)\s.*?code: (\S+)\s').groups()
+        terminals.append(c.terminal(node, command + ' --witness' * (node == WITNESS)))
+        terminals[-1].expect('(?i)code.*: ')
+        terminals[-1].child.sendline(code)
+    for terminal in terminals:
+        assert terminal.finish() == 0, terminal.output
+    c.wait_healthy()
+    config = c.run('n2', f'cat {CONFIG}')
+    assert '[ "10.0.0.2", "10.1.0.2"' in config and f'[ "{WITNESS_ADDRESS}", ""' in config
