@@ -60,9 +60,7 @@ def configure_router(c):
     c.write(ROUTER, '/etc/bird/bird.conf', text)
     forwarding = 'net.ipv4.ip_forward = 1\nnet.ipv6.conf.all.forwarding = 1\n'
     c.write(ROUTER, '/etc/sysctl.d/90-no-redirects.conf', forwarding + ROUTER_SYSCTL)
-    # The unit does not run in a container whose /proc/sys is read-only.
-    c.run_in(ROUTER, '/lib/systemd/systemd-sysctl', c.path(ROUTER, '/etc/sysctl.d/90-no-redirects.conf'))
-    c.run(ROUTER, 'systemctl restart bird')
+    c.run(ROUTER, 'systemctl restart systemd-sysctl bird')
 
 
 def configure_nodes(c, daemon):
@@ -103,9 +101,11 @@ def wait_served(c, node):
 
 
 def sessions(c):
-    """Returns the time at which each session of the router was established."""
-    since = re.findall(r'(\S+) +Established', c.run(ROUTER, 'birdc show protocols'))
-    return since if len(since) == 2 * len(NODES) else None
+    """Returns the addresses and ports of the router's sessions, if all are established."""
+    if c.run(ROUTER, 'birdc show protocols').count('Established') < 2 * len(NODES):
+        return None
+    sockets = c.run_in(ROUTER, 'ss', '-Htn', 'state', 'established').stdout
+    return sorted(line.split()[2:] for line in sockets.splitlines())
 
 
 @pytest.mark.parametrize('daemon', ['bird', 'frr'])
@@ -113,7 +113,6 @@ def test_guide_with_reload_and_reboot(use_cluster, daemon):
     c = use_cluster(RoutedMachines(nodes=4)).up()
     configure_router(c)
     configure_nodes(c, daemon)
-    c.run(ROUTER, 'echo "timeformat protocol iso long;" >>/etc/bird/bird.conf; birdc configure')
     c.wait('all sessions', lambda: sessions(c))
     create_cluster(c)
     wait_healthy(c)
