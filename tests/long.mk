@@ -150,3 +150,6 @@ bench/database: deb ## failover of PostgreSQL on a replicated volume after a pow
 	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres REPS=$(REPS) tests/lab/bench-database
 bench/disk: deb ## failover of a service on a shared disk, compared with Pacemaker and sbd, in virtual machines [REPS=3]
 	$(Q)BUILD=$(B) REPS=$(REPS) tests/lab/bench-disk
+bench/libvirt: deb ## a pair under libvirt whose owner is destroyed, paused, saved and cut off, compared with Pacemaker and fence_virsh, in virtual machines [REPS=5] [ONLY=NAME]
+	$(needs) libvirt
+	$(Q)BUILD=$(B) REPS=$(or $(REPS),5) tests/lab/bench-libvirt $(ONLY)

@@ -25,6 +25,21 @@ printf '%s\\n' 'user = "root"' 'group = "root"' 'security_driver = "none"' 'name
 	'cgroup_controllers = []' 'stdio_handler = "file"' 'remember_owner = 0' >/etc/libvirt/qemu.conf
 while :; do libvirtd --config "$1/libvirtd.conf" || true; done
 """
+START_SSH = """
+mount -t overlay none /usr -o "lowerdir=/usr:$2/usr"
+chmod 755 "$1"
+getent group libvirt >/dev/null || groupadd --system libvirt
+getent passwd sshd >/dev/null || useradd --system sshd
+useradd --create-home --home-dir /var/fence --shell /bin/bash --groups libvirt --password '*' fence
+chgrp libvirt "$1/libvirt-sock"
+chmod 770 "$1/libvirt-sock"
+mkdir -p /run/sshd /run/libvirt /var/fence/.ssh
+ln -s "$1/libvirt-sock" /run/libvirt/
+for key in host_key client_key; do ssh-keygen -q -t ed25519 -N '' -f "$1/$key"; done
+cp "$1/client_key.pub" /var/fence/.ssh/authorized_keys
+/usr/sbin/sshd -f /dev/null -h "$1/host_key" -E "$1/sshd.log" -o "ListenAddress $3" \\
+	-o 'SetEnv LIBVIRT_DEFAULT_URI=qemu:///system' -o 'PasswordAuthentication no'
+"""
 # The guest has no disk, so its firmware only waits.
 GUEST = """<domain type='qemu'><name>{name}</name><uuid>{uuid}</uuid><memory unit='MiB'>16</memory>
 <os><type arch='x86_64'>hvm</type></os>
@@ -32,7 +47,9 @@ GUEST = """<domain type='qemu'><name>{name}</name><uuid>{uuid}</uuid><memory uni
 
 
 class LibvirtHost:
-    def __init__(self, name):
+    """`network` names a network namespace to join; by default the host has an empty one."""
+
+    def __init__(self, name, network=None):
         # The path of a socket is limited to 107 bytes, which pytest's directories can exceed.
         self.temporary = tempfile.TemporaryDirectory(prefix='holdfast-libvirt-')
         self.dir = Path(self.temporary.name)
@@ -44,7 +61,9 @@ class LibvirtHost:
         )
         with open(self.dir / 'log', 'wb') as log:
             self.process = subprocess.Popen(
-                ['unshare', '--mount', '--uts', '--net', '--pid', '--mount-proc', '--kill-child']
+                ['nsenter', f'--net=/run/netns/{network}'] * bool(network)
+                + ['unshare', '--mount', '--uts', '--pid', '--mount-proc', '--kill-child']
+                + ['--net'] * (not network)
                 + ['sh', '-ec', START, 'sh', self.dir, name],
                 stdout=log,
                 stderr=log,
@@ -79,9 +98,19 @@ class LibvirtHost:
     def migrate(self, guest, to, *options):
         self.virsh('migrate', '--live', '--p2p', '--tunnelled', *options, guest, to.uri)
 
+    def init_pid(self):
+        return subprocess.check_output(['pgrep', '-P', str(self.process.pid)], text=True).strip()
+
     def daemon_pid(self):
-        shell = subprocess.check_output(['pgrep', '-P', str(self.process.pid)], text=True).strip()
-        return int(subprocess.check_output(['pgrep', '-oP', shell, '-x', 'libvirtd']))
+        return int(subprocess.check_output(['pgrep', '-oP', self.init_pid(), '-x', 'libvirtd']))
+
+    def start_ssh_server(self, root, address):
+        """Lets the account `fence` use libvirt, as docs/hypervisors.md describes. The server's
+        programs come from the file tree `root`. Returns the private key and a known_hosts line."""
+        script = ['sh', '-ec', START_SSH, 'sh', self.dir, root, address]
+        subprocess.run(['nsenter', '-a', '-t', self.init_pid(), *script], check=True)
+        host_key = (self.dir / 'host_key.pub').read_text()
+        return (self.dir / 'client_key').read_text(), f'{address} {host_key}'
 
     def restart_daemon(self):
         pid = self.daemon_pid()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Common code of bench-disk and bench-volume: runs the same service under Holdfast and under
+"""Common code of the benchmarks that run the same service under Holdfast and under
 Pacemaker, on VMs that lose power in turn.
 
 Import this module first, because it selects the image that contains Pacemaker.
@@ -13,6 +13,7 @@ os.environ['LAB'] = os.environ.get('LAB', '/tmp/lab') + '-bench'
 from race import REPS, measure_power_loss, log  # noqa: E402
 from vm_service import HERE, NODES, Client, guest, install, lab, on_both, wait  # noqa: E402
 
+PACKAGES = 'pacemaker pacemaker-cli-utils corosync sbd fence-agents resource-agents'
 ADDRESS = '10.77.0.201'
 MOUNT_POINT = '/srv/shared'
 UNIT = f"""[Service]
@@ -115,20 +116,26 @@ def stop_pacemaker(services):
 # ---- the comparison ----
 
 
+def build_image(more_packages=''):
+    env = dict(os.environ, MORE=PACKAGES + more_packages)
+    subprocess.run([HERE + '/lab', 'build', '--if-needed'], check=True, env=env)
+
+
+def install_service():
+    install()
+    for i in NODES:
+        write(i, '/etc/systemd/system/ledger.service', UNIT)
+    on_both('systemctl daemon-reload')
+
+
 @contextlib.contextmanager
 def running_machines(machines):
     """Runs VMs with both products and the service. `machines` are the arguments of `lab up`."""
-    env = dict(
-        os.environ, MORE='pacemaker pacemaker-cli-utils corosync sbd fence-agents resource-agents'
-    )
-    subprocess.run([HERE + '/lab', 'build', '--if-needed'], check=True, env=env)
+    build_image()
     lab.down()
     try:
         lab.up(*machines)
-        install()
-        for i in NODES:
-            write(i, '/etc/systemd/system/ledger.service', UNIT)
-        on_both('systemctl daemon-reload')
+        install_service()
         yield
     finally:
         lab.down()
