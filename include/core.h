@@ -130,6 +130,7 @@ struct replica_report {
 	uint8_t percent; /* resync progress */
 	bool frozen;	 /* Writes are suspended. */
 	bool hung;	 /* The replica's disk has stopped completing requests (U15b). */
+	bool deadlocked; /* With `hung`: only a reboot can end the hang (U15d). */
 	/*
 	 * DRBD's generation identifiers show that this replica has accepted writes while another
 	 * replica was disconnected (U8).

@@ -367,6 +367,7 @@ static void post_replica_state(struct volumes *v, uint8_t index, const struct vo
 			   .percent = r->percent,
 			   .frozen = r->frozen,
 			   .hung = r->hung,
+			   .deadlocked = r->deadlocked,
 			   .ahead = r->ahead,
 			   .site_may_use = serves,
 			   .seq = r->change,

@@ -548,7 +548,7 @@ static const struct {
 	TRACED_FIELD(VOLUME, volume.seq), TRACED_FIELD(VOLUME, volume.applied_directive),
 	TRACED_FIELD(VOLUME, volume.connected),
 	TRACED_FIELD(VOLUME, volume.in_sync), TRACED_FIELD(VOLUME, volume.promoted),
-	TRACED_FIELD(VOLUME, volume.wall_s),
+	TRACED_FIELD(VOLUME, volume.wall_s), TRACED_FIELD(VOLUME, volume.deadlocked),
 	TRACED_FIELD(VOLUME, volume.database.position.lsn),
 	TRACED_FIELD(VOLUME, volume.database.position.timeline),
 	TRACED_FIELD(VOLUME, volume.database.verified),

@@ -4,6 +4,7 @@
  * device-mapper device on top of DRBD (U1). This extra layer gives the volume a stable name, and
  * makes it possible to revoke access from a process that keeps the device open.
  */
+#include "disk/volume/stamp.h"
 #include "disk/volume/volume.h"
 
 #include <errno.h>
@@ -27,9 +28,10 @@
  * that hold the device are terminated. Retries are needed because udev briefly opens each new
  * device.
  */
-#define BUSY_PAUSE_NS  20000000L
-#define BUSY_TRIES     10
-#define SUSPEND_MAX_MS 2000
+#define BUSY_PAUSE_NS	20000000L
+#define BUSY_TRIES	10
+#define SUSPEND_MAX_MS	2000
+#define QUIESCE_POLL_MS 10
 
 void dm_device_path(const struct volume *v, char ret[static DM_PATH_SIZE])
 {
@@ -270,6 +272,53 @@ int dm_device_suspend_for_snapshot(struct volume_op *op)
 	if (suspended && !released)
 		(void)volume_op_fail(op, "writes were suspended for too long");
 	return released ? 0 : DISK_FAILED;
+}
+
+/* Waits until the suspension is complete, or until it only waits for the peer. */
+static void wait_until_disk_is_quiet(const struct volume *v, struct proc_watch *suspension)
+{
+	unsigned int quiet = 0;
+
+	for (int ms = 0; ms < SUSPEND_MAX_MS && suspension->pid > 0 && quiet < 3;
+	     ms += QUIESCE_POLL_MS) {
+		(void)poll(NULL, 0, QUIESCE_POLL_MS);
+		quiet = disk_activity_is_process_asleep(suspension->pid) &&
+					!disk_activity_read(v->backing).pending_writes
+				? quiet + 1
+				: 0;
+		proc_watch_process_events(suspension);
+	}
+}
+
+/* The dmsetup commands inherit no lock, so they cannot delay the steps that resume writes (U9c). */
+bool dm_device_run_quiesced(struct volume_op *op, bool (*act)(struct volume_op *op))
+{
+	char dmsetup[PATH_MAX], path[PATH_MAX];
+	const char *const *argv =
+		ARGV(dmsetup, "suspend", "--nolockfs", "--noflush", "--noudevsync", op->v->dm_name);
+	struct proc_program program = {.argv = (char *const *)(uintptr_t)argv,
+				       .env = environ,
+				       .timeout_us = TOOL_TIMEOUT_US,
+				       .dies_with_parent = true};
+	_cleanup_close_ int marker = proc_find_in_path("dmsetup", dmsetup)
+					     ? lock_suspend_marker(op->v, O_CREAT, path)
+					     : -1;
+	struct proc_watch suspension;
+	bool ok;
+
+	if (marker < 0)
+		return act(op);
+	proc_watch_start(&suspension, &program, NULL);
+	wait_until_disk_is_quiet(op->v, &suspension);
+	ok = act(op);
+	proc_watch_kill(&suspension);
+	proc_watch_wait(&suspension);
+	argv = ARGV("dmsetup", "resume", "--noudevsync", op->v->dm_name);
+	program.argv = (char *const *)(uintptr_t)argv;
+	/* After a failure, the marker makes the next query resume the device. */
+	if (proc_run_command(&program, NULL) == 0)
+		(void)unlink(path);
+	return ok;
 }
 
 /*

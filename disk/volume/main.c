@@ -298,6 +298,7 @@ static const struct {
 	[STEP_REINITIALIZE] = {.run = reinitialize_replica},
 	[STEP_CONNECT] = {.run = connect_to_peer},
 	[STEP_READDRESS] = {.run = drbd_disconnect_if_readdressed},
+	[STEP_YIELD] = {.run = drbd_disconnect_after_owner},
 	[STEP_FORCE_DISCONNECT] = {.run = force_disconnect, .locks = LOCKS_UNFREEZE},
 	[STEP_DISCONNECT] = {.run = disconnect_gracefully},
 	[STEP_RESUME_IO] = {.run = drbd_resume_io, .locks = LOCKS_UNFREEZE},

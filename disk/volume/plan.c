@@ -22,6 +22,7 @@ const char *replica_step_to_string(enum replica_step step)
 		[STEP_CONNECT] = "connect",
 		[STEP_FORCE_DISCONNECT] = "cut",
 		[STEP_DISCONNECT] = "leave",
+		[STEP_YIELD] = "yield",
 		[STEP_RESUME_IO] = "go-on",
 		[STEP_SNAPSHOT] = "snapshot",
 		[STEP_REMOVE_SNAPSHOT] = "unsnap",
@@ -70,6 +71,12 @@ static bool is_stamp_action_due(const struct replica *c, enum stamp_action actio
 {
 	return c->directive.stamp_action == action && c->stamp_state == STAMP_READ &&
 	       c->stamp < c->directive.required_stamp;
+}
+
+bool plan_may_wait_for_peer(const struct drbd_state *d)
+{
+	return d->frozen || (d->link == DRBD_CONNECTED && d->resync > RESYNC_ESTABLISHED) ||
+	       d->disk != DRBD_UP_TO_DATE;
 }
 
 uint64_t plan_stamp_minimum(const struct replica *replica)
@@ -143,6 +150,20 @@ static enum replica_step plan_disconnect(const struct replica *c)
 	 * outdated.
 	 */
 	return c->directive.leaving && !c->drbd.promoted ? STEP_DISCONNECT : STEP_FORCE_DISCONNECT;
+}
+
+/*
+ * A standby without a disk cannot be marked as outdated, so its departure would suspend the owner
+ * at an arbitrary moment. The owner therefore ends that connection at once (U9d).
+ */
+static enum replica_step plan_disconnect_diskless_standby(const struct drbd_state *d)
+{
+	if (d->link != DRBD_CONNECTED)
+		return STEP_NONE;
+	if (d->promoted && d->disk == DRBD_UP_TO_DATE && d->peer_disk == DRBD_DISKLESS)
+		return STEP_FORCE_DISCONNECT;
+	return d->peer_promoted && !d->promoted && d->disk == DRBD_DISKLESS ? STEP_YIELD
+									    : STEP_NONE;
 }
 
 bool plan_is_resync_stuck(const struct drbd_state *d)
@@ -252,6 +273,8 @@ enum replica_step plan_next_replica_step(const struct replica *replica)
 		return STEP_UP;
 	if (may_resume_writes_without_peer(replica))
 		return plan_resume_io(replica);
+	if (plan_disconnect_diskless_standby(&replica->drbd) != STEP_NONE)
+		return plan_disconnect_diskless_standby(&replica->drbd);
 	if (plan_disconnect(replica) != STEP_NONE)
 		return plan_disconnect(replica);
 	if (plan_retry_of_failed_stop(replica) != STEP_NONE)
@@ -404,7 +427,8 @@ void plan_build_replica_report(const struct replica *replica, struct volume_repo
 		.connected = d->link == DRBD_CONNECTED && d->resync != RESYNC_OFF &&
 			     !replica->peer_removed,
 		.in_sync = is_peer_in_sync(d) && !replica->peer_removed && !replica->needs_resync,
-		.hung = replica->hung,
+		.hung = replica->hung || replica->deadlocked,
+		.deadlocked = replica->deadlocked,
 		.percent = replica->zeroed_percent ?: resync_percent(d, replica->resync_total_kib),
 		.behind_bytes = d->behind_kib * 1024,
 		.bytes = usable_volume_size(replica),
@@ -431,7 +455,10 @@ void plan_describe_problem(const struct replica *replica, const char *failure,
 	bool failed = report->replica_state == REPLICA_FAILED && !replica->detaching;
 	char *text = report->problem;
 
-	if ((failed || replica->hung) && percent >= 100) {
+	if (replica->deadlocked) {
+		(void)snprintf(text, VOLUME_PROBLEM_SIZE,
+			       "DRBD has stopped completing writes. Only a reboot repairs that");
+	} else if ((failed || replica->hung) && percent >= 100) {
 		(void)snprintf(text, VOLUME_PROBLEM_SIZE,
 			       "its thin pool is full. Run: lvextend --size +SIZE %.20s/%.20s",
 			       s->group, s->pool);
@@ -502,7 +529,8 @@ enum report_change plan_compare_reports(const struct volume_report *a,
 	    a->ahead != b->ahead || a->connected != b->connected || a->in_sync != b->in_sync)
 		return REPORT_STATE_CHANGED;
 	return a->directive != b->directive || a->percent != b->percent || a->bytes != b->bytes ||
-			       a->hung != b->hung || a->verified_wall_s != b->verified_wall_s ||
+			       a->hung != b->hung || a->deadlocked != b->deadlocked ||
+			       a->verified_wall_s != b->verified_wall_s ||
 			       a->pool_free != b->pool_free || a->stamp != b->stamp ||
 			       strcmp(a->problem, b->problem) != 0
 		       ? REPORT_PROGRESS

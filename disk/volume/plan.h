@@ -32,6 +32,7 @@ enum replica_step {
 	STEP_FORCE_DISCONNECT,
 	/* disconnect gracefully: the peer may continue, and this replica becomes outdated */
 	STEP_DISCONNECT,
+	STEP_YIELD,	/* disconnect, but let the promoted peer do so first (U9d) */
 	STEP_RESUME_IO, /* acknowledge the blocked writes without the peer */
 	/* The following steps are for the replication to another site (Y3 to Y9). */
 	/* set this site's role, and create or remove the inter-site DRBD resource */
@@ -138,10 +139,11 @@ struct replica {
 	uint32_t change;	/* counts the state changes that were reported to holdfastd */
 	uint8_t reported_state; /* enum replica_state in the newest report */
 	enum stamp_state stamp_state;
-	uint64_t stamp; /* the stamp that was last read or written; 0: none */
-	bool hung;	/* the disk has stopped completing requests (U15b) */
-	bool attaching; /* the last step was STEP_UP, and has not failed */
-	bool detaching; /* a step that takes the replica down has begun, and no STEP_UP since */
+	uint64_t stamp;	 /* the stamp that was last read or written; 0: none */
+	bool hung;	 /* the disk has stopped completing requests (U15b) */
+	bool deadlocked; /* DRBD has stopped completing writes, although the disk is idle (U15d) */
+	bool attaching;	 /* the last step was STEP_UP, and has not failed */
+	bool detaching;	 /* a step that takes the replica down has begun, and no STEP_UP since */
 	uint8_t zeroed_percent;
 	/* DRBD's own verification has ended, and the next query shows what it has marked (U19) */
 	bool marks_unread;
@@ -155,6 +157,8 @@ struct replica {
  * resync (U11c).
  */
 bool plan_is_resync_stuck(const struct drbd_state *d);
+/* Returns whether a write may wait for the peer without a time limit. */
+bool plan_may_wait_for_peer(const struct drbd_state *d);
 /* Returns whether the replica is attached, so that a report about it needs its stamp (U18). */
 bool plan_needs_stamp(const struct replica *replica);
 /* Returns by how much the stamp grows in DRBD's present state; 0 if the replica is not in use. */

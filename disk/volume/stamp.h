@@ -60,13 +60,15 @@ struct stamp_watch {
 	struct disk_activity activity; /* of the replica, at the last sample */
 	ha_time sample_due;
 	unsigned int stalled_samples;
+	struct disk_activity drbd_activity; /* of the DRBD device, at the last sample */
+	unsigned int deadlocked_samples;
 	char problem[PROC_TEXT_SIZE]; /* why the stamp cannot be read or written; "": it can */
 };
 
 void stamp_watch_init(struct stamp_watch *watch);
 /*
  * Starts or ends the process as the replica's state requires, exchanges messages with it, and
- * updates `stamp`, `stamp_state` and `hung` of the replica. Never blocks.
+ * updates `stamp`, `stamp_state`, `hung` and `deadlocked` of the replica. Never blocks.
  */
 void stamp_watch_poll(struct stamp_watch *watch, struct replica *replica, const char *directory);
 /* Ends the process, so that the next stamp_watch_poll() reads the stamp again. */

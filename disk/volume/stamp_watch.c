@@ -2,6 +2,7 @@
 /* The watcher's side of the process that keeps a replica's stamp (U18). */
 #include "disk/volume/stamp.h"
 
+#include "disk/volume/drbd_helper.h"
 #include "lib/util/clock.h"
 
 #include <inttypes.h>
@@ -12,6 +13,8 @@
 #define STAMP_TIMEOUT_US  (30 * USEC_PER_SEC)
 /* Samples are counted instead of time, so that a paused machine does not look like a hung disk. */
 #define HUNG_SAMPLES 10
+/* This is well above the time after which DRBD gives up on a peer that completes no write. */
+#define DEADLOCKED_SAMPLES 20
 
 void stamp_watch_init(struct stamp_watch *watch)
 {
@@ -33,8 +36,8 @@ void stamp_watch_reset(struct stamp_watch *watch, struct replica *replica)
 	watch->due = HA_TIME_ZERO;
 	watch->step = 0;
 	watch->problem[0] = '\0';
-	watch->stalled_samples = 0;
-	replica->hung = false;
+	watch->stalled_samples = watch->deadlocked_samples = 0;
+	replica->hung = replica->deadlocked = false;
 	replica->stamp_state = STAMP_UNREAD;
 }
 
@@ -118,6 +121,24 @@ static void sample_disk(struct stamp_watch *watch, struct replica *replica, ha_t
 	watch->sample_due = ha_time_add(now, STAMP_INTERVAL_US);
 }
 
+/* Counts the samples in which a write waits in DRBD for neither the disk nor the peer (U15d). */
+static void sample_drbd(struct stamp_watch *watch, struct replica *replica)
+{
+	struct disk_activity before = watch->drbd_activity;
+	char path[32];
+
+	(void)snprintf(path, sizeof path, "/dev/drbd%" PRIu32,
+		       VOLUME_MINOR_BASE + replica->settings.id % VOLUME_PORTS);
+	watch->drbd_activity = disk_activity_read(path);
+	if (!replica->drbd.promoted || plan_may_wait_for_peer(&replica->drbd) ||
+	    watch->activity.pending_writes || watch->stalled_samples ||
+	    !disk_activity_is_stalled(&before, &watch->drbd_activity, false))
+		watch->deadlocked_samples = 0;
+	else if (watch->deadlocked_samples < DEADLOCKED_SAMPLES)
+		watch->deadlocked_samples++;
+	replica->deadlocked = watch->deadlocked_samples == DEADLOCKED_SAMPLES;
+}
+
 void stamp_watch_poll(struct stamp_watch *watch, struct replica *replica, const char *directory)
 {
 	ha_time now = clock_boottime();
@@ -131,8 +152,10 @@ void stamp_watch_poll(struct stamp_watch *watch, struct replica *replica, const 
 		return;
 	}
 	receive_reply(watch, replica, now);
-	if (ha_time_reached(watch->sample_due, now))
+	if (ha_time_reached(watch->sample_due, now)) {
 		sample_disk(watch, replica, now);
+		sample_drbd(watch, replica);
+	}
 	/* Keep the step when the replica's use ends, so that its last writes are stamped too. */
 	if (plan_stamp_step(replica) > watch->step)
 		watch->step = plan_stamp_step(replica);

@@ -213,6 +213,8 @@ bool drbd_connect(struct volume_op *op, bool discard);
  * may continue standalone, and this replica becomes outdated.
  */
 bool drbd_disconnect(struct volume_op *op, bool force);
+/* Disconnects by force, but first gives a promoted peer 2 s to do so (U9d). */
+bool drbd_disconnect_after_owner(struct volume_op *op);
 /* Disconnects if the connection uses addresses other than the configured ones. */
 bool drbd_disconnect_if_readdressed(struct volume_op *op);
 bool drbd_promote(struct volume_op *op, bool force);
@@ -350,7 +352,12 @@ bool dm_device_grow(struct volume_op *op);
  */
 bool dm_device_retry_killing_users(struct volume_op *op, const char *path, bool urgent,
 				   bool (*act)(struct volume_op *op));
-/* Resumes writes that a killed dm_device_suspend_for_snapshot() has left suspended. */
+/*
+ * Calls `act` while new requests are held back and the local disk is quiet, and returns its result
+ * (U9d). If that state is not reached within 2 s, `act` is called anyway.
+ */
+bool dm_device_run_quiesced(struct volume_op *op, bool (*act)(struct volume_op *op));
+/* Resumes writes that a killed process has left suspended. */
 void dm_device_resume_if_left_suspended(struct volume_op *op);
 /* Suspends writes until standard input is closed, for at most 2 s (U14). Returns an exit status. */
 int dm_device_suspend_for_snapshot(struct volume_op *op);

@@ -244,6 +244,7 @@ struct volume_report {
 	 * and the core is not informed.
 	 */
 	uint8_t replica_state;
+	bool deadlocked; /* the cause of `hung` is DRBD, which only a reboot repairs (U15d) */
 	uint32_t id;
 	/* a counter of changes in the replicas' state, not including resync progress */
 	uint32_t change;

@@ -97,3 +97,18 @@ story a sound group that could not fail over is not sacrificed
 story manual failover leaves the decision to the administrator
 	started with lease_suffices=yes failover_manual=yes; the disk of n0 hangs; wait 1min
 	n0 is leased; n0 submits GROUP_MOVE of g0 to n1; wait 12s; n1 runs r0 r1
+
+# ---- DRBD completes no writes (U15d) ----
+
+define DRBD of $n deadlocks: set DRBD.deadlocked[$n]=yes; the disk of $n hangs
+
+story the node with the only in-sync replica resets itself
+	started with reset_action=FINAL_WATCHDOG_RESET; the replicas disconnect; wait 100ms
+	DRBD of n0 deadlocks; wait 9s; power[n0] = FINAL_NONE; wait 2s; power[n0] = FINAL_WATCHDOG_RESET
+
+story without a watchdog it reboots, because it would not be fenced after a panic
+	started with reset_action=FINAL_PANIC; the replicas disconnect; wait 100ms
+	DRBD of n0 deadlocks; wait 11s; event FINAL_ACTION once; not power[n0] = FINAL_PANIC
+
+story a deadlock with an in-sync standby is a hung disk
+	an isolated group; DRBD of n0 deadlocks; wait 12s; n1 runs r0 r1; power[n0] = FINAL_NONE

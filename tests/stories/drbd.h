@@ -20,9 +20,9 @@ static struct {
 	bool whole[2], old[2];
 	uint8_t making; /* the progress of the volume's creation, or 0 if it is not being created */
 	bool alone[2], ahead[2];
-	bool left[2];	       /* still primary after a stop, because the demotion failed */
-	bool hung[2], dead[2]; /* the state of the disk */
-	bool serves;	       /* the volume is in use at this site */
+	bool left[2]; /* still primary after a stop, because the demotion failed */
+	bool hung[2], dead[2], deadlocked[2]; /* the state of the disk */
+	bool serves;			      /* the volume is in use at this site */
 	uint64_t stamp[2];
 	struct replica_report said[2];
 } DRBD;
@@ -40,6 +40,7 @@ static inline struct replica_report drbd_report(const struct world *w, uint8_t i
 
 	return (struct replica_report){
 		.hung = DRBD.hung[i],
+		.deadlocked = DRBD.deadlocked[i],
 		.state = DRBD.making	 ? DRBD.making
 			 : DRBD.dead[i]	 ? REPLICA_FAILED
 			 : DRBD.whole[i] ? REPLICA_CONSISTENT

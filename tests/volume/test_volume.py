@@ -6,6 +6,7 @@ import contextlib
 import ctypes
 import fcntl
 import os
+import re
 import socket
 import subprocess
 import time
@@ -352,6 +353,23 @@ def test_address_change(lab):
     b.end(kill=True)
     b.node.power_off()
     a.wait(frozen=0, connected=0)
+
+
+def test_owner_disconnects_first_on_a_quiet_device(lab):
+    """U9d. The standby learns of the new link before the owner does."""
+    a, b = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    a.allow(link=1, go_on=1)
+    before = len(a.node.log), len(b.node.log)
+    b.configure(link=1)
+    wait('the standby to see the change', lambda: any('show' in c for c in b.node.log[before[1] :]))
+    a.configure(link=1)
+    wait('the new link', lambda: a.is_(in_sync=1, frozen=0) and '10.1.0' in a.resource().here)
+    steps = [c[1] for c in a.node.log[before[0] :] if c[1] in ('suspend', 'disconnect', 'resume')]
+    assert re.match('suspend( disconnect)+ resume', ' '.join(steps))
+    assert not any(top['suspended'] for top in a.node.tops.values())
+    lab.write(a, b'written')
 
 
 def test_outdated_directive_is_ignored(lab):

@@ -93,6 +93,7 @@ Report = struct(
     'Report',
     'kind:b',
     'copy:b',
+    'deadlocked:b',
     'id:i',
     'change:i',
     'directive:i',

@@ -99,10 +99,28 @@ static void hand_over_group(struct core *c, uint16_t group, unsigned int v)
 	lease_terminate(c);
 }
 
+/* Waiting cannot help, and no other node has the data, so this node restarts (U15d). */
+static bool must_restart_node(const struct core *c, uint16_t group, unsigned int v)
+{
+	return c->replicas.entries[v].report.deadlocked && c->cfg.groups[group].reset_action &&
+	       c->desired.groups[group].target_state == TARGET_ONLINE &&
+	       find_successor(c, group) == NODE_NONE && !find_reason_to_keep_node(c);
+}
+
+/* After a panic, no node would fence this one for a group that cannot start elsewhere (U5). */
+static void restart_node(struct core *c, uint16_t group, unsigned int v)
+{
+	const struct final_origin origin = {group, c->cfg.volumes[v].resource, UINT16_MAX};
+	enum final_action action = c->cfg.groups[group].reset_action;
+
+	(void)final_action_execute(c, action == FINAL_PANIC ? FINAL_REBOOT : action, true, &origin);
+}
+
 static void update_hung_group(struct core *c, uint16_t group, unsigned int v)
 {
 	struct group *g = &c->groups.entries[group];
-	const char *obstacle = find_handover_obstacle(c, group, v);
+	bool restarts = must_restart_node(c, group, v);
+	const char *obstacle = restarts ? NULL : find_handover_obstacle(c, group, v);
 
 	if (!g->hung_since.us)
 		g->hung_since = c->now;
@@ -110,7 +128,7 @@ static void update_hung_group(struct core *c, uint16_t group, unsigned int v)
 		g->hand_over_at = ha_time_add(c->now, HUNG_DISK_HANDOVER_US);
 	if (ha_time_reached(g->hand_over_at, c->now)) {
 		g->hand_over_at = ha_time_add(c->now, RESET_RETRY_US);
-		hand_over_group(c, group, v);
+		(restarts ? restart_node : hand_over_group)(c, group, v);
 	} else if (obstacle && !g->hang_logged &&
 		   ha_time_since(c->now, g->hung_since) >= HUNG_DISK_HANDOVER_US) {
 		g->hang_logged = true;
@@ -119,7 +137,7 @@ static void update_hung_group(struct core *c, uint16_t group, unsigned int v)
 	}
 }
 
-/* No timer is needed, because a handover requires a successor, whose heartbeats run this. */
+/* No timer is needed, because each heartbeat runs this. */
 void hung_disk_update_groups(struct core *c)
 {
 	for (uint16_t i = 0; c->cfg.n_volumes && i < c->cfg.n_groups; i++) {
