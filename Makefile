@@ -2,6 +2,7 @@
 # A single non-recursive Makefile. `make help` lists the targets.
 #   make SAN=address,undefined check-unit    builds with sanitizers, in a separate directory
 #   make CC=clang                            builds with clang, in a separate directory
+#   make NO_MODBUS=1                         leaves out the fence agent that needs libmodbus
 SHELL := /bin/bash
 .DELETE_ON_ERROR:
 .SUFFIXES:
@@ -48,8 +49,9 @@ ZLIB_LIBS  = $(call pkg,--libs zlib) # holdfast-tool only
 # Goals that only build report missing packages. All other goals install them.
 TELL      := $(if $(filter-out all shipped install build/%,$(MAKECMDGOALS)),,--tell)
 libraries:
-	$(Q)pkg-config --exists $(PKGS) mount blkid gnutls libfreeipmi libmodbus libmicrohttpd expat libcurl libpq zlib 2>/dev/null && \
+	$(Q)pkg-config --exists $(PKGS) mount blkid gnutls libfreeipmi $(if $(NO_MODBUS),,libmodbus) libmicrohttpd expat libcurl libpq zlib 2>/dev/null && \
 	  type clang llvm-strip >/dev/null 2>&1 && [ -e /usr/include/scsi/sg_cmds_extra.h ] || packaging/install-deps $(TELL) build
+	$(Q)packaging/check-dependencies '$(CC)'
 # Installs the packages of a component that is listed in packaging/install-deps. Use it as the first
 # line of a recipe.
 needs     = $(Q)packaging/install-deps
@@ -88,7 +90,8 @@ TOOL     := cli/tool cli/application cli/simulate cli/archive
 MODULES  := $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(CORE) $(DAEMON) $(HB) $(DISK) $(TOOL) \
             $(addprefix agent/,manager monitor proxy report resource resource/bgp resource/nfs resource/ocf resource/postgres resource/postgres/admin site/etcd site/proxy tcp) \
             disk/volume fence/agents fence/run cli cli/compat cli/setup rest
-module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(wildcard $(1)/*.c))
+sources   = $(filter-out $(if $(NO_MODBUS),%modbus.c),$(wildcard $(1)))
+module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(call sources,$(1)/*.c))
 module_obj = $(patsubst %.c,$(B)/obj/%.o,$(call module_src,$(1)))
 LIBS     := $(foreach m,$(MODULES),$(if $(call module_src,$(m)),$(call archive,$(m))))
 
@@ -162,7 +165,7 @@ PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
               $(addprefix holdfast-,work https once manager ocf channel tcp site etcd tool import connections shutdown nfs postgres \
                 replication-redis replication-mariadb hook-mariadb \
                 bgp setup compat rest clients disk volume drbd) \
-              $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(wildcard fence/agents/main_*.c)) \
+              $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(call sources,fence/agents/main_*.c)) \
               $(if $(wildcard tests/sim/main.c),holdfast-sim))
 all: $(PROGRAMS) ##! build the programs (default), into build/bin
 

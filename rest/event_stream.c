@@ -167,7 +167,7 @@ static ssize_t supply_event_stream_data(void *cls, uint64_t, char *buffer, size_
 	gateway_unlock();
 	n = s->n - s->at < max ? s->n - s->at : max;
 	if (n == 0)
-		return MHD_CONTENT_READER_END_OF_STREAM;
+		return (ssize_t)MHD_CONTENT_READER_END_OF_STREAM;
 	memcpy(buffer, s->text + s->at, n);
 	s->at += n;
 	s->sent_at = clock_boottime();

@@ -378,7 +378,7 @@ static ssize_t supply_status_stream_data(void *cls, uint64_t, char *buffer, size
 	gateway_unlock();
 	n = v->n - v->at < max ? v->n - v->at : max;
 	if (n == 0)
-		return MHD_CONTENT_READER_END_OF_STREAM;
+		return (ssize_t)MHD_CONTENT_READER_END_OF_STREAM;
 	memcpy(buffer, v->text + v->at, n);
 	v->at += n;
 	return (ssize_t)n;

@@ -18,13 +18,14 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <glob.h>
-#include <linux/fs.h>
 #include <sched.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+/* With glibc before 2.36, this must follow <sys/mount.h>. */
+#include <linux/fs.h>
 
 /* systemd also reports success for a copy that was ended by SIGTERM. */
 #define LAST_LINE	"The copy is complete."

@@ -23,12 +23,13 @@ int fence_agents_main(int, char **)
 	for (const struct fence_known_agent *known = fence_known_agents; known->names; known++)
 		for (const char *at = known->names; *at; at += strspn(at, ", ")) {
 			size_t n = strcspn(at, ",");
+			_cleanup_free_ char *name = check_alloc(strndup(at, n));
 			json_t *entry =
 				json_pack("{s:s, s:s, s:s, s:s?}", "off", meanings[known->off],
 					  "version", known->version, "behaviour", known->behaviour,
 					  "advice", known->advice);
 
-			if (json_object_setn_new(table, at, n, entry) < 0)
+			if (json_object_set_new(table, name, entry) < 0)
 				errx(EX_OSERR, "cannot allocate memory");
 			at += n;
 		}

@@ -49,7 +49,11 @@ CURL *https_open(const struct https_trust *trust, const char *user_agent)
 		curl_easy_cleanup(curl);
 		return NULL;
 	}
+#if CURL_AT_LEAST_VERSION(7, 85, 0)
 	(void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
+#else
+	(void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS, (long)CURLPROTO_HTTPS);
+#endif
 	(void)curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	(void)curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	(void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);

@@ -11,8 +11,9 @@
 
 #include <jansson.h>
 
-#define REDFISH_PATH_SIZE 256 /* maximum size of a URL path on the BMC */
-#define REDFISH_TEXT_SIZE 128 /* maximum size kept of a text from the BMC */
+#define REDFISH_PATH_SIZE  256	/* maximum size of a URL path on the BMC */
+#define REDFISH_TOKEN_SIZE 2048 /* maximum size of a session token; some are long JSON web tokens */
+#define REDFISH_TEXT_SIZE  128	/* maximum size kept of a text from the BMC */
 /* maximum size of a reply; a ComputerSystem resource has about 10 KiB */
 #define REDFISH_BODY_MAX (1024U * 1024U)
 
@@ -57,6 +58,12 @@ _must_check_ int redfish_parse_settings(const struct fence_args *args, struct re
  */
 _must_check_ int redfish_link_to_path(const char *host, const char *link,
 				      char ret[REDFISH_PATH_SIZE]);
+/* The first value of each HTTP header, or "". A value that fills its buffer is too long for use. */
+struct redfish_headers {
+	char location[REDFISH_TOKEN_SIZE + 1], token[REDFISH_TOKEN_SIZE + 1];
+};
+/* Takes one line of `n` bytes from the head of an HTTP reply. A status line clears `headers`. */
+void redfish_collect_header(const char *line, size_t n, struct redfish_headers *headers);
 /* Returns whether `path` belongs to another member of the collection that contains `system`. */
 bool redfish_is_other_system(const char *system, const char *path);
 

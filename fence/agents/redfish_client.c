@@ -22,23 +22,43 @@ enum credentials { CREDENTIALS_NONE, CREDENTIALS_BASIC, CREDENTIALS_TOKEN };
 /* ---- one request and its reply ---- */
 
 struct transfer {
+	struct redfish_client *client;
 	struct https_body body;
 	bool is_command;
-	unsigned int attempts; /* number of times that libcurl has tried to send the request */
+	bool sent;		/* libcurl has written the request to a connection */
+	bool refused_to_resend; /* see on_new_socket() */
 	char error[CURL_ERROR_SIZE];
 };
 
-/*
- * Called by libcurl before it sends a request; aborts any second attempt to send a command. libcurl
- * silently repeats a request when a reused connection closes, but the BMC may already have executed
- * the command, so only the caller may decide to retry.
- */
-static int on_before_request(void *userdata, char *, char *, int, int)
+/* CURLOPT_PREREQFUNCTION would be more direct, but RHEL 9's libcurl lacks it. */
+static int on_trace(CURL *, curl_infotype type, char *, size_t, void *userdata)
 {
 	struct transfer *transfer = userdata;
 
-	return ++transfer->attempts > 1 && transfer->is_command ? CURL_PREREQFUNC_ABORT
-								: CURL_PREREQFUNC_OK;
+	if (transfer && type == CURLINFO_HEADER_OUT)
+		transfer->sent = true;
+	return 0;
+}
+
+/*
+ * Prevents a second attempt to send a command. libcurl silently repeats a request on a new
+ * connection when a reused one closes, but the BMC may already have executed the command, so only
+ * the caller may decide to retry.
+ */
+static int on_new_socket(void *userdata, curl_socket_t, curlsocktype)
+{
+	struct transfer *transfer = userdata;
+
+	transfer->refused_to_resend = transfer->sent && transfer->is_command;
+	return transfer->refused_to_resend ? CURL_SOCKOPT_ERROR : CURL_SOCKOPT_OK;
+}
+
+static size_t on_header_line(char *line, size_t size, size_t count, void *userdata)
+{
+	struct transfer *transfer = userdata;
+
+	redfish_collect_header(line, size * count, &transfer->client->headers);
+	return size * count;
 }
 
 static int open_curl_handle(struct redfish_client *client, struct fence_error *error)
@@ -48,27 +68,18 @@ static int open_curl_handle(struct redfish_client *client, struct fence_error *e
 		.ca_file = s->ca_file, .pin = s->pin, .insecure = s->insecure};
 	CURL *curl = https_open(&trust, "fence_holdfast_redfish/" HOLDFAST_VERSION);
 
-	if (!curl ||
-	    curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_before_request) != CURLE_OK) {
+	/* With one cached connection at most, a second attempt always needs a new socket. */
+	if (!curl || curl_easy_setopt(curl, CURLOPT_MAXCONNECTS, 1L) ||
+	    curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, on_new_socket) ||
+	    curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, on_header_line) ||
+	    curl_easy_setopt(curl, CURLOPT_DEBUGFUNCTION, on_trace) ||
+	    curl_easy_setopt(curl, CURLOPT_VERBOSE, 1L)) {
 		curl_easy_cleanup(curl);
 		return fence_set_error(error, true, "libcurl cannot be set up for BMC %.80s",
 				       client->settings.host);
 	}
 	client->curl = curl;
 	return 0;
-}
-
-/*
- * Returns the value of a header of the last reply, or NULL if there is none. It is valid until the
- * next call.
- */
-static const char *get_reply_header(const struct redfish_client *client, const char *name)
-{
-	struct curl_header *found;
-
-	return curl_easy_header(client->curl, name, 0, CURLH_HEADER, -1, &found) == CURLHE_OK
-		       ? found->value
-		       : NULL;
 }
 
 /* Builds the list of HTTP headers for a request. Returns NULL if memory is short. */
@@ -125,12 +136,11 @@ static int fail_transfer(const struct redfish_client *client, CURLcode code,
 	if (transfer->body.too_long)
 		return fence_set_error(error, false, "BMC %.80s sent a reply of more than %u bytes",
 				       s->host, REDFISH_BODY_MAX);
-	if (transfer->attempts == 0)
+	if (!transfer->sent)
 		return fence_set_error(error, false, "cannot connect to BMC %.80s: %s", s->host,
 				       text);
 	return fence_set_error(error, false, "BMC %.80s did not reply: %s", s->host,
-			       code == CURLE_ABORTED_BY_CALLBACK ? "it closed the connection"
-								 : text);
+			       transfer->refused_to_resend ? "it closed the connection" : text);
 }
 
 static void set_request_options(struct redfish_client *client,
@@ -166,10 +176,13 @@ static CURLcode perform_transfer(struct redfish_client *client, const char *path
 	code = headers ? curl_easy_setopt(curl, CURLOPT_URL, url) : CURLE_OUT_OF_MEMORY;
 	(void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
 	(void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer->body);
-	(void)curl_easy_setopt(curl, CURLOPT_PREREQDATA, transfer);
+	(void)curl_easy_setopt(curl, CURLOPT_HEADERDATA, transfer);
+	(void)curl_easy_setopt(curl, CURLOPT_SOCKOPTDATA, transfer);
+	(void)curl_easy_setopt(curl, CURLOPT_DEBUGDATA, transfer);
 	(void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, transfer->error);
 	if (code == CURLE_OK)
 		code = curl_easy_perform(curl);
+	(void)curl_easy_setopt(curl, CURLOPT_DEBUGDATA, NULL); /* the clean-up is traced too */
 	(void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, NULL);
 	(void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, NULL);
 	curl_slist_free_all(headers);
@@ -186,7 +199,8 @@ static int send_single_request(struct redfish_client *client, const struct redfi
 			       enum credentials credentials, struct redfish_reply *reply,
 			       struct fence_error *error)
 {
-	struct transfer transfer = {.body.max = REDFISH_BODY_MAX,
+	struct transfer transfer = {.client = client,
+				    .body.max = REDFISH_BODY_MAX,
 				    .is_command = request->body != NULL};
 	CURLcode code;
 	int r = client->curl ? 0 : open_curl_handle(client, error);
@@ -200,13 +214,13 @@ static int send_single_request(struct redfish_client *client, const struct redfi
 	if (code == CURLE_OK) {
 		(void)curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &reply->status);
 		reply->json = redfish_parse_body(transfer.body.data, transfer.body.n);
-		if (redfish_link_to_path(client->settings.host,
-					 get_reply_header(client, "Location"), reply->location) < 0)
+		if (redfish_link_to_path(client->settings.host, client->headers.location,
+					 reply->location) < 0)
 			reply->location[0] = '\0';
 	} else {
-		reply->delivery = code == CURLE_ABORTED_BY_CALLBACK ? REDFISH_MAYBE_LOST
-				  : transfer.attempts > 0	    ? REDFISH_SENT
-								    : REDFISH_NOT_SENT;
+		reply->delivery = transfer.refused_to_resend ? REDFISH_MAYBE_LOST
+				  : transfer.sent	     ? REDFISH_SENT
+							     : REDFISH_NOT_SENT;
 		client->no_reuse = client->no_reuse || reply->delivery == REDFISH_MAYBE_LOST;
 		r = fail_transfer(client, code, &transfer, error);
 	}
@@ -235,7 +249,7 @@ static int send_following_redirects(struct redfish_client *client,
 	char path[REDFISH_PATH_SIZE], text[REDFISH_TEXT_SIZE];
 
 	for (unsigned int i = 0; i <= REDIRECTS_MAX; i++) {
-		const char *location;
+		const char *location = client->headers.location;
 		int r = send_single_request(client, &next, credentials, reply, error);
 
 		if (r < 0 || !is_redirect(reply->status, request->body != NULL))
@@ -247,9 +261,7 @@ static int send_following_redirects(struct redfish_client *client,
 			next.path = path;
 			continue;
 		}
-		location = get_reply_header(client, "Location");
-		(void)utf8_sanitize(text, sizeof text, location ? location : "",
-				    location ? strlen(location) : 0);
+		(void)utf8_sanitize(text, sizeof text, location, strlen(location));
 		return fence_set_error(error, true,
 				       "BMC %.80s redirects %.80s to \"%.100s\", which is not the "
 				       "configured device; check ip and systems_uri",
@@ -328,10 +340,9 @@ static int get_service_root(struct redfish_client *client, ha_time until,
 static int store_session_token(struct redfish_client *client, const struct redfish_reply *reply,
 			       struct fence_error *error)
 {
-	const char *token = get_reply_header(client, "X-Auth-Token");
+	const char *token = client->headers.token;
 
-	if (!token || !token[0] || strlen(token) >= sizeof client->token ||
-	    !utf8_is_printable(token))
+	if (!token[0] || strlen(token) >= sizeof client->token || !utf8_is_printable(token))
 		return fence_set_error(error, false, "BMC %.80s sent no usable session token",
 				       client->settings.host);
 	memcpy(client->token, token, strlen(token) + 1);

@@ -8,8 +8,6 @@
 
 #include <curl/curl.h>
 
-#define REDFISH_TOKEN_SIZE 2048 /* maximum size of a session token; some are long JSON web tokens */
-
 /*
  * The connection to one BMC. The caller zeroes it and fills in `settings`; the first request
  * connects.
@@ -17,7 +15,8 @@
 struct redfish_client {
 	struct redfish_settings settings;
 	CURL *curl;
-	bool use_session; /* the BMC has rejected HTTP Basic authentication */
+	struct redfish_headers headers; /* of the last reply */
+	bool use_session;		/* the BMC has rejected HTTP Basic authentication */
 	/*
 	 * The BMC has closed a connection during a command, so each command now opens a new
 	 * connection.

@@ -352,3 +352,27 @@ bool redfish_task_failed(long status, const json_t *json)
 	       member_equals(json, "TaskState", "Killed") ||
 	       member_equals(json, "TaskState", "Cancelled");
 }
+
+static void collect_header_value(const char *line, size_t n, const char *prefix,
+				 char ret[static REDFISH_TOKEN_SIZE + 1])
+{
+	size_t at = strlen(prefix);
+
+	if (ret[0] || n < at || strncasecmp(line, prefix, at) != 0)
+		return;
+	while (at < n && (line[at] == ' ' || line[at] == '\t'))
+		at++;
+	while (n > at && strchr(" \t\r\n", line[n - 1]))
+		n--;
+	n = n - at < REDFISH_TOKEN_SIZE ? n - at : REDFISH_TOKEN_SIZE;
+	memcpy(ret, line + at, n);
+	ret[n] = '\0';
+}
+
+void redfish_collect_header(const char *line, size_t n, struct redfish_headers *headers)
+{
+	if (n >= strlen("HTTP/") && memcmp(line, "HTTP/", strlen("HTTP/")) == 0)
+		explicit_bzero(headers, sizeof *headers);
+	collect_header_value(line, n, "Location:", headers->location);
+	collect_header_value(line, n, "X-Auth-Token:", headers->token);
+}

@@ -142,7 +142,7 @@ class SwitchPort:
             self.sock.settimeout(remaining)
             try:
                 frame, address = self.sock.recvfrom(2048)
-            except TimeoutError:
+            except socket.timeout:
                 return
             if (
                 frame[12:14] == b'\x08\x00'

@@ -8,6 +8,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import time
 from pathlib import Path
 
@@ -143,7 +144,7 @@ def test_postgres_stale_replica_waits(use_cluster):
         'inet t o ip daddr 10.90.0.2 tcp sport 5432 drop',
     )
     # This row is written but never acknowledged, so pg_rewind must discard it.
-    with contextlib.suppress(TimeoutError):
+    with contextlib.suppress(socket.timeout):
         ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', timeout=0.3)
     c.power_off('n1')
     c.wait_written(['n2'])

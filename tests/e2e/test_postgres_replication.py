@@ -8,6 +8,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import time
 from pathlib import Path
 
@@ -276,7 +277,7 @@ def test_strict_mode(use_cluster):
         check(refused.returncode and '_strict' in refused.stdout + refused.stderr, refused)
     c.power_off('n2')
     c.wait_status_reason('n1', 'standby is available, because synchronous_strict')
-    with pytest.raises(TimeoutError):
+    with pytest.raises(socket.timeout):
         ledger.run_query(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', timeout=1)
     c.power_off('n1')
     sh('rm', '-r', c.data('n1'))

@@ -52,10 +52,13 @@ static void fuzz_system_resource(const json_t *json)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
 	char path[REDFISH_PATH_SIZE], message[REDFISH_TEXT_SIZE], *body = calloc(1, n + 1);
+	struct redfish_headers headers = {0};
 	struct fence_error error;
 	json_t *json;
 
 	assert(body);
+	redfish_collect_header((const char *)data, n, &headers);
+	assert(strlen(headers.location) + strlen(headers.token) <= n);
 	if (n > 0)
 		memcpy(body, data, n);
 	if (redfish_link_to_path(HOST, body, path) >= 0) {

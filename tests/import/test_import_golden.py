@@ -3,7 +3,7 @@
 
 After a deliberate change, run this module with GOLDEN_UPDATE=1 and read `git diff`.
 """
-import glob
+import fnmatch
 import json
 import os
 import subprocess
@@ -58,13 +58,13 @@ def compare(path, got):
         assert got == file.read(), 'to see the difference: GOLDEN_UPDATE=1, then git diff'
 
 
-@pytest.mark.parametrize('name', sorted(path[:-1] for path in glob.glob('*/', root_dir=GOLDEN_DIR)))
+@pytest.mark.parametrize('name', sorted(next(os.walk(GOLDEN_DIR))[1]))
 def test_pacemaker_or_keepalived(name):
     path = f'{GOLDEN_DIR}/{name}'
     compare(f'{path}.out', golden_text(path, sorted(os.listdir(path))))
 
 
-@pytest.mark.parametrize('name', sorted(glob.glob('*.conf', root_dir=GOLDEN_DIR)))
+@pytest.mark.parametrize('name', sorted(fnmatch.filter(os.listdir(GOLDEN_DIR), '*.conf')))
 def test_clusterpro(name):
     compare(f'{GOLDEN_DIR}/{name.removesuffix(".conf")}.out', clp_text(f'{GOLDEN_DIR}/{name}'))
 

@@ -232,7 +232,12 @@ static void reset_curl_options(const struct etcd_client *c, uint64_t limit_us)
 	long ms = (long)(limit_us / USEC_PER_MSEC);
 
 	curl_easy_reset(c->curl); /* Open connections survive the reset. */
+#if CURL_AT_LEAST_VERSION(7, 85, 0)
 	(void)curl_easy_setopt(c->curl, CURLOPT_PROTOCOLS_STR, "http,https");
+#else
+	(void)curl_easy_setopt(c->curl, CURLOPT_PROTOCOLS,
+			       (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+#endif
 	(void)curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
 	(void)curl_easy_setopt(c->curl, CURLOPT_NOPROXY, "*");
 	(void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, ms);

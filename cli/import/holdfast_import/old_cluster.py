@@ -160,7 +160,7 @@ class VrrpAdvertSniffer:
             self.sock.settimeout(max(0.001, end - time.monotonic()))
             try:
                 data, (_, _, direction, *_) = self.sock.recvfrom(2048)
-            except TimeoutError:
+            except socket.timeout:  # not a TimeoutError before Python 3.10
                 break
             head = 40 if data[0] >> 4 == 6 else (data[0] & 15) * 4
             if direction == OUTGOING and len(data) > head + 2 and data[head + 2]:
