@@ -9,6 +9,7 @@
 #include "cli/tool.h"
 #include "include/status.h"
 #include "lib/util/clock.h"
+#include "lib/util/distribution.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"
 
@@ -151,8 +152,8 @@ static _Noreturn void exec_import_tool(struct cli *cli, const struct cli_args *a
 	size_t n = 1;
 
 	if (access("/usr/bin/python3", X_OK) < 0)
-		cli_fail_exit(cli, CLI_FAILED, "NoPython",
-			      "%s needs Python. To install it: apt install python3", cli->command);
+		cli_fail_exit(cli, CLI_FAILED, "NoPython", "%s needs Python. To install it: %s",
+			      cli->command, INSTALL_COMMAND("python3", "python3"));
 	while (*fixed_args)
 		argv[n++] = *fixed_args++;
 	for (size_t i = 0; args->options[i].name; i++) {

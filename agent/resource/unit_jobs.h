@@ -7,10 +7,11 @@
  * as proc_program.entry. argv[0] is the unit's name, and the exit status is an enum unit_job_exit.
  */
 
-#include <stdbool.h>
+#include "lib/util/distribution.h"
 
-/* dpkg and APT lock this file while they run. Only root can open it. */
-#define PACKAGE_LOCK "/var/lib/dpkg/lock-frontend"
+/* The package manager locks this file while it runs. Only root can take that lock. */
+#define PACKAGE_LOCK \
+	(distribution_is_rhel() ? "/var/lib/rpm/.rpm.lock" : "/var/lib/dpkg/lock-frontend")
 
 enum unit_job_exit {
 	UNIT_JOB_NOTHING = 1, /* The job does not apply, or has failed. */

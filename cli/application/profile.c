@@ -3,6 +3,7 @@
 #include "cli/application/application.h"
 #include "lib/util/conftext.h"
 #include "lib/util/dialog.h"
+#include "lib/util/distribution.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"
 
@@ -15,7 +16,7 @@
 
 #define LOCAL_PROFILES "/etc/holdfast/profiles"
 
-enum kind { TEXT, PORT, PROTOCOL, DIALOG_TEXT, NAMES, PATHS, COMMAND, CHECK };
+enum kind { TEXT, PORT, PROTOCOL, DIALOG_TEXT, NAMES, PATHS, COMMAND, CHECK, VARIANT };
 
 struct profile_key {
 	const char *name;
@@ -38,6 +39,7 @@ static const struct profile_key profile_keys[] = {
 	{"not_configuration", PATHS},
 	{"packages", NAMES},
 	{"test", COMMAND},
+	{"rhel", VARIANT},
 	{0},
 };
 static const struct profile_key check_keys[] = {
@@ -54,6 +56,7 @@ static const char *const expectations[] = {
 	[PATHS] = "a list of full paths",
 	[COMMAND] = "a list that begins with the full path of a program",
 	[CHECK] = "a group with one of the keys protocol, expect and command",
+	[VARIANT] = "a group at the top level",
 };
 
 static json_t *parse_list(const config_setting_t *list, enum kind kind)
@@ -93,6 +96,11 @@ static json_t *parse_value(const config_setting_t *setting, enum kind kind)
 			 !!config_setting_get_member(setting, "expect") +
 			 !!config_setting_get_member(setting, "command");
 		return number == 1 ? json_object() : NULL;
+	case VARIANT:
+		return config_setting_is_group(setting) &&
+				       config_setting_is_root(config_setting_parent(setting))
+			       ? json_object()
+			       : NULL;
 	case NAMES:
 	case PATHS:
 	case COMMAND:
@@ -122,6 +130,14 @@ static bool parse_keys(const config_setting_t *group, const struct profile_key *
 	return true;
 }
 
+static bool parse_profile_keys(const config_setting_t *group, json_t *result,
+			       char errmsg[static PROFILE_ERRMSG_SIZE])
+{
+	return !group || (parse_keys(group, profile_keys, result, errmsg) &&
+			  parse_keys(config_setting_get_member(group, "check"), check_keys,
+				     json_object_get(result, "check"), errmsg));
+}
+
 json_t *profile_parse(const char *text, char ret_errmsg[static PROFILE_ERRMSG_SIZE])
 {
 	_cleanup_(config_destroy) config_t file;
@@ -137,9 +153,9 @@ json_t *profile_parse(const char *text, char ret_errmsg[static PROFILE_ERRMSG_SI
 			       config_error_text(&file));
 	else if (!config_lookup(&file, "units"))
 		(void)snprintf(ret_errmsg, PROFILE_ERRMSG_SIZE, "1: the key units is missing");
-	else if (parse_keys(config_root_setting(&file), profile_keys, profile, ret_errmsg) &&
-		 parse_keys(config_lookup(&file, "check"), check_keys,
-			    json_object_get(profile, "check"), ret_errmsg))
+	else if (parse_profile_keys(config_root_setting(&file), profile, ret_errmsg) &&
+		 parse_profile_keys(config_lookup(&file, "rhel"), json_object_get(profile, "rhel"),
+				    ret_errmsg))
 		return json_incref(profile);
 	return NULL;
 }
@@ -174,6 +190,8 @@ static json_t *load_profile(const char *path)
 	profile = profile_parse(text, errmsg);
 	if (!profile)
 		step_fail("%s:%s", path, errmsg);
+	if (distribution_is_rhel())
+		(void)json_object_update(profile, json_object_get(profile, "rhel"));
 	return profile;
 }
 

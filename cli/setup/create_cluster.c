@@ -506,7 +506,7 @@ static int create_cluster(struct setup_state *setup)
 	machine_find_gateway(setup->gateway, setup->interface);
 	r = prompt_cluster_settings(setup);
 	if (r >= 0)
-		install_firewall_service(setup->options);
+		install_firewall_service(setup->options, &setup->plan.node[0]);
 	while (r >= 0 && setup->plan.n_nodes < setup->node_count)
 		r = invite_next_node(setup);
 	if (r >= 0)

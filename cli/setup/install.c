@@ -109,26 +109,54 @@ static int run_system_command(char *const argv[], char captured[SETUP_ERRMSG_SIZ
 
 #define RUN(said, ...) run_system_command((char *[]){__VA_ARGS__, NULL}, said)
 
-void install_firewall_service(const struct setup_options *options)
+/* Returns whether the zone was changed. */
+static bool open_firewall_zone(const struct setup_options *options, const char *zone,
+			       const char *interface)
 {
-	char captured[SETUP_ERRMSG_SIZE] = "", line[SETUP_ANSWER_SIZE] = "";
+	char captured[SETUP_ERRMSG_SIZE] = "", line[SETUP_ANSWER_SIZE] = "", option[64],
+	     prompt[160];
 
-	if (RUN(captured, "firewall-cmd", "--state") != 0 ||
-	    RUN(captured, "firewall-cmd", "--quiet", "--query-service=holdfast") == 0)
-		return;
-	if (options->interactive &&
-	    prompt_read_line("Open the cluster ports in firewalld (service holdfast)? [Y/n]", false,
-			     line) >= 0 &&
+	(void)snprintf(option, sizeof option, "--zone=%.50s", zone);
+	if (RUN(captured, "firewall-cmd", "--quiet", option, "--query-service=holdfast") == 0)
+		return false;
+	(void)snprintf(prompt, sizeof prompt,
+		       "Open the cluster ports in the firewalld zone %.50s (%.15s)? [Y/n]", zone,
+		       interface);
+	if (options->interactive && prompt_read_line(prompt, false, line) >= 0 &&
 	    (line[0] == 'n' || line[0] == 'N'))
+		return false;
+	if (RUN(captured, "firewall-cmd", "--permanent", option, "--add-service=holdfast") == 0) {
+		(void)printf("enabled the firewalld service holdfast in the zone %s\n", zone);
+		return true;
+	}
+	log_warning(
+		"cannot enable the firewalld service holdfast in the zone %s: %s. Open UDP port "
+		"%d and TCP port %d manually",
+		zone, captured, SETUP_HEARTBEAT_PORT, SETUP_PORT);
+	return false;
+}
+
+void install_firewall_service(const struct setup_options *options, const struct machine *machine)
+{
+	char zone[SETUP_ERRMSG_SIZE] = "", option[32 + IF_NAMESIZE];
+	json_auto_t *asked = json_object();
+	bool changed = false;
+
+	if (RUN(zone, "firewall-cmd", "--state") != 0)
 		return;
-	if (RUN(captured, "firewall-cmd", "--quiet", "--permanent", "--add-service=holdfast") ==
-		    0 &&
-	    RUN(captured, "firewall-cmd", "--quiet", "--reload") == 0)
-		(void)printf("enabled the firewalld service holdfast\n");
-	else
-		log_warning("cannot enable the firewalld service holdfast: %s. Open UDP port %d "
-			    "and TCP port %d manually",
-			    captured, SETUP_HEARTBEAT_PORT, SETUP_PORT);
+	for (uint8_t i = 0; i < machine->n_addresses; i++) {
+		const char *interface = machine->address[i].interface;
+
+		(void)snprintf(option, sizeof option, "--get-zone-of-interface=%s", interface);
+		if ((RUN(zone, "firewall-cmd", option) != 0 &&
+		     RUN(zone, "firewall-cmd", "--get-default-zone") != 0) ||
+		    json_object_get(asked, zone))
+			continue;
+		(void)json_object_set_new(asked, zone, json_true());
+		changed |= open_firewall_zone(options, zone, interface);
+	}
+	if (changed && RUN(zone, "firewall-cmd", "--reload") != 0)
+		log_warning("cannot reload firewalld: %s", zone);
 }
 
 int install_start_service(char errmsg[SETUP_ERRMSG_SIZE])

@@ -307,8 +307,8 @@ bool install_is_allowed_file_name(const char *name);
  */
 _must_check_ int install_files(const json_t *files, char errmsg[SETUP_ERRMSG_SIZE]);
 void install_undo_files(const json_t *files);
-/* Enables the firewalld service for Holdfast if firewalld is running. */
-void install_firewall_service(const struct setup_options *options);
+/* If firewalld is running, enables its service for Holdfast in each zone of the machine. */
+void install_firewall_service(const struct setup_options *options, const struct machine *machine);
 /* Enables and starts holdfastd. Returns 0, or -errno with a message. */
 _must_check_ int install_start_service(char errmsg[SETUP_ERRMSG_SIZE]);
 /* Stops and disables holdfastd. */

@@ -319,7 +319,7 @@ static int join_cluster(struct joiner *joiner)
 	r = connect_to_first_machine(joiner, address ? address : "");
 	if (r < 0)
 		return r;
-	install_firewall_service(joiner->options);
+	install_firewall_service(joiner->options, &joiner->self);
 	joiner->errmsg[0] = '\0';
 	r = serve_setup_requests(joiner);
 	/* The cluster may already count on this node's vote, so the daemon keeps running. */

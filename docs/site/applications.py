@@ -24,6 +24,8 @@ If the application has data, the command first refuses, and prints the commands 
 to a [shared disk](service.md#data). It also finds directories that are not listed here.
 An argument with `VERSION` needs the installed version, as in `php8.2-fpm`.
 
+The names and paths are those of Debian. The profiles also have those of RHEL, which are untested.
+
 A failover after a power cut loses what a single server would lose. These servers acknowledge data
 before it is on disk: {unsynced}.
 
@@ -59,7 +61,10 @@ def read_profiles():
     profiles = {}
     for path in sorted(PROFILES.glob('*.conf')):
         text = re.sub(r'(?m)^\s*#.*', '', path.read_text(encoding='utf-8'))
+        text, _, rhel = text.partition('\nrhel = {')
         keys = profiles[path.stem] = {}
+        if renamed := re.search(rf'arguments = ({STRING})', rhel):
+            keys['rhel_arguments'] = json.loads(renamed[1])
         for key, value in re.findall(rf'(\w+) = (\[?(?:\s*{STRING},?)+)', text):
             strings = [json.loads(string) for string in re.findall(STRING, value)]
             keys[key] = strings if value.startswith('[') else ''.join(strings)
@@ -88,7 +93,7 @@ def describe_check(profile):
 
 
 def describe(profile):
-    no_isolation = profile.get('no_isolation')
+    no_isolation, rhel = profile.get('no_isolation'), profile.get('rhel_arguments')
     items = {
         'Data': describe_data(profile),
         'Health check': describe_check(profile),
@@ -96,6 +101,7 @@ def describe(profile):
         'Power cut': profile.get('unsynced'),
         'Isolation': no_isolation and f'impossible, because {no_isolation}.',
         'Limits': profile.get('limits'),
+        'On RHEL (untested)': rhel and f"use '{rhel}' as the units.",
     }
     lines = [
         wrap(f'- **{name}:** ' + re.sub(r"(?<!\w)'(.+?)'(?!\w)", r'`\1`', text), '  ')

@@ -4,6 +4,7 @@
 #include "agent/resource/nfs/rpc.h"
 #include "agent/resource/nfs/server.h"
 #include "lib/util/clock.h"
+#include "lib/util/distribution.h"
 #include "lib/util/file.h"
 
 #include <errno.h>
@@ -286,8 +287,8 @@ static void check_client_mounts(void)
 void nfs_check_node(void)
 {
 	if (access(NFS_NFSD_PROGRAM, X_OK) < 0) {
-		puts("the NFS server is not installed on this node. Run: apt install "
-		     "nfs-kernel-server");
+		printf("the NFS server is not installed on this node. Run: %s\n",
+		       INSTALL_COMMAND("nfs-kernel-server", "nfs-utils"));
 		return;
 	}
 	if (!is_unit_masked("nfs-server.service"))

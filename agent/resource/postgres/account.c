@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/resource/postgres/account.h"
 
+#include "lib/util/distribution.h"
 #include "lib/util/errmsg.h"
 
 #include <errno.h>
@@ -59,10 +60,10 @@ int pg_account_enter(struct pg_instance *instance, const char *run_directory,
 	const char *group;
 
 	if (!user)
-		return set_errmsg(
-			errmsg, POSTGRES_TEXT_SIZE, -ENOENT,
-			"user %s does not exist. To install PostgreSQL: apt install postgresql",
-			instance->user);
+		return set_errmsg(errmsg, POSTGRES_TEXT_SIZE, -ENOENT,
+				  "user %s does not exist. To install PostgreSQL: %s",
+				  instance->user,
+				  INSTALL_COMMAND("postgresql", "postgresql-server"));
 	if (user->pw_uid == 0)
 		return set_errmsg(errmsg, POSTGRES_TEXT_SIZE, -EPERM,
 				  "user %s is privileged (UID 0) and must not run PostgreSQL",

@@ -2,6 +2,7 @@
 /* The checks of `postgres create` that apply to every node, and the checks for a standby (U51). */
 #include "agent/resource/postgres/admin/step.h"
 #include "agent/resource/postgres/files.h"
+#include "lib/util/distribution.h"
 #include "lib/util/file.h"
 
 #include <arpa/inet.h>
@@ -252,11 +253,10 @@ void step_check_node(struct pg_step *step, unsigned int version)
 
 	for (size_t i = 0; i < sizeof programs / sizeof *programs; i++)
 		if (pg_server_find_program(version, programs[i], path) < 0) {
-			step_add_problem(
-				step,
-				"%s of PostgreSQL %u is missing. To install it: apt install "
-				"postgresql-%u",
-				programs[i], version, version);
+			step_add_problem(step,
+					 "%s of PostgreSQL %u is missing. To install it: %s%u",
+					 programs[i], version,
+					 INSTALL_COMMAND("postgresql-", "@postgresql:"), version);
 			break;
 		}
 	step_check_directories(step);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Finds the server that `postgres create` is to replicate, checks it and describes it (U51). */
 #include "agent/resource/postgres/admin/step.h"
+#include "lib/util/distribution.h"
 #include "lib/util/utf8.h"
 
 #include <errno.h>
@@ -72,10 +73,12 @@ static bool choose_data_directory(struct pg_step *step)
 	char real[PATH_MAX];
 
 	if (!given && !first)
-		step_add_problem(step,
-				 "user %s has no PostgreSQL data. Install PostgreSQL (apt install "
-				 "postgresql), or use --data-directory and --user",
-				 step->instance.user);
+		step_add_problem(
+			step,
+			"user %s has no PostgreSQL data. Install PostgreSQL (%s), or use --data-directory and --user",
+			step->instance.user,
+			INSTALL_COMMAND("postgresql",
+					"postgresql-server; postgresql-setup --initdb"));
 	else if (!given && json_object_size(candidates) > 1)
 		step_add_problem(step,
 				 "there are %zu data directories, such as %s. Choose one with "
