@@ -67,35 +67,36 @@ class AnsibleMachines(Cluster):
     def on(self, node, command):
         return sh(f'{self.dir}/{node}.sh', '-c', command)
 
-    def play(self, *args):
-        """Runs the playbook, and returns the number of changed tasks for each machine."""
-        result = sh(
-            'ansible-playbook',
-            '-i',
-            f'{self.dir}/inventory.json',
-            f'{TOP}/packaging/ansible/example/site.yml',
-            *args,
-            check=False,
-            env=os.environ
-            | {
-                'ANSIBLE_ROLES_PATH': f'{TOP}/packaging/ansible',
-                'ANSIBLE_LOCAL_TEMP': f'{self.dir}/tmp',
-                'ANSIBLE_REMOTE_TEMP': f'{self.dir}/tmp',
-                'ANSIBLE_PIPELINING': '1',
-                'LC_ALL': 'C.UTF-8',
-                'ANSIBLE_NOCOLOR': '1',
-                'ANSIBLE_HOME': f'{self.dir}/home',
-            },
-        )
-        errors = ''.join(re.findall('fatal: .*', result.stdout))[:2000]
-        check(
-            result.returncode == 0,
-            f'ansible-playbook {" ".join(args)}: {errors} {result.stderr[-500:]}',
-        )
-        return {
-            n: int(changed)
-            for n, changed in re.findall(r'(?m)^(\w+) +: ok=.* changed=(\d+)', result.stdout)
-        }
+
+def play(c, *args):
+    """Runs the playbook, and returns the number of changed tasks for each machine."""
+    result = sh(
+        'ansible-playbook',
+        '-i',
+        f'{c.dir}/inventory.json',
+        f'{TOP}/packaging/ansible/example/site.yml',
+        *args,
+        check=False,
+        env=os.environ
+        | {
+            'ANSIBLE_ROLES_PATH': f'{TOP}/packaging/ansible',
+            'ANSIBLE_LOCAL_TEMP': f'{c.dir}/tmp',
+            'ANSIBLE_REMOTE_TEMP': f'{c.dir}/tmp',
+            'ANSIBLE_PIPELINING': '1',
+            'LC_ALL': 'C.UTF-8',
+            'ANSIBLE_NOCOLOR': '1',
+            'ANSIBLE_HOME': f'{c.dir}/home',
+        },
+    )
+    errors = ''.join(re.findall('fatal: .*', result.stdout))[:2000]
+    check(
+        result.returncode == 0,
+        f'ansible-playbook {" ".join(args)}: {errors} {result.stderr[-500:]}',
+    )
+    return {
+        n: int(changed)
+        for n, changed in re.findall(r'(?m)^(\w+) +: ok=.* changed=(\d+)', result.stdout)
+    }
 
 
 def test_playbook_creates_and_updates_cluster(use_cluster):
@@ -130,15 +131,15 @@ def test_playbook_creates_and_updates_cluster(use_cluster):
         ),
     )
     check(
-        all(c.play().values()) and len(c.address_owners()) == 1,
+        all(play(c).values()) and len(c.address_owners()) == 1,
         f'{c.address_owners()} have the address',
     )
     new = '-eholdfast_more=monitors=({type="ping";name="gateway";addresses="10.90.0.254";});'
-    result = c.play(new)
+    result = play(c, new)
     check(sorted(result.values()) == [0, 1], f'a change is told as {result}')
     check(
         all('gateway' in c.on(n, 'holdfast monitor list').stdout for n in c.names),
         'not every node has the new monitor',
     )
-    result = c.play(new)
+    result = play(c, new)
     check(set(result.values()) == {0}, f'the same once more is told as {result}')

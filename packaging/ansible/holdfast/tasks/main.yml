@@ -1,11 +1,22 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+- name: Check the variables
+  ansible.builtin.assert:
+    that: not (holdfast_ip and holdfast_services)
+    fail_msg: Set holdfast_ip or holdfast_services, but not both. Each service has its own address.
+    quiet: true
+  when: holdfast_services | length > 0
+
 - name: Copy the package
   ansible.builtin.copy: {src: "{{ holdfast_package }}", dest: "/var/cache/{{ holdfast_package | basename }}", mode: '0644'}
   when: "'/' in holdfast_package"
 
-- name: Install the copy
+- name: Install the copied RPM
+  ansible.builtin.dnf: {name: "/var/cache/{{ holdfast_package | basename }}", disable_gpg_check: true}
+  when: "'/' in holdfast_package and holdfast_package.endswith('.rpm') and not ansible_check_mode"
+
+- name: Install the copied DEB
   ansible.builtin.apt: {deb: "/var/cache/{{ holdfast_package | basename }}"}
-  when: "'/' in holdfast_package and not ansible_check_mode"
+  when: "'/' in holdfast_package and not holdfast_package.endswith('.rpm') and not ansible_check_mode"
 
 - name: Install the package from a repository
   ansible.builtin.package: {name: "{{ holdfast_package }}"}
@@ -18,7 +29,8 @@
     cat <<END
     {"name": "$(uname -n)", "address": "$(ip -4 -o route get 192.0.2.1 2>/dev/null | sed 's/.* src \([0-9.]*\).*/\1/')",
      "package": $(is command -v holdfast), "key": $(is test -e /etc/holdfast/key), "config": $(is test -e /etc/holdfast/holdfast.conf),
-     "runs": $(is systemctl is-active holdfast), "enabled": $(is systemctl is-enabled holdfast)}
+     "runs": $(is systemctl is-active holdfast), "enabled": $(is systemctl is-enabled holdfast),
+     "firewalld": $(is firewall-cmd --state), "added": "$(sed '1,/^# The role keeps/d' /etc/holdfast/holdfast.conf 2>/dev/null | base64 -w 0)"}
     END
   register: holdfast_found
   changed_when: false
@@ -26,15 +38,36 @@
 
 - name: Record the state of this node
   ansible.builtin.set_fact:
-    holdfast_here: "{{ holdfast_found.stdout | from_json | combine({'name': holdfast_node, 'links': holdfast_links}) }}"
+    holdfast_here: "{{ holdfast_found.stdout | from_json | combine({'name': holdfast_node, 'links': holdfast_links, 'witness': holdfast_witness | bool}) }}"
 
 - name: Record the state of the cluster
   ansible.builtin.set_fact:
     holdfast_running: "{{ _nodes | selectattr('holdfast_here.runs') | map(attribute='inventory_hostname') | list }}"
     holdfast_key_from: "{{ (_nodes | selectattr('holdfast_here.key') | map(attribute='inventory_hostname') | list + ansible_play_hosts) | first }}"
     holdfast_key_missing: "{{ _nodes | rejectattr('holdfast_here.key') | list | length > 0 }}"
+    # What `service add` has written, preferably from a running node.
+    holdfast_added: "{{ (_nodes | selectattr('holdfast_here.runs') | list + _nodes | selectattr('holdfast_here.config') | list + _nodes)[0].holdfast_here.added | b64decode }}"
   vars:
     _nodes: "{{ ansible_play_hosts | map('extract', hostvars) | list }}"
+
+# firewalld learns of a new package's services only in a reload.
+- name: Open the cluster ports in the firewalld zone of each link
+  ansible.builtin.shell: |
+    set -e
+    for address in {{ holdfast_links | map('quote') | join(' ') }}; do
+      [ -n "$address" ] || continue
+      interface=$(ip -o address show to "$address" | awk '{ print $2; exit }')
+      zone=$(firewall-cmd --get-zone-of-interface="$interface") || zone=$(firewall-cmd --get-default-zone)
+      firewall-cmd -q --zone="$zone" --query-service=holdfast && continue
+      echo changed
+      {{ 'continue' if ansible_check_mode else '' }}
+      firewall-cmd -q --permanent --zone="$zone" --add-service=holdfast
+      firewall-cmd -q --reload
+    done
+  register: holdfast_opened
+  changed_when: "'changed' in holdfast_opened.stdout"
+  check_mode: false
+  when: holdfast_here.firewalld and holdfast_firewalld | bool
 
 - name: Generate or read the cluster key
   ansible.builtin.shell: "[ -e /etc/holdfast/key ] || holdfast keygen /etc/holdfast/key >&2 && cat /etc/holdfast/key"
@@ -83,6 +116,16 @@
 - name: Enable and start Holdfast
   ansible.builtin.systemd: {name: holdfast, state: started, enabled: true}
   when: holdfast_here.package and not (holdfast_here.runs and holdfast_here.enabled)
+
+# The command checks all nodes, and undoes its changes if it fails. The nodes may still be starting.
+- name: Add the services
+  ansible.builtin.shell: |
+    for i in $(seq 150); do holdfast status >/dev/null 2>&1 && break; sleep 0.2; done
+    holdfast service add --yes --address {{ ([item.address] + item.options | default([]) + ['--'] + item.units) | map('quote') | join(' ') }}
+  loop: "{{ holdfast_services }}"
+  when:
+    - inventory_hostname == (ansible_play_hosts | map('extract', hostvars) | rejectattr('holdfast_here.witness') | first).inventory_hostname
+    - not holdfast_added is search('address = "' ~ item.address.split('/')[0] | regex_escape ~ '[/"]')
 
 - name: Wait until the groups run
   ansible.builtin.shell: |
