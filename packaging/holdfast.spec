@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# For RHEL 9 and 10 (libmodbus comes from EPEL) and openSUSE. `make rpm` builds in place, and also
-# works on Debian, whose rpm lacks the systemd macros. This is a template: packaging/project fills
-# in the names between at signs.
+# For RHEL 9 and 10, and openSUSE. This is a template: packaging/project fills in the names between
+# at signs. Debian's rpm can build it too, but lacks the systemd macros.
+# The Modbus fence agent is optional, because only EPEL has its library.
+%bcond_with modbus
 %{!?_unitdir: %global _unitdir /usr/lib/systemd/system}
-%global debug_package %{nil}
-%global __os_install_post %{nil}
-%global _build_id_links none
+%global no_modbus %{?with_modbus:%{nil}}%{!?with_modbus:1}
 %global libexec %{_prefix}/libexec/holdfast
 # Only optional helpers need Python and libpq (docs/decisions/050-optional-dependencies.md).
 %global __requires_exclude ^(/usr/bin/python3|libpq[.]so.*)$
@@ -20,10 +19,8 @@ Packager:       @MAINTAINER@
 URL:            @URL@
 Source0:        @URL@holdfast-%{version}.tar.gz
 # Dependencies are named by capability, because package names differ between distributions.
-BuildRequires:  gcc make clang llvm pkgconfig pam-devel (sg3_utils-devel or libsgutils-devel)
-BuildRequires:  pkgconfig(libsystemd) pkgconfig(libnl-3.0) pkgconfig(libconfig) pkgconfig(jansson) pkgconfig(expat) pkgconfig(zlib) pkgconfig(gnutls)
-BuildRequires:  pkgconfig(nettle) pkgconfig(libbpf) pkgconfig(libseccomp) pkgconfig(libfreeipmi) pkgconfig(libmodbus) pkgconfig(libmicrohttpd) pkgconfig(mount)
-BuildRequires:  pkgconfig(blkid) pkgconfig(libcurl) pkgconfig(libpq)
+BuildRequires:  gcc >= 11, make, clang, llvm, pkgconfig, pam-devel, (sg3_utils-devel or libsgutils-devel)
+@RPM_BUILD_REQUIRES@
 Suggests:       python3 libpq rsync
 Requires:       systemd
 
@@ -45,24 +42,44 @@ CLUSTERPRO X, with metrics for Prometheus. It is not started by itself.
 Summary:        CLUSTERPRO X compatible commands for a Holdfast cluster
 Group:          System Environment/Daemons
 Requires:       holdfast >= %{version}-%{release}
+# CLUSTERPRO X, which is sold as EXPRESSCLUSTER X outside Japan, has the same commands and paths.
+Conflicts:      clusterpro clusterprosss expresscls expressclssss
 %description compat
 Provides clpstat, clpgrp and other commands of CLUSTERPRO X, so that existing
 scripts can show and control a Holdfast cluster.
+
+%if %{with modbus}
+%package modbus
+Summary:        Holdfast's fence agent for PDUs and relays with Modbus
+Group:          System Environment/Daemons
+Requires:       holdfast >= %{version}-%{release}
+%description modbus
+Switches the outlets of a failed node off through Modbus TCP or RTU.
+%endif
 
 %prep
 %setup -q
 
 %build
 %{?set_build_flags}
-make %{?_smp_mflags} V=1 shipped
+make %{?_smp_mflags} V=1 NO_MODBUS=%{no_modbus} shipped
 
 %install
-DESTDIR=%{buildroot} PREFIX=/usr SYSTEM=%{?suse_version:suse}%{!?suse_version:rhel} packaging/install-files
-find %{buildroot}%{_prefix}/sbin %{buildroot}%{_prefix}/bin %{buildroot}%{libexec} -type f -exec sh -c 'head -c 4 "$1" | grep -q ELF && strip --strip-unneeded "$1" || true' sh {} \;
-find %{buildroot}/usr/share/man -type f -exec gzip -9n {} +
-for link in %{buildroot}/usr/share/man/man8/clp*; do
-	ln -s holdfast-compat.8.gz "$link.gz" && rm "$link"
+DESTDIR=%{buildroot} PREFIX=/usr NO_MODBUS=%{no_modbus} SYSTEM=%{?suse_version:suse}%{!?suse_version:rhel} packaging/install-files
+rm %{buildroot}/usr/share/doc/holdfast/COPYING
+
+# The test suite needs namespaces and many more packages. These checks need neither, and run the
+# code that the distribution's compiler and flags have produced.
+%check
+%{?set_build_flags}
+make %{?_smp_mflags} NO_MODBUS=%{no_modbus} build/bin/holdfast-sim
+for theme in --kernel --fence --volumes --databases; do
+	build/bin/holdfast-sim --runs 20 $theme
 done
+for agent in %{buildroot}%{_prefix}/sbin/fence_holdfast_*; do
+	"$agent" --action metadata | grep -q '</resource-agent>'
+done
+PATH=%{buildroot}%{_prefix}/bin:%{buildroot}%{_prefix}/sbin:$PATH packaging/debian/tests/one-node
 
 %post
 systemd-sysusers holdfast.conf || :
@@ -94,6 +111,7 @@ systemd-sysusers holdfast-rest.conf || :
 [ $1 -eq 0 ] || [ ! -d /run/systemd/system ] || systemctl try-restart holdfast-rest.service || :
 
 %files
+%license COPYING
 %dir /etc/holdfast
 %{_unitdir}/holdfast-drill.*
 %{_unitdir}/holdfast-nfs.service
@@ -106,7 +124,7 @@ systemd-sysusers holdfast-rest.conf || :
 /usr/bin/holdfast
 /usr/sbin/holdfastd
 /usr/sbin/holdfast-ocf
-/usr/sbin/fence_holdfast_*
+/usr/sbin/fence_holdfast_[!m]*
 %dir %{libexec}
 %{libexec}/holdfast-channel
 %{libexec}/holdfast-connections
@@ -127,14 +145,14 @@ systemd-sysusers holdfast-rest.conf || :
 /usr/share/ansible/roles/holdfast
 /usr/share/doc/holdfast
 /usr/share/fish/vendor_completions.d/holdfast.fish
-/usr/share/man/man5/holdfast-profile.5.gz
-/usr/share/man/man5/holdfast.conf.5.gz
+/usr/share/man/man5/holdfast-profile.5*
+/usr/share/man/man5/holdfast.conf.5*
 /usr/share/man/man7/*
-/usr/share/man/man8/fence_holdfast_*
-/usr/share/man/man8/holdfast-manager.8.gz
-/usr/share/man/man8/holdfast-ocf.8.gz
-/usr/share/man/man8/holdfast.8.gz
-/usr/share/man/man8/holdfastd.8.gz
+/usr/share/man/man8/fence_holdfast_[!m]*
+/usr/share/man/man8/holdfast-manager.8*
+/usr/share/man/man8/holdfast-ocf.8*
+/usr/share/man/man8/holdfast.8*
+/usr/share/man/man8/holdfastd.8*
 /usr/share/zsh/site-functions/_holdfast
 
 %files rest
@@ -149,8 +167,8 @@ systemd-sysusers holdfast-rest.conf || :
 /usr/share/bash-completion/completions/holdfast-rest
 /usr/share/doc/holdfast-rest
 /usr/share/fish/vendor_completions.d/holdfast-rest.fish
-/usr/share/man/man5/holdfast-rest.conf.5.gz
-/usr/share/man/man8/holdfast-rest.8.gz
+/usr/share/man/man5/holdfast-rest.conf.5*
+/usr/share/man/man8/holdfast-rest.8*
 /usr/share/zsh/site-functions/_holdfast-rest
 
 %files compat
@@ -158,7 +176,13 @@ systemd-sysusers holdfast-rest.conf || :
 /usr/sbin/clp*
 /opt/nec/clusterpro
 /usr/share/man/man8/clp*
-/usr/share/man/man8/holdfast-compat.8.gz
+/usr/share/man/man8/holdfast-compat.8*
+
+%if %{with modbus}
+%files modbus
+/usr/sbin/fence_holdfast_modbus
+/usr/share/man/man8/fence_holdfast_modbus.8*
+%endif
 
 %changelog
 * @RPM_DATE@ @MAINTAINER@ - @VERSION@-1

@@ -119,7 +119,10 @@ check-guides: JOBS = $(shell echo $$((2 * $$(nproc))))
 check-guides: $(PROGRAMS) $(B)/test/fence_pdu ## the manual and the packages on containers with unmodified Debian: make check-guides [RELEASE=13] (root)
 	$(needs) check
 	$(Q)BUILD=$(B) /usr/bin/python3 tests/e2e/stock.py
-	$(call pytest,-n $(JOBS) -m "stock and not apps" tests/e2e)
+	$(call pytest,-n $(JOBS) -m "stock and not apps" tests/e2e --ignore=tests/e2e/test_rhel_like.py)
+check-rpm: $(PROGRAMS) $(B)/test/fence_pdu ## the RPMs, built with RHEL's flags, on containers with dnf, firewalld and NetworkManager (root)
+	$(needs) check repository
+	$(call pytest,-m stock --timeout=2400 tests/e2e/test_rhel_like.py)
 check-apps: JOBS = $(shell echo $$((2 * $$(nproc))))
 check-apps: $(PROGRAMS) ## `service add` with Debian's server packages: make check-apps [RELEASE=13] (root)
 	$(needs) check
@@ -206,5 +209,5 @@ build-tests: $(COMPAT_TESTS)
 
 .PHONY: state-schema
 .PHONY: check-nfs
-.PHONY: check-apps check-guides check-ansible check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites check-replicate check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
+.PHONY: check-apps check-rpm check-guides check-ansible check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites check-replicate check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
 .SECONDARY:

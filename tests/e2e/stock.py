@@ -9,14 +9,14 @@ import fcntl
 import functools
 import hashlib
 import os
-import platform
 import shutil
 import time
 from pathlib import Path
 
 from lib import BUILD, TOP, sh
 
-RELEASE = os.environ.get('RELEASE') or platform.freedesktop_os_release().get('VERSION_ID', '13')
+HOST_RELEASE = sh('sh', '-c', '. /etc/os-release; echo ${VERSION_ID:-13}').stdout.strip()
+RELEASE = os.environ.get('RELEASE') or HOST_RELEASE
 CACHE = Path('/var/cache/holdfast-test/stock', RELEASE)
 ROOT, REPOSITORY = CACHE / 'root', CACHE / 'repository'
 MAX_AGE_S = 30 * 24 * 3600
@@ -121,6 +121,23 @@ def build_packages():
     needs = ''.join(sh('dpkg-deb', '--show', fields, str(deb)).stdout for deb in packages)
     download('satisfy', *(n for n in needs.split(', ') if n and not n.startswith('holdfast')))
     return packages
+
+
+@functools.cache
+def build_rpms():
+    """Builds the RPMs from their source package as RHEL 9 would, and again without debuginfo as a
+    later version. Returns their directory. RPMS names a directory with other packages to test."""
+    directory = Path(os.environ.get('RPMS') or f'{BUILD}/stock/{RELEASE}-rpm').absolute()
+    with locked(directory):
+        stamp = directory / hash_sources()
+        if not os.environ.get('RPMS') and not stamp.exists():
+            print(f'Building the RPMs on Debian {RELEASE}', flush=True)
+            shutil.rmtree(directory, ignore_errors=True)
+            directory.mkdir()
+            in_debian = [f'{TOP}/packaging/in-debian', '--keep', 'stock-rpm', RELEASE]
+            sh('env', f'OUT={directory}', *in_debian, 'tests/portability/build-rpms', '/mnt')
+            stamp.touch()
+    return directory
 
 
 if __name__ == '__main__':
