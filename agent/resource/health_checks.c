@@ -128,7 +128,7 @@ static int list_ocf_checks(const struct resource_config *r,
 		meta->checks[meta->n_checks++] =
 			(struct resource_check){.timeout_s = CHECK_TIMEOUT_S};
 	memcpy(ret, meta->checks, sizeof meta->checks);
-	/* The configuration replaces the values of the quickest check, and bounds those of the others. */
+	/* The configuration replaces the values of the quickest check, and bounds the others. */
 	for (int i = 0; i < meta->n_checks; i++) {
 		if (priv->check_interval_s &&
 		    (i == 0 || ret[i].interval_s < priv->check_interval_s))

@@ -91,7 +91,7 @@ static void try_address_as_heartbeat_link(struct cluster_plan *plan, uint8_t add
 		if (n > 0)
 			found[n] = find_address_on_network(&plan->node[n],
 							   &plan->node[0].address[address]);
-		/* A witness needs only the first link, so it must not cost the others their cable. */
+		/* A witness needs only the first link, so the others keep their cable. */
 		if (found[n] < 0 && plan->node[n].witness && plan->n_links > 0)
 			found[n] = LINK_ABSENT;
 		else if (found[n] < 0 || has_link_on_interface(plan, &plan->node[n], found[n]))

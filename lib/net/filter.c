@@ -121,7 +121,7 @@ void filter_build_source_mac(struct filter *ret, const uint32_t *tails, size_t n
 		emit_jump_if_equal(ret, PACKET_BROADCAST, 2, 0);
 		emit_jump_if_equal(ret, PACKET_MULTICAST, 1, 0);
 		emit_return(ret, 0);
-		/* A tagged frame belongs to another network. Its VLAN interface gets it untagged. */
+		/* A tagged frame is for another network. Its VLAN interface gets it untagged. */
 		emit_load(ret, BPF_W, (uint32_t)(SKF_AD_OFF + SKF_AD_VLAN_TAG_PRESENT));
 		emit_jump_if_equal(ret, 0, 1, 0);
 		emit_return(ret, 0);

@@ -99,7 +99,7 @@ int virtual_mac_update_socket_filter(struct net *net)
 static void record_foreign_frame(struct net *net, const struct packet_claim *frame, int link,
 				 ha_time now)
 {
-	/* A switch may reflect this node's frames. A host with the same IP is a remote duplicate. */
+	/* A switch may reflect this node's frames. A host with our IP is a remote duplicate. */
 	for (const struct fip *f = net->fips; f < net->fips + net->fips_used; f++)
 		if (f->state != FIP_IDLE && net_ip_equal(&f->address.ip, &frame->ip))
 			return;

@@ -80,7 +80,10 @@ def publish(titles, title, text, plot, versions=''):
         f'## {title}\n{text.strip()}\n\n![{title}]({os.path.basename(PLOTS)}/{name}.svg)\n\n'
         f'{describe_machine()}{versions}.\n' + (f'\n{LIMITS}{limits}\n' if limits else '')
     )
-    sections = [s for s in sections if s is not previous] + [wrap_prose(section)]
-    place = {f'## {t}': i for i, t in enumerate(titles)}
-    sections.sort(key=lambda s: place.get(s.partition('\n')[0], len(place)))
+    if previous:
+        sections[sections.index(previous)] = wrap_prose(section)
+    else:
+        earlier = tuple(f'## {t}\n' for t in titles[: titles.index(title)])
+        last = max((i for i, s in enumerate(sections) if s.startswith(earlier)), default=-1)
+        sections.insert(last + 1, wrap_prose(section))
     write(PAGE, '\n'.join(part.strip() + '\n' for part in [intro, *sections]))

@@ -15,13 +15,12 @@ text { font: 13px system-ui, sans-serif; fill: var(--text); stroke: var(--paper)
 paint-order: stroke }
 .title { font-weight: 600; font-size: 15px }
 .what { font-weight: 600 }
-.goal { stroke: var(--goal); stroke-width: 2 }
 .paper { fill: var(--paper) }
 .own { fill: var(--own); stroke: var(--own) }
 .other { fill: var(--other); stroke: var(--other) }
-svg { --paper: #fff; --text: #1f2328; --own: #0969da; --other: #818b98; --goal: #bc4c00 }
+svg { --paper: #fff; --text: #1f2328; --own: #0969da; --other: #818b98 }
 @media (prefers-color-scheme: dark) {
-  svg { --paper: #0d1117; --text: #e6edf3; --own: #58a6ff; --other: #7d8590; --goal: #f0883e }
+  svg { --paper: #0d1117; --text: #e6edf3; --own: #58a6ff; --other: #7d8590 }
 }
 """
 
@@ -40,14 +39,11 @@ def format_bar_label(bar, unit):
     ).strip()
 
 
-def draw_panel(top, what, unit, goal, bars):
+def draw_panel(top, what, unit, bars):
     """Draws one comparison with its own scale. `bars` are (name, value, maximum or None)."""
-    widest = max([*(longest or value for _, value, longest in bars), goal or 0]) or 1
+    widest = max(longest or value for _, value, longest in bars) or 1
     x = lambda value: round(LEFT + (RIGHT - LEFT) * value / widest, 1)
-    goal_text = f' (goal: {format_number(goal)} {unit}'.rstrip() + ')' if goal is not None else ''
-    drawn, texts = [], [
-        f'<text class="what" x="16" y="{top + 14}">{escape(what + goal_text)}</text>'
-    ]
+    drawn, texts = [], [f'<text class="what" x="16" y="{top + 14}">{escape(what)}</text>']
     y = top + HEAD
     for bar in bars:
         name, value, longest = bar
@@ -67,20 +63,18 @@ def draw_panel(top, what, unit, goal, bars):
             f'y="{y + 11}">{escape(format_bar_label(bar, unit))}</text>'
         )
         y += ROW
-    if goal is not None:
-        drawn.append(f'<path class="goal" d="M{x(goal)} {top + HEAD - 4}V{y - ROW + BAR + 4}"/>')
     return drawn + texts, y + GAP
 
 
 def draw(title, panels):
-    """Returns the SVG text. `panels` is a list of (caption, unit, goal or None, bars)."""
+    """Returns the SVG text. `panels` is a list of (caption, unit, bars)."""
     body, y = [], 44
     for p in panels:
         lines, y = draw_panel(y, *p)
         body += lines
     description = '. '.join(
         f'{what}: ' + ', '.join(f'{bar[0]} {format_bar_label(bar, unit)}' for bar in bars)
-        for what, unit, _, bars in panels
+        for what, unit, bars in panels
     )
     return '\n'.join(
         [

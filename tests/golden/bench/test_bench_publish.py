@@ -97,12 +97,11 @@ RESULTS = {
             'scheme': s,
             'path': '/api/v1/groups',
             'connections': 32,
-            'times': t,
             'Holdfast': dict(SERVER, rate=25000),
             'Node.js': SERVER,
             'least': dict(SERVER, rate=30000),
         }
-        for s, t in (('http', 3), ('https', 2))
+        for s in ('http', 'https')
     ],
 }
 
@@ -143,13 +142,8 @@ def test_publish_generates_page_and_plots(tmp_path):
     assert many.endswith('\n### Limiting factors\nProcessors: 12 s.\n'), 'hand-written text is gone'
     assert ' ms | 1.22 |' in page.partition('## Shortest')[0], 'the overview is wrong'
     assert '| ratio to keepalived |  | 1.22 |' in page, 'the ratio to keepalived is wrong'
-    assert (
-        "| 1.22 of keepalived's | **not met** |" in page and '| 2.5 times | met |' in page
-    ), 'a goal is judged wrongly'
-    assert (
-        '| link cut, ratio to keepalived on Debian 13: at most 0.2 | 0.25 | **not met** |' in page
-        and '| power loss, ratio to keepalived: at most 0.2 | 0.12 | met |' in page
-    ), 'a pair is judged wrongly'
+    assert '|  | ratio | 2.5 |' in page, 'the ratio to Node.js is wrong'
+    assert '| ratio to keepalived |  | 0.12 |' in page, 'the ratio of a pair is wrong'
     plots = sorted(os.listdir(f'{directory}/benchmarks'))
     assert len(plots) == 9 and all(f'(benchmarks/{p})' in page for p in plots), f'plots: {plots}'
     drawn = [open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots]

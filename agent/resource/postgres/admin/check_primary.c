@@ -73,12 +73,12 @@ static bool choose_data_directory(struct pg_step *step)
 	char real[PATH_MAX];
 
 	if (!given && !first)
-		step_add_problem(
-			step,
-			"user %s has no PostgreSQL data. Install PostgreSQL (%s), or use --data-directory and --user",
-			step->instance.user,
-			INSTALL_COMMAND("postgresql",
-					"postgresql-server; postgresql-setup --initdb"));
+		step_add_problem(step,
+				 "user %s has no PostgreSQL data. Install PostgreSQL (%s), or use "
+				 "--data-directory and --user",
+				 step->instance.user,
+				 INSTALL_COMMAND("postgresql",
+						 "postgresql-server; postgresql-setup --initdb"));
 	else if (!given && json_object_size(candidates) > 1)
 		step_add_problem(step,
 				 "there are %zu data directories, such as %s. Choose one with "
