@@ -11,7 +11,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -33,8 +32,6 @@
 static const char *const timing[][5] = {
 	{"--timeout=15", "--ping-int=2", "--ping-timeout=5", "--connect-int=3", "--ko-count=7"},
 	{"--timeout=25", "--ping-int=5", "--ping-timeout=30", "--connect-int=3", "--ko-count=0"}};
-#define OWNER_FIRST_MS 2000 /* how long a standby waits for the owner to disconnect (U9d) */
-#define OWNER_POLL_MS  100
 #define TIMING_OF(v)                                                                \
 	timing[(v)->is_site_resource][0], timing[(v)->is_site_resource][1],         \
 		timing[(v)->is_site_resource][2], timing[(v)->is_site_resource][3], \
@@ -442,7 +439,7 @@ static bool run_disconnect(struct volume_op *op, const char *here, const char *t
  * other addresses than the configured ones, the command is repeated with the addresses that DRBD
  * reports.
  */
-static bool disconnect_now(struct volume_op *op, bool force)
+bool drbd_disconnect(struct volume_op *op, bool force)
 {
 	struct volume_op after = *op;
 	struct drbd_path path;
@@ -457,41 +454,14 @@ static bool disconnect_now(struct volume_op *op, bool force)
 	       run_disconnect(op, path.local, path.remote, force);
 }
 
-static bool force_disconnect_now(struct volume_op *op)
-{
-	return disconnect_now(op, true);
-}
-
-bool drbd_disconnect(struct volume_op *op, bool force)
-{
-	struct volume_op query = *op;
-	struct drbd_state d;
-
-	if (force && !op->v->is_site_resource && dm_device_exists(op->v) &&
-	    drbd_query_state_fast(&query, &d) && d.promoted && d.link == DRBD_CONNECTED &&
-	    !d.frozen)
-		return dm_device_run_quiesced(op, force_disconnect_now);
-	return disconnect_now(op, force);
-}
-
-bool drbd_disconnect_after_owner(struct volume_op *op)
-{
-	struct volume_op query = *op;
-	struct drbd_state d;
-
-	for (int ms = 0; ms < OWNER_FIRST_MS && drbd_query_state_fast(&query, &d) &&
-			 d.link == DRBD_CONNECTED && d.peer_promoted && !d.promoted;
-	     ms += OWNER_POLL_MS)
-		(void)poll(NULL, 0, OWNER_POLL_MS);
-	return drbd_disconnect(op, true);
-}
-
-bool drbd_disconnect_if_readdressed(struct volume_op *op)
+bool drbd_is_readdressed(struct volume_op *op, bool *ret)
 {
 	struct drbd_path path;
 
-	return query_current_addresses(op, &path) &&
-	       (has_configured_addresses(op->v, &path) || drbd_disconnect_after_owner(op));
+	if (!query_current_addresses(op, &path))
+		return false;
+	*ret = !has_configured_addresses(op->v, &path);
+	return true;
 }
 
 /* ---- roles and suspended I/O ---- */

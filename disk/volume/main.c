@@ -122,11 +122,6 @@ static bool connect_to_peer(struct volume_op *op)
 	return drbd_connect(op, false);
 }
 
-static bool force_disconnect(struct volume_op *op)
-{
-	return drbd_disconnect(op, true);
-}
-
 static bool disconnect_gracefully(struct volume_op *op)
 {
 	return drbd_disconnect(op, false);
@@ -163,7 +158,7 @@ static bool resync_writes_that_drbd_missed(struct volume_op *op)
 		return printf(RESYNC_NOT_NEEDED) > 0;
 	if (d.link == DRBD_CONNECTED && d.resync != RESYNC_OFF)
 		return d.resync != RESYNC_ESTABLISHED || drbd_invalidate_peer(op);
-	return drbd_disconnect(op, true) && drbd_was_written_without_peer(op, &d, &ahead) &&
+	return volume_disconnect(op) && drbd_was_written_without_peer(op, &d, &ahead) &&
 	       (ahead || drbd_new_current_uuid(op)) && printf(RESYNC_RECORDED) > 0;
 }
 
@@ -253,7 +248,7 @@ static bool discard_local_data(struct volume_op *op, const char *name)
 		return volume_op_fail(op, "the volume is in use on this node");
 	if (op->required_stamp)
 		return reinitialize_replica(op);
-	return (d.link == DRBD_STANDALONE || drbd_disconnect(op, true)) && drbd_connect(op, true);
+	return (d.link == DRBD_STANDALONE || volume_disconnect(op)) && drbd_connect(op, true);
 }
 
 /* Like discard_local_data(), for replicas that DRBD takes for identical (U19). */
@@ -297,9 +292,9 @@ static const struct {
 	[STEP_RESYNC] = {.run = resync_writes_that_drbd_missed},
 	[STEP_REINITIALIZE] = {.run = reinitialize_replica},
 	[STEP_CONNECT] = {.run = connect_to_peer},
-	[STEP_READDRESS] = {.run = drbd_disconnect_if_readdressed},
-	[STEP_YIELD] = {.run = drbd_disconnect_after_owner},
-	[STEP_FORCE_DISCONNECT] = {.run = force_disconnect, .locks = LOCKS_UNFREEZE},
+	[STEP_READDRESS] = {.run = volume_disconnect_if_readdressed},
+	[STEP_YIELD] = {.run = volume_disconnect_after_owner},
+	[STEP_FORCE_DISCONNECT] = {.run = volume_disconnect, .locks = LOCKS_UNFREEZE},
 	[STEP_DISCONNECT] = {.run = disconnect_gracefully},
 	[STEP_RESUME_IO] = {.run = drbd_resume_io, .locks = LOCKS_UNFREEZE},
 	[STEP_SITE_CONFIGURE] = {.run = configure_site_if_promoted},

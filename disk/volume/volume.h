@@ -213,10 +213,8 @@ bool drbd_connect(struct volume_op *op, bool discard);
  * may continue standalone, and this replica becomes outdated.
  */
 bool drbd_disconnect(struct volume_op *op, bool force);
-/* Disconnects by force, but first gives a promoted peer 2 s to do so (U9d). */
-bool drbd_disconnect_after_owner(struct volume_op *op);
-/* Disconnects if the connection uses addresses other than the configured ones. */
-bool drbd_disconnect_if_readdressed(struct volume_op *op);
+/* Sets *ret to whether the connection uses addresses other than the configured ones. */
+bool drbd_is_readdressed(struct volume_op *op, bool *ret);
 bool drbd_promote(struct volume_op *op, bool force);
 bool drbd_demote(struct volume_op *op);
 /*
@@ -479,5 +477,14 @@ int inspect_print_storage(struct volume_op *op);
  * -errno.
  */
 _must_check_ int volume_run_watcher(const char *directory, int daemon_fd);
+
+/* ---- disconnect.c ---- */
+
+/* Disconnects by force. On the owner, writes pause meanwhile (U9d). */
+bool volume_disconnect(struct volume_op *op);
+/* Like volume_disconnect(), but first gives a promoted peer 2 s to disconnect. */
+bool volume_disconnect_after_owner(struct volume_op *op);
+/* Does the latter if the connection uses addresses other than the configured ones. */
+bool volume_disconnect_if_readdressed(struct volume_op *op);
 
 #endif

@@ -602,7 +602,6 @@ esac
     c.wait('three checks', lambda: Path(c.dir, 'started').read_text().count('1000 77000') >= 3)
 
 
-
 @pytest.mark.root
 @pytest.mark.slow
 def test_blind_ocf_monitor(use_cluster):

@@ -78,7 +78,8 @@ def release(tmp_path_factory):
     needs = set()
     for package in stock.build_rpms().glob('*.x86_64.rpm'):
         shutil.copy(package, top / 'release/el9')
-        needs |= {n for n in query(package, '--requires') if not re.match('holdfast|rpmlib|config', n)}
+        names = query(package, '--requires')
+        needs |= {name for name in names if not re.match('holdfast|rpmlib|config', name)}
     build_package(top, 'base', header=''.join(f'Provides: {need}\n' for need in needs))
     build_package(top, 'kernel')
     for version in 1, 2:
@@ -104,7 +105,8 @@ class RhelLikeMachines(StockMachines):
         depends = sh('dpkg-deb', '--field', str(self.packages[-1]), 'Depends').stdout
         libraries = ' '.join(re.findall(r'\blib[\w.+-]+', depends))
         self.apt_install(
-            '--no-install-recommends rpm dnf dnf-plugins-core gpg gpg-agent firewalld network-manager '
+            '--no-install-recommends rpm dnf dnf-plugins-core gpg gpg-agent '
+            'firewalld network-manager '
             f'iputils-ping {libraries}'
         )
         for node in self.names:
@@ -212,7 +214,8 @@ def test_ansible_creates_the_cluster_of_the_readme(use_cluster, release):
         c.run(node, f'mkdir -p {c.dir}; ln -s /bin/sh {shell}')  # Ansible's modules run it again.
         number = c.number(node)
         variables.update(
-            ansible_shell_executable=str(shell), holdfast_links=[f'10.{k}.0.{number}' for k in (0, 1)]
+            ansible_shell_executable=str(shell),
+            holdfast_links=[f'10.{k}.0.{number}' for k in (0, 1)],
         )
         c.run(node, f'dnf -y install /opt/holdfast/el9/{package.name}')
     c.apt_install('nginx', PAIR)
