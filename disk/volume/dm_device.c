@@ -290,7 +290,10 @@ static void wait_until_disk_is_quiet(const struct volume *v, struct proc_watch *
 	}
 }
 
-/* The dmsetup commands inherit no lock, so they cannot delay the steps that resume writes (U9c). */
+/*
+ * The dmsetup commands do not inherit the volume's lock, so they cannot delay the steps that resume
+ * writes (U9c). The suspending one holds the marker's lock, because it may outlive SIGKILL.
+ */
 bool dm_device_run_quiesced(struct volume_op *op, bool (*act)(struct volume_op *op))
 {
 	char dmsetup[PATH_MAX], path[PATH_MAX];
@@ -308,6 +311,7 @@ bool dm_device_run_quiesced(struct volume_op *op, bool (*act)(struct volume_op *
 
 	if (marker < 0)
 		return act(op);
+	program.input = marker;
 	proc_watch_start(&suspension, &program, NULL);
 	wait_until_disk_is_quiet(op->v, &suspension);
 	ok = act(op);
@@ -315,8 +319,9 @@ bool dm_device_run_quiesced(struct volume_op *op, bool (*act)(struct volume_op *
 	proc_watch_wait(&suspension);
 	argv = ARGV("dmsetup", "resume", "--noudevsync", op->v->dm_name);
 	program.argv = (char *const *)(uintptr_t)argv;
+	program.input = 0;
 	/* After a failure, the marker makes the next query resume the device. */
-	if (proc_run_command(&program, NULL) == 0)
+	if (proc_run_command(&program, NULL) == 0 && suspension.result.outcome != PROC_STUCK)
 		(void)unlink(path);
 	return ok;
 }

@@ -40,6 +40,15 @@ story a stale replica does not connect while the current one has no disk (vol-6)
 	set DRBD.dead[n0]=no; wait 100ms
 	directive[n0].may_connect = {n1}; directive[n1].may_connect = {n0}
 
+story the owner does not connect to a standby that has no disk (U9d)
+	an isolated group; set DRBD.dead[n1]=yes; wait 100ms; the replicas disconnect; wait 100ms
+	directive[n0].may_connect = {}; the record lists {n0}; g0 is online on n0
+	set DRBD.dead[n1]=no; wait 100ms; directive[n0].may_connect = {n1}
+
+story an owner without a disk reconnects to the good replica
+	started with failover_manual=yes; set DRBD.dead[n0]=yes; wait 1s
+	the replicas disconnect; wait 100ms; directive[n0].may_connect = {n1}
+
 # ---- a hung disk (U15b, U15c) ----
 
 story an isolated group is taken over although its stop hangs (vol-4)

@@ -223,6 +223,15 @@ static bool would_fake_split_brain(const struct core *c, unsigned int v, unsigne
 	       !node_mask_has(c->replicas.entries[v].report.connected, node);
 }
 
+/* The owner would end a new connection to a standby without a disk at once (U9d). */
+static bool is_useless_connection(const struct core *c, unsigned int v, unsigned int node)
+{
+	return is_promoted_locally(c, v) &&
+	       c->peers[node].volumes[v].replica_state == REPLICA_FAILED &&
+	       !node_mask_has(c->desired.volumes[v].up_to_date, node) &&
+	       !node_mask_has(c->replicas.entries[v].report.connected, node);
+}
+
 static node_mask compute_allowed_connections(const struct core *c, unsigned int v)
 {
 	const struct local_replica *replica = &c->replicas.entries[v];
@@ -252,7 +261,8 @@ static node_mask compute_allowed_connections(const struct core *c, unsigned int 
 			     (!is_promoted_locally(c, v) ||
 			      node_mask_has(local_hb(c)->installed.members, n));
 
-		if ((stays || may_connect_to_replica(c, v, n)) && !would_fake_split_brain(c, v, n))
+		if ((stays || may_connect_to_replica(c, v, n)) &&
+		    !would_fake_split_brain(c, v, n) && !is_useless_connection(c, v, n))
 			mask |= node_bit(n);
 	}
 	return mask;
