@@ -305,7 +305,21 @@ static int probe_node_links(struct setup_state *setup, uint8_t node, const uint8
 		     : 0;
 }
 
-/* Drops the links on which heartbeats do not pass. Fails if none would remain. */
+/* Returns whether some node, such as a witness, has no link except `link`. */
+static bool is_only_link_of_a_node(const struct cluster_plan *plan, uint8_t link)
+{
+	for (uint8_t node = 0; node < plan->n_nodes; node++) {
+		bool has_other = false;
+
+		for (uint8_t k = 0; k < plan->n_links; k++)
+			has_other |= k != link && *plan_get_link_address(plan, node, k);
+		if (!has_other)
+			return true;
+	}
+	return false;
+}
+
+/* Drops the links on which heartbeats do not pass. Fails if a node would be left without one. */
 static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
 {
 	struct cluster_plan *plan = &setup->plan;
@@ -322,7 +336,7 @@ static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
 			     probe[k].reachable ? "works" : "heartbeats are blocked");
 		if (probe[k].reachable)
 			continue;
-		if (--n == 0)
+		if (is_only_link_of_a_node(plan, link[k]))
 			return set_errmsg(
 				setup->errmsg, SETUP_ERRMSG_SIZE, -EHOSTUNREACH,
 				"heartbeats are blocked between %s and %s. Open UDP port %d in "
