@@ -79,7 +79,10 @@ done
 for agent in %{buildroot}%{_prefix}/sbin/fence_holdfast_*; do
 	"$agent" --action metadata | grep -q '</resource-agent>'
 done
-PATH=%{buildroot}%{_prefix}/bin:%{buildroot}%{_prefix}/sbin:$PATH packaging/debian/tests/one-node
+# The daemon needs privileges, which builders such as mock do not have.
+if [ "$(id -u)" = 0 ]; then
+	PATH=%{buildroot}%{_prefix}/bin:%{buildroot}%{_prefix}/sbin:$PATH packaging/debian/tests/one-node
+fi
 
 %post
 systemd-sysusers holdfast.conf || :

@@ -190,6 +190,7 @@ def check_automatic_reboot(c, node):
     c.write(node, '/root/bin/systemctl', '#!/bin/sh\necho "would $*"\n')
     command = 'chmod +x bin/*; PATH=/root/bin:$PATH /usr/libexec/holdfast/holdfast-reboot'
     assert 'would reboot' not in c.run(node, command)
+    c.run(node, 'systemctl start holdfast-reboot.service')  # dnf must work in the sandbox.
     c.run(node, 'dnf -y install kernel-*.rpm')
     assert 'would reboot' in c.run(node, command)
     c.run(node, 'holdfast may reboot --release; dpkg --remove dnf-plugins-core')
