@@ -109,6 +109,12 @@ static int run_system_command(char *const argv[], char captured[SETUP_ERRMSG_SIZ
 
 #define RUN(said, ...) run_system_command((char *[]){__VA_ARGS__, NULL}, said)
 
+static bool add_firewall_service(char *zone_option, char captured[SETUP_ERRMSG_SIZE])
+{
+	return RUN(captured, "firewall-cmd", "--permanent", zone_option,
+		   "--add-service=holdfast") == 0;
+}
+
 /* Returns whether the zone was changed. */
 static bool open_firewall_zone(const struct setup_options *options, const char *zone,
 			       const char *interface)
@@ -125,7 +131,10 @@ static bool open_firewall_zone(const struct setup_options *options, const char *
 	if (options->interactive && prompt_read_line(prompt, false, line) >= 0 &&
 	    (line[0] == 'n' || line[0] == 'N'))
 		return false;
-	if (RUN(captured, "firewall-cmd", "--permanent", option, "--add-service=holdfast") == 0) {
+	/* Without a reload, firewalld needs some seconds to notice a newly installed service. */
+	if (add_firewall_service(option, captured) ||
+	    (RUN(captured, "firewall-cmd", "--reload") == 0 &&
+	     add_firewall_service(option, captured))) {
 		(void)printf("enabled the firewalld service holdfast in the zone %s\n", zone);
 		return true;
 	}

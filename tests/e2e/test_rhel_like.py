@@ -128,7 +128,7 @@ def join(c, invitation, node, options=''):
     joiner.expect('(?i)code.*: ')
     joiner.child.sendline(code)
     for terminal in joiner, inviter:
-        assert terminal.finish() == 0, terminal.output
+        assert terminal.finish() == 0, inviter.output + joiner.output
 
 
 def daemon(c, node):

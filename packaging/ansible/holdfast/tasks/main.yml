@@ -61,6 +61,7 @@
       firewall-cmd -q --zone="$zone" --query-service=holdfast && continue
       echo changed
       {{ 'continue' if ansible_check_mode else '' }}
+      firewall-cmd -q --reload
       firewall-cmd -q --permanent --zone="$zone" --add-service=holdfast
       firewall-cmd -q --reload
     done
