@@ -329,6 +329,24 @@ def test_takeover_changed(use_cluster):
     )
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize('nodes', (2, 3))
+def test_fencing_after_a_link_is_removed(use_cluster, nodes):
+    """The last reply on the removed link must not count as a kernel that still answers (X29)."""
+    c = use_cluster(PoweredCluster(nodes))
+    c.env['INVOCATION_ID'] = 'test'
+    c.heartbeat = [0, 1]
+    owner = c.up().wait_stable()
+    c.wait('both links', lambda: all(set(link_statuses(c, n)) == {'Normal'} for n in c.names))
+    with FakeServiceManager(c):
+        c.heartbeat = [0]
+        apply_config(c, owner, c.config_text(owner))
+        expected = ['Normal'] * (nodes - 1)
+        c.wait('one link', lambda: all(link_statuses(c, n) == expected for n in c.names))
+    c.crash(c.wait_stable())
+    c.wait('a takeover', lambda: [n for n in c.address_owners() if n != owner])
+
+
 def crash_unfenced(c):
     """Crashes the owner, checks that its peer takes over without fencing, and returns the outage in
     ms.

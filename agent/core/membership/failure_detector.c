@@ -178,6 +178,19 @@ void detector_advance_time(struct core *c, uint64_t elapsed_us)
 	responder_advance_time(c, add);
 }
 
+/*
+ * No timer runs for a link that the configuration has lost. It would stay up for ever, and fencing
+ * would wait for the peer's kernel to fall silent on it (X29).
+ */
+static void forget_removed_links(const struct core *c, struct peer *p)
+{
+	const uint8_t configured = (uint8_t)((1U << c->cfg.n_links) - 1);
+
+	p->paths &= configured;
+	p->links_known &= configured;
+	p->responder.paths &= configured;
+}
+
 static void update_link_states(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
@@ -339,6 +352,7 @@ void detector_evaluate_peers(struct core *c)
 
 		if (is_self(c, n))
 			continue;
+		forget_removed_links(c, p);
 		update_reachability(c, n);
 		update_link_states(c, n);
 		responder_expire_links(c, n);
