@@ -167,25 +167,30 @@ static json_t *inspect_directory(const char *path)
 /* Renames the original, and leaves an empty mount point. A repetition changes nothing. */
 static json_t *set_original_aside(const char *directory)
 {
-	char name[PATH_MAX + 32];
+	char name[PATH_MAX + 32] = "", label[LABEL_SIZE];
+	_cleanup_close_ int fd = -1;
 	struct stat st;
-	int r = -1;
+	int r;
 
 	check_directory(directory);
-	if (lstat(directory, &st) < 0 || rmdir(directory) == 0) {
+	if (lstat(directory, &st) < 0) {
 		(void)mkdir(directory, 0755);
 		return json_object();
 	}
+	label_get(directory, label);
+	r = rmdir(directory);
 	errno = EEXIST;
 	for (unsigned int i = 1; r < 0 && errno == EEXIST; i++) {
 		(void)snprintf(name, sizeof name, "%s" ORIGINAL_SUFFIX "%.0u", directory,
 			       i > 1 ? i : 0);
 		r = renameat2(AT_FDCWD, directory, AT_FDCWD, name, RENAME_NOREPLACE);
 	}
-	if (r < 0 || mkdir(directory, 0700) < 0 || chown(directory, st.st_uid, st.st_gid) < 0 ||
-	    chmod(directory, st.st_mode & 07777) < 0)
+	if (r == 0 && mkdir(directory, 0700) == 0)
+		fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0 || fchown(fd, st.st_uid, st.st_gid) < 0 || fchmod(fd, st.st_mode & 07777) < 0)
 		step_fail("cannot rename %.200s: %s", directory, strerror(errno));
-	return json_pack("{s:o}", "original", status_string_to_json(name));
+	(void)label_set(fd, label); /* The volume will cover the directory. */
+	return *name ? json_pack("{s:o}", "original", status_string_to_json(name)) : json_object();
 }
 
 /* ---- the guard, which lets the unit start only on the volume ---- */

@@ -11,8 +11,28 @@
 #include <pwd.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
-#define SYMLINKS_MAX 16
+#define SYMLINKS_MAX	16
+#define LABEL_ATTRIBUTE "security.selinux"
+
+void label_get(const char *path, char ret[static LABEL_SIZE])
+{
+	ssize_t n = lgetxattr(path, LABEL_ATTRIBUTE, ret, LABEL_SIZE - 1);
+
+	ret[n < 0 ? 0 : n] = '\0';
+}
+
+int label_set(int fd, const char *label)
+{
+	char path[32];
+
+	/* This path leads to the open file itself, even if that is a symbolic link. */
+	(void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+	if (!*label || setxattr(path, LABEL_ATTRIBUTE, label, strlen(label) + 1, 0) == 0)
+		return 0;
+	return errno == EOPNOTSUPP ? 0 : -errno;
+}
 
 uid_t place_add_writers(uid_t writer, const struct stat *st)
 {

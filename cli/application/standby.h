@@ -91,6 +91,13 @@ struct stat;
 /* Returns `writer` together with the accounts that can change a file with this status. */
 uid_t place_add_writers(uid_t writer, const struct stat *st);
 
+/* A new file inherits the SELinux label of its directory, which a confined service may not read. */
+#define LABEL_SIZE 256
+/* Stores the label of a name, without following a link. It is empty if the name has none. */
+void label_get(const char *path, char ret[static LABEL_SIZE]);
+/* Sets a label, unless it is empty. `fd` may have O_PATH. Returns 0 or -errno. */
+int label_set(int fd, const char *label);
+
 /*
  * Reads the entry of a manifest for a place: {"type": "file", "directory" or "link", "mode",
  * "user", "group", "content"}, where "content" is a fingerprint or the target of a link. Returns

@@ -20,11 +20,8 @@
 /* ---- on the owner ---- */
 
 /* With an ACL, the group's bits are a mask, and a copy would grant them to the group. */
-static bool has_acl(const struct place *p)
+static bool has_acl(const char *path)
 {
-	char path[PATH_MAX + 32];
-
-	(void)snprintf(path, sizeof path, "/proc/self/fd/%d/%s", p->directory, p->name);
 	return lgetxattr(path, "system.posix_acl_access", NULL, 0) > 0;
 }
 
@@ -36,17 +33,21 @@ json_t *sync_read_file(const struct standby *s, const json_t *input)
 	_cleanup_free_ char *data = NULL, *text = check_alloc(calloc(2, CHUNK_BYTES + 1));
 	json_auto_t *entry =
 		place_open(s->mounts, path, &p) < 0 ? NULL : place_read_entry(&p, &data, &n);
+	char safe_path[PATH_MAX + 32], label[LABEL_SIZE];
 
 	if (!entry ||
 	    !json_equal(json_object_get(entry, "content"), json_object_get(input, "content")))
 		step_fail("%s has changed meanwhile. Repeat this command", path);
-	if (n == CONTENT_MAX || has_acl(&p))
+	(void)snprintf(safe_path, sizeof safe_path, "/proc/self/fd/%d/%s", p.directory, p.name);
+	if (n == CONTENT_MAX || has_acl(safe_path))
 		step_fail("%s %s. Copy it by hand, or name the other paths", path,
 			  n == CONTENT_MAX ? "is too large" : "has an ACL");
 	if (offset < n)
 		hex_encode(data + offset, n - offset < CHUNK_BYTES ? n - offset : CHUNK_BYTES,
 			   text);
-	return json_pack("{s:s, s:b}", "data", text, "more", offset + CHUNK_BYTES < n);
+	label_get(safe_path, label);
+	return json_pack("{s:s, s:b, s:o*}", "data", text, "more", offset + CHUNK_BYTES < n,
+			 "label", json_string(label));
 }
 
 /* ---- writing ---- */
@@ -64,22 +65,26 @@ static bool resolve_owners(const json_t *entry, struct stat *ret)
 	return (account || json_is_integer(user)) && (members || json_is_integer(group));
 }
 
-static int set_attributes(int fd, const struct stat *st)
+static int set_attributes(int fd, const struct stat *st, const char *label)
 {
-	return fd < 0 || fchown(fd, st->st_uid, st->st_gid) < 0 || fchmod(fd, st->st_mode) < 0 ||
-			       fsync(fd) < 0
-		       ? -errno
-		       : 0;
+	int r;
+
+	if (fd < 0 || fchown(fd, st->st_uid, st->st_gid) < 0 || fchmod(fd, st->st_mode) < 0)
+		return -errno;
+	r = label_set(fd, label);
+	return r >= 0 && fsync(fd) < 0 ? -errno : r;
 }
 
 /* Another account could have replaced the new link with a file of root. */
-static int change_link_owner(int fd, const struct stat *wanted)
+static int set_link_attributes(int fd, const struct stat *wanted, const char *label)
 {
 	struct stat st;
 
 	if (fstat(fd, &st) < 0 || !S_ISLNK(st.st_mode))
 		return -EEXIST;
-	return fchownat(fd, "", wanted->st_uid, wanted->st_gid, AT_EMPTY_PATH) < 0 ? -errno : 0;
+	return fchownat(fd, "", wanted->st_uid, wanted->st_gid, AT_EMPTY_PATH) < 0
+		       ? -errno
+		       : label_set(fd, label);
 }
 
 /* Otherwise an account could gain the files in a directory of root, by renaming directories. */
@@ -99,7 +104,8 @@ static bool may_change_directory(const struct place *p, int fd)
 }
 
 /* A file or link is renamed into place, so nothing is written through a link that was there. */
-static int write_entry(const struct place *p, const json_t *entry, const json_t *data)
+static int write_entry(const struct place *p, const json_t *entry, const json_t *data,
+		       const char *label)
 {
 	const int flags = O_NOFOLLOW | O_CLOEXEC;
 	_cleanup_close_ int fd = -1;
@@ -111,19 +117,20 @@ static int write_entry(const struct place *p, const json_t *entry, const json_t 
 	if (field_equals(entry, "type", "directory")) {
 		(void)mkdirat(p->directory, p->name, 0700);
 		fd = openat(p->directory, p->name, O_RDONLY | O_DIRECTORY | flags);
-		return fd < 0 || may_change_directory(p, fd) ? set_attributes(fd, &st) : -EPERM;
+		return fd < 0 || may_change_directory(p, fd) ? set_attributes(fd, &st, label)
+							     : -EPERM;
 	}
 	(void)unlinkat(p->directory, TEMPORARY, 0);
 	if (field_equals(entry, "type", "link")) {
 		r = symlinkat(field_get_string(entry, "content"), p->directory, TEMPORARY);
 		if (r == 0)
 			fd = openat(p->directory, TEMPORARY, O_PATH | flags);
-		r = fd < 0 ? -errno : change_link_owner(fd, &st);
+		r = fd < 0 ? -errno : set_link_attributes(fd, &st, label);
 	} else {
 		fd = openat(p->directory, TEMPORARY, O_WRONLY | O_CREAT | O_EXCL | flags, 0600);
 		r = fd < 0 ? -errno
 			   : file_write_all(fd, json_string_value(data), json_string_length(data));
-		r = r < 0 ? r : set_attributes(fd, &st);
+		r = r < 0 ? r : set_attributes(fd, &st, label);
 	}
 	if (r >= 0 && renameat(p->directory, TEMPORARY, p->directory, p->name) < 0)
 		r = -errno;
@@ -141,7 +148,7 @@ static int sync_directory(const struct place *p)
 
 /* ---- the three passes of a copy ---- */
 
-/* Adds the "data" of the owner's file to a change, so that no later pass needs the owner. */
+/* Adds the owner's "data" and "label" to a change, so that no later pass needs the owner. */
 static void fetch_file(const struct standby *s, json_t *change)
 {
 	const char *path = field_get_string(change, "path");
@@ -166,6 +173,7 @@ static void fetch_file(const struct standby *s, json_t *change)
 		if (!chunk || length > CHUNK_BYTES ||
 		    hex_decode(field_get_string(chunk, "data"), length, data + n) < 0)
 			step_fail("the owner has not sent %s", path);
+		(void)json_object_set(change, "label", json_object_get(chunk, "label"));
 		n += length;
 		more = length && field_get_bool(chunk, "more");
 	}
@@ -199,7 +207,7 @@ static void back_up(const struct standby *s, const char *backup, const char *pat
 	}
 	data = check_alloc(json_stringn_nocheck(bytes ?: "", n));
 	r = r < 0 ? r : n == CONTENT_MAX ? -EFBIG : place_open((char *[]){NULL}, copy, &to);
-	r = r < 0 ? r : write_entry(&to, entry, data);
+	r = r < 0 ? r : write_entry(&to, entry, data, "");
 	r = r < 0 ? r : sync_directory(&to);
 	if (r < 0)
 		step_fail("nothing was changed, because the backup of %s has failed: %s", path,
@@ -233,7 +241,8 @@ static void change_path(const struct standby *s, const json_t *change, bool writ
 	if (write ? !wanted : r < 0)
 		return;
 	if (r >= 0)
-		r = write ? write_entry(&p, wanted, json_object_get(change, "data"))
+		r = write ? write_entry(&p, wanted, json_object_get(change, "data"),
+					field_get_string(change, "label"))
 			  : clear_place(&p, wanted);
 	r = r < 0 ? r : sync_directory(&p);
 	if (r < 0 && !*errmsg)

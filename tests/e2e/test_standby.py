@@ -258,6 +258,22 @@ def test_sync_keeps_what_is_not_configuration(c):
 
 
 @pytest.mark.slow
+@pytest.mark.slow
+def test_sync_copies_selinux_labels(c):
+    """Without SELinux, a label is an ordinary extended attribute."""
+    c.add_service()
+    c.run('n1', 'cd /etc/shop; echo new >>main; mkdir keys; touch keys/a; ln -s main link')
+    loop = (
+        'cd /etc/shop; python3 -c "import os\n'
+        "for i, path in enumerate(['main', 'keys', 'keys/a', 'link']):\n"
+        "    name, label = 'security.selinux', b'system_u:object_r:cert_t:s0:c%d\\0' % i\n"
+        '    {}"'
+    )
+    c.run('n1', loop.format('os.setxattr(path, name, label, follow_symlinks=False)'))
+    c.run('n1', f'{SYNC} --yes')
+    c.run('n2', loop.format('assert os.getxattr(path, name, follow_symlinks=False) == label, path'))
+
+
 def test_standby_without_ipv6(use_cluster):
     """Field case app-9."""
     config = CLUSTER.replace('"10.0.0.99/24";', '"fd00::99/64"; interface = "eth0";')
