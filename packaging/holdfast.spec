@@ -93,15 +93,18 @@ if [ $1 -eq 0 ]; then
 	%{libexec}/remove-node || exit 1
 	[ ! -d /run/systemd/system ] || systemctl disable --now holdfast.service holdfast-nfs.service holdfast-shutdown.service || :
 	/usr/sbin/holdfastd --ebpf-detach || :
+	%{libexec}/holdfast-selinux remove || :
 fi
 
 %postun
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
+# After a downgrade to 0.9.0, our holdfast-notify would find no problems in the status.
+[ $1 -eq 0 ] || [ ! -d /run/systemd/system ] || systemctl try-restart holdfast-notify.service || :
 
 %posttrans
-# Hot restart: the running daemon hands over to the new version while its groups keep running. If
-# that is impossible, the old daemon stays and reports it.
-[ ! -d /run/systemd/system ] || ! systemctl -q is-active holdfast.service || /usr/sbin/holdfastd --hand-over || :
+# Not in %%post, because the same transaction may install the system's policy.
+%{libexec}/holdfast-selinux install || :
+%{libexec}/finish-upgrade
 
 %post rest
 systemd-sysusers holdfast-rest.conf || :
@@ -138,6 +141,7 @@ systemd-sysusers holdfast-rest.conf || :
 %{_prefix}/share/holdfast/holdfast.*
 %{_prefix}/share/holdfast/import
 %{_prefix}/share/holdfast/profiles
+%{libexec}/finish-upgrade
 %{libexec}/remove-node
 /usr/lib/NetworkManager/dispatcher.d/50-holdfast
 /usr/lib/NetworkManager/dispatcher.d/pre-down.d/50-holdfast

@@ -294,12 +294,15 @@ static void check_fence_agent_installed(const struct config_slot *slot,
 	const char *agent = *(char **)slot->field;
 
 	if (!is_fence_agent_installed(agent))
-		config_warning(report, slot->section, slot->object,
-			       "agent = \"%.100s\" cannot be executed on this machine%s", agent,
-			       agent[0] == '/' ? ""
-			       : strncmp(agent, ours, sizeof ours - 1) == 0
-				       ? ". Install the package holdfast"
-				       : ". Many fence agents are in the package fence-agents");
+		config_warning(
+			report, slot->section, slot->object,
+			"agent = \"%.100s\" cannot be executed on this machine%s", agent,
+			agent[0] == '/' ? ""
+			: strcmp(agent, "fence_holdfast_modbus") == 0
+				? ". It is in the DEB holdfast and in the RPM holdfast-modbus"
+			: strncmp(agent, ours, sizeof ours - 1) == 0
+				? ". Install the package holdfast"
+				: ". Many fence agents are in the package fence-agents");
 }
 
 static void check_field_on_machine(const struct config_slot *slot, struct config_report *report)

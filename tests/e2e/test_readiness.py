@@ -87,6 +87,23 @@ def hand_over(c, node):
     return c.spawn(node, command, 'hand-over.log')
 
 
+def test_upgrade_does_not_wait_for_new_dependencies(use_cluster):
+    """Version 0.9.0 did not start resource-agents-deps.target, and did not restart the notifier."""
+    c = use_cluster(Services()).up().create(unit('app.service'))
+    c.write('n1', '/etc/holdfast/notify', '#!/bin/sh\n')
+    c.run('n1', 'chmod 755 /etc/holdfast/notify; systemctl start holdfast-notify')
+    units = '/etc/systemd/system'
+    c.write('n1', f'{units}/slow.service', '[Service]\nType=oneshot\nExecStart=sleep 10\n')
+    c.write('n1', f'{units}/resource-agents-deps.target', '[Unit]\nWants=slow.service\n')
+    c.run('n1', 'systemctl stop resource-agents-deps.target || true')
+    show = 'systemctl show -P MainPID app holdfast holdfast-notify'
+    before = c.run('n1', show).split()
+    assert '0' not in before
+    c.run('n1', '/usr/libexec/holdfast/finish-upgrade')
+    c.wait_healthy()
+    assert [a == b for a, b in zip(before, c.run('n1', show).split())] == [True, False, False]
+
+
 def test_node_remembers_its_name(use_cluster):
     c = use_cluster(Services()).up().create(unit('app.service'))
     c.run('n2', 'hostname n2.example.com; systemctl restart holdfast')
