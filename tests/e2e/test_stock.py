@@ -50,7 +50,7 @@ def test_readme_protects_nginx(use_cluster):
     for node in 'n1', 'n2':
         c.run(node, readme_command('apt install nginx'))
         c.run(node, 'hostname >/var/www/html/index.html')
-    c.run('n1', readme_command('holdfast service add'))
+    c.run('n1', readme_command('holdfast service add nginx'))
     for _ in range(2):
         owner = c.wait_for('client', f'{CURL} http://10.0.0.100/').strip()
         (standby,) = {'n1', 'n2'} - {owner}

@@ -26,7 +26,9 @@ nodes = ( { name = "vm1"; links = [ "10.77.0.1", "10.78.0.1" ]; },
           { name = "vm3"; links = [ "10.77.0.3", "10.78.0.3" ]; witness = true; } );
 groups = ();
 '''
-ADD_DATABASE = f'holdfast service add mariadb --address {DATABASE}/24 --isolate --yes --replicate'
+README = pathlib.Path(HERE, '../../README.md').read_text(encoding='utf-8').replace('\\\n', '')
+ADD_DATABASE = re.search('(holdfast service add mariadb .*) --from', README)[1] + ' --yes'
+ADD_DATABASE = ADD_DATABASE.replace('10.0.0.100', DATABASE)
 
 
 @pytest.fixture(scope='module', autouse=True)
@@ -40,11 +42,8 @@ def set_up():
     guest(3, 'systemctl disable --now mariadb smbd nmbd')
     install(ALL)
     for i in HOSTS:
-        guest(
-            i,
-            "systemctl disable --now nmbd; sed -i 's/^bind-address.*/bind-address = */' "
-            '/etc/mysql/mariadb.conf.d/50-server.cnf; systemctl restart mariadb',
-        )
+        guest(i, 'systemctl disable --now nmbd')
+        guest(i, re.search(r'sed .*bind-address.*\n.*', README)[0])
     for i in ALL:
         guest(
             i,
