@@ -154,13 +154,19 @@ check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup
 check-replicate: deb ## stock MariaDB and Samba on real DRBD, with damaged, hung and dead disks (root, 20 min)
 	$(needs) check
 	$(call pytest_vm,volume)
+check-upgrade: deb ## upgrade from the previous release's packages and roll back, in virtual machines under client load (root, 15 min)
+	$(needs) check
+	$(call pytest_vm,upgrade)
+check-selinux: deb ## the quick start and a replicated service in virtual machines with SELinux enforcing [POLICY=TARBALL] (root, 15 min)
+	$(needs) check
+	$(call pytest_vm,selinux)
 check-ansible: deb ## create, reconfigure and upgrade a cluster of virtual machines with Ansible, with rolling reboots (root, 10 min)
 	$(needs) check
 	$(call pytest_vm,ansible)
 check-release: ## install build/release on virtual machines; power cut, upgrade, rollback and purge (root, after make release)
 	$(needs) check
 	$(call pytest_vm,release)
-.PHONY: check-release
+.PHONY: check-release check-selinux check-upgrade
 check-nfs: $(PROGRAMS) ## the NFS server with kernel clients in virtual machines: make check-nfs [FAULTS=30] (root, 30 min)
 	$(needs) check
 	$(call pytest_vm,nfs)

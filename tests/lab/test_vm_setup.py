@@ -83,7 +83,7 @@ def wait_members(*machines):
     )
 
 
-def join_node(i, command):
+def join_node(i, command, options=''):
     """Runs `command` on vm1, which prints an address and a join code. Uses both to join VM i to the
     cluster."""
     guest(
@@ -92,7 +92,7 @@ def join_node(i, command):
         "2>&1 </dev/null",
     )
     address, code = wait('a code', lambda: JOIN.search(guest(1, 'cat /root/said'))).groups()
-    guest(i, f'echo {code} | holdfast join {address} --yes')
+    guest(i, f'echo {code} | holdfast join {address} --yes {options}')
     output = wait(
         'the first machine to be ready',
         lambda: re.search(r'(?s).*exit (\d+)$', guest(1, 'cat /root/said').strip()),
