@@ -149,19 +149,23 @@ PACKET_INLINE int probe_is_for_us(const struct __sk_buff *skb, const struct kern
 
 /*
  * Returns whether the probe comes from a configured peer, and was sent from that peer's address to
- * this node's address on the link that the probe names.
+ * this node's address on one link. The probe may give that link another number, because the nodes
+ * apply a change of the links one after the other (J7).
  */
 PACKET_INLINE int probe_is_from_peer(const struct kernel_state *s, const struct probe_headers *h,
 				     const struct probe_wire *w)
 {
-	__u32 link = w->link % KERNEL_LINKS_MAX;
 	const struct kernel_peer *peer = &s->peer[w->from % KERNEL_NODES_MAX];
 
-	return w->from < s->n_nodes && w->from < KERNEL_NODES_MAX && w->from != s->self &&
-	       w->to == s->self && w->link < s->n_links && w->link < KERNEL_LINKS_MAX &&
-	       peer->configured && h->source_port == PACKET_BE16(s->port) &&
-	       probe_addresses_equal(peer->address[link], h->source) &&
-	       probe_addresses_equal(s->address[link], h->destination);
+	if (w->from >= s->n_nodes || w->from >= KERNEL_NODES_MAX || w->from == s->self ||
+	    w->to != s->self || w->link >= KERNEL_LINKS_MAX || !peer->configured ||
+	    h->source_port != PACKET_BE16(s->port))
+		return 0;
+	for (__u32 k = 0; k < KERNEL_LINKS_MAX; k++)
+		if (k < s->n_links && probe_addresses_equal(peer->address[k], h->source) &&
+		    probe_addresses_equal(s->address[k], h->destination))
+			return 1;
+	return 0;
 }
 
 /*

@@ -190,7 +190,7 @@ def bad_probes(seen, key, self_, peer, outsider):
         ('sender', None, changed(**{'from': self_}, stamp=future)),
         ('sender', None, changed(**{'from': 31}, stamp=future)),
         ('sender', None, changed(to=peer, stamp=future)),
-        ('sender', None, changed(link=7, stamp=future)),
+        ('sender', None, changed(link=8, stamp=future)),
         ('sender', None, own),  # the node's own probe, reflected
         ('format', None, changed(type=3, stamp=future)),
         ('format', None, changed(zero=1, stamp=future)),

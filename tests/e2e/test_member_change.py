@@ -3,6 +3,7 @@
 J9).
 """
 import threading
+import time
 
 import pytest
 
@@ -18,8 +19,8 @@ pytestmark = pytest.mark.root
 class FakeServiceManager:
     """Restarts daemons that were killed or exited for a hot restart, as systemd would."""
 
-    def __init__(self, c):
-        self.c, self.over, self.started = c, threading.Event(), []
+    def __init__(self, c, delay=0):
+        self.c, self.over, self.started, self.delay = c, threading.Event(), [], delay
         self.thread = threading.Thread(target=self.run, daemon=True)
 
     def run(self):
@@ -27,6 +28,7 @@ class FakeServiceManager:
             for n, agent in list(self.c.agents.items()):
                 if agent.poll() in (-9, EXIT_HOT_RESTART):
                     self.started.append(n)
+                    time.sleep(self.delay)
                     self.c.start(n)
 
     def __enter__(self):
@@ -137,6 +139,25 @@ def test_votes_and_links(use_cluster):
     check(c.address_owners() == [owner], 'the group moved')
     check_single_owner(w, since, w.now())
     report(f'no reply lost, longest silence {check_no_request_lost(c, w, since):.0f} ms')
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('before, after', [([1, 0], [0]), ([0], [1, 0])], ids=['remove', 'insert'])
+def test_links_are_renumbered(use_cluster, before, after):
+    """Each restart outlasts a lease, while the nodes know the kept link by different numbers."""
+    c = use_cluster(make_supervised_cluster(3, links=2))
+    c.heartbeat = before
+    _, w = wait_datapath_ready(c.up())
+    c.cli('n1', 'group', 'move', 'web', 'n3', '--wait', check=False)
+    c.wait('replies from n3', lambda: c.wait_stable() == 'n3' and w.replies(w.now() - 100000))
+    since = w.now()
+    with FakeServiceManager(c, delay=1.5):
+        c.heartbeat = after
+        apply_config(c, 'n1', c.config_text('n1'))
+        expected = ['Normal'] * 2 * len(after)
+        c.wait('the links', lambda: all(link_statuses(c, n) == expected for n in c.names))
+    check(c.address_owners() == ['n3'], 'the group moved')
+    check_no_request_lost(c, w, since)
 
 
 def remove_node(c, node, gone):

@@ -169,8 +169,8 @@ static void check_probe_reply(struct frame *f, const struct kernel_state *before
 	check_headers(f, &out);
 	assert(p[AT_TYPE] == KERNEL_PROBE && q[AT_TYPE] == KERNEL_REPLY);
 	assert(q[AT_FROM] == 0 && q[AT_TO] == p[AT_FROM] && (q[AT_TO] == 1 || q[AT_TO] == 2));
-	check_address(ip + (f->v6 ? 8 : 12), f, 0, q[AT_LINK]);
-	check_address(ip + (f->v6 ? 24 : 16), f, q[AT_TO], q[AT_LINK]);
+	check_address(ip + (f->v6 ? 8 : 12), f, 0, f->v6); /* Link 1 uses IPv6. */
+	check_address(ip + (f->v6 ? 24 : 16), f, q[AT_TO], f->v6);
 	assert(get_be(out.bytes + out.transport, 4) == (FRAME_PORT << 16 | FRAME_PORT));
 	/*
 	 * The reply must echo the probe's fields from the incarnation up to and including the

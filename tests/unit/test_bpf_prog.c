@@ -175,7 +175,6 @@ static const struct bad_probe bad_both[] = {
 	{"from beyond all", PROBE, AT_FROM, 33, true, DROP, KERNEL_COUNT_SENDER},
 	{"to another node", PROBE, AT_TO, 2, true, DROP, KERNEL_COUNT_SENDER},
 	{"to the sender", PROBE, AT_TO, 1, true, DROP, KERNEL_COUNT_SENDER},
-	{"link beyond the links", PROBE, AT_LINK, 2, true, DROP, KERNEL_COUNT_SENDER},
 	{"link beyond all", PROBE, AT_LINK, 8, true, DROP, KERNEL_COUNT_SENDER},
 	{"link 255", PROBE, AT_LINK, 255, true, DROP, KERNEL_COUNT_SENDER},
 	{"key, first byte", PROBE, AT_KEY, 0, false, DROP, KERNEL_COUNT_KEY},
@@ -199,7 +198,6 @@ static const struct bad_probe bad_both[] = {
 };
 
 static const struct bad_probe bad_v4[] = {
-	{"another link", PROBE, AT_LINK, 1, true, DROP, KERNEL_COUNT_SENDER},
 	{"another source", NETWORK, 15, 9, true, DROP, KERNEL_COUNT_SENDER},
 	{"source of a multicast", NETWORK, 12, 239, true, DROP, KERNEL_COUNT_SENDER},
 	{"source 0.x", NETWORK, 12, 0, true, DROP, KERNEL_COUNT_SENDER},
@@ -217,7 +215,6 @@ static const struct bad_probe bad_v4[] = {
 };
 
 static const struct bad_probe bad_v6[] = {
-	{"another link", PROBE, AT_LINK, 0, true, DROP, KERNEL_COUNT_SENDER},
 	{"another source", NETWORK, 23, 9, true, DROP, KERNEL_COUNT_SENDER},
 	{"source of a multicast", NETWORK, 8, 0xff, true, DROP, KERNEL_COUNT_SENDER},
 	{"another destination", NETWORK, 39, 9, true, PASS, NONE},
@@ -297,8 +294,10 @@ TEST(out_of_range_nodes_and_links, reset_state_map)
 		int at;
 		uint8_t value;
 	} cases[] = {
-		{"ourselves", AT_FROM, 0},   {"node 4 of 4", AT_FROM, 4}, {"node 36", AT_FROM, 36},
-		{"link 2 of 2", AT_LINK, 2}, {"link 10", AT_LINK, 10},
+		{"ourselves", AT_FROM, 0},
+		{"node 4 of 4", AT_FROM, 4},
+		{"node 36", AT_FROM, 36},
+		{"link 10", AT_LINK, 10},
 	};
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
@@ -314,6 +313,20 @@ TEST(out_of_range_nodes_and_links, reset_state_map)
 		memcpy(s->address[2], s->address[0], 16);
 		check_not_answered(cases[i].name, f, DROP, KERNEL_COUNT_SENDER);
 	}
+}
+
+TEST(both_addresses_must_belong_to_one_configured_link, reset_state_map)
+{
+	struct kernel_state *s = bpf_fixture.state;
+
+	memcpy(s->peer[1].address[1], s->peer[1].address[0], 16);
+	memcpy(s->peer[1].address[2], s->peer[1].address[0], 16);
+	memset(s->peer[1].address[0], 1, 16);
+	memcpy(s->address[2], s->address[0], 16);
+	check_not_answered("two links", frame_probe(1, 0, 0, 1), DROP, KERNEL_COUNT_SENDER);
+	s->n_links = 3;
+	assert_int_equal(check_probe_answered("renumbered", frame_probe(1, 0, 0, 1)),
+			 KERNEL_FLAG_GONE);
 }
 
 /*
