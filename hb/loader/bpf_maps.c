@@ -92,6 +92,7 @@ static void write_cluster_config(struct kernel_state *s, const struct hb_bpf_con
 void loader_configure_state(struct hb_bpf *kernel, const struct hb_bpf_config *config)
 {
 	struct kernel_state *s = kernel->state;
+	uint8_t addresses[NODES_MAX][sizeof s->peer->address];
 
 	if (s->cluster_id != config->cluster_id || s->self != config->self) {
 		/*
@@ -101,7 +102,13 @@ void loader_configure_state(struct hb_bpf *kernel, const struct hb_bpf_config *c
 		memset(s->peer, 0, sizeof s->peer);
 		memset(s->count, 0, sizeof s->count);
 	}
+	for (uint8_t n = 0; n < NODES_MAX; n++)
+		memcpy(addresses[n], s->peer[n].address, sizeof addresses[n]);
 	write_cluster_config(s, config);
+	/* The number may now belong to a machine with a lower incarnation. */
+	for (uint8_t n = 0; n < NODES_MAX; n++)
+		if (memcmp(addresses[n], s->peer[n].address, sizeof addresses[n]) != 0)
+			LEASE_WRITE(s->peer[n].seen_incarnation, 0);
 	LEASE_WRITE(s->released, 0);
 	hb_bpf_set_keys(kernel, config->keys);
 }

@@ -248,6 +248,19 @@ KERNEL_TEST(takeover_from_other_cluster_resets_state)
 	assert_int_equal(k->kernel->state->peer[1].seen_incarnation, 0);
 }
 
+/* Nodes can be reordered in a stopped cluster, and the next one may have a lower incarnation. */
+KERNEL_TEST(other_machine_with_the_same_number_is_no_replay)
+{
+	PROBE_REPLY(k);
+	hb_bpf_free(k->kernel);
+	assert_int_equal(try_load_datapath(k), 0);
+	assert_int_not_equal(k->kernel->state->peer[1].seen_incarnation, 0);
+	hb_bpf_free(k->kernel);
+	k->config.address[1][0] = k->config.address[0][0];
+	assert_int_equal(try_load_datapath(k), 0);
+	assert_int_equal(k->kernel->state->peer[1].seen_incarnation, 0);
+}
+
 /* ---- other traffic while programs are replaced ---- */
 
 /* Sends sequence numbers from `namespace` to the address `to`, about 250 us apart. */
