@@ -972,15 +972,15 @@ static bool has_parked_group(const struct daemon_context *ctx)
 /*
  * Handles SIGUSR2, by which `holdfastd --hand-over` requests a hot restart. The signal is ignored
  * while a resource starts or stops, because the next daemon would have to repeat that operation.
- * It is also ignored while a group is parked, because the next daemon would stop the group (S1).
- * The sender repeats the signal until the daemon exits.
+ * It is also ignored during fencing, and while a group is parked, which the next daemon would stop
+ * (S1). The sender repeats the signal until the daemon exits.
  */
 static int on_hot_restart_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	struct agent *agent = userdata;
 
 	if (agent->leaving || loop_has_resource_in_transition(agent) ||
-	    has_parked_group(&agent->ctx))
+	    has_parked_group(&agent->ctx) || fencing_is_busy(agent->fencing))
 		return 0;
 	log_notice("exiting for a hot restart into another version of holdfastd");
 	hot_restart_exit(agent->hot_restart);

@@ -162,7 +162,8 @@ static void reload_by_hot_restart(struct agent *agent, ha_time now)
 	struct config_txn *apply = agent->config_txn;
 	int r;
 
-	if (loop_has_resource_in_transition(agent) || config_txn_has_waiting_client(&agent->api)) {
+	if (loop_has_resource_in_transition(agent) || fencing_is_busy(agent->fencing) ||
+	    config_txn_has_waiting_client(&agent->api)) {
 		apply->due_at = ha_time_add(now, RETRY_INTERVAL_US);
 		return;
 	}

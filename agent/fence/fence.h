@@ -43,6 +43,8 @@ void fencing_on_peer_late(struct fencing *fencing, uint8_t target);
  * to keep two nodes from fencing each other.
  */
 void fencing_on_fence_delayed(struct fencing *fencing, uint8_t target);
+/* Whether a request or a power-cycle test is in progress, whose result a restart would lose. */
+bool fencing_is_busy(const struct fencing *fencing);
 /* Returns when fencing_run_timers() must run next. */
 ha_time fencing_deadline(const struct fencing *fencing);
 void fencing_run_timers(struct fencing *fencing, ha_time now);

@@ -213,6 +213,11 @@ bool fence_job_any_non_check(const struct fencing *fencing)
 	return false;
 }
 
+bool fencing_is_busy(const struct fencing *fencing)
+{
+	return fence_job_any_non_check(fencing) || fencing->power_test.phase != POWER_TEST_NONE;
+}
+
 /*
  * Updates job->end from the exit status of the fencing process. The job succeeds only if the
  * process has both reported success and exited cleanly.

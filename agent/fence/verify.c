@@ -341,7 +341,8 @@ bool fence_verify_settle_off(struct fencing *fencing, struct fence_job *job, ha_
 	core_get_peer_info(fencing->ctx->core, job->target, now, &info);
 	if (!has_survived(fencing, job->finished, info.kernel_alive_at))
 		return !info.kernel_paths;
-	if (!job->stale)
+	/* A later incarnation may have booted since the "off". */
+	if (!job->stale && info.kernel_known && info.incarnation == job->incarnation)
 		distrust_survived_level(fencing, job->target, job->level);
 	job->end.ok = job->confirmed = false;
 	job->end.power = FENCE_READ_UNKNOWN;

@@ -307,8 +307,8 @@ static const struct event_info catalogue[] = {
 	 "groups cannot fail over. Next attempt in {2time}. If you have verified that the node is "
 	 "powered off, run: holdfast fence confirm {node}"},
 	{EVENT_FENCE_CANCELLED, EVENT_NOTICE, "fence-cancelled", {"reason"},
-	 "fencing of node {node} was cancelled: {0?it is reachable again|fencing is no longer "
-	 "needed|it is already confirmed off|the cluster is in maintenance mode}{text}"},
+	 "fencing of node {node} was cancelled: {0?it is reachable again|this node is no longer "
+	 "asked to fence it|it is already confirmed off|the cluster is in maintenance mode}{text}"},
 	{EVENT_FENCE_ON, EVENT_NOTICE, "fence-on",
 	 {"power: 0 in progress, 1 done, 2 failed; storage: 3 done, 4 failed", "level, from 1"},
 	 "node {node} {0?is being powered on again|was powered on again|could not be powered on "

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import time
 
 import pytest
 
@@ -246,6 +247,56 @@ def test_off_is_refused_while_the_kernel_answers(use_cluster, nodes, fault):
     wait_verdict(c, others[0], f'node {owner} kept running')
     for n in others:
         check(not c.events(n, 'fence-confirmed') and not c.has_address(n), f'{n} took over')
+
+
+@pytest.mark.slow
+def test_fencing_waits_for_a_long_detection_time(use_cluster):
+    """X29 holds the "off" for longer than the device may take, which must not fail the attempt."""
+    c = PoweredCluster(3, detection='15s', extra='stall_timeout = "15s";')
+    c.devices = {f'bmc-{n}': c.ipmi(n, timeout='2s') for n in c.names}
+    owner = use_cluster(c.up()).wait_stable()
+    wait_verification(c, owner, 'seen-on')
+    c.freeze(owner)
+    (new,) = c.wait('a takeover', lambda: [n for n in c.address_owners() if n != owner], 90)
+    check(not c.events(new, 'fence-failed'), f'{c.events(new, "fence-failed")}')
+
+
+@pytest.mark.slow
+def test_node_that_boots_again_does_not_discredit_its_device(use_cluster):
+    """The kernel that answers during the wait of X29 is not the one that was powered off."""
+    c = use_cluster(PoweredCluster(3, detection='5s', extra='stall_timeout = "5s";').up())
+    owner = c.wait_stable()
+    others = [n for n in c.names if n != owner]
+    wait_verification(c, owner, 'seen-on')
+    c.freeze(owner)
+    c.wait('the power-off', lambda: c.offs(owner))
+    time.sleep(1.5)  # The agent's "off" leaves no trace while it is held back.
+    c.press_power_button(owner)
+    c.wait('the end of the attempt', lambda: any(fence_history(c, n) for n in others))
+    for n in others:
+        check(fencing_entry(c, n, owner)['verification'] == 'seen-on', f'{n} distrusts the device')
+
+
+def fence_history(c, node):
+    return json.loads(c.cli(node, 'fence', 'history', '--json').stdout)['operations']
+
+
+@pytest.mark.slow
+def test_upgrade_waits_for_a_power_cycle_test(use_cluster):
+    c = use_cluster(PoweredCluster(3, boot_delay=3).up())
+    owner = c.wait_stable()
+    standby = other_node(c, owner)
+    wait_verification(c, standby, 'seen-on')
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        test = pool.submit(c.cli, owner, 'fence', 'test', standby, '--power-cycle', '--yes')
+        c.wait('the power-off', lambda: c.offs(standby))
+        command = [f'{BUILD}/bin/holdfastd', '--hand-over', '--config', f'{c.dir}/{owner}/conf']
+        upgrade = c.spawn(owner, command, 'hand-over.log')
+        c.agents[owner].wait()
+        c.start(owner)
+        test.result()
+    check(upgrade.wait() == 0, 'the upgrade has failed')
+    wait_verification(c, standby, 'power-cycled')
 
 
 @pytest.mark.slow

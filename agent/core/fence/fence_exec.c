@@ -82,6 +82,8 @@ static void start_fence_attempt(struct core *c, uint8_t target)
 	job->state = FENCE_RUNNING;
 	job->started = c->now;
 	job->deadline = fence_attempt_deadline(c, target, job->level);
+	if (c->peers[target].responder.paths) /* The "off" is held back until they expire (X29). */
+		job->deadline = ha_time_add(job->deadline, c->peers[target].limit_us);
 	job->incarnation = node_newest_known_incarnation(c, target);
 	job->cancelled = false;
 	core_log(c, EVENT_FENCE_STARTED, target, job->level + 1U, job->tries + 1U, job->incarnation,
