@@ -39,6 +39,7 @@ echo 'host postgres postgres 10.77.0.0/24 trust' >>pg_hba.conf
 printf "ledger.node = '%s'\\nshared_buffers = 16MB\\njit = off\\n" $(hostname) >>postgresql.conf
 echo 'server {{ listen 80; return 200 $hostname; }}' >/etc/nginx/sites-available/default
 install /bin/true /etc/holdfast/notify
+umount /share; sed -i '/mount -t 9p/d' /usr/local/sbin/lab-net  # 0.9.0 refuses to isolate otherwise
 systemctl disable --now nginx; systemctl enable holdfast; systemctl enable --now holdfast-notify'''
 SERVERS = 'pgrep -ox nginx; pgrep -ox postgres; pgrep -x ledger; cat /proc/sys/*/random/boot_id'
 NOTIFIER = 'systemctl show -P MainPID holdfast-notify'
@@ -97,12 +98,13 @@ def find_package(version):
 
 
 def install(i, version):
-    lab.put(i, find_package(version), '/root/holdfast.deb')
-    return guest(i, 'dpkg -i /root/holdfast.deb 2>&1')
+    return guest(i, f'dpkg -i /root/{version}.deb 2>&1')
 
 
 def set_up():
     install_ledger()
+    for version in 'previous', 'current':
+        map_nodes(lambda i, v=version: lab.put(i, find_package(v), f'/root/{v}.deb'))
     map_nodes(lambda i: install(i, 'previous'))
     guest(1, 'holdfast keygen /etc/holdfast/key')
     key = guest(1, 'base64 -w0 /etc/holdfast/key')
