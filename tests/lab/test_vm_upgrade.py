@@ -151,7 +151,7 @@ def move_and_fail(clients, i):
 
 
 def change_version(clients, i, version):
-    """No server may restart or move, on either node."""
+    """No server may restart or move, except for the standby database in a rollback."""
     (owner,) = set(vm_failover.owners().values())
     before, old, since = on_both(SERVERS), guest(i, 'holdfast --version'), time.monotonic()
     notifier = guest(i, NOTIFIER)
@@ -164,7 +164,8 @@ def change_version(clients, i, version):
     assert not guest(i, compare, check=False), f'the old daemon still runs: {output}'
     wait('the cluster to be healthy', healthy)
     clients.check(owner)
-    assert on_both(SERVERS) == before
+    after = on_both(SERVERS)
+    assert after[owner - 1] == before[owner - 1] and (after == before or version == 'previous')
     assert clients.find_servers(since) == [{f'vm{owner}'}] * 3
     print(f'vm{i} has the {version} version; {clients.describe(since)}')
     guest(i, 'sync')
