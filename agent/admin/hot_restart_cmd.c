@@ -165,9 +165,9 @@ static int replace_daemon(const struct config *config, const struct running_daem
 
 	r = signal_daemon_until_exit(old->pid, deadline);
 	if (r == -ETIMEDOUT)
-		log_warning(
-			"the running holdfastd was not replaced: groups are still starting, "
-			"stopping or parked, or a node is being fenced. Try again later: holdfastd --hand-over");
+		log_warning("the running holdfastd was not replaced: groups are still starting, "
+			    "stopping or parked, or a node is being fenced. Try again later: "
+			    "holdfastd --hand-over");
 	else if (r < 0)
 		log_err("cannot stop the running holdfastd: %s", strerror(-r));
 	if (r < 0)
