@@ -306,6 +306,7 @@ def check_standby_and_maintenance(r, b):
         wait_for_completion(b)
         b.see(f'{node}:not(:has-text("{label}"))')
     r.do('server1', 'group', 'move', 'failover3', 'server3')
+    expect_group_on_node(b, 'failover3', 'server3')  # The move shifts the next click's target.
 
 
 def check_node_loss(r, b):
