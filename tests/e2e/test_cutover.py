@@ -137,7 +137,7 @@ admin_epoch="0"><configuration>
 </instance_attributes>
 <operations><op id="i4" name="monitor" interval="10s"/></operations></primitive>
 <primitive id="data" class="ocf" provider="heartbeat" type="Filesystem">\
-<instance_attributes id="d"><nvpair id="d1" name="device" value="DEVICE"/>
+<instance_attributes id="d"><nvpair id="d1" name="device" value="/run/disk"/>
 <nvpair id="d2" name="directory" value="/var/lib/web"/><nvpair id="d3" name="fstype" value="ext4"/>\
 </instance_attributes>
 <operations><op id="d4" name="monitor" interval="10s"/></operations></primitive>
@@ -364,7 +364,7 @@ class OldPacemaker(Old):
 
     def __init__(self):
         super().__init__()
-        self.loop, self.duplicates = None, []
+        self.loops, self.duplicates = [], []
 
     def put(self, node, path, text):
         path = f'{self.here(node)}/{path}'
@@ -381,11 +381,7 @@ class OldPacemaker(Old):
 
     def prepare(self, node):
         self.put(node, 'etc/corosync/corosync.conf', COROSYNC)
-        self.put(
-            node,
-            'lib/pacemaker/cib/cib.xml',
-            CIB.replace('ADDRESS', VIP).replace('DEVICE', self.loop),
-        )
+        self.put(node, 'lib/pacemaker/cib/cib.xml', CIB.replace('ADDRESS', VIP))
         self.put(node, 'usr/local/sbin/crm_resource', CRM_RESOURCE.replace('CLUSTER', self.dir))
         os.chmod(f'{self.here(node)}/usr/local/sbin/crm_resource', 0o755)
         for directory in (
@@ -426,10 +422,12 @@ class OldPacemaker(Old):
         )  # units.c has no private socket
         sh('truncate', '-s', '16M', f'{self.dir}/disk')
         sh('mkfs.ext4', '-q', '-F', f'{self.dir}/disk')
-        self.loop = loop_device.attach(f'{self.dir}/disk')
         units = build_helper('units', '-lsystemd', '-lbpf')
         for node in self.names:
             self.prepare(node)
+            # Each node needs its own device, because exclusive opens are kernel-wide.
+            self.loops.append(loop_device.attach(f'{self.dir}/disk'))
+            os.symlink(self.loops[-1], f'{self.here(node)}/run/disk')
             self.spawn_on_host(
                 self.enter(
                     node,
@@ -540,8 +538,8 @@ class OldPacemaker(Old):
             time.sleep(0.01)
 
     def close(self):
-        if self.loop:  # the device is released with its last unmount
-            sh('losetup', '-d', self.loop, check=False)
+        for loop in self.loops:  # the device is released with its last unmount
+            sh('losetup', '-d', loop, check=False)
         super().close()
 
     def owners(self):
