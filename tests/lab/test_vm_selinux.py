@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The quick start and a confined service with replicated data, with SELinux enforcing.
 
-The policy is Debian's, unless POLICY names a tarball from build-rhel-policy.
+The policy is Debian's, unless POLICY names a tarball of another system's etc/selinux and
+var/lib/selinux.
 """
 import os
 import re
