@@ -182,6 +182,8 @@ struct core_resource_config {
 	 * (E13).
 	 */
 	bool reset_if_blocking;
+	/* Only a start by Holdfast isolates the resource, so it is never adopted (G22, K18). */
+	bool restart_if_found;
 	uint8_t recheck; /* enum resource_recheck */
 	uint8_t purpose; /* enum resource_purpose */
 	uint8_t n_deps;

@@ -169,6 +169,8 @@ static void serialize_resource_config(struct codec *c, struct core_resource_conf
 	struct codec_bits flags = codec_bits_begin(c);
 	codec_bit(c, &flags, &r->address);
 	codec_bits_u8(c, &flags, 2, &r->replication);
+	codec_bits_u8(c, &flags, 2, &r->purpose);
+	codec_bit(c, &flags, &r->restart_if_found);
 	codec_bits_end(c, &flags);
 	codec_u8(c, &r->start_retries);
 	codec_u8(c, &r->stop_retries);

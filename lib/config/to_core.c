@@ -195,6 +195,8 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 		memcpy(&ret->resources[i], &config->resources[i], sizeof ret->resources[i]);
 		ret->resources[i].address = config->resources[i].fip;
 		ret->resources[i].recheck = choose_recheck(&config->resources[i]);
+		ret->resources[i].restart_if_found =
+			config->resources[i].isolated && !config->resources[i].type->get_unit;
 		ret->resources[i].reset_if_blocking =
 			resource_uses_reservation(&config->resources[i]) &&
 			config->watchdog.device && config->resources[i].stop_final == FINAL_NONE;

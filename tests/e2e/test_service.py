@@ -185,6 +185,32 @@ def test_programs_and_agents_are_isolated(c):
 
 
 @pytest.mark.slow
+def test_isolated_programs_that_were_started_by_hand_are_restarted(c):
+    """Their start succeeds without doing anything if they run already, as OCF requires."""
+    for node in 'n1', 'n2':
+        c.write(node, AGENT, SCRIPT.replace('start) ', 'start) $0 monitor && exit; '))
+        c.write(node, '/opt/command', f'exec {SERVER} $1\n')
+        c.run(node, f'chmod 755 {AGENT}')
+    status = f'status = [ "/bin/sh", "-c", "{AGENT} monitor || exit 3" ]; start = '
+    programs = PROGRAMS.replace('start = ', status)
+    c.write('n1', '/root/new.conf', CLUSTER.replace('groups = (', programs))
+    c.run('n1', 'holdfast config apply new.conf')
+    owner = c.wait_group('n3', 'web')['current']
+    c.run(
+        owner,
+        'holdfast group stop web --wait; holdfast maintenance on --wait\n'
+        f'{AGENT} start; OCF_RESOURCE_INSTANCE=agent OCF_RESKEY_port=8081 {AGENT} start\n'
+        'holdfast maintenance off --wait',
+    )
+    c.wait('the probes', lambda: len(c.events(owner, 'resource-found')) == 2)
+    c.run(owner, 'holdfast group start web --wait')
+    assert not c.events(owner, 'resource-start-failed')
+    for port in 8080, 8081:
+        c.expect_answer(f'10.0.0.{owner[1]}:{port}', owner)
+    c.wait_healthy()
+
+
+@pytest.mark.slow
 def test_first_watchdog_service_needs_no_cluster_stop(use_cluster):
     # Each daemon restarts for this change (J7), which can take more than 1 s on a busy machine.
     c = use_cluster(Services(3)).up().create_cluster(CLUSTER.replace('stall_timeout = "1s";', ''))

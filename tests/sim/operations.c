@@ -217,6 +217,9 @@ void schedule_add_work_by_hand(struct schedule *s)
 		f.at_us = rng_range(&rng, f.at_us / 2, f.at_us);
 		insert_fault_sorted(s, &f);
 	}
+	for (unsigned int r = 0; r < s->config.n_resources; r++)
+		if (!s->config.resources[r].address)
+			s->config.resources[r].restart_if_found = rng_chance(&rng, 300);
 }
 
 void schedule_add_broken_resources(struct schedule *s)

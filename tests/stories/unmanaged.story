@@ -197,6 +197,26 @@ story a resource and its dependency that both run are kept, however long adoptio
 	n0 finds r0 RUNNING; n0 finds r1 RUNNING; wait 10s; starts = 1
 	set slow_start[n0]={}; r0 succeeds on n0; wait 10s; g0 on n0; n_stopped = 0; starts = 2
 
+define r2 depends on r1, which has $settings...
+	cluster of 3; add resource r2 like r1 with deps=[r1]; give r1 $settings
+define r2 and r1 are restarted in order
+	set slow[n0]={r2}; wait 500ms; n_stopped = 1; stopped[0] = r2; n0.r1 != RESOURCE_ONLINE
+	r2 succeeds on n0; wait 10s; n0 runs r0 r1 r2; n_stopped = 2; stopped[1] = r1
+
+story the dependents of a resource that runs without its dependency stop first
+	r2 depends on r1, which has deps=[r0]; give r0 address=no; boot all
+	n0 finds r1 RUNNING; n0 finds r2 RUNNING; r2 and r1 are restarted in order
+
+story an isolated program that was started by hand is restarted on its node (K18)
+	r2 depends on r1, which has restart_if_found=yes; boot all
+	n0 finds r1 RUNNING; n0 finds r2 RUNNING; r2 and r1 are restarted in order
+
+story such a program is also restarted in a running group, but only when it is to run (K18)
+	r2 depends on r1, which has restart_if_found=yes; boot all; within 10s g0 on n0
+	n0 requests RESOURCE_STOP of r1 -> ACCEPTED; wait 1s; clear n_stopped
+	n0 finds r1 RUNNING; n0 finds r2 RUNNING; during 1s n_stopped = 0; set slow[n0]={r2}
+	n0 requests RESOURCE_START of r2 -> ACCEPTED; r2 and r1 are restarted in order
+
 define all have run for $time: r0 is a disk; give g0 nodes=[n2,n1,n0]; boot all; wait $time
 
 # All probes begin together, as after a configuration change, at any time before the first start.

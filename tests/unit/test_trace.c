@@ -69,6 +69,8 @@ static void make_objects(struct core_config *c)
 							.stop_final = FINAL_REBOOT,
 							.final_alone = true,
 							.reset_if_blocking = true,
+							.restart_if_found = true,
+							.purpose = PURPOSE_SERVICE,
 							.start_timeout_us = 5,
 							.stop_timeout_us = 6};
 	c->resources[1] = (struct core_resource_config){.name = "exec",

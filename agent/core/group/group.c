@@ -1196,7 +1196,8 @@ static void start_group_resources(struct core *c, uint16_t group)
 			stop_resource_when_ready(c, g, i);
 		if (r->restart || is_out_of_start_retries(c, i))
 			continue;
-		if (r->state == RESOURCE_START_FAILED && !r->failure_ignored)
+		if ((r->state == RESOURCE_START_FAILED && !r->failure_ignored) ||
+		    unmanaged_is_misplaced(c, i))
 			stop_with_dependents(c, g, i);
 		else if ((r->state == RESOURCE_OFFLINE || r->state == RESOURCE_STOP_FAILED) &&
 			 !g->awaits_recheck && are_dependencies_running(c, i) &&

@@ -13,6 +13,8 @@ static void log_unmanaged_change(struct core *c, uint16_t index, uint8_t previou
 
 	if (previous == UNMANAGED_DISK_IN_USE)
 		core_log_resource_event(c, EVENT_DISK_FREE, index);
+	if (state == UNMANAGED_RUNNING && c->cfg.resources[index].restart_if_found)
+		text = "this instance is not isolated, so a start of its group restarts it";
 	if (state == UNMANAGED_RUNNING)
 		core_set_event_text(core_log_resource_event(c, EVENT_RESOURCE_FOUND, index), text);
 	if (state == UNMANAGED_DISK_IN_USE)
@@ -302,6 +304,28 @@ static bool started_before_dependencies(const struct core *c, uint16_t index)
 	return false;
 }
 
+/*
+ * Whether an unmanaged resource cannot be adopted. This includes the dependents of such a resource,
+ * so that they are stopped before it.
+ */
+static bool needs_restart(const struct core *c, uint16_t index)
+{
+	const struct group *g = &c->groups.entries[c->cfg.resources[index].group];
+	bool restart[RESOURCES_MAX] = {false};
+
+	for (uint16_t i = g->first; i <= index; i++) {
+		const struct core_resource_config *cfg = &c->cfg.resources[i];
+
+		if (c->groups.resources[i].unmanaged != UNMANAGED_RUNNING)
+			continue;
+		restart[i] = cfg->restart_if_found || started_before_dependencies(c, i);
+		for (uint8_t d = 0; d < cfg->n_deps; d++)
+			if (!c->cfg.resources[cfg->deps[d]].address)
+				restart[i] |= restart[cfg->deps[d]];
+	}
+	return restart[index];
+}
+
 /* Whether the group's placement is known, and this node may act on it automatically. */
 static bool is_placement_decided(const struct core *c, uint16_t group)
 {
@@ -339,7 +363,7 @@ bool unmanaged_is_misplaced(const struct core *c, uint16_t index)
 		return next != NODE_NONE && node_mask_has(local_hb(c)->installed.members, next);
 	if (record->owner == NODE_NONE)
 		return false;
-	return r->stop ? r->unmanaged_at_start : started_before_dependencies(c, index);
+	return r->stop ? r->unmanaged_at_start : needs_restart(c, index);
 }
 
 bool unmanaged_blocks_start(const struct core *c, uint16_t group)
