@@ -365,7 +365,8 @@ def test_owner_disconnects_first_on_a_quiet_device(lab):
     b.configure(link=1)
     wait('the standby to see the change', lambda: any('show' in c for c in b.node.log[before[1] :]))
     a.configure(link=1)
-    wait('the new link', lambda: a.is_(in_sync=1, frozen=0) and '10.1.0' in a.resource().here)
+    wait('the new link', lambda: '10.1.0' in (a.resource().here or ''))
+    a.wait(in_sync=1, frozen=0)
     steps = [c[1] for c in a.node.log[before[0] :] if c[1] in ('suspend', 'disconnect', 'resume')]
     assert re.match('suspend( disconnect)+ resume', ' '.join(steps))
     assert not any(top['suspended'] for top in a.node.tops.values())
