@@ -675,7 +675,10 @@ def test_cutover_is_a_transaction(use_cluster, tmp_path):
         'etc/keepalived.conf', ' priority', ' use_vmac\n priority', 'Nothing was changed'
     )
     assert set(calls('n1') + calls('n2')) <= {'master', 'backup', 'fault'}
+    waiting = ['env', 'HOLDFAST_GROUP=web', 'sh', '-c', 'sleep 1000; :', 'until-cutover']
+    foreign_call = c.spawn('sw', waiting, 'sw.notify')
     expect_failure('usr/bin/systemctl', 'stop) order=stop', 'stop) exit 1', 'was rolled back')
+    assert foreign_call.poll() is None, 'a call of another cluster on this host was cancelled'
     assert not any(call.startswith('holdfast') for call in calls('n1'))
     (tmp_path / 'slow').touch()
     c.change()

@@ -112,11 +112,16 @@ def undo_on_failure(undo, outcome, command):
 
 
 def find_processes(*words):
-    """Returns the /proc directories of the processes whose arguments include `words` in order."""
+    """Returns the /proc directories of the processes whose arguments include `words` in order.
+
+    Processes in other network namespaces, such as those of containers, belong to other nodes.
+    """
     found, wanted = [], os.fsencode('\0'.join(['', *words, '']))
     for directory in glob.glob('/proc/[0-9]*'):
         with contextlib.suppress(OSError), open(f'{directory}/cmdline', 'rb') as file:
-            found += [directory] if wanted in b'\0' + file.read() else []
+            matches = wanted in b'\0' + file.read()
+            if matches and os.path.samefile(f'{directory}/ns/net', '/proc/self/ns/net'):
+                found.append(directory)
     return found
 
 
