@@ -35,6 +35,10 @@ class DiskCluster(ServiceCluster):
         )
         return [group_config('db', [disk, self.service('sdb', 'depends = [ "data" ];')])]
 
+    def own_mounts(self, node):
+        """Hides the kernel's list of file systems, in which a standby would find the owner's."""
+        return 'mount -t tmpfs none /sys/fs/ext4; '
+
     def close(self):
         if self.loop:  # the device is released with its last unmount
             sh('losetup', '-d', self.loop, check=False)
@@ -246,7 +250,7 @@ class ReservedDiskCluster(DiskCluster):
 
     def own_mounts(self, node):
         """Wraps the programs that send SCSI commands, so that each node is a separate initiator."""
-        commands = ''
+        commands = super().own_mounts(node)
         for name in ('holdfast-disk', 'fence_holdfast_scsi'):
             wrapper = f'{self.dir}/{node}/{name}'
             with open(wrapper, 'w', encoding='ascii') as f:

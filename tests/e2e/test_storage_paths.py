@@ -86,7 +86,7 @@ class MultipathDisk(DiskCluster):
         }
 
     def own_mounts(self, node):
-        return self.stacks[node].mounts()
+        return super().own_mounts(node) + self.stacks[node].mounts()
 
     def close(self):
         for stack in self.stacks.values():
