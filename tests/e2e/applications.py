@@ -170,7 +170,9 @@ APPLICATIONS = {
         f'echo a | {CURL} smtp://{FIP} --mail-from $N@a.test --mail-rcpt root@localhost '
         '--mail-rcpt a@b.test -T -',
         ('/var/mail', '/var/spool/postfix'),
-        settings='postconf mynetworks=10.0.0.0/24 defer_transports=smtp',
+        settings='postconf mynetworks=10.0.0.0/24 defer_transports=smtp '
+        'mailbox_delivery_lock=fcntl',
+        contents='touch /var/mail/root.lock',  # as after a power cut during a delivery
         read_on_owner=True,
     ),
     'dovecot': Application(
