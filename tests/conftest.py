@@ -32,6 +32,9 @@ class FailureLog:
         self.failed = set()
 
     def pytest_runtest_logreport(self, report):
+        for name, output in report.user_properties if report.when == 'setup' else ():
+            if name == 'excused_failure':
+                self.append(f'REPEATED {report.nodeid} at {time.strftime("%F %T")}', output)
         if report.failed:
             self.failed.add(report.nodeid)
             title = f'FAILED {report.nodeid} at {time.strftime("%F %T")} in {BUILD}'

@@ -87,10 +87,12 @@ def test_failure_log_has_the_logs_of_the_nodes(tmp_path):
     assert 'got no CPU time' in teardown
 
 
-@pytest.mark.parametrize('excuse, status', [(PAUSE, 0), (CLAIM, 1)], ids=['measured', 'logged'])
+@pytest.mark.parametrize('excuse, status', [(PAUSE, 0), ('', 1)], ids=['measured', 'logged'])
 def test_daemon_cannot_excuse_a_failure(tmp_path, excuse, status):
-    code = f'c = request.getfixturevalue("use_cluster")(lib.Cluster()); {excuse}{TIMEOUT}'
+    code = f'c = request.getfixturevalue("use_cluster")(lib.Cluster()); {CLAIM}{excuse}{TIMEOUT}'
     assert run_sample(tmp_path, 'e2e', code).returncode == status
+    log = (tmp_path / 'build/failures.log').read_text()
+    assert 'waited 60 s for: a group' in log and 'got no CPU time' in log
 
 
 @pytest.mark.parametrize(

@@ -115,7 +115,8 @@ def pytest_runtest_makereport(item, call):
 
 def pytest_runtest_protocol(item, nextitem):
     # Almost every long run includes a pause, so repeating such runs would hide their failures.
-    if not item.nodeid.startswith(DIRECTORIES) or item.get_closest_marker('stress'):
+    is_long = any(map(item.get_closest_marker, ('stress', 'apps')))
+    if not item.nodeid.startswith(DIRECTORIES) or is_long:
         return None
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     for tries_left in reversed(range(stalls.TRIES)):
@@ -130,6 +131,7 @@ def pytest_runtest_protocol(item, nextitem):
             break
         error = next((line[1:].strip() for line in failures.splitlines() if line[:2] == 'E '), '')
         item.user_properties.append(('repeated', f'paused for {pause} ms; {error[:200]}'))
+        item.user_properties.append(('excused_failure', output))
     if safety.is_repeatable(failures, output):
         reports[-1].user_properties.append(('repeatable', item.nodeid))  # for tests/repeat-flaky
     for report in reports:
