@@ -35,6 +35,7 @@ def cluster(machines):
 def set_up():
     for i in ALL:
         assert guest(i, 'getenforce') == 'Enforcing\n'
+        assert 'audit: type=' in guest(i, 'dmesg'), 'denials would not be logged'
         guest(i, 'systemctl disable --now nginx')
 
 
@@ -91,7 +92,8 @@ def test_witness_and_watchdog():
     apply_config(lambda text: re.sub(r'detection_time = "\w+"', timers, text))
     join_node(3, 'holdfast node add', '--witness')
     wait_members(*ALL)
-    apply_config(lambda text: f'{text}\n{watchdog}')
+    for i in ALL:  # The watchdog is a per-node setting, which `config apply` does not change.
+        guest(i, f"echo '{watchdog}' >>/etc/holdfast/holdfast.conf; systemctl restart holdfast")
     wait_healthy()
     for i in HOSTS:
         guest(i, 'holdfastd --hand-over')
@@ -106,7 +108,7 @@ def test_isolated_service_with_replicated_data():
     guest(
         1,
         f'holdfast service add nginx --address {ADDRESS}/24 --isolate --yes --replicate=/var/www '
-        '--from vm1 --empty-disk /dev/disk/by-id/virtio-data --size 32M',
+        '--from vm1 --empty-disk /dev/disk/by-id/virtio-data --size 64M',
     )
     wait_healthy()
     owner = find_owner('main')
