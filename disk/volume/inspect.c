@@ -118,9 +118,7 @@ static bool check_tools_installed(struct volume_op *op)
 	if (!proc_find_in_path("drbdsetup", path))
 		return volume_op_fail(op, "DRBD is not installed. Install the package drbd-utils");
 	/* This command loads the module. */
-	return volume_op_run_tool(op, TOOL_TIMEOUT_US, ARGV("drbdsetup", "events2", "--now")) ==
-		       0 ||
-	       volume_op_fail(op, "the kernel has no DRBD module. Check: modprobe drbd");
+	return RUN_TOOL(op, "DRBD cannot be used", "drbdsetup", "events2", "--now");
 }
 
 int inspect_print_storage(struct volume_op *op)
