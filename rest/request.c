@@ -196,10 +196,29 @@ static enum MHD_Result check_body_length_header(void *cls, enum MHD_ValueKind, c
 	return MHD_NO;
 }
 
+/* Adds a header or a query parameter, with one separator, to the size_t at `cls`. */
+static enum MHD_Result add_field_size(void *cls, enum MHD_ValueKind, const char *, size_t key_size,
+				      const char *, size_t value_size)
+{
+	*(size_t *)cls += key_size + 1 + value_size;
+	return MHD_YES;
+}
+
+/*
+ * Returns the decoded size of the request line and the headers, in bytes. The library's own figure
+ * is wrong in version 0.9.72 (findings/microhttpd-negative-header-size.sh).
+ */
+static size_t measure_head(const struct request *r)
+{
+	size_t size = strlen(r->method) + strlen(r->path);
+
+	(void)MHD_get_connection_values_n(r->http, MHD_GET_ARGUMENT_KIND, add_field_size, &size);
+	(void)MHD_get_connection_values_n(r->http, MHD_HEADER_KIND, add_field_size, &size);
+	return size;
+}
+
 static void validate_and_route(struct request *r)
 {
-	const union MHD_ConnectionInfo *head =
-		MHD_get_connection_info(r->http, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
 	/* HEAD is routed like GET; libmicrohttpd omits the body of the reply. */
 	const struct route_request request = {.method =
 						      strcmp(r->method, "HEAD") ? r->method : "GET",
@@ -213,7 +232,7 @@ static void validate_and_route(struct request *r)
 	if (https != (scheme == SCHEME_HTTPS) && !(r->compat_api && r->compat_api->any_scheme))
 		(void)failure_set(&r->failure, FAILURE_METHOD, "this port serves %s, not %s",
 				  https ? "https" : "http", https ? "http" : "https");
-	else if (head && head->header_size > HEAD_MAX)
+	else if (measure_head(r) > HEAD_MAX)
 		(void)failure_set(&r->failure, FAILURE_HEAD_SIZE, "at most %d bytes", HEAD_MAX);
 	else if (r->framing == FRAMING_UNCLEAR)
 		(void)failure_set(&r->failure, FAILURE_URL,

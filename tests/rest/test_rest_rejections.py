@@ -130,13 +130,15 @@ def test_invalid_requests_are_rejected(r):
             rig.request_head('GET', V1 + 'cluster', 'user', 'X-Long: ' + 'x' * 9000) + b'\r\n'
         ) as s:
             rig.validate_reply('GET', V1 + 'cluster', expect(rig.read_reply(s), 431))
+        for path in ('groups/', 'cluster?select='):
+            expect(g.get(path + 'x' * 9000), 431)
         with g.raw(
             rig.request_head('GET', V1 + 'cluster', 'user', *['X-Long: ' + 'x' * 1000] * 40)
             + b'\r\n'
         ) as s:
             check(rig.read_reply(s).status in (413, 431), 'a head over all limits')
         expect(g.get('cluster'), 200)
-    report(f'{len(READS) + len(METHODS) + len(BODIES) + 4} requests')
+    report(f'{len(READS) + len(METHODS) + len(BODIES) + 6} requests')
 
 
 LOGINS = [  # Authorization header, expected status
