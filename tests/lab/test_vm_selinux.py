@@ -59,8 +59,13 @@ def read_types(i, *paths):
 
 
 def find_denials(i):
-    """Returns the denials that concern Holdfast. The policy also denies parts of Debian's boot."""
-    return re.findall('.*(?:holdfast|nginx|bpf|drbd|watchdog).*', guest(i, DENIALS))
+    """Returns the denials that concern Holdfast.
+
+    The policy also denies parts of Debian's boot, and the udev rule of drbd-utils, which creates
+    links that Holdfast does not use.
+    """
+    found = re.findall('.*(?:holdfast|nginx|bpf|drbd|watchdog).*', guest(i, DENIALS))
+    return [line for line in found if not re.search('comm="drbdadm".*:udev_t:', line)]
 
 
 def cut_power(i):
@@ -102,7 +107,7 @@ def test_witness_and_watchdog():
 
 
 def test_isolated_service_with_replicated_data():
-    guest(1, 'echo kept >/var/www/html/page; chcon -t httpd_sys_rw_content_t /var/www/html/page')
+    guest(1, 'echo kept >/var/www/html/page; chcon -t public_content_t /var/www/html/page')
     paths = '/var/www', '/var/www/html', '/var/www/html/page'
     before = read_types(1, *paths)
     guest(
@@ -130,14 +135,20 @@ def test_sync_copies_labels():
     assert read_types(3 - owner, KEY) == ['cert_t']
 
 
+def test_standby_has_no_false_obstacle():
+    """The policy may prevent the test of the configuration, which must not count as a failure."""
+    assert 'no unaccepted findings' in guest(1, 'holdfast service check nginx')
+
+
 def test_api_server():
-    guest(1, 'systemctl start holdfast-rest')
+    guest(1, 'usermod -aG holdfast root; systemctl start holdfast-rest')
     assert 'vm2' in guest(1, 'curl -ksf -u root:root https://localhost:29009/api/v1/servers')
 
 
 def test_labels_are_those_of_the_policy():
     """A relabelling of the system must not change what works."""
-    ours = '{/etc,/var/lib,/run}/holdfast* {/etc,/run}/systemd/system/nginx.service.d'
+    ours = '{/etc,/var/lib,/usr/sbin}/holdfast* {/etc,/run}/systemd/system/nginx.service.d'
     for i in ALL:
         assert not guest(i, f'restorecon -inRv {ours}')
+        assert read_types(i, '/run/holdfast') == ['var_run_t']  # as holdfast.cil assumes
         assert not find_denials(i)
