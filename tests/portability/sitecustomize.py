@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Adds two functions that RHEL's Python 3.9 has. conda-forge builds for an older C library."""
+"""Adds what RHEL's Python 3.9 has. conda-forge builds for an older C library."""
 import ctypes
 import os
+import time
 
 
 def system_call(number, *arguments):
@@ -13,3 +14,4 @@ def system_call(number, *arguments):
 
 os.pidfd_open = lambda pid, flags=0: system_call(434, pid, flags)
 os.memfd_create = lambda name, flags=1: system_call(319, os.fsencode(name), flags)
+time.CLOCK_BOOTTIME = 7
