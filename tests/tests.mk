@@ -157,7 +157,7 @@ check-replicate: deb ## stock MariaDB and Samba on real DRBD, with damaged, hung
 check-upgrade: deb ## upgrade from the previous release's packages and roll back, in virtual machines under client load (root, 10 min)
 	$(needs) check
 	$(call pytest_vm,upgrade) -rP
-check-selinux: deb ## the quick start and a replicated service in virtual machines with SELinux enforcing [POLICY=TARBALL] (root, 15 min)
+check-selinux: deb ## the quick start and a replicated service in virtual machines with SELinux enforcing [POLICY=TARBALL] (root, 10 min)
 	$(needs) check
 	$(call pytest_vm,selinux)
 check-ansible: deb ## create, reconfigure and upgrade a cluster of virtual machines with Ansible, with rolling reboots (root, 10 min)
