@@ -110,6 +110,21 @@ def test_standby_that_cannot_become_consistent_is_rebuilt(use_cluster):
 
 
 @pytest.mark.slow
+def test_standby_rejoins_primary_with_slow_logins(use_cluster):
+    """A busy primary takes seconds to accept a connection, which is not a dead link."""
+    c = use_cluster(pair())
+    c.settle()
+    kept, postmaster = c.kept('n2'), c.postmaster('n1')
+    c.add_line('n1', 'postgresql.conf', 'pre_auth_delay = 3')
+    os.kill(postmaster, signal.SIGHUP)
+    c.power_off('n2')
+    c.wait('the loss of the standby', lambda: c.database('n1')['status'] != 'Normal')
+    c.boot('n2')
+    c.wait_pair()
+    assert (c.kept('n2'), c.postmaster('n1')) == (kept, postmaster)
+
+
+@pytest.mark.slow
 def test_slow_start_with_preallocated_wal_is_no_damage(use_cluster):
     """A standby that starts slowly has its WAL checked (U32). A segment that PostgreSQL has
     preallocated and not yet written must not count as damage."""

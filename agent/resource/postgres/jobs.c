@@ -25,6 +25,12 @@
 #define COMPARE_US    (30 * USEC_PER_SEC)
 /* time allowed for systemd to stop the unit of a server that has exited */
 #define UNIT_US (10 * USEC_PER_SEC)
+/*
+ * Options for libpq. A busy primary needs seconds for a login, but its kernel acknowledges packets
+ * at once. A dead link can therefore be skipped long before the login would time out.
+ */
+#define ALLOW_SLOW_LOGIN " connect_timeout=10"
+#define SKIP_DEAD_LINK	 " tcp_user_timeout=2000"
 
 /* The arguments of the job. Each child process has its own copy. */
 static struct {
@@ -252,18 +258,26 @@ enum sync_action pg_job_choose_sync_action(const struct replica_comparison *c)
 								      : SYNC_STREAM;
 }
 
+/* Later options override earlier ones. Each of `options` begins with a space. */
+static void format_conninfo(const char *address, const char *options, char ret[static PATH_MAX])
+{
+	pg_server_format_conninfo(task.instance, address, ret, PATH_MAX - 128);
+	(void)snprintf(ret + strlen(ret), 128, ALLOW_SLOW_LOGIN "%s", options);
+}
+
 /*
  * Connects to the server on another node. It uses a replication connection, because clients may
  * have taken all regular ones. search_path is restricted so that another user's function cannot run
  * with this role's right to read all data files.
  */
-static PGconn *connect_to_peer(const char *address)
+static PGconn *connect_to_peer(const char *address, const char *options)
 {
 	char conninfo[PATH_MAX];
 
-	pg_server_format_conninfo(task.instance, address, conninfo, sizeof conninfo - 64);
-	(void)snprintf(conninfo + strlen(conninfo), 64,
-		       " replication=database options=-csearch_path=pg_catalog");
+	format_conninfo(address, " replication=database options=-csearch_path=pg_catalog",
+			conninfo);
+	(void)snprintf(conninfo + strlen(conninfo), sizeof conninfo - strlen(conninfo), "%s",
+		       options);
 	return PQconnectdb(conninfo);
 }
 
@@ -422,7 +436,7 @@ static int compare_with_peer(void)
 
 	*task.result = (struct pg_job_result){.chosen = task.directive->chosen};
 	for (size_t i = 0; i < LINKS_MAX && task.directive->peer_addresses[i][0]; i++) {
-		PGconn *conn = connect_to_peer(task.directive->peer_addresses[i]);
+		PGconn *conn = connect_to_peer(task.directive->peer_addresses[i], SKIP_DEAD_LINK);
 		bool connected = PQstatus(conn) == CONNECTION_OK;
 
 		memcpy(task.result->address, task.directive->peer_addresses[i],
@@ -466,13 +480,13 @@ static int run_pg_rewind(void)
 				    "--source-server", source,
 				    "--config-file",   file,
 				    "--progress"};
-	PGconn *conn = connect_to_peer(task.result->address);
+	PGconn *conn = connect_to_peer(task.result->address, "");
 
 	if (!exec_sql(conn, "CHECKPOINT"))
 		return fail_job(PQerrorMessage(conn), "cannot run a checkpoint on %s",
 				task.directive->peer);
 	PQfinish(conn);
-	pg_server_format_conninfo(task.instance, task.result->address, source, sizeof source);
+	format_conninfo(task.result->address, "", source);
 	(void)snprintf(file, sizeof file, "%s/postgresql.conf", task.instance->runtime_dir);
 	/* After a crash, pg_rewind first runs a server in single-user mode. */
 	pg_server_ignore_stale_lock(task.instance->data.path);
@@ -490,7 +504,7 @@ static int run_pg_basebackup(void)
 					   source,	    "--checkpoint=fast",      "--progress",
 					   "--no-password", "--no-manifest",	      "--label",
 					   DATA_LABEL};
-	PGconn *conn = connect_to_peer(task.result->address);
+	PGconn *conn = connect_to_peer(task.result->address, "");
 	int r = pg_rebuild_empty_directories(&task.instance->data, conn);
 	size_t n = 0;
 
@@ -508,8 +522,7 @@ static int run_pg_basebackup(void)
 		args[n++] = "--slot";
 		args[n++] = slot;
 	}
-	pg_server_format_conninfo(task.instance, task.result->address, source, sizeof source - 64);
-	(void)snprintf(source + strlen(source), 64, " application_name=pg_basebackup");
+	format_conninfo(task.result->address, " application_name=pg_basebackup", source);
 	return exec_pg_program("pg_basebackup", args, n);
 }
 
