@@ -197,10 +197,10 @@ static enum MHD_Result check_body_length_header(void *cls, enum MHD_ValueKind, c
 }
 
 /* Adds a header or a query parameter, with one separator, to the size_t at `cls`. */
-static enum MHD_Result add_field_size(void *cls, enum MHD_ValueKind, const char *, size_t key_size,
-				      const char *, size_t value_size)
+static enum MHD_Result add_field_size(void *cls, enum MHD_ValueKind, const char *key,
+				      const char *value)
 {
-	*(size_t *)cls += key_size + 1 + value_size;
+	*(size_t *)cls += strlen(key) + 1 + strlen(value ?: "");
 	return MHD_YES;
 }
 
@@ -212,8 +212,8 @@ static size_t measure_head(const struct request *r)
 {
 	size_t size = strlen(r->method) + strlen(r->path);
 
-	(void)MHD_get_connection_values_n(r->http, MHD_GET_ARGUMENT_KIND, add_field_size, &size);
-	(void)MHD_get_connection_values_n(r->http, MHD_HEADER_KIND, add_field_size, &size);
+	(void)MHD_get_connection_values(r->http, MHD_GET_ARGUMENT_KIND, add_field_size, &size);
+	(void)MHD_get_connection_values(r->http, MHD_HEADER_KIND, add_field_size, &size);
 	return size;
 }
 
