@@ -271,6 +271,15 @@ static int init_event_log_and_queue(struct agent *agent)
 
 /* ---- real-time priority and start-up events ---- */
 
+/* A hot restart must end within stall_timeout, even on an overloaded machine (K16). */
+static void boost_hot_restart(const struct config *config)
+{
+	struct running_daemon_info previous;
+
+	if (config->realtime && !hot_restart_inspect_daemon(config->run_directory, &previous))
+		realtime_begin_boost();
+}
+
 static void enable_realtime(struct agent *agent)
 {
 	int r = 0;
@@ -437,6 +446,8 @@ static int start_all_modules(struct agent *agent)
 		return -ENOMEM;
 	r = load_startup_config(agent);
 	if (r >= 0)
+		boost_hot_restart(agent->ctx.config);
+	if (r >= 0)
 		r = open_state_store(agent, state, &first);
 	if (r >= 0)
 		r = disk_copy_check(agent->ctx.config, agent->ctx.self);
@@ -534,6 +545,7 @@ int agent_new(const struct agent_options *options, struct agent **ret)
 	agent->bpf.lease_until = HA_TIME_ZERO;
 	block_signals();
 	r = start_all_modules(agent);
+	realtime_end_boost();
 	if (r < 0) {
 		if (r == -ENOMEM)
 			log_err("out of memory");

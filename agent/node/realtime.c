@@ -6,13 +6,57 @@
 #include "agent/node/realtime.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sched.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 
 #define STACK_TOUCH_BYTES (128 * 1024)
+#define BOOST_NICE	  (-15) /* the weight of 28 normal processes */
+
+static struct {
+	bool active;
+	int previous_nice;
+} boost;
+
+/*
+ * With autogroup scheduling (sched(7)), the nice value of a process counts only within its session,
+ * and sessions have a value of their own. The session of another program is left alone.
+ */
+static void set_session_nice(int value)
+{
+	_cleanup_close_ int fd = open("/proc/self/autogroup", O_WRONLY | O_CLOEXEC);
+
+	if (fd >= 0 && getsid(0) == getpid())
+		(void)dprintf(fd, "%d", value);
+}
+
+void realtime_begin_boost(void)
+{
+	const struct sched_param normal = {0};
+
+	boost.previous_nice = getpriority(PRIO_PROCESS, 0);
+	boost.active = sched_getscheduler(0) == SCHED_OTHER &&
+		       setpriority(PRIO_PROCESS, 0, MIN(boost.previous_nice, BOOST_NICE)) == 0;
+	if (!boost.active)
+		return;
+	(void)sched_setscheduler(0, SCHED_OTHER | SCHED_RESET_ON_FORK, &normal);
+	set_session_nice(BOOST_NICE);
+}
+
+void realtime_end_boost(void)
+{
+	if (!boost.active)
+		return;
+	boost.active = false;
+	(void)setpriority(PRIO_PROCESS, 0, boost.previous_nice);
+	set_session_nice(0);
+}
 
 int realtime_enable_scheduling(void)
 {

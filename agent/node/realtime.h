@@ -25,4 +25,13 @@ void realtime_disable(void);
  */
 _must_check_ int realtime_lock_memory(void);
 
+/*
+ * Gives this process, but not its children, a larger share of the CPU until realtime_end_boost().
+ * Unlike real-time scheduling, this does not starve services or the kernel's packet processing
+ * during a long computation. Does nothing without the privilege to raise priorities.
+ */
+void realtime_begin_boost(void);
+/* Restores the previous share. Does nothing if there is no boost. */
+void realtime_end_boost(void);
+
 #endif

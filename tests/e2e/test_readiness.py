@@ -8,7 +8,7 @@ import pytest
 
 from lib import BIN, VIP, VIP6, Cluster, check, sh
 from test_arbiter import Pair
-from test_bpf_datapath import make_bpf_cluster, wait_datapath_ready
+from test_bpf_datapath import make_bpf_cluster, start_load, wait_datapath_ready
 from test_groups import group_config
 from test_reachability import wait_healthy, wait_reason, with_heartbeat_network
 from test_unknown_state import Services, unit
@@ -102,6 +102,23 @@ def test_upgrade_does_not_wait_for_new_dependencies(use_cluster):
     c.run('n1', '/usr/libexec/holdfast/finish-upgrade')
     c.wait_healthy()
     assert [a == b for a, b in zip(before, c.run('n1', show).split())] == [True, False, False]
+
+
+@pytest.mark.serial
+def test_upgrade_of_an_overloaded_node(use_cluster):
+    c = use_cluster(Services()).up().create(unit('app.service'))
+    show = 'systemctl show -P MainPID'
+    before = c.run('n1', f'{show} app')
+    # Another executable has to validate the configuration again.
+    c.run('n1', 'cd /usr/sbin; cp holdfastd new; mv new holdfastd')
+    load = start_load(c, 120)
+    c.run('n1', 'holdfastd --hand-over')
+    load.kill()
+    c.wait_healthy()
+    assert c.run('n1', f'{show} app') == before and int(before)
+    # Neither the helpers nor their session keep the priority of the start.
+    assert not c.run('n1', 'grep -s "nice -" /proc/[0-9]*/autogroup || true')
+    assert '-15' not in c.run('n1', 'ps -e -o nice=').split()
 
 
 def test_node_remembers_its_name(use_cluster):
