@@ -45,14 +45,19 @@ SERVERS = 'pgrep -ox nginx; pgrep -ox postgres; pgrep -x ledger; cat /proc/sys/*
 NOTIFIER = 'systemctl show -P MainPID holdfast-notify'
 
 
-class WebClient(Client):
+class SlowClient(Client):
+    """Faster clients saturate an emulated primary, which a standby of 0.9.0 then cannot join."""
+
+    INTERVAL = 0.5
+
+
+class WebClient(SlowClient):
     PAUSE = 0.5
 
     def connect(self):
         return None
 
     def ask(self, number):
-        time.sleep(0.2)
         with socket.create_connection((self.address, 80), timeout=2) as link:
             link.sendall(b'GET / HTTP/1.0\r\n\r\n')
             return link.makefile().read().partition('\n\n')[2]
@@ -60,9 +65,9 @@ class WebClient(Client):
 
 class Clients:
     def __init__(self):
-        self.web, self.volume = WebClient(WEB), Client(vm_failover.ADDRESS['copied'])
+        self.web, self.volume = WebClient(WEB), SlowClient(vm_failover.ADDRESS['copied'])
         self.rows = ledger.Ledger()
-        self.rows.add_writer('client', lab.NS, DATABASE, timeout=3, pause=0.2)
+        self.rows.add_writer('client', lab.NS, DATABASE, timeout=3, pause=SlowClient.INTERVAL)
 
     def close(self):
         self.web.stop()

@@ -189,6 +189,7 @@ class Client(threading.Thread):
     """Sends consecutive numbers to a `ledger` service, repeating each until it is acknowledged."""
 
     PAUSE = 0  # seconds to wait after a failure
+    INTERVAL = 0.05  # seconds between requests
 
     def __init__(self, address):
         super().__init__(daemon=True)
@@ -215,7 +216,7 @@ class Client(threading.Thread):
                 time.sleep(self.PAUSE)
             if node:
                 self.acknowledged.append((time.monotonic(), node))
-            time.sleep(0.05)
+            time.sleep(self.INTERVAL)
         self.disconnect()
 
     def stop(self):
