@@ -3,6 +3,9 @@
 
 It runs an isolated nginx, PostgreSQL, and a service on a replicated volume, all under client load.
 Between the two nodes of each round, both versions take over from each other.
+
+A standby of 0.9.0 gives up on a login after 2 s, and an idle emulated primary needs half of that.
+The clients, the service and the status queries therefore run at a low rate.
 """
 import glob
 import socket
@@ -46,8 +49,6 @@ NOTIFIER = 'systemctl show -P MainPID holdfast-notify'
 
 
 class SlowClient(Client):
-    """Faster clients saturate an emulated primary, which a standby of 0.9.0 then cannot join."""
-
     INTERVAL = 0.5
 
 
@@ -106,6 +107,10 @@ def install(i, version):
     return guest(i, f'dpkg -i /root/{version}.deb 2>&1')
 
 
+def wait_healthy():
+    wait('the cluster to be healthy', healthy, interval=8)
+
+
 def set_up():
     install_ledger()
     for version in 'previous', 'current':
@@ -117,12 +122,13 @@ def set_up():
     on_both(PREPARE)
     volume = '{ type = "volume"; name = "volume"; volume = "data"; },'
     group = vm_failover.group('copied', VOLUME, 'depends = [ "volume" ];', volume)
+    group = group.replace('" ]; } ); }', '", "2000" ]; } ); }')  # the ledger's idle interval in ms
     make_volume(CLUSTER, group, 'true')
-    wait('the cluster to be healthy', healthy)
+    wait_healthy()
     guest(1, f'holdfast service add nginx --address {WEB}/24 --isolate --check http://{WEB}/')
     guest(1, 'pg_ctlcluster $(pg_lsclusters -h | cut -d" " -f1,2) start')
-    guest(1, f'holdfast postgres create --address {DATABASE}/24 --yes')
-    wait('the cluster to be healthy', healthy)
+    guest(1, f'holdfast postgres create --address {DATABASE}/24 --timeout 10m --yes', 900)
+    wait_healthy()
     ledger.run_query(lab.NS, DATABASE, ledger.Ledger.TABLE)
     on_both('sync')
 
@@ -152,7 +158,7 @@ def move_and_fail(clients, i):
     lab.power(i, 'off')
     clients.check(3 - i)
     lab.power(i, 'on')
-    wait('the cluster to be healthy', healthy)
+    wait_healthy()
 
 
 def change_version(clients, i, version):
@@ -167,7 +173,7 @@ def change_version(clients, i, version):
     assert guest(i, 'holdfast --version') != old
     compare = 'cmp /proc/$(systemctl show -P MainPID holdfast)/exe /usr/sbin/holdfastd 2>&1'
     assert not guest(i, compare, check=False), f'the old daemon still runs: {output}'
-    wait('the cluster to be healthy', healthy)
+    wait_healthy()
     clients.check(owner)
     after = on_both(SERVERS)
     assert after[owner - 1] == before[owner - 1] and (after == before or version == 'previous')

@@ -57,13 +57,13 @@ def on_both(command):
     return map_nodes(lambda i: guest(i, command))
 
 
-def wait(what, condition):
+def wait(what, condition, interval=0.5):
     end = time.monotonic() + WAIT_TIMEOUT
     while time.monotonic() < end:
         value = condition()
         if value:
             return value
-        time.sleep(0.5)
+        time.sleep(interval)
     raise Failure(f'waited {WAIT_TIMEOUT} s for {what}')
 
 
