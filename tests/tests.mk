@@ -154,7 +154,7 @@ check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup
 check-replicate: deb ## stock MariaDB and Samba on real DRBD, with damaged, hung and dead disks (root, 20 min)
 	$(needs) check
 	$(call pytest_vm,volume)
-check-upgrade: deb ## upgrade from the previous release's packages and roll back, in virtual machines under client load (root, 10 min)
+check-upgrade: deb ## upgrade from the previous release's packages and roll back, in virtual machines under client load (root, 10 to 30 min)
 	$(needs) check
 	$(call pytest_vm,upgrade) -rP
 check-selinux: deb ## the quick start and a replicated service in virtual machines with SELinux enforcing [POLICY=TARBALL] (root, 10 min)

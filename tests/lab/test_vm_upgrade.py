@@ -4,12 +4,13 @@
 It runs an isolated nginx, PostgreSQL, and a service on a replicated volume, all under client load.
 Between the two nodes of each round, both versions take over from each other.
 
-A standby of 0.9.0 gives up on a login after 2 s, and an idle emulated primary needs half of that.
-The clients, the service and the status queries therefore run at a low rate.
+The clients, the service and the status queries run at a low rate, so that they do not saturate the
+emulated machines. The previous release runs with slow_login.c.
 """
 import glob
 import socket
 import subprocess
+import tempfile
 import time
 
 import pytest
@@ -45,6 +46,7 @@ install /bin/true /etc/holdfast/notify
 umount /share; sed -i '/mount -t 9p/d' /usr/local/sbin/lab-net  # 0.9.0 refuses to isolate otherwise
 systemctl disable --now nginx; systemctl enable holdfast; systemctl enable --now holdfast-notify'''
 SERVERS = 'pgrep -ox nginx; pgrep -ox postgres; pgrep -x ledger; cat /proc/sys/*/random/boot_id'
+SLOW_LOGIN = '/usr/lib/slow_login.so'
 NOTIFIER = 'systemctl show -P MainPID holdfast-notify'
 
 
@@ -103,7 +105,16 @@ def find_package(version):
     return glob.glob(f'{directory.strip()}/holdfast_*~deb{lab.THIS_RELEASE}_*.deb')[0]
 
 
+def copy_slow_login():
+    with tempfile.NamedTemporaryFile() as library:
+        options = ('-D_GNU_SOURCE', '-shared', '-fPIC', '-o', library.name)
+        subprocess.run(['gcc', *options, f'{TOP}/tests/lab/slow_login.c'], check=True)
+        map_nodes(lambda i: lab.put(i, library.name, SLOW_LOGIN))
+
+
 def install(i, version):
+    preload = SLOW_LOGIN if version == 'previous' else ''
+    guest(i, f'echo {preload} >/etc/ld.so.preload; chmod 644 /etc/ld.so.preload {SLOW_LOGIN}')
     return guest(i, f'dpkg -i /root/{version}.deb 2>&1')
 
 
@@ -113,6 +124,7 @@ def wait_healthy():
 
 def set_up():
     install_ledger()
+    copy_slow_login()
     for version in 'previous', 'current':
         map_nodes(lambda i, v=version: lab.put(i, find_package(v), f'/root/{v}.deb'))
     map_nodes(lambda i: install(i, 'previous'))
@@ -127,7 +139,7 @@ def set_up():
     wait_healthy()
     guest(1, f'holdfast service add nginx --address {WEB}/24 --isolate --check http://{WEB}/')
     guest(1, 'pg_ctlcluster $(pg_lsclusters -h | cut -d" " -f1,2) start')
-    guest(1, f'holdfast postgres create --address {DATABASE}/24 --timeout 10m --yes', 900)
+    guest(1, f'holdfast postgres create --address {DATABASE}/24 --yes')
     wait_healthy()
     ledger.run_query(lab.NS, DATABASE, ledger.Ledger.TABLE)
     on_both('sync')
