@@ -413,6 +413,7 @@ def soak(c, steps, early_repair_share, wait_limit_ms=math.inf):
             waits.setdefault(name, []).append(wait_ms)
             if wait_ms >= wait_limit_ms + DETECTION_MS.get(step.__name__, 0):
                 too_long.append(f'{title}: {wait_ms:.0f} ms')
+                print(sh('tail', '-n150', *(f'{c.dir}/{n}.log' for n in c.names)).stdout)
         print(time.strftime('%T'), title, f'{wait_ms:.0f} ms' if wait_ms else '', flush=True)
     for node in c.PAIR:
         c.wait(
