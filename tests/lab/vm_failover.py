@@ -201,7 +201,10 @@ def restart_target(_):
 
 
 def restart_target_losing_reservations(_):
+    """Returns once both data disks are reserved again, which takes a restart of each (E7)."""
     guest(TARGET, 'lab-target stop; lab-target forget; sleep 5; lab-target start')
+    holders = 'cat /sys/kernel/config/target/core/*/disk[02]/pr/res_holder'
+    wait('both disks to be reserved again', lambda: guest(TARGET, holders).count('iqn.') == 2)
 
 
 def wait_paths(i, n):
