@@ -238,6 +238,11 @@ struct resource_monitor_ops {
 						const struct resource_check *look,
 						const struct resource_runner *runner,
 						char text[static EVENT_TEXT_SIZE]);
+	/*
+	 * The resource is ready when its start returns, so RESOURCE_PROBE_STOPPED counts even
+	 * during the monitor's initial grace period (E6).
+	 */
+	bool ready_after_start;
 };
 /* Returns the monitor operations of a type with `has_monitor`, or NULL for any other type. */
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *type);

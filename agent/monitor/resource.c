@@ -99,6 +99,8 @@ static void on_check_job_done(struct monitor *m, const struct job_result *result
 		schedule->n = current;
 		finish_inconclusive(m, result->text);
 	} else {
+		if (resource_get_monitor_ops(get_monitored_resource(m)->type)->ready_after_start)
+			monitor_plan_end_grace_period(&m->plan);
 		m->plan.config.retries = 0;
 		check_fail(m, "%s", result->text);
 	}

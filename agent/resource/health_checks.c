@@ -165,10 +165,15 @@ static enum resource_probe_result run_ocf_monitor(const struct resource_config *
 
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *type)
 {
-	static const struct resource_monitor_ops disk = {list_disk_checks, run_disk_check},
-						 volume = {list_volume_checks, run_volume_check},
-						 nfs = {list_nfs_checks, run_nfs_check},
-						 ocf = {list_ocf_checks, run_ocf_monitor};
+	static const struct resource_monitor_ops disk = {.list_checks = list_disk_checks,
+							 .run_check = run_disk_check,
+							 .ready_after_start = true},
+						 volume = {.list_checks = list_volume_checks,
+							   .run_check = run_volume_check},
+						 nfs = {.list_checks = list_nfs_checks,
+							.run_check = run_nfs_check},
+						 ocf = {.list_checks = list_ocf_checks,
+							.run_check = run_ocf_monitor};
 
 	return type == &resource_disk	  ? &disk
 	       : type == &resource_volume ? &volume

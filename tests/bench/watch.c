@@ -44,7 +44,8 @@ static const struct resource_type fake_type = {.name = "toy", .has_monitor = tru
 /* Replaces the function of the same name in agent/resource/health_checks.c. */
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *)
 {
-	static const struct resource_monitor_ops watcher = {list_fake_checks, run_fake_check};
+	static const struct resource_monitor_ops watcher = {.list_checks = list_fake_checks,
+							    .run_check = run_fake_check};
 
 	return &watcher;
 }

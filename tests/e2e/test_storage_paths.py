@@ -7,6 +7,7 @@ their sysfs directories.
 import fcntl
 import os
 import pathlib
+import shutil
 import socket
 import subprocess
 import time
@@ -150,6 +151,39 @@ def test_lost_paths(use_cluster):
         'the former owner to be a candidate again',
         lambda: not any(c.group(node, 'db')['failed_on'] for node in c.names),
     )
+
+
+class DiskWithCheckLog(MultipathDisk):
+    """Appends a line to DIR/failed-checks whenever the disk's health check fails."""
+
+    def own_mounts(self, node):
+        program = shutil.copy(f'{BIN}/holdfast-disk', self.stacks[node].dir)
+        self.stacks[node].write(
+            'wrapper',
+            f'#!/bin/sh\n[ "$1" = look ] || exec {program} "$@"\n'
+            f'{program} "$@" || {{ s=$?; echo $s >>{self.dir}/failed-checks; exit $s; }}',
+            0o755,
+        )
+        wrapper = self.stacks[node].dir / 'wrapper'
+        return f'mount -n --bind {wrapper} {BIN}/holdfast-disk; {super().own_mounts(node)}'
+
+
+@pytest.mark.slow
+def test_disk_lost_during_outage(use_cluster):
+    """The first health check after an outage counts, although the monitor has just started (E6)."""
+    c = use_cluster(DiskWithCheckLog())
+    c.up()
+    c.ready('db')
+    owner = c.group('n1', 'db')['current']
+    for stack in c.stacks.values():
+        stack.set_working(0)
+    c.wait('the owner to decide to wait', lambda: c.events(owner, 'storage-wait'), 60)
+    check(c.within(owner, f'mount -n -o remount,ro {c.dir}/data').wait() == 0, 'not remounted')
+    c.stacks[owner].set_working(2)
+    c.wait('the loss to be noticed', lambda: c.events(owner, 'resource-lost'), 60)
+    failed = pathlib.Path(f'{c.dir}/failed-checks').read_text('ascii').split()
+    check(len(failed) == 1, f'the resource was lost only after {len(failed)} failed checks')
+    c.wait_group(owner, 'db', current=[owner])
 
 
 def test_takeover_prerequisites_are_checked(tmp_path):

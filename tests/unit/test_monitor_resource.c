@@ -62,7 +62,8 @@ static const struct resource_type fake_type = {.name = "toy", .has_monitor = tru
 /* Replaces the function in agent/resource/health_checks.c. */
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *)
 {
-	static const struct resource_monitor_ops watcher = {fake_list_checks, fake_run_check};
+	static const struct resource_monitor_ops watcher = {.list_checks = fake_list_checks,
+							    .run_check = fake_run_check};
 
 	return &watcher;
 }
