@@ -147,7 +147,7 @@ check-kernel: $(PROGRAMS) $(LAB_TESTS) ## eBPF programs, watchdogs and DRBD's be
 check-vm: deb rpm ## the packages under systemd; power cuts of virtual machines with shared disks and a replicated volume (root, 7 min)
 	$(needs) check
 	$(call pytest_vm,package failover,not slow)
-check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup, two sites, PostgreSQL, Ansible (root, 35 min)
+check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup, two sites, PostgreSQL, Ansible (root, 35 to 70 min)
 	$(needs) check
 	$(Q)packaging/make-packages $(B)/packages others || [ $$? = 77 ] # the test that needs these packages is then skipped
 	$(call pytest_vm,package failover setup sites postgres ansible) -k "not (lost_site or lost_link or test_change or rolling_reboot)"
