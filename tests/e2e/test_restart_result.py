@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A restart fails if a unit exits right after systemd has reported it as started (G49a)."""
 import json
-import time
+from contextlib import contextmanager
 
 import pytest
 
+from lib import TOP, sh
 from test_guides import place
 from test_service import CLUSTER, Services
 
@@ -14,6 +15,22 @@ GROUP = '''groups = ( { name = "web"; accept_split_brain_risk = true; resources 
   { type = "systemd"; name = "app"; unit = "app.service"; depends = "web-ip"; } ); },'''
 OPERATORS = 'agent = { operate_group = "daemon"; };\n'
 MISSING = 'ExecStart=/usr/bin/python3 /opt/missing.py'
+TOOL = '/usr/libexec/holdfast/holdfast-tool'
+FROZEN_TOOL = f'''#!/bin/sh
+export FROZEN_CLOCK_US=$(systemctl show --value -p ActiveEnterTimestampMonotonic app)
+LD_PRELOAD=/var/frozen_clock.so exec {TOOL}.real "$@"
+'''
+
+
+@contextmanager
+def frozen_unit_age(c, node):
+    """Keeps the unit's age at zero, so that only a listening port or an exit ends the watch."""
+    library = f'{c.dir}/{node}/root/var/frozen_clock.so'
+    sh('gcc', '-shared', '-fPIC', '-o', library, f'{TOP}/tests/e2e/frozen_clock.c')
+    c.write(node, f'{TOOL}.new', FROZEN_TOOL)
+    c.run(node, f'chmod +x {TOOL}.new; ln {TOOL} {TOOL}.real; mv {TOOL}.new {TOOL}')
+    yield
+    c.run(node, f'mv {TOOL}.real {TOOL}')
 
 
 def test_restart_reports_a_unit_that_exits(use_cluster):
@@ -22,10 +39,10 @@ def test_restart_reports_a_unit_that_exits(use_cluster):
     c.create_cluster(CLUSTER.replace('groups = (', GROUP) + OPERATORS)
     place(c, 'web', 'n1')
 
-    began = time.monotonic()
-    c.run('n2', 'holdfast group restart web')
-    c.run('n1', 'ss -Hltn sport = 8080 | grep .')
-    assert time.monotonic() - began < 2, 'the restart has waited for a server that listens'
+    with frozen_unit_age(c, 'n1'):
+        output = c.run('n2', 'holdfast group restart web')
+        c.run('n1', 'ss -Hltn sport = 8080 | grep .')
+    assert 'is online on n1\ngroup web: done' in output, 'a listening port must end the watch'
 
     c.install_unit('ExecStart=sleep infinity')
     c.run('n1', 'holdfast resource restart app')
