@@ -365,6 +365,8 @@ void proc_cgroup_terminate(const char *path, uint64_t grace_us);
  * the descendants are killed.
  */
 void proc_kill_tree(pid_t pid);
+/* Kills the descendants of `pid`. That process keeps running, and may start new ones. */
+void proc_kill_descendants(pid_t pid);
 
 /* ---- forked helper processes ---- */
 

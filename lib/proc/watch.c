@@ -279,6 +279,20 @@ void proc_watch_wait(struct proc_watch *watch)
 	}
 }
 
+void proc_kill_descendants(pid_t pid)
+{
+	char path[64];
+	FILE *children;
+	int child;
+
+	(void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)pid, (int)pid);
+	children = fopen(path, "re");
+	while (children && fscanf(children, "%d", &child) == 1) /* NOLINT(cert-err34-c) */
+		proc_kill_tree(child);
+	if (children)
+		(void)fclose(children);
+}
+
 /*
  * Kills a process and all its descendants. It walks the process tree instead of signalling a
  * process group, because a program may have created sessions of its own. Each process is stopped
@@ -286,18 +300,9 @@ void proc_watch_wait(struct proc_watch *watch)
  */
 void proc_kill_tree(pid_t pid)
 {
-	char path[64];
-	FILE *children;
-	int child;
-
 	if (pid != getpid())
 		(void)kill(pid, SIGSTOP);
-	(void)snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)pid, (int)pid);
-	children = fopen(path, "re");
-	while (children && fscanf(children, "%d", &child) == 1) /* NOLINT(cert-err34-c) */
-		proc_kill_tree(child);
-	if (children)
-		(void)fclose(children);
+	proc_kill_descendants(pid);
 	if (pid != getpid())
 		(void)kill(pid, SIGKILL);
 }

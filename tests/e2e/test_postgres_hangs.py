@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests PostgreSQL servers that run but do not work: suspended processes, full disks and WAL that
-cannot be replayed (docs/design/postgres.md, U37 and U45 to U45b).
+cannot be replayed (docs/design/postgres.md, U37 and U45 to U45c).
 """
 import contextlib
 import ctypes
@@ -67,6 +67,41 @@ def test_suspended_primary_is_restarted(use_cluster):
     c.ask('SELECT 1')
     report(f'the only server answered after {time.monotonic() - since:.1f} s')
     c.check_rows('in the end')
+
+
+@pytest.mark.parametrize('node, cause', [('n1', 'crash'), ('n2', 'crash'), ('n1', 'lost lease')])
+def test_slow_process_does_not_delay_the_exit(use_cluster, node, cause):
+    """U45c: the postmaster would wait for 5 s, and then log that it kills its children."""
+    c = use_cluster(pair())
+    assert c.settle() == 'n1'
+    postmaster = c.postmaster(node)
+    query = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
+    checkpointer = int(c.ask(query, node)[0])
+    suspend(c, node, 'background writer')
+    since = time.monotonic()
+    if cause == 'crash':
+        os.kill(checkpointer, signal.SIGKILL)
+    else:
+        c.block(node)
+    wait_killed(c, node, postmaster)
+    report(f'{cause}: the server had exited after {time.monotonic() - since:.1f} s')
+    assert 'recalcitrant' not in c.log(node)
+    if cause != 'crash':
+        c.block(node, False)
+    c.settle()
+    assert 'processes that delayed the exit' in c.cli(node, 'events').stdout
+    c.check_rows('in the end')
+
+
+def test_ended_sessions_are_not_taken_for_a_crash(use_cluster):
+    c = use_cluster(pair())
+    c.settle()
+    postmasters = [c.postmaster(node) for node in c.PAIR]
+    for node in c.PAIR:
+        sessions = "pg_stat_activity WHERE application_name = 'holdfast'"
+        assert 't' in c.ask(f'SELECT pg_terminate_backend(pid) FROM {sessions}', node)
+    c.wait_written(since=time.monotonic() + 2)
+    assert [c.postmaster(node) for node in c.PAIR] == postmasters
 
 
 def find_sender(c, primary, standby):

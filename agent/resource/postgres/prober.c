@@ -6,6 +6,8 @@
 #include <string.h>
 
 #define REFUSED_US USEC_PER_SEC
+/* From "PostgreSQL Error Codes" in the PostgreSQL manual. */
+#define SQLSTATE_CRASH_SHUTDOWN "57P02"
 
 /*
  * SQL condition that is true if the standby has requested the rest of an incomplete WAL record and
@@ -61,7 +63,7 @@ enum {
 /* These session options override any defaults that the administrator has set for all sessions. */
 static const char options[] =
 	"-c search_path=pg_catalog -c log_statement=none -c log_min_duration_statement=-1 "
-	"-c plan_cache_mode=force_generic_plan -c jit=off "
+	"-c plan_cache_mode=force_generic_plan -c jit=off -c client_min_messages=warning "
 	"-c statement_timeout=0 -c default_transaction_read_only=off "
 	"-c default_transaction_isolation=read\\ committed";
 
@@ -96,8 +98,18 @@ PGconn *prober_connect_for_replication(const struct pg_instance *instance)
 	return connect_locally(instance, true, PQconnectdbParams);
 }
 
+static void on_notice(void *data, const PGresult *notice)
+{
+	const char *code = PQresultErrorField(notice, PG_DIAG_SQLSTATE);
+	struct prober *prober = data;
+
+	prober->crashed |= code && strcmp(code, SQLSTATE_CRASH_SHUTDOWN) == 0;
+}
+
 static void close_connection(struct prober *prober)
 {
+	if (prober->answered)
+		(void)PQisBusy(prober->conn); /* This parses the last notice of a lost session. */
 	PQfinish(prober->conn);
 	prober->conn = NULL;
 	prober->answered = prober->prepared = false;
@@ -135,6 +147,7 @@ void prober_reset(struct prober *prober)
 {
 	close_connection(prober);
 	clear_refusal(prober);
+	prober->crashed = false;
 	prober->last = (struct pg_probe){0};
 	prober->due = HA_TIME_ZERO;
 }
@@ -183,8 +196,10 @@ static bool continue_connecting(struct prober *prober, const struct postgres_dir
 
 	set_poll_events(prober, status == PGRES_POLLING_WRITING ? POLLOUT : POLLIN);
 	prober->connecting = status != PGRES_POLLING_OK;
-	return prober->connecting ? status != PGRES_POLLING_FAILED
-				  : send_probe_query(prober, directive);
+	if (prober->connecting)
+		return status != PGRES_POLLING_FAILED;
+	(void)PQsetNoticeReceiver(prober->conn, on_notice, prober);
+	return send_probe_query(prober, directive);
 }
 
 static bool get_bool_column(const PGresult *result, int column)

@@ -42,6 +42,7 @@ struct prober {
 	struct pollfd wait;    /* the descriptor and events to poll for */
 	/* Why the server keeps rejecting connections although it has started; otherwise "". */
 	char refusal[POSTGRES_TEXT_SIZE];
+	bool crashed; /* The server has ended our session, because another process has crashed. */
 	/* The remaining fields are private. */
 	ha_time refused_since; /* time of the first rejected connection; zero: none */
 	PGconn *conn;

@@ -22,6 +22,8 @@
  * immediate shutdown loses no acknowledged commit.
  */
 #define ESCALATE_US (5 * USEC_PER_SEC)
+/* Time for the postmaster's children to exit after a crash or an immediate shutdown (U45c). */
+#define QUIT_US	    (500 * USEC_PER_MSEC)
 #define BLOCK_BEGIN "# Holdfast writes the next lines\n"
 #define BLOCK_END   "# End of the lines of Holdfast\n"
 /*
@@ -507,6 +509,7 @@ void pg_server_start(struct pg_server *server, const struct pg_instance *instanc
 	append_restore_override(&instance->data, &command);
 	append_limit_overrides(&server->overrides, instance, &command);
 	server->escalate_at = HA_TIME_NEVER;
+	server->kill_children_at = HA_TIME_ZERO;
 	server->signal = 0;
 	proc_watch_start(&server->process,
 			 &(struct proc_program){.name = "postgres",
@@ -527,6 +530,18 @@ void pg_server_stop(struct pg_server *server, bool urgent)
 {
 	if (server->process.pid > 0 && (!server->signal || (urgent && server->signal == SIGINT)))
 		send_shutdown_signal(server, urgent ? SIGQUIT : SIGINT);
+}
+
+/* The postmaster is spared, so that its exit still proves that all its children have exited. */
+bool pg_server_kill_slow_children(struct pg_server *server)
+{
+	if (!server->kill_children_at.us)
+		server->kill_children_at = ha_time_add(clock_boottime(), QUIT_US);
+	if (!ha_time_reached(server->kill_children_at, clock_boottime()))
+		return false;
+	server->kill_children_at = HA_TIME_NEVER;
+	proc_kill_descendants(server->process.pid);
+	return true;
 }
 
 bool pg_server_poll_exit(struct pg_server *server)

@@ -47,6 +47,8 @@ struct pg_server {
 	struct proc_watch process;
 	/* when a stopping server gets a stronger signal; NEVER: not stopping */
 	ha_time escalate_at;
+	/* when the postmaster's children are killed; zero: not scheduled; NEVER: already done */
+	ha_time kill_children_at;
 	int signal; /* the last signal sent */
 	bool own_certificate;
 	/* limits such as max_connections, raised to the primary's values (U55) */
@@ -136,6 +138,11 @@ _must_check_ int pg_server_ensure_certificate(struct pg_server *server,
 void pg_server_start(struct pg_server *server, const struct pg_instance *instance);
 /* Begins a shutdown. If `urgent`, it skips the checkpoint and does not wait for the standby. */
 void pg_server_stop(struct pg_server *server, bool urgent);
+/*
+ * Call this repeatedly while the postmaster waits for its children to quit. Returns true once, when
+ * their time is up and they have been killed (U45c).
+ */
+bool pg_server_kill_slow_children(struct pg_server *server);
 /* Escalates a slow shutdown. Returns true if the server has just exited. */
 bool pg_server_poll_exit(struct pg_server *server);
 /*

@@ -166,6 +166,16 @@ static void on_server_exit(struct supervisor *sup)
 	supervisor_raise(sup, PG_ON_EXIT, errmsg);
 }
 
+static void limit_exit_time(struct supervisor *sup)
+{
+	bool quitting = sup->prober.crashed || sup->server.signal == SIGQUIT;
+
+	if (quitting && is_server_running(sup) && pg_server_kill_slow_children(&sup->server))
+		pg_log_action("killed the processes that delayed the exit of PostgreSQL (PID %d)%s",
+			      (int)sup->server.process.pid,
+			      sup->prober.crashed ? " after a crash" : "");
+}
+
 static void poll_server(struct supervisor *sup)
 {
 	const struct pg_probe *probe = &sup->prober.last;
@@ -175,6 +185,7 @@ static void poll_server(struct supervisor *sup)
 
 	if (pg_server_poll_exit(&sup->server))
 		on_server_exit(sup);
+	limit_exit_time(sup);
 	if (pg_state_is_primary(sup->state) && is_server_running(sup))
 		pg_senders_check(&sup->senders, &sup->server, probe, &sup->directive);
 	if (get_process_state(sup) != PG_PROCESS_RUNNING)
