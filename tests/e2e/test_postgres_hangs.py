@@ -69,6 +69,18 @@ def test_suspended_primary_is_restarted(use_cluster):
     c.check_rows('in the end')
 
 
+@pytest.mark.parametrize('node', ['n1', 'n2'])
+def test_slow_process_does_not_outlive_the_supervisor(use_cluster, node):
+    c = use_cluster(pair())
+    c.settle()
+    writer = suspend(c, node, 'background writer')
+    c.send(node, 'holdfast-pgsup', signal.SIGKILL)
+    wait_killed(c, node, writer)
+    c.settle()
+    assert 'recalcitrant' not in c.log(node)
+    c.check_rows('in the end')
+
+
 @pytest.mark.parametrize('node, cause', [('n1', 'crash'), ('n2', 'crash'), ('n1', 'lost lease')])
 def test_slow_process_does_not_delay_the_exit(use_cluster, node, cause):
     """U45c: the postmaster would wait for 5 s, and then log that it kills its children."""

@@ -22,8 +22,6 @@
  * immediate shutdown loses no acknowledged commit.
  */
 #define ESCALATE_US (5 * USEC_PER_SEC)
-/* Time for the postmaster's children to exit after a crash or an immediate shutdown (U45c). */
-#define QUIT_US	    (500 * USEC_PER_MSEC)
 #define BLOCK_BEGIN "# Holdfast writes the next lines\n"
 #define BLOCK_END   "# End of the lines of Holdfast\n"
 /*
@@ -536,7 +534,7 @@ void pg_server_stop(struct pg_server *server, bool urgent)
 bool pg_server_kill_slow_children(struct pg_server *server)
 {
 	if (!server->kill_children_at.us)
-		server->kill_children_at = ha_time_add(clock_boottime(), QUIT_US);
+		server->kill_children_at = ha_time_add(clock_boottime(), SERVER_QUIT_US);
 	if (!ha_time_reached(server->kill_children_at, clock_boottime()))
 		return false;
 	server->kill_children_at = HA_TIME_NEVER;

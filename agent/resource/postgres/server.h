@@ -18,6 +18,9 @@
  */
 #define SERVER_FALLBACK_FILE "fallback.conf"
 
+/* Time for the postmaster's children to exit after a crash or an immediate shutdown (U45c). */
+#define SERVER_QUIT_US (500 * USEC_PER_MSEC)
+
 /* The configuration of the local instance. The strings are valid for the life of the process. */
 struct pg_instance {
 	const char *name, *node, *user;

@@ -167,6 +167,7 @@ void supervisor_kill_children(struct supervisor *sup)
 	pg_job_cancel(&sup->job);
 	pg_job_cancel(&sup->sync_job);
 	pg_stall_stop(&sup->stall);
+	pg_guard_stop(&sup->guard);
 	pg_maintenance_kill_other_children(&sup->maintenance);
 }
 

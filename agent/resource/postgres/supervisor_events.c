@@ -613,6 +613,8 @@ void supervisor_iterate(struct supervisor *sup)
 		(void)supervisor_write_config(sup);
 	pg_maintenance_update(&sup->maintenance, sup->instance, &sup->directive,
 			      pg_state_is_primary(sup->state));
-	if (is_server_running(sup))
-		pg_stall_start(&sup->stall, sup->instance);
+	if (!is_server_running(sup))
+		return;
+	pg_stall_start(&sup->stall, sup->instance);
+	pg_guard_start(&sup->guard, &sup->server);
 }

@@ -5,6 +5,7 @@
 /* The data and functions that the files supervisor*.c share. */
 
 #include "agent/resource/postgres/fsm.h"
+#include "agent/resource/postgres/guard.h"
 #include "agent/resource/postgres/jobs.h"
 #include "agent/resource/postgres/maintenance.h"
 #include "agent/resource/postgres/senders.h"
@@ -46,6 +47,7 @@ struct supervisor {
 	struct pg_job sync_job;
 	struct pg_maintenance maintenance;
 	struct pg_stall stall;
+	struct proc_watch guard;
 	enum pg_stall_kind found_stall; /* the last result of pg_stall_check() */
 	/* why the server was killed; set until the blocked probe returns, and `stalled_until` */
 	enum pg_stall_kind killed_for;
