@@ -443,7 +443,5 @@ def test_postgres_faults(use_cluster):
 @pytest.mark.parametrize('mode', MODES)
 def test_postgres_soak(use_cluster, mode):
     c = use_cluster(SoakCluster(mode, os.environ.get('SEED') or random.randrange(1 << 30))).set_up()
-    # As docs/postgresql.md advises. On a busy disk, the default alone can exceed WAIT_LIMIT_MS.
-    change_setting(c, 'n1', 'recovery_init_sync_method', 'syncfs')
     rounds = int(os.environ.get('ROUNDS') or 300) // len(MODES)
     soak(c, c.random.choices(STEPS, k=rounds), early_repair_share=0.2, wait_limit_ms=WAIT_LIMIT_MS)
