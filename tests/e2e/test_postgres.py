@@ -376,7 +376,7 @@ def test_postgres_recovers_from_interference(use_cluster):
     for node in c.names:
         c.boot(node)
     if not same:
-        c.wait_status_reason('n1', 'it is unknown which replica is the newest')
+        c.wait_status_reason('n1', 'it is unknown which replica has all commits')
         c.wait(
             'both replicas to report their state',
             lambda: all(r['state'] != 'unknown' for r in c.database('n1')['replicas']),

@@ -552,7 +552,8 @@ def test_postgres_heavy_checkpoints(use_cluster):
     c = use_cluster(BlockDeviceDatabases()).set_up()
     create_with(c, 'shared_buffers = 256MB', 'max_wal_size = 256MB')
     c.ask('CREATE TABLE heavy (i int, filler char(700)) WITH (fillfactor = 10)')
-    c.ask("INSERT INTO heavy SELECT i, '' FROM generate_series(1, 12000) i")
+    fill = "INSERT INTO heavy SELECT i, '' FROM generate_series(1, 12000) i"
+    ledger.run_query(c.ns('c'), VIP, fill)
     postmaster, rounds = c.postmaster('n1'), 0
     end = time.monotonic() + int(os.environ.get('CHECKPOINT_SECONDS', '10'))
     while time.monotonic() < end:
