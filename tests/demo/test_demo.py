@@ -181,8 +181,9 @@ def check_stop(visitor, interrupt=False):
         os.killpg(visitor.process.pid, signal.SIGINT)
     else:
         print(file=visitor.process.stdin, flush=True)
-    assert visitor.process.wait(TIMEOUT) == (130 if interrupt else 0)
-    assert visitor.process.stdout.read() == ''
+    status = visitor.process.wait(TIMEOUT)
+    output = visitor.process.stdout.read()
+    assert (status, output) == (130 if interrupt else 0, ''), output
     assert not os.path.exists(visitor.directory)
     wait(
         'all processes to end',

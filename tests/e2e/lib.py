@@ -1087,7 +1087,7 @@ groups = {self.groups or self.default_groups()};
         with open('/proc/mounts', encoding='utf-8') as f:
             out += [line for line in f if self.dir in line]
         return out + [
-            f'process {pid}'
+            f'process {pid}: ' + os.fsdecode(cmdline).replace('\0', ' ')
             for pid, cmdline in read_all_processes('cmdline')
             if self.dir.encode() in cmdline
         ]
@@ -1138,8 +1138,10 @@ groups = {self.groups or self.default_groups()};
         try:
             self.kill_all_processes()
             self.in_each_namespace('del')
-            if left := self.leftovers():
-                self.wait(f'nothing to be left: {left}', lambda: not self.leftovers())
+            try:
+                self.wait('nothing to be left', lambda: not self.leftovers())
+            except Failure as error:
+                raise Failure(f'{error}: {self.leftovers()}') from None
         except Exception:
             check_safety(self.find_safety_violations())
             raise
