@@ -291,6 +291,7 @@ struct proc_users {
 		PROC_USERS_OF_FILES, /* Processes with open files on the device's file system. */
 		/*
 		 * Processes that have the device mounted in another namespace, such as containers.
+		 * There are none while the caller's own namespace has it mounted.
 		 */
 		PROC_USERS_OF_MOUNTS,
 		PROC_USERS_OF_DEVICE, /* Processes that have the device itself open. */

@@ -100,6 +100,11 @@ static int create_mount_point(const char *path)
 	return 0;
 }
 
+static bool is_on_other_mount(const struct statx *st, int id)
+{
+	return st->stx_mask & STATX_MNT_ID && st->stx_mnt_id != (uint64_t)id;
+}
+
 /* Returns whether the mount with this ID at `path` is covered by another mount. */
 static bool is_mount_point_hidden(const char *path, int id)
 {
@@ -107,7 +112,7 @@ static bool is_mount_point_hidden(const char *path, int id)
 
 	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_MNT_ID, &st) < 0)
 		return errno == ENOENT || errno == ENOTDIR;
-	return st.stx_mask & STATX_MNT_ID && st.stx_mnt_id != (uint64_t)id;
+	return is_on_other_mount(&st, id);
 }
 
 /*
@@ -881,7 +886,7 @@ static const char *find_path_to_mount(const struct mount_op *op, struct libmnt_f
 
 /*
  * Unmounts `fs`, and terminates the processes that use it. Losing those processes does less harm
- * than exceeding the stop timeout. Returns true once the file system is unmounted.
+ * than exceeding the stop timeout. Returns true once its path no longer leads to the mount.
  */
 static bool unmount_killing_users(struct mount_op *op, struct libmnt_fs *fs)
 {
@@ -896,14 +901,18 @@ static bool unmount_killing_users(struct mount_op *op, struct libmnt_fs *fs)
 		if (errno == EINVAL || errno == ENOENT)
 			break; /* another process has unmounted the file system */
 		if (errno == EBUSY && statx(AT_FDCWD, target, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT,
-					    STATX_TYPE, &st) == 0) {
+					    STATX_MNT_ID, &st) == 0) {
+			dev_t device = makedev(st.stx_dev_major, st.stx_dev_minor);
+
 			/*
-			 * Another process has just unmounted the file system. The path now leads to
-			 * the directory underneath, whose users must not be killed.
+			 * If another process has just removed or covered the mount, the path leads
+			 * to another file system, whose users must not be killed. The device is
+			 * compared as well, because the kernel reuses mount IDs.
 			 */
-			if (st.stx_attributes_mask & ~st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+			if (is_on_other_mount(&st, mnt_fs_get_id(fs)) ||
+			    (users.device && users.device != device))
 				break;
-			users.device = makedev(st.stx_dev_major, st.stx_dev_minor);
+			users.device = device;
 		} else if (errno == EIO && is_mount_of_our_device(op, fs)) {
 			/*
 			 * The file system has shut down, so statx() fails; see
@@ -920,35 +929,6 @@ static bool unmount_killing_users(struct mount_op *op, struct libmnt_fs *fs)
 			return false;
 		}
 	}
-	report_killed_users(op, &users);
-	return true;
-}
-
-/*
- * Terminates the processes that keep the device busy after the unmount: containers that have it
- * mounted in their own namespaces, and processes with open files after a lazy unmount. This is done
- * only if Holdfast has mounted the device. Returns false if the device stays busy.
- */
-static bool kill_remaining_device_users(struct mount_op *op)
-{
-	struct proc_users users = {.urgent = op->urgent, .kind = PROC_USERS_OF_MOUNTS};
-	struct proc_users lazy = {.urgent = op->urgent, .kind = PROC_USERS_OF_FILES};
-	bool has_mounts = op->mounted_by_us, has_files = has_mounts;
-	struct stat st;
-
-	if (!op->device || stat(op->device, &st) < 0)
-		return true;
-	users.device = lazy.device = st.st_rdev;
-	while (try_exclusive_open_and_flush(op->device) == -EBUSY) {
-		has_mounts = has_mounts && proc_evict_device_users(&users);
-		has_files = has_files && proc_evict_device_users(&lazy);
-		if (!has_mounts && !has_files) {
-			set_errmsg(op, "%.40s is still in use by %s", op->device,
-				   op->mounted_by_us ? "the kernel" : "others");
-			return false;
-		}
-	}
-	report_killed_users(op, &lazy);
 	report_killed_users(op, &users);
 	return true;
 }
@@ -1006,6 +986,38 @@ static bool unmount_all_of_device(struct mount_op *op)
 		if (!unmount_killing_users(op, fs) || !reload_mount_table(op))
 			return false;
 	}
+	return true;
+}
+
+/*
+ * Terminates the processes that keep the device busy after the unmount: containers that have it
+ * mounted in their own namespaces, and processes with open files after a lazy unmount. This is done
+ * only if Holdfast has mounted the device. Returns false if the device stays busy.
+ */
+static bool kill_remaining_device_users(struct mount_op *op)
+{
+	struct proc_users users = {.urgent = op->urgent, .kind = PROC_USERS_OF_MOUNTS};
+	struct proc_users lazy = {.urgent = op->urgent, .kind = PROC_USERS_OF_FILES};
+	bool has_mounts = op->mounted_by_us, has_files = has_mounts;
+	struct stat st;
+
+	if (!op->device || stat(op->device, &st) < 0)
+		return true;
+	users.device = lazy.device = st.st_rdev;
+	while (try_exclusive_open_and_flush(op->device) == -EBUSY) {
+		has_mounts = has_mounts && proc_evict_device_users(&users);
+		has_files = has_files && proc_evict_device_users(&lazy);
+		if (!has_mounts && !has_files) {
+			set_errmsg(op, "%.40s is still in use by %s", op->device,
+				   op->mounted_by_us ? "the kernel" : "others");
+			return false;
+		}
+		/* An administrator or an automounter may have mounted the device again. */
+		if (!reload_mount_table(op) || !unmount_all_of_device(op))
+			return false;
+	}
+	report_killed_users(op, &lazy);
+	report_killed_users(op, &users);
 	return true;
 }
 

@@ -151,13 +151,19 @@ static bool namespace_has_mount(pid_t tid, dev_t device)
 	return status == 0;
 }
 
+/*
+ * Returns whether the thread's namespace has a mount that the caller cannot remove. A mount in our
+ * own namespace does not count, because every process of the host sees it or a propagated copy of
+ * it (E13). Our table is read last, so that it includes a mount that has only just been made.
+ */
 static bool thread_has_mount(pid_t tid, dev_t device)
 {
 	char path[PATH_SIZE];
 
-	return table_has_mount(AT_FDCWD, format_proc_path(tid, "mountinfo", path), device) ||
-	       (get_mount_namespace(tid) != get_mount_namespace(getpid()) &&
-		namespace_has_mount(tid, device));
+	return get_mount_namespace(tid) != get_mount_namespace(getpid()) &&
+	       (table_has_mount(AT_FDCWD, format_proc_path(tid, "mountinfo", path), device) ||
+		namespace_has_mount(tid, device)) &&
+	       !table_has_mount(AT_FDCWD, MOUNTINFO_SELF, device);
 }
 
 static bool thread_has_file(pid_t tid, const struct proc_users *users)

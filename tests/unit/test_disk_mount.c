@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -204,6 +205,16 @@ static pid_t start_holder(const struct fixture *f, enum hideout hideout)
 	return pid;
 }
 
+/* Ends the child, and checks that nothing else has ended it before. */
+static void check_survived(pid_t child)
+{
+	int status;
+
+	assert_int_equal(kill(child, SIGUSR1), 0);
+	assert_int_equal(waitpid(child, &status, 0), child);
+	assert_int_equal(WTERMSIG(status), SIGUSR1);
+}
+
 /* /proc/PID shows neither the mounts outside a chroot, nor what only another thread holds. */
 static void check_holder_is_killed(struct fixture *f, enum hideout hideout)
 {
@@ -218,9 +229,7 @@ static void check_holder_is_killed(struct fixture *f, enum hideout hideout)
 	assert_non_null(strstr(f->errmsg, name));
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_int_equal(WTERMSIG(status), SIGTERM);
-	assert_int_equal(kill(bystander, SIGUSR1), 0);
-	assert_int_equal(waitpid(bystander, &status, 0), bystander);
-	assert_int_equal(WTERMSIG(status), SIGUSR1);
+	check_survived(bystander);
 }
 
 TEST(stop_kills_holder_in_chroot, setup, teardown)
@@ -260,6 +269,84 @@ TEST(users_of_bind_mount_are_spared, setup, teardown)
 	assert_string_equal(f->errmsg, "");
 	snprintf(script, sizeof script, "kill %s %s && umount -l other", pid[0], pid[1]);
 	must_run(f, script);
+}
+
+/* Starts a process that keeps the file system busy until it has run `act` during a stop. */
+static pid_t run_during_stop(const struct fixture *f, long (*act)(const struct fixture *f))
+{
+	int fd = open(f->mount_point, O_RDONLY | O_CLOEXEC), number;
+	sigset_t term, before;
+	pid_t pid;
+
+	assert_true(fd >= 0);
+	sigemptyset(&term);
+	sigaddset(&term, SIGTERM);
+	sigprocmask(SIG_BLOCK, &term, &before);
+	pid = fork();
+	if (pid == 0) {
+		alarm(60);
+		if (sigwait(&term, &number) == 0 && act(f) == 0 && close(fd) == 0)
+			pause();
+		_exit(1);
+	}
+	sigprocmask(SIG_SETMASK, &before, NULL);
+	close(fd);
+	return pid;
+}
+
+static long mount_again(const struct fixture *f)
+{
+	return mount(f->device, f->mount_point, "ext4", 0, NULL);
+}
+
+/*
+ * Every process of the host sees a new mount, and so does every service with a namespace of its
+ * own. They must not be taken for containers that hold the device.
+ */
+TEST(mount_during_stop_is_removed_without_killing_bystanders, setup, teardown)
+{
+	struct fixture *f = *state;
+	char service[16], script[80];
+	pid_t administrator;
+
+	must_run(f, "mount --bind . . && mount --make-shared $PWD");
+	start_user_process(f, "exec unshare -m --propagation slave sleep 60 >&- 2>&-", service);
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	administrator = run_during_stop(f, mount_again);
+	must_run(f, "umount -l $M");
+	enum mount_result result = stop_mount(f);
+
+	check_survived(administrator);
+	snprintf(script, sizeof script, "grep -q sleep /proc/%s/cmdline && kill %s", service,
+		 service);
+	must_run(f, script);
+	assert_int_equal(result, MOUNT_DONE);
+	must_run(f, "! grep -q $M /proc/mounts && umount -l $PWD");
+}
+
+/* The open descriptor makes the bind mount busy from the moment that it appears. */
+static long cover_with_bind_mount(const struct fixture *f)
+{
+	long tree =
+		chdir(f->directory) ?: syscall(SYS_open_tree, AT_FDCWD, "other", OPEN_TREE_CLONE);
+
+	return syscall(SYS_move_mount, tree, "", AT_FDCWD, f->mount_point, MOVE_MOUNT_F_EMPTY_PATH);
+}
+
+/* The other file system could be the root file system, which every process uses. */
+TEST(users_of_bind_mount_made_during_stop_are_spared, setup, teardown)
+{
+	struct fixture *f = *state;
+	pid_t administrator;
+
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "mkdir other && mount -t tmpfs other other");
+	administrator = run_during_stop(f, cover_with_bind_mount);
+	enum mount_result result = stop_mount(f);
+
+	check_survived(administrator);
+	assert_int_equal(result, MOUNT_DONE);
+	must_run(f, "! grep -q $M /proc/mounts && umount other");
 }
 
 /*
