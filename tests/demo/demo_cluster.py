@@ -87,15 +87,6 @@ monitors = ( {{ name = "web-check"; type = "http"; url = "{self.url}"; target = 
             return connection.getresponse().read().decode().strip()
         return None
 
-    def kill_server(self, node):
-        """Kills the node's HTTP server through its pid file, because the server is no longer a
-        descendant of holdfastd.
-        """
-        with contextlib.suppress(OSError, ValueError):
-            with open(f'{self.dir}/{node}/run/service.pid', encoding='ascii') as file:
-                os.unlink(file.name)
-                os.kill(int(file.read()), signal.SIGKILL)
-
     def is_powered(self, node):
         return node in self.agents and self.agents[node].poll() is None
 
@@ -127,6 +118,15 @@ class NamespaceCluster(DemoCluster):
             )
         self.wait_monitor(owner, 'web-check', 'Normal', owner)
         return owner
+
+    def kill_server(self, node):
+        """Kills the node's HTTP server through its pid file, because the server is no longer a
+        descendant of holdfastd.
+        """
+        with contextlib.suppress(OSError, ValueError):
+            with open(f'{self.dir}/{node}/run/service.pid', encoding='ascii') as file:
+                os.unlink(file.name)
+                os.kill(int(file.read()), signal.SIGKILL)
 
     def power_off(self, node):
         super().power_off(node)
@@ -177,6 +177,22 @@ class LoopbackCluster(DemoCluster):
     def run_client(self, *command):
         return lib.sh(*command, check=False)
 
+    def spawn_on_host(self, args, log, stdin='/dev/null'):
+        return super().spawn_on_host([f'{HERE}/subreaper', *args], log, stdin)
+
+    def kill_descendants(self, subreaper):
+        """Repeats the search until the subreaper exits, because a process may fork meanwhile."""
+
+        def ended():
+            if subreaper.poll() is not None:
+                return True
+            for pid in lib.process_tree(subreaper.pid)[1:]:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+            return False
+
+        self.wait(f'the processes of {subreaper.args[1:]} to end', ended)
+
     def start(self, node, programs=None):
         self.agents[node] = self.spawn_on_host(
             [f'{lib.BIN}/holdfastd', '--config', f'{self.dir}/{node}/conf', '--node', node],
@@ -198,10 +214,7 @@ class LoopbackCluster(DemoCluster):
         return self.wait('the service to reply', self.serving)[0]
 
     def power_off(self, node):
-        if self.is_powered(node):
-            self.signal(node, signal.SIGKILL)
-            self.agents[node].wait()
-        self.kill_server(node)
+        self.kill_descendants(self.agents[node])
 
     def boot(self, node):
         shutil.rmtree(f'{self.dir}/{node}/run')
@@ -218,10 +231,7 @@ class LoopbackCluster(DemoCluster):
         return successor, outage * 1000, len(nodes | set(self.serving())) > 1
 
     def close(self):
-        for node in self.names:
-            self.power_off(node)
         for process in self.processes:
-            process.kill()
-            process.wait()
+            self.kill_descendants(process)
         self.remove_cgroups()
         atexit.unregister(self.close)

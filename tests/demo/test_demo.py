@@ -232,3 +232,10 @@ def test_interrupt_after_breaking_the_connected_node():
         visitor.run(f'democtl break {node}')
         assert 'nodes 2 of 3' in visitor.attempt('holdfast status')[1]
         check_stop(visitor, interrupt=True)
+
+
+def test_server_without_pid_file_does_not_outlive_its_node():
+    """A node can lose power after its server has forked, but before the pid file is written."""
+    with visit('loopback', ['--loopback']) as visitor:
+        os.unlink(f'{visitor.directory}/cluster/{visitor.serving_node()}/run/service.pid')
+        check_stop(visitor)

@@ -153,6 +153,20 @@ def read_all_processes(name):
             yield int(pid), f.read(65536)
 
 
+def process_tree(root):
+    """Returns the pid `root`, followed by the pids of all its descendants."""
+    children = {}
+    for pid, stat in read_all_processes('stat'):
+        with contextlib.suppress(IndexError):
+            children.setdefault(int(stat.rpartition(b')')[2].split(None, 2)[1]), []).append(pid)
+    todo, out = [root], []
+    while todo:
+        pid = todo.pop()
+        out.append(pid)
+        todo += children.get(pid, [])
+    return out
+
+
 def report(figures):
     """Prints a test's measurements. `pytest -rP` shows them."""
     print(figures)
@@ -631,16 +645,7 @@ groups = {self.groups or self.default_groups()};
     # ---- Fault injection ----
     def tree(self, node):
         """Returns the pids of the daemon and all its descendants."""
-        children = {}
-        for pid, stat in read_all_processes('stat'):
-            with contextlib.suppress(IndexError):
-                children.setdefault(int(stat.rpartition(b')')[2].split(None, 2)[1]), []).append(pid)
-        todo, out = [self.agents[node].pid], []
-        while todo:
-            pid = todo.pop()
-            out.append(pid)
-            todo += children.get(pid, [])
-        return out
+        return process_tree(self.agents[node].pid)
 
     def daemon_pid(self, node):
         """Waits until start() has set up the node's mount namespace, and returns the pid of
@@ -657,6 +662,8 @@ groups = {self.groups or self.default_groups()};
         return pid
 
     def signal(self, node, sig, tree=True):
+        if self.agents[node].returncode is not None:
+            return  # the pid may now belong to a process of another test
         for pid in self.tree(node) if tree else [self.agents[node].pid]:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, sig)
