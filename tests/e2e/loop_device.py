@@ -21,21 +21,25 @@ LOOP_CTL_ADD, LOOP_CTL_REMOVE = 0x4C80, 0x4C81
 NUMBERS = range(20000, 60000)
 
 
-def loop_control(request, number):
+@contextlib.contextmanager
+def loop_control(lock):
+    """The lock keeps another session from deleting a device that is about to be attached."""
     with open('/dev/loop-control', 'rb') as file:
-        fcntl.ioctl(file, request, number)
+        fcntl.flock(file, lock)
+        yield file
 
 
 def attach(path, *options):
     """Attaches the file `path` to a new loop device and returns the device's name. `options` are
     passed to losetup.
     """
-    while True:
-        number = random.SystemRandom().choice(NUMBERS)
-        with contextlib.suppress(FileExistsError):
-            loop_control(LOOP_CTL_ADD, number)
-            break
-    subprocess.run(['losetup', *options, f'/dev/loop{number}', path], check=True)
+    with loop_control(fcntl.LOCK_SH) as control:
+        while True:
+            number = random.SystemRandom().choice(NUMBERS)
+            with contextlib.suppress(FileExistsError):
+                fcntl.ioctl(control, LOOP_CTL_ADD, number)
+                break
+        subprocess.run(['losetup', *options, f'/dev/loop{number}', path], check=True)
     return f'/dev/loop{number}'
 
 
@@ -54,8 +58,9 @@ def remove_unused():
     for path in glob.glob('/sys/block/loop*'):
         number = int(os.path.basename(path).removeprefix('loop'))
         if number in NUMBERS:
-            with contextlib.suppress(OSError):  # the kernel does not remove a device that is in use
-                loop_control(LOOP_CTL_REMOVE, number)
+            # The kernel does not remove a device that is in use.
+            with contextlib.suppress(OSError), loop_control(fcntl.LOCK_EX) as control:
+                fcntl.ioctl(control, LOOP_CTL_REMOVE, number)
 
 
 if __name__ == '__main__':
