@@ -153,10 +153,10 @@ $(B)/obj/agent/core_layout.o: $(B)/obj/agent/core_layout.c agent/daemon/btf_migr
 	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libagent-daemon.a: $(B)/obj/agent/core_layout.o
 
-# The ABI hash of the messages between holdfastd and its worker process (agent/worker/worker.h).
-$(B)/obj/agent/work_form.c: lib/proc/helper.h agent/monitor/worker.h agent/daemon/worker_client.h $(addprefix include/,proc.h ipc/monitor.h event.h cluster.h)
-	$(call say,GEN,$@)mkdir -p $(@D); printf '#include "agent/worker/worker.h"\nchar work_form[] = "$(VERSION)-%s";\n' $$(cat $^ | cksum | cut -d' ' -f1) >$@
-$(B)/obj/agent/work_form.o: $(B)/obj/agent/work_form.c agent/worker/worker.h | libraries
+# The ABI hash of the messages between holdfastd and its worker process (include/ipc/worker.h).
+$(B)/obj/agent/work_form.c: lib/proc/helper.h $(addprefix include/,proc.h ipc/monitor.h ipc/worker.h event.h cluster.h)
+	$(call say,GEN,$@)mkdir -p $(@D); printf '#include "include/ipc/worker.h"\nchar work_form[] = "$(VERSION)-%s";\n' $$(cat $^ | cksum | cut -d' ' -f1) >$@
+$(B)/obj/agent/work_form.o: $(B)/obj/agent/work_form.c include/ipc/worker.h | libraries
 	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libagent-daemon.a: $(B)/obj/agent/work_form.o
 

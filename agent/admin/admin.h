@@ -2,29 +2,10 @@
 #ifndef HF_AGENT_ADMIN_ADMIN_H
 #define HF_AGENT_ADMIN_ADMIN_H
 
-/*
- * One-shot tasks that a running daemon does not need are in a separate program, which a holdfastd
- * process executes (docs/decisions/024-once.md):
- *
- *   holdfast-once --hand-over ABI_HASH CONFIG_FILE
- *   holdfast-once --reset-state ABI_HASH CONFIG_FILE <epoch> <incarnation> <lease>
- *   holdfast-once --script ...        see agent/api/script.h
- *   holdfast-once --fence ... test    see include/fence.h
- *   holdfast-once --check NAME        reads a text, prints config_report_to_lines()
- *   holdfast-once --check-restart CONFIG_FILE RUN_DIRECTORY
- *
- * ABI_HASH is hot_restart_abi_hash() of the calling holdfastd, on whose behalf the program decides
- * whether a hot restart is possible. After an upgrade, the old daemon may run a newer
- * holdfast-once, so the arguments of the other options must never change.
- */
+/* The tasks of holdfast-once. include/ipc/admin.h describes its command line. */
 
 #include "include/config.h"
-
-#include <inttypes.h>
-
-#define ADMIN_PROGRAM	"holdfast-once"
-#define ABI_HASH_FORMAT "%016" PRIx64
-#define ABI_HASH_SIZE	17
+#include "include/ipc/admin.h"
 
 /*
  * Replaces the running daemon with this build by a hot restart, while the groups keep running.
@@ -41,5 +22,8 @@ bool successor_can_start(const struct config *config, const char *path,
 			 const struct daemon_identity *running);
 /* Implements --check-restart: prints the problem, and returns the exit code. */
 int successor_print_problem(const char *path, const char *run_directory);
+
+/* Implements --script; argv[0] is "--script". Returns an enum script_error, and only on failure. */
+int script_main(int argc, char **argv);
 
 #endif

@@ -6,7 +6,7 @@
  */
 #include "agent/admin/admin.h"
 #include "agent/daemon/hot_restart.h"
-#include "agent/worker/worker.h"
+#include "include/ipc/worker.h"
 
 #include "lib/util/clock.h"
 #include "lib/util/log.h"

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Entry point of holdfast-once (see agent/admin/admin.h). It implements commands such as `holdfastd
+ * Entry point of holdfast-once (see include/ipc/admin.h). It implements commands such as `holdfastd
  * --hand-over`, so it logs under the name "holdfastd".
  */
-#include "agent/api/script.h"
 #include "agent/daemon/load_files.h"
 #include "agent/admin/admin.h"
 #include "agent/daemon/hot_restart.h"

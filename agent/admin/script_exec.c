@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* holdfastd --script: checks that a script is safe to run as root, and executes it. */
-#include "agent/api/script.h"
+#include "agent/admin/admin.h"
 
 #include "lib/util/log.h"
 #include "lib/util/secret.h"

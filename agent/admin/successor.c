@@ -3,7 +3,7 @@
 #include "agent/admin/admin.h"
 #include "agent/daemon/hot_restart.h"
 #include "agent/daemon/load_files.h"
-#include "agent/daemon/worker_client.h"
+#include "include/ipc/worker.h"
 #include "agent/node/node_name.h"
 #include "agent/node/path_perms.h"
 #include "include/store.h"

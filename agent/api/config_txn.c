@@ -11,6 +11,7 @@
 #include "agent/api/internal.h"
 
 #include "agent/api/config_restart.h"
+#include "agent/daemon/load_files.h"
 #include "agent/daemon/worker_client.h"
 #include "include/config_key.h"
 #include "include/config_values.h"

@@ -32,7 +32,7 @@ enum config_txn_state { CONFIG_TXN_NONE, CONFIG_TXN_SAVING, CONFIG_TXN_READY };
 
 /*
  * Callback that receives the result of saving a configuration. `found` is the output of the
- * worker's "keep" job (agent/daemon/worker_client.h): the problems that it found, or the error.
+ * worker's "keep" job (include/ipc/worker.h): the problems that it found, or the error.
  */
 typedef void (*config_txn_done_fn)(void *userdata, bool ok, const char *found);
 
@@ -118,7 +118,7 @@ void config_txn_start(struct config_txn *txn);
 
 /*
  * Makes `text` the pending configuration and starts saving it. The text must have passed the
- * worker's "check" job (agent/daemon/worker_client.h). It replaces a pending configuration on which
+ * worker's "check" job (include/ipc/worker.h). It replaces a pending configuration on which
  * the cluster has not agreed.
  *
  * Returns 0 and calls `on_saved` later. Returns -EINVAL with the reasons in `report`, -EBUSY if

@@ -6,6 +6,7 @@
 
 #include "include/core.h"
 #include "include/varlink.h"
+#include "include/ipc/admin.h"
 #include "include/ipc/manager.h"
 #include "include/site_pairs.h"
 
@@ -155,8 +156,7 @@ struct step {
 
 /* ---- agent/api/script.c ---- */
 
-#define SCRIPTS_MAX	4 /* maximum number of scripts that run at the same time */
-#define SCRIPT_NAME_MAX 64
+#define SCRIPTS_MAX 4 /* maximum number of scripts that run at the same time */
 
 struct script {
 	uint32_t job; /* 0: the slot is free */

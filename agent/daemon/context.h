@@ -41,7 +41,7 @@ struct daemon_context {
 	struct core *core;	 /* for queries; NULL until the core exists */
 	sd_event *event;
 	struct proc_jobs *jobs;	  /* runs external programs */
-	struct proc_jobs *worker; /* runs jobs in holdfast-work (agent/worker/worker.h) */
+	struct proc_jobs *worker; /* runs jobs in holdfast-work (include/ipc/worker.h) */
 
 	/*
 	 * Stores an event. The journal, clients and peers receive it at the end of the loop

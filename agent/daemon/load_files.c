@@ -2,14 +2,16 @@
 /* Loads the daemon's configuration and key files. */
 #include "agent/daemon/load_files.h"
 
-#include "agent/daemon/worker_client.h"
 #include "agent/daemon/hot_restart.h"
 #include "include/config_values.h"
 #include "include/config_key.h"
+#include "include/ipc/admin.h"
+#include "include/ipc/worker.h"
 #include "include/proc.h"
 #include "include/resource.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
+#include "lib/util/program.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +19,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sysexits.h>
 
+#define CHECK_TIMEOUT_US   (30 * USEC_PER_SEC)
 #define COMPARE_TIMEOUT_US (5 * USEC_PER_SEC)
 /* the copy of the configuration in force, in the run directory (G38) */
 #define ACTIVE_CONFIG "active.conf"
@@ -59,6 +63,34 @@ static int compare_with_saved_config(int, char **argv)
 
 	(void)config_free(config);
 	return same ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+int worker_check_config_sync(const char *name, const char *text, struct config_report *report)
+{
+	char path[PATH_MAX], lines[2 * sizeof *report] = "";
+	_cleanup_close_ int input = file_create_memfd("holdfast-config", text, strlen(text));
+	const struct proc_program program = {
+		.argv = (char *[]){path, (char[]){"--check"}, (char *)(uintptr_t)name, NULL},
+		.input = input,
+		.timeout_us = CHECK_TIMEOUT_US,
+		.dies_with_parent = true};
+	struct proc_output output = {
+		.inherit_stderr = true, .data = lines, .size = sizeof lines - 1};
+	struct proc_watch check;
+	int r = input < 0 ? input : program_find_executable(ADMIN_PROGRAM, path);
+
+	if (r >= 0) {
+		proc_watch_start(&check, &program, &output);
+		proc_watch_wait(&check);
+		if (proc_succeeded(&check.result))
+			return 0;
+		config_report_add_lines(report, lines);
+		if (check.result.outcome == PROC_EXITED && check.result.code == EX_CONFIG)
+			return -EINVAL;
+	}
+	log_err("cannot run " ADMIN_PROGRAM " to check %s: %s. Reinstall Holdfast", name,
+		r < 0 ? strerror(-r) : check.result.text);
+	return -ENOEXEC;
 }
 
 int agent_check_config(const char *path, const char *text, struct config_report *report)

@@ -28,6 +28,14 @@ enum agent_exit {
 int agent_exit_code(int error);
 
 /*
+ * Validates a configuration text by running holdfast-once and waiting for it. This replaces the
+ * worker's "check" job during start-up, when there is no worker yet. `name` identifies the text in
+ * messages. Returns 0, -EINVAL if `report` has errors, or -ENOEXEC if the text could not be
+ * checked, which is logged.
+ */
+_must_check_ int worker_check_config_sync(const char *name, const char *text,
+					  struct config_report *report);
+/*
  * Validates a configuration like worker_check_config_sync(). If a killed daemon was running with
  * the same text, the text is known to be valid, and holdfast-once is not run. A missing or hung
  * holdfast-once thus cannot delay a hot restart and cause a failover.

@@ -6,7 +6,7 @@
 #include "agent/fence/power.h"
 #include "agent/node/realtime.h"
 #include "agent/api/script.h"
-#include "agent/admin/admin.h"
+#include "include/ipc/admin.h"
 #include "agent/daemon/hot_restart.h"
 #include "agent/fence/watchdog.h"
 
@@ -211,7 +211,7 @@ static int run_daemon(const struct arguments *a)
 	return code == AGENT_EXIT_REEXEC ? reexec_daemon(a->argv) : code;
 }
 
-/* Executes holdfast-once (agent/admin/admin.h). Returns only on failure. */
+/* Executes holdfast-once (include/ipc/admin.h). Returns only on failure. */
 static void exec_admin_tool(char **argv)
 {
 	char path[PATH_MAX];

@@ -17,7 +17,7 @@
 #include "agent/node/bpf.h"
 #include "agent/daemon/hot_restart.h"
 #include "agent/daemon/recovery_hook.h"
-#include "agent/worker/worker.h"
+#include "include/ipc/worker.h"
 #include "agent/fence/watchdog.h"
 #include "agent/node/realtime.h"
 

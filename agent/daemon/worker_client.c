@@ -3,23 +3,17 @@
 #include "agent/daemon/worker_client.h"
 
 #include "agent/daemon/context.h"
-#include "agent/admin/admin.h"
-#include "include/config_values.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
-#include "lib/util/parse.h"
-#include "lib/util/program.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sysexits.h>
 
-#define JOBS_MAX	 8 /* maximum number of jobs per queue */
-#define REPLY_MAX	 (1024 * 1024 + 4096)
-#define CHECK_TIMEOUT_US (30 * USEC_PER_SEC)
+#define JOBS_MAX  8 /* maximum number of jobs per queue */
+#define REPLY_MAX (1024 * 1024 + 4096)
 
 struct queued_job {
 	char *args[WORKER_ARGS_MAX + 1];
@@ -194,96 +188,4 @@ static void on_worker_job_exit(uint32_t job, const struct proc_result *end, void
 		files->ctx->run_iteration(files->ctx);
 		return;
 	}
-}
-
-/* ---- start-up ---- */
-
-int worker_check_config_sync(const char *name, const char *text, struct config_report *report)
-{
-	char path[PATH_MAX], lines[2 * sizeof *report] = "";
-	_cleanup_close_ int input = file_create_memfd("holdfast-config", text, strlen(text));
-	const struct proc_program program = {
-		.argv = (char *[]){path, (char[]){"--check"}, (char *)(uintptr_t)name, NULL},
-		.input = input,
-		.timeout_us = CHECK_TIMEOUT_US,
-		.dies_with_parent = true};
-	struct proc_output output = {
-		.inherit_stderr = true, .data = lines, .size = sizeof lines - 1};
-	struct proc_watch check;
-	int r = input < 0 ? input : program_find_executable(ADMIN_PROGRAM, path);
-
-	if (r >= 0) {
-		proc_watch_start(&check, &program, &output);
-		proc_watch_wait(&check);
-		if (proc_succeeded(&check.result))
-			return 0;
-		config_report_add_lines(report, lines);
-		if (check.result.outcome == PROC_EXITED && check.result.code == EX_CONFIG)
-			return -EINVAL;
-	}
-	log_err("cannot run " ADMIN_PROGRAM " to check %s: %s. Reinstall Holdfast", name,
-		r < 0 ? strerror(-r) : check.result.text);
-	return -ENOEXEC;
-}
-
-/* ---- config.applied ---- */
-
-int worker_parse_config_hash(const char *text, uint64_t *ret)
-{
-	uint64_t hash = 0;
-
-	if (strlen(text) != 16 || text[strspn(text, "0123456789abcdef")] != '\0')
-		return -EINVAL;
-	for (; *text; text++)
-		hash = hash << 4 | (uint64_t)(*text <= '9' ? *text - '0' : *text - 'a' + 10);
-	*ret = hash;
-	return 0;
-}
-
-/* Parses the next line, which must be `key` followed by a value, and advances *text. */
-static int parse_key_value_line(const char **text, const char *key, char *ret, size_t size)
-{
-	size_t n = strcspn(*text, "\n"), k = strlen(key);
-
-	if ((*text)[n] != '\n' || n <= k || strncmp(*text, key, k) != 0 || (*text)[k] != ' ' ||
-	    n - k - 1 >= size)
-		return -EBADMSG;
-	memcpy(ret, *text + k + 1, n - k - 1);
-	ret[n - k - 1] = '\0';
-	*text += n + 1;
-	return 0;
-}
-
-int worker_parse_applied_marker(const char *text, struct config_applied *ret)
-{
-	char generation[24], hash[24], wall[24];
-	struct config_applied applied;
-
-	if (parse_key_value_line(&text, "generation", generation, sizeof generation) < 0 ||
-	    parse_key_value_line(&text, "hash", hash, sizeof hash) < 0 ||
-	    parse_key_value_line(&text, "wall_us", wall, sizeof wall) < 0 || *text ||
-	    parse_u64(generation, 0, EPOCH_MAX, &applied.generation) < 0 ||
-	    worker_parse_config_hash(hash, &applied.hash) < 0 ||
-	    parse_u64(wall, 0, UINT64_MAX, &applied.wall_us) < 0)
-		return -EBADMSG;
-	*ret = applied;
-	return 0;
-}
-
-int worker_read_applied_marker(const char *directory, struct config_applied *ret)
-{
-	char path[PATH_MAX], text[256];
-	_cleanup_close_ int fd = -1;
-	ssize_t n;
-
-	if (snprintf(path, sizeof path, "%s/" CONFIG_APPLIED, directory) >= PATH_MAX)
-		return -ENAMETOOLONG;
-	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	n = read(fd, text, sizeof text - 1);
-	if (n < 0)
-		return -errno;
-	text[n] = '\0';
-	return worker_parse_applied_marker(text, ret);
 }

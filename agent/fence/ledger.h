@@ -10,7 +10,6 @@
 
 #include "include/fence.h"
 
-#define FENCE_LEDGER_FILE   "fence-verification"
 #define FENCE_LEDGER_LEVELS (NODES_MAX * FENCE_LEVELS_MAX)
 #define FENCE_LEDGER_SIZE   16384 /* maximum size of the ledger text in bytes, including the NUL */
 

@@ -4,8 +4,8 @@
  * restarts the process when it dies.
  */
 #include "include/ipc/monitor.h"
+#include "include/resource_type.h"
 
-#include "agent/monitor/worker.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"

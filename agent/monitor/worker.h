@@ -3,9 +3,9 @@
 #define HF_AGENT_MONITOR_WORKER_H
 
 /*
- * Internals of the monitor process: its messages with the daemon, its state, and the interface of
- * monitor drivers. One event loop serves all monitors, so nothing in it may block. Work that can
- * hang in the kernel runs in a child (agent/monitor/child_pool.c).
+ * Internals of the monitor process: its state, and the interface of monitor drivers. One event loop
+ * serves all monitors, so nothing in it may block. Work that can hang in the kernel runs in a child
+ * (agent/monitor/child_pool.c).
  */
 
 #include "include/config.h"
@@ -17,48 +17,6 @@
 
 #include <sys/queue.h>
 #include <systemd/sd-event.h>
-
-/* ---- Messages: plain structs, since both sides are the same build (agent/worker/worker.h) ---- */
-
-/* The desired state of one monitor. */
-struct monitor_command {
-	bool run, failing;
-	/*
-	 * the monitor was running in the previous monitor process, so it skips the initial grace
-	 * period
-	 */
-	bool resumed;
-	uint32_t seq; /* sequence number, which the monitor's results echo */
-};
-
-/* The desired state of all monitors. The daemon sends it after every change. */
-struct monitor_commands {
-	bool shutdown; /* exit gracefully; the other fields are then ignored */
-	uint16_t ratio;
-	uint32_t stats_seq; /* a new value requests statistics, and is echoed in the report */
-	/* the first monitor_count_checks() entries are used */
-	struct monitor_command entries[MONITOR_CHECKS_MAX];
-};
-#define MONITOR_COMMANDS_SIZE(n) \
-	(offsetof(struct monitor_commands, entries) + (size_t)(n) * sizeof(struct monitor_command))
-
-/* The new statistics and result of one monitor. */
-struct monitor_update {
-	uint16_t monitor;
-	struct monitor_stats stats;
-	bool has_result; /* if false, the following fields are invalid */
-	uint8_t status;
-	uint32_t seq;
-	char text[EVENT_TEXT_SIZE];
-};
-
-#define MONITOR_REPORT_MAX 16
-
-struct monitor_report {
-	uint32_t stats_seq; /* echoed in the last report of a statistics reply; otherwise 0 */
-	uint32_t n;
-	struct monitor_update updates[MONITOR_REPORT_MAX];
-};
 
 /* ---- The monitor process ---- */
 

@@ -5,26 +5,11 @@
 /*
  * Finds missing prerequisites of groups on this node (G16): programs, OCF agents, systemd units,
  * devices, and free space on the file systems of running groups. A worker process does the scan,
- * because disks and systemd may block.
- *
- * Each line of the request is "RESOURCE NEED KIND ARGUMENT", with a resource index and the
- * character of an enum prereq_need. The kinds are "program" PATH, "device" PATH, "room" PATH (free
- * space), "unit" NAME, "ipv6" INTERFACE and "account" NAME. An account also runs the programs that
- * follow it, and "" is root. Lines of the kind "mount" PATH come first, and name the file systems
- * that the cluster mounts. The reply has a line "RESOURCE NEED MESSAGE" for each missing item.
- * Items that cannot be checked are left out.
- *
- * The kind "owner" ADDRESS INTERFACE probes a floating IP that the peer holds (A26).
+ * because disks and systemd may block. include/ipc/worker.h describes the request and the reply.
  */
 
 #include "agent/daemon/context.h"
-
-/* Only a missing NEED_REQUIRED keeps a group off this node. The others are warnings (G16a). */
-enum prereq_need {
-	NEED_REQUIRED = 'r',
-	NEED_OPTIONAL = 'o', /* The group can start without the item. */
-	NEED_PROVIDED = 'p', /* A service that starts earlier may create the item. */
-};
+#include "include/ipc/worker.h"
 
 struct prereq_scan {
 	struct daemon_context *ctx;
@@ -61,8 +46,5 @@ const char *prereq_scan_get_message(const struct prereq_scan *scan, uint16_t res
  * than the files on a configured mount point.
  */
 bool prereq_may_be_provided(const struct config *config, uint16_t resource);
-
-/* Runs the scan in the worker process. */
-void prereq_scan_run(const char *request, FILE *reply);
 
 #endif

@@ -16,10 +16,9 @@
 
 /* ---- limits ---- */
 
-#define PROXY_ADDRESS_SIZE  64
-#define PROXY_IDENTITY_SIZE (16 + 2 * NAME_SIZE)
-#define PROXY_FILES_MAX	    512 /* Descriptor limit per process. */
-#define PROXY_QUEUE_BYTES   65536
+#define PROXY_ADDRESS_SIZE 64
+#define PROXY_FILES_MAX	   512 /* Descriptor limit per process. */
+#define PROXY_QUEUE_BYTES  65536
 /*
  * Limits on connections from other nodes: the total, the maximum per node, and the number reserved
  * for each node. holdfastd reserves VARLINK_CLIENTS_ROOT client slots for these connections.
@@ -83,17 +82,6 @@ size_t line_format_open_request(const struct proxy_open_request *open, char ret[
  * and an overlong message is truncated.
  */
 size_t line_format_error(const char *error_id, const char *message, char ret[PROXY_LINE_MAX]);
-
-/* ---- Key derivation; these functions have no side effects ---- */
-
-/*
- * Derives the key for connections from `client` to `server`. Each pair of nodes, and each
- * direction, has a different key.
- */
-void proxy_derive_psk(const struct proxy_secret *secret, const char *client, const char *server,
-		      uint8_t ret[PROXY_SECRET_BYTES]);
-void proxy_format_psk_identity(const struct proxy_secret *secret, const char *client,
-			       const char *server, char ret[PROXY_IDENTITY_SIZE]);
 
 /* ---- Connection limits; these functions have no side effects ---- */
 

@@ -5,7 +5,7 @@
  * therefore neither be reflected to its initiator nor be forwarded to a third node (RFC 9257,
  * section 4.1).
  */
-#include "agent/proxy/internal.h"
+#include "include/ipc/proxy.h"
 #include "lib/util/digest.h"
 
 #include <inttypes.h>

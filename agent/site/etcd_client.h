@@ -23,19 +23,6 @@ ha_time etcd_client_deadline(const struct etcd_client_process *etcd);
 void etcd_client_run_timers(struct etcd_client_process *etcd, ha_time now);
 
 /*
- * Returns whether etcd answers a read-only request, and otherwise sets `errmsg`. This function
- * blocks, so it runs in holdfast-work (agent/worker/file_jobs.c).
- */
-bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT_SIZE]);
-/*
- * Sends the settings to the etcd helper on `fd`. The caller sets `writer` and `secret` in
- * `settings`; this function fills in the other fields, and wipes the structure after sending it.
- * Returns 0 or -errno.
- */
-_must_check_ int etcd_send_settings(int fd, const struct config *config,
-				    struct etcd_settings *settings);
-
-/*
  * Executes CORE_ACTION_SITE: asks the helper to read, and possibly write, the etcd record that says
  * which site is active.
  */

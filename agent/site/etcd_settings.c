@@ -3,7 +3,7 @@
  * Builds the settings message for holdfast-etcd. This file is used by the daemon, and by the check
  * that tests etcd before a new configuration is applied.
  */
-#include "agent/site/etcd_client.h"
+#include "include/ipc/etcd.h"
 
 #include <errno.h>
 #include <stdio.h>

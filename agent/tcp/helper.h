@@ -4,7 +4,7 @@
 
 /* The state of holdfast-tcp, and the functions that its source files share. */
 
-#include "agent/tcp/kernel.h"
+#include "agent/tcp/list.h"
 #include "include/ipc/tcp.h"
 #include "include/varlink.h"
 #include "lib/util/time.h"

@@ -7,9 +7,23 @@
  * return 0 or -errno unless their comment says otherwise.
  */
 
-#include "agent/tcp/list.h"
+#include "lib/util/cleanup.h"
+
+#include <netinet/in.h>
+#include <stdbool.h>
+#include <stdint.h>
 
 #include <linux/inet_diag.h>
+
+struct tcp_connection {
+	/* The identity, in network byte order. IPv4 addresses have the form ::ffff:a.b.c.d. */
+	uint16_t remote_port, local_port;
+	struct in6_addr remote, local;
+	/* The remaining fields are not sent to other nodes. */
+	uint32_t due_ms; /* Time of the next tickle, modulo 2^32; unused while `tickles` is 0. */
+	uint8_t tickles; /* Number of tickles sent so far. */
+	bool forwarded;	 /* The entry comes from connection tracking, and not from a socket. */
+};
 
 struct tcp_socket {
 	struct tcp_connection connection;

@@ -4,23 +4,9 @@
 
 /* Lists of TCP connections, and their format between nodes. These functions do no I/O. */
 
-#include "lib/util/cleanup.h"
-
-#include <netinet/in.h>
-#include <stdbool.h>
-#include <stdint.h>
+#include "agent/tcp/kernel.h"
 
 #define TCP_LIST_MAX 65536 /* No list holds more connections (TC8). */
-
-struct tcp_connection {
-	/* The identity, in network byte order. IPv4 addresses have the form ::ffff:a.b.c.d. */
-	uint16_t remote_port, local_port;
-	struct in6_addr remote, local;
-	/* The remaining fields are not sent to other nodes. */
-	uint32_t due_ms; /* Time of the next tickle, modulo 2^32; unused while `tickles` is 0. */
-	uint8_t tickles; /* Number of tickles sent so far. */
-	bool forwarded;	 /* The entry comes from connection tracking, and not from a socket. */
-};
 
 /*
  * A list owns its items, and is empty when zeroed. Except for tcp_list_append() and

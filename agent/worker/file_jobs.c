@@ -3,16 +3,13 @@
  * The file jobs that holdfast-work runs for agent/daemon/worker_client.c. They may block on disks
  * and on other nodes.
  */
-#include "agent/admin/admin.h"
-#include "agent/fence/ledger.h"
-#include "agent/daemon/worker_client.h"
+#include "agent/worker/worker.h"
 
 #include "include/config_values.h"
 #include "include/config_key.h"
 #include "include/config_tiebreakers.h"
 #include "include/disk_audit.h"
-#include "agent/node/prereq_client.h"
-#include "agent/site/etcd_client.h"
+#include "include/ipc/admin.h"
 #include "include/varlink.h"
 #include "include/resource.h"
 #include "lib/util/clock.h"

@@ -3,7 +3,6 @@
  * Entry point of holdfast-work, a fork server. holdfastd starts it once, and it forks for each job
  * in the table below.
  */
-#include "agent/daemon/worker_client.h"
 #include "agent/worker/worker.h"
 #include "include/ipc/monitor.h"
 #include "lib/util/log.h"

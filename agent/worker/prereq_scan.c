@@ -3,7 +3,7 @@
  * The worker's side of agent/node/prereq_client.c: checks for programs, devices, systemd units and
  * free space. These checks may block.
  */
-#include "agent/node/prereq_client.h"
+#include "agent/worker/worker.h"
 #include "include/config_mounts.h"
 #include "lib/util/file.h"
 #include "lib/util/local_path.h"

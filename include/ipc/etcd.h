@@ -38,6 +38,13 @@ struct etcd_settings {
 	uint64_t hold_s; /* Minimum time from the last site switchover to an automatic one. */
 	uint8_t limit;	 /* Maximum number of consecutive automatic site switchovers. */
 };
+/*
+ * Sends the settings to the etcd helper on `fd`. The caller sets `writer` and `secret` in
+ * `settings`; this function fills in the other fields, and wipes the structure after sending it.
+ * Returns 0 or -errno.
+ */
+_must_check_ int etcd_send_settings(int fd, const struct config *config,
+				    struct etcd_settings *settings);
 
 struct etcd_round {
 	/*

@@ -119,6 +119,48 @@ void monitor_stats_refresh(struct monitors *monitors);
 ha_time monitor_deadline(const struct monitors *monitors);
 void monitor_run_timers(struct monitors *monitors, ha_time now);
 
+/* ---- Messages: plain structs, since both sides are the same build (include/ipc/worker.h) ---- */
+
+/* The desired state of one monitor. */
+struct monitor_command {
+	bool run, failing;
+	/*
+	 * the monitor was running in the previous monitor process, so it skips the initial grace
+	 * period
+	 */
+	bool resumed;
+	uint32_t seq; /* sequence number, which the monitor's results echo */
+};
+
+/* The desired state of all monitors. The daemon sends it after every change. */
+struct monitor_commands {
+	bool shutdown; /* exit gracefully; the other fields are then ignored */
+	uint16_t ratio;
+	uint32_t stats_seq; /* a new value requests statistics, and is echoed in the report */
+	/* the first monitor_count_checks() entries are used */
+	struct monitor_command entries[MONITOR_CHECKS_MAX];
+};
+#define MONITOR_COMMANDS_SIZE(n) \
+	(offsetof(struct monitor_commands, entries) + (size_t)(n) * sizeof(struct monitor_command))
+
+/* The new statistics and result of one monitor. */
+struct monitor_update {
+	uint16_t monitor;
+	struct monitor_stats stats;
+	bool has_result; /* if false, the following fields are invalid */
+	uint8_t status;
+	uint32_t seq;
+	char text[EVENT_TEXT_SIZE];
+};
+
+#define MONITOR_REPORT_MAX 16
+
+struct monitor_report {
+	uint32_t stats_seq; /* echoed in the last report of a statistics reply; otherwise 0 */
+	uint32_t n;
+	struct monitor_update updates[MONITOR_REPORT_MAX];
+};
+
 /* ---- In the monitor process ---- */
 
 /* Reads the configuration from standard input, and calls monitor_run_event_loop(). */

@@ -31,6 +31,15 @@ struct proxy_secret {
 
 void proxy_derive_secret(const uint8_t key[PROXY_SECRET_BYTES], uint32_t id, const char *cluster,
 			 struct proxy_secret *ret);
+/*
+ * Derives the key for connections from `client` to `server`. Each pair of nodes, and each
+ * direction, has a different key.
+ */
+void proxy_derive_psk(const struct proxy_secret *secret, const char *client, const char *server,
+		      uint8_t ret[PROXY_SECRET_BYTES]);
+#define PROXY_IDENTITY_SIZE (16 + 2 * NAME_SIZE)
+void proxy_format_psk_identity(const struct proxy_secret *secret, const char *client,
+			       const char *server, char ret[PROXY_IDENTITY_SIZE]);
 
 struct proxy_node {
 	char name[NAME_SIZE];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the parser of the file config.applied. Accepted values must be in range. */
-#include "agent/daemon/worker_client.h"
+#include "include/ipc/worker.h"
 #include "include/cluster.h"
 
 #include <assert.h>

@@ -6,6 +6,7 @@
  * also compact etcd's history. Requires root for a private /etc/hosts and network namespace.
  */
 
+#include "agent/worker/worker.h"
 #include "agent/site/etcd_client.h"
 #include "include/ipc/etcd.h"
 #include "tests/unit/test.h"

@@ -2,7 +2,7 @@
 /* Tests the real monitor process: its commands, its reports and its life cycle. */
 #include "tests/unit/monitor_fixture.h"
 
-#include "agent/worker/worker.h"
+#include "include/ipc/worker.h"
 
 #include <signal.h>
 

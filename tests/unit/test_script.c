@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests which scripts `holdfastd --script` runs, and which it rejects. */
+#include "agent/admin/admin.h"
 #include "agent/api/script.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/test.h"
